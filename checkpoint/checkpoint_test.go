@@ -34,7 +34,7 @@ type testFSM struct {
 
 func newTestFSM(t *testing.T, o Options) *testFSM {
 	t.Helper()
-	st := storetest.Open(t)
+	st := storetest.NewAt(t, record.Level1) // without entries; those of the test state their level
 	if o.Dir == "" {
 		o.Dir = filepath.Dir(st.Path)
 	}
@@ -553,7 +553,7 @@ func TestCheckpointSchedule(t *testing.T) {
 		}
 	})
 	t.Run("failed checkpoints are reported and retried", func(t *testing.T) {
-		st := storetest.Open(t)
+		st := storetest.NewAt(t, record.Level1) // without entries; those of the test state their level
 		f, err := New(st.Store, Options{Dir: filepath.Dir(st.Path), FoldAge: time.Hour})
 		if err != nil {
 			t.Fatal(err)

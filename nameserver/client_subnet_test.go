@@ -19,7 +19,7 @@ import (
 // geoServer returns a server with views by address, country and continent.
 func geoServer(tb testing.TB) *Server {
 	tb.Helper()
-	s := storetest.Open(tb)
+	s := storetest.New(tb)
 	s.LoadText("$ORIGIN example.org.\n$TTL 300\n@ SOA ns h 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.1\n" +
 		"www A 192.0.2.1\nplain A 192.0.2.1\n")
 	list := []record.ClientView{

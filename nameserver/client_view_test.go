@@ -16,7 +16,7 @@ const manyViews = 8
 // clientViewServer returns a server whose store has one zone, with or without records for views.
 func clientViewServer(tb testing.TB, withViews bool) *Server {
 	tb.Helper()
-	s := storetest.Open(tb)
+	s := storetest.New(tb)
 	zone := "$ORIGIN example.org.\n$TTL 300\n@ SOA ns h 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.1\n" +
 		"*.wild A 192.0.2.2\nalias CNAME www0\n"
 	for i := range 1000 {

@@ -35,7 +35,7 @@ func TestExpiredZoneDoesNotAffectOthers(t *testing.T) {
 // An alias into an expired zone is still returned, so that the resolver can ask other servers of
 // that zone.
 func TestAliasIntoExpiredZone(t *testing.T) {
-	st := storetest.Open(t)
+	st := storetest.New(t)
 	st.LoadText("$ORIGIN example.org.\n@ 300 SOA a b 1 2 3 4 5\n@ 300 NS a\nalias 300 CNAME www.partner.test.\n",
 		"$ORIGIN partner.test.\n@ 300 SOA a b 1 2 3 4 5\n@ 300 NS a\nwww 300 A 192.0.2.1\n")
 	s, err := New(Options{View: func() View { return st.View() }})

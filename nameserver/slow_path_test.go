@@ -24,7 +24,7 @@ var keySecret = []byte("0123456789abcdef0123456789abcdef")
 // withKeys returns access rules and the TSIG keys "good." and "other.".
 func withKeys(t *testing.T, rules ...access.Rule) func() *access.Snapshot {
 	t.Helper()
-	st := storetest.Open(t)
+	st := storetest.New(t)
 	path := filepath.Join(t.TempDir(), "secret.key")
 	if err := access.Init(path); err != nil {
 		t.Fatal(err)
@@ -137,7 +137,7 @@ func TestSignedAnswersFit(t *testing.T) {
 	for i := range 9 {
 		zone += fmt.Sprintf(" %d%s", i, strings.Repeat("x", 80))
 	}
-	st := storetest.Open(t)
+	st := storetest.New(t)
 	st.LoadText(zone + "\n")
 	s, _ := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, View: func() View { return st.View() }, Access: withKeys(t)})
 	var total, complete int
@@ -166,7 +166,7 @@ func TestAccessRules(t *testing.T) {
 	const inner = "$ORIGIN inner.test.\n@ 300 SOA ns admin 1 2 3 4 5\n@ 300 NS ns\nns 300 A 192.0.2.1\nwww 300 A 192.0.2.80\n"
 	const outer = "$ORIGIN outer.test.\n@ 300 SOA ns admin 1 2 3 4 5\n@ 300 NS ns.inner.test.\n" +
 		"alias 300 CNAME www.inner.test.\nwww 300 A 192.0.2.81\n"
-	st := storetest.Open(t)
+	st := storetest.New(t)
 	const hidden = "$ORIGIN hidden.outer.test.\n@ 300 SOA ns admin 1 2 3 4 5\n@ 300 NS ns.inner.test.\n"
 	st.LoadText(inner, outer, hidden)
 	rules := withKeys(t,
@@ -336,7 +336,7 @@ func TestNotifyWithUnsupportedEDNSVersion(t *testing.T) {
 // RFC 7314: the EXPIRE option contains the value of the SOA for a primary zone (section 3), and the
 // remaining time for a secondary zone (section 4).
 func TestExpireOption(t *testing.T) {
-	st := storetest.Open(t)
+	st := storetest.New(t)
 	st.LoadText("$ORIGIN example.org.\n@ 300 SOA ns admin 1 2 3 4000 5\n@ 300 NS ns\nns 300 A 192.0.2.1\n")
 	var left uint32
 	s, _ := serve(t, Options{

@@ -152,7 +152,7 @@ func BenchmarkBatch(b *testing.B) {
 	const together = 16
 	for _, n := range []int{100_000, 1_000_000} {
 		b.Run(fmt.Sprintf("names=%d", n), func(b *testing.B) {
-			st := storetest.Open(b)
+			st := storetest.New(b)
 			loadBig(b, st, n)
 			started := storetest.Reopen(b, copyFile(b, st)) // state after a restart
 			defer started.Close()

@@ -43,9 +43,7 @@ func plainView(tb testing.TB, a *archive) func() View {
 // node that has just started.
 func storeViews(tb testing.TB, a *archive) (memory, disk func() View) {
 	tb.Helper()
-	s := storetest.Open(tb)
-	// From this feature level on, names keep their case.
-	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 4}}})
+	s := storetest.New(tb)
 	load := byte(0)
 	zoneFiles(tb, a, func(apex, text string) {
 		sets, err := lookuptest.Parse(apex, text)

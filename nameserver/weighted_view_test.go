@@ -18,7 +18,7 @@ import (
 // weights.
 func weightedServer(tb testing.TB, weights bool) *Server {
 	tb.Helper()
-	s := storetest.Open(tb)
+	s := storetest.New(tb)
 	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"office"}`)}})
 	zone := "$ORIGIN example.org.\n$TTL 300\n@ SOA ns h 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.1\nalias CNAME app\n" +
 		"app POOL 192.0.2.10*9 192.0.2.11*1 2001:db8::10*9 2001:db8::11*1\n*.wild POOL 192.0.2.10*5 192.0.2.11*5\n" +

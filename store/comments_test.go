@@ -41,6 +41,11 @@ func commentsText(v *store.View, apex string) string {
 
 // Only ops on comments and disabled records change them. They change neither serials nor journals.
 func TestCommentsOfRRsets(t *testing.T) {
+	t.Run("current level", func(t *testing.T) { testCommentsOfRRsets(t, record.LatestLevel()) })
+	t.Run("first level with comments", func(t *testing.T) { testCommentsOfRRsets(t, record.CommentsLevel) })
+}
+
+func testCommentsOfRRsets(t *testing.T, level uint16) {
 	www := name("www.example.org.")
 	op := func(kind record.OpKind, flags uint8, data ...byte) record.Op {
 		op := record.Op{Kind: kind, Flags: flags, Owner: www, Type: record.TypeA, TTL: 60}
@@ -52,6 +57,15 @@ func TestCommentsOfRRsets(t *testing.T) {
 	said := []record.Comment{{Account: "ann", Text: "x", Time: 5}}
 	const both, comment = `www.example.org. A "x" by "ann" at 5 ttl 60 [192 0 2 7] ttl 60 [192 0 2 8]; `,
 		`www.example.org. A "x" by "ann" at 5; `
+
+	// A served record is not disabled, and comments go with the last record.
+	afterEnabling := `www.example.org. A "x" by "ann" at 5 ttl 60 [192 0 2 8]; `
+	withoutRecords := ""
+	if level < record.AttributesLevel {
+		afterEnabling = both
+		withoutRecords = comment
+	}
+
 	for _, tt := range []struct {
 		rule string
 		op   record.Op
@@ -63,7 +77,7 @@ func TestCommentsOfRRsets(t *testing.T) {
 		},
 		{
 			"a comment without a time gets that of the entry", commentOp(t, "www.example.org.", []record.Comment{{Text: "y"}}),
-			`www.example.org. A "y" by "" at 3 ttl 60 [192 0 2 7] ttl 60 [192 0 2 8]; `,
+			`www.example.org. A "y" by "" at 4 ttl 60 [192 0 2 7] ttl 60 [192 0 2 8]; `,
 		},
 		{
 			"an empty list removes the comments", commentOp(t, "www.example.org.", []record.Comment{}),
@@ -73,9 +87,9 @@ func TestCommentsOfRRsets(t *testing.T) {
 			"further records are disabled", commentOp(t, "www.example.org.", nil, 8, 9),
 			`www.example.org. A "x" by "ann" at 5 ttl 60 [192 0 2 7] ttl 60 [192 0 2 8] ttl 60 [192 0 2 9]; `,
 		},
-		{"replaced by a client without support for notes", op(record.OpReplaceRRset, 0, 7), both},
+		{"replaced by a client without support for notes", op(record.OpReplaceRRset, 0, 7), afterEnabling},
 		{"replaced", op(record.OpReplaceRRset, record.OpNoted, 3), comment},
-		{"replaced by nothing", op(record.OpReplaceRRset, record.OpNoted), comment},
+		{"replaced by nothing", op(record.OpReplaceRRset, record.OpNoted), withoutRecords},
 		{"added", op(record.OpAdd, record.OpNoted, 7), `www.example.org. A "x" by "ann" at 5 ttl 60 [192 0 2 8]; `},
 		{"removed", op(record.OpRemove, record.OpNoted, 8), `www.example.org. A "x" by "ann" at 5 ttl 60 [192 0 2 7]; `},
 		{"the RRset is removed by a client without support for notes", op(record.OpRemoveRRset, 0), both},
@@ -83,7 +97,7 @@ func TestCommentsOfRRsets(t *testing.T) {
 		{"all of the zone", record.Op{Kind: record.OpNote, Owner: name("example.org.")}, ""},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := storetest.Open(t)
+			s := storetest.NewAt(t, level)
 			s.Must(newZone(t, record.OpZoneCreate, "example.org.", 5))
 			s.Must(op(record.OpAdd, 0, 1), commentOp(t, "www.example.org.", said, 7, 8))
 			before := s.View()
@@ -110,7 +124,7 @@ func TestCommentsOfRRsets(t *testing.T) {
 
 // Comments stay when the content of a zone is replaced. They are deleted and restored with the zone.
 func TestCommentsStayWithTheZone(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	s.Must(commentOp(t, "odd.example.org.", []record.Comment{{Text: "x", Time: 5}}, 7))
 	const want = `odd.example.org. A "x" by "" at 5 ttl 60 [192 0 2 7]; `
@@ -151,7 +165,7 @@ func TestCommentsStayWithTheZone(t *testing.T) {
 
 // Invalid comments and disabled records and those that exceed the limits are refused.
 func TestCommentsAreBounded(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.Must(newZone(t, record.OpZoneCreate, "example.org.", 5))
 	long := record.Comment{Text: strings.Repeat("x", record.MaxNote-100)}
 	s.Must(commentOp(t, "www.example.org.", []record.Comment{long}))
@@ -163,22 +177,22 @@ func TestCommentsAreBounded(t *testing.T) {
 		rule, want string
 		op         record.Op
 	}{
-		{"together too large", "at most 16384 are kept", commentOp(t, "www.example.org.", nil, many...)},
+		{"together too large", "at most 16384 are allowed", commentOp(t, "www.example.org.", nil, many...)},
 		{
-			"invalid comments", "more comments",
+			"invalid comments", "the number of comments is wrong",
 			record.Op{Kind: record.OpNote, Owner: name("www.example.org."), Type: record.TypeA, Data: [][]byte{{9, 9}}},
 		},
 		{
-			"invalid records", "octets",
+			"invalid records", "it needs 4 bytes",
 			record.Op{Kind: record.OpNote, Owner: name("www.example.org."), Type: record.TypeA, Data: [][]byte{{}, {1}}},
 		},
 		{
-			"a meta-type", "type of data",
+			"a meta-type", "it needs a type",
 			record.Op{Kind: record.OpNote, Owner: name("www.example.org."), Type: record.TypeANY, Data: [][]byte{{}}},
 		},
 		{"no zone", "no zone", record.Op{Kind: record.OpNote, Owner: name("www.example.net."), Type: record.TypeA, Data: [][]byte{{}}}},
 		{
-			"the setting with their id", "cannot be set",
+			"the setting with their id", "cannot change the id",
 			record.Op{Kind: record.OpZoneSetting, Owner: name("example.org."), Type: record.ZoneNotes, Data: [][]byte{{0, 0, 0, 1}}},
 		},
 	} {

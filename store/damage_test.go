@@ -40,7 +40,7 @@ func pagesInUse(t *testing.T, s *store.Store) []byte {
 // After any damage to any page, the process survives, and the file is either refused or has the
 // original content. For some damage, bbolt panics or reads beyond the end of the file.
 func TestEveryDamagedPageIsRefusedOrHarmless(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	if err := s.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)

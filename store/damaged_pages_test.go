@@ -17,7 +17,7 @@ import (
 // ErrDamaged, and a rewritten file is complete. For some damage, bbolt panics, and panics again
 // during the rollback while it holds its locks.
 func TestDamagedPagesDuringCheckpoint(t *testing.T) {
-	made := storetest.Open(t)
+	made := storetest.New(t)
 	made.LoadText(exampleZone)
 	if err := made.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)
@@ -103,7 +103,7 @@ func rot(t *testing.T, path string, at, size int64, do func([]byte)) {
 // After any damage to any page, Snapshot returns a copy, which Verify can check, or ErrDamaged. It
 // leaves no files behind.
 func TestDamagedPagesDuringSnapshot(t *testing.T) {
-	made := storetest.Open(t)
+	made := storetest.New(t)
 	made.LoadText(exampleZone)
 	if err := made.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)
@@ -155,7 +155,7 @@ func TestDamagedPagesDuringSnapshot(t *testing.T) {
 // Without a valid meta page, bbolt panics before it starts a transaction, and keeps a lock that
 // later callers wait for.
 func TestDamagedMetaPages(t *testing.T) {
-	made := storetest.Open(t)
+	made := storetest.New(t)
 	made.LoadText(exampleZone)
 	if err := made.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)

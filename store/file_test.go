@@ -35,7 +35,7 @@ func snapshotTo(t *testing.T, s *store.Store, path string) store.Meta {
 }
 
 func TestOpenTwiceIsLocked(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	if _, err := store.Open(s.Path, store.Options{}); !errors.Is(err, store.ErrLocked) {
 		t.Fatalf("got %v, want ErrLocked", err)
 	}
@@ -58,7 +58,7 @@ func TestOpenRemovesLeftovers(t *testing.T) {
 }
 
 func TestSnapshotLeavesNothingBehind(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	r, err := s.Snapshot()
 	if err != nil {
 		t.Fatal(err)
@@ -72,7 +72,7 @@ func TestSnapshotLeavesNothingBehind(t *testing.T) {
 }
 
 func TestCheckpointWritesPosition(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	s.SetConfiguration(40, 2, []byte("conf 40"))
 	if s.Dirty() == 0 {
@@ -107,8 +107,8 @@ func TestCheckpointWritesPosition(t *testing.T) {
 }
 
 func TestReplaceWhileQueriesGoOn(t *testing.T) {
-	from := storetest.Open(t)
-	to := storetest.Open(t)
+	from := storetest.New(t)
+	to := storetest.New(t)
 	from.LoadText(exampleZone, childZone)
 	to.LoadText(signedZone)
 	from.Advance(100, 1)
@@ -144,7 +144,8 @@ func TestReplaceWhileQueriesGoOn(t *testing.T) {
 
 // Replaced content is removed from memory at once, and from the file by several checkpoints.
 func TestGarbageIsPurgedInSteps(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
+	s.Must(record.SetSettingOp(record.SettingKept, record.KeptBounds{Octets: 1}.Append(nil))) // a retained version is no garbage
 	big := exampleZone + "$GENERATE 1-30000 h$ A 192.0.2.1\n"
 	s.LoadText(big)
 	if err := s.Fold(store.LogPosition{}); err != nil {
@@ -226,7 +227,7 @@ func TestDamageIsFound(t *testing.T) {
 		{"no meta value", func(_, meta *bbolt.Bucket) error { return meta.Delete([]byte("meta")) }, "meta"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := storetest.Open(t)
+			s := storetest.New(t)
 			s.LoadText(exampleZone)
 			if err := s.Fold(store.LogPosition{}); err != nil {
 				t.Fatal(err)
@@ -259,7 +260,7 @@ func TestDamageIsFound(t *testing.T) {
 // After a query has found a damaged value, the view finds no zones. Queries are refused instead of
 // answered incorrectly.
 func TestFileViewRefusesOnDamage(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	if err := s.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)
@@ -291,7 +292,7 @@ func TestFileViewRefusesOnDamage(t *testing.T) {
 }
 
 func TestLoadCanBeStopped(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	if err := s.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)

@@ -12,7 +12,7 @@ import (
 // During a rolling upgrade, nodes may go back, and a new leader sends snapshots to old nodes. Files
 // therefore keep the format of the first release until a new feature is used.
 func TestFileHasOldestSufficientFormat(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.NewAt(t, record.Level1)
 	step := func(rule string, want byte, c record.Change) {
 		t.Helper()
 		if res := s.Apply(c)[0]; res.Status != record.OK {
@@ -40,7 +40,7 @@ func TestFileHasOldestSufficientFormat(t *testing.T) {
 	if got := formatOf(t, again); got != 2 {
 		t.Errorf("after a restart the file has format %d, want 2", got)
 	}
-	other := storetest.Open(t)
+	other := storetest.NewAt(t, record.Level1)
 	path = filepath.Join(t.TempDir(), "sent")
 	snapshotTo(t, again, path)
 	if err := other.Replace(path); err != nil {

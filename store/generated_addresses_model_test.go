@@ -30,7 +30,7 @@ func TestGeneratedAddressesOfSignedZonesAgainstModel(t *testing.T) {
 
 // addressModel records the generated addresses of all names.
 type addressModel struct {
-	level uint16                                   // of all entries: 5, or 6, from which on names without addresses exist
+	level uint16                                   // of all entries; from 6 on, names without addresses exist
 	made  map[string]generatedName                 // by content id and owner
 	seen  map[record.Subject][]*record.Observation // the current observation, then those that the next entry may set; nil: none
 }
@@ -42,7 +42,7 @@ type generatedName struct {
 
 func newMadeModel(t *rapid.T) *addressModel {
 	m := &addressModel{
-		level: rapid.SampledFrom([]uint16{5, 6}).Draw(t, "level"),
+		level: rapid.SampledFrom([]uint16{record.LatestLevel(), record.Level6, record.Level5}).Draw(t, "level"),
 		made:  map[string]generatedName{},
 		seen:  map[record.Subject][]*record.Observation{},
 	}
@@ -52,17 +52,19 @@ func newMadeModel(t *rapid.T) *addressModel {
 	return m
 }
 
-// level returns the feature level of all entries. Below 5, there are no POOL and ALIAS records, and
-// journals could lead to a wrong state after the deletion of a zone whose signing ended in the same
-// entry.
-func (m *retainedModel) level() uint16 {
-	if m.makers != nil {
-		return m.makers.level
+// drawLevel returns the feature level of all entries: the current one, or the lowest that the model
+// describes. Below 5, there are no POOL and ALIAS records, and journals could lead to a wrong state
+// after the deletion of a zone whose signing ended in the same entry.
+func drawLevel(t *rapid.T, signed bool, makers *addressModel) uint16 {
+	if makers != nil {
+		return makers.level
 	}
-	if m.signed {
-		return 5
+
+	lowest := uint16(record.Level4)
+	if signed {
+		lowest = record.Level5
 	}
-	return 4
+	return rapid.SampledFrom([]uint16{record.LatestLevel(), lowest}).Draw(t, "level")
 }
 
 // pools are the POOL records of the model, and aliases the targets of its ALIAS records.

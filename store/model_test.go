@@ -72,6 +72,9 @@ func (m *model) apply(ops []record.Op) (after *model, status record.Status) {
 			if !had || op.Flags&record.OpKeepTTL == 0 {
 				set.ttl = op.TTL
 			}
+			if before, existed := m.sets[k]; existed && !had && op.Flags&record.OpKeepTTL != 0 {
+				set.ttl = before.ttl // an earlier op of the change has removed the RRset
+			}
 			for _, d := range op.Data {
 				set.data[hex.EncodeToString(d)] = true
 			}
@@ -267,7 +270,7 @@ func TestStoreAgainstModel(t *testing.T) {
 		setting := ""
 		ids := 0
 		push := func(changes ...record.Change) [][]record.Result {
-			e := store.Entry{Index: uint64(len(log) + 1), Term: 1, Time: int64(len(log))}
+			e := store.Entry{Index: uint64(len(log) + 1), Term: 1, Time: int64(len(log)), Level: record.LatestLevel()}
 			for _, c := range changes {
 				ids++
 				c.ID = record.RequestID{byte(ids), byte(ids >> 8), 1}

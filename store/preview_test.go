@@ -56,8 +56,10 @@ func (m *previewedStore) once(t *rapid.T, changes ...record.Change) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m.log = append(m.log, store.Entry{Index: uint64(len(m.log) + 1), Term: 1, Time: m.now, Level: 4, Changes: [][]byte{encoded}})
-		if done := m.calm.s.Apply(m.log[len(m.log)-1:])[0][0]; !reflect.DeepEqual(results[i], done) {
+		m.log = append(m.log, store.Entry{Index: uint64(len(m.log) + 1), Term: 1, Time: m.now, Level: m.level, Changes: [][]byte{encoded}})
+		done := record.FormatReasons(m.calm.s.Apply(m.log[len(m.log)-1:])[0])[0]
+		done.Change = 0 // a preview has no change number
+		if !reflect.DeepEqual(results[i], done) {
 			t.Fatalf("tried: %+v\ndone:  %+v", results[i], done)
 		}
 	}
@@ -74,7 +76,8 @@ func (m *previewedStore) once(t *rapid.T, changes ...record.Change) {
 		past, had := before.FindZone(name(zone))
 		now, has := after.FindZone(name(zone))
 		d, differs := told[zone]
-		if differs != (past.ID != now.ID || past.Serial != now.Serial) {
+		isNewVersion := past.ID != now.ID || past.Serial != now.Serial
+		if differs != (isNewVersion || len(d.Attributes) > 0) {
 			t.Fatalf("%s was %+v and is %+v; previewed: %+v", zone, past, now, d)
 		}
 		if !differs {
@@ -104,7 +107,8 @@ func TestPreviewAgainstApply(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer os.RemoveAll(dir)
-		m := &previewedStore{retainedModel: &retainedModel{t: t, calm: openMachine(t, filepath.Join(dir, "store"))}}
+		calm := openMachine(t, filepath.Join(dir, "store"))
+		m := &previewedStore{retainedModel: &retainedModel{t: t, level: record.LatestLevel(), calm: calm}}
 		defer func() { m.calm.s.Close() }()
 		m.push([]record.Op{{Kind: record.OpZoneCreate, Owner: name("a.test."), TTL: 60, Data: apexData("a.test.", 10)}})
 		made := func(ops []record.Op) record.Change {
@@ -152,7 +156,7 @@ func TestPreviewAgainstApply(t *testing.T) {
 
 // Previews run concurrently with the state machine. Neither blocks or affects the other.
 func TestPreviewBesideApply(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.Must(record.Op{Kind: record.OpZoneCreate, Owner: name("a.test."), TTL: 60, Data: apexData("a.test.", 10)})
 	var trying sync.WaitGroup
 	done := make(chan struct{})

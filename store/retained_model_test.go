@@ -22,6 +22,7 @@ type retainedModel struct {
 	ids         int
 	now         int64
 	was         map[string]map[uint32]*model
+	level       uint16        // of all entries
 	signed      bool          // some zones are signed
 	last        []byte        // the last change with independent ops
 	answer      string        // its result
@@ -49,7 +50,7 @@ func (m *retainedModel) encode(c record.Change) []byte {
 
 func (m *retainedModel) pushEncoded(changes ...[]byte) []record.Result {
 	m.now += 1e9
-	e := store.Entry{Index: uint64(len(m.log) + 1), Term: 1, Time: m.now, Level: m.level(), Changes: changes}
+	e := store.Entry{Index: uint64(len(m.log) + 1), Term: 1, Time: m.now, Level: m.level, Changes: changes}
 	if m.makers != nil {
 		defer func() { m.makers.check(m.t, m.calm.s) }()
 	}
@@ -246,6 +247,7 @@ func keptAgainstModel(t *rapid.T, signed bool, makers *addressModel) {
 	large := rapid.Bool().Draw(t, "every content is large")
 	m := &retainedModel{
 		t:      t,
+		level:  drawLevel(t, signed, makers),
 		signed: signed,
 		makers: makers,
 		rough:  openRough(t, filepath.Join(dir, "rough"), large),

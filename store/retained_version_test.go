@@ -10,8 +10,6 @@ import (
 	"github.com/eider-dns/eider/store/storetest"
 )
 
-var raiseToKept = record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 4}}}
-
 func keptBounds(b record.KeptBounds) record.Op {
 	return record.Op{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{b.Append(nil)}}
 }
@@ -34,8 +32,7 @@ func wantRefused(t *testing.T, s *storetest.Store, why string, ops ...record.Op)
 // A restored zone has its previous records, history, settings and catalog.
 func TestUndelete(t *testing.T) {
 	const apex = "example.org."
-	s := storetest.Open(t)
-	s.Must(raiseToKept)
+	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	s.Must(newZone(t, record.OpZoneCreate, "cat.test.", 1))
 	s.Must(zoneSet("cat.test.", record.ZoneCatalog, record.CatalogProducer))
@@ -68,13 +65,13 @@ func TestUndelete(t *testing.T) {
 		t.Error("a deleted zone is in its catalog")
 	}
 	v.Close()
-	wantRefused(t, s, "no deleted zone none.test. is kept", undelete("none.test.", 0))
-	wantRefused(t, s, "was deleted at serial 7 is kept", undelete(apex, 7))
+	wantRefused(t, s, "none.test.: no deleted version is stored", undelete("none.test.", 0))
+	wantRefused(t, s, "no version deleted at serial 7 is stored", undelete(apex, 7))
 	s.Must(undelete(apex, 0))
 	if got, in, now := state(); got != was || now != serial+1 || !strings.Contains(in, "blue") {
 		t.Errorf("serial %d after %d, catalog %s, content\n%s\nwant\n%s", now, serial, in, got, was)
 	}
-	wantRefused(t, s, "no deleted one of that name is kept", undelete(apex, 0))
+	wantRefused(t, s, "it exists, and no deleted version is stored", undelete(apex, 0))
 	v = s.View()
 	defer v.Close()
 	if v.ZoneSetting(name(apex), record.ZoneNotify) == nil || v.ZoneSetting(name(apex), record.ZoneSerialPolicy) == nil {
@@ -87,13 +84,12 @@ func TestUndelete(t *testing.T) {
 }
 
 func TestUndeleteOfOneMadeAgain(t *testing.T) {
-	s := storetest.Open(t)
-	s.Must(raiseToKept)
+	s := storetest.New(t)
 	s.Must(newZone(t, record.OpZoneCreate, "z.test.", 5))
 	s.Must(storetest.Add(t, "one.z.test. 60 A 192.0.2.1")...)
 	s.Must(deleteZone("z.test."))
 	s.Must(newZone(t, record.OpZoneCreate, "z.test.", 5))
-	wantRefused(t, s, "`eider zone rollback z.test. 6` brings the deleted content back", undelete("z.test.", 0))
+	wantRefused(t, s, "eider zone undelete --serial 6 z.test.", undelete("z.test.", 0))
 	s.Must(deleteZone("z.test.")) // at 7
 	s.Must(undelete("z.test.", 6))
 	v := s.View()
@@ -116,8 +112,7 @@ func TestUndeleteKeepsExternalSerials(t *testing.T) {
 		{"a secondary one", []record.Op{zoneSet(apex, record.ZoneSecondary, "primaries")}, 0},
 		{"a signed one", storetest.Add(t, sig), 0},
 	} {
-		s := storetest.Open(t)
-		s.Must(raiseToKept)
+		s := storetest.New(t)
 		s.LoadText(exampleZone)
 		if tt.ops != nil {
 			s.Must(tt.ops...)
@@ -153,8 +148,7 @@ func TestRetentionLimits(t *testing.T) {
 		{"size, set later", record.KeptBounds{Age: 1000, Octets: 1500}, true, "bc"},
 		{"size: a single version exceeds it", record.KeptBounds{Age: 1000, Octets: 50}, false, ""},
 	} {
-		s := storetest.Open(t)
-		s.Must(raiseToKept)
+		s := storetest.New(t)
 		if !tt.late {
 			s.Must(keptBounds(tt.bounds))
 		}
@@ -180,7 +174,7 @@ func TestRetentionLimits(t *testing.T) {
 // Below level 4, deleted zones are not retained, as in the first release, and a load starts a new
 // history.
 func TestNoRetentionBelowLevelFour(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.NewAt(t, record.Level3)
 	s.Must(newZone(t, record.OpZoneCreate, "z.test.", 5))
 	s.Must(storetest.Add(t, "one.z.test. 60 A 192.0.2.1")...)
 	s.Must(deleteZone("z.test."))

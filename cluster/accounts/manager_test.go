@@ -17,7 +17,7 @@ import (
 
 func newTestManager(t *testing.T) *Manager {
 	t.Helper()
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	store := &tokens.Store{
 		View: func() tokens.Reader { return s.View() },
 		Propose: func(_ context.Context, changes []record.Change) ([]record.Result, error) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
@@ -16,7 +17,7 @@ import (
 
 // competingWriter changes the zone just before a load of it ends.
 type competingWriter struct {
-	*storeProposer
+	*zonetest.Proposer
 	remaining int // number of changes left
 }
 
@@ -30,20 +31,19 @@ func (r *competingWriter) Propose(ctx context.Context, changes []record.Change) 
 			TTL:   60,
 			Data:  [][]byte{{192, 0, 2, 1}},
 		}
-		if _, err := r.storeProposer.Propose(ctx, []record.Change{{Ops: []record.Op{op}}}); err != nil {
+		if _, err := r.Proposer.Propose(ctx, []record.Change{{Ops: []record.Op{op}}}); err != nil {
 			return nil, err
 		}
 	}
-	return r.storeProposer.Propose(ctx, changes)
+	return r.Proposer.Propose(ctx, changes)
 }
 
 // A change applied as a load is refused if the zone has changed in the meantime. With another ID,
 // it is applied to the new version.
 func TestApplyAsLoadDetectsConcurrentChanges(t *testing.T) {
-	r := &competingWriter{storeProposer: newStoreProposer(t), remaining: 1}
-	r.level = 4
-	loadZone(t, r.storeProposer, "a.test", smallZone)
-	s, err := New(Options{Proposer: r, Reader: func() operator.Reader { return r.store.View() }})
+	r := &competingWriter{Proposer: zonetest.NewProposer(t), remaining: 1}
+	loadZone(t, r.Proposer, "a.test", smallZone)
+	s, err := New(Options{Proposer: r, Reader: func() operator.Reader { return r.View() }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func TestApplyAsLoadDetectsConcurrentChanges(t *testing.T) {
 		if err != nil || LostRace(&c, res) != overtaken || overtaken != (res.Status == record.Refused) {
 			t.Fatalf("attempt %d: %+v, %v", try, res, err)
 		}
-		v := r.store.View()
+		v := r.View()
 		defer v.Close()
 		z, _ := v.FindZone(record.MustName("a.test."))
 		if applied := v.Get(z.ID, mine.Key(), record.TypeA) != nil; applied == overtaken || v.Get(z.ID, theirs.Key(), record.TypeA) == nil {
@@ -71,10 +71,9 @@ func TestApplyAsLoadDetectsConcurrentChanges(t *testing.T) {
 // A change applied as a load can finish an unconfirmed change at the same time. It contains its
 // author once, even if it is proposed again.
 func TestApplyAsLoadKeepsConfirmation(t *testing.T) {
-	d := newStoreProposer(t)
-	d.level = 5
+	d := zonetest.NewProposer(t)
 	loadZone(t, d, "a.test", smallZone)
-	s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.store.View() }})
+	s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.View() }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +88,7 @@ func TestApplyAsLoadKeepsConfirmation(t *testing.T) {
 			t.Fatalf("%+v, %v; the author is %q", res, err, changes[0].By)
 		}
 	}
-	v := d.store.View()
+	v := d.View()
 	open := history.OpenTrials(v)
 	plan, err := (&history.Restorer{View: v, SettingName: zoneconfig.SettingKey}).UndoTrial(&open[0])
 	undo := plan.Change
@@ -101,7 +100,7 @@ func TestApplyAsLoadKeepsConfirmation(t *testing.T) {
 	if err != nil || res.Status != record.OK {
 		t.Fatalf("DoWhole = %+v, %v; want OK", res, err)
 	}
-	v = d.store.View()
+	v = d.View()
 	defer v.Close()
 	z, _ := v.FindZone(record.MustName("a.test."))
 	if remaining := history.OpenTrials(v); len(remaining) > 0 || v.Get(z.ID, add.Owner.Key(), record.TypeA) != nil {
@@ -110,8 +109,8 @@ func TestApplyAsLoadKeepsConfirmation(t *testing.T) {
 }
 
 // zoneContent returns the records, comments and disabled records of a zone without its serial.
-func zoneContent(d *storeProposer, apex record.Name) string {
-	v := d.store.View()
+func zoneContent(d *zonetest.Proposer, apex record.Name) string {
+	v := d.View()
 	defer v.Close()
 	z, _ := v.FindZone(apex)
 	var b strings.Builder
@@ -137,13 +136,12 @@ func TestApplyAsLoadEqualsDo(t *testing.T) {
 	kinds := []record.OpKind{record.OpAdd, record.OpRemove, record.OpReplaceRRset, record.OpRemoveRRset, record.OpRemoveName, record.OpNote}
 	for seed := range uint64(12) {
 		r := rand.New(rand.NewPCG(seed, 4))
-		direct := newStoreProposer(t)
-		loaded := newStoreProposer(t)
-		for _, d := range []*storeProposer{direct, loaded} {
-			d.level = 4
+		direct := zonetest.NewProposer(t)
+		loaded := zonetest.NewProposer(t)
+		for _, d := range []*zonetest.Proposer{direct, loaded} {
 			loadZone(t, d, "a.test", smallZone)
 		}
-		s, err := New(Options{Proposer: loaded, Reader: func() operator.Reader { return loaded.store.View() }})
+		s, err := New(Options{Proposer: loaded, Reader: func() operator.Reader { return loaded.View() }})
 		if err != nil {
 			t.Fatal(err)
 		}

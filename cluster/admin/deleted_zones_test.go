@@ -40,17 +40,16 @@ func TestDeletedZoneErrorsAndHistory(t *testing.T) {
 		}
 		return got
 	}
-	must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 4}}})
 	must(record.Op{Kind: record.OpZoneDelete, Owner: apex})
 
-	const want = "the zone example.org. was deleted at 1970-01-01T00:00:00Z; to restore it, run: eider zone undelete example.org."
+	const want = "the zone example.org. was deleted at 1970-01-01T00:00:03Z; to restore it, run: eider zone undelete example.org."
 	for _, line := range []string{"ADD: www.example.org A 192.0.2.1", "SET: a.b.example.org A 192.0.2.1", "REMOVE: www.example.org"} {
 		if got := sendLines(t, s, line+"\n"); got[0] != "REFUSED: "+want {
 			t.Errorf("%s: got %q", line, got[0])
 		}
 	}
 	got := sendLines(t, s, "ADD: www.example.net A 192.0.2.1\n")
-	if !strings.Contains(got[0], "create its zone first: eider zone create example.net.") {
+	if !strings.Contains(got[0], "create the zone first: eider zone create example.net.") {
 		t.Errorf("a zone that never existed: %q", got[0])
 	}
 	if _, err := c.History(t.Context(), apex, 0, func(history.ChangeEntry) error { return nil }); err == nil || err.Error() != want {
@@ -60,11 +59,12 @@ func TestDeletedZoneErrorsAndHistory(t *testing.T) {
 	if err == nil || err.Error() != want {
 		t.Errorf("records: %v", err)
 	}
-	if got := strings.Join(changes(), "|"); got != "3 deleted=true again=false|3 deleted=true again=false" {
+	const deletionAndCreation = "3 deleted=true again=false|2 deleted=false again=false"
+	if got := strings.Join(changes(), "|"); got != deletionAndCreation+"|"+deletionAndCreation {
 		t.Errorf("changes while it is deleted: %s", got)
 	}
 	must(record.Op{Kind: record.OpZoneUndelete, Owner: apex})
-	if got := changes(); !strings.HasSuffix(got[0], " deleted=false again=true") || got[0] != got[2] {
+	if got := changes(); !strings.HasSuffix(got[0], " deleted=false again=true") || got[0] != got[3] {
 		t.Errorf("changes after it was restored: %q", got)
 	}
 	var first history.ChangeEntry

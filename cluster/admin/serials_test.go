@@ -48,11 +48,6 @@ func TestRollbackOverLoads(t *testing.T) {
 		seed := tt.seed
 		d, c := newStoreClient(t)
 		apex := record.MustName("z.test")
-		_, err := d.Propose(t.Context(),
-			[]record.Change{{Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 4}}}}}})
-		if err != nil {
-			t.Fatal(err)
-		}
 		if journal != "" {
 			ops, err := zoneconfig.ParseSettings(apex, []string{journal})
 			if err != nil {

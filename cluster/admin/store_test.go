@@ -2,14 +2,12 @@ package admin
 
 import (
 	"bytes"
-	"context"
 	"fmt"
-	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
@@ -19,59 +17,18 @@ import (
 
 var _ operator.Reader = (*store.View)(nil)
 
-// storeProposer applies changes directly to a store, without a cluster.
-type storeProposer struct {
-	mu    sync.Mutex
-	store *store.Store
-	index uint64
-	level uint16 // minimum level of entries
-}
-
-func newStoreProposer(t testing.TB) *storeProposer {
-	t.Helper()
-	st, err := store.Open(filepath.Join(t.TempDir(), "store.db"), store.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := st.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	if err := st.Load(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	return &storeProposer{store: st}
-}
-
-func (d *storeProposer) Propose(_ context.Context, changes []record.Change) ([]record.Result, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.index++
-	e := store.Entry{Index: d.index, Term: 1, Time: 1, Level: d.level}
-	for _, c := range changes {
-		c, _ = c.AtLevel(max(d.level, 2)) // with its author
-		b, err := c.AppendBinary(nil)
-		if err != nil {
-			return nil, err
-		}
-		e.Changes, e.Level = append(e.Changes, b), max(e.Level, record.Level(b))
-	}
-	return d.store.Apply([]store.Entry{e})[0], nil
-}
-
 // Loading the dump of a zone into another store results in the same dump.
 func TestLoadDumpLoad(t *testing.T) {
-	source := newStoreProposer(t)
-	target := newStoreProposer(t)
+	source := zonetest.NewProposer(t)
+	target := zonetest.NewProposer(t)
 	var text strings.Builder
 	for i := range 3000 {
 		fmt.Fprintf(&text, "n%d 60 A 10.0.%d.%d\n", i, i>>8, i&255)
 	}
 	loadZone(t, source, "big.test", smallZone+text.String())
-	dumpOf := func(d *storeProposer) string {
+	dumpOf := func(d *zonetest.Proposer) string {
 		t.Helper()
-		s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.store.View() }})
+		s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.View() }})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -96,9 +53,9 @@ func TestLoadDumpLoad(t *testing.T) {
 }
 
 // newStoreServer returns a Server on a new store with the zone example.org.
-func newStoreServer(t testing.TB, change ...func(*Options)) (*Server, *storeProposer) {
+func newStoreServer(t testing.TB, change ...func(*Options)) (*Server, *zonetest.Proposer) {
 	t.Helper()
-	d := newStoreProposer(t)
+	d := zonetest.NewProposer(t)
 	apex := record.MustName("example.org")
 	data, err := zoneconfig.DefaultZoneData(apex)
 	if err != nil {
@@ -108,7 +65,7 @@ func newStoreServer(t testing.TB, change ...func(*Options)) (*Server, *storeProp
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := Options{Proposer: d, Reader: func() operator.Reader { return d.store.View() }}
+	o := Options{Proposer: d, Reader: func() operator.Reader { return d.View() }}
 	for _, c := range change {
 		c(&o)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -26,13 +27,12 @@ func TestManualUndoRestoresTheZonesThatWereNotDeleted(t *testing.T) {
 
 func checkUndoWithDeletedZone(t *testing.T, records int, isManual bool) {
 	t.Helper()
-	d := newStoreProposer(t)
+	d := zonetest.NewProposer(t)
 	reads := 0
-	d.level = record.UndoLevel
 	loadZone(t, d, "a.test", smallZone)
 	loadZone(t, d, "b.test", smallZone)
 	s, err := New(Options{
-		Proposer: d, Reader: func() operator.Reader { return d.store.View() },
+		Proposer: d, Reader: func() operator.Reader { return d.View() },
 		ReadIndex: func(context.Context) (uint64, error) { reads++; return 0, nil },
 	})
 	if err != nil {
@@ -59,7 +59,7 @@ func checkUndoWithDeletedZone(t *testing.T, records int, isManual bool) {
 	apply(append(ops, record.Confirm(time.Minute))...)
 	apply(record.Op{Kind: record.OpZoneDelete, Owner: record.MustName("b.test.")})
 	if isManual {
-		view := d.store.View()
+		view := d.View()
 		defer view.Close()
 		res, left, err := s.UndoTrialWithOmissions(t.Context(), operator.Caller{Who: "user ann"}, history.OpenTrials(view)[0].ID)
 		if err != nil || res.Status != record.OK || strings.Join(left.NotUndone, ", ") != "the zone b.test." {
@@ -78,7 +78,7 @@ func checkUndoWithDeletedZone(t *testing.T, records int, isManual bool) {
 	}
 	apply(record.Op{Kind: record.OpZoneUndelete, Owner: record.MustName("b.test.")})
 	expire(1)
-	view := d.store.View()
+	view := d.View()
 	defer view.Close()
 	if partly := history.PartlyUndoneTrials(view); len(partly) > 0 {
 		t.Errorf("reported as not undone: %s", partly[0].Remains)

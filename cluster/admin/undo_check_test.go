@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -15,8 +16,7 @@ import (
 )
 
 func TestUndoLeavesPoolAloneThatIsNoLongerAllowed(t *testing.T) {
-	d := newStoreProposer(t)
-	d.level = 5
+	d := zonetest.NewProposer(t)
 	loadZone(t, d, "a.test", smallZone)
 	refusePools := func(ctx context.Context, _ func() *store.View, apply operator.Proposer, list []record.Change) ([]record.Result, error) {
 		if slices.ContainsFunc(list[0].Ops, func(op record.Op) bool { return op.Type == record.TypePool }) {
@@ -24,7 +24,7 @@ func TestUndoLeavesPoolAloneThatIsNoLongerAllowed(t *testing.T) {
 		}
 		return apply.Propose(ctx, list)
 	}
-	s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.store.View() }, DryRun: refusePools})
+	s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.View() }, DryRun: refusePools})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +36,7 @@ func TestUndoLeavesPoolAloneThatIsNoLongerAllowed(t *testing.T) {
 			t.Fatalf("Do = %+v, %v; want OK", res, err)
 		}
 	}
-	v := d.store.View()
+	v := d.View()
 	id := history.OpenTrials(v)[0].ID
 	v.Close()
 	res, err := s.UndoTrial(t.Context(), operator.Caller{Who: "ann"}, id)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
@@ -18,10 +19,15 @@ import (
 )
 
 // newStoreClient returns a client of a server on a real store with the zone z.test.
-func newStoreClient(t *testing.T) (*storeProposer, *client.Client) {
+func newStoreClient(t *testing.T) (*zonetest.Proposer, *client.Client) {
 	t.Helper()
-	d := newStoreProposer(t)
-	s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.store.View() }})
+	return newStoreClientAt(t, record.LatestLevel())
+}
+
+func newStoreClientAt(t *testing.T, level uint16) (*zonetest.Proposer, *client.Client) {
+	t.Helper()
+	d := zonetest.NewProposerAt(t, level)
+	s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.View() }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,9 +64,9 @@ func applyOps(t *testing.T, c *client.Client, ops ...record.Op) record.Result {
 }
 
 // zoneText returns the serial of z.test and its content without the serial.
-func zoneText(t *testing.T, d *storeProposer) (serial uint32, text string) {
+func zoneText(t *testing.T, d *zonetest.Proposer) (serial uint32, text string) {
 	t.Helper()
-	v := d.store.View()
+	v := d.View()
 	defer v.Close()
 	z, ok := v.FindZone(record.MustName("z.test"))
 	if !ok {
@@ -273,42 +279,54 @@ func TestHistoryByHTTP(t *testing.T) {
 
 // racingProposer makes another change before each proposal.
 type racingProposer struct {
-	*storeProposer
+	*zonetest.Proposer
 	competing record.Change
 }
 
 func (r *racingProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	if _, err := r.storeProposer.Propose(ctx, []record.Change{r.competing}); err != nil {
+	if _, err := r.Proposer.Propose(ctx, []record.Change{r.competing}); err != nil {
 		return nil, err
 	}
-	return r.storeProposer.Propose(ctx, changes)
+	return r.Proposer.Propose(ctx, changes)
 }
 
-// A rollback is refused if the zone has changed since it was created. Nothing is reverted.
+// A rollback never reverts a change that it has not seen.
 func TestRollbackDetectsConcurrentChanges(t *testing.T) {
-	d, c := newStoreClient(t)
-	first, _ := zoneText(t, d)
-	applyOps(t, c, parseOp(t, record.OpAdd, 0, "a.z.test. 60 A 192.0.2.1"))
-	s, err := New(Options{
-		Proposer: &racingProposer{d, record.Change{Ops: []record.Op{parseOp(t, record.OpAdd, 0, "between.z.test. 60 A 192.0.2.1")}}},
-		Reader:   func() operator.Reader { return d.store.View() },
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
-	path := socketPath(t)
-	if _, err := s.Listen(path); err != nil {
-		t.Fatal(err)
-	}
-	racing := client.New(path)
-	defer racing.Close()
-	_, err = racing.Rollback(t.Context(), record.MustName("z.test"), first)
-	if err == nil || !strings.Contains(err.Error(), "has serial") {
-		t.Errorf("got %v", err)
-	}
-	if _, text := zoneText(t, d); !strings.Contains(text, "between.z.test.") || !strings.Contains(text, "a.z.test.") {
-		t.Errorf("the zone now:\n%s", text)
+	for _, tt := range []struct {
+		rule      string
+		level     uint16
+		isRefused bool
+	}{
+		{"a change of another name is no conflict", record.LatestLevel(), false},
+		{"at earlier levels, every new serial is a conflict", record.AttributesLevel - 1, true},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			d, c := newStoreClientAt(t, tt.level)
+			first, _ := zoneText(t, d)
+			applyOps(t, c, parseOp(t, record.OpAdd, 0, "a.z.test. 60 A 192.0.2.1"))
+			s, err := New(Options{
+				Proposer: &racingProposer{d, record.Change{Ops: []record.Op{parseOp(t, record.OpAdd, 0, "between.z.test. 60 A 192.0.2.1")}}},
+				Reader:   func() operator.Reader { return d.View() },
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer s.Close()
+			path := socketPath(t)
+			if _, err := s.Listen(path); err != nil {
+				t.Fatal(err)
+			}
+			racing := client.New(path)
+			defer racing.Close()
+			_, err = racing.Rollback(t.Context(), record.MustName("z.test"), first)
+			if (err != nil) != tt.isRefused || (err != nil && !strings.Contains(err.Error(), "has serial")) {
+				t.Errorf("got %v", err)
+			}
+			_, text := zoneText(t, d)
+			if !strings.Contains(text, "between.z.test.") || strings.Contains(text, "a.z.test.") != tt.isRefused {
+				t.Errorf("the zone now:\n%s", text)
+			}
+		})
 	}
 }
 

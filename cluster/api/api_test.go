@@ -26,7 +26,7 @@ func newRequest(method, path, body string) *http.Request {
 
 // Lists above the limit of a change are rejected before they use much memory.
 func TestOversizedListsAreRejected(t *testing.T) {
-	s := New(Options{Door: &storeBackend{store: storetest.Open(t)}})
+	s := New(Options{Door: &storeBackend{store: storetest.New(t)}})
 	long := "[" + strings.Repeat("{},", record.MaxOps) + "{}]"
 	for _, tt := range [][3]string{
 		{"POST", "/eider/v1/changes", `{"ops":` + long + `}`},
@@ -46,7 +46,7 @@ func TestOversizedListsAreRejected(t *testing.T) {
 
 // Responses are not cached, and browsers do not interpret their content.
 func TestResponsesAreNotCachedOrSniffed(t *testing.T) {
-	s := New(Options{Door: &storeBackend{store: storetest.Open(t)}})
+	s := New(Options{Door: &storeBackend{store: storetest.New(t)}})
 	for _, path := range []string{"/api", "/api/v1/servers/localhost/zones", "/api/v1/servers/localhost/zones/none", "/eider/v1/none"} {
 		w := httptest.NewRecorder()
 		s.ServeHTTP(w, newRequest("GET", path, ""))
@@ -84,7 +84,7 @@ func (d *revokingBackend) Cluster(context.Context) monitor.ClusterStatus {
 // The event stream ends when the token of its client is removed.
 func TestWatchEndsWhenTokenIsRemoved(t *testing.T) {
 	t.Parallel()
-	s := New(Options{Door: &revokingBackend{storeBackend: &storeBackend{store: storetest.Open(t)}}})
+	s := New(Options{Door: &revokingBackend{storeBackend: &storeBackend{store: storetest.New(t)}}})
 	w := httptest.NewRecorder()
 	s.ServeHTTP(w, newRequest("GET", "/eider/v1/watch", ""))
 	if n := strings.Count(w.Body.String(), "event: nodes"); w.Code != http.StatusOK || n > 3 {

@@ -77,7 +77,7 @@ func TestMissingZoneDuringElection(t *testing.T) {
 		{"a change fails without a leader", "PATCH", false, http.StatusServiceUnavailable},
 		{"a change waits for the leader", "PATCH", true, http.StatusNoContent},
 	} {
-		s := New(Options{Door: electionBackend{&storeBackend{store: storetest.Open(t)}, tt.elected}})
+		s := New(Options{Door: electionBackend{&storeBackend{store: storetest.New(t)}, tt.elected}})
 		r := httptest.NewRequest(tt.method, "http://127.0.0.1/api/v1/servers/localhost/zones/example.org.",
 			strings.NewReader(`{"rrsets":[{"name":"a.example.org.","type":"A","ttl":60,"changetype":"REPLACE","records":[`+
 				`{"content":"192.0.2.1"}]}]}`))
@@ -168,8 +168,7 @@ func FuzzBodies(f *testing.F) {
 	const zones = "/api/v1/servers/localhost/zones"
 	const path = zones + "/example.org."
 	f.Fuzz(func(t *testing.T, patch bool, body []byte) {
-		backend.store = storetest.Open(t)
-		backend.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, commentsLevel}}})
+		backend.store = storetest.New(t)
 		if status, text, _ := send("POST", zones, `{"name":"example.org.","nameservers":["ns."],"rrsets":[`+
 			`{"name":"old.example.org.","type":"A","ttl":60,"records":[{"content":"192.0.2.7"}]}]}`); status != http.StatusCreated {
 			t.Fatalf("create the zone: %d %s", status, text)

@@ -50,7 +50,7 @@ func TestOnlyListedProxiesNameTheirClient(t *testing.T) {
 }
 
 func TestStalledUploadsBlockNoOtherRequest(t *testing.T) {
-	s := New(Options{Door: &storeBackend{store: storetest.Open(t)}})
+	s := New(Options{Door: &storeBackend{store: storetest.New(t)}})
 	synctest.Test(t, func(t *testing.T) {
 		ctx := fairshare.WithOrigin(t.Context(), fairshare.Origin{IsProxy: true})
 		admit := func(token, start string, rest io.Reader) error {

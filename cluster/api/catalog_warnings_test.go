@@ -20,7 +20,7 @@ func (b warningBackend) Do(ctx context.Context, caller operator.Caller, change r
 }
 
 func TestPowerDNSClientGetsTheWarningsOfACatalogMember(t *testing.T) {
-	n := newCurrentLevelNode(t)
+	n := newLaggingNode(t)
 	n.sendLocal("", `POST changes {"ops":[{"do":"create-zone","name":"catalog.test.","settings":{"catalog":"producer"}}]}`, 200)
 	w := httptest.NewRecorder()
 	r := newRequest("PUT", "/api/v1/servers/localhost/zones/example.org.", `{"catalog":"catalog.test."}`)
@@ -32,7 +32,7 @@ func TestPowerDNSClientGetsTheWarningsOfACatalogMember(t *testing.T) {
 }
 
 func TestPowerDNSClientGetsTheWarningsOfADeletion(t *testing.T) {
-	n := newCurrentLevelNode(t)
+	n := newLaggingNode(t)
 	w := httptest.NewRecorder()
 	r := newRequest("DELETE", "/api/v1/servers/localhost/zones/example.org.", "")
 	r.Header.Set("X-API-Key", n.addToken())

@@ -10,7 +10,7 @@ import (
 
 // Misspelled or unsupported input is rejected instead of being ignored, and nothing is changed.
 func TestUnknownInputIsRejected(t *testing.T) {
-	backend := &storeBackend{store: storetest.Open(t)}
+	backend := &storeBackend{store: storetest.New(t)}
 	backend.store.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\na 60 A 192.0.2.1\na 60 A 192.0.2.2\n")
 	s := New(Options{Door: backend})
 	const (
@@ -119,7 +119,7 @@ func TestRemovalAcceptsTheTTLOfItsRRset(t *testing.T) {
 			`{"do":"delete",` + rrset + `"ttl":60},{"do":"add",` + rrset + `"ttl":90,"records":["192.0.2.3"]}`, `"records":["192.0.2.3"]`,
 		},
 	} {
-		backend := &storeBackend{store: storetest.Open(t)}
+		backend := &storeBackend{store: storetest.New(t)}
 		backend.store.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\na 60 A 192.0.2.1\na 60 A 192.0.2.2\n")
 		s := New(Options{Door: backend})
 		for range 2 {

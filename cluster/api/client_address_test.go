@@ -13,7 +13,7 @@ import (
 // serverBehindProxies has 127.0.0.1 and 10.0.0.1 in http_proxy_from, and 127.0.0.2 in proxy_from.
 func serverBehindProxies(t *testing.T, external string) *Server {
 	return New(Options{
-		Door:     &storeBackend{store: storetest.Open(t)},
+		Door:     &storeBackend{store: storetest.New(t)},
 		External: func() string { return external },
 		Proxies:  func() []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix("127.0.0.2/32")} },
 		HTTPProxies: func() []netip.Prefix {

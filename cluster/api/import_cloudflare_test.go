@@ -28,7 +28,7 @@ func TestImportWarnsAboutCloudflareOrConverts(t *testing.T) {
 		{"the CNAME at the apex is converted", "cloudflare=1", exported + cname, `"OK"`, `"ALIAS"`},
 		{"other CNAME records stay", "cloudflare=1", exported + "www 1 CNAME ns1\n", `"OK"`, `"CNAME"`},
 	} {
-		st := storetest.Open(t)
+		st := storetest.New(t)
 		st.LoadText("$ORIGIN a.test.\n@ 60 SOA ns1 h 1 2 3 4 5\n@ 60 NS ns1\nns1 60 A 192.0.2.1\n")
 		s := New(Options{Door: &concurrentBackend{storeBackend: &storeBackend{store: st}}})
 

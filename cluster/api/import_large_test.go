@@ -22,7 +22,7 @@ func TestExtendedLargeImport(t *testing.T) {
 		fmt.Fprintf(&records, "n%d A 10.%d.%d.%d\n@ TXT \"%d\"\n", i, i>>16, i>>8&255, i&255, i%9)
 	}
 	all := head + "@ NS ns.\n" + records.String()
-	st := storetest.Open(t)
+	st := storetest.New(t)
 	s := New(Options{Door: &concurrentBackend{&storeBackend{store: st}, 0}})
 	for _, tt := range []struct {
 		rule, text string

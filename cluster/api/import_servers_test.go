@@ -28,7 +28,7 @@ func TestImportWarnsOrKeepsNameServers(t *testing.T) {
 		{"invalid list", "ns=192.0.2.7", "", `"field":"ns"`, "192.0.2.1", "elsewhere"},
 		{"signatures would break", "keep_ns=1", signature, "signatures", "192.0.2.1", "elsewhere"},
 	} {
-		st := storetest.Open(t)
+		st := storetest.New(t)
 		st.LoadText("$ORIGIN a.test.\n@ 60 SOA ns1 h 1 2 3 4 5\n@ 60 NS ns1\nns1 60 A 192.0.2.1\n")
 		s := New(Options{Door: &concurrentBackend{storeBackend: &storeBackend{store: st}}})
 		got := responseTo(s, "POST", "zones/a.test./import?"+tt.query, file+tt.more)
@@ -45,7 +45,7 @@ func TestImportWarnsOrKeepsNameServers(t *testing.T) {
 }
 
 func TestInvalidValuesNameTheirField(t *testing.T) {
-	s := New(Options{Door: &storeBackend{store: storetest.Open(t)}})
+	s := New(Options{Door: &storeBackend{store: storetest.New(t)}})
 	const rule = `{"zone":"a.test","key":"k","allow":["update"],`
 	for _, tt := range []struct{ path, body, field string }{
 		{"rules", rule + `"owner":"exact:_acme-challenge"}`, "owner"},

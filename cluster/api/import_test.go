@@ -42,7 +42,7 @@ func TestImportDuringConcurrentChanges(t *testing.T) {
 		{"two concurrent changes", 2, "", 200},
 		{"If-Match with a concurrent change", 1, `"1"`, 412},
 	} {
-		st := storetest.Open(t)
+		st := storetest.New(t)
 		st.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
 		s := New(Options{Door: &concurrentBackend{&storeBackend{store: st}, tt.changes}})
 		for i := range 3 {
@@ -70,7 +70,7 @@ func TestImportDuringConcurrentChanges(t *testing.T) {
 // The apex of the root zone has an empty sort key.
 func TestMergeAtTheApexOfTheRootZone(t *testing.T) {
 	t.Parallel()
-	st := storetest.Open(t)
+	st := storetest.New(t)
 	st.LoadText("$ORIGIN .\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\nns 60 A 192.0.2.1\nwww 60 CNAME ns.\n")
 	s := New(Options{Door: &concurrentBackend{storeBackend: &storeBackend{store: st}}})
 

@@ -10,7 +10,7 @@ import (
 )
 
 func TestReassignmentContinuesAtItsPosition(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	const hosts = 2000
 	for _, apex := range []string{"a.test.", "b.test."} {
 		var text strings.Builder

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
 
@@ -39,7 +40,7 @@ func describeParsed(t *testing.T, s *Server, body parseBody) string {
 }
 
 func TestTypedRecords(t *testing.T) {
-	s := New(Options{Door: &storeBackend{store: storetest.Open(t)}})
+	s := New(Options{Door: &storeBackend{store: storetest.New(t)}})
 	form := func(name, typ, data string) parseBody {
 		return parseBody{Zone: "a.test", Records: []fieldsBody{{Name: name, Type: typ, Data: data}}}
 	}
@@ -103,7 +104,7 @@ func TestTypedRecords(t *testing.T) {
 }
 
 func TestOnlyLikelyMistakesInNamesAreReported(t *testing.T) {
-	a := newTestAPI(t, 7)
+	a := newTestAPI(t, record.LatestLevel())
 	for _, tt := range []struct{ zone, name, want string }{
 		{"other.example", "www.example.com", "is not in this zone"},
 		{"other.example", "www.Shop.Example", "is not in this zone"},
@@ -119,7 +120,7 @@ func TestOnlyLikelyMistakesInNamesAreReported(t *testing.T) {
 
 func TestZoneOfFile(t *testing.T) {
 	const soa = " 60 SOA ns. h. 1 2 3 4 5\n"
-	a := newTestAPI(t, 7)
+	a := newTestAPI(t, record.LatestLevel())
 	for _, tt := range []struct{ name, text, want string }{
 		{"", "$ORIGIN b.test.\n@" + soa, `"zones":[{"name":"b.test."`},
 		{"c.test.zone", "; $ORIGIN d.test.\nb.test." + soa + "www A cut", `"zones":[{"name":"b.test."`},
@@ -131,7 +132,7 @@ func TestZoneOfFile(t *testing.T) {
 }
 
 func TestErrorsNameTheirField(t *testing.T) {
-	a := newTestAPI(t, 7)
+	a := newTestAPI(t, record.LatestLevel())
 	a.expect(a.send("GET", "/explain?name=a.test&from=x", ""), `"error":"from: invalid`, `"message":"invalid address`, `"field":"from"`)
 	a.send("POST", "/views", `{"name":"one","prefixes":["10.0.0.0/8"],"countries":["AS"],"continents":["EU"]}`)
 	for field, value := range map[string]string{"prefixes": "10.0.0.0/8", "countries": "AS", "continents": "EU"} {

@@ -13,8 +13,7 @@ import (
 // Records are returned in the text form that the client sent, as long as their data is unchanged.
 // Comments stay.
 func TestOriginalTextIsPreserved(t *testing.T) {
-	backend := &storeBackend{store: storetest.Open(t)}
-	backend.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, commentsLevel}}})
+	backend := &storeBackend{store: storetest.New(t)}
 	backend.store.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
 	s := New(Options{Door: backend})
 	const path = "/api/v1/servers/localhost/zones/example.org."
@@ -87,7 +86,7 @@ func TestOriginalTextIsPreserved(t *testing.T) {
 
 // Records that only PowerDNS would reject are accepted with a warning.
 func TestPowerDNSIncompatibilityWarning(t *testing.T) {
-	backend := &storeBackend{store: storetest.Open(t)}
+	backend := &storeBackend{store: storetest.New(t)}
 	backend.store.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
 	s := New(Options{Door: backend})
 	for content, want := range map[string]string{`0 issue \"\"`: "PowerDNS", `0 issue \";\"`: ""} {

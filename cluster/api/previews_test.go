@@ -3,6 +3,8 @@ package api
 import (
 	"strings"
 	"testing"
+
+	"github.com/eider-dns/eider/store/record"
 )
 
 func (a testAPI) preview(query, steps string) string {
@@ -50,7 +52,7 @@ func TestPreviewReportsConsequences(t *testing.T) {
 		{"an @ is no view", "", "", "", `{"do":"add","name":"intra@office.a.test.","type":"A",` + firstAddress + `}`, []string{"422 {"}},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			a := newTestAPI(t, 7)
+			a := newTestAPI(t, record.LatestLevel())
 			if tt.setup != "" {
 				a.change(tt.setupQuery, tt.setup)
 			}
@@ -69,7 +71,7 @@ func TestOverridesAreListedAndSeparate(t *testing.T) {
 	every := []string{`"owner":"git"`, `"owner":"dhcp"`, `"guard":"www A"`, `"guard":"removals`}
 	for _, tt := range []struct {
 		query string
-		level byte
+		level uint16
 		want  string
 	}{
 		{"", 7, `"override_required"`},
@@ -103,7 +105,7 @@ func TestOverridesAreListedAndSeparate(t *testing.T) {
 }
 
 func TestGuardsAllowNewLeasedRecords(t *testing.T) {
-	a := newTestAPI(t, 7)
+	a := newTestAPI(t, record.LatestLevel())
 	a.change("", `{"do":"set-zone","name":"a.test.","settings":{"guard":"www A"}}`)
 	a.change("", www("add", `"expires":"1h","records":["192.0.2.3"]`))
 	a.expect(a.preview("", www("add", `"expires":"1h",`+firstAddress)), "409 {", `"kind":"guard"`)
@@ -119,14 +121,14 @@ func TestImportOfTypedText(t *testing.T) {
 		{"a preview has all warnings", "a.test/import?mode=merge&dry_run=1", "@ TXT \"v=spf1 +all\"\n", "lets anyone send"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			a := newTestAPI(t, 7)
+			a := newTestAPI(t, record.LatestLevel())
 			a.expect(a.send("POST", "/zones/"+tt.path, tt.file), tt.want)
 		})
 	}
 }
 
 func TestImportListsOverrides(t *testing.T) {
-	a := newTestAPI(t, 7)
+	a := newTestAPI(t, record.LatestLevel())
 	a.change("owner=git", www("add", firstAddress))
 	a.change("", `{"do":"set-zone","name":"a.test.","settings":{"guard":"www A"}}`)
 	const file = "@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n"
@@ -136,7 +138,7 @@ func TestImportListsOverrides(t *testing.T) {
 }
 
 func TestCommentsOnGeneratedAddressesAreListed(t *testing.T) {
-	a := newTestAPI(t, 7)
+	a := newTestAPI(t, record.LatestLevel())
 	a.change("", `{"do":"add","name":"www.a.test.","type":"POOL","records":["192.0.2.9"]}`)
 	a.change("", www("comment", `"comments":["rack 8"]`))
 	for _, query := range []string{"", "&name=www.a.test.&type=A", "&q=rack"} {
@@ -145,7 +147,7 @@ func TestCommentsOnGeneratedAddressesAreListed(t *testing.T) {
 }
 
 func TestRemarkOmitsWhatOtherMembersDescribe(t *testing.T) {
-	a := newTestAPI(t, 7)
+	a := newTestAPI(t, record.LatestLevel())
 	a.change("", www("remove", firstAddress))
 	a.change("owner=git", `{"do":"add","name":"app.a.test.","type":"A",`+firstAddress+`}`)
 	a.expect(a.send("POST", "/zones/a.test/rollback?serial=1&dry_run=1", ""), `"other_owners":1`, "--force", `!"remark":"records of`)

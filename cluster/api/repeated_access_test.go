@@ -34,17 +34,9 @@ func (n *laggingNode) sendLocal(key, line string, want int) string {
 	return w.Body.String()
 }
 
-func newCurrentLevelNode(t *testing.T) *laggingNode {
-	n := newLaggingNode(t)
-	n.store.Apply(record.Change{
-		Level: record.Level9, Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.Level9}}}},
-	})
-	return n
-}
-
 func TestRepeatedAccessChangeIsAppliedOnce(t *testing.T) {
 	for _, lags := range []bool{false, true} {
-		n := newCurrentLevelNode(t)
+		n := newLaggingNode(t)
 		lists := func() (all string) {
 			for _, list := range []string{"rules", "tokens", "people", "templates"} {
 				all += n.sendLocal("", "GET "+list, 200)
@@ -90,7 +82,7 @@ func TestRepeatedAccessChangeIsAppliedOnce(t *testing.T) {
 }
 
 func TestRepetitionFindsItsResultAfterALostRace(t *testing.T) {
-	n := newCurrentLevelNode(t)
+	n := newLaggingNode(t)
 	before := n.snapshot()
 	n.sendLocal("", "POST rules "+queryRule, 201)
 	n.fallBack(before)
@@ -110,7 +102,7 @@ func TestRepeatedVariantCreationGetsTheFirstStatus(t *testing.T) {
 		{"name":"www.example.org.","type":"A","ttl":60,"records":[{"content":"10.0.0.1"}]}]}`
 	touch := record.TouchOp(record.MustName("example.org."))
 
-	n := newCurrentLevelNode(t)
+	n := newLaggingNode(t)
 	post := func(rule, key string, want int) {
 		t.Helper()
 		w := httptest.NewRecorder()
@@ -147,7 +139,7 @@ func TestRepeatedVariantCreationGetsTheFirstStatus(t *testing.T) {
 }
 
 func TestRemovalChecksTheExpectedRule(t *testing.T) {
-	n := newCurrentLevelNode(t)
+	n := newLaggingNode(t)
 	expect := "?expect=" + url.QueryEscape(n.sendLocal("", "POST rules "+transferRule, 201))
 	before := n.snapshot()
 	n.sendLocal("", "DELETE rules/1?expect=", 422)
@@ -161,7 +153,7 @@ func TestRemovalChecksTheExpectedRule(t *testing.T) {
 }
 
 func TestUnknownCredentialIsRefusedOnlyWithCurrentData(t *testing.T) {
-	n := newCurrentLevelNode(t)
+	n := newLaggingNode(t)
 	empty := n.snapshot()
 	old := n.addToken()
 	session := n.addUser()

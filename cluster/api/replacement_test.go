@@ -1,6 +1,10 @@
 package api
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/eider-dns/eider/store/record"
+)
 
 func TestReplacementMatchesWholeAddressesAndWords(t *testing.T) {
 	for _, tt := range []struct{ rule, old, new, text, want string }{
@@ -32,7 +36,7 @@ func TestReplacementMatchesWholeAddressesAndWords(t *testing.T) {
 }
 
 func TestParseReplacesInTypedRecords(t *testing.T) {
-	a := newTestAPI(t, 7)
+	a := newTestAPI(t, record.LatestLevel())
 	body := func(data, replace string) string {
 		return `{"records":[{"zone":"a.test.","name":"www","type":"A","data":"` + data + `"}],"replace":` + replace + `}`
 	}

@@ -60,7 +60,7 @@ func noError(t *testing.T, err error) {
 }
 
 func newLaggingNode(t *testing.T) *laggingNode {
-	n := &laggingNode{t: t, store: storetest.Open(t)}
+	n := &laggingNode{t: t, store: storetest.New(t)}
 	proposer := proposerFunc(func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 		return operator.ProposeAsCaller(ctx, operator.WithRequestIDs(n), operator.WithDefaultAuthor(ctx, changes))
 	})

@@ -36,10 +36,10 @@ func (a testAPI) undoAll(query string) string {
 func (a testAPI) recordsWithoutSOA() string { return a.send("GET", "/rrsets?type=A,TXT,NS", "") }
 
 // newTestAPIInTheTimeOfItsStore is newTestAPI with a clock at which deleted zones have not expired.
-func newTestAPIInTheTimeOfItsStore(t *testing.T, level byte) testAPI {
+func newTestAPIInTheTimeOfItsStore(t *testing.T, level uint16) testAPI {
 	s := loadTestZones(t, level)
 	server, err := admin.New(admin.Options{
-		Proposer: storeProposer{s, uint16(level)}, Reader: func() operator.Reader { return s.View() },
+		Proposer: s, Reader: func() operator.Reader { return s.View() },
 		Clock: func() time.Time { return time.Unix(100, 0) },
 	})
 	if err != nil {
@@ -68,7 +68,7 @@ func TestUndoOfManyChangesRestoresTheRecords(t *testing.T) {
 		{"a new zone", []string{`{"do":"create-zone","name":"new.a.test."}`, add("x.new", 1), add("y.new", 1)}},
 		{"a deleted zone", []string{add("x.sub", 1), add("y.sub", 1), `{"do":"delete-zone","name":"sub.a.test."}`}},
 	} {
-		for _, level := range []byte{record.Level10, record.BatchUndoLevel} {
+		for _, level := range []uint16{record.Level10, record.BatchUndoLevel} {
 			t.Run(fmt.Sprint(tt.rule, " at level ", level), func(t *testing.T) {
 				a := newTestAPIInTheTimeOfItsStore(t, level)
 				before := a.recordsWithoutSOA()
@@ -85,7 +85,7 @@ func TestUndoOfManyChangesRestoresTheRecords(t *testing.T) {
 }
 
 func TestUndoOfManyChangesOutlastsTheJournal(t *testing.T) {
-	for _, level := range []byte{record.Level10, record.BatchUndoLevel} {
+	for _, level := range []uint16{record.Level10, record.BatchUndoLevel} {
 		a := newTestAPI(t, level)
 		a.expect(a.send("PATCH", "/zones/a.test/settings", `{"journal":"count:6"}`), "200 {")
 		a.change("", addressStep("add", "dropped", 1))
@@ -101,8 +101,8 @@ func TestUndoOfManyChangesOutlastsTheJournal(t *testing.T) {
 }
 
 func TestUndoOfManyChangesKeepsThoseOfOthers(t *testing.T) {
-	s := loadTestZones(t, record.BatchUndoLevel)
-	a := newTestAPIOf(t, s, storeProposer{s, record.BatchUndoLevel})
+	s := loadTestZones(t, record.LatestLevel())
+	a := newTestAPIOf(t, s, s)
 	changeAs := func(author string, kind record.OpKind, label string) {
 		name, _ := record.ParseName(label + ".a.test.")
 		s.Apply(record.Change{By: author, Ops: []record.Op{{Kind: kind, Owner: name, Type: record.TypeA, Data: [][]byte{{10, 0, 0, 1}}}}})
@@ -126,8 +126,8 @@ func TestUndoOfManyChangesKeepsThoseOfOthers(t *testing.T) {
 }
 
 func TestListOfManyChangesCountsPartlyUndoneOnes(t *testing.T) {
-	s := loadTestZones(t, record.BatchUndoLevel)
-	a := newTestAPIOf(t, s, storeProposer{s, record.BatchUndoLevel})
+	s := loadTestZones(t, record.LatestLevel())
+	a := newTestAPIOf(t, s, s)
 	a.change("", addressStep("add", "x", 1)+","+addressStep("replace", "www", 9)+","+addressStep("add", "x.sub", 1))
 	name, _ := record.ParseName("www.a.test.")
 	s.Apply(record.Change{By: "test 2", Ops: []record.Op{record.ReplaceOp("", name, record.TypeA, 60, []byte{10, 0, 0, 1})}})
@@ -138,7 +138,7 @@ func TestListOfManyChangesCountsPartlyUndoneOnes(t *testing.T) {
 }
 
 func TestUndoOfManyChangesReportsDroppedParts(t *testing.T) {
-	a := newTestAPI(t, record.BatchUndoLevel)
+	a := newTestAPI(t, record.LatestLevel())
 	a.expect(a.send("PATCH", "/zones/a.test/settings", `{"journal":"count:1"}`), "200 {")
 	a.change("", addressStep("add", "x", 1)+","+addressStep("add", "x.sub", 1))
 	a.change("", addressStep("add", "y", 1))
@@ -163,7 +163,7 @@ func TestUndoOfManyChangesRestoresASecondaryZoneOnce(t *testing.T) {
 
 func TestUndoOfManyChangesInOneZoneNeedsFewUndos(t *testing.T) {
 	const count = 300
-	a := newTestAPI(t, record.BatchUndoLevel)
+	a := newTestAPI(t, record.LatestLevel())
 	for i := range count {
 		a.change("", addressStep("add", fmt.Sprint("h", i), 1))
 	}
@@ -198,9 +198,9 @@ func (p electingProposer) Propose(ctx context.Context, changes []record.Change) 
 }
 
 func TestUndoOfManyChangesContinuesAfterAnElection(t *testing.T) {
-	s := loadTestZones(t, record.BatchUndoLevel)
+	s := loadTestZones(t, record.LatestLevel())
 	undos := 0
-	a := newTestAPIOf(t, s, electingProposer{storeProposer{s, record.BatchUndoLevel}, &undos})
+	a := newTestAPIOf(t, s, electingProposer{s, &undos})
 	before := a.recordsWithoutSOA()
 	a.change("", addressStep("add", "x", 1))
 	a.change("", addressStep("add", "x.sub", 1))

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
@@ -21,44 +22,26 @@ type testAPI struct {
 	server *Server
 }
 
-func loadTestZones(t *testing.T, level byte) *storetest.Store {
-	s := storetest.Open(t)
-	s.Apply(record.Change{Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, level}}}}})
+func loadTestZones(t *testing.T, level uint16) *zonetest.Proposer {
+	s := zonetest.NewProposerAt(t, level)
 	const head = "@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n"
 	s.LoadText("$ORIGIN a.test.\n" + head + "www 60 A 192.0.2.1\nwww 60 A 192.0.2.2\nsub 60 NS ns.sub\nns.sub 60 A 192.0.2.53\n")
 	s.LoadText("$ORIGIN sub.a.test.\n" + head + "ns 60 A 192.0.2.53\n")
 	return s
 }
 
-func newTestAPI(t *testing.T, level byte) testAPI {
+func newTestAPI(t *testing.T, level uint16) testAPI {
 	s := loadTestZones(t, level)
-	return newTestAPIOf(t, s, storeProposer{s, uint16(level)})
+	return newTestAPIOf(t, s, s)
 }
 
-func newTestAPIOf(t *testing.T, s *storetest.Store, p operator.Proposer) testAPI {
+func newTestAPIOf(t *testing.T, s *zonetest.Proposer, p operator.Proposer) testAPI {
 	server, err := admin.New(admin.Options{Proposer: p, Reader: func() operator.Reader { return s.View() }})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = server.Close() })
 	return testAPI{t, New(Options{Door: userBackend{server}})}
-}
-
-// storeProposer applies changes like a cluster at a feature level.
-type storeProposer struct {
-	store *storetest.Store
-	level uint16
-}
-
-func (p storeProposer) Propose(_ context.Context, changes []record.Change) (results []record.Result, _ error) {
-	for _, c := range changes {
-		adapted, required := c.AtLevel(p.level)
-		if required > p.level {
-			return results, operator.ErrLevel
-		}
-		results = append(results, p.store.Apply(adapted)...)
-	}
-	return record.FormatReasons(results), nil
 }
 
 // userBackend treats every caller as a user with the role admin.
@@ -114,7 +97,7 @@ const firstAddress = `"records":["192.0.2.1"]`
 func TestVersionCoversAllThatWasSeen(t *testing.T) {
 	for _, tt := range []struct {
 		rule, query, other string
-		level              byte
+		level              uint16
 		status             string
 	}{
 		{"other RRsets", "", `{"do":"add","name":"www.a.test.","type":"TXT","records":["\"x\""]}`, 7, "200"},
@@ -147,7 +130,7 @@ func TestVersionCoversAllThatWasSeen(t *testing.T) {
 }
 
 func TestConditionsCoverSettings(t *testing.T) {
-	a := newTestAPI(t, 7)
+	a := newTestAPI(t, record.LatestLevel())
 	set := func(key, seen, value string) string {
 		return a.send("POST", "/changes", `{"ops":[{"do":"set-zone","name":"a.test.","settings":{"serial":"`+value+`"}}],`+
 			`"expect":[{"zone":"a.test.","settings":{"serial":"`+seen+`"}}]}`, "Idempotency-Key", key)
@@ -160,7 +143,7 @@ func TestConditionsCoverSettings(t *testing.T) {
 }
 
 func TestStepsNameTheirZone(t *testing.T) {
-	a := newTestAPI(t, 7)
+	a := newTestAPI(t, record.LatestLevel())
 	const glue = `"zone":"a.test.","name":"ns.sub.a.test.","type":"A"`
 	request := `{"ops":[{"do":"delete",` + glue + `}],"expect":[{` + glue + `,"records":["192.0.2.53"]}]}`
 	a.expect(a.send("POST", "/changes", request), "200 {")
@@ -187,7 +170,7 @@ func TestStepsChangeAttributes(t *testing.T) {
 		{"a lease is removed", []string{lease("1h"), lease("never")}, []string{"!expires"}},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			a := newTestAPI(t, 7)
+			a := newTestAPI(t, record.LatestLevel())
 			for _, step := range tt.steps {
 				a.change("", step)
 			}
@@ -203,7 +186,7 @@ func TestStepsChangeOnlyWhatTheyName(t *testing.T) {
 	add := www("add", firstAddress)
 	for _, tt := range []struct {
 		rule     string
-		level    byte
+		level    uint16
 		requests []request
 		status   string // of the last request
 		want     string // in the RRset afterwards
@@ -248,7 +231,7 @@ func TestDisabledRecordsShareTheTTLOfTheirRRset(t *testing.T) {
 		{"they get a later TTL", []string{disable, www("add", `"ttl":5,`+second), www("remove", second), enable}, `"ttl":5,`},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			a := newTestAPI(t, 7)
+			a := newTestAPI(t, record.LatestLevel())
 			for _, step := range tt.steps {
 				a.change("", step)
 			}
@@ -277,7 +260,7 @@ func TestUndoRestoresTheTTLOfDisabledRecords(t *testing.T) {
 		{"a later TTL stays", nil, []string{setTTL, disable}, removeSecond, 999},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			a := newTestAPI(t, 7)
+			a := newTestAPI(t, record.LatestLevel())
 			for _, step := range tt.before {
 				a.change("", step)
 			}
@@ -296,14 +279,14 @@ func TestUndoRestoresTheTTLOfDisabledRecords(t *testing.T) {
 }
 
 func TestMergeKeepsTheTTLOfDisabledRecords(t *testing.T) {
-	a := newTestAPI(t, 7)
+	a := newTestAPI(t, record.LatestLevel())
 	a.change("", www("disable", `"records":["192.0.2.1","192.0.2.2"]`))
 	a.expect(a.send("POST", "/zones/a.test/import?mode=merge", "www A 192.0.2.3\n"), "200 {")
 	a.expect(a.send("GET", "/zones/a.test/rrsets?name=www.a.test.", ""), `"ttl":60,"records":["192.0.2.3"]`)
 }
 
 func TestMergeGivesItsLeaseToExactlyItsRecords(t *testing.T) {
-	a := newTestAPI(t, 7)
+	a := newTestAPI(t, record.LatestLevel())
 	for _, address := range []string{"192.0.2.3", "192.0.2.1"} { // a new record with another TTL, and an existing one
 		a.expect(a.send("POST", "/zones/a.test/import?mode=merge&expires=1h", "www 5 A "+address+"\n"), "200 {")
 		got := a.send("GET", "/zones/a.test/rrsets?name=www.a.test.", "")
@@ -315,14 +298,14 @@ func TestMergeGivesItsLeaseToExactlyItsRecords(t *testing.T) {
 }
 
 func TestMergeReportsAReplacedCNAME(t *testing.T) {
-	a := newTestAPI(t, 7)
+	a := newTestAPI(t, record.LatestLevel())
 	a.expect(a.send("POST", "/zones/a.test/import?mode=merge", "c 77 CNAME old.test.\n"), "200 {")
 	a.expect(a.send("POST", "/zones/a.test/import?mode=merge", "c CNAME new.test.\n"), "this record replaces c.a.test. CNAME old.test.")
 	a.expect(a.send("GET", "/zones/a.test/rrsets?name=c.a.test.", ""), `"ttl":77,"records":["new.test."]`)
 }
 
 func TestAddingADisabledRecordReportsItsLease(t *testing.T) {
-	a := newTestAPI(t, 7)
+	a := newTestAPI(t, record.LatestLevel())
 	a.change("expires=1h", www("add", firstAddress))
 	a.change("", www("disable", firstAddress))
 	a.expect(a.send("POST", "/changes", `{"ops":[`+www("add", firstAddress)+`]}`), "keeps its lease")
@@ -330,28 +313,28 @@ func TestAddingADisabledRecordReportsItsLease(t *testing.T) {
 
 // racingProposer applies other ops before the first change.
 type racingProposer struct {
-	storeProposer
+	*zonetest.Proposer
 	first *[]record.Op
 }
 
 func (p racingProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	if len(*p.first) > 0 {
-		p.store.Must(*p.first...)
+		p.Must(*p.first...)
 		*p.first = nil
 	}
-	return p.storeProposer.Propose(ctx, changes)
+	return p.Proposer.Propose(ctx, changes)
 }
 
 func TestDisablingRevivesNoRemovedRecord(t *testing.T) {
-	s := loadTestZones(t, 7)
+	s := loadTestZones(t, record.LatestLevel())
 	removal := storetest.Remove(t, "www.a.test. 60 A 192.0.2.1")
-	a := newTestAPIOf(t, s, racingProposer{storeProposer{s, 7}, &removal})
+	a := newTestAPIOf(t, s, racingProposer{s, &removal})
 	a.expect(a.send("POST", "/changes", `{"ops":[`+www("disable", firstAddress)+`]}`), "422 {", "does not exist")
 	a.expect(a.send("GET", "/zones/a.test/rrsets?details=1", ""), "!192.0.2.1")
 }
 
 func TestSearchMatchesReadableForms(t *testing.T) {
-	a := newTestAPI(t, 7)
+	a := newTestAPI(t, record.LatestLevel())
 	a.change("", `{"do":"add","name":"café.a.test.","type":"TXT","records":["\"Köln\""]}`)
 	a.expect(a.send("GET", "/rrsets?q=caf%C3%A9", ""), "xn--caf-dma", "!readable")
 	a.expect(a.send("GET", "/rrsets?details=1&q=k%C3%B6ln", ""), `"readable_name":"café.a.test."`, `"readable_records":["\"Köln\""]`)
@@ -359,7 +342,7 @@ func TestSearchMatchesReadableForms(t *testing.T) {
 
 // An edit between the comparison of the version and the commit is a conflict, too.
 func TestStateMachineComparesDigests(t *testing.T) {
-	s := loadTestZones(t, 7)
+	s := loadTestZones(t, record.LatestLevel())
 	name := record.MustName("www.a.test.")
 	view := s.View()
 	defer view.Close()

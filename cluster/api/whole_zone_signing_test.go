@@ -57,7 +57,7 @@ func TestWholeZoneSigningDuringConcurrentChanges(t *testing.T) {
 		{"continuous concurrent changes", 6, "", []int{503, 200, 200}}, // a request makes five attempts
 		{"If-Match", 1, `"1"`, []int{412, 412}},
 	} {
-		st := storetest.Open(t)
+		st := storetest.New(t)
 		st.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
 		s := New(Options{Door: &signingLimitBackend{&storeBackend{store: st}, tt.others, map[record.RequestID]bool{}}})
 		for i, status := range tt.status {

@@ -31,7 +31,7 @@ func (v storeView) Observations(yield func(record.Subject, record.Observation) b
 // Measures how long nodes take to read changed pools and observations.
 func BenchmarkRead(b *testing.B) {
 	const names = 10_000
-	s := storetest.Open(b)
+	s := storetest.New(b)
 	var zone strings.Builder
 	zone.WriteString("example.org. 60 SOA ns. h. 1 1 1 1 1\nexample.org. 60 NS ns.\n")
 	for i := range names {

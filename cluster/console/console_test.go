@@ -34,9 +34,9 @@ func TestServe(t *testing.T) {
 	}{
 		{
 			"one response line per line", "ADD: a.example.com A 192.0.2.1\nADD: b.example.com A 192.0.2.1\n",
-			[]string{"OK index=2 zone=example.com. serial=2", "OK index=2 zone=example.com. serial=3"},
+			[]string{"OK index=3 zone=example.com. serial=2", "OK index=3 zone=example.com. serial=3"},
 		},
-		{"blank lines and comments get no response", "\n# x\n; y\n \t\nADD: a.example.com A 192.0.2.1\n\n", []string{"OK index=2"}},
+		{"blank lines and comments get no response", "\n# x\n; y\n \t\nADD: a.example.com A 192.0.2.1\n\n", []string{"OK index=3"}},
 		{
 			"an existing record is UNCHANGED", "ADD: a.example.com A 192.0.2.1\nADD: a.example.com A 192.0.2.1\n",
 			[]string{"OK", "UNCHANGED"},
@@ -52,7 +52,7 @@ func TestServe(t *testing.T) {
 		},
 		{
 			"a refusal by the state machine", "ADD: a.other.test A 192.0.2.1\n",
-			[]string{"REFUSED: no zone of the cluster holds a.other.test."},
+			[]string{"REFUSED: cannot change a.other.test.: no zone of the cluster contains the name"},
 		},
 		{
 			"an invalid line is an ERROR, and the next line is processed",
@@ -70,11 +70,11 @@ func TestServe(t *testing.T) {
 		{"the response to HELP is one line", "help\n", []string{"HELP: ADD: owner"}},
 		{
 			"STATUS reflects the preceding lines", "ADD: a.example.com A 192.0.2.1\nSTATUS\n",
-			[]string{"OK", "OK node=0 role=leader leader=0 term=3 applied=2"},
+			[]string{"OK", "OK node=0 role=leader leader=0 term=3 applied=3"},
 		},
 		{
 			"BEGIN and COMMIT make one change", "BEGIN\nADD: a.example.com A 192.0.2.1\nADD: b.example.com A 192.0.2.1\nCOMMIT\n",
-			[]string{"OK begun", "QUEUED ops=1", "QUEUED ops=2", "OK index=2 zone=example.com. serial=2"},
+			[]string{"OK begun", "QUEUED ops=1", "QUEUED ops=2", "OK index=3 zone=example.com. serial=2"},
 		},
 		{
 			"a transaction with an invalid line does nothing",
@@ -147,12 +147,13 @@ func TestServeProposesBatches(t *testing.T) {
 	if len(got) != lines {
 		t.Fatalf("%d responses, want %d", len(got), lines)
 	}
-	serial := 1
-	for i, pending := range got {
-		serial++
-		if want := fmt.Sprintf("serial=%d", serial); !strings.HasSuffix(pending, want) {
-			t.Fatalf("response %d is %q, want %s: wrong order", i, pending, want)
+	previous := 2
+	for i, response := range got {
+		var index, serial int
+		if _, err := fmt.Sscanf(response, "OK index=%d zone=example.com. serial=%d", &index, &serial); err != nil || serial < previous {
+			t.Fatalf("response %d is %q, want OK with a serial of at least %d", i, response, previous)
 		}
+		previous = serial
 	}
 	if len(d.proposals) > 2*lines/maxBatch {
 		t.Errorf("%d proposals for %d lines, want about %d", len(d.proposals), lines, lines/maxBatch)
@@ -230,15 +231,16 @@ func TestTransactionSizeLimit(t *testing.T) {
 func TestServeIDs(t *testing.T) {
 	ids := map[record.RequestID]bool{}
 	s, d := newStoreConsole(t, "example.com")
-	sendLines(t, s, strings.Repeat("ADD: a.example.com A 192.0.2.1\n", 100))
+	const lines = minBatchedLines - 1 // each is a change of its own
+	sendLines(t, s, strings.Repeat("ADD: a.example.com A 192.0.2.1\n", lines))
 	for _, c := range slices.Concat(d.proposals...) {
 		if c.ID == (record.RequestID{}) {
 			t.Error("a change has no ID")
 		}
 		ids[c.ID] = true
 	}
-	if len(ids) != 100 {
-		t.Errorf("%d IDs for 100 lines", len(ids))
+	if len(ids) != lines {
+		t.Errorf("%d IDs for %d lines", len(ids), lines)
 	}
 }
 
@@ -296,7 +298,7 @@ func FuzzServeLines(f *testing.F) {
 	}
 	_, d := newStoreConsole(f, "example.com")
 	f.Fuzz(func(t *testing.T, input string) {
-		view := d.store.View()
+		view := d.View()
 		defer view.Close()
 		preview, err := view.Preview(1) // the store stays the same for all inputs
 		if err != nil {
@@ -345,17 +347,17 @@ func FuzzServeLines(f *testing.F) {
 
 // The line protocol with a real store.
 func TestLinesAgainstStore(t *testing.T) {
-	d := newStoreProposer(t)
+	d := newRecordingProposer(t)
 	s := newConsole(d, d.view)
 	s.AutoZone.Store(true)
 	for _, tt := range []struct{ rule, line, want string }{
-		{"a line in the original format creates its zone", "ADD: newdomain.com A 1.3.3.7", "OK index=1 zone=newdomain.com. serial=1"},
-		{"the next change increments the serial", `ADD: newdomain.com MX ["a.com", 5]`, "OK index=2 zone=newdomain.com. serial=2"},
-		{"an existing record is UNCHANGED", "add newdomain.com MX 5 A.COM.", "UNCHANGED index=3 zone=newdomain.com. serial=2"},
-		{"REMOVE of a record", "REMOVE: newdomain.com MX 5 a.com", "OK index=4 zone=newdomain.com. serial=3"},
-		{"REMOVE of a removed record", "REMOVE: newdomain.com MX 5 a.com", "NOT-FOUND index=5"},
+		{"a line in the original format creates its zone", "ADD: newdomain.com A 1.3.3.7", "OK index=2 zone=newdomain.com. serial=1"},
+		{"the next change increments the serial", `ADD: newdomain.com MX ["a.com", 5]`, "OK index=3 zone=newdomain.com. serial=2"},
+		{"an existing record is UNCHANGED", "add newdomain.com MX 5 A.COM.", "UNCHANGED index=4 zone=newdomain.com. serial=2"},
+		{"REMOVE of a record", "REMOVE: newdomain.com MX 5 a.com", "OK index=5 zone=newdomain.com. serial=3"},
+		{"REMOVE of a removed record", "REMOVE: newdomain.com MX 5 a.com", "NOT-FOUND index=6"},
 		{"RFC 1034 3.6.2: a CNAME beside other data", "ADD: newdomain.com CNAME x.com", "REFUSED: "},
-		{"REMOVE of a name", "REMOVE: newdomain.com", "OK index=7 zone=newdomain.com. serial=4"},
+		{"REMOVE of a name", "REMOVE: newdomain.com", "OK index=8 zone=newdomain.com. serial=4"},
 	} {
 		if got := sendLines(t, s, tt.line+"\n")[0]; !bytes.HasPrefix([]byte(got), []byte(tt.want)) {
 			t.Errorf("%s: got %q, want %q", tt.rule, got, tt.want)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
@@ -16,7 +17,7 @@ import (
 
 // countingProposer counts proposed changes and lines.
 type countingProposer struct {
-	*storeProposer
+	*recordingProposer
 	changes, lines int
 	largest        int // maximum number of ops in a change
 }
@@ -27,14 +28,14 @@ func (c *countingProposer) Propose(ctx context.Context, changes []record.Change)
 		c.lines += len(changes[i].Ops)
 		c.largest = max(c.largest, len(changes[i].Ops))
 	}
-	return c.storeProposer.Propose(ctx, changes)
+	return c.recordingProposer.Propose(ctx, changes)
 }
 
 // newBatchConsole returns a Console with several zones and the given feature level.
-func newBatchConsole(t *testing.T, level byte) (*Console, *countingProposer) {
+func newBatchConsole(t *testing.T, level uint16) (*Console, *countingProposer) {
 	t.Helper()
-	p := &countingProposer{storeProposer: newStoreProposer(t)}
-	ops := []record.Op{{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, level}}}}
+	p := &countingProposer{recordingProposer: &recordingProposer{Proposer: zonetest.NewProposerAt(t, level)}}
+	var ops []record.Op
 	for _, apex := range []string{"a.example.", "sub.a.example.", "b.example.", "secondary.example."} {
 		data, err := zoneconfig.DefaultZoneData(record.MustName(apex))
 		if err != nil {
@@ -83,7 +84,7 @@ func randomLine(r *rand.Rand, i int) string {
 
 // Batched lines have the same responses and results as separate changes.
 func TestBatchedLinesEqualSeparateLines(t *testing.T) {
-	serials := regexp.MustCompile(` (index|serial)=\d+`)
+	serials := regexp.MustCompile(` (index|serial|change)=\d+`)
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
@@ -93,9 +94,10 @@ func TestBatchedLinesEqualSeparateLines(t *testing.T) {
 				lines[i] = randomLine(r, i)
 			}
 			input := strings.Join(lines, "\n") + "\n"
-			batchConsole, batched := newBatchConsole(t, record.EachLevel)
-			separateConsole, separate := newBatchConsole(t, record.EachLevel-1)
-			separate.level = record.EachLevel // the entries follow the same rules, although the cluster does not support batches yet
+			batchConsole, batched := newBatchConsole(t, record.LatestLevel())
+			separateConsole, separate := newBatchConsole(t, record.LatestLevel())
+			// The state machine keeps its rules, but the console sees a level without batches.
+			separate.Must(record.SetSettingOp(record.SettingLevel, []byte{0, record.EachLevel - 1}))
 			got := sendLines(t, batchConsole, input)
 			want := sendLines(t, separateConsole, input)
 			if len(got) != len(want) {
@@ -118,7 +120,7 @@ func TestBatchedLinesEqualSeparateLines(t *testing.T) {
 
 // zoneData returns all records except SOA records.
 func zoneData(c *countingProposer) string {
-	v := c.store.View()
+	v := c.View()
 	defer v.Close()
 	var b strings.Builder
 	for z := range v.Zones() {
@@ -135,7 +137,7 @@ func zoneData(c *countingProposer) string {
 func TestFewLinesAreNotBatched(t *testing.T) {
 	for _, tt := range []struct {
 		rule    string
-		level   byte
+		level   uint16
 		lines   int
 		changes int
 	}{
@@ -160,7 +162,7 @@ func TestFewLinesAreNotBatched(t *testing.T) {
 
 // selectiveProposer refuses changes of one owner, or returns no results.
 type selectiveProposer struct {
-	*storeProposer
+	*recordingProposer
 	refusedOwner string // owner whose changes are refused
 	err          error
 	calls        int
@@ -177,7 +179,7 @@ func (c *selectiveProposer) Propose(ctx context.Context, changes []record.Change
 			out = append(out, record.Result{Status: record.Refused, Cause: record.CauseRule, Reason: "not this one"})
 			continue
 		}
-		res, err := c.storeProposer.Propose(ctx, changes[i:i+1])
+		res, err := c.recordingProposer.Propose(ctx, changes[i:i+1])
 		if err != nil {
 			return out, err
 		}
@@ -198,8 +200,8 @@ func (r signedReader) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte
 
 func newSelectiveConsole(t *testing.T, c *selectiveProposer) *Console {
 	t.Helper()
-	_, p := newBatchConsole(t, record.EachLevel)
-	c.storeProposer = p.storeProposer
+	_, p := newBatchConsole(t, record.LatestLevel())
+	c.recordingProposer = p.recordingProposer
 	return newConsole(c, func() operator.Reader { return signedReader{p.view()} })
 }
 

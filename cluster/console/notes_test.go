@@ -2,6 +2,7 @@ package console
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 // Owner names are absolute. A relative name is refused with a suggestion, and does not create a
 // top-level zone.
 func TestSuggestionsForRelativeNames(t *testing.T) {
+	changeNumber := regexp.MustCompile(` change=\d+`)
 	for _, tt := range []struct {
 		rule string
 		auto bool
@@ -27,8 +29,8 @@ func TestSuggestionsForRelativeNames(t *testing.T) {
 		},
 		{
 			"the end of the zone was left out", false, "SET: www2.example A 192.0.2.1",
-			`REFUSED: no zone of the cluster holds www2.example.; ` +
-				`create its zone first: eider zone create www2.example.; or create zones automatically: eider config set auto_zone=true`,
+			`REFUSED: cannot change www2.example.: no zone of the cluster contains the name; ` +
+				`create the zone first: eider zone create www2.example.; or create zones automatically: eider config set auto_zone=true`,
 		},
 		{
 			"two labels and no zone", false, "ADD: www2.sub A 192.0.2.1",
@@ -37,8 +39,8 @@ func TestSuggestionsForRelativeNames(t *testing.T) {
 		},
 		{
 			"a registrable domain", false, "ADD: www.example.net A 192.0.2.1",
-			`REFUSED: no zone of the cluster holds www.example.net.; ` +
-				`create its zone first: eider zone create example.net.; or create zones automatically: eider config set auto_zone=true`,
+			`REFUSED: cannot change www.example.net.: no zone of the cluster contains the name; ` +
+				`create the zone first: eider zone create example.net.; or create zones automatically: eider config set auto_zone=true`,
 		},
 		{
 			"a transaction names the owner without a zone", false, "BEGIN\nADD: a.example.org A 192.0.2.1\nADD: b A 192.0.2.1\nCOMMIT",
@@ -46,24 +48,24 @@ func TestSuggestionsForRelativeNames(t *testing.T) {
 		},
 		{
 			"the response reports a zone created by auto_zone", true, "ADD: www.new.net A 192.0.2.1",
-			`OK index=2 zone=new.net. serial=1 note="auto_zone created the zone new.net."`,
+			`OK index=3 zone=new.net. serial=1 note="auto_zone created the zone new.net."`,
 		},
 		{
 			"only the first response does", true, "ADD: www.new.net A 192.0.2.1\nADD: ftp.new.net A 192.0.2.1",
-			"OK index=2 zone=new.net. serial=2",
+			"OK index=3 zone=new.net. serial=2",
 		},
 		{
 			"a private top-level domain", true, "ADD: printer.lan A 192.0.2.1",
-			`OK index=2 zone=printer.lan. serial=1 note="auto_zone created the zone printer.lan."`,
+			`OK index=3 zone=printer.lan. serial=1 note="auto_zone created the zone printer.lan."`,
 		},
 		{
 			"a target without dots", false, "ADD: www.example.org CNAME mail",
-			`OK index=2 zone=example.org. ` +
+			`OK index=3 zone=example.org. ` +
 				`serial=2 note="names are absolute, and mail. is a top-level domain; did you mean mail.example.org?"`,
 		},
 		{
 			"an address as a target", false, "ADD: example.org MX 5 192.0.2.1",
-			`OK index=2 zone=example.org. serial=2 ` +
+			`OK index=3 zone=example.org. serial=2 ` +
 				`note="the MX of example.org. points to 192.0.2.1., which is a name, not an address; addresses need an A or AAAA record"`,
 		},
 		{
@@ -72,12 +74,12 @@ func TestSuggestionsForRelativeNames(t *testing.T) {
 		},
 		{
 			"an address as an owner, with auto_zone", true, "ADD: 192.0.2.10 PTR www.example.org",
-			`OK index=2 zone=192.0.2.10. serial=1 note="192.0.2.10. is a name, not an address; ` +
+			`OK index=3 zone=192.0.2.10. serial=1 note="192.0.2.10. is a name, not an address; ` +
 				`the name of this address is 10.2.0.192.in-addr.arpa; auto_zone created the zone 192.0.2.10."`,
 		},
 		{
 			"an MX target without dots", false, "ADD: example.org MX 5 mail",
-			`OK index=2 zone=example.org. ` +
+			`OK index=3 zone=example.org. ` +
 				`serial=2 note="names are absolute, and mail. is a top-level domain; did you mean mail.example.org?"`,
 		},
 		{
@@ -86,25 +88,25 @@ func TestSuggestionsForRelativeNames(t *testing.T) {
 		},
 		{
 			"IDNA 2008: the response contains the ASCII form", false, "ADD: büro.example.org A 192.0.2.1",
-			`OK index=2 zone=example.org. serial=2 note="büro.example.org is xn--bro-hoa.example.org. in the DNS"`,
+			`OK index=3 zone=example.org. serial=2 note="büro.example.org is xn--bro-hoa.example.org. in the DNS"`,
 		},
 		{
 			"also in SET and TTL lines", false, "SET: büro.example.org 60 A 192.0.2.1\nTTL: büro.example.org A 5",
-			`OK index=3 zone=example.org. serial=3 note="büro.example.org is xn--bro-hoa.example.org. in the DNS"`,
+			`OK index=4 zone=example.org. serial=3 note="büro.example.org is xn--bro-hoa.example.org. in the DNS"`,
 		},
 		{
 			"a pasted URL", false, "ADD: http://www.example.org A 192.0.2.1",
-			`OK index=2 zone=example.org. serial=2 note="http://www.example.org. starts like a URL; write only the host name"`,
+			`OK index=3 zone=example.org. serial=2 note="http://www.example.org. starts like a URL; write only the host name"`,
 		},
-		{"RFC 7505: no mail", false, "ADD: example.org MX 0 .", "OK index=2 zone=example.org. serial=2"},
-		{"an absolute target", false, "ADD: www.example.org CNAME mail.example.org", "OK index=2 zone=example.org. serial=2"},
+		{"RFC 7505: no mail", false, "ADD: example.org MX 0 .", "OK index=3 zone=example.org. serial=2"},
+		{"an absolute target", false, "ADD: www.example.org CNAME mail.example.org", "OK index=3 zone=example.org. serial=2"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			s, _ := newStoreConsole(t, "example.org")
 			s.AutoZone.Store(tt.auto)
 			got := sendLines(t, s, tt.line+"\n")
-			if got[len(got)-1] != tt.want {
-				t.Errorf("got  %q\nwant %q", got[len(got)-1], tt.want)
+			if last := changeNumber.ReplaceAllString(got[len(got)-1], ""); last != tt.want {
+				t.Errorf("got  %q\nwant %q", last, tt.want)
 			}
 		})
 	}

@@ -72,7 +72,7 @@ func TestSetAndTTL(t *testing.T) {
 		},
 		{
 			"TTL of the SOA record, without a note about its serial", "TTL: example.org SOA 77",
-			"OK index=2 zone=example.org. serial=2", "example.org", "",
+			"OK index=3 zone=example.org. serial=2", "example.org", "",
 		},
 		{"no TTL", "TTL: www.example.org A", "ERROR: expected owner, type and TTL", "www.example.org", ""},
 		{"no type", "TTL: www.example.org 5 60", `ERROR: unknown type "5"`, "www.example.org", ""},
@@ -94,7 +94,7 @@ func TestSetAndTTL(t *testing.T) {
 
 // interferingProposer adds a record before each of the first proposals.
 type interferingProposer struct {
-	*storeProposer
+	*recordingProposer
 	remaining int
 }
 
@@ -109,11 +109,11 @@ func (b *interferingProposer) Propose(ctx context.Context, changes []record.Chan
 			TTL:   60,
 			Data:  [][]byte{{192, 0, 2, byte(100 + b.remaining)}},
 		}
-		if _, err := b.storeProposer.Propose(ctx, []record.Change{{Ops: []record.Op{op}}}); err != nil {
+		if _, err := b.recordingProposer.Propose(ctx, []record.Change{{Ops: []record.Op{op}}}); err != nil {
 			return nil, err
 		}
 	}
-	return b.storeProposer.Propose(ctx, changes)
+	return b.recordingProposer.Propose(ctx, changes)
 }
 
 // Concurrent changes between reading and proposing are preserved, and the TTL change is retried.
@@ -129,7 +129,7 @@ func TestTTLChangeRetriesAfterConflicts(t *testing.T) {
 		{100, "REFUSED: www.example.org. A is changed too often", 1 + record.MaxAttempts, " 60 IN A "},
 	} {
 		s, d := newStoreConsole(t, "example.org")
-		b := &interferingProposer{storeProposer: d}
+		b := &interferingProposer{recordingProposer: d}
 		s.Proposer = b
 		sendLines(t, s, "ADD: www.example.org 60 A 192.0.2.1\n")
 		b.remaining = tt.others

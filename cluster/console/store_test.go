@@ -3,72 +3,48 @@ package console
 import (
 	"context"
 	"log/slog"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
-	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
-// storeProposer applies changes directly to a store, without a cluster.
-type storeProposer struct {
-	mu    sync.Mutex
-	store *store.Store
-	index uint64
-	level uint16 // minimum level of entries
+// recordingProposer records the proposals that it applies, and can fail instead.
+type recordingProposer struct {
+	*zonetest.Proposer
 
+	mu        sync.Mutex
 	fail      error // returned instead of applying changes
 	proposals [][]record.Change
 }
 
-func newStoreProposer(t testing.TB) *storeProposer {
+func newRecordingProposer(t testing.TB) *recordingProposer {
 	t.Helper()
-	st, err := store.Open(filepath.Join(t.TempDir(), "store.db"), store.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := st.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	if err := st.Load(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	return &storeProposer{store: st}
+	return &recordingProposer{Proposer: zonetest.NewProposer(t)}
 }
 
-func (d *storeProposer) Propose(_ context.Context, changes []record.Change) ([]record.Result, error) {
+func (d *recordingProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.fail != nil {
 		return nil, d.fail
 	}
 	d.proposals = append(d.proposals, changes)
-	d.index++
-	e := store.Entry{Index: d.index, Term: 1, Time: 1, Level: d.level}
-	for _, c := range changes {
-		b, err := c.AppendBinary(nil)
-		if err != nil {
-			return nil, err
-		}
-		e.Changes, e.Level = append(e.Changes, b), max(e.Level, record.Level(b))
-	}
-	return d.store.Apply([]store.Entry{e})[0], nil
+	return d.Proposer.Propose(ctx, changes)
 }
 
-func (d *storeProposer) view() operator.Reader { return d.store.View() }
+func (d *recordingProposer) view() operator.Reader { return d.View() }
 
 // recordsAt returns the records of a name, one per line.
-func (d *storeProposer) recordsAt(owner string) string {
-	v := d.store.View()
+func (d *recordingProposer) recordsAt(owner string) string {
+	v := d.View()
 	defer v.Close()
 	name := record.MustName(owner)
 	zone, _ := v.ZoneOf(name)
@@ -96,10 +72,10 @@ func newConsole(p operator.Proposer, reader func() operator.Reader) *Console {
 	}
 }
 
-// newStoreConsole returns a Console on a new store with one zone, created at index 1.
-func newStoreConsole(t testing.TB, zone string) (*Console, *storeProposer) {
+// newStoreConsole returns a Console on a new store with one zone, created at index 2.
+func newStoreConsole(t testing.TB, zone string) (*Console, *recordingProposer) {
 	t.Helper()
-	d := newStoreProposer(t)
+	d := newRecordingProposer(t)
 	ops, err := new(zoneconfig.Template).Zone(record.MustName(zone), nil, "")
 	if err != nil {
 		t.Fatal(err)

@@ -23,7 +23,7 @@ sub.example.org. 60 NS ns1.sub.example.org.
 `
 
 func TestDelegationProblems(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	s.LoadText(childZone)
 	view := s.View()
@@ -43,7 +43,7 @@ func TestDelegationProblems(t *testing.T) {
 }
 
 func TestExplainNamesTheSourceOfRecords(t *testing.T) {
-	view := storetest.View(t, exampleZone)
+	view := storetest.NewView(t, exampleZone)
 	for name, want := range map[string]string{
 		"ns1.example.org":    "all clients",
 		"a.wild.example.org": "all clients, by *.wild.example.org.",

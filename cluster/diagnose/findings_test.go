@@ -39,8 +39,10 @@ type site struct {
 	t *testing.T
 }
 
-func newSite(t *testing.T) site {
-	s := site{storetest.Open(t), t}
+func newSite(t *testing.T) site { return newSiteAt(t, record.LatestLevel()) }
+
+func newSiteAt(t *testing.T, level uint16) site {
+	s := site{storetest.NewAt(t, level), t}
 	s.LoadText(soundZone)
 	return s
 }
@@ -295,7 +297,6 @@ var wholeZoneCases = []findingCase{
 		return zoneSetting("z.test.", record.ZoneSecondary, "192.0.2.1")
 	}},
 	{"history_lost", "erases the history", "change", func(s site) []record.Op {
-		s.Must(clusterSetting(record.SettingLevel, string([]byte{0, record.Level8}))...)
 		s.Must(zoneSetting("z.test.", record.ZoneJournal, string(record.JournalBounds{Bytes: 8 << 10}.Append(nil)))...)
 		return s.add("large.z.test. 60 TXT" + strings.Repeat(" "+strings.Repeat("x", 250), 40))
 	}},
@@ -470,7 +471,11 @@ func TestEachCheckReportsItsFinding(t *testing.T) {
 	for _, cases := range [][]findingCase{delegationCases, childZoneCases, hiddenRecordCases, signatureCases, wholeZoneCases, recordCases} {
 		for _, tt := range cases {
 			t.Run(tt.code+" "+tt.text, func(t *testing.T) {
-				s := newSite(t)
+				level := record.LatestLevel()
+				if tt.code == "history_lost" { // later levels keep the history
+					level = record.RetainReplacedLevel - 1
+				}
+				s := newSiteAt(t, level)
 				caused := s.change(operator.WithWarnings(t.Context()), tt.cause(s))
 
 				byPlace := map[string][]Finding{"change": caused, "show": s.shown(InZone)}

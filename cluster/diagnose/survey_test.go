@@ -23,7 +23,7 @@ func newSiteWith(t *testing.T, count int, lines string) site {
 		fmt.Fprintf(&text, lines, i)
 	}
 
-	s := site{storetest.Open(t), t}
+	s := site{storetest.New(t), t}
 	s.LoadText(text.String())
 	return s
 }

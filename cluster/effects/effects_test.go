@@ -19,7 +19,7 @@ const (
 // reportOf previews changes of a zone with some records.
 func reportOf(t *testing.T, level uint16, records string, changes ...record.Change) Report {
 	t.Helper()
-	before := zonetest.New(t, level, records).State()
+	before := zonetest.NewAt(t, level, records).State()
 	preview, err := before.Preview(int64(time.Minute))
 	if err != nil {
 		t.Fatal(err)
@@ -66,7 +66,7 @@ func TestSideEffectsAreDifferencesThatNoOpStates(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			change := zonetest.Change(t, tt.kind, tt.change)
 			change.Ops = append(change.Ops, operator.ChangeOptions{Force: true}.Ops()...)
-			checkEffects(t, reportOf(t, record.Level8, tt.records, change), tt.want)
+			checkEffects(t, reportOf(t, record.LatestLevel(), tt.records, change), tt.want)
 		})
 	}
 }
@@ -86,7 +86,7 @@ func TestMovedCommentIsNotLost(t *testing.T) {
 	for comment, want := range map[string]string{"x": "", "y": "comments_lost"} {
 		removal := zonetest.Change(t, record.OpRemove, one)
 		addition := zonetest.Change(t, record.OpAdd, "b 60 TXT t +comment="+comment)
-		checkEffects(t, reportOf(t, record.Level8, one+" +comment=x", removal, addition), want)
+		checkEffects(t, reportOf(t, record.LatestLevel(), one+" +comment=x", removal, addition), want)
 	}
 }
 
@@ -112,14 +112,14 @@ func TestWarningsConcernOnlyNewRecords(t *testing.T) {
 		{"an unqualified target", "", unqualified, 1},
 		{"an old mistake of another record", unqualified, "a 60 MX 2 mail.example.org.", 0},
 	} {
-		if got := reportOf(t, record.Level8, tt.records, zonetest.Change(t, record.OpAdd, tt.added)).Warnings; len(got) != tt.want {
+		if got := reportOf(t, record.LatestLevel(), tt.records, zonetest.Change(t, record.OpAdd, tt.added)).Warnings; len(got) != tt.want {
 			t.Errorf("%s: warnings %v, want %d", tt.rule, got, tt.want)
 		}
 	}
 }
 
 func TestRefusedChangeListsOnlyItsOverrides(t *testing.T) {
-	got := reportOf(t, record.Level8, one+" +owner=git", zonetest.Change(t, record.OpRemove, one))
+	got := reportOf(t, record.LatestLevel(), one+" +owner=git", zonetest.Change(t, record.OpRemove, one))
 	if len(got.Overrides) != 1 || len(got.RRsets) != 0 {
 		t.Fatalf("got %+v", got)
 	}

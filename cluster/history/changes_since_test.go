@@ -12,7 +12,7 @@ const apexData = " 300 SOA ns h 1 3600 600 86400 60\n@ 300 NS ns\n"
 
 // A zone with an empty journal is not reported as changed.
 func TestAfterWithoutJournal(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	withoutJournal := record.MustName("silent.test")
 	other := record.MustName("other.test")
 	for _, apex := range []record.Name{withoutJournal, other} {
@@ -43,7 +43,7 @@ func TestAfterWithoutJournal(t *testing.T) {
 
 // A rollback restores the letter case of a removed name and changes nothing else.
 func TestRollbackKeepsLetterCase(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	apex := record.MustName("letters.test")
 	s.LoadText("$ORIGIN letters.test.\n@" + apexData + "MiXed 60 A 192.0.2.1\nMiXed 60 A 192.0.2.2\nother 60 A 192.0.2.3\n")
 	mixed := record.MustName("mixed.letters.test")
@@ -56,8 +56,8 @@ func TestRollbackKeepsLetterCase(t *testing.T) {
 	after, _ := v.FindZone(apex)
 	rollback, err := history.Rollback(v, after, before.Serial)
 	v.Close()
-	if err != nil || len(rollback.Ops) != 2 {
-		t.Fatalf("Rollback = %+v, %v; want 2 ops", rollback, err)
+	if err != nil || len(rollback.Ops) != 3 {
+		t.Fatalf("Rollback = %+v, %v; want two ops on records, and OpRestoring", rollback, err)
 	}
 	s.Must(rollback.Ops...)
 	v = s.View()

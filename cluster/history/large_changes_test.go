@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store"
@@ -35,7 +36,7 @@ func TestLargeRemovalsCanBeReversed(t *testing.T) {
 		{"more than an undo, by a load", 16 << 20, 130, true, true},
 	} {
 		for _, way := range []string{"undo", "rollback"} {
-			z := newSharedZoneAt(t, record.RetainReplacedLevel)
+			z := newSharedZone(t)
 			z.limitJournal(z.apex, record.JournalBounds{Bytes: tt.journal})
 			removals := z.addTexts(tt.texts)
 			z.run("add "+a1+"; owner=git; lease=999", "comment www rack 7", "add app 60 POOL 192.0.2.7*2 192.0.2.8*1")
@@ -90,7 +91,7 @@ func TestRemovalThatCannotBeReversedWarns(t *testing.T) {
 }
 
 func TestConfirmedLargeRemovalKeepsTheHistory(t *testing.T) {
-	z := newSharedZoneAt(t, record.RetainReplacedLevel)
+	z := newSharedZone(t)
 	z.limitJournal(z.apex, record.JournalBounds{Bytes: 64 << 10})
 	removals := z.addTexts(4)
 	before := z.content()
@@ -107,9 +108,22 @@ func TestConfirmedLargeRemovalKeepsTheHistory(t *testing.T) {
 	}
 }
 
+func TestUnconfirmedChangeCanBeUndoneAfterOneThatExceedsTheJournal(t *testing.T) {
+	z := newSharedZone(t)
+	z.limitJournal(z.apex, record.JournalBounds{Bytes: 64 << 10})
+	before := z.content()
+	removals := z.addTexts(4)
+	res := z.apply(record.Change{ID: record.RequestID{1}, Ops: append(z.ops("+a.z.test. 60 A 192.0.2.1"), record.Confirm(time.Hour))})
+	z.mustApply(removals...)
+
+	if _, err := z.undo(res.Change, ""); err != nil || z.content() != before {
+		t.Errorf("the undo returned %v and left %.200q, want %q", err, z.content(), before)
+	}
+}
+
 func TestUnconfirmedRemovalWarnsIfItWillEraseTheHistory(t *testing.T) {
 	for kept, want := range map[record.KeptBounds]bool{record.DefaultKept: false, {Age: 3600, Octets: 1 << 30}: true, {Octets: 1}: true} {
-		z := newSharedZoneAt(t, record.RetainReplacedLevel)
+		z := newSharedZone(t)
 		z.limitJournal(z.apex, record.JournalBounds{Bytes: 64 << 10})
 		z.mustApply(record.Op{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{kept.Append(nil)}})
 		confirm := record.Op{Kind: record.OpConfirm, Owner: record.Root, TTL: 600}
@@ -121,7 +135,7 @@ func TestUnconfirmedRemovalWarnsIfItWillEraseTheHistory(t *testing.T) {
 }
 
 func TestNoJournalSizeLosesALoad(t *testing.T) {
-	z := newSharedZoneAt(t, record.RetainReplacedLevel)
+	z := newSharedZone(t)
 	z.run("add www 60 TXT " + strings.Repeat("x", 250))
 	for size := uint32(350); size < 650; size += 10 {
 		z.limitJournal(z.apex, record.JournalBounds{Bytes: size})
@@ -137,7 +151,7 @@ func TestNoJournalSizeLosesALoad(t *testing.T) {
 
 func TestRefusedUndoOfALargeLoadIsPlannedOnce(t *testing.T) {
 	const names = 1200
-	z := newSharedZoneAt(t, record.Level9)
+	z := newSharedZone(t)
 	z.limitJournal(z.apex, record.JournalBounds{Bytes: 64 << 10})
 	parent := strings.Repeat(strings.Repeat("x", 55)+".", 4) + "z.test."
 	var ops []record.Op

@@ -141,7 +141,7 @@ func TestUndoLeavesAloneWhatTheStateMachineRefuses(t *testing.T) {
 		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			z := newSharedZoneAt(t, record.UndoLevel)
+			z := newSharedZone(t)
 			z.mustApply(z.ops(tt.before)...)
 			z.mustApply(append(z.ops(tt.change+"; +www.z.test. 60 A 192.0.2.66"), record.Confirm(time.Minute))...)
 			change := z.history()[0].Change

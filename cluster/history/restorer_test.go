@@ -14,27 +14,19 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// sharedZone is the zone z.test at record.AttributesLevel. The time of each change is its index in
-// seconds.
+// sharedZone is the zone z.test. The time of each change is its index in seconds.
 type sharedZone struct {
 	t *testing.T
 	*storetest.Store
-	apex  record.Name
-	level uint16
+	apex record.Name
 }
 
-func newSharedZone(t *testing.T) *sharedZone { return newSharedZoneAt(t, record.AttributesLevel) }
+func newSharedZone(t *testing.T) *sharedZone { return newSharedZoneAt(t, record.LatestLevel()) }
 
 func newSharedZoneAt(t *testing.T, level uint16) *sharedZone {
-	z := &sharedZone{t: t, Store: storetest.Open(t), apex: record.MustName("z.test")}
-	z.setLevel(level)
+	z := &sharedZone{t: t, Store: storetest.NewAt(t, level), apex: record.MustName("z.test")}
 	z.LoadText("$ORIGIN z.test.\n@" + apexData)
 	return z
-}
-
-func (z *sharedZone) setLevel(level uint16) {
-	z.level = level
-	z.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, byte(level)}}})
 }
 
 // change builds a change from steps that are separated by "; ". A step is an option such as
@@ -95,7 +87,6 @@ func (z *sharedZone) change(text string) (c record.Change) {
 func (z *sharedZone) now() time.Time { return time.Unix(int64(z.Current().Index)+1, 0) }
 
 func (z *sharedZone) apply(c record.Change) record.Result {
-	c.Level = z.level
 	return z.Apply(c)[0]
 }
 
@@ -447,7 +438,7 @@ func TestRollbackAcrossUpgradeKeepsOwnersOfRecordsThatExistAgain(t *testing.T) {
 		z.run("add " + a1 + "; " + options)
 		serial := z.history()[0].To
 		z.run("remove " + a1 + "; force")
-		z.setLevel(record.AttributesLevel)
+		z.RaiseLevel(record.AttributesLevel)
 		z.run("add "+a1+"; "+options, "add x 60 TXT x")
 		if _, err := z.rollback(serial, "force"); err != nil || z.content() != www1+ownership {
 			t.Errorf("%s: %v, got %s", options, err, z.content())
@@ -662,7 +653,6 @@ func TestChangeWithoutSerialIsFoundByIndexAndAuthor(t *testing.T) {
 		c := z.change(fmt.Sprint("comment www number ", i))
 		c.By = author
 		c.ID = record.RequestID{0xff, byte(i)}
-		c.Level = record.AttributesLevel
 		changes = append(changes, c)
 	}
 	index := z.Apply(changes...)[0].Index

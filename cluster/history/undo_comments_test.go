@@ -26,8 +26,7 @@ func TestUndoRestoresComments(t *testing.T) {
 		return op
 	}
 	for _, before := range [][]record.Op{nil, {commentOp("of before", 7)}} {
-		s := storetest.Open(t)
-		s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 6}}})
+		s := storetest.NewAt(t, record.Level6)
 		s.LoadText("$ORIGIN trial.test.\n@" + apexData + "www 60 A 192.0.2.1\n")
 		if before != nil {
 			s.Must(before...)

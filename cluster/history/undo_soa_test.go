@@ -48,7 +48,7 @@ func TestSerialIsNoConflict(t *testing.T) {
 
 func TestConcurrentSerialDoesNotRefuseUndoOfSOA(t *testing.T) {
 	for _, changesSOA := range []bool{false, true} {
-		z := newSharedZoneAt(t, record.UndoLevel)
+		z := newSharedZone(t)
 		change := z.setSOA("77")
 		_, err := z.restore("", func(r *history.Restorer) (history.Plan, error) {
 			z.run("add " + a1)

@@ -35,7 +35,7 @@ func TestUndoWaitsForLaterUnconfirmedChanges(t *testing.T) {
 		{"same setting", policy("unixtime"), policy("dateserial"), true, "serial= of trial.test."},
 		{"deleted zone", set(2), record.Op{Kind: record.OpZoneDelete, Owner: apex}, true, "the zone trial.test., which was deleted"},
 	} {
-		s := storetest.Open(t)
+		s := storetest.New(t)
 		s.LoadText("$ORIGIN trial.test.\n@" + apexData + "www 60 A 192.0.2.1\n")
 		s.Apply(record.Change{ID: record.RequestID{1}, By: "ann", Ops: []record.Op{tt.first, record.Confirm(time.Minute)}})
 		second := record.Change{ID: record.RequestID{2}, By: "ben", Ops: []record.Op{tt.second}}

@@ -54,8 +54,7 @@ func TestUndoAfterZoneChanges(t *testing.T) {
 			false, "", record.OpRemoveRRset,
 		},
 	} {
-		s := storetest.Open(t)
-		s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 6}}})
+		s := storetest.NewAt(t, record.Level6)
 		if tt.exists {
 			s.LoadText("$ORIGIN trial.test.\n@" + apexData + "www 60 A 192.0.2.1\n")
 		}

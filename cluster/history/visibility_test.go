@@ -80,7 +80,7 @@ func TestDescriptionOfUndoIsFilteredForItsReader(t *testing.T) {
 }
 
 func TestEndedLeasesOfHiddenZonesAreNotCounted(t *testing.T) {
-	z := newSharedZoneAt(t, record.UndoLevel)
+	z := newSharedZone(t)
 	z.LoadText("$ORIGIN hidden.test.\n@" + apexData)
 	leased := z.change("lease=5")
 	removal := z.change("force")

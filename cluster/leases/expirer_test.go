@@ -22,8 +22,7 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T) *fixture {
-	f := &fixture{t: t, store: storetest.Open(t)}
-	f.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.OwnerLevel}}})
+	f := &fixture{t: t, store: storetest.New(t)}
 	f.store.LoadText("zone.test. 60 SOA ns.zone.test. h.zone.test. 1 60 60 60 60\nzone.test. 60 NS ns.other.test.\n")
 	f.elect(time.Time{})
 	f.knowsOutage = true

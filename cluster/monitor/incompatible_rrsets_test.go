@@ -13,7 +13,7 @@ import (
 // The scanner checks each zone once, and again after it has changed.
 func TestScannerChecksOnlyChangedZones(t *testing.T) {
 	const zones = 40
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	apex := func(i int) record.Name { return record.MustName(fmt.Sprintf("z%02d.test.", i)) }
 	for i := range zones {
 		ops, err := new(zoneconfig.Template).Zone(apex(i), nil, "")
@@ -64,7 +64,7 @@ func TestScannerChecksOnlyChangedZones(t *testing.T) {
 }
 
 func TestServedZoneWithPlaceholderSOAIsReported(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	apex := record.MustName("a.test.")
 	for i, op := range []record.Op{
 		{Kind: record.OpZoneCreate, Owner: apex, Data: [][]byte{[]byte(record.PlaceholderSOA), []byte(record.Root)}},

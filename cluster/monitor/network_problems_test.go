@@ -48,7 +48,7 @@ func TestSilentPortIsReportedOnceAndOnlyForRunningNodes(t *testing.T) {
 }
 
 func TestMovedServersIncludeTheMNAME(t *testing.T) {
-	view := storetest.View(t, "$ORIGIN a.test.\n$TTL 60\n@ SOA all h 1 1 1 1 1\n@ NS ns1\n@ NS ns2\n"+
+	view := storetest.NewView(t, "$ORIGIN a.test.\n$TTL 60\n@ SOA all h 1 1 1 1 1\n@ NS ns1\n@ NS ns2\n"+
 		"ns1 A 10.0.0.1\nns2 A 10.0.0.2\nall A 10.0.0.1\nwww A 10.0.0.1\n")
 	var l problemList
 	moved, _ := movedServers(view, map[string]string{"10.0.0.1": "n1"})
@@ -61,8 +61,8 @@ func TestMovedServersIncludeTheMNAME(t *testing.T) {
 
 func TestCorrectedServerIsNoLongerReported(t *testing.T) {
 	const zone = "$ORIGIN a.test.\n$TTL 60\n@ SOA ns1 h 1 1 1 1 1\n@ NS ns1\nns1 A "
-	before := storetest.View(t, zone+"10.0.0.1\n")
-	after := storetest.View(t, zone+"10.0.0.9\n")
+	before := storetest.NewView(t, zone+"10.0.0.1\n")
+	after := storetest.NewView(t, zone+"10.0.0.9\n")
 	synctest.Test(t, func(t *testing.T) {
 		var c formerCache[nodestatus.MovedServer]
 		moved := map[string]string{"10.0.0.1": "n1"}

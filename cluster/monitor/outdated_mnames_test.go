@@ -39,7 +39,7 @@ func TestOutdatedMNAMEs(t *testing.T) {
 		for address := range strings.FieldsSeq(tt.addresses) {
 			text += tt.mname + " A " + address + "\n"
 		}
-		view := storetest.View(t, text)
+		view := storetest.NewView(t, text)
 		left := map[string]string{"10.0.0.9": "n9"}
 		got := ""
 		for _, m := range new(MNAMEChecker).Check(view, tt.nodes, left, func(record.Name) bool { return true }) {
@@ -55,7 +55,7 @@ func TestOutdatedMNAMEs(t *testing.T) {
 }
 
 func TestOutdatedMNAMENamesAllMissingNodes(t *testing.T) {
-	view := storetest.View(t, "$ORIGIN a.test.\n$TTL 60\n@ SOA ns1 h 1 1 1 1 1\n@ NS ns1\nns1 A 10.0.0.1\n")
+	view := storetest.NewView(t, "$ORIGIN a.test.\n$TTL 60\n@ SOA ns1 h 1 1 1 1 1\n@ NS ns1\nns1 A 10.0.0.1\n")
 	nodes := []NodeStatus{{ID: "n1", QueryAddrs: []string{"10.0.0.1:53"}}}
 	for i, want := range []string{"the address of node n2", "the addresses of the nodes n2, n3", "the addresses of the nodes n2, n3, n4"} {
 		nodes = append(nodes, NodeStatus{ID: fmt.Sprint("n", i+2), QueryAddrs: []string{fmt.Sprintf("10.0.0.%d:53", i+2)}})
@@ -79,7 +79,7 @@ func TestMNAMECommandIsAccepted(t *testing.T) {
 		{"addresses below a delegation are unknown", "u.sub", "sub NS ns.example.", ""},
 		{"addresses of an alias are unknown", "u", "u CNAME u.example.", ""},
 	} {
-		view := storetest.View(t, "$ORIGIN a.test.\n$TTL 60\n@ SOA "+tt.mname+" h 1 1 1 1 1\n@ NS ns1\nns1 A 10.0.0.1\n"+tt.records+"\n")
+		view := storetest.NewView(t, "$ORIGIN a.test.\n$TTL 60\n@ SOA "+tt.mname+" h 1 1 1 1 1\n@ NS ns1\nns1 A 10.0.0.1\n"+tt.records+"\n")
 		got := ""
 		for _, m := range new(MNAMEChecker).Check(view, nodes, nil, func(record.Name) bool { return true }) {
 			got += strings.TrimPrefix(m.Command, "eider zone mname a.test ")

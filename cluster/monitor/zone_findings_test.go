@@ -39,7 +39,7 @@ type findingSite struct {
 }
 
 func newFindingSite(t *testing.T) *findingSite {
-	s := &findingSite{Store: storetest.Open(t), t: t}
+	s := &findingSite{Store: storetest.New(t), t: t}
 	s.collector.Reader = func() operator.Reader { return s.View() }
 	s.LoadText(soundZone)
 	return s

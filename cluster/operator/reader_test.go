@@ -9,7 +9,7 @@ import (
 )
 
 func TestReaderOfAnotherProgramIsCompleted(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	for _, apex := range []string{"a.test.", "b.test."} {
 		s.LoadText(apex + " 60 SOA ns.test. h.test. 1 1 1 1 1\n" + apex + " 60 NS ns.test.\n")
 	}

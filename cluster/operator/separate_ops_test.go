@@ -73,16 +73,15 @@ func independentChanges(t *testing.T) []record.Change {
 // Changes with Each have the same outcomes for a caller with a credential, also when repeated.
 func TestIndependentOpsWithCredential(t *testing.T) {
 	t.Run("split", func(t *testing.T) { testIndependentOpsWithCredential(t, record.ConditionalEachLevel-1) })
-	t.Run("whole", func(t *testing.T) { testIndependentOpsWithCredential(t, record.ConditionalEachLevel) })
+	t.Run("whole", func(t *testing.T) { testIndependentOpsWithCredential(t, record.LatestLevel()) })
 }
 
 func testIndependentOpsWithCredential(t *testing.T, level uint16) {
-	plain, node, changes := storetest.Open(t), storeNode{storetest.Open(t), level}, independentChanges(t)
+	plain, node, changes := storetest.NewAt(t, level), storeNode{storetest.NewAt(t, level), level}, independentChanges(t)
 	for i := range changes {
 		changes[i], _ = changes[i].AtLevel(level)
 	}
 	want := plain.Apply(changes...)
-	want[0].Each[0].Reason = record.NewReason(record.ReasonZoneExisted, changes[0].Ops[2].Owner).Error() // lower levels have another text
 	for range 2 {
 		got, err := ProposeAsCaller(node.withToken(t.Context()), node, changes)
 		if err != nil || !reflect.DeepEqual(got, want) {
@@ -102,8 +101,8 @@ func testIndependentOpsWithCredential(t *testing.T, level uint16) {
 }
 
 func TestIndependentOpsWithRevokedCredential(t *testing.T) {
-	for _, level := range []uint16{record.ConditionalEachLevel - 1, record.ConditionalEachLevel} {
-		node := storeNode{storetest.Open(t), level}
+	for _, level := range []uint16{record.ConditionalEachLevel - 1, record.LatestLevel()} {
+		node := storeNode{storetest.NewAt(t, level), level}
 		node.Must(record.Op{Kind: record.OpSetting, Type: record.SettingToken, Data: [][]byte{{1}}})
 		results, err := ProposeAsCaller(node.withToken(t.Context()), node, independentChanges(t))
 		view := node.View()
@@ -116,7 +115,7 @@ func TestIndependentOpsWithRevokedCredential(t *testing.T) {
 
 // Lines that arrive together share a serial, also for a caller with a credential.
 func TestIndependentOpsWithCredentialShareASerial(t *testing.T) {
-	node, changes := storeNode{storetest.Open(t), record.ConditionalEachLevel}, independentChanges(t)
+	node, changes := storeNode{storetest.New(t), record.LatestLevel()}, independentChanges(t)
 	second := changes[1].Ops[0]
 	second.Data = [][]byte{{192, 0, 2, 9}}
 	changes[1].Ops = []record.Op{changes[1].Ops[0], second}
@@ -128,12 +127,13 @@ func TestIndependentOpsWithCredentialShareASerial(t *testing.T) {
 
 // The failure of a precondition of the caller remains a result.
 func TestOwnPreconditionWithCredential(t *testing.T) {
-	node := storeNode{Store: storetest.Open(t)}
+	node := storeNode{Store: storetest.New(t)}
+	before := node.Applied()
 	results, err := ProposeAsCaller(node.withToken(t.Context()), node, []record.Change{{
 		Pre: []record.Precondition{{Kind: record.PreSettingIs, Type: record.SettingViews, Data: [][]byte{{1}}}},
 		Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingViews}},
 	}})
-	if err != nil || results[0].Cause != record.CauseSetting || node.Applied() != 1 {
-		t.Errorf("results %v, error %v, %d entries", results, err, node.Applied())
+	if err != nil || results[0].Cause != record.CauseSetting || node.Applied() != before+1 {
+		t.Errorf("results %v, error %v, %d entries", results, err, node.Applied()-before)
 	}
 }

@@ -100,7 +100,7 @@ func advance(d time.Duration) {
 }
 
 func runTest(t *testing.T, f func(t *testing.T, s *testCluster)) {
-	store := storetest.Open(t) // its goroutines must be outside the bubble
+	store := storetest.New(t) // its goroutines must be outside the bubble
 	synctest.Test(t, func(t *testing.T) { f(t, &testCluster{store: store}) })
 }
 

@@ -118,7 +118,7 @@ func TestParseErrors(t *testing.T) {
 func collectTail(t *testing.T, options Filter, total uint64, send func(set *tap.Set)) (shown []Query, summary Summary) {
 	t.Helper()
 	var set tap.Set
-	view := storetest.Open(t)
+	view := storetest.New(t)
 	view.LoadText("example.org. 60 SOA ns.example.org. h.example.org. 1 1 1 1 1\nexample.org. 60 NS ns.example.net.")
 	o := Observer{Reader: func() operator.Reader { return view.View() }, Tap: set.Open}
 	options.For = MaxDuration

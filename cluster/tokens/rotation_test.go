@@ -22,7 +22,7 @@ func (v beforeRotationLevel) Setting(id record.Setting) []byte {
 
 func TestRotatedTokensNeedTheirLevelAndAreRestored(t *testing.T) {
 	open := func() *Store {
-		s := storetest.Open(t)
+		s := storetest.New(t)
 		return &Store{
 			View:    func() Reader { return s.View() },
 			Propose: func(_ context.Context, c []record.Change) ([]record.Result, error) { return s.Apply(c...), nil },

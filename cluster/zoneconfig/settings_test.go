@@ -117,7 +117,7 @@ func TestSettingsAreCompletelyDeclared(t *testing.T) {
 func TestCheckLevel(t *testing.T) {
 	for _, tt := range []struct {
 		rule, setting string
-		level         byte
+		level         uint16
 		want          string // part of the error
 	}{
 		{"a value above the level", "reverse=exclude", 6, "cannot set reverse: this value needs feature level 7"},
@@ -125,8 +125,7 @@ func TestCheckLevel(t *testing.T) {
 		{"another value", "reverse=auto", 6, ""},
 		{"a removal", "reverse=", 6, ""},
 	} {
-		s := storetest.Open(t)
-		s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, tt.level}}})
+		s := storetest.NewAt(t, tt.level)
 		ops, err := ParseSettings(record.MustName("z.test"), []string{tt.setting})
 		if err == nil {
 			err = CheckLevel(s.View, &record.Change{Ops: ops})

@@ -3,65 +3,25 @@ package zoneload
 import (
 	"context"
 	"fmt"
-	"path/filepath"
-	"sync"
 	"testing"
 
 	"go.uber.org/goleak"
 
+	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// storeProposer applies changes directly to a store, without a cluster.
-type storeProposer struct {
-	mu    sync.Mutex
-	store *store.Store
-	index uint64
-	level uint16 // minimum level of entries
-}
-
-func newStoreProposer(t testing.TB) *storeProposer {
-	t.Helper()
-	st, err := store.Open(filepath.Join(t.TempDir(), "store.db"), store.Options{})
-	if err != nil {
-		t.Fatal(err)
+// versionsIn returns a function that reads the version of a zone from the store.
+func versionsIn(d *zonetest.Proposer) func(context.Context, record.Name) (ZoneVersion, error) {
+	return func(_ context.Context, apex record.Name) (ZoneVersion, error) {
+		v := d.View()
+		defer v.Close()
+		z, ok := v.FindZone(apex)
+		return ZoneVersion{ok, z.Serial}, nil
 	}
-	t.Cleanup(func() {
-		if err := st.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	if err := st.Load(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	return &storeProposer{store: st}
-}
-
-func (d *storeProposer) Propose(_ context.Context, changes []record.Change) ([]record.Result, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.index++
-	e := store.Entry{Index: d.index, Term: 1, Time: 1, Level: d.level}
-	for _, c := range changes {
-		b, err := c.AppendBinary(nil)
-		if err != nil {
-			return nil, err
-		}
-		e.Changes, e.Level = append(e.Changes, b), max(e.Level, record.Level(b))
-	}
-	return d.store.Apply([]store.Entry{e})[0], nil
-}
-
-// version returns the version of a zone in the store.
-func (d *storeProposer) version(_ context.Context, apex record.Name) (ZoneVersion, error) {
-	v := d.store.View()
-	defer v.Close()
-	z, ok := v.FindZone(apex)
-	return ZoneVersion{ok, z.Serial}, nil
 }
 
 // fakeCluster is a cluster at feature level 3 that applies only the ops of loads, and can fail.

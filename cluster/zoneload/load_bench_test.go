@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -27,17 +28,17 @@ func BenchmarkLoad(b *testing.B) {
 	}
 	for _, bb := range []struct {
 		name string
-		load func(d *storeProposer) error
+		load func(d *zonetest.Proposer) error
 	}{
-		{"one=large", func(d *storeProposer) error {
+		{"one=large", func(d *zonetest.Proposer) error {
 			_, err := loadFiles(b, Loader{Proposer: d}, large)
 			return err
 		}},
-		{"many=small", func(d *storeProposer) error {
+		{"many=small", func(d *zonetest.Proposer) error {
 			_, err := loadFiles(b, Loader{Proposer: d}, dir)
 			return err
 		}},
-		{"one=content", func(d *storeProposer) error {
+		{"one=content", func(d *zonetest.Proposer) error {
 			_, err := draft.Load{}.Run(b.Context(), d, content)
 			return err
 		}},
@@ -46,8 +47,7 @@ func BenchmarkLoad(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				b.StopTimer()
-				d := newStoreProposer(b)
-				d.level = 4
+				d := zonetest.NewProposer(b)
 				b.StartTimer()
 				if err := bb.load(d); err != nil {
 					b.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -47,8 +48,8 @@ func randomZones(t *testing.T, r *rand.Rand, n int) (paths []string) {
 }
 
 // storeContent returns the visible content of a store.
-func storeContent(d *storeProposer) string {
-	v := d.store.View()
+func storeContent(d *zonetest.Proposer) string {
+	v := d.View()
 	defer v.Close()
 	var b strings.Builder
 	for z := range v.Zones() {
@@ -65,7 +66,7 @@ func storeContent(d *storeProposer) string {
 
 // batchCounter counts changes with several zones.
 type batchCounter struct {
-	*storeProposer
+	*zonetest.Proposer
 	batches int
 }
 
@@ -75,7 +76,7 @@ func (c *batchCounter) Propose(ctx context.Context, changes []record.Change) ([]
 			c.batches++
 		}
 	}
-	return c.storeProposer.Propose(ctx, changes)
+	return c.Proposer.Propose(ctx, changes)
 }
 
 // Zones that are loaded in one change have the same content and results as separately loaded ones,
@@ -87,12 +88,11 @@ func TestLoadingTogetherEqualsSeparateLoads(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 1))
 			before := randomZones(t, r, 30)
 			files := randomZones(t, r, 100)
-			stores := [2]*storeProposer{newStoreProposer(t), newStoreProposer(t)}
+			stores := [2]*zonetest.Proposer{zonetest.NewProposer(t), zonetest.NewProposer(t)}
 			l := Loader{IfAbsent: r.IntN(2) == 0, Lenient: r.IntN(3) == 0}
 			checksVersions := r.IntN(2) == 0
 			var reported [2][]string
 			for i, d := range stores {
-				d.level = 4
 				if _, err := loadFiles(t, Loader{Proposer: d}, before...); err != nil {
 					t.Fatal(err)
 				}
@@ -104,13 +104,13 @@ func TestLoadingTogetherEqualsSeparateLoads(t *testing.T) {
 					}
 				}
 				l := l
-				counter := &batchCounter{storeProposer: d}
+				counter := &batchCounter{Proposer: d}
 				l.Proposer = counter
 				if i == 1 {
 					l.Proposer = olderCluster{counter}
 				}
 				if checksVersions {
-					l.Held = d.version
+					l.Held = versionsIn(d)
 				}
 				sources, err := ParseSources(files)
 				if err != nil {
@@ -144,12 +144,12 @@ func TestLoadingTogetherEqualsSeparateLoads(t *testing.T) {
 
 // lossyProposer loses every other response.
 type lossyProposer struct {
-	*storeProposer
+	*zonetest.Proposer
 	calls int
 }
 
 func (f *lossyProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	results, err := f.storeProposer.Propose(ctx, changes)
+	results, err := f.Proposer.Propose(ctx, changes)
 	f.calls++
 	if f.calls%2 == 1 {
 		return nil, fmt.Errorf("the response was lost: %w", operator.ErrUnknown)
@@ -163,8 +163,8 @@ func TestLoadIsRetriedOnce(t *testing.T) {
 	for i := range 50 {
 		writeFile(t, dir, fmt.Sprintf("z%d.test.zone", i), zoneFileText(fmt.Sprintf("z%d.test.", i)))
 	}
-	d := newStoreProposer(t)
-	got, err := loadFiles(t, Loader{Proposer: &lossyProposer{storeProposer: d}, IfAbsent: true}, dir)
+	d := zonetest.NewProposer(t)
+	got, err := loadFiles(t, Loader{Proposer: &lossyProposer{Proposer: d}, IfAbsent: true}, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -197,7 +197,7 @@ func TestLoadWithOlderNodes(t *testing.T) {
 		writeFile(t, dir, fmt.Sprintf("z%d.test.zone", i), zoneFileText(fmt.Sprintf("z%d.test.", i)))
 	}
 	writeFile(t, dir, "big.test.zone", largeZoneFile(3000))
-	d := newStoreProposer(t)
+	d := zonetest.NewProposer(t)
 	got, err := loadFiles(t, Loader{Proposer: olderCluster{d}}, dir)
 	if err != nil || len(got) != 201 || !strings.HasPrefix(got[200], "loaded ") || !slices.Contains(got, "loaded big.test. 3005") {
 		t.Errorf(`the load printed %q, %v; want 201 lines, with "loaded big.test. 3005"`, got, err)
@@ -223,8 +223,7 @@ func TestExtendedLargeLoadEqualsSeparateOps(t *testing.T) {
 		lenient := r.IntN(2) == 0
 		var reported, contents [2]string
 		for i := range reported {
-			d := newStoreProposer(t)
-			d.level = 4
+			d := zonetest.NewProposer(t)
 			p := operator.Proposer(d)
 			if i == 1 {
 				p = olderCluster{d}

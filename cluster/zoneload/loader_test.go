@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
@@ -529,7 +530,7 @@ func TestLoadOverChanges(t *testing.T) {
 		preserved bool     // the concurrent change is preserved
 	}{
 		{"a zone that needs several changes", true, []string{large}, false, []string{
-			"the zone big.test. has serial 8, not 7: it was changed in the meantime; nothing was done: load it again, or use --force",
+			"zone big.test. has serial 8, not 7: it was changed in the meantime; nothing was done: load it again, or use --force",
 		}, true},
 		{
 			"a zone that fits one change", true,
@@ -542,7 +543,7 @@ func TestLoadOverChanges(t *testing.T) {
 			"a zone that is created in the meantime", false,
 			[]string{large},
 			false,
-			[]string{"the zone big.test. exists: it was changed in the meantime"},
+			[]string{"zone big.test. exists: it was changed in the meantime"},
 			true,
 		},
 		{
@@ -555,13 +556,13 @@ func TestLoadOverChanges(t *testing.T) {
 		{"with --force", true, []string{large}, true, []string{"loaded big.test. 3005"}, false},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			d := newStoreProposer(t)
+			d := zonetest.NewProposer(t)
 			if tt.there {
-				if _, err := loadFiles(t, Loader{Proposer: d, Held: d.version}, small); err != nil {
+				if _, err := loadFiles(t, Loader{Proposer: d, Held: versionsIn(d)}, small); err != nil {
 					t.Fatal(err)
 				}
 			}
-			editing := &editingProposer{storeProposer: d, edit: func() {
+			editing := &editingProposer{Proposer: d, edit: func() {
 				if !tt.there {
 					if _, err := loadFiles(t, Loader{Proposer: d}, small); err != nil {
 						t.Fatal(err)
@@ -574,7 +575,7 @@ func TestLoadOverChanges(t *testing.T) {
 					t.Fatalf("the change returned %+v, %v; want OK", res, err)
 				}
 			}}
-			l := Loader{Proposer: editing, Held: d.version}
+			l := Loader{Proposer: editing, Held: versionsIn(d)}
 			if tt.force {
 				l.Held = nil
 			}
@@ -587,7 +588,7 @@ func TestLoadOverChanges(t *testing.T) {
 					t.Errorf("got %q, want %q", got[i], tt.want[i])
 				}
 			}
-			v := d.store.View()
+			v := d.View()
 			defer v.Close()
 			z, _ := v.FindZone(record.MustName("big.test"))
 			preserved := false
@@ -599,8 +600,8 @@ func TestLoadOverChanges(t *testing.T) {
 			}
 		})
 	}
-	d := newStoreProposer(t)
-	got, err := loadFiles(t, Loader{Proposer: d, Held: d.version}, small, small, large, small)
+	d := zonetest.NewProposer(t)
+	got, err := loadFiles(t, Loader{Proposer: d, Held: versionsIn(d)}, small, small, large, small)
 	if err != nil || strings.Contains(strings.Join(got, " "), "bad") {
 		t.Errorf("several files of one zone: %q, %v", got, err)
 	}
@@ -608,7 +609,7 @@ func TestLoadOverChanges(t *testing.T) {
 
 // editingProposer makes a concurrent change before the first proposal.
 type editingProposer struct {
-	*storeProposer
+	*zonetest.Proposer
 	edit func()
 }
 
@@ -617,5 +618,5 @@ func (m *editingProposer) Propose(ctx context.Context, changes []record.Change) 
 		m.edit()
 		m.edit = nil
 	}
-	return m.storeProposer.Propose(ctx, changes)
+	return m.Proposer.Propose(ctx, changes)
 }

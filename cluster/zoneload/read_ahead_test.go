@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -67,7 +68,7 @@ func TestReadAheadKeepsTheRecordsOfViews(t *testing.T) {
 		paths = append(paths, writeFile(t, dir, apex+"zone", zoneFileText(apex)+"www@office 60 A 10.0.0.2\n"))
 	}
 
-	cluster := newStoreProposer(t)
+	cluster := zonetest.NewProposer(t)
 	createView := record.Change{By: "test", Ops: []record.Op{record.SetSettingOp(record.SettingView, []byte(`{"name":"office"}`))}}
 	if results, err := cluster.Propose(t.Context(), []record.Change{createView}); err != nil || results[0].Status != record.OK {
 		t.Fatalf("creating the view returned %+v, %v; want OK", results, err)
@@ -78,7 +79,7 @@ func TestReadAheadKeepsTheRecordsOfViews(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	view := cluster.store.View()
+	view := cluster.View()
 	defer view.Close()
 
 	zonesWithViews := 0

@@ -71,7 +71,7 @@ func TestSyncChangesOnlyManagedRecords(t *testing.T) {
 	} {
 		for _, asLoad := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s/load=%t", tt.rule, asLoad), func(t *testing.T) {
-				st := zonetest.New(t, record.Level8, tt.records)
+				st := zonetest.New(t, tt.records)
 				s, plan := planFor(t, st, tt.file)
 				var printed strings.Builder
 				if err := plan.Print(&printed); err != nil || !strings.Contains(printed.String(), tt.printed) {
@@ -111,7 +111,7 @@ func TestPlanIsBoundToManagedRecordsAndChangeToWholeRRsets(t *testing.T) {
 		{"another owner has the planned record", two + k8s, true, true},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			st := zonetest.New(t, record.Level8, one+git)
+			st := zonetest.New(t, one+git)
 			s, plan := planFor(t, st, two)
 			updates, err := s.prepare(t.Context(), plan)
 			if err != nil {

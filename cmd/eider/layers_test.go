@@ -167,7 +167,7 @@ var allowedImports = map[string][]string{
 	"cluster/internal/zonefilter": {
 		"cluster/client", "cluster/diagnose", "cluster/monitor", "cluster/operator", "cluster/zoneconfig", "store/draft", "store/record",
 	},
-	"cluster/internal/zonetest": {"store", "store/record", "store/storetest", "zonefile"},
+	"cluster/internal/zonetest": {"cluster/internal/clusterinfo", "store", "store/record", "store/storetest", "zonefile"},
 	"cluster/internal/nodestatus": {
 		"cluster/diagnose",
 		"cluster/checks", "cluster/config", "cluster/internal/addressbook", "cluster/internal/clusterinfo", "cluster/tokens",

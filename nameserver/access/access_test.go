@@ -29,7 +29,7 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	f := &fixture{store: storetest.Open(t)}
+	f := &fixture{store: storetest.New(t)}
 	path := filepath.Join(t.TempDir(), "secret.key")
 	if err := Init(path); err != nil {
 		t.Fatal(err)

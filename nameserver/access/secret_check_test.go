@@ -9,6 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/storetest"
 )
 
 func TestSecretIsComparedWithStoredValues(t *testing.T) {
@@ -92,7 +93,7 @@ func TestSecretIsComparedWithStoredValues(t *testing.T) {
 
 func TestAdoptionNeedsItsFeatureLevel(t *testing.T) {
 	f := newFixture(t)
-	f.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.AdoptSecretLevel - 1}}})
+	f.store = storetest.NewAt(t, record.AdoptSecretLevel-1)
 	if _, err := f.AdoptSecret(t.Context()); err == nil || !strings.Contains(err.Error(), "upgrade finish") {
 		t.Errorf("got %v", err)
 	}

@@ -155,7 +155,7 @@ func TestTargets(t *testing.T) {
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			w := &testStore{
-				Store:        storetest.Open(t),
+				Store:        storetest.New(t),
 				targets:      []record.Name{record.MustName(tt.target)},
 				observations: map[record.Subject]record.Observation{},
 			}
@@ -187,7 +187,7 @@ func TestTargets(t *testing.T) {
 // Changes in zones of this cluster apply at the next update.
 func TestLocalChangesAreFollowedImmediately(t *testing.T) {
 	w := &testStore{
-		Store:        storetest.Open(t),
+		Store:        storetest.New(t),
 		targets:      []record.Name{record.MustName("lb.example.org.")},
 		observations: map[record.Subject]record.Observation{},
 	}

@@ -34,7 +34,7 @@ type fixture struct {
 }
 
 func newFixture(t testing.TB, catalogs ...string) *fixture {
-	x := &fixture{Store: storetest.Open(t), t: t}
+	x := &fixture{Store: storetest.New(t), t: t}
 	for _, c := range catalogs {
 		x.Must(secondary.Create(record.MustName(c), primaries)...)
 		x.Must(record.SetZoneSettingOp(record.MustName(c), record.ZoneCatalog, []byte("consumer")))
@@ -349,7 +349,6 @@ func TestChangeOfOwnershipDoesNotConfirmRemovals(t *testing.T) {
 
 func TestOnlyAMemberThatHidesAGuardedRecordIsSkipped(t *testing.T) {
 	x := newFixture(t, "cat.")
-	x.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.HiddenGuardLevel}}})
 	x.LoadText("p.test. 60 SOA ns. h. 1 1 1 1 1\np.test. 60 NS ns.\nw.kid.p.test. 60 A 192.0.2.1\n")
 	parent := record.MustName("p.test.")
 	guard := record.Guard{Keeps: []record.RequiredRRset{{Text: "w.kid A", Name: record.MustName("w.kid."), Types: []record.Type{1}}}}

@@ -33,7 +33,7 @@ func optOutZone(apex string, delegations int) string {
 }
 
 func TestCachedNSEC3FollowsZoneAndVersion(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	var reused lookup.Answer
 	for _, delegations := range []int{4, 200} {
 		s.LoadText(optOutZone("a.test.", delegations))
@@ -55,7 +55,7 @@ func TestCachedNSEC3FollowsZoneAndVersion(t *testing.T) {
 
 func BenchmarkResolveOptOut(b *testing.B) {
 	const delegations = 40_000
-	s := storetest.Open(b)
+	s := storetest.New(b)
 	s.LoadText(optOutZone("a.test.", delegations))
 	view := s.View()
 	defer view.Close()

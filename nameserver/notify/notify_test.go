@@ -49,7 +49,7 @@ type testSender struct {
 
 func newTestSender(t *testing.T) *testSender {
 	t.Helper()
-	b := &testSender{store: storetest.Open(t)}
+	b := &testSender{store: storetest.New(t)}
 	b.store.LoadText(zoneText, otherText, thirdText)
 	path := filepath.Join(t.TempDir(), "secret.key")
 	if err := access.Init(path); err != nil {

@@ -3,7 +3,6 @@ package reverse
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -37,12 +36,7 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T, zones ...string) *fixture {
-	f := &fixture{Store: storetest.Open(t), t: t, now: time.Unix(1e9, 0)}
-	f.Must(record.Op{
-		Kind: record.OpSetting,
-		Type: record.SettingLevel,
-		Data: [][]byte{binary.BigEndian.AppendUint16(nil, record.OwnerLevel)},
-	})
+	f := &fixture{Store: storetest.New(t), t: t, now: time.Unix(1e9, 0)}
 	for _, apex := range zones {
 		f.LoadText(zoneText(apex))
 		if record.MustName(apex).IsReverse() {
@@ -206,8 +200,6 @@ func TestDisabledRecordWinsRace(t *testing.T) {
 	} {
 		t.Run(race, func(t *testing.T) {
 			f := newFixture(t, "test.", testZone)
-			level := binary.BigEndian.AppendUint16(nil, record.AttributesLevel)
-			f.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{level}})
 			prepare(f)
 			apex := record.MustName(testZone)
 			disable, _ := record.NoteOp(apex, name, record.TypePTR, 60, nil, [][]byte{[]byte(record.MustName("m.test."))})

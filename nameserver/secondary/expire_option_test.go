@@ -40,7 +40,7 @@ func TestExpireOptionLimitsZone(t *testing.T) {
 		{"other primary first", []Primary{good, ailing}, 604800 * time.Second, time.Hour},
 		{"alone", []Primary{ailing}, 300 * time.Second, 150 * time.Second},
 	} {
-		s := storetest.Open(t)
+		s := storetest.New(t)
 		setting, err := EncodePrimaries(tt.primaries)
 		must(t, err)
 		s.Must(Create(zoneName, setting)...)

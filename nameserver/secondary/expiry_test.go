@@ -32,7 +32,7 @@ func TestStartSearchesZonesOnce(t *testing.T) {
 	setting, err := EncodePrimaries(primaries)
 	must(t, err)
 
-	before := storetest.Open(t)
+	before := storetest.New(t)
 	before.LoadText("full.test. 60 SOA ns.test. h.test. 1 60 60 60 60\nfull.test. 60 NS ns.test.\n")
 	before.Must(Create(emptySecondary, setting)...)
 	before.Must(Create(emptyPrimary, setting)[0]) // without the settings of a secondary zone

@@ -19,7 +19,6 @@ func TestFormerPrimaryZoneExpires(t *testing.T) {
 	silent, err := EncodePrimaries([]Primary{dead.addr()})
 	must(t, err)
 	dead.l.Close()
-	b.change(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 6}}})
 	b.change(primariesOp())
 	b.change(storetest.Add(t, "here.z.test. 60 A 192.0.2.9")...)
 	b.change(primariesOp(silent))
@@ -63,7 +62,6 @@ func TestFormerPrimaryZoneWithSecondariesKeepsItsRecordsUnderOneSerial(t *testin
 			b.waitForSerial(1)
 			b.isPublished.Store(test.isPublished)
 
-			b.change(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 6}}})
 			b.change(primariesOp())
 			b.change(storetest.Add(t, local)...)
 			b.addVersions([]string{test.atPrimary})

@@ -58,7 +58,7 @@ func FuzzTransferIn(f *testing.F) {
 		f.Add(framed(f, answer(f, q, lines...)), false)
 		q.Question[0].Qtype = dns.TypeIXFR
 	}
-	s := storetest.Open(f)
+	s := storetest.New(f)
 	s.LoadText("z.test. 60 SOA ns.z.test. h.z.test. 5 1 1 60 1\nz.test. 60 NS ns.z.test.\na.z.test. 60 A 192.0.2.1\n")
 	setting, err := EncodePrimaries([]Primary{startPrimary(f, nil).addr()})
 	must(f, err)

@@ -102,7 +102,7 @@ func (s *testSource) serve(c net.Conn, done <-chan struct{}) {
 // newPrimaryGroup starts a Puller for zones, which maps each zone to the address of its source.
 func newPrimaryGroup(t *testing.T, limits Limits, memory int, zones map[string]string, sources map[string]*testSource) *primaryGroup {
 	t.Helper()
-	x := &primaryGroup{testSecondary: &testSecondary{t: t, store: storetest.Open(t)}, primaries: map[netip.Addr]*testSource{}}
+	x := &primaryGroup{testSecondary: &testSecondary{t: t, store: storetest.New(t)}, primaries: map[netip.Addr]*testSource{}}
 	x.leading.Store(true)
 	done := make(chan struct{})
 	ports := map[string]string{}
@@ -420,7 +420,7 @@ func TestNotifyWithEDNS(t *testing.T) {
 // BenchmarkIdle measures one check of many unchanged zones, a second after the previous one.
 func BenchmarkIdle(b *testing.B) {
 	const zones = 10_000
-	s := storetest.Open(b)
+	s := storetest.New(b)
 	setting, err := EncodePrimaries([]Primary{{Addr: netip.MustParseAddrPort("192.0.2.1:53")}})
 	must(b, err)
 	now := time.Now()

@@ -47,7 +47,7 @@ func (b *testSecondary) Propose(_ context.Context, changes []record.Change) ([]r
 // newTestSecondary creates a secondary zone whose primary has serial 1. ixfr returns the response to
 // IXFR; nil selects a correct one.
 func newTestSecondary(t *testing.T, ixfr func(b *testSecondary, q *dns.Msg) []*dns.Msg) *testSecondary {
-	b := &testSecondary{t: t, store: storetest.Open(t), serial: 1, history: [][]string{nil, {ns}}}
+	b := &testSecondary{t: t, store: storetest.New(t), serial: 1, history: [][]string{nil, {ns}}}
 	b.leading.Store(true)
 	b.primary = startPrimary(t, func(q *dns.Msg) []*dns.Msg {
 		soa := fmt.Sprintf("SOA %d", b.serial)
@@ -147,7 +147,7 @@ func (b *testSecondary) waitForSerial(serial int) {
 	defer v.Close()
 	var want strings.Builder
 	fmt.Fprintf(&want, "z.test. 60 SOA ns.z.test. h.z.test. %d 1 1 60 1\n%s\n", serial, strings.Join(b.history[serial], "\n"))
-	w := storetest.Open(b.t)
+	w := storetest.New(b.t)
 	w.LoadText(want.String())
 	other := w.View()
 	defer other.Close()
@@ -485,7 +485,7 @@ func addZONEMD(t *testing.T, serial int, lines ...string) []string {
 	lines = append([]string{ns}, lines...)
 	h := zonemd.NewHasher(zonemd.SHA384, zoneName)
 	text := fmt.Sprintf("z.test. 60 SOA ns.z.test. h.z.test. %d 1 1 60 1\n%s\n", serial, strings.Join(lines, "\n"))
-	v := storetest.View(t, text)
+	v := storetest.NewView(t, text)
 	zone, _ := v.FindZone(zoneName)
 	for set := range v.RRsets(zone.ID, zoneName) {
 		h.Add(set)

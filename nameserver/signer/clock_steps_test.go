@@ -33,9 +33,6 @@ func openStepped(t *testing.T) *steppedNode {
 		o.Offline = true
 		o.NotBefore = time.Now().AddDate(-1, 0, 0)
 	})
-	n.mu.Lock()
-	n.level = record.ClockGapsLevel
-	n.mu.Unlock()
 	n.do(n.policyOp("on"))
 	n.waitFor("the zone is scanned and validated", func() bool { s := n.signer.Stats(); return !s.Expires.IsZero() && s.Reviewed > 0 })
 	return n

@@ -46,7 +46,6 @@ func TestInvalidSignatureIsReplacedOnlyForConfirmedData(t *testing.T) {
 				n := openWith(t, true, 60, func(o *signer.Options) {
 					o.VerifyEvery, o.ConfirmData = 5*time.Second, func(context.Context) bool { return isConfirmed.Load() }
 				})
-				n.level = 5 // for views
 				n.do(record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"office"}`)}})
 				n.do(add("www", 1))
 				n.do(n.policyOp(tt.policy))

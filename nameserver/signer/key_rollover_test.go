@@ -19,9 +19,6 @@ func TestManyRolloversInARow(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := open(t, true, 60)
-		n.mu.Lock()
-		n.level = record.Level9
-		n.mu.Unlock()
 		n.do(n.policyOp("on,ksk+zsk,propagation=1s"))
 		roll := func() error {
 			time.Sleep(3 * time.Second)

@@ -21,7 +21,7 @@ func configWithDS(recorded ObservedDS, verified parent.Observation) *signingConf
 }
 
 func TestStatusSaysOnlyWhatWasObserved(t *testing.T) {
-	view := storetest.Open(t).View()
+	view := storetest.New(t).View()
 	defer view.Close()
 	before := time.Unix(1, 0)
 	after := time.Unix(3, 0)

@@ -56,9 +56,6 @@ func openReplacedZone(t *testing.T, z *replacedZone) *replacedZone {
 	t.Helper()
 	z.node = open(t, true, 60)
 	z.variants = map[[2]int]string{}
-	z.mu.Lock()
-	z.level = record.SignedRestoreLevel
-	z.mu.Unlock()
 	z.do(record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"office"}`)}})
 	z.resolveAlias()
 	z.do(append(z.settings(), z.line("child NS ns"))...)

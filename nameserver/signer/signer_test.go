@@ -45,7 +45,12 @@ func open(t testing.TB, secret bool, ttl uint32) *node {
 
 func openWith(t testing.TB, secret bool, ttl uint32, change func(*signer.Options)) *node {
 	t.Helper()
-	n := &node{t: t, level: 4}
+	return openAt(t, record.LatestLevel(), secret, ttl, change)
+}
+
+func openAt(t testing.TB, level uint16, secret bool, ttl uint32, change func(*signer.Options)) *node {
+	t.Helper()
+	n := &node{t: t, level: level}
 	dir := t.TempDir()
 	n.path = filepath.Join(dir, "store.db")
 	var err error
@@ -119,7 +124,7 @@ func (n *node) proposeEntry(changes []record.Change) ([]record.Result, error) {
 			n.t.Errorf("a signing change was refused: %s", res.Reason)
 		}
 	}
-	return got[:accepted], nil
+	return record.FormatReasons(got[:accepted]), nil
 }
 
 // tryChange proposes one change and returns its result.

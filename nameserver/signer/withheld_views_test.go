@@ -18,7 +18,8 @@ func TestLeaseEndsDespiteViewRecord(t *testing.T) {
 	t.Parallel()
 	for _, policy := range []string{"on", "on,nsec3"} {
 		synctest.Test(t, func(t *testing.T) {
-			z := &replacedZone{node: open(t, true, 60), policy: policy, rand: rand.New(rand.NewPCG(1, 1))}
+			n := openAt(t, record.Level8, true, 60, func(*signer.Options) {})
+			z := &replacedZone{node: n, policy: policy, rand: rand.New(rand.NewPCG(1, 1))}
 			setLevel := func(level uint16) {
 				z.mu.Lock()
 				defer z.mu.Unlock()
@@ -43,7 +44,6 @@ func TestLeaseEndsDespiteViewRecord(t *testing.T) {
 				}
 				z.verify(what)
 			}
-			setLevel(record.Level8)
 			z.do(record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"office"}`)}})
 			z.do(address, lease)
 			z.do(inView, z.policyOp(policy))

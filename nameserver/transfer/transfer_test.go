@@ -58,7 +58,7 @@ type testServer struct {
 
 func newTestServer(tb testing.TB, o Options, text string) *testServer {
 	tb.Helper()
-	b := &testServer{store: storetest.Open(tb), tb: tb}
+	b := &testServer{store: storetest.New(tb), tb: tb}
 	b.store.LoadText(text)
 	path := filepath.Join(tb.TempDir(), "secret.key")
 	if err := access.Init(path); err != nil {

@@ -14,13 +14,11 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// newLeaseServer returns a server at the feature level of leases. The key "good." is limited to its
-// own records.
+// newLeaseServer returns a server with leases. The key "good." is limited to its own records.
 func newLeaseServer(t *testing.T) *testServer {
 	limited := keyRule("good.")
 	limited.Own = true
 	b := newTestServer(t, localRule(), limited)
-	b.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.OwnerLevel}}})
 	b.options.LeaseLimits = func() LeaseLimits { return LeaseLimits{Min: 30 * time.Second, Max: time.Hour, MaxKey: 2 * time.Hour} }
 	return b
 }

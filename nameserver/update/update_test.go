@@ -55,7 +55,7 @@ type testServer struct {
 
 func newTestServer(t testing.TB, rules ...access.Rule) *testServer {
 	t.Helper()
-	b := &testServer{store: storetest.Open(t)}
+	b := &testServer{store: storetest.New(t)}
 	b.store.LoadText(zoneText)
 	path := filepath.Join(t.TempDir(), "secret.key")
 	if err := access.Init(path); err != nil {

@@ -38,7 +38,7 @@ cut.z.test.@office NS ns.z.test.
 
 // A view replaces and hides records as if the zone had the resulting content.
 func TestResolveInView(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(zone)
 	for i, name := range []string{"office", "home"} {
 		s.Must(record.Op{

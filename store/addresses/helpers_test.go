@@ -2,11 +2,6 @@ package addresses_test
 
 import "github.com/eider-dns/eider/store/record"
 
-// levelled returns the op that sets the feature level of the cluster.
-func levelled(level byte) record.Op {
-	return record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, level}}}
-}
-
 const poolZone = `$ORIGIN z.test.
 $TTL 60
 @ SOA ns admin 1 3600 600 86400 60

@@ -45,9 +45,8 @@ func TestPoolWithoutHealthyAddress(t *testing.T) {
 		{"it has weight 0", "192.0.2.1*0 192.0.2.2*9 check=tcp:443", "192.0.2.2", "192.0.2.1", "192.0.2.1", "192.0.2.2"},
 		{"all are drained", "192.0.2.1 192.0.2.2", "", "192.0.2.1 192.0.2.2", "192.0.2.1 192.0.2.2", "192.0.2.1 192.0.2.2"},
 	} {
-		for level, want := range map[byte]string{5: tt.before, 6: tt.want} {
-			s := storetest.Open(t)
-			s.Must(levelled(level))
+		for level, want := range map[uint16]string{5: tt.before, 6: tt.want} {
+			s := storetest.NewAt(t, level)
 			s.LoadText(poolZone)
 			pool, err := record.ParsePool(tt.pool)
 			if err != nil {

@@ -17,7 +17,7 @@ const closingRule = `{"zone":"a.test.","prefixes":["192.0.2.0/24"],"allow":["que
 // newFedStore returns a store in which new zones join the catalog all.test, which a secondary gets.
 func newFedStore(t *testing.T) *storetest.Store {
 	t.Helper()
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.Must(newZone(t, record.OpZoneCreate, "other.test.", 1), zoneSet("other.test.", record.ZoneCatalog, "producer"))
 	applyFed(s, newZone(t, record.OpZoneCreate, "all.test.", 1), zoneSet("all.test.", record.ZoneCatalog, "producer"),
 		zoneSet("all.test.", record.ZoneFeed, "all-zones"),
@@ -26,9 +26,9 @@ func newFedStore(t *testing.T) *storetest.Store {
 	return s
 }
 
-// applyFed applies ops as a cluster at CatalogFeedLevel does.
+// applyFed applies ops as one change.
 func applyFed(s *storetest.Store, ops ...record.Op) record.Result {
-	return s.Apply(record.Change{Ops: ops, Level: record.CatalogFeedLevel})[0]
+	return s.Apply(record.Change{Ops: ops})[0]
 }
 
 func isFed(s *storetest.Store, apex string) bool {

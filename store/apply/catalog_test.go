@@ -17,7 +17,11 @@ func member(zone, catalog, group string) record.Op {
 
 // A change that creates, deletes or moves a member also updates its catalog.
 func TestCatalogFollowsItsMembers(t *testing.T) {
-	s := storetest.Open(t)
+	atCurrentLevelAnd(t, record.Level2, testCatalogFollowsItsMembers)
+}
+
+func testCatalogFollowsItsMembers(t *testing.T, level uint16) {
+	s := storetest.NewAt(t, level)
 	for _, z := range []string{"cat.", "other.", "a.test.", "b.test."} {
 		create := newZone(t, record.OpZoneCreate, "z.test.", 5)
 		create.Owner = name(z)
@@ -80,7 +84,11 @@ func TestCatalogFollowsItsMembers(t *testing.T) {
 		t.Errorf("the same value: %v", res.Status)
 	}
 	s.Must(member("b.test.", "other.", ""))
-	check("to another catalog", "a.test.red", "b.test.")
+	if level >= record.Level6 { // TestMemberMovesBetweenCatalogs has the further steps
+		check("the start of a move", "a.test.red b.test.blue", "")
+	} else {
+		check("to another catalog", "a.test.red", "b.test.")
+	}
 	s.Must(member("b.test.", "", ""))
 	check("out", "a.test.red", "")
 	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: name("a.test.")})
@@ -115,6 +123,11 @@ func TestCatalogFollowsItsMembers(t *testing.T) {
 	})[0]; res.Status != record.Refused {
 		t.Errorf("a secondary zone that lists members: %v", res.Status)
 	}
+
+	if level >= record.Level3 {
+		wantRefused(t, s, "its consumers would delete all members", record.Op{Kind: record.OpZoneDelete, Owner: name("cat.")})
+		return
+	}
 	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: name("cat.")})
 	create.Owner = name("cat.")
 	s.Must(create, zoneSet("cat.", record.ZoneCatalog, "producer"), member("a.test.", "cat.", ""))
@@ -126,7 +139,7 @@ func TestCatalogFollowsItsMembers(t *testing.T) {
 // Only the settings of its members determine the records of a catalog, since consumers delete zones
 // that are missing.
 func TestCatalogRecordsFollowSettings(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	for _, z := range []string{"cat.", "plain.", "a.test."} {
 		create := newZone(t, record.OpZoneCreate, "z.test.", 5)
 		create.Owner = name(z)
@@ -184,8 +197,7 @@ func TestCatalogRecordsFollowSettings(t *testing.T) {
 // A zone moves between catalogs according to RFC 9432 section 4.3.1: it is always in a catalog,
 // keeps its label, and the old catalog announces the new one before the new one lists the zone.
 func TestMemberMovesBetweenCatalogs(t *testing.T) {
-	s := storetest.Open(t)
-	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 6}}})
+	s := storetest.New(t)
 	for _, z := range []string{"old.", "new.", "third.", "a.test."} {
 		create := newZone(t, record.OpZoneCreate, "z.test.", 5)
 		create.Owner = name(z)

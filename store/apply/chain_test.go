@@ -19,7 +19,7 @@ func chainEntries(t *testing.T, n int) []store.Entry {
 		if err != nil {
 			t.Fatal(err)
 		}
-		out[i] = store.Entry{Index: uint64(2*i + 2), Term: 1, Time: int64(i), Changes: [][]byte{b, b}}
+		out[i] = store.Entry{Index: uint64(2*i + 2), Term: 1, Time: int64(i), Level: record.LatestLevel(), Changes: [][]byte{b, b}}
 	}
 	return out
 }
@@ -33,7 +33,7 @@ func chainOf(s *store.Store) string {
 // The hash chain only depends on the entries, not on batches, checkpoints, restarts and snapshots.
 func TestChainDependsOnEntries(t *testing.T) {
 	entries := chainEntries(t, 600)
-	one := storetest.Open(t)
+	one := storetest.NewAt(t, record.Level1) // without entries, like the other store
 	for i := range entries {
 		one.Store.Apply(entries[i : i+1])
 	}
@@ -55,7 +55,7 @@ func TestChainDependsOnEntries(t *testing.T) {
 			other = storetest.Reopen(t, path)
 			continue
 		}
-		installed := storetest.Open(t)
+		installed := storetest.New(t)
 		copied := filepath.Join(t.TempDir(), "copy")
 		snapshotTo(t, other, copied)
 		if err := installed.Replace(copied); err != nil {
@@ -74,12 +74,12 @@ func TestChainDependsOnEntries(t *testing.T) {
 	}
 
 	// The same entry has another result, since the state differs.
-	odd := storetest.Open(t)
+	odd := storetest.New(t)
 	odd.Store.Apply(chainEntries(t, 1))
 	more := chainEntries(t, 3)
 	more[2].Changes = more[2].Changes[:1]
 	odd.Store.Apply(more)
-	three := storetest.Open(t)
+	three := storetest.New(t)
 	three.Store.Apply(chainEntries(t, 3))
 	a := odd.Current().Chain
 	b := three.Current().Chain
@@ -90,8 +90,8 @@ func TestChainDependsOnEntries(t *testing.T) {
 
 // The chain covers results: if two nodes have different results for an entry, they have diverged.
 func TestChainCoversResults(t *testing.T) {
-	a := storetest.Open(t)
-	b := storetest.Open(t)
+	a := storetest.New(t)
+	b := storetest.New(t)
 	entries := chainEntries(t, 400)
 	a.Store.Apply(entries)
 	b.Store.Apply(entries)
@@ -103,7 +103,7 @@ func TestChainCoversResults(t *testing.T) {
 	c := storetest.Reopen(t, spoilt)
 	defer c.Close()
 	c.Apply(entries[:399])
-	d := storetest.Open(t)
+	d := storetest.New(t)
 	d.Store.Apply(entries[:398])
 	last := entries[399]
 	last.Index = entries[398].Index

@@ -44,9 +44,8 @@ func TestViewsKeepRulesOfZones(t *testing.T) {
 		},
 		{"a DNAME of another view", add("c.z.test.@home 60 DNAME example."), add("a.c.z.test.@office 60 A 10.0.0.1"), ""},
 	} {
-		for _, level := range []byte{5, 6} {
-			s := storetest.Open(t)
-			s.Must(levelled(level))
+		for _, level := range []uint16{5, 6} {
+			s := storetest.NewAt(t, level)
 			s.Must(clientViews("office", "home")...)
 			s.LoadText(text)
 			if len(tt.before) > 0 {
@@ -63,8 +62,7 @@ func TestViewsKeepRulesOfZones(t *testing.T) {
 
 // If one of several independent lines is invalid in a view, only that line is refused.
 func TestViewRulesForEachLine(t *testing.T) {
-	s := storetest.Open(t)
-	s.Must(levelled(6))
+	s := storetest.New(t)
 	s.Must(clientViews("office")...)
 	s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n")
 	s.Must(zoneSet("z.test.", record.ZoneDNSSEC, "on"))
@@ -92,11 +90,10 @@ other POOL 192.0.2.1 else nothing
 	apex := name("z.test.")
 	remake := []record.Op{record.Remake(apex, name("www.z.test.")), record.Remake(apex, name("other.z.test."))}
 	for _, tt := range []struct {
-		level byte
+		level uint16
 		want  record.Status
 	}{{5, record.Refused}, {6, record.OK}} {
-		s := storetest.Open(t)
-		s.Must(levelled(tt.level))
+		s := storetest.NewAt(t, tt.level)
 		s.Must(clientViews("office")...)
 		s.LoadText(text)
 		s.Must(zoneSet("z.test.", record.ZoneDNSSEC, "on"))
@@ -146,8 +143,7 @@ func TestViewsWithoutEffectInSignedZone(t *testing.T) {
 		{"a POOL at the name of an unresolved ALIAS", "lb.z.test.@office 60 POOL 10.0.0.1", record.OK},
 		{"an address of a family that the POOL outside of views lacks", "pool.z.test.@office 60 AAAA 2001:db8::1", record.Refused},
 	} {
-		s := storetest.Open(t)
-		s.Must(levelled(6))
+		s := storetest.New(t)
 		s.Must(clientViews("office")...)
 		s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n" +
 			"www A 192.0.2.1\npool POOL 192.0.2.2\nlb ALIAS lb.example.\n")

@@ -48,23 +48,23 @@ func TestWhatViewsRefuse(t *testing.T) {
 	}{
 		{
 			"an unknown view", storetest.Add(t, "www.z.test.@offce A 10.0.0.1"),
-			"there is no view offce; make it first: eider view set offce PREFIX",
+			`unknown view "offce"; create it first: eider view set offce PREFIX`,
 		},
 		{
 			"a CNAME next to another record",
-			storetest.Add(t, "www.z.test.@office A 10.0.0.1", "www.z.test.@office CNAME a.test."), "a CNAME must stand alone",
+			storetest.Add(t, "www.z.test.@office A 10.0.0.1", "www.z.test.@office CNAME a.test."), "a CNAME and another record",
 		},
 		{
 			"two CNAMEs", storetest.Add(t, "www.z.test.@office CNAME b.test.", "www.z.test.@office CNAME a.test."),
-			"a CNAME must stand alone",
+			"a CNAME and another record",
 		},
 		{
 			"an address next to a POOL",
-			storetest.Add(t, "www.z.test.@office POOL 10.0.0.1", "www.z.test.@office A 10.0.0.1"), "it makes all of them",
+			storetest.Add(t, "www.z.test.@office POOL 10.0.0.1", "www.z.test.@office A 10.0.0.1"), "a POOL or ALIAS and other addresses",
 		},
 		{"more records than an RRset can have", storetest.Add(t, many...), "at most 1000 are allowed"},
 	} {
-		s := storetest.Open(t)
+		s := storetest.New(t)
 		s.LoadText(viewedZone)
 		s.Must(clientViews("office")...)
 		res := s.Apply(record.Change{Ops: tt.ops})[0]
@@ -110,7 +110,7 @@ func TestRecordsOfViews(t *testing.T) {
 		},
 		{"all of the name", record.Op{Kind: record.OpRemoveName, Owner: name("www.z.test.")}, ""},
 	} {
-		s := storetest.Open(t)
+		s := storetest.New(t)
 		s.LoadText(viewedZone)
 		s.Must(clientViews("office", "home")...)
 		s.Must(storetest.Add(t, "www.z.test.@office 60 A 10.0.0.1", "www.z.test.@office 60 A 10.0.0.2",
@@ -144,11 +144,11 @@ func TestResultDescribesTheExistingRRset(t *testing.T) {
 		},
 		{"a pool that keeps its short TTL", pool, record.OK},
 	} {
-		s := storetest.Open(t)
+		s := storetest.New(t)
 		s.LoadText(viewedZone)
 		s.Must(clientViews("office")...)
 		s.Must(storetest.Add(t, "www.z.test.@office 60 A 10.0.0.1", "pool.z.test. 60 POOL 192.0.2.1")...)
-		res := s.Apply(record.Change{Level: record.AttributesLevel, Ops: []record.Op{tt.op}})[0]
+		res := s.Apply(record.Change{Ops: []record.Op{tt.op}})[0]
 		if res.Status != tt.want || res.Reason != "" {
 			t.Errorf("%s: got %v %q, want %v", tt.rule, res.Status, res.Reason, tt.want)
 		}
@@ -159,7 +159,7 @@ func TestResultDescribesTheExistingRRset(t *testing.T) {
 // and other clients get none of them.
 func TestViewRRsetsMatchViewRecords(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		s := storetest.Open(t)
+		s := storetest.New(t)
 		s.LoadText(viewedZone)
 		s.Must(clientViews("office", "home")...)
 		apex := name("z.test.")

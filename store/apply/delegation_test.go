@@ -13,7 +13,7 @@ import (
 // records for future keys are fine next to one that matches (RFC 6781, section 4.1.2).
 func TestWarningAboutDSWithoutKey(t *testing.T) {
 	const apexData = " 60 SOA ns.test. h.test. 1 1 1 1 1\n@ 60 NS ns.test.\n"
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText("$ORIGIN test.\n@"+apexData+"kid 60 NS ns.test.\nelsewhere 60 NS ns.test.\n", "$ORIGIN kid.test.\n@"+apexData)
 	key := append([]byte{1, 1, 3, dnssec.ECDSAP256SHA256}, make([]byte, 64)...)
 	s.Must(record.Op{Kind: record.OpAdd, Owner: name("kid.test."), Type: record.TypeDNSKEY, TTL: 60, Data: [][]byte{key}})
@@ -42,13 +42,12 @@ func TestWarningAboutDSWithoutKey(t *testing.T) {
 
 func TestUndeletedParentWarnsAboutDSWithoutKey(t *testing.T) {
 	const apexData = " 60 SOA ns.test. h.test. 1 1 1 1 1\n@ 60 NS ns.test.\n"
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText("$ORIGIN test.\n@"+apexData+"kid 60 NS ns.test.\nkid 60 DS 1 13 2 "+strings.Repeat("AB", 32)+"\n",
 		"$ORIGIN kid.test.\n@"+apexData)
-	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.AttributesLevel}}})
 	var res record.Result
 	for _, kind := range []record.OpKind{record.OpZoneDelete, record.OpZoneUndelete} {
-		res = s.Apply(record.Change{Level: record.AttributesLevel, Ops: []record.Op{{Kind: kind, Owner: name("test.")}}})[0]
+		res = s.Apply(record.Change{Ops: []record.Op{{Kind: kind, Owner: name("test.")}}})[0]
 	}
 	if res.Status != record.OK || !strings.Contains(res.Reason, "eider record remove kid.test. DS") {
 		t.Errorf("got %+v, want OK with a warning about the DS", res)

@@ -22,7 +22,7 @@ func writeSetting(id record.Setting, value string) record.Op {
 }
 
 func TestEventsOmitSecretsAndRoutine(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.NewAt(t, record.EventLevel-1)
 	apex := record.MustName("example.")
 	s.Must(record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: 60, Data: apexData("example.", 1)})
 	s.Apply(record.Change{Level: record.EventLevel - 1, Ops: []record.Op{writeSetting(record.SettingRules, "{}")}})
@@ -65,12 +65,12 @@ func TestEventsOmitSecretsAndRoutine(t *testing.T) {
 }
 
 func TestEventsAreBoundedByClass(t *testing.T) {
-	s := storetest.Open(t)
-	s.Apply(record.Change{Level: record.EventLevel, Ops: []record.Op{writeSetting(record.SettingRules, "{}")}})
+	s := storetest.New(t)
+	s.Apply(record.Change{Ops: []record.Op{writeSetting(record.SettingRules, "{}")}})
 	value := ""
 	for i := range 300 {
 		value = fmt.Sprintf(`{"name":"%s%d"}`, strings.Repeat("u", 4000), i)
-		s.Apply(record.Change{Level: record.EventLevel, Ops: []record.Op{writeSetting(record.SettingUser, value)}})
+		s.Apply(record.Change{Ops: []record.Op{writeSetting(record.SettingUser, value)}})
 	}
 	events := eventsOf(s)
 	if n := len(events); n < 250 || n > 265 || events[0].After != value || events[n-1].Setting != record.SettingRules {

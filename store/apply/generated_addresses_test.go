@@ -38,26 +38,26 @@ func TestConflictsWithAddressSources(t *testing.T) {
 			"eider record set www.z.test. POOL 192.0.2.1 192.0.2.2 check=tcp:443",
 		},
 		{"an address of another family", storetest.Add(t, "www.z.test. 60 AAAA 2001:db8::1"), "eider record remove www.z.test. POOL"},
-		{"one of the generated addresses is removed", storetest.Remove(t, "www.z.test. 60 A 192.0.2.1"), "made from its POOL"},
+		{"one of the generated addresses is removed", storetest.Remove(t, "www.z.test. 60 A 192.0.2.1"), "its POOL record generates them"},
 		{
 			"an address next to an unresolved ALIAS", storetest.Add(t, "lb.z.test. 60 A 192.0.2.9"),
 			"eider record set lb.z.test. ALIAS lb.example.",
 		},
-		{"a CNAME beside it", storetest.Add(t, "lb.z.test. 60 CNAME a.example."), "made from its ALIAS"},
+		{"a CNAME beside it", storetest.Add(t, "lb.z.test. 60 CNAME a.example."), "its ALIAS record generates them"},
 		{"a POOL beside a CNAME", storetest.Add(t, "alias.z.test. 60 POOL 192.0.2.9"), "eider record remove alias.z.test. CNAME"},
 		{"an ALIAS beside a POOL", storetest.Add(t, "www.z.test. 60 ALIAS a.example."), "eider record remove www.z.test. POOL"},
 		{"a second POOL", storetest.Add(t, "www.z.test. 60 POOL 192.0.2.9"), "eider record set www.z.test. POOL 192.0.2.9"},
-		{"a name server with a POOL", storetest.Add(t, "z.test. 60 NS www.z.test."), "a name server needs addresses that stay"},
-		{"a POOL for a name server", storetest.Add(t, "ns.z.test. 60 POOL 192.0.2.9"), "ns.z.test. is a name server of z.test."},
+		{"a name server with a POOL", storetest.Add(t, "z.test. 60 NS www.z.test."), "cannot use www.z.test. as a name server"},
+		{"a POOL for a name server", storetest.Add(t, "ns.z.test. 60 POOL 192.0.2.9"), "it is a name server of z.test."},
 		{"a POOL below a delegation", storetest.Add(t, "a.sub.z.test. 60 POOL 192.0.2.9"), "sub.z.test. is delegated"},
 		{
 			"primaries for a zone with a POOL",
 			[]record.Op{zoneSet("z.test.", record.ZoneSecondary, `{"primaries":["192.0.2.1"]}`)},
-			"no primary sends",
+			"the first transfer would remove its POOL",
 		},
-		{"an ALIAS below a DNAME", storetest.Add(t, "a.tree.z.test. 60 ALIAS a.example."), "below the DNAME"},
+		{"an ALIAS below a DNAME", storetest.Add(t, "a.tree.z.test. 60 ALIAS a.example."), "the DNAME record of tree.z.test. hides it"},
 	} {
-		s := storetest.Open(t)
+		s := storetest.New(t)
 		s.LoadText(poolZone)
 		res := s.Apply(record.Change{Ops: tt.ops})[0]
 		if res.Status != record.Refused || !strings.Contains(res.Reason, tt.says) {
@@ -69,7 +69,7 @@ func TestConflictsWithAddressSources(t *testing.T) {
 // Clients remove the addresses of a name in the change that adds its ALIAS. The name keeps them
 // until the target is resolved.
 func TestAliasReplacesAddresses(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(poolZone)
 	apex := name("z.test.")
 	s.Must(storetest.Add(t, "z.test. 300 A 192.0.2.9", "z.test. 300 AAAA 2001:db8::9")...)
@@ -101,7 +101,7 @@ func TestAliasReplacesAddresses(t *testing.T) {
 
 // DNS UPDATE removes names, but not POOL and ALIAS records, which it does not support.
 func TestUpdateKeepsAddressSources(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(poolZone)
 	gone := record.Op{Kind: record.OpRemoveName, Flags: record.OpUpdate, Owner: name("www.z.test.")}
 	if res := s.Apply(record.Change{Ops: []record.Op{gone}})[0]; res.Status != record.Refused {
@@ -119,7 +119,7 @@ func TestUpdateKeepsAddressSources(t *testing.T) {
 
 // An externally signed zone cannot have generated addresses, since these would have no signatures.
 func TestNoAddressSourcesInExternallySignedZones(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n" +
 		"@ RRSIG SOA 13 2 60 20300101000000 20200101000000 1 z.test. AAAA\n@ NS ns\nns A 192.0.2.53\n")
 	res := s.Apply(record.Change{Ops: storetest.Add(t, "www.z.test. 60 POOL 192.0.2.9")})[0]
@@ -130,7 +130,7 @@ func TestNoAddressSourcesInExternallySignedZones(t *testing.T) {
 
 // Observations are set conditionally, and names follow them once their addresses are regenerated.
 func TestObserveAndRemake(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(poolZone)
 	subject := record.Subject("192.0.2.1 tcp:443")
 	down := &record.Observation{State: record.Down, Since: 7, By: "3 of 3 nodes"}
@@ -194,11 +194,6 @@ func serialOf(s *storetest.Store) uint32 {
 	return z.Serial
 }
 
-// levelled returns the op that sets the feature level of the cluster.
-func levelled(level byte) record.Op {
-	return record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, level}}}
-}
-
 // outcomeFor resolves a query from a client of a view, or of no view if it is empty.
 func outcomeFor(v *store.View, view, qname string, t record.Type) lookup.Outcome {
 	var r views.Reader
@@ -256,9 +251,8 @@ func TestNameWithoutAddressExists(t *testing.T) {
 			"", lookup.Success, lookup.Success,
 		},
 	} {
-		for level, want := range map[byte]lookup.Outcome{5: tt.was, 6: tt.is} {
-			s := storetest.Open(t)
-			s.Must(levelled(level))
+		for level, want := range map[uint16]lookup.Outcome{5: tt.was, 6: tt.is} {
+			s := storetest.NewAt(t, level)
 			s.LoadText(zone)
 			for _, ops := range tt.changes {
 				s.Must(ops...)
@@ -274,7 +268,7 @@ func TestNameWithoutAddressExists(t *testing.T) {
 					sets = append(sets, set.RRset(owner, t))
 					return true
 				})
-				secondary := storetest.Open(t)
+				secondary := storetest.New(t)
 				secondary.LoadZones(sets)
 				w := secondary.View()
 				if got := outcomeFor(w, "", "www.z.test.", record.TypeA); got != want {
@@ -300,8 +294,7 @@ func zoneID(v *store.View, apex record.Name) uint32 {
 func TestLoadOfNameWithoutAddress(t *testing.T) {
 	for _, marker := range []string{"", "www TYPE65300 \\# 1 00\n", "www A 192.0.2.7\n"} {
 		for _, first := range []bool{false, true} {
-			s := storetest.Open(t)
-			s.Must(levelled(6))
+			s := storetest.New(t)
 			lines := []string{marker, "www ALIAS lb.example.\n"}
 			if first {
 				lines[0], lines[1] = lines[1], lines[0]

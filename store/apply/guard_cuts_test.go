@@ -80,9 +80,8 @@ func TestGuardedRecordsCannotBeHidden(t *testing.T) {
 		{"it is already in a child zone", "shop.eu A", create("eu"), slices.Concat(delegate("eu"), load("eu.z.test.")), false, false},
 		{"that zone is created again", "shop.eu A", create("eu"), slices.Concat(eu(record.OpZoneDelete), create("eu")), false, false},
 	} {
-		for _, level := range []byte{record.HiddenGuardLevel - 1, record.HiddenGuardLevel} {
-			s := storetest.Open(t)
-			s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, level}}})
+		for _, level := range []uint16{record.HiddenGuardLevel - 1, record.HiddenGuardLevel} {
+			s := storetest.NewAt(t, level)
 			for i, view := range []string{`{"name":"v"}`, `{"name":"w"}`} {
 				s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingView + record.Setting(i), Data: [][]byte{[]byte(view)}})
 			}

@@ -29,8 +29,7 @@ func TestLeasedReplacementCountsAsRemoval(t *testing.T) {
 		"override":                   {7, []string{"leased replace %s 60 A 192.0.2.2; force"}, 8},
 		"a leased challenge":         {7, []string{"leased add %s 60 TXT x", "clear %s TXT"}, 8},
 	} {
-		s := storetest.Open(t)
-		s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, byte(tt.level)}}})
+		s := storetest.NewAt(t, tt.level)
 		text := "$ORIGIN example.org.\n$TTL 60\n@ SOA ns.test. admin 1 1 1 1 1\n@ NS ns.test.\n"
 		for i := range 9 {
 			text += fmt.Sprintf("h%d A 192.0.2.1\n", i)
@@ -60,8 +59,7 @@ func TestLeasedReplacementCountsAsRemoval(t *testing.T) {
 }
 
 func TestLoadThatLeavesLeasedRecordsCountsAsRemoval(t *testing.T) {
-	s := storetest.Open(t)
-	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 7}}})
+	s := storetest.New(t)
 	s.Must(loadOps(t, 1, "a 60 A 192.0.2.1", "b 60 A 192.0.2.1")...)
 	s.Must(guard(ownedApex, 30))
 	applyAs(s, record.Writer{Lease: 100, Start: 1000}, ownerOps(t, "add a 60 A 192.0.2.2; add b 60 A 192.0.2.2"))

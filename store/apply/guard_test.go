@@ -137,21 +137,22 @@ type guarded struct {
 
 func (s *guarded) do(each bool, ops ...record.Op) record.Result {
 	s.t.Helper()
-	c := record.Change{By: "token dhcp", Ops: ops, Each: each}
+	c := record.Change{By: "token dhcp", Ops: ops, Each: each, Level: record.LatestLevel()}
 	encoded, err := c.AppendBinary(nil)
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	return s.Store.Store.Apply([]store.Entry{
+	results := s.Store.Store.Apply([]store.Entry{
 		{Index: s.Applied() + 1, Term: 1, Time: int64(1e18) + int64(s.now), Level: record.Level(encoded), Changes: [][]byte{encoded}},
-	})[0][0]
+	})
+	return record.FormatReasons(results[0])[0]
 }
 
 func host(n int) string { return fmt.Sprintf("h%d.big.test. 60 A 192.0.2.1", n) }
 
 // openGuarded returns a store with a zone of 1000 RRsets, of which less than 30 % may be removed.
 func openGuarded(t *testing.T) *guarded {
-	s := &guarded{Store: storetest.Open(t), t: t}
+	s := &guarded{Store: storetest.New(t), t: t}
 	var zone strings.Builder
 	zone.WriteString("big.test. 60 SOA a. b. 1 1 1 1 1\nbig.test. 60 NS a.\n")
 	for n := range 999 {
@@ -173,8 +174,8 @@ func TestRemovalsCountOverAnHour(t *testing.T) {
 		}
 	}
 	refused := s.do(false, storetest.Remove(t, host(299))...)
-	want := `big.test. keeps the rule "removals<30%", set by token dhcp, and 300 of its 1000 RRsets would have gone within an hour.`
-	if refused.Cause != record.CauseGuard || !strings.HasPrefix(refused.Reason, want) {
+	want := `big.test. has the guard "removals<30%", set by "token dhcp", and would lose 300 of 1000 RRsets within an hour`
+	if refused.Cause != record.CauseGuard || !strings.Contains(refused.Reason, want) {
 		t.Errorf("got %v, want %s", refused, want)
 	}
 	for n := range 3 {
@@ -231,15 +232,14 @@ func TestGuardsAllowFailover(t *testing.T) {
 	for _, tt := range []struct {
 		rule  string
 		guard record.Op
-		level byte
+		level uint16
 		want  record.Status
 	}{
 		{"a limit on removals, as in earlier releases", guard(apex, 30), 5, record.Refused},
 		{"removals", guard(apex, 30), 6, record.OK},
 		{"a required record", guard(apex, 0, "h0 A"), 6, record.OK},
 	} {
-		s := storetest.Open(t)
-		s.Must(levelled(tt.level))
+		s := storetest.NewAt(t, tt.level)
 		text := "$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n"
 		var remake []record.Op
 		for i := range 8 {

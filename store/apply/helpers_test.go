@@ -62,3 +62,10 @@ func checkIndex(v *store.View) error {
 	state := view.StateOf(v)
 	return state.Names.Check(state.Root)
 }
+
+// atCurrentLevelAnd runs a test at the current feature level, and at an earlier one that has its own
+// implementation of the rule.
+func atCurrentLevelAnd(t *testing.T, earlier uint16, test func(t *testing.T, level uint16)) {
+	t.Run("current level", func(t *testing.T) { test(t, record.LatestLevel()) })
+	t.Run(fmt.Sprint("level ", earlier), func(t *testing.T) { test(t, earlier) })
+}

@@ -30,7 +30,7 @@ func imported(t *testing.T, apex string, hosts int) record.Op {
 
 // A refused zone does not affect the others. The result contains the zone and the reason.
 func TestImportRefusesAlone(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	there := imported(t, "there.test.", 1)
 	gone := imported(t, "gone.test.", 1)
 	s.Apply(record.Change{Each: true, Ops: []record.Op{there, gone}})
@@ -86,7 +86,7 @@ func TestImportRefusesAlone(t *testing.T) {
 
 // For any input, an import creates a complete zone or nothing, and does not affect the others.
 func TestDamagedImports(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	r := rand.New(rand.NewPCG(1, 2))
 	for i := range 400 {
 		bad := imported(t, fmt.Sprintf("bad%d.test.", i), 5)

@@ -16,7 +16,7 @@ import (
 var independentZones = []string{"a.test.", "sub.a.test.", "b.test.", "pulled.test.", "signed.test."}
 
 func openEach(t *testing.T) *storetest.Store {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	for _, zone := range independentZones {
 		s.Must(record.Op{Kind: record.OpZoneCreate, Owner: name(zone), TTL: 60, Data: apexData(zone, 10)})
 	}

@@ -33,7 +33,7 @@ func TestRecordsOfUsersReplaceOnlyAutomaticPTRsInTheirWay(t *testing.T) {
 		{"an added DNAME", 7, false, ownerOps(t, "add n 60 DNAME c.test."), []string{"n DNAME c.test. git"}},
 		{"an added TXT", 7, false, ownerOps(t, "add 1.n 60 TXT x"), []string{first, `1.n TXT "x" git`, second}},
 	} {
-		s := storetest.Open(t)
+		s := storetest.NewAt(t, tt.level)
 		s.Must(loadOps(t, 1)...)
 		if !tt.off {
 			s.Must(record.Op{
@@ -44,7 +44,7 @@ func TestRecordsOfUsersReplaceOnlyAutomaticPTRsInTheirWay(t *testing.T) {
 			})
 		}
 		applyAs(s, record.Writer{ID: record.OwnerReverse}, ownerOps(t, "add 1.n 60 PTR a.test.; add 2.n 60 PTR b.test."))
-		change := record.Change{Ops: tt.ops, Level: tt.level}
+		change := record.Change{Ops: tt.ops}
 		change.SetWriter(record.Writer{ID: "git"})
 		res := s.Apply(change)[0]
 		var got []string

@@ -20,12 +20,12 @@ func TestAddingRemovedRecordsAgainKeepsTheSerialOfASignedZone(t *testing.T) {
 		{7, "clear h A; add h 60 A 192.0.2.2", true},
 		{0, "clear h A; add h 60 A 192.0.2.1", true},
 	} {
-		s := storetest.Open(t)
+		s := storetest.NewAt(t, tt.level)
 		s.LoadText(exampleZone)
 		s.Must(zoneSet(ownedApex, record.ZoneDNSSEC, "{}"))
 		s.Must(ownerOps(t, "add h 60 A 192.0.2.1")...)
 		before := serialOfOwned(s)
-		res := s.Apply(record.Change{Level: tt.level, Ops: ownerOps(t, tt.steps)})[0]
+		res := s.Apply(record.Change{Ops: ownerOps(t, tt.steps)})[0]
 		if changed := serialOfOwned(s) != before; changed != tt.changes || res.Status == record.Refused {
 			t.Errorf("level %d, %s: %v %s, serial changed: %v", tt.level, tt.steps, res.Status, res.Reason, changed)
 		}

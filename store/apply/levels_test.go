@@ -19,7 +19,7 @@ func TestResultsAreStoredAsInFirstRelease(t *testing.T) {
 		{"with an author, it is the same request", "ann", record.OK},
 		{"without an author, it is another request, which changes nothing", "", record.Unchanged},
 	} {
-		s := storetest.Open(t)
+		s := storetest.NewAt(t, record.Level1)
 		s.Must(newZone(t, record.OpZoneCreate, "z.test.", 5))
 		ask := func(sender uint32) record.Result {
 			return s.Apply(record.Change{ID: record.SenderID(hash, sender), By: tt.by, Ops: addTo(t, 1)})[0]
@@ -36,7 +36,6 @@ func TestResultsAreStoredAsInFirstRelease(t *testing.T) {
 // Below feature level 3, the state machine follows the rules of the first release, which may apply
 // the same entries.
 func TestRulesOfLevelThree(t *testing.T) {
-	raise := record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 3}}}
 	setting := func(zone string, n record.ZoneSetting, value string) record.Op {
 		return record.Op{Kind: record.OpZoneSetting, Owner: record.MustName(zone), Type: n, Data: [][]byte{[]byte(value)}}
 	}
@@ -94,9 +93,9 @@ func TestRulesOfLevelThree(t *testing.T) {
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			for _, raised := range []bool{false, true} {
-				s := storetest.Open(t)
+				s := storetest.NewAt(t, record.Level1)
 				if raised {
-					s.Must(raise)
+					s.RaiseLevel(record.Level3)
 				}
 				if got := tt.does(t, s); got == raised {
 					t.Errorf("at level 3: %v: %v", raised, got)

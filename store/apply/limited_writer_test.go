@@ -15,9 +15,9 @@ import (
 
 const limitedID = "key:k"
 
-// applyGranted applies ops of a limited writer at level 7, all with the same grant.
+// applyGranted applies ops of a limited writer, all with the same grant.
 func applyGranted(s *storetest.Store, w record.Writer, grant record.Grant, ops []record.Op) record.Result {
-	c := record.Change{Ops: ops, Level: record.GrantLevel}
+	c := record.Change{Ops: ops}
 	w.Limited, w.Grants = true, record.EncodeGrants(slices.Repeat([]record.Grant{grant}, len(ops)))
 	c.SetWriter(w)
 	return s.Apply(c)[0]
@@ -26,7 +26,7 @@ func applyGranted(s *storetest.Store, w record.Writer, grant record.Grant, ops [
 // openSharedZone returns a zone in which others have joined the name "h" of the limited writer, and
 // the writer has joined their name "j".
 func openSharedZone(t *testing.T) *storetest.Store {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	w := record.Writer{ID: limitedID, Start: 1000}
 	applyGranted(s, w, record.Grant{}, ownerOps(t, "add h 60 A 192.0.2.1; add h 60 DHCID AAIB"))
@@ -121,7 +121,7 @@ func TestLimitedWritersKeepTheirCNAMENextToAView(t *testing.T) {
 	for name, wantConflict := range map[string]bool{"own": false, "taken": true} {
 		ops := ownerOps(t, "replace "+name+" 60 CNAME y.test.")
 		view := record.Op{Kind: record.OpAdd, Owner: ops[0].Owner, Type: record.TypeView, TTL: 60, Data: [][]byte{inView.RDataOf()}}
-		if res := s.Apply(record.Change{Ops: []record.Op{view}, Level: record.GrantLevel})[0]; res.Status != record.OK {
+		if res := s.Apply(record.Change{Ops: []record.Op{view}})[0]; res.Status != record.OK {
 			t.Fatalf("adding the record of the view: %+v", res)
 		}
 		if res := applyGranted(s, w, record.Grant{}, ops); (res.Status != record.OK) != wantConflict {
@@ -231,7 +231,7 @@ func TestUpdatesOfLimitedWritersReachTheirDisabledRecords(t *testing.T) {
 	} {
 		s := openSharedZone(t)
 		disable, _ := record.NoteOp(apex, host, record.TypeA, 60, nil, [][]byte{own, standby})
-		s.Apply(record.Change{Level: record.GrantLevel, Ops: append(ownerOps(t, "clear h A"), disable, record.Overrule())})
+		s.Apply(record.Change{Ops: append(ownerOps(t, "clear h A"), disable, record.Overrule())})
 		ops := ownerOps(t, tt.steps)
 		for i := range ops {
 			ops[i].Flags = record.OpUpdate
@@ -265,7 +265,7 @@ func TestLimitedWritersRemoveAddressesNextToAPoolOfOthers(t *testing.T) {
 	} {
 		s := openSharedZone(t)
 		disable, _ := record.NoteOp(apex, host, record.TypeA, 60, nil, [][]byte{{192, 0, 2, 1}})
-		s.Apply(record.Change{Level: record.GrantLevel, Ops: append(ownerOps(t, "clear h A"), disable, record.Overrule())})
+		s.Apply(record.Change{Ops: append(ownerOps(t, "clear h A"), disable, record.Overrule())})
 		s.Must(ownerOps(t, "add h 60 POOL 192.0.2.7")...)
 		ops := ownerOps(t, tt.steps)
 		ops[0].Flags = tt.flags

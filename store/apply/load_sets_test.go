@@ -57,15 +57,15 @@ func TestLoadSetsEqualLoadAdds(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 4))
 		apex := []string{"a.test.", "A.Test.", "org."}[r.IntN(3)]
 		sets := loaded(t, r, apex, 1+r.IntN(500))
-		one := storetest.Open(t)
-		many := storetest.Open(t)
+		one := storetest.New(t)
+		many := storetest.New(t)
 		for _, s := range [2]*storetest.Store{one, many} {
 			s.LoadText("$ORIGIN zz.test.\n@ 60 SOA ns h 1 1 1 1 1\n@ 60 NS ns\n") // sorts after the load in the tree
 		}
 		id := record.LoadID{1, byte(seed)}
 		begin := record.Op{Kind: record.OpLoadBegin, Owner: name(apex), Load: id, Flags: record.OpLenient * uint8(r.IntN(2))}
 		for _, s := range [2]*storetest.Store{one, many} {
-			s.Must(begin, record.Op{Kind: record.OpLoadSets, Owner: name(apex), Load: id}) // no RRsets, but it raises the level
+			s.Must(begin, record.Op{Kind: record.OpLoadSets, Owner: name(apex), Load: id}) // no RRsets
 		}
 		var parts [][]record.RRset
 		most := 1 + r.IntN(len(sets))
@@ -115,7 +115,7 @@ func TestLoadSetsEqualLoadAdds(t *testing.T) {
 
 // After an OpLoadSets with any data, the store is consistent.
 func TestDamagedLoadSets(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	r := rand.New(rand.NewPCG(5, 6))
 	apex := name("a.test.")
 	id := record.LoadID{1}

@@ -52,7 +52,7 @@ func TestPanicRefusesOneChange(t *testing.T) {
 		m := newTestMachine()
 		var reported []string
 		m.Panicked = func(reason string, stack []byte) { reported = append(reported, reason+string(stack)) }
-		m.apply([]Entry{{Index: 1, Changes: [][]byte{encode(t, createZone("a.test."))}}})
+		m.apply([]Entry{{Index: 1, Level: record.LatestLevel(), Changes: [][]byte{encode(t, createZone("a.test."))}}})
 		changes := [][]byte{encode(t, addA("x.a.test.", 1)), nil, encode(t, addA("y.a.test.", 1))}
 		bomb := addA("boom.a.test.", 1)
 		bomb.ID = record.RequestID{1}
@@ -73,7 +73,7 @@ func TestPanicRefusesOneChange(t *testing.T) {
 			t.Fatalf("the changes around it: %+v", res)
 		}
 		if i == 0 {
-			if res[1].Status != record.Refused || !strings.Contains(res[1].Reason, "boom") {
+			if res[1].Status != record.Refused || res[1].Cause != record.CauseFormat {
 				t.Fatalf("the change that panicked: %+v", res[1])
 			}
 			if len(reported) != 1 || !strings.Contains(reported[0], "boom") || !strings.Contains(reported[0], "machine_test.go") {
@@ -97,7 +97,7 @@ func TestPanicRefusesOneChange(t *testing.T) {
 // The same applies to one of several independent ops.
 func TestPanicRefusesOneOp(t *testing.T) {
 	m := newTestMachine()
-	m.apply([]Entry{{Index: 1, Level: record.EachLevel, Changes: [][]byte{encode(t, createZone("a.test."))}}})
+	m.apply([]Entry{{Index: 1, Level: record.LatestLevel(), Changes: [][]byte{encode(t, createZone("a.test."))}}})
 	m.BeforeOp = func(op *record.Op) {
 		if strings.HasPrefix(op.Owner.String(), "bomb") {
 			panic("boom")
@@ -111,14 +111,15 @@ func TestPanicRefusesOneOp(t *testing.T) {
 	preview := NewPreview(m.tree.Root, m.tree.Entries, m.at.Index, m.at.Level, 0)
 	preview.m.BeforeOp = m.BeforeOp
 	would, err := PreviewChange(preview, c)
-	res := m.apply([]Entry{{Index: 2, Level: record.EachLevel, Changes: [][]byte{encode(t, c)}}})[0][0]
+	res := record.FormatReasons(m.apply([]Entry{{Index: 2, Level: record.LatestLevel(), Changes: [][]byte{encode(t, c)}}})[0])[0]
+	res.Change = 0 // a preview has no change number
 	if err != nil || fmt.Sprint(would.Result) != fmt.Sprint(res) {
 		t.Errorf("previewed: %+v, %v, done: %+v", would.Result, err, res)
 	}
 	for i := range c.Ops {
 		got := res.ForOp(i, &c.Ops[i])
 		bomb := i%2 == 1
-		if bomb != (got.Status == record.Refused && strings.Contains(got.Reason, "boom")) || (!bomb && got.Status != record.OK) {
+		if bomb != (got.Status == record.Refused && strings.Contains(got.Reason, "internal error")) || (!bomb && got.Status != record.OK) {
 			t.Errorf("op %d: %+v", i, got)
 		}
 	}

@@ -10,10 +10,10 @@ import (
 func TestAddressesOfTheNodesKeepTheirTTL(t *testing.T) {
 	t.Parallel()
 	const (
-		level   = record.NodesTTLLevel
 		https   = record.OwnerHTTPS
 		address = "dns 300 A 192.0.2.1"
 	)
+	level := record.LatestLevel()
 	replace := ownerOps(t, "replace "+address)
 	steps := func(text string) record.Change { return record.Change{Level: level, Ops: ownerOps(t, text)} }
 
@@ -32,10 +32,10 @@ func TestAddressesOfTheNodesKeepTheirTTL(t *testing.T) {
 		{"an override sets it", https, steps("replace " + address + "; force"), record.OK, 300},
 		{"another address is refused", https, steps("replace dns 300 A 192.0.2.9"), record.Refused, 20},
 		{"other owners refuse it", "git", record.Change{Level: level, Ops: replace}, record.Refused, 20},
-		{"earlier levels refuse it", https, record.Change{Level: level - 1, Ops: replace}, record.Refused, 20},
+		{"earlier levels refuse it", https, record.Change{Level: record.NodesTTLLevel - 1, Ops: replace}, record.Refused, 20},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := storetest.Open(t)
+			s := storetest.NewAt(t, tt.change.Level)
 			s.Must(loadOps(t, 1)...)
 			applyAs(s, record.Writer{ID: tt.owner}, ownerOps(t, "add dns 20 A 192.0.2.1"))
 

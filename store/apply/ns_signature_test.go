@@ -29,7 +29,7 @@ func TestSignaturesCoveringNS(t *testing.T) {
 	next := func(removed, added string) []record.Op {
 		return pulled(append(storetest.Remove(t, removed), add(soa("4000000"), added, sig("SOA", "BBBB"))...)...)
 	}
-	runOps(t, []opsRow{
+	rows := []opsRow{
 		{rule: "added", ops: add(first), status: record.OK, has: first},
 		{rule: "added again", before: add(first), ops: add(first), status: record.Unchanged, has: first},
 		{rule: "added by UPDATE", ops: flagged(record.OpUpdate, add(first)), status: record.OK, has: first},
@@ -44,13 +44,18 @@ func TestSignaturesCoveringNS(t *testing.T) {
 			rule: "a primary removes one that does not exist", before: secondary, ops: next(second, first),
 			status: record.Refused, cause: record.CauseRule,
 		},
-	})
+	}
+	atCurrentLevelAnd(t, record.Level5, func(t *testing.T, level uint16) { runOpsAt(t, level, rows) })
 }
 
 // The op that makes older releases accept a change does not appear in the history, which
 // secondaries get by IXFR.
 func TestHistoryOfSignaturesCoveringNS(t *testing.T) {
-	s := storetest.Open(t)
+	atCurrentLevelAnd(t, record.Level5, testHistoryOfSignaturesCoveringNS)
+}
+
+func testHistoryOfSignaturesCoveringNS(t *testing.T, level uint16) {
+	s := storetest.NewAt(t, level)
 	s.LoadText(exampleZone)
 	sig := "example.org. 300 IN RRSIG NS 13 2 300 20300101000000 20200101000000 12345 example.org. AAAA"
 	res := s.Must(storetest.Add(t, sig)...)
@@ -88,7 +93,7 @@ func TestSignatureCoveringNSDuringUpgrade(t *testing.T) {
 		{"the upgrade to feature level 6 is finished", []record.Op{level(6)}, record.OK},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := storetest.Open(t)
+			s := storetest.NewAt(t, record.Level1)
 			s.LoadText(exampleZone)
 			s.Must(tt.settings...)
 			c := record.Change{

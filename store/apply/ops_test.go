@@ -49,10 +49,12 @@ type opsRow struct {
 	hasNot string // lines that they must not contain
 }
 
-func runOps(t *testing.T, rows []opsRow) {
+func runOps(t *testing.T, rows []opsRow) { runOpsAt(t, record.LatestLevel(), rows) }
+
+func runOpsAt(t *testing.T, level uint16, rows []opsRow) {
 	for _, tt := range rows {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := storetest.Open(t)
+			s := storetest.NewAt(t, level)
 			s.LoadText(exampleZone, childZone)
 			if tt.before != nil {
 				s.Must(tt.before...)

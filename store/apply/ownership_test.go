@@ -130,6 +130,10 @@ func serialOfOwned(s *storetest.Store) uint32 {
 }
 
 func TestRecordsBelongToTheirOwners(t *testing.T) {
+	atCurrentLevelAnd(t, record.OwnerLevel, testRecordsBelongToTheirOwners)
+}
+
+func testRecordsBelongToTheirOwners(t *testing.T, level uint16) {
 	git := record.Writer{ID: "git"}
 	k8s := record.Writer{ID: "key:k8s", Limited: true}
 	leased := record.Writer{Lease: 50, KeyLease: 70, Start: 2000}
@@ -257,18 +261,13 @@ func TestRecordsBelongToTheirOwners(t *testing.T) {
 			"replace l 60 A 192.0.2.9; add l 60 A 192.0.2.3", nil, record.OK, 0,
 			map[string]ownedRecord{"l A 192.0.2.9": {ttl: 60}},
 		},
-		{
-			"an unconfirmed change cannot lease a permanent record", leased, "",
-			append(ownerOps(t, "add www 300 A 192.0.2.10; add n 60 TXT x"), record.Confirm(time.Minute)),
-			record.Refused, record.CauseRule, nil,
-		},
 		{"a lease does not end early", record.Writer{}, "expire l A 1099", nil, record.Unchanged, 0, nil},
 		{"a lease ends", record.Writer{}, "expire l A 1100", nil, record.OK, 0, map[string]ownedRecord{lease: {}}},
 		{"name servers of the apex get no lease", leased, "add @ 300 NS ns2.example.org.", nil, record.Refused, record.CauseRule, nil},
 		{"a load cannot remove records of others", git, "", loadOps(t, 1, "g 60 A 192.0.2.1"), record.Refused, record.CauseGuard, nil},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := storetest.Open(t)
+			s := storetest.NewAt(t, level)
 			s.LoadText(exampleZone)
 			applyAs(s, git, ownerOps(t, "add g 60 A 192.0.2.1"))
 			applyAs(s, k8s, ownerOps(t, "add k 60 A 192.0.2.2; add k 60 MX 20 own.test."))
@@ -293,7 +292,11 @@ func TestRecordsBelongToTheirOwners(t *testing.T) {
 }
 
 func TestOwnershipSurvivesLoadsAndDeletion(t *testing.T) {
-	s := storetest.Open(t)
+	atCurrentLevelAnd(t, record.OwnerLevel, testOwnershipSurvivesLoadsAndDeletion)
+}
+
+func testOwnershipSurvivesLoadsAndDeletion(t *testing.T, level uint16) {
+	s := storetest.NewAt(t, level)
 	s.LoadText(exampleZone)
 	s.Must(record.Op{
 		Kind: record.OpSetting,
@@ -322,7 +325,7 @@ func TestOwnershipSurvivesLoadsAndDeletion(t *testing.T) {
 }
 
 func TestGuardsApplyWhenALeaseStarts(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	s.Must(guard(ownedApex, 0, "www A"))
 	w := record.Writer{Lease: 100, Start: 1000}
@@ -336,7 +339,7 @@ func TestGuardsApplyWhenALeaseStarts(t *testing.T) {
 }
 
 func TestGuardedNamesKeepAPermanentRecord(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	applyAs(s, record.Writer{}, ownerOps(t, "add g 60 A 192.0.2.1"))
 	s.Must(guard(ownedApex, 0, "g A|AAAA"))
@@ -367,7 +370,7 @@ func TestGeneratedAddressesHaveNoOwnership(t *testing.T) {
 		ownerOps(t, "replace l 60 POOL 192.0.2.3 192.0.2.4"),
 		loadOps(t, 1, "l 60 POOL 192.0.2.3"),
 	} {
-		s := storetest.Open(t)
+		s := storetest.New(t)
 		s.LoadText(exampleZone)
 		applyAs(s, record.Writer{Lease: 100, Start: 1000}, ownerOps(t, "add l 60 A 192.0.2.3"))
 		s.Must(ops...)
@@ -378,7 +381,7 @@ func TestGeneratedAddressesHaveNoOwnership(t *testing.T) {
 }
 
 func TestAddingARecordOfAnotherOwnerWarns(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	applyAs(s, record.Writer{ID: "git"}, ownerOps(t, "add g 60 A 192.0.2.1"))
 	for steps, warns := range map[string]bool{
@@ -395,7 +398,7 @@ func TestAddingARecordOfAnotherOwnerWarns(t *testing.T) {
 // The signer replaces these records during a key rollover, and it has no owner.
 func TestOwnersDoNotProtectTheDSOfSignedChildZones(t *testing.T) {
 	const ds = "300 DS 1 13 2 0000000000000000000000000000000000000000000000000000000000000000"
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	applyAs(s, record.Writer{ID: "git"}, ownerOps(t, "add child "+ds))
 	s.LoadText(strings.ReplaceAll(exampleZone, ownedApex, "child."+ownedApex))
@@ -407,7 +410,11 @@ func TestOwnersDoNotProtectTheDSOfSignedChildZones(t *testing.T) {
 }
 
 func TestLimitedWritersRespectDisabledRecords(t *testing.T) {
-	s := storetest.Open(t)
+	atCurrentLevelAnd(t, record.OwnerLevel, testLimitedWritersRespectDisabledRecords)
+}
+
+func testLimitedWritersRespectDisabledRecords(t *testing.T, level uint16) {
+	s := storetest.NewAt(t, level)
 	s.LoadText(exampleZone)
 	k8s := record.Writer{ID: "key:k8s", Limited: true}
 	disable := func(line string) record.Op {
@@ -426,14 +433,35 @@ func TestLimitedWritersRespectDisabledRecords(t *testing.T) {
 	if res.Status != record.OK || res.HasConflict() {
 		t.Errorf("disabling a part of its RRset: %v %s", res.Status, res.Reason)
 	}
-	if res := applyAs(s, k8s, append(ownerOps(t, "clear k A"), disable("k 60 A 192.0.2.2"))); res.Status != record.Refused {
+
+	// Below record.AttributesLevel, a disabled record has no owner, so the writer would lose its name.
+	want := record.OK
+	if level < record.AttributesLevel {
+		want = record.Refused
+	}
+	if res := applyAs(s, k8s, append(ownerOps(t, "clear k A"), disable("k 60 A 192.0.2.2"))); res.Status != want {
 		t.Errorf("disabling all of its RRset: %v %s", res.Status, res.Reason)
+	}
+}
+
+// Only a history with attributes can make the record permanent again.
+func TestUnconfirmedLeaseOfPermanentRecordNeedsAttributesLevel(t *testing.T) {
+	for level, want := range map[uint16]record.Status{record.AttributesLevel - 1: record.Refused, record.LatestLevel(): record.OK} {
+		s := storetest.NewAt(t, level)
+		s.LoadText(exampleZone)
+		ops := append(ownerOps(t, "add www 300 A 192.0.2.10; add n 60 TXT x"), record.Confirm(time.Minute))
+
+		res := applyAs(s, record.Writer{Lease: 50, Start: 2000}, ops)
+		isPermanent := ownedRecords(t, s)["www A 192.0.2.10"] == ownedRecord{ttl: 300}
+		if res.Status != want || isPermanent != (want == record.Refused) {
+			t.Errorf("level %d: got %v (%s), want %v; the record is permanent: %t", level, res.Status, res.Reason, want, isPermanent)
+		}
 	}
 }
 
 // Older releases then refuse the file, instead of reporting damage and discarding it.
 func TestTheFirstOwnerRaisesTheFileFormat(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.NewAt(t, record.OwnerLevel-1)
 	s.LoadText(exampleZone)
 	if got := s.Current().Format; got >= file.FormatClaims {
 		t.Errorf("format without claims: %d", got)
@@ -446,6 +474,10 @@ func TestTheFirstOwnerRaisesTheFileFormat(t *testing.T) {
 
 // Nodes apply the same entries in different batches.
 func TestResultsDoNotDependOnRemovedOwnership(t *testing.T) {
+	atCurrentLevelAnd(t, record.OwnerLevel, testResultsDoNotDependOnRemovedOwnership)
+}
+
+func testResultsDoNotDependOnRemovedOwnership(t *testing.T, level uint16) {
 	release := record.Change{Ops: ownerOps(t, "clear g; force")}
 	invalid := record.Change{
 		Each: true,
@@ -453,7 +485,7 @@ func TestResultsDoNotDependOnRemovedOwnership(t *testing.T) {
 	}
 	var zones [2][]record.ZoneSerial
 	for i := range zones {
-		s := storetest.Open(t)
+		s := storetest.NewAt(t, level)
 		s.LoadText(exampleZone)
 		applyAs(s, record.Writer{ID: "git"}, ownerOps(t, "add g 60 A 192.0.2.1"))
 		if i == 0 {
@@ -471,6 +503,10 @@ func TestResultsDoNotDependOnRemovedOwnership(t *testing.T) {
 // Random writers never change records of others, whatever the kind of change. The serial changes
 // exactly when records do.
 func TestOwnershipAgainstModel(t *testing.T) {
+	atCurrentLevelAnd(t, record.OwnerLevel, testOwnershipAgainstModel)
+}
+
+func testOwnershipAgainstModel(t *testing.T, level uint16) {
 	writers := []record.Writer{{}, {ID: "git"}, {ID: "key:a", Limited: true}, {ID: "key:b", Limited: true}}
 	for seed := range uint64(6) {
 		rng := rand.New(rand.NewPCG(seed, 46))
@@ -479,7 +515,7 @@ func TestOwnershipAgainstModel(t *testing.T) {
 			return pick("a", "b", "c.b", "d") + pick(" 60 ", " 60 ", " 90 ") +
 				pick("A 192.0.2.1", "A 192.0.2.2", "A 192.0.2.3", "MX 1 m.test.", "MX 1 M.test.", "MX 2 n.test.", "CNAME c.test.")
 		}
-		s := storetest.Open(t)
+		s := storetest.NewAt(t, level)
 		s.LoadText(exampleZone)
 		signed := seed%3 == 2
 		if signed {

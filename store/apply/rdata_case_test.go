@@ -9,11 +9,6 @@ import (
 	"github.com/eider-dns/eider/store/storetest"
 )
 
-// raiseTo returns the op that sets the feature level.
-func raiseTo(level byte) record.Op {
-	return record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, level}}}
-}
-
 // Names in rdata keep their case. Records that only differ in case are the same.
 func TestCaseOfRData(t *testing.T) {
 	op := func(kind record.OpKind, lines ...string) (ops []record.Op) {
@@ -34,10 +29,10 @@ func TestCaseOfRData(t *testing.T) {
 	}
 	const mx, other = "example.org. 300 IN MX 5 Mail.example.org.", "example.org. 300 IN MX 5 MAIL.example.org."
 	const signed = "example.org. 300 IN RRSIG MX 13 2 300 20300101000000 20200101000000 12345 example.org. AAAA"
-	there := append([]record.Op{raiseTo(4)}, op(record.OpAdd, mx, "alias2.example.org. 300 CNAME Www.example.org.")...)
+	there := op(record.OpAdd, mx, "alias2.example.org. 300 CNAME Www.example.org.")
 	withSig := append(slices.Clone(there), op(record.OpAdd, signed)...)
 	rows := []opsRow{
-		{rule: "their case is kept", before: there[:1], ops: op(record.OpAdd, mx), has: mx},
+		{rule: "their case is kept", ops: op(record.OpAdd, mx), has: mx},
 		{rule: "ADD of an existing record changes nothing", before: there, ops: op(record.OpAdd, other), status: record.Unchanged, has: mx},
 		{
 			rule: "the same together with other records", before: there,
@@ -87,22 +82,14 @@ func TestCaseOfRData(t *testing.T) {
 			ops: op(record.OpAdd, "alias2.example.org. 300 CNAME WWW.Example.org."), status: record.Unchanged,
 		},
 		{
-			rule: "the SOA in other letters and with its serial changes nothing", before: there[:1],
+			rule:   "the SOA in other letters and with its serial changes nothing",
 			ops:    op(record.OpAdd, "example.org. 300 SOA NS1.example.org. admin.example.org. 100 3600 600 86400 60"),
 			status: record.Unchanged,
 		},
 		{
-			rule: "REPLACE of the SOA takes them", before: there[:1],
-			ops: op(record.OpReplaceRRset, "example.org. 300 SOA NS1.example.org. admin.example.org. 100 3600 600 86400 60"),
-			has: "example.org. 300 IN SOA NS1.example.org. admin.example.org. 101 3600 600 86400 60",
-		},
-		{
-			rule: "below feature level 4, names are converted to lower case, as in earlier releases",
-			ops:  op(record.OpAdd, mx), has: "example.org. 300 IN MX 5 mail.example.org.",
-		},
-		{
-			rule: "below it, REPLACE with another case changes nothing", before: op(record.OpAdd, mx),
-			ops: op(record.OpReplaceRRset, other), status: record.Unchanged,
+			rule: "REPLACE of the SOA takes them",
+			ops:  op(record.OpReplaceRRset, "example.org. 300 SOA NS1.example.org. admin.example.org. 100 3600 600 86400 60"),
+			has:  "example.org. 300 IN SOA NS1.example.org. admin.example.org. 101 3600 600 86400 60",
 		},
 	}
 	for i := range rows {
@@ -111,15 +98,26 @@ func TestCaseOfRData(t *testing.T) {
 		}
 	}
 	runOps(t, rows)
+
+	runOpsAt(t, record.Level3, []opsRow{
+		{
+			rule: "below feature level 4, names are converted to lower case, as in earlier releases",
+			ops:  op(record.OpAdd, mx), status: record.OK, has: "example.org. 300 IN MX 5 mail.example.org.",
+		},
+		{
+			rule: "below it, REPLACE with another case changes nothing", before: op(record.OpAdd, mx),
+			ops: op(record.OpReplaceRRset, other), status: record.Unchanged,
+		},
+	})
 }
 
 // Names that were stored in lower case before the upgrade can be replaced. Secondaries get one
 // removal and one addition.
 func TestChangedCaseIsADiff(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.NewAt(t, record.Level3)
 	s.LoadText(exampleZone)
 	s.Must(storetest.Add(t, "example.org. 300 MX 5 Mail.example.org.", "example.org. 300 MX 7 x.")...)
-	s.Must(raiseTo(4))
+	s.RaiseLevel(record.Level4)
 	res := s.Must(storetest.Op(t, record.OpReplaceRRset, "example.org. 300 MX 5 Mail.example.org."),
 		storetest.Op(t, record.OpAdd, "example.org. 300 MX 7 X."))
 	v := s.View()
@@ -148,8 +146,7 @@ func TestChangedCaseIsADiff(t *testing.T) {
 // section 3.3.1).
 func TestCaseOfLoad(t *testing.T) {
 	digestOf := func(zone string) string {
-		s := storetest.Open(t)
-		s.Must(raiseTo(4))
+		s := storetest.New(t)
 		s.LoadText(zone)
 		s.Must(record.Op{Kind: record.OpZoneSetting, Owner: name("example.org"), Type: record.ZoneZONEMD, Data: [][]byte{[]byte("sha384")}})
 		v := s.View()

@@ -28,12 +28,12 @@ func TestReencryptionComparesAndFollowsTheKey(t *testing.T) {
 		{"another length", changes{{swap("old", "longer")}}, "old"},
 		{"a refused change", changes{{remove}, {swap("old", "new"), swap("", "")}, {undelete}}, "old"},
 	} {
-		s := storetest.Open(t)
+		s := storetest.New(t)
 		s.LoadText("a.test. 60 IN SOA ns.test. h.test. 1 60 60 60 60\na.test. 60 IN NS ns.test.")
 		value := record.AppendZoneKey(nil, []byte("old"), []byte("old"))
 		s.Must(record.Op{Kind: record.OpZoneSetting, Flags: record.OpSigner, Owner: apex, Type: record.ZoneKey, Data: [][]byte{value}})
 		for _, ops := range tt.changes {
-			s.Apply(record.Change{Ops: ops, Level: record.ReencryptLevel})
+			s.Apply(record.Change{Ops: ops})
 		}
 		public, private, _ := record.SplitZoneKey(s.View().ZoneSetting(apex, record.ZoneKey))
 		if string(public) != "old" || string(private) != tt.want {

@@ -9,8 +9,7 @@ import (
 
 // Otherwise the result of a change would depend on the others that a node applies together with it.
 func TestRefusedRemovalOfLastPoolKeepsItsAddressesGenerated(t *testing.T) {
-	s := storetest.Open(t)
-	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 7}}})
+	s := storetest.New(t)
 	s.Must(loadOps(t, 1, "a 60 POOL 192.0.2.1")...)
 	results := s.Apply(
 		record.Change{Ops: ownerOps(t, "clear a POOL; add b 60 A 192.0.2.2; add @ 60 CNAME other.test.")},

@@ -34,7 +34,7 @@ func TestSetClaimChangesOneRecordWithinTheRules(t *testing.T) {
 		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := storetest.Open(t)
+			s := storetest.New(t)
 			s.LoadText(exampleZone)
 			applyAs(s, record.Writer{}, ownerOps(t, "add h 60 A 192.0.2.1"))
 			applyAs(s, record.Writer{ID: "git", Lease: 100, Start: 1000}, ownerOps(t, "add h 60 A 192.0.2.2"))

@@ -103,9 +103,9 @@ func TestJournalOfTransferredContent(t *testing.T) {
 		{200, 100, 100, false},
 		{200, 100, 101, false},
 		{50, 100, 100, true},
-		{50, 100, 50, false},
+		{50, 100, 50, true}, // the load has a diff
 	} {
-		s := storetest.Open(t)
+		s := storetest.New(t)
 		s.LoadText(soa(tt.was) + "\nz.test. 60 NS a.\nold.z.test. 60 A 192.0.2.1\n")
 		s.Must(zoneSet(apex, record.ZoneSecondary, "primaries"))
 		id := record.LoadID{7}
@@ -135,7 +135,7 @@ func TestJournalOfTransferredContent(t *testing.T) {
 
 // The state of transfers is useless for other primaries.
 func TestRefreshStateIsReset(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	const apex = "example.org."
 	state := func() string {

@@ -15,13 +15,12 @@ import (
 // contextTable stores contexts at a chosen time. Context n has the token n and the key name "n.".
 type contextTable struct {
 	*storetest.Store
-	t     *testing.T
-	now   time.Time
-	index uint64
+	t   *testing.T
+	now time.Time
 }
 
 func openContextTable(t *testing.T) *contextTable {
-	return &contextTable{Store: storetest.Open(t), t: t, now: time.Unix(1_800_000_000, 0)}
+	return &contextTable{Store: storetest.New(t), t: t, now: time.Unix(1_800_000_000, 0)}
 }
 
 func contextName(n int) record.Name { return record.MustName(fmt.Sprintf("%d.", n)) }
@@ -36,12 +35,11 @@ func (c *contextTable) newContext(principal, n int) *record.SecurityContext {
 
 func (c *contextTable) want(rule string, cause record.Cause, ops ...record.Op) {
 	c.t.Helper()
-	encoded, err := (&record.Change{Ops: ops, Level: record.KerberosLevel}).AppendBinary(nil)
+	encoded, err := (&record.Change{Ops: ops}).AppendBinary(nil)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	c.index++
-	entry := store.Entry{Index: c.index, Term: 1, Time: c.now.UnixNano(), Level: record.KerberosLevel, Changes: [][]byte{encoded}}
+	entry := store.Entry{Index: c.Applied() + 1, Term: 1, Time: c.now.UnixNano(), Changes: [][]byte{encoded}}
 	if res := c.Store.Store.Apply([]store.Entry{entry})[0][0]; res.Cause != cause {
 		c.t.Fatalf("%s: got %v, want cause %d", rule, res, cause)
 	}

@@ -16,12 +16,12 @@ func TestSerialsJump(t *testing.T) {
 		rule, policy string
 		least, most  uint32 // minimum and maximum increase of the next serial
 	}{
-		{"increments by one for each change", "", 1 << 16, 1 << 16},
+		{"increments by one for each change", "", 1<<16 + 1, 1<<16 + 1},
 		{"a time", string(record.SerialUnixTime), 1 << 16, 1 << 31},
 		{"a date", string(record.SerialDate), 1000, 1 << 31},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := storetest.Open(t)
+			s := storetest.New(t)
 			s.LoadText(zone)
 			if tt.policy != "" {
 				s.Must(record.Op{
@@ -80,7 +80,7 @@ func TestWhereSerialsJump(t *testing.T) {
 		{"loaded with a later, unsigned serial", func(s *storetest.Store) {
 			s.Must(jump)
 			s.LoadText(strings.Replace(zone, "admin 4", "admin 9", 1))
-		}, 4 + 1<<16},
+		}, 4 + 1<<16 + 1},
 		{"made secondary and transferred", func(s *storetest.Store) {
 			s.Must(jump)
 			s.Must(record.Op{
@@ -99,7 +99,7 @@ func TestWhereSerialsJump(t *testing.T) {
 			s.Must(ops...)
 		}, 6},
 	} {
-		s := storetest.Open(t)
+		s := storetest.New(t)
 		s.LoadText(zone)
 		tt.does(s)
 		v := s.View()
@@ -117,16 +117,15 @@ func TestSerialsJumpOverCurrentDay(t *testing.T) {
 	for _, tt := range []struct {
 		rule   string
 		policy record.SerialPolicy
-		level  byte
+		level  uint16
 		want   uint32
 	}{
 		{"a date", record.SerialDate, 5, today + 1000},
 		{"a time", record.SerialUnixTime, 5, 1<<16 + 6},
 		{"a date serial at feature level 4", record.SerialDate, 4, today},
 	} {
-		s := storetest.Open(t)
+		s := storetest.NewAt(t, tt.level)
 		s.LoadText(zone)
-		s.Must(raiseTo(tt.level))
 		s.Must(record.Op{
 			Kind:  record.OpZoneSetting,
 			Owner: record.MustName("z.test."),

@@ -66,7 +66,7 @@ func TestSettings(t *testing.T) {
 
 // Settings are in the file, after a restart, and in a copy of the file.
 func TestSettingsAreDurable(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	s.Must(set([]byte("kept")))
 	check := func(v *store.View, where string) {

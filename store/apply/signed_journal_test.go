@@ -51,8 +51,7 @@ func TestJournalWhenSigningEnds(t *testing.T) {
 		{"signed again", []entry{{one(off, remove)}, {one(back)}, {one(zoneSet(apex, record.ZoneDNSSEC, "on"))}}, false},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := storetest.Open(t)
-			s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 5}}})
+			s := storetest.New(t)
 			s.LoadText(exampleZone)
 			s.Must(zoneSet(apex, record.ZoneDNSSEC, "on"))
 			seen := map[uint32]map[string]bool{}
@@ -93,8 +92,7 @@ func TestHistoryWhenSigningEnds(t *testing.T) {
 		{"deleted and created again", []record.Op{remove}},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := storetest.Open(t)
-			s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 5}}})
+			s := storetest.New(t)
 			s.LoadText(exampleZone)
 			s.Must(zoneSet(apex, record.ZoneDNSSEC, "on"))
 			entry := []record.Change{{Ops: []record.Op{zoneSet(apex, record.ZoneDNSSEC)}}}
@@ -119,9 +117,8 @@ func TestHistoryWhenSigningEnds(t *testing.T) {
 // Below feature level 5, the state machine has the same results as the releases of that level.
 func TestEndOfSigningBelowLevelFive(t *testing.T) {
 	const apex = "example.org."
-	for level := byte(4); level <= 5; level++ {
-		s := storetest.Open(t)
-		s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, level}}})
+	for level := uint16(4); level <= 5; level++ {
+		s := storetest.NewAt(t, level)
 		s.LoadText(exampleZone)
 		s.Must(zoneSet(apex, record.ZoneDNSSEC, "on"))
 		s.Must(zoneSet(apex, record.ZoneDNSSEC), record.Op{Kind: record.OpZoneDelete, Owner: name(apex)})

@@ -16,7 +16,7 @@ import (
 
 // openSigned returns a store with exampleZone, which the cluster signs.
 func openSigned(t *testing.T) *storetest.Store {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	s.Must(zoneSet("example.org.", record.ZoneDNSSEC, "on"))
 	return s
@@ -105,7 +105,7 @@ func TestOpsOnSignedZone(t *testing.T) {
 		Type:  record.ZoneKey,
 		Data:  [][]byte{record.AppendZoneKey(nil, own, []byte("sealed"))},
 	}
-	wantRefused(t, s, "belongs to who signs it", key)
+	wantRefused(t, s, "only the signer may set it", key)
 	key.Flags = record.OpSigner
 	s.Must(key)
 	at := func(kind record.OpKind, owner string, rt record.Type, data ...[]byte) record.Op {
@@ -117,21 +117,21 @@ func TestOpsOnSignedZone(t *testing.T) {
 		op         record.Op
 	}{
 		{
-			"RRSIG by hand", "makes its RRSIG records itself",
+			"RRSIG by hand", "cannot change RRSIG records",
 			at(record.OpAdd, "www.example.org.", record.TypeRRSIG, append([]byte{0, 1}, make([]byte, 30)...)),
 		},
-		{"NSEC taken away", "makes its NSEC records itself", at(record.OpRemoveRRset, "www.example.org.", record.TypeNSEC)},
+		{"NSEC taken away", "cannot change NSEC records", at(record.OpRemoveRRset, "www.example.org.", record.TypeNSEC)},
 		{"a key of the cluster is removed", "signs example.org. with", at(record.OpRemove, "example.org.", record.TypeDNSKEY, own)},
 		{"a key of the cluster is removed with its RRset", "signs it with", at(record.OpRemoveRRset, "example.org.", record.TypeDNSKEY)},
 		{
-			"a signature outside a signing change", "stands in no signing change",
+			"a signature outside a signing change", "SIGN outside a signing change",
 			record.Op{Kind: record.OpSign, Owner: name("www.example.org."), Type: record.TypeA},
 		},
 		{
-			"the same by the flag", "stands in no signing change",
+			"the same by the flag", "not part of a signing change",
 			record.Op{Kind: record.OpRemoveRRset, Flags: record.OpSigner, Owner: name("www.example.org."), Type: record.TypeNSEC},
 		},
-		{"made a catalog", "the cluster signs example.org.", zoneSet("example.org.", record.ZoneCatalog, record.CatalogConsumer)},
+		{"made a catalog", "the cluster signs the zone", zoneSet("example.org.", record.ZoneCatalog, record.CatalogConsumer)},
 	} {
 		t.Run(tt.rule, func(t *testing.T) { wantRefused(t, s, tt.want, tt.op) })
 	}
@@ -327,7 +327,7 @@ func TestRetainedViewsKeepTheirSignatures(t *testing.T) {
 	www := name("www.z.test.")
 	for _, tt := range []struct {
 		rule        string
-		level       byte
+		level       uint16
 		endsSigning bool // in the entry of the first deletion, so that a restore removes the signatures
 		want        int
 	}{
@@ -336,8 +336,7 @@ func TestRetainedViewsKeepTheirSignatures(t *testing.T) {
 		{"below level 11, they are lost as on nodes of earlier releases", record.Level10, true, 0},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := storetest.Open(t)
-			s.Must(levelled(tt.level))
+			s := storetest.NewAt(t, tt.level)
 			s.LoadText(viewedZone)
 			s.Must(clientViews("office")...)
 			s.Must(storetest.Add(t, "www.z.test.@office 60 A 10.0.0.1")...)
@@ -378,7 +377,7 @@ func TestRetainedViewsKeepTheirSignatures(t *testing.T) {
 // A secondary zone that the cluster signs has its own serials, and stores that of its primary.
 func TestSerialsOfSignedSecondary(t *testing.T) {
 	const apex = "example.org."
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	is := func() (serial uint32, primary []byte) {
 		v := s.View()
@@ -430,13 +429,12 @@ func TestSerialsOfSignedSecondary(t *testing.T) {
 func TestSignedSecondaryBecomesPrimaryWithNewSerial(t *testing.T) {
 	const apex = "example.org."
 	for _, tt := range []struct {
-		level    byte
+		level    uint16
 		isSigned bool
 		isAhead  bool
 		increase uint32
 	}{{record.Level9, true, false, 1}, {record.Level9, true, true, 0}, {record.Level9, false, false, 0}, {record.Level8, true, false, 0}} {
-		s := storetest.Open(t)
-		s.Must(levelled(tt.level))
+		s := storetest.NewAt(t, tt.level)
 		s.LoadText(exampleZone)
 		serial := func() uint32 {
 			v := s.View()
@@ -462,17 +460,15 @@ func TestSignedSecondaryBecomesPrimaryWithNewSerial(t *testing.T) {
 // A signed zone with a POOL can be loaded into another cluster that does not have its keys. Its
 // signatures are dropped, since that cluster could not renew them when an address changes.
 func TestLoadOfSignedZoneWithPool(t *testing.T) {
-	for _, level := range []byte{5, 6} {
-		from := storetest.Open(t)
-		from.Must(levelled(level))
+	for _, level := range []uint16{5, 6} {
+		from := storetest.NewAt(t, level)
 		from.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n" +
 			"www POOL 192.0.2.1 192.0.2.2\n")
 		from.Must(zoneSet("z.test.", record.ZoneDNSSEC, "on"))
 		v := from.View()
 		sets := slices.Collect(v.RRsets(zoneID(v, name("z.test.")), ""))
 		v.Close()
-		to := storetest.Open(t)
-		to.Must(levelled(level))
+		to := storetest.NewAt(t, level)
 		load := record.LoadID{9}
 		ops := []record.Op{{Kind: record.OpLoadBegin, Owner: name("z.test."), Load: load}}
 		for _, set := range sets {

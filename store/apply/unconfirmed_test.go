@@ -40,7 +40,7 @@ func TestUnconfirmedChanges(t *testing.T) {
 			"a record",
 			[]record.Op{add("x.example.org. 60 A 192.0.2.1")},
 			record.TrialZone{Zone: apex, From: 100, To: 101},
-			"it is undone at 1970-01-01T00:0",
+			"will be undone at 1970-01-01T00:0",
 		},
 		{
 			"a zone is created",
@@ -52,7 +52,7 @@ func TestUnconfirmedChanges(t *testing.T) {
 			"a secondary zone is created",
 			[]record.Op{newZone(t, record.OpZoneCreate, "new.test.", 5), zoneSet("new.test.", record.ZoneSecondary, "{}")},
 			record.TrialZone{},
-			"its primaries bring another content",
+			"transfers from its primaries cannot be undone",
 		},
 		{
 			"a zone goes",
@@ -67,21 +67,21 @@ func TestUnconfirmedChanges(t *testing.T) {
 			"",
 		},
 		{"nothing changes", []record.Op{add("www.example.org. 300 A 192.0.2.10")}, record.TrialZone{}, ""},
-		{"signing", []record.Op{zoneSet(apex, record.ZoneDNSSEC, "on")}, record.TrialZone{}, "cannot be undone by itself"},
+		{"signing", []record.Op{zoneSet(apex, record.ZoneDNSSEC, "on")}, record.TrialZone{}, "signing starts and stops in steps"},
 		{
 			"a member of a catalog is deleted",
 			[]record.Op{{Kind: record.OpZoneDelete, Owner: name("member.test.")}},
 			record.TrialZone{},
-			"follow a catalog at once",
+			"follow a catalog immediately",
 		},
 		{
 			"a setting without a zone",
 			[]record.Op{{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{record.KeptBounds{Age: 5}.Append(nil)}}},
 			record.TrialZone{},
-			"only a change of zones",
+			"it affects no zone",
 		},
 	} {
-		s := storetest.Open(t)
+		s := storetest.New(t)
 		s.LoadText(exampleZone)
 		for _, apex := range []string{"cat.test.", "member.test."} {
 			s.Must(newZone(t, record.OpZoneCreate, apex, 5))
@@ -108,7 +108,7 @@ func TestUnconfirmedChanges(t *testing.T) {
 
 // The history contains unconfirmed changes, even if the zone has a short journal.
 func TestJournalsKeepUnconfirmedChanges(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	s.Must(zoneSet("example.org.", record.ZoneJournal, string(record.JournalBounds{Count: 2}.Append(nil))))
 	kept := func() (n int) {
@@ -137,10 +137,10 @@ func TestJournalsKeepUnconfirmedChanges(t *testing.T) {
 }
 
 // A change that exceeds the journal of its zone is stored completely until it is confirmed, or
-// refused.
+// refused. From record.RetainReplacedLevel on, the previous version is retained instead.
 func TestLargeUnconfirmedChange(t *testing.T) {
 	const apex = "example.org."
-	s := storetest.Open(t)
+	s := storetest.NewAt(t, record.RetainReplacedLevel-1)
 	s.LoadText(exampleZone)
 	s.Must(zoneSet(apex, record.ZoneJournal, string(record.JournalBounds{Bytes: 400}.Append(nil))))
 	seen := map[uint32]map[string]bool{}

@@ -20,9 +20,8 @@ type followedZone struct {
 	t *testing.T
 }
 
-func newFollowedZone(t *testing.T, level byte) followedZone {
-	z := followedZone{storetest.Open(t), t}
-	z.Must(raiseTo(level))
+func newFollowedZone(t *testing.T, level uint16) followedZone {
+	z := followedZone{storetest.NewAt(t, level), t}
 	z.create()
 	z.transfer(10, oldMX)
 	return z
@@ -93,7 +92,7 @@ func TestUsedSerialIsRecordedUntilTheZoneHasALaterOne(t *testing.T) {
 		{"created again after an earlier serial", func(z followedZone) { z.transfer(5, newMX); z.recreate(); z.transfer(7, newMX) }, 10},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			z := newFollowedZone(t, record.UsedSerialLevel)
+			z := newFollowedZone(t, record.LatestLevel())
 			tt.steps(z)
 			if got := z.usedSerial(); got != tt.want {
 				t.Errorf("the used serial is %d, want %d", got, tt.want)
@@ -115,7 +114,7 @@ func TestShortJournalHasNoDiffsFromAUsedSerial(t *testing.T) {
 		"IXFR": followedZone.advance,
 		"AXFR": func(z followedZone, serial int) { z.transfer(serial, newMX) },
 	} {
-		z := newFollowedZone(t, record.UsedSerialLevel)
+		z := newFollowedZone(t, record.LatestLevel())
 		z.set(record.ZoneJournal, string(record.JournalBounds{Count: 3}.Append(nil)))
 		z.transfer(5, newMX)
 		for serial := 6; serial <= 12; serial++ {
@@ -133,7 +132,7 @@ func TestShortJournalHasNoDiffsFromAUsedSerial(t *testing.T) {
 }
 
 func TestDiffsResumeFarBelowAUsedSerial(t *testing.T) {
-	z := newFollowedZone(t, record.UsedSerialLevel)
+	z := newFollowedZone(t, record.LatestLevel())
 	z.set(record.ZoneJournal, string(record.JournalBounds{Count: 1}.Append(nil)))
 	z.advance(2026010100)
 	z.transfer(1, newMX)

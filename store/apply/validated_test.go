@@ -50,7 +50,7 @@ func TestEnforcedZoneRequiresValidatedChanges(t *testing.T) {
 		{"an unsigned zone", "enforce", false, record.Change{Ops: storetest.Add(t, www), Each: true}, record.OK},
 		{"a zone whose errors are only logged", "log", true, record.Change{Ops: storetest.Add(t, www), Each: true}, record.OK},
 	} {
-		s := storetest.Open(t)
+		s := storetest.New(t)
 		s.LoadText(exampleZone, childZone)
 		if tt.signed {
 			s.Must(storetest.Add(t, dnskey)...)

@@ -157,7 +157,7 @@ func TestAttachedValues(t *testing.T) {
 // Settings of a zone stay when its content is replaced, do not change its serial, are deleted with
 // it, and do not affect parent and child zones.
 func TestZoneSettingsFollowZone(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	zones := []string{"test.", "z.test.", "a.z.test.", "."}
 	want := map[string]string{}
 	for _, z := range zones {
@@ -237,12 +237,11 @@ func viewZone(s *storetest.Store, apex string) (record.Zone, bool) {
 // A serial policy only depends on the time of the entry. Serials always increase, even after the
 // zone is deleted, loaded or created again.
 func TestSerialPolicy(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	start := time.Date(2026, 11, 21, 23, 59, 58, 0, time.UTC)
-	var index uint64
 	apply := func(after time.Duration, ops ...record.Op) uint32 {
 		t.Helper()
-		index++
+		index := s.Applied() + 1
 		c := record.Change{Ops: ops}
 		b, err := c.AppendBinary(nil)
 		if err != nil {
@@ -259,7 +258,7 @@ func TestSerialPolicy(t *testing.T) {
 	apply(0, newZone(t, record.OpZoneCreate, "z.test.", 5), zoneSet("z.test.", record.ZoneSerialPolicy, "dateserial"))
 	soa := storetest.Op(t, record.OpAdd, "z.test. 300 SOA ns.z.test. admin.z.test. 2030010100 3600 600 86400 60")
 	load := func(serial string) []record.Op {
-		id := record.LoadID{byte(index + 1)}
+		id := record.LoadID{byte(s.Applied() + 1)}
 		soa := storetest.Op(t, record.OpLoadAdd, "z.test. 60 SOA a. b. "+serial+" 1 1 1 1")
 		ns := storetest.Op(t, record.OpLoadAdd, "z.test. 60 NS a.")
 		soa.Load, ns.Load = id, id

@@ -91,7 +91,7 @@ func TestZones(t *testing.T) {
 		{"ensure: the owner must be in the zone", []step{{one(ensure("x.y.test.")), record.Refused, record.CauseNotZone, 0}}},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := storetest.Open(t)
+			s := storetest.New(t)
 			for i, st := range tt.steps {
 				res := s.Apply(record.Change{Ops: st.ops})[0]
 				t.Logf("step %d: %+v", i, res)
@@ -102,7 +102,11 @@ func TestZones(t *testing.T) {
 }
 
 func TestLoads(t *testing.T) {
-	s := storetest.Open(t)
+	atCurrentLevelAnd(t, record.Level1, testLoads)
+}
+
+func testLoads(t *testing.T, level uint16) {
+	s := storetest.NewAt(t, level)
 	s.LoadText(exampleZone)
 	id := func(n byte) record.LoadID { return record.LoadID{n} }
 	op := func(k record.OpKind, n byte) record.Op {
@@ -155,8 +159,8 @@ func TestLoads(t *testing.T) {
 	step("the load has ended", apply(line(1, soa)), record.Refused, record.CauseNoZone, 0)
 	v := s.View()
 	defer v.Close()
-	if _, ok := v.Journal(name("example.org"), 100); ok {
-		t.Fatal("the journal reaches back beyond a load")
+	if _, ok := v.Journal(name("example.org"), 100); ok != (level >= record.Level4) {
+		t.Fatalf("the journal reaches back beyond a load: %t", ok)
 	}
 
 	begin := op(record.OpLoadBegin, 2)
@@ -191,7 +195,7 @@ func TestLoads(t *testing.T) {
 }
 
 func TestRequests(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	change := record.Change{ID: record.RequestID{7}, Ops: storetest.Add(t, "x.example.org 60 A 192.0.2.1")}
 	first := s.Apply(change)[0]
@@ -221,8 +225,9 @@ func TestRequests(t *testing.T) {
 
 // The oldest results are dropped first, independently of the batches.
 func TestRequestsAreBounded(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	id := func(n int) record.RequestID { return record.RequestID{1, byte(n >> 16), byte(n >> 8), byte(n)} }
+	first := s.Applied() + 1
 	n := 0
 	for n <= store.MaxRequests { // one more than the maximum
 		var changes []record.Change
@@ -237,7 +242,7 @@ func TestRequestsAreBounded(t *testing.T) {
 	}
 	last := s.Applied()
 	res := s.Apply(record.Change{ID: id(1)}, record.Change{ID: id(0)}, record.Change{ID: id(1)})
-	if res[0].Index != 1 {
+	if res[0].Index != first {
 		t.Errorf("the second oldest result was dropped: applied at %d", res[0].Index)
 	}
 	if res[1].Index != last+1 {
@@ -249,7 +254,7 @@ func TestRequestsAreBounded(t *testing.T) {
 }
 
 func TestEntriesAppliedAreSkipped(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	before := digest(s.Store)
 	c, _ := (&record.Change{Ops: storetest.Add(t, "x.example.org 60 A 192.0.2.1")}).AppendBinary(nil)

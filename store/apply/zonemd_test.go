@@ -30,7 +30,7 @@ func verify(t *testing.T, s *storetest.Store, apex string) (zonemd.Outcome, uint
 // A generated ZONEMD record is valid for every serial and included in the diff.
 func TestZONEMDIsGenerated(t *testing.T) {
 	const apex = "z.test."
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.Must(newZone(t, record.OpZoneCreate, apex, 5))
 	load := func(serial string, more ...string) []record.Op {
 		id := record.LoadID{serial[0], serial[1], 3}
@@ -111,7 +111,7 @@ func TestZONEMDOfSignedZone(t *testing.T) {
 	theirs := storetest.Op(t, record.OpReplaceRRset, fmt.Sprintf("z.test. 60 ZONEMD 7 1 1 %096d", 0))
 	key := storetest.Add(t, "z.test. 60 DNSKEY 257 3 13 AAAA")
 	for _, together := range []bool{false, true} {
-		s := storetest.Open(t)
+		s := storetest.New(t)
 		s.Must(newZone(t, record.OpZoneCreate, apex, 5))
 		s.Must(zoneSet(apex, record.ZoneZONEMD, "sha384"))
 		digest := func() []byte {
@@ -143,7 +143,7 @@ func TestZONEMDOfSignedZone(t *testing.T) {
 }
 
 func TestZONEMDOverRandomChanges(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.Must(newZone(t, record.OpZoneCreate, "z.test.", 5), zoneSet("z.test.", record.ZoneZONEMD, "sha384"))
 	r := rand.New(rand.NewPCG(3, 1))
 	for i := range 300 {
@@ -165,7 +165,7 @@ func TestZONEMDOverRandomChanges(t *testing.T) {
 // A zone that becomes too large loses its ZONEMD record, with a warning, and gets a new one when it
 // is small enough.
 func TestZONEMDIsBounded(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.Must(newZone(t, record.OpZoneCreate, "z.test.", 5), zoneSet("z.test.", record.ZoneZONEMD, "sha384"))
 	var ops []record.Op
 	for i := range store.MaxZONEMDRecords + 2 {
@@ -189,7 +189,7 @@ func TestZONEMDIsBounded(t *testing.T) {
 func BenchmarkZONEMD(b *testing.B) {
 	for _, policy := range []string{"", "sha384"} {
 		b.Run("policy="+policy, func(b *testing.B) {
-			s := storetest.Open(b)
+			s := storetest.New(b)
 			ops := []record.Op{newZone(b, record.OpZoneCreate, "z.test.", 5)}
 			if policy != "" {
 				ops = append(ops, zoneSet("z.test.", record.ZoneZONEMD, policy))

@@ -19,7 +19,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // A backup reads back unchanged, and is refused if any byte is damaged or it is truncated.
 func TestBackup(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText("example.org. 300 IN SOA ns.example.org. h.example.org. 7 1 1 1 1\n" +
 		"example.org. 300 IN NS ns.example.org.\nns.example.org. 300 IN A 192.0.2.1\n")
 	if err := s.Fold(store.LogPosition{}); err != nil {

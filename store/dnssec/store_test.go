@@ -26,7 +26,7 @@ type leader struct {
 func (l *leader) apply(changes ...record.Change) []record.Result {
 	l.t.Helper()
 	l.index = max(l.index, l.s.Applied()) + 1
-	entry := store.Entry{Index: l.index, Term: 1, Time: testTime, Level: 5}
+	entry := store.Entry{Index: l.index, Term: 1, Time: testTime}
 	add := func(c record.Change) {
 		b, err := c.AppendBinary(nil)
 		if err != nil {
@@ -102,7 +102,7 @@ func TestSignsStorePreview(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		z := testZone(t)
 		z.Denial = dnssec.Denial(rapid.IntRange(0, 2).Draw(rt, "denial"))
-		s := storetest.Open(t)
+		s := storetest.New(t)
 		s.LoadText(minimalZone)
 		l := &leader{t: t, z: z, s: s}
 		on := record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDNSSEC, Data: [][]byte{[]byte("on")}}
@@ -188,7 +188,7 @@ func drawOp(t *rapid.T) record.Op {
 // A large load into a signed zone is signed while it is open, including the RRsets of views and
 // weighted pools.
 func TestSignsALoadInSteps(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(minimalZone)
 	l := &leader{t: t, z: testZone(t), s: s}
 	must := func(ops ...record.Op) {

@@ -116,7 +116,7 @@ func storedContent(t *testing.T, v *store.View, zone uint32) *draft.Content {
 // journal.
 func TestDiffYieldsNewContent(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(randomZone(rnd, 1))
 	for round := range 300 {
 		text := randomZone(rnd, rnd.IntN(1000))
@@ -154,7 +154,7 @@ func TestDiffYieldsNewContent(t *testing.T) {
 // A load replaces any content with any other.
 func TestLoad(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(3, 4))
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	for round := range 20 {
 		next := content(t, randomZone(rnd, rnd.IntN(1000)))
 		res, err := draft.Load{}.Run(t.Context(), proposer{s}, next)

@@ -26,7 +26,7 @@ func TestGeneratedAddressesFollowTheirSource(t *testing.T) {
 		{"w TXT \"x\"\nw ALIAS lb.test.\n", "198.51.100.1"},
 	}
 	for _, whole := range []bool{false, true} {
-		s := storetest.Open(t)
+		s := storetest.New(t)
 		s.Must(record.Observe(lb, nil, &record.Observation{Addresses: []netip.Addr{netip.MustParseAddr("198.51.100.1")}}))
 		s.LoadText(fmt.Sprintf(head, 1))
 		for _, prev := range forms {
@@ -57,7 +57,7 @@ func TestGeneratedAddressesFollowTheirSource(t *testing.T) {
 
 // A name keeps its addresses while its ALIAS is unresolved.
 func TestUnresolvedAliasKeepsAddresses(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText("$TTL 60\n" + fmt.Sprintf(head, 1) + "@ A 192.0.2.9\n")
 	v := s.View()
 	defer v.Close()

@@ -72,7 +72,7 @@ func TestLoadIsAtomicDespiteFailures(t *testing.T) {
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			t.Parallel()
-			s := storetest.Open(t)
+			s := storetest.New(t)
 			c := &tt.cluster
 			c.proposer = proposer{s}
 			next := content(t, hosts(tt.hosts))
@@ -98,7 +98,7 @@ func TestLoadIsAtomicDespiteFailures(t *testing.T) {
 
 // A load that is repeated with the same ID returns the first result and has no effect.
 func TestLoadWithSameIDIsAppliedOnce(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	for _, n := range []int{10, 5000} {
 		load := draft.Load{ID: record.RequestID{byte(n), 1}}
 		first, err := load.Run(t.Context(), proposer{s}, content(t, hosts(n)))

@@ -67,7 +67,7 @@ func TestSignedLoadIsIndependentOfTheOrderOfRecords(t *testing.T) {
 	if len(want) != 2+2000+2*500 || fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Fatalf("%d RRsets from shuffled records differ from the %d of ordered ones", len(got), len(want))
 	}
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	load(t, s, shuffled)
 	view := s.View()
 	defer view.Close()
@@ -83,7 +83,7 @@ func BenchmarkLoadSignedZone(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		b.StopTimer()
-		s := storetest.Open(b)
+		s := storetest.New(b)
 		b.StartTimer()
 		load(b, s, contentOf(b, records))
 	}

@@ -45,7 +45,7 @@ func TestDiffs(t *testing.T) {
 		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := storetest.Open(t)
+			s := storetest.New(t)
 			s.LoadText(exampleZone)
 			if tt.before != nil {
 				s.Must(tt.before...)
@@ -95,7 +95,7 @@ func lines(sign string, set record.RRset) (out []string) {
 // Three increments of almost half the range lead back to the same serial (RFC 1982). If a journal
 // contains a serial twice, its diffs are ambiguous.
 func TestJournalWithRepeatedSerial(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(exampleZone) // serial 100
 	for _, serial := range []string{"2147483700", "4294967290", "100", "101"} {
 		s.Must(storetest.Add(t, "example.org 300 SOA ns1.example.org. admin.example.org. "+serial+" 3600 600 86400 60")...)
@@ -113,7 +113,7 @@ func TestJournalWithRepeatedSerial(t *testing.T) {
 }
 
 func TestCondense(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	v := s.View()
 	was, _ := v.FindZone(name("example.org"))

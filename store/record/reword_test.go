@@ -14,7 +14,7 @@ import (
 // The wording of messages is neither in results nor in the state or its hash chain.
 func TestWordingIsNotReplicated(t *testing.T) {
 	apply := func() (results [][]record.Result, digest [32]byte, chain record.Chain, message string) {
-		s := storetest.Open(t)
+		s := storetest.NewAt(t, record.Level1)
 		add := record.Change{ID: record.RequestID{1}, Ops: storetest.Add(t, "www.example.org. 60 A 192.0.2.1")}
 		encoded, err := add.AppendBinary(nil)
 		if err != nil {

@@ -11,7 +11,7 @@ import (
 
 // A Content remembers the names of a walk, which must not change any result.
 func TestContentIsIndependentOfPreviousCalls(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	text := "example. 60 SOA a. b. 1 2 3 4 5\nexample. 60 NS a.\nold.example. 60 DNAME a.\nold.example. 60 NSEC example. DNAME\n"
 	for i := range 500 { // several pages
 		text += fmt.Sprintf("h%d.example. 60 A 192.0.2.1\nh%[1]d.example. 60 TXT x\na.b.h%[1]d.example. 60 NS a.\n", i)

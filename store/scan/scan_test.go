@@ -20,7 +20,7 @@ import (
 
 // readers returns readers for the same state in memory and in a file, and the id of its zone.
 func readers(t *testing.T) (list map[string]scan.Reader, zone uint32) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText("z.test. 60 SOA ns.z.test. admin.z.test. 1 1 1 1 1\nz.test. 60 NS ns.z.test.\n" +
 		"a.z.test. 60 A 192.0.2.1\na.z.test. 60 TXT a\nc.z.test. 60 A 192.0.2.3\n")
 	if err := s.Fold(store.LogPosition{}); err != nil {

@@ -44,7 +44,7 @@ func newRecorder(t *testing.T, out *bytes.Buffer) *recorder {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &recorder{t, storetest.Open(t), log, out}
+	return &recorder{t, storetest.NewAt(t, record.Level1), log, out}
 }
 
 func (r *recorder) propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
@@ -119,7 +119,7 @@ func (r *recorder) editCredentials() {
 	start("ends", time.Hour)
 	r.must(sessions.End(ctx, "ends", now.Add(time.Hour)))
 	start("reuses", time.Hour)
-	r.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.SessionLimitLevel}}})
+	r.store.RaiseLevel(record.SessionLimitLevel)
 	recorded := r.out.Len()
 	for i := range tokens.MaxIdentitySessions - 2 {
 		start(fmt.Sprint(i), time.Hour)

@@ -5,6 +5,7 @@ package storetest
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"os"
 	"path/filepath"
 	"testing"
@@ -19,11 +20,20 @@ type Store struct {
 	tb    testing.TB
 	Path  string
 	index uint64
+
+	keepsChangeLevels bool // Apply does not adapt changes to the level of the store; see Open
 }
 
-// Open creates and loads an empty store in a temporary directory. When the test ends, it
-// checkpoints and closes the store and verifies its file.
-func Open(tb testing.TB) *Store {
+// New returns a store without zones at the current feature level, in a temporary directory. Its
+// first entry has set the level. When the test ends, it checkpoints and closes the store and
+// verifies its file.
+func New(tb testing.TB) *Store {
+	tb.Helper()
+	return NewAt(tb, record.LatestLevel())
+}
+
+// NewAt is like New, for a test of an earlier feature level. A store at record.Level1 has no entries.
+func NewAt(tb testing.TB, level uint16) *Store {
 	tb.Helper()
 	path := filepath.Join(tb.TempDir(), "store.db")
 	s := &Store{Store: Reopen(tb, path), tb: tb, Path: path}
@@ -38,7 +48,20 @@ func Open(tb testing.TB) *Store {
 			tb.Errorf("verify at the end: %v", err)
 		}
 	})
+
+	if level > record.Level1 {
+		s.RaiseLevel(level)
+	}
 	return s
+}
+
+// RaiseLevel applies an entry that sets the feature level, like the end of an upgrade.
+func (s *Store) RaiseLevel(level uint16) {
+	s.tb.Helper()
+	if current := s.Current().Level; level < current {
+		s.tb.Fatalf("cannot lower the feature level from %d to %d; create the store with NewAt", current, level)
+	}
+	s.Must(record.SetSettingOp(record.SettingLevel, binary.BigEndian.AppendUint16(nil, level)))
 }
 
 // Reopen opens and loads the store at path. The caller must close it.
@@ -86,13 +109,19 @@ func Rot(tb testing.TB, path string, text []byte) {
 	}
 }
 
-// Apply applies changes as the next log entry. Signed zones are signed by Sign.
+// Apply applies changes as the next log entry. Signed zones are signed by Sign. The changes state
+// the feature level of the store, like those of a node. One that needs a higher level raises it.
 func (s *Store) Apply(changes ...record.Change) []record.Result {
 	s.tb.Helper()
 	s.index = max(s.index, s.Current().Index) + 1
 	entry := store.Entry{Index: s.index, Term: 1, Time: int64(s.index) * 1e9}
-	for i := range changes {
-		b, err := changes[i].AppendProposal(nil)
+	level := s.Current().Level
+	for _, c := range changes {
+		if level >= record.FirstStatedLevel && !s.keepsChangeLevels {
+			c, _ = c.AtLevel(level)
+		}
+
+		b, err := c.AppendProposal(nil)
 		if err != nil {
 			s.tb.Fatal(err)
 		}

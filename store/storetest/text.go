@@ -10,13 +10,18 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// View returns a view of zones, given as one zone file each. It is closed when the test ends.
-func View(tb testing.TB, zones ...string) *store.View {
+// NewView returns a view of zones, given as one zone file each, at the current feature level. It is
+// closed when the test ends.
+func NewView(tb testing.TB, zones ...string) *store.View {
 	tb.Helper()
-	s := Open(tb)
+	return New(tb).loadView(zones)
+}
+
+func (s *Store) loadView(zones []string) *store.View {
+	s.tb.Helper()
 	s.LoadText(zones...)
 	v := s.View()
-	tb.Cleanup(v.Close)
+	s.tb.Cleanup(v.Close)
 	return v
 }
 

@@ -9,7 +9,7 @@ import (
 
 // It is cheap to find out that no pool has changed.
 func TestSameAddressSources(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText("example.org. 60 SOA ns. h. 1 1 1 1 1\nexample.org. 60 NS ns.\n")
 	zone := record.MustName("example.org.")
 	www := record.MustName("www.example.org.")
@@ -52,7 +52,7 @@ func TestSameAddressSources(t *testing.T) {
 
 func TestAddressSourcesDifferWhenALoadIsCommitted(t *testing.T) {
 	for line, wantSame := range map[string]bool{"ALIAS target.test.": false, "A 192.0.2.1": true} {
-		s := storetest.Open(t)
+		s := storetest.New(t)
 		apex := record.MustName("example.org.")
 		id := record.LoadID{1}
 		ops := []record.Op{{Kind: record.OpLoadBegin, Owner: apex, Load: id}}

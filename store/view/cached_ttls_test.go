@@ -10,8 +10,7 @@ import (
 
 // Resolvers may cache previous responses of a zone for the rest of their TTL.
 func TestCachedTTLs(t *testing.T) {
-	s := storetest.Open(t)
-	s.Must(raiseToKept)
+	s := storetest.New(t)
 	apex := record.MustName("gone.test.")
 	s.LoadText("$ORIGIN gone.test.\n$TTL 60\n@ SOA ns host 1 1 1 1 30\n@ NS ns\nns A 192.0.2.1\nwww 7200 A 192.0.2.1\n")
 	look := func(after int64) store.CachedTTLs { // in seconds; entries are one second apart

@@ -11,8 +11,6 @@ import (
 	"github.com/eider-dns/eider/store/storetest"
 )
 
-var raiseToKept = record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 4}}}
-
 func deleteZone(apex string) record.Op {
 	return record.Op{Kind: record.OpZoneDelete, Owner: name(apex)}
 }

@@ -25,7 +25,7 @@ func history(s *storetest.Store, apex string) []store.Diff {
 
 // Each diff contains its author. The first one shows how the zone was created.
 func TestHistoryNamesAuthors(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	load := record.LoadID{7}
 	soa := storetest.Op(t, record.OpLoadAdd, "z.test. 60 SOA a. b. 90 1 1 1 1")
 	ns := storetest.Op(t, record.OpLoadAdd, "z.test. 60 NS a.")
@@ -33,6 +33,8 @@ func TestHistoryNamesAuthors(t *testing.T) {
 	loadOps := []record.Op{{Kind: record.OpLoadBegin, Owner: name("z.test."), Load: load}, soa, ns, {Kind: record.OpLoadCommit, Load: load}}
 	create := newZone(t, record.OpZoneCreate, "z.test.", 5)
 	remove := record.Op{Kind: record.OpZoneDelete, Owner: name("z.test.")}
+	const loaded = "!0>5 ann|5>6 key ddns.|6>7 |7>90 bob"
+	const recreated = loaded + "|90>90 bob|90>91 eve"
 	for _, tt := range []struct {
 		rule string
 		by   string
@@ -43,10 +45,10 @@ func TestHistoryNamesAuthors(t *testing.T) {
 		{"a change", "key ddns.", addTo(t, 1), "!0>5 ann|5>6 key ddns."},
 		{"a change without author", "", addTo(t, 2), "!0>5 ann|5>6 key ddns.|6>7 "},
 		{"a change without effect", "bob", addTo(t, 2), "!0>5 ann|5>6 key ddns.|6>7 "},
-		{"replaced by a load", "bob", loadOps, "!7>90 bob"},
+		{"replaced by a load", "bob", loadOps, loaded},
 		{"deleted", "bob", []record.Op{remove}, ""},
-		{"created again", "eve", []record.Op{create}, "!90>91 eve"},
-		{"the longest author", strings.Repeat("x", record.MaxBy), addTo(t, 3), "!90>91 eve|91>92 " + strings.Repeat("x", record.MaxBy)},
+		{"created again", "eve", []record.Op{create}, recreated},
+		{"the longest author", strings.Repeat("x", record.MaxBy), addTo(t, 3), recreated + "|91>92 " + strings.Repeat("x", record.MaxBy)},
 	} {
 		if res := s.Apply(record.Change{By: tt.by, Ops: tt.ops})[0]; res.Status == record.Refused {
 			t.Fatalf("%s: the change was refused: %s", tt.rule, res.Reason)
@@ -58,7 +60,7 @@ func TestHistoryNamesAuthors(t *testing.T) {
 				start = "!"
 			}
 			got = append(got, fmt.Sprintf("%s%d>%d %s", start, d.From, d.To, d.By))
-			if d.Index == 0 || d.Time == 0 || d.Start != (len(d.Removed)+len(d.Added) == 0) {
+			if d.Index == 0 || d.Time == 0 || (d.Start || d.Deleted) != (len(d.Removed)+len(d.Added) == 0) {
 				t.Errorf("%s: got %+v", tt.rule, d)
 			}
 		}
@@ -68,7 +70,7 @@ func TestHistoryNamesAuthors(t *testing.T) {
 	}
 	v := s.View()
 	defer v.Close()
-	for serial, want := range map[uint32]int{91: 1, 92: 0, 90: -1} { // a start has no diff from the previous serial
+	for serial, want := range map[uint32]int{91: 1, 92: 0, 90: 2, 0: -1} { // a start has no diff from the previous serial
 		diffs, ok := v.Journal(name("z.test."), serial)
 		n := -1
 		if ok {
@@ -94,7 +96,7 @@ func TestJournalBounds(t *testing.T) {
 		later bool // set after the diffs were stored
 		want  int  // remaining diffs of 50, 10 s apart
 	}{
-		{"none", record.JournalBounds{}, false, 50},
+		{"none", record.JournalBounds{}, false, 51}, // with the creation of the zone
 		{"count", record.JournalBounds{Count: 7}, false, 7},
 		{"count, set later", record.JournalBounds{Count: 7}, true, 7},
 		{"age", record.JournalBounds{Age: 95}, false, 10},
@@ -105,11 +107,10 @@ func TestJournalBounds(t *testing.T) {
 		{"the lowest limit applies", record.JournalBounds{Count: 3, Age: 95, Bytes: 1000}, false, 3},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := storetest.Open(t)
-			var index uint64
+			s := storetest.New(t)
 			apply := func(at time.Duration, ops ...record.Op) {
 				t.Helper()
-				index++
+				index := s.Applied() + 1
 				b, err := (&record.Change{Ops: ops}).AppendBinary(nil)
 				if err != nil {
 					t.Fatal(err)
@@ -142,7 +143,7 @@ func TestJournalBounds(t *testing.T) {
 			}
 		})
 	}
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.Must(newZone(t, record.OpZoneCreate, "z.test.", 5))
 	for _, bad := range []record.JournalBounds{
 		{Count: record.MaxJournalCount + 1},

@@ -14,7 +14,7 @@ import (
 
 // The diffs of all zones are returned in reverse order, from memory and from the file.
 func TestRecent(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	var want []string
 	for i := range 20 {
 		s.Apply(record.Change{By: "maker", Ops: []record.Op{newZone(t, record.OpZoneCreate, fmt.Sprintf("z%d.test.", i), 1)}})
@@ -25,8 +25,8 @@ func TestRecent(t *testing.T) {
 		res := s.Apply(record.Change{By: fmt.Sprint("who ", i), Ops: storetest.Add(t, fmt.Sprintf("h%d.%s 60 A 192.0.2.1", i, apex))})[0]
 		want = append(want, fmt.Sprintf("%s who %d %d>%d", apex, i, res.Zones[0].Serial-1, res.Zones[0].Serial))
 	}
-	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: name("z3.test.")}) // this removes its journal
-	want = slices.DeleteFunc(want, func(w string) bool { return w[:8] == "z3.test." })
+	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: name("z3.test.")})
+	want = append(want, "z3.test.  4>4") // the journal of a deleted zone is retained
 	slices.Reverse(want)
 	if err := s.Fold(store.LogPosition{}); err != nil {
 		t.Fatal(err)
@@ -65,7 +65,7 @@ func TestRecent(t *testing.T) {
 
 // Since returns each later change once, in order, or reports that some may be missing.
 func TestSince(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	for _, zone := range []string{"a.test.", "b.test."} {
 		s.Must(record.Op{Kind: record.OpZoneCreate, Owner: name(zone), TTL: 60, Data: apexData(zone, 1)})
 	}
@@ -95,7 +95,7 @@ func TestSince(t *testing.T) {
 			}
 		}
 	}
-	if list, whole := v.Since(0); !whole || len(list) != len(made) {
+	if list, whole := v.Since(0); !whole || len(list) != len(made)+2 { // with the creation of both zones
 		t.Errorf("from the beginning: %d, %v", len(list), whole)
 	}
 	before := s.View()
@@ -127,9 +127,8 @@ func TestSince(t *testing.T) {
 // If a deleted zone is not retained, its journal is deleted, too. Since does not return the
 // deletion, but reports that changes may be missing.
 func TestSinceWithoutDeletedZone(t *testing.T) {
-	s := storetest.Open(t)
-	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 4}}},
-		record.Op{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{record.KeptBounds{}.Append(nil)}})
+	s := storetest.New(t)
+	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{record.KeptBounds{}.Append(nil)}})
 	for _, zone := range []string{"a.test.", "b.test."} {
 		s.Must(record.Op{Kind: record.OpZoneCreate, Owner: name(zone), TTL: 60, Data: apexData(zone, 1)})
 	}
@@ -146,8 +145,7 @@ func TestSinceWithoutDeletedZone(t *testing.T) {
 
 // A diff that is too large for the journal leaves a gap, even if it is the first of its zone.
 func TestSinceWithDroppedDiff(t *testing.T) {
-	s := storetest.Open(t)
-	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, 4}}})
+	s := storetest.New(t)
 	for _, zone := range []string{"a.test.", "b.test."} {
 		s.Must(record.Op{Kind: record.OpZoneCreate, Owner: name(zone), TTL: 60, Data: apexData(zone, 1)})
 	}
@@ -183,7 +181,7 @@ func TestSinceWithDroppedDiff(t *testing.T) {
 // Repeated calls of ChangeBefore return each existing zone once, the last changed one first, from
 // memory and from the file.
 func TestChangeBefore(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	var last []string // ordered by last change
 	touch := func(apex string) {
 		last = append(slices.DeleteFunc(last, func(z string) bool { return z == apex }), apex)

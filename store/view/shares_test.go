@@ -85,7 +85,7 @@ func TestShares(t *testing.T) {
 		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := storetest.Open(t)
+			s := storetest.New(t)
 			s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n")
 			s.Must(clientViews("office")...)
 			s.Must(storetest.Add(t, "www.z.test. 60 POOL "+tt.pool, "office.z.test.@office 60 POOL "+tt.pool)...)
@@ -131,7 +131,7 @@ func remake(t *testing.T, s *storetest.Store) {
 
 // Right after a start, while the node reads from its file, clients get the same addresses.
 func TestSharesBeforeLoad(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\nwww POOL 192.0.2.1*9 192.0.2.2*1\n")
 	s.Must(clientViews("office")...)
 	s.Must(storetest.Add(t, "www.z.test.@office 60 POOL 10.0.0.1*5 10.0.0.2*5")...)
@@ -161,7 +161,7 @@ func TestSharesBeforeLoad(t *testing.T) {
 
 // Queries only check for shares while there is a pool with weights.
 func TestHasShares(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n")
 	for _, tt := range []struct {
 		op     []record.Op
@@ -182,7 +182,7 @@ func TestHasShares(t *testing.T) {
 
 // A client gets IPv4 and IPv6 addresses of the same server, if both are in the same order.
 func TestSharesOfBothFamilies(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n" +
 		"www POOL 2001:db8::1*6 2001:db8::2*3 192.0.2.1*6 192.0.2.2*3 192.0.2.3*1 2001:db8::3*1\n")
 	v := s.View()
@@ -200,7 +200,7 @@ func TestSharesOfBothFamilies(t *testing.T) {
 
 // If a view has addresses of its own, its clients do not get a share of the common ones.
 func TestSharesOfViews(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n" +
 		"www POOL 192.0.2.1*5 192.0.2.2*5\n*.w POOL 192.0.2.1*5 192.0.2.2*5\n")
 	s.Must(clientViews("office", "home", "other")...)
@@ -241,7 +241,7 @@ func TestSharesOfViews(t *testing.T) {
 // Adding or removing an address that only some clients get changes the serial of the zone, since
 // each serial identifies one version with all its shares.
 func TestSharesChangeSerial(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n" +
 		"www POOL 192.0.2.1*5 192.0.2.2*1 192.0.2.3*1\n")
 	before := serialOf(s)
@@ -254,7 +254,7 @@ func TestSharesChangeSerial(t *testing.T) {
 
 // Weights need a feature level, since earlier releases may apply the same entries.
 func TestWeightsNeedFeatureLevel(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.NewAt(t, record.Level4)
 	s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n")
 	c := record.Change{Ops: storetest.Add(t, "www.z.test. 60 POOL 192.0.2.1*5 192.0.2.2*1")}
 	encoded, err := c.AppendBinary(nil)

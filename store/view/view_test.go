@@ -30,7 +30,7 @@ z       NSEC  @ A
 
 // bothViews returns the same state from memory and from the file.
 func bothViews(t *testing.T, zones ...string) (resident, file *store.View) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText(zones...)
 	s.Must(storetest.Add(t, "orphan.signed.test "+signature)...)
 	if err := s.Fold(store.LogPosition{}); err != nil {
@@ -111,7 +111,7 @@ func TestFileViewAnswersLikeTree(t *testing.T) {
 }
 
 func TestZoneIsTheDeepestAbove(t *testing.T) {
-	v := storetest.View(t, exampleZone, childZone, signedZone)
+	v := storetest.NewView(t, exampleZone, childZone, signedZone)
 	for _, tt := range []struct{ qname, apex string }{
 		{"www.example.org.", "example.org."},
 		{"example.org.", "example.org."},
@@ -143,7 +143,7 @@ func TestZoneIsTheDeepestAbove(t *testing.T) {
 }
 
 func TestRootZoneHoldsTheRest(t *testing.T) {
-	v := storetest.View(t, exampleZone, ". 60 SOA a. b. 1 1 1 1 1\n. 60 NS a.\n")
+	v := storetest.NewView(t, exampleZone, ". 60 SOA a. b. 1 1 1 1 1\n. 60 NS a.\n")
 	for _, tt := range []struct {
 		qname  string
 		keyLen int
@@ -155,7 +155,7 @@ func TestRootZoneHoldsTheRest(t *testing.T) {
 }
 
 func TestNodeExistence(t *testing.T) {
-	v := storetest.View(t, exampleZone, signedZone)
+	v := storetest.NewView(t, exampleZone, signedZone)
 	for _, tt := range []struct {
 		rule, qname string
 		types       int
@@ -187,7 +187,7 @@ func TestNodeExistence(t *testing.T) {
 }
 
 func TestBeforeWrapsAround(t *testing.T) {
-	v := storetest.View(t, exampleZone, signedZone)
+	v := storetest.NewView(t, exampleZone, signedZone)
 	for _, tt := range []struct {
 		qname string
 		t     record.Type
@@ -217,7 +217,7 @@ func TestBeforeWrapsAround(t *testing.T) {
 }
 
 func TestQueriesDoNotAllocate(t *testing.T) {
-	v := storetest.View(t, exampleZone, signedZone)
+	v := storetest.NewView(t, exampleZone, signedZone)
 	key := name("x.b.signed.test.").Key()
 	ref, _ := v.Zone(key)
 	sets := make([]record.TypeSet, 0, 8)
@@ -239,7 +239,7 @@ func TestQueriesDoNotAllocate(t *testing.T) {
 }
 
 func TestRRsetsOrder(t *testing.T) {
-	v := storetest.View(t, signedZone)
+	v := storetest.NewView(t, signedZone)
 	z, _ := v.FindZone(name("signed.test."))
 	var got []string
 	for set := range v.RRsets(z.ID, "") {

@@ -11,7 +11,7 @@ import (
 // The number of RRsets is correct for small and large content. The iteration over zones can start
 // after any name.
 func TestListing(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	for i, n := range []int{0, 3, 5000, 200} {
 		apex := fmt.Sprintf("z%d.test.", i)
 		sets := []record.RRset{

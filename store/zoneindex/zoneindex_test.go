@@ -11,7 +11,7 @@ import (
 
 func TestSearchExaminesOnlyChangedZones(t *testing.T) {
 	t.Parallel()
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	set := func(apex string, values ...[]byte) {
 		s.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName(apex), Type: record.ZoneParent, Data: values})
 	}

@@ -28,7 +28,7 @@ func (r *countingReader) RRsets(zone uint32, from record.Name) iter.Seq[record.R
 }
 
 func TestLimitedLookupReadsOnlyItsName(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	text := "z.test. 60 SOA ns.test. h.test. 1 1 1 1 1\nz.test. 60 NS ns.test.\n"
 	for _, label := range "bcdefghij" {
 		text += string(label) + ".z.test. 60 A 192.0.2.1\n"

@@ -82,7 +82,7 @@ func TestRestrictedViewHidesOtherRecords(t *testing.T) {
 		{"addresses of another pool", own, "a 60 POOL 192.0.2.1", ""},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			st := zonetest.New(t, record.Level8, tt.records)
+			st := zonetest.New(t, tt.records)
 			c := restrictedCall(t, st, tt.access)
 			if got := zonetest.Records(operator.Complete(c.Restrict(st.State()))); got != tt.want {
 				t.Errorf("got %q, want %q", got, tt.want)
@@ -92,7 +92,7 @@ func TestRestrictedViewHidesOtherRecords(t *testing.T) {
 }
 
 func TestRestrictedViewHidesOtherHistory(t *testing.T) {
-	st := zonetest.New(t, record.Level8, one+mine+"; "+two)
+	st := zonetest.New(t, one+mine+"; "+two)
 	all := len(slices.Collect(st.State().Recent("")))
 	for _, tt := range []struct {
 		access access.Rule
@@ -117,7 +117,7 @@ func TestAccessRulesMustAllowTheWholeChange(t *testing.T) {
 	subtree := access.Rule{Match: access.MatchSubtree, Owner: name}
 	conditional := add(one)
 	conditional.Pre = []record.Precondition{{Kind: record.PreSerialIs, Owner: record.MustName("hidden.test.")}}
-	st := zonetest.New(t, record.Level8, "")
+	st := zonetest.New(t, "")
 	st.LoadText(strings.Replace(zonetest.Header, "z.test.", "hidden.test.", 1))
 	for _, tt := range []struct {
 		rule   string
@@ -144,7 +144,7 @@ func TestAccessRulesMustAllowTheWholeChange(t *testing.T) {
 }
 
 func TestPermissionEndsWithItsAccessRule(t *testing.T) {
-	st := zonetest.New(t, record.Level8, "")
+	st := zonetest.New(t, "")
 	change := zonetest.Change(t, record.OpAdd, one)
 	if err := restrictedCall(t, st, access.Rule{}).checkPermission(&change); err != nil {
 		t.Fatal(err)
@@ -158,7 +158,7 @@ func TestPermissionEndsWithItsAccessRule(t *testing.T) {
 func TestLimitedCallerComparesAndRemovesOnlyItsRecords(t *testing.T) {
 	const both = one + mine + "; " + two
 	for expected, want := range map[string]string{one: two, two: both} {
-		st := zonetest.New(t, record.Level8, both)
+		st := zonetest.New(t, both)
 		op := zonetest.Op(t, record.OpAdd, expected)
 		change := record.Change{
 			Pre: []record.Precondition{{Kind: record.PreRRsetEquals, Owner: op.Owner, Type: op.Type, Data: op.Data}},

@@ -30,7 +30,7 @@ func TestVersionDetectsConcurrentChanges(t *testing.T) {
 		{"a late record at level 5", record.Level5, one, "", two, true},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			st := zonetest.New(t, tt.level, tt.records)
+			st := zonetest.NewAt(t, tt.level, tt.records)
 			c := &Call{}
 			zone, _ := st.State().FindZone(zonetest.Apex)
 			seen := operator.ReadRRset(st.State(), zone, name, record.TypeA)

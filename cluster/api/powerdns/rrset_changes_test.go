@@ -96,7 +96,7 @@ func TestClientsReadWhatTheyHavePatched(t *testing.T) {
 		{"its text drops no new comment", plain, "REPLACE a - TXT #x; EXTEND " + escaped, escaped + " #x"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			st := zonetest.New(t, record.Level8, tt.records)
+			st := zonetest.New(t, tt.records)
 			for request := range strings.SplitSeq(tt.requests, " | ") {
 				ops, err := rrsetOps(zonetest.Apex, parseRRsets(request), newAnnotationReader(st.State(), zonetest.Apex))
 				if err != nil {
@@ -113,7 +113,7 @@ func TestClientsReadWhatTheyHavePatched(t *testing.T) {
 }
 
 func TestDisabledDelegationKeepsItsTTLBesideTheChildZone(t *testing.T) {
-	st := zonetest.New(t, record.Level12, "sub 100 NS ns.test.")
+	st := zonetest.New(t, "sub 100 NS ns.test.")
 	st.LoadText("sub.z.test. 60 SOA ns.test. host.test. 1 60 60 60 60\nsub.z.test. 60 NS ns.test.\n")
 
 	ops, err := rrsetOps(zonetest.Apex, parseRRsets("EXTEND sub - NS !ns.test."), newAnnotationReader(st.State(), zonetest.Apex))
@@ -148,7 +148,7 @@ func TestInvalidPatchesAreRejected(t *testing.T) {
 }
 
 func TestManyEntriesForOneRRsetFitIntoAChange(t *testing.T) {
-	st := zonetest.New(t, record.Level8, "")
+	st := zonetest.New(t, "")
 	var sets []rrset
 	for i := range 100 {
 		sets = append(sets, parseRRsets(fmt.Sprintf(`EXTEND a 60 TXT "\120%0100d"`, i))...)

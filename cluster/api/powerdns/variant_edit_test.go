@@ -30,7 +30,7 @@ func TestVariantEditChangesOnlyItsView(t *testing.T) {
 		{"another SOA", "", patch, "REPLACE @ 60 SOA a. b. 1 2 3 4 5", "", "the same in all views"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			st := zonetest.New(t, record.Level8, tt.records)
+			st := zonetest.New(t, tt.records)
 			st.Must(record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"office"}`)}})
 			zone, _ := st.State().FindZone(zonetest.Apex)
 			inView := func(name string) string { return describeRRsets(rrsetsInView(st.State(), zone, "", name)) }

@@ -15,7 +15,7 @@ import (
 
 // A caller with access rules does not see that a zone belongs to an invisible catalog zone.
 func TestInvisibleCatalogIsOmitted(t *testing.T) {
-	st := storetest.Open(t)
+	st := storetest.New(t)
 	st.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n",
 		"$ORIGIN catalog.test.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
 	for _, set := range []struct {

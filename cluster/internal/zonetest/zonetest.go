@@ -7,7 +7,6 @@
 package zonetest
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -29,17 +28,22 @@ const Lease = 3600
 
 // Store is a store that applies changes like a cluster at one feature level.
 type Store struct {
-	*storetest.Store
+	*Proposer
 	tb    testing.TB
 	level uint16
 }
 
 // New returns a store whose zone has the records in addition to those of Header.
-func New(tb testing.TB, level uint16, records string) *Store {
+func New(tb testing.TB, records string) *Store {
 	tb.Helper()
-	s := &Store{storetest.Open(tb), tb, level}
+	return NewAt(tb, record.LatestLevel(), records)
+}
+
+// NewAt is like New, for a test of an earlier feature level.
+func NewAt(tb testing.TB, level uint16, records string) *Store {
+	tb.Helper()
+	s := &Store{NewProposerAt(tb, level), tb, level}
 	s.LoadText(Header)
-	s.Commit(record.Change{Ops: []record.Op{record.SetSettingOp(record.SettingLevel, []byte{0, byte(level)})}})
 	s.Add(records)
 	return s
 }
@@ -110,14 +114,6 @@ func (s *Store) Commit(change record.Change) {
 	if res := s.Try(change); res.Status == record.Refused {
 		s.tb.Fatalf("refused: %s", res.Reason)
 	}
-}
-
-// Propose implements operator.Proposer.
-func (s *Store) Propose(_ context.Context, changes []record.Change) (results []record.Result, _ error) {
-	for _, change := range changes {
-		results = append(results, s.Try(change))
-	}
-	return results, nil
 }
 
 // State returns the current view. It is closed when the test ends.

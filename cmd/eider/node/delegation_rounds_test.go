@@ -33,10 +33,9 @@ type watchedZone struct {
 	checks, writes int
 }
 
-func newWatchedZone(t *testing.T, level byte) *watchedZone {
-	z := &watchedZone{t: t, store: storetest.Open(t), apex: record.MustName("a.test."), parent: rightDelegation}
+func newWatchedZone(t *testing.T, level uint16) *watchedZone {
+	z := &watchedZone{t: t, store: storetest.NewAt(t, level), apex: record.MustName("a.test."), parent: rightDelegation}
 	z.addZone("a.test.")
-	z.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, level}}})
 
 	z.delegationWatch = delegationWatch{
 		view: z.store.View, now: time.Now, log: slog.New(slog.DiscardHandler),
@@ -100,7 +99,7 @@ func (z *watchedZone) expect(rule string, d time.Duration, checks, writes int, i
 func TestRightDelegationIsVerifiedDaily(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const day = roundInterval
-		z := newWatchedZone(t, record.Level11)
+		z := newWatchedZone(t, record.LatestLevel())
 		go z.lead(t.Context())
 		z.expect("a zone that was never verified", 2*day+time.Hour*2, 0, 0, false)
 
@@ -135,7 +134,7 @@ func TestRightDelegationIsVerifiedDaily(t *testing.T) {
 
 func TestNewLeaderVerifiesOverdueZonesOneByOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		z := newWatchedZone(t, record.Level11)
+		z := newWatchedZone(t, record.LatestLevel())
 		for i := range 10 {
 			apex := fmt.Sprintf("z%d.test.", i)
 			z.addZone(apex)
@@ -157,7 +156,7 @@ func TestNewLeaderVerifiesOverdueZonesOneByOne(t *testing.T) {
 
 func TestConfirmedDSIsVerifiedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		z := newWatchedZone(t, record.Level11)
+		z := newWatchedZone(t, record.LatestLevel())
 		go z.lead(t.Context())
 
 		for range 2 {
@@ -184,7 +183,7 @@ func TestDelegationsAreWatchedOnlyAfterTheUpgrade(t *testing.T) {
 			t.Errorf("stored %s, want the released format %s", got, released)
 		}
 
-		z.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.Level11}}})
+		z.store.RaiseLevel(record.Level11)
 		z.expect("the earlier result counts", roundInterval, 1, 0, false)
 	})
 }

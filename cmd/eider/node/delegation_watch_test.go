@@ -17,10 +17,9 @@ import (
 // A new leader continues with the stored result, and stops when the DS record is correct.
 func TestWrongDSIsVerifiedUntilItEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		st := storetest.Open(t)
+		st := storetest.New(t)
 		apex := record.MustName("a.test.")
 		st.LoadText("$ORIGIN a.test.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
-		st.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.Level9}}})
 		var checks, writes atomic.Int32
 		w := delegationWatch{view: st.View, now: time.Now, log: slog.New(slog.DiscardHandler), wakeups: make(chan struct{}, 1)}
 		w.sendToLeader = func(context.Context, []byte) error { w.wake(); return nil }

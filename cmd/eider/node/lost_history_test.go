@@ -20,7 +20,7 @@ func TestErasedHistoryIsNotedDuringAnUpgrade(t *testing.T) {
 	create := []record.Op{{Kind: record.OpZoneCreate, Owner: record.MustName("new.test"), Data: [][]byte{soa, []byte(server)}}}
 	for _, tt := range []struct {
 		rule    string
-		level   byte
+		level   uint16
 		changes []record.Change
 		want    bool // for the first change
 	}{
@@ -33,8 +33,7 @@ func TestErasedHistoryIsNotedDuringAnUpgrade(t *testing.T) {
 		{"after the upgrade", record.Level9, []record.Change{remove("large")}, false},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := storetest.Open(t)
-			s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, tt.level}}})
+			s := storetest.NewAt(t, tt.level)
 			s.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns.test. h 1 60 60 60 60\n@ NS ns.test.\nsmall TXT x\nlarge TXT" +
 				strings.Repeat(" "+strings.Repeat("x", 250), 40) + "\n")
 			bounds := record.JournalBounds{Bytes: 8 << 10}

@@ -11,7 +11,7 @@ import (
 // The shortest EXPIRE of all zones is found with one scan per state. The scan is not repeated
 // before notBefore.
 func TestLeastExpire(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	create := func(apex string, expire byte) {
 		name, err := record.ParseName(apex)
 		if err != nil {

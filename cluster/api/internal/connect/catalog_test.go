@@ -10,8 +10,7 @@ import (
 )
 
 func TestZoneThatIsMovingAwayIsNamedAsLeftOut(t *testing.T) {
-	s := storetest.Open(t)
-	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.CatalogFeedLevel}}})
+	s := storetest.New(t)
 	for _, zone := range []string{"all.invalid.", "edge.invalid.", "moves.test.", "stays.test."} {
 		s.LoadText("$ORIGIN " + zone + "\n@ 60 SOA ns.example. admin.example. 1 2 3 4 5\n@ 60 NS ns.example.\n")
 	}

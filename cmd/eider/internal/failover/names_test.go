@@ -33,8 +33,10 @@ type nameRig struct {
 
 const allNodes = "1 2 3"
 
-func newNameRig(t *testing.T) *nameRig {
-	r := &nameRig{t: t, store: storetest.Open(t), now: time.Unix(1e9, 0), public: map[string][]netip.AddrPort{}}
+func newNameRig(t *testing.T) *nameRig { return newNameRigAt(t, record.LatestLevel()) }
+
+func newNameRigAt(t *testing.T, level uint16) *nameRig {
+	r := &nameRig{t: t, store: storetest.NewAt(t, level), now: time.Unix(1e9, 0), public: map[string][]netip.AddrPort{}}
 	r.store.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns h 1 1 1 1 1\n@ NS ns\n")
 	for id := range strings.FieldsSeq(allNodes) {
 		r.setAddress(id, "192.0.2."+id)
@@ -244,7 +246,7 @@ func TestAnotherOwnerCannotKeepAFailedNode(t *testing.T) {
 }
 
 func TestHTTPSNameKeepsItsTTLUntilTheUpgradeIsFinished(t *testing.T) {
-	r := newNameRig(t)
+	r := newNameRigAt(t, record.NodesTTLLevel-1)
 	settings, err := clusterconfig.Change(r.store.View(), map[string]string{"https.name": "dns.z.test"}, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -253,10 +255,10 @@ func TestHTTPSNameKeepsItsTTLUntilTheUpgradeIsFinished(t *testing.T) {
 	r.add(record.OwnerHTTPS, "dns.z.test. 300 A 192.0.2.2")
 
 	for _, step := range []struct {
-		level byte
+		level uint16
 		ttl   uint32
 	}{{record.NodesTTLLevel - 1, 300}, {record.NodesTTLLevel, record.NodesTTL}} {
-		r.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, step.level}}})
+		r.store.RaiseLevel(step.level)
 		r.run(30, "2")
 		if ttl, addresses := r.rrset("dns", record.TypeA).TTL, r.addresses("dns"); ttl != step.ttl || addresses != "1 3" {
 			t.Errorf("level %d: the addresses %q have the TTL %d, want 1 and 3 with %d", step.level, addresses, ttl, step.ttl)

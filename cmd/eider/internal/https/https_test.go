@@ -53,7 +53,7 @@ func TestNamesAreCheckedBeforeAnOrder(t *testing.T) {
 
 		"@ RRSIG SOA 13 2 60 20400101000000 20200101000000 1 z.test. AAAA": "signed elsewhere",
 	} {
-		v := storetest.View(t, zoneText+records+"\n")
+		v := storetest.NewView(t, zoneText+records+"\n")
 		names := []string{"dns.z.test", "a.dns.z.test"}
 		err := checkNames(v, func(record.Name) bool { return false }, names, func() []string { return []string{"ca.test"} })
 		if !strings.Contains(fmt.Sprint(err), want) {
@@ -116,7 +116,7 @@ func TestNodeNamesAreValidAndDistinct(t *testing.T) {
 
 // newPlanner returns a service on a store, and a function that applies a request to it.
 func newPlanner(t *testing.T) (*Service, *storetest.Store, func(*client.HTTPSRequest) error) {
-	st := storetest.Open(t)
+	st := storetest.New(t)
 	st.LoadText(zoneText)
 	s := New(Options{
 		Now: time.Now, Log: slog.Default(), View: func() view.Reader { return st.View() },
@@ -235,7 +235,7 @@ func TestStatusShowsAnUnusableName(t *testing.T) {
 	file := filepath.Join(t.TempDir(), StateFile)
 	os.WriteFile(file, fmt.Appendf(nil, `{"pem": %q}`, encode("PRIVATE KEY", keyDER)+encode("CERTIFICATE", der)), 0o600)
 	manager := acmecert.Open(file, time.Now, slog.Default())
-	st := storetest.Open(t)
+	st := storetest.New(t)
 	st.LoadText(zoneText + "old A 192.0.2.1\n")
 	for name, isUsable := range map[string]bool{"old.z.test": true, "new.z.test": false} {
 		s := New(Options{Now: time.Now, View: func() view.Reader { return st.View() }}, nil)

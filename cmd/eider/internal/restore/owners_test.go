@@ -8,7 +8,7 @@ import (
 )
 
 func TestRecordsAddedAfterTheBackupHaveNoSavedOwner(t *testing.T) {
-	s := storetest.Open(t)
+	s := storetest.New(t)
 	s.LoadText("$ORIGIN example.org.\n@ 300 SOA ns.test. admin 1 1 1 1 1\n@ 300 NS ns.test.\nwww 300 A 192.0.2.1\n")
 	r := attributeSteps{inspection: &inspection{source: source{view: s.View()}}}
 	defer r.view.Close()

@@ -25,8 +25,8 @@ func TestOwnershipIsRestoredWithoutShorteningLeases(t *testing.T) {
 		{"a renewed lease of another owner", owned("b", 3000), owned("a", 2000), owned("a", 3000)},
 		{"a permanent record", owned("b", 3000), owned("a", 0), owned("a", 0)},
 	} {
-		for _, level := range []uint16{record.OwnerLevel, record.AttributesLevel} {
-			st := storetest.Open(t)
+		for _, level := range []uint16{record.OwnerLevel, record.LatestLevel()} {
+			st := storetest.NewAt(t, level)
 			st.LoadText(zoneText)
 			propose := func(changes []record.Change) ([]record.Result, error) {
 				for i, c := range changes {

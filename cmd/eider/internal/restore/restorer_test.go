@@ -27,10 +27,10 @@ www 300 CNAME example.org.
 // openBackup returns a Restorer for a backup of zoneText, which was made after some ops.
 func openBackup(t *testing.T, ops ...record.Op) *Restorer {
 	t.Helper()
-	st := storetest.Open(t)
+	st := storetest.New(t)
 	st.LoadText(zoneText)
 	if len(ops) > 0 {
-		change, _ := (&record.Change{Ops: ops}).AtLevel(record.Level8)
+		change := record.Change{Ops: ops}
 		if res := st.Apply(change)[0]; res.Status != record.OK {
 			t.Fatalf("filling the backup failed: %s", res.Reason)
 		}

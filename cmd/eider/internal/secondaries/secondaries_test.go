@@ -25,8 +25,7 @@ var (
 type testStore struct{ *storetest.Store }
 
 func newTestStore(t *testing.T) testStore {
-	s := testStore{storetest.Open(t)}
-	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLevel, Data: [][]byte{{0, record.ConnectionLevel}}})
+	s := testStore{storetest.New(t)}
 	s.create(catalog.String())
 
 	targets, err := notify.Setting{Targets: []notify.Target{target}}.Encode()

@@ -61,7 +61,7 @@ func TestComparisonOfRecordsDecidesOnAUsedSerial(t *testing.T) {
 			zone, _ := view.FindZone(apex)
 			view.Close()
 
-			other := storetest.Open(t)
+			other := storetest.New(t)
 			other.LoadText(zoneText(tt.serial, tt.text))
 			theirs := other.View()
 			defer theirs.Close()
