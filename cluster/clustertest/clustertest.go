@@ -123,6 +123,7 @@ func Start(tb testing.TB, o Options) *Cluster {
 		c.Restart(i)
 	}
 	if o.Late == 0 {
+		c.WaitLeader() // a node that the leader has not met takes itself for a voter
 		c.WaitVoters(o.Voters)
 	}
 	return c

@@ -64,6 +64,8 @@ type Identity struct {
 	LostLogID Token `json:"lost_log_id,omitzero"`
 	// Index that the leader had applied when it admitted this disk; 0 after a bootstrap or recovery.
 	AdmittedAt uint64 `json:"admitted_at,omitempty"`
+	// Term of the leader that admitted this disk. Raft starts in no earlier term.
+	AdmissionTerm uint64 `json:"admission_term,omitempty"`
 	// Founding of the leader that admitted this disk. The store has it only once it has caught up.
 	Founding Token `json:"founding,omitzero"`
 	// Index from which on the store is complete. Before, it holds a past state, and nothing is served.

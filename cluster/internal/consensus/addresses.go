@@ -78,7 +78,11 @@ func (b *addressBook) servers() []raft.Server {
 	if r := b.state.running.Load(); r != nil {
 		return r.servers()
 	}
+	return b.appliedServers()
+}
 
+// appliedServers returns the nodes in the last configuration that was applied.
+func (b *addressBook) appliedServers() []raft.Server {
 	latest := cmp.Or(newestSnapshot(b.snaps), &raft.SnapshotMeta{})
 	if b.fsm != nil {
 		if entry := b.fsm.configEntry.Load(); entry != nil && entry.Index > latest.Index {

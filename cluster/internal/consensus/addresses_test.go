@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster/clustertest"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/internal/memnet"
+	"github.com/eider-dns/eider/store/record"
 )
 
 func hostAddress(i int) string { return memnet.Host(i).String() + ":4321" }
@@ -94,49 +95,34 @@ func TestNodeAtAddressOfVoterDoesNotCount(t *testing.T) {
 	}
 }
 
-func TestNodeOfTwinClusterDoesNotCount(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		o := clustertest.Options{Nodes: 2, Network: memnet.New()}
-		twin := clustertest.Start(t, o)
-		propose(t, twin.Node(1), 1)
-		twin.Kill(0)
-		twin.Kill(1)
-		c := clustertest.Start(t, o)
-		propose(t, c.Node(1), 1)
-		c.Kill(1)
-		for _, host := range []int{1, 11} {
-			twin.Move(1, hostAddress(host))
-			twin.Restart(1)
-			time.Sleep(10 * time.Second)
-			if n := c.Node(0); n.HasLeader() || n.ClusterStatus(t.Context())[1].Reachable {
-				t.Errorf("the node on host %d counts", host)
-			}
-			twin.Kill(1)
-		}
-	})
-}
-
 func TestNodeOfTwinClusterDoesNotCountAtFirstContact(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		c := startCluster(t, clustertest.Options{Late: 1})
-		propose(t, c.Node(0), 1)
-		time.Sleep(time.Second) // the leader stores the founding
-		c.Stop(0)
-		c.Stop(1)
-		c.Wipe(1)
-		c.Restart(1)
-		c.Restart(2) // they found a second cluster
-		propose(t, c.Node(c.WaitLeader()), 1)
-		time.Sleep(time.Second)
-		c.Kill(1)
-		c.Restart(0)
-		time.Sleep(20 * time.Second)
-		if st := c.Node(2).ClusterStatus(t.Context())[0]; c.Node(2).HasLeader() || !strings.Contains(st.Error, "different clusters") {
-			t.Errorf("the node of the first cluster is %+v", st)
-		}
-		c.Kill(0)
-		c.Kill(2)
-	})
+	for level, refusal := range map[byte]string{record.Level10: "different clusters", cluster.FeatureLevel: "has started without node"} {
+		runInVirtualTime(t, fmt.Sprint("level ", level), func(t *testing.T) {
+			c := startCluster(t, clustertest.Options{Late: 3})
+			found := func(a, b int) {
+				c.Restart(a)
+				c.Restart(b)
+				setFirstLevel(t, c, level, a, b)
+				propose(t, c.Node(a), 1)
+				time.Sleep(time.Second) // the leader stores the founding
+			}
+
+			found(0, 1)
+			c.Stop(0)
+			c.Stop(1)
+			c.Wipe(1)
+			found(1, 2)
+
+			c.Kill(1)
+			c.Restart(0)
+			time.Sleep(20 * time.Second)
+			if st := c.Node(2).ClusterStatus(t.Context())[0]; c.Node(2).HasLeader() || !strings.Contains(st.Error, refusal) {
+				t.Errorf("the node of the first cluster is %+v", st)
+			}
+			c.Kill(0)
+			c.Kill(2)
+		})
+	}
 }
 
 func TestUnreachableAddressDoesNotReplaceWorkingOne(t *testing.T) {

@@ -34,6 +34,12 @@ func (m *memberManager) admit(ctx context.Context, r *raftInstance, peer peerInf
 		return err
 	}
 
+	// This also applies to a disk that this leader counts already. It may have entered the list with a
+	// mere handshake, while another node lists another disk with its ID.
+	if err := m.checkMayChangeServers(ctx, r); err != nil {
+		return err
+	}
+
 	id := raft.ServerID(peer.ID)
 	configuration, index := r.configuration()
 	server := findServer(configuration, peer.ID)
@@ -48,7 +54,7 @@ func (m *memberManager) admit(ctx context.Context, r *raftInstance, peer peerInf
 	known, _ := m.addresses.countedDisk(peer.ID)
 	switch {
 	case server != nil && known == peer.Incarnation && addressOf(*server) == peer.Address:
-		return nil // already admitted, and the response was lost: keep its vote
+		return nil // it was bound before it asked, or the response was lost: keep its vote
 	case server == nil && len(configuration.Servers) >= config.MaxNodes:
 		return errors.New("the cluster has the maximum number of nodes")
 	case server != nil:
@@ -56,9 +62,6 @@ func (m *memberManager) admit(ctx context.Context, r *raftInstance, peer peerInf
 		if err := m.checkRemovable(ctx, r, configuration, server); err != nil {
 			return err
 		}
-	}
-	if err := m.checkMayChangeServers(ctx, r); err != nil {
-		return err
 	}
 
 	if server != nil {
@@ -111,12 +114,11 @@ func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c r
 		}
 	}
 
-	isIDInUse := findServer(c, peer.ID) != nil
-	if err := m.checkExpected(ctx, r, local, peer, isIDInUse); err != nil {
+	if err := m.checkExpected(ctx, r, local, peer); err != nil {
 		return err
 	}
 
-	if !isIDInUse {
+	if findServer(c, peer.ID) == nil {
 		return nil
 	}
 	return m.checkSuccession(ctx, peer)
@@ -124,11 +126,12 @@ func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c r
 
 // checkExpected returns an error unless the table of members lets a node join. For a node that the table
 // lacks, it adds the node (auto_join), or records its request for the operator.
-func (m *memberManager) checkExpected(ctx context.Context, r *raftInstance, local datadir.Identity, peer peerInfo, isIDInUse bool) error {
+func (m *memberManager) checkExpected(ctx context.Context, r *raftInstance, local datadir.Identity, peer peerInfo) error {
 	t := m.settings.table()
 	if t == nil {
-		// Until the first leader has written the table, only the nodes of the bootstrap may join.
-		if _, hasSettings := m.fsm.sm.(settingReader); hasSettings && !isIDInUse {
+		// The first table takes its nodes from the configuration, which an interrupted admission would
+		// leave without this one.
+		if _, hasSettings := m.fsm.sm.(settingReader); hasSettings {
 			return errMembersNotInitialized
 		}
 		return nil
@@ -179,7 +182,8 @@ func replacedError(peer peerInfo, stored string) error {
 // moves to another host only with its disk or with a new one, and never back.
 func (m *memberManager) checkSuccession(ctx context.Context, peer peerInfo) error {
 	stored := m.addresses.stored(peer.ID)
-	counted, isCounted := m.addresses.countedDisk(peer.ID)
+	counted, _ := m.addresses.countedDisk(peer.ID)
+	isCounted := counted != noDisk // a vacant server has no disk that the caller could precede
 
 	// resident is the node that responds where the leader dials this ID. It is zero without a response.
 	var resident peerInfo
@@ -303,5 +307,8 @@ func (n *Node) onAdmit(ctx context.Context, peer peerInfo) ([]byte, error) {
 	if err := n.members.admit(ctx, r, peer); err != nil {
 		return nil, err
 	}
-	return json.Marshal(n.peers.localInfo())
+
+	answer := n.peers.localInfo()
+	answer.AdmissionTerm = r.raft.CurrentTerm()
+	return json.Marshal(answer)
 }

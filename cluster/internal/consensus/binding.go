@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -18,6 +17,8 @@ import (
 // disks from the list in its identity (unbound_servers.go). That is right at every possible leader, because
 // the level only rises while all members have stored the same list, and no member changes until all servers
 // are bound.
+//
+// In a new cluster, the lists may differ, and may lack servers (new_cluster.go). These become vacant.
 
 // bindsServers reports whether the applied feature level has bound servers.
 func (m *memberManager) bindsServers() bool {
@@ -27,7 +28,7 @@ func (m *memberManager) bindsServers() bool {
 
 // needsBinding reports whether a server has yet to be bound.
 func (m *memberManager) needsBinding(r *raftInstance) bool {
-	return m.bindsServers() && slices.ContainsFunc(r.servers(), func(s raft.Server) bool { return !isBound(s) })
+	return m.bindsServers() && !areAllBound(r.servers())
 }
 
 // raftAddress returns the address with which a disk is added to the configuration.
@@ -64,13 +65,12 @@ func (m *memberManager) bindServers(ctx context.Context, r *raftInstance) error 
 	}
 
 	c, index := r.configuration()
-	disks := m.incarnations()
 	for _, s := range c.Servers {
 		if isBound(s) {
 			continue
 		}
-		disk, isKnown := disks[string(s.ID)]
-		if !isKnown {
+		disk, isKnown := m.incarnations()[string(s.ID)] // noDisk if it is unknown
+		if !isKnown && m.settings.level() < record.VacancyLevel {
 			return fmt.Errorf("%w: the leader does not know the data directory of node %s; start that node, or choose another leader",
 				errRetry, s.ID)
 		}
@@ -87,8 +87,8 @@ func (m *memberManager) bindServers(ctx context.Context, r *raftInstance) error 
 	return nil
 }
 
-// checkMayChangeServers must precede each change of the configuration except a binding. The caller holds
-// m.mu, so that the feature level stays as it is.
+// checkMayChangeServers must precede each admission, and each change of the configuration except a
+// binding. The caller holds m.mu, so that the feature level stays as it is.
 func (m *memberManager) checkMayChangeServers(ctx context.Context, r *raftInstance) error {
 	if !m.bindsServers() {
 		if err := m.applyPendingLevel(ctx, r); err != nil {
@@ -96,7 +96,13 @@ func (m *memberManager) checkMayChangeServers(ctx context.Context, r *raftInstan
 		}
 	}
 
-	if m.needsBinding(r) {
+	if m.settings.isNewCluster() {
+		return fmt.Errorf("%w: %w", errRetry, errNewCluster)
+	}
+
+	// Until the last binding is committed, another leader could bind that server to another disk.
+	isUncommitted := m.bindsServers() && !areAllBound(m.addresses.appliedServers())
+	if m.needsBinding(r) || isUncommitted {
 		return fmt.Errorf("%w: the leader is binding the members to their disks", errRetry)
 	}
 	return nil

@@ -50,13 +50,29 @@ func isBound(s raft.Server) bool {
 	return ok
 }
 
+func areAllBound(servers []raft.Server) bool {
+	return !slices.ContainsFunc(servers, func(s raft.Server) bool { return !isBound(s) })
+}
+
+// noDisk is the disk of a *vacant* server: one that keeps its suffrage, but as which no node counts.
+// It must be the zero token, which is never fenced. Otherwise the removal of one vacancy would
+// remove all.
+var noDisk datadir.Token
+
+// isVacant reports whether a server is bound to no disk. s may be nil.
+func isVacant(s *raft.Server) bool {
+	disk, ok := boundDisk(s)
+	return ok && disk == noDisk
+}
+
 // server returns a node of the latest configuration, or nil if it is not a member.
 func (b *addressBook) server(id string) *raft.Server {
 	return findServer(raft.Configuration{Servers: b.servers()}, id)
 }
 
 // countedDisk returns the disk that this node takes for another one: that of its binding, or else that in
-// the list of the identity. isKnown is false before the first contact with an unbound server.
+// the list of the identity. isKnown is false before the first contact with an unbound server. For a
+// vacant server, the disk is known to be noDisk.
 func (b *addressBook) countedDisk(id string) (disk datadir.Token, isKnown bool) {
 	if disk, ok := boundDisk(b.server(id)); ok {
 		return disk, true
@@ -130,6 +146,9 @@ func (f *peerFinder) admitDisk(h *port.Hello) error {
 		return nil
 	}
 
+	if isVacant(server) {
+		return fmt.Errorf("the cluster has started without node %q; a leader must admit it first", h.ID)
+	}
 	if isServerBound {
 		return fmt.Errorf("node %q has a different data directory (incarnation %.8s, expected %.8s); a leader must readmit it first",
 			h.ID, datadir.Token(h.Incarnation), bound)

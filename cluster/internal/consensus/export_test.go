@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"path/filepath"
+	"sync"
 
 	"github.com/hashicorp/raft"
 
@@ -125,6 +126,18 @@ func (n *Node) SetLevel(ctx context.Context, level byte) error {
 	return err
 }
 
+// PauseMembers keeps this node from setting a level, binding servers and writing the founding.
+func (n *Node) PauseMembers() (resume func()) {
+	n.members.mu.Lock()
+	return sync.OnceFunc(n.members.mu.Unlock)
+}
+
+// WriteFounding writes the first table of members, as a leader of an older release does even without
+// a feature level.
+func (n *Node) WriteFounding(ctx context.Context) error {
+	return n.members.reconcileNode(ctx, n.state.running.Load(), "")
+}
+
 // Server is a server of a configuration.
 type Server struct {
 	Disk    string // "": unbound
@@ -171,4 +184,64 @@ func (n *Node) StoreAddress(of *Node, address string) error {
 	member := of.peers.localInfo()
 	member.Address = address
 	return n.members.moveMember(n.state.running.Load(), member, false)
+}
+
+// ListDisk adds the disk of another node to the list, as a handshake does.
+func (n *Node) ListDisk(of *Node) error {
+	return n.identity.VerifyPeer(of.id, of.identity.Get().Incarnation)
+}
+
+// AppendBinding makes this leader bind another node. It does not wait for the commit.
+func (n *Node) AppendBinding(of *Node) raft.Future {
+	address := n.members.raftAddress(of.self.RaftLoc, of.identity.Get().Incarnation)
+	return n.state.running.Load().raft.AddNonvoter(raft.ServerID(of.id), address, 0, 0)
+}
+
+// Admit returns the decision of this leader on another node. The caller has called PauseMembers.
+func (n *Node) Admit(ctx context.Context, other *Node) error {
+	return n.members.admit(ctx, n.state.running.Load(), other.peers.localInfo())
+}
+
+// ConfirmRead confirms a read at this leader, even in a new cluster.
+func (n *Node) ConfirmRead(ctx context.Context) error {
+	_, err := n.state.running.Load().reads.confirm(ctx)
+	return err
+}
+
+// LevelOfEntry returns the feature level of a command in the log.
+func (n *Node) LevelOfEntry(index uint64) (uint16, error) {
+	var l raft.Log
+	if err := n.state.running.Load().logs.GetLog(index, &l); err != nil {
+		return 0, err
+	}
+	entry, err := record.DecodeEntry(l.Data)
+	return entry.Level, err
+}
+
+// changeLog changes the log of a stopped node.
+func changeLog(dir string, node config.Node, change func(*raftlog.Store) error) error {
+	l, err := raftlog.Open(context.Background(), raftlog.Options{Dir: dir, Kind: node.LogEngine(), Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return err
+	}
+	return errors.Join(change(l), l.Close())
+}
+
+// ClearTerm leaves the log of a node that was killed before it stored its first term.
+func ClearTerm(dir string, node config.Node) error {
+	return changeLog(dir, node, func(l *raftlog.Store) error { return l.SetUint64([]byte(raftlog.KeyCurrentTerm), 0) })
+}
+
+// WriteFirstEntry leaves the log of a node that was killed just after it bootstrapped its cluster.
+func WriteFirstEntry(dir string, c *config.Config, node config.Node) error {
+	var first raft.Configuration
+	for _, member := range c.Nodes {
+		first.Servers = append(first.Servers, newServer(member.ID, member.RaftLoc, member.Voter))
+	}
+
+	options := raft.DefaultConfig()
+	options.LocalID = raft.ServerID(node.ID)
+	return changeLog(dir, node, func(l *raftlog.Store) error {
+		return raft.BootstrapCluster(options, l, l, raft.NewInmemSnapshotStore(), nil, first)
+	})
 }

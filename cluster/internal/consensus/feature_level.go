@@ -21,12 +21,10 @@ import (
 // The feature level is a replicated setting: the level that every node supports. The leader raises
 // it when all nodes of the configuration support a higher one and the upgrade is finished
 // (upgrade.go). It is never lowered. Changes that need a higher level are not proposed, so that
-// nodes of older releases need not stop.
+// nodes of older releases need not stop. Only the first level needs no more than a majority
+// (new_cluster.go).
 const (
 	levelSize = 2 // size of the setting in bytes, big endian
-	// firstLevelTimeout is the maximum time for which a change waits for the first feature level of
-	// a new cluster.
-	firstLevelTimeout = 1500 * time.Millisecond
 	// firstLevelPoll is the interval at which the leader of a new cluster queries the nodes until
 	// it has set the first level.
 	firstLevelPoll = 50 * time.Millisecond
@@ -51,11 +49,6 @@ func decodeLevel(value []byte) uint16 {
 func (n *Node) encodeAtLevel(ctx context.Context, c *record.Change) ([]byte, error) {
 	level := n.ClusterLevel()
 	adapted, required := c.AtLevel(level)
-	if level == 0 && (required > 1 || c.Attribution() != record.Attribution{}) {
-		level = n.settings.waitFirstLevel(ctx)
-		adapted, required = c.AtLevel(level)
-	}
-
 	if required <= max(level, 1) {
 		return adapted.AppendProposal(make([]byte, 0, 16+len(c.By)+len(c.Reason)+c.Size()))
 	}
@@ -71,6 +64,7 @@ func (n *Node) nodesBelowLevel(ctx context.Context, required uint16) string {
 	var older, unreachable []string
 	for _, st := range n.ClusterStatus(ctx) {
 		switch {
+		case isVacant(n.addresses.server(st.ID)): // its admission checks its release
 		case !st.Reachable:
 			unreachable = append(unreachable, "node "+st.ID)
 		case st.Status.Level < required:
@@ -99,11 +93,11 @@ func (m *memberManager) pollInterval(r *raftInstance) time.Duration {
 }
 
 // commonLevel returns the highest feature level that all nodes support according to their latest
-// responses, and a node that has not responded, or "".
+// responses, and a node that has not responded, or "". It skips vacant servers.
 func (m *memberManager) commonLevel(servers []raft.Server, answers map[string]Status) (common uint16, unreachableID string) {
 	common = FeatureLevel
 	for _, s := range servers {
-		if string(s.ID) == m.id {
+		if string(s.ID) == m.id || isVacant(&s) {
 			continue
 		}
 		if st, answered := answers[string(s.ID)]; answered {
@@ -118,16 +112,20 @@ func (m *memberManager) commonLevel(servers []raft.Server, answers map[string]St
 // raiseLevel sets the feature level that all of these servers support. The caller holds m.mu, since
 // a node that is being readmitted is temporarily not in the configuration.
 func (m *memberManager) raiseLevel(ctx context.Context, r *raftInstance, servers []raft.Server, level uint16) (index uint64, err error) {
-	previous := m.settings.level()
 	if !slices.Equal(r.servers(), servers) {
 		return 0, fmt.Errorf("%w: the members of the cluster have changed", errRetry)
 	}
-	if previous < record.BoundDiskLevel && level >= record.BoundDiskLevel {
+	if m.settings.level() < record.BoundDiskLevel && level >= record.BoundDiskLevel {
 		if err := m.checkListsAgree(ctx, r); err != nil {
 			return 0, err
 		}
 	}
+	return m.commitLevel(ctx, r, level)
+}
 
+// commitLevel commits a feature level that the caller has checked. The caller holds m.mu.
+func (m *memberManager) commitLevel(ctx context.Context, r *raftInstance, level uint16) (index uint64, err error) {
+	previous := m.settings.level()
 	ops := []record.Op{record.SetSettingOp(record.SettingLevel, binary.BigEndian.AppendUint16(nil, level))}
 	if m.settings.upgradeMark() != nil {
 		ops = append(ops, record.DeleteSettingOp(record.SettingUpgrade))
@@ -136,7 +134,7 @@ func (m *memberManager) raiseLevel(ctx context.Context, r *raftInstance, servers
 		ops = append(ops, record.DeleteSettingOp(record.SettingConfigs))
 	}
 
-	// Another leader may have changed the members since these checks.
+	// Another leader may have changed the members since the checks.
 	index, err = m.proposer.proposeSettingAsLeader(ctx, r, record.SettingLevel, ops...)
 	if errors.Is(err, ErrUnknown) {
 		m.mayHaveRaisedLevel = true

@@ -132,6 +132,9 @@ func (p *proposer) onPropose(ctx context.Context, payload []byte) ([]byte, error
 		result.leader, _ = p.state.knownLeader()
 		return appendForwardResult(nil, result), nil
 	}
+	if p.settings.isNewCluster() { // older releases do not wait for the level
+		return appendForwardResult(nil, failedOutcome(errNewCluster)), nil
+	}
 
 	// Results are matched to changes by position, so nothing after a disputed change is proposed,
 	// and its refusal is only added once all earlier changes have results.

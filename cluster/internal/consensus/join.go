@@ -309,6 +309,7 @@ func (j *joiner) requestAdmissionFrom(leaderAddress string) error {
 		i.ConfirmedAt = nil
 
 		i.AdmittedAt = leader.applied()
+		i.AdmissionTerm = leader.admissionTerm()
 		i.SetPeer(leader.ID, leader.Incarnation, i.AdmittedAt)
 		if !j.catchUp.isDone() {
 			i.CatchUpTo = cmp.Or(i.AdmittedAt, unknownIndex)

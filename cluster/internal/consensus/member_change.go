@@ -24,6 +24,9 @@ func (m *memberManager) execute(ctx context.Context, r *raftInstance, op memberR
 	if err := r.mayAppend(); err != nil {
 		return 0, fmt.Errorf("%w: %w", errRetry, err)
 	}
+	if m.settings.isNewCluster() { // a change of the table would write the founding before the level
+		return 0, fmt.Errorf("%w: %w", errRetry, errNewCluster)
+	}
 
 	switch op.Kind {
 	case MemberJoin:

@@ -100,8 +100,8 @@ type pollResult struct {
 func newMemberManager(n *Node, mayLead func(report []byte) bool) *memberManager {
 	return &memberManager{
 		peerParts: n.joiner.peerParts, settings: n.settings, proposer: n.proposer, search: n.search, joiner: n.joiner,
-		content: n.content, secondCluster: &n.secondCluster, witnesses: &n.witnesses, safe: &n.safe, propose: n.Propose, mayLead: mayLead,
-		setDiverged: n.setDiverged, mu: make(waitingLock, 1),
+		content: n.content, secondCluster: &n.secondCluster, witnesses: &n.witnesses, safe: &n.safe,
+		propose: n.proposeAtCurrentLevel, mayLead: mayLead, setDiverged: n.setDiverged, mu: make(waitingLock, 1),
 		polled: map[string]pollResult{}, unreachableSince: map[string]time.Time{}, diverged: map[string]uint64{},
 	}
 }
@@ -200,6 +200,10 @@ func (m *memberManager) poll(r *raftInstance) {
 		r.comparer.start(round.statuses)
 	}
 
+	if err := m.setFirstLevel(r, servers, round.statuses); err != nil {
+		m.log.Debug("failed to set the first feature level", slog.Any("err", err)) // the next poll retries it
+		return
+	}
 	m.advanceUpgrade(r, servers, round.statuses)
 	m.continueBinding(r)
 	m.certificates.recordPoll(r.ctx, servers, round.statuses)
@@ -331,6 +335,9 @@ func (m *memberManager) incarnations() map[string]datadir.Token {
 	id := m.identity.Get()
 	nodes := make(map[string]datadir.Token, len(id.Nodes)+1)
 	for _, s := range m.addresses.servers() {
+		if isVacant(&s) {
+			continue
+		}
 		if disk, ok := boundDisk(&s); ok {
 			nodes[string(s.ID)] = disk
 		} else if disk, ok := id.Nodes[string(s.ID)]; ok {

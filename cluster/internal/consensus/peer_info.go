@@ -85,6 +85,8 @@ type peerInfo struct {
 	VotersAt   map[string]string `json:"voters_at,omitempty"`   // stored addresses of the voters, by ID; only from a leader
 	Addresses  map[string]string `json:"addresses,omitempty"`   // where the responder dials the members, by ID
 
+	AdmissionTerm uint64 `json:"admission_term,omitempty"` // current term of a leader that answers callAdmit
+
 	connection port.Hello // of a request
 }
 
@@ -94,6 +96,16 @@ func (p *peerInfo) applied() (index uint64) {
 		index = span.Last
 	}
 	return index
+}
+
+// admissionTerm returns the term of a leader that has answered callAdmit. Releases up to 1.3.0 omit
+// it, so the term of their last applied entry takes its place.
+func (p *peerInfo) admissionTerm() uint64 {
+	term := p.AdmissionTerm
+	for _, span := range p.History.Applied {
+		term = max(term, span.Term)
+	}
+	return term
 }
 
 // reportsRemoval reports whether a response proves that the caller's disk was removed from its cluster.

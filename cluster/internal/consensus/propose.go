@@ -41,7 +41,8 @@ const (
 // Propose commits the changes in their order, each independently of the others, and returns their
 // results when this node has applied them. Changes without an ID get a random one. It can be called
 // on any node and is safe for concurrent use; the leader combines the changes of several callers
-// into one log entry. If ctx has no deadline, the timeout is timeouts.propose.
+// into one log entry. If ctx has no deadline, the timeout is timeouts.propose. In a new cluster,
+// changes wait for the feature level.
 //
 // If it fails, it returns the results of the first changes, possibly none. If the error wraps
 // ErrNoLeader, none of the others were made. If it wraps ErrUnknown, some of them may have been
@@ -53,6 +54,17 @@ func (n *Node) Propose(ctx context.Context, changes []record.Change) ([]record.R
 	if len(changes) == 0 {
 		return nil, nil
 	}
+	if err := n.WaitFirstLevel(ctx); err != nil {
+		return nil, err
+	}
+	return n.proposeAtCurrentLevel(ctx, changes)
+}
+
+// proposeAtCurrentLevel is Propose without the wait for the first feature level. The leader writes
+// the table of members with it, since it then holds the lock that it needs to set the level.
+func (n *Node) proposeAtCurrentLevel(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	ctx, cancel := withDefaultTimeout(ctx, n.Patience(n.config.Timeouts.Propose))
+	defer cancel()
 
 	encoded := make([][]byte, len(changes))
 	for i := range changes {
@@ -205,12 +217,18 @@ func (p *proposer) attempt(ctx context.Context, changes [][]byte, since uint64, 
 	case errors.Is(err, errNoLeaderKnown) && leaderHint.id != "" && leaderHint.id != p.id:
 		// The node that refused the last attempt may learn of a new leader before this one does.
 		target = leaderHint
-	case errors.Is(err, errNoLeaderKnown):
-		return failedOutcome(fmt.Errorf("%w; changes require a majority of the nodes, see `eider cluster status`", err))
 	case err != nil:
-		return failedOutcome(err)
+		return failedOutcome(withMajorityAdvice(err))
 	}
 	return p.forward(ctx, target, changes, since, changed)
+}
+
+// withMajorityAdvice explains errNoLeaderKnown to the author of a change. Other errors are unchanged.
+func withMajorityAdvice(err error) error {
+	if errors.Is(err, errNoLeaderKnown) {
+		return fmt.Errorf("%w; changes require a majority of the nodes, see `eider cluster status`", err)
+	}
+	return err
 }
 
 // proposeLocal proposes changes while this node is the leader.

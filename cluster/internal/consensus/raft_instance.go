@@ -127,6 +127,9 @@ func (r *raftInstance) startLibrary() (err error) {
 	if err := r.logs.LookAtEnds(); err != nil { // initializes Ends and ToApply
 		return err
 	}
+	if err := r.enterAdmissionTerm(); err != nil {
+		return fmt.Errorf("store the term of the admission: %w", err)
+	}
 
 	c := r.raftConfig()
 	r.stream = port.NewStream(r.port)

@@ -30,6 +30,9 @@ func (n *Node) ReadIndex(ctx context.Context) (uint64, error) {
 	if err == nil {
 		err = n.WaitApplied(ctx, index)
 	}
+	if err == nil {
+		err = n.waitWhileNew(ctx) // callers build their changes for the level that they read
+	}
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", ErrUnconfirmed, err)
 	}

@@ -2,10 +2,8 @@ package consensus
 
 import (
 	"bytes"
-	"context"
 	"net"
 	"sync/atomic"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -25,7 +23,7 @@ type appliedSettings struct {
 	*resources
 
 	lastTable     atomic.Pointer[appliedTable] // valid while its first part equals the setting
-	levelTimedOut atomic.Bool                  // waitFirstLevel has timed out, and does not wait again
+	levelTimedOut atomic.Bool                  // olderFounderTimeout has passed, and does not apply again
 }
 
 // value returns the value of a setting that this node has applied, or nil.
@@ -46,36 +44,6 @@ func (a *appliedSettings) level() uint16 {
 		return FeatureLevel // the state machine has no settings
 	}
 	return decodeLevel(sm.Setting(record.SettingLevel))
-}
-
-// waitFirstLevel returns the cluster's feature level. The first call waits for the leader to set
-// it; a leader of an older release never does.
-func (a *appliedSettings) waitFirstLevel(ctx context.Context) uint16 {
-	level := a.level()
-	if level > 0 || a.levelTimedOut.Load() {
-		return level
-	}
-
-	tick := time.NewTicker(firstLevelPoll)
-	defer tick.Stop()
-
-	for deadline := time.Now().Add(firstLevelTimeout); ; level = a.level() {
-		if level > 0 {
-			return level
-		}
-		if time.Now().After(deadline) {
-			a.levelTimedOut.Store(true)
-			return level
-		}
-
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return level
-		case <-a.stopped:
-			return level
-		}
-	}
 }
 
 // appliedTable is a decoded table and its source.

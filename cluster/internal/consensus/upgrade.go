@@ -130,11 +130,11 @@ func (m *memberManager) advanceUpgrade(r *raftInstance, servers []raft.Server, a
 		return
 	}
 
-	// An estimated time must neither start nor end the waiting period. A new cluster has no previous release to
-	// return to, so it does not wait.
-	isNewCluster := level == 0
+	// An estimated time must neither start nor end the waiting period. A cluster without a level has
+	// no previous release to return to, so it does not wait.
+	isFirstLevel := level == 0
 	agreed, isAgreed := r.agreedTime(r.ctx)
-	if !isAgreed && !isNewCluster && m.config.UpgradeAfter > 0 {
+	if !isAgreed && !isFirstLevel && m.config.UpgradeAfter > 0 {
 		return
 	}
 
@@ -151,7 +151,7 @@ func (m *memberManager) advanceUpgrade(r *raftInstance, servers []raft.Server, a
 
 	var err error
 	switch {
-	case isNewCluster || next.Since+next.After <= now:
+	case isFirstLevel || next.Since+next.After <= now:
 		_, err = m.raiseLevel(ctx, r, servers, common)
 	case mark == nil || *mark != next:
 		err = m.storeUpgradeMark(ctx, next)

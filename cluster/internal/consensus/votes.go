@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/eider-dns/eider/cluster/raftlog"
 )
@@ -26,6 +27,24 @@ func (r *raftInstance) checkMayVote() error {
 	admittedAt := r.identity.Get().AdmittedAt
 	if _, end := r.logs.Ends(); end.Index < admittedAt && r.snapshotIndex() < admittedAt {
 		return errBeforeAdmission
+	}
+	return nil
+}
+
+// enterAdmissionTerm raises the stored term to that of the leader that admitted this disk. Raft must
+// not be running. In an earlier term, this disk would follow a deposed leader that has never met
+// its ID, and would complete that leader's majority.
+//
+// The identity has the term, so that one write stores it with the admission, even without a log.
+func (r *raftInstance) enterAdmissionTerm() error {
+	key := []byte(raftlog.KeyCurrentTerm)
+	current, err := r.logs.GetUint64(key)
+	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
+		return err
+	}
+
+	if term := r.identity.Get().AdmissionTerm; term > current {
+		return r.logs.SetUint64(key, term)
 	}
 	return nil
 }

@@ -21,14 +21,13 @@ func startAtLevel(t *testing.T, o clustertest.Options, voters int, level uint16)
 	o.Late = o.Nodes
 	c := startCluster(t, o)
 	start := func(i int) { check(t, c.TryRestart(i, func(own *config.Config) { own.Nodes = own.Nodes[:voters] })) }
+	var founders []int
 	for i := range voters - 1 {
 		start(i)
+		founders = append(founders, i)
 	}
 
-	// No leader sets a level while a member has not responded.
-	if level < cluster.FeatureLevel {
-		check(t, c.Node(c.WaitLeader()).SetLevel(t.Context(), byte(level)))
-	}
+	setFirstLevel(t, c, byte(level), founders...)
 	start(voters - 1)
 	c.WaitVoters(voters)
 

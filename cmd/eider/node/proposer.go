@@ -104,6 +104,12 @@ func (p *deferredProposer) Propose(ctx context.Context, changes []record.Change)
 		return nil, err
 	}
 
+	// The checks of the write path depend on the feature level.
+	if len(changes) > 0 {
+		if err := n.WaitFirstLevel(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if p.isServing() {
 		return p.writes.commit(ctx, changes)
 	}

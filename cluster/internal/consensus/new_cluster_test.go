@@ -1,0 +1,470 @@
+package consensus_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/clustertest"
+	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/internal/consensus"
+	"github.com/eider-dns/eider/cluster/internal/memnet"
+	"github.com/eider-dns/eider/cluster/raftlog"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// waitVacant waits until a node has applied the founding, and exactly these servers are vacant.
+func waitVacant(c *clustertest.Cluster, at int, want ...string) {
+	c.Until(fmt.Sprint("the vacant servers are ", want), func() error {
+		servers := c.Node(at).Servers()
+		var vacant []string
+		for id, s := range servers {
+			if s.Disk == (datadir.Token{}).String() {
+				vacant = append(vacant, id)
+			}
+		}
+		slices.Sort(vacant)
+
+		isFounded := c.Ledger(at).Setting(record.SettingMembers) != nil
+		if !isFounded || countBound(servers) < len(servers) || !slices.Equal(vacant, want) {
+			return fmt.Errorf("the servers are %v; founded: %v", servers, isFounded)
+		}
+		return nil
+	})
+}
+
+// waitComplete waits until all nodes are bound and have the latest level, and checks their history.
+func waitComplete(t *testing.T, c *clustertest.Cluster) {
+	t.Helper()
+	var all []int
+	for i := range c.Config.Nodes {
+		all = append(all, i)
+	}
+	waitBound(c, all...)
+	c.WaitVoters(c.Config.Voters())
+
+	for _, i := range all {
+		waitClusterLevel(c, i, cluster.FeatureLevel)
+		wantOrderlyChanges(t, c.Node(i))
+	}
+}
+
+func waitClusterLevel(c *clustertest.Cluster, i int, level uint16) {
+	waitNode(c, i, fmt.Sprint("is at level ", level), func(s cluster.Status) bool { return s.ClusterLevel == level })
+}
+
+// pauseMembers keeps a cluster new, if these nodes have not elected a leader yet. They cannot stop or
+// transfer leadership until resume is called.
+func pauseMembers(t *testing.T, c *clustertest.Cluster, nodes ...int) (resume func()) {
+	var paused []func()
+	for _, i := range nodes {
+		paused = append(paused, c.Node(i).PauseMembers())
+	}
+
+	resume = func() {
+		for _, resumeNode := range paused {
+			resumeNode()
+		}
+	}
+	t.Cleanup(resume)
+	return resume
+}
+
+// setFirstLevel gives a feature level to a cluster whose founders have not elected a leader yet.
+func setFirstLevel(t *testing.T, c *clustertest.Cluster, level byte, founders ...int) {
+	resume := pauseMembers(t, c, founders...)
+	defer resume()
+	check(t, c.Node(c.WaitLeader()).SetLevel(t.Context(), level))
+}
+
+// elect makes a node the leader, even if the members are paused.
+func elect(t *testing.T, c *clustertest.Cluster, i int) {
+	for c.WaitLeader() != i {
+		c.WaitEqual()
+		check(t, c.Node(i).StartElection())
+		time.Sleep(time.Second)
+	}
+	check(t, c.Node(i).AppendBarrier())
+}
+
+// bootstrapUnnoticed leaves some nodes stopped after their bootstrap, before any has met another.
+func bootstrapUnnoticed(t *testing.T, c *clustertest.Cluster, founders ...int) {
+	c.Partition()
+	for _, i := range founders {
+		c.Restart(i)
+		c.Kill(i)
+		check(t, consensus.WriteFirstEntry(c.Dir(i), c.Config, c.Config.Nodes[i]))
+	}
+	c.Heal()
+}
+
+func changeMember(t *testing.T, n *cluster.Node, kind cluster.MemberKind, id int) {
+	t.Helper()
+	_, err := n.ChangeMembers(t.Context(), cluster.MemberOp{Kind: kind, ID: strconv.Itoa(id)})
+	check(t, err)
+}
+
+func TestFirstChangeHasTheLevelDespiteAbsentNodes(t *testing.T) {
+	for _, tt := range []struct {
+		name          string
+		nodes, voters int
+		absent        []string
+		dropsPackets  bool
+	}{
+		{name: "two of three", nodes: 3, absent: []string{"2"}},
+		{name: "three of five", nodes: 5, absent: []string{"3", "4"}},
+		{name: "an absent replica", nodes: 2, voters: 1, absent: []string{"1"}},
+		{name: "a host that drops packets", nodes: 3, absent: []string{"2"}, dropsPackets: true},
+	} {
+		runInVirtualTime(t, tt.name, func(t *testing.T) {
+			network := memnet.New()
+			running := tt.nodes - len(tt.absent)
+			for i := range running {
+				network.SetLink(memnet.Host(i), memnet.Host(running), memnet.Link{IsDown: tt.dropsPackets})
+			}
+			c := clustertest.Start(t, clustertest.Options{Nodes: tt.nodes, Voters: tt.voters, Late: len(tt.absent), Network: network})
+
+			var requests sync.WaitGroup
+			for i := range running {
+				requests.Go(func() { wantChangeAtLatestLevel(t, c.Node(i)) })
+				requests.Go(func() {
+					if _, err := c.Node(i).ReadIndex(t.Context()); err != nil || c.Node(i).ClusterLevel() == 0 {
+						t.Errorf("the first read at node %d has no level: %v", i, err)
+					}
+				})
+			}
+			requests.Go(func() { // it writes the table of members, and must not overtake the level
+				ctx, cancel := context.WithTimeout(t.Context(), clustertest.Patience)
+				defer cancel()
+				if _, err := c.Node(0).ChangeMembers(ctx, cluster.MemberOp{Kind: cluster.MemberCleanup}); err != nil {
+					t.Error(err)
+				}
+			})
+			requests.Wait()
+			waitVacant(c, 0, tt.absent...)
+
+			network.Heal()
+			for i := running; i < tt.nodes; i++ {
+				c.Restart(i)
+			}
+			waitComplete(t, c)
+		})
+	}
+}
+
+func wantChangeAtLatestLevel(t *testing.T, n *cluster.Node) {
+	results, err := n.Propose(t.Context(), []record.Change{newChange()})
+	if err != nil {
+		t.Error(err)
+		return
+	}
+	if level, err := n.LevelOfEntry(results[0].Index); level != cluster.FeatureLevel {
+		t.Errorf("the change has level %d, want %d: %v", level, cluster.FeatureLevel, err)
+	}
+}
+
+func TestChangesWaitAsLongAsTheClusterIsNew(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{Late: 1})
+		resume := pauseMembers(t, c, 0, 1)
+		elect(t, c, 0)
+
+		for i := range 2 {
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			_, err := c.Node(i).Propose(ctx, []record.Change{newChange()})
+			cancel()
+			if !errors.Is(err, cluster.ErrNoLeader) || !strings.Contains(err.Error(), "the cluster is new") {
+				t.Errorf("the result at node %d is %v, want a refusal", i, err)
+			}
+		}
+
+		// An older release forwards its changes without waiting.
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, err, _ := c.Node(1).CallAsMember(ctx, "0", newChange()); err == nil {
+			t.Error("the leader has accepted a forwarded change")
+		}
+
+		resume()
+		wantChangeAtLatestLevel(t, c.Node(1))
+	})
+}
+
+// Node 0 reaches only nodes 1 and 2. Its successor also meets node 3, and nobody meets node 4.
+func TestFirstLeaderCrashesAfterEachEntry(t *testing.T) {
+	const lastIndex = 9 // the bootstrap, the start of the term, the level, five bindings and the founding
+	for index := uint64(2); index <= lastIndex; index++ {
+		runInVirtualTime(t, fmt.Sprint(index), func(t *testing.T) {
+			c := startCluster(t, clustertest.Options{Nodes: 5, Late: 5, Tuning: cluster.Tuning{WriteDelay: 10 * time.Millisecond}})
+			bootstrapUnnoticed(t, c, 0, 1, 2, 3)
+			c.Partition([]int{0, 1, 2})
+			c.Cut(1, 2)
+			c.Cut(2, 1)
+			for i := range 4 {
+				c.Restart(i)
+			}
+
+			for start := time.Now(); c.Node(0).Status().LastIndex < index; time.Sleep(2 * time.Millisecond) {
+				if time.Since(start) > clustertest.Patience {
+					t.Fatalf("node 0 does not reach the entry: %+v", c.Node(0).Status())
+				}
+			}
+			c.Kill(0)
+			c.Heal()
+			time.Sleep(5 * time.Second) // there is a successor, unless node 3 is vacant
+
+			c.Restart(0)
+			wantChangeAtLatestLevel(t, c.Node(1))
+			c.Restart(4)
+			waitComplete(t, c)
+		})
+	}
+}
+
+func TestSilentFounderReturnsAndVotes(t *testing.T) {
+	// Nodes 1 and 2 elect a leader. Node 1 then forgets node 2, like a leader that has never met it.
+	electWithNode1 := func(t *testing.T, c *clustertest.Cluster, leader int) {
+		c.Restart(1)
+		resumeFirst := pauseMembers(t, c, 1)
+		c.Partition()
+		c.Restart(2)
+		resumeSecond := pauseMembers(t, c, 2)
+		c.Heal()
+		elect(t, c, leader)
+
+		c.Partition()
+		resumeFirst()
+		resumeSecond()
+		c.Kill(1)
+		c.Kill(2)
+		c.Heal()
+		changeIdentity(t, c.Dir(1), func(id *datadir.Identity) { delete(id.Nodes, "2") })
+	}
+
+	for name, takePart := range map[string]func(*testing.T, *clustertest.Cluster){
+		"it has bootstrapped": func(*testing.T, *clustertest.Cluster) {},
+		"it has voted":        func(t *testing.T, c *clustertest.Cluster) { electWithNode1(t, c, 1) },
+		"it has led":          func(t *testing.T, c *clustertest.Cluster) { electWithNode1(t, c, 2) },
+	} {
+		runInVirtualTime(t, name, func(t *testing.T) {
+			c := startCluster(t, clustertest.Options{Late: 3})
+			bootstrapUnnoticed(t, c, 0, 1, 2)
+			takePart(t, c)
+
+			c.Restart(0)
+			c.Restart(1)
+			wantChangeAtLatestLevel(t, c.Node(0))
+			waitVacant(c, 0, "2")
+
+			c.Restart(2)
+			waitComplete(t, c)
+			c.Kill(0)
+			propose(t, c.Node(2), 1)
+			if count := c.Ledger(2).Count(); count != 2 {
+				t.Errorf("%d of 2 changes remain", count)
+			}
+		})
+	}
+}
+
+// deposeUnnoticed returns a cluster whose only voter is node 1. Node 0 is cut off, and still leads the
+// first configuration in an earlier term. It has never met node 2.
+func deposeUnnoticed(t *testing.T) *clustertest.Cluster {
+	c := startCluster(t, clustertest.Options{Late: 3})
+	bootstrapUnnoticed(t, c, 0, 1, 2)
+
+	// With these timeouts, node 0 notices as little as a paused process.
+	c.Partition()
+	check(t, c.TryRestart(0, func(own *config.Config) {
+		own.Timeouts.Heartbeat = 2 * time.Minute
+		own.Timeouts.Election = 2 * time.Minute
+		own.Timeouts.LeaderLease = 2 * time.Minute
+	}))
+	c.Restart(1)
+	pauseMembers(t, c, 0)
+	resume := pauseMembers(t, c, 1)
+	c.Heal()
+	elect(t, c, 0)
+
+	c.Partition([]int{1, 2})
+	resume()
+	c.Restart(2)
+	waitBound(c, 1, 2)
+	c.Lead(1)
+	changeMember(t, c.Node(1), cluster.MemberDemote, 0)
+	changeMember(t, c.Node(1), cluster.MemberDemote, 2)
+	return c
+}
+
+func TestDeposedFirstLeaderCannotUseANewDisk(t *testing.T) {
+	for _, tt := range []struct {
+		name                string
+		holdsFiles, crashes bool
+	}{
+		{name: "an empty disk"},
+		{name: "an empty disk that crashes", crashes: true},
+		{name: "held files", holdsFiles: true},
+		{name: "held files and a crash", holdsFiles: true, crashes: true},
+	} {
+		runInVirtualTime(t, tt.name, func(t *testing.T) {
+			c := deposeUnnoticed(t)
+			c.Kill(2)
+			if tt.holdsFiles {
+				check(t, os.Remove(filepath.Join(c.Dir(2), raftlog.File)))
+			} else {
+				c.Wipe(2)
+			}
+
+			c.Cut(1, 2) // only the admission tells node 2 the term
+			isFollower := func(s cluster.Status) bool { return s.State == "follower" }
+			c.Restart(2)
+			waitNode(c, 2, "is admitted", isFollower)
+			c.Kill(1)
+			if tt.crashes {
+				c.Kill(2)
+				check(t, consensus.ClearTerm(c.Dir(2), c.Config.Nodes[2]))
+				c.Restart(2)
+				waitNode(c, 2, "runs Raft", isFollower)
+			}
+
+			if !c.Node(0).IsLeader() {
+				t.Fatal("node 0 has stepped down too early")
+			}
+			c.Heal()
+			read := make(chan error)
+			go func() { read <- c.Node(0).ConfirmRead(t.Context()) }()
+			if c.Node(0).AppendBarrier() == nil {
+				t.Error("the deposed leader has committed an entry")
+			}
+			if <-read == nil {
+				t.Error("the deposed leader has confirmed a read")
+			}
+			c.Kill(2) // no leader is left, so the nodes cannot be compared
+		})
+	}
+}
+
+func TestListedDiskWaitsUntilAllBindingsAreCommitted(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{Late: 1})
+		resume := pauseMembers(t, c, 0, 1)
+		elect(t, c, 0)
+		leader := c.Node(0)
+
+		c.Partition([]int{0, 1})
+		c.Restart(2)
+		check(t, leader.ListDisk(c.Node(2)))
+		wantRefusal := func(reason string) {
+			t.Helper()
+			if err := leader.Admit(t.Context(), c.Node(2)); err == nil || !strings.Contains(err.Error(), reason) {
+				t.Errorf("the result is %v, want %q", err, reason)
+			}
+		}
+		wantRefusal("the cluster is new")
+
+		check(t, leader.SetLevel(t.Context(), cluster.FeatureLevel))
+		check(t, leader.AppendBinding(c.Node(0)).Error(), leader.AppendBinding(c.Node(1)).Error())
+		c.Hold(0, 1)
+		leader.AppendBinding(c.Node(2))
+		waitNode(c, 0, "has appended the last binding", func(cluster.Status) bool { return countBound(leader.Servers()) == 3 })
+		wantRefusal("is binding the members")
+
+		c.Heal()
+		resume()
+		waitComplete(t, c)
+	})
+}
+
+func TestVacancyCompletesNoMajority(t *testing.T) {
+	for name, hasBootstrapped := range map[string]bool{"an empty node": false, "a silent founder": true} {
+		runInVirtualTime(t, name, func(t *testing.T) {
+			c := startCluster(t, clustertest.Options{Late: 3})
+			if hasBootstrapped {
+				bootstrapUnnoticed(t, c, 2)
+			}
+			c.Restart(0)
+			c.Restart(1)
+			first := propose(t, c.Node(0), 1)[0]
+			waitVacant(c, 1, "2")
+
+			c.Kill(0)
+			c.Restart(2)
+			wantNoLeader(t, c.Node(1), c.Node(2))
+
+			c.Restart(0)
+			waitComplete(t, c)
+			c.WaitEqual()
+			if !c.Ledger(2).Has(first.ID) {
+				t.Error("node 2 lacks the first change")
+			}
+		})
+	}
+}
+
+func TestFoundedClusterWithoutALevelWaitsForEveryMember(t *testing.T) {
+	for name, resolve := range map[string]func(*testing.T, *clustertest.Cluster){
+		"until it starts":     func(_ *testing.T, c *clustertest.Cluster) { c.Restart(2) },
+		"until it is removed": func(t *testing.T, c *clustertest.Cluster) { changeMember(t, c.Node(0), cluster.MemberRemove, 2) },
+	} {
+		runInVirtualTime(t, name, func(t *testing.T) {
+			c := startCluster(t, clustertest.Options{Late: 1})
+			resume := pauseMembers(t, c, 0, 1)
+			check(t, c.Node(c.WaitLeader()).WriteFounding(t.Context()))
+			resume()
+
+			propose(t, c.Node(0), 1)
+			time.Sleep(5 * time.Second)
+			if level := c.Node(0).ClusterLevel(); level != 0 {
+				t.Fatalf("the feature level is %d, want none", level)
+			}
+
+			resolve(t, c)
+			waitClusterLevel(c, 0, cluster.FeatureLevel)
+			waitVacant(c, 0)
+		})
+	}
+}
+
+func TestOnlyBoundDisksDelayAnUpgrade(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{Nodes: 5, Late: 1})
+		waitBound(c, 0, 1, 2, 3)
+		waitVacant(c, 0, "4")
+		waitNode(c, 0, "counts node 3", func(s cluster.Status) bool { return s.Voters == 5 })
+		c.Lead(0)
+		check(t, c.Node(0).SetLevel(t.Context(), cluster.FeatureLevel-1)) // as if the nodes ran the next release
+
+		c.Stop(3)
+		if err := finishUpgrade(t.Context(), c.Node(0)); err == nil || !strings.HasSuffix(err.Error(), "no response from node 3") {
+			t.Errorf("the result is %v, want a refusal that names only node 3", err)
+		}
+
+		c.Restart(3)
+		c.Until("the upgrade is finished", func() error { return finishUpgrade(t.Context(), c.Node(0)) })
+		waitClusterLevel(c, 0, cluster.FeatureLevel)
+	})
+}
+
+func TestRemovalOfAVacancyKeepsTheOther(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{Nodes: 5, Late: 2})
+		waitVacant(c, 0, "3", "4")
+		changeMember(t, c.Node(0), cluster.MemberRemove, 4)
+		time.Sleep(2 * time.Second) // the leader would complete the removal of a fenced disk
+		waitVacant(c, 0, "3")
+
+		c.Restart(3)
+		waitBound(c, 0, 1, 2, 3)
+		c.WaitVoters(4)
+	})
+}
