@@ -69,6 +69,7 @@ var (
 	codeVotersDisconnected = declare("voters_disconnected", Warning)
 	codeDNSPortUnreachable = declare("dns_port_unreachable", Warning)
 	codeEvenVoters         = declare("even_voters", Notice)
+	codeLevelMissing       = declare("level_missing", Warning)
 	codeOlderRelease       = declare("older_release", Notice)
 	codeUpgradeUnfinished  = declare("upgrade_unfinished", Notice)
 

@@ -3,20 +3,43 @@ package monitor
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // addUpgrade adds the nodes that prevent a new feature level, and the unfinished upgrade.
 func (l *problemList) addUpgrade(st ClusterStatus) {
+	l.addMissingLevel(st.Nodes)
 	l.addOlderNodes(st.Nodes)
 	if lines := describeUpgrade(st); len(lines) > 0 {
 		l.add(codeUpgradeUnfinished, Problem{
 			Cause: strings.Join(lines, "; "), Next: "if the new release works, run `eider cluster upgrade finish`",
 		})
+	}
+}
+
+// addMissingLevel adds the nodes for which the first feature level waits. That needs every member if
+// an older release has taken part in the bootstrap.
+func (l *problemList) addMissingLevel(nodes []NodeStatus) {
+	leadsWithoutLevel := func(n NodeStatus) bool { return n.Role == "leader" && n.Level > 0 && n.ClusterLevel == 0 }
+	if !slices.ContainsFunc(nodes, leadsWithoutLevel) {
+		return
+	}
+
+	for i := range nodes {
+		if n := &nodes[i]; n.Role == RoleUnreachable {
+			l.add(codeLevelMissing, Problem{
+				Node: n.ID,
+				Cause: fmt.Sprintf("the cluster has no feature level until node %s responds; "+
+					"most features are unavailable, and a deleted zone cannot be undeleted", n.ID),
+				Next: fmt.Sprintf("start node %s, or run `%s`", n.ID, suggest.Command("eider cluster remove %v", n.ID)),
+			})
+		}
 	}
 }
 

@@ -1,0 +1,120 @@
+package nodes_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// levelBeforeVacancies is that of the last release whose new clusters wait for every listed node.
+const levelBeforeVacancies = record.VacancyLevel - 1
+
+func waitFeatureLevel(t *testing.T, node *eidertest.Node, want uint16) {
+	t.Helper()
+	conn := client.New(node.Socket)
+	defer conn.Close()
+	Must(t, eidertest.Until("node "+node.ID+" has the feature level", func() bool {
+		status, err := conn.Status(t.Context())
+		return err == nil && status.ClusterLevel == want
+	}))
+}
+
+func TestMajorityOfANewClusterHasAllFeatures(t *testing.T) {
+	t.Parallel()
+	c := NewCluster(t, 3, nil)
+	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	for _, node := range c.Nodes[:2] {
+		Must(t, node.Start("-z", ZoneFile(c)))
+	}
+
+	first := SocketOption(c.Nodes[0])
+	Must(t, eidertest.Until("the zone is imported", func() bool { return ServedSerial(c.Nodes[0], "zone.test.") != 0 }))
+	RunEider(t, c, "zone", "delete", first, "zone.test")
+	RunEider(t, c, "zone", "undelete", first, "zone.test")
+
+	Must(t, c.Nodes[2].Start())
+	Run(t, c, "cluster", "wait", "--all")
+	RequireSameStores(t, c)
+}
+
+func TestOlderFounderMakesTheLevelWaitForEveryNode(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	c := NewCluster(t, 3, nil)
+	c.Nodes[1].Bin = ReleasedBinary(t, record.Release(levelBeforeVacancies))
+	Must(t, c.Nodes[0].Start())
+	Must(t, c.Nodes[1].Start())
+
+	WaitLeader(t, c.Nodes[0])
+	RunEider(t, c, "zone", "create", SocketOption(c.Nodes[0]), "zone.test")
+	WaitOutput(t, "the cluster has no feature level until node 2", func() string {
+		out, _ := c.Run("cluster", "health", SocketOption(c.Nodes[0])) // it fails because of the problems
+		return out
+	})
+
+	Must(t, c.Nodes[2].Start())
+	waitFeatureLevel(t, c.Nodes[0], levelBeforeVacancies)
+}
+
+func TestOlderNodeThatMissesTheFirstLevelMustBeUpgraded(t *testing.T) {
+	t.Parallel()
+	SkipIfShort(t)
+	for _, tt := range []struct {
+		name    string
+		isBound bool
+		logs    string
+	}{
+		{name: "a latecomer is refused", logs: "install the release of the other nodes"},
+		{name: "a bound founder halts", isBound: true, logs: "state machine stopped"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			c := NewCluster(t, 3, nil)
+			older := c.Nodes[2]
+			older.Bin = ReleasedBinary(t, record.Release(levelBeforeVacancies))
+			if tt.isBound {
+				introduceFounder(t, older, c.Nodes[:2])
+			}
+
+			Must(t, c.Nodes[0].Start())
+			Must(t, c.Nodes[1].Start())
+			waitFeatureLevel(t, c.Nodes[0], cluster.FeatureLevel)
+			Must(t, older.Start())
+			WaitLog(t, older, tt.logs)
+
+			RestartWithBinary(t, c, older, Binary)
+			waitFeatureLevel(t, older, cluster.FeatureLevel)
+			RequireSameStores(t, c)
+		})
+	}
+}
+
+// introduceFounder leaves the identities as if a node had met the others at the bootstrap, and had
+// stopped before the first poll. No timing of processes achieves that reliably.
+func introduceFounder(t *testing.T, founder *eidertest.Node, others []*eidertest.Node) {
+	createIdentity := func(node *eidertest.Node, change func(*datadir.Identity)) datadir.Identity {
+		Must(t, node.Start())
+		WaitLog(t, node, "looking for the cluster")
+		_, err := node.Stop()
+		Must(t, err)
+
+		path := filepath.Join(node.DataDir, datadir.IdentityFile)
+		id, err := datadir.ReadIdentity(path)
+		Must(t, err)
+		change(&id)
+		Must(t, id.Write(path))
+		return id
+	}
+
+	disk := createIdentity(founder, func(id *datadir.Identity) { id.Admitted = true }).Incarnation
+	for _, node := range others {
+		createIdentity(node, func(id *datadir.Identity) { id.SetPeer(founder.ID, disk, 0) })
+	}
+}
