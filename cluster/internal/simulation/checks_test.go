@@ -154,7 +154,7 @@ func (s *simulation) checkHealth() error {
 	for _, i := range s.members() {
 		want[nodeID(i)+" at "+s.address(i)] = s.hosts[i].isVoter
 	}
-	if s.founding == "" {
+	if s.founding == "" && s.cluster.Node(0).HasLeader() { // before its admission, it may report a founding of zeros
 		s.founding = knownMembers(s.cluster.Node(0)).Founding
 	}
 	for _, i := range s.members() {

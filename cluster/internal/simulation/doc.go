@@ -8,5 +8,6 @@
 //	go test ./cluster/internal/simulation -seed 17 -seeds 1 -count 20
 //
 // With -lagging, each seed only keeps a voter behind across changes of the members.
+// With -founding, it only founds a cluster from a list of nodes, of which some may be absent at first.
 // With -v and EIDER_TEST_LOG=1, the nodes log.
 package simulation

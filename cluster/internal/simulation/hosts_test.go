@@ -44,6 +44,9 @@ type host struct {
 func (s *simulation) found() {
 	size := pick(s.random, 3, 3, 4, 5)
 	way := pick(s.random, "list", "expect", "growth")
+	if *onlyFound {
+		way = "list"
+	}
 	hasTLS := s.random.IntN(4) == 0
 	s.history.add("found a cluster of %d nodes by %s; TLS: %v", size, way, hasTLS)
 	s.cluster = clustertest.Start(s.t, clustertest.Options{
@@ -72,14 +75,22 @@ func (s *simulation) found() {
 	if way == "growth" {
 		founders = 1
 	}
-	for _, i := range s.random.Perm(founders) {
+	for i := range founders {
 		if way == "expect" {
 			s.hosts[i].expect = founders
 		} else {
 			s.hosts[i].listed = founders
 		}
-		s.install(i)
-		time.Sleep(pick(s.random, 0, 100*time.Millisecond, 2*time.Second))
+	}
+
+	order := s.random.Perm(founders)
+	if way == "list" && s.random.IntN(3) > 0 {
+		s.foundWithMajority(order)
+	} else {
+		for _, i := range order {
+			s.install(i)
+			time.Sleep(pick(s.random, 0, 100*time.Millisecond, 2*time.Second))
+		}
 	}
 	s.settle()
 	for range size - founders {

@@ -21,6 +21,7 @@ var (
 	firstSeed = flag.Uint64("seed", 1, "first seed")
 	seeds     = flag.Uint64("seeds", 8, "number of seeds; 1 with -short")
 	onlyLag   = flag.Bool("lagging", false, "only keep a voter behind, and omit the other steps")
+	onlyFound = flag.Bool("founding", false, "only found a cluster from a list of nodes, and omit the other steps")
 	duration  = flag.Duration("duration", 0, "real time until which further seeds start")
 )
 
@@ -92,6 +93,10 @@ func (s *simulation) run() time.Duration {
 	defer s.clients.stop()
 	allHosts := s.hostsWith(func(host) bool { return true })
 	defer s.switchOffStrays(allHosts...)
+	if *onlyFound {
+		return time.Since(start)
+	}
+
 	s.clients.start()
 	if *onlyLag {
 		s.keepVoterBehind()
