@@ -332,19 +332,14 @@ func TestEnforceProtectsPrimaryZone(t *testing.T) {
 
 // The setting is refused until all nodes can validate.
 func TestValidationNeedsFeatureLevel(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
-	old := ReleasedBinary(t, "f4d0e8bb")
-	c := NewCluster(t, 3, nil)
-	c.Nodes[0].Bin = old
-	Must(t, c.StartAll())
-	Run(t, c, "cluster", "wait", "--all", "-n", c.Nodes[1].ID)
-	Run(t, c, "zone", "create", "signed.test", "notify=off", "-n", c.Nodes[1].ID)
-	out, err := c.Run("zone", "set", "signed.test", "dnssec-validation=enforce", "-c", c.Config, "-n", c.Nodes[1].ID)
+	c := StartUpgradingCluster(t, "f4d0e8bb")
+	Run(t, c, "zone", "create", "signed.test", "notify=off", "-n", c.Nodes[0].ID)
+	out, err := c.Run("zone", "set", "signed.test", "dnssec-validation=enforce", "-c", c.Config, "-n", c.Nodes[0].ID)
 	if err == nil || !strings.Contains(out, "feature level 6") {
 		t.Errorf("zone set returned %v, want a refusal that names feature level 6:\n%s", err, out)
 	}
-	Run(t, c, "zone", "set", "signed.test", "dnssec-validation=off", "-n", c.Nodes[1].ID)
+	Run(t, c, "zone", "set", "signed.test", "dnssec-validation=off", "-n", c.Nodes[0].ID)
 }
 
 // A load waits for a validation that takes longer than one request.

@@ -159,14 +159,9 @@ func TestReverseAutoWithLoadsLeasesAndGuards(t *testing.T) {
 }
 
 func TestReverseAutoNeedsFeatureLevel(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
-	old := ReleasedBinary(t, "f4d0e8bb")
-	c := NewCluster(t, 3, nil)
-	c.Nodes[0].Bin = old
-	Must(t, c.StartAll())
-	node := SocketOption(c.Nodes[1])
-	RunEider(t, c, "cluster", "wait", "--all", node)
+	c := StartUpgradingCluster(t, "f4d0e8bb")
+	node := SocketOption(c.Nodes[0])
 	RunEider(t, c, "zone", "create", AutoZone, "notify=off", "reverse=off", node)
 	if out, err := c.Run("zone", "set", AutoZone, "reverse=auto", node); err == nil || !strings.Contains(out, "feature level 6") {
 		t.Errorf("zone set returned %v, want a refusal that names feature level 6:\n%s", err, out)
