@@ -87,10 +87,10 @@ func (s *Stream) Accept() (net.Conn, error) {
 // Dial opens a connection for Raft, including the handshake.
 func (s *Stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	if s.ctx.Err() != nil {
-		return nil, net.ErrClosed // Close waits for all dialing goroutines
+		return nil, net.ErrClosed
 	}
 
-	conn, err := s.port.dialTarget(string(address), ServiceRaft, timeout)
+	conn, err := s.dialUntilClosed(address, timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -101,6 +101,33 @@ func (s *Stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Co
 		return nil, net.ErrClosed
 	}
 	return c, nil
+}
+
+// dialUntilClosed stops waiting for the connection when the stream is closed. Otherwise a node that
+// does not respond would delay the shutdown of Raft by the timeout.
+func (s *Stream) dialUntilClosed(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	type outcome struct {
+		conn net.Conn
+		err  error
+	}
+	dialed := make(chan outcome)
+	go func() {
+		conn, err := s.port.dialTarget(string(address), ServiceRaft, timeout)
+		select {
+		case dialed <- outcome{conn, err}:
+		case <-s.ctx.Done():
+			if err == nil {
+				s.port.closeConn(conn)
+			}
+		}
+	}()
+
+	select {
+	case o := <-dialed:
+		return o.conn, o.err
+	case <-s.ctx.Done():
+		return nil, net.ErrClosed
+	}
 }
 
 // Close closes the connections of the stream, and makes Accept and Dial fail.
