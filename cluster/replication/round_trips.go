@@ -74,12 +74,14 @@ func (d *RoundTrips) ToQuorum(servers []raft.Server, self, excluded raft.ServerI
 }
 
 // Measure measures the round trip to a node with an AppendEntries message of term 0, which has no
-// effect.
+// effect. It also logs that a node stays away, or has returned.
 func (t *Transport) Measure(s raft.Server) {
 	start := time.Now()
 	request := &raft.AppendEntriesRequest{RPCHeader: t.Notifier.header}
 	target := t.withDisk(s.ID, s.Address)
-	if sendToDisk(t, t.NetworkTransport.AppendEntries, s.ID, target, request, new(raft.AppendEntriesResponse)) != nil {
+	err := sendToDisk(t, t.NetworkTransport.AppendEntries, s.ID, target, request, new(raft.AppendEntriesResponse))
+	t.absences.record(s.ID, err)
+	if err != nil {
 		t.Notifier.resumeRepetitions(s.ID) // this may have used up the broken connection, so that no heartbeat fails
 		return
 	}

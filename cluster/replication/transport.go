@@ -107,6 +107,7 @@ type Transport struct {
 
 	heartbeatInterval time.Duration // interval of heartbeats to distant nodes
 	confirmations     termConfirmations
+	absences          *absenceLog
 
 	mu           sync.Mutex
 	lastExchange map[raft.ServerID]exchange
@@ -138,6 +139,7 @@ func NewTransport(ctx context.Context, s *port.Stream, c *raft.Config, o Options
 		config:            c,
 		incoming:          make(chan raft.RPC),
 		heartbeatInterval: c.HeartbeatTimeout / heartbeatsPerTimeout,
+		absences:          newAbsenceLog(o.Log),
 		lastExchange:      map[raft.ServerID]exchange{},
 		heartbeats:        map[raft.ServerID]*heartbeatState{},
 		reachable:         map[raft.ServerID]chan struct{}{},

@@ -2,17 +2,63 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
+// routineMessages are the beginnings of the library's warnings and errors that healthy starts and
+// restarts cause. The library has no codes for them. If their cause lasts, the node logs "leader lost"
+// or "node is unreachable".
+var routineMessages = []string{
+	// Another node is not running.
+	"failed to appendEntries to",
+	"failed to contact",
+	"failed to decode incoming command",
+	"failed to flush response",
+	"failed to heartbeat to",
+	"failed to make requestVote RPC",
+
+	// An election takes place, or this node has no vote yet.
+	"duplicate requestVote from",
+	"Election timeout reached",
+	"heartbeat timeout reached",
+	"new leader elected",
+	"no known peers",
+	"not part of stable configuration",
+	"peer has newer term",
+	"rejecting pre-vote request",
+	"rejecting vote request",
+
+	// The leader looks for the end of a follower's log.
+	"appendEntries rejected",
+	"clearing log suffix",
+	"failed to get previous log",
+	"previous log term mis-match",
+}
+
+// isRoutine reports whether a warning or error of the library needs no attention.
+func isRoutine(msg string, args []any) bool {
+	// The leader sends a snapshot in place of entries that it has trimmed.
+	if msg == "failed to get log" {
+		return slices.ContainsFunc(args, func(arg any) bool {
+			err, _ := arg.(error)
+			return errors.Is(err, raft.ErrLogNotFound)
+		})
+	}
+	return slices.ContainsFunc(routineMessages, func(start string) bool { return strings.HasPrefix(msg, start) })
+}
+
 // raftLog forwards log messages of the Raft library to slog. Info messages become debug messages,
 // since this package logs the relevant events itself. Errors become warnings, since the node keeps
-// running, and debug messages during a shutdown, which closes the library's connections.
+// running. They become debug messages if they are routine, and during a shutdown, which closes the
+// library's connections.
 type raftLog struct {
 	hclog.Logger // null logger for the methods that the library does not call
 	log          *slog.Logger
@@ -28,7 +74,7 @@ func (l *raftLog) Log(level hclog.Level, msg string, args ...any) {
 	to := slog.LevelDebug
 	switch level {
 	case hclog.Warn, hclog.Error:
-		if !l.isStopping() {
+		if !l.isStopping() && !isRoutine(msg, args) {
 			to = slog.LevelWarn
 		}
 	case hclog.Trace, hclog.Off, hclog.NoLevel:
@@ -46,9 +92,6 @@ func (l *raftLog) Log(level hclog.Level, msg string, args ...any) {
 		key := fmt.Sprint(args[i])
 		if key == "error" {
 			key = "err"
-		}
-		if key == "last-leader-id" && fmt.Sprint(args[i+1]) == "" {
-			to = slog.LevelDebug // an election without a previous leader, as at every start
 		}
 		attrs = append(attrs, attr(key, args[i+1]))
 	}
