@@ -55,8 +55,10 @@ func (t *terminalReader) Read(p []byte) (int, error) {
 	}
 }
 
-// silencedAnswers are the answers that -s suppresses. Errors remain.
-var silencedAnswers = [][]byte{[]byte("OK"), []byte("UNCHANGED"), []byte("NOT-FOUND"), []byte("QUEUED")}
+// silencedAnswers are the beginnings of the responses that -s suppresses: those that only confirm a line.
+var silencedAnswers = [][]byte{
+	[]byte("OK index="), []byte("OK begun"), []byte("OK dropped="), []byte("OK bye"), []byte("UNCHANGED"), []byte("QUEUED"),
+}
 
 // quietWriter suppresses the answers to successful lines (-s).
 type quietWriter struct {
