@@ -19,6 +19,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
@@ -308,7 +309,12 @@ func (t *Target) startHint() string {
 		return "check that the nodes run (on their hosts: systemctl status eider), and that this host can reach their operator_loc"
 	}
 
-	hint := "start a node with `eider node`, run the command in the directory of a node, or select a socket with --socket"
+	start := "eider node"
+	if members := MembersBeside(config.DefaultDataDir); len(members) > 0 {
+		start = StartCommand(members[0].ID)
+	}
+
+	hint := "start a node with `" + start + "`, run the command in the directory of a node, or select a socket with --socket"
 	service := serviceAddresses()
 	usesOtherNode := len(service) > 0 && !slices.ContainsFunc(t.Addresses, func(p nodeAddress) bool { return p.Addr == service[0].Addr })
 	switch {
@@ -332,7 +338,7 @@ func (t *Target) startHint() string {
 // isInDataDir reports whether an address is a socket next to the store of a node.
 func isInDataDir(p nodeAddress) bool {
 	network, path := client.SplitAddr(p.Addr)
-	return network == "unix" && cmdline.FileExists(filepath.Join(filepath.Dir(path), "store.db"))
+	return network == "unix" && hasStore(filepath.Dir(path))
 }
 
 // DeniedError is returned if the user has no permission to connect to any node. It contains the
