@@ -396,7 +396,7 @@ var allowedImports = map[string][]string{
 		"cmd/eider/internal/syntax", "github.com/urfave/cli", "store/record", "store/sleep", "zonefile/text", "zonefile",
 	},
 	"cmd/eider/internal/connect": {
-		"cmd/eider/internal/installed",
+		"cmd/eider/internal/installed", "cluster/datadir",
 		"cluster", "cluster/client", "cluster/config", "cluster/monitor", "cluster/pki", "cluster/tokens", "cmd/eider/internal/cmdline",
 		"cmd/eider/internal/contexts", "cmd/eider/internal/option", "cmd/eider/internal/output", "github.com/urfave/cli",
 		"nameserver/tsig", "store/draft", "store/record", "zonefile", "zonefile/text",
@@ -408,6 +408,7 @@ var allowedImports = map[string][]string{
 	"cmd/eider/internal/installed": {},
 	"cmd/eider/internal/lineedit":  {"golang.org/x/sys", "golang.org/x/term"},
 	"cmd/eider/internal/logqueue":  {"nameserver/scheduling"},
+	"cmd/eider/internal/narration": {"cluster", "cluster/config"},
 	"cmd/eider/internal/option": {
 		"cluster/client", "cluster/config", "cluster/operator", "cmd/eider/internal/cmdline", "github.com/urfave/cli",
 	},
@@ -480,7 +481,7 @@ var allowedImports = map[string][]string{
 		"nameserver/parent", "nameserver/secondary", "zonefile/text",
 	),
 	"cmd/eider/internal/nodecmd": commandImports(
-		"cmd/eider/internal/accesscmd", "cmd/eider/internal/nodefiles",
+		"cmd/eider/internal/accesscmd", "cmd/eider/internal/nodefiles", "cmd/eider/internal/narration", "golang.org/x/term",
 		"cluster", "cluster/config", "cluster/datadir", "cmd/eider/internal/logqueue", "cmd/eider/node", "nameserver/scheduling",
 	),
 	"cmd/eider/internal/querycmd": commandImports("cluster/tail", "github.com/miekg/dns"),

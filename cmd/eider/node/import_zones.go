@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -10,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/cmd/eider/internal/narration"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -27,33 +29,34 @@ type localInput struct {
 }
 
 // importZones loads the zone files of -z, each once. It waits for the cluster without a time limit.
-func (l *localInput) importZones(ctx context.Context) error {
+func (l *localInput) importZones(ctx context.Context) (narration.Import, error) {
 	if len(l.settings.Zones) == 0 {
-		return nil
+		return narration.Import{}, nil
 	}
 
 	sources, err := l.findZoneFiles()
 	if err != nil {
-		return err
+		return narration.Import{}, err
 	}
 
 	// A node with an invalid file should exit at once, not after the cluster has become available.
 	if l.settings.Strict {
 		for _, source := range sources {
 			if err := zoneload.ReadSource(source, l.settings.Lenient); err != nil {
-				return err
+				return narration.Import{}, err
 			}
 		}
 	}
 
 	loader := l.newLoader()
-	results := importLog{log: l.log}
+	unsilenced := cmp.Or(l.settings.UnsilencedLog, l.settings.Log).With(slog.String("node", l.settings.Node.ID))
+	results := importLog{log: l.log, unsilenced: unsilenced}
 	err = loader.Import(cluster.AsStartupImport(ctx), l.store, sources, results.record)
 	results.finish()
 	if ctx.Err() != nil {
-		return nil
+		return results.summary, nil
 	}
-	return err
+	return results.summary, err
 }
 
 // findZoneFiles returns the zone files of the settings, and logs those that it skips. It fails only
@@ -109,6 +112,8 @@ const maxLoggedZones = 100
 // importLog logs the results of an import: every error, but only a summary of many successes.
 type importLog struct {
 	log              *slog.Logger
+	unsilenced       *slog.Logger
+	summary          narration.Import
 	existing, loaded int
 	ignored          int             // skipped zones with a warning
 	lastExisting     zoneload.Loaded // the last existing zone
@@ -127,13 +132,15 @@ func (t *importLog) record(l zoneload.Loaded) {
 	case l.Ignored != "":
 		t.ignored++
 		if t.ignored <= maxLoggedZones {
-			t.log.Warn("zone file not imported", file, zone, slog.String("reason", l.Ignored), slog.String("compare", l.CompareCommand()))
+			t.unsilenced.Warn("zone file not imported", file, zone,
+				slog.String("reason", l.Ignored), slog.String("compare", l.CompareCommand()))
 		}
 	case l.Unchanged:
 		t.existing++
 		t.lastExisting = l
 	default:
 		t.loaded++
+		t.summary.AddLoaded(l.Zone.String(), l.Records)
 		if t.loaded <= maxLoggedZones {
 			t.log.Info("zone loaded", file, zone, slog.Int("records", l.Records),
 				slog.Uint64("serial", uint64(l.Serial)), slog.Uint64("index", l.Index), slog.Duration("took", l.Took))
@@ -147,18 +154,22 @@ func (t *importLog) finish() {
 		t.log.Info("more zones loaded", slog.Int("zones", t.loaded-maxLoggedZones))
 	}
 	if t.ignored > maxLoggedZones {
-		t.log.Warn("more zone files not imported", slog.Int("zones", t.ignored-maxLoggedZones))
+		t.unsilenced.Warn("more zone files not imported", slog.Int("zones", t.ignored-maxLoggedZones))
 	}
 
 	last := t.lastExisting
+	t.summary.Skipped = t.existing
 	switch t.existing {
 	case 0:
 	case 1:
+		t.summary.SkippedFile = last.Source.Path
+		t.summary.Compare = last.CompareCommand()
 		t.log.Info("zone already exists, file skipped",
-			slog.String("file", last.Source.Path), slog.Any("zone", last.Zone), slog.String("compare", last.CompareCommand()))
+			slog.String("file", last.Source.Path), slog.Any("zone", last.Zone), slog.String("compare", t.summary.Compare))
 	default:
+		t.summary.Compare = "eider zone replace --dry-run ZONE FILE"
 		t.log.Info("zones already exist, files skipped",
-			slog.Int("zones", t.existing), slog.String("compare", "eider zone replace --dry-run ZONE FILE"))
+			slog.Int("zones", t.existing), slog.String("compare", t.summary.Compare))
 	}
 }
 

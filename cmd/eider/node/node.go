@@ -12,6 +12,7 @@ import (
 	"log/slog"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cmd/eider/internal/narration"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store"
 )
@@ -32,6 +33,9 @@ type Settings struct {
 	Version string       // of this program
 	Commit  string       // from which this program was built
 	Log     *slog.Logger // repeated warnings are logged once a minute
+
+	UnsilencedLog *slog.Logger        // for the warnings that Silent must not hide; nil: Log
+	Narrator      *narration.Narrator // describes the cluster to a user during Run; may be nil
 
 	DroppedLogLines func() uint64    // returns the number of lines that Log has dropped; may be nil
 	Jobs            *scheduling.Jobs // jobs of the caller, to which the node adds its own; may be nil
@@ -86,11 +90,17 @@ func Start(ctx context.Context, s Settings) (*Node, error) {
 // the process has to restart, with another error if systemd has to start it again, or with the error of
 // an invalid file if Strict is set. Call it once, then Stop.
 func (n *Node) Run(ctx context.Context, in io.Reader, out io.Writer) error {
+	summaries := make(chan narration.Import, 1)
+	stopNarrator := n.input.startNarrator(summaries)
+	defer stopNarrator()
+
 	imported := make(chan error, 1)
 	importEnded := make(chan struct{})
 	go func() {
 		defer close(importEnded)
-		imported <- n.input.importZones(ctx)
+		summary, err := n.input.importZones(ctx)
+		summaries <- summary
+		imported <- err
 	}()
 	go func() {
 		n.input.waitForImport(ctx, importEnded)

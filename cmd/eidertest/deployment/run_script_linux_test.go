@@ -49,7 +49,8 @@ func TestRunScriptOnATerminal(t *testing.T) {
 					return strings.Contains(output, text)
 				}))
 			}
-			waitFor("Type a change")
+			waitFor("type ADD: ")
+			WantTexts(t, output, "ready: 3 of 3 nodes are up", "example.org")
 			_, err = keyboard.WriteString("HELP\nADD: new.example.org A 192.0.2.77\n")
 			Must(t, err)
 			waitFor("OK index=")

@@ -41,7 +41,8 @@ func TestInterruptThenTerminate(t *testing.T) {
 	}
 }
 
-// `make run` immediately reports that a port is in use. Each node writes a log.
+// `make run` immediately reports that a port is in use. Each node writes a log. A first run leaves no
+// cluster with that port, and a later one keeps the data.
 func TestRunScriptWithPortInUse(t *testing.T) {
 	t.Parallel()
 	workspace, remapPorts := exampleWorkspace(t)
@@ -59,8 +60,7 @@ func TestRunScriptWithPortInUse(t *testing.T) {
 	start := time.Now()
 	out, err := cmd.CombinedOutput()
 	elapsed := time.Since(start)
-	want := "run: another program uses " + addrs[1][1] + "; stop it, or start a new cluster: " +
-		"change that port in cluster-config.json, and move eider-data/ away\n"
+	want := "run: another program uses " + addrs[1][1] + "; stop it, or change that port in cluster-config.json\n"
 	if err == nil || elapsed > 50*time.Second || string(out) != want {
 		t.Errorf("after %v: %v\n%s", elapsed, err, out)
 	}
@@ -68,4 +68,13 @@ func TestRunScriptWithPortInUse(t *testing.T) {
 	if err != nil || !strings.Contains(string(log), "node=2") {
 		t.Errorf("the log of a node: %q, %v", log, err)
 	}
+
+	dataDir := filepath.Join(workspace, "eider-data", "2")
+	Must(t, os.Mkdir(dataDir, 0o700)) // fails if the first run has left it
+	again := exec.Command("sh", "examples/run.sh", "bin/eider")
+	again.Dir = workspace
+	out, _ = again.CombinedOutput() // the output is checked
+	WantTexts(t, string(out), "move eider-data/ away")
+	_, err = os.Stat(dataDir)
+	Must(t, err)
 }

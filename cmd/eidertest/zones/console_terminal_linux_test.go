@@ -23,10 +23,19 @@ type typist struct {
 	initial  unix.Termios
 
 	mu     sync.Mutex
+	shown  string // the whole screen
 	unread string // the screen after the last text that was expected
 }
 
 func startTyping(t *testing.T, term, program string, args ...string) *typist {
+	t.Helper()
+	u := newTypist(t, term, program, args...)
+	Must(t, u.cmd.Start())
+	return u
+}
+
+// newTypist returns a typist whose program has not started yet.
+func newTypist(t *testing.T, term, program string, args ...string) *typist {
 	t.Helper()
 	ptmx, terminal := OpenTerminal(t)
 	u := &typist{t: t, cmd: exec.CommandContext(t.Context(), program, args...), keyboard: ptmx}
@@ -37,7 +46,6 @@ func startTyping(t *testing.T, term, program string, args ...string) *typist {
 	u.cmd.Stdout = terminal
 	u.cmd.Stderr = terminal
 	u.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
-	Must(t, u.cmd.Start())
 
 	go func() {
 		buffer := make([]byte, 4096)
@@ -48,11 +56,18 @@ func startTyping(t *testing.T, term, program string, args ...string) *typist {
 			}
 
 			u.mu.Lock()
+			u.shown += string(buffer[:n])
 			u.unread += string(buffer[:n])
 			u.mu.Unlock()
 		}
 	}()
 	return u
+}
+
+func (u *typist) screen() string {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.shown
 }
 
 func (u *typist) mode() unix.Termios {

@@ -62,7 +62,7 @@ func TestNodeAsBackgroundJob(t *testing.T) {
 	_, err := ptmx.WriteString("\n")
 	Must(t, err)
 	Must(t, eidertest.Until("the job is in the foreground", func() bool {
-		return shows("eider node") || shows(Binary+" node") || shows(`"$@"`)
+		return shows("setpriv") // fg prints the command
 	}))
 	_, err = ptmx.WriteString("ADD: front.zone.test A 192.0.2.2\n")
 	Must(t, err)
@@ -73,7 +73,7 @@ func TestNodeAsBackgroundJob(t *testing.T) {
 	_, err = ptmx.WriteString("\x03") // Ctrl-C
 	Must(t, err)
 	// The output may lag behind the exit.
-	Must(t, eidertest.Until("Ctrl-C stops the node cleanly", func() bool { return shows("msg=stopped") }))
+	Must(t, eidertest.Until("Ctrl-C stops the node cleanly", func() bool { return shows("node 0 has stopped") }))
 	_ = shell.Wait()
 }
 

@@ -96,7 +96,7 @@ func (r release) process() processConfig {
 	return processConfig{
 		User:         fmt.Sprintf("%d:%d", containerUser, containerUser),
 		ExposedPorts: set{"10053/udp": {}, "10053/tcp": {}, "4321/tcp": {}, "8053/tcp": {}, "9153/tcp": {}},
-		Env:          []string{"PATH=/usr/bin", "EIDER_SOCKET=/var/lib/eider/admin.sock"},
+		Env:          []string{"PATH=/usr/bin", "EIDER_SOCKET=/var/lib/eider/admin.sock", "EIDER_SERVICE=1"},
 		Entrypoint:   []string{"/usr/bin/eider"},
 		Cmd:          []string{"node", "--config", "/etc/eider/cluster-config.json", "--data-dir", "/var/lib/eider"},
 		Volumes:      set{"/var/lib/eider": {}},

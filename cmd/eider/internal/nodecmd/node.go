@@ -31,15 +31,19 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/cmd/eider/node"
 	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 func Node() *cli.Command {
 	return command.Local(command.Other, "node", "run a node", "",
 		`Without flags it runs a single-node cluster on 127.0.0.1:10053 with its data in ./eider-data,
-and the web interface on 127.0.0.1:10083. On a terminal it then prints a sign-in link and first steps,
-and logs only warnings and errors. It creates secret.key in the data directory, which encrypts keys:
-keep a copy with your backups.
+and the web interface on 127.0.0.1:10083. On a terminal it then prints a sign-in link and first steps.
+It creates secret.key in the data directory, which encrypts keys: keep a copy with your backups.
+It refuses to found such a cluster next to the data of another one.
 With -c and -n it runs the node ID of a cluster configuration.
+
+On a terminal, the node prints a sentence when nodes come and go, and warnings and errors. With
+--log-level or --log-format, as a service, or without a terminal, it writes a log instead.
 
 Each zone file given with -z is loaded once, if its zone has never existed in the cluster. Restarts
 do not load it again. -z takes FILE, ZONE=FILE or a directory of zone files, and can be repeated.
@@ -134,25 +138,53 @@ func serveNode(c *cli.Context, queue *logqueue.Queue) error {
 		err = nil
 	}
 	if stopping := n.Stop(); stopping != nil {
-		return errors.Join(cmdline.PrefixError("node", err), cmdline.PrefixError("stop", stopping))
+		return errors.Join(err, cmdline.PrefixError("stop", stopping))
 	}
 	if restart {
 		return node.ErrAnew
 	}
-	return cmdline.PrefixError("node", err)
+	if err == nil && settings.Narrator != nil {
+		settings.Narrator.ReportStop(settings.Node.ID)
+	}
+	return err
 }
 
-// wantsWelcome reports whether a user started a single node without a configuration on a terminal.
+// isStandalone reports whether the flags describe a single node without a configuration.
+func isStandalone(c *cli.Context) bool {
+	return c.String(option.Config) == "" && !c.IsSet(option.Join) && !c.Bool(option.Witness)
+}
+
+// wantsWelcome reports whether a user started such a node on a terminal.
 func wantsWelcome(c *cli.Context) bool {
-	isStandalone := c.String(option.Config) == "" && !c.IsSet(option.Join) && !c.Bool(option.Witness)
-	return isStandalone && !c.Bool(option.Silent) && output.IsTerminal(output.Unescaped(c.App.ErrWriter))
+	return isStandalone(c) && !c.Bool(option.Silent) && isTerminal(output.Unescaped(c.App.ErrWriter))
 }
 
-// nodeError adds the command name to an error. It returns a cmdline.Error if a restart does not help.
+// refuseSecondCluster returns an error if the user has probably forgotten -c. The node would answer
+// at the port of a member, and acknowledge changes that the cluster never gets.
+func refuseSecondCluster(c *cli.Context) error {
+	if !isStandalone(c) {
+		return nil
+	}
+	members := connect.MembersBeside(cmp.Or(c.String(option.DataDir), config.DefaultDataDir))
+	if len(members) == 0 {
+		return nil
+	}
+
+	start := connect.StartCommand(cmp.Or(c.String(option.Node), members[0].ID))
+	for _, zone := range c.StringSlice(option.Zone) {
+		start += " -z " + suggest.Word(zone)
+	}
+	if c.Bool(option.Silent) {
+		start += " -s"
+	}
+	return &cmdline.Error{Err: fmt.Errorf("node: %s has the data of a cluster, and without -c this node would found a second one\n"+
+		"to start a node of that cluster: %s\nfor a separate single node, choose another directory with -d", members[0].DataDir, start)}
+}
+
+// nodeError turns an error into a cmdline.Error if a restart does not help.
 func nodeError(err error) error {
-	err = cmdline.PrefixError("node", err)
 	if errors.Is(err, cluster.ErrRemoved) || config.IsProblem(err) {
-		return &cmdline.Error{Err: err}
+		return &cmdline.Error{Err: cmdline.PrefixError("node", err)}
 	}
 	return err
 }
@@ -175,27 +207,24 @@ func localNodeID(conf *config.Config) string {
 
 // settingsFromFlags returns the settings of the node from flags and configuration.
 func settingsFromFlags(c *cli.Context, queue *logqueue.Queue) (s node.Settings, err error) {
-	if wantsWelcome(c) && !c.IsSet(option.LogLevel) {
-		_ = c.Set(option.LogLevel, "warn") // the start would push the first steps off the screen
-	}
-	log, err := newLogger(c, &output.EscapingWriter{Out: queue})
-	if err != nil {
-		return s, cmdline.NewError("node", err)
-	}
-
-	jobs := new(scheduling.Jobs)
-	queue.Job = jobs.Add("writing to standard error")
-	queue.Resumed = func(dropped uint64) {
-		log.Error("log lines dropped: standard error was not read", slog.Uint64("lines", dropped))
-	}
-
 	b := buildinfo.Current()
 	s = node.Settings{
 		Config: config.Default(), Zones: c.StringSlice(option.Zone), Include: c.StringSlice(option.Include), Silent: c.Bool(option.Silent),
-		Strict: c.Bool(option.Strict), Lenient: c.Bool(option.Lenient), Version: b.Version, Commit: b.Commit, Log: log,
-		DroppedLogLines: queue.DroppedLines, Jobs: jobs,
+		Strict: c.Bool(option.Strict), Lenient: c.Bool(option.Lenient), Version: b.Version, Commit: b.Commit,
+		DroppedLogLines: queue.DroppedLines, Jobs: new(scheduling.Jobs),
+	}
+	if err := setOutput(c, &output.EscapingWriter{Out: queue}, &s); err != nil {
+		return s, cmdline.NewError("node", err)
 	}
 
+	queue.Job = s.Jobs.Add("writing to standard error")
+	queue.Resumed = func(dropped uint64) {
+		s.Log.Error("log lines dropped: standard error was not read", slog.Uint64("lines", dropped))
+	}
+
+	if err := refuseSecondCluster(c); err != nil {
+		return s, err
+	}
 	if err := loadNodeConfig(c, &s); err != nil {
 		return s, err
 	}
@@ -292,24 +321,4 @@ func reloadConfig(c *cli.Context, path, id string) (*config.Config, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return conf, nil
-}
-
-// newLogger returns the logger that --log-level, --log-format and --silent describe.
-func newLogger(c *cli.Context, w io.Writer) (*slog.Logger, error) {
-	var level slog.Level
-	if text := c.String("log-level"); level.UnmarshalText([]byte(text)) != nil {
-		return nil, fmt.Errorf("--log-level: unknown level %q; valid levels: debug, info, warn, error", text)
-	}
-	if c.Bool("silent") && level < slog.LevelError {
-		level = slog.LevelError
-	}
-	options := &slog.HandlerOptions{Level: level}
-	switch format := c.String("log-format"); format {
-	case "text":
-		return slog.New(slog.NewTextHandler(w, options)), nil
-	case "json":
-		return slog.New(slog.NewJSONHandler(output.Unescaped(w), options)), nil
-	default:
-		return nil, fmt.Errorf("--log-format: unknown format %q; valid formats: text, json", format)
-	}
 }

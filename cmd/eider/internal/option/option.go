@@ -126,7 +126,10 @@ func includeFlag() cli.Flag {
 }
 
 func silentFlag() cli.Flag {
-	return &cli.BoolFlag{DisableDefaultText: true, Name: Silent, Aliases: []string{"s"}, Usage: "print only errors"}
+	return &cli.BoolFlag{
+		DisableDefaultText: true, Name: Silent, Aliases: []string{"s"},
+		Usage: "print only errors, ignored zone files, NOT-FOUND, and the responses to STATUS and HELP",
+	}
 }
 
 func joinFlag() cli.Flag {
