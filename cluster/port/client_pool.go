@@ -88,14 +88,18 @@ func (pool *ClientPool) connect(ctx context.Context, canceled <-chan struct{}, a
 // Join sends a request on a separate connection, which is also available to nodes that are not
 // members. It also returns the other node's handshake message.
 func (pool *ClientPool) Join(ctx context.Context, address string, m Method, payload []byte) ([]byte, Hello, error) {
-	conn, h, err := pool.port.dial("", address, ServiceJoin, TimeLeft(ctx, handshakeTimeout))
-	if err != nil {
-		return nil, h, &NotSentError{err}
+	dialed := pool.port.awaitDial(ctx, func() dialResult {
+		conn, h, err := pool.port.dial("", address, ServiceJoin, TimeLeft(ctx, handshakeTimeout))
+		return dialResult{conn, h, err}
+	})
+	if dialed.err != nil {
+		return nil, dialed.hello, &NotSentError{dialed.err}
 	}
-	c := newClient(conn, maxJoinRequest, func() { pool.port.closeConn(conn) })
+
+	c := newClient(dialed.conn, maxJoinRequest, func() { pool.port.closeConn(dialed.conn) })
 	defer c.close()
 	response, err := c.call(ctx, m, payload)
-	return response, h, err
+	return response, dialed.hello, err
 }
 
 // TimeLeft returns the time until the deadline of ctx, but at most limit.

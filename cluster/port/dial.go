@@ -2,6 +2,7 @@ package port
 
 import (
 	"cmp"
+	"context"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -65,6 +66,36 @@ func (p *Port) dial(id, address string, s Service, timeout time.Duration) (net.C
 	}
 	conn.SetDeadline(time.Time{})
 	return conn, h, nil
+}
+
+// dialResult contains the results of dial.
+type dialResult struct {
+	conn  net.Conn
+	hello Hello
+	err   error
+}
+
+// awaitDial returns the result of dial, or the error of ctx if that ends first. Otherwise a peer that
+// does not respond would delay the stop of this node by the timeout. A late connection is closed.
+func (p *Port) awaitDial(ctx context.Context, dial func() dialResult) dialResult {
+	results := make(chan dialResult)
+	go func() {
+		result := dial()
+		select {
+		case results <- result:
+		case <-ctx.Done():
+			if result.err == nil {
+				p.closeConn(result.conn)
+			}
+		}
+	}()
+
+	select {
+	case result := <-results:
+		return result
+	case <-ctx.Done():
+		return dialResult{err: ctx.Err()}
+	}
 }
 
 // exchangeHello performs the handshake on an outgoing connection.

@@ -90,44 +90,20 @@ func (s *Stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Co
 		return nil, net.ErrClosed
 	}
 
-	conn, err := s.dialUntilClosed(address, timeout)
-	if err != nil {
-		return nil, err
+	dialed := s.port.awaitDial(s.ctx, func() dialResult {
+		conn, err := s.port.dialTarget(string(address), ServiceRaft, timeout)
+		return dialResult{conn: conn, err: err}
+	})
+	if dialed.err != nil {
+		return nil, dialed.err
 	}
 
-	c := &trackedConn{Conn: conn, dialed: address, onClose: s.port.closeConn}
+	c := &trackedConn{Conn: dialed.conn, dialed: address, onClose: s.port.closeConn}
 	if !s.track(c) {
 		c.Close()
 		return nil, net.ErrClosed
 	}
 	return c, nil
-}
-
-// dialUntilClosed stops waiting for the connection when the stream is closed. Otherwise a node that
-// does not respond would delay the shutdown of Raft by the timeout.
-func (s *Stream) dialUntilClosed(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	type outcome struct {
-		conn net.Conn
-		err  error
-	}
-	dialed := make(chan outcome)
-	go func() {
-		conn, err := s.port.dialTarget(string(address), ServiceRaft, timeout)
-		select {
-		case dialed <- outcome{conn, err}:
-		case <-s.ctx.Done():
-			if err == nil {
-				s.port.closeConn(conn)
-			}
-		}
-	}()
-
-	select {
-	case o := <-dialed:
-		return o.conn, o.err
-	case <-s.ctx.Done():
-		return nil, net.ErrClosed
-	}
 }
 
 // Close closes the connections of the stream, and makes Accept and Dial fail.
