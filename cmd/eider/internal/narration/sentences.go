@@ -42,7 +42,7 @@ func (im *Import) skippedText() string {
 	case 0:
 		return ""
 	case 1:
-		return im.SkippedFile + " is not imported again; to compare it with the zone: " + im.Compare
+		return im.SkippedFile + " is not imported again, since its zone was already created; to compare them: " + im.Compare
 	}
 	return fmt.Sprintf("%d zone files are not imported again; to compare one with its zone: %s", im.Skipped, im.Compare)
 }
