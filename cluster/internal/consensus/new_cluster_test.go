@@ -342,7 +342,7 @@ func TestDeposedFirstLeaderCannotUseANewDisk(t *testing.T) {
 			}
 			c.Heal()
 			read := make(chan error)
-			go func() { read <- c.Node(0).ConfirmRead(t.Context()) }()
+			go func() { read <- confirmWhileLeading(t.Context(), c.Node(0)) }()
 			if c.Node(0).AppendBarrier() == nil {
 				t.Error("the deposed leader has committed an entry")
 			}
@@ -351,6 +351,16 @@ func TestDeposedFirstLeaderCannotUseANewDisk(t *testing.T) {
 			}
 			c.Kill(2) // no leader is left, so the nodes cannot be compared
 		})
+	}
+}
+
+// confirmWhileLeading repeats a read, which a leader refuses at once while it reaches no majority.
+func confirmWhileLeading(ctx context.Context, n *cluster.Node) error {
+	for {
+		if err := n.ConfirmRead(ctx); err == nil || !n.IsLeader() {
+			return err
+		}
+		time.Sleep(10 * time.Millisecond)
 	}
 }
 
