@@ -264,3 +264,12 @@ func TestTypes(t *testing.T) {
 		t.Errorf("nsap-ptr is read as type %d", got)
 	}
 }
+
+func TestLinesAreLimitedToMaxLine(t *testing.T) {
+	const line = "a.test. A 192.0.2.1 ;"
+	for length, isValid := range map[int]bool{MaxLine: true, MaxLine + 1: false} {
+		if _, err := ParseRR(line+strings.Repeat("x", length-len(line)), LineOptions{}); (err == nil) != isValid {
+			t.Errorf("%d bytes: got the error %v; want a valid line: %t", length, err, isValid)
+		}
+	}
+}

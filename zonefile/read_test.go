@@ -516,3 +516,14 @@ func TestExamples(t *testing.T) {
 		}
 	}
 }
+
+func TestRecordWithoutDataIsAnError(t *testing.T) {
+	for _, line := range []string{"www.a.test. A", "www.a.test. 60 IN MX", "www.a.test. 60 POOL", "www.a.test. 60 ALIAS"} {
+		for _, header := range []string{"", "$ORIGIN a.test.\n$TTL 60\n"} { // without it, the line determines the format
+			_, err := Read(strings.NewReader(header+line+"\n"), Options{Name: "test"}, func(RR) error { return nil })
+			if err == nil || !strings.Contains(err.Error(), "expected") {
+				t.Errorf("%q: got %v, want an error that names the missing data", header+line, err)
+			}
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -69,6 +70,26 @@ func TestInvalidKerberosRules(t *testing.T) {
 		err := json.Unmarshal([]byte(`{"zone":"a.test","allow":["update"],`+text+"}"), new(Rule))
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestListedTypesIncludeThePTRRecordOfAMachine(t *testing.T) {
+	zone := record.MustName("2.0.192.in-addr.arpa.")
+	s := newSnapshot([]*Rule{{Zone: zone, Realm: "A.TEST", Allow: Update, Match: MatchSelf}})
+	for _, tt := range []struct {
+		rule      string
+		principal Principal
+		name      record.Name
+		want      []record.Type
+	}{
+		{"a machine", "PC1$@A.TEST", zone.Below("1"), []record.Type{record.TypePTR}},
+		{"a name that is not that of an address", "PC1$@A.TEST", zone, nil},
+		{"a user", "alice@A.TEST", zone.Below("1"), nil},
+		{"another realm", "PC1$@B.TEST", zone.Below("1"), nil},
+	} {
+		if got := s.ListedTypes(Client{Principal: tt.principal}, zone, tt.name); !slices.Equal(got, tt.want) {
+			t.Errorf("%s: got %v, want %v", tt.rule, got, tt.want)
 		}
 	}
 }

@@ -49,6 +49,9 @@ func TestIndexFindsAllRulesOfClient(t *testing.T) {
 			if got, want := set.matching(&client, allows), newRuleSet(set.rules, allows).rules; !slices.Equal(got, want) {
 				t.Fatalf("%+v: found %d of %d rules", client, len(got), len(want))
 			}
+			if got, want := set.any(&client, allows), slices.ContainsFunc(set.rules, allows); got != want {
+				t.Fatalf("%+v: a rule matches: %t, want %t", client, got, want)
+			}
 		}
 	}
 }
@@ -78,6 +81,28 @@ func TestCostIsIndependentOfOtherRules(t *testing.T) {
 	key := zone.Key()
 	if n := testing.AllocsPerRun(10, func() { guards.MayQuery(clients[3], key) }); n > 0 || !guards.MayQuery(clients[3], key) {
 		t.Errorf("a query is denied, or needs %v allocations", n)
+	}
+}
+
+func TestNarrowRuleNeedsATokenAndASingleName(t *testing.T) {
+	zone := record.MustName("a.test.")
+	home := zone.Below("home")
+	for name, tt := range map[string]struct {
+		rule    Rule
+		isValid bool
+	}{
+		"a token and a name":     {Rule{Token: "t", Match: MatchExact, Owner: home}, true},
+		"the name of each token": {Rule{Token: AnyToken, Match: MatchSelf}, true},
+		"a subtree":              {Rule{Token: "t", Match: MatchSubtree, Owner: home}, false},
+		"the whole zone":         {Rule{Token: "t"}, false},
+		"a user":                 {Rule{Person: "ann", Match: MatchExact, Owner: home}, false},
+	} {
+		tt.rule.Zone = zone
+		tt.rule.Allow = Update
+		tt.rule.Narrow = true
+		if err := tt.rule.Check(); (err == nil) != tt.isValid {
+			t.Errorf("%s: got the error %v; want a valid rule: %t", name, err, tt.isValid)
+		}
 	}
 }
 

@@ -3,8 +3,10 @@
 package access
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 )
 
@@ -39,5 +41,51 @@ func TestSecretIsOpenOnlyToOwnGroups(t *testing.T) {
 				t.Errorf("loaded: %t, check: %v; want usable = %t", isLoaded, err, tt.isUsable)
 			}
 		})
+	}
+}
+
+func TestSecretFileThatBecomesPublicIsNoticed(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "secret.key")
+	if err := Init(path); err != nil {
+		t.Fatal(err)
+	}
+
+	s := NewSecret(path)
+	for _, step := range []struct {
+		mode        os.FileMode
+		usableFiles int
+	}{{0o600, 1}, {0o644, 0}, {0o600, 1}} {
+		if err := os.Chmod(path, step.mode); err != nil {
+			t.Fatal(err)
+		}
+		if set, err := s.reload(); err != nil || len(set.inFiles) != step.usableFiles {
+			t.Errorf("mode %v: got %d usable files and the error %v, want %d", step.mode, len(set.inFiles), err, step.usableFiles)
+		}
+	}
+}
+
+// A second read of the pipe would wait forever.
+func TestSecretFromAPipeIsReadOnce(t *testing.T) {
+	text, err := os.ReadFile(newFixture(t).Secret.path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "secret.key")
+	if err := syscall.Mkfifo(path, 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	written := make(chan error, 1)
+	go func() { written <- os.WriteFile(path, text, 0o600) }()
+	s := NewSecret(path)
+	if _, err := s.read(); err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(<-written, os.Remove(path)); err != nil {
+		t.Fatal(err)
+	}
+
+	if set, err := s.readAsAtStart(); err != nil || len(set.inFiles) != 1 {
+		t.Errorf("after the removal of the pipe: got %d secrets and the error %v, want one", len(set.inFiles), err)
 	}
 }

@@ -95,6 +95,12 @@ func TestStolenKeysCountUntilReplacedOrAccepted(t *testing.T) {
 			})
 			r.wantStolen("k.", "used")
 		},
+		"a TSIG key names the command that replaces it": func(r replacement) {
+			r.rekeyAfterTheft(r.newID)
+			if got := r.wantStolen("k.")[0].Replacement; !strings.HasPrefix(got, "eider key rotate k.") {
+				r.t.Errorf("the command is %q", got)
+			}
+		},
 		"nothing is accepted under a stolen secret": func(r replacement) {
 			r.want("", r.RecordStolenSecrets(r.t.Context(), r.newID, nil))
 			_, err := r.AcceptStolenKeys(r.t.Context(), nil)

@@ -64,3 +64,29 @@ func TestUnreadableQueryRuleOpensZoneToNoClient(t *testing.T) {
 		t.Error("the zone is open to all clients")
 	}
 }
+
+func TestZoneIsClosedToClientsThatCannotReadAllOfIt(t *testing.T) {
+	zone := record.MustName("a.test.")
+	key := record.MustName("k.")
+	office := &Rule{Zone: zone, Allow: Query, Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}}
+	for name, tt := range map[string]struct {
+		client   Client
+		rule     Rule
+		isClosed bool
+	}{
+		"a key for queries":   {Client{Key: key}, Rule{Key: key, Allow: Query}, false},
+		"a key for transfers": {Client{Key: key}, Rule{Key: key, Allow: Transfer}, false},
+		"a key for updates":   {Client{Key: key}, Rule{Key: key, Allow: Update}, true},
+		"a limited key":       {Client{Key: key}, Rule{Key: key, Allow: Update | Transfer, Own: true}, true},
+		"a token with a rule": {Client{Token: "t"}, Rule{Token: "t", Allow: Update}, false},
+		"another token":       {Client{Token: "u"}, Rule{Token: "t", Allow: Update}, true},
+		"a limited token":     {Client{Token: "t"}, Rule{Token: "t", Allow: Update, Own: true}, true},
+		"a narrow token":      {Client{Token: "t"}, Rule{Token: "t", Allow: Update, Narrow: true, Match: MatchExact, Owner: zone}, true},
+	} {
+		tt.rule.Zone = zone
+		s := newSnapshot([]*Rule{office, &tt.rule})
+		if got := s.IsNameClosedTo(tt.client, zone.Below("www"), zone); got != tt.isClosed {
+			t.Errorf("%s: the zone is closed: %t, want %t", name, got, tt.isClosed)
+		}
+	}
+}

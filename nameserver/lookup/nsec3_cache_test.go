@@ -53,6 +53,21 @@ func TestCachedNSEC3FollowsZoneAndVersion(t *testing.T) {
 	}
 }
 
+// The zones of two stores have the same ID, so only a version could tell them apart.
+func TestNSEC3IsNotCachedWithoutAVersion(t *testing.T) {
+	q := lookup.Question{Name: []byte(record.MustName("x.a.test.")), Type: record.TypeA, DNSSEC: true}
+	var reused lookup.Answer
+	for _, delegations := range []int{4, 200} {
+		view := storetest.NewView(t, optOutZone("a.test.", delegations))
+		var fresh lookup.Answer
+		lookup.Resolve(view, &q, &fresh)
+		lookup.Resolve(view, &q, &reused)
+		if got, want := fmt.Sprint(reused.Authority), fmt.Sprint(fresh.Authority); got != want {
+			t.Errorf("%d delegations:\n%s\nwithout the cache:\n%s", delegations, got, want)
+		}
+	}
+}
+
 func BenchmarkResolveOptOut(b *testing.B) {
 	const delegations = 40_000
 	s := storetest.New(b)

@@ -5,9 +5,11 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/miekg/dns"
 
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -44,6 +46,37 @@ func TestFailedUpdatesHaveAReason(t *testing.T) {
 				if !strings.Contains(text, tt.reason) || (text == "") != (tt.reason == "") {
 					t.Errorf("the %s has %q, want %q", where, text, tt.reason)
 				}
+			}
+		})
+	}
+}
+
+func TestConflictIsHiddenOnlyFromWritersThatTransferAndRequestNoLease(t *testing.T) {
+	for _, tt := range []struct {
+		rule     string
+		allow    access.Operation
+		hasLease bool
+		want     int
+	}{
+		{"a rule with transfers", access.Update | access.Transfer, false, dns.RcodeSuccess},
+		{"a rule with transfers, and a lease", access.Update | access.Transfer, true, dns.RcodeRefused},
+		{"a rule without transfers", access.Update, false, dns.RcodeRefused},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			limited := keyRule("good.")
+			limited.Own = true
+			limited.Allow = tt.allow
+			s := newTestServer(t, limited)
+			s.options.LeaseLimits = func() LeaseLimits { return LeaseLimits{Min: time.Minute, Max: time.Hour, MaxKey: time.Hour} }
+			before := s.dump()
+
+			update := updateMsg(t, 1, "", "www.example.org. 60 IN A 192.0.2.99")
+			if tt.hasLease {
+				update = withLease(t, update, "00000064")
+			}
+			msg := sign(t, update, "good.", secret, time.Now())
+			if got := rcodeOf(t, msg, s.Handle(msg, remoteAddr, false)); got != tt.want || s.dump() != before {
+				t.Errorf("got %s, want %s and an unchanged zone:%s", dns.RcodeToString[got], dns.RcodeToString[tt.want], s.dump())
 			}
 		})
 	}

@@ -114,3 +114,31 @@ func TestUndeleteDoesNotPublishClosedZones(t *testing.T) {
 		})
 	}
 }
+
+func TestUndeletedZoneJoinsOnlyACatalogOfAllZonesThatItHasMissed(t *testing.T) {
+	feed := zoneSet("all.test.", record.ZoneFeed, "all-zones")
+	deletion := record.Op{Kind: record.OpZoneDelete, Owner: name("a.test.")}
+	for _, tt := range []struct {
+		rule  string
+		steps []record.Op
+		joins bool
+	}{
+		{"deleted before new zones began to join", []record.Op{deletion, feed}, true},
+		{"deleted later, and not as a member", []record.Op{feed, member("a.test.", "", ""), deletion}, false},
+		{"deleted without such a catalog", []record.Op{deletion}, false},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			s := storetest.New(t)
+			s.Must(newZone(t, record.OpZoneCreate, "a.test.", 1))
+			s.Must(newZone(t, record.OpZoneCreate, "all.test.", 1), zoneSet("all.test.", record.ZoneCatalog, "producer"))
+			for _, op := range tt.steps {
+				applyFed(s, op)
+			}
+
+			s.Must(record.Op{Kind: record.OpZoneUndelete, Owner: name("a.test.")})
+			if got := isFed(s, "a.test."); got != tt.joins {
+				t.Errorf("member: %t, want %t", got, tt.joins)
+			}
+		})
+	}
+}

@@ -1,8 +1,11 @@
 package apply_test
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -19,4 +22,56 @@ func TestRefusedRemovalOfLastPoolKeepsItsAddressesGenerated(t *testing.T) {
 			t.Errorf("change %d: %v, want a refusal", i, res.Status)
 		}
 	}
+}
+
+func TestMalformedEncodingChangesNothing(t *testing.T) {
+	s := storetest.New(t)
+	s.LoadText(exampleZone)
+	before := digest(s.Store)
+	ops := storetest.Add(t, "x.example.org. 60 A 192.0.2.1", "y.example.org. 60 A 192.0.2.2")
+	valid, err := (&record.Change{Level: record.LatestLevel(), Ops: ops}).AppendBinary(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	cases := map[string][]byte{
+		"an unknown version": slices.Concat([]byte{255}, valid[1:]),
+		"a trailing byte":    slices.Concat(valid, []byte{0}),
+	}
+	for length := range valid {
+		cases[fmt.Sprintf("only %d bytes", length)] = valid[:length]
+	}
+
+	for rule, encoded := range cases {
+		res := s.Store.Apply([]store.Entry{{Index: s.Applied() + 1, Term: 1, Changes: [][]byte{encoded}}})[0][0]
+		if res.Status != record.Refused || res.Cause != record.CauseFormat || digest(s.Store) != before {
+			t.Fatalf("%s: got %v with cause %d, want a refusal of the format and the same state", rule, res.Status, res.Cause)
+		}
+	}
+}
+
+func TestMalformedOpRefusesItsWholeChange(t *testing.T) {
+	add := storetest.Op(t, record.OpAdd, "x.example.org. 60 A 192.0.2.1")
+	root := record.Root
+	observation := [][]byte{[]byte(record.SubjectOfTarget(name("target.test."))), {}, {}}
+
+	var rows []opsRow
+	for rule, ops := range map[string][]record.Op{
+		"a writer before an ordinary op": {record.Writer{ID: "git"}.Op(), add},
+		"a marker with a name":           {{Kind: record.OpOverrule, Owner: add.Owner}},
+		"a marker with a zone":           {{Kind: record.OpOverrule, Owner: root, Zone: name("example.org.")}},
+		"a marker with a type":           {{Kind: record.OpOverrule, Owner: root, Type: record.TypeA}},
+		"a marker with flags":            {{Kind: record.OpOverrule, Owner: root, Flags: record.OpKeepTTL}},
+		"a marker with data":             {{Kind: record.OpOverrule, Owner: root, Data: add.Data}},
+		"an unknown override":            {{Kind: record.OpOverrule, Owner: root, TTL: 255}},
+		"a confirmation without a time":  {{Kind: record.OpConfirm, Owner: root}},
+		"an observation with a name":     {{Kind: record.OpObserve, Owner: add.Owner, Data: observation}},
+		"an observation with a TTL":      {{Kind: record.OpObserve, Owner: root, TTL: 1, Data: observation}},
+		"an observation without a value": {{Kind: record.OpObserve, Owner: root, Data: observation[:2]}},
+		"an invalid subject":             {{Kind: record.OpObserve, Owner: root, Data: [][]byte{{255}, {}, {}}}},
+		"invalid attributes":             {{Kind: record.OpAttributes, Owner: add.Owner, Type: add.Type, Data: [][]byte{{}, {255}}}},
+	} {
+		rows = append(rows, opsRow{rule: rule, ops: append([]record.Op{add}, ops...), status: record.Refused, cause: record.CauseFormat})
+	}
+	runOps(t, rows)
 }

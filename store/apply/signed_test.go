@@ -501,3 +501,82 @@ func TestLoadOfSignedZoneWithPool(t *testing.T) {
 		w.Close()
 	}
 }
+
+func TestOpenLoadReusesOnlySignaturesOfUnchangedRRsets(t *testing.T) {
+	s := openSigned(t)
+	apex := name("example.org.")
+	load := record.LoadID{9}
+	s.Must(record.BeginLoadOp(load, apex))
+
+	for _, tt := range []struct {
+		rule, line string
+		signatures int
+	}{
+		{"the same RRset", "www.example.org. 300 A 192.0.2.10", 1},
+		{"other data", "ns1.example.org. 300 A 192.0.2.99", 0},
+		{"another TTL", "www.example.org. 60 AAAA 2001:db8::10", 0},
+		{"a new name", "new.example.org. 300 A 192.0.2.10", 0},
+	} {
+		add := storetest.Op(t, record.OpLoadAdd, tt.line)
+		add.Load = load
+		const maxNames = 10
+		s.Must(add, record.LoadAddOp(load, apex, record.TypeRRSIG, maxNames).WithFlags(record.OpSigner))
+
+		v := s.View()
+		content := v.Content(slices.Collect(v.OpenLoads())[0].ID)
+		if got := content.Get(add.Owner.Key(), add.Type).SigCount(); got != tt.signatures {
+			t.Errorf("%s: %d signatures, want %d", tt.rule, got, tt.signatures)
+		}
+		v.Close()
+	}
+}
+
+// The refused changes are proposed again, so a later one must not overtake them.
+func TestEntryThatStartsSigningWithoutSignaturesLeavesTheZoneUnchanged(t *testing.T) {
+	s := storetest.New(t)
+	s.LoadText(exampleZone, childZone)
+	changes := []struct {
+		rule  string
+		op    record.Op
+		cause record.Cause
+	}{
+		{"the start of signing", zoneSet("example.org.", record.ZoneDNSSEC, "on"), record.CauseSigning},
+		{"a later change of the zone", storetest.Op(t, record.OpAdd, "new.example.org. 60 A 192.0.2.7"), record.CauseSigning},
+		{"a change of another zone", storetest.Op(t, record.OpAdd, "new.kid.example.org. 60 A 192.0.2.7"), 0},
+	}
+
+	entry := store.Entry{Index: s.Applied() + 1, Term: 1}
+	for _, tt := range changes {
+		encoded, err := (&record.Change{Level: record.LatestLevel(), Ops: []record.Op{tt.op}}).AppendBinary(nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		entry.Changes = append(entry.Changes, encoded)
+	}
+
+	for i, res := range s.Store.Apply([]store.Entry{entry})[0] {
+		if tt := changes[i]; res.Cause != tt.cause || (res.Status == record.OK) != (tt.cause == 0) {
+			t.Errorf("%s: got %v with cause %d, want cause %d", tt.rule, res.Status, res.Cause, tt.cause)
+		}
+	}
+}
+
+func TestSignedZonesAreCounted(t *testing.T) {
+	s := storetest.New(t)
+	s.LoadText(exampleZone, childZone)
+	for _, step := range []struct {
+		rule string
+		op   record.Op
+		want int
+	}{
+		{"signing starts", zoneSet("example.org.", record.ZoneDNSSEC, "on"), 1},
+		{"an unsigned zone is deleted", record.Op{Kind: record.OpZoneDelete, Owner: name("kid.example.org.")}, 1},
+		{"the signed zone is deleted", record.Op{Kind: record.OpZoneDelete, Owner: name("example.org.")}, 0},
+		{"it is undeleted", record.Op{Kind: record.OpZoneUndelete, Owner: name("example.org.")}, 1},
+	} {
+		s.Must(step.op)
+		if got := s.SignedZones(); got != step.want {
+			t.Errorf("%s: %d signed zones, want %d", step.rule, got, step.want)
+		}
+	}
+}
