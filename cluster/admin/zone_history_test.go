@@ -304,8 +304,9 @@ func TestRollbackDetectsConcurrentChanges(t *testing.T) {
 			d, c := newStoreClientAt(t, tt.level)
 			first, _ := zoneText(t, d)
 			applyOps(t, c, parseOp(t, record.OpAdd, 0, "a.z.test. 60 A 192.0.2.1"))
+			between := parseOp(t, record.OpAdd, 0, "between.z.test. 60 A 192.0.2.1")
 			s, err := New(Options{
-				Proposer: &racingProposer{d, record.Change{Ops: []record.Op{parseOp(t, record.OpAdd, 0, "between.z.test. 60 A 192.0.2.1")}}},
+				Proposer: &racingProposer{d, record.Change{Ops: []record.Op{between}}},
 				Reader:   func() operator.Reader { return d.View() },
 			})
 			if err != nil {

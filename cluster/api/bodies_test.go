@@ -91,9 +91,6 @@ func TestMissingZoneDuringElection(t *testing.T) {
 	}
 }
 
-// commentsLevel is the feature level that introduced comments and disabled records.
-const commentsLevel = 4
-
 // patchBody contains RRsets in the format of PowerDNS.
 type patchBody struct {
 	RRsets []rrset `json:"rrsets"`
