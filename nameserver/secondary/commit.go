@@ -151,9 +151,15 @@ func (p *Puller) commitSteps(ctx context.Context, h *zoneState, steps []Step, no
 	for batch := range slices.Chunk(changes, stepsPerProposal) {
 		results, err := p.propose(ctx, batch)
 		for _, res := range results {
-			if bad := refusalError(res); bad != nil {
-				return bad
+			refusal := refusalError(res)
+			if errors.Is(refusal, errGuard) && len(steps) > 1 {
+				// A later step may repair the zone. As with AXFR, the guard judges the newest version.
+				return p.commitSteps(ctx, h, []Step{mergeSteps(steps)}, now)
 			}
+			if refusal != nil {
+				return refusal
+			}
+			steps = steps[1:]
 		}
 		if err != nil {
 			return err
@@ -191,6 +197,13 @@ func (p *Puller) commitContent(ctx context.Context, memory *reservation, h *zone
 		More:  h.refreshOps(now, content.Serial()),
 		By:    now.author(),
 	}
+	if h.ownSerials { // a load must take the same records from the primary as a difference
+		if err := content.Check(); err != nil {
+			return err
+		}
+		next.SetSource(h.zone.Apex, h.primaryRRsets(content.RRsets()))
+	}
+
 	var d *draft.Diff
 	hasContent := h.transferred || (h.wasPrimary && h.isSigned)
 	mustKeepRecords := h.mustKeepRecords(content.Serial())

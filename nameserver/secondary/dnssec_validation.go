@@ -20,7 +20,11 @@ func (p *Puller) commitValidatedSteps(
 	largestVerdict := record.SetZoneSettingOp(h.zone.Apex, record.ZoneValidated, make([]byte, record.MaxSetting))
 	c, err := step.change(h, now.author(), []record.Precondition{pre}, append(h.refreshOps(now, step.To), largestVerdict)...)
 	if half := len(steps) / 2; err != nil && half > 0 {
-		if err := p.commitValidatedSteps(ctx, h, steps[:half], now, pre, false); err != nil {
+		err := p.commitValidatedSteps(ctx, h, steps[:half], now, pre, false)
+		if errors.Is(err, errGuard) {
+			return fmt.Errorf("%w: the steps exceed one change, and a version in between violates a guard", ErrIncrement)
+		}
+		if err != nil {
 			return err
 		}
 		return p.commitValidatedSteps(ctx, h, steps[half:], now, pre, isLast)

@@ -125,9 +125,12 @@ func (h *zoneState) primaryRRsets(sets iter.Seq[record.RRset]) iter.Seq[record.R
 }
 
 // localSOA returns SOA rdata with the local serial, which the state machine then increases. A
-// later serial of a signing primary stays: that server may have secondaries which move to the cluster.
+// later serial stays in the first transfer, and if the primary signs the zone, too: that server may have
+// secondaries which move to the cluster.
 func (h *zoneState) localSOA(data []byte, isSigned bool) []byte {
-	if soa, _ := record.ParseSOA(data); isSigned && h.isSigned && record.SerialLess(h.zone.Serial, soa.Serial) {
+	soa, _ := record.ParseSOA(data)
+	followsPrimary := !h.transferred || (isSigned && h.isSigned)
+	if followsPrimary && record.SerialLess(h.zone.Serial, soa.Serial) {
 		return data
 	}
 	return record.WithSerial(data, h.zone.Serial)

@@ -30,6 +30,13 @@ func OnSource(view View, apex record.Name, next Source, flags uint8) (*Draft, er
 	return d, failed
 }
 
+// SetSource replaces Whole by RRsets in canonical order, over which Commit may iterate repeatedly.
+func (d *Draft) SetSource(apex record.Name, sets iter.Seq[record.RRset]) {
+	d.Whole = nil
+	d.apex = apex
+	d.Source = func(fn func(Record) error) error { return EachRecord(sets, fn) }
+}
+
 // errStopped stops a Source when its reader needs no more records.
 var errStopped = errors.New("reading stopped")
 

@@ -2,7 +2,9 @@ package dnssec_test
 
 import (
 	"fmt"
+	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -11,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // BIND is the hidden primary of an unsigned zone. The cluster signs the zone with its own serials
@@ -75,4 +78,29 @@ func TestSecondaryZoneIsSigned(t *testing.T) {
 	o.WaitInSync(t, c, "example.org")
 	update("last.example.org. 60 A 192.0.2.9")
 	o.WaitInSync(t, c, "example.org")
+}
+
+// A small transfer becomes a difference, and a large one a load.
+func TestSignedSecondaryStartsAlikeAtAnySize(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "its primary sends unsigned zones")
+	primary := StartCluster(t, 1, nil)
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	Run(t, c, "key", "init-secret")
+	Run(t, primary, "acl", "add", "--zone", "*", "--prefix", "127.0.0.0/8", "--allow", "transfer")
+
+	for _, hosts := range []int{3, 7000} {
+		apex := fmt.Sprintf("z%d.test.", hosts)
+		text := "@ 60 SOA ns host 5000 60 60 3600 60\n@ NS ns.example.\n@ TYPE65534 \\# 5 0d12340001\n" +
+			fmt.Sprintf("$GENERATE 1-%d h$ A 192.0.2.1\n", hosts)
+		Run(t, primary, "zone", "load", apex+"="+WriteFile(t, filepath.Join(t.TempDir(), "zone"), text))
+		Run(t, c, "zone", "create", apex, "primaries="+primary.Nodes[0].Query, "dnssec=on")
+		WaitData(t, c.Nodes[0], "h1."+apex, dns.TypeA, "192.0.2.1")
+
+		serial, _ := strconv.Atoi(strings.Fields(c.Nodes[0].Data(apex, dns.TypeSOA)[0])[2])
+		if serial < 5000 {
+			t.Errorf("%s has the serial %d, want at least that of the primary", apex, serial)
+		}
+		WaitData(t, c.Nodes[0], apex, uint16(record.TypeBINDSigning))
+	}
 }

@@ -154,3 +154,22 @@ func TestGuardsApplyToTransfers(t *testing.T) {
 		WaitRcode(t, c, fmt.Sprintf("m%d.test", i), dns.RcodeSuccess)
 	}
 }
+
+func TestGuardJudgesTheNewestVersionOfThePrimary(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "its primary sends unsigned zones")
+	primary := StartCluster(t, 1, nil)
+	c := StartCluster(t, 1, nil)
+	Run(t, primary, "acl", "add", "--zone", "*", "--prefix", "127.0.0.0/8", "--allow", "transfer")
+	Run(t, primary, "zone", "load", writeHostsZone(t, primary, "big.test", 5, 0, 99))
+	Run(t, c, "zone", "create", "big.test", "primaries="+primary.Nodes[0].Query)
+	WaitData(t, c.Nodes[0], "h1.big.test.", dns.TypeA, "192.0.2.1")
+	Run(t, c, "zone", "set", "big.test", "guard=h1 A")
+
+	Run(t, primary, "record", "add", "before.big.test", "A", "192.0.2.2")
+	Run(t, primary, "record", "remove", "h1.big.test", "A")
+	Run(t, primary, "record", "add", "h1.big.test", "A", "192.0.2.3")
+	Run(t, c, "zone", "refresh", "big.test")
+	WaitData(t, c.Nodes[0], "h1.big.test.", dns.TypeA, "192.0.2.3")
+	WaitData(t, c.Nodes[0], "before.big.test.", dns.TypeA, "192.0.2.2")
+}
