@@ -47,11 +47,13 @@ var mutants = map[string]mutant{
 	"no-sync-log": {
 		description: "the entries of a single node are not synced",
 		test:        [2]string{"./cmd/eider-chaos", "TestPowerCutKeepsTheLog"},
+		finding:     "the log ends at",
 		edits:       []edit{skipSegmentSync},
 	},
 	"no-sync-vote": {
 		description: "the term and the vote are not synced",
 		test:        [2]string{"./cmd/eider-chaos", "TestPowerCutKeepsTheVote"},
+		finding:     "the disk has the term",
 		edits: []edit{
 			insertBefore("cluster/raftlog/bolt_store.go", "open-votes", "options.NoSync = true"),
 		},
@@ -59,6 +61,7 @@ var mutants = map[string]mutant{
 	"no-sync-store": {
 		description: "checkpoints are not synced",
 		test:        [2]string{"./cmd/eider-chaos", "TestPowerCutKeepsTheCheckpoint"},
+		finding:     "the checkpoint has the index",
 		edits:       []edit{replaceLine("store/file/handle.go", "store-sync", "NoSync: true,")},
 	},
 	"no-verify": {description: "a snapshot is installed without verification", only: "damage-install", edits: []edit{
@@ -143,6 +146,9 @@ func testMutant(dir, name string) (failed bool, err error) {
 	}
 	if !strings.Contains(string(out), "--- FAIL: "+m.test[1]) {
 		return false, fmt.Errorf("%s did not run: %w: %s", m.test[1], err, out)
+	}
+	if !strings.Contains(string(out), m.finding) {
+		return false, fmt.Errorf("%s failed, but not with %q: %s", m.test[1], m.finding, out)
 	}
 	return true, nil
 }
