@@ -99,7 +99,7 @@ func TestTypedNameIsOneName(t *testing.T) {
 			t.Errorf("%s: got %v, want an error without the text", text, err)
 		}
 	}
-	for _, text := range []string{`\-`, `a\,b.test`, `a\058b`, "0/25.2.0.192.in-addr.arpa", "a/26.2.0.192.in-addr.arpa", "bü.test", "a:b."} {
+	for _, text := range []string{`\-`, `a\,b.test`, `a\058b`, "0/25.2.0.192.in-addr.arpa", "a/26.2.0.192.in-addr.arpa", "ü.test", "a:b."} {
 		if err := CheckTypedName(text); err != nil {
 			t.Errorf("%s: %v", text, err)
 		}
