@@ -66,7 +66,7 @@ type Identity struct {
 	AdmittedAt uint64 `json:"admitted_at,omitempty"`
 	// Term of the leader that admitted this disk. Raft starts in no earlier term.
 	AdmissionTerm uint64 `json:"admission_term,omitempty"`
-	// Founding of the leader that admitted this disk. The store has it only once it has caught up.
+	// Founding of the cluster that has admitted or bound this disk. The store has it only once it has caught up.
 	Founding Token `json:"founding,omitzero"`
 	// Index from which on the store is complete. Before, it holds a past state, and nothing is served.
 	CatchUpTo uint64 `json:"catch_up_to,omitempty"`

@@ -326,6 +326,7 @@ func (j *joiner) contactPeers(r *raftInstance) {
 		return
 	}
 
+	j.learnFounding(answers)
 	j.followLeader(answers)
 	for _, peer := range answers {
 		if isLaterIncarnation(r, peer) {

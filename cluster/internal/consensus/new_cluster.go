@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -67,12 +68,40 @@ func (m *memberManager) setFirstLevel(r *raftInstance, servers []raft.Server, an
 	if _, err := r.reads.confirm(ctx); err != nil {
 		return err
 	}
+
+	// So may an entry of this leader that has timed out.
+	var last raft.Log
+	if r.logs.GetLog(r.raft.LastIndex(), &last) == nil && last.Type == raft.LogCommand {
+		if err := m.waitApplied(ctx, last.Index); err != nil {
+			return err
+		}
+	}
 	if !m.settings.isNewCluster() {
 		return nil
 	}
 
 	_, err := m.commitLevel(ctx, r, common)
 	return err
+}
+
+// learnFounding stores the founding on a disk that has stopped between steps 2 and 3. Without it, the
+// node would refuse the disk that has filled a vacancy (admitDisk), even as its leader.
+func (j *joiner) learnFounding(answers map[string]peerInfo) {
+	local := j.peers.localInfo()
+	if cmp.Or(local.Founding, j.identity.Get().Founding) != (datadir.Token{}) {
+		return
+	}
+
+	for _, peer := range answers {
+		isFounded := peer.isMember() && peer.Founding != (datadir.Token{})
+		isOfOwnCluster := peer.BindsCaller && peer.sharesHistory(local)
+		if !isFounded || !isOfOwnCluster || !isVacant(j.addresses.server(peer.ID)) {
+			continue
+		}
+
+		_ = j.identity.Change(func(i *datadir.Identity) { i.Founding = peer.Founding }) // the next contact tries again
+		return
+	}
 }
 
 // WaitFirstLevel waits while the cluster is new, as Propose does. Call it before checks of a change
@@ -91,9 +120,10 @@ func (n *Node) WaitFirstLevel(ctx context.Context) error {
 
 	// The level now needs every member. It follows at once if all run, and otherwise perhaps never.
 	if !n.settings.levelTimedOut.Load() {
-		ctx, cancel := context.WithTimeout(ctx, olderFounderTimeout)
+		limited, cancel := context.WithTimeout(ctx, olderFounderTimeout)
 		defer cancel()
-		if !n.waitForState(ctx, func() bool { return n.ClusterLevel() > 0 }) {
+		hasLevel := n.waitForState(limited, func() bool { return n.ClusterLevel() > 0 })
+		if !hasLevel && !errors.Is(ctx.Err(), context.Canceled) { // one caller that leaves does not end the wait of others
 			n.settings.levelTimedOut.Store(true)
 		}
 	}

@@ -231,6 +231,41 @@ func TestFirstLeaderCrashesAfterEachEntry(t *testing.T) {
 	}
 }
 
+// Node 1 stops after it has stored a vacancy, and before the founding. It returns when the node that has
+// filled the vacancy needs its vote.
+func TestFounderWithoutFoundingAcceptsTheLatecomer(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{Nodes: 5, Late: 1, Tuning: cluster.Tuning{WriteDelay: 10 * time.Millisecond}})
+		resume := pauseMembers(t, c, 0, 1, 2, 3)
+		elect(t, c, 0)
+		resume()
+		for start := time.Now(); countBound(c.Node(1).Servers()) < 5; time.Sleep(time.Millisecond) {
+			if time.Since(start) > clustertest.Patience {
+				t.Fatalf("node 1 lacks bindings: %v", c.Node(1).Servers())
+			}
+		}
+		c.Partition([]int{0, 2, 3})
+		c.Kill(1)
+		c.Heal()
+
+		c.Restart(4)
+		for _, i := range []int{4, 3} {
+			waitBound(c, 0, i, 4)
+			waitNode(c, i, "knows five voters", func(s cluster.Status) bool { return s.Voters == 5 })
+		}
+
+		// Of the remaining nodes, only node 4 has the last change, and can be elected.
+		c.Kill(3)
+		wantChangeAtLatestLevel(t, c.Node(4))
+		c.Kill(0)
+		c.Kill(2)
+		c.Restart(1)
+		c.Restart(3)
+		c.WaitLeader()
+		c.WaitEqual()
+	})
+}
+
 func TestSilentFounderReturnsAndVotes(t *testing.T) {
 	// Nodes 1 and 2 elect a leader. Node 1 then forgets node 2, like a leader that has never met it.
 	electWithNode1 := func(t *testing.T, c *clustertest.Cluster, leader int) {

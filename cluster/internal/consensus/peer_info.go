@@ -76,6 +76,7 @@ type peerInfo struct {
 	LeaderAddress string `json:"leader_address,omitempty"`
 	Leads         bool   `json:"leads,omitempty"`
 	Known         bool   `json:"known,omitempty"`    // the responder is the leader, and the caller is a member with this incarnation
+	BindsCaller   bool   `json:"binds,omitempty"`    // the responder's latest configuration has the caller's disk
 	YourAddress   string `json:"yours,omitempty"`    // address of the caller in the cluster configuration
 	Expected      bool   `json:"expected,omitempty"` // the table of members lists the caller
 	Removed       bool   `json:"removed,omitempty"`  // the caller's disk was permanently removed from the cluster
@@ -167,7 +168,8 @@ func (f *peerFinder) localInfo() peerInfo {
 	case id.Admitted:
 		info.State = helloRunning
 		r := f.state.running.Load()
-		if r != nil && r.raft.LastIndex() <= bootstrapIndex && f.fsm.sm.Applied() <= bootstrapIndex {
+		hasOnlyFirstEntry := r != nil && r.raft.LastIndex() <= bootstrapIndex && f.fsm.sm.Applied() <= bootstrapIndex
+		if hasOnlyFirstEntry && id.AdmittedAt == 0 { // an admitted disk knows that the cluster has more
 			info.State = helloFresh
 		}
 		info.Leads = r != nil && r.raft.State() == raft.Leader
@@ -383,6 +385,8 @@ func (n *Node) addMembership(answer *peerInfo, caller peerInfo) {
 	}
 	if s := n.addresses.server(caller.ID); s != nil {
 		answer.YourAddress = addressOf(*s)
+		disk, isBound := boundDisk(s)
+		answer.BindsCaller = isBound && disk == caller.Incarnation
 	}
 	if !answer.Leads {
 		return
