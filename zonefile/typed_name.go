@@ -7,7 +7,7 @@ import (
 )
 
 // CheckTypedName refuses the text of a new name if it has a NameMistake. It accepts any name with a
-// final dot, the form in which Eider prints names. The error omits the text, which may have a secret.
+// final dot, the form in which Eider prints names.
 func CheckTypedName(text string) error {
 	mistake := NameMistake(text)
 	if mistake == "" || strings.HasSuffix(text, ".") {

@@ -19,7 +19,6 @@ import (
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/zonefile"
 )
 
 // listRoute returns a route that responds with the result of list. It waits until this node is up
@@ -208,9 +207,6 @@ type keyBody struct {
 }
 
 func addKey(ctx context.Context, c *endpoint.Call, in keyBody) (client.Key, error) {
-	if err := zonefile.CheckTypedName(in.Name); err != nil {
-		return client.Key{}, endpoint.Invalidf("name: %v", err)
-	}
 	return c.Backend.AddKey(ctx, c.Caller, client.Key(in))
 }
 

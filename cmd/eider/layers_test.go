@@ -499,7 +499,7 @@ var allowedImports = map[string][]string{
 	"cmd/eider/internal/advice": {
 		"cluster/client", "cluster/diagnose", "cluster/operator", "cluster/tokens", "cluster/zoneconfig", "cluster/zoneload",
 		"nameserver/access", "nameserver/gss", "nameserver/notify", "nameserver/reverse", "store", "store/draft", "store/record",
-		"store/slots", "zonefile",
+		"store/slots", "zonefile", "nameserver/tsig",
 	},
 	"cmd/eider/internal/secondaries": {
 		"cluster/client", "cluster/monitor", "cluster/operator", "nameserver/access", "nameserver/notify", "nameserver/scheduling",

@@ -64,6 +64,9 @@ type KeyInfo struct {
 
 // AddKey adds a key. After AdoptSecret, it replaces a key of that name whose secret is lost.
 func (e *Editor) AddKey(ctx context.Context, k *tsig.Key) (record.Result, error) {
+	if err := tsig.CheckName(k.Name); err != nil {
+		return record.Result{}, err
+	}
 	return e.storeKey(ctx, k, false)
 }
 
@@ -238,6 +241,9 @@ func (e *Editor) storeRule(ctx context.Context, r Rule, write func(*slots.Edit, 
 	}
 	return e.edit(ctx, func(edit *slots.Edit) error {
 		if r.Key != "" && !e.hasKey(edit, r.Key) {
+			if err := tsig.CheckName(r.Key); err != nil {
+				return err
+			}
 			return &NotFoundError{fmt.Sprintf("key %v; add it first: %s", r.Key, suggest.Command("eider key add %v", r.Key))}
 		}
 		return write(edit, r)

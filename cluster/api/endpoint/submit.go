@@ -109,11 +109,16 @@ func (c *Call) warnAboutRecords(ops []record.Op) {
 	visible := c.Restrict(view)
 	for i := range ops {
 		op := &ops[i]
-		if op.Kind != record.OpAdd && op.Kind != record.OpReplaceRRset {
+		set := record.RRset{Owner: op.Owner, Type: op.Type, Data: op.Data}
+		switch op.Kind {
+		case record.OpAdd, record.OpReplaceRRset:
+		case record.OpZoneCreate:
+			set.Type = record.TypeNS
+			set.Data = op.Data[1:] // they follow the SOA
+		default:
 			continue
 		}
 
-		set := record.RRset{Owner: op.Owner, Type: op.Type, Data: op.Data}
 		if warnings := diagnose.RRsetWarnings(visible, set, nil); len(warnings) > 0 {
 			c.SetWarning(warnings[0])
 			return

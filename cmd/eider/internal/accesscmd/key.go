@@ -23,9 +23,8 @@ import (
 
 // parseNewKey returns the key that the command line describes, with a random secret by default.
 func parseNewKey(c *cli.Context) (k client.Key, err error) {
-	// This comes first, since other errors repeat the argument, which may be ALGORITHM:NAME:SECRET.
-	if err := zonefile.CheckTypedName(c.Args().First()); err != nil {
-		return k, cmdline.Errorf(c, "NAME: %w; to import a key, use --algorithm and --secret", err)
+	if typed := c.Args().First(); zonefile.NameMistake(typed) != "" && cmdline.IsFile(typed) {
+		return k, cmdline.Errorf(c, "%s is a file, not a name; import its key with NAME, --algorithm and --secret", typed)
 	}
 
 	name, err := keyNameArg(c)

@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/reverse"
+	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -31,7 +32,11 @@ func ChangedZones(ctx context.Context, s State, ops []record.Op, status record.S
 		return
 	}
 	for _, key := range zoneconfig.ReferencedKeys(ops) {
-		if !s.HasKey(key) {
+		switch err := tsig.CheckName(key); {
+		case s.HasKey(key):
+		case err != nil:
+			code("key_missing").warnf(ctx, "transfers and notifications will fail: %v", err)
+		default:
 			code("key_missing").warnf(ctx, "key %s does not exist, and transfers and notifications that use it will fail; to add it: %s",
 				key, suggest.Command("eider key add %v", key))
 		}

@@ -59,6 +59,10 @@ func ParseZones(c *cli.Context, low, high int, what string) (zones []record.Name
 
 		where := fmt.Sprintf("line %d of standard input", number)
 		name := withoutListSyntax(words[0])
+		if name == "" {
+			continue
+		}
+
 		hasSecondName := len(words) > 1 && zonefile.DomainSuffix(withoutListSyntax(words[1]))
 		if !hasWarned && (hasSecondName || strings.Contains(name, ",")) {
 			hasWarned = true
@@ -77,13 +81,15 @@ func ParseZones(c *cli.Context, low, high int, what string) (zones []record.Name
 	return zones, lines.Err()
 }
 
-// withoutListSyntax removes the quotes and the comma that a name has in JSON or CSV.
+// withoutListSyntax removes the quotes, the brackets and the comma that a name has in JSON or CSV.
 func withoutListSyntax(word string) string {
 	if strings.Contains(word, `\`) { // these characters may be escaped
 		return word
 	}
 
-	word = strings.TrimSuffix(word, ",")
+	if !strings.HasSuffix(word, ".") { // Eider prints names with a final dot, and without such syntax
+		word = strings.TrimPrefix(strings.TrimRight(word, ",]"), "[")
+	}
 	for _, quote := range []string{`"`, "'"} {
 		if strings.Count(word, quote) == 2 && strings.HasPrefix(word, quote) && strings.HasSuffix(word, quote) {
 			return strings.Trim(word, quote)
