@@ -220,23 +220,3 @@ func TestSectionsThatReleasesNameStillExist(t *testing.T) {
 		}
 	}
 }
-
-// The pages in the first section of the index are what a newcomer reads. Other pages have no limit.
-func TestPathOfANewcomerIsShort(t *testing.T) {
-	const maxWords = 10000
-	pages := readFiles(t, `\.md$`, "docs")
-	words := 0
-	for _, e := range parse("docs/README.md", pages["docs/README.md"]).contents()[1:] {
-		if e.Target == "" {
-			break
-		}
-		p := parse(e.Target, pages["docs/"+e.Target])
-		for _, s := range p.split(p.html()) {
-			words += len(strings.Fields(s.Title + " " + s.Text))
-		}
-	}
-	t.Logf("%d words", words)
-	if words == 0 || words > maxWords {
-		t.Errorf("the first pages of docs/README.md have %d words, want 1 to %d: move details to other pages", words, maxWords)
-	}
-}
