@@ -18,7 +18,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: ${{ inputs.tier == 'all' && 360 || 90 }}
     strategy:
-      fail-fast: false
+      fail-fast: ${{ inputs.tier != 'all' }}
       matrix:
         stage: >-
           ${{ fromJSON(inputs.tier == 'all'
