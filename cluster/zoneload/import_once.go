@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/zoneconfig"
@@ -40,6 +42,8 @@ func (l *Loader) Import(ctx context.Context, s *store.Store, sources []Source, e
 		// This includes a zone that was created while its file was being sent.
 		if outcome.Unchanged {
 			outcome = once.reconsider(ctx, outcome)
+		} else if outcome.Err == nil && l.Warn != nil {
+			once.warnAboutHiddenRecords(&outcome)
 		}
 		each(outcome)
 	})
@@ -64,6 +68,27 @@ func (im *importer) hasZone(apex record.Name) bool {
 	defer view.Close()
 	_, exists := view.FindZone(apex)
 	return exists
+}
+
+// warnAboutHiddenRecords warns if a new zone hides records of its parent. auto_zone cannot know the
+// apex of a file, and puts www.corp.example.net into the zone example.net.
+func (im *importer) warnAboutHiddenRecords(loaded *Loaded) {
+	view := im.store.View()
+	defer view.Close()
+
+	parent, ok := view.ZoneOf(loaded.Zone.Parent())
+	if !ok || view.Get(parent.ID, loaded.Zone.Key(), record.TypeNS) != nil { // a delegation has glue on purpose
+		return
+	}
+
+	for set := range view.RRsets(parent.ID, loaded.Zone) {
+		if set.Owner.In(loaded.Zone) {
+			what := fmt.Sprintf("the zone %s hides records that were added to %s, such as %s %s; add them again. To list them: %s",
+				loaded.Zone, parent.Apex, set.Owner, zonefile.TypeString(set.Type), suggest.Command("eider zone dump %v", parent.Apex))
+			im.loader.Warn(zonefile.Warning{File: loaded.Source.Path, What: what})
+		}
+		return // the names below an apex follow it directly
+	}
 }
 
 // reconsider loads a skipped file if its zone can take it. Otherwise it sets Loaded.Ignored if the
@@ -105,8 +130,32 @@ func (im *importer) reconsider(ctx context.Context, skipped Loaded) Loaded {
 	case record.SerialLess(inZone.Serial, inFile.Serial):
 		skipped.Ignored = fmt.Sprintf("a file is imported only once, but its serial %d is later than the zone's %d",
 			inFile.Serial, inZone.Serial)
+	case im.wasEditedLast(&skipped, inFile.Serial):
+		skipped.Ignored = fmt.Sprintf("a file is imported only once, but it was edited since, and has the serial %d", inFile.Serial)
 	}
 	return skipped
+}
+
+// wasEditedLast reports whether a file has a later serial than the last load of its zone, and was saved
+// after the last change. Typed changes raise the serial of the zone, so that of an edit may not exceed it.
+func (im *importer) wasEditedLast(skipped *Loaded, serial uint32) bool {
+	view := im.store.View()
+	defer view.Close()
+
+	zone, _ := view.FindZone(skipped.Zone)
+	_, changedAt, hasHistory := view.LastChange(zone)
+	file, err := os.Stat(skipped.Source.Path)
+	if !hasHistory || err != nil || file.ModTime().UnixNano() <= changedAt {
+		return false
+	}
+
+	isLater := false
+	for diff := range view.History(skipped.Zone) {
+		if diff.Start || diff.Replaced {
+			isLater = record.SerialLess(diff.To, serial)
+		}
+	}
+	return isLater
 }
 
 // inspect returns the SOA rdata of a zone, or nil if there is no such zone, and the result of
@@ -156,7 +205,8 @@ func (im *importer) loadBeforeTypedRecords(ctx context.Context, src Source, apex
 		return Loaded{}, err
 	}
 	if result.Status == record.Refused {
-		return Loaded{}, errors.New(result.Reason)
+		finding, _, _ := strings.Cut(result.Reason, "; ") // its advice assumes that the zone has the records of the file
+		return Loaded{}, fmt.Errorf("together with the typed records, it is refused: %s", finding)
 	}
 
 	if run.Warn != nil {

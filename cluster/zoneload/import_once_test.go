@@ -1,9 +1,11 @@
 package zoneload
 
 import (
+	"os"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -21,6 +23,8 @@ type importTest struct {
 	*testing.T
 	cluster  *zonetest.Proposer
 	proposer operator.Proposer // of imports
+	savedAt  time.Time         // of the file; zero: after the last change
+	warnings []string
 }
 
 func newImportTest(t *testing.T) *importTest {
@@ -51,12 +55,16 @@ func (it *importTest) add(lines ...string) {
 // start imports a file, and returns the result for big.test. prefix precedes the path in its argument.
 func (it *importTest) start(prefix, text string) (result Loaded) {
 	it.Helper()
-	sources, err := ParseSources([]string{prefix + writeFile(it, it.TempDir(), "file", text)})
+	path := writeFile(it, it.TempDir(), "file", text)
+	if err := os.Chtimes(path, it.savedAt, it.savedAt); err != nil {
+		it.Fatal(err)
+	}
+	sources, err := ParseSources([]string{prefix + path})
 	if err != nil {
 		it.Fatal(err)
 	}
 
-	loader := Loader{Proposer: it.proposer, Strict: true}
+	loader := Loader{Proposer: it.proposer, Strict: true, Warn: func(w zonefile.Warning) { it.warnings = append(it.warnings, w.What) }}
 	err = loader.Import(it.Context(), it.cluster.Store.Store, sources, func(l Loaded) {
 		if l.Zone.Equal(importedApex) {
 			result = l
@@ -137,6 +145,10 @@ func TestSkippedFileChangesNothingAndWarns(t *testing.T) {
 		{"the same file", func(it *importTest) { it.start("", file) }, file, ""},
 		{"an earlier serial", func(it *importTest) { it.start("", file) }, strings.Replace(file, " 7 ", " 6 ", 1), ""},
 		{"a later serial", func(it *importTest) { it.start("", file) }, strings.Replace(file, " 7 ", " 8 ", 1), "serial 8 is later"},
+		{"a serial that typed changes have passed", func(it *importTest) {
+			it.start("", file)
+			it.add("a.big.test. 60 A 192.0.2.1", "b.big.test. 60 A 192.0.2.1")
+		}, strings.Replace(file, " 7 ", " 8 ", 1), "edited since"},
 		{"a removed record", func(it *importTest) {
 			it.add(typed)
 			it.apply(storetest.Remove(it, typed)...)
@@ -164,6 +176,7 @@ func TestSkippedFileChangesNothingAndWarns(t *testing.T) {
 		{"a typed SOA", func(it *importTest) { it.add("big.test. 3600 SOA a.test. b.test. 5 1 1 1 1") }, file, "typed SOA"},
 		{"a zone that has got the file by other means", func(it *importTest) {
 			it.add(typed, "big.test. 300 SOA ns1.big.test. admin.big.test. 7 3600 900 1209600 300")
+			it.savedAt = time.Unix(0, 0)
 		}, file, ""},
 		{
 			"a signed file", func(it *importTest) { it.add(typed) },
@@ -184,5 +197,16 @@ func TestSkippedFileChangesNothingAndWarns(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestImportWarnsIfItHidesTypedRecords(t *testing.T) {
+	it := newImportTest(t)
+	it.add("new.corp.big.test. 60 A 192.0.2.1")
+
+	it.start("", zoneFileText("branch.big.test."))
+	it.start("", zoneFileText("corp.big.test."))
+	if len(it.warnings) != 1 || !strings.Contains(it.warnings[0], "new.corp.big.test. A") {
+		t.Errorf("the warnings are %q, want one about the hidden record", it.warnings)
 	}
 }

@@ -22,12 +22,18 @@ func (l *localInput) serveInput(ctx context.Context, in io.Reader, out io.Writer
 	if l.settings.Silent {
 		out = &quietWriter{w: out}
 	}
-	if f, ok := in.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+	file, isFile := in.(*os.File)
+	isTyped := isFile && term.IsTerminal(int(file.Fd()))
+	if isTyped {
 		ctx = console.WithTerminal(ctx)
 	}
 
 	if err := l.servers.admin.ServeLines(ctx, &terminalReader{ctx, in}, out); err != nil && ctx.Err() == nil {
 		l.log.Warn("standard input ended", slog.Any("err", err))
+		return
+	}
+	if isTyped && ctx.Err() == nil { // further lines would get no response
+		l.log.Warn("standard input ended", slog.String("reason", "the node reads no more lines, but still runs; Ctrl-C stops it"))
 		return
 	}
 	l.log.Debug("standard input ended")

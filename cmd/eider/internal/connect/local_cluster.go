@@ -2,9 +2,12 @@ package connect
 
 import (
 	"encoding/json"
+	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
@@ -44,6 +47,33 @@ func (m LocalMember) hasData() bool {
 	var identity datadir.Identity
 	data, err := os.ReadFile(filepath.Join(m.DataDir, datadir.IdentityFile))
 	return err == nil && json.Unmarshal(data, &identity) == nil && identity.ID == m.ID
+}
+
+// StoppedMember returns the ID of the first configured node that does not run, or else of the first member.
+func StoppedMember(members []LocalMember) string {
+	conf, err := config.Load(option.DefaultConfig)
+	if err != nil {
+		return members[0].ID
+	}
+
+	for _, n := range conf.Nodes {
+		// The other nodes of a cluster on several hosts have no data here, and never will.
+		isLocal := slices.ContainsFunc(members, func(m LocalMember) bool { return m.ID == n.ID }) || hasLoopbackAddress(n.RaftLoc)
+		if isLocal && !isListening(n.AdminLoc) {
+			return n.ID
+		}
+	}
+	return members[0].ID
+}
+
+func hasLoopbackAddress(address string) bool {
+	parsed, err := netip.ParseAddrPort(address)
+	return err == nil && parsed.Addr().IsLoopback()
+}
+
+func isListening(socket string) bool {
+	conn, err := net.DialTimeout("unix", socket, time.Second)
+	return err == nil && conn.Close() == nil
 }
 
 // StartCommand returns the command that starts a node of the cluster in the working directory. It has a

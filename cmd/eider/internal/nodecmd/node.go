@@ -167,10 +167,14 @@ func refuseSecondCluster(c *cli.Context) error {
 	}
 	members := connect.MembersBeside(cmp.Or(c.String(option.DataDir), config.DefaultDataDir))
 	if len(members) == 0 {
+		if wantsWelcome(c) && c.IsSet(option.Node) && cmdline.FileExists(option.DefaultConfig) {
+			output.Notice(c, "without -c, this is a single node; for the cluster of %s: %s",
+				option.DefaultConfig, connect.StartCommand(c.String(option.Node)))
+		}
 		return nil
 	}
 
-	start := connect.StartCommand(cmp.Or(c.String(option.Node), members[0].ID))
+	start := connect.StartCommand(cmp.Or(c.String(option.Node), connect.StoppedMember(members)))
 	for _, zone := range c.StringSlice(option.Zone) {
 		start += " -z " + suggest.Word(zone)
 	}
