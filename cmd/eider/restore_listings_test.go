@@ -94,8 +94,8 @@ var changingParts = map[string]*regexp.Regexp{
 	"serials":    regexp.MustCompile(`serial[= ]\d+|\sSOA\s+\S+ \S+ \d+|\sZONEMD\s.*|\d+\tprimary`),
 	"signatures": regexp.MustCompile(`.*\sRRSIG\s.*|(valid until|waiting +until|publish before) \S+|signatures`),
 	"history":    regexp.MustCompile(`index=\d+`),
-	// Each leader has its own schedule for transfers.
-	"members": regexp.MustCompile(` id [0-9a-f]{32}|next refresh at .*|failed \d+ times?: .*`),
+	// Each leader has its own schedule for transfers. A first change may precede the binding of the disk.
+	"members": regexp.MustCompile(` id [0-9a-f]{32}| configuration \d+|next refresh at .*|failed \d+ times?: .*`),
 }
 
 func TestEveryCommandIsComparedAfterARestore(t *testing.T) {
