@@ -392,8 +392,11 @@ func (b *batchState) finish() error {
 func (b *batchState) checkZones() error {
 	ch := &b.ch
 
-	// keepGenerated and keepNodesTTL write RRsets, and must precede collectTouched.
+	// The first three steps write RRsets, and must precede collectTouched.
 	for i := range ch.zones {
+		if err := b.generator.keepUnresolved(&ch.zones[i]); err != nil {
+			return err
+		}
 		if err := b.automatic.keepGenerated(&ch.zones[i]); err != nil {
 			return err
 		}

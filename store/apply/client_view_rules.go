@@ -48,6 +48,9 @@ func (vr *viewRules) checkViews(z *zoneState, writes []undoEntry) error {
 		if z.restoredSerial != 0 { // the content was checked before
 			return nil
 		}
+		if z.lenient && vr.level >= storedStatesLevel { // earlier levels and the end of a lease can leave such content
+			return nil
+		}
 		return vr.checkViewsBelow(z, z.apexKey)
 	}
 

@@ -364,11 +364,15 @@ func (rg *rrsetGenerator) generateForView(
 	}
 }
 
+// keyInView returns the key of an RRset that is specific to a view.
+func keyInView(content uint32, name []byte, view string, t record.Type) []byte {
+	return record.AppendTypeKey(bytes.TrimSuffix(layout.AppendInView(nil, content, name, view), []byte{0}), t)
+}
+
 // addressesInView returns the addresses at a name that are specific to a view.
 func (rg *rrsetGenerator) addressesInView(z *zoneState, name []byte, view string) (list []netip.Addr) {
-	prefix := bytes.TrimSuffix(layout.AppendInView(nil, z.id, name, view), []byte{0})
 	for _, t := range addresses.Types {
-		set, _ := rg.tree.Get(record.AppendTypeKey(bytes.Clone(prefix), t))
+		set, _ := rg.tree.Get(keyInView(z.id, name, view, t))
 		if set == nil {
 			continue
 		}

@@ -59,6 +59,10 @@ func (rg *rrsetGenerator) checkGenerated(tg *target, op *record.Op) error {
 		if tg.t == record.TypeRRSIG {
 			return rg.checkSignaturesAsNameServers(tg)
 		}
+		isRemoval := op.Kind == record.OpRemove && rg.level >= storedStatesLevel
+		if isRemoval || rg.allowsSourceAnywhere(tg) {
+			return nil
+		}
 		return rg.checkNameServers(tg)
 	case !rg.rrsets.excludedBySource(t) || (t == record.TypeCNAME && len(tg.data) == 0):
 		return nil
@@ -158,12 +162,10 @@ func (rg *rrsetGenerator) checkSource(tg *target) error {
 		return err
 	}
 
-	if ns := names.SetIn(rg.tree.Root, z.id, z.apexKey, record.TypeNS); ns != nil {
-		for it := ns.Data(); it.Next(); {
-			if record.Name(it.RData()).Equal(tg.owner) {
-				return refuse(record.ReasonMakerOfNS, tg.owner, z.apex)
-			}
-		}
+	// The NS records of a load may follow, so its commit checks them (checkLoadedNameServers).
+	isDeferred := z.isLoad() && rg.level >= storedStatesLevel
+	if !isDeferred && !rg.allowsSourceAnywhere(tg) && slices.ContainsFunc(rg.nameServers(z), tg.owner.Equal) {
+		return refuse(record.ReasonMakerOfNS, tg.owner, z.apex)
 	}
 
 	if z.isLoad() {
@@ -172,13 +174,39 @@ func (rg *rrsetGenerator) checkSource(tg *target) error {
 	return rg.checkSourcesSigned(z, names.SetIn(rg.tree.Root, z.id, z.apexKey, record.TypeSOA))
 }
 
+// allowsSourceAnywhere reports whether an op may leave a POOL or an ALIAS at a name server or below a
+// delegation. Zones can have both, and a restore must be able to write their records. For an undo, a
+// name that has become a name server remains a conflict.
+func (rg *rrsetGenerator) allowsSourceAnywhere(tg *target) bool {
+	return rg.level >= storedStatesLevel && tg.lenient && !rg.ch.restoring
+}
+
+// nameServers returns the targets of the NS records at the apex.
+func (rg *rrsetGenerator) nameServers(z *zoneState) (servers []record.Name) {
+	data, _ := rg.rrsets.recordsIn(z.id, rrsetRef{z, z.apexKey, record.TypeNS})
+	for _, d := range data {
+		servers = append(servers, record.Name(d))
+	}
+	return servers
+}
+
+// checkLoadedNameServers refuses a complete load in which a name server has a POOL or an ALIAS.
+func (rg *rrsetGenerator) checkLoadedNameServers(load *zoneState) error {
+	for _, server := range rg.nameServers(load) {
+		if rg.rrsets.hasSource(load, server.Key()) {
+			return refuse(record.ReasonMakerOfNS, server, load.apex)
+		}
+	}
+	return nil
+}
+
 // checkNotDelegated refuses a POOL or an ALIAS at or below a delegation.
 func (rg *rrsetGenerator) checkNotDelegated(tg *target) error {
 	// A delegation can be added above an existing POOL or ALIAS. A dump of such a zone must load,
 	// and an undo must be able to restore it.
 	isLoaded := tg.z.isLoad() && rg.level >= record.CorrectedLevel
 	isRestored := rg.ch.restoring && tg.lenient && rg.level >= record.UndoLevel
-	if isLoaded || isRestored {
+	if isLoaded || isRestored || rg.allowsSourceAnywhere(tg) {
 		return nil
 	}
 

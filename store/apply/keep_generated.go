@@ -35,8 +35,7 @@ type automaticRecords struct {
 // keepGenerated copies the generated records that a load lacks from the previous content, if their
 // source remains. An automatic PTR record that the load contains becomes a record of its writer.
 func (ar *automaticRecords) keepGenerated(z *zoneState) error {
-	isReplacedByLoad := z.origin == contentLoaded && z.previous.wasCurrent && !z.isGone()
-	if ar.level < record.KeepGeneratedLevel || !isReplacedByLoad || z.writes.has(primaryRecords) {
+	if ar.level < record.KeepGeneratedLevel || !z.isReplacedByLoad() || z.writes.has(primaryRecords) {
 		return nil
 	}
 
@@ -104,6 +103,9 @@ func (k *generatedKeeper) keep(s rrsetRef, ownerships record.Claims) {
 	data = slices.DeleteFunc(data, func(d []byte) bool {
 		return record.HasRData(s.t, loaded, d) || k.classifier.ClassOf(name, s.t, ownerships.Of(s.t, d)) != record.ClassGenerated
 	})
+	if k.from.level >= loadLikeChangeLevel { // an op after the commit may have disabled some
+		data = record.WithoutRDataFold(s.t, data, k.from.attributes.disabledRecords(s))
+	}
 
 	if len(data) == 0 || !record.SurvivesReplacement(s.t, isLoaded) {
 		return

@@ -45,4 +45,6 @@ const (
 
 	viewSignaturesLevel = record.Level11 // content that one change restores and retains again keeps the signatures of its views
 	contentOriginLevel  = record.Level12 // diffs show which zones auto_zone has created, and which changes were loads
+	loadLikeChangeLevel = record.Level12 // a load keeps the addresses of an unresolved ALIAS, and enables no automatic PTR record
+	storedStatesLevel   = record.Level12 // the order of a load does not matter, and lenient ops accept what earlier levels stored
 )

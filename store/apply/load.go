@@ -253,6 +253,12 @@ func (lo *loadOps) commit(op *record.Op) error {
 	if err := lo.checkComplete(&load, soa, op.Count()); err != nil {
 		return err
 	}
+	isLenient := (op.Flags|load.loadInfo.Flags)&record.OpLenient != 0
+	if lo.level >= storedStatesLevel && !isLenient {
+		if err := lo.generator.checkLoadedNameServers(&load); err != nil {
+			return err
+		}
+	}
 	if soa, err = lo.unsignIfGenerating(&load, soa); err != nil {
 		return err
 	}
@@ -286,6 +292,7 @@ func (lo *loadOps) commit(op *record.Op) error {
 		previous: previousContent{serial: lastSerial},
 		serial:   serial,
 		origin:   contentLoaded,
+		lenient:  isLenient,
 		external: externalVersion{arrived: arrived, serialReplaced: serial != given.Serial},
 	}
 	lo.followPreviousContent(&next, tombstone)

@@ -40,6 +40,7 @@ type zoneState struct {
 
 	previous       previousContent // only if isNew
 	restoredSerial uint32          // only for contentRestored: the serial that the version had
+	lenient        bool            // only for contentLoaded: the load had record.OpLenient
 	loadID         record.LoadID   // only for contentLoading
 	loadInfo       codec.Load      // only for contentLoading; finish writes it back
 }
@@ -145,6 +146,11 @@ func (z *zoneState) isLoad() bool { return z.origin == contentLoading }
 
 // isNew reports whether this change has given the zone its content.
 func (z *zoneState) isNew() bool { return z.origin >= contentCreated }
+
+// isReplacedByLoad reports whether a load has replaced content that was served until this change.
+func (z *zoneState) isReplacedByLoad() bool {
+	return z.origin == contentLoaded && z.previous.wasCurrent && !z.isGone()
+}
 
 func (z *zoneState) isGone() bool { return z.fate != zoneCurrent }
 

@@ -1,0 +1,76 @@
+package apply
+
+import (
+	"bytes"
+
+	"github.com/eider-dns/eider/store/addresses"
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/scan"
+)
+
+// A name keeps its addresses until the target of its ALIAS is resolved. An ordinary change leaves
+// them in place. A load starts with empty content, so they are copied from the previous content.
+
+// keepUnresolved gives each unresolved ALIAS of a loaded zone the previous addresses of its name,
+// unless the load has brought some.
+func (rg *rrsetGenerator) keepUnresolved(z *zoneState) error {
+	if rg.level < loadLikeChangeLevel || !z.isReplacedByLoad() || !scan.HasSets(rg.tree.Root, layout.Maker, z.id) {
+		return nil
+	}
+
+	for key, set := range scan.SetsIn(rg.tree.Freeze(), layout.Maker, z.id) {
+		_, name, t, _ := layout.SplitSet(bytes.Clone(key))
+		switch t {
+		case record.TypeAlias:
+			if err := rg.keepAddresses(rrsetRef{z, name, t}, set); err != nil {
+				return err
+			}
+		case record.TypeView:
+			rg.keepAddressesInViews(rrsetRef{z, name, t}, set)
+		}
+	}
+	return nil
+}
+
+// isResolved reports whether the target of an ALIAS has been resolved for a view, or for all clients
+// if view is empty.
+func (rg *rrsetGenerator) isResolved(z *zoneState, view string, rdata []byte) bool {
+	_, known := addresses.Generate(rg.source(z, view, record.TypeAlias, rdata), rg.observations.observed)
+	return known
+}
+
+// keepAddresses is keepUnresolved for an ALIAS outside of views.
+func (rg *rrsetGenerator) keepAddresses(s rrsetRef, alias record.Set) error {
+	hasAddresses := names.SetIn(rg.tree.Root, s.z.id, s.name, record.TypeNoAddress) == nil
+	if hasAddresses || rg.isResolved(s.z, "", alias.First()) {
+		return nil
+	}
+
+	owner := s.ownerName()
+	for _, t := range addresses.Types {
+		if previous := names.SetIn(rg.tree.Root, s.z.previous.id, s.name, t); previous != nil {
+			rg.put(layout.AppendSet(nil, layout.RRset, s.z.id, s.name, t), appendUnsigned(nil, previous, owner, t))
+		}
+	}
+	return rg.ensureNameExists(s.z, owner, s.name, alias.TTL())
+}
+
+// keepAddressesInViews is keepUnresolved for the VIEW records of a name.
+func (rg *rrsetGenerator) keepAddressesInViews(s rrsetRef, views record.Set) {
+	for it := views.Data(); it.Next(); {
+		v, _ := record.SplitInView(it.RData())
+		if v.Type != record.TypeAlias || rg.isResolved(s.z, v.View, v.RData) {
+			continue
+		}
+
+		owner := s.ownerName()
+		for _, t := range addresses.Types {
+			if previous, ok := rg.tree.Get(keyInView(s.z.previous.id, s.name, v.View, t)); ok {
+				rg.put(keyInView(s.z.id, s.name, v.View, t), appendUnsigned(nil, previous, owner, t))
+			}
+		}
+		rg.generateInViews(s.z, owner, s.name)
+	}
+}
