@@ -3,8 +3,8 @@ package admin
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -97,70 +97,28 @@ func (s *changeOps) applyAsLoad(ctx context.Context, caller operator.Caller, c r
 		return res, err
 	}
 	previewed, err := preview.Preview.Propose(ctx, []record.Change{{By: c.By, Pre: c.Pre, Ops: c.Ops, Level: c.Level}})
-	if err != nil || previewed[0].Status == record.Refused {
-		return previewed[0], err
+	if err != nil {
+		return res, err
+	}
+	if previewed[0].Status == record.Refused {
+		return previewed[0], nil
 	}
 	if !canApplyAsLoad(&c, previewed[0]) {
 		return res, nil
 	}
 
-	apex := previewed[0].Zones[0].Zone
-	zone, _ := record.ZoneAt(view, apex)
-	content := draft.New(apex, draft.Bounds{})
-	generated := draft.GeneratedIn(view, apex)
-	sets := generated.Without(apex, preview.RRsets(apex))
-	if operator.FeatureLevel(view) >= record.KeepGeneratedLevel {
-		sets = generated.WithoutAutomaticPTRs(sets)
+	d, err := draft.OfChange(&c, previewed[0].Zones[0].Zone, operator.Complete(view), preview.View(), operator.FeatureLevel(view))
+	if err != nil {
+		return res, err
 	}
-
-	for set := range sets {
-		for _, data := range set.Data {
-			if err := content.Add(set.Owner, set.Type, set.TTL, data); err != nil {
-				return res, fmt.Errorf("content after the change: %w", err)
-			}
-		}
-	}
-
-	pre := append(c.Pre[:len(c.Pre):len(c.Pre)], record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: zone.Serial})
-	load := draft.Load{Flags: record.OpLenient, By: c.By, Pre: pre, ID: c.ID, Steps: true, More: annotationOps(view, apex, c.Ops)}
-	return load.Run(ctx, &attributingProposer{s.As(caller), &c}, content)
+	res, _, err = d.Commit(ctx, s.As(caller))
+	return withWarning(res, previewed[0].Reason), err
 }
 
-// attributingProposer gives the steps of a load the attribution of the change that the load replaces.
-type attributingProposer struct {
-	operator.Proposer
-	change *record.Change
-}
-
-func (p *attributingProposer) Propose(ctx context.Context, steps []record.Change) ([]record.Result, error) {
-	steps = slices.Clone(steps)
-	for i := range steps {
-		steps[i].Reason = p.change.Reason
-		steps[i].Undoes = p.change.Undoes
-		steps[i].Partly = p.change.Partly
-		steps[i].Details = p.change.Details
+// withWarning adds the warning about the ops of a change to the result of the load that replaced them.
+func withWarning(res record.Result, warning string) record.Result {
+	if res.Status == record.OK && !strings.Contains(res.Reason, warning) {
+		res.Reason = strings.TrimSuffix(warning+"; "+res.Reason, "; ")
 	}
-	return p.Proposer.Propose(ctx, steps)
-}
-
-// annotationOps returns the ops to apply after a load, which does not change comments and disabled
-// records. For each affected name, these are all ops in order, since they leave the loaded data
-// unchanged when applied again. Markers, restored attributes and the end of an unconfirmed change
-// are always included.
-func annotationOps(view operator.Reader, apex record.Name, ops []record.Op) (out []record.Op) {
-	annotated := make(map[record.Name]bool)
-	for _, op := range ops {
-		if op.Kind == record.OpNote || op.HasFlag(record.OpNoted) {
-			if comments := view.NoteOf(apex, op.Owner, op.Type); op.Kind == record.OpNote || !comments.Empty() {
-				annotated[op.Owner.Lower()] = true
-			}
-		}
-	}
-	for _, op := range ops {
-		always := op.Kind.Marker() || op.Kind == record.OpAttributes || history.EndsTrial(&op)
-		if always || (annotated[op.Owner.Lower()] && op.Kind != record.OpZoneReturn) {
-			out = append(out, op)
-		}
-	}
-	return out
+	return res
 }

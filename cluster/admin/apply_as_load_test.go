@@ -185,3 +185,20 @@ func TestApplyAsLoadEqualsDo(t *testing.T) {
 		}
 	}
 }
+
+func TestApplyAsLoadKeepsWarnings(t *testing.T) {
+	d := zonetest.NewProposer(t)
+	loadZone(t, d, "a.test", smallZone)
+	s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.View() }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+
+	add := record.AddOp("", record.MustName("pool.a.test."), record.TypePool, 3600, []byte("192.0.2.5"))
+	slowPool := record.Change{Ops: []record.Op{add}}
+	res, err := s.DoWhole(t.Context(), operator.Caller{}, slowPool, record.Result{Status: record.Refused, Cause: record.CauseSignatures})
+	if err != nil || res.Status != record.OK || !strings.Contains(res.Reason, "pool.a.test") {
+		t.Errorf("DoWhole = %+v, %v; want OK with a warning about the TTL", res, err)
+	}
+}

@@ -172,15 +172,13 @@ func propose(ctx context.Context, sender draft.Sender, updates []*update) {
 		if err != nil {
 			break
 		}
-		z, content, invalid := u.load()
+		d, invalid := u.wholeZone()
 		u.err = invalid
 		if invalid == nil {
-			z.Done = func(z *draft.Zone) error {
-				u.result = z.Result
-				u.err = z.Err
-				return nil
-			}
-			err = loader.Load(ctx, z, content.RRsets())
+			err = d.Load(ctx, &loader, func(res record.Result, err error) {
+				u.result = res
+				u.err = err
+			})
 		}
 	}
 	if err == nil {

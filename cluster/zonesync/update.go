@@ -201,23 +201,31 @@ func (u *update) adoptionChanges(adoptions []RRsetChange) (changes []record.Chan
 	return changes
 }
 
-// load returns the whole zone after the changes, including the records of others. It is bound to
-// the serial of the verified state, since it would discard any later change.
-func (u *update) load() (*draft.Zone, *draft.Content, error) {
-	apex := u.plan.Apex
-	z := &draft.Zone{
-		Apex:  apex,
+// wholeZone returns a draft of the zone after the changes. It is bound to the serial of the verified
+// state, since it would discard any later change.
+func (u *update) wholeZone() (*draft.Draft, error) {
+	content, err := u.contentAfter()
+	if err != nil {
+		return nil, err
+	}
+
+	pre := u.serialPrecondition()
+	if u.plan.Create {
+		pre = record.Precondition{Kind: record.PreZoneAbsent, Owner: u.plan.Apex}
+	}
+	adoptions, _ := u.adoptionsOfLoad()
+	return &draft.Draft{
+		Whole: content,
 		Flags: u.flags(),
 		By:    u.author(),
 		Steps: u.tooManySignatures,
-		Pre:   []record.Precondition{u.serialPrecondition()},
-	}
-	adoptions, _ := u.adoptionsOfLoad()
-	z.More = slices.Concat(adoptions, u.markers())
-	if u.plan.Create {
-		z.Pre = []record.Precondition{{Kind: record.PreZoneAbsent, Owner: apex}}
-	}
+		Pre:   []record.Precondition{pre},
+		More:  slices.Concat(adoptions, u.markers()),
+	}, nil
+}
 
+// contentAfter returns the records of the zone after the changes, including those of others.
+func (u *update) contentAfter() (*draft.Content, error) {
 	serial := u.zone.Serial
 	if u.plan.Create || u.needsFileSerial() {
 		serial = u.plan.Serial
@@ -233,7 +241,7 @@ func (u *update) load() (*draft.Zone, *draft.Content, error) {
 		names[name] = append(others, after)
 	}
 
-	content := draft.New(apex, draft.Bounds{})
+	content := draft.New(u.plan.Apex, draft.Bounds{})
 	for _, sets := range names {
 		for _, set := range sets {
 			for _, data := range set.Data {
@@ -244,10 +252,10 @@ func (u *update) load() (*draft.Zone, *draft.Content, error) {
 					data = record.WithSerial(data, serial)
 				}
 				if err := content.Add(set.Owner, set.Type, set.TTL, data); err != nil {
-					return nil, nil, err
+					return nil, err
 				}
 			}
 		}
 	}
-	return z, content, content.Check()
+	return content, nil
 }

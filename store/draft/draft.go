@@ -26,13 +26,15 @@ type Draft struct {
 	More   []record.Op      // further operations of the same change
 	By     string           // the author of the change (record.Change)
 	ID     record.RequestID // repeated requests with the same ID are applied once; zero: a new ID
+	Steps  bool             // see Zone.Steps
 
 	Signing func(how string) // see Load.Signing
 	// TooLarge is the reason for refusing a diff that does not fit into one change. If it is empty, the
 	// whole zone is loaded instead.
 	TooLarge string
 
-	apex record.Name // apex of Source
+	apex     record.Name    // apex of Source
+	original *record.Change // the argument of OfChange; may be nil
 }
 
 // Of returns a draft that replaces the current content of a zone, at the given serial, with next.
@@ -52,7 +54,7 @@ func Of(current iter.Seq[record.RRset], serial uint32, generated Generated, next
 // loads the whole zone, which secondaries must then transfer completely; whole reports this. A
 // refusal is returned as a result, not an error.
 func (d *Draft) Commit(ctx context.Context, p Proposer) (res record.Result, whole bool, err error) {
-	steps := (&record.Change{Ops: d.More}).TooLarge(record.MaxEntry) // even a small zone would not fit next to them
+	load := *d
 	if d.Diff != nil {
 		change, ok := d.Diff.Change(d.Pre, d.More...)
 		change.By = d.By
@@ -67,20 +69,14 @@ func (d *Draft) Commit(ctx context.Context, p Proposer) (res record.Result, whol
 			if err != nil || !res.TooLarge() {
 				return res, false, err
 			}
-			steps = true
+			load.Steps = true
 		}
 	}
 
 	if d.TooLarge != "" {
 		return record.Result{Status: record.Refused, Cause: record.CauseRule, Reason: d.TooLarge}, false, nil
 	}
-	if d.Source != nil {
-		res, err = d.loadSource(ctx, p, steps)
-		return res, true, err
-	}
-
-	load := Load{Flags: d.Flags, By: d.By, Pre: d.Pre, More: d.More, ID: d.ID, Steps: steps, Signing: d.Signing}
-	res, err = load.Run(ctx, p, d.Whole)
+	res, err = load.loadAlone(ctx, p)
 	return res, true, err
 }
 

@@ -26,15 +26,8 @@ type Load struct {
 // Run loads c. A refusal is returned as a result, not an error. After an error, an invisible open
 // load may remain, which the store eventually discards.
 func (l Load) Run(ctx context.Context, p Proposer, c *Content) (record.Result, error) {
-	if err := c.Check(); err != nil {
-		return record.Result{}, err
-	}
-	z := &Zone{Apex: c.apex, Flags: l.Flags, By: l.By, Pre: l.Pre, More: l.More, ID: l.ID, Steps: l.Steps}
-	loader := Loader{Sender: Sender{Proposer: p, Patience: DefaultTimeout, Signing: l.Signing}}
-	if err := loader.Load(ctx, z, c.RRsets()); err == nil {
-		_ = loader.Flush(ctx) // the same error is in z.Err
-	}
-	return z.Result, z.Err
+	d := Draft{Whole: c, Flags: l.Flags, By: l.By, Pre: l.Pre, More: l.More, ID: l.ID, Steps: l.Steps, Signing: l.Signing}
+	return d.loadAlone(ctx, p)
 }
 
 // Load loads a zone from RRsets in canonical order: by Add if they fit in one change, otherwise by

@@ -41,7 +41,8 @@ type Zone struct {
 	// the order they were added. An error stops the Loader.
 	Done func(z *Zone) error
 
-	load *zoneLoad
+	load     *zoneLoad
+	original *record.Change // provides the attribution and the level of the final change; may be nil
 }
 
 // finish records the outcome of a zone that was proposed at start, and calls Done.
@@ -281,7 +282,15 @@ func (z *Zone) recordFlags() uint8 { return z.Flags&^record.OpIfAbsent | record.
 
 // commitChange returns the final change of a load.
 func (z *Zone) commitChange(load record.LoadID, records int) record.Change {
-	c := record.Change{ID: z.ID, By: z.By, Pre: z.Pre}
+	var c record.Change
+	if z.original != nil {
+		c = *z.original
+	}
+	c.ID = z.ID
+	c.By = z.By
+	c.Pre = z.Pre
+	c.Each = false // a load is atomic
+
 	if c.ID == (record.RequestID{}) {
 		c.ID = newID()
 	}

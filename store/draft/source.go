@@ -1,7 +1,6 @@
 package draft
 
 import (
-	"context"
 	"errors"
 	"iter"
 
@@ -76,14 +75,4 @@ func (s Source) rrsets(apex record.Name, failed *error) iter.Seq[record.RRset] {
 			*failed = err
 		}
 	}
-}
-
-// loadSource replaces the content of the zone with the records of the Source.
-func (d *Draft) loadSource(ctx context.Context, p Proposer, steps bool) (record.Result, error) {
-	z := &Zone{Apex: d.apex, Flags: d.Flags, By: d.By, Pre: d.Pre, More: d.More, ID: d.ID, Steps: steps}
-	loader := Loader{Sender: Sender{Proposer: p, Patience: DefaultTimeout, Signing: d.Signing}}
-	_ = loader.InParts(ctx, []*Zone{z}, func(add Adder) error { // the same error is in z.Err
-		return d.Source(func(r Record) error { return add(z, r) })
-	})
-	return z.Result, z.Err
 }

@@ -1,0 +1,192 @@
+package draft
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// A change that is too large becomes a load. The content of a load has only served records, so
+// everything else belongs to its last change: preconditions, attribution, markers, and ops on
+// attributes. The state machine adds what follows from the previous version: records that stay keep
+// their attributes, new ones get the owner of the writer, and generated ones follow their source.
+//
+// For example, a change adds 5000 records, and adds a leased record again to make it permanent. The
+// content has all 5001, but cannot express the end of the lease. That op follows the commit.
+
+// Load passes the draft to a loader as a whole zone, whatever the size of its difference. It calls
+// done with the outcome, at the latest when the loader is flushed. An error means that the cluster
+// does not accept changes; done may not be called then.
+func (d *Draft) Load(ctx context.Context, loader *Loader, done func(record.Result, error)) error {
+	z := &Zone{Apex: d.apex, Flags: d.Flags, By: d.By, Pre: d.Pre, More: d.More, ID: d.ID, original: d.original}
+	z.Steps = d.Steps || (&record.Change{Ops: d.More}).TooLarge(record.MaxEntry) // even a small zone would not fit next to them
+	z.Done = func(z *Zone) error {
+		done(z.Result, z.Err)
+		return nil
+	}
+
+	if d.Source != nil {
+		return loader.InParts(ctx, []*Zone{z}, func(add Adder) error {
+			return d.Source(func(r Record) error { return add(z, r) })
+		})
+	}
+
+	if err := d.Whole.Check(); err != nil {
+		z.Err = err
+		return z.Done(z)
+	}
+	z.Apex = d.Whole.apex
+	return loader.Load(ctx, z, d.Whole.RRsets())
+}
+
+// loadAlone is Load with a loader of its own.
+func (d *Draft) loadAlone(ctx context.Context, p Proposer) (res record.Result, err error) {
+	loader := Loader{Sender: Sender{Proposer: p, Patience: DefaultTimeout, Signing: d.Signing}}
+	done := func(result record.Result, failure error) {
+		res = result
+		err = failure
+	}
+	if d.Load(ctx, &loader, done) == nil {
+		_ = loader.Flush(ctx) // done gets the same error
+	}
+	return res, err
+}
+
+// attributeView is a View with the attributes of records.
+type attributeView interface {
+	View
+	ownershipView
+	NoteOf(apex, name record.Name, t record.Type) record.Note
+}
+
+// OfChange returns a draft whose load has the effect of a change. before and after are the states
+// around a preview that has accepted it, in a cluster at that feature level. The change must alter
+// the served records of no other zone than apex, and its writer may have only an ID.
+func OfChange(c *record.Change, apex record.Name, before, after attributeView, level uint16) (*Draft, error) {
+	v := conversion{change: c, apex: apex, before: before, after: after}
+	v.previous, _ = record.ZoneAt(before, apex)
+	v.next, _ = record.ZoneAt(after, apex)
+
+	content := New(apex, Bounds{})
+	err := EachRecord(v.rrsets(level), func(r Record) error { return content.Add(r.Owner, r.Type, r.TTL, r.Data) })
+	if err != nil {
+		return nil, fmt.Errorf("content after the change: %w", err)
+	}
+
+	return &Draft{
+		Whole:    content,
+		Flags:    record.OpLenient, // the preview has checked the ops, and other records must stay as they are
+		Pre:      append(slices.Clip(c.Pre), record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: v.previous.Serial}),
+		More:     v.remainingOps(),
+		By:       c.By,
+		ID:       c.ID,
+		Steps:    true,
+		original: c,
+	}, nil
+}
+
+// conversion is the state of OfChange.
+type conversion struct {
+	change         *record.Change
+	apex           record.Name
+	before, after  attributeView
+	previous, next record.Zone // in before and after
+}
+
+// rrsets returns the content to load.
+func (v *conversion) rrsets(level uint16) iter.Seq[record.RRset] {
+	generated := GeneratedIn(v.after, v.apex)
+	sets := generated.Without(v.apex, v.after.RRsets(v.next.ID, ""))
+	if level < record.KeepGeneratedLevel {
+		return sets
+	}
+
+	generated.Records = stillGenerated{before: ClassesIn(v.before, v.apex), after: generated.Records}
+	return generated.WithoutAutomaticPTRs(sets)
+}
+
+// stillGenerated identifies the generated records that a change neither restores nor takes over.
+type stillGenerated struct{ before, after GeneratedRecords }
+
+// GeneratedOf implements GeneratedRecords.
+func (g stillGenerated) GeneratedOf(set *record.RRset) [][]byte {
+	return g.after.GeneratedOf(&record.RRset{Owner: set.Owner, Type: set.Type, Data: g.before.GeneratedOf(set)})
+}
+
+// remainingOps returns the ops that follow the commit of the load. An op is omitted only if the
+// content expresses it.
+func (v *conversion) remainingOps() []record.Op {
+	annotated := v.annotatedNames()
+	statesOwners := v.change.Marked(record.OpRestoring)
+	compared := map[rrsetID]bool{}
+
+	var ownerships, repeated []record.Op
+	for _, op := range v.change.Ops {
+		id := rrsetID{op.Owner.Lower(), op.Type}
+		switch {
+		case op.Kind == record.OpZoneReturn:
+		case !op.Kind.ChangesRecords() || !v.isInZone(&op) || annotated[id.name]:
+			repeated = append(repeated, op)
+		case op.WritesRecords() && !statesOwners && !compared[id]:
+			compared[id] = true
+			ownerships = append(ownerships, v.ownershipOps(&op)...)
+		}
+	}
+	return append(ownerships, repeated...) // markers must be last
+}
+
+// annotatedNames returns the names at which the change affects comments or disabled records. All of
+// their ops are repeated in order, which leaves the loaded records as they are.
+func (v *conversion) annotatedNames() map[record.Name]bool {
+	names := map[record.Name]bool{}
+	for _, op := range v.change.Ops {
+		if op.Kind != record.OpNote && !op.HasFlag(record.OpNoted) {
+			continue
+		}
+		if note := v.before.NoteOf(v.apex, op.Owner, op.Type); op.Kind == record.OpNote || !note.Empty() {
+			names[op.Owner.Lower()] = true
+		}
+	}
+	return names
+}
+
+// isInZone reports whether an op on records addresses the loaded zone.
+func (v *conversion) isInZone(op *record.Op) bool {
+	if op.Zone != "" {
+		return op.Zone.Equal(v.apex)
+	}
+	zone, ok := record.ZoneFor(v.before, op.Owner, op.Type)
+	return ok && zone.Apex.Equal(v.apex)
+}
+
+// ownershipOps returns the ops for those records in the RRset of op that stay, but get an owner or
+// become permanent.
+func (v *conversion) ownershipOps(op *record.Op) (ops []record.Op) {
+	was := v.before.ClaimsOf(v.apex, op.Owner, op.Type)
+	is := v.after.ClaimsOf(v.apex, op.Owner, op.Type)
+	if len(was)+len(is) == 0 {
+		return nil
+	}
+
+	previous := RRsetIn(v.before, v.previous.ID, op.Owner, op.Type)
+	next := RRsetIn(v.after, v.next.ID, op.Owner, op.Type)
+	var permanent [][]byte
+	for _, data := range next.Data {
+		ownership := is.Of(op.Type, data)
+		switch {
+		case !record.HasRData(op.Type, previous.Data, data) || ownership.SameTerms(was.Of(op.Type, data)):
+		case ownership.Expires == 0:
+			permanent = append(permanent, data)
+		default:
+			ops = append(ops, record.SetClaim(op.Zone, op.Owner, op.Type, ownership))
+		}
+	}
+
+	if len(permanent) > 0 {
+		ops = append(ops, record.AddOp(op.Zone, op.Owner, op.Type, next.TTL, permanent...).WithFlags(record.OpKeepTTL|record.OpLenient))
+	}
+	return ops
+}

@@ -1,0 +1,94 @@
+package draft_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+var reverseApex = record.MustName("2.0.192.in-addr.arpa")
+
+const (
+	leasedRecord = "leased.zone.test. 60 A 192.0.2.5"
+	automaticPTR = "5.2.0.192.in-addr.arpa. 60 PTR leased.zone.test."
+)
+
+// storeWithAttributes returns a store with an unowned, a leased and an automatic record.
+func storeWithAttributes(t *testing.T) *storetest.Store {
+	t.Helper()
+	s := storetest.New(t)
+	zone := fmt.Sprintf(head, 1)
+	s.LoadText(zone+"plain.zone.test. 60 A 192.0.2.4\n", strings.ReplaceAll(zone, "zone.test.", reverseApex.String()))
+	s.Must(record.SetZoneSettingOp(reverseApex, record.ZoneReverse, []byte(record.ReverseAuto)))
+	s.Must(storetest.Op(t, record.OpAdd, leasedRecord), record.Writer{Lease: 3600}.Op())
+	s.Must(storetest.Op(t, record.OpAdd, automaticPTR), record.Writer{ID: record.OwnerReverse}.Op())
+	return s
+}
+
+// withAttributes returns the records and attributes of the zones of storeWithAttributes.
+func withAttributes(v *store.View) string {
+	var b strings.Builder
+	for _, name := range []record.Name{apex, reverseApex} {
+		zone, _ := record.ZoneAt(v, name)
+		b.WriteString(dump(v.RRsets(zone.ID, "")))
+		for set := range v.RRsets(zone.ID, "") {
+			for _, c := range v.ClaimsOf(name, set.Owner, set.Type) {
+				fmt.Fprintf(&b, "%v %x: owner %q, leased %v\n", set.Owner, c.RData, c.Owner, c.Expires != 0)
+			}
+		}
+		for set := range v.Notes(name, "") {
+			fmt.Fprintf(&b, "%v: disabled %x\n", set.Owner, set.Note.Disabled)
+		}
+	}
+	return b.String()
+}
+
+func TestLoadHasTheEffectOfItsChange(t *testing.T) {
+	git := record.Writer{ID: "git"}.Op()
+	removal := storetest.Op(t, record.OpRemove, automaticPTR)
+	disable, err := record.NoteOp(reverseApex, removal.Owner, record.TypePTR, 60, nil, removal.Data)
+	must(t, err)
+
+	for _, tt := range []struct {
+		name string
+		zone record.Name
+		ops  []record.Op
+	}{
+		{"a lease ends", apex, storetest.Add(t, leasedRecord)},
+		{"a lease in another zone ends", reverseApex, storetest.Add(t, leasedRecord)},
+		{"a record gets an owner", apex, append(storetest.Add(t, "plain.zone.test. 60 A 192.0.2.4"), git)},
+		{"a leased record gets an owner", apex, []record.Op{storetest.Op(t, record.OpReplaceRRset, leasedRecord), git}},
+		{"an automatic PTR record stays", reverseApex, nil},
+		{"an automatic PTR record becomes manual", reverseApex, storetest.Add(t, automaticPTR)},
+		{"an automatic PTR record is disabled", reverseApex, []record.Op{removal, disable}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			change := record.Change{Ops: slices.Concat(storetest.Add(t, "new."+tt.zone.String()+" 60 TXT x"), tt.ops)}
+			direct := storeWithAttributes(t)
+			direct.Must(change.Ops...)
+			after := direct.View()
+			defer after.Close()
+
+			loaded := storeWithAttributes(t)
+			before := loaded.View()
+			defer before.Close()
+			d, err := draft.OfChange(&change, tt.zone, before, after, record.LatestLevel())
+			must(t, err)
+			if res, whole, err := d.Commit(t.Context(), proposer{loaded}); err != nil || !whole || res.Status != record.OK {
+				t.Fatalf("Commit = %+v, %v, %v; want a successful load", res, whole, err)
+			}
+
+			v := loaded.View()
+			defer v.Close()
+			if got, want := withAttributes(v), withAttributes(after); got != want {
+				t.Errorf("the load results in\n%swant\n%s", got, want)
+			}
+		})
+	}
+}
