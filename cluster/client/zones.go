@@ -131,13 +131,29 @@ func (c *Client) ZoneWithFindings(ctx context.Context, apex record.Name) (ZoneDe
 // GeneratedRecords returns which kinds of records of a zone the cluster generates.
 func (c *Client) GeneratedRecords(ctx context.Context, apex record.Name) (generated draft.Generated, err error) {
 	z, err := c.Zone(ctx, apex)
-	for _, s := range z.Settings {
-		generated.Digest = generated.Digest || (s.Set && s.Key == "zonemd")
-		generated.Signatures = generated.Signatures || (s.Set && s.Key == "dnssec")
-		generated.Reverse = generated.Reverse || (s.Set && s.Key == "reverse")
-		generated.Catalog = generated.Catalog || (s.Key == "catalog" && s.Value == record.CatalogProducer)
+	if err != nil {
+		return generated, err
 	}
-	return generated, err
+
+	classes := record.NewClassifier(reportedSettings{list: z.Settings}, apex)
+	return draft.Generated{Digest: classes.Digest, Signatures: classes.Signed, Catalog: classes.Catalog, Reverse: classes.Reverse}, nil
+}
+
+// reportedSettings provides the settings that a node has reported for one zone to
+// record.NewClassifier. The values that it compares are reported as they are stored.
+type reportedSettings struct {
+	record.Zones // nil: only the classes of single records depend on other zones
+
+	list []zoneconfig.ZoneSettingInfo
+}
+
+func (r reportedSettings) ZoneSetting(_ record.Name, number record.ZoneSetting) []byte {
+	for _, s := range r.list {
+		if s.Set && s.HasNumber(number) {
+			return []byte(s.Value)
+		}
+	}
+	return nil
 }
 
 // GeneratedContent is like GeneratedRecords, and also identifies the generated PTR and DS records

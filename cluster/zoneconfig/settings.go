@@ -241,6 +241,12 @@ type ZoneSettingInfo struct {
 	Help  string `json:"help,omitempty"`
 }
 
+// HasNumber reports whether the setting is stored under a number.
+func (info ZoneSettingInfo) HasNumber(number record.ZoneSetting) bool {
+	s, err := findZoneSetting(info.Key)
+	return err == nil && s.number == number
+}
+
 // Settings returns all settings of a zone with their descriptions.
 func Settings(view operator.Reader, zone record.Zone) []ZoneSettingInfo {
 	list := make([]ZoneSettingInfo, len(zoneSettings))
