@@ -3,6 +3,7 @@ package powerdns
 import (
 	"bytes"
 	"maps"
+	"net/netip"
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
@@ -47,6 +48,9 @@ func (e *variantEdit) patch(sets []rrset) (ops []record.Op, err error) {
 		for i := range requested[key] {
 			wanted = applyOp(wanted, &requested[key][i])
 		}
+		if err := checkDeletedAddresses(wanted, requested[key]); err != nil {
+			return nil, err
+		}
 
 		before := len(ops)
 		if ops, err = e.appendOps(ops, n, wanted); err != nil {
@@ -59,6 +63,35 @@ func (e *variantEdit) patch(sets []rrset) (ops []record.Op, err error) {
 		}
 	}
 	return ops, nil
+}
+
+// checkDeletedAddresses refuses the deletion of an address RRset if a POOL or an ALIAS among the wanted
+// RRsets of the name would supply such addresses anyway, unless the request itself sets that record.
+func checkDeletedAddresses(wanted []record.RRset, requested []record.Op) error {
+	at := slices.IndexFunc(wanted, func(s record.RRset) bool { return s.Type.IsAddressSource() })
+	if at < 0 || namesType(requested, wanted[at].Type) {
+		return nil
+	}
+
+	source := &wanted[at]
+	for _, op := range requested {
+		remains := slices.ContainsFunc(wanted, func(s record.RRset) bool { return s.Type == op.Type })
+		if op.Type.Address() && !remains && mayGenerate(source, op.Type) {
+			return endpoint.Invalidf("RRset %s IN %s: clients of the view would still get the addresses of the %s record; "+
+				"in the same request, delete that record to hide them, or send it again to serve them", op.Owner, op.Type, source.Type)
+		}
+	}
+	return nil
+}
+
+// mayGenerate reports whether a POOL or an ALIAS can generate addresses of the type t.
+func mayGenerate(source *record.RRset, t record.Type) bool {
+	if source.Type != record.TypePool {
+		return true
+	}
+
+	pool, _ := record.ParsePool(string(source.Data[0])) // the state machine has accepted it
+	return slices.ContainsFunc(slices.Concat(pool.Groups...), func(a netip.Addr) bool { return a.Is4() == (t == record.TypeA) })
 }
 
 // typesInView returns the types of the VIEW records that belong to the view.

@@ -11,6 +11,7 @@ import (
 
 func TestVariantEditChangesOnlyItsView(t *testing.T) {
 	const text = `a 60 TXT "t"`
+	const pool = "a 60 POOL 192.0.2.5"
 	patch := (*variantEdit).patch
 	replace := (*variantEdit).replace
 	for _, tt := range []struct {
@@ -26,6 +27,9 @@ func TestVariantEditChangesOnlyItsView(t *testing.T) {
 		{"a hidden type", one + "; " + text, patch, "DELETE a - A", text, ""},
 		{"a replacement hides other names", "b 60 TXT t", replace, "REPLACE " + one, one, ""},
 		{"a lease is not copied", one + "; " + text + " +lease", patch, "DELETE a - A", "", "permanent copy"},
+		{"the addresses of a pool are not deleted", pool, patch, "DELETE a - A", "", "would still get"},
+		{"an override does not uncover a pool", pool + "; a@office 60 A 192.0.2.1", patch, "DELETE a - A", "", "would still get"},
+		{"a pool is hidden with its addresses", pool, patch, "DELETE a - A; DELETE a - POOL", "", ""},
 		{"comments", one, patch, "REPLACE a - A #x", "", "cannot have comments"},
 		{"another SOA", "", patch, "REPLACE @ 60 SOA a. b. 1 2 3 4 5", "", "the same in all views"},
 	} {
