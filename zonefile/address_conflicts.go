@@ -42,14 +42,16 @@ func (s *addressSource) mayHaveGenerated(address *RR) bool {
 	return slices.Contains(slices.Concat(pool.Groups...), addr)
 }
 
-// check reads a file again and rejects addresses next to a POOL or an ALIAS. In lenient mode, and
-// for a source after ;$ that a user may have edited, it only warns about them.
+// check reads a file again and rejects addresses next to a POOL or an ALIAS. If the options say
+// so, and for a source after ;$ that a user may have edited, it only warns about them.
 func (s addressSources) check(path string, o Options) error {
 	if o.Content == nil {
 		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 			return nil // a pipe cannot be read twice
 		}
 	}
+
+	onlyWarns := o.Lenient || o.Part || o.WarnLostAddresses
 
 	// The first pass has already reported all other warnings and errors.
 	warn := o.Warn
@@ -66,7 +68,7 @@ func (s addressSources) check(path string, o Options) error {
 		}
 
 		e := &Error{File: rr.File, Line: rr.Line, Column: rr.Column, What: source.conflictWith(&rr)}
-		isWarning := o.Lenient || source.isCommented
+		isWarning := onlyWarns || source.isCommented
 		switch {
 		case !isWarning && (onError == nil || !onError(e)):
 			return e

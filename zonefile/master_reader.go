@@ -224,9 +224,10 @@ func (r *masterReader) parseRR(src *source, tokens []token, indented bool) error
 
 	if r.opts.Part {
 		rr.HasTTL = r.hasFileTTL || r.hasLastTTL
-		rr.Data = r.cloneRData(data)
-		r.sum.Records++
-		return r.emit(rr)
+		if rr.HasTTL && rr.Type != record.TypeView {
+			r.checkTTL(src, &rr)
+		}
+		return r.emitRecord(src, &rr, data)
 	}
 	return r.emitInZone(src, &rr, h.typ, data)
 }
@@ -294,13 +295,24 @@ func (r *masterReader) emitInZone(src *source, rr *RR, writtenType record.Type, 
 		r.origin = r.owner
 	}
 
-	if ttl := r.ttls.ttl(rr); ttl != rr.TTL {
+	rr.TTL = r.checkTTL(src, rr)
+	return r.emitRecord(src, rr, data)
+}
+
+// checkTTL returns the TTL of the RRset of a record, and warns if the record has another.
+func (r *masterReader) checkTTL(src *source, rr *RR) uint32 {
+	ttl := r.ttls.ttl(rr)
+	if ttl != rr.TTL {
+		at := token{line: rr.Line, column: rr.Column}
 		r.warn(src, at, "the %s records of %s have different TTLs, %d here and %d before; "+
 			"the first TTL applies to the whole RRset (RFC 2181 section 5.2)",
 			TypeString(rr.Type), rr.Owner, rr.TTL, ttl)
-		rr.TTL = ttl
 	}
+	return ttl
+}
 
+// emitRecord emits a record with a copy of data as its rdata.
+func (r *masterReader) emitRecord(src *source, rr *RR, data []byte) error {
 	rr.Data = r.cloneRData(data)
 	if rr.Type.IsAddressSource() {
 		r.sum.sources.add(rr, src.scanner.hasLocalPrefix)

@@ -111,6 +111,8 @@ type Options struct {
 	WholeTexts bool // a comment that probably cuts off a text is an error instead of a warning
 	Cloudflare bool // the file is an export of Cloudflare: the TTL 1 becomes 300, and a CNAME at the apex an ALIAS
 
+	WarnLostAddresses bool // an address next to a POOL or an ALIAS is a warning instead of an error, as it is with Part
+
 	path           string            // base of relative includes; if empty, Dir is used
 	skipCNAMECheck bool              // the caller checks for CNAME and other data
 	onError        func(*Error) bool // called for each error within a record; returns true to continue; may be nil

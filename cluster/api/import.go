@@ -6,6 +6,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"os"
 	"slices"
 	"time"
 
@@ -22,8 +23,8 @@ import (
 const (
 	// maxImportSize is the maximum size of an imported zone file in bytes.
 	maxImportSize = 64 << 20
-	// maxCheckedImport is the maximum size in bytes of a file that is held in memory and fully checked.
-	maxCheckedImport = 8 << 20
+	// maxImportInMemory is the size in bytes above which an imported file is copied to a temporary file.
+	maxImportInMemory = 8 << 20
 )
 
 var importParameters = append([]endpoint.Parameter{
@@ -160,15 +161,10 @@ func applyImport(c *endpoint.Call, file *importFile, serial uint32, hasSerial bo
 	}
 	defer view.Close()
 
-	change, err := file.change(view)
+	options, _ := c.ChangeOptions() // postImport has reported the error
+	change, err := file.change(view, options)
 	if err != nil {
 		return err
-	}
-	options, _ := c.ChangeOptions() // postImport has reported the error
-	if file.merge && (options.Owner != "" || options.Expires != 0) {
-		if err := file.addOnlyItsRecords(change, options); err != nil {
-			return err
-		}
 	}
 
 	if hasSerial {
@@ -221,23 +217,34 @@ func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, w
 	return c.WriteJSON(http.StatusOK, response)
 }
 
-// importBody parses the zone file into file: with read if it is small and not merged, or else with readSorted.
+// importBody receives the zone file, and parses it into file. The reader needs several passes, so a
+// large body is copied to a temporary file.
 func importBody(c *endpoint.Call, file *importFile) error {
 	const expected, alternative = "a zone file", "load the zone with `eider zone load`"
 	body := c.NewBodyStream()
-	text, err := io.ReadAll(io.LimitReader(body, maxCheckedImport+1))
+	text, err := io.ReadAll(io.LimitReader(body, maxImportInMemory+1))
 	if err != nil || len(text) == 0 {
 		return c.BodyError(err, expected, alternative)
 	}
-
-	file.text = text
-	if !file.merge && len(text) <= maxCheckedImport {
-		return file.read()
+	if len(text) <= maxImportInMemory {
+		return file.read(c, bytes.NewReader(text))
 	}
 
-	err = file.readSorted(io.MultiReader(bytes.NewReader(text), body))
+	temporary, err := os.CreateTemp("", "eider-import-")
+	if err != nil {
+		return err
+	}
+	if err := os.Remove(temporary.Name()); err != nil { // Windows cannot remove an open file
+		defer os.Remove(temporary.Name())
+	}
+	defer temporary.Close()
+
+	_, err = io.Copy(temporary, io.MultiReader(bytes.NewReader(text), body))
 	if body.Err != nil {
 		return c.BodyError(body.Err, expected, alternative)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return file.read(c, temporary)
 }

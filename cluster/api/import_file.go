@@ -1,27 +1,26 @@
 package api
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"net/netip"
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 	"github.com/eider-dns/eider/zonefile/sorted"
 )
 
-// importFile is a zone file that is being imported. Either read fills content, or readSorted fills records.
-// After that, change may be called once for each attempt. The caller must call close at the end.
+// importFile is a zone file that is being imported. After read, change may be called once for each
+// attempt. The caller must call close at the end.
 type importFile struct {
 	apex    record.Name
-	text    []byte
 	merge   bool // add the records to an existing zone
 	create  bool // fail if the zone exists
 	lenient bool // accept invalid record data with a warning
@@ -34,117 +33,98 @@ type importFile struct {
 
 	serverAddrs map[record.Name][]netip.Addr // of these servers, if the file has them after the NS records
 
-	content  *draft.Content
-	records  *sorted.Records // used instead of content if merge is set or the file is too large
+	records  sorted.Records
+	count    int // number of records
+	size     int // of their names and data, in bytes
+	hasSOA   bool
 	warnings []importWarning
 
 	// A dump marks the PTR records that the cluster has generated as "automatic".
-	automatic      draft.RecordSet // the automatic ones among f.records; f.content marks its own
+	automatic      draft.RecordSet // the automatic ones among f.records
 	firstAutomatic int             // line of the first automatic record in the file; 0: none
 	skipsAutomatic bool            // the cluster maintains the PTR records of the zone
 }
 
-func (f *importFile) options() zonefile.Options {
-	return zonefile.Options{
-		Form:       zonefile.RFC1035,
-		Origin:     f.apex,
-		DefaultTTL: zoneconfig.DefaultTTL,
-		Lenient:    f.lenient,
-		Part:       f.merge,
-		WholeTexts: !f.lenient,
-		Cloudflare: f.cloudflare,
-	}
-}
-
-// read parses f.text into f.content, and reports all errors at once.
-func (f *importFile) read() error {
-	f.content = draft.New(f.apex, draft.Bounds{})
-	f.warnings = []importWarning{}
-
-	o := f.options()
-	o.Warn = f.addWarning
-	err := f.readRecords(bytes.NewReader(f.text), o, func(rr zonefile.RR) error {
-		if rr.IsAutomatic() {
-			f.content.MarkAutomatic(rr.Owner, rr.Data)
-			f.firstAutomatic = cmp.Or(f.firstAutomatic, rr.Line)
-		}
-		if err := f.content.Add(rr.Owner, rr.Type, rr.TTL, rr.Data); err != nil {
-			return &zonefile.Error{Line: rr.Line, Column: rr.Column, What: err.Error(), Err: err}
-		}
-		return nil
-	})
-	if err == nil {
-		err = f.content.Check()
+// read parses the file into f.records.
+func (f *importFile) read(c *endpoint.Call, content io.ReaderAt) error {
+	src := zoneload.UploadSource("", f.apex, content)
+	reader := &zoneload.Reader{
+		Lenient:            f.lenient,
+		Part:               f.merge,
+		WholeTexts:         !f.lenient,
+		Cloudflare:         f.cloudflare,
+		WarnLostAddresses:  true,
+		AcceptsWrongDigest: func() bool { return generatesDigest(c, f.apex) },
+		Warn:               f.addWarning,
+		Check:              true,
 	}
 
-	// The errors are reported from a check of the whole file. Its other findings replace the warnings
-	// from above.
-	var problems endpoint.Problems
-	o = f.options()
-	o.Content = bytes.NewReader(f.text)
-	if report, checkErr := zonefile.Check("", o); checkErr == nil {
-		f.warnings = f.warnings[:0]
-		for _, finding := range report.Findings {
-			if finding.Fatal && err != nil {
-				problems.Add(endpoint.Problem{Line: finding.Line, Column: finding.Column}, errors.New(finding.What))
-			} else {
-				f.warnings = append(f.warnings, fileWarning(finding.Line, finding.Column, finding.What).withCode(finding.Code))
-			}
-		}
+	err := f.readRecords(reader, src, f.add)
+	if err == nil && len(f.servers) == 0 && !f.merge {
+		err = &zonefile.Error{What: fmt.Sprintf("zone %s has no NS record at its apex", f.apex)}
 	}
-
-	if err != nil && len(problems) == 0 {
-		return endpoint.Invalidf("%v", err)
-	}
-	return problems.Err()
-}
-
-// readSorted reads a file to merge or a large zone file, and sorts its records. Those of a large
-// file are stored in a temporary file.
-func (f *importFile) readSorted(body io.Reader) error {
-	f.records = new(sorted.Records)
-	f.warnings = []importWarning{}
-	f.text = nil
-	o := f.options()
-	o.Warn = f.addWarning
-
-	hasSOA := false
-	count := 0
-	size := 0
-	err := f.readRecords(body, o, func(rr zonefile.RR) error {
-		if f.merge {
-			if err := draft.CheckRecord(f.apex, rr.Owner, rr.Type, rr.Data); err != nil {
-				return &zonefile.Error{Line: rr.Line, Column: rr.Column, What: err.Error(), Err: err}
-			}
-			if rr.Type == record.TypeSOA && hasSOA {
-				return &zonefile.Error{Line: rr.Line, Column: rr.Column, What: "the file has two SOA records"}
-			}
-			hasSOA = hasSOA || rr.Type == record.TypeSOA
-		}
-
-		if rr.IsAutomatic() {
-			f.automatic.Add(rr.Owner, rr.Type, rr.Data)
-			f.firstAutomatic = cmp.Or(f.firstAutomatic, rr.Line)
-		}
-
-		count++
-		size += len(rr.Owner) + len(rr.Data)
-		if count > draft.MaxRecords || size > draft.MaxOctets {
-			return endpoint.Invalidf("the zone has more than %d records or %d bytes of names and data", draft.MaxRecords, draft.MaxOctets)
-		}
-		return f.records.Add(rr)
-	})
-
-	var syntaxError *zonefile.Error
-	switch {
-	case errors.As(err, &syntaxError):
-		return endpoint.Invalidf("%v", err)
-	case err != nil:
-		return err
-	case len(f.servers) == 0 && !f.merge:
-		return endpoint.Invalidf("zone %s has no NS record at its apex", f.apex)
+	if err != nil {
+		return importError(err, reader, src)
 	}
 	return f.records.Sort()
+}
+
+// generatesDigest reports whether the cluster replaces the ZONEMD record of a file by its own.
+func generatesDigest(c *endpoint.Call, apex record.Name) bool {
+	view, err := c.OpenView()
+	if err != nil {
+		return false
+	}
+	defer view.Close()
+	return draft.GeneratedIn(view, apex).Digest
+}
+
+// importError returns the response to an error of reading a file. It lists all invalid records.
+func importError(err error, reader *zoneload.Reader, src zoneload.Source) error {
+	if errors.Is(err, errImportStorage) {
+		return err
+	}
+
+	var problems endpoint.Problems
+	var inText *zonefile.Error
+	if errors.As(err, &inText) {
+		for _, finding := range reader.Errors(src) {
+			problems.Add(endpoint.Problem{Line: finding.Line, Column: finding.Column}, errors.New(finding.What))
+		}
+	}
+	return cmp.Or(problems.Err(), endpoint.Invalidf("%v", err))
+}
+
+// errImportStorage is wrapped by errors that are caused by the node, not by the file.
+var errImportStorage = errors.New("cannot store the records of the file")
+
+// add checks a record, and stores it in f.records.
+func (f *importFile) add(rr zonefile.RR) error {
+	if err := draft.CheckRecord(f.apex, rr.Owner, rr.Type, rr.Data); err != nil {
+		return &zonefile.Error{Line: rr.Line, Column: rr.Column, What: err.Error(), Err: err}
+	}
+	if rr.Type == record.TypeSOA {
+		if f.hasSOA {
+			return &zonefile.Error{Line: rr.Line, Column: rr.Column, What: "the file has two SOA records"}
+		}
+		f.hasSOA = true
+	}
+
+	if rr.IsAutomatic() {
+		f.automatic.Add(rr.Owner, rr.Type, rr.Data)
+		f.firstAutomatic = cmp.Or(f.firstAutomatic, rr.Line)
+	}
+
+	f.count++
+	f.size += len(rr.Owner) + len(rr.Data)
+	if f.count > draft.MaxRecords || f.size > draft.MaxOctets {
+		return fmt.Errorf("the zone has more than %d records or %d bytes of names and data", draft.MaxRecords, draft.MaxOctets)
+	}
+
+	if err := f.records.Add(rr); err != nil {
+		return fmt.Errorf("%w: %w", errImportStorage, err)
+	}
+	return nil
 }
 
 // addWarning adds a warning, unless it is known or there are already zonefile.MaxFindings.
@@ -167,13 +147,11 @@ func (f *importFile) checkConversion() error {
 
 // close removes the temporary file.
 func (f *importFile) close() {
-	if f.records != nil {
-		_ = f.records.Close() // the content is no longer needed
-	}
+	_ = f.records.Close() // the content is no longer needed
 }
 
 // change returns the change that applies the file to the current zone. It may add warnings.
-func (f *importFile) change(view operator.Reader) (*draft.Draft, error) {
+func (f *importFile) change(view operator.Reader, options operator.ChangeOptions) (*draft.Draft, error) {
 	if _, exists := record.ZoneAt(view, f.apex); exists && f.create { // the draft of a new zone requires that it is still absent
 		return nil, endpoint.Existsf("zone %s already exists", f.apex)
 	}
@@ -188,17 +166,6 @@ func (f *importFile) change(view operator.Reader) (*draft.Draft, error) {
 		f.warnings = append(f.warnings, fileWarning(f.firstAutomatic, 1, zonefile.AutomaticSkipped))
 	}
 
-	if f.records != nil {
-		return f.changeFromSorted(view, flags)
-	}
-	if d, ok := draft.On(view, f.content, flags); ok {
-		return d, nil
-	}
-	return &draft.Draft{Whole: f.content, Flags: flags, Pre: []record.Precondition{{Kind: record.PreZoneAbsent, Owner: f.apex}}}, nil
-}
-
-// changeFromSorted is change for a file that readSorted has read.
-func (f *importFile) changeFromSorted(view operator.Reader, flags uint8) (*draft.Draft, error) {
 	if !f.merge {
 		return draft.OnSource(view, f.apex, f.source, flags)
 	}
@@ -207,10 +174,8 @@ func (f *importFile) changeFromSorted(view operator.Reader, flags uint8) (*draft
 	if !ok {
 		return nil, endpoint.NotFoundf("zone %s does not exist; use mode=replace to create it", f.apex)
 	}
-	if err := f.warnAboutReplacements(view, z); err != nil {
-		return nil, err
-	}
-	return draft.OnSource(view, f.apex, f.merged(view, z), flags)
+	merge := importMerge{file: f, view: view, zone: z, classes: draft.ClassesIn(view, z.Apex)}
+	return merge.change(flags, options)
 }
 
 // source calls fn with each record of the file, in canonical order.

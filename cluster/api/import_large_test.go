@@ -18,7 +18,7 @@ func TestExtendedLargeImport(t *testing.T) {
 	}
 	const head = "$ORIGIN example.org.\n$TTL 60\n@ SOA ns. h. 1 2 3 4 5\n"
 	var records strings.Builder
-	for i := 0; records.Len() < maxCheckedImport; i++ {
+	for i := 0; records.Len() < maxImportInMemory; i++ {
 		fmt.Fprintf(&records, "n%d A 10.%d.%d.%d\n@ TXT \"%d\"\n", i, i>>16, i>>8&255, i&255, i%9)
 	}
 	all := head + "@ NS ns.\n" + records.String()

@@ -6,67 +6,206 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// In this file, the "owner" of a record is its domain name, except in addOnlyItsRecords, where it is the
-// writer to which the record belongs.
+// A merge adds the records of a file to a zone. eachName determines the RRsets to add and their TTLs.
+// They are proposed as the new content of the zone, so that existing records keep their attributes,
+// or as ops if the request gives them an owner or a lease.
 
-// merged returns the content of a zone after the file is merged into it. Only the records of one
-// owner are in memory at a time.
-func (f *importFile) merged(view operator.Reader, z record.Zone) draft.Source {
-	return func(fn func(draft.Record) error) error {
-		next, stop := iter.Pull(draft.GeneratedIn(view, z.Apex).WithoutAutomaticPTRs(view.RRsets(z.ID, z.Apex)))
-		defer stop()
-		stored := rrsetQueue{next: next}
-		stored.advance()
+// importMerge merges a file into one version of a zone.
+type importMerge struct {
+	file    *importFile
+	view    operator.Reader
+	zone    record.Zone
+	classes *draft.Classes
+}
 
-		// The file and the zone are both sorted by owner. flush writes the zone up to and including
-		// the owner of added.
-		var added []zonefile.RR // records of the current owner in the file
-		var ownerKey []byte
-		flush := func() error {
-			if len(added) == 0 {
-				return nil
-			}
+// addedRRset contains the records that a merge adds to an RRset, and its resulting TTL.
+type addedRRset struct {
+	record.RRset
+	hasTTL bool // the file states the TTL
+}
 
-			ownerKey = added[0].Owner.AppendKey(ownerKey[:0])
-			if err := stored.copyBefore(ownerKey, fn); err != nil {
-				return err
-			}
-
-			existing := stored.removeOwner(ownerKey)
-			useTTLsOfDisabled(view, z, added)
-			sets, err := mergeOwner(f.apex, existing, added)
-			if err != nil {
-				return err
-			}
-
-			added = added[:0]
-			return draft.EachRecord(sets, fn)
-		}
-
-		err := f.eachRecord(func(rr zonefile.RR) error {
-			if len(added) > 0 && !added[0].Owner.Equal(rr.Owner) {
-				if err := flush(); err != nil {
-					return err
-				}
-			}
-			added = append(added, rr)
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-
-		if err := flush(); err != nil {
-			return err
-		}
-		return stored.copyRest(fn)
+// change returns the change that applies the merge. It may add warnings to the file.
+func (m *importMerge) change(flags uint8, options operator.ChangeOptions) (*draft.Draft, error) {
+	// The check needs its own pass, since OnSource stops reading once the difference exceeds a change.
+	if err := m.eachName(m.check); err != nil {
+		return nil, err
 	}
+
+	d, err := draft.OnSource(m.view, m.zone.Apex, m.content, flags)
+	if err != nil || (options.Owner == "" && options.Expires == 0) {
+		return d, err
+	}
+
+	if options.Expires != 0 {
+		d.TooLarge = "the file is too large for one change, which a lease needs; split it"
+	}
+	ops, err := m.ops(flags)
+	d.Diff = draft.DiffOfOps(m.file.apex, ops)
+	return d, err
+}
+
+// eachName calls fn with the RRsets to add at each name, in canonical order. Signatures are RRsets
+// of the type RRSIG. The zone keeps its SOA record.
+func (m *importMerge) eachName(fn func(added []addedRRset) error) error {
+	var added []addedRRset
+	err := m.file.eachRecord(func(rr zonefile.RR) error {
+		if rr.Type == record.TypeSOA {
+			return nil
+		}
+
+		if len(added) > 0 && !added[0].Owner.Equal(rr.Owner) {
+			if err := fn(added); err != nil {
+				return err
+			}
+			added = added[:0]
+		}
+
+		if len(added) == 0 || added[len(added)-1].Type != rr.Type {
+			set := record.RRset{Owner: rr.Owner, Type: rr.Type, TTL: m.ttlOf(&rr)}
+			added = append(added, addedRRset{RRset: set, hasTTL: rr.HasTTL})
+		}
+		last := &added[len(added)-1]
+		last.Data = append(last.Data, bytes.Clone(rr.Data))
+		return nil
+	})
+	if err != nil || len(added) == 0 {
+		return err
+	}
+	return fn(added)
+}
+
+// ttlOf returns the TTL of an RRset after the merge, given its first record in the file. If the file
+// states none, an RRset that users have written keeps its TTL.
+func (m *importMerge) ttlOf(first *zonefile.RR) uint32 {
+	if first.HasTTL {
+		return first.TTL
+	}
+
+	stored := operator.ReadRRset(m.view, m.zone, first.Owner, first.Type)
+	switch {
+	case len(stored.Data) > len(m.classes.GeneratedOf(&stored.RRset)):
+		return stored.TTL
+	case len(stored.Note.Disabled) > 0:
+		return stored.Note.TTL
+	}
+	return first.TTL
+}
+
+// check refuses the RRsets of a name, or warns, if the merge would lose records.
+func (m *importMerge) check(added []addedRRset) error {
+	// The reader has compared the addresses with a POOL or an ALIAS of the file.
+	addsSource := slices.ContainsFunc(added, func(set addedRRset) bool { return set.Type.IsAddressSource() })
+
+	for _, set := range added {
+		isGenerated := m.classes.GeneratesRRset(set.Owner, set.Type)
+		if !isGenerated && !isSingleton(set.Type) {
+			continue
+		}
+
+		stored := draft.RRsetIn(m.view, m.zone.ID, set.Owner, set.Type)
+		isNew := func(data []byte) bool { return !record.HasRData(set.Type, stored.Data, data) }
+		if !slices.ContainsFunc(set.Data, isNew) {
+			continue
+		}
+
+		switch {
+		case set.Type.IsGenerated():
+			if !addsSource {
+				return endpoint.Invalidf("cannot add %s records to %s: its POOL or ALIAS record generates its addresses; "+
+					"change that record, or remove it first", set.Type, set.Owner)
+			}
+		case isGenerated:
+			m.warnf("the cluster generates the %s records of this zone, and does not take them from the file", set.Type)
+		case len(stored.Data) > 0:
+			m.warnf("this record replaces %s %s %s", set.Owner, set.Type, zonefile.FormatRData(set.Type, stored.Data[0]))
+		}
+	}
+	return nil
+}
+
+func (m *importMerge) warnf(format string, args ...any) {
+	m.file.addWarning(zonefile.Warning{What: fmt.Sprintf(format, args...)})
+}
+
+// isSingleton reports whether a merge replaces the record of a type, since a name can have only one.
+func isSingleton(t record.Type) bool { return t == record.TypeCNAME || t == record.TypeDNAME }
+
+// ops returns the merge as ops. Unlike a difference, they name all records of the file, also existing
+// ones, and no others.
+func (m *importMerge) ops(flags uint8) (ops []record.Op, err error) {
+	err = m.eachName(func(added []addedRRset) error {
+		if len(ops) > record.MaxOps { // one op too many already exceeds the limit
+			return nil
+		}
+
+		for _, set := range added {
+			op := record.AddOp(m.file.apex, set.Owner, set.Type, set.TTL, set.Data...).WithFlags(flags)
+			if isSingleton(set.Type) {
+				op.Kind = record.OpReplaceRRset
+			}
+			if !set.hasTTL {
+				op.Flags |= record.OpKeepTTL
+			}
+			ops = append(ops, op)
+		}
+		return nil
+	})
+	return ops, err
+}
+
+// content is the draft.Source of the merged zone. Only the records of one name are in memory at a
+// time.
+func (m *importMerge) content(fn func(draft.Record) error) error {
+	apex := m.zone.Apex
+	next, stop := iter.Pull(draft.GeneratedIn(m.view, apex).WithoutAutomaticPTRs(m.view.RRsets(m.zone.ID, apex)))
+	defer stop()
+	stored := rrsetQueue{next: next}
+	stored.advance()
+
+	err := m.eachName(func(added []addedRRset) error {
+		key := added[0].Owner.Key()
+		if err := stored.copyBefore(key, fn); err != nil {
+			return err
+		}
+		return m.combine(stored.removeOwner(key), added, fn)
+	})
+	if err != nil {
+		return err
+	}
+	return stored.copyRest(fn)
+}
+
+// combine passes the existing and the added records of a name to fn.
+func (m *importMerge) combine(existing []record.RRset, added []addedRRset, fn func(draft.Record) error) error {
+	var sets []record.RRset
+	for _, set := range existing {
+		if i := slices.IndexFunc(added, func(other addedRRset) bool { return other.Type == set.Type }); i >= 0 {
+			if isSingleton(set.Type) {
+				continue
+			}
+			set.TTL = added[i].TTL
+		}
+		sets = append(sets, set)
+	}
+	for _, set := range added {
+		sets = append(sets, set.RRset)
+	}
+
+	merged := draft.New(m.zone.Apex, draft.Bounds{})
+	err := draft.EachRecord(slices.Values(sets), func(r draft.Record) error {
+		return merged.Add(r.Owner, r.Type, r.TTL, r.Data)
+	})
+	if err != nil {
+		return err
+	}
+	return draft.EachRecord(merged.RRsets(), fn)
 }
 
 // rrsetQueue contains the RRsets of a zone that a merge has not reached yet, in canonical order.
@@ -123,115 +262,4 @@ func (q *rrsetQueue) removeOwner(key []byte) (sets []record.RRset) {
 		q.advance()
 	}
 	return sets
-}
-
-// addOnlyItsRecords makes a merge add the records of the file, instead of applying the difference. An
-// owner or a lease then reaches all records of the file, also existing ones, and no others.
-func (f *importFile) addOnlyItsRecords(d *draft.Draft, options operator.ChangeOptions) error {
-	if options.Expires != 0 {
-		d.TooLarge = "the file is too large for one change, which a lease needs; split it"
-	}
-
-	var ops []record.Op
-	err := f.eachRecord(func(rr zonefile.RR) error {
-		if rr.Type == record.TypeSOA || len(ops) > record.MaxOps { // one op too many already exceeds the limit
-			return nil
-		}
-
-		data := bytes.Clone(rr.Data)
-		if n := len(ops) - 1; n >= 0 && ops[n].Type == rr.Type && ops[n].Owner.Equal(rr.Owner) {
-			ops[n].Data = append(ops[n].Data, data)
-			return nil
-		}
-
-		op := record.AddOp(f.apex, rr.Owner, rr.Type, rr.TTL, data).WithFlags(d.Flags)
-		if isSingleton(rr.Type) {
-			op.Kind = record.OpReplaceRRset
-		}
-		if !rr.HasTTL {
-			op.Flags |= record.OpKeepTTL
-		}
-		ops = append(ops, op)
-		return nil
-	})
-
-	d.Diff = draft.DiffOfOps(f.apex, ops)
-	return err
-}
-
-// isSingleton reports whether a merge replaces the record of a type, since a name can have only one.
-func isSingleton(t record.Type) bool { return t == record.TypeCNAME || t == record.TypeDNAME }
-
-// warnAboutReplacements adds a warning for each CNAME or DNAME record that a merge replaces by another.
-func (f *importFile) warnAboutReplacements(view operator.Reader, z record.Zone) error {
-	return f.eachRecord(func(rr zonefile.RR) error {
-		if !isSingleton(rr.Type) {
-			return nil
-		}
-		if set := view.Get(z.ID, rr.Owner.Key(), rr.Type); set != nil && !record.EqualRData(rr.Type, set.First(), rr.Data) {
-			f.addWarning(zonefile.Warning{Line: rr.Line, Column: rr.Column, What: fmt.Sprintf("this record replaces %s %s %s",
-				rr.Owner, rr.Type, zonefile.FormatRData(rr.Type, set.First()))})
-		}
-		return nil
-	})
-}
-
-// useTTLsOfDisabled changes added: a record without a TTL gets that of its stored RRset, if the RRset has
-// only disabled records.
-func useTTLsOfDisabled(view operator.Reader, z record.Zone, added []zonefile.RR) {
-	if view.ZoneSetting(z.Apex, record.ZoneNotes) == nil {
-		return
-	}
-
-	for i := range added {
-		rr := &added[i]
-		if rr.HasTTL {
-			continue
-		}
-		if stored := operator.ReadRRset(view, z, rr.Owner, rr.Type); len(stored.Data) == 0 && len(stored.Note.Disabled) > 0 {
-			rr.TTL = stored.Note.TTL
-		}
-	}
-}
-
-// mergeOwner adds records to the RRsets of their owner. An RRset in both gets the new TTL if the
-// file states one. A new CNAME or DNAME replaces the existing one, since a name can only have one.
-// The zone keeps its SOA.
-func mergeOwner(apex record.Name, existing []record.RRset, added []zonefile.RR) (iter.Seq[record.RRset], error) {
-	out := draft.New(apex, draft.Bounds{})
-	ttls := map[record.Type]uint32{} // in seconds, for RRsets that exist in both
-	for _, set := range existing {
-		i := slices.IndexFunc(added, func(rr zonefile.RR) bool { return rr.Type == set.Type })
-		if i >= 0 && set.Type != record.TypeSOA {
-			if added[i].HasTTL {
-				set.TTL = added[i].TTL
-			}
-			ttls[set.Type] = set.TTL
-			if isSingleton(set.Type) {
-				continue
-			}
-		}
-
-		err := draft.EachRecord(slices.Values([]record.RRset{set}), func(r draft.Record) error {
-			return out.Add(r.Owner, r.Type, r.TTL, r.Data)
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-
-	for i := range added {
-		rr := draftRecord(&added[i])
-		if rr.Type == record.TypeSOA {
-			continue
-		}
-
-		if ttl, both := ttls[rr.Type]; both {
-			rr.TTL = ttl
-		}
-		if err := out.Add(rr.Owner, rr.Type, rr.TTL, rr.Data); err != nil {
-			return nil, err
-		}
-	}
-	return out.RRsets(), nil
 }

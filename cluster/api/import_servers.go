@@ -2,7 +2,6 @@ package api
 
 import (
 	"bytes"
-	"io"
 	"net/netip"
 	"slices"
 	"strings"
@@ -105,7 +104,7 @@ const maxComparedServers = 13
 
 // readRecords calls add with the records to import: those of the file, and then those of f.own. It also
 // sets f.hasApexCNAME, f.servers and f.serverAddrs.
-func (f *importFile) readRecords(r io.Reader, options zonefile.Options, add func(zonefile.RR) error) error {
+func (f *importFile) readRecords(reader *zoneload.Reader, src zoneload.Source, add func(zonefile.RR) error) error {
 	f.serverAddrs = map[record.Name][]netip.Addr{}
 	accept := func(rr zonefile.RR) error {
 		if rr.Type == record.TypeCNAME && rr.Owner.Equal(f.apex) {
@@ -125,7 +124,7 @@ func (f *importFile) readRecords(r io.Reader, options zonefile.Options, add func
 		return add(rr)
 	}
 
-	_, err := zonefile.Read(r, options, func(rr zonefile.RR) error {
+	err := reader.Read(src, func(rr zonefile.RR) error {
 		switch {
 		case f.own == nil: // the record stays as it is
 		case f.own.replaces(&rr):

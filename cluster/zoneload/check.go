@@ -11,18 +11,14 @@ import (
 // CheckFile checks a whole zone file and reports all findings. It returns an error if the file
 // cannot be read or contains the wrong zone.
 func CheckFile(src Source, lenient bool) (zonefile.Report, error) {
-	report, err := zonefile.Check(src.Path, src.options(lenient))
+	reader := Reader{Lenient: lenient}
+	file, err := reader.parseAndCheck(src, nil)
+	report := *file.report
 	if err != nil || report.Errors() > 0 {
 		return report, err
 	}
-	if err := checkApexes(src, report.Summary); err != nil {
-		return report, err
-	}
-	var w digestChecker
-	if _, err := zonefile.ReadFile(src.Path, src.options(lenient), w.add); err != nil {
-		return report, err
-	}
-	found, err := w.verify(src.Path, src.options(lenient), report.Summary)
+
+	found, err := reader.verifyDigests(file)
 	for _, f := range found {
 		report.Findings = append(report.Findings, zonefile.Finding{
 			Fatal:  f.mismatch && !lenient,
@@ -38,30 +34,20 @@ func CheckFile(src Source, lenient bool) (zonefile.Report, error) {
 // ReadSource reads a zone file record by record in bounded memory. It returns the error that would
 // prevent loading it.
 func ReadSource(src Source, lenient bool) error {
-	r := loadRun{Loader: &Loader{Lenient: lenient}}
-	var w digestChecker
-	sum, err := zonefile.ReadFile(src.Path, src.options(lenient), w.add)
-	if err == nil {
-		err = checkApexes(src, sum)
-	}
-	if err == nil {
-		err = r.checkDigests(src, &w, sum)
-	}
-	return err
+	reader := Reader{Lenient: lenient}
+	return reader.Read(src, nil)
 }
 
 // EachRecord passes each record of a zone file to emit, with the apex of its zone. It reads the
 // file twice, since the zones are known only at the end.
 func EachRecord(src Source, emit func(apex record.Name, rr zonefile.RR) error) error {
-	sum, err := zonefile.ReadFile(src.Path, src.options(true), nil)
-	if err == nil {
-		err = checkApexes(src, sum)
-	}
+	reader := Reader{Lenient: true}
+	file, err := reader.parse(src, nil)
 	if err != nil {
 		return err
 	}
-	_, err = zonefile.ReadFile(src.Path, src.options(true), func(rr zonefile.RR) error {
-		apex, ok := sum.ApexOf(rr.Owner)
+	_, err = zonefile.ReadFile(src.Path, reader.options(src), func(rr zonefile.RR) error {
+		apex, ok := file.summary.ApexOf(rr.Owner)
 		if !ok {
 			return nil // loading skips it, too
 		}

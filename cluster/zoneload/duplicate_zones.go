@@ -46,7 +46,8 @@ func apexOf(src Source) record.Name {
 func firstSOA(src Source) (soa zonefile.RR, form zonefile.Form) {
 	errDone := errors.New("done")
 	records := 0
-	sum, _ := zonefile.ReadFile(src.Path, src.options(true), func(rr zonefile.RR) error { // loading the file reports its errors
+	reader := Reader{Lenient: true}
+	sum, _ := zonefile.ReadFile(src.Path, reader.options(src), func(rr zonefile.RR) error { // loading the file reports its errors
 		if rr.Type == record.TypeSOA {
 			soa = rr
 			return errDone

@@ -182,7 +182,7 @@ func (im *importer) loadBeforeTypedRecords(ctx context.Context, src Source, apex
 	if f.err != nil {
 		return Loaded{}, f.err
 	}
-	if f.isSigned || len(f.digests.records) > 0 {
+	if f.isSigned || len(f.digests) > 0 {
 		return Loaded{}, errors.New("the signatures or the ZONEMD record of the file do not cover the typed records")
 	}
 	run.lenient = run.Lenient || f.summary.Form == zonefile.Legacy
@@ -209,9 +209,7 @@ func (im *importer) loadBeforeTypedRecords(ctx context.Context, src Source, apex
 		return Loaded{}, fmt.Errorf("together with the typed records, it is refused: %s", finding)
 	}
 
-	if run.Warn != nil {
-		run.reportFindings(f)
-	}
+	run.reader.reportFindings(f.parsedFile)
 	loaded := LoadedZone(src, zone)
 	loaded.Took = f.duration + time.Since(start)
 	return loaded, nil

@@ -32,7 +32,8 @@ func (z *FileZone) Marked() []zonefile.RR {
 // invalid file, each gets the error. Files must have an SOA record. Read stops at the first error
 // of each.
 func (l *Loader) Read(ctx context.Context, sources []Source, each func(FileZone, error) error) error {
-	run := &loadRun{Loader: l}
+	run := l.newRun(nil)
+	run.reader.NeedsSOA = true
 	return run.forEachFile(ctx, sources, func(f *readFile) error {
 		zones, err := run.zonesOf(f)
 		if err != nil {
@@ -54,19 +55,12 @@ func (r *loadRun) zonesOf(f *readFile) ([]FileZone, error) {
 	if f.err != nil {
 		return nil, f.err
 	}
-	for _, rr := range sum.Synthesized {
-		if rr.Type == record.TypeSOA {
-			return nil, NoSOA(src.Path, rr.Owner)
-		}
-	}
 
 	lenient := r.Lenient || sum.Form == zonefile.Legacy
-	if err := errors.Join(r.checkDigests(src, &f.digests, sum), f.loadErrors(lenient)); err != nil {
+	if err := errors.Join(r.reader.checkDigests(f.parsedFile), f.loadErrors(lenient)); err != nil {
 		return nil, err
 	}
-	if r.Warn != nil {
-		r.reportFindings(f)
-	}
+	r.reader.reportFindings(f.parsedFile)
 
 	zones := make([]FileZone, len(sum.Apexes))
 	contents := map[record.Name]*draft.Content{}
@@ -75,7 +69,7 @@ func (r *loadRun) zonesOf(f *readFile) ([]FileZone, error) {
 		contents[apex.Lower()] = zones[i].Content
 	}
 
-	err := f.records.each(src.Path, src.options(r.Lenient), func(rr draft.Record) error {
+	err := f.records.each(src.Path, r.reader.options(src), func(rr draft.Record) error {
 		for name := rr.Owner.Lower(); ; name = name.Parent() {
 			if content, ok := contents[name]; ok {
 				return content.Add(rr.Owner, rr.Type, rr.TTL, rr.Data)

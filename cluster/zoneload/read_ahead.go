@@ -25,18 +25,14 @@ const (
 
 // readFile is a zone file that was read, but not proposed yet.
 type readFile struct {
-	source   Source // includes the content of a small file
-	summary  zonefile.Summary
+	*parsedFile // its source includes the content of a small file
+
 	err      error // reason why it cannot be loaded
 	exists   bool  // its zone exists, so the file was not read
 	records  *recordBuffer
 	marked   []zonefile.RR          // with Loader.Marks
 	soa      map[record.Name][]byte // rdata, by apex in lower case
 	isSigned bool                   // it has an RRSIG record
-	names    nameChecker
-	digests  digestChecker
-	warnings []zonefile.Warning // of the parser, at most zonefile.MaxFindings
-	report   *zonefile.Report   // result of the full check; nil: not checked
 	duration time.Duration
 }
 
@@ -45,7 +41,7 @@ var errTooLarge = errors.New("too large to read ahead")
 
 // read reads a file. It is safe for concurrent use.
 func (r *loadRun) read(ctx context.Context, src Source, ahead bool) *readFile {
-	f := &readFile{source: src}
+	f := &readFile{parsedFile: &parsedFile{source: src}}
 	skipsExisting := r.IfAbsent && r.Known != nil
 	f.exists = skipsExisting && src.Zone != "" && r.Known(src.Zone)
 	if f.exists {
@@ -57,37 +53,21 @@ func (r *loadRun) read(ctx context.Context, src Source, ahead bool) *readFile {
 
 	checks := r.Warn != nil && r.Check && !r.IfAbsent // with IfAbsent, reportFindings checks only the files of new zones
 	if checks && ahead {                              // most files are valid, so the check replaces the normal read
-		report, err := zonefile.CheckEach(src.Path, src.options(r.Lenient), r.collect(ctx, f, true))
-		if err == nil && report.Errors() == 0 && report.Summary.Form == zonefile.RFC1035 {
-			f.summary = report.Summary
-			f.report = &report
-			f.err = checkApexes(src, report.Summary)
+		f.parsedFile, f.err = r.reader.parseAndCheck(src, r.collect(ctx, f, true))
+		if f.err == nil && f.report.Errors() == 0 && f.summary.Form == zonefile.RFC1035 {
 			return f
 		}
 		f.records.close()
 	}
 
-	o := src.options(r.Lenient)
-	o.Warn = func(w zonefile.Warning) {
-		if len(f.warnings) < zonefile.MaxFindings {
-			f.warnings = append(f.warnings, w)
-		}
-	}
-	f.summary, f.err = zonefile.ReadFile(src.Path, o, r.collect(ctx, f, ahead))
-	if f.err == nil {
-		f.err = checkApexes(src, f.summary)
-	}
-
-	if f.err == nil && checks && f.summary.Records <= maxChecked {
-		// If the file has been removed since, loading it reports the error.
-		if report, err := zonefile.Check(src.Path, src.options(r.Lenient)); err == nil {
-			f.report = &report
-		}
+	f.parsedFile, f.err = r.reader.parse(src, r.collect(ctx, f, ahead))
+	if f.err == nil && checks {
+		r.reader.runFullCheck(f.parsedFile)
 	}
 	return f
 }
 
-// collect returns the callback that stores and checks the records of a file.
+// collect returns the callback that stores the records of a file.
 func (r *loadRun) collect(ctx context.Context, f *readFile, ahead bool) func(zonefile.RR) error {
 	// read may call collect twice for one file, so the records of the first pass are discarded.
 	f.records = new(recordBuffer)
@@ -95,7 +75,7 @@ func (r *loadRun) collect(ctx context.Context, f *readFile, ahead bool) func(zon
 	f.soa = map[record.Name][]byte{}
 	var apex record.Name
 	keepsAutomatic := sync.OnceValues(func() (bool, error) { return r.KeepsAutomatic(apex) })
-	f.names = nameChecker{path: f.source.Path, next: func(rr zonefile.RR) error {
+	return r.recordVersions(ctx, func(rr zonefile.RR) error {
 		switch rr.Type {
 		case record.TypeSOA:
 			apex = rr.Owner
@@ -116,9 +96,7 @@ func (r *loadRun) collect(ctx context.Context, f *readFile, ahead bool) func(zon
 			return err
 		}
 		return errTooLarge
-	}}
-	f.digests = digestChecker{next: f.names.add}
-	return r.recordVersions(ctx, f.digests.add)
+	})
 }
 
 // readSmall reads the small files of a batch. The entries of other files are nil.

@@ -37,8 +37,9 @@ type Source struct {
 	// including file.
 	Include func(name string) string
 
-	content   io.ReaderAt // content of a source that can be read only once; nil: read Path
-	directory string      // directory in which it was found; empty: named explicitly
+	content    io.ReaderAt // content of a source that can be read only once; nil: read Path
+	directory  string      // directory in which it was found; empty: named explicitly
+	uploadName string      // see UploadSource
 }
 
 // FromDirectory reports whether the file was found in a directory, and not named explicitly.
@@ -247,6 +248,12 @@ func isZoneFile(path string) bool {
 // history refer to it as name.
 func TextSource(name string, apex record.Name, content io.ReaderAt) Source {
 	return Source{Path: name, Zone: apex, Origin: apex, Form: zonefile.RFC1035, content: content}
+}
+
+// UploadSource returns a source for the content of a request or of standard input. It has no path,
+// so $INCLUDE is refused. Messages refer to it as name, which may be empty.
+func UploadSource(name string, origin record.Name, content io.ReaderAt) Source {
+	return Source{Origin: origin, Form: zonefile.RFC1035, content: content, uploadName: name}
 }
 
 // pipeSource makes a source that can be read only once, such as `-z example.com=<(command)`,

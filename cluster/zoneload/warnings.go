@@ -14,31 +14,73 @@ import (
 // about 50 MB.
 const maxChecked = 100_000
 
-// reportFindings emits the warnings about a file: those of the full check, or those of the parser
-// and of nameChecker.
-func (r *loadRun) reportFindings(f *readFile) {
-	omitted := 0
-	if r.Check && r.IfAbsent && f.summary.Records <= maxChecked { // read did not check these files
-		if report, err := zonefile.Check(f.source.Path, f.source.options(r.Lenient)); err == nil {
-			f.report = &report
-		}
+// runFullCheck sets f.report if the file gets the full check and has not had it yet.
+func (r *Reader) runFullCheck(f *parsedFile) {
+	if !r.Check || f.report != nil || f.summary.Records > maxChecked {
+		return
 	}
+
+	// If the file has been removed since, the warnings of the first pass remain.
+	if report, err := zonefile.Check(f.source.Path, r.options(f.source)); err == nil {
+		f.report = &report
+	}
+}
+
+// reportFindings emits the warnings about a file: those of the full check, which include the
+// parser's, or those of the parser and of nameChecker.
+func (r *Reader) reportFindings(f *parsedFile) {
+	if r.Warn == nil {
+		return
+	}
+	if r.Part {
+		r.reportParserWarnings(f)
+		return
+	}
+
+	r.runFullCheck(f)
 	if f.report != nil {
 		for _, finding := range f.report.Findings {
-			r.Warn(zonefile.Warning{File: finding.File, Line: finding.Line, Column: finding.Column, What: finding.What})
+			r.reportFinding(finding)
 		}
-		omitted = f.report.More
-	} else {
-		for _, w := range f.warnings {
-			r.Warn(w)
+		r.reportOmitted(f, f.report.More)
+		return
+	}
+
+	r.reportParserWarnings(f)
+	reportsCNAMEs := r.Lenient && f.summary.Form != zonefile.Legacy
+	for _, w := range f.names.warnings {
+		if reportsCNAMEs || !w.isAboutCNAME {
+			r.reportFinding(w.Finding)
 		}
-		omitted = f.summary.Warnings - len(f.warnings)
 	}
-	if omitted > 0 {
-		r.Warn(zonefile.Warning{File: f.source.Path, What: phrase.AndMore("", omitted)})
+	if f.names.omitted > 0 {
+		r.warn(zonefile.Warning{File: f.source.name(), What: fmt.Sprintf("%d more warnings of this kind", f.names.omitted)})
 	}
-	if f.report == nil {
-		f.names.report(r.Warn, r.Lenient && f.summary.Form != zonefile.Legacy)
+}
+
+func (r *Reader) reportFinding(f zonefile.Finding) {
+	isReportedForChange := f.Fatal || f.IsInZoneShow || f.Owner != ""
+	if !r.ForDifference || !isReportedForChange {
+		r.warn(zonefile.Warning{File: f.File, Line: f.Line, Column: f.Column, What: f.What, Code: f.Code})
+	}
+}
+
+func (r *Reader) reportParserWarnings(f *parsedFile) {
+	for _, w := range f.warnings {
+		r.warn(w)
+	}
+	r.reportOmitted(f, f.omitted)
+}
+
+func (r *Reader) reportOmitted(f *parsedFile, count int) {
+	if count > 0 {
+		r.warn(zonefile.Warning{File: f.source.name(), What: phrase.AndMore("", count)})
+	}
+}
+
+func (r *Reader) warn(w zonefile.Warning) {
+	if r.Warn != nil {
+		r.Warn(w)
 	}
 }
 
@@ -76,8 +118,6 @@ func NoSOA(path string, apex record.Name) error {
 // compares only consecutive records with the same owner, so it needs no memory. `zone check` finds
 // all cases.
 type nameChecker struct {
-	path string
-	next func(zonefile.RR) error
 	apex record.Name // empty before the SOA record
 
 	owner            record.Name
@@ -92,14 +132,14 @@ type nameChecker struct {
 
 // nameWarning is a warning of a nameChecker.
 type nameWarning struct {
-	zonefile.Warning
+	zonefile.Finding
 	isAboutCNAME bool // a CNAME is next to other data
 }
 
 // maxNameWarnings is the maximum number of these warnings per file.
 const maxNameWarnings = 100
 
-func (w *nameChecker) add(rr zonefile.RR) error {
+func (w *nameChecker) add(rr zonefile.RR) {
 	if !rr.Owner.Equal(w.owner) {
 		w.owner = rr.Owner
 		w.cname = false
@@ -126,7 +166,10 @@ func (w *nameChecker) add(rr zonefile.RR) error {
 	}
 	if w.apex != "" {
 		if mistake := zonefile.LikelyMistake(w.apex, rr.Owner, rr.Type, rr.Data, nil); mistake != "" {
-			w.warn(rr, mistake)
+			finding := findingAt(rr, mistake)
+			finding.Code = zonefile.CodeLikelyMistake
+			finding.Owner = rr.Owner
+			w.collect(nameWarning{Finding: finding})
 		}
 	}
 
@@ -141,20 +184,19 @@ func (w *nameChecker) add(rr zonefile.RR) error {
 		w.cnameReported = true
 		w.warnAboutCNAME(rr)
 	}
-	return w.next(rr)
 }
 
 func (w *nameChecker) warn(rr zonefile.RR, message string) {
-	w.collect(nameWarning{Warning: w.warningAt(rr, message)})
+	w.collect(nameWarning{Finding: findingAt(rr, message)})
 }
 
 func (w *nameChecker) warnAboutCNAME(rr zonefile.RR) {
 	message := fmt.Sprintf("%s has a CNAME and other data; both are stored", rr.Owner)
-	w.collect(nameWarning{Warning: w.warningAt(rr, message), isAboutCNAME: true})
+	w.collect(nameWarning{Finding: findingAt(rr, message), isAboutCNAME: true})
 }
 
-func (w *nameChecker) warningAt(rr zonefile.RR, message string) zonefile.Warning {
-	return zonefile.Warning{File: w.path, Line: rr.Line, Column: rr.Column, What: message}
+func findingAt(rr zonefile.RR, message string) zonefile.Finding {
+	return zonefile.Finding{File: rr.File, Line: rr.Line, Column: rr.Column, What: message}
 }
 
 func (w *nameChecker) collect(warning nameWarning) {
@@ -163,16 +205,4 @@ func (w *nameChecker) collect(warning nameWarning) {
 		return
 	}
 	w.warnings = append(w.warnings, warning)
-}
-
-// report emits the warnings. Warnings about CNAMEs are included only if cnames is set.
-func (w *nameChecker) report(warn func(zonefile.Warning), cnames bool) {
-	for _, f := range w.warnings {
-		if cnames || !f.isAboutCNAME {
-			warn(f.Warning)
-		}
-	}
-	if w.omitted > 0 {
-		warn(zonefile.Warning{File: w.path, What: fmt.Sprintf("%d more warnings of this kind", w.omitted)})
-	}
 }

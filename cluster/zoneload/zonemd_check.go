@@ -10,22 +10,6 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// digestChecker collects the ZONEMD records of a file and passes all records to next.
-type digestChecker struct {
-	next    func(zonefile.RR) error
-	records []zonefile.RR
-}
-
-func (w *digestChecker) add(rr zonefile.RR) error {
-	if rr.Type == record.TypeZONEMD {
-		w.records = append(w.records, rr)
-	}
-	if w.next == nil {
-		return nil
-	}
-	return w.next(rr)
-}
-
 // digestFinding is a ZONEMD record that does not match its zone or cannot be verified.
 type digestFinding struct {
 	record   zonefile.RR
@@ -33,25 +17,25 @@ type digestFinding struct {
 	err      error
 }
 
-// verify compares the zones of a file with their ZONEMD records (RFC 8976 section 4). It reads
+// verifyDigests compares the zones of a file with their ZONEMD records (RFC 8976 section 4). It reads
 // these zones again and holds them in memory.
-func (w *digestChecker) verify(path string, o zonefile.Options, sum zonefile.Summary) (out []digestFinding, err error) {
-	for _, apex := range sum.Apexes {
-		i := slices.IndexFunc(w.records, func(rr zonefile.RR) bool { return rr.Owner.Equal(apex) })
+func (r *Reader) verifyDigests(f *parsedFile) (out []digestFinding, err error) {
+	for _, apex := range f.summary.Apexes {
+		i := slices.IndexFunc(f.digests, func(rr zonefile.RR) bool { return rr.Owner.Equal(apex) })
 		if i < 0 {
 			continue
 		}
-		sets, err := readZone(path, o, sum, apex)
+		sets, err := readZone(f.source.Path, r.options(f.source), f.summary, apex)
 		if err != nil {
 			return out, err
 		}
 		outcome, err := zonemd.Verify(apex, slices.Values(sets))
 		switch {
 		case err != nil:
-			out = append(out, digestFinding{record: w.records[i], mismatch: true, err: fmt.Errorf("zone %s: %w", apex, err)})
+			out = append(out, digestFinding{record: f.digests[i], mismatch: true, err: fmt.Errorf("zone %s: %w", apex, err)})
 		case outcome == zonemd.Unknown:
 			out = append(out, digestFinding{
-				record: w.records[i],
+				record: f.digests[i],
 				err:    fmt.Errorf("the ZONEMD record of %s uses an unknown scheme or algorithm and was not verified", apex),
 			})
 		}
@@ -66,7 +50,6 @@ func readZone(path string, o zonefile.Options, sum zonefile.Summary, apex record
 		set record.RRset
 	}
 	var keyed []keyedSet
-	o.Warn = nil // the first pass has reported them
 	_, err := zonefile.ReadFile(path, o, func(rr zonefile.RR) error {
 		if zone, ok := sum.ApexOf(rr.Owner); ok && zone.Equal(apex) {
 			keyed = append(keyed,
@@ -85,21 +68,32 @@ func readZone(path string, o zonefile.Options, sum zonefile.Summary, apex record
 	return sets, nil
 }
 
-// checkDigests returns an error if a zone does not match its ZONEMD record, unless the load is
-// lenient.
-func (r *loadRun) checkDigests(src Source, w *digestChecker, sum zonefile.Summary) error {
-	found, err := w.verify(src.Path, src.options(r.Lenient), sum)
+// checkDigests returns an error if a zone does not match its ZONEMD record, unless the options make
+// that a warning.
+func (r *Reader) checkDigests(file *parsedFile) error {
+	found, err := r.verifyDigests(file)
 	if err != nil {
 		return err
 	}
+
 	for _, f := range found {
-		if f.mismatch && !r.Lenient {
-			return fmt.Errorf("%s:%d: %w; if the file was edited, remove the ZONEMD record, or load it with --lenient",
-				src.Path, f.record.Line, f.err)
+		if f.mismatch && !r.acceptsWrongDigest() {
+			return f.refusal(file.source)
 		}
-		if r.Warn != nil {
-			r.Warn(zonefile.Warning{File: f.record.File, Line: f.record.Line, Column: f.record.Column, What: f.err.Error()})
-		}
+		r.warn(zonefile.Warning{File: f.record.File, Line: f.record.Line, Column: f.record.Column, What: f.err.Error()})
 	}
 	return nil
+}
+
+func (r *Reader) acceptsWrongDigest() bool {
+	return r.Lenient || (r.AcceptsWrongDigest != nil && r.AcceptsWrongDigest())
+}
+
+// refusal returns the error for a mismatch. Only commands have the flag that it suggests.
+func (f *digestFinding) refusal(src Source) error {
+	const advice = "if the file was edited, remove the ZONEMD record"
+	if src.Path == "" {
+		return fmt.Errorf("line %d: %w; %s", f.record.Line, f.err, advice)
+	}
+	return fmt.Errorf("%s:%d: %w; %s, or load it with --lenient", f.record.File, f.record.Line, f.err, advice)
 }

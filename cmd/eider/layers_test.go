@@ -241,7 +241,7 @@ var allowedImports = map[string][]string{
 		"cluster/internal/timeline",
 	},
 	"cluster/api/powerdns": {
-		"cluster/internal/fairshare",
+		"cluster/internal/fairshare", "cluster/zoneload",
 		"cluster/api/endpoint", "cluster/client", "cluster/operator", "cluster/route", "cluster/tokens", "cluster/zoneconfig",
 		"nameserver/access", "nameserver/notify", "nameserver/secondary", "store/dnssec", "store/draft", "store/record", "zonefile",
 		"zonefile/wire", "cluster/internal/parameters",
@@ -486,7 +486,7 @@ var allowedImports = map[string][]string{
 	),
 	"cmd/eider/internal/querycmd": commandImports("cluster/tail", "github.com/miekg/dns"),
 	"cmd/eider/internal/recordcmd": commandImports(
-		"cmd/eider/internal/lineedit",
+		"cmd/eider/internal/lineedit", "cluster/zoneload",
 		"cluster/console", "cluster/diagnose", "cluster/history", "cluster/zoneconfig", "nameserver/signer", "zonefile/text",
 	),
 	"cmd/eider/internal/viewcmd": commandImports("cluster/zoneconfig", "nameserver/countries"),

@@ -162,7 +162,7 @@ func postVariant(c *endpoint.Call, b *zoneBody, zone, viewName string) error {
 
 	_, err = editOpenedZone(c, zoneOpener(c, apex), func(state operator.Reader, z record.Zone) (record.Change, error) {
 		if !hasVariant(state, z, viewName) {
-			return b.createVariant(state, z, viewName)
+			return b.createVariant(c, state, z, viewName)
 		}
 		if c.R.Header.Get("Idempotency-Key") != "" { // the request may repeat the one that created the variant
 			return repetitionProbe(state, z), nil
@@ -200,8 +200,10 @@ func repetitionProbe(state operator.Reader, z record.Zone) record.Change {
 }
 
 // createVariant returns the change that creates a variant, and its view if that does not exist.
-func (b *zoneBody) createVariant(state operator.Reader, z record.Zone, viewName string) (change record.Change, err error) {
-	sets, servers, err := b.initialContent(z.Apex)
+func (b *zoneBody) createVariant(
+	c *endpoint.Call, state operator.Reader, z record.Zone, viewName string,
+) (change record.Change, err error) {
+	sets, servers, err := b.initialContent(c, z.Apex)
 	if err != nil {
 		return change, err
 	}

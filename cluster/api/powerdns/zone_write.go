@@ -8,8 +8,10 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -290,7 +292,7 @@ func postZone(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	change, err := body.createChange(state, apex)
+	change, err := body.createChange(c, state, apex)
 	enclosing, ok := state.ZoneOf(apex)
 	exists := ok && enclosing.Apex.Equal(apex)
 	if err == nil && c.R.Header.Get("If-Match") != "" && !exists {
@@ -318,7 +320,7 @@ func postZone(c *endpoint.Call) error {
 
 // createChange returns the change that creates the zone. It sets a missing b.SOAEditAPI to the default.
 // The ops are the creation with the SOA and NS records, the settings, and the RRsets of the request.
-func (b *zoneBody) createChange(state operator.Reader, apex record.Name) (change record.Change, err error) {
+func (b *zoneBody) createChange(c *endpoint.Call, state operator.Reader, apex record.Name) (change record.Change, err error) {
 	if b.SOAEditAPI == nil {
 		b.SOAEditAPI = new("DEFAULT")
 	}
@@ -326,7 +328,7 @@ func (b *zoneBody) createChange(state operator.Reader, apex record.Name) (change
 		return change, err
 	}
 
-	sets, servers, err := b.initialContent(apex)
+	sets, servers, err := b.initialContent(c, apex)
 	if err != nil {
 		return change, err
 	}
@@ -358,7 +360,7 @@ func (b *zoneBody) createChange(state operator.Reader, apex record.Name) (change
 }
 
 // initialContent returns the RRsets and name servers of a new zone.
-func (b *zoneBody) initialContent(apex record.Name) (sets []rrset, servers []record.Name, err error) {
+func (b *zoneBody) initialContent(c *endpoint.Call, apex record.Name) (sets []rrset, servers []record.Name, err error) {
 	for _, text := range b.Nameservers {
 		name, err := endpoint.ParseAbsoluteName("nameserver", text)
 		if err != nil {
@@ -381,13 +383,13 @@ func (b *zoneBody) initialContent(apex record.Name) (sets []rrset, servers []rec
 		if len(sets) > 0 {
 			return nil, nil, endpoint.Invalidf("zone and rrsets both contain the records; send one of them")
 		}
-		sets, err = parseZoneText(apex, b.Zone)
+		sets, err = parseZoneText(c, apex, b.Zone)
 	}
 	return sets, servers, err
 }
 
-// parseZoneText parses a zone file into RRsets.
-func parseZoneText(apex record.Name, text string) ([]rrset, error) {
+// parseZoneText parses a zone file into RRsets, and adds its warnings to the response.
+func parseZoneText(c *endpoint.Call, apex record.Name, text string) ([]rrset, error) {
 	type key struct {
 		owner string
 		t     record.Type
@@ -395,8 +397,10 @@ func parseZoneText(apex record.Name, text string) ([]rrset, error) {
 	var out []rrset
 	indexOf := map[key]int{}
 
-	_, err := zonefile.Read(strings.NewReader(text),
-		zonefile.Options{Name: "zone", Form: zonefile.RFC1035, Origin: apex, DefaultTTL: zoneconfig.DefaultTTL},
+	var warnings []zonefile.Warning
+	reader := zoneload.Reader{WarnLostAddresses: true, Check: true, ForDifference: true}
+	reader.Warn = func(w zonefile.Warning) { warnings = append(warnings, w) }
+	err := reader.Read(zoneload.UploadSource("zone", apex, strings.NewReader(text)),
 		func(rr zonefile.RR) error {
 			k := key{rr.Owner.Lower().String(), rr.Type}
 			i, ok := indexOf[k]
@@ -416,7 +420,24 @@ func parseZoneText(apex record.Name, text string) ([]rrset, error) {
 	if err != nil {
 		return nil, endpoint.Invalidf("%v", err)
 	}
+
+	setFileWarnings(c, warnings)
 	return slices.Clip(out), nil
+}
+
+// maxFileWarnings is the number of warnings about a zone file in a response. Proxies limit the size of
+// its header.
+const maxFileWarnings = 3
+
+// setFileWarnings adds the first warnings about a zone file to the response, and counts the others.
+func setFileWarnings(c *endpoint.Call, warnings []zonefile.Warning) {
+	if len(warnings) > maxFileWarnings {
+		c.SetWarning(phrase.AndMore("", len(warnings)-maxFileWarnings))
+		warnings = warnings[:maxFileWarnings]
+	}
+	for _, w := range slices.Backward(warnings) {
+		c.SetWarning(w.String())
+	}
 }
 
 // PowerDNS allows zones without name servers; Eider does not. A zone that is created without them

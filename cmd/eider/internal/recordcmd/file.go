@@ -1,10 +1,12 @@
 package recordcmd
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -14,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/console"
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
@@ -34,6 +37,8 @@ const (
 	// maxFileRecords is the maximum number of records to add from a file. Larger files should be
 	// loaded as zones.
 	maxFileRecords = 1 << 20
+	// maxInputSize is the maximum size of standard input in bytes. It stops an endless stream.
+	maxInputSize = 512 * maxFileRecords
 	// maxSignedRecords is the number of records in a change if a larger one would need too many
 	// signatures.
 	maxSignedRecords = 1000
@@ -80,9 +85,9 @@ func fileName(c *cli.Context) string {
 // readAdditions reads the whole file and splits it into parts that fit into one change each.
 func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 	// Relative to the root, names are absolute with or without a trailing dot.
-	o := zonefile.Options{Form: zonefile.RFC1035, Part: true, Origin: record.Root, Warn: output.WarningPrinter(c)}
+	origin := record.Root
 	if zone := c.String("zone"); zone != "" {
-		if o.Origin, err = zonefile.ParseName(zone); err != nil {
+		if origin, err = zonefile.ParseName(zone); err != nil {
 			return nil, cmdline.Errorf(c, "--zone: %w", err)
 		}
 	}
@@ -96,13 +101,20 @@ func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 		list.defaultTTL = rr.TTL
 	}
 
-	if path := c.String("file"); path != "-" {
-		_, err = zonefile.ReadFile(path, o, list.add)
-		return list.parts, err
+	src := zoneload.Source{Path: c.String("file"), Origin: origin, Form: zonefile.RFC1035}
+	if src.Path == "-" {
+		text, err := io.ReadAll(io.LimitReader(c.App.Reader, maxInputSize+1))
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", fileName(c), err)
+		}
+		if len(text) > maxInputSize {
+			return nil, fmt.Errorf("%s has more than %d bytes; pass the name of a file to --file", fileName(c), maxInputSize)
+		}
+		src = zoneload.UploadSource(fileName(c), origin, bytes.NewReader(text))
 	}
 
-	o.Name = fileName(c)
-	_, err = zonefile.Read(c.App.Reader, o, list.add)
+	reader := zoneload.Reader{Part: true, Warn: output.WarningPrinter(c)}
+	err = reader.Read(src, list.add)
 	return list.parts, err
 }
 

@@ -10,6 +10,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -17,7 +19,6 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
-	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
@@ -32,18 +33,18 @@ const maxEditSize = 64 << 20
 
 // zoneEditor edits a zone in the editor of the user.
 type zoneEditor struct {
-	c         *cli.Context
-	node      *client.Client
-	apex      record.Name
-	path      string          // path of the text file
-	original  []byte          // text before editing
-	current   *draft.Content  // content before editing
-	generated draft.Generated // records that the cluster generates
+	replacement
+
+	apex     record.Name
+	path     string // path of the text file
+	original []byte // text before editing
 }
 
 // newZoneEditor writes a zone to a temporary file.
 func newZoneEditor(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) (*zoneEditor, error) {
-	e := &zoneEditor{c: c, node: node, apex: apex}
+	e := &zoneEditor{replacement: replacement{c: c, node: node}, apex: apex}
+	e.confirm = e.askToCommit
+
 	var dump editBuffer
 	if _, err := node.Dump(ctx, apex, &dump); err != nil {
 		return nil, err
@@ -93,7 +94,9 @@ func (e *zoneEditor) editableText() (text []byte, differs bool) {
 	if err := zonefile.Format(&out, e.apex, others); err != nil {
 		return nil, false // the text of the node is too large, too
 	}
-	return append(out.text, localRecords...), e.generated.Signatures || e.generated.Reverse || len(localRecords) > 0
+
+	omitsRecords := e.generated.Signatures || e.generated.Digest || e.generated.Reverse
+	return append(out.text, localRecords...), omitsRecords || len(localRecords) > 0
 }
 
 // soaFirst yields the SOA record before all other RRsets, as required in zone files.
@@ -145,7 +148,9 @@ func (e *zoneEditor) run(ctx context.Context) (keep bool, err error) {
 		case !changed:
 			return false, printReplaced(e.c, replaceResult{Zone: e.apex.String(), Status: "UNCHANGED", Serial: e.current.Serial()})
 		}
-		next, err := readZoneFile(e.c, e.apex, e.path)
+
+		// Every edit invalidates a digest, so a mismatch is no sign of a damaged file.
+		file, err := zoneText{e.apex, e.path, text}.read(e.c, func() bool { return true })
 		if err != nil {
 			output.Notice(e.c, "%v", err)
 			if output.PromptChoice(ctx, e.c, "[e]dit again or [q]uit?", "eq") == 'e' {
@@ -153,75 +158,72 @@ func (e *zoneEditor) run(ctx context.Context) (keep bool, err error) {
 			}
 			return true, errors.New("the text has errors; nothing was changed")
 		}
-		again, keep, err := e.commit(ctx, next)
+		if !file.inheritsTTL && hasNewDefaultTTL(e.original, text) {
+			output.Warning(e.c, "the changed $TTL has no effect, since every record states its own TTL; "+
+				"change the TTLs of the records, or delete them to use $TTL")
+		}
+
+		again, keep, err := e.commit(ctx, file)
 		if !again {
 			return keep, err
 		}
 	}
 }
 
-// commit shows the difference and, after confirmation, commits it. It fails if the serial of the
-// zone has changed.
-func (e *zoneEditor) commit(ctx context.Context, next *draft.Content) (again, keep bool, err error) {
-	var flags uint8
-	if e.c.Bool("lenient") {
-		flags = record.OpLenient
+var ttlDirective = regexp.MustCompile(`(?mi)^\$TTL[ \t]+\w+`)
+
+// hasNewDefaultTTL reports whether the edited text has a $TTL directive that the original lacks.
+func hasNewDefaultTTL(original, edited []byte) bool {
+	written := ttlDirective.Find(original)
+	return slices.ContainsFunc(ttlDirective.FindAll(edited, -1), func(directive []byte) bool { return !bytes.Equal(directive, written) })
+}
+
+// The results of askToCommit if the user does not confirm.
+var (
+	errEditAgain = errors.New("the user edits the text again")
+	errDeclined  = errors.New("the user declined the changes")
+)
+
+func (e *zoneEditor) askToCommit(ctx context.Context) error {
+	if e.c.Bool("yes") || e.c.Bool(option.DryRun) {
+		return nil
 	}
-	d := draft.Of(e.current.RRsets(), e.current.Serial(), e.generated, next, flags)
-	out := replaceResult{Zone: e.apex.String(), Status: "OK", Serial: e.current.Serial()}
-	out.Removed, out.Added = d.Diff.Count()
-	if d.Diff.Empty() {
-		out.Status = "UNCHANGED"
-		return false, false, printReplaced(e.c, out)
+
+	switch output.PromptChoice(ctx, e.c, "Commit these changes? [y]es, [e]dit again or [n]o?", "yen") {
+	case 'e':
+		return errEditAgain
+	case 'n':
+		return errDeclined
 	}
-	isDryRun := e.c.Bool(option.DryRun) // it lists the differences itself
-	if !e.c.Bool("json") && !isDryRun {
-		if err := printDiff(e.c, d.Diff, out); err != nil {
-			return false, true, err
-		}
-	}
-	ctx, passWarnings := omitWarnings(ctx, warnLikelyMistakes(e.c, d.Diff, next))
-	defer passWarnings()
-	if !e.c.Bool("yes") && !isDryRun {
-		switch output.PromptChoice(ctx, e.c, "Commit these changes? [y]es, [e]dit again or [n]o?", "yen") {
-		case 'e':
-			return true, true, nil
-		case 'n':
-			return false, true, nil
-		}
-	}
-	d.Signing = output.SigningProgress(e.c)
-	res, whole, err := d.Commit(ctx, option.OfChange(e.c).WrapProposer(e.node))
+	return nil
+}
+
+// commit replaces the zone by the edited text. It reports whether to open the editor again, and
+// whether the text has uncommitted changes.
+func (e *zoneEditor) commit(ctx context.Context, file *zoneFile) (again, keep bool, err error) {
+	out, err := e.replace(ctx, file)
+	var refused *refusedError
 	switch {
-	case err != nil:
-		return false, true, err
-	case res.Status == record.Refused && res.Cause == record.CauseSerial:
+	case out.isCommitted:
+		return false, e.c.Bool(option.DryRun), err
+	case errors.Is(err, errEditAgain):
+		return true, true, nil
+	case errors.Is(err, errDeclined):
+		return false, true, nil
+	case !errors.As(err, &refused):
+		return false, err != nil, err
+	case refused.result.Cause == record.CauseSerial:
 		return false, true, fmt.Errorf("refused: %s: the zone was changed in the meantime; "+
 			"nothing was committed. To see the changes: `%s`. Merge them into your text, then run `%s`, and again without --dry-run",
-			res.Reason, suggest.Command("eider zone diff %v %v", e.apex, e.current.Serial()),
+			refused.result.Reason, suggest.Command("eider zone diff %v %v", e.apex, e.current.Serial()),
 			suggest.Command("eider zone replace --dry-run %v %v %v", replaceOptions(e.c), e.apex, e.path))
-	case res.Status == record.Refused:
-		output.Notice(e.c, "refused: %s", res.Reason)
-		if output.PromptChoice(ctx, e.c, "[e]dit again or [q]uit?", "eq") == 'e' {
-			return true, true, nil
-		}
-		return false, true, errors.New("the change was refused")
 	}
-	out.Status = res.Status.String()
-	out.Index = res.Index
-	out.Change = res.Change
-	out.Whole = whole
-	out.Note = res.Reason
-	if soa := next.SOA(); next.Serial() == e.current.Serial() && !bytes.Equal(soa, e.current.SOA()) {
-		out.Note = "" // omit the note about the increased serial, which the text announces
+
+	output.Notice(e.c, "refused: %s", refused.result.Reason)
+	if output.PromptChoice(ctx, e.c, "[e]dit again or [q]uit?", "eq") == 'e' {
+		return true, true, nil
 	}
-	for _, z := range res.Zones {
-		out.Serial = z.Serial
-	}
-	if err := printReplaced(e.c, out); err != nil {
-		return false, false, err
-	}
-	return false, isDryRun, command.WaitForSecondaries(e.c, e.node, output.ZoneSerial{Zone: out.Zone, Serial: out.Serial})
+	return false, true, errors.New("the change was refused")
 }
 
 // editBuffer is a buffer limited to maxEditSize.

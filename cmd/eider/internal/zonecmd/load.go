@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -212,11 +213,14 @@ func zoneSources(c *cli.Context) ([]zoneload.Source, error) {
 	return found.Sources, err
 }
 
-// warnTooMany warns of RRsets with more records than BIND accepts.
-func warnTooMany(c *cli.Context, content *draft.Content) {
+// warnTooMany warns of RRsets with more records than BIND accepts, unless the warning is in printed.
+func warnTooMany(c *cli.Context, content *draft.Content, printed []string) {
 	for set := range content.RRsets() {
-		if len(set.Data) > zonefile.MaxRecordsPerType {
-			output.Warning(c, "%s", zonefile.TooManyRecords(set.Owner, set.Type))
+		if len(set.Data) <= zonefile.MaxRecordsPerType {
+			continue
+		}
+		if text := zonefile.TooManyRecords(set.Owner, set.Type); !slices.Contains(printed, text) {
+			output.Warning(c, "%s", text)
 		}
 	}
 }

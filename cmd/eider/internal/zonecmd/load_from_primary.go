@@ -67,7 +67,7 @@ func transferAndLoad(ctx context.Context, c *cli.Context, node *client.Client, a
 	if err != nil {
 		return err
 	}
-	warnTooMany(c, content)
+	warnTooMany(c, content, nil)
 
 	loader := draft.Loader{Sender: draft.Sender{
 		Proposer: option.OfChange(c).WrapProposer(node),

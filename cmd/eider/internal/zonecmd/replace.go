@@ -13,7 +13,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
@@ -41,71 +40,88 @@ type replaceResult struct {
 	Preview *client.Effect `json:"preview,omitempty"` // with --dry-run
 
 	Change uint64 `json:"change,omitempty"` // number for `eider undo`
+
+	isCommitted bool
 }
 
-// readZoneFile reads a zone file, which must contain only the zone apex.
-func readZoneFile(c *cli.Context, apex record.Name, path string) (*draft.Content, error) {
-	out := draft.New(apex, draft.Bounds{})
-	o := zonefile.Options{
-		Origin:     apex,
-		DefaultTTL: zoneconfig.DefaultTTL,
-		Lenient:    c.Bool("lenient"),
-		Warn:       output.WarningPrinter(c),
-		IncludeAny: true,
+// zoneText is the text that is to replace the content of a zone.
+type zoneText struct {
+	apex record.Name
+	path string
+	text []byte
+}
+
+// zoneFile is a parsed zoneText.
+type zoneFile struct {
+	content     *draft.Content
+	warnings    []string // those that were printed, without their positions
+	lastRecord  int      // line of the last record outside of included files
+	inheritsTTL bool     // a record states no TTL
+}
+
+// read parses the text, and prints its warnings. For acceptsWrongDigest, see zoneload.Reader.
+func (z zoneText) read(c *cli.Context, acceptsWrongDigest func() bool) (*zoneFile, error) {
+	src := zoneload.TextSource(z.path, z.apex, bytes.NewReader(z.text))
+	src.Form = zonefile.Auto
+	src.IncludeAny = true
+
+	file := &zoneFile{content: draft.New(z.apex, draft.Bounds{})}
+	reader := zoneload.Reader{
+		Lenient:            c.Bool("lenient"),
+		NeedsSOA:           true,
+		AcceptsWrongDigest: acceptsWrongDigest,
+		Check:              true,
+		ForDifference:      true,
+		Warn: func(w zonefile.Warning) {
+			output.Warning(c, "%s", w)
+			file.warnings = append(file.warnings, w.What)
+		},
 	}
 
-	var transfer []byte
-	if c.Bool(flagFromTransfer) { // read only once, since it may be a pipe
-		var err error
-		if transfer, err = os.ReadFile(path); err != nil {
-			return nil, err
+	err := reader.Read(src, func(rr zonefile.RR) error {
+		if rr.File == z.path {
+			file.lastRecord = max(file.lastRecord, rr.Line)
 		}
-		o.Content = bytes.NewReader(transfer)
-	}
+		file.inheritsTTL = file.inheritsTTL || !rr.HasTTL
 
-	lastRecord := 0
-	sum, err := zonefile.ReadFile(path, o, func(r zonefile.RR) error {
-		if r.File == path {
-			lastRecord = max(lastRecord, r.Line)
+		if rr.IsAutomatic() {
+			file.content.MarkAutomatic(rr.Owner, rr.Data)
 		}
-		if r.IsAutomatic() {
-			out.MarkAutomatic(r.Owner, r.Data)
-		}
-		if err := out.Add(r.Owner, r.Type, r.TTL, r.Data); err != nil {
-			return fmt.Errorf("%s:%d: %w", r.File, r.Line, err)
+		if err := file.content.Add(rr.Owner, rr.Type, rr.TTL, rr.Data); err != nil {
+			return fmt.Errorf("%s:%d: %w", rr.File, rr.Line, err)
 		}
 		return nil
 	})
+	if err != nil {
+		return nil, err
+	}
 
-	if err == nil && transfer != nil {
-		switch isCertain, err := checkTransferEnd(transfer, lastRecord); {
+	if c.Bool(flagFromTransfer) {
+		switch isCertain, err := checkTransferEnd(z.text, file.lastRecord); {
 		case err != nil:
-			return nil, fmt.Errorf("%s: %w", path, err)
+			return nil, fmt.Errorf("%s: %w", z.path, err)
 		case !isCertain:
-			output.Warning(c, "%s has no final SOA record; if its transfer was incomplete, the missing records are removed", path)
+			output.Warning(c, "%s has no final SOA record; if its transfer was incomplete, the missing records are removed", z.path)
 		}
 	}
 
-	for _, r := range sum.Synthesized {
-		if r.Type == record.TypeSOA {
-			return nil, zoneload.NoSOA(path, r.Owner)
-		}
-	}
-	if err == nil && (len(sum.Apexes) != 1 || !sum.Apexes[0].Equal(apex)) {
-		return nil, fmt.Errorf("%s: it must contain only the zone %s", path, apex)
-	}
-	if err == nil {
-		err = out.Check()
-	}
-	if err == nil {
-		warnTooMany(c, out)
-	}
-	return out, err
+	warnTooMany(c, file.content, file.warnings)
+	return file, file.content.Check()
 }
 
-// replaceZone gives a zone the content next, by committing the difference.
-func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next *draft.Content) error {
-	apex := next.Apex()
+// replaceZone gives a zone the content of a file, by committing the difference.
+func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, text zoneText) error {
+	apex := text.apex
+
+	// The edited dump of a zone is valid if the cluster computes the digest again.
+	file, err := text.read(c, func() bool {
+		generated, err := node.GeneratedRecords(ctx, apex)
+		return err == nil && generated.Digest
+	})
+	if err != nil {
+		return err
+	}
+
 	current, err := connect.FetchZone(ctx, node, apex)
 	var refusal *client.RequestError
 	if errors.As(err, &refusal) && refusal.Status == http.StatusNotFound {
@@ -120,35 +136,78 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, next 
 		return err
 	}
 	if c.Bool(flagFromTransfer) {
-		if next, err = completeTransfer(c, current, next, generated); err != nil {
+		if file.content, err = completeTransfer(c, current, file.content, generated); err != nil {
 			return err
 		}
 	}
-	warnRemovedLocalRRsets(c, current, next)
+	warnRemovedLocalRRsets(c, current, file.content)
 
-	d := draftReplacement(c, current, next, generated)
+	r := replacement{c: c, node: node, current: current, generated: generated}
+	_, err = r.replace(ctx, file)
+	return err
+}
+
+// replacement is the sequence with which `zone replace` and `zone edit` change a zone.
+type replacement struct {
+	c         *cli.Context
+	node      *client.Client
+	current   *draft.Content
+	generated draft.Generated
+
+	// confirm is nil for `zone replace`. `zone edit` shows the difference, and commits it unless
+	// confirm returns an error. For its dry run, node is a sandbox that lists the difference itself.
+	confirm func(ctx context.Context) error
+}
+
+// replace computes the difference to a file, warns about it, commits it and prints the result.
+func (r *replacement) replace(ctx context.Context, file *zoneFile) (out replaceResult, err error) {
+	c := r.c
+	next := file.content
+	d := draftReplacement(c, r.current, next, r.generated)
 	if c.Bool(flagFromTransfer) {
-		if d.More, err = inheritOwnership(ctx, c, node, d.Diff); err != nil {
-			return err
+		if d.More, err = inheritOwnership(ctx, c, r.node, d.Diff); err != nil {
+			return out, err
 		}
 	}
 
-	ctx, passWarnings := omitWarnings(ctx, warnLikelyMistakes(c, d.Diff, next))
-	defer passWarnings()
-	if d.Diff.Empty() && !generated.Signatures {
-		warnInvalidSOASignature(c, current)
+	out = replaceResult{Zone: next.Apex().String(), Status: "OK", Serial: r.current.Serial()}
+	out.Removed, out.Added = d.Diff.Count()
+	isEdit := r.confirm != nil
+	if isEdit && !c.Bool("json") && !c.Bool(option.DryRun) {
+		if err := printDiff(c, d.Diff, out); err != nil {
+			return out, err
+		}
 	}
 
-	out := replaceResult{Zone: apex.String(), Status: "OK", Serial: current.Serial()}
-	out.Removed, out.Added = d.Diff.Count()
+	ctx, passWarnings := omitWarnings(ctx, append(warnLikelyMistakes(c, d.Diff, next), file.warnings...))
+	defer passWarnings()
+	if d.Diff.Empty() && !r.generated.Signatures {
+		warnInvalidSOASignature(c, r.current)
+	}
+
 	switch {
-	case c.Bool(option.DryRun):
-		return previewReplacement(ctx, c, node, d, out)
+	case c.Bool(option.DryRun) && !isEdit:
+		return out, previewReplacement(ctx, c, r.node, d, out)
 	case d.Diff.Empty():
 		out.Status = "UNCHANGED"
-		return printReplaced(c, out)
+		return out, printReplaced(c, out)
+	case isEdit:
+		if err := r.confirm(ctx); err != nil {
+			return out, err
+		}
 	}
-	return applyReplacement(ctx, c, node, apex, d, out)
+
+	if out, err = applyReplacement(ctx, c, r.node, d, out); err != nil {
+		return out, err
+	}
+	if isEdit && next.Serial() == r.current.Serial() && !bytes.Equal(next.SOA(), r.current.SOA()) {
+		out.Note = "" // omit the note about the increased serial, which the edited text announces
+	}
+
+	if err := printReplaced(c, out); err != nil {
+		return out, err
+	}
+	return out, command.WaitForSecondaries(c, r.node, output.ZoneSerial{Zone: out.Zone, Serial: out.Serial})
 }
 
 // draftReplacement returns the difference between two versions of a zone. It warns if it omits
@@ -167,8 +226,8 @@ func draftReplacement(c *cli.Context, current, next *draft.Content, generated dr
 	return d
 }
 
-// applyReplacement commits a difference, and prints the result. out has the serial before the change.
-func applyReplacement(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name, d *draft.Draft, out replaceResult) error {
+// applyReplacement commits a difference, and returns the result. out has the serial before the change.
+func applyReplacement(ctx context.Context, c *cli.Context, node *client.Client, d *draft.Draft, out replaceResult) (replaceResult, error) {
 	// So many owners are set after the records have changed, when their refusal would come too late.
 	if exceedsChange(d.More) {
 		_, err := connect.InSandbox(ctx, node, func(sandbox *client.Client) error {
@@ -176,19 +235,21 @@ func applyReplacement(ctx context.Context, c *cli.Context, node *client.Client, 
 			return err
 		})
 		if err != nil && !client.CannotPreview(err) {
-			return err
+			return out, err
 		}
 	}
 
 	res, whole, err := commitReplacement(ctx, c, node, d)
 	if err != nil && res.Status == record.OK {
-		return fmt.Errorf("zone %s was replaced, but some records may lack their owners and leases: %w; run `%s`, and repeat the command",
-			apex, err, suggest.Command("eider zone rollback --force %v %v", apex, out.Serial))
+		return out, fmt.Errorf("zone %s was replaced, but some records may lack their owners and leases: %w; "+
+			"run `%s`, and repeat the command",
+			d.Diff.Apex, err, suggest.Command("eider zone rollback --force %v %v", d.Diff.Apex, out.Serial))
 	}
 	if err != nil {
-		return err
+		return out, err
 	}
 
+	out.isCommitted = true
 	out.Status = res.Status.String()
 	out.Index = res.Index
 	out.Change = res.Change
@@ -197,11 +258,7 @@ func applyReplacement(ctx context.Context, c *cli.Context, node *client.Client, 
 	for _, z := range res.Zones {
 		out.Serial = z.Serial
 	}
-
-	if err := printReplaced(c, out); err != nil {
-		return err
-	}
-	return command.WaitForSecondaries(c, node, output.ZoneSerial{Zone: out.Zone, Serial: out.Serial})
+	return out, nil
 }
 
 // warnInvalidSOASignature warns if the SOA record has signatures, and none is valid. The node adds
@@ -222,16 +279,27 @@ func commitReplacement(ctx context.Context, c *cli.Context, node *client.Client,
 	}
 	d.Signing = output.SigningProgress(c)
 	res, whole, err := d.Commit(ctx, option.OfChange(c).WrapProposer(node))
-	switch {
-	case err != nil || res.Status != record.Refused:
-	case res.Cause == record.CauseSerial:
-		err = fmt.Errorf("refused: %s: the zone was changed in the meantime; check the difference again", res.Reason)
-	case res.IsRefusedByOwner() && !c.Bool(flagFromTransfer):
-		err = fmt.Errorf("refused: %s; to keep the records of other owners, use `eider zone sync`", res.Reason)
-	default:
-		err = fmt.Errorf("refused: %s", res.Reason)
+	if err == nil && res.Status == record.Refused {
+		err = &refusedError{result: res, isTransfer: c.Bool(flagFromTransfer)}
 	}
 	return res, whole, err
+}
+
+// refusedError is the refusal of a replacement by the cluster.
+type refusedError struct {
+	result     record.Result
+	isTransfer bool
+}
+
+func (e *refusedError) Error() string {
+	text := "refused: " + e.result.Reason
+	switch {
+	case e.result.Cause == record.CauseSerial:
+		return text + ": the zone was changed in the meantime; check the difference again"
+	case e.result.IsRefusedByOwner() && !e.isTransfer:
+		return text + "; to keep the records of other owners, use `eider zone sync`"
+	}
+	return text
 }
 
 // previewReplacement prints a difference, and returns the error with which committing it would fail.
@@ -300,16 +368,16 @@ func printDiff(c *cli.Context, d *draft.Diff, out replaceResult) error {
 	return nil
 }
 
-func parseZoneReplacement(c *cli.Context) (*draft.Content, error) {
+func parseZoneReplacement(c *cli.Context) (z zoneText, err error) {
 	zone := c.Args().First()
-	path := c.Args().Get(1)
-	if c.NArg() == 2 && cmdline.IsFile(zone) && !cmdline.FileExists(path) {
-		return nil, cmdline.Errorf(c, "wrong order of arguments; did you mean: %s", suggest.Command("eider zone replace %v %v", path, zone))
+	z.path = c.Args().Get(1)
+	if c.NArg() == 2 && cmdline.IsFile(zone) && !cmdline.FileExists(z.path) {
+		return z, cmdline.Errorf(c, "wrong order of arguments; did you mean: %s", suggest.Command("eider zone replace %v %v", z.path, zone))
 	}
 
-	apex, err := cmdline.FirstNameArg(c, "ZONE", 2, 2, "ZONE FILE")
-	if err != nil {
-		return nil, err
+	if z.apex, err = cmdline.FirstNameArg(c, "ZONE", 2, 2, "ZONE FILE"); err != nil {
+		return z, err
 	}
-	return readZoneFile(c, apex, c.Args().Get(1))
+	z.text, err = os.ReadFile(z.path) // read only once, since it may be a pipe
+	return z, err
 }
