@@ -29,9 +29,7 @@ func (d *Draft) Load(ctx context.Context, loader *Loader, done func(record.Resul
 	}
 
 	if d.Source != nil {
-		return loader.InParts(ctx, []*Zone{z}, func(add Adder) error {
-			return d.Source(func(r Record) error { return add(z, r) })
-		})
+		return loader.loadSource(ctx, z, d.Source)
 	}
 
 	if err := d.Whole.Check(); err != nil {

@@ -33,7 +33,12 @@ func (l Load) Run(ctx context.Context, p Proposer, c *Content) (record.Result, e
 // Load loads a zone from RRsets in canonical order: by Add if they fit in one change, otherwise by
 // InParts. It may iterate over sets twice.
 func (l *Loader) Load(ctx context.Context, z *Zone, sets iter.Seq[record.RRset]) error {
-	small := !z.Steps && EachRecord(sets, func(r Record) error {
+	return l.loadSource(ctx, z, func(fn func(Record) error) error { return EachRecord(sets, fn) })
+}
+
+// loadSource is Load for a Source. If the Source fails, InParts reports its error.
+func (l *Loader) loadSource(ctx context.Context, z *Zone, source Source) error {
+	small := !z.Steps && source(func(r Record) error {
 		z.Add(r)
 		if !z.Fits() {
 			return errTooMany
@@ -45,7 +50,7 @@ func (l *Loader) Load(ctx context.Context, z *Zone, sets iter.Seq[record.RRset])
 	}
 	z.Pack = Pack{}
 	return l.InParts(ctx, []*Zone{z}, func(add Adder) error {
-		return EachRecord(sets, func(r Record) error { return add(z, r) })
+		return source(func(r Record) error { return add(z, r) })
 	})
 }
 
