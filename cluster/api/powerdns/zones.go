@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
@@ -204,10 +203,10 @@ func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zon
 		}
 	}
 
-	switch include := q.Get("rrsets"); {
-	case parameters.IsFalse(include):
+	switch include := q.Get("rrsets"); include {
+	case "false":
 		return c.WriteJSON(status, full)
-	case include == "", parameters.IsTrue(include):
+	case "", "true":
 		// The RRsets follow.
 	default:
 		return endpoint.Invalidf("rrsets: invalid value %.40q; expected true or false", include)
@@ -225,7 +224,7 @@ func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zon
 		return err
 	}
 	out := endpoint.JSONArray{Call: c, Status: status, Prefix: string(head[:len(head)-1]) + `,"rrsets":`}
-	includeDisabled := !parameters.IsFalse(q.Get("include_disabled"))
+	includeDisabled := q.Get("include_disabled") != "false"
 
 	if onlyName {
 		state = endpoint.AtName(state, from)
