@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/draft"
@@ -103,5 +104,41 @@ func TestCanceledLargeLoadIsRemoved(t *testing.T) {
 		}
 		n.do(add("more", 1))
 		n.verify("changed")
+	})
+}
+
+// The addresses that unresolved ALIAS records keep may need more signatures than one entry may have.
+func TestKeptAddressesOfLargeLoadAreSignedInSteps(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const hosts = 1150
+		n := open(t, true, 300)
+		n.do(n.policyOp("on"))
+		plain := n.zoneWithHosts(hosts)
+		aliases := n.zoneWithHosts(0)
+		for i := range 2 * hosts { // the new names keep the load from being signed in one entry
+			name := record.MustName(fmt.Sprintf("h%d.signed.test.", i))
+			if err := aliases.Add(name, record.TypeAlias, 60, []byte(record.MustName("lb.test"))); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		for _, content := range []*draft.Content{plain, aliases} {
+			if res, err := (draft.Load{}).Run(ctx, proposer(n.propose), content); err != nil || res.Status != record.OK {
+				t.Fatalf("the load returned %+v, %v; want OK", res, err)
+			}
+		}
+		n.verify("loaded")
+
+		view := n.store.View()
+		defer view.Close()
+		zone, _ := view.FindZone(apex)
+		for set := range plain.RRsets() {
+			if view.Get(zone.ID, set.Owner.Key(), set.Type) == nil {
+				t.Fatalf("%v has lost its %v record", set.Owner, set.Type)
+			}
+		}
 	})
 }

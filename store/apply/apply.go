@@ -394,8 +394,10 @@ func (b *batchState) checkZones() error {
 
 	// The first three steps write RRsets, and must precede collectTouched.
 	for i := range ch.zones {
-		if err := b.generator.keepUnresolved(&ch.zones[i]); err != nil {
-			return err
+		if z := &ch.zones[i]; z.isReplacedByLoad() {
+			if err := b.generator.keepUnresolved(z, z.previous.id); err != nil {
+				return err
+			}
 		}
 		if err := b.automatic.keepGenerated(&ch.zones[i]); err != nil {
 			return err

@@ -209,8 +209,7 @@ func (lo *loadOps) addBySigner(z *zoneState, op *record.Op, name []byte, data []
 	case op.Type == record.TypeRRSIG && len(data) > 0:
 		return lo.signatures.setSignatures(rrsetRef{z, name, record.Covered(data[0])}, op.Owner, data)
 	case op.Type == record.TypeRRSIG:
-		lo.signatures.reuseInLoad(z, bytes.Clone(name), min(int(op.Count()), MaxReusedNames))
-		return nil
+		return lo.reuseServed(z, bytes.Clone(name), min(int(op.Count()), MaxReusedNames))
 	case len(data) > 0:
 		tg := target{z: z, owner: op.Owner, name: name, t: op.Type, data: data, ttl: op.TTL, lenient: true}
 		return lo.rrsets.write(tg, data, nil, replaceRecords)
@@ -223,6 +222,24 @@ func (lo *loadOps) addBySigner(z *zoneState, op *record.Op, name []byte, data []
 	if _, had, _ := lo.rrsets.find(z, name, op.Type); had {
 		lo.rrsets.deleteRRset(rrsetRef{z, name, op.Type}, layout.Of(op.Type))
 	}
+	return nil
+}
+
+// reuseServed copies the signatures of up to n names from the served zone to an open load, starting
+// at from. The first step also copies the addresses that stay, so that they are signed with the load.
+func (lo *loadOps) reuseServed(z *zoneState, from []byte, n int) error {
+	served, ok := names.ZoneIn(lo.tree.Root, z.apexKey)
+	if !ok || served.KeyLen != len(z.apexKey) {
+		return nil
+	}
+
+	lo.savepoint()
+	if z.isApex(from) {
+		if err := lo.generator.keepUnresolved(z, served.ID); err != nil {
+			return err
+		}
+	}
+	lo.signatures.reuseInLoad(z, served.ID, from, n)
 	return nil
 }
 

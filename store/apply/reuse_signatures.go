@@ -81,17 +81,12 @@ func (ss *signatureStore) copySignatures(key []byte, val, signed record.Set) {
 }
 
 // reuseInLoad is reuseSignatures for up to n names of an open load, starting at from. It uses the
-// current signatures of the zone. The signer replaces those that are invalid or expire soon.
-func (ss *signatureStore) reuseInLoad(z *zoneState, from []byte, n int) {
-	ref, ok := names.ZoneIn(ss.tree.Root, z.apexKey)
-	if !ok || ref.KeyLen != len(z.apexKey) {
-		return
-	}
-
-	ss.savepoint()
-	before := ss.tree.Root // not written to from here on
+// current signatures of the zone. The signer replaces those that are invalid or expire soon. The
+// caller has set a savepoint.
+func (ss *signatureStore) reuseInLoad(z *zoneState, servedID uint32, from []byte, n int) {
+	before := ss.tree.Freeze()
 	var param []byte
-	if set := names.SetIn(before, ref.ID, z.apexKey, record.TypeNSEC3PARAM); set != nil && set.Count() == 1 {
+	if set := names.SetIn(before, servedID, z.apexKey, record.TypeNSEC3PARAM); set != nil && set.Count() == 1 {
 		param = set.First()
 	}
 
@@ -104,7 +99,7 @@ func (ss *signatureStore) reuseInLoad(z *zoneState, from []byte, n int) {
 			if n < 0 {
 				return
 			}
-			ss.reuseDenials(before, ref.ID, z, name, last, param)
+			ss.reuseDenials(before, servedID, z, name, last, param)
 			last = append(last[:0], name...)
 		}
 
@@ -113,7 +108,7 @@ func (ss *signatureStore) reuseInLoad(z *zoneState, from []byte, n int) {
 			return
 		}
 
-		if signed := names.SetIn(before, ref.ID, name, t); signed != nil && signed.SigCount() > 0 && set.SigCount() == 0 {
+		if signed := names.SetIn(before, servedID, name, t); signed != nil && signed.SigCount() > 0 && set.SigCount() == 0 {
 			ss.copySignatures(key, set, signed)
 		}
 	}

@@ -11,12 +11,18 @@ import (
 )
 
 // A name keeps its addresses until the target of its ALIAS is resolved. An ordinary change leaves
-// them in place. A load starts with empty content, so they are copied from the previous content.
+// them in place. A load starts with empty content, so they are copied from the previous content: by
+// the commit, or before the first step if the load is signed in steps.
 
-// keepUnresolved gives each unresolved ALIAS of a loaded zone the previous addresses of its name,
-// unless the load has brought some.
-func (rg *rrsetGenerator) keepUnresolved(z *zoneState) error {
-	if rg.level < loadLikeChangeLevel || !z.isReplacedByLoad() || !scan.HasSets(rg.tree.Root, layout.Maker, z.id) {
+// keepUnresolved gives each unresolved ALIAS of an open or committed load the previous addresses of
+// its name, unless the load has brought some.
+func (rg *rrsetGenerator) keepUnresolved(z *zoneState, previousID uint32) error {
+	if rg.level < loadLikeChangeLevel || !scan.HasSets(rg.tree.Root, layout.Maker, z.id) {
+		return nil
+	}
+
+	// The load is already signed, and further addresses may need too many signatures for one entry.
+	if hasChain(rg.tree.Root, z.id) && rg.clusterSigns(z.apexKey) {
 		return nil
 	}
 
@@ -24,11 +30,11 @@ func (rg *rrsetGenerator) keepUnresolved(z *zoneState) error {
 		_, name, t, _ := layout.SplitSet(bytes.Clone(key))
 		switch t {
 		case record.TypeAlias:
-			if err := rg.keepAddresses(rrsetRef{z, name, t}, set); err != nil {
+			if err := rg.keepAddresses(rrsetRef{z, name, t}, set, previousID); err != nil {
 				return err
 			}
 		case record.TypeView:
-			rg.keepAddressesInViews(rrsetRef{z, name, t}, set)
+			rg.keepAddressesInViews(rrsetRef{z, name, t}, set, previousID)
 		}
 	}
 	return nil
@@ -42,7 +48,7 @@ func (rg *rrsetGenerator) isResolved(z *zoneState, view string, rdata []byte) bo
 }
 
 // keepAddresses is keepUnresolved for an ALIAS outside of views.
-func (rg *rrsetGenerator) keepAddresses(s rrsetRef, alias record.Set) error {
+func (rg *rrsetGenerator) keepAddresses(s rrsetRef, alias record.Set, previousID uint32) error {
 	hasAddresses := names.SetIn(rg.tree.Root, s.z.id, s.name, record.TypeNoAddress) == nil
 	if hasAddresses || rg.isResolved(s.z, "", alias.First()) {
 		return nil
@@ -50,7 +56,7 @@ func (rg *rrsetGenerator) keepAddresses(s rrsetRef, alias record.Set) error {
 
 	owner := s.ownerName()
 	for _, t := range addresses.Types {
-		if previous := names.SetIn(rg.tree.Root, s.z.previous.id, s.name, t); previous != nil {
+		if previous := names.SetIn(rg.tree.Root, previousID, s.name, t); previous != nil {
 			rg.put(layout.AppendSet(nil, layout.RRset, s.z.id, s.name, t), appendUnsigned(nil, previous, owner, t))
 		}
 	}
@@ -58,7 +64,7 @@ func (rg *rrsetGenerator) keepAddresses(s rrsetRef, alias record.Set) error {
 }
 
 // keepAddressesInViews is keepUnresolved for the VIEW records of a name.
-func (rg *rrsetGenerator) keepAddressesInViews(s rrsetRef, views record.Set) {
+func (rg *rrsetGenerator) keepAddressesInViews(s rrsetRef, views record.Set, previousID uint32) {
 	for it := views.Data(); it.Next(); {
 		v, _ := record.SplitInView(it.RData())
 		if v.Type != record.TypeAlias || rg.isResolved(s.z, v.View, v.RData) {
@@ -67,7 +73,7 @@ func (rg *rrsetGenerator) keepAddressesInViews(s rrsetRef, views record.Set) {
 
 		owner := s.ownerName()
 		for _, t := range addresses.Types {
-			if previous, ok := rg.tree.Get(keyInView(s.z.previous.id, s.name, v.View, t)); ok {
+			if previous, ok := rg.tree.Get(keyInView(previousID, s.name, v.View, t)); ok {
 				rg.put(keyInView(s.z.id, s.name, v.View, t), appendUnsigned(nil, previous, owner, t))
 			}
 		}
