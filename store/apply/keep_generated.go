@@ -45,6 +45,7 @@ func (ar *automaticRecords) keepGenerated(z *zoneState) error {
 	}
 
 	k.root = ar.tree.Freeze()
+	k.removals = ar.removalsIn(z)
 	switch {
 	case ar.hasExternalSignaturesOrDigest(z):
 		k.room = 0 // any further record would invalidate the zone
@@ -71,6 +72,32 @@ func (ar *automaticRecords) keepGenerated(z *zoneState) error {
 	return nil
 }
 
+// removalsIn returns the ops of the change that remove records or an RRset from a zone, by the key
+// of their name. They precede keepGenerated, so they have found no generated records.
+func (ar *automaticRecords) removalsIn(z *zoneState) map[string][]record.Op {
+	if ar.level < loadLikeChangeLevel {
+		return nil
+	}
+
+	removals := map[string][]record.Op{}
+	for _, op := range ar.ch.ops {
+		if op.Kind != record.OpRemove && op.Kind != record.OpRemoveRRset {
+			continue
+		}
+
+		apex := op.Zone
+		if apex == "" {
+			zone, _ := record.ZoneFor(currentZones{ar.transaction}, op.Owner, op.Type)
+			apex = zone.Apex
+		}
+		if apex.Equal(z.apex) {
+			name := string(op.Owner.Key())
+			removals[name] = append(removals[name], op)
+		}
+	}
+	return removals
+}
+
 // hasExternalSignaturesOrDigest reports whether a zone has signatures or a ZONEMD record that the
 // cluster cannot generate.
 func (ar *automaticRecords) hasExternalSignaturesOrDigest(z *zoneState) bool {
@@ -87,6 +114,15 @@ type generatedKeeper struct {
 	root       *tree.Node // has the previous content, and the new one as it was loaded
 	classifier record.Classifier
 	room       int // number of RRsets that may still be kept
+
+	removals map[string][]record.Op // see removalsIn
+}
+
+// isRemoved reports whether an op of the change removes a record.
+func (k *generatedKeeper) isRemoved(s rrsetRef, rdata []byte) bool {
+	return slices.ContainsFunc(k.removals[string(s.name)], func(op record.Op) bool {
+		return op.Type == s.t && (op.Kind == record.OpRemoveRRset || contains(s.t, op.Data, rdata))
+	})
 }
 
 // keep copies the generated records of an RRset if they survive the load.
@@ -101,11 +137,9 @@ func (k *generatedKeeper) keep(s rrsetRef, ownerships record.Claims) {
 	data, ttl := recordsOf(previous)
 	loaded, _ := recordsOf(names.SetIn(k.root, k.z.id, s.name, s.t))
 	data = slices.DeleteFunc(data, func(d []byte) bool {
-		return record.HasRData(s.t, loaded, d) || k.classifier.ClassOf(name, s.t, ownerships.Of(s.t, d)) != record.ClassGenerated
+		isGenerated := k.classifier.ClassOf(name, s.t, ownerships.Of(s.t, d)) == record.ClassGenerated
+		return !isGenerated || record.HasRData(s.t, loaded, d) || k.isRemoved(s, d)
 	})
-	if k.from.level >= loadLikeChangeLevel { // an op after the commit may have disabled some
-		data = record.WithoutRDataFold(s.t, data, k.from.attributes.disabledRecords(s))
-	}
 
 	if len(data) == 0 || !record.SurvivesReplacement(s.t, isLoaded) {
 		return

@@ -45,6 +45,7 @@ const (
 
 	viewSignaturesLevel = record.Level11 // content that one change restores and retains again keeps the signatures of its views
 	contentOriginLevel  = record.Level12 // diffs show which zones auto_zone has created, and which changes were loads
-	loadLikeChangeLevel = record.Level12 // a load keeps the addresses of an unresolved ALIAS, and enables no automatic PTR record
+	loadLikeChangeLevel = record.Level12 // a load keeps the addresses of an unresolved ALIAS, and no generated record that ops remove
+	keptOwnersLevel     = record.Level12 // OpReplaceRRset with OpIfAbsent adopts no existing record
 	storedStatesLevel   = record.Level12 // the order of a load does not matter, and lenient ops accept what earlier levels stored
 )

@@ -76,7 +76,16 @@ func (ar *attributeRules) writeWithOwnership(op *record.Op, scope opScope) error
 		return err
 	}
 	served, ttl := ar.rrsets.recordsIn(s.z.id, s)
-	if err := ar.checkNewLeases(s, op, old, served); err != nil {
+	assigning := *op // has the records that get the owner and the lease of the writer
+	keepsOwners := ar.level >= keptOwnersLevel && op.Kind == record.OpReplaceRRset && op.HasFlag(record.OpIfAbsent)
+	if keepsOwners && !writer.Limited {
+		assigning.Data = record.WithoutRDataFold(s.t, record.SortRData(s.t, op.Data), served)
+	}
+	if len(assigning.Data) == 0 {
+		return ar.records.addOrReplace(op)
+	}
+
+	if err := ar.checkNewLeases(s, &assigning, old, served); err != nil {
 		return err
 	}
 
@@ -99,7 +108,7 @@ func (ar *attributeRules) writeWithOwnership(op *record.Op, scope opScope) error
 	if s, err = ar.ch.resolveSet(op); err != nil {
 		return err
 	}
-	return ar.assignOwnership(s, op, old, scope)
+	return ar.assignOwnership(s, &assigning, old, scope)
 }
 
 // mayAssignOwnership reports whether an OpAdd or OpReplaceRRset may change the ownerships of its records.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -24,6 +25,9 @@ func (d *Draft) Load(ctx context.Context, loader *Loader, done func(record.Resul
 	z := &Zone{Apex: d.apex, Flags: d.Flags, By: d.By, Pre: d.Pre, More: d.More, ID: d.ID, original: d.original}
 	z.Steps = d.Steps || (&record.Change{Ops: d.More}).TooLarge(record.MaxEntry) // even a small zone would not fit next to them
 	z.Done = func(z *Zone) error {
+		if z.Result.Status == record.OK && d.warning != "" {
+			z.Result.Reason = strings.TrimSuffix(d.warning+"; "+z.Result.Reason, "; ")
+		}
 		done(z.Result, z.Err)
 		return nil
 	}
@@ -74,16 +78,22 @@ func OfChange(c *record.Change, apex record.Name, before, after attributeView, l
 		return nil, fmt.Errorf("content after the change: %w", err)
 	}
 
-	return &Draft{
+	removals := v.generatedRemovals()
+	d := &Draft{
 		Whole:    content,
 		Flags:    record.OpLenient, // the preview has checked the ops, and other records must stay as they are
 		Pre:      append(slices.Clip(c.Pre), record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: v.previous.Serial}),
-		More:     v.remainingOps(),
+		More:     slices.Concat(removals, v.remainingOps()),
 		By:       c.By,
 		ID:       c.ID,
 		Steps:    true,
 		original: c,
-	}, nil
+	}
+	if len(removals) > 0 && level >= record.KeepGeneratedLevel && level < record.Level12 {
+		d.warning = fmt.Sprintf("generated records such as %v %v were kept: until the upgrade is finished, remove them in a smaller change",
+			removals[0].Owner, removals[0].Type)
+	}
+	return d, nil
 }
 
 // conversion is the state of OfChange.
@@ -112,6 +122,35 @@ type stillGenerated struct{ before, after GeneratedRecords }
 // GeneratedOf implements GeneratedRecords.
 func (g stillGenerated) GeneratedOf(set *record.RRset) [][]byte {
 	return g.after.GeneratedOf(&record.RRset{Owner: set.Owner, Type: set.Type, Data: g.before.GeneratedOf(set)})
+}
+
+// generatedRemovals returns ops for the automatic PTR records and maintained DS records that the
+// change removes. A load would keep them although its content lacks them.
+func (v *conversion) generatedRemovals() (ops []record.Op) {
+	classes := ClassesIn(v.before, v.apex)
+	compared := map[record.Name]bool{}
+	for _, op := range v.change.Ops {
+		name := op.Owner.Lower()
+		if !op.Kind.ChangesRecords() || compared[name] || !v.isInZone(&op) {
+			continue
+		}
+		compared[name] = true
+
+		after := func(t record.Type) [][]byte { return RRsetIn(v.after, v.next.ID, name, t).Data }
+		remains := func(t record.Type) bool { return len(after(t)) > 0 }
+		for _, t := range [...]record.Type{record.TypePTR, record.TypeDS} {
+			previous := RRsetIn(v.before, v.previous.ID, name, t)
+			removed := record.WithoutRDataFold(t, classes.GeneratedOf(&previous), after(t))
+			switch {
+			case len(removed) == 0 || !record.SurvivesReplacement(t, remains):
+			case remains(t):
+				ops = append(ops, record.RemoveOp(op.Zone, name, t, removed...))
+			default: // without data, since all ops must fit in one change
+				ops = append(ops, record.RemoveRRsetOp(op.Zone, name, t))
+			}
+		}
+	}
+	return ops
 }
 
 // remainingOps returns the ops that follow the commit of the load. An op is omitted only if the

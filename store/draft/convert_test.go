@@ -67,6 +67,8 @@ func TestLoadHasTheEffectOfItsChange(t *testing.T) {
 		{"an automatic PTR record stays", reverseApex, nil},
 		{"an automatic PTR record becomes manual", reverseApex, storetest.Add(t, automaticPTR)},
 		{"an automatic PTR record is disabled", reverseApex, []record.Op{removal, disable}},
+		{"an automatic PTR record is removed", reverseApex, []record.Op{removal}},
+		{"the name of an automatic PTR record is removed", reverseApex, []record.Op{{Kind: record.OpRemoveName, Owner: removal.Owner}}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			change := record.Change{Ops: slices.Concat(storetest.Add(t, "new."+tt.zone.String()+" 60 TXT x"), tt.ops)}
@@ -90,5 +92,32 @@ func TestLoadHasTheEffectOfItsChange(t *testing.T) {
 				t.Errorf("the load results in\n%swant\n%s", got, want)
 			}
 		})
+	}
+}
+
+func TestNewTTLAdoptsNoRecordAtAnySize(t *testing.T) {
+	const next = "plain 90 A 192.0.2.4\nplain 90 A 192.0.2.6\nleased 90 A 192.0.2.5\n"
+	states := map[bool]string{}
+	for _, whole := range []bool{false, true} {
+		s := storeWithAttributes(t)
+		before := s.View()
+		d, _ := draft.On(before, content(t, fmt.Sprintf(head, 1)+next), 0)
+		before.Close()
+
+		d.More = []record.Op{record.Writer{ID: "git"}.Op()}
+		if whole {
+			d.Diff = nil
+		}
+		if res, _, err := d.Commit(t.Context(), proposer{s}); err != nil || res.Status != record.OK {
+			t.Fatalf("Commit = %+v, %v; want OK", res, err)
+		}
+
+		after := s.View()
+		states[whole] = withAttributes(after)
+		after.Close()
+	}
+
+	if states[false] != states[true] || strings.Count(states[true], `"git"`) != 1 {
+		t.Errorf("the change results in\n%sand the load in\n%swant an owner only for the new record", states[false], states[true])
 	}
 }

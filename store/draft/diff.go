@@ -174,6 +174,9 @@ func (d *Diff) compareRRset(prev, next *record.RRset, flags uint8) {
 		}
 	default:
 		replace := op(record.OpReplaceRRset, next, next.Type, next.Data)
+		if prev.TTL != next.TTL {
+			replace.Flags |= record.OpIfAbsent // as in a load, the records that stay keep their owners
+		}
 		if next.Type == record.TypeView {
 			replace.Flags |= record.OpWhole
 		}

@@ -159,7 +159,8 @@ const (
 	OpLenient
 	// OpIfAbsent, on OpZoneCreate and OpLoadBegin, makes the change UNCHANGED if the zone exists or
 	// has a tombstone. It is used to import a zone file only once. On OpAdd, from AttributesLevel
-	// on, the records keep their owners and leases, so that the op changes only the TTL.
+	// on, the records keep their owners and leases, so that the op changes only the TTL. On
+	// OpReplaceRRset, from Level12 on, the same applies to those records that exist already.
 	OpIfAbsent
 	// OpUpdate, on OpAdd, OpRemove and OpRemoveRRset, selects the rules of DNS UPDATE (RFC 2136
 	// section 3.4.2). Instead of being refused, the op is ignored or replaces the existing record
