@@ -167,7 +167,7 @@ func (f *importFile) change(view operator.Reader, options operator.ChangeOptions
 	}
 
 	if !f.merge {
-		return draft.OnSource(view, f.apex, f.source, flags)
+		return draftOnSource(view, f.apex, f.source, flags)
 	}
 
 	z, ok := record.ZoneAt(view, f.apex)
@@ -196,4 +196,15 @@ func (f *importFile) eachRecord(fn func(zonefile.RR) error) error {
 
 func draftRecord(rr *zonefile.RR) draft.Record {
 	return draft.Record{Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: rr.Data}
+}
+
+// draftOnSource is draft.OnSource for a view that stays open until the draft is committed.
+func draftOnSource(view draft.View, apex record.Name, next draft.Source, flags uint8) (*draft.Draft, error) {
+	d, err := draft.OnSource(view, apex, next, flags)
+	if zone, ok := record.ZoneAt(view, apex); ok && err == nil {
+		d.IsStored = func(r draft.Record) bool {
+			return record.HasRData(r.Type, draft.RRsetIn(view, zone.ID, r.Owner, r.Type).Data, r.Data)
+		}
+	}
+	return d, err
 }

@@ -38,7 +38,7 @@ func (m *importMerge) change(flags uint8, options operator.ChangeOptions) (*draf
 		return nil, err
 	}
 
-	d, err := draft.OnSource(m.view, m.zone.Apex, m.content, flags)
+	d, err := draftOnSource(m.view, m.zone.Apex, m.content, flags)
 	if err != nil || (options.Owner == "" && options.Expires == 0) {
 		return d, err
 	}

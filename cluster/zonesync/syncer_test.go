@@ -128,3 +128,19 @@ func TestPlanIsBoundToManagedRecordsAndChangeToWholeRRsets(t *testing.T) {
 		})
 	}
 }
+
+func TestSyncAsLoadAcceptsLenientlyStoredRecordsOfOthers(t *testing.T) {
+	st := zonetest.New(t, "c 60 CNAME b.test.")
+	st.Must(record.AddOp(zonetest.Apex, record.MustName("c.z.test"), record.TypeA, 60, []byte{192, 0, 2, 3}).WithFlags(record.OpLenient))
+	s, plan := planFor(t, st, one)
+	updates, err := s.prepare(t.Context(), plan)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	updates[0].tooManySignatures = true
+	propose(t.Context(), draft.Sender{Proposer: st}, updates)
+	if result := updates[0].outcome(); result.Status != "OK" {
+		t.Errorf("result %+v", result)
+	}
+}

@@ -214,14 +214,20 @@ func (u *update) wholeZone() (*draft.Draft, error) {
 		pre = record.Precondition{Kind: record.PreZoneAbsent, Owner: u.plan.Apex}
 	}
 	adoptions, _ := u.adoptionsOfLoad()
-	return &draft.Draft{
+	d := &draft.Draft{
 		Whole: content,
 		Flags: u.flags(),
 		By:    u.author(),
 		Steps: u.tooManySignatures,
 		Pre:   []record.Precondition{pre},
 		More:  slices.Concat(adoptions, u.markers()),
-	}, nil
+	}
+	if !u.plan.Create {
+		d.IsStored = func(r draft.Record) bool {
+			return record.HasRData(r.Type, u.zone.names[r.Owner.Lower()].find(r.Type).Data, r.Data)
+		}
+	}
+	return d, nil
 }
 
 // contentAfter returns the records of the zone after the changes, including those of others.

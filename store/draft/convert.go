@@ -22,9 +22,11 @@ import (
 // done with the outcome, at the latest when the loader is flushed. An error means that the cluster
 // does not accept changes; done may not be called then.
 func (d *Draft) Load(ctx context.Context, loader *Loader, done func(record.Result, error)) error {
-	z := &Zone{Apex: d.apex, Flags: d.Flags, By: d.By, Pre: d.Pre, More: d.More, ID: d.ID, original: d.original}
-	z.Steps = d.Steps || (&record.Change{Ops: d.More}).TooLarge(record.MaxEntry) // even a small zone would not fit next to them
+	z := d.zone()
 	z.Done = func(z *Zone) error {
+		if d.mayBeDueToStored(z.Result) {
+			z.Result, z.Err = d.loadStoredFirst(ctx, loader.Sender)
+		}
 		if z.Result.Status == record.OK && d.warning != "" {
 			z.Result.Reason = strings.TrimSuffix(d.warning+"; "+z.Result.Reason, "; ")
 		}
@@ -40,8 +42,17 @@ func (d *Draft) Load(ctx context.Context, loader *Loader, done func(record.Resul
 		z.Err = err
 		return z.Done(z)
 	}
-	z.Apex = d.Whole.apex
 	return loader.Load(ctx, z, d.Whole.RRsets())
+}
+
+// zone returns the Zone for a load of the draft, without its records.
+func (d *Draft) zone() *Zone {
+	z := &Zone{Apex: d.apex, Flags: d.Flags, By: d.By, Pre: d.Pre, More: d.More, ID: d.ID, original: d.original}
+	z.Steps = d.Steps || (&record.Change{Ops: d.More}).TooLarge(record.MaxEntry) // even a small zone would not fit next to them
+	if d.Source == nil {
+		z.Apex = d.Whole.apex
+	}
+	return z
 }
 
 // loadAlone is Load with a loader of its own.

@@ -121,3 +121,66 @@ func TestNewTTLAdoptsNoRecordAtAnySize(t *testing.T) {
 		t.Errorf("the change results in\n%sand the load in\n%swant an owner only for the new record", states[false], states[true])
 	}
 }
+
+// replaceAt replaces the stored records of a zone by a change or a load, and returns its status.
+func replaceAt(t *testing.T, whole bool, stored, next string) (*storetest.Store, record.Status) {
+	t.Helper()
+	zone := "$ORIGIN zone.test.\n" + fmt.Sprintf(head, 1)
+	s := storetest.New(t)
+	s.LoadText(zone + stored)
+	v := s.View()
+	defer v.Close()
+
+	d, _ := draft.On(v, content(t, zone+next), 0)
+	if whole {
+		d.Diff = nil
+	}
+	res, _, err := d.Commit(t.Context(), proposer{s})
+	must(t, err)
+	return s, res.Status
+}
+
+func TestOnlyNewRecordsAreCheckedAtAnySize(t *testing.T) {
+	const conflict = "c 60 CNAME b.test.\nc 60 TXT t\n"
+	const stored = conflict + "m 60 CNAME b.test.\nx.z 60 TXT t\n"
+	for next, want := range map[string]record.Status{
+		stored + "a 60 A 192.0.2.1\n":            record.OK,
+		strings.ReplaceAll(conflict, "60", "90"): record.OK,
+		stored + "c 60 A 192.0.2.1\n":            record.Refused,
+		stored + "m 60 A 192.0.2.1\n":            record.Refused,
+		stored + "m 60 CNAME a.test.\n":          record.Refused,
+		stored + "z 60 DNAME b.test.\n":          record.Refused,
+	} {
+		for _, whole := range []bool{false, true} {
+			if _, got := replaceAt(t, whole, stored, next); got != want {
+				t.Errorf("%q, whole %v: got %v, want %v", next, whole, got, want)
+			}
+		}
+	}
+}
+
+// A dump must load as it was, although its generated records are never a difference.
+func TestOnlyLoadsServeListedAddressesOfUnresolvedAlias(t *testing.T) {
+	for whole, want := range map[bool]string{false: "192.0.2.1", true: "192.0.2.2"} {
+		s, _ := replaceAt(t, whole, "w 60 A 192.0.2.1\n", "w 60 A 192.0.2.2\n;$ w 60 ALIAS b.test.\n")
+		if got := addressesOf(s, "w.zone.test"); got != want {
+			t.Errorf("whole %v: got %q, want %q", whole, got, want)
+		}
+	}
+}
+
+// Changes in the other order lead to these states, so their dumps must load.
+func TestOnlyLoadsAcceptPoolsAtDelegationsInAnyOrder(t *testing.T) {
+	for _, pair := range [][2]string{
+		{"sub 60 NS ns.test.\n", "w.sub 60 POOL 192.0.2.1\n"},
+		{"w 60 POOL 192.0.2.1\n", "sub 60 NS w\n"},
+	} {
+		both := pair[0] + pair[1]
+		_, changed := replaceAt(t, false, pair[0], both)
+		_, reversed := replaceAt(t, false, pair[1], both)
+		_, loaded := replaceAt(t, true, pair[0], both)
+		if changed != record.Refused || reversed != record.OK || loaded != record.OK {
+			t.Errorf("%q: change %v, other order %v, load %v; want only the first refused", both, changed, reversed, loaded)
+		}
+	}
+}

@@ -32,6 +32,9 @@ type Draft struct {
 	// TooLarge is the reason for refusing a diff that does not fit into one change. If it is empty, the
 	// whole zone is loaded instead.
 	TooLarge string
+	// IsStored reports whether the zone already has a record of the new content, with any TTL. Like a
+	// change, the load is not refused for such records. If it is nil, all records count as new.
+	IsStored func(Record) bool
 
 	apex     record.Name    // apex of Source
 	original *record.Change // the argument of OfChange; may be nil
@@ -45,8 +48,10 @@ func Of(current iter.Seq[record.RRset], serial uint32, generated Generated, next
 	if generated.Reverse {
 		next.removeAutomatic()
 	}
+
+	diff := compare(next.apex, current, next.RRsets(), generated, flags, false, math.MaxInt)
 	return &Draft{
-		Diff: compare(next.apex, current, next.RRsets(), generated, flags, false, math.MaxInt), Whole: next, Flags: flags,
+		Diff: diff, Whole: next, Flags: flags, IsStored: storedBefore(diff),
 		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: next.apex, Serial: serial}},
 	}
 }

@@ -66,6 +66,9 @@ func (p *Pack) Each(fn func(Record) error) error {
 // isFull reports whether the change should end before a record of the owner next. The RRsets of a
 // name stay together unless they are large.
 func (p *Pack) isFull(next record.Name) bool {
+	if len(p.ops) > 0 && p.ops[0].Flags != p.flags|record.OpKeepTTL {
+		return true // flush merges ops regardless of their flags
+	}
 	return p.size >= loadChunk && (p.size >= 2*loadChunk || p.ops[len(p.ops)-1].Owner != next)
 }
 
