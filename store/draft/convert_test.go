@@ -19,7 +19,13 @@ const (
 	automaticPTR = "5.2.0.192.in-addr.arpa. 60 PTR leased.zone.test."
 )
 
-// storeWithAttributes returns a store with an unowned, a leased and an automatic record.
+var (
+	childApex    = record.MustName("child.zone.test")
+	childKey     = []byte{1, 1, 3, 13, 7, 7, 7}
+	maintainedDS = record.DSOf(childApex, childKey, record.DigestSHA256)
+)
+
+// storeWithAttributes returns a store with an unowned, a leased, an automatic and a maintained record.
 func storeWithAttributes(t *testing.T) *storetest.Store {
 	t.Helper()
 	s := storetest.New(t)
@@ -28,6 +34,12 @@ func storeWithAttributes(t *testing.T) *storetest.Store {
 	s.Must(record.SetZoneSettingOp(reverseApex, record.ZoneReverse, []byte(record.ReverseAuto)))
 	s.Must(storetest.Op(t, record.OpAdd, leasedRecord), record.Writer{Lease: 3600}.Op())
 	s.Must(storetest.Op(t, record.OpAdd, automaticPTR), record.Writer{ID: record.OwnerReverse}.Op())
+
+	s.Must(storetest.Add(t, "child.zone.test. 60 NS ns.test.")...)
+	s.LoadText(strings.ReplaceAll(zone, "zone.test.", childApex.String()))
+	s.Must(record.SetZoneSettingOp(childApex, record.ZoneDNSSEC, []byte("on")))
+	s.Must(record.SetZoneSettingOp(childApex, record.ZoneKey, record.AppendZoneKey(nil, childKey, []byte{1})).WithFlags(record.OpSigner))
+	s.Must(record.AddOp(apex, childApex, record.TypeDS, 60, maintainedDS))
 	return s
 }
 
@@ -64,6 +76,11 @@ func TestLoadHasTheEffectOfItsChange(t *testing.T) {
 		{"a lease in another zone ends", reverseApex, storetest.Add(t, leasedRecord)},
 		{"a record gets an owner", apex, append(storetest.Add(t, "plain.zone.test. 60 A 192.0.2.4"), git)},
 		{"a leased record gets an owner", apex, []record.Op{storetest.Op(t, record.OpReplaceRRset, leasedRecord), git}},
+		{"a maintained DS record is removed", apex, []record.Op{record.RemoveOp("", childApex, record.TypeDS, maintainedDS)}},
+		{
+			"a maintained DS record is replaced", apex,
+			[]record.Op{storetest.Op(t, record.OpReplaceRRset, "child.zone.test. 60 DS 1 13 2 "+strings.Repeat("ab", 32))},
+		},
 		{"an automatic PTR record stays", reverseApex, nil},
 		{"an automatic PTR record becomes manual", reverseApex, storetest.Add(t, automaticPTR)},
 		{"an automatic PTR record is disabled", reverseApex, []record.Op{removal, disable}},
@@ -182,5 +199,22 @@ func TestOnlyLoadsAcceptPoolsAtDelegationsInAnyOrder(t *testing.T) {
 		if changed != record.Refused || reversed != record.OK || loaded != record.OK {
 			t.Errorf("%q: change %v, other order %v, load %v; want only the first refused", both, changed, reversed, loaded)
 		}
+	}
+}
+
+func TestLoadWarnsIfItsLevelKeepsRemovedRecords(t *testing.T) {
+	change := record.Change{Ops: storetest.Remove(t, automaticPTR)}
+	direct := storeWithAttributes(t)
+	direct.Must(change.Ops...)
+	after := direct.View()
+	defer after.Close()
+
+	loaded := storeWithAttributes(t)
+	before := loaded.View()
+	defer before.Close()
+	d, err := draft.OfChange(&change, reverseApex, before, after, record.Level11)
+	must(t, err)
+	if res, _, err := d.Commit(t.Context(), proposer{loaded}); err != nil || !strings.Contains(res.Reason, "PTR were kept") {
+		t.Errorf("Commit = %+v, %v; want a warning", res, err)
 	}
 }
