@@ -103,7 +103,7 @@ func (s *Server) routeHandler(rt *route.Route) http.HandlerFunc {
 			req = req.WithContext(operator.WithWarnings(req.Context()))
 		}
 		r := &request{Request: req, w: w, query: req.URL.Query()}
-		if err := parameters.CheckDryRun(r.query, false); err != nil && rt.Method != http.MethodGet {
+		if err := parameters.CheckDryRun(req.URL.RawQuery, false); err != nil && rt.Method != http.MethodGet {
 			r.respond(nil, fmt.Errorf("%s: %w", rt.Path, err))
 			return
 		}

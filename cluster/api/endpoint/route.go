@@ -109,7 +109,7 @@ func (r *Route) Check(env *Env, req *http.Request) error {
 		return Invalidf("invalid query: %v; nothing was changed", err)
 	}
 
-	if err := parameters.CheckDryRun(query, r.HasParameter(parameters.DryRunName)); err != nil {
+	if err := parameters.CheckDryRun(req.URL.RawQuery, r.HasParameter(parameters.DryRunName)); err != nil {
 		return Invalidf("%s %s: %v", r.Method, r.Path, err)
 	}
 

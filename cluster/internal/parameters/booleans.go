@@ -29,7 +29,7 @@ func IsSet(query url.Values, name string) bool {
 // DryRunName is the name of the parameter DryRun.
 const DryRunName = "dry_run"
 
-var withoutSeparators = strings.NewReplacer("-", "", "_", "")
+var withoutSeparators = strings.NewReplacer("-", "", "_", "", "[]", "")
 
 // ResemblesDryRun reports whether the name of a parameter is DryRunName in any spelling.
 func ResemblesDryRun(name string) bool {
@@ -37,7 +37,13 @@ func ResemblesDryRun(name string) bool {
 }
 
 // CheckDryRun refuses a query that asks for a dry run, and would be applied nevertheless.
-func CheckDryRun(query url.Values, isSupported bool) error {
+func CheckDryRun(rawQuery string, isSupported bool) error {
+	query, err := url.ParseQuery(rawQuery) // it omits invalid parameters
+	mentionsDryRun := strings.Contains(strings.ToLower(withoutSeparators.Replace(rawQuery)), "dryrun")
+	if err != nil && mentionsDryRun && !query.Has(DryRunName) {
+		return fmt.Errorf("invalid query: %w; nothing was changed", err)
+	}
+
 	for name := range query {
 		switch {
 		case !ResemblesDryRun(name) || !IsSet(query, name):

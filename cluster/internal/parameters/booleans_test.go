@@ -31,11 +31,12 @@ func TestDryRunIsNeverIgnored(t *testing.T) {
 		{"dry_run=1", false, true},
 		{"dry_run=False", false, false},
 		{"dry-run=1", false, true},
+		{"dry_run=1;x=1", true, true},
+		{"dry_run[]=1", true, true},
 		{"dryRun", true, true},
 		{"dry-run=0", false, false},
 	} {
-		query, _ := url.ParseQuery(tt.query)
-		if err := CheckDryRun(query, tt.isSupported); (err != nil) != tt.isRefused {
+		if err := CheckDryRun(tt.query, tt.isSupported); (err != nil) != tt.isRefused {
 			t.Errorf("%+v: got %v", tt, err)
 		}
 	}
