@@ -72,6 +72,8 @@ func TestSyntaxInStoredDataIsAMistake(t *testing.T) {
 		`a.test CAA 0 issue 'ca.example'`:           "single quotes",
 		`a.test TXT "\"v=spf1 -all\""`:              "must begin with v=spf1",
 		`a.test TXT ( v=DKIM1 )`:                    "must begin with v=DKIM1",
+		`a.test TXT ("a", "b")`:                     "comma",
+		`a.test NS a.example\;b.example`:            "semicolon",
 		`a.test TXT 'tis a text`:                    "",
 		`a.test TXT v=spf1 -all`:                    "",
 		`a.test NS ns1.example,ns2.example`:         "comma",
@@ -94,12 +96,12 @@ func TestSyntaxInStoredDataIsAMistake(t *testing.T) {
 }
 
 func TestTypedNameIsOneName(t *testing.T) {
-	for _, text := range []string{"-", "a.test,b.test", "a.test b.test", `"a.test"`, "hmac-sha256:name:c2VjcmV0", "keys/a.key"} {
+	for _, text := range []string{"-", "a.test,b.test", "a.test b.test", `"a.test"`, "“a.test”", "a;b", "a.test:53", "zones/a.test"} {
 		if err := CheckTypedName(text); err == nil {
 			t.Errorf("%s is accepted", text)
 		}
 	}
-	for _, text := range []string{`\-`, `a\,b.test`, `a\058b`, "0/25.2.0.192.in-addr.arpa", "a/26.2.0.192.in-addr.arpa", "ü.test", "a:b."} {
+	for _, text := range []string{`\-`, `a\,b.test`, "0/25.2.0.192.in-addr.arpa", "0:26.2.0.192.in-addr.arpa", "ü.test", "a:b."} {
 		if err := CheckTypedName(text); err != nil {
 			t.Errorf("%s: %v", text, err)
 		}

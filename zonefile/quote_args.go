@@ -76,7 +76,8 @@ func quoteTXTArgs(data []string) []string {
 // leaves other and invalid data to ParseRR.
 func onOneLine(data string) string {
 	tokens, _, err := splitData(data)
-	if err != nil || !strings.HasPrefix(data, "(") {
+	hasWord := slices.ContainsFunc(tokens, func(t token) bool { return !t.quoted })
+	if err != nil || hasWord || !strings.HasPrefix(data, "(") {
 		return data
 	}
 

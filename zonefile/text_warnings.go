@@ -109,6 +109,9 @@ func textMistake(t record.Type, data []byte) string {
 	if len(first) > 1 && first[0] == '\'' && bytes.HasSuffix(texts[len(texts)-1], []byte("'")) {
 		return `has single quotes, which are part of the text; use " to quote it`
 	}
+	if len(texts) > 2 && string(texts[1]) == "," {
+		return "has a comma between its strings, which is part of the text; separate strings by spaces"
+	}
 	if bytes.HasPrefix(first, []byte("v=")) {
 		return ""
 	}

@@ -67,7 +67,7 @@ func isUnusualTarget(target []byte, t record.Type, apex record.Name) bool {
 
 	firstLabel := target[1 : 1+int(target[0])]
 	isNumber := !slices.ContainsFunc(firstLabel, func(c byte) bool { return !isDigit(c) })
-	if isNumber || bytes.ContainsAny(target, ":/@,'") {
+	if isNumber || bytes.ContainsAny(target, ":/@,;'") {
 		return true
 	}
 

@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/nameserver/validation"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -195,6 +196,13 @@ func ParseSettings(apex record.Name, args []string) ([]record.Op, error) {
 		if err != nil {
 			return nil, err
 		}
+		for _, name := range keysInSetting(setting.number, value) {
+			isAsListed := strings.Contains(text, name.String()) // an earlier release may have stored such a key
+			if err := tsig.CheckName(name); err != nil && !isAsListed {
+				return nil, fmt.Errorf("%s: %w", setting.key, err)
+			}
+		}
+
 		if value == nil {
 			ops = append(ops, record.DeleteZoneSettingOp(apex, setting.number))
 		} else {

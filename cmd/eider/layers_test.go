@@ -375,6 +375,7 @@ var allowedImports = map[string][]string{
 		"zonefile/text",
 		"cluster/operator", "nameserver/access", "nameserver/countries", "nameserver/notify", "nameserver/secondary", "nameserver/signer",
 		"nameserver/validation", "store", "store/record", "store/slots", "store/zonemd", "zonefile", "nameserver/reverse",
+		"nameserver/tsig",
 	},
 	"cluster/zonesync": {
 		"cluster/client", "cluster/operator", "cluster/zoneload", "store/draft", "store/record", "zonefile", "zonefile/text",

@@ -63,8 +63,7 @@ func ParseZones(c *cli.Context, low, high int, what string) (zones []record.Name
 			continue
 		}
 
-		hasSecondName := len(words) > 1 && zonefile.DomainSuffix(withoutListSyntax(words[1]))
-		if !hasWarned && (hasSecondName || strings.Contains(name, ",")) {
+		if !hasWarned && hasSeveralNames(name, words[1:]) {
 			hasWarned = true
 			output.Warning(c, "%s seems to have several names, but only %q is read as a zone; write one zone on each line", where, name)
 		}
@@ -79,6 +78,14 @@ func ParseZones(c *cli.Context, low, high int, what string) (zones []record.Name
 		}
 	}
 	return zones, lines.Err()
+}
+
+// hasSeveralNames reports whether the first word of a line is a list, or is followed by a domain name.
+func hasSeveralNames(first string, rest []string) bool {
+	if strings.ContainsAny(first, ",;") && zonefile.CheckTypedName(first) != nil {
+		return true
+	}
+	return len(rest) > 0 && net.ParseIP(rest[0]) == nil && zonefile.DomainSuffix(withoutListSyntax(rest[0]))
 }
 
 // withoutListSyntax removes the quotes, the brackets and the comma that a name has in JSON or CSV.
