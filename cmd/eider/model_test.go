@@ -20,10 +20,15 @@ var parsing sync.Mutex
 
 // runConcurrently runs a command line while others are running, and returns its exit status.
 func runConcurrently(ctx context.Context, out io.Writer, args ...string) int {
+	return runConcurrentlyWith(ctx, strings.NewReader(""), out, out, args)
+}
+
+// runConcurrentlyWith is like runConcurrently, with all three standard streams.
+func runConcurrentlyWith(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer, args []string) int {
 	parsing.Lock()
 	parsed := sync.OnceFunc(parsing.Unlock)
 	defer parsed()
-	app := newApp(strings.NewReader(""), out, out)
+	app := newApp(stdin, stdout, stderr)
 	var wrap func([]*cli.Command)
 	wrap = func(commands []*cli.Command) {
 		for _, cmd := range commands {
