@@ -28,6 +28,7 @@ const (
 	MaxLoads         = apply.MaxLoads
 	MaxObservations  = apply.MaxObservations
 	MaxReusedNames   = apply.MaxReusedNames
+	PoolWarningTTL   = apply.PoolWarningTTL
 	MaxZoneDiffs     = apply.MaxZoneDiffs
 	MaxZoneJournal   = apply.MaxZoneJournal
 	MaxSignedDiffs   = apply.MaxSignedDiffs

@@ -125,6 +125,8 @@ var checks = []check{
 	{"text_altered", "", ofRecords | byParser, findAlteredTexts, addsRecordWith(textWarning)},
 	{"too_many_records", "", ofRecords | oncePerRRset, findTooManyRecords, mayExceedRecordLimit},
 	{"addresses_replaced", "", ofRecords | beforeOp, findReplacedAddresses, addsAddressSource},
+	{"addresses_replaced", "", 0, findAddressesReplacedByLoad, reloadsZone},
+	{"pool_ttl", "", asNote, findSlowPools, ofKind(record.OpLoadCommit)},
 }
 
 // examination is the input and the output of checks, for one zone.

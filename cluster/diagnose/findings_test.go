@@ -373,6 +373,12 @@ var recordCases = []findingCase{
 	{"too_many_records", "more than 100 A records", "change", adding(manyAddresses(101)...)},
 	{"too_many_records", "more than", "", adding(manyAddresses(100)...)},
 	{"addresses_replaced", "mail.z.test. loses 192.0.2.2", "change", adding("mail.z.test. 60 POOL 192.0.2.9")},
+	{"addresses_replaced", "loses 192.0.2.2", "change", func(s site) []record.Op {
+		return s.upload("z.test. 60 SOA ns. h. 9 60 60 600 60", "z.test. 60 NS ns.example.net.", "mail.z.test. 60 POOL 192.0.2.9")
+	}},
+	{"pool_ttl", "for 600 seconds", "change", func(s site) []record.Op {
+		return s.upload("z.test. 60 SOA ns. h. 9 60 60 600 60", "z.test. 60 NS ns.example.net.", "a.z.test. 600 POOL 192.0.2.9")
+	}},
 }
 
 func manyAddresses(count int) (lines []string) {

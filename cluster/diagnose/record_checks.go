@@ -51,7 +51,7 @@ func (e *examination) contentFindings() []zonefile.Finding {
 		return *e.content
 	}
 
-	if e.contents().rrsets > maxFocusedRRsets {
+	if e.isTooLargeForChange() || e.contents().rrsets > maxFocusedRRsets {
 		return nil
 	}
 
@@ -93,11 +93,12 @@ func (e *examination) aliasesAmong(names []record.Name) (sets []record.RRset) {
 	return sets
 }
 
-// addsAliasTarget ignores loads, which check their files. For a new CNAME record, it checks only the
-// apex: other records with that target could only be found by reading the zone.
+// addsAliasTarget ignores the load of a new zone, whose file was checked. Other loads may stand for a
+// large change. For a new CNAME record, it checks only the apex: other records with that target could
+// only be found by reading the zone.
 func addsAliasTarget(e *examination, op *record.Op) (record.Name, bool) {
 	if !op.WritesRecords() {
-		return "", false
+		return reloadsZone(e, op)
 	}
 	if op.Type == record.TypeCNAME {
 		return e.opZone, e.start(e.opZone, "") && e.isTargetOfApex(op.Owner)

@@ -121,7 +121,7 @@ func (rg *rrsetGenerator) setSource(tg target) error {
 		_, set := rg.rrsets.sourceAt(tg.z, tg.name)
 		tg.ttl = set.TTL()
 	}
-	isSlowPool := tg.t == record.TypePool && tg.ttl > poolWarningTTL
+	isSlowPool := tg.t == record.TypePool && tg.ttl > PoolWarningTTL
 	if isSlowPool && !tg.z.isLoad() && rg.ch.warning == nil {
 		rg.ch.warning = record.NewReason(record.ReasonNotePoolTTL, tg.owner, tg.ttl)
 	}
@@ -129,8 +129,8 @@ func (rg *rrsetGenerator) setSource(tg target) error {
 	return rg.generateAddresses(tg.z, tg.owner, tg.name)
 }
 
-// poolWarningTTL is the longest TTL of a POOL without a warning, in seconds.
-const poolWarningTTL = 300
+// PoolWarningTTL is the longest TTL of a POOL without a warning, in seconds.
+const PoolWarningTTL = 300
 
 // checkSource refuses a POOL or an ALIAS where generated addresses are invalid.
 func (rg *rrsetGenerator) checkSource(tg *target) error {
