@@ -141,6 +141,9 @@ func (t *importLog) record(l zoneload.Loaded) {
 	default:
 		t.loaded++
 		t.summary.AddLoaded(l.Zone.String(), l.Records)
+		if l.Note != "" && t.loaded <= maxLoggedZones {
+			t.log.Warn("zone file", slog.String("what", zonefile.Warning{File: l.Source.Path, What: l.Note}.String()))
+		}
 		if t.loaded <= maxLoggedZones {
 			t.log.Info("zone loaded", file, zone, slog.Int("records", l.Records),
 				slog.Uint64("serial", uint64(l.Serial)), slog.Uint64("index", l.Index), slog.Duration("took", l.Took))

@@ -26,7 +26,8 @@ func WithNodeAndWarnings(c *cli.Context, do func(context.Context, *client.Client
 func printCollected(ctx context.Context, c *cli.Context) {
 	warnings, hints := operator.WarningsOf(ctx).Texts()
 	for i, text := range warnings {
-		if !slices.Contains(warnings[:i], text) { // a preview and its change have the same warnings
+		isRepeated := slices.Contains(warnings[:i], text) // a preview and its change have the same warnings
+		if !isRepeated && !output.IsFileWarning(c, text) {
 			output.Warning(c, "%s", text)
 		}
 	}

@@ -1,6 +1,8 @@
 package output
 
 import (
+	"context"
+	"sync"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -40,7 +42,28 @@ func SigningProgress(c *cli.Context) func(how string) {
 
 // WarningPrinter returns a function that prints the warnings about a zone file.
 func WarningPrinter(c *cli.Context) func(zonefile.Warning) {
-	return func(w zonefile.Warning) { Warning(c, "%s", w) }
+	printed, ok := c.Context.Value(fileWarningsKey{}).(*sync.Map)
+	if !ok {
+		printed = new(sync.Map)
+		c.Context = context.WithValue(c.Context, fileWarningsKey{}, printed)
+	}
+
+	return func(w zonefile.Warning) {
+		printed.Store(w.What, true)
+		Warning(c, "%s", w)
+	}
+}
+
+// fileWarningsKey is the context key of the texts that WarningPrinter has printed, in a sync.Map.
+type fileWarningsKey struct{}
+
+// IsFileWarning reports whether the command has printed a text as a warning about a line of a file.
+func IsFileWarning(c *cli.Context, text string) bool {
+	printed, ok := c.Context.Value(fileWarningsKey{}).(*sync.Map)
+	if ok {
+		_, ok = printed.Load(text)
+	}
+	return ok
 }
 
 // Loaded prints the result of loading one zone.
