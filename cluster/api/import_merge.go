@@ -164,7 +164,8 @@ func (m *importMerge) ops(flags uint8) (ops []record.Op, err error) {
 // time.
 func (m *importMerge) content(fn func(draft.Record) error) error {
 	apex := m.zone.Apex
-	next, stop := iter.Pull(draft.GeneratedIn(m.view, apex).WithoutAutomaticPTRs(m.view.RRsets(m.zone.ID, apex)))
+	generated := draft.GeneratedIn(m.view, apex)
+	next, stop := iter.Pull(generated.Without(apex, generated.WithoutAutomaticPTRs(m.view.RRsets(m.zone.ID, apex))))
 	defer stop()
 	stored := rrsetQueue{next: next}
 	stored.advance()

@@ -398,7 +398,7 @@ func parseZoneText(c *endpoint.Call, apex record.Name, text string) ([]rrset, er
 	indexOf := map[key]int{}
 
 	var warnings []zonefile.Warning
-	reader := zoneload.Reader{WarnLostAddresses: true, Check: true, ForDifference: true}
+	reader := zoneload.Reader{WarnLostAddresses: true, Check: true}
 	reader.Warn = func(w zonefile.Warning) { warnings = append(warnings, w) }
 	err := reader.Read(zoneload.UploadSource("zone", apex, strings.NewReader(text)),
 		func(rr zonefile.RR) error {
@@ -422,7 +422,21 @@ func parseZoneText(c *endpoint.Call, apex record.Name, text string) ([]rrset, er
 	}
 
 	setFileWarnings(c, warnings)
-	return slices.Clip(out), nil
+	return addressesFirst(out), nil
+}
+
+// addressesFirst moves the A and AAAA RRsets to the front. A POOL or an ALIAS replaces the addresses
+// of its name, but refuses those that follow it, and the order of a file must not matter.
+func addressesFirst(sets []rrset) []rrset {
+	var addresses, others []rrset
+	for _, set := range sets {
+		if set.Type == "A" || set.Type == "AAAA" {
+			addresses = append(addresses, set)
+		} else {
+			others = append(others, set)
+		}
+	}
+	return slices.Concat(addresses, others)
 }
 
 // maxFileWarnings is the number of warnings about a zone file in a response. Proxies limit the size of
