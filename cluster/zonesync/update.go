@@ -215,12 +215,13 @@ func (u *update) wholeZone() (*draft.Draft, error) {
 	}
 	adoptions, _ := u.adoptionsOfLoad()
 	d := &draft.Draft{
-		Whole: content,
-		Flags: u.flags(),
-		By:    u.author(),
-		Steps: u.tooManySignatures,
-		Pre:   []record.Precondition{pre},
-		More:  slices.Concat(adoptions, u.markers()),
+		Whole:    content,
+		Spelling: u.plan.Apex,
+		Flags:    u.flags(),
+		By:       u.author(),
+		Steps:    u.tooManySignatures,
+		Pre:      []record.Precondition{pre},
+		More:     slices.Concat(adoptions, u.markers()),
 	}
 	if !u.plan.Create {
 		d.IsStored = func(r draft.Record) bool {

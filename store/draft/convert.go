@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -50,7 +51,7 @@ func (d *Draft) zone() *Zone {
 	z := &Zone{Apex: d.apex, Flags: d.Flags, By: d.By, Pre: d.Pre, More: d.More, ID: d.ID, original: d.original}
 	z.Steps = d.Steps || (&record.Change{Ops: d.More}).TooLarge(record.MaxEntry) // even a small zone would not fit next to them
 	if d.Source == nil {
-		z.Apex = d.Whole.apex
+		z.Apex = cmp.Or(d.Spelling, d.Whole.apex)
 	}
 	return z
 }

@@ -39,6 +39,9 @@ type Draft struct {
 	apex     record.Name    // apex of Source
 	original *record.Change // the argument of OfChange; may be nil
 	warning  string         // about a part of original that the load cannot carry; may be empty
+
+	// Spelling is the apex in the case that a load of Whole gives it; empty: lower case.
+	Spelling record.Name
 }
 
 // Of returns a draft that replaces the current content of a zone, at the given serial, with next.
