@@ -244,7 +244,7 @@ var allowedImports = map[string][]string{
 		"cluster/internal/fairshare", "cluster/zoneload",
 		"cluster/api/endpoint", "cluster/client", "cluster/operator", "cluster/route", "cluster/tokens", "cluster/zoneconfig",
 		"nameserver/access", "nameserver/notify", "nameserver/secondary", "store/dnssec", "store/draft", "store/record", "zonefile",
-		"zonefile/wire", "cluster/internal/parameters",
+		"zonefile/wire",
 	},
 	"cluster/api/signin": {
 		"cluster/internal/fairshare",
