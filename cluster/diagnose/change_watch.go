@@ -59,6 +59,7 @@ type Watch struct {
 type probe struct {
 	target
 	change, op int
+	source     *record.Op // that op, or one that stands for an RRset of the load that it commits
 	earlier    any
 	known      []string // the causes that it found before the change
 
@@ -129,9 +130,13 @@ func WatchChanges(ctx context.Context, view *store.View, changes []record.Change
 					e.now = time.Now()
 				}
 				seen[t] = true
-				p := probe{target: t, change: i, op: j}
+				p := probe{target: t, change: i, op: j, source: op}
 				e.examineFirst(&p)
 				w.probes = append(w.probes, p)
+			}
+
+			if op.Kind == record.OpLoadCommit {
+				w.watchLoadedRecords(i, j)
 			}
 		}
 	}
@@ -164,7 +169,7 @@ func (e *examination) examineFirst(p *probe) {
 		return
 	}
 
-	op := &e.change.Ops[p.op]
+	op := p.source
 	if !e.start(p.apex, p.focus) {
 		return
 	}
@@ -180,7 +185,7 @@ func (e *examination) examineFirst(p *probe) {
 // examineAdded returns the findings of a check ofRecords after the change.
 func (e *examination) examineAdded(p *probe) []Finding {
 	// The records of a zone that the same change creates come from a template, which has its own warnings.
-	op := &e.change.Ops[p.op]
+	op := p.source
 	if !e.zoneOf(op).Equal(p.apex) || !e.start(p.apex, p.focus) {
 		return nil
 	}

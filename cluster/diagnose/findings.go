@@ -125,7 +125,6 @@ var checks = []check{
 	{"text_altered", "", ofRecords | byParser, findAlteredTexts, addsRecordWith(textWarning)},
 	{"too_many_records", "", ofRecords | oncePerRRset, findTooManyRecords, mayExceedRecordLimit},
 	{"addresses_replaced", "", ofRecords | beforeOp, findReplacedAddresses, addsAddressSource},
-	{"addresses_replaced", "", 0, findAddressesReplacedByLoad, reloadsZone},
 	{"pool_ttl", "", asNote, findSlowPools, ofKind(record.OpLoadCommit)},
 }
 

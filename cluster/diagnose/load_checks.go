@@ -1,14 +1,18 @@
 package diagnose
 
 import (
-	"net/netip"
+	"iter"
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
-// A large change becomes a load, which has no op for each record. These checks give it the warnings
-// about POOL and ALIAS records that a small change gets for its ops.
+// A large change becomes a load, which has no op for each record. This file gives it the warnings
+// that a small change gets for its ops.
+
+// maxLoadedRecords is the size up to which the new records of a load are examined. Each attempt to
+// commit it reads all of them.
+const maxLoadedRecords = 100_000
 
 // reloadsZone reports whether an op completes the load of a zone that exists.
 func reloadsZone(e *examination, op *record.Op) (record.Name, bool) {
@@ -29,47 +33,62 @@ func findSlowPools(e *examination) {
 	}
 }
 
-// findAddressesReplacedByLoad reports the written addresses that a new POOL or ALIAS has replaced.
-func findAddressesReplacedByLoad(e *examination) {
-	if e.isRestricted { // the texts reveal other records, also of other zones
-		return
-	}
-	if !e.isApplied {
-		e.probe.earlier = e.writtenAddresses()
+// watchLoadedRecords runs the checks ofRecords for a load of an existing zone, as if its commit had an
+// op for each RRset. change and commit are the indexes of that op, which must be located.
+func (w *Watch) watchLoadedRecords(change, commit int) {
+	e := &w.e
+	load := &e.change.Ops[commit]
+	if _, ok := reloadsZone(e, load); !ok {
 		return
 	}
 
-	written, _ := e.probe.earlier.(map[record.Name][]netip.Addr)
-	for source := range e.stored.AddressSourcesOf(e.zone) {
-		if source.View != "" {
+	counts := e.additions
+	defer func() { e.additions = counts }()
+
+	var op record.Op
+	for set := range e.loadedRRsets(load.Load) {
+		// These records differ in each version.
+		if set.Type == record.TypeSOA || record.MadeBySigning(set.Type, set.Owner.Equal(load.Owner)) {
 			continue
 		}
 
-		op := record.AddOp("", source.Owner, source.Type, source.TTL, source.RData)
-		for _, text := range replacedAddressWarnings(&op, e.view, written[source.Owner.Lower()], false) {
-			e.report(source.Owner, text, "")
+		op = record.ReplaceOp(load.Owner, set.Owner, set.Type, set.TTL, set.Data...)
+		e.additions = additionCounts{} // the op has the whole RRset
+		for k := range checks {
+			if checks[k].places&ofRecords == 0 {
+				continue
+			}
+			focus, ok := checks[k].trigger(e, &op)
+			if !ok {
+				continue
+			}
+
+			source := op
+			p := probe{change: change, op: commit, source: &source}
+			p.target, _ = e.targetOf(&checks[k], p.source, focus) // the zone exists
+			e.examineFirst(&p)
+			if len(p.added.records) > 0 {
+				w.probes = append(w.probes, p)
+			}
 		}
 	}
 }
 
-// writtenAddresses returns the addresses of the names without a POOL or an ALIAS, or nil for a large zone.
-func (e *examination) writtenAddresses() map[record.Name][]netip.Addr {
-	if e.isTooLargeForChange() {
-		return nil
-	}
-
-	byName := map[record.Name][]netip.Addr{}
-	for set := range e.view.RRsets(e.zone.ID, "") {
-		if set.Type.Address() {
-			name := set.Owner.Lower()
-			byName[name] = append(byName[name], parseAddresses(set.Data)...)
+// loadedRRsets iterates over the content of a load that the current change commits. A large load is
+// in the view, and a small one in the change.
+func (e *examination) loadedRRsets(id record.LoadID) iter.Seq[record.RRset] {
+	for open := range e.stored.OpenLoads() {
+		if open.Load == id && open.Records <= maxLoadedRecords {
+			return e.stored.RRsets(open.ID, open.Apex)
 		}
 	}
 
-	for source := range e.stored.AddressSourcesOf(e.zone) {
-		if source.View == "" {
-			delete(byName, source.Owner.Lower())
+	return func(yield func(record.RRset) bool) {
+		for _, op := range e.change.Ops {
+			isPart := op.Kind == record.OpLoadAdd && op.Load == id && op.Owner.Valid()
+			if isPart && !yield(record.RRset{Owner: op.Owner, Type: op.Type, TTL: op.TTL, Data: op.Data}) {
+				return
+			}
 		}
 	}
-	return byName
 }

@@ -212,8 +212,7 @@ func findReplacedAddresses(e *examination) {
 	}
 
 	op := record.Op{Owner: e.added.owner, Type: e.added.t, Data: e.added.records}
-	before := append(addressesAt(e.view, op.Owner, record.TypeA), addressesAt(e.view, op.Owner, record.TypeAAAA)...)
-	for _, text := range replacedAddressWarnings(&op, e.view, before, hasAddressSource(e.view, op.Owner)) {
+	for _, text := range replacedAddressWarnings(&op, e.view) {
 		e.reportAdded(text)
 	}
 }
@@ -262,8 +261,7 @@ func RepeatedOrigin(owner record.Name, t record.Type, data []byte) (name record.
 
 // replacedAddressWarnings returns notes about the addresses that a name loses when it gets a POOL
 // or an ALIAS, which generates all addresses of the name. Users may overlook one address family.
-// The name had the addresses before; generated reports whether they came from such a record.
-func replacedAddressWarnings(op *record.Op, view operator.Reader, before []netip.Addr, generated bool) (warnings []string) {
+func replacedAddressWarnings(op *record.Op, view operator.Reader) (warnings []string) {
 	if !op.Type.IsAddressSource() || len(op.Data) != 1 {
 		return nil
 	}
@@ -275,8 +273,9 @@ func replacedAddressWarnings(op *record.Op, view operator.Reader, before []netip
 		}
 	}
 	addresses := slices.Concat(pool.Groups...)
+	generated := hasAddressSource(view, op.Owner)
 	for _, t := range []record.Type{record.TypeA, record.TypeAAAA} {
-		previous := slices.DeleteFunc(slices.Clone(before), func(a netip.Addr) bool { return a.Is4() != (t == record.TypeA) })
+		previous := addressesAt(view, op.Owner, t)
 		switch {
 		case len(previous) == 0:
 		case op.Type == record.TypeAlias:
@@ -319,13 +318,9 @@ func hasAddressSource(view operator.Reader, owner record.Name) bool {
 }
 
 // addressesAt returns the addresses in the A or AAAA records of a name.
-func addressesAt(view operator.Reader, owner record.Name, t record.Type) []netip.Addr {
+func addressesAt(view operator.Reader, owner record.Name, t record.Type) (list []netip.Addr) {
 	set, _, _ := operator.LookupRRset(view, owner, t)
-	return parseAddresses(set.Data)
-}
-
-func parseAddresses(records [][]byte) (list []netip.Addr) {
-	for _, data := range records {
+	for _, data := range set.Data {
 		if a, ok := netip.AddrFromSlice(data); ok {
 			list = append(list, a)
 		}
