@@ -141,7 +141,11 @@ func (n *node) first(t record.Type) *RR {
 
 func (n *node) hasAddress() bool {
 	hasRecord := n.first(record.TypeA) != nil || n.first(record.TypeAAAA) != nil
-	return hasRecord || n.first(record.TypePool) != nil || n.first(record.TypeAlias) != nil
+	return hasRecord || n.hasAddressSource()
+}
+
+func (n *node) hasAddressSource() bool {
+	return n.first(record.TypePool) != nil || n.first(record.TypeAlias) != nil
 }
 
 func (c *checker) addError(e *Error) {
@@ -432,6 +436,13 @@ func (c *checker) checkTarget(n *node, rr *RR, name record.Name) {
 			"the %s of %s points to %s, which is a CNAME; the target must have A or AAAA records (RFC 2181 section 10.3)",
 			TypeString(rr.Type), rr.Owner, name)
 		return
+	}
+
+	// Unless the load is lenient, the state machine refuses it.
+	isServerOfZone := isNS && n.owner == n.apex
+	if c.lenient && isServerOfZone && c.nodes[name].hasAddressSource() {
+		c.reportf(false, rr,
+			"the name server %s has a POOL or an ALIAS, which generates changing addresses; give it A and AAAA records", name)
 	}
 	if target != nil && target.hasAddress() {
 		return
