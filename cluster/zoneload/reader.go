@@ -16,7 +16,7 @@ import (
 // if its functions are.
 type Reader struct {
 	Lenient           bool // as zonefile.Options; a wrong digest is a warning, too
-	Part              bool // as zonefile.Options; only the parser examines such a file
+	Part              bool // as zonefile.Options; Check finds only the likely mistakes of such a file
 	WholeTexts        bool // as zonefile.Options
 	Cloudflare        bool // as zonefile.Options
 	WarnLostAddresses bool // as zonefile.Options
@@ -105,6 +105,10 @@ func (src Source) name() string { return cmp.Or(src.Path, src.uploadName) }
 // returns the file with an error, too.
 func (r *Reader) parse(src Source, emit func(zonefile.RR) error) (f *parsedFile, err error) {
 	f = &parsedFile{source: src}
+	if r.Part {
+		f.names.apex = src.Origin
+	}
+
 	o := r.options(src)
 	o.Warn = f.addWarning
 	if f.summary, err = zonefile.ReadFile(src.Path, o, f.observe(emit)); err != nil {

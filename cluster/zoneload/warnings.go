@@ -34,6 +34,11 @@ func (r *Reader) reportFindings(f *parsedFile) {
 	}
 	if r.Part {
 		r.reportParserWarnings(f)
+		for _, w := range f.names.warnings {
+			if r.Check && w.Code == zonefile.CodeLikelyMistake {
+				r.reportFinding(w.Finding)
+			}
+		}
 		return
 	}
 
@@ -118,7 +123,7 @@ func NoSOA(path string, apex record.Name) error {
 // compares only consecutive records with the same owner, so it needs no memory. `zone check` finds
 // all cases.
 type nameChecker struct {
-	apex record.Name // empty before the SOA record
+	apex record.Name // empty before the SOA record, except in a part of a zone
 
 	owner            record.Name
 	cname, otherData bool

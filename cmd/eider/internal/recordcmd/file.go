@@ -195,13 +195,14 @@ func addParts(ctx context.Context, c *cli.Context, node *client.Client, parts []
 			return withPartialCount(err, done)
 		}
 
-		reply := reviewReplies(c, part, replies)
+		reply := outcomeOf(replies)
 		if len(part) > maxSignedRecords && c.Bool("split") && strings.Contains(reply, signer.TooManySignatures) {
 			parts = slices.Replace(parts, i, i+1, slices.Collect(slices.Chunk(part, maxSignedRecords))...)
 			i--
 			continue
 		}
 
+		printNotes(c, part, replies)
 		answer := output.ParseAnswer(reply)
 		if isFailure(answer.Status) {
 			fmt.Fprintln(c.App.ErrWriter, formatFailure(done, changed, answer, parts[i:]))
@@ -223,19 +224,25 @@ func addParts(ctx context.Context, c *cli.Context, node *client.Client, parts []
 	return command.WaitForSecondaries(c, node, serials...)
 }
 
-// reviewReplies prints the notes in the replies to a transaction: those to BEGIN, to the lines of a part,
-// and to COMMIT. It returns the last failure of a line, or else the reply to COMMIT.
-func reviewReplies(c *cli.Context, part []addition, replies []string) string {
-	outcome := replies[len(replies)-1]
+// outcomeOf takes the replies to a transaction: those to BEGIN, to the lines of a part, and to COMMIT.
+// It returns the last failure of a line, or else the reply to COMMIT.
+func outcomeOf(replies []string) string {
+	for _, reply := range slices.Backward(replies[1 : len(replies)-1]) {
+		if isFailure(output.ParseAnswer(reply).Status) {
+			return reply
+		}
+	}
+	return replies[len(replies)-1]
+}
+
+// printNotes prints the notes in the replies to the lines of a part, unless the reader of the file has.
+func printNotes(c *cli.Context, part []addition, replies []string) {
 	for i, reply := range replies[1 : len(replies)-1] {
 		answer := output.ParseAnswer(reply)
-		if isFailure(answer.Status) {
-			outcome = reply
-		} else if answer.Reason != "" {
+		if !isFailure(answer.Status) && answer.Reason != "" && !output.IsFileWarning(c, answer.Reason) {
 			output.Notice(c, "%s:%d: %s", fileName(c), part[i].line, answer.Reason)
 		}
 	}
-	return outcome
 }
 
 // formatFailure returns the summary after a failure of the first of the remaining parts.
