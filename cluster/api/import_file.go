@@ -201,10 +201,19 @@ func draftRecord(rr *zonefile.RR) draft.Record {
 // draftOnSource is draft.OnSource for a view that stays open until the draft is committed.
 func draftOnSource(view draft.View, apex record.Name, next draft.Source, flags uint8) (*draft.Draft, error) {
 	d, err := draft.OnSource(view, apex, next, flags)
-	if zone, ok := record.ZoneAt(view, apex); ok && err == nil {
-		d.IsStored = func(r draft.Record) bool {
-			return record.HasRData(r.Type, draft.RRsetIn(view, zone.ID, r.Owner, r.Type).Data, r.Data)
-		}
+	zone, exists := record.ZoneAt(view, apex)
+	if err != nil || !exists {
+		return d, err
 	}
-	return d, err
+
+	var last record.RRset // the records of an RRset are consecutive
+	stored := func(r draft.Record) *record.RRset {
+		if last.Type != r.Type || !last.Owner.Equal(r.Owner) {
+			last = draft.RRsetIn(view, zone.ID, r.Owner, r.Type)
+		}
+		return &last
+	}
+	d.IsStored = func(r draft.Record) bool { return record.HasRData(r.Type, stored(r).Data, r.Data) }
+	d.StoredName = func(r draft.Record) record.Name { return stored(r).Owner }
+	return d, nil
 }

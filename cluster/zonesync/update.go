@@ -227,6 +227,7 @@ func (u *update) wholeZone() (*draft.Draft, error) {
 		d.IsStored = func(r draft.Record) bool {
 			return record.HasRData(r.Type, u.zone.names[r.Owner.Lower()].find(r.Type).Data, r.Data)
 		}
+		d.StoredName = func(r draft.Record) record.Name { return u.zone.names[r.Owner.Lower()].find(r.Type).Owner }
 	}
 	return d, nil
 }

@@ -35,15 +35,28 @@ func (d *Draft) Load(ctx context.Context, loader *Loader, done func(record.Resul
 		return nil
 	}
 
-	if d.Source != nil {
-		return loader.loadSource(ctx, z, d.Source)
+	if d.Source == nil {
+		if err := d.Whole.Check(); err != nil {
+			z.Err = err
+			return z.Done(z)
+		}
+	}
+	return loader.loadSource(ctx, z, d.records)
+}
+
+// records is the Source of the load.
+func (d *Draft) records(fn func(Record) error) error {
+	inStoredCase := func(r Record) error {
+		if d.StoredName != nil {
+			r.Owner = cmp.Or(d.StoredName(r), r.Owner)
+		}
+		return fn(r)
 	}
 
-	if err := d.Whole.Check(); err != nil {
-		z.Err = err
-		return z.Done(z)
+	if d.Source != nil {
+		return d.Source(inStoredCase)
 	}
-	return loader.Load(ctx, z, d.Whole.RRsets())
+	return EachRecord(d.Whole.RRsets(), inStoredCase)
 }
 
 // zone returns the Zone for a load of the draft, without its records.

@@ -16,6 +16,12 @@ type Diff struct {
 	Added   []record.RRset // only the added records; all records if the TTL changes
 
 	removes, adds []record.Op
+	storedNames   map[rrsetID]record.Name // of the RRsets whose names differ in case between the versions
+}
+
+// storedName implements Draft.StoredName.
+func (d *Diff) storedName(r Record) record.Name {
+	return d.storedNames[rrsetID{r.Owner.Lower(), r.Type}]
 }
 
 // Empty reports whether the versions are equal.
@@ -32,6 +38,10 @@ func Compare(apex record.Name, from, to iter.Seq[record.RRset], flags uint8, exa
 // difference has more than maxOps operations.
 func compare(apex record.Name, from, to iter.Seq[record.RRset], generated Generated, flags uint8, exact bool, maxOps int) *Diff {
 	d := &Diff{Apex: apex}
+	if maxOps == math.MaxInt { // otherwise memory use must not depend on the size of the zone
+		d.storedNames = map[rrsetID]record.Name{}
+	}
+
 	from = generated.Without(apex, from)
 	to = generated.Without(apex, to)
 	nextFrom, stopFrom := iter.Pull(byOwner(from))
@@ -84,6 +94,9 @@ func (d *Diff) compareOwner(prev, next []record.RRset, generated Generated, flag
 		default:
 			if prev[0].Type == record.TypeSOA && !exact {
 				ignoreEarlierSerial(&prev[0], &next[0])
+			}
+			if d.storedNames != nil && prev[0].Owner != next[0].Owner {
+				d.storedNames[rrsetID{prev[0].Owner.Lower(), prev[0].Type}] = prev[0].Owner
 			}
 			d.compareRRset(&prev[0], &next[0], flags)
 			prev = prev[1:]

@@ -35,6 +35,9 @@ type Draft struct {
 	// IsStored reports whether the zone already has a record of the new content, with any TTL. Like a
 	// change, the load is not refused for such records. If it is nil, all records count as new.
 	IsStored func(Record) bool
+	// StoredName returns the name of a record in the case that its RRset has in the zone, or "". Like a
+	// change, the load keeps that case. It may be nil.
+	StoredName func(Record) record.Name
 
 	apex     record.Name    // apex of Source
 	original *record.Change // the argument of OfChange; may be nil
@@ -54,7 +57,7 @@ func Of(current iter.Seq[record.RRset], serial uint32, generated Generated, next
 
 	diff := compare(next.apex, current, next.RRsets(), generated, flags, false, math.MaxInt)
 	return &Draft{
-		Diff: diff, Whole: next, Flags: flags, IsStored: storedBefore(diff),
+		Diff: diff, Whole: next, Flags: flags, IsStored: storedBefore(diff), StoredName: diff.storedName,
 		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: next.apex, Serial: serial}},
 	}
 }

@@ -25,15 +25,10 @@ func (d *Draft) mayBeDueToStored(res record.Result) bool {
 
 // loadStoredFirst loads the draft, and has only its new records checked.
 func (d *Draft) loadStoredFirst(ctx context.Context, sender Sender) (record.Result, error) {
-	records := d.Source
-	if records == nil {
-		records = func(fn func(Record) error) error { return EachRecord(d.Whole.RRsets(), fn) }
-	}
-
 	z := d.zone()
 	send := func(add Adder, stored bool, flags uint8) error {
 		z.load.pack.flags = flags
-		return records(func(r Record) error {
+		return d.records(func(r Record) error {
 			if d.IsStored(r) != stored {
 				return nil
 			}
