@@ -64,6 +64,8 @@ func TestImportDropsNoRecordSilently(t *testing.T) {
 		{"new address", "mode=merge", address, refusal},
 		{"with an owner", "mode=merge&owner=git", address, refusal},
 		{"after more than one change", "mode=merge", "$GENERATE 1-20000 a$ A 192.0.2.1\n" + address, refusal},
+		{"with its pool", "mode=merge", "app POOL 192.0.2.5\n" + address, "would be lost"},
+		{"with its pool and an owner", "mode=merge&owner=git", "app POOL 192.0.2.5\n" + address, "cannot set addresses"},
 		{"served address", "mode=merge", "app A 192.0.2.5\n", `"UNCHANGED"`},
 		{"merged digest", "mode=merge", wrongDigest, "generates the ZONEMD"},
 		{"replaced digest", "", importedApex + wrongDigest, `"zone_file"`},
