@@ -33,6 +33,8 @@ type addressModel struct {
 	level uint16                                   // of all entries; from 6 on, names without addresses exist
 	made  map[string]generatedName                 // by content id and owner
 	seen  map[record.Subject][]*record.Observation // the current observation, then those that the next entry may set; nil: none
+
+	served map[record.Name]uint32 // the content id of each zone
 }
 
 type generatedName struct {
@@ -178,8 +180,10 @@ func (m *addressModel) check(t *rapid.T, s *store.Store) {
 	v := s.View()
 	defer v.Close()
 	ids := map[uint32]record.Name{}
+	served := map[record.Name]uint32{}
 	for z := range v.Zones() {
 		ids[z.ID] = z.Apex
+		served[z.Apex] = z.ID
 	}
 	for k := range v.Kept() {
 		ids[k.ID] = k.Apex
@@ -213,7 +217,10 @@ func (m *addressModel) check(t *rapid.T, s *store.Store) {
 			}
 			key := fmt.Sprint(id, " ", owner)
 			next[key] = n
-			if m.made[key] != n && !m.follows(n) {
+
+			// A change that exceeds the journal retains a copy of the served version, under a new id.
+			isCopy := served[ids[id]] != id && m.made[fmt.Sprint(m.served[ids[id]], " ", owner)] == n
+			if m.made[key] != n && !isCopy && !m.follows(n) {
 				t.Fatalf("%s in content %d has %q, the addresses %q and the shares %q, which follow from no observation; "+
 					"before, it had %+v",
 					owner, id, n.maker, n.addresses, n.shares, m.made[key])
@@ -222,6 +229,7 @@ func (m *addressModel) check(t *rapid.T, s *store.Store) {
 		}
 	}
 	m.made = next
+	m.served = served
 	m.before(s)
 }
 

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -40,7 +41,7 @@ type laggingNode struct {
 	stale    *store.View      // nil: the node is up to date
 	commits  int              // number of changes that were not refused
 	noQuorum bool
-	leader   string // ID of the leader that the node knows
+	leader   atomic.Pointer[string] // ID of the leader that the node knows
 
 	competing []record.Op // if set, the leader applies them before each proposal
 }
@@ -61,13 +62,14 @@ func noError(t *testing.T, err error) {
 
 func newLaggingNode(t *testing.T) *laggingNode {
 	n := &laggingNode{t: t, store: storetest.New(t)}
+	n.leader.Store(new(string))
 	proposer := proposerFunc(func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 		return operator.ProposeAsCaller(ctx, operator.WithRequestIDs(n), operator.WithDefaultAuthor(ctx, changes))
 	})
 	var err error
 	n.admin, err = admin.New(admin.Options{
 		Proposer: proposer, Reader: n.view, ReadIndex: n.readIndex, WebURL: "http://localhost",
-		Local: func() monitor.NodeStatus { return monitor.NodeStatus{Leader: n.leader} },
+		Local: func() monitor.NodeStatus { return monitor.NodeStatus{Leader: *n.leader.Load()} },
 		Tokens: &tokens.Store{
 			View: func() tokens.Reader { return n.view() }, Propose: proposer,
 			Confirm: func(ctx context.Context) bool { _, err := n.readIndex(ctx); return err == nil },
@@ -347,7 +349,7 @@ func TestLeaderCheckWithoutQuorum(t *testing.T) {
 		{"POST", "/v1/members/recover", "", http.StatusNotFound},  // from the handler, since the node has no members
 		{"GET", "/v1/backup", "1", http.StatusServiceUnavailable}, // the node is far behind its leader
 	} {
-		n.leader = tt.leader
+		n.leader.Store(&tt.leader)
 		_, err := client.Call[any](t.Context(), c, tt.method, tt.path, nil)
 		var refused *client.RequestError
 		if !errors.As(err, &refused) || refused.Status != tt.want {

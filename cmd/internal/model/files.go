@@ -9,17 +9,15 @@ func (z Zone) File() Zone {
 	return file
 }
 
-// Load replaces the served records by those of a file. If asDifference is set, an RRset with another
-// TTL is replaced, which gives its unowned records to w.
-func (z Zone) Load(w Writer, file Zone, asDifference bool) (Zone, Outcome) {
+// Load replaces the served records by those of a file. Only new records go to w.
+func (z Zone) Load(w Writer, file Zone) (Zone, Outcome) {
 	next := z.Clone()
 	next.remove(func(r Record, v Value) bool { return !v.Disabled && file.Records[r].TTL == 0 })
 
 	for r, line := range file.Records {
 		v := z.Records[r]
 		isServed := v.TTL != 0 && !v.Disabled
-		isWritten := !isServed || (asDifference && v.TTL != line.TTL)
-		if isWritten && v.Owner == "" && r.View == "" {
+		if !isServed && v.Owner == "" && r.View == "" {
 			v.Owner = w.Owner
 		}
 		v.Disabled = false

@@ -444,7 +444,7 @@ func (e *episode) load() bool {
 	file := e.randomFile(apex)
 	how := pick(e, "load", "replace", "import")
 	e.logf("%v: %s %s: %s ", w, how, apex, strings.Join(describe(file.content, true), " , "))
-	after, want := e.zones[apex].Load(w.Writer, file.content, how != "load")
+	after, want := e.zones[apex].Load(w.Writer, file.content)
 	e.commit(apex, w, after, want, func() response {
 		switch how {
 		case "load":
