@@ -13,7 +13,6 @@ import (
 	"crypto/subtle"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"net/url"
@@ -25,6 +24,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
+	"github.com/eider-dns/eider/nameserver/httpclient"
 	"github.com/eider-dns/eider/zonefile/text"
 )
 
@@ -77,23 +77,9 @@ type Client struct {
 func New(o Options) *Client {
 	return &Client{
 		Options:   o,
-		http:      &http.Client{Timeout: requestTimeout, Transport: limitedTransport{http.DefaultTransport}},
+		http:      httpclient.New(httpclient.Options{Timeout: requestTimeout, MaxResponse: maxResponse}),
 		exchanges: make(chan struct{}, maxExchanges),
 	}
-}
-
-// limitedTransport truncates responses after maxResponse bytes.
-type limitedTransport struct{ http.RoundTripper }
-
-func (b limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	res, err := b.RoundTripper.RoundTrip(r)
-	if err == nil {
-		res.Body = struct {
-			io.Reader
-			io.Closer
-		}{io.LimitReader(res.Body, maxResponse), res.Body}
-	}
-	return res, err
 }
 
 // Host returns the host name of the provider.

@@ -99,6 +99,7 @@ var allowedImports = map[string][]string{
 	"nameserver/internal/outgoing":        {},
 	"nameserver/internal/kerberos":        {"nameserver/internal/kerberos/limits", "github.com/jcmturner", "golang.org/x/crypto"},
 	"nameserver/internal/kerberos/limits": {},
+	"nameserver/httpclient":               {"zonefile/text", "golang.org/x/crypto"},
 	"nameserver/httppanic":                {},
 	"nameserver/lookup":                   {"store/record"},
 	"nameserver/lookup/lookuptest":        {"nameserver/lookup", "store/record", "github.com/miekg/dns"},
@@ -122,7 +123,7 @@ var allowedImports = map[string][]string{
 		"nameserver/internal/zoneset",
 		"nameserver/internal/outgoing",
 		"nameserver/access", "nameserver/message", "nameserver/scheduling", "nameserver/tsig", "nameserver/validation", "store/draft",
-		"store", "store/record", "store/zonemd", "golang.org/x/crypto",
+		"store", "store/record", "store/zonemd", "nameserver/httpclient",
 	},
 	"nameserver/signer": {
 		"zonefile/text",
@@ -312,7 +313,9 @@ var allowedImports = map[string][]string{
 		"nameserver/access", "nameserver/notify", "nameserver/scheduling", "nameserver/secondary", "store", "store/draft", "store/record",
 		"zonefile", "zonefile/wire",
 	},
-	"cluster/oidc": {"zonefile/text", "github.com/coreos/go-oidc", "golang.org/x/oauth2"},
+	"cluster/oidc": {
+		"zonefile/text", "github.com/coreos/go-oidc", "golang.org/x/oauth2", "nameserver/httpclient",
+	},
 	"cluster/operator": {
 		"zonefile/text",
 		"cluster/internal/clusterinfo", "cluster/tokens", "nameserver/access", "store", "store/draft", "store/record", "zonefile",
@@ -366,6 +369,7 @@ var allowedImports = map[string][]string{
 	"cluster/takeover/powerdns": {
 		"cluster/takeover/bind", "cluster/takeover/internal/hint", "cluster/takeover/plan", "nameserver/access", "nameserver/notify",
 		"nameserver/secondary", "store/dnssec", "store/record", "zonefile", "github.com/yuin/gopher-lua", "go4.org/netipx",
+		"nameserver/httpclient",
 	},
 	"cluster/takeover/servers": {
 		"cluster/takeover/bind", "cluster/takeover/knot", "cluster/takeover/nsd", "cluster/takeover/plan", "cluster/takeover/powerdns",
@@ -518,9 +522,11 @@ var allowedImports = map[string][]string{
 	},
 	"cmd/eider/internal/alerts": {
 		"cluster", "cluster/client", "cluster/monitor", "cluster/operator", "nameserver/access", "nameserver/scheduling", "store/newfile",
-		"store/record", "store/slots",
+		"store/record", "store/slots", "nameserver/httpclient",
 	},
-	"cmd/eider/internal/acmecert": {"nameserver/secondary", "store/newfile", "store/record", "github.com/mholt/acmez"},
+	"cmd/eider/internal/acmecert": {
+		"nameserver/secondary", "store/newfile", "store/record", "github.com/mholt/acmez", "nameserver/httpclient",
+	},
 	"cmd/eider/internal/https": {
 		"cluster/admin/metrics", "cluster/api/endpoint", "cluster/client", "cluster/clusterconfig", "cluster/config", "cluster/monitor",
 		"cluster/operator", "cmd/eider/internal/acmecert", "nameserver/access", "store/draft", "store/record", "store/slots", "store/view",

@@ -11,12 +11,9 @@ import (
 	"net"
 	"net/netip"
 	"strings"
-	"sync"
 	"time"
 
-	"golang.org/x/crypto/x509roots/fallback/bundle"
-
-	zonetext "github.com/eider-dns/eider/zonefile/text"
+	"github.com/eider-dns/eider/nameserver/httpclient"
 )
 
 const (
@@ -81,7 +78,7 @@ func (c *Client) tlsConfig() (*tls.Config, error) {
 		conf.ServerName = server
 		conf.InsecureSkipVerify = false
 		if c.Roots == nil {
-			TrustPublicCAs()
+			httpclient.TrustPublicCAs()
 			break
 		}
 		roots, err := c.Roots()
@@ -139,34 +136,10 @@ func RootsIn(file string) func() (*x509.CertPool, error) {
 		return nil
 	}
 	return func() (*x509.CertPool, error) {
-		const maxFile = 64 << 20 // it may include the CAs of the system
-		text, err := zonetext.ReadFile(file, maxFile)
-		if err != nil {
-			return nil, fmt.Errorf("cannot read the CAs of primaries: %w", err)
-		}
 		pool := x509.NewCertPool()
-		if !pool.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("cannot read the CAs of primaries: no certificate in %s", file)
+		if err := httpclient.AddCAs(pool, file); err != nil {
+			return nil, fmt.Errorf("cannot read the CAs of primaries: %w", err)
 		}
 		return pool, nil
 	}
 }
-
-// TrustPublicCAs adds the CAs trusted by browsers if the system has none, as in the container
-// image. It takes some milliseconds, so it runs only when a CA is needed.
-func TrustPublicCAs() { setFallbackRoots() }
-
-var setFallbackRoots = sync.OnceFunc(func() {
-	pool := x509.NewCertPool()
-	for root := range bundle.Roots() {
-		cert, err := x509.ParseCertificate(root.Certificate)
-		switch {
-		case err != nil: // unsupported by this Go version
-		case root.Constraint == nil:
-			pool.AddCert(cert)
-		default:
-			pool.AddCertWithConstraint(cert, root.Constraint)
-		}
-	}
-	x509.SetFallbackRoots(pool)
-})

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/takeover/plan"
+	"github.com/eider-dns/eider/nameserver/httpclient"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -34,7 +34,7 @@ func IsURL(s string) bool { return strings.HasPrefix(s, "http://") || strings.Ha
 // apiClient is a client of the PowerDNS HTTP API.
 type apiClient struct {
 	base, key string
-	http      http.Client
+	http      *http.Client
 }
 
 // errBadResponse marks an error status or an invalid body, as opposed to a connection failure.
@@ -62,7 +62,7 @@ func (a *apiClient) get(ctx context.Context, path string, out any) error {
 		return fmt.Errorf("%w for %s: %s", errBadResponse, path, resp.Status)
 	}
 
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxResponse)).Decode(out); err != nil {
+	if err := json.NewDecoder(resp.Body).Decode(out); err != nil {
 		return fmt.Errorf("%w for %s: %w", errBadResponse, path, err)
 	}
 	return nil
@@ -112,11 +112,12 @@ func (r *reader) readAPI(ctx context.Context, at, key string) error {
 	if err != nil || u.Host == "" {
 		return fmt.Errorf("invalid API URL %q; for example http://127.0.0.1:8081", at)
 	}
-	a := &apiClient{base: u.Scheme + "://" + u.Host, key: strings.TrimSpace(key), http: http.Client{
-		Timeout: apiTimeout, CheckRedirect: func(*http.Request, []*http.Request) error {
-			return errors.New("redirect refused: it would disclose the API key")
-		},
-	}}
+
+	client := httpclient.New(httpclient.Options{Timeout: apiTimeout, MaxResponse: maxResponse})
+	client.CheckRedirect = func(*http.Request, []*http.Request) error {
+		return errors.New("redirect refused: it would disclose the API key")
+	}
+	a := &apiClient{base: u.Scheme + "://" + u.Host, key: strings.TrimSpace(key), http: client}
 
 	const server = "/api/v1/servers/localhost"
 	var settings []apiSetting

@@ -75,6 +75,11 @@ func TestChart(t *testing.T) {
 			"replicas: 3", "whenScaled: Retain", "startupProbe:", "targetPort: dns-tls", "targetPort: dns-quic",
 			`image: "registry.example.org/eider:0.0.0"`,
 		}},
+		{"a proxy and a private CA", `
+image: {repository: registry.example.org/eider}
+certificates: {nodes: eider-nodes, extraCA: company-ca}
+env: [{name: HTTPS_PROXY, value: "http://proxy.example.org:3128"}]
+`, []string{"name: HTTPS_PROXY", "name: EIDER_EXTRA_CA_FILE", `secretName: "company-ca"`}},
 		{"one node", minimalChartValues + "replicas: 1\nnetworkPolicy: false\n", nil},
 		{
 			"public addresses as in the manual", minimalChartValues + ManualBlocks(t, "kubernetes: addresses")[0],

@@ -25,6 +25,9 @@ certificates:
   # A Secret of the same type, possibly the same one, for the HTTP API and the web interface. Without it, they are only
   # available through `kubectl port-forward`.
   http: ""
+  # A Secret whose ca.crt has the private CAs of alert targets or of an identity provider. Public CAs remain trusted.
+  # Unlike the others, it is read only once: after you change it, restart the pods.
+  extraCA: ""
 
 # Protocols that use certificates.dns: tls and quic on port 853, https on port 443.
 dnsOver: [tls, quic]
@@ -86,6 +89,7 @@ resources:
   requests: {cpu: 100m, memory: 256Mi}
 
 args: []                      # additional arguments for `eider node`: [--log-level, debug]
+env: []                       # additional environment variables: [{name: HTTPS_PROXY, value: "http://proxy.example.org:3128"}]
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}

@@ -172,10 +172,11 @@ func isOrderRefused(err error) bool {
 func describe(err error) string {
 	text := err.Error()
 	if failed, ok := errors.AsType[*url.Error](err); ok {
-		text = fmt.Sprintf("cannot reach the CA at %s: %v", failed.URL, failed.Err)
-	}
-	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
-		text += "; a private CA needs --directory-ca"
+		cause := failed.Err.Error()
+		if unknown, ok := errors.AsType[x509.UnknownAuthorityError](err); ok { // this option replaces the CAs of the host
+			cause = unknown.Error() + "; a private CA needs --directory-ca"
+		}
+		text = fmt.Sprintf("cannot reach the CA at %s: %s", failed.URL, cause)
 	}
 	if problem, ok := errors.AsType[acme.Problem](err); ok {
 		text = fmt.Sprintf("the CA reports %s: %s", strings.TrimPrefix(problem.Type, acme.ProblemTypeNamespace), problem.Detail)

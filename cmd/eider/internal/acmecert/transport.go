@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"io"
@@ -12,12 +11,11 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"strconv"
 	"time"
 
 	"github.com/mholt/acmez/v3/acme"
 
-	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/nameserver/httpclient"
 )
 
 const (
@@ -43,7 +41,7 @@ func CheckURL(text string) error {
 	return nil
 }
 
-// transport limits responses, and records Retry-After of errors, which the library does not return.
+// transport checks each URL, and records Retry-After of errors, which the library does not return.
 type transport struct {
 	next      http.RoundTripper
 	requested time.Duration
@@ -54,14 +52,12 @@ type transport struct {
 }
 
 func newTransport(roots string) *transport {
-	conf := &tls.Config{MinVersion: tls.VersionTLS12}
-	if roots == "" {
-		secondary.TrustPublicCAs()
-	} else {
-		conf.RootCAs = x509.NewCertPool()
-		conf.RootCAs.AppendCertsFromPEM([]byte(roots))
+	options := httpclient.Options{Timeout: requestTimeout, MaxResponse: maxResponse}
+	if roots != "" {
+		options.Roots = x509.NewCertPool()
+		options.Roots.AppendCertsFromPEM([]byte(roots))
 	}
-	return &transport{next: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: conf, IdleConnTimeout: 5 * time.Second}}
+	return &transport{next: httpclient.New(options).Transport}
 }
 
 func isOverload(status int) bool {
@@ -113,19 +109,10 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 
-	resp.Body = http.MaxBytesReader(nil, resp.Body, maxResponse)
 	if resp.StatusCode >= http.StatusBadRequest {
-		t.requested = max(t.requested, min(parseRetryAfter(resp.Header.Get("Retry-After")), maxRetryAfter))
+		t.requested = max(t.requested, httpclient.RetryAfter(resp, maxRetryAfter))
 	}
 	return resp, nil
 }
 
 func (t *transport) retryAfter() time.Duration { return t.requested }
-
-func parseRetryAfter(text string) time.Duration {
-	if at, err := http.ParseTime(text); err == nil {
-		return time.Until(at)
-	}
-	seconds, _ := strconv.ParseUint(text, 10, 31) // 0 if it is invalid, the maximum if it is too large
-	return time.Duration(seconds) * time.Second
-}

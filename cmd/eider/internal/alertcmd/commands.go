@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -160,6 +161,12 @@ func testTargets(ctx context.Context, c *cli.Context, node *client.Client, which
 
 	if err := output.Outcome(c, results, "%s", strings.Join(lines, "\n")); err != nil {
 		return err
+	}
+
+	// Some monitors accept any URL.
+	isAcceptedHeartbeat := func(r client.AlertTestResult) bool { return r.Format == client.AlertHeartbeat && r.Error == "" }
+	if slices.ContainsFunc(results, isAcceptedHeartbeat) {
+		output.Notice(c, "check at the monitor that the heartbeat has arrived")
 	}
 	return outcome
 }

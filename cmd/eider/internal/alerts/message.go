@@ -17,10 +17,9 @@ import (
 
 const (
 	// maxOpenBytes and maxEndedBytes limit the two lists of a message. Together with the title and the
-	// last lines, it stays below the 4,000 characters that Slack shows and the 4,096 bytes above which ntfy
-	// makes an attachment.
-	maxOpenBytes  = 2400
-	maxEndedBytes = 700
+	// last lines, it stays below the 2,000 characters that Discord accepts.
+	maxOpenBytes  = 1200
+	maxEndedBytes = 320
 	// maxSentence is the maximum length of a cause or a next step in bytes, and maxName that of a subject.
 	maxSentence = 500
 	maxName     = 120

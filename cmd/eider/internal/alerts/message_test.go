@@ -65,7 +65,7 @@ func TestManyProblemsMakeShortMessage(t *testing.T) {
 		size         int
 	}{
 		{"zones with one problem are counted", 1, "fails", "lists 997 further problems", 600},
-		{"many long problems fit into any target", 1000, strings.Repeat("<", 2000), "further problems", 4000},
+		{"many long problems fit into any target", 1000, strings.Repeat("<", 2000), "further problems", 2000},
 	} {
 		m := &message{cluster: tt.filler, node: tt.filler}
 		for i := range 1000 {

@@ -3,21 +3,27 @@ package alerts
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
+	"io"
 	"net/http"
 	"net/netip"
-	"syscall"
 	"time"
+
+	"github.com/eider-dns/eider/nameserver/httpclient"
 )
 
 const (
-	// requestTimeout limits a request, from the lookup of the host to the header of the response.
+	// requestTimeout limits a request, including the lookup of the host.
 	requestTimeout = 10 * time.Second
-	// maxResponseHeader is the maximum size of that header in bytes. The body is never read.
-	maxResponseHeader = 64 << 10
+	// maxRetryAfter is the longest pause that a target can demand.
+	maxRetryAfter = 15 * time.Minute
+
+	// unknownHeartbeat is the body with which the hosted Healthchecks service responds to a mistyped
+	// or deleted URL. The status is 200.
+	unknownHeartbeat = "OK (not found)"
+	// maxResponse is the number of bytes that are read of a body, to recognize that text.
+	maxResponse = 64
 )
 
 var errForbiddenAddr = errors.New("its address is link-local, multicast or unspecified; use another address of the target")
@@ -31,21 +37,16 @@ func isAllowedAddr(addr netip.Addr) bool {
 
 // newHTTPClient returns the client for all targets.
 func newHTTPClient() *http.Client {
-	// The check follows the lookup, since a name can have any address.
-	dialer := &net.Dialer{Control: func(_, address string, _ syscall.RawConn) error {
-		if at, err := netip.ParseAddrPort(address); err != nil || !isAllowedAddr(at.Addr()) {
+	checkAddr := func(addr netip.Addr) error {
+		if !isAllowedAddr(addr) {
 			return errForbiddenAddr
 		}
 		return nil
-	}}
-
-	return &http.Client{
-		Transport: &http.Transport{
-			Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, TLSHandshakeTimeout: requestTimeout,
-			DisableKeepAlives: true, MaxResponseHeaderBytes: maxResponseHeader,
-		},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
+
+	client := httpclient.New(httpclient.Options{Timeout: requestTimeout, MaxResponse: maxResponse, CheckAddr: checkAddr})
+	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return client
 }
 
 // send posts a message to a target, or calls a heartbeat. The error contains neither the URL nor any
@@ -64,12 +65,11 @@ func (s *Service) send(ctx context.Context, t target, m *message) error {
 		body, mediaType = m.encode(t.Format)
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, method, string(address), bytes.NewReader(body))
 	if err != nil {
 		return errors.New("the URL is invalid")
 	}
+	req.Close = true // the next request is a minute away
 	req.Header.Set("User-Agent", "eider")
 	if mediaType != "" {
 		req.Header.Set("Content-Type", mediaType)
@@ -77,45 +77,44 @@ func (s *Service) send(ctx context.Context, t target, m *message) error {
 
 	res, err := s.http.Do(req)
 	if err != nil {
-		return connectionError(err)
+		return errors.New(httpclient.Explain(err))
 	}
 	defer res.Body.Close()
 
-	return statusError(res.StatusCode)
+	if err := checkStatus(req, res); err != nil {
+		return err
+	}
+	if t.isHeartbeat() {
+		return checkHeartbeatKnown(res.Body)
+	}
+	return nil
 }
 
-func statusError(status int) error {
+// statusError is a response whose status is an error.
+type statusError struct {
+	text       string
+	retryAfter time.Duration // the pause that the target demands, or 0
+}
+
+func (e statusError) Error() string { return e.text }
+
+func checkStatus(req *http.Request, res *http.Response) error {
+	status := res.StatusCode
 	switch {
 	case status >= 200 && status < 300:
 		return nil
 	case status >= 300 && status < 400:
 		return fmt.Errorf("it responds with status %d, and Eider follows no redirect; add the final URL", status)
-	case http.StatusText(status) == "":
-		return fmt.Errorf("it responds with status %d", status)
 	}
-	return fmt.Errorf("it responds with status %d (%s)", status, http.StatusText(status))
+	return statusError{httpclient.ExplainStatus(req, status), httpclient.RetryAfter(res, maxRetryAfter)}
 }
 
-// connectionError returns a fixed text for an error of package http, which quotes the URL and malformed responses.
-func connectionError(err error) error {
-	var (
-		lookup      *net.DNSError
-		certificate *tls.CertificateVerificationError
-		errno       syscall.Errno
-		network     net.Error
-	)
-
-	switch {
-	case errors.Is(err, errForbiddenAddr):
-		return errForbiddenAddr
-	case errors.As(err, &lookup):
-		return errors.New("its host name cannot be resolved")
-	case errors.As(err, &certificate):
-		return errors.New("its certificate has expired, has another name, or is from a CA that this host does not trust")
-	case errors.As(err, &errno):
-		return fmt.Errorf("the connection failed: %w", errno)
-	case errors.As(err, &network) && network.Timeout():
-		return fmt.Errorf("it does not respond within %v", requestTimeout)
+// checkHeartbeatKnown returns an error if the body of a successful response says that no monitor
+// expects this heartbeat.
+func checkHeartbeatKnown(body io.Reader) error {
+	text, _ := io.ReadAll(body) // other monitors may send more than maxResponse
+	if string(bytes.TrimSpace(text)) == unknownHeartbeat {
+		return errors.New("the monitor does not know this URL; copy it from the monitor again")
 	}
-	return errors.New("it closed the connection, or its response is invalid; check the scheme and the port of the URL")
+	return nil
 }

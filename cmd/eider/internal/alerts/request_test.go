@@ -1,13 +1,17 @@
 package alerts
 
 import (
+	"context"
 	"io"
 	"log"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
 )
@@ -77,5 +81,53 @@ func TestOnlyUnicastBeyondTheLinkIsAllowed(t *testing.T) {
 		if got := isAllowedAddr(netip.MustParseAddr(text)); got != want {
 			t.Errorf("%s: allowed is %t, want %t", text, got, want)
 		}
+	}
+}
+
+func TestHeartbeatMustBeKnownToItsMonitor(t *testing.T) {
+	t.Parallel()
+	for body, isKnown := range map[string]bool{"OK": true, "": true, strings.Repeat("long", 100): true, "OK (not found)": false} {
+		monitor := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, body) }))
+		n := newFakeNode(t)
+		n.add(monitor.URL, client.AlertHeartbeat)
+		results, err := n.Test(t.Context(), client.AlertSelection{})
+		monitor.Close()
+		must(t, err)
+
+		if got := results[0].Error; (got == "") != isKnown {
+			t.Errorf("%.20q: got the error %q, want success: %t", body, got, isKnown)
+		}
+	}
+}
+
+// busyTarget counts requests, and refuses them with a Retry-After.
+type busyTarget struct {
+	retryAfter string
+	requests   atomic.Int32
+}
+
+func (b *busyTarget) RoundTrip(*http.Request) (*http.Response, error) {
+	b.requests.Add(1)
+	header := http.Header{"Retry-After": {b.retryAfter}}
+	return &http.Response{StatusCode: http.StatusTooManyRequests, Header: header, Body: http.NoBody}, nil
+}
+
+func TestTargetCanDemandALimitedPause(t *testing.T) {
+	t.Parallel()
+	for retryAfter, want := range map[string]int32{"1": 30, "600": 3, "86400": 2} {
+		synctest.Test(t, func(t *testing.T) {
+			target := &busyTarget{retryAfter: retryAfter}
+			n := newFakeNode(t)
+			n.http.Transport = target
+			n.add("https://busy.test/", client.AlertHeartbeat)
+
+			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Minute-pollInterval/2)
+			defer cancel()
+			n.Run(ctx)
+
+			if got := target.requests.Load(); got != want {
+				t.Errorf("Retry-After %s: got %d requests in half an hour, want %d", retryAfter, got, want)
+			}
+		})
 	}
 }

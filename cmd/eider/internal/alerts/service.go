@@ -218,12 +218,16 @@ func (s *Service) callHeartbeat(ctx context.Context, t target, d *delivery) {
 	d.isBusy = false
 }
 
-// recordResult keeps the result of a request for Status, and logs the first failure in a row.
+// recordResult keeps the result of a request for Status, and logs the first failure in a row. It
+// postpones the next request if the target demands that.
 func (s *Service) recordResult(d *delivery, err error) {
 	s.mu.Lock()
 	isFirstFailure := err != nil && d.failure == nil
 	host := d.host
 	d.failure = err
+	if refusal, ok := errors.AsType[statusError](err); ok && time.Until(d.notBefore) < refusal.retryAfter {
+		d.notBefore = time.Now().Add(refusal.retryAfter)
+	}
 	s.mu.Unlock()
 
 	if isFirstFailure {

@@ -77,6 +77,10 @@ spec:
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            {{- if .Values.certificates.extraCA }}
+            - {name: EIDER_EXTRA_CA_FILE, value: /etc/eider/extra-ca/ca.crt}
+            {{- end }}
+            {{- with .Values.env }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
             - {name: dns, containerPort: 10053, protocol: UDP}
             - {name: dns-tcp, containerPort: 10053}
@@ -128,6 +132,9 @@ spec:
             {{- if .Values.certificates.http }}
             - {name: http, mountPath: /etc/eider/http, readOnly: true}
             {{- end }}
+            {{- if .Values.certificates.extraCA }}
+            - {name: extra-ca, mountPath: /etc/eider/extra-ca, readOnly: true}
+            {{- end }}
             {{- if .Values.backupVolume }}
             - {name: backup, mountPath: /var/backups/eider}
             {{- end }}
@@ -145,6 +152,10 @@ spec:
         {{- with .Values.certificates.http }}
         - name: http
           secret: {secretName: {{ . | quote }}, defaultMode: 0440}
+        {{- end }}
+        {{- with .Values.certificates.extraCA }}
+        - name: extra-ca
+          secret: {secretName: {{ . | quote }}, items: [{key: ca.crt, path: ca.crt}], defaultMode: 0440}
         {{- end }}
         {{- with .Values.backupVolume }}
         - name: backup
