@@ -56,7 +56,8 @@ type statusReporter struct {
 // propagationWatcher reports and awaits the arrival of changes at nodes and secondaries. It proposes nothing.
 type propagationWatcher struct {
 	*backend
-	status *statusReporter
+	membership Membership
+	status     *statusReporter
 }
 
 // authenticator verifies callers. It caches no result, so a removed credential fails its next check.
@@ -189,7 +190,7 @@ func (s *Server) connect(o *Options, cancel context.CancelFunc) {
 		aliases: o.Aliases, secondaries: o.Arrivals, version: o.Version,
 		collector: monitor.Collector{Reader: o.Reader, Queries: o.Queries, Traffic: o.Traffic},
 	}
-	s.propagationWatcher = propagationWatcher{backend: b, status: status}
+	s.propagationWatcher = propagationWatcher{backend: b, membership: o.Members, status: status}
 	s.authenticator = authenticator{backend: b, accounts: s.Manager, status: status}
 	s.accountRoutes = accountRoutes{accounts: s.Manager}
 	s.accessOps = accessOps{backend: b, accounts: s.Manager, status: status, access: o.Access, audit: o.Audit}

@@ -110,7 +110,23 @@ func (s *propagationWatcher) checkWait(ctx context.Context, f *client.WaitFor, i
 			return status, fmt.Errorf("node %s has no vote yet", n.ID)
 		}
 	}
+
+	if f.All && s.membership != nil {
+		return status, checkNoneMissing(status, s.membership.Members(statusCtx))
+	}
 	return status, nil
+}
+
+// checkNoneMissing returns an error if a status lacks a member. A status lists the nodes of Raft's
+// configuration, which a node with an empty disk leaves for a moment. members must be the newer of the two.
+func checkNoneMissing(status monitor.ClusterStatus, members MemberList) error {
+	for _, member := range members.Nodes {
+		isListed := slices.ContainsFunc(status.Nodes, func(n monitor.NodeStatus) bool { return n.ID == member.ID })
+		if member.Rejoining || (member.In && !isListed) {
+			return fmt.Errorf("node %s has not joined yet", member.ID)
+		}
+	}
+	return nil
 }
 
 // acknowledgedIndex returns an index that covers every change acknowledged so far by any node.

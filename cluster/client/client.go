@@ -279,7 +279,7 @@ func (e *RequestError) Error() string { return e.Text }
 
 // readError returns the *RequestError for a response. It reads the body, but does not close it.
 func readError(resp *http.Response) error {
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxErrorText))
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBody))
 	var e struct {
 		Error     string
 		ErrorCode string `json:"error_code"`

@@ -58,7 +58,7 @@ func formatResult(res record.Result, notes ...string) string {
 	b.WriteString(res.Status.String())
 	b.WriteString(" index=")
 	b.WriteString(strconv.FormatUint(res.Index, 10))
-	for _, z := range res.Zones {
+	for _, z := range res.Zones[:min(len(res.Zones), record.MaxResultZones)] {
 		b.WriteString(" zone=")
 		b.WriteString(z.Zone.String())
 		b.WriteString(" serial=")

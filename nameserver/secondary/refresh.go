@@ -38,6 +38,7 @@ func (p *Puller) refreshZone(ctx context.Context, z *task, mode refreshMode) (so
 	var current record.SOA // of the first primary without a newer version
 	answered := -1         // index of that primary
 	lowerSerial := -1      // index of the first primary with a lower serial
+	isBehind := false      // a primary has a newer version, whose transfer has failed
 	for i, index := range p.primaryOrder(z) {
 		// Unreachable primaries are last in the order, so the rest would only add timeouts.
 		if answered >= 0 && p.isUnreachable(z.primaries[index]) && z.primaries[index].Addr.Addr() != z.notifier {
@@ -45,9 +46,9 @@ func (p *Puller) refreshZone(ctx context.Context, z *task, mode refreshMode) (so
 		}
 
 		var client *Client
+		newer := false
 		client, err = p.switchPrimary(z, index, i > 0, memory)
 		if err == nil {
-			var newer bool
 			soa, newer, err = p.refreshFrom(ctx, z, client, mode)
 			if err == nil && !newer {
 				if answered < 0 {
@@ -73,9 +74,14 @@ func (p *Puller) refreshZone(ctx context.Context, z *task, mode refreshMode) (so
 		if lowerSerial < 0 && errors.Is(err, errStaleSerial) {
 			lowerSerial = index
 		}
+		isBehind = isBehind || newer
 		errs = append(errs, err)
 	}
 
+	// A primary with the local serial has postponed the expiration, but the zone is not up to date.
+	if answered >= 0 && isBehind {
+		return current, errors.Join(errs...)
+	}
 	if answered >= 0 {
 		z.lastGood = answered
 		return current, nil
@@ -238,7 +244,8 @@ func (p *Puller) readZone(z *task) (*zoneState, bool) {
 	return h, true
 }
 
-// refreshFrom updates a zone from one primary; newer is false if that has no newer version.
+// refreshFrom updates a zone from one primary. newer reports whether that has a version to
+// transfer, also if the transfer fails.
 func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refreshMode) (numbers record.SOA, newer bool, err error) {
 	h, ok := p.readZone(z)
 	if !ok {
@@ -309,7 +316,7 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 	}
 	if err != nil {
 		p.count(&p.stats.failed)
-		return numbers, false, err
+		return numbers, true, err
 	}
 
 	p.options.Log.LogAttrs(ctx, slog.LevelInfo, "secondary zone transferred",

@@ -139,3 +139,27 @@ func TestTransferUsesTheConnectionOfTheSOAQuery(t *testing.T) {
 		}
 	}
 }
+
+func TestStalePrimaryDoesNotHideFailingTransfers(t *testing.T) {
+	b := newTestSecondary(t, nil)
+	b.waitForSerial(1)
+	refusing := startPrimary(t, func(q *dns.Msg) []*dns.Msg {
+		if q.Question[0].Qtype == dns.TypeSOA {
+			return []*dns.Msg{answer(t, q, "SOA 2")}
+		}
+		m := answer(t, q)
+		m.Rcode = dns.RcodeRefused
+		return []*dns.Msg{m}
+	})
+
+	both, err := EncodePrimaries([]Primary{b.primary.addr(), refusing.addr()})
+	must(t, err)
+	setPrimaries := record.Op{Kind: record.OpZoneSetting, Owner: zoneName, Type: record.ZoneSecondary, Data: [][]byte{both}}
+	_, err = b.Propose(t.Context(), []record.Change{{Ops: []record.Op{setPrimaries}}})
+	must(t, err)
+
+	b.waitFor("the refused transfer is reported", func() bool {
+		_, failing := b.secondary.Failing(1)
+		return failing == 1
+	})
+}

@@ -59,6 +59,10 @@ type Member struct {
 	Replaces string `json:"replaces,omitempty"` // node to remove when this one is a voter
 
 	NoCAKey bool `json:"no_ca_key,omitempty"` // invitations for it omit the CA key
+
+	// Rejoining means that the node was a member and is still expected, but is not In: the leader has
+	// removed its old disk, and has not added the new one yet.
+	Rejoining bool `json:"rejoining,omitempty"`
 }
 
 // Asking is a node that asked to join without being expected.

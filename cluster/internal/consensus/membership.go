@@ -224,6 +224,10 @@ func (m *memberManager) list() Members {
 			n.Vote = e.Vote
 			n.Replaces = e.Replaces
 			n.NoCAKey = e.NoCAKey
+
+			// A removal fences the disk, and a recovery forgets it.
+			disk, _ := m.identity.Peer(id)
+			n.Rejoining = !n.In && disk != noDisk && !t.table.fenced(disk)
 			nodes[id] = n
 		}
 		out.Founding = t.table.Founding.String()

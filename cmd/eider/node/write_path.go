@@ -71,6 +71,7 @@ func (w *writePath) write(ctx context.Context, to destination, changes []record.
 
 	// These steps also follow an error: the audit log records failed attempts, and the first changes
 	// may have been applied.
+	results = withAllZones(to.view, changes, results)
 	results = addWarnings(operator.CorrectedReasons(results))
 	if !to.isDryRun {
 		w.audit.LogChanges(ctx, changes, results, err)

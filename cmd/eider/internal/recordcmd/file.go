@@ -46,8 +46,10 @@ const (
 
 // addition is the line that adds a record, and its line number in the file.
 type addition struct {
-	text string
-	line int
+	text   string
+	line   int
+	name   record.Name
+	rrType record.Type
 }
 
 // addRecordsFromFile adds all records of --file, or none.
@@ -168,7 +170,7 @@ func (l *additionList) add(rr zonefile.RR) error {
 	}
 
 	last := len(l.parts) - 1
-	l.parts[last] = append(l.parts[last], addition{"ADD: " + text, rr.Line})
+	l.parts[last] = append(l.parts[last], addition{text: "ADD: " + text, line: rr.Line, name: rr.Owner, rrType: rr.Type})
 	l.room -= size
 	return nil
 }
@@ -221,7 +223,52 @@ func addParts(ctx context.Context, c *cli.Context, node *client.Client, parts []
 	}
 
 	fmt.Fprintln(c.App.ErrWriter, formatAdded(done, changed))
+
+	// A response line names a limited number of zones.
+	if c.IsSet("wait") && len(serials) >= record.MaxResultZones {
+		var err error
+		if serials, err = zonesOfAdditions(ctx, node, slices.Concat(parts...)); err != nil {
+			return fmt.Errorf("the change succeeded, but its zones cannot be listed for --wait: %w", err)
+		}
+	}
 	return command.WaitForSecondaries(c, node, serials...)
+}
+
+// zonesOfAdditions returns the zones that contain records, with their current serials.
+func zonesOfAdditions(ctx context.Context, node *client.Client, records []addition) ([]output.ZoneSerial, error) {
+	all := zonesByKey{}
+	_, err := node.Zones(ctx, func(z client.ZoneInfo) error {
+		apex, err := record.ParseName(z.Zone)
+		if err == nil {
+			all[string(apex.Key())] = record.Zone{Apex: apex, Serial: z.Serial}
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	var serials []output.ZoneSerial
+	isListed := map[record.Name]bool{}
+	for _, a := range records {
+		if zone, ok := record.ZoneFor(all, a.name, a.rrType); ok && !isListed[zone.Apex] {
+			isListed[zone.Apex] = true
+			serials = append(serials, output.ZoneSerial{Zone: zone.Apex.String(), Serial: zone.Serial})
+		}
+	}
+	return serials, nil
+}
+
+// zonesByKey has zones by the key of their apex.
+type zonesByKey map[string]record.Zone
+
+// ZoneOf implements record.Zones.
+func (zones zonesByKey) ZoneOf(name record.Name) (record.Zone, bool) {
+	for key := name.Key(); ; key = record.ParentKey(key) {
+		if zone, ok := zones[string(key)]; ok || len(key) == 0 {
+			return zone, ok
+		}
+	}
 }
 
 // outcomeOf takes the replies to a transaction: those to BEGIN, to the lines of a part, and to COMMIT.
