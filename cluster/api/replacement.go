@@ -1,10 +1,8 @@
 package api
 
 import (
-	"net/netip"
 	"regexp"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
@@ -17,21 +15,12 @@ const (
 	maxReplacedData = 4 << 16
 )
 
-// replacement replaces an address or a word in the text of record data. The web interface and
-// `eider record replace` both use it.
+// replacement replaces an address, the start of one, a name or a text in the text of record data. The web
+// interface and `eider record replace` both use it.
 type replacement struct {
-	address netip.Addr     // valid if an address is replaced
-	pattern *regexp.Regexp // finds the candidates
-	new     string
-	dropDot bool // new ends with a dot, but the old text does not
-	isHost  bool // the old text is a host name without its final dot
+	finder        finder
+	joinsPolicies bool
 }
-
-// ipv6Candidates matches the words that may be IPv6 addresses, also as a mechanism of SPF.
-var ipv6Candidates = regexp.MustCompile(`[\w:.]*:[\w:.]*[\w:]`)
-
-// hostName matches several labels of which the last starts with a letter, unlike the start of an address.
-var hostName = regexp.MustCompile(`^[\pL\pN_.-]+\.\pL[\pL\pN-]*$`)
 
 func newReplacement(oldText, newText string) (*replacement, error) {
 	for _, field := range []struct{ name, text string }{{"old", oldText}, {"new", newText}} {
@@ -40,98 +29,63 @@ func newReplacement(oldText, newText string) (*replacement, error) {
 		}
 	}
 
-	address, err := netip.ParseAddr(strings.TrimSpace(oldText))
-	switch {
-	case err != nil || address.Zone() != "":
-		pattern := regexp.MustCompile("(?i)" + regexp.QuoteMeta(oldText))
-		dropDot := strings.HasSuffix(newText, ".") && !strings.HasSuffix(oldText, ".")
-		return &replacement{pattern: pattern, new: newText, dropDot: dropDot, isHost: hostName.MatchString(oldText)}, nil
-	case address.Is4():
-		pattern := regexp.MustCompile(regexp.QuoteMeta(address.String()))
-		return &replacement{address: address, pattern: pattern, new: strings.TrimSpace(newText)}, nil
-	}
-	return &replacement{address: address, pattern: ipv6Candidates, new: strings.TrimSpace(newText)}, nil
+	// A text with quotes refers to the strings as they are printed.
+	return &replacement{finder: newFinder(oldText, newText), joinsPolicies: !strings.Contains(oldText, `"`)}, nil
 }
 
 // matches reports whether a text contains what is replaced.
 func (r *replacement) matches(text string) bool {
-	_, _, ok := r.find(text, 0)
+	_, ok := r.finder.find(r.searchedText(text), 0)
 	return ok
 }
 
 // apply returns a text with all matches replaced, and whether it has any.
-func (r *replacement) apply(text string) (replaced string, hasMatch bool) {
+func (r *replacement) apply(original string) (replaced string, hasMatch bool) {
+	text := r.searchedText(original)
+
 	var out strings.Builder
 	done := 0
 	for out.Len() <= maxReplacedData { // the parser refuses a longer result in any case
-		start, end, ok := r.find(text, done)
+		m, ok := r.finder.find(text, done)
 		if !ok {
 			break
 		}
 
-		out.WriteString(text[done:start])
-		out.WriteString(r.new)
-		done = end
-		if r.dropDot && strings.HasPrefix(text[done:], ".") { // the names in record data end with a dot
-			done++
-		}
+		out.WriteString(text[done:m.start])
+		out.WriteString(m.replacement)
+		done = m.end
+	}
+	if done == 0 {
+		return original, false
 	}
 
 	out.WriteString(text[done:])
-	return out.String(), done > 0
+	return out.String(), true
 }
 
-// find returns the first match at or after a position.
-func (r *replacement) find(text string, from int) (start, end int, ok bool) {
-	for from < len(text) {
-		at := r.pattern.FindStringIndex(text[from:])
-		if at == nil {
-			break
-		}
-		start = from + at[0]
-		end = from + at[1]
+var (
+	quotedString = regexp.MustCompile(`"((?:[^"\\]|\\.)*)"`)
+	// onlyStrings matches several quoted strings, and nothing else.
+	onlyStrings = regexp.MustCompile(`^(?:` + quotedString.String() + `\s*){2,}$`)
+	// policyStart matches the texts whose receivers concatenate the strings (RFC 7208 section 3.3,
+	// RFC 6376 section 3.6.2.2). A DKIM key may lack its version.
+	policyStart = regexp.MustCompile(`(?i)^(v=(spf1|DKIM1|DMARC1|STSv1|TLSRPTv1|BIMI1)|spf2\.0/|k=(rsa|ed25519) *;)`)
+)
 
-		if r.address.Is6() {
-			const mechanism = "ip6:"
-			if strings.HasPrefix(strings.ToLower(text[start:end]), mechanism) {
-				start += len(mechanism)
-			}
-			if other, err := netip.ParseAddr(text[start:end]); err == nil && other == r.address {
-				return start, end, true
-			}
-			from = end
-			continue
-		}
-
-		if r.isWhole(text[:start], text[end:]) {
-			return start, end, true
-		}
-		_, size := utf8.DecodeRuneInString(text[start:])
-		from = start + size
-	}
-	return 0, 0, false
-}
-
-// isWhole reports whether a match between two texts is not part of a longer word. An IPv4 address must not
-// be part of a name either, and a host name only its end: example.com.au is not related to example.com.
-func (r *replacement) isWhole(before, after string) bool {
-	previous, _ := utf8.DecodeLastRuneInString(before)
-	next, size := utf8.DecodeRuneInString(after)
-	if continuesWord(previous) || continuesWord(next) {
-		return false
+// searchedText joins the strings of a policy, since a long one is split at any place, even within an
+// address. The parser splits it again. In other records, the boundaries have a meaning.
+func (r *replacement) searchedText(text string) string {
+	start := strings.IndexByte(text, '"') // a view may precede the data
+	if !r.joinsPolicies || start < 0 || !onlyStrings.MatchString(text[start:]) {
+		return text
 	}
 
-	second, _ := utf8.DecodeRuneInString(after[size:])
-	hasFurtherLabel := next == '.' && continuesWord(second)
-	switch {
-	case r.address.IsValid():
-		return previous != '.' && !hasFurtherLabel
-	case r.isHost:
-		return !hasFurtherLabel
+	var joined strings.Builder
+	for _, groups := range quotedString.FindAllStringSubmatch(text[start:], -1) {
+		joined.WriteString(groups[1])
 	}
-	return true
-}
-
-func continuesWord(c rune) bool {
-	return c == '-' || c == '_' || unicode.IsLetter(c) || unicode.IsDigit(c)
+	if !policyStart.MatchString(joined.String()) {
+		return text
+	}
+	return text[:start] + `"` + joined.String() + `"`
 }

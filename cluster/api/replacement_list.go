@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"time"
@@ -25,6 +26,7 @@ type replacementList struct {
 	now             time.Time
 	owner           record.OwnerID // whose records are included
 	overridesOwners bool
+	keepsOwners     bool // each record is replaced in the name of its owner
 
 	rrsets []client.Replacement
 }
@@ -47,7 +49,7 @@ func getReplacements(c *endpoint.Call) error {
 	}
 	list := replacementList{
 		replacement: r, now: c.AgreedTime(), overridesOwners: options.Overrides()&record.OverrideOwners != 0,
-		rrsets: []client.Replacement{},
+		keepsOwners: endpoint.IsSet(c.R, "keep_owners"), rrsets: []client.Replacement{},
 	}
 	if list.owner, err = c.Caller.ResolveOwner(options.Owner); err != nil {
 		return endpoint.Invalidf("%v", err)
@@ -116,14 +118,66 @@ func (l *replacementList) add(z record.Zone, row *endpoint.RRset) error {
 	}
 
 	entry := client.Replacement{Zone: z.Apex.String(), Name: row.Name, Type: row.Type}
-	if len(replaced) > 0 {
-		l.rrsets = append(l.rrsets, l.withSteps(entry, &set, replaced))
+	switch {
+	case len(replaced) == 0:
+	case l.keepsOwners && !endpoint.IsLimited(l.view, z.Apex): // a limited caller is the owner
+		l.addForEachOwner(entry, set, replaced)
+	default:
+		l.addForCaller(entry, &set, replaced)
 	}
 	if skipped != "" {
 		entry.Skipped = skipped
 		l.rrsets = append(l.rrsets, entry)
 	}
 	return nil
+}
+
+// addForCaller adds the change of an RRset as one entry. Records of other owners lose these.
+func (l *replacementList) addForCaller(entry client.Replacement, set *operator.StoredRRset, replaced []replacedRecord) {
+	for _, r := range replaced {
+		owner := r.ownership.Owner
+		if owner == l.owner {
+			entry.Owner = owner
+		}
+		if l.overridesOwners && r.ownership.Excludes(l.owner) && !slices.Contains(entry.LostOwners, owner) {
+			entry.LostOwners = append(entry.LostOwners, owner)
+		}
+	}
+
+	entry.Version = set.Version()
+	l.rrsets = append(l.rrsets, l.withSteps(entry, set, replaced))
+}
+
+// addForEachOwner adds one entry for each owner of the records, in the order of their names, since a
+// change has only one writer.
+func (l *replacementList) addForEachOwner(entry client.Replacement, set operator.StoredRRset, replaced []replacedRecord) {
+	byOwner := map[record.OwnerID][]replacedRecord{}
+	for _, r := range replaced {
+		byOwner[r.ownership.Owner] = append(byOwner[r.ownership.Owner], r)
+	}
+
+	entry.Version = set.Version()
+	for _, owner := range slices.Sorted(maps.Keys(byOwner)) {
+		entry.Owner = owner
+		l.rrsets = append(l.rrsets, l.withSteps(entry, &set, byOwner[owner]))
+
+		// The next version is unknown, since it depends on the time at which leases start.
+		olds, news := oldAndNewData(byOwner[owner])
+		set.Data = append(withoutData(set.Data, slices.Concat(olds, news)), news...)
+		slices.SortFunc(set.Data, func(a, b []byte) int { return record.CompareRData(set.Type, a, b) })
+		entry.Version = ""
+		entry.Records = set.Format().Records
+	}
+}
+
+// oldAndNewData returns the data before and after a replacement, by which two records may become equal.
+func oldAndNewData(replaced []replacedRecord) (olds, news [][]byte) {
+	for _, r := range replaced {
+		olds = append(olds, r.old)
+		news = append(news, r.new)
+	}
+	slices.SortFunc(news, bytes.Compare)
+	return olds, slices.CompactFunc(news, bytes.Equal)
 }
 
 // replaceData returns the text of a record after the replacement, without its view, and whether it matches.
@@ -174,13 +228,16 @@ func (l *replacementList) obstacle(z record.Zone, set *operator.StoredRRset, row
 	case diagnose.IsSignedElsewhere(endpoint.Unrestricted(l.view), z):
 		return "signed by another server"
 	case set.Type == record.TypeSOA:
-		return "SOA record; `eider zone mname` changes its name server"
+		return "SOA record; `eider zone mname` changes its name server, and `eider zone edit` its other fields"
 	case row.ReadOnly:
 		return "no access rule allows the change"
 	case isLimited && ownership.Expires != 0:
 		return "leased record"
-	case !isLimited && !l.overridesOwners && ownership.Excludes(l.owner):
-		return fmt.Sprintf("owned by %s; use --owner or --force", ownership.Owner)
+	case isLimited || l.overridesOwners || !ownership.Excludes(l.owner):
+	case ownership.Owner == record.OwnerNodes:
+		return "address of a node, which the cluster maintains"
+	case !l.keepsOwners:
+		return fmt.Sprintf("owned by %s; use --keep-owners", ownership.Owner)
 	}
 	return ""
 }
@@ -188,17 +245,8 @@ func (l *replacementList) obstacle(z record.Zone, set *operator.StoredRRset, row
 // withSteps returns the entry of an RRset with its difference and the steps of a transaction. These keep
 // its TTL, comments and leases.
 func (l *replacementList) withSteps(entry client.Replacement, set *operator.StoredRRset, replaced []replacedRecord) client.Replacement {
-	var olds, news [][]byte
-	for _, r := range replaced {
-		olds = append(olds, r.old)
-		news = append(news, r.new)
-		if r.ownership.Owner == l.owner {
-			entry.Owner = cmp.Or(entry.Owner, l.owner)
-		}
-	}
-
-	// Two records may become equal, or equal to one that the RRset has already.
-	news = slices.CompactFunc(slices.SortedFunc(slices.Values(news), bytes.Compare), bytes.Equal)
+	// A record may become equal to one that the RRset has already.
+	olds, news := oldAndNewData(replaced)
 	removed := withoutData(olds, news)
 	added := withoutData(news, set.Data)
 
@@ -229,7 +277,6 @@ func (l *replacementList) withSteps(entry client.Replacement, set *operator.Stor
 		}
 	}
 
-	entry.Version = set.Version()
 	entry.Diff = slices.Concat(diffLinesOf("-", set.RRset, removed), diffLinesOf("+", set.RRset, added))
 	return entry
 }

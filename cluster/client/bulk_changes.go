@@ -66,11 +66,12 @@ type RemainingChange struct {
 var RouteReplacements = read[ReplacementPage]("/replacements",
 	"list the RRsets whose data contains an address or a word, with the steps that replace it, in pages",
 	append([]parameter{
-		{"old", "an address, which matches in any notation, or a text, which matches as whole words in any case"},
+		{"old", "an address in any notation, the start of one, a name, or a text, which matches as whole words in any case"},
 		{"new", "its replacement"},
 		{"zone", "only this zone"},
 		{"owner", "include the records of this owner"},
-		{"force", "1 or owner: include the records of all owners"},
+		{"keep_owners", "1: include the records of all owners, with an entry for each owner of an RRset"},
+		{"force", "1 or owner: include the records of all owners, which lose them"},
 	}, parameters.Page...)...,
 ).since(record.Level11, "record replace")
 
@@ -90,16 +91,23 @@ type Replacement struct {
 	Version string             `json:"version,omitempty"` // that the transaction should expect
 	Owner   record.OwnerID     `json:"owner,omitempty"`   // as which the transaction must be made
 	Skipped string             `json:"skipped,omitempty"` // in place of the other optional members
+
+	// Records replaces Version if an earlier entry, for another owner, changes the same RRset. These are
+	// the records after that change.
+	Records []string `json:"records,omitempty"`
+	// LostOwners lists the owners from which force takes records.
+	LostOwners []record.OwnerID `json:"lost_owners,omitempty"`
 }
 
 // Replace applies replacements in one transaction, if their RRsets have not changed since they were listed.
 // params has the parameters of RouteTransaction.
 func (c *Client) Replace(ctx context.Context, list []Replacement, params url.Values) (ChangeReport, error) {
 	type expectation struct {
-		Zone    string `json:"zone"`
-		Name    string `json:"name"`
-		Type    string `json:"type"`
-		Version string `json:"version"`
+		Zone    string   `json:"zone"`
+		Name    string   `json:"name"`
+		Type    string   `json:"type"`
+		Version string   `json:"version,omitempty"`
+		Records []string `json:"records,omitempty"`
 	}
 	var body struct {
 		Transaction
@@ -108,7 +116,7 @@ func (c *Client) Replace(ctx context.Context, list []Replacement, params url.Val
 	for i := range list {
 		r := &list[i]
 		body.Ops = append(body.Ops, r.Ops...)
-		body.Expect = append(body.Expect, expectation{r.Zone, r.Name, r.Type, r.Version})
+		body.Expect = append(body.Expect, expectation{r.Zone, r.Name, r.Type, r.Version, r.Records})
 	}
 	return Call[ChangeReport](ctx, c, RouteTransaction.Method, RouteTransaction.URL(params), body)
 }

@@ -121,6 +121,8 @@ type ForEachZone struct {
 	IsRepeatable bool
 	// SkipsExternallySigned omits the zones that another server signs.
 	SkipsExternallySigned bool
+	// NeedsFirst omits all other zones if the request for the first one fails.
+	NeedsFirst bool
 }
 
 // Run is a RequestFunc. For a zone on the command line, it only calls Request. For those from standard
@@ -161,6 +163,11 @@ func (f ForEachZone) Run(ctx context.Context, c *cli.Context, node *client.Clien
 		err := f.requestWithRetries(zoneCtx, c, node, apex)
 		summary.add(c, apex.String(), err)
 		summary.addWarnings(apex.String(), operator.WarningsOf(zoneCtx))
+
+		isRequired := f.NeedsFirst && i == 0 && len(zones) > 1
+		if isRequired && err != nil {
+			return summary.stopped(zones, 1)
+		}
 
 		if isUnavailable(err) {
 			unavailable++

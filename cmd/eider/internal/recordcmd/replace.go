@@ -37,16 +37,18 @@ const (
 func replaceCommand() *cli.Command {
 	return command.Local(command.ChangesZones, "replace", "replace an address or a word in the records of all zones", "OLD NEW",
 		command.Help("It shows the difference, and asks. Without a terminal, it needs --yes.\n"+
-			"An address matches in any notation, also in SPF policies, pools and views. Other text matches as whole words, in any case.\n"+
+			"An address matches in any notation, also in SPF, pools and views. 10.1. or 2001:db8:1: match the start of addresses.\n"+
+			"A name matches with or without its final dot, also as the end of a longer name. Other text matches as whole words.\n"+
 			"The records keep their TTLs, comments and leases. Disabled and generated records stay as they are.\n"+
 			"It skips and names SOA records, secondary zones, zones that another server signs, and records with an owner.\n"+
-			"--owner includes the records of one owner. --force includes all, and the new records then have no owner.\n"+
+			"--keep-owners includes the records of all owners, and --owner those of one. --force takes them from their owners.\n"+
 			"Many records take several changes. If a zone refuses its change, the others are still changed, and the status is 1.",
 			"eider record replace 192.0.2.10 198.51.100.7",
 			"eider record replace mail.example.net mx.example.org --zone example.com",
 			"eider record replace 2001:db8::10 2001:db8:1::7 --yes"),
 		option.RequestFlags(option.ZoneNameFlag("only records in `ZONE`"),
 			option.BoolFlag("yes", "replace the records without asking for confirmation", "y"),
+			option.BoolFlag("keep-owners", "also replace records that have an owner, which keeps them"),
 			option.OwnerFlag(), option.WaitFlag(), option.OverrideFlag("override the guards of the zones and the owners of records")),
 		runReplace)
 }
@@ -87,10 +89,16 @@ func parseReplace(c *cli.Context) (url.Values, error) {
 		return nil, cmdline.Errorf(c, "OLD and NEW must not be empty")
 	case oldText == newText:
 		return nil, cmdline.Errorf(c, "OLD and NEW are the same")
+	case c.Bool("keep-owners") && c.IsSet("owner"):
+		return nil, cmdline.Errorf(c, "--keep-owners includes the records of all owners; omit it or --owner")
 	}
 
 	search := url.Values{"old": {oldText}, "new": {newText}, "limit": {replacementsPerPage}}
 	option.OfChange(c).SetParams(search)
+	if c.Bool("keep-owners") {
+		search.Set("keep_owners", "1")
+	}
+
 	zone, err := cmdline.NameFlag(c, "zone")
 	if err != nil {
 		return nil, err
@@ -190,6 +198,21 @@ func (run *replaceRun) show(planned, skipped []client.Replacement) {
 	}
 	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
 		output.Notice(c, "skipped (%s): %s", reason, output.ListSome(byReason[reason]))
+	}
+	warnAboutLostOwners(c, planned)
+}
+
+func warnAboutLostOwners(c *cli.Context, planned []client.Replacement) {
+	owners := map[string]bool{}
+	for i := range planned {
+		for _, owner := range planned[i].LostOwners {
+			owners[string(owner)] = true
+		}
+	}
+
+	if len(owners) > 0 {
+		output.Warning(c, "--force takes records from their owners (%s), whose programs may then fail to change them; "+
+			"--keep-owners avoids that", output.ListSome(slices.Sorted(maps.Keys(owners))))
 	}
 }
 

@@ -182,7 +182,7 @@ func Zone() *cli.Command {
 				"Repeat the command after you add or remove a node.\n"+
 				"With --follow-nodes, the cluster maintains them instead: a failed node leaves the name within 30 seconds, and\n"+
 				"`eider connect` gives the name to clients. Zone files must then be applied with `eider zone sync`.\n"+
-				"A NAME in another zone has its addresses there.\n"+
+				"A name server of the zone, and a NAME in another zone, keep their addresses.\n"+
 				command.ZonesFromInputHelp+" Addresses and --follow-nodes then apply to the zone that contains NAME, "+
 				"and zones that another server signs are skipped.",
 				"eider zone mname example.com update.example.com --follow-nodes",

@@ -96,7 +96,10 @@ func changeMNAMEs(ctx context.Context, c *cli.Context, node *client.Client, m mn
 		return changeMNAME(ctx, c, node, soaPrimary{apex: apex, name: m.home.name, followsNodes: m.home.followsNodes})
 	}
 
-	each := command.ForEachZone{Request: change, Changes: true, IsRepeatable: isRepeatable(c), SkipsExternallySigned: true}
+	each := command.ForEachZone{
+		Request: change, Changes: true, IsRepeatable: isRepeatable(c), SkipsExternallySigned: true,
+		NeedsFirst: len(m.zones) > 0 && m.home.name.In(m.home.apex),
+	}
 	return each.Run(ctx, c, node, m.zones)
 }
 
@@ -111,6 +114,12 @@ func (p soaPrimary) inSOA(soa []byte) (changed []byte, previous record.Name) {
 func (p soaPrimary) addressOps(ctx context.Context, node *client.Client, read rrsetReader, isCurrent bool) ([]record.Op, error) {
 	if !p.name.In(p.apex) {
 		return nil, nil
+	}
+
+	// A name server is the usual MNAME, and keeps its own addresses.
+	isServer, err := p.isNameServer(read)
+	if err != nil || (isServer && len(p.addresses) == 0) {
+		return nil, err
 	}
 	if err := p.checkName(ctx, node, read); err != nil {
 		return nil, err
@@ -134,7 +143,7 @@ func (p soaPrimary) addressOps(ctx context.Context, node *client.Client, read rr
 	}
 	isSame := len(existing) == len(adds) && len(withoutAdded(existing, adds)) == 0
 	if len(existing) > 0 && !isCurrent && !isSame {
-		return nil, fmt.Errorf("%s has other addresses already; choose an unused name", p.name)
+		return nil, fmt.Errorf("%s has other addresses already; choose an unused name, or write NAME=ADDRESS,... to keep them", p.name)
 	}
 	return adds, nil
 }
@@ -199,6 +208,11 @@ func (p soaPrimary) setAddresses(ctx context.Context, c *cli.Context, node *clie
 	if err != nil {
 		return err
 	}
+	if len(adds) == 0 {
+		_, err := proposeChange(ctx, c, node, change.Ops, change.Pre...)
+		return err
+	}
+
 	existing, err := read.addresses(p.name)
 	if err != nil {
 		return err
@@ -287,16 +301,23 @@ func (read rrsetReader) addresses(name record.Name) (list []netip.Addr, _ error)
 	return list, nil
 }
 
+// isNameServer reports whether the name is a name server of the zone.
+func (p soaPrimary) isNameServer(read rrsetReader) (bool, error) {
+	servers, err := read(p.apex, record.TypeNS)
+	return slices.ContainsFunc(servers.Data, func(data []byte) bool { return p.name.Equal(record.Name(data)) }), err
+}
+
 // checkName returns an error if a name at or below the apex is a name server of the zone, or if the
 // zone would not answer with its addresses.
 func (p soaPrimary) checkName(ctx context.Context, node *client.Client, read rrsetReader) error {
-	servers, err := read(p.apex, record.TypeNS)
+	isServer, err := p.isNameServer(read)
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(servers.Data, func(data []byte) bool { return p.name.Equal(record.Name(data)) }) {
-		return fmt.Errorf("%s is a name server; choose an unused name", p.name)
+	if isServer {
+		return fmt.Errorf("%s is a name server, and keeps its addresses; give only its name, or choose an unused name", p.name)
 	}
+
 	for name := p.name; !name.Equal(p.apex); name = name.Parent() {
 		_, err := node.Zone(ctx, name)
 		var refused *client.RequestError
