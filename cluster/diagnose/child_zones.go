@@ -83,7 +83,7 @@ func (e *examination) reportBogusCut(cut parent.Cut, child record.Name) {
 		reason = fmt.Sprintf("it is unsigned, and its parent zone %s has a DS record for it", apex)
 		fix = "sign it, or remove that record with " + suggest.Command("eider record remove %v DS", child.WithoutDot())
 	case cut.HasDSOfOtherKeys():
-		reason = fmt.Sprintf("no DS record in its parent zone %s matches one of its keys", apex)
+		reason = fmt.Sprintf("no DS record in its parent zone %s matches one of its keys that sign the DNSKEY RRset", apex)
 		fix = editFix("correct the DS records", apex)
 	default:
 		return

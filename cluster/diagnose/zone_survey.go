@@ -1,7 +1,6 @@
 package diagnose
 
 import (
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"time"
@@ -225,20 +224,19 @@ func (p *surveyPass) surveyDNSSEC(set *record.RRset) {
 
 	var expires time.Time // of the last signature, since resolvers need only one
 	var validity time.Duration
-	for _, sig := range set.Sigs {
-		if len(sig) < 16 || len(set.Data) == 0 {
+	for _, rdata := range set.Sigs {
+		sig, ok := record.ParseRRSIG(rdata)
+		if !ok || len(set.Data) == 0 {
 			continue
 		}
-		if weakAlgorithms[sig[2]] != "" && s.weakSigned == "" {
+		if weakAlgorithms[sig.Algorithm] != "" && s.weakSigned == "" {
 			s.weakSigned = set.Owner
-			s.weakName = weakAlgorithms[sig[2]]
+			s.weakName = weakAlgorithms[sig.Algorithm]
 		}
 
-		end := binary.BigEndian.Uint32(sig[8:])
-		start := binary.BigEndian.Uint32(sig[12:])
-		if at := time.Unix(now.Unix()+int64(int32(end-uint32(now.Unix()))), 0); at.After(expires) { // RFC 1982
+		if at := record.SignatureTime(sig.Expiration, now); at.After(expires) {
 			expires = at
-			validity = time.Duration(end-start) * time.Second
+			validity = time.Duration(sig.Expiration-sig.Inception) * time.Second
 		}
 	}
 

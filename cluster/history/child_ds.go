@@ -17,18 +17,16 @@ func (z *zoneRestore) addsStaleDS(name record.Name, wanted, current *rrsetState)
 	}
 	keys := draft.RRsetIn(z.View, child.ID, name, record.TypeDNSKEY).Data
 	return slices.ContainsFunc(record.WithoutRData(record.TypeDS, wanted.served(), current.served()), func(ds []byte) bool {
-		return !matchesKey(name, ds, keys) && z.mayHaveLostKey(name, ds)
+		return !record.IsDSOf(name, ds, keys...) && z.mayHaveLostKey(name, ds)
 	})
-}
-
-func matchesKey(child record.Name, ds []byte, keys [][]byte) bool {
-	return len(ds) > 3 && slices.ContainsFunc(keys, func(key []byte) bool { return string(record.DSOf(child, key, ds[3])) == string(ds) })
 }
 
 // mayHaveLostKey is false if the journal of a child zone shows that the key of a DS record was not
 // removed after the version that is restored. A user has then entered the record for another key.
 func (z *zoneRestore) mayHaveLostKey(child record.Name, ds []byte) bool {
-	removesKey := func(set record.RRset) bool { return set.Type == record.TypeDNSKEY && matchesKey(child, ds, set.Data) }
+	removesKey := func(set record.RRset) bool {
+		return set.Type == record.TypeDNSKEY && record.IsDSOf(child, ds, set.Data...)
+	}
 	var starts []uint32 // serials of the child before that version; only the last one of a log entry has a journal
 	for d := range z.View.History(child) {
 		if d.Index < z.since && !d.AttributesOnly() {
@@ -54,7 +52,7 @@ func (z *zoneRestore) restoreGeneratedDS(name record.Name, wanted, past, current
 	want := wanted[id]
 	child, _ := record.ZoneAt(z.View, name)
 	for _, r := range was.records {
-		if !r.generated || !matchesKey(name, r.RData, draft.RRsetIn(z.View, child.ID, name, record.TypeDNSKEY).Data) {
+		if !r.generated || !record.IsDSOf(name, r.RData, draft.RRsetIn(z.View, child.ID, name, record.TypeDNSKEY).Data...) {
 			continue // a key stays in the settings for a while after its DNSKEY record is removed
 		}
 		if len(want.records) == 0 {

@@ -12,8 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/miekg/dns"
-
 	"github.com/eider-dns/eider/cluster/internal/nodestatus"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/parent"
@@ -57,7 +55,7 @@ type ChildZone struct {
 	servers     map[string][]netip.Addr // as in parent.Delegation, with the addresses within the zone
 	serverSet   ServerSet
 	signingKeys [][]byte // DNSKEY RDATA of the keys that sign the DNSKEY RRset
-	otherKSKs   [][]byte // the other published key-signing keys
+	otherKeys   [][]byte // those of other signers (RFC 8901), which sign their own DNSKEY RRset
 
 	parentServers []netip.AddrPort   // from the zone setting "parent"
 	parentApex    record.Name        // set with local
@@ -73,11 +71,12 @@ func ReadChildZone(view operator.Reader, z record.Zone) *ChildZone {
 	c.serverSet = ReadServers(view, z.Apex, draft.RRsetIn(view, z.ID, z.Apex, record.TypeNS).Data, nil)
 
 	keys := draft.RRsetIn(view, z.ID, z.Apex, record.TypeDNSKEY)
-	for _, key := range keys.Data {
-		if slices.ContainsFunc(keys.Sigs, func(sig []byte) bool { return isSignatureBy(sig, key) }) {
-			c.signingKeys = append(c.signingKeys, bytes.Clone(key))
-		} else if dnssec.KeyFlags(key)&dns.SEP != 0 {
-			c.otherKSKs = append(c.otherKSKs, bytes.Clone(key))
+	c.signingKeys = dnssec.SigningKeys(keys)
+	for n := range record.ZoneSetting(record.MaxZoneKeys) {
+		key, private, _ := record.SplitZoneKey(view.ZoneSetting(z.Apex, record.ZoneKey+n))
+		isPublished := slices.ContainsFunc(keys.Data, func(other []byte) bool { return bytes.Equal(other, key) })
+		if isPublished && len(private) == 0 {
+			c.otherKeys = append(c.otherKeys, bytes.Clone(key))
 		}
 	}
 
@@ -93,11 +92,6 @@ func ReadChildZone(view operator.Reader, z record.Zone) *ChildZone {
 		}
 	}
 	return c
-}
-
-// isSignatureBy reports whether RRSIG RDATA has the algorithm and tag of a key (RFC 4034 section 3.1).
-func isSignatureBy(sig, key []byte) bool {
-	return len(sig) >= 18 && sig[2] == dnssec.KeyAlgorithm(key) && binary.BigEndian.Uint16(sig[16:]) == dnssec.KeyTag(key)
 }
 
 // readNameServers returns the NS records at a zone cut, with the addresses of the names below it.
@@ -285,7 +279,7 @@ func (c *ChildZone) compareDS(d *parent.Delegation) DelegationCheck {
 	var matching, other []string // key tags
 	for _, ds := range dnssec.UsableDS(d.DS) {
 		tag := strconv.Itoa(int(binary.BigEndian.Uint16(ds)))
-		if c.matchesKey(ds, c.signingKeys) {
+		if record.IsDSOf(c.apex, ds, c.signingKeys...) {
 			matching = append(matching, tag)
 		} else {
 			other = append(other, tag)
@@ -327,10 +321,6 @@ func (c *ChildZone) compareDS(d *parent.Delegation) DelegationCheck {
 		}
 	}
 	return DelegationCheck{Subject: "ds", Status: StatusOK, Text: "this zone is not signed, and the parent zone has no DS record"}
-}
-
-func (c *ChildZone) matchesKey(ds []byte, keys [][]byte) bool {
-	return slices.ContainsFunc(keys, func(key []byte) bool { return bytes.Equal(dnssec.DS(c.apex, key, ds[3]), ds) })
 }
 
 // difference returns the elements of a that are not in b.

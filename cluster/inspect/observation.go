@@ -61,10 +61,10 @@ func (c *ChildZone) isMisled(d parent.Delegation) bool {
 
 func (c *ChildZone) classifyDS(records [][]byte) (result string, keyTag uint16) {
 	records = dnssec.UsableDS(records)
-	if i := slices.IndexFunc(records, func(ds []byte) bool { return c.matchesKey(ds, c.signingKeys) }); i >= 0 {
+	if i := slices.IndexFunc(records, func(ds []byte) bool { return record.IsDSOf(c.apex, ds, c.signingKeys...) }); i >= 0 {
 		return parent.DSMatches, binary.BigEndian.Uint16(records[i])
 	}
-	if len(records) == 0 || slices.ContainsFunc(records, func(ds []byte) bool { return c.matchesKey(ds, c.otherKSKs) }) {
+	if len(records) == 0 || slices.ContainsFunc(records, func(ds []byte) bool { return record.IsDSOf(c.apex, ds, c.otherKeys...) }) {
 		return parent.DSMissing, 0
 	}
 	return parent.DSWrong, 0

@@ -3,7 +3,6 @@ package takeover
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -91,9 +90,6 @@ func stripDNSSEC(src zoneload.Source, z *plan.Zone, content io.ReaderAt, lenient
 	return zoneload.TextSource(z.Source(), z.Apex, bytes.NewReader(b)), err
 }
 
-// rrsigExpires is the offset of the expiration field in an RRSIG (RFC 4034 section 3.1).
-const rrsigExpires = 8
-
 // readContent summarizes the content of a zone, parsed as the loader parses it.
 func readContent(ctx context.Context, z *plan.Zone, lenient bool) (c Content) {
 	c.fromText = z.File == ""
@@ -150,8 +146,8 @@ func (c *Content) summarize(z *plan.Zone, path string, content io.ReaderAt, leni
 		case record.TypeBINDSigning:
 			c.hasSigningState = true
 		case record.TypeRRSIG:
-			if len(rr.Data) >= rrsigExpires+4 {
-				until := time.Unix(int64(binary.BigEndian.Uint32(rr.Data[rrsigExpires:])), 0)
+			if sig, ok := record.ParseRRSIG(rr.Data); ok {
+				until := time.Unix(int64(sig.Expiration), 0)
 				if !c.Signed || until.Before(c.Until) {
 					c.Until = until
 				}

@@ -3,7 +3,6 @@ package takeover
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -37,17 +36,17 @@ type keyUse struct {
 
 // add adds a record at the apex.
 func (u *keyUse) add(t record.Type, data []byte) {
-	const algorithmOffset, tagOffset = 2, 16 // in an RRSIG
-
 	if t == record.TypeDNSKEY && !u.publishes(data) {
 		u.published = append(u.published, data)
 	}
-	if t != record.TypeRRSIG || len(data) < tagOffset+2 {
+
+	sig, ok := record.ParseRRSIG(data)
+	if t != record.TypeRRSIG || !ok {
 		return
 	}
 
-	signer := keyID{data[algorithmOffset], binary.BigEndian.Uint16(data[tagOffset:])}
-	switch record.Covered(data) {
+	signer := keyID{sig.Algorithm, sig.KeyTag}
+	switch sig.Covered {
 	case record.TypeDNSKEY:
 		u.keySigners = append(u.keySigners, signer)
 	case record.TypeSOA:

@@ -1,7 +1,6 @@
 package parent
 
 import (
-	"bytes"
 	"slices"
 
 	"github.com/eider-dns/eider/store/dnssec"
@@ -66,11 +65,11 @@ func (c Cut) IsParentSigned() bool {
 // HasDSWithoutKeys reports whether the parent zone has DS records, although the child zone neither
 // publishes keys nor has signing enabled.
 func (c Cut) HasDSWithoutKeys() bool {
-	return len(c.unmanagedDS()) > 0 && len(c.childKeys()) == 0
+	return len(c.unmanagedDS()) > 0 && len(c.childKeys().Data) == 0
 }
 
-// HasDSOfOtherKeys reports whether another server signs the child zone, and none of its keys matches the
-// DS records in the parent zone.
+// HasDSOfOtherKeys reports whether another server signs the child zone, and no DS record in the
+// parent zone matches a key that signs its DNSKEY RRset.
 func (c Cut) HasDSOfOtherKeys() bool {
 	records := c.unmanagedDS()
 	if len(records) == 0 {
@@ -78,10 +77,9 @@ func (c Cut) HasDSOfOtherKeys() bool {
 	}
 
 	keys := c.childKeys()
-	matchesKey := func(ds []byte) bool {
-		return slices.ContainsFunc(keys, func(key []byte) bool { return bytes.Equal(dnssec.DS(c.child, key, ds[3]), ds) })
-	}
-	return len(keys) > 0 && !slices.ContainsFunc(records, matchesKey)
+	signing := dnssec.SigningKeys(keys)
+	matchesKey := func(ds []byte) bool { return record.IsDSOf(c.child, ds, signing...) }
+	return len(keys.Data) > 0 && !slices.ContainsFunc(records, matchesKey)
 }
 
 // unmanagedDS returns the DS records that resolvers use, unless the cluster signs the child zone. In that
@@ -90,22 +88,22 @@ func (c Cut) unmanagedDS() [][]byte {
 	if c.zones.ZoneSetting(c.child, record.ZoneDNSSEC) != nil {
 		return nil
 	}
-	return dnssec.UsableDS(c.records(c.Parent, record.TypeDS))
+	return dnssec.UsableDS(readRRset(c.zones, c.Parent, c.child, record.TypeDS).Data)
 }
 
-func (c Cut) childKeys() [][]byte {
+func (c Cut) childKeys() record.RRset {
 	child, ok := c.zones.ZoneOf(c.child)
 	if !ok {
-		return nil
+		return record.RRset{}
 	}
-	return c.records(child, record.TypeDNSKEY)
+	return readRRset(c.zones, child, c.child, record.TypeDNSKEY)
 }
 
-// records returns the RDATA that one of the two zones has at the cut.
-func (c Cut) records(zone record.Zone, t record.Type) [][]byte {
-	set := c.zones.Get(zone.ID, c.child.Key(), t)
+// readRRset returns an RRset of a zone, or an empty one.
+func readRRset(zones Zones, zone record.Zone, name record.Name, t record.Type) record.RRset {
+	set := zones.Get(zone.ID, name.Key(), t)
 	if set == nil {
-		return nil
+		return record.RRset{}
 	}
-	return set.RRset(c.child, t).Data
+	return set.RRset(name, t)
 }

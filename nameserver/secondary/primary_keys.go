@@ -68,8 +68,6 @@ func (c *Client) publishedKeys(ctx context.Context, apex record.Name) (keys [][]
 // ownKeys returns the published keys of a zone that the cluster signs, and the tags of those that have
 // signed its SOA record. It returns none for other zones.
 func (p *Puller) ownKeys(apex record.Name) (published [][]byte, signers []uint16) {
-	const tagOffset = 16 // in an RRSIG (RFC 4034 section 3.1)
-
 	view := p.options.View()
 	defer view.Close()
 
@@ -89,9 +87,9 @@ func (p *Puller) ownKeys(apex record.Name) (published [][]byte, signers []uint16
 				published = append(published, slices.Clone(key))
 			}
 		case record.TypeSOA:
-			for _, sig := range set.Sigs {
-				if len(sig) > tagOffset+1 {
-					signers = append(signers, uint16(sig[tagOffset])<<8|uint16(sig[tagOffset+1]))
+			for _, rdata := range set.Sigs {
+				if sig, ok := record.ParseRRSIG(rdata); ok {
+					signers = append(signers, sig.KeyTag)
 				}
 			}
 		}

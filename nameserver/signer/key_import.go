@@ -2,7 +2,6 @@ package signer
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -191,8 +190,8 @@ func signersOf(set record.Set) (list []keyID) {
 		return nil
 	}
 	for it := set.Sigs(); it.Next(); {
-		if sig := it.RData(); len(sig) > signerNameOffset {
-			list = append(list, keyID{tag: binary.BigEndian.Uint16(sig[keyTagOffset:]), algorithm: sig[algorithmOffset]})
+		if sig, ok := record.ParseRRSIG(it.RData()); ok {
+			list = append(list, keyID{tag: sig.KeyTag, algorithm: sig.Algorithm})
 		}
 	}
 	return list

@@ -370,11 +370,9 @@ func (s *delegationKeeper) mergeDS(cfg *signingConfig, seen ObservedDS) dsOutcom
 func (cfg *signingConfig) keysOfDS(ds [][]byte) (keys rollover.Set, hasUnknown bool) {
 	public := publicKeys(&cfg.state, cfg.setting)
 	for _, rdata := range dnssec.UsableDS(ds) {
-		digestType := rdata[3] // RFC 4034 section 5.1
-
 		found := false
 		for _, k := range cfg.state.Roll.Keys {
-			if k.KSK && public[k.ID] != nil && bytes.Equal(dnssec.DS(cfg.zone.Apex, public[k.ID], digestType), rdata) {
+			if k.KSK && public[k.ID] != nil && record.IsDSOf(cfg.zone.Apex, rdata, public[k.ID]) {
 				keys |= 1 << k.ID
 				found = true
 			}

@@ -1,7 +1,6 @@
 package signer
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -224,35 +223,21 @@ func (z *zoneScan) maxAge(p Policy) time.Duration {
 	return min(p.validity()/scansPerValidity, overdueScanInterval)
 }
 
-// Offsets in RRSIG rdata (RFC 4034 section 3.1).
-const (
-	algorithmOffset  = 2
-	expirationOffset = 8
-	inceptionOffset  = 12
-	keyTagOffset     = 16
-	signerNameOffset = 18
-)
-
-// signatureTime returns the time at an offset of an RRSIG. It uses serial number arithmetic relative
-// to now (RFC 4034 section 3.1.5).
-func signatureTime(rrsig []byte, offset int, now time.Time) time.Time {
-	if len(rrsig) < offset+4 {
-		return now
-	}
-	remaining := int32(binary.BigEndian.Uint32(rrsig[offset:]) - uint32(now.Unix()))
-	return time.Unix(now.Unix()+int64(remaining), 0).UTC()
-}
-
 // scanZone returns the period in which all signatures of a zone are valid, and its largest TTL.
 func scanZone(view *store.View, zone uint32) zoneScan {
 	out := zoneScan{scannedAt: time.Now(), zoneID: zone}
 	view.EachSet(zone, func(_ []byte, _ record.Type, set record.Set) bool {
 		out.maxTTL = max(out.maxTTL, set.TTL())
 		for it := set.Sigs(); it.Next(); {
-			if at := signatureTime(it.RData(), expirationOffset, out.scannedAt); out.expires.IsZero() || at.Before(out.expires) {
+			sig, ok := record.ParseRRSIG(it.RData())
+			if !ok {
+				continue
+			}
+
+			if at := record.SignatureTime(sig.Expiration, out.scannedAt); out.expires.IsZero() || at.Before(out.expires) {
 				out.expires = at
 			}
-			if at := signatureTime(it.RData(), inceptionOffset, out.scannedAt); at.After(out.begins) {
+			if at := record.SignatureTime(sig.Inception, out.scannedAt); at.After(out.begins) {
 				out.begins = at
 			}
 		}
@@ -269,7 +254,7 @@ func hasExpired(c dnssec.Content, sets []dnssec.Touched, now time.Time) bool {
 			continue
 		}
 		for it := set.Sigs(); it.Next(); {
-			if signatureTime(it.RData(), expirationOffset, now).Before(now) {
+			if sig, ok := record.ParseRRSIG(it.RData()); ok && record.SignatureTime(sig.Expiration, now).Before(now) {
 				return true
 			}
 		}

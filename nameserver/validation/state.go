@@ -2,7 +2,6 @@ package validation
 
 import (
 	"bytes"
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -64,17 +63,14 @@ func (s *state) describeRefusal(apex record.Name, now time.Time) string {
 	}
 }
 
-// expirationAt is the offset of the expiration in RRSIG rdata (RFC 4034 section 3.1).
-const expirationAt = 8
-
 // firstExpiration returns the Unix time at which the first RRset of a zone loses its last
 // signature, or 0 if the zone has no signatures.
 func firstExpiration(view *store.View, zone record.Zone, now time.Time) (first int64) {
 	view.EachSet(zone.ID, func(_ []byte, _ record.Type, set record.Set) bool {
 		var last int64
 		for it := set.Sigs(); it.Next(); {
-			if sig := it.RData(); len(sig) >= expirationAt+4 {
-				last = max(last, now.Unix()+int64(int32(binary.BigEndian.Uint32(sig[expirationAt:])-uint32(now.Unix()))))
+			if sig, ok := record.ParseRRSIG(it.RData()); ok {
+				last = max(last, record.SignatureTime(sig.Expiration, now).Unix())
 			}
 		}
 		first = earliest(first, last)

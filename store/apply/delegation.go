@@ -54,7 +54,7 @@ func (dk *delegationKeeper) removeParentDS(apex record.Name, apexKey []byte) {
 	var obsolete [][]byte
 	var otherKeyTags []string
 	for it := set.Data(); it.Next(); {
-		if ds := it.RData(); keys.matchDS(apex, ds) {
+		if ds := it.RData(); record.IsDSOf(apex, ds, keys...) {
 			obsolete = append(obsolete, bytes.Clone(ds))
 		} else if len(ds) > 1 && len(otherKeyTags) < maxListedKeyTags {
 			otherKeyTags = append(otherKeyTags, fmt.Sprint(keyTagOfDS(ds)))
@@ -126,23 +126,11 @@ func (dk *delegationKeeper) warnAboutDSOf(apex record.Name) {
 	}
 
 	dsRecords := dnssec.UsableDS(rdata(parent.ID, record.TypeDS))
-	keys := ownKeys(rdata(child.ID, record.TypeDNSKEY))
+	keys := rdata(child.ID, record.TypeDNSKEY)
 
-	if len(dsRecords) > 0 && !slices.ContainsFunc(dsRecords, func(ds []byte) bool { return keys.matchDS(apex, ds) }) {
+	if len(dsRecords) > 0 && !slices.ContainsFunc(dsRecords, func(ds []byte) bool { return record.IsDSOf(apex, ds, keys...) }) {
 		dk.ch.warning = record.NewReason(record.ReasonNoteDS, apex)
 	}
-}
-
-// matchDS reports whether a DS record belongs to one of the keys.
-func (keys ownKeys) matchDS(apex record.Name, ds []byte) bool {
-	if len(ds) <= 3 {
-		return false
-	}
-
-	digestType := ds[3]
-	return slices.ContainsFunc(keys, func(key []byte) bool {
-		return keyTagOfDS(ds) == dnssec.KeyTag(key) && string(ds) == string(dnssec.DS(apex, key, digestType))
-	})
 }
 
 // keyTagOfDS returns the key tag in the rdata of a DS or CDS record (RFC 4034, section 5.1).

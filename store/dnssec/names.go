@@ -2,7 +2,6 @@ package dnssec
 
 import (
 	"bytes"
-	"encoding/binary"
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
@@ -141,24 +140,4 @@ func splitNSEC(rdata []byte) (next, bitmap []byte) {
 		return nil, nil
 	}
 	return rdata[:n], rdata[n:]
-}
-
-// sigFields are the RRSIG fields that determine whether a signature is current.
-type sigFields struct {
-	algorithm uint8
-	ttl       uint32
-	period    period
-	tag       uint16
-}
-
-func parseSig(rdata []byte) (s sigFields, ok bool) {
-	if len(rdata) < signatureHeader {
-		return s, false
-	}
-	return sigFields{
-		algorithm: rdata[2],
-		ttl:       binary.BigEndian.Uint32(rdata[4:]),
-		period:    period{expiration: binary.BigEndian.Uint32(rdata[8:]), inception: binary.BigEndian.Uint32(rdata[12:])},
-		tag:       binary.BigEndian.Uint16(rdata[16:]),
-	}, true
 }

@@ -1,8 +1,11 @@
 package dnssec
 
 import (
+	"bytes"
 	"slices"
 	"time"
+
+	"github.com/eider-dns/eider/store/record"
 )
 
 // UsableDS returns the DS rdata that validating resolvers use. They ignore unsupported algorithms
@@ -17,6 +20,21 @@ func UsableDS(set [][]byte) (list [][]byte) {
 		}
 	}
 	return slices.DeleteFunc(list, func(ds []byte) bool { return hasStronger && ds[3] == DigestSHA1 })
+}
+
+// SigningKeys returns the keys of a DNSKEY RRset that sign it. Resolvers accept a DS record only for
+// such a key (RFC 4035 section 5.2). The signatures are not verified.
+func SigningKeys(dnskeys record.RRset) (list [][]byte) {
+	for _, key := range dnskeys.Data {
+		isByKey := func(rdata []byte) bool {
+			sig, ok := record.ParseRRSIG(rdata)
+			return ok && sig.Algorithm == KeyAlgorithm(key) && sig.KeyTag == KeyTag(key)
+		}
+		if slices.ContainsFunc(dnskeys.Sigs, isByKey) {
+			list = append(list, bytes.Clone(key))
+		}
+	}
+	return list
 }
 
 // dsHeader is the number of bytes before the digest in DS rdata (RFC 4034 section 5.1).

@@ -385,15 +385,15 @@ func (s *signing) isCurrent(set record.Set, keys []*Key) bool {
 	var signedBy uint64 // bit i is set if keys[i] has signed
 	it := set.Sigs()
 	for it.Next() {
-		sig, ok := parseSig(it.RData())
-		if !ok || sig.ttl != set.TTL() {
+		sig, ok := record.ParseRRSIG(it.RData())
+		if !ok || sig.TTL != set.TTL() {
 			return false
 		}
-		if !s.zone.Late && s.schedule.due(sig.period) {
+		if !s.zone.Late && s.schedule.due(period{inception: sig.Inception, expiration: sig.Expiration}) {
 			return false
 		}
 
-		matches := func(k *Key) bool { return k.Tag() == sig.tag && k.Algorithm() == sig.algorithm }
+		matches := func(k *Key) bool { return k.Tag() == sig.KeyTag && k.Algorithm() == sig.Algorithm }
 		if i := slices.IndexFunc(keys, matches); i >= 0 {
 			signedBy |= 1 << i
 		} else if !slices.ContainsFunc(s.zone.Keys, func(k Key) bool { return matches(&k) }) {

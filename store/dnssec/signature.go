@@ -15,10 +15,6 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// signatureHeader is the number of bytes before the signer's name in RRSIG rdata (RFC 4034 section
-// 3.1).
-const signatureHeader = 18
-
 // pendingSet is an RRset that is queued for signing.
 type pendingSet struct {
 	owner  record.Name // lower case
@@ -69,7 +65,7 @@ func appendRecords(dst []byte, owner record.Name, t record.Type, ttl uint32, dat
 // sign creates the signatures of s. apex must be in lower case. buf is scratch space and is
 // returned for reuse.
 func (s *pendingSet) sign(apex record.Name, buf []byte) ([]byte, error) {
-	header := signatureHeader + len(apex)
+	header := record.RRSIGHeaderSize + len(apex)
 	buf = appendRecords(append(buf[:0], make([]byte, header)...), s.owner, s.t, s.ttl, s.data)
 	s.sigs = make([][]byte, 0, len(s.keys))
 	for _, k := range s.keys {

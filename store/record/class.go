@@ -83,8 +83,7 @@ func (c *Classifier) isCatalogContent(name Name) bool {
 // maintainsDS reports whether a DS record belongs to a key with which the cluster signs a child
 // zone, unless the user manages the DS records of that zone (ZoneParent).
 func (c *Classifier) maintainsDS(child Name, ds []byte) bool {
-	const digestTypeOffset = 3 // after the key tag and the algorithm (RFC 4034 section 5.1)
-	if c.children == nil || len(ds) <= digestTypeOffset || child.Equal(c.Apex) {
+	if c.children == nil || child.Equal(c.Apex) {
 		return false
 	}
 
@@ -100,7 +99,7 @@ func (c *Classifier) maintainsDS(child Name, ds []byte) bool {
 
 	for n := ZoneKey; n < ZoneKey+MaxZoneKeys; n++ {
 		dnskey, private, ok := SplitZoneKey(c.children.ZoneSetting(child, n))
-		if ok && len(private) > 0 && string(DSOf(child, dnskey, ds[digestTypeOffset])) == string(ds) {
+		if ok && len(private) > 0 && IsDSOf(child, ds, dnskey) {
 			return true
 		}
 	}

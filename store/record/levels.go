@@ -197,4 +197,7 @@ const (
 const (
 	// VacancyLevel is the feature level from which Raft's configuration can bind a member to no disk.
 	VacancyLevel = Level12
+	// ParentVerdictLevel is the feature level from which ZoneDelegation says where a delegation leads,
+	// and a key rollover can end without a DS record.
+	ParentVerdictLevel = Level12
 )

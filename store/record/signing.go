@@ -1,6 +1,7 @@
 package record
 
 import (
+	"bytes"
 	"crypto/sha1" // for DS records of other signers
 	"crypto/sha256"
 	"crypto/sha512"
@@ -138,4 +139,17 @@ func DSOf(apex Name, dnskey []byte, digest uint8) []byte {
 		return append(ds, sum[:]...)
 	}
 	return nil
+}
+
+// IsDSOf reports whether DS rdata belongs to one of the given keys of a zone. Resolvers also require
+// that this key signs the DNSKEY RRset: see dnssec.SigningKeys.
+func IsDSOf(apex Name, ds []byte, dnskeys ...[]byte) bool {
+	const digestTypeOffset = 3 // after the key tag and the algorithm (RFC 4034 section 5.1)
+	if len(ds) <= digestTypeOffset {
+		return false
+	}
+
+	return slices.ContainsFunc(dnskeys, func(key []byte) bool {
+		return binary.BigEndian.Uint16(ds) == KeyTag(key) && bytes.Equal(ds, DSOf(apex, key, ds[digestTypeOffset]))
+	})
 }

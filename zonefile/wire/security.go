@@ -127,23 +127,22 @@ func address(kind byte, b []byte) ([]byte, *Error) {
 }
 
 // signature matches an RRSIG. The signer is an ancestor of the owner, so it cannot have more labels
-// than the Labels field. The 18 bytes before the name of the signer are:
-//
-//	covered type[2], algorithm[1], labels[1], original TTL[4], expiration[4], inception[4], key tag[2]
+// than the Labels field.
 func signature(b []byte) ([]byte, *Error) {
-	if len(b) < 18 {
+	sig, ok := record.ParseRRSIG(b)
+	if !ok {
 		return nil, malformed("a signature, got a truncated one")
 	}
 
-	signer, n, err := record.NameFromWire(b[18:])
+	signer, n, err := record.NameFromWire(b[record.RRSIGHeaderSize:])
 	switch {
 	case err != nil:
 		return nil, malformed("the name of the signer")
-	case u16(b) == 0:
+	case sig.Covered == 0:
 		return nil, expected("a covered type, got 0")
-	case int(b[3]) < signer.Labels():
-		return nil, expected("at least as many labels as the signer %s has, got %d", signer, b[3])
-	case len(b) == 18+n:
+	case int(sig.Labels) < signer.Labels():
+		return nil, expected("at least as many labels as the signer %s has, got %d", signer, sig.Labels)
+	case len(b) == record.RRSIGHeaderSize+n:
 		return nil, malformed("a signature after the signer's name, got none")
 	}
 	return nil, nil

@@ -196,16 +196,26 @@ func (s *State) WrongDS() bool {
 // whether it has other records, and its TTL or negative TTL. It is idempotent.
 func (s State) ObserveDS(f Facts, at int64, keys Set, hasUnknown bool, ttl uint32) State {
 	s.DS = observe(s.DS, at, keys, hasUnknown, ttl)
+	if keys != s.Ask {
+		return s
+	}
+	return s.EndEarlierRequests(f, at)
+}
 
-	// If the parent zone has the latest requested DS after all nodes served the request, it will
-	// not act on older requests once pending updates have propagated. Until then, it may publish
-	// any of them unobserved, so they count as cached.
+// EndEarlierRequests accepts the DS RRset that was observed at the time at as the parent zone's
+// response to the latest request. It is idempotent.
+func (s State) EndEarlierRequests(f Facts, at int64) State {
+	// If the parent zone has responded after all nodes served the request, it will not act on older
+	// requests once pending updates have propagated. Until then, it may publish any of them
+	// unobserved, so they count as cached.
 	done := f.Gaps.After(s.AskedAt, f.Propagation)
 	followsRequest := s.AskedAt != 0 && at >= s.AskedAt
-	if keys != s.Ask || !followsRequest || f.Now < done {
+	if !followsRequest || f.Now < done {
 		return s
 	}
 
+	s.DS = slices.Clone(s.DS)
+	var ttl uint32
 	for i := range s.DS {
 		ttl = max(ttl, s.DS[i].TTL)
 	}

@@ -3,7 +3,6 @@ package zonecmd
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"fmt"
 	"math"
 	"net/netip"
@@ -329,15 +328,12 @@ func warnForeignSignatures(c *cli.Context, zone *draft.Content) {
 
 // firstExpiration returns the time at which the first RRset of a signed zone loses its last signature.
 func firstExpiration(zone *draft.Content, now time.Time) time.Time {
-	const expirationOffset = 8 // in the RDATA of an RRSIG record (RFC 4034, section 3.1)
-
 	first := int32(math.MaxInt32) // in seconds from now, since the field wraps around (RFC 1982)
 	for set := range zone.RRsets() {
 		var remaining []int32
 		for _, signature := range set.Sigs {
-			if len(signature) >= expirationOffset+4 {
-				expiration := binary.BigEndian.Uint32(signature[expirationOffset:])
-				remaining = append(remaining, int32(expiration-uint32(now.Unix())))
+			if sig, ok := record.ParseRRSIG(signature); ok {
+				remaining = append(remaining, int32(sig.Expiration-uint32(now.Unix())))
 			}
 		}
 
