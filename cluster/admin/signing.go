@@ -2,11 +2,8 @@ package admin
 
 import (
 	"context"
-	"encoding/base64"
-	"encoding/hex"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
@@ -59,17 +56,16 @@ func dsForms(apex record.Name, k signer.Key) DSForms {
 	line := func(t record.Type, data []byte) string {
 		return apex.String() + " IN " + t.String() + " " + zonefile.FormatRData(t, data)
 	}
-	sha256 := dnssec.DS(apex, k.DNSKEY, dnssec.DigestSHA256)
 	return DSForms{
 		Tag:       k.Tag,
 		Algorithm: k.Algorithm,
 		Name:      dnssec.AlgorithmName(k.Algorithm),
-		DS:        line(record.TypeDS, sha256),
+		DS:        line(record.TypeDS, k.DS),
 		DS384:     line(record.TypeDS, dnssec.DS(apex, k.DNSKEY, dnssec.DigestSHA384)),
-		Digest:    strings.ToUpper(hex.EncodeToString(sha256[4:])),
+		Digest:    k.Digest(),
 		DNSKEY:    line(record.TypeDNSKEY, k.DNSKEY),
 		Flags:     dnssec.KeyFlags(k.DNSKEY),
-		PublicKey: base64.StdEncoding.EncodeToString(k.DNSKEY[4:]),
+		PublicKey: k.PublicKey(),
 	}
 }
 
@@ -88,6 +84,10 @@ func (s *signingOps) SigningStatus(apex record.Name) (z SignedZone, err error) {
 	if z.State != signer.StateSigned {
 		return z, nil // with DS records, resolvers would reject the zone now or soon
 	}
+	if z.Withheld != "" {
+		return z, nil // the steps have the reason
+	}
+
 	keys, early := z.KeysForParent()
 	z.Early = early
 	for _, k := range keys {

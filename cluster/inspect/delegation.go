@@ -32,7 +32,7 @@ var ErrTooManyChecks = fmt.Errorf("%d delegations are being verified on this nod
 // The statuses of a DelegationCheck.
 const (
 	StatusOK      = "ok"
-	StatusWarning = "warning" // resolvers find the zone, but the setup is incomplete
+	StatusWarning = "warning" // the setup is incomplete or unconfirmed
 	StatusError   = "error"   // resolvers do not use this zone, or reject its responses
 	StatusUnknown = "unknown" // no name server of the parent zone responded
 )
@@ -58,10 +58,8 @@ type ChildZone struct {
 	otherKeys   [][]byte // those of other signers (RFC 8901), which sign their own DNSKEY RRset
 
 	parentServers []netip.AddrPort   // from the zone setting "parent"
-	parentApex    record.Name        // set with local
+	parentApex    record.Name        // of the parent zone on this cluster, even without a delegation
 	local         *parent.Delegation // the delegation, if this cluster has it
-
-	leadsElsewhere bool // see checkDestination
 }
 
 // ReadChildZone copies the data for VerifyDelegation, so that the view can be closed before other
@@ -84,8 +82,14 @@ func ReadChildZone(view operator.Reader, z record.Zone) *ChildZone {
 	if z.Apex == record.Root || len(c.parentServers) > 0 {
 		return c
 	}
-	if cut, ok := parent.LocalCut(view, z.Apex); ok && cut.IsDelegated() {
-		c.parentApex = cut.Parent.Apex
+
+	cut, ok := parent.LocalCut(view, z.Apex)
+	if !ok {
+		return c
+	}
+
+	c.parentApex = cut.Parent.Apex
+	if cut.IsDelegated() {
 		c.local = &parent.Delegation{NS: readNameServers(view, cut.Parent, z.Apex)}
 		for _, ds := range draft.RRsetIn(view, cut.Parent.ID, z.Apex, record.TypeDS).Data {
 			c.local.DS = append(c.local.DS, bytes.Clone(ds))
@@ -114,9 +118,8 @@ func (in *Inspector) VerifyDelegation(ctx context.Context, c *ChildZone) (Delega
 	if c.local != nil {
 		out.Parent = c.parentApex.String()
 		out.Checks = c.compare(c.local)
-		in.checkDestination(ctx, c, out.Checks)
+		in.conclude(ctx, c, out.Checks, []parent.Delegation{*c.local})
 		out.Status = worst(out.Checks).Status
-		in.record(ctx, c, out.Checks, []parent.Delegation{*c.local})
 		return out, nil
 	}
 
@@ -131,6 +134,13 @@ func (in *Inspector) VerifyDelegation(ctx context.Context, c *ChildZone) (Delega
 	if apex != "" {
 		out.Parent = apex.String()
 	}
+
+	// The servers answer from the zone itself, but the cluster knows that the parent zone has no NS records.
+	for i, d := range delegations {
+		if d.IsFromChild && apex != "" && apex.Equal(c.parentApex) {
+			delegations[i] = parent.Delegation{Server: d.Server, Err: d.Err}
+		}
+	}
 	c.addResponses(&out, delegations)
 
 	if len(out.Checks) == 0 {
@@ -140,8 +150,7 @@ func (in *Inspector) VerifyDelegation(ctx context.Context, c *ChildZone) (Delega
 		}
 		out.Checks = []DelegationCheck{{Subject: "parent", Status: StatusUnknown, Text: text}}
 	} else {
-		in.checkDestination(ctx, c, out.Checks)
-		in.record(ctx, c, out.Checks, delegations)
+		in.conclude(ctx, c, out.Checks, delegations)
 	}
 	out.Status = worst(out.Checks).Status
 	return out, nil
@@ -177,17 +186,6 @@ func (c *ChildZone) addResponses(r *DelegationReport, delegations []parent.Deleg
 	}
 }
 
-// checkDestination turns the check of matching NS records into a warning if they lead to other servers.
-func (in *Inspector) checkDestination(ctx context.Context, c *ChildZone, checks []DelegationCheck) {
-	if ns := &checks[0]; ns.Subject == "ns" && ns.Status == StatusOK {
-		if text := in.LeadElsewhere(ctx, c.serverSet); text != "" {
-			ns.Status = StatusWarning
-			ns.Text = text
-			c.leadsElsewhere = true
-		}
-	}
-}
-
 func worst(checks []DelegationCheck) DelegationCheck {
 	return slices.MaxFunc(checks, func(a, b DelegationCheck) int {
 		return slices.Index(bySeverity, a.Status) - slices.Index(bySeverity, b.Status)
@@ -197,11 +195,14 @@ func worst(checks []DelegationCheck) DelegationCheck {
 // compare returns the checks for the records at one name server of the parent zone.
 func (c *ChildZone) compare(d *parent.Delegation) []DelegationCheck {
 	if len(d.NS) == 0 {
-		return []DelegationCheck{{
-			Subject: "ns", Status: StatusError,
-			Text: "the parent zone has no NS records for this zone; " +
-				"enter the name servers at the registrar, which may take some hours to publish them",
-		}}
+		fix := "enter the name servers at the registrar, which may take some hours to publish them"
+		if c.parentApex != "" {
+			fix = "add them to " + c.parentApex.String()
+		}
+		return []DelegationCheck{{Subject: "ns", Status: StatusError, Text: "the parent zone has no NS records for this zone; " + fix}}
+	}
+	if d.IsFromChild { // the response has no glue
+		return []DelegationCheck{c.compareNS(d), c.compareDS(d)}
 	}
 	return slices.Concat([]DelegationCheck{c.compareNS(d)}, c.compareGlue(d), []DelegationCheck{c.compareDS(d)})
 }

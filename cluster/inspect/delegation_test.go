@@ -109,7 +109,7 @@ func TestDelegationToOtherServersIsNoMatch(t *testing.T) {
 		{"old.test.", nil, StatusWarning, ""},
 		{"old.test.", []netip.Addr{netip.MustParseAddr("203.0.113.1")}, StatusOK, StatusOK},
 		{"own.test.", nil, StatusOK, StatusOK},
-		{"unknown.test.", nil, StatusOK, StatusOK},
+		{"unknown.test.", nil, StatusError, StatusError},
 	} {
 		apex := record.MustName("z.test.")
 		servers := map[string][]netip.Addr{tt.server: nil}
@@ -126,6 +126,8 @@ func TestDelegationIsWrongIfItLeadsElsewhere(t *testing.T) {
 	const glue, glue6 = "ns1.z.test. A 192.0.2.1", "ns1.z.test. AAAA 2001:db8::1"
 	addrs := []netip.Addr{netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("2001:db8::1")}
 
+	refusing := resolvertest.Serve(t, func(_ dns.Question, m *dns.Msg) { m.Rcode = dns.RcodeRefused })
+
 	for _, tt := range []struct {
 		rule    string
 		records []string
@@ -141,7 +143,7 @@ func TestDelegationIsWrongIfItLeadsElsewhere(t *testing.T) {
 	} {
 		var stored parent.Observation
 		in := Inspector{
-			Resolvers: func() []netip.AddrPort { return nil },
+			Resolvers: func() []netip.AddrPort { return []netip.AddrPort{refusing} },
 			Verified:  func(_ context.Context, _ record.Name, seen parent.Observation) { stored = seen },
 		}
 		child := &ChildZone{

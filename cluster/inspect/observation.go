@@ -18,15 +18,19 @@ import (
 // dsBySeverity lists the values of parent.Observation.DS, best first.
 var dsBySeverity = []string{parent.DSMatches, parent.DSMissing, parent.DSWrong}
 
-// record passes the worst result of the responding servers to Verified.
-func (in *Inspector) record(ctx context.Context, c *ChildZone, checks []DelegationCheck, delegations []parent.Delegation) {
+// conclude follows the delegations, and adds their destination to the first check, that of the NS
+// records. It then passes the worst result of the responding servers to Verified.
+func (in *Inspector) conclude(ctx context.Context, c *ChildZone, checks []DelegationCheck, delegations []parent.Delegation) {
+	found := in.findDestination(ctx, c, delegations)
+	found.amend(c.apex, &checks[0])
 	if in.Verified == nil {
 		return
 	}
+
 	withoutDS := slices.DeleteFunc(slices.Clone(checks), func(check DelegationCheck) bool { return check.Subject == "ds" })
-	seen := parent.Observation{Delegation: worst(withoutDS).Status, Servers: c.serversDigest()}
-	if c.leadsElsewhere && seen.Delegation == StatusWarning {
-		seen.Delegation = "" // neither confirmed nor a problem, since a hidden primary looks the same
+	seen := parent.Observation{Delegation: worst(withoutDS).Status, Servers: c.serversDigest(), Leads: found.leads, Keys: found.keys}
+	if found.isUnconfirmed() && seen.Delegation == StatusWarning {
+		seen.Delegation = ""
 	}
 	for _, d := range delegations {
 		if result, tag := c.classifyDS(d.DS); d.Err == nil && slices.Index(dsBySeverity, result) > slices.Index(dsBySeverity, seen.DS) {

@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -21,7 +22,7 @@ import (
 
 // Limits of the search for the addresses of name servers.
 const (
-	maxResolvedServers = 13
+	maxResolvedServers = 32
 	resolveTimeout     = 2 * time.Second
 )
 
@@ -35,7 +36,7 @@ type ServerSet struct {
 // ReadServers copies the addresses of the name servers of a zone. known has those that the view lacks, and may be nil.
 func ReadServers(view operator.Reader, apex record.Name, servers [][]byte, known map[record.Name][]netip.Addr) ServerSet {
 	s := ServerSet{apex: apex, addrs: map[string][]netip.Addr{}}
-	for _, data := range servers[:min(len(servers), maxResolvedServers)] {
+	for _, data := range servers {
 		name := record.Name(data).Lower()
 		addrs := known[name]
 		if home, ok := view.ZoneOf(name); ok && addrs == nil {
@@ -64,7 +65,7 @@ func readAddresses(view operator.Reader, z record.Zone, name record.Name) (addrs
 // LeadElsewhere returns a notice if none of the name servers has the address of a node or of a listed
 // secondary. It returns "" if it cannot tell.
 func (in *Inspector) LeadElsewhere(ctx context.Context, s ServerSet) string {
-	if in.Nodes == nil || len(s.addrs) == 0 {
+	if in.Nodes == nil || len(s.addrs) == 0 || len(s.addrs) > maxResolvedServers {
 		return ""
 	}
 
@@ -82,7 +83,7 @@ func (in *Inspector) LeadElsewhere(ctx context.Context, s ServerSet) string {
 	for i, name := range names {
 		found[i] = s.addrs[name]
 		if len(found[i]) == 0 {
-			all.Go(func() { found[i] = in.resolve(ctx, name) })
+			all.Go(func() { found[i], _ = in.resolve(ctx, name) })
 		}
 	}
 	all.Wait()
@@ -91,9 +92,13 @@ func (in *Inspector) LeadElsewhere(ctx context.Context, s ServerSet) string {
 	if slices.ContainsFunc(found, mayBeOwn) {
 		return ""
 	}
+	return describeOtherServers(s.apex, names)
+}
+
+func describeOtherServers(apex record.Name, names []string) string {
 	return fmt.Sprintf("no name server of %s (%s) has the address of a node, so resolvers do not query this cluster; "+
 		"unless they are its secondaries or lead to it through NAT or a load balancer, replace them in the zone and at the registrar",
-		s.apex, joinNames(names))
+		apex, joinNames(names))
 }
 
 func nodeAddresses(nodes []monitor.NodeStatus) (addrs []netip.Addr) {
@@ -103,14 +108,31 @@ func nodeAddresses(nodes []monitor.NodeStatus) (addrs []netip.Addr) {
 	return addrs
 }
 
-// resolve returns the addresses of a name, or nil if a query fails.
-func (in *Inspector) resolve(ctx context.Context, name string) (addrs []netip.Addr) {
+// resolve returns the addresses of a name. Without an error, an empty result means that it has none.
+func (in *Inspector) resolve(ctx context.Context, name string) (addrs []netip.Addr, _ error) {
 	for _, t := range []uint16{dns.TypeA, dns.TypeAAAA} {
-		reply, err := resolver.Servers(in.Resolvers()).Ask(ctx, name, t)
+		reply, err := in.queryResolvers(ctx, name, t)
 		if err != nil {
-			return nil
+			return nil, err
 		}
 		addrs = append(addrs, resolver.Addresses(reply)...)
 	}
-	return addrs
+	return addrs, nil
+}
+
+// queryResolvers returns an answer or a negative response. A referral is neither (RFC 2308 section 2.2).
+func (in *Inspector) queryResolvers(ctx context.Context, name string, t uint16) (*dns.Msg, error) {
+	reply, err := resolver.Servers(in.Resolvers()).Ask(ctx, name, t)
+	if err != nil {
+		return nil, err
+	}
+
+	hasAuthority := func(t uint16) bool {
+		return slices.ContainsFunc(reply.Ns, func(rr dns.RR) bool { return rr.Header().Rrtype == t })
+	}
+	isEmpty := reply.Rcode == dns.RcodeSuccess && len(reply.Answer) == 0
+	if isEmpty && hasAuthority(dns.TypeNS) && !hasAuthority(dns.TypeSOA) {
+		return nil, errors.New("the resolver does not offer recursion")
+	}
+	return reply, nil
 }

@@ -268,6 +268,16 @@ func (s *Secret) stolenValues(view Reader, t thefts) iter.Seq2[fingerprintID, sl
 	}
 }
 
+// StolenIn returns a function that reports whether a value has a stolen key that is not accepted.
+func (s *Secret) StolenIn(view Reader) func(slots.Sealed) bool {
+	t := readThefts(view)
+	set, _ := s.reload() // a node without the secret cannot use the value either
+	return func(v slots.Sealed) bool {
+		id, isStolen := t.identify(set.known, v)
+		return isStolen && !t.accepted[id]
+	}
+}
+
 // CountStolenKeys returns the length of StolenKeys.Keys, and the first labels.
 func (s *Secret) CountStolenKeys() (count int, labels []string) {
 	view := s.view()

@@ -21,6 +21,9 @@ type Delegation struct {
 	// empty if the zone is not delegated.
 	NS map[string][]netip.Addr
 	DS [][]byte // sorted RDATA
+	// IsFromChild reports that the server also has the zone itself, and has sent the NS records of that
+	// zone. They do not show what the parent zone has.
+	IsFromChild bool
 }
 
 // Delegations queries the given servers for the delegation of a zone, or else all name servers of
@@ -62,9 +65,21 @@ func (d *Delegation) query(ctx context.Context, zone record.Name, addrs []netip.
 		if d.NS, err = parseReferral(reply, zone); err != nil {
 			continue
 		}
-		if d.DS, _, err = queryDS(ctx, zone, []netip.AddrPort{addr}); err == nil {
-			return nil
+		d.IsFromChild = len(d.NS) > 0 && reply.Authoritative && len(reply.Answer) > 0
+
+		if reply, err = resolver.Exchange(ctx, "tcp", newDSQuery(zone), addr); err != nil {
+			continue
 		}
+		if d.DS, _, err = parseDS(reply, zone); err != nil {
+			continue
+		}
+
+		// Such a server still answers the query for DS records from the parent zone.
+		if d.IsFromChild && reply.Rcode == dns.RcodeNameError {
+			d.NS = nil
+			d.IsFromChild = false
+		}
+		return nil
 	}
 	return err
 }

@@ -67,7 +67,9 @@ func (a *Asker) Names(ctx context.Context, zone record.Name) (apex record.Name, 
 			return "", nil, fmt.Errorf("name servers of %v: %w", name, err)
 		}
 		for _, rr := range reply.Answer {
-			if ns, ok := rr.(*dns.NS); ok && len(names) < maxServers {
+			// If the name is an alias, the answer has the name servers of its target.
+			isAtName := dns.CanonicalName(rr.Header().Name) == dns.CanonicalName(name.String())
+			if ns, ok := rr.(*dns.NS); ok && isAtName && len(names) < maxServers {
 				names = append(names, ns.Ns)
 			}
 		}
@@ -174,14 +176,29 @@ func describeDS(ds [][]byte) string {
 const (
 	DSMatches = "matches" // a record matches a key that signs the DNSKEY RRset
 	DSMissing = "missing" // there is no record, or only those of other signers
-	DSWrong   = "wrong"   // there are records, but none matches a published key
+	DSWrong   = "wrong"   // there are records, but none matches such a key
+)
+
+// Destinations of a delegation.
+const (
+	LeadsToOthers  = "others"    // to name servers of the zone that are not known as nodes or secondaries
+	LeadsElsewhere = "elsewhere" // only to servers that the zone does not list
+	LeadsNowhere   = "nowhere"   // no name server has an address
+	LeadsUnknown   = "unknown"   // the addresses could not be looked up
+)
+
+// Results of comparing the keys that a resolver finds for a zone with those on this cluster.
+const (
+	KeysServed  = "served"
+	KeysMissing = "missing" // the resolver finds no keys, or only others
+	KeysUnknown = "unknown"
 )
 
 // Observation is the result of a verification, as stored in record.ZoneDelegation. It is only
 // reported, and never advances a key rollover.
 type Observation struct {
 	Checked    time.Time `json:"checked"`
-	Delegation string    `json:"delegation"` // of NS records and glue: ok, warning or error
+	Delegation string    `json:"delegation"` // of NS records and glue: ok, warning or error; empty if unconfirmed
 	Servers    string    `json:"servers"`    // digest of the zone's name servers at that time
 	DS         string    `json:"ds"`
 	KeyTag     uint16    `json:"key_tag,omitempty"` // with DSMatches
@@ -193,6 +210,13 @@ type Observation struct {
 	IsWrong bool `json:"is_wrong,omitempty"`
 	// WasRight reports that this verification or an earlier one has found the delegation not to be wrong.
 	WasRight bool `json:"was_right,omitempty"`
+
+	// These fields are stored from record.ParentVerdictLevel on.
+
+	// Leads is one of the Leads constants. It is empty if the delegation leads to this cluster, or does not exist.
+	Leads string `json:"leads,omitempty"`
+	// Keys is one of the Keys constants. It is empty if there was no reason to compare the keys.
+	Keys string `json:"keys,omitempty"`
 }
 
 // DecodeObservation returns a stored Observation, or the zero value if there is none.

@@ -100,3 +100,18 @@ func TestParentLookup(t *testing.T) {
 		t.Error("no error for the root zone")
 	}
 }
+
+func TestAliasAboveTheZoneIsNotItsParent(t *testing.T) {
+	resolving := resolvertest.Serve(t, func(q dns.Question, m *dns.Msg) {
+		m.Answer = []dns.RR{resolvertest.RR("Example. NS nic.example.")}
+		if q.Name == "dev.example." {
+			m.Answer = []dns.RR{resolvertest.RR("dev.example. CNAME cdn.test."), resolvertest.RR("cdn.test. NS ns.cdn.test.")}
+		}
+	})
+
+	asker := Asker{Resolvers: []netip.AddrPort{resolving}}
+	got, names, err := asker.Names(t.Context(), record.MustName("lab.dev.example."))
+	if err != nil || got.String() != "example." {
+		t.Errorf("got %v with %v, %v; want example.", got, names, err)
+	}
+}

@@ -18,10 +18,7 @@ import (
 // responds. It returns their sorted RDATA, and the TTL of the records or the negative response. The
 // query uses TCP, so that the response, which may complete a key rollover, cannot be spoofed.
 func queryDS(ctx context.Context, zone record.Name, addrs []netip.AddrPort) (ds [][]byte, ttl uint32, err error) {
-	m := new(dns.Msg)
-	m.SetQuestion(zone.String(), dns.TypeDS)
-	m.RecursionDesired = false
-	m.SetEdns0(dns.DefaultMsgSize, false)
+	m := newDSQuery(zone)
 	err = errors.New("no address found")
 	for _, addr := range addrs[:min(len(addrs), maxAddresses)] {
 		var reply *dns.Msg
@@ -33,6 +30,12 @@ func queryDS(ctx context.Context, zone record.Name, addrs []netip.AddrPort) (ds 
 		}
 	}
 	return nil, 0, err
+}
+
+func newDSQuery(zone record.Name) *dns.Msg {
+	m := new(dns.Msg).SetQuestion(zone.String(), dns.TypeDS).SetEdns0(dns.DefaultMsgSize, false)
+	m.RecursionDesired = false
+	return m
 }
 
 // parseDS parses an authoritative response with DS records or without any.

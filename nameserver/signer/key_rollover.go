@@ -89,6 +89,7 @@ func nextState(st State, f rollover.Facts) (State, rollover.Move) {
 		// An early report counts for the new request only if both are about the removal of the DS.
 		parentDS := *st.Parent
 		parentDS.Early = parentDS.Early && parentDS.isEmpty() && st.Roll.Ask == 0
+		parentDS.EndsRollover = false
 		st.Parent = &parentDS
 	}
 	return st, move
@@ -403,6 +404,10 @@ func (s *keyEditor) Roll(ctx context.Context, apex record.Name, which RolloverRe
 // SawDS records the DS RRset that a user found in the parent zone: its key tags, or none if there
 // is no DS. ttl is its TTL; 0 keeps the previous one. Tags that match no key are refused.
 func (s *keyEditor) SawDS(ctx context.Context, apex record.Name, tags []uint16, ttl time.Duration) error {
+	view := s.options.View()
+	canEndWithoutDS := view.Level() >= record.ParentVerdictLevel
+	view.Close()
+
 	return s.editState(ctx, apex, func(cfg *signingConfig) ([]record.Op, error) {
 		roll := &cfg.state.Roll
 		seen := ObservedDS{TTL: uint32(ttl / time.Second), At: s.clock.now().Unix()}
@@ -417,6 +422,11 @@ func (s *keyEditor) SawDS(ctx context.Context, apex record.Name, tags []uint16, 
 						apex, tag, strings.Join(validTags, ", "))
 			}
 			seen.Keys |= keys
+		}
+
+		if seen.isEmpty() && canEndWithoutDS && cfg.state.requestsNextDS() {
+			seen.EndsRollover = true
+			seen.TTL = cmp.Or(seen.TTL, uint32(DSTTL/time.Second)) // a DS may have existed without the cluster's knowledge
 		}
 
 		s.clock.recordParentDS(cfg, seen)

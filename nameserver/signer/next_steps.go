@@ -13,7 +13,7 @@ import (
 
 // Step is something that remains to be done for a signed zone.
 type Step struct {
-	Who  string `json:"who"`  // who takes the step, or when: ByOperator, "waiting", "until" or "then"
+	Who  string `json:"who"`  // who takes the step, or when: ByOperator, "waiting", "until", "then" or "or"
 	What string `json:"what"` // one of the Step... constants, for programs
 	Text string `json:"text"` // for the command line
 	// Until is when waiting ends, if that is known.
@@ -39,6 +39,8 @@ const (
 	StepParentNS   = "above"      // the parent zone on this cluster has no NS records for the zone
 	StepDS         = "ds"         // the parent zone needs another DS
 	StepNoDS       = "no-ds"      // the parent zone has to remove the DS
+	StepWithheld   = "withheld"   // the parent zone must not get the DS
+	StepWithoutDS  = "without-ds" // a rollover can end without a DS
 	StepKeys       = "keys"       // the next rollover step
 	StepOthers     = "others"     // about other signers of the zone
 	StepUnsigned   = "unsigned"   // the zone will be unsigned
@@ -76,10 +78,14 @@ func (z *Status) Steps(now time.Time) []Step {
 		return l.steps
 	}
 
+	if z.Withheld != "" && z.State == StateSigned {
+		l.addOperatorStep(StepWithheld, "publish no DS now: %s", z.ExplainWithheld(z.Zone))
+	}
 	l.addRolloverWait()
 	if text := z.describeNextStep(); text != "" {
 		l.add("then", StepKeys, "%s", text)
 	}
+	l.addStepWithoutDS()
 	if z.Elsewhere != nil {
 		l.addMultiSignerSteps()
 	}
@@ -150,6 +156,7 @@ func (l *stepList) addWrongDSStep() {
 
 	// If the rollover waits for the parent zone, addParentDSSteps asks for the correct DS RRset.
 	switch {
+	case l.Withheld == WithheldElsewhere: // the DS may be that of the servers to which the zone is delegated
 	case l.ParentDS == parent.DSWrong && l.Waits == "":
 		l.addOperatorStep(StepRemoveDS, "ask the parent zone to replace its DS by the one that `%s` lists: it matches no key of the zone%s",
 			suggest.Command("eider dnssec ds %v", l.Zone), l.bogusNote())
@@ -190,6 +197,7 @@ func (l *stepList) addParentDSSteps() {
 		l.addOperatorStep(StepNoDS,
 			"ask the parent zone to remove its DS, wait until `dig DS %s` returns none, and confirm it: %s%s",
 			suggest.Word(l.Zone), suggest.Command("eider dnssec ds-seen %v none", l.Zone), l.bogusNote())
+	case l.Withheld != "": // StepWithheld takes the place of the request
 	case l.Looks:
 		l.addOperatorStep(StepDS,
 			"ask the parent zone to publish exactly the DS that `%s` lists; the cluster detects this automatically%s",
@@ -199,6 +207,29 @@ func (l *stepList) addParentDSSteps() {
 			"ask the parent zone to publish exactly the DS that `%s` lists, and confirm it: %s%s",
 			suggest.Command("eider dnssec ds %v", l.Zone),
 			suggest.Command("eider dnssec ds-seen %v %v", l.Zone, strings.Fields(l.requestedTags())), l.bogusNote())
+	}
+}
+
+// addStepWithoutDS adds how to end the rollover of a zone that is not known to have a DS.
+func (l *stepList) addStepWithoutDS() {
+	if !l.replacesKSK() || l.Secure {
+		return
+	}
+
+	confirm := suggest.Command("eider dnssec ds-seen %v none", l.Zone)
+	mayHaveNoDS := l.ParentDS == "" || l.ParentDS == parent.DSMissing
+	isAutomatic := l.Above != nil && !l.Above.Lacks
+	requestsOldDS := slices.ContainsFunc(l.Keys, func(k Key) bool { return k.Asked && k.Leaves })
+	switch {
+	case isAutomatic:
+	case l.ParentDS == parent.DSMatches && l.Next == "retire":
+		l.addOperatorStep(StepWithoutDS, "report the DS that the parent zone has, since the old key is about to be removed: %s",
+			suggest.Command("eider dnssec ds-seen %v TAG", l.Zone))
+	case mayHaveNoDS && l.Waits == "parent":
+		l.add("or", StepWithoutDS, "if the zone is to have no DS, give the new key to any resolver with a trust anchor, and confirm: %s",
+			confirm)
+	case mayHaveNoDS && requestsOldDS:
+		l.add("then", StepWithoutDS, "if the zone is to have no DS, confirm that once the new DS is requested, not earlier: %s", confirm)
 	}
 }
 

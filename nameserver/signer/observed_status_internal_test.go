@@ -14,9 +14,13 @@ import (
 // configWithDS returns a zone with one published key, the recorded DS RRset, and a verification.
 func configWithDS(recorded ObservedDS, verified parent.Observation) *signingConfig {
 	value, _ := json.Marshal(verified)
+	settings := map[record.ZoneSetting][]byte{
+		record.ZoneDelegation: value,
+		record.ZoneKey:        record.AppendZoneKey(nil, []byte{0, 0, 0, 7}, nil), // key tag 7
+	}
 	return &signingConfig{
-		zone: record.Zone{Apex: record.MustName("a.test.")}, setting: func(record.ZoneSetting) []byte { return value },
-		state: State{Parent: &recorded, Roll: rollover.State{DNSKEY: []rollover.Version{{Keys: 1}}}},
+		zone: record.Zone{Apex: record.MustName("a.test.")}, setting: func(n record.ZoneSetting) []byte { return settings[n] },
+		state: State{Parent: &recorded, Roll: rollover.State{Keys: []rollover.Key{{KSK: true}}, DNSKEY: []rollover.Version{{Keys: 1}}}},
 	}
 }
 
@@ -41,8 +45,8 @@ func TestStatusSaysOnlyWhatWasObserved(t *testing.T) {
 		{"verified", false, parent.Observation{Checked: before, DS: parent.DSMatches, KeyTag: 7}, parent.DSMatches, true},
 		{"verified for a former key", false, parent.Observation{Checked: before, DS: parent.DSMatches, KeyTag: 6}, "", true},
 	} {
-		z := Status{Secure: true, Keys: []Key{{Tag: 7, Shown: true}}}
-		z.addObservedDS(view, configWithDS(ObservedDS{Keys: 1, At: 2, Queried: tt.isQueried}, tt.verified))
+		z := Status{Secure: true}
+		z.addVerdict(configWithDS(ObservedDS{Keys: 1, At: 2, Queried: tt.isQueried}, tt.verified).judgeParent(view))
 		if z.ParentDS != tt.want || z.Secure != tt.isSecure || z.Checked.IsZero() != (tt.want == "") {
 			t.Errorf("%s: got %+v", tt.name, z)
 		}

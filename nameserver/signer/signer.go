@@ -20,6 +20,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 // Where to start: sign_entry.go signs the changes of users, maintenance.go is the leader's own work,
@@ -41,6 +42,8 @@ type Options struct {
 	Propose func(ctx context.Context, changes []record.Change) ([]record.Result, error)
 	Leading func() bool // reports whether this node is the leader
 	Secret  Sealer
+	// StolenIn returns a function that reports whether a thief has a key. It may be nil.
+	StolenIn func(*store.View) func(slots.Sealed) bool
 	// SignedZones is store.Store.SignedZones, or nil. It saves searching the settings of all zones.
 	SignedZones func() int
 	// Applied reports whether all nodes of the cluster have applied the entry with this index.

@@ -41,6 +41,9 @@ type ObservedDS struct {
 	// Queried reports that the leader has compared the records, while users only enter key tags.
 	// Releases without this field drop it, which does no harm.
 	Queried bool `json:"queried,omitempty"`
+	// EndsRollover reports that a user has confirmed the absence of any DS while a rollover requested
+	// that of the new key. The leader never concludes this: a private zone may have trust anchors.
+	EndsRollover bool `json:"ends_rollover,omitempty"`
 }
 
 // isEmpty reports whether the RRset was empty.
@@ -54,6 +57,9 @@ func (s State) withParentDS(f rollover.Facts) State {
 			at = max(at, s.Roll.AskedAt)
 		}
 		s.Roll = s.Roll.ObserveDS(f, at, p.Keys, p.Strange, p.TTL)
+		if p.EndsRollover {
+			s.Roll = s.Roll.EndEarlierRequests(f, at)
+		}
 	}
 	return s
 }
@@ -61,14 +67,25 @@ func (s State) withParentDS(f rollover.Facts) State {
 // confirmationWaitsForNodes reports whether a user has confirmed the requested DS RRset, which counts
 // once all nodes serve the request.
 func (s *State) confirmationWaitsForNodes() bool {
-	isConfirmed := s.Parent != nil && s.Parent.Early && s.Parent.Keys == s.Roll.Ask
+	isConfirmed := s.Parent != nil && s.Parent.Early && (s.Parent.Keys == s.Roll.Ask || s.Parent.EndsRollover)
 	return isConfirmed && s.Roll.AskedAt == 0
 }
 
 // recordParentDS stores the result of a check of the parent zone, after applying the previous one.
 func (s *clusterClock) recordParentDS(cfg *signingConfig, seen ObservedDS) {
 	cfg.state = cfg.state.withParentDS(s.timeFacts(cfg.policy, seen.At))
+
+	// A poll that agrees with the confirmation of a user does not revoke it.
+	if previous := cfg.state.Parent; previous != nil && previous.EndsRollover && seen.isEmpty() {
+		seen.EndsRollover = true
+	}
 	cfg.state.Parent = &seen
+}
+
+// requestsNextDS reports whether a rollover requests the DS of its new KSK, and still publishes the old one.
+func (s *State) requestsNextDS() bool {
+	r := &s.Roll
+	return r.Ask != 0 && r.Ask == r.KSKs(r.Want) && r.KSKs(r.Published())&^r.Want != 0
 }
 
 const stateVersion = 1
@@ -145,6 +162,7 @@ func (s *State) setEnabled(off, manual bool, now int64) {
 	if manual && recentlyHadNoDS {
 		seen := *s.Parent
 		seen.Early = true
+		seen.EndsRollover = false
 		s.Parent = &seen
 		return
 	}

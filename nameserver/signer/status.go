@@ -2,6 +2,7 @@ package signer
 
 import (
 	"bytes"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 // Values of Status.State.
@@ -78,6 +80,8 @@ type Status struct {
 	ParentDS string `json:"parent_ds,omitempty"`
 	// Checked is the time of that observation; zero for a parent zone on this cluster, which is always current.
 	Checked time.Time `json:"parent_checked,omitzero"`
+	// Withheld is the reason why the parent zone must not get the DS records: stolen or elsewhere.
+	Withheld string `json:"ds_withheld,omitempty"`
 }
 
 // Key is the public part of a zone's key.
@@ -96,6 +100,18 @@ type Key struct {
 	DNSKEY    []byte    `json:"dnskey"`           // rdata
 	DS        []byte    `json:"ds,omitempty"`     // rdata with a SHA-256 digest; only for KSKs
 }
+
+// keyHeaderSize is the number of bytes before the public key of a DNSKEY record, and before the digest
+// of a DS record (RFC 4034 sections 2.1 and 5.1).
+const keyHeaderSize = 4
+
+// PublicKey returns the public key in base64.
+func (k Key) PublicKey() string {
+	return base64.StdEncoding.EncodeToString(k.DNSKEY[min(len(k.DNSKEY), keyHeaderSize):])
+}
+
+// Digest returns the digest of DS in hexadecimal.
+func (k Key) Digest() string { return fmt.Sprintf("%X", k.DS[min(len(k.DS), keyHeaderSize):]) }
 
 // ErrNotSigned is returned for zones without a signing policy.
 var ErrNotSigned = errors.New("the cluster does not sign the zone; run `eider zone set ZONE dnssec=on` to sign it")
@@ -130,27 +146,35 @@ func explainNotSigned(view *store.View, apex record.Name) error {
 func (s *zoneScanner) Status(apex record.Name) (list []Status, err error) {
 	view := s.options.View()
 	defer view.Close()
+
+	isStolen := func(slots.Sealed) bool { return false }
+	if s.options.StolenIn != nil {
+		isStolen = s.options.StolenIn(view)
+	}
+
 	if apex != "" {
 		cfg, err := readSigningConfig(view, apex)
 		if errors.Is(err, ErrNotSigned) {
 			return nil, explainNotSigned(view, apex)
 		}
-		return []Status{s.status(view, &cfg, err)}, nil
+		return []Status{s.status(view, &cfg, err, isStolen)}, nil
 	}
 
 	for _, zone := range s.zones.listSignedZones(view) {
 		cfg, err := readSigningConfig(view, zone.Apex)
 		if !errors.Is(err, ErrNotSigned) {
-			list = append(list, s.status(view, &cfg, err))
+			list = append(list, s.status(view, &cfg, err, isStolen))
 		}
 	}
 	return list, nil
 }
 
-// status is statusAfterScan with the latest scan of the zone.
-func (s *zoneScanner) status(view *store.View, cfg *signingConfig, err error) Status {
+// status is statusAfterScan with the latest scan of the zone, and with its stolen keys.
+func (s *zoneScanner) status(view *store.View, cfg *signingConfig, err error, isStolen func(slots.Sealed) bool) Status {
 	scan := s.lastScan(cfg.zone.Apex)
-	return s.statusAfterScan(view, cfg, err, &scan)
+	out := s.statusAfterScan(view, cfg, err, &scan)
+	out.withholdStolenKeys(cfg, isStolen)
+	return out
 }
 
 // statusAfterScan returns the status of a zone with the expiration and the TTL that a scan has found.
@@ -189,7 +213,7 @@ func (s *zoneScanner) statusAfterScan(view *store.View, cfg *signingConfig, err 
 	out.WrongDS = state.wrongDS()
 	out.Elsewhere = cfg.multiSignerStatus(f)
 	out.Secure, out.Bogus = state.securityStatus(now, out.Expires)
-	out.addObservedDS(view, cfg)
+	out.addVerdict(cfg.judgeParent(view))
 
 	step, reason, until := cfg.state.nextRolloverStep(f)
 	if step != rollover.None {
@@ -447,46 +471,6 @@ func (s *State) describeKey(k rollover.Key) string {
 		text += " with DS"
 	}
 	return text
-}
-
-// addObservedDS sets ParentDS to the latest observation. There are three sources: a parent zone on this
-// cluster, which is always current; the signing state (recorded), from a poll or a user's report of key
-// tags; and the verification of the delegation (verified), which can also correct Secure and Bogus.
-func (z *Status) addObservedDS(view *store.View, cfg *signingConfig) {
-	if d, isLocal := localDelegation(view, cfg.zone.Apex); isLocal {
-		z.ParentDS = cfg.compareDS(cfg.keysOfDS(d.ds))
-		return
-	}
-
-	var recorded ObservedDS
-	if cfg.state.Parent != nil {
-		recorded = *cfg.state.Parent
-	}
-	if recorded.Queried {
-		z.ParentDS = cfg.compareDS(recorded.Keys, recorded.Strange)
-		z.Checked = time.Unix(recorded.At, 0).UTC()
-	}
-
-	verified := parent.DecodeObservation(cfg.setting(record.ZoneDelegation))
-	isLatest := verified.Checked.Unix() >= recorded.At
-	isPublished := slices.ContainsFunc(z.Keys, func(k Key) bool { return k.Shown && k.Tag == verified.KeyTag })
-	isSecureWithoutQuery := !recorded.Queried && z.Secure
-	confirmsDS := isPublished && (isLatest || isSecureWithoutQuery)
-
-	switch {
-	case verified.DS == parent.DSWrong && (isLatest || !recorded.Queried): // confirming a key tag does not correct a digest
-		z.Secure = false
-		z.Bogus = true
-		z.WrongDS = true
-	case verified.DS == parent.DSMissing && isLatest:
-		z.Secure = z.Secure && z.Elsewhere != nil
-	case verified.DS == parent.DSMatches && confirmsDS: // sets only ParentDS and Checked
-	default:
-		return
-	}
-
-	z.ParentDS = verified.DS
-	z.Checked = verified.Checked
 }
 
 // compareDS returns the value of Status.ParentDS for a result of keysOfDS.

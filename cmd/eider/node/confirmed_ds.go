@@ -9,7 +9,6 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/sleep"
 )
 
 // `eider dnssec ds-seen` confirms only a key tag, so a mistyped digest would go unnoticed. The node that
@@ -62,58 +61,53 @@ func (s verifyingSigner) mayVerify(apex record.Name) bool {
 	return !usesSystemResolvers || os.Getenv(noSystemResolversEnv) == ""
 }
 
-// zoneQueue contains zones in the order of their arrival, each at most once. It is safe for concurrent use.
-type zoneQueue struct {
-	added chan struct{} // with a buffer of one
+// confirmation is a request to verify a zone whose DS records a user has confirmed.
+type confirmation struct {
+	apex record.Name
+	due  time.Time // on the local clock
+}
 
+// confirmationQueue contains confirmations in the order of their arrival. It is safe for concurrent use.
+type confirmationQueue struct {
 	mu       sync.Mutex
-	zones    []record.Name
+	list     []confirmation
 	isQueued map[record.Name]bool
 }
 
-func newZoneQueue() *zoneQueue {
-	return &zoneQueue{added: make(chan struct{}, 1), isQueued: map[record.Name]bool{}}
-}
-
-func (q *zoneQueue) add(apex record.Name) {
+// add adds a zone, unless it is waiting already.
+func (q *confirmationQueue) add(apex record.Name) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
+	if q.isQueued == nil {
+		q.isQueued = map[record.Name]bool{}
+	}
 	if !q.isQueued[apex] {
 		q.isQueued[apex] = true
-		q.zones = append(q.zones, apex)
+		q.list = append(q.list, confirmation{apex, time.Now().Add(confirmationDelay)})
 	}
-	signalOnce(q.added)
 }
 
-func (q *zoneQueue) removeFirst() (apex record.Name, ok bool) {
+// takeDue removes the first zone if it is due. Otherwise it returns "" and the time to wait.
+func (q *confirmationQueue) takeDue() (apex record.Name, wait time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
-	if len(q.zones) == 0 {
-		return "", false
+	if len(q.list) == 0 {
+		return "", dailyInterval
+	}
+	first := q.list[0]
+	if wait = time.Until(first.due); wait > 0 {
+		return "", wait
 	}
 
-	apex = q.zones[0]
-	q.zones = q.zones[1:]
-	delete(q.isQueued, apex)
-	return apex, true
+	q.list = q.list[1:]
+	delete(q.isQueued, first.apex)
+	return first.apex, 0
 }
 
-// verifyConfirmed verifies the zones whose DS records users have confirmed, for one term.
-func (w *delegationWatch) verifyConfirmed(term context.Context) {
-	for term.Err() == nil {
-		if apex, ok := w.confirmed.removeFirst(); ok {
-			// An equal result is stored, too: the signer believes whichever is later, the result or the confirmation.
-			w.verifyUnattended(withStoreMode(term, storeAlways), apex)
-			sleep.For(term, maxZonePause)
-			continue
-		}
-
-		select {
-		case <-w.confirmed.added:
-			sleep.For(term, confirmationDelay)
-		case <-term.Done():
-		}
-	}
+// verifyConfirmed makes the leader verify a zone once. It does not block.
+func (w *delegationWatch) verifyConfirmed(apex record.Name) {
+	w.confirmed.add(apex)
+	w.wake()
 }

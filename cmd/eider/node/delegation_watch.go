@@ -5,15 +5,16 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/inspect"
 	"github.com/eider-dns/eider/nameserver/parent"
+	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/sleep"
 	"github.com/eider-dns/eider/store/zoneindex"
 )
 
@@ -21,8 +22,6 @@ import (
 const wrongDSMessage = "d"
 
 const (
-	// The pause between two verifications of the zones with a wrong DS record doubles within these limits.
-	minRecheckPause, maxRecheckPause = 5 * time.Second, time.Minute
 	// minObservationAge is the age from which a stored result is replaced by an equal one, which limits
 	// the log entries that readers can cause. minWrongDSAge replaces it for a result that the leader repeats.
 	minObservationAge, minWrongDSAge = time.Minute, time.Hour
@@ -33,19 +32,13 @@ const (
 )
 
 // A verification compares the NS records, glue and DS records in the parent zone with a zone. Its
-// result, a parent.Observation, is stored in the zone setting record.ZoneDelegation. It has two
-// independent findings:
-//
-//   - DS is parent.DSWrong if no DS record matches.
-//   - IsWrong concerns the NS records and the glue. It is a problem only together with WasRight,
-//     which stays set once any verification has found them right.
+// result, a parent.Observation, is stored in the zone setting record.ZoneDelegation. The verdict,
+// signer.JudgeParent, combines it with what the signer has seen.
 //
 // Any node verifies on request, and stores the result itself. After a problem, it sends
 // wrongDSMessage, so that the leader repeats the verification.
 
-// delegationWatch stores the results of verifying delegations. On the leader, it repeats those that
-// have found a wrong DS record (recheckWrongDS) or were once right (repeatDaily), and verifies
-// confirmed DS records (verifyConfirmed).
+// delegationWatch stores the results of verifying delegations. On the leader, it repeats them (lead).
 type delegationWatch struct {
 	view         func() *store.View
 	propose      func(context.Context, []record.Change) ([]record.Result, error)
@@ -53,11 +46,11 @@ type delegationWatch struct {
 	sendToLeader func(context.Context, []byte) error
 	now          func() time.Time
 	log          *slog.Logger
-	wakeups      chan struct{} // for recheckWrongDS; with a buffer of one
-	replans      chan struct{} // the same for repeatDaily
-	confirmed    *zoneQueue
+	wakeups      chan struct{} // with a buffer of one
 
-	wrong zoneindex.Index[wrongZone] // see findWrong
+	hasClockStepped atomic.Bool
+	confirmed       confirmationQueue
+	wrong           zoneindex.Index[judgedZone] // see findUrgent
 }
 
 // storeMode decides whether save stores a result that equals the stored one.
@@ -65,7 +58,7 @@ type storeMode int
 
 const (
 	storeIfOld   storeMode = iota // for verifications of users, and those of a wrong DS record
-	storeChanged                  // never stores an equal result; for the daily rounds
+	storeChanged                  // never stores an equal result; for the other verifications of the leader
 	storeAlways                   // for the verification of a confirmed DS record
 )
 
@@ -81,18 +74,8 @@ func (n *Node) watchDelegations() {
 	n.delegations = delegationWatch{
 		view: n.store.View, propose: n.proposer.Propose, verify: n.inspector.VerifyDelegation, sendToLeader: n.sendToLeader,
 		now: func() time.Time { return n.clock.Time() }, log: n.log, wakeups: make(chan struct{}, 1),
-		replans: make(chan struct{}, 1), confirmed: newZoneQueue(),
 	}
 	n.inspector.Verified = n.delegations.save
-}
-
-// lead runs the verifications of the leader for one term.
-func (w *delegationWatch) lead(term context.Context) {
-	var running sync.WaitGroup
-	running.Go(func() { w.repeatDaily(term) })
-	running.Go(func() { w.verifyConfirmed(term) })
-	w.recheckWrongDS(term)
-	running.Wait()
 }
 
 // errResultOvertaken means that another result was stored first, or that the zone was deleted.
@@ -130,7 +113,12 @@ func (w *delegationWatch) trySave(ctx context.Context, apex record.Name, seen pa
 	}
 
 	stored := parent.DecodeObservation(previous)
+	seen = keepUnrefuted(seen, stored)
 	seen.WasRight = stored.WasRight || !seen.IsWrong
+	if level < record.ParentVerdictLevel {
+		seen.Leads = ""
+		seen.Keys = ""
+	}
 	if level < record.DelegationWatchLevel { // lower levels do not store these fields
 		seen.WasRight = false
 		seen.IsWrong = false
@@ -148,10 +136,31 @@ func (w *delegationWatch) trySave(ctx context.Context, apex record.Name, seen pa
 		return err
 	}
 
-	if seen.DS == parent.DSWrong || (seen.IsWrong && seen.WasRight) {
+	if seen.DS == parent.DSWrong || seen.IsWrong || seen.Keys == parent.KeysMissing {
 		return w.sendToLeader(ctx, []byte(wrongDSMessage))
 	}
 	return nil
+}
+
+// keepUnrefuted returns a result with the stored findings about which it says nothing. Otherwise, a
+// resolver that fails would end a problem.
+func keepUnrefuted(seen, stored parent.Observation) parent.Observation {
+	if seen.Servers != stored.Servers {
+		return seen
+	}
+
+	switch {
+	case seen.Leads == parent.LeadsUnknown && stored.Leads == parent.LeadsNowhere:
+		seen.Leads = stored.Leads
+		seen.Delegation = stored.Delegation
+		seen.IsWrong = true
+	case seen.Leads == parent.LeadsUnknown && stored.Leads == parent.LeadsToOthers:
+		seen.Leads = stored.Leads
+		seen.Keys = stored.Keys
+	case seen.Keys == parent.KeysUnknown && stored.Keys == parent.KeysMissing && seen.Leads == stored.Leads:
+		seen.Keys = stored.Keys
+	}
+	return seen
 }
 
 // replacesEqual reports whether a stored result is replaced by an equal one, for the sake of its time.
@@ -184,6 +193,9 @@ func (w *delegationWatch) replaceResult(ctx context.Context, apex record.Name, p
 	if seen.WasRight || seen.IsWrong {
 		change.Level = record.DelegationWatchLevel
 	}
+	if seen.Leads != "" || seen.Keys != "" {
+		change.Level = record.ParentVerdictLevel
+	}
 
 	results, err := w.propose(ctx, []record.Change{change})
 	if err != nil {
@@ -195,7 +207,7 @@ func (w *delegationWatch) replaceResult(ctx context.Context, apex record.Name, p
 	return nil
 }
 
-// wake makes recheckWrongDS look for zones with a wrong DS record. It does not block.
+// wake makes the leader look for zones with a problem. It does not block.
 func (w *delegationWatch) wake() { signalOnce(w.wakeups) }
 
 // signalOnce sends to a channel with a buffer of one, unless a signal is already waiting.
@@ -206,72 +218,41 @@ func signalOnce(signals chan<- struct{}) {
 	}
 }
 
-// recheckWrongDS verifies the zones with a wrong DS record for one term. Without such zones, it has no timer.
-func (w *delegationWatch) recheckWrongDS(term context.Context) {
-	for pause := minRecheckPause; ; {
-		if !sleep.For(term, pause) {
-			return
-		}
-
-		if w.verifyWrongDS(term) > 0 {
-			pause = min(2*pause, maxRecheckPause)
-			continue
-		}
-
-		select {
-		case <-w.wakeups:
-			pause = minRecheckPause
-		case <-term.Done():
-			return
-		}
-	}
-}
-
-// verifyWrongDS verifies the zones whose stored result has a wrong DS record, and returns their number.
-func (w *delegationWatch) verifyWrongDS(term context.Context) int {
-	var children []*inspect.ChildZone
-	view := w.view()
-	for _, zone := range w.findWrong(view).ds {
-		children = append(children, inspect.ReadChildZone(view, zone))
-	}
-	view.Close()
-
-	for _, child := range children {
-		if term.Err() == nil {
-			_, _ = w.verify(term, child) // if the node is busy, the next round repeats it
-		}
-	}
-	return len(children)
-}
-
-// wrongDelegations lists the zones whose stored verification is a problem.
+// wrongDelegations lists the zones whose verdict is a problem.
 type wrongDelegations struct {
 	ds      []record.Zone // no DS record matches
 	servers []record.Zone // the NS records and the glue were right, and are wrong
 }
 
-// wrongZone is a zone of wrongDelegations.
-type wrongZone struct {
-	zone                        record.Zone
-	hasWrongDS, hasWrongServers bool
-}
-
-// findWrong returns the zones whose stored result is a problem. It sends no queries.
+// findWrong returns the zones whose verdict is a problem. It sends no queries.
 func (w *delegationWatch) findWrong(view *store.View) (wrong wrongDelegations) {
-	examine := func(zone record.Zone) (wrongZone, bool) {
-		stored := parent.DecodeObservation(view.ZoneSetting(zone.Apex, record.ZoneDelegation))
-		d := wrongZone{zone: zone, hasWrongDS: stored.DS == parent.DSWrong}
-		d.hasWrongServers = stored.IsWrong && stored.WasRight && !isParentOff(view, zone.Apex)
-		return d, d.hasWrongDS || d.hasWrongServers
-	}
-
-	for _, d := range w.wrong.Search(view, zoneindex.Query[wrongZone]{Setting: record.ZoneDelegation, Examine: examine}) {
-		if d.hasWrongDS {
-			wrong.ds = append(wrong.ds, d.zone)
+	for _, z := range w.findUrgent(view) {
+		if z.verdict.DS == parent.DSWrong {
+			wrong.ds = append(wrong.ds, z.zone)
 		}
-		if d.hasWrongServers {
-			wrong.servers = append(wrong.servers, d.zone)
+		if z.verdict.HasBecomeWrong {
+			wrong.servers = append(wrong.servers, z.zone)
 		}
 	}
 	return wrong
+}
+
+// judgedZone is a zone with the verdict on its parent.
+type judgedZone struct {
+	zone    record.Zone
+	verdict signer.ParentVerdict
+}
+
+// findUrgent returns the zones that are verified more often than daily.
+func (w *delegationWatch) findUrgent(view *store.View) []judgedZone {
+	examine := func(zone record.Zone) (judgedZone, bool) {
+		// Without either setting, no user has asked the cluster to query the parent zone.
+		if view.ZoneSetting(zone.Apex, record.ZoneDelegation) == nil && view.ZoneSetting(zone.Apex, record.ZoneParent) == nil {
+			return judgedZone{}, false
+		}
+
+		verdict := signer.JudgeParent(view, zone.Apex)
+		return judgedZone{zone, verdict}, cadenceOf(view, zone.Apex, verdict).isUrgent()
+	}
+	return w.wrong.Search(view, zoneindex.Query[judgedZone]{AllZones: true, Examine: examine, Basis: fmt.Sprint(view.Level())})
 }

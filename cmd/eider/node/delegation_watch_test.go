@@ -39,9 +39,9 @@ func TestWrongDSIsVerifiedUntilItEnds(t *testing.T) {
 			w.verify(t.Context(), nil)
 			if round == 1 {
 				<-w.wakeups // it went to the previous leader
-				go w.recheckWrongDS(t.Context())
+				go w.lead(t.Context())
 			}
-			time.Sleep(24 * time.Hour)
+			time.Sleep(time.Hour)
 			synctest.Wait()
 			if checks.Load() != 10*round || writes.Load() != 2*round {
 				t.Fatalf("round %d: %d checks, %d writes", round, checks.Load(), writes.Load())

@@ -92,12 +92,11 @@ func (res *resources) sendToLeader(ctx context.Context, message []byte) error {
 func (m *messageRouter) receiveMessage(message []byte) error {
 	if string(message) == wrongDSMessage {
 		m.workers.delegations.wake()
-		m.workers.delegations.replan()
 		return nil
 	}
 
 	if len(message) > 1 && message[0] == confirmedDSMessage && record.Name(message[1:]).Valid() {
-		m.workers.delegations.confirmed.add(record.Name(message[1:]))
+		m.workers.delegations.verifyConfirmed(record.Name(message[1:]))
 		return nil
 	}
 

@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/nameserver/validation"
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 // earliestTime precedes this release. Hosts without a battery clock can start with an earlier time.
@@ -36,6 +37,7 @@ func (n *Node) newSigner() *signer.Signer {
 		Offline:   n.settings.offline,
 		NotBefore: earliestTime,
 
+		StolenIn:    func(view *store.View) func(slots.Sealed) bool { return n.secret.StolenIn(view) },
 		SignedZones: n.store.SignedZones,
 		VerifyEvery: n.settings.Config.Limits.VerifyEvery,
 		Differences: func() uint64 {

@@ -36,9 +36,15 @@ func (sr *statusReporter) zoneStates(ctx context.Context, view operator.Reader, 
 		}
 	}
 
+	current := sr.store.View()
+	defer current.Close()
+
 	out := make([]monitor.ZoneStates, len(zones))
 	for i, z := range zones {
 		seen := inspect.LastObservation(view, z)
+		if seen.DS == parent.DSWrong && signer.JudgeParent(current, z.Apex).DS != parent.DSWrong {
+			seen.DS = "" // it was corrected since, or the domain has moved
+		}
 		out[i] = monitor.ZoneStates{
 			Delegation:  observedState(seen.Delegation, seen.Checked),
 			DNSSEC:      sr.dnssecState(view, z, seen),

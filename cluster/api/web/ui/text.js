@@ -1163,7 +1163,7 @@ export const t = {
   goodUntil: (/** @type {string} */ when) => `The first signature expires ${when}. All signatures are renewed long before they expire.`,
   whatNext: 'Next steps',
   /** @type {Record<string, string>} */
-  stepWho: { you: 'You', waiting: 'Waiting', then: 'Then', until: 'Until then' },
+  stepWho: { you: 'You', waiting: 'Waiting', then: 'Then', until: 'Until then', or: 'Or' },
   /** Texts of the steps returned by the server. @type {Record<string, (zone: string, until: string) => string>} */
   signingSteps: {
     ds: (zone) => `publish the DS record of ${zone} in the parent zone and remove all others`,

@@ -30,7 +30,8 @@ func DNSSEC() *cli.Command {
 			command.Help("Some registrars ask for the DS records, others for the DNSKEY records; both are printed in zone file format.\n"+
 				command.ZonesFromInputHelp+"\n"+
 				"--pending prints the records of the zones whose parent lacks one; without ZONE, it considers all zones.\n"+
-				"With - or --pending, only records that are safe to publish now are printed, and --json prints one object for each zone.",
+				"With - or --pending, only records that are safe to publish now are printed, and --json prints one object for each zone.\n"+
+				"They skip stolen keys, and zones that were seen delegated to servers without their keys.",
 				"eider dnssec ds example.com",
 				"eider dnssec ds --pending",
 				"eider zone list --signed | eider dnssec ds -"),
@@ -38,7 +39,9 @@ func DNSSEC() *cli.Command {
 			parseDSZones, showDSOfZones),
 		command.Client(command.ChangesZones, "ds-seen", "report the DS records of the parent zone", "ZONE TAG...|none",
 			command.Help("TAG is the first field of a DS record. "+
-				"Report what `dig DS ZONE` returns from the parent zone, not what you requested:\nkey rollovers depend on it.",
+				"Report what `dig DS ZONE` returns from the parent zone, not what you requested:\nkey rollovers depend on it.\n"+
+				"If a rollover waits for the new DS record, `none` ends it without one: the old key is removed after the TTL.\n"+
+				"Resolvers with a trust anchor for the zone need the new key by then.",
 				"eider dnssec ds-seen example.com 25760",
 				"eider dnssec ds-seen example.com none"),
 			option.ConnectionFlags(&cli.DurationFlag{

@@ -17,31 +17,80 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/nameserver/parent"
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// printDS prints the DS records that the parent zone should have. If it is too early to publish
-// them, a comment says so.
+// printDS prints the DS records that the parent zone should have. If they must not be published now,
+// a comment says so.
 func printDS(c *cli.Context, z *signer.Status) error {
-	keys, early := z.KeysForParent()
-	if z.Elsewhere != nil && !c.Bool("json") {
-		printKeysForOtherSigners(c, z)
-	}
-	until := "unsigned records have expired from caches"
-	if early && !c.Bool("json") {
-		if !z.Until.IsZero() {
-			until = formatTime(z.Until)
-		}
-		output.Message(c, "; do not publish before %s: `%s` shows when it is safe",
-			until, suggest.Command("eider dnssec status %v", z.Zone))
+	if z.Withheld == signer.WithheldStolen {
+		return fmt.Errorf("the DS record of %s is withheld: %s", z.Zone, z.ExplainWithheld(z.Zone))
 	}
 	if c.Bool("json") {
-		return output.JSON(c, keys)
+		return output.JSON(c, registrarKeys(z))
 	}
+
+	if z.Elsewhere != nil {
+		printKeysForOtherSigners(c, z)
+	}
+	if warning := publicationWarning(z); warning != "" {
+		output.Message(c, "; %s", warning)
+	}
+	keys, _ := z.KeysForParent()
 	printParentRecords(c, z.Zone, keys)
 	return nil
+}
+
+// publicationWarning returns the reason not to publish the DS records of a zone now, or "".
+func publicationWarning(z *signer.Status) string {
+	_, isEarly := z.KeysForParent()
+	switch {
+	case z.Withheld != "":
+		return "do not publish: " + z.ExplainWithheld(z.Zone)
+	case z.HasExpiredSignature(time.Now()):
+		return "do not publish: " + errExpired.Error()
+	case !isEarly:
+		return ""
+	}
+
+	until := "unsigned records have expired from caches"
+	if !z.Until.IsZero() {
+		until = formatTime(z.Until)
+	}
+	return fmt.Sprintf("do not publish before %s: `%s` shows when it is safe", until, suggest.Command("eider dnssec status %v", z.Zone))
+}
+
+var errExpired = errors.New("signatures have expired; with a DS record, resolvers would reject the zone")
+
+// dnskeyProtocol is the only valid protocol of a DNSKEY record (RFC 4034 section 2.1.2).
+const dnskeyProtocol = 3
+
+// registrarKey is the output with --json for a key, with the fields that registrars ask for.
+type registrarKey struct {
+	signer.Key
+	DigestType uint8  `json:"digest_type"`
+	Digest     string `json:"digest"`
+	Flags      uint16 `json:"flags"`
+	Protocol   uint8  `json:"protocol"`
+	PublicKey  string `json:"public_key"`
+	IsSafe     bool   `json:"safe"` // the parent zone may publish it now
+	Warning    string `json:"warning,omitempty"`
+}
+
+func registrarKeys(z *signer.Status) (list []registrarKey) {
+	warning := publicationWarning(z)
+	keys, _ := z.KeysForParent()
+	for _, k := range keys {
+		list = append(list, registrarKey{
+			Key: k, DigestType: dnssec.DigestSHA256, Digest: k.Digest(),
+			Flags: dnssec.KeyFlags(k.DNSKEY), Protocol: dnskeyProtocol, PublicKey: k.PublicKey(),
+			IsSafe: warning == "", Warning: warning,
+		})
+	}
+	return list
 }
 
 func printParentRecords(c *cli.Context, zone string, keys []signer.Key) {
@@ -89,8 +138,8 @@ func showSafeDS(ctx context.Context, c *cli.Context, node *client.Client, apex r
 
 // zoneDS is the output with --json for one of several zones.
 type zoneDS struct {
-	Zone string       `json:"zone"`
-	Keys []signer.Key `json:"keys"`
+	Zone string         `json:"zone"`
+	Keys []registrarKey `json:"keys"`
 }
 
 // printSafeDS prints the DS records of a zone if the parent zone may publish them now. The output is
@@ -105,14 +154,16 @@ func printSafeDS(c *cli.Context, z *signer.Status) error {
 	case z.State == signer.StateSigning, isEarly:
 		return command.Skipped("a DS record is not safe yet; `eider dnssec status` shows when it is")
 	case z.HasExpiredSignature(time.Now()):
-		return errors.New("signatures have expired; with a DS record, resolvers would reject the zone")
+		return errExpired
 	case c.Bool("pending") && !parentLacksDS(z):
 		if z.Waits == "nodes" { // this reason hides a wait for the parent zone
 			return command.Skipped("it may need a new DS record, but a node is behind; `eider cluster status` shows which")
 		}
 		return nil
+	case z.Withheld != "":
+		return command.Skipped(z.ExplainWithheld("ZONE"))
 	case c.Bool("json"):
-		return output.JSON(c, zoneDS{z.Zone, keys})
+		return output.JSON(c, zoneDS{z.Zone, registrarKeys(z)})
 	}
 
 	printParentRecords(c, z.Zone, keys)

@@ -29,7 +29,7 @@ const (
 func zoneDelegationCommand() *cli.Command {
 	return command.Client(command.Reads, "delegation", "compare zones with their delegations", "ZONE...",
 		command.Help("The node compares the NS, glue and DS records at the name servers of the parent zone with each zone.\n"+
-			"Once a delegation was right, the leader verifies it daily, unless the zone has parent=off; "+
+			"Once a delegation was right or unconfirmed, the leader verifies it daily, unless the zone has parent=off; "+
 			"`eider cluster health` warns if it becomes wrong.\n"+
 			command.ZonesFromInputHelp+"\n"+
 			"Status 0: all match, or there are only warnings. Status 1: an error. Status 3: a parent zone could not be reached.",

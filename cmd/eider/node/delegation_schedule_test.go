@@ -39,10 +39,10 @@ func newWatchedZone(t *testing.T, level uint16) *watchedZone {
 
 	z.delegationWatch = delegationWatch{
 		view: z.store.View, now: time.Now, log: slog.New(slog.DiscardHandler),
-		wakeups: make(chan struct{}, 1), replans: make(chan struct{}, 1), confirmed: newZoneQueue(),
+		wakeups: make(chan struct{}, 1),
 	}
 	z.sendToLeader = func(context.Context, []byte) error {
-		z.replan()
+		z.wake()
 		return nil
 	}
 	z.propose = func(_ context.Context, changes []record.Change) ([]record.Result, error) {
@@ -98,7 +98,7 @@ func (z *watchedZone) expect(rule string, d time.Duration, checks, writes int, i
 
 func TestRightDelegationIsVerifiedDaily(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const day = roundInterval
+		const day = dailyInterval
 		z := newWatchedZone(t, record.LatestLevel())
 		go z.lead(t.Context())
 		z.expect("a zone that was never verified", 2*day+time.Hour*2, 0, 0, false)
@@ -147,9 +147,9 @@ func TestNewLeaderVerifiesOverdueZonesOneByOne(t *testing.T) {
 		z.expect("recent results", time.Hour, 0, 10, false)
 		stepDown()
 
-		time.Sleep(roundInterval)
+		time.Sleep(dailyInterval)
 		go z.lead(t.Context())
-		z.expect("the start of the round", firstRoundDelay+5*maxZonePause/2, 3, 0, false)
+		z.expect("the start of the round", applyDelay+5*maxZonePause/2, 3, 0, false)
 		z.expect("its rest", time.Hour, 7, 0, false)
 	})
 }
@@ -160,13 +160,13 @@ func TestConfirmedDSIsVerifiedOnce(t *testing.T) {
 		go z.lead(t.Context())
 
 		for range 2 {
-			z.confirmed.add(z.apex)
+			z.verifyConfirmed(z.apex)
 			z.expect("each result is stored", 20*time.Second, 1, 1, false)
 		}
 
 		z.turnParentOff()
-		z.confirmed.add(z.apex)
-		z.confirmed.add(record.MustName("deleted.test."))
+		z.verifyConfirmed(z.apex)
+		z.verifyConfirmed(record.MustName("deleted.test."))
 		z.expect("parent=off, and a deleted zone", time.Hour, 0, 0, false)
 	})
 }
@@ -176,7 +176,7 @@ func TestDelegationsAreWatchedOnlyAfterTheUpgrade(t *testing.T) {
 		z := newWatchedZone(t, record.Level10)
 		go z.lead(t.Context())
 		z.save(t.Context(), z.apex, rightDelegation)
-		z.expect("during the upgrade", 2*roundInterval+time.Hour, 0, 1, false)
+		z.expect("during the upgrade", 2*dailyInterval+time.Hour, 0, 1, false)
 
 		const released = `{"checked":"2000-01-01T00:00:00Z","delegation":"ok","servers":"","ds":"missing"}`
 		if got := string(z.view().ZoneSetting(z.apex, record.ZoneDelegation)); got != released {
@@ -184,6 +184,67 @@ func TestDelegationsAreWatchedOnlyAfterTheUpgrade(t *testing.T) {
 		}
 
 		z.store.RaiseLevel(record.Level11)
-		z.expect("the earlier result counts", roundInterval, 1, 0, false)
+		z.expect("the earlier result counts", dailyInterval, 1, 0, false)
 	})
+}
+
+func TestWrongDSEndsWithParentOffOnlyIfTheDomainHasMoved(t *testing.T) {
+	for _, tt := range []struct {
+		leads, keys string
+		hasMoved    bool
+	}{
+		{"", "", false},
+		{"", parent.KeysMissing, false},
+		{parent.LeadsUnknown, "", false},
+		{parent.LeadsToOthers, parent.KeysUnknown, false},
+		{parent.LeadsToOthers, parent.KeysMissing, true},
+		{parent.LeadsElsewhere, parent.KeysUnknown, true},
+		{parent.LeadsElsewhere, parent.KeysServed, false},
+	} {
+		z := newWatchedZone(t, record.LatestLevel())
+		z.save(t.Context(), z.apex, parent.Observation{DS: parent.DSWrong, Leads: tt.leads, Keys: tt.keys})
+		if len(z.findWrong(z.view()).ds) != 1 {
+			t.Errorf("%+v: no problem without parent=off", tt)
+		}
+
+		z.turnParentOff()
+		if hasEnded := len(z.findWrong(z.view()).ds) == 0; hasEnded != tt.hasMoved {
+			t.Errorf("%+v: the problem has ended: %v", tt, hasEnded)
+		}
+	}
+}
+
+func TestUnconfirmedDelegationIsWatchedAndEndsNoProblem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		unconfirmed := parent.Observation{DS: parent.DSMissing, Leads: parent.LeadsUnknown}
+		withoutAddresses := wrongDelegation
+		withoutAddresses.Leads = parent.LeadsNowhere
+
+		z := newWatchedZone(t, record.LatestLevel())
+		z.save(t.Context(), z.apex, unconfirmed)
+		z.setParent(withoutAddresses)
+		go z.lead(t.Context())
+		z.expect("the addresses are gone", dailyInterval+time.Second, 1, 2, true)
+
+		z.setParent(unconfirmed)
+		z.expect("the resolver fails", time.Minute, 1, 0, true)
+	})
+}
+
+func TestZonesWithAndWithoutProblemsTakeTurns(t *testing.T) {
+	schedule := delegationSchedule{queue: []*scheduledZone{
+		{apex: "a", cadence: dailyCadence},
+		{apex: "b", cadence: dailyCadence},
+		{apex: "X", cadence: wrongDSCadence},
+		{apex: "Y", cadence: wrongCadence},
+	}}
+
+	var order []byte
+	for range 5 {
+		z, _ := schedule.takeDue(time.Now())
+		order = append(order, z.apex...)
+	}
+	if string(order) != "XaYbX" {
+		t.Errorf("the order is %s, want XaYbX", order)
+	}
 }

@@ -1,0 +1,222 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/nameserver/parent"
+	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Equal names in the parent zone and in the zone do not prove that resolvers get here: the names may
+// have no addresses, or those of the previous provider. Other names may still lead to the nodes. This
+// file follows a delegation to its addresses. If these are not known to be the cluster's, it compares
+// the keys that a resolver finds, which tells a secondary from another provider.
+
+// destinationTimeout limits the lookup of the addresses, and that of the keys.
+const destinationTimeout = 5 * time.Second
+
+// destination is the result of following a delegation.
+type destination struct {
+	leads, keys string // see parent.Observation
+	names       []string
+	lookupErr   error // with parent.LeadsUnknown
+	isHidden    bool  // no response shows that the parent zone itself has the delegation
+}
+
+// delegatedServer is a name server that the parent zone lists.
+type delegatedServer struct {
+	name  string
+	addrs []netip.Addr
+	err   error // of the lookup
+}
+
+// findDestination follows the delegations that the servers of the parent zone have sent.
+func (in *Inspector) findDestination(ctx context.Context, c *ChildZone, delegations []parent.Delegation) destination {
+	servers := in.lookUpServers(ctx, c, delegations)
+	if len(servers) == 0 {
+		return destination{}
+	}
+
+	hasDS := slices.ContainsFunc(delegations, func(d parent.Delegation) bool { return len(d.DS) > 0 })
+	found := destination{isHidden: !hasDS && !slices.ContainsFunc(delegations, isFromParent)}
+	for _, s := range servers {
+		found.names = append(found.names, s.name)
+		found.lookupErr = cmp.Or(found.lookupErr, s.err)
+	}
+
+	var nodes []netip.Addr
+	if in.Nodes != nil {
+		nodes = nodeAddresses(in.Nodes(ctx))
+	}
+	own := slices.Concat(nodes, c.serverSet.secondaries)
+	isOwn := func(s delegatedServer) bool { return s.hasAnyOf(own) }
+	isListed := func(s delegatedServer) bool { return isOwn(s) || c.lists(s) }
+	isForeign := func(s delegatedServer) bool { return !isListed(s) }
+	hasAddress := slices.ContainsFunc(servers, func(s delegatedServer) bool { return len(s.addrs) > 0 })
+
+	switch {
+	case slices.ContainsFunc(servers, isOwn):
+	case !slices.ContainsFunc(servers, isListed):
+		found.leads = parent.LeadsElsewhere
+	case hasAddress && len(nodes) == 0: // without public addresses of the nodes, those of the zone must do
+	case found.lookupErr != nil:
+		found.leads = parent.LeadsUnknown
+	case hasAddress:
+		found.leads = parent.LeadsToOthers
+	default:
+		found.leads = parent.LeadsNowhere
+	}
+
+	mayHaveOtherKeys := found.leads == parent.LeadsToOthers || slices.ContainsFunc(servers, isForeign)
+	if mayHaveOtherKeys && (hasDS || len(c.signingKeys) > 0) {
+		found.keys = in.compareServedKeys(ctx, c)
+	}
+	return found
+}
+
+func isFromParent(d parent.Delegation) bool { return d.Err == nil && !d.IsFromChild }
+
+func (s delegatedServer) hasAnyOf(addrs []netip.Addr) bool {
+	return slices.ContainsFunc(s.addrs, func(addr netip.Addr) bool { return slices.Contains(addrs, addr) })
+}
+
+// lists reports whether a delegated server is a name server of the zone, under any name.
+func (c *ChildZone) lists(s delegatedServer) bool {
+	inZone, hasName := c.servers[s.name]
+	hasOtherGlue := len(inZone) > 0 && len(s.addrs) > 0 && !s.hasAnyOf(inZone)
+	if hasName && !hasOtherGlue {
+		return true
+	}
+	return slices.ContainsFunc(slices.Collect(maps.Values(c.serverSet.addrs)), s.hasAnyOf)
+}
+
+// lookUpServers returns the name servers of all delegations, sorted by name.
+func (in *Inspector) lookUpServers(ctx context.Context, c *ChildZone, delegations []parent.Delegation) []delegatedServer {
+	glue := map[string][]netip.Addr{}
+	for _, d := range delegations {
+		if d.Err != nil {
+			continue
+		}
+		for name, addrs := range d.NS {
+			if d.IsFromChild { // an answer need not include addresses
+				addrs = c.servers[name]
+			}
+			glue[name] = append(glue[name], addrs...)
+		}
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, destinationTimeout)
+	defer cancel()
+
+	servers := make([]delegatedServer, len(glue))
+	slots := make(chan struct{}, maxResolvedServers)
+	var all sync.WaitGroup
+	for i, name := range slices.Sorted(maps.Keys(glue)) {
+		slots <- struct{}{}
+		all.Go(func() {
+			defer func() { <-slots }()
+			addrs, err := in.lookUpServer(ctx, c, name, glue[name])
+			servers[i] = delegatedServer{name, addrs, err}
+		})
+	}
+	all.Wait()
+	return servers
+}
+
+// lookUpServer returns the addresses at which resolvers query a delegated name server.
+func (in *Inspector) lookUpServer(ctx context.Context, c *ChildZone, name string, glue []netip.Addr) ([]netip.Addr, error) {
+	if dns.IsSubDomain(c.apex.String(), name) {
+		return glue, nil
+	}
+
+	// Unless the resolvers have found the parent zone, they may not know private names. If they have, they
+	// know better: the cluster keeps the addresses in a domain that has expired.
+	known := slices.Concat(glue, c.serverSet.addrs[name])
+	mayBePrivate := c.local != nil || len(c.parentServers) > 0
+	if mayBePrivate && len(known) > 0 {
+		return known, nil
+	}
+
+	addrs, err := in.resolve(ctx, name)
+	if err != nil && len(glue) > 0 {
+		return glue, nil
+	}
+	return addrs, err
+}
+
+// compareServedKeys returns the value of parent.Observation.Keys.
+func (in *Inspector) compareServedKeys(ctx context.Context, c *ChildZone) string {
+	ctx, cancel := context.WithTimeout(ctx, destinationTimeout)
+	defer cancel()
+
+	reply, err := in.queryResolvers(ctx, c.apex.String(), dns.TypeDNSKEY)
+	if err != nil || reply.Rcode == dns.RcodeNameError { // the resolver does not know a private zone
+		return parent.KeysUnknown
+	}
+	if len(reply.Answer) == 0 && len(c.signingKeys) == 0 {
+		return parent.KeysUnknown
+	}
+
+	for _, rr := range reply.Answer {
+		served, ok := rr.(*dns.DNSKEY)
+		if ok && slices.ContainsFunc(c.signingKeys, func(key []byte) bool { return signer.Key{DNSKEY: key}.PublicKey() == served.PublicKey }) {
+			return parent.KeysServed
+		}
+	}
+	return parent.KeysMissing
+}
+
+// amend adds the destination to the check of the NS records.
+func (d destination) amend(apex record.Name, ns *DelegationCheck) {
+	if ns.Status == StatusError {
+		return
+	}
+
+	status := StatusWarning
+	var text string
+	switch {
+	case d.leads == parent.LeadsNowhere:
+		status = StatusError
+		text = fmt.Sprintf("no name server of the delegation (%s) has an address, so resolvers cannot find this zone; "+
+			"check their address records, and that their domain is paid for", joinNames(d.names))
+	case d.leads == parent.LeadsUnknown:
+		text = fmt.Sprintf("unconfirmed: cannot look up the addresses of the name servers (%s): %v", joinNames(d.names), d.lookupErr)
+	case d.leads == parent.LeadsToOthers:
+		text = describeOtherServers(apex, d.names)
+	case d.isHidden:
+		text = "unconfirmed: the name servers of the parent zone also have this zone, so their responses do not show " +
+			"the delegation; check that the parent zone has NS records for it"
+	case d.keys != parent.KeysMissing:
+		return
+	}
+
+	var parts []string
+	if ns.Status != StatusOK {
+		parts = append(parts, ns.Text)
+	}
+	if text != "" {
+		parts = append(parts, text)
+	}
+	if d.keys == parent.KeysMissing {
+		parts = append(parts, "the DNSKEY records that the resolver finds differ from those of this zone")
+	}
+	ns.Status = status
+	ns.Text = strings.Join(parts, "; ")
+}
+
+// isUnconfirmed reports whether the delegation may or may not work. A hidden primary, for example,
+// looks like a zone that is still with its previous provider.
+func (d destination) isUnconfirmed() bool {
+	return d.isHidden || d.leads == parent.LeadsUnknown || d.leads == parent.LeadsToOthers
+}

@@ -1,0 +1,111 @@
+package inspect
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/nameserver/parent"
+	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
+	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
+)
+
+func TestDelegationIsFollowedToItsServers(t *testing.T) {
+	key := append([]byte{1, 1, 3, 15}, make([]byte, 32)...)
+	ownKey := "z.test. DNSKEY 257 3 15 " + signer.Key{DNSKEY: key}.PublicKey()
+
+	for _, tt := range []struct {
+		rule, delegated     string
+		resolved            []string // nil: the resolver fails
+		status, leads, keys string
+	}{
+		{"a node", "ns.test.", []string{"ns.test. A 192.0.2.1"}, StatusOK, "", ""},
+		{"a node under another name", "x.test.", []string{"x.test. A 192.0.2.1"}, StatusError, "", ""},
+		{"no address", "ns.test.", []string{}, StatusError, parent.LeadsNowhere, ""},
+		{"no lookup", "ns.test.", nil, StatusWarning, parent.LeadsUnknown, ""},
+		{"a secondary", "ns.test.", []string{"ns.test. A 192.0.2.9", ownKey}, StatusWarning, parent.LeadsToOthers, parent.KeysServed},
+		{"the old provider", "ns.test.", []string{"ns.test. A 192.0.2.9"}, StatusWarning, parent.LeadsToOthers, parent.KeysMissing},
+		{"a new provider", "x.test.", []string{"x.test. A 192.0.2.9"}, StatusError, parent.LeadsElsewhere, parent.KeysMissing},
+	} {
+		resolving := resolvertest.Serve(t, func(q dns.Question, m *dns.Msg) {
+			if tt.resolved == nil {
+				m.Rcode = dns.RcodeServerFailure
+			}
+			for _, text := range tt.resolved {
+				if rr := resolvertest.RR(text); rr.Header().Rrtype == q.Qtype {
+					m.Answer = append(m.Answer, rr)
+				}
+			}
+		})
+
+		var stored parent.Observation
+		in := Inspector{
+			Resolvers: func() []netip.AddrPort { return []netip.AddrPort{resolving} },
+			Nodes: func(context.Context) []monitor.NodeStatus {
+				return []monitor.NodeStatus{{PublicAddrs: []string{"192.0.2.1:53"}}}
+			},
+			Verified: func(_ context.Context, _ record.Name, seen parent.Observation) { stored = seen },
+		}
+		child := &ChildZone{
+			apex: record.MustName("z.test."), servers: map[string][]netip.Addr{"ns.test.": nil}, signingKeys: [][]byte{key},
+			parentServers: []netip.AddrPort{parentServer(t, "z.test. NS "+tt.delegated)},
+		}
+
+		got, err := in.VerifyDelegation(t.Context(), child)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got.Checks[0].Status != tt.status || stored.Leads != tt.leads || stored.Keys != tt.keys {
+			t.Errorf("%s: got %v, and stored %+v", tt.rule, got, stored)
+		}
+	}
+}
+
+func TestAnswerFromTheZoneItselfConfirmsNoDelegation(t *testing.T) {
+	for rcodeOfDS, want := range map[int]string{dns.RcodeSuccess: StatusWarning, dns.RcodeNameError: StatusError} {
+		hasBothZones := resolvertest.Serve(t, func(q dns.Question, m *dns.Msg) {
+			m.Authoritative = true
+			if q.Qtype == dns.TypeDS {
+				m.Rcode = rcodeOfDS
+				return
+			}
+			m.Answer = []dns.RR{resolvertest.RR("z.test. NS ns.z.test.")}
+		})
+		servers := []netip.AddrPort{hasBothZones}
+		in := Inspector{Resolvers: func() []netip.AddrPort { return servers }}
+		child := &ChildZone{
+			apex: record.MustName("z.test."), parentServers: servers,
+			servers: map[string][]netip.Addr{"ns.z.test.": {netip.MustParseAddr("192.0.2.1")}},
+		}
+
+		if got, err := in.VerifyDelegation(t.Context(), child); err != nil || got.Status != want {
+			t.Errorf("got %v, %v; want %s", got, err, want)
+		}
+	}
+}
+
+func TestDSOfKeyThatDoesNotSignIsWrong(t *testing.T) {
+	apex := record.MustName("z.test.")
+	active := []byte{1, 1, 3, 15, 0, 0, 1}
+	idle := []byte{1, 1, 3, 15, 0, 0, 2}
+
+	st := storetest.New(t)
+	st.LoadText(fmt.Sprintf("$ORIGIN z.test.\n$TTL 60\n@ SOA ns. h. 1 2 3 4 5\n@ NS ns.\n@ DNSKEY 257 3 15 AAAB\n@ DNSKEY 257 3 15 AAAC\n"+
+		"@ RRSIG DNSKEY 15 2 60 20300101000000 20200101000000 %d z.test. AAAA\n", dnssec.KeyTag(active)))
+	view := st.View()
+	defer view.Close()
+	zone, _ := view.FindZone(apex)
+
+	for want, key := range map[string][]byte{parent.DSMatches: active, parent.DSWrong: idle} {
+		if got, _ := ReadChildZone(view, zone).classifyDS([][]byte{dnssec.DS(apex, key, dnssec.DigestSHA256)}); got != want {
+			t.Errorf("key %d: got %s, want %s", dnssec.KeyTag(key), got, want)
+		}
+	}
+}

@@ -1,0 +1,175 @@
+package signer
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/eider-dns/eider/nameserver/parent"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+// The cluster learns about the parent of a zone in three ways:
+//
+//   - It reads a parent zone on this cluster, which is always current.
+//   - The signing state has the DS RRset of the last poll, or the key tags that a user has confirmed.
+//   - A verification of the delegation (parent.Observation) also covers the name servers, and zones that
+//     the cluster does not sign.
+//
+// This file derives one verdict from them, for the status, health, the DS records to publish and the
+// schedule of verifications. The verdict is only advice: a rollover depends on the signing state alone.
+
+// ParentVerdict is the conclusion from what was last seen at the parent of a zone.
+type ParentVerdict struct {
+	DS      string    // see Status.ParentDS
+	Checked time.Time // of DS
+
+	// HasBecomeWrong reports that the delegation was right and is wrong, unless the zone has parent=off.
+	HasBecomeWrong bool
+	// LacksKeys reports that the zone is delegated to servers without the keys with which the cluster signs it.
+	LacksKeys bool
+	// IsOff reports that the zone has parent=off.
+	IsOff bool
+
+	// hasLeft reports that the domain has moved on purpose, so that its DS records concern the new
+	// provider. IsOff does not suffice, since it also means that the operator manages them.
+	hasLeft bool
+	// isVerified reports that DS is the result of a verification, which the signing state does not reflect.
+	isVerified bool
+}
+
+// JudgeParent returns the verdict for any zone, signed or not. It sends no queries.
+func JudgeParent(view *store.View, apex record.Name) ParentVerdict {
+	cfg, err := readSigningConfig(view, apex)
+	if err != nil {
+		return judgeVerification(cfg.setting)
+	}
+	return cfg.judgeParent(view)
+}
+
+// judgeVerification returns the verdict for a zone without a signing state.
+func judgeVerification(setting settingReader) ParentVerdict {
+	seen := parent.DecodeObservation(setting(record.ZoneDelegation))
+	v := ParentVerdict{IsOff: string(setting(record.ZoneParent)) == parentOff}
+	v.HasBecomeWrong = seen.IsWrong && seen.WasRight && !v.IsOff
+
+	leadsAway := seen.Leads == parent.LeadsElsewhere || seen.Leads == parent.LeadsToOthers
+	v.hasLeft = v.IsOff && leadsAway && leadsToOtherKeys(seen)
+	if !v.hasLeft {
+		v.DS = seen.DS
+		v.Checked = seen.Checked
+	}
+	return v
+}
+
+// leadsToOtherKeys reports whether a delegation has servers that do not serve this cluster's version of the zone.
+func leadsToOtherKeys(seen parent.Observation) bool {
+	return seen.Keys == parent.KeysMissing || (seen.Leads == parent.LeadsElsewhere && seen.Keys != parent.KeysServed)
+}
+
+// judgeParent returns the verdict for a zone with a signing state.
+func (cfg *signingConfig) judgeParent(view *store.View) ParentVerdict {
+	v := judgeVerification(cfg.setting)
+	verified := parent.DecodeObservation(cfg.setting(record.ZoneDelegation))
+
+	// With other signers, the DS record of this cluster has to precede the change of the delegation.
+	v.LacksKeys = leadsToOtherKeys(verified) && !cfg.state.Roll.IsMultiSigner()
+	if v.hasLeft {
+		return v
+	}
+
+	d, isLocal := localDelegation(view, cfg.zone.Apex)
+	recorded := cmp.Or(cfg.state.Parent, &ObservedDS{})
+	switch {
+	case isLocal:
+		v.DS = cfg.compareDS(cfg.keysOfDS(d.ds))
+		v.Checked = time.Time{}
+	case cfg.prefersVerification(verified, recorded):
+		v.isVerified = true
+	case recorded.Queried:
+		v.DS = cfg.compareDS(recorded.Keys, recorded.Strange)
+		v.Checked = time.Unix(recorded.At, 0).UTC()
+	default:
+		v.DS = ""
+		v.Checked = time.Time{}
+	}
+	return v
+}
+
+// prefersVerification reports whether a verification says more about the DS RRset than the signing state.
+func (cfg *signingConfig) prefersVerification(verified parent.Observation, recorded *ObservedDS) bool {
+	isLatest := verified.Checked.Unix() >= recorded.At
+	switch verified.DS {
+	case parent.DSWrong:
+		return isLatest || !recorded.Queried // confirming a key tag does not correct a digest
+	case parent.DSMissing:
+		return isLatest
+	case parent.DSMatches:
+		keys, _ := cfg.findKSKs(verified.KeyTag)
+		isOnlyConfirmed := !recorded.Queried && recorded.Keys != 0
+		return keys&cfg.state.Roll.Published() != 0 && (isLatest || isOnlyConfirmed)
+	}
+	return false
+}
+
+// addVerdict sets the fields about the parent zone, and corrects those that rest on the signing state.
+func (z *Status) addVerdict(v ParentVerdict) {
+	z.ParentDS = v.DS
+	z.Checked = v.Checked
+	if v.LacksKeys {
+		z.Withheld = WithheldElsewhere
+	}
+
+	switch {
+	case v.hasLeft:
+		z.Secure = false
+		z.Bogus = false
+		z.WrongDS = false
+	case v.isVerified && v.DS == parent.DSWrong:
+		z.Secure = false
+		z.Bogus = true
+		z.WrongDS = true
+	case v.isVerified && v.DS == parent.DSMissing:
+		z.Secure = z.Secure && z.Elsewhere != nil
+	}
+}
+
+// Values of Status.Withheld.
+const (
+	WithheldStolen    = "stolen"    // a thief has one of the keys
+	WithheldElsewhere = "elsewhere" // the zone is delegated to servers without the keys
+)
+
+// withholdStolenKeys sets Withheld if a thief has a key that the parent zone would be asked to trust.
+func (z *Status) withholdStolenKeys(cfg *signingConfig, isStolen func(slots.Sealed) bool) {
+	keys, _ := z.KeysForParent()
+	for id := range record.ZoneSetting(record.MaxZoneKeys) {
+		dnskey, sealed, _ := record.SplitZoneKey(cfg.setting(record.ZoneKey + id))
+		isForParent := slices.ContainsFunc(keys, func(k Key) bool { return !k.Other && bytes.Equal(k.DNSKEY, dnskey) })
+		if isForParent && isStolen(slots.Sealed{AdditionalData: sealContext(cfg.zone.Apex, dnskey), Ciphertext: sealed}) {
+			z.Withheld = WithheldStolen
+		}
+	}
+}
+
+// ExplainWithheld returns the reason for Withheld and the next step. zone is the argument of the
+// suggested command.
+func (z *Status) ExplainWithheld(zone string) string {
+	switch {
+	case z.Withheld == WithheldElsewhere:
+		return "the zone is delegated to servers without its keys, so a DS record would make resolvers reject it; " +
+			"correct the delegation, and run `" + suggest.Command("eider zone delegation %v", zone) + "`"
+	case z.replacesKSK():
+		return "the key is stolen; wait until the rollover requests the DS record of the new key"
+	}
+	return "the key is stolen; replace it with `" + suggest.Command("eider dnssec roll %v", zone) + "`"
+}
+
+// replacesKSK reports whether a rollover has yet to remove a key-signing key.
+func (z *Status) replacesKSK() bool {
+	return z.State == StateSigned && slices.ContainsFunc(z.Keys, func(k Key) bool { return k.KSK && k.Shown && k.Leaves })
+}
