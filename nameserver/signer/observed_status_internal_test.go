@@ -109,6 +109,8 @@ func TestConfirmedDSIsNotRequestedAgain(t *testing.T) {
 		{"next DS", nextDS, &ObservedDS{Keys: newKey, At: now, Early: true}, rollover.Caches},
 		{"removal", removal, &ObservedDS{At: now, Early: true}, rollover.Caches},
 		{"a node stays behind", nextDS, &ObservedDS{Keys: newKey, At: longAgo, Early: true}, rollover.Nodes},
+		{"no DS, confirmed", nextDS, &ObservedDS{At: now, Early: true, EndsRollover: true}, rollover.Caches},
+		{"no DS, only polled", nextDS, &ObservedDS{At: now, Queried: true}, rollover.Parent},
 		{"not confirmed", firstDS, nil, rollover.Parent},
 		{"another DS", nextDS, &ObservedDS{Keys: oldKey, At: longAgo, Early: true}, rollover.Parent},
 		{"confirmed before the request", nextDS, &ObservedDS{Keys: newKey, At: longAgo}, rollover.Parent},

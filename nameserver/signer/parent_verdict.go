@@ -124,8 +124,10 @@ func (z *Status) addVerdict(v ParentVerdict) {
 		z.Withheld = WithheldElsewhere
 	}
 
+	// With other signers, "missing" allows for their DS records.
+	hasNoDS := v.isVerified && v.DS == parent.DSMissing && z.Elsewhere == nil
 	switch {
-	case v.hasLeft:
+	case v.hasLeft, hasNoDS:
 		z.Secure = false
 		z.Bogus = false
 		z.WrongDS = false
@@ -133,8 +135,6 @@ func (z *Status) addVerdict(v ParentVerdict) {
 		z.Secure = false
 		z.Bogus = true
 		z.WrongDS = true
-	case v.isVerified && v.DS == parent.DSMissing:
-		z.Secure = z.Secure && z.Elsewhere != nil
 	}
 }
 

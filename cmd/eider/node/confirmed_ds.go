@@ -97,7 +97,8 @@ func (q *confirmationQueue) takeDue() (apex record.Name, wait time.Duration) {
 		return "", dailyInterval
 	}
 	first := q.list[0]
-	if wait = time.Until(first.due); wait > 0 {
+	wait = time.Until(first.due)
+	if wait > 0 {
 		return "", wait
 	}
 
