@@ -114,8 +114,19 @@ func getUndoable(c *endpoint.Call) error {
 	if len(out.Changes) == 0 {
 		out.OtherAuthors = selected.Authors
 	}
+	out.FromChange = selected.FromChange
 	out.ShortHistory = zonesWithVisibleHistory(view, selection.ZonesWithShortHistory(all))
+
+	// In a short history, the first change is not the start of the period.
+	if len(out.Changes) == 0 && out.FromChange != 0 && len(out.ShortHistory) == 0 {
+		out.Differences = selected.Differences(all, &selection, seesAllRecords(view))
+	}
 	return c.WriteJSON(http.StatusOK, out)
+}
+
+// seesAllRecords returns a function that reports whether a view has all records of a visible zone.
+func seesAllRecords(view operator.Reader) func(record.Name) bool {
+	return func(apex record.Name) bool { return !endpoint.IsPartial(view, apex) }
 }
 
 // zonesWithVisibleHistory returns the names of those zones whose history the caller may read.
@@ -151,6 +162,7 @@ func postUndoChanges(c *endpoint.Call) error {
 
 	selection := newSelection(c, view)
 	selection.Numbers = slices.Compact(slices.Sorted(slices.Values(body.Changes)))
+	selection.FromChange = min(body.FromChange, selection.Numbers[0])
 	if body.Zone != "" {
 		if selection.Zone, err = zonefile.ParseName(body.Zone); err != nil {
 			return endpoint.InvalidField("zone", "%v", err)
@@ -180,7 +192,7 @@ func postUndoChanges(c *endpoint.Call) error {
 			return err
 		}
 	}
-	return u.respond()
+	return u.respond(selected, &selection)
 }
 
 // bulkUndo is the state of a request that reverses many changes.
@@ -200,10 +212,17 @@ func (u *bulkUndo) addUnselected(selected *history.Selected, numbers []uint64) {
 		isSelected[change.Number] = true
 	}
 
+	isCanceled := map[uint64]bool{}
+	for _, number := range selected.Canceled {
+		isCanceled[number] = true
+	}
+
 	var partly, missing []uint64
 	for _, number := range slices.Backward(numbers) {
 		switch isUndone, hasOmissions := selected.EarlierUndo(number); {
 		case isSelected[number]: // undo reports it
+		case isCanceled[number]:
+			u.report.Unchanged++
 		case isUndone && hasOmissions:
 			partly = append(partly, number)
 		case isUndone:
@@ -334,7 +353,7 @@ func (u *bulkUndo) addUndone(change *history.Change, omissions *history.Omission
 	u.addRemaining(change.Numbers(), true, omissions.Annotate(record.Result{}).Reason)
 }
 
-func (u *bulkUndo) respond() error {
+func (u *bulkUndo) respond(selected *history.Selected, selection *history.Selection) error {
 	view, err := u.call.Backend.Now()
 	if err != nil {
 		return fmt.Errorf("the changes were processed, but the result cannot be read: %w", err)
@@ -352,6 +371,13 @@ func (u *bulkUndo) respond() error {
 		if zone, ok := record.ZoneAt(view, apex); ok {
 			out.Zones = append(out.Zones, client.ZoneSerial{Zone: apex.String(), Serial: zone.Serial})
 		}
+	}
+
+	if selection.FromChange != 0 {
+		if !operator.Complete(view).Resident() {
+			return endpoint.Errorf(http.StatusGatewayTimeout, "the result cannot be compared, since this node is loading its data")
+		}
+		out.Differences = selected.Differences(u.secured.With(view), selection, seesAllRecords(u.call.Restrict(view)))
 	}
 
 	warnings := u.call.Warnings()

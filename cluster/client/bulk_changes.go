@@ -32,12 +32,17 @@ type UndoableChanges struct {
 
 	OtherAuthors []string `json:"other_authors,omitempty"` // if the parameter by leaves no change: the other authors of the period
 	ShortHistory []string `json:"short_history,omitempty"` // zones whose history may lack changes of the period
+
+	FromChange  uint64   `json:"from_change,omitempty"` // without the parameters by and until: the first change of the period
+	Differences []string `json:"differences,omitempty"` // as in the outcome of an undo, if there is no change to undo
 }
 
 // UndoRequest selects the changes to undo.
 type UndoRequest struct {
 	Changes []uint64 `json:"changes"`        // their numbers, in any order
 	Zone    string   `json:"zone,omitempty"` // undo only their effects on this zone
+
+	FromChange uint64 `json:"from_change,omitempty"` // from the list; the result is compared with the state before it
 }
 
 // UndoReport is the outcome of an UndoRequest.
@@ -50,6 +55,7 @@ type UndoReport struct {
 	Zones     []ZoneSerial      `json:"zones,omitempty"` // changed by this request, unless it has deleted them
 
 	ShortHistory []string `json:"short_history,omitempty"` // zones whose history may have dropped their part of a change
+	Differences  []string `json:"differences,omitempty"`   // zones and RRsets that are not as before from_change
 
 	EndedLeases int               `json:"ended_leases,omitempty"` // number of records that are not restored because their leases have ended
 	Warnings    []effects.Warning `json:"warnings,omitempty"`     // the first ones

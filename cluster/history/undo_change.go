@@ -84,9 +84,7 @@ func (c *Change) effects(view View) (zones []record.TrialZone) {
 		at := slices.IndexFunc(zones, func(z record.TrialZone) bool { return z.Zone == part.Zone.String() })
 		if at < 0 {
 			at = len(zones)
-			isReplaced := func(k store.ZoneVersion) bool { return !k.Deleted && k.Serial == 0 && k.Index == part.Index }
-			isFirst := d.Start && d.From == 0 && !slices.ContainsFunc(view.KeptOf(part.Zone), isReplaced) // 0 is also a serial
-			zones = append(zones, record.TrialZone{Zone: part.Zone.String(), From: d.From, Made: part.Again || isFirst})
+			zones = append(zones, record.TrialZone{Zone: part.Zone.String(), From: d.From, Made: startsZone(view, &part, &d)})
 		}
 		zones[at].To = d.To
 		zones[at].Deleted = d.Deleted

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -25,7 +26,9 @@ type Selection struct {
 	Since, Until time.Time
 	Zone         record.Name // of a change with several zones, only this part is selected
 	Author       string      // the whole author, without the reason
-	Numbers      []uint64
+	Numbers      []uint64    // sorted
+	// FromChange is Selected.FromChange of the selection that has found the Numbers, or 0.
+	FromChange uint64
 
 	// MayUndo reports whether the caller may see and undo a part of a change.
 	MayUndo func(*store.JournalEntry) bool
@@ -35,9 +38,14 @@ type Selection struct {
 
 // Selected is the result of Select. It shares memory with the view.
 type Selected struct {
-	Changes []*Change // newest first
-	LeftOut LeftOut
-	Authors []string // of the changes that only Selection.Author has excluded
+	Changes  []*Change // newest first
+	LeftOut  LeftOut
+	Canceled []uint64 // the numbers of the changes that LeftOut.Canceled counts
+	Authors  []string // of the changes that only Selection.Author has excluded
+
+	// FromChange is the number of the first change of the period, if the selection has all authors and no
+	// end. Its undo then returns to the state before that change. Otherwise it is 0.
+	FromChange uint64
 
 	journal   []scannedEntry      // newest first
 	status    undoStatus          // from all of these entries
@@ -52,14 +60,19 @@ type LeftOut struct {
 	Automatic    int `json:"automatic"` // made by the cluster, or only of records that it generates
 	Undos        int `json:"undos"`
 	Undone       int `json:"undone"`
-	PartlyUndone int `json:"partly_undone"` // their undos had to leave records alone
+	Canceled     int `json:"canceled,omitempty"` // by each other, such as the deletion of a zone and its return
+	PartlyUndone int `json:"partly_undone"`      // their undos had to leave records alone
 }
 
 // scannedEntry is an entry of the journals, with its change if that is selected.
 type scannedEntry struct {
 	store.JournalEntry
-	next     *store.JournalEntry // the following entry of the same zone, or nil
+	next     *scannedEntry // the following entry of the same zone, or nil
 	selected *Change
+
+	startsZone  bool // the zone did not exist before
+	isUndeleted bool // the entry has deleted the zone, and the next one has restored it
+	isCanceled  bool // see undo_canceled.go
 }
 
 // Select returns the changes of users that match a selection and are still in effect. It omits undos,
@@ -69,7 +82,7 @@ func Select(view View, s *Selection) *Selected {
 	numbers := map[uint64]bool{}
 	oldest := uint64(0)
 	if len(s.Numbers) > 0 {
-		oldest = slices.Min(s.Numbers)
+		oldest = cmp.Or(s.FromChange, slices.Min(s.Numbers))
 	}
 	for _, number := range s.Numbers {
 		numbers[number] = true
@@ -81,16 +94,20 @@ func Select(view View, s *Selection) *Selected {
 			break
 		}
 		out.journal = append(out.journal, scannedEntry{JournalEntry: entry})
+		if s.Author == "" && s.Until.IsZero() && s.covers(&entry) {
+			out.FromChange = entry.Change()
+		}
 	}
 
 	// Link each entry to the next newer one of its zone.
-	following := map[record.Name]*store.JournalEntry{}
+	following := map[record.Name]*scannedEntry{}
 	for i := range out.journal {
 		entry := &out.journal[i]
 		zone := entry.Zone.Lower()
 		entry.next = following[zone]
-		following[zone] = &entry.JournalEntry
+		following[zone] = entry
 	}
+	out.markCanceled(view, s)
 
 	// Go through the changes. The parts of one change are adjacent.
 	authors := map[string]bool{}
@@ -115,6 +132,11 @@ func Select(view View, s *Selection) *Selected {
 
 // addUndos remembers what the parts of a change have undone.
 func (out *Selected) addUndos(parts []scannedEntry) {
+	// An undo that has deleted a zone is no longer in effect after the return of the zone.
+	if slices.ContainsFunc(parts, func(part scannedEntry) bool { return part.isUndeleted }) {
+		return
+	}
+
 	for i := range parts {
 		out.status.addLater(parts[i].Zone, parts[i].Change(), &parts[i].Attribution)
 	}
@@ -152,7 +174,7 @@ func (out *Selected) consider(view View, s *Selection, parts []scannedEntry, oth
 
 	isAutomatic := s.IsAutomatic(a.Author)
 	switch {
-	case s.Author != "" && a.Author != s.Author && a.Author != record.EscapeAuthor(s.Author):
+	case !s.hasAuthor(a.Author):
 		if !isAutomatic {
 			others[a.Author] = true
 		}
@@ -169,6 +191,7 @@ func (out *Selected) consider(view View, s *Selection, parts []scannedEntry, oth
 	change := &Change{Number: number, Attribution: *a, isPartial: !isComplete, hasDroppedParts: !isComplete}
 	wasUndone := false
 	hasOmissions := false
+	isCanceled := false
 	for i := range slices.Backward(parts) {
 		part := &parts[i]
 		switch {
@@ -179,6 +202,9 @@ func (out *Selected) consider(view View, s *Selection, parts []scannedEntry, oth
 			change.isPartial = true
 			wasUndone = true
 			hasOmissions = hasOmissions || out.hasOmissionsIn(&part.JournalEntry)
+		case part.isCanceled:
+			change.isPartial = true
+			isCanceled = true
 		default:
 			change.Parts = append(change.Parts, part.JournalEntry)
 			part.selected = change
@@ -192,9 +218,25 @@ func (out *Selected) consider(view View, s *Selection, parts []scannedEntry, oth
 		out.LeftOut.PartlyUndone++
 	case wasUndone:
 		out.LeftOut.Undone++
+	case isCanceled:
+		out.LeftOut.Canceled++
+		out.Canceled = append(out.Canceled, number)
 	default:
 		out.LeftOut.Automatic++
 	}
+}
+
+func (s *Selection) hasAuthor(author string) bool {
+	return s.Author == "" || author == s.Author || author == record.EscapeAuthor(s.Author)
+}
+
+// isRequested reports whether the caller wants a part of a change to have no effect.
+func (s *Selection) isRequested(part *store.JournalEntry) bool {
+	_, isListed := slices.BinarySearch(s.Numbers, part.Change())
+	if len(s.Numbers) > 0 && s.FromChange == 0 && !isListed {
+		return false
+	}
+	return s.covers(part) && s.hasAuthor(part.Attribution.Author)
 }
 
 // covers reports whether a part of a change is in the period and the zone, and open to the caller.
@@ -214,8 +256,7 @@ func (s *Selection) isRestoredWithoutEntry(view View, part *scannedEntry) bool {
 		return false
 	}
 
-	isThisDeletion := func(version store.ZoneVersion) bool { return version.Deleted && version.Index == part.Index }
-	if slices.ContainsFunc(view.KeptOf(part.Zone), isThisDeletion) {
+	if isRetained(view, part) {
 		return false
 	}
 

@@ -138,11 +138,7 @@ func (s *versions) isCurrentContent(i int) bool {
 		was := past.at(name)
 		is := past.atBase().at(name)
 		for _, id := range rrsetsOf(was, is) {
-			a := was[id]
-			b := is[id]
-			differs := func(data []byte) bool { return !a.written(id.t, data).same(b.written(id.t, data)) }
-			ttlDiffers := a.hasWritten() && a.ttl != b.ttl
-			if slices.ContainsFunc(rdataOf(id.t, &a, &b), differs) || ttlDiffers || !slices.Equal(a.comments, b.comments) {
+			if !sameWritten(id.t, was[id], is[id]) {
 				return false
 			}
 		}

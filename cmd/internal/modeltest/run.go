@@ -112,6 +112,7 @@ type episode struct {
 
 	changes  []change                      // the history, oldest first
 	undos    []undoEntry                   // oldest first
+	periods  []period                      // oldest first
 	versions map[string]map[int]model.Zone // by apex and serial
 	serials  map[string]int
 	pending  *change               // waits for confirmation
@@ -189,6 +190,9 @@ func (e *episode) run(o Options) (end *earlyEnd) {
 
 	e.compare()
 	for e.steps < episodeSteps {
+		if slices.Contains(periodSteps, episodeSteps-e.steps) {
+			e.startPeriod()
+		}
 		e.step()
 	}
 
@@ -196,6 +200,8 @@ func (e *episode) run(o Options) (end *earlyEnd) {
 	for e.node = range e.Nodes {
 		e.compare()
 	}
+
+	e.undoPeriods()
 	return nil
 }
 

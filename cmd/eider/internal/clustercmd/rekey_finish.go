@@ -35,10 +35,10 @@ import (
 // finish is the second step of a rekey; see rekey.go. After a theft, it reports what the thief still has,
 // even if replacing the secrets has failed.
 func (r *rekey) finish() error {
-	since, err := historycmd.ParseTime(r.c.String("since"), time.Now())
+	since, err := historycmd.TimeFlag(r.c, "since")
 	switch {
 	case err != nil:
-		return cmdline.Errorf(r.c, "--since: %w", err)
+		return err
 	case r.self.Rekey == nil:
 		return errors.New("no rekey has started; first run `eider cluster rekey`")
 	case r.self.Rekey.MustStartOver():

@@ -18,7 +18,6 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/record"
-	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 func Changes() *cli.Command {
@@ -76,22 +75,6 @@ func listChanges(ctx context.Context, c *cli.Context, node *client.Client, f his
 	return err
 }
 
-// ParseTime parses an age before now, or a date.
-func ParseTime(text string, now time.Time) (time.Time, error) {
-	if d, err := zonetext.ParseDuration(text); err == nil && d >= 0 {
-		return now.Add(-d), nil
-	}
-	if t, err := time.Parse(time.RFC3339, text); err == nil {
-		return t, nil
-	}
-	for _, layout := range []string{"2006-01-02", "2006-01-02 15:04", "2006-01-02T15:04", "2006-01-02 15:04:05"} {
-		if t, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
-			return t, nil
-		}
-	}
-	return time.Time{}, fmt.Errorf("invalid time %q; for example 24h, 7d, 2026-12-20 or 2026-12-20T03:00:00Z", text)
-}
-
 func parseChangeFilter(c *cli.Context) (f history.Filter, err error) {
 	if err := cmdline.CheckArgs(c, 0, 0, "no arguments"); err != nil {
 		return f, err
@@ -111,12 +94,11 @@ func parseChangeFilter(c *cli.Context) (f history.Filter, err error) {
 		}
 	}
 
-	for flag, at := range map[string]*time.Time{"since": &f.Since, "until": &f.Until} {
-		if text := c.String(flag); text != "" {
-			if *at, err = ParseTime(text, time.Now()); err != nil {
-				return f, cmdline.Errorf(c, "--%s: %w", flag, err)
-			}
-		}
+	if f.Since, err = TimeFlag(c, "since"); err != nil {
+		return f, err
+	}
+	if f.Until, err = TimeFlag(c, "until"); err != nil {
+		return f, err
 	}
 
 	if !f.Since.IsZero() && !c.IsSet("limit") {

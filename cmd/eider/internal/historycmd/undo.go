@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -27,12 +28,12 @@ func Undo() *cli.Command {
 			"On a terminal, it asks before it deletes a zone, or takes one from secondaries.\n"+
 			"With --since, it lists the changes of the period, asks, and undoes them, newest first. Without a terminal, it needs --yes.\n"+
 			"It leaves out automatic changes, undos and undone changes, so you can repeat it.\n"+
-			"The exit status is also 3 if some changes remain, or if the history does not reach back far enough.",
+			"The exit status is also 3 if changes or differences remain, or if the history does not reach back far enough.",
 			"eider undo 812 --dry-run",
 			"eider undo 812",
 			"eider undo 813 --owner git",
 			`eider undo --since 30m --by "token deploy"`,
-			"eider undo --since 2026-12-20T03:00 --until 2026-12-20T04:00 --zone example.com"),
+			"eider undo --since 2026-12-20T03:00Z --until 2026-12-20T04:00Z --zone example.com"),
 		option.ConnectionFlags(option.RecordFlags(
 			option.StringFlag("since", "undo all changes from `TIME` on: an age (90m, 24h, 7d) or a date (2026-12-20T03:00:00Z)"),
 			option.StringFlag("until", "with --since: end `TIME`, in the same format"),
@@ -111,7 +112,7 @@ func confirmUndo(c *cli.Context, number uint64) error {
 
 	printReversed(c, "this reverses", number, done.Reversed)
 	command.PrintBeforeQuestion(c, warnings)
-	question := fmt.Sprintf("Delete %s (%s)? [y]es or [n]o?", operator.Count(len(deleted), "zone"), output.ListSome(deleted))
+	question := fmt.Sprintf("Delete %s (%s)? [y]es or [n]o?", operator.Count(len(deleted), "zone"), strings.Join(deleted, ", "))
 	if output.PromptChoice(c.Context, c, question, "yn") != 'y' {
 		return errors.New("nothing was changed, since the undo was not confirmed")
 	}

@@ -33,7 +33,7 @@ type periodResult struct {
 
 // isIncomplete reports whether the period may have effects that no repetition can undo.
 func (r *periodResult) isIncomplete() bool {
-	return len(r.ShortHistory) > 0 || r.LeftOut.PartlyUndone > 0
+	return len(r.ShortHistory) > 0 || r.LeftOut.PartlyUndone > 0 || len(r.Differences) > 0
 }
 
 func parsePeriod(c *cli.Context) (history.Filter, error) {
@@ -76,6 +76,7 @@ func undoPeriod(c *cli.Context) error {
 	result := periodResult{Changes: list.Changes, LeftOut: list.LeftOut}
 	if len(list.Changes) == 0 {
 		result.UndoReport = client.UndoReport{Status: record.Unchanged.String(), Index: list.Index, ShortHistory: list.ShortHistory}
+		result.Differences = list.Differences
 		return finishEmptyPeriod(c, &result)
 	}
 
@@ -83,6 +84,7 @@ func undoPeriod(c *cli.Context) error {
 	if err := command.ConfirmListed(c, question); err != nil {
 		return err
 	}
+	request.FromChange = list.FromChange
 	if f.Zone != "" {
 		request.Zone = f.Zone.String()
 	}
@@ -166,6 +168,9 @@ func describeLeftOut(left history.LeftOut) string {
 	if left.PartlyUndone > 0 {
 		parts = append(parts, operator.Count(left.PartlyUndone, "partly undone change"))
 	}
+	if left.Canceled > 0 {
+		parts = append(parts, operator.Count(left.Canceled, "change")+" canceled by the deletion or return of a zone")
+	}
 	if left.Undos > 0 {
 		parts = append(parts, operator.Count(left.Undos, "undo"))
 	}
@@ -194,7 +199,7 @@ func describeUndo(entries []history.ChangeEntry) (request client.UndoRequest, qu
 
 	question = fmt.Sprintf("Undo %s in %s", operator.Count(len(request.Changes), "change"), operator.Count(len(zones), "zone"))
 	if len(deleted) > 0 {
-		question += fmt.Sprintf(", and delete %s (%s)", operator.Count(len(deleted), "zone"), output.ListSome(deleted))
+		question += fmt.Sprintf(", and delete %s (%s)", operator.Count(len(deleted), "zone"), strings.Join(deleted, ", "))
 	}
 	return request, question + "?"
 }
@@ -206,6 +211,7 @@ func finishEmptyPeriod(c *cli.Context, result *periodResult) error {
 		return err
 	}
 
+	printDifferences(c, result)
 	if result.isIncomplete() {
 		return exit.StatusError(exit.PartlyUndone)
 	}
@@ -228,6 +234,7 @@ func finishPeriod(c *cli.Context, node *client.Client, result *periodResult) err
 			result.Status, result.Index, result.Undone, result.Unchanged, remaining)
 		printRemaining(c, result)
 	}
+	printDifferences(c, result)
 
 	if err := command.WaitForSecondaries(c, node, result.Zones...); err != nil {
 		return err
@@ -263,5 +270,19 @@ func printRemaining(c *cli.Context, result *periodResult) {
 			outcome = "partly undone"
 		}
 		output.Notice(c, "%s: %s %s: %s", outcome, operator.Plural(len(numbers), "change"), output.ListSome(numbers), r.Reason)
+	}
+}
+
+// printDifferences names what is not as it was at the start of the period.
+func printDifferences(c *cli.Context, result *periodResult) {
+	if len(result.Differences) == 0 || c.Bool("json") {
+		return
+	}
+
+	for _, subject := range result.Differences {
+		output.Notice(c, "not as at the start of the period: %s", subject)
+	}
+	if result.LeftOut.Undos > 0 {
+		output.Notice(c, "--since reverses no undo; `eider changes` lists these, and `eider undo CHANGE` reverses one")
 	}
 }
