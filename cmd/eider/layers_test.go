@@ -363,7 +363,7 @@ var allowedImports = map[string][]string{
 	},
 	"cluster/takeover/plan": {
 		"nameserver/access", "nameserver/gss", "nameserver/notify", "nameserver/tsig", "store/dnssec", "store/record", "zonefile/text",
-		"go4.org/netipx",
+		"go4.org/netipx", "nameserver/secondary",
 	},
 	"cluster/takeover/plan/plantest": {"cluster/audit", "cluster/takeover/plan", "cluster/zoneconfig", "store/record", "zonefile"},
 	"cluster/takeover/powerdns": {

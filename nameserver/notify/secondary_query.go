@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -269,10 +270,13 @@ func (s *Sender) Arrived(ctx context.Context, zones []record.ZoneSerial) (lackin
 	defer view.Close()
 	connections := Connections(view, s.options.Access().Rules())
 	for _, z := range zones {
+		if zone, ok := view.FindZone(z.Zone); ok {
+			err = cmp.Or(err, s.checkAllNotified(view, zone))
+		}
 		lacking = append(lacking, unnotified(view, connections, z.Zone)...)
 		lacking = s.appendUnproved(lacking, view, z.Zone)
 	}
-	return lacking, nil
+	return lacking, err
 }
 
 // appendUnproved appends the secondaries of a zone with a reused serial, unless lacking has them.

@@ -157,7 +157,7 @@ func Decode(value []byte) (s Setting, err error) {
 // targets returns the secondaries that get NOTIFYs for a zone. Those with a key that is limited to
 // its own records get none, because a serial does not identify the content of their transfers.
 func (s *Sender) targets(view View, zone record.Zone, soa []byte) []Target {
-	return slices.DeleteFunc(s.candidates(view, zone, soa), func(t Target) bool {
+	return slices.DeleteFunc(s.candidates(view, zone, soa, MaxTargets), func(t Target) bool {
 		return t.Key != "" && s.options.Access != nil && s.options.Access().Writer(access.Client{Key: t.Key}, zone.Apex).Limited
 	})
 }
@@ -195,6 +195,16 @@ func Configured(state record.ZoneSettingReader, apex record.Name) Setting {
 	return setting
 }
 
+// checkAllNotified returns an error if a zone has more secondaries than get its NOTIFY messages.
+func (s *Sender) checkAllNotified(view View, zone record.Zone) error {
+	_, soa := soaOf(view, zone)
+	if len(s.candidates(view, zone, soa, MaxTargets+1)) <= MaxTargets {
+		return nil
+	}
+	return fmt.Errorf("the secondaries of %s have more than %d addresses, and the others are not notified; "+
+		"choose some with the zone setting notify=only:ADDR,ADDR", zone.Apex, MaxTargets)
+}
+
 // TargetsNotIn returns the targets whose address none of the others has.
 func TargetsNotIn(targets, others []Target) (missing []Target) {
 	for _, to := range targets {
@@ -208,7 +218,7 @@ func TargetsNotIn(targets, others []Target) (missing []Target) {
 // candidates returns the configured targets of a zone and, unless Only is set, those of its name
 // servers whose addresses are in zones of this cluster. The primary in the SOA and the cluster's
 // own nodes are excluded (RFC 1996 sections 2.3 and 3.3).
-func (s *Sender) candidates(view View, zone record.Zone, soa []byte) []Target {
+func (s *Sender) candidates(view View, zone record.Zone, soa []byte, limit int) []Target {
 	setting := Configured(view, zone.Apex)
 	out := setting.Targets
 	if setting.Off || setting.Only {
@@ -234,7 +244,7 @@ func (s *Sender) candidates(view View, zone record.Zone, soa []byte) []Target {
 		}
 
 		for _, to := range s.usableAddresses(view, ref.ID, key) {
-			if len(out) < MaxTargets && !slices.ContainsFunc(out, func(t Target) bool { return t.Addr == to }) {
+			if len(out) < limit && !slices.ContainsFunc(out, func(t Target) bool { return t.Addr == to }) {
 				out = append(out, Target{Addr: to})
 			}
 		}

@@ -287,10 +287,6 @@ func (r *reader) setPrimaries(z *plan.Zone, in *scope) bool {
 
 // formatPrimaries formats primaries for the primaries setting.
 func (r *reader) formatPrimaries(at plan.Location, list []remote) (texts []string) {
-	if len(list) > secondary.MaxPrimaries {
-		r.plan.Difference(at, "", "%d primaries; only the first %d are imported", len(list), secondary.MaxPrimaries)
-		list = list[:secondary.MaxPrimaries]
-	}
 	for _, m := range list {
 		text := m.String()
 		if m.tls != "" {

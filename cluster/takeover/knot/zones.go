@@ -319,7 +319,7 @@ func (r *reader) formatPrimaries(at plan.Location, ids []string) (texts []string
 		}
 		if _, err := secondary.ParsePrimary(text); err != nil {
 			r.plan.NotImported(at, "", "%v", err)
-		} else if len(texts) < secondary.MaxPrimaries {
+		} else {
 			texts = append(texts, text)
 		}
 	}

@@ -285,7 +285,7 @@ func (r *reader) setPrimaries(z *plan.Zone, from []attribute) bool {
 
 		if p, err := secondary.ParsePrimary(text); err != nil {
 			r.plan.NotImported(a.at, "", "%v", err)
-		} else if len(texts) < secondary.MaxPrimaries {
+		} else {
 			texts = append(texts, p.String())
 		}
 	}

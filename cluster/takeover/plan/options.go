@@ -10,6 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -204,6 +205,11 @@ func (p *Plan) SetPrimaries(z *Zone, primaries []string) bool {
 		p.SkipZone(z.At, z.Apex.String(), "`eider zone create ZONE primaries=ADDR`", "no usable primary")
 		return false
 	}
+	if len(primaries) > secondary.MaxPrimaries {
+		p.Difference(z.At, "", "%d primaries; only the first %d are imported", len(primaries), secondary.MaxPrimaries)
+		primaries = primaries[:secondary.MaxPrimaries]
+	}
+
 	z.Settings = append(z.Settings, "primaries="+strings.Join(primaries, ","))
 	return true
 }

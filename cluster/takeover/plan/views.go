@@ -9,7 +9,6 @@ import (
 	"go4.org/netipx"
 
 	"github.com/eider-dns/eider/nameserver/access"
-	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -263,7 +262,7 @@ func (m *merger) mergeZone(list []viewZone) Zone {
 					rules = append(rules, r)
 				}
 			}
-			z.Settings = mergeNotify(z.Settings, other.Settings)
+			z.Settings = m.p.mergeNotify(other.At, z.Settings, other.Settings)
 		}
 		if slices.ContainsFunc(other.Rules, func(r access.Rule) bool { return r.Allow&access.Update != 0 }) {
 			m.p.NotImported(other.At, "`"+suggest.Command("eider record set NAME@%v", m.names[other.view])+"`, or the HTTP API",
@@ -303,7 +302,7 @@ func (v *View) isRegional() bool {
 }
 
 // mergeNotify returns settings with the NOTIFY targets of other added.
-func mergeNotify(settings, other []string) []string {
+func (p *Plan) mergeNotify(at Location, settings, other []string) []string {
 	const prefix = "notify="
 	isNotify := func(s string) bool { return strings.HasPrefix(s, prefix) }
 	i := slices.IndexFunc(settings, isNotify)
@@ -331,7 +330,7 @@ func mergeNotify(settings, other []string) []string {
 	}
 	all = slices.DeleteFunc(all, func(s string) bool { return s == "" })
 
-	text := strings.Join(all[:min(len(all), notify.MaxTargets)], ",")
+	text := p.JoinTargets(at, all)
 	if only {
 		text = "only:" + text
 	}

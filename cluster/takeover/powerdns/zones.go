@@ -191,7 +191,7 @@ func (r *reader) setPrimaries(z *plan.Zone, d *domain) bool {
 		addr, ok := formatAddress(m)
 		if _, err := secondary.ParsePrimary(addr + key); !ok || err != nil {
 			r.plan.NotImported(d.at, "an IP address", "zone %s: invalid primary address %q", d.name, m)
-		} else if len(texts) < secondary.MaxPrimaries {
+		} else {
 			texts = append(texts, addr+key)
 		}
 	}
@@ -361,7 +361,7 @@ func (r *reader) addNotifySetting(z *plan.Zone, d *domain) {
 		addr, ok := formatAddress(text)
 		if _, err := notify.Parse(addr + key); !ok || err != nil {
 			r.plan.NotImported(d.at, "", "zone %s: invalid NOTIFY target %q", d.name, text)
-		} else if !slices.Contains(targets, addr+key) && len(targets) < notify.MaxTargets {
+		} else if !slices.Contains(targets, addr+key) {
 			targets = append(targets, addr+key)
 			r.reportImplicitTransfer(z, d, addr, key)
 		}

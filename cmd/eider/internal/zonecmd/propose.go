@@ -19,12 +19,18 @@ import (
 // changedZones returns the zones whose serials changed, or else those whose settings changed:
 // secondaries may now be notified of them.
 func changedZones(change *record.Change, changed []output.ZoneSerial) []output.ZoneSerial {
-	if len(changed) > 0 {
-		return changed
+	hasNoSerial := len(changed) == 0
+	isListed := map[string]bool{}
+	for _, z := range changed {
+		isListed[strings.ToLower(z.Zone)] = true
 	}
+
 	for _, op := range change.Ops {
-		if z := (output.ZoneSerial{Zone: op.Owner.String()}); op.Kind == record.OpZoneSetting && !slices.Contains(changed, z) {
-			changed = append(changed, z)
+		// A result names a limited number of zones, and a large network has more.
+		isAwaited := op.Kind == record.OpZoneCreate || (op.Kind == record.OpZoneSetting && hasNoSerial)
+		if zone := op.Owner.Lower().String(); isAwaited && !isListed[zone] {
+			isListed[zone] = true
+			changed = append(changed, output.ZoneSerial{Zone: zone})
 		}
 	}
 	return changed

@@ -66,7 +66,10 @@ func readTemplate(c *cli.Context) ([]byte, error) {
 		name = path
 		in = f
 	}
-	records, err := io.ReadAll(io.LimitReader(text.NewReader(in), maxTemplateFile))
+	records, err := io.ReadAll(io.LimitReader(text.NewReader(in), maxTemplateFile+1))
+	if len(records) > maxTemplateFile {
+		return nil, fmt.Errorf("%s is too large for a template; load it with `eider zone load`", name)
+	}
 	if err == nil {
 		err = text.CheckUTF8(records)
 	}
