@@ -26,7 +26,7 @@ const (
 )
 
 var (
-	// rootFiles are the sources outside rootDirs. Other files of the root directory are the user's.
+	// rootFiles are the sources outside ownPackages. Other files of the root directory are the user's.
 	rootFiles = []string{
 		".ci", ".github", ".golangci.yml", ".prettierrc.json", "CHANGELOG.md", "Makefile", "README.md", "cluster-config.json",
 	}
@@ -70,7 +70,7 @@ func eachSource(t *testing.T, visit func(name, text string)) {
 		return err
 	}
 
-	for _, top := range slices.Concat(rootDirs, rootFiles) {
+	for _, top := range slices.Concat(ownPackages, rootFiles) {
 		if err := fs.WalkDir(root, top, visitIfSource); err != nil {
 			t.Fatal(err)
 		}

@@ -189,7 +189,7 @@ func TestLintArchitectureListsEveryPackage(t *testing.T) {
 	}
 	_, table, _ := strings.Cut(string(page), "\n## Packages\n")
 	table, _, _ = strings.Cut(table, "\n## ")
-	for owner := range allowedImports {
+	for owner := range allPackages(t) {
 		if strings.Count(owner, "/") < 2 && !strings.Contains(table, "`"+owner+"`") {
 			t.Errorf("%s does not list the package %s", name, owner)
 		}
@@ -205,7 +205,7 @@ func TestLintArchitectureListsEveryJob(t *testing.T) {
 	}
 	addsJob := regexp.MustCompile(`\b[jJ]obs\.Add\("([^"]+)"`)
 	found := 0
-	for dir := range allowedImports {
+	for dir := range allPackages(t) {
 		files, _ := fs.Glob(os.DirFS("../.."), dir+"/*.go")
 		for _, file := range slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {
 			code, err := os.ReadFile("../../" + file)
