@@ -1,7 +1,6 @@
 package history
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -68,10 +67,7 @@ func (p *Plan) checkSize() error {
 
 // featureLevel returns the feature level of the cluster, or 0 if it is unknown.
 func featureLevel(view View) uint16 {
-	if level := complete(view).Setting(record.SettingLevel); len(level) == 2 { // a big-endian uint16
-		return binary.BigEndian.Uint16(level)
-	}
-	return 0
+	return record.ClusterLevel(complete(view))
 }
 
 // hasAttributeLevel reports whether the cluster accepts changes with record.OpRestoring.

@@ -58,7 +58,7 @@ func (t *OpenTrial) affects(zone string) bool {
 // EndOp returns the operation that ends the unconfirmed change, and the precondition that it is
 // still open.
 func (t *OpenTrial) EndOp() (record.Precondition, record.Op) {
-	return record.Precondition{Kind: record.PreSettingIs, Type: t.setting, Data: [][]byte{t.value}},
+	return record.SettingIs(t.setting, t.value),
 		record.DeleteSettingOp(t.setting)
 }
 
@@ -207,7 +207,7 @@ func (r *Restorer) reportPartlyUndone(plan *Plan, t *OpenTrial) {
 	for record.IsPartlyUndoneSetting(slot) && complete(r.View).Setting(slot) != nil {
 		slot++
 	}
-	unchanged := record.Precondition{Kind: record.PreSettingIs, Type: slot}
+	unchanged := record.SettingIs(slot, nil)
 	if listed := PartlyUndoneTrials(r.View); !record.IsPartlyUndoneSetting(slot) && len(listed) > 0 {
 		unchanged, _ = listed[0].EndOp()
 	}

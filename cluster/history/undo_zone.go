@@ -173,7 +173,7 @@ func (u *zoneUndo) undoSettings(apex record.Name, at int) error {
 			continue
 		}
 
-		c.Pre = append(c.Pre, record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: s.Number, Data: data(s.Is)})
+		c.Pre = append(c.Pre, record.ZoneSettingIs(apex, s.Number, s.Is))
 		c.Ops = ops
 		at++
 	}

@@ -34,11 +34,8 @@ type gracePeriod struct {
 // readGrace returns the grace period in a view. It ignores one that a wrong clock has set too far
 // ahead of now.
 func readGrace(v *store.View, now Bounds) gracePeriod {
-	g := gracePeriod{unchanged: record.Precondition{Kind: record.PreSettingIs, Type: record.SettingGrace}}
 	value := v.Setting(record.SettingGrace)
-	if value != nil {
-		g.unchanged.Data = [][]byte{append([]byte(nil), value...)}
-	}
+	g := gracePeriod{unchanged: record.SettingIs(record.SettingGrace, value)}
 	if len(value) == 8 {
 		if end := time.Unix(int64(binary.BigEndian.Uint64(value)), 0); end.Sub(now.Latest) <= MaxGrace+maxGraceError {
 			g.end = end

@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"encoding/binary"
 	"errors"
 	"iter"
 	"time"
@@ -57,10 +56,7 @@ var ErrNoData = errors.New("the node has no data yet")
 
 // FeatureLevel returns the feature level of the cluster, or 0 if it is not set yet.
 func FeatureLevel(v Reader) uint16 {
-	if b := v.Setting(record.SettingLevel); len(b) == 2 {
-		return binary.BigEndian.Uint16(b)
-	}
-	return 0
+	return record.ClusterLevel(v)
 }
 
 // LookupRRset returns an RRset, without data if it does not exist, and its zone. ok is false if

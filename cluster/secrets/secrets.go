@@ -186,7 +186,7 @@ func (k *Keeper) isDue(value []byte) bool {
 
 // propose proposes the keys that follow those in value.
 func (k *Keeper) propose(ctx context.Context, value []byte) (record.Result, error) {
-	pre := record.Precondition{Kind: record.PreSettingIs, Type: record.SettingCookies}
+	pre := record.SettingIs(record.SettingCookies, value)
 	var keys Keys
 	if value == nil {
 		keys.Current = randomKey()
@@ -195,7 +195,6 @@ func (k *Keeper) propose(ctx context.Context, value []byte) (record.Result, erro
 		if err != nil {
 			return record.Result{}, err
 		}
-		pre.Data = [][]byte{value}
 		keys.Previous = old.Current
 		keys.Current = old.Next
 	}

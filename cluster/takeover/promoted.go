@@ -16,7 +16,7 @@ import (
 // neverFollowed returns the precondition that a zone has not followed an old server before. A primary
 // zone that has was promoted since, by whichever command.
 func neverFollowed(apex record.Name) record.Precondition {
-	return record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: record.ZoneMigrated}
+	return record.ZoneSettingIs(apex, record.ZoneMigrated, nil)
 }
 
 // MarkMigrated returns the op which records that a zone follows an old server, or has done so. It needs

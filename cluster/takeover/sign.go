@@ -144,7 +144,7 @@ func (t *Importer) withdraw(ctx context.Context, task *task, cause error) {
 	if !task.exists {
 		// After a timeout, the zone may be signed nevertheless.
 		deletion := newChange(record.DeleteZoneOp(apex))
-		deletion.Pre = []record.Precondition{{Kind: record.PreZoneSettingIs, Owner: apex, Type: record.ZoneDNSSEC}}
+		deletion.Pre = []record.Precondition{record.ZoneSettingIs(apex, record.ZoneDNSSEC, nil)}
 		if task.isLoaded { // a client may have changed it since
 			deletion.Pre = append(deletion.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: task.loadedSerial})
 		}

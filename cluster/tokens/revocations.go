@@ -103,7 +103,7 @@ func (s *Store) IsRevoked(c Certificate) bool {
 func (s *Store) RevocationsUnchanged() record.Precondition {
 	view, _ := slots.OrEmpty(s.View())
 	defer view.Close()
-	return slots.SettingIs(record.SettingRevocations, view.Setting(record.SettingRevocations))
+	return record.SettingIs(record.SettingRevocations, view.Setting(record.SettingRevocations))
 }
 
 // Revoke adds a revocation at the current time. Nodes reject its certificates as soon as they have

@@ -2,7 +2,6 @@ package tokens
 
 import (
 	"cmp"
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"time"
@@ -77,8 +76,7 @@ func (x *sessionIndex) largestIdentity() (largest identity) {
 
 // mayMergeSessions reports whether all nodes observe ListedSession.NotBefore.
 func mayMergeSessions(view slots.Reader) bool {
-	level := view.Setting(record.SettingLevel)
-	return len(level) == 2 && binary.BigEndian.Uint16(level) >= record.SessionLimitLevel
+	return record.ClusterLevel(view) >= record.SessionLimitLevel
 }
 
 // insert stores an entry which is not listed. It reuses the slots of expired

@@ -167,7 +167,7 @@ func (l *SessionList) Unchanged(id string) record.Precondition {
 	if slot, ok := l.indexOf(view).slots[id]; ok {
 		setting = sessionList.Setting(slot)
 	}
-	return slots.SettingIs(setting, view.Setting(setting))
+	return record.SettingIs(setting, view.Setting(setting))
 }
 
 // currentIndex returns the list of this node. It is empty if there is an error.

@@ -189,7 +189,7 @@ func unchanged[T any](s *Store, list *slots.List[T], index *slots.Index, name st
 	if _, slot, ok := list.Lookup(index, view, name); ok {
 		setting = list.Setting(slot)
 	}
-	return slots.SettingIs(setting, view.Setting(setting))
+	return record.SettingIs(setting, view.Setting(setting))
 }
 
 // Named returns the token with this name unless it has expired.

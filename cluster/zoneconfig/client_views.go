@@ -258,5 +258,5 @@ func SetGeoIP(view operator.Reader, previous, next []byte) (record.Change, error
 // GeoIPUnchanged returns the precondition that the description of the GeoIP database is still
 // value.
 func GeoIPUnchanged(value []byte) record.Precondition {
-	return slots.SettingIs(record.SettingMap, value)
+	return record.SettingIs(record.SettingMap, value)
 }

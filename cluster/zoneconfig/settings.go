@@ -298,10 +298,10 @@ func ExpectSettings(view operator.Reader, apex record.Name, seen map[string]stri
 			return nil, err
 		}
 
-		p := record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: s.number}
+		value := view.ZoneSetting(apex, s.number)
+		p := record.ZoneSettingIs(apex, s.number, value)
 		text := ""
-		if value := view.ZoneSetting(apex, s.number); value != nil {
-			p.Data = [][]byte{slices.Clone(value)}
+		if value != nil {
 			text = s.format(value)
 		}
 

@@ -19,7 +19,6 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
 )
 
 // Reader reads cluster settings from one snapshot of the store.
@@ -130,7 +129,7 @@ func (s *Snapshot) UndecryptableKeys() int { return len(s.undecryptableKeys) }
 // Precondition returns a precondition that is met as long as the keys and rules are those of s.
 // Otherwise the change is refused with record.CauseSetting.
 func (s *Snapshot) Precondition() record.Precondition {
-	return slots.SettingIs(record.SettingAccess, s.counter)
+	return record.SettingIs(record.SettingAccess, s.counter)
 }
 
 // Allows decides whether a client may perform op on the RRset owner/t of a zone; type 0 means all

@@ -69,7 +69,7 @@ func (e *Editor) editChoice(ctx context.Context, edit func(Reader, *SecretChoice
 }
 
 func choiceUnchanged(view Reader) []record.Precondition {
-	return []record.Precondition{slots.SettingIs(record.SettingSecret, view.Setting(record.SettingSecret))}
+	return []record.Precondition{record.SettingIs(record.SettingSecret, view.Setting(record.SettingSecret))}
 }
 
 // AdoptSecret makes the file of this node the secret for new keys, although it does not decrypt the

@@ -49,7 +49,7 @@ func (p *plan) settingOps(s *zoneChange) []record.Op {
 func (p *plan) newChange(s *zoneChange, exists bool, ops ...record.Op) record.Change {
 	pre := p.preconditions()
 	if exists {
-		pre = append(pre, settingIs(s.apex, record.ZoneOrigin, s.origin))
+		pre = append(pre, record.ZoneSettingIs(s.apex, record.ZoneOrigin, s.origin))
 	} else {
 		pre = append(pre, record.Precondition{Kind: record.PreZoneAbsent, Owner: s.apex})
 	}
@@ -65,17 +65,8 @@ func (p *plan) newChange(s *zoneChange, exists bool, ops ...record.Op) record.Ch
 func (s *catalogState) preconditions() []record.Precondition {
 	return []record.Precondition{
 		{Kind: record.PreSerialIs, Owner: s.apex, Serial: s.serial},
-		settingIs(s.apex, record.ZoneCatalog, []byte(record.CatalogConsumer)),
-		settingIs(s.apex, record.ZoneSecondary, s.primaries),
-		settingIs(s.apex, record.ZoneTemplate, s.template),
+		record.ZoneSettingIs(s.apex, record.ZoneCatalog, []byte(record.CatalogConsumer)),
+		record.ZoneSettingIs(s.apex, record.ZoneSecondary, s.primaries),
+		record.ZoneSettingIs(s.apex, record.ZoneTemplate, s.template),
 	}
-}
-
-// settingIs returns the precondition that a setting has this value; nil: not set.
-func settingIs(apex record.Name, n record.ZoneSetting, value []byte) record.Precondition {
-	p := record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: n}
-	if value != nil {
-		p.Data = [][]byte{value}
-	}
-	return p
 }

@@ -208,7 +208,7 @@ func (f *Follower) consumersReady(term context.Context, m *zoneMove, now time.Ti
 func (f *Follower) continueMove(term context.Context, apex record.Name, m *zoneMove, next record.Member) {
 	c := record.Change{
 		By:  record.Author("catalog " + strings.TrimSuffix(next.Catalog.String(), ".")),
-		Pre: []record.Precondition{settingIs(apex, record.ZoneMember, m.value)},
+		Pre: []record.Precondition{record.ZoneSettingIs(apex, record.ZoneMember, m.value)},
 		Ops: []record.Op{record.SetZoneSettingOp(apex, record.ZoneMember, next.Encode())},
 	}
 	_, _ = rand.Read(c.ID[:]) // never fails

@@ -120,7 +120,7 @@ func (e storedEntry) replacement() string {
 
 // keytabsUnchanged returns a precondition that fails after the next change of the keytab entries.
 func keytabsUnchanged(view slots.Reader) record.Precondition {
-	return slots.SettingIs(record.SettingKeytabs, view.Setting(record.SettingKeytabs))
+	return record.SettingIs(record.SettingKeytabs, view.Setting(record.SettingKeytabs))
 }
 
 // open decrypts the keys of the entry.

@@ -38,7 +38,7 @@ type batch struct {
 func newChange(apex record.Name, edits []edit) record.Change {
 	c := record.Change{
 		By:  record.Author(author),
-		Pre: []record.Precondition{{Kind: record.PreZoneSettingIs, Owner: apex, Type: record.ZoneReverse, Data: [][]byte{[]byte(Auto)}}},
+		Pre: []record.Precondition{record.ZoneSettingIs(apex, record.ZoneReverse, []byte(Auto))},
 	}
 	// A limited writer could not add a record next to those of other types, such as TXT.
 	adds := edits[0].op.Kind == record.OpAdd

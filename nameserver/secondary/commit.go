@@ -51,16 +51,11 @@ func (h *zoneState) mustKeepRecords(serial uint32) bool {
 func (h *zoneState) preconditions(serial uint32) []record.Precondition {
 	same := record.Precondition{Kind: record.PreSerialIs, Owner: h.zone.Apex, Serial: serial}
 	if h.ownSerials {
-		same = record.Precondition{
-			Kind:  record.PreZoneSettingIs,
-			Owner: h.zone.Apex,
-			Type:  record.ZonePrimarySerial,
-			Data:  [][]byte{encodeSerial(serial)},
-		}
+		same = record.ZoneSettingIs(h.zone.Apex, record.ZonePrimarySerial, encodeSerial(serial))
 	}
 	return []record.Precondition{
 		same,
-		{Kind: record.PreZoneSettingIs, Owner: h.zone.Apex, Type: record.ZoneSecondary, Data: [][]byte{h.setting}},
+		record.ZoneSettingIs(h.zone.Apex, record.ZoneSecondary, h.setting),
 	}
 }
 

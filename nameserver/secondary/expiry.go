@@ -2,7 +2,6 @@ package secondary
 
 import (
 	"context"
-	"encoding/binary"
 	"iter"
 	"log/slog"
 	"math"
@@ -222,8 +221,7 @@ func (p *Puller) setFormerExpiry(ctx context.Context, z *task) error {
 func (p *Puller) hasLevel(wanted uint16) bool {
 	view := p.options.View()
 	defer view.Close()
-	level := view.Setting(record.SettingLevel)
-	return len(level) == 2 && binary.BigEndian.Uint16(level) >= wanted
+	return record.ClusterLevel(view) >= wanted
 }
 
 // Left returns the remaining lifetime of a secondary zone's content in seconds, accurate to a

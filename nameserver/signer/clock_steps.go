@@ -11,7 +11,6 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
 )
 
 // A clock step is a jump of the cluster time. A gap is the period that a forward step skips. If the
@@ -139,7 +138,7 @@ func (s *clusterClock) gapsChange() (c record.Change, isDue bool) {
 	for _, g := range all {
 		value = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(value, uint64(g.From)), uint64(g.To))
 	}
-	unchanged := slots.SettingIs(record.SettingClockGaps, view.Setting(record.SettingClockGaps))
+	unchanged := record.SettingIs(record.SettingClockGaps, view.Setting(record.SettingClockGaps))
 	op := record.SetSettingOp(record.SettingClockGaps, value)
 	return record.Change{By: stepAuthor, Pre: []record.Precondition{unchanged}, Ops: []record.Op{op}}, true
 }

@@ -69,10 +69,7 @@ func (s *keyEditor) Import(ctx context.Context, apex record.Name, list []dnssec.
 		}
 	}
 
-	pre := record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: record.ZoneSigning}
-	if before != nil {
-		pre.Data = [][]byte{before}
-	}
+	pre := record.ZoneSettingIs(apex, record.ZoneSigning, before)
 	return s.propose(ctx, record.Change{
 		Pre: []record.Precondition{pre},
 		Ops: append(ops, settingOp(apex, record.ZoneSigning, state.encode())),

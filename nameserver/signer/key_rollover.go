@@ -221,7 +221,7 @@ func (p Policy) hasZSKEnded(k rollover.Key, now int64) bool {
 // read.
 func (cfg *signingConfig) stateUnchanged() []record.Precondition {
 	stored := cfg.setting(record.ZoneSigning)
-	return []record.Precondition{{Kind: record.PreZoneSettingIs, Owner: cfg.zone.Apex, Type: record.ZoneSigning, Data: [][]byte{stored}}}
+	return []record.Precondition{record.ZoneSettingIs(cfg.zone.Apex, record.ZoneSigning, stored)}
 }
 
 // stateChange returns the change that replaces the stored state by next, and keeps the serial.

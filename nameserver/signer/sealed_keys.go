@@ -87,7 +87,7 @@ func (r *keyring) replaceLostKeys(view *store.View, apex record.Name, list []dns
 		if err != nil {
 			return c, err
 		}
-		c.Pre = append(c.Pre, record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: n, Data: [][]byte{stored}})
+		c.Pre = append(c.Pre, record.ZoneSettingIs(apex, n, stored))
 		c.Ops = append(c.Ops, settingOp(apex, n, value))
 	}
 	return c, nil

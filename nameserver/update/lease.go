@@ -36,8 +36,8 @@ type lease struct {
 // supportsLeases reports whether the Update Lease option is processed. Otherwise it is ignored like
 // an unknown option, and the client sees from the response that its records are permanent.
 func (s *Server) supportsLeases(view View) bool {
-	level := view.Setting(record.SettingLevel) // unlike View.Level, it is known while the store is being loaded
-	return len(level) == 2 && binary.BigEndian.Uint16(level) >= record.OwnerLevel && s.options.LeaseLimits != nil
+	level := record.ClusterLevel(view) // unlike View.Level, it is known while the store is being loaded
+	return level >= record.OwnerLevel && s.options.LeaseLimits != nil
 }
 
 // grant returns the lease for the data of an Update Lease option. ok is false if it is malformed.

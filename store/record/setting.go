@@ -1,5 +1,10 @@
 package record
 
+import (
+	"bytes"
+	"encoding/binary"
+)
+
 // Setting identifies a replicated value that belongs to no zone. Ops and preconditions carry it in
 // Type. The numbers must never change.
 type Setting = Type
@@ -173,3 +178,34 @@ const MaxTokens = 256
 // MaxSetting is the maximum length of a setting in bytes. Settings are read completely and are part
 // of every snapshot, so they are meant for keys and options, not bulk data.
 const MaxSetting = 4096
+
+// SettingIs returns the precondition that a setting has a value, or is not set if value is empty.
+func SettingIs(setting Setting, value []byte) Precondition {
+	return Precondition{Kind: PreSettingIs, Type: setting, Data: expectedValue(value)}
+}
+
+// ZoneSettingIs is SettingIs for a setting of a zone.
+func ZoneSettingIs(apex Name, setting ZoneSetting, value []byte) Precondition {
+	return Precondition{Kind: PreZoneSettingIs, Owner: apex, Type: setting, Data: expectedValue(value)}
+}
+
+// expectedValue copies the value of a setting, since a change outlives the view that it was read from.
+func expectedValue(value []byte) [][]byte {
+	if len(value) == 0 {
+		return nil
+	}
+	return [][]byte{bytes.Clone(value)}
+}
+
+// DecodeLevel returns the feature level in the value of SettingLevel, or 0 if none is set yet.
+func DecodeLevel(value []byte) uint16 {
+	if len(value) != 2 {
+		return 0
+	}
+	return binary.BigEndian.Uint16(value)
+}
+
+// ClusterLevel returns the feature level in the settings of a cluster, or 0 if none is set yet.
+func ClusterLevel(state interface{ Setting(Setting) []byte }) uint16 {
+	return DecodeLevel(state.Setting(SettingLevel))
+}

@@ -55,11 +55,7 @@ const MaxValidatedChange = 3 << 20
 // ValidatedWith returns the precondition with which a proposer declares that it has validated a
 // change of a zone. policy is the value of ZoneValidation before the change, or empty.
 func ValidatedWith(apex Name, policy []byte) Precondition {
-	p := Precondition{Kind: PreZoneSettingIs, Owner: apex, Type: ZoneValidation}
-	if len(policy) > 0 {
-		p.Data = [][]byte{policy}
-	}
-	return p
+	return ZoneSettingIs(apex, ZoneValidation, policy)
 }
 
 // DeclaresValidation reports whether p is a result of ValidatedWith.

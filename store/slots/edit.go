@@ -44,15 +44,6 @@ func (k *Kind) Used(view Reader) int {
 	return 0
 }
 
-// SettingIs returns the precondition that a setting has a value, or none if value is empty.
-func SettingIs(id record.Setting, value []byte) record.Precondition {
-	pre := record.Precondition{Kind: record.PreSettingIs, Type: id}
-	if len(value) > 0 {
-		pre.Data = [][]byte{bytes.Clone(value)}
-	}
-	return pre
-}
-
 // Edit collects writes to the lists that share a counter. As a Reader, it includes these writes.
 type Edit struct {
 	view     Reader
@@ -162,7 +153,7 @@ func (l *List[T]) Remove(e *Edit, key string, missing error) error {
 // Change returns the writes since the previous call as a change, which is refused with
 // record.CauseSetting if another change of the lists comes first. Without writes, it has no ops.
 func (e *Edit) Change() (record.Change, error) {
-	c := record.Change{Pre: []record.Precondition{SettingIs(e.counter.Setting, e.required)}, Ops: e.ops}
+	c := record.Change{Pre: []record.Precondition{record.SettingIs(e.counter.Setting, e.required)}, Ops: e.ops}
 	err := e.err
 	e.ops = nil
 	e.err = nil

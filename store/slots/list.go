@@ -6,7 +6,6 @@ package slots
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -122,8 +121,8 @@ func (k *Kind) Capacity(view Reader) int {
 
 // IsBelowLevel reports whether a view has a feature level, which is lower than level.
 func IsBelowLevel(view Reader, level uint16) bool {
-	value := view.Setting(record.SettingLevel)
-	return len(value) == 2 && binary.BigEndian.Uint16(value) < level
+	current := record.ClusterLevel(view)
+	return current != 0 && current < level
 }
 
 // Values iterates over the slots and their values, including invalid ones.

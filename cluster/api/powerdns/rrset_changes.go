@@ -1,7 +1,6 @@
 package powerdns
 
 import (
-	"encoding/binary"
 	"slices"
 	"strconv"
 	"strings"
@@ -101,8 +100,7 @@ var errNoRRsets = endpoint.Invalidf(`No rrsets given in update request: expected
 // supportsAnnotations reports whether all nodes support comments and disabled records. Before,
 // there are none, and changes only mention them if the client does.
 func supportsAnnotations(state operator.Reader) bool {
-	level := state.Setting(record.SettingLevel)
-	return len(level) == 2 && binary.BigEndian.Uint16(level) >= record.CommentsLevel
+	return record.ClusterLevel(state) >= record.CommentsLevel
 }
 
 // rrsetOps returns the ops for the RRsets of a request in their order, except that deletions come

@@ -542,11 +542,7 @@ func editOpenedZone(
 
 // settingUnchanged returns the precondition that a zone setting still has its value in state.
 func settingUnchanged(state operator.Reader, apex record.Name, n record.ZoneSetting) record.Precondition {
-	p := record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: n}
-	if value := state.ZoneSetting(apex, n); value != nil {
-		p.Data = [][]byte{value}
-	}
-	return p
+	return record.ZoneSettingIs(apex, n, state.ZoneSetting(apex, n))
 }
 
 // zoneOpener returns a function like OpenZone for a zone that is not in the path.

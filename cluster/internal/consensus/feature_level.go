@@ -24,7 +24,6 @@ import (
 // nodes of older releases need not stop. Only the first level needs no more than a majority
 // (new_cluster.go).
 const (
-	levelSize = 2 // size of the setting in bytes, big endian
 	// firstLevelPoll is the interval at which the leader of a new cluster queries the nodes until
 	// it has set the first level.
 	firstLevelPoll = 50 * time.Millisecond
@@ -36,14 +35,6 @@ const (
 // ErrLevel means that the change was not made because it needs a higher feature level than the
 // cluster has.
 var ErrLevel = clusterinfo.ErrLevel
-
-// decodeLevel decodes the value of the setting. It returns 0 if there is none.
-func decodeLevel(value []byte) uint16 {
-	if len(value) != levelSize {
-		return 0
-	}
-	return binary.BigEndian.Uint16(value)
-}
 
 // encodeAtLevel returns c in an encoding that every node can apply, or an error if there is none.
 func (n *Node) encodeAtLevel(ctx context.Context, c *record.Change) ([]byte, error) {

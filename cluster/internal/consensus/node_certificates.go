@@ -170,7 +170,7 @@ func (g *certificateRegistry) recordPoll(ctx context.Context, servers []raft.Ser
 	}
 
 	members, unrecorded, isOutdated := g.compare(servers, answers)
-	if !isOutdated || decodeLevel(g.Setting(record.SettingLevel)) < record.Level9 {
+	if !isOutdated || record.DecodeLevel(g.Setting(record.SettingLevel)) < record.Level9 {
 		return
 	}
 

@@ -43,7 +43,7 @@ func (a *appliedSettings) level() uint16 {
 	if !ok {
 		return FeatureLevel // the state machine has no settings
 	}
-	return decodeLevel(sm.Setting(record.SettingLevel))
+	return record.DecodeLevel(sm.Setting(record.SettingLevel))
 }
 
 // appliedTable is a decoded table and its source.

@@ -35,7 +35,7 @@ type Upgrade = clusterinfo.Upgrade
 // UpgradeOf returns the unfinished upgrade according to the settings, or nil if there is none.
 func UpgradeOf(setting func(record.Setting) []byte) *Upgrade {
 	mark := decodeUpgradeMark(setting(record.SettingUpgrade))
-	from := decodeLevel(setting(record.SettingLevel))
+	from := record.DecodeLevel(setting(record.SettingLevel))
 	if mark == nil || mark.Level <= from {
 		return nil
 	}
@@ -58,7 +58,7 @@ func decodeUpgradeMark(value []byte) *upgradeMark {
 // contain. olderNodes describes the nodes that do not support the level, and returns "" if all do.
 // It is nil if this is unknown.
 func FeatureLevelError(required uint16, setting func(record.Setting) []byte, olderNodes func() string) error {
-	level := max(decodeLevel(setting(record.SettingLevel)), 1)
+	level := max(record.DecodeLevel(setting(record.SettingLevel)), 1)
 	if u := UpgradeOf(setting); u != nil && required <= u.To {
 		return fmt.Errorf("%w: the change needs feature level %d, and the cluster is at %d until the upgrade is finished; "+
 			"to finish it now, run `eider cluster upgrade finish`, after which nodes can no longer be downgraded to %s; "+
@@ -69,7 +69,7 @@ func FeatureLevelError(required uint16, setting func(record.Setting) []byte, old
 	nodes := ""
 	if olderNodes != nil {
 		nodes = olderNodes()
-		if nodes == "" && decodeLevel(setting(record.SettingLevel)) > 0 { // the leader has not recorded the upgrade yet
+		if nodes == "" && record.DecodeLevel(setting(record.SettingLevel)) > 0 { // the leader has not recorded the upgrade yet
 			u := Upgrade{From: level}
 			return fmt.Errorf("%w: the change needs feature level %d, and the cluster is at %d; "+
 				"run `eider cluster upgrade finish`, after which nodes can no longer be downgraded to %s",

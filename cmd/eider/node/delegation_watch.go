@@ -184,10 +184,7 @@ func (w *delegationWatch) replaceResult(ctx context.Context, apex record.Name, p
 		return err
 	}
 
-	unchanged := record.Precondition{Kind: record.PreZoneSettingIs, Owner: apex, Type: record.ZoneDelegation}
-	if previous != nil {
-		unchanged.Data = [][]byte{previous}
-	}
+	unchanged := record.ZoneSettingIs(apex, record.ZoneDelegation, previous)
 	op := record.SetZoneSettingOp(apex, record.ZoneDelegation, value)
 	change := record.Change{Pre: []record.Precondition{unchanged}, Ops: []record.Op{op}, Level: record.Level9}
 	if seen.WasRight || seen.IsWrong {

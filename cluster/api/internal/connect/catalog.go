@@ -18,7 +18,6 @@ import (
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
 	"github.com/eider-dns/eider/store/suggest"
 )
 
@@ -141,7 +140,7 @@ func (a *attempt) createCatalog(ctx context.Context, view operator.Reader) error
 	}
 
 	return commit(ctx, a.sandbox, record.Change{
-		Pre: []record.Precondition{slots.SettingIs(record.SettingAllZones, slices.Clone(view.Setting(record.SettingAllZones)))},
+		Pre: []record.Precondition{record.SettingIs(record.SettingAllZones, slices.Clone(view.Setting(record.SettingAllZones)))},
 		Ops: []record.Op{
 			record.CreateZoneOp(catalog, zoneconfig.DefaultTTL, data),
 			settingOp(catalog, record.ZoneCatalog, []byte(record.CatalogProducer)),
@@ -335,7 +334,7 @@ func planBatch(view operator.Reader, after record.Name, out *client.Connection) 
 	}
 
 	filter := record.FeedFilter{State: view, Catalog: catalog, Rules: func() record.FeedRules { return rules }}
-	c.Pre = append(c.Pre, slots.SettingIs(record.SettingAccess, slices.Clone(view.Setting(record.SettingAccess))))
+	c.Pre = append(c.Pre, record.SettingIs(record.SettingAccess, slices.Clone(view.Setting(record.SettingAccess))))
 	replaceSetting(&c, view, catalog, record.ZoneFeed, []byte(record.FeedAllZones)) // marks the change as a batch
 
 	out.Catalog = catalog.String()

@@ -330,9 +330,7 @@ func (a *attempt) addNotifyTarget(ctx context.Context, view operator.Reader) err
 
 // replaceSetting adds an op that sets a setting, or removes it for nil, if it still has its value in view.
 func replaceSetting(c *record.Change, view operator.Reader, apex record.Name, n record.ZoneSetting, value []byte) {
-	c.Pre = append(c.Pre, record.Precondition{
-		Kind: record.PreZoneSettingIs, Owner: apex, Type: n, Data: settingData(slices.Clone(view.ZoneSetting(apex, n))),
-	})
+	c.Pre = append(c.Pre, record.ZoneSettingIs(apex, n, view.ZoneSetting(apex, n)))
 	c.Ops = append(c.Ops, settingOp(apex, n, value))
 }
 

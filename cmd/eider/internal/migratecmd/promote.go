@@ -558,7 +558,7 @@ func (p *promotion) makePrimary(ctx context.Context, z *movingZone) error {
 	results, err := p.node.Propose(ctx, []record.Change{{
 		Pre: []record.Precondition{
 			{Kind: record.PreSerialIs, Owner: z.apex, Serial: z.serial},
-			{Kind: record.PreZoneSettingIs, Owner: z.apex, Type: record.ZoneSecondary, Data: [][]byte{value}},
+			record.ZoneSettingIs(z.apex, record.ZoneSecondary, value),
 		},
 		Ops: ops,
 	}})

@@ -267,10 +267,7 @@ func (c ZoneComparer) store(ctx context.Context, compared *store.View, zone reco
 		return false
 	}
 
-	sameSetting := record.Precondition{Kind: record.PreZoneSettingIs, Owner: zone.Apex, Type: record.ZoneUsedSerial}
-	if used := compared.ZoneSetting(zone.Apex, record.ZoneUsedSerial); used != nil {
-		sameSetting.Data = [][]byte{slices.Clone(used)}
-	}
+	sameSetting := record.ZoneSettingIs(zone.Apex, record.ZoneUsedSerial, compared.ZoneSetting(zone.Apex, record.ZoneUsedSerial))
 	sameSerial := record.Precondition{Kind: record.PreSerialIs, Owner: zone.Apex, Serial: zone.Serial}
 	change := record.Change{By: "comparison with secondaries", Pre: []record.Precondition{sameSerial, sameSetting}, Ops: ops}
 
