@@ -46,11 +46,15 @@ var layers = []struct {
 	{"shared parts of the program", patterns{"cmd/eider/internal"}},
 	{"node", patterns{"cmd/eider/node"}},
 	{"commands", patterns{"cmd/eider", "cmd/eider/internal/*cmd"}},
-	{"test tools", patterns{"cmd", "*/*test", "*/*/*test", "*/*/*/*test"}},
+	{"test tools", patterns{"cmd", "cluster/clustertest"}},
 }
 
 // layerOf returns the position of a package in layers, or -1 if it is not one of Eider.
 func layerOf(name string) int {
+	if ownPackages.has(name) && strings.HasSuffix(name, "test") { // such as store/storetest
+		return len(layers) - 1
+	}
+
 	layer := -1
 	best := 0
 	for i := range layers {
