@@ -170,7 +170,8 @@ func (in *Inspector) compareServedKeys(ctx context.Context, c *ChildZone) string
 
 	for _, rr := range reply.Answer {
 		served, ok := rr.(*dns.DNSKEY)
-		if ok && slices.ContainsFunc(c.signingKeys, func(key []byte) bool { return signer.Key{DNSKEY: key}.PublicKey() == served.PublicKey }) {
+		isServed := func(key []byte) bool { return signer.Key{DNSKEY: key}.PublicKey() == served.PublicKey }
+		if ok && slices.ContainsFunc(c.signingKeys, isServed) {
 			return parent.KeysServed
 		}
 	}

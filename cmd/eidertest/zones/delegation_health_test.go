@@ -11,8 +11,8 @@ import (
 
 	"github.com/miekg/dns"
 
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
 // Health follows the verifications of the command, and that after `dnssec ds-seen`.
@@ -33,10 +33,10 @@ func TestHealthReportsWrongDelegations(t *testing.T) {
 		}
 	})
 
-	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	address := fmt.Sprintf("%v@%d", registry.Addr(), registry.Port())
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key", "resolvers": []string{registry.String()}})
 	Run(t, c, "key", "init-secret")
-	Run(t, c, "zone", "create", "example.com", "--ns", "ns1.example.com=192.0.2.1",
-		fmt.Sprintf("parent=%v@%d", registry.Addr(), registry.Port()))
+	Run(t, c, "zone", "create", "example.com", "--ns", "ns1.example.com=192.0.2.1", "parent="+address)
 	Run(t, c, "zone", "create", "silent.test", "parent=127.0.0.1@1")
 
 	verify := func(wantStatus int, args ...string) string {
@@ -85,4 +85,9 @@ func TestHealthReportsWrongDelegations(t *testing.T) {
 	Run(t, c, "dnssec", "ds-seen", "example.com", tag)
 	WaitOutput(t, "CRITICAL wrong_ds", health)
 	WaitOutput(t, "WARNING delegation_wrong", health)
+	WantTexts(t, printDS(), "do not publish: the zone is delegated to servers without its keys")
+
+	// The domain has moved on purpose.
+	Run(t, c, "zone", "set", "example.com", "parent=off")
+	WaitOutput(t, "false", func() string { return fmt.Sprint(strings.Contains(health(), "wrong_ds")) })
 }
