@@ -110,6 +110,9 @@ func (e *examination) findServersWithoutAddress(own bool) {
 		if !ok || !isInFocus || hasAddress(e.view, home, name) {
 			continue
 		}
+		if e.isDelegatedElsewhere(home, name) {
+			continue
+		}
 		if isOwn := home.ID == e.zone.ID && e.cutAbove(name) == ""; isOwn != own || !e.needsDelegation() {
 			continue
 		}
@@ -122,6 +125,27 @@ func (e *examination) findServersWithoutAddress(own bool) {
 		}
 		e.report(name, cause, suggest.Command("eider record add %v A ADDRESS", name.WithoutDot()))
 	}
+}
+
+// isDelegatedElsewhere reports whether the zone home delegates the name of a name server to servers that
+// resolvers find without its address. Those servers have the address, and the delegation would hide one here.
+func (e *examination) isDelegatedElsewhere(home record.Zone, name record.Name) bool {
+	if home.ID == e.zone.ID { // the way to the delegation leads through this name server
+		return false
+	}
+
+	inHome := examination{view: e.view, now: e.now}
+	if !inHome.start(home.Apex, "") {
+		return false
+	}
+	cut := inHome.cutAbove(name)
+	if cut == "" || cut.Equal(home.Apex) {
+		return false
+	}
+
+	servers := inHome.servers(cut)
+	needsGlue := slices.ContainsFunc(servers, name.Equal)
+	return len(servers) > 0 && !needsGlue
 }
 
 // hasAddress reports whether a name in a zone has an address, or gets one from a wildcard.

@@ -135,6 +135,11 @@ var delegationCases = []findingCase{
 		s.Must(s.create("y.test.")...)
 		return s.add("z.test. 60 NS ns.y.test.")
 	}},
+	{"zone_incomplete", "ns.cloud.y.test has no address", "", func(s site) []record.Op {
+		s.Must(s.create("y.test.")...)
+		s.Must(s.add("cloud.y.test. 60 NS ns.example.net.")...)
+		return s.add("z.test. 60 NS ns.cloud.y.test.")
+	}},
 	{"zone_incomplete", "has 1 name server", "show", func(s site) []record.Op { return s.remove("z.test. 60 NS ns.example.net.") }},
 	{"delegation_missing", "z.test. has no NS records for it", "show", func(s site) []record.Op { return s.create("us.z.test.") }},
 	{"delegation_missing", "no NS records", "", func(s site) []record.Op { return s.create("a.kid.z.test.") }},
