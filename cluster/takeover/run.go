@@ -32,6 +32,8 @@ type Result struct {
 	Left     int      `json:"left,omitempty"` // zones that were not attempted
 
 	Following int `json:"following,omitempty"` // zones that became secondaries of the old server
+
+	Notes []string `json:"notes,omitempty"` // of the cluster about new zones, such as that a catalog leaves one out
 }
 
 const (
@@ -70,6 +72,14 @@ func (t *Importer) Run(ctx context.Context) (Result, error) {
 
 func (t *Importer) fail(what string, err error) {
 	t.result.Failures = append(t.result.Failures, fmt.Sprintf("%s: %v", what, err))
+}
+
+// countZone counts a new zone. note is that of its change, and may be empty.
+func (t *Importer) countZone(note string) {
+	t.result.Zones++
+	if note != "" {
+		t.result.Notes = append(t.result.Notes, note)
+	}
 }
 
 // retry calls do until the cluster has a leader, for up to Patience.
@@ -177,7 +187,7 @@ func (t *Importer) addSecondaries(ctx context.Context) error {
 				t.fail("zone "+changes[i].Pre[0].Owner.String(), errors.New(res.Reason))
 				continue
 			}
-			t.result.Zones++
+			t.countZone(res.Reason)
 			if err == nil {
 				err = t.sign(ctx, created[i])
 			}
@@ -238,7 +248,7 @@ func (t *Importer) addPrimaries(ctx context.Context) error {
 				t.fail("zone "+task.zone.Apex.String(), l.Err)
 				return
 			}
-			t.result.Zones++
+			t.countZone(l.Note)
 			t.result.Records += l.Records
 			task.isLoaded = true
 			task.loadedRecords = l.Records

@@ -244,6 +244,9 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 	}
 
 	done, err := t.Run(ctx)
+	for _, note := range done.Notes {
+		output.Notice(c, "import: %s", note)
+	}
 	for _, f := range done.Failures {
 		output.Notice(c, "import: %s", f)
 	}
