@@ -558,6 +558,14 @@ func TestNotifyUntilSecondaryIsCurrent(t *testing.T) {
 				t.Error("another NOTIFY was sent")
 			}
 		}},
+		{"shows its serial only over TCP", 100, 200, 100, 400, CauseOldSerial, "outdated serial 9", func(s *simulation, j *job) {
+			if j.isNotify() {
+				s.reply(j, 0, 0)
+				return
+			}
+			s.fallbacks++
+			s.handleFallback(fallbackResult{j.jobKey, soaStatus{hasSerial: true, serial: 9}}, s.now)
+		}},
 		{"refuses SOA queries", 8, 8, 150, 200, CauseRefused, "SOA query refused with REFUSED", answers(0, dns.RcodeRefused, 0)},
 		{"its copy has expired", 8, 8, 150, 200, CauseExpired, "SERVFAIL", answers(0, dns.RcodeServerFailure, 0)},
 		{"refuses all messages", 8, 8, 150, 200, CauseRefused, "REFUSED", answers(dns.RcodeRefused, dns.RcodeRefused, 0)},

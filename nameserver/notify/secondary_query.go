@@ -376,6 +376,15 @@ func (st *senderState) handleFallback(c fallbackResult, now time.Time) {
 	if j == nil || !c.hasSerial {
 		return
 	}
+
+	// The query has its answer now. Its timeout would make the secondary count as silent.
+	if j.action == actionTimeout {
+		j.badReply = nil
+		st.forgetMessage(j)
+		st.handleSOA(j, response{hasSOA: true, serial: c.serial}, now)
+		return
+	}
+
 	zone, _, _, ok := st.currentZone(j)
 	if !ok {
 		return
