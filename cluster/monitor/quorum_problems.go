@@ -43,7 +43,14 @@ func (l *problemList) addUnreachable(st ClusterStatus) {
 				fmt.Sprintf("if node %s was removed, stop it; otherwise %s", asked.ID, nextRenewNode(asked.ID)))
 		case cluster.FailureOwnCertificate: // addCertificates has reported the cause
 		case cluster.FailureHandshake:
-			l.addAtNode(codeNodeUnreachable, n, fmt.Sprintf("node %s cannot use the connection to it: %s", asked.ID, n.Error),
+			c := codeNodeUnreachable
+			cause := fmt.Sprintf("node %s cannot use the connection to it: %s", asked.ID, n.Error)
+			if st.AwaitsAdmissionBy(n) {
+				c = codeNodeJoining
+				cause = fmt.Sprintf("it is running, but node %s is not admitted, and cannot use the connection to it: %s",
+					asked.ID, n.Error)
+			}
+			l.addAtNode(c, n, cause,
 				"on its host, run `sudo eider cluster health` and `sudo journalctl -u eider`; "+
 					"if a node has missed a new CA, see members.md#give-a-member-new-files")
 		default:
@@ -97,6 +104,11 @@ func (l *problemList) addQuorum(st ClusterStatus) {
 	switch {
 	case leader != "" && (hasMajority || !isLeaderLost):
 	case slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.IsReplaced }): // the cluster has a leader without it
+	case hasMajority && slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return st.AwaitsAdmissionBy(&n) }):
+		l.add(codeNoLeader, Problem{
+			Cause: fmt.Sprintf("node %s is not admitted yet, so it knows no leader, and refuses changes", st.Asked),
+			Next:  "on the host of a member, `sudo eider cluster health` shows whether the cluster has one",
+		})
 	case hasMajority:
 		l.add(codeNoLeader, Problem{
 			Cause: "no leader has been elected, so changes are refused",

@@ -39,3 +39,11 @@ func TestLostLogOfTheOnlyVoterDoesNotBlameRunningNodes(t *testing.T) {
 		t.Errorf(`the first problem is %+v, want a lost quorum with "all nodes are running"`, got)
 	}
 }
+
+func TestJoiningNodeDoesNotCallRunningPeerUnreachable(t *testing.T) {
+	nodes := []NodeStatus{{ID: "0", Role: "joining"}, {ID: "1", Role: RoleUnreachable, Failure: cluster.FailureHandshake}}
+	got := Problems(ClusterStatus{Asked: "0", Nodes: nodes}, testTime)
+	if len(got) != 2 || got[0].Code != codeNoLeader.name || got[1].Code != codeNodeJoining.name {
+		t.Errorf("got %+v, want no_leader and node_joining", got)
+	}
+}

@@ -50,6 +50,13 @@ func (c ClusterStatus) Leader() string {
 	return leader
 }
 
+// AwaitsAdmissionBy reports whether n responds, but has no status, since the node that was asked is not
+// admitted yet. Only members get the status of a node.
+func (c ClusterStatus) AwaitsAdmissionBy(n *NodeStatus) bool {
+	isJoining := func(asked NodeStatus) bool { return asked.ID == c.Asked && asked.Role == "joining" }
+	return n.Failure == clusterinfo.FailureHandshake && slices.ContainsFunc(c.Nodes, isJoining)
+}
+
 // Applied returns the highest applied index of all nodes. Nodes below feature level 6 may include
 // entries that are not passed to the state machine, and other nodes may never reach that index.
 func (c ClusterStatus) Applied() (index uint64) {

@@ -60,6 +60,9 @@ func (r statusReport) overview(c *cli.Context, width int) string {
 
 	for _, n := range r.Nodes {
 		row := []string{n.ID, "not responding", "-", "-", cmp.Or(strings.Join(n.PublicAddrs, ","), strings.Join(n.QueryAddrs, ","), "-")}
+		if r.AwaitsAdmissionBy(&n) {
+			row[1] = "running, status unknown"
+		}
 		if n.Role != monitor.RoleUnreachable {
 			up++
 			queries += n.QueriesPerSecond
@@ -201,6 +204,9 @@ func printClusterStatus(ctx context.Context, c *cli.Context, node *client.Client
 			n.Lag, formatStaleness(n), n.QueriesPerSecond, n.Zones, cmp.Or(strings.Join(n.QueryAddrs, ","), "-"),
 			formatLabels(n), cluster.ReleaseName(n.Version, n.Level)) // an older node does not set n.Release
 		if n.Role == monitor.RoleUnreachable {
+			if st.AwaitsAdmissionBy(&n) {
+				n.Role = "running"
+			}
 			row = n.ID + "\t" + formatRole(n) + strings.Repeat("\t-", len(rows[0])-2)
 		}
 		rows = append(rows, strings.SplitN(row, "\t", len(rows[0])))
