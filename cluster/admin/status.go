@@ -9,22 +9,19 @@ import (
 	"github.com/eider-dns/eider/nameserver/alias"
 )
 
-// maxListed is the maximum number of failed secondary zones, pools or ALIAS targets in a status.
-// Their failures often have a common cause.
-const maxListed = 5
-
 // Status returns the status of this node.
-func (s *statusReporter) Status() monitor.NodeStatus { return s.statusWithin(maxListed) }
+func (s *statusReporter) Status() monitor.NodeStatus { return monitor.Shorten(s.collect()) }
 
-// CompleteStatus is like Status, but the lists that the Server adds have all zones with one problem.
+// CompleteStatus is like Status, but its lists have no limit. If code is that of a finding about
+// records, it also examines the zones that the leader's scan has not reached.
 func (s *statusReporter) CompleteStatus(code string) (monitor.NodeStatus, error) {
-	st := s.statusWithin(math.MaxInt)
+	st := s.collect()
 	err := s.collector.Complete(&st, code)
 	return st, err
 }
 
-// statusWithin returns the status of this node, with up to limit failures of each component.
-func (s *statusReporter) statusWithin(limit int) monitor.NodeStatus {
+// collect returns the status of this node, with all failures of each component.
+func (s *statusReporter) collect() monitor.NodeStatus {
 	var st monitor.NodeStatus
 	if s.localStatus != nil {
 		st = s.localStatus()
@@ -38,10 +35,10 @@ func (s *statusReporter) statusWithin(limit int) monitor.NodeStatus {
 	}
 
 	if s.transfers != nil {
-		st.PullErrors, st.NotPulled = s.transfers.Failing(limit)
+		st.PullErrors, st.NotPulled = s.transfers.Failing(math.MaxInt)
 	}
 	if keys, ok := s.transfers.(keyComparer); ok {
-		st.KeyDifferences, st.OtherKeys = keys.KeyDifferences(limit)
+		st.KeyDifferences, st.OtherKeys = keys.KeyDifferences(math.MaxInt)
 	}
 
 	if s.checks != nil {
@@ -49,13 +46,13 @@ func (s *statusReporter) statusWithin(limit int) monitor.NodeStatus {
 			st.ChecksPaused = since.UTC()
 		}
 		if details, ok := s.checks.(poolDetails); ok {
-			st.Outdated, st.OutdatedNames = details.Outdated(limit)
-			st.UnhealthyPools, st.UnhealthyPoolCount = details.UnhealthyPools(limit)
+			st.Outdated, st.OutdatedNames = details.Outdated(math.MaxInt)
+			st.UnhealthyPools, st.UnhealthyPoolCount = details.UnhealthyPools(math.MaxInt)
 		}
 	}
 
 	if s.aliases != nil {
-		st.AliasErrors, st.AliasesFailed = s.aliases.Missing(limit)
+		st.AliasErrors, st.AliasesFailed = s.aliases.Missing(math.MaxInt)
 	}
 	if s.secondaries != nil {
 		tally := s.secondaries.Tally()

@@ -14,7 +14,7 @@ func problemsOfLeader(n NodeStatus) []Problem {
 	n.ID = "a"
 	n.Role = "leader"
 	n.Leader = "a"
-	return Problems(ClusterStatus{Asked: "a", Nodes: []NodeStatus{n}}, time.Now())
+	return Problems(ClusterStatus{Asked: "a", Nodes: []NodeStatus{Shorten(n)}}, time.Now())
 }
 
 func TestProblemsNameTheirPools(t *testing.T) {

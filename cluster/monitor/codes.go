@@ -36,6 +36,8 @@ func declare(name string, severity Severity) code {
 	return code{name, severity}
 }
 
+func codeNamed(name string) code { return code{name, severities[name]} }
+
 // asWarning returns c for a case that does no harm yet.
 func (c code) asWarning() code { return code{c.name, Warning} }
 

@@ -3,7 +3,6 @@ package monitor
 import (
 	"cmp"
 	"context"
-	"maps"
 	"sync"
 	"time"
 
@@ -66,7 +65,7 @@ func (c *Collector) Run(ctx context.Context, isLeader func() bool) {
 	}
 }
 
-// Fill adds the rates, the number of zones and the findings about zones to a status.
+// Fill adds the rates, the number of zones and all findings about zones to a status. See Shorten.
 func (c *Collector) Fill(st *NodeStatus) {
 	if c.Queries != nil {
 		st.Queries = c.Queries()
@@ -109,13 +108,8 @@ func (c *Collector) fillLeaderFindings(st *NodeStatus, view operator.Reader) {
 	st.Findings = scanner.findings.current(view, time.Now())
 	st.Findings.IsIncomplete = !isComplete
 
-	st.FormerServers, st.Findings.More[codeFormerNameServer.name] = c.former.servers(CountFormerServers, view, st.Left, time.Now())
-	st.MovedServers, st.Findings.More[codeMovedNameServer.name] = c.moved.servers(movedServers, view, st.Moved, time.Now())
-
-	maps.DeleteFunc(st.Findings.More, func(_ string, n int) bool { return n == 0 })
-	if len(st.Findings.More) == 0 {
-		st.Findings.More = nil
-	}
+	st.FormerServers = c.former.servers(findFormerServers, view, st.Left, time.Now())
+	st.MovedServers = c.moved.servers(findMovedServers, view, st.Moved, time.Now())
 }
 
 func (c *Collector) addSample(at time.Time) {

@@ -16,31 +16,12 @@ import (
 // Conflict is a name that a writer with an access rule for its own records could not change.
 type Conflict = nodestatus.Conflict
 
-// maxListedConflicts is the maximum number of conflicts of one writer in a status.
-const maxListedConflicts = 20
-
-// maxListedPrincipals is the maximum number of Kerberos principals with conflicts in a status. Each
-// machine of a site is one. The conflicts of the others are counted under otherPrincipals.
-const maxListedPrincipals = 50
-
-const otherPrincipals record.OwnerID = record.OwnerPrincipal + "*"
-
 // fillConflicts adds the unresolved conflicts to a status.
 func fillConflicts(st *NodeStatus, view operator.Reader, now time.Time) {
 	st.ConflictCounts = map[record.OwnerID]int{}
-	principals := 0
 	for c := range operator.Complete(view).Conflicts(now) {
-		if st.ConflictCounts[c.Writer] == 0 && strings.HasPrefix(string(c.Writer), record.OwnerPrincipal) {
-			principals++
-			if principals > maxListedPrincipals {
-				st.ConflictCounts[otherPrincipals]++
-				continue
-			}
-		}
 		st.ConflictCounts[c.Writer]++
-		if st.ConflictCounts[c.Writer] <= maxListedConflicts {
-			st.Conflicts = append(st.Conflicts, describeConflict(&c))
-		}
+		st.Conflicts = append(st.Conflicts, describeConflict(&c))
 	}
 }
 
@@ -82,22 +63,13 @@ func describeConflict(c *record.Conflict) Conflict {
 
 // addConflicts adds each conflict that a node lists.
 func (l *problemList) addConflicts(n *NodeStatus) {
-	for i, c := range n.Conflicts {
+	for _, c := range n.Conflicts {
 		rrset := strings.TrimSpace(c.Name + " " + c.Type)
 		l.add(codeWriterConflict, Problem{
-			Zone:  c.Zone,
+			Zone: c.Zone, Subject: c.Name,
 			Cause: fmt.Sprintf("%s cannot change %s (last attempt %s) because %s", c.Writer, rrset, formatTime(c.Last), c.Why),
 			Next: fmt.Sprintf("the refusal may be right, and this entry ends %.0f hours after the last attempt; `%s` shows the records; %s",
 				record.ConflictRetention.Hours(), suggest.Command("eider record show %v", c.Name), c.Remedy),
 		})
-		isLast := i+1 == len(n.Conflicts) || n.Conflicts[i+1].Writer != c.Writer
-		if omitted := n.ConflictCounts[c.Writer] - maxListedConflicts; isLast && omitted > 0 {
-			l.add(codeWriterConflict, Problem{
-				Cause: fmt.Sprintf("%s has %s", c.Writer, operator.Count(omitted, "more conflict")), Next: nextOmitted,
-			})
-		}
-	}
-	if omitted := n.ConflictCounts[otherPrincipals]; omitted > 0 {
-		l.add(codeWriterConflict, Problem{Cause: "other principals have " + operator.Count(omitted, "conflict"), Next: nextOmitted})
 	}
 }

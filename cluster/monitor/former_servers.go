@@ -18,18 +18,14 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
-const (
-	// maxFormerServers is the maximum number of FormerServers reported.
-	maxFormerServers = 5
-	// After a search, the result is cached for formerCostFactor times its duration.
-	formerCostFactor = 300
-)
+// After a search, the result is cached for formerCostFactor times its duration.
+const formerCostFactor = 300
 
 // FormerServer is a name server in the NS records of a zone whose node has left the cluster.
 // Resolvers still query it.
 type FormerServer = nodestatus.FormerServer
 
-// FormerServers returns up to maxFormerServers of a view. formerHosts maps the hosts of former
+// FormerServers returns the first ones of a view. formerHosts maps the hosts of former
 // nodes, each an address or a name, to node IDs.
 func FormerServers(view operator.Reader, formerHosts map[string]string) []FormerServer {
 	first, _ := CountFormerServers(view, formerHosts)
@@ -38,12 +34,12 @@ func FormerServers(view operator.Reader, formerHosts map[string]string) []Former
 
 // CountFormerServers is like FormerServers, and also returns the number of further ones.
 func CountFormerServers(view operator.Reader, formerHosts map[string]string) (out []FormerServer, more int) {
-	return findFormerServers(view, formerHosts, maxFormerServers)
+	return firstOf(findFormerServers(view, formerHosts), maxListed)
 }
 
-func findFormerServers(view operator.Reader, formerHosts map[string]string, limit int) (out []FormerServer, more int) {
+func findFormerServers(view operator.Reader, formerHosts map[string]string) (out []FormerServer) {
 	if len(formerHosts) == 0 {
-		return nil, 0
+		return nil
 	}
 	for zone := range view.Zones() {
 		if view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil { // its records can only be changed at the primary
@@ -57,50 +53,40 @@ func findFormerServers(view operator.Reader, formerHosts map[string]string, limi
 					node = cmp.Or(node, formerHosts[address.String()])
 				}
 			}
-			switch {
-			case node == "":
-			case len(out) == limit:
-				more++
-			default:
+			if node != "" {
 				out = append(out, FormerServer{Node: node, Zone: zone.Apex.String(), Server: name.String()})
 			}
 		}
 	}
-	return out, more
+	return out
 }
 
 // formerCache caches the result of a search for name servers at former hosts.
 type formerCache[T any] struct {
 	mu         sync.Mutex
 	list       []T
-	more       int // number of those that list omits
 	nextSearch time.Time
 }
 
 // servers returns the cached result, or searches again after the interval.
 func (c *formerCache[T]) servers(
-	search func(operator.Reader, map[string]string) ([]T, int), view operator.Reader, formerHosts map[string]string, now time.Time,
-) (list []T, more int) {
+	search func(operator.Reader, map[string]string) []T, view operator.Reader, formerHosts map[string]string, now time.Time,
+) []T {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(formerHosts) == 0 {
 		c.list = nil
-		c.more = 0
 		c.nextSearch = time.Time{}
 	} else if !now.Before(c.nextSearch) {
 		watch := scheduling.StartStopwatch()
-		c.list, c.more = search(view, formerHosts)
+		c.list = search(view, formerHosts)
 		c.nextSearch = now.Add(formerCostFactor * watch.Cost())
 	}
-	return c.list, c.more
+	return c.list
 }
 
-// movedServers returns up to maxFormerServers of a view, and the number of further ones. moved is NodeStatus.Moved.
-func movedServers(view operator.Reader, moved map[string]string) (out []nodestatus.MovedServer, more int) {
-	return findMovedServers(view, moved, maxFormerServers)
-}
-
-func findMovedServers(view operator.Reader, moved map[string]string, limit int) (out []nodestatus.MovedServer, more int) {
+// findMovedServers returns the name servers at the addresses in moved, which is NodeStatus.Moved.
+func findMovedServers(view operator.Reader, moved map[string]string) (out []nodestatus.MovedServer) {
 	seen := map[nodestatus.MovedServer]bool{}
 	for zone := range view.Zones() {
 		names := []record.Name{mnameOf(view, zone)}
@@ -118,14 +104,14 @@ func findMovedServers(view operator.Reader, moved map[string]string, limit int) 
 					continue
 				}
 				m := nodestatus.MovedServer{Node: node, Zone: home.Apex.String(), Server: name.Lower().String(), Address: addr.String()}
-				if !seen[m] && len(out) < limit {
+				if !seen[m] {
 					out = append(out, m)
 				}
 				seen[m] = true
 			}
 		}
 	}
-	return out, len(seen) - len(out)
+	return out
 }
 
 // isNotifyTarget reports whether the settings of a zone list a secondary at an address.

@@ -26,8 +26,6 @@ import (
 type IncompatibleRRset = nodestatus.IncompatibleRRset
 
 const (
-	// maxIncompatibleZones is the maximum number of zones listed in a status, with one RRset each.
-	maxIncompatibleZones = 5
 	// scanInterval is the interval between scans for changed zones on the leader.
 	scanInterval = 10 * time.Second
 	// A scan pauses after maxScanTime for scanIdleFactor times as long, and thus uses at most 0.3%
@@ -55,17 +53,11 @@ type compatibilityScanner struct {
 	scanned  int                               // total number of scanned zones, for tests
 }
 
-// results returns the first findings so far, and the number of affected zones.
+// results returns the findings so far, and the number of affected zones.
 func (s *compatibilityScanner) results() ([]IncompatibleRRset, int) {
-	all := s.allResults()
-	return slices.Clip(all[:min(len(all), maxIncompatibleZones)]), len(all)
-}
-
-// allResults returns all findings so far.
-func (s *compatibilityScanner) allResults() []IncompatibleRRset {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.published
+	return s.published, len(s.published)
 }
 
 // hasCompleteResults reports whether the published results cover all zones.

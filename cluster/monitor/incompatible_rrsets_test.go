@@ -42,7 +42,7 @@ func TestScannerChecksOnlyChangedZones(t *testing.T) {
 	expect := func(want int, first record.Name) {
 		t.Helper()
 		list, n := i.results()
-		if n != want || len(list) != min(want, maxIncompatibleZones) || (want > 0 && list[0].Zone != first.String()) {
+		if n != want || len(list) != want || (want > 0 && list[0].Zone != first.String()) {
 			t.Errorf("found %d zones, first %v; want %d, first %v", n, list, want, first)
 		}
 	}

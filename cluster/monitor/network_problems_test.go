@@ -51,7 +51,7 @@ func TestMovedServersIncludeTheMNAME(t *testing.T) {
 	view := storetest.NewView(t, "$ORIGIN a.test.\n$TTL 60\n@ SOA all h 1 1 1 1 1\n@ NS ns1\n@ NS ns2\n"+
 		"ns1 A 10.0.0.1\nns2 A 10.0.0.2\nall A 10.0.0.1\nwww A 10.0.0.1\n")
 	var l problemList
-	moved, _ := movedServers(view, map[string]string{"10.0.0.1": "n1"})
+	moved := findMovedServers(view, map[string]string{"10.0.0.1": "n1"})
 	l.addMovedServers(moved,
 		[]NodeStatus{{ID: "n1", PublicAddrs: []string{"[fd00::9]:53", "10.0.0.9:53"}}})
 	if len(l) != 2 || !strings.Contains(l[1].Next, "add ns1.a.test. A 10.0.0.9`, then `eider record remove ns1.a.test. A 10.0.0.1") {
@@ -66,8 +66,8 @@ func TestCorrectedServerIsNoLongerReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c formerCache[nodestatus.MovedServer]
 		moved := map[string]string{"10.0.0.1": "n1"}
-		was, _ := c.servers(movedServers, before, moved, time.Now())
-		is, _ := c.servers(movedServers, after, moved, time.Now())
+		was := c.servers(findMovedServers, before, moved, time.Now())
+		is := c.servers(findMovedServers, after, moved, time.Now())
 		if len(was) != 1 || len(is) != 0 {
 			t.Errorf("before: %v, after: %v", was, is)
 		}

@@ -91,8 +91,9 @@ func (l *problemList) addMembershipAndConfig(n *NodeStatus) {
 
 	for _, a := range n.Asking {
 		l.add(codeJoinRequest, Problem{
-			Cause: fmt.Sprintf("node %s at %s waits for approval to join", a.ID, a.Address),
-			Next:  fmt.Sprintf("if it is yours, run `%s`; otherwise stop it", suggest.Command("eider cluster admit %v", a.ID)),
+			Subject: "node " + a.ID,
+			Cause:   fmt.Sprintf("node %s at %s waits for approval to join", a.ID, a.Address),
+			Next:    fmt.Sprintf("if it is yours, run `%s`; otherwise stop it", suggest.Command("eider cluster admit %v", a.ID)),
 		})
 	}
 

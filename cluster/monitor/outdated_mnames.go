@@ -3,7 +3,6 @@ package monitor
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"net/netip"
 	"slices"
 	"strings"
@@ -20,9 +19,6 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
-
-// maxOutdatedMNAMEs is the maximum number of OutdatedMNAME values in a status.
-const maxOutdatedMNAMEs = 5
 
 // maxMissingNodes is the maximum number of nodes that an OutdatedMNAME names.
 const maxMissingNodes = 10
@@ -46,7 +42,6 @@ func (l *problemList) addOutdatedMNAMEs(n *NodeStatus) {
 			Next:  fmt.Sprintf("if clients such as nsupdate look up their server, run `%s`", m.Command),
 		})
 	}
-	l.addOmitted(codeMNAMEOutdated, n.MoreOutdatedMNAMEs, "%d more zones have an outdated MNAME")
 }
 
 // MNAMEChecker finds outdated MNAMEs. It is safe for concurrent use.
@@ -66,18 +61,10 @@ func (c *MNAMEChecker) Check(
 	defer c.mu.Unlock()
 	if now := time.Now(); !now.Before(c.nextSearch) {
 		watch := scheduling.StartStopwatch()
-		c.list, c.more = outdatedMNAMEs(view, updateTargets(nodes), left, acceptsUpdates, maxOutdatedMNAMEs)
+		c.list, c.more = firstOf(AllOutdatedMNAMEs(view, nodes, left, acceptsUpdates), maxListed)
 		c.nextSearch = now.Add(formerCostFactor * watch.Cost())
 	}
 	return c.list
-}
-
-// AllOutdatedMNAMEs is like MNAMEChecker.Check, without its limit and its cache.
-func AllOutdatedMNAMEs(
-	view operator.Reader, nodes []NodeStatus, left map[string]string, acceptsUpdates func(record.Name) bool,
-) []OutdatedMNAME {
-	all, _ := outdatedMNAMEs(view, updateTargets(nodes), left, acceptsUpdates, math.MaxInt)
-	return all
 }
 
 // Omitted returns the number of outdated MNAMEs that the last result of Check lacks.
@@ -113,11 +100,13 @@ func updateTargets(nodes []NodeStatus) (out []updateTarget) {
 	return out
 }
 
-func outdatedMNAMEs(
-	view operator.Reader, targets []updateTarget, left map[string]string, acceptsUpdates func(record.Name) bool, limit int,
-) (out []OutdatedMNAME, more int) {
+// AllOutdatedMNAMEs is like MNAMEChecker.Check, without its limit and its cache.
+func AllOutdatedMNAMEs(
+	view operator.Reader, nodes []NodeStatus, left map[string]string, acceptsUpdates func(record.Name) bool,
+) (out []OutdatedMNAME) {
+	targets := updateTargets(nodes)
 	if len(targets) == 0 || (len(targets) == 1 && len(left) == 0) {
-		return nil, 0
+		return nil
 	}
 
 	for zone := range view.Zones() {
@@ -134,21 +123,17 @@ func outdatedMNAMEs(
 			continue
 		}
 
-		nodes, hasLeft := compareWithNodes(addressesOf(view, home, mname), targets, left)
-		if len(nodes) == 0 {
+		ids, hasLeft := compareWithNodes(addressesOf(view, home, mname), targets, left)
+		if len(ids) == 0 {
 			continue
 		}
 
-		if len(out) == limit {
-			more++
-			continue
-		}
 		out = append(out, OutdatedMNAME{
 			Zone: zone.Apex.String(), MNAME: mname.String(), Left: hasLeft, Command: mnameCommand(view, zone, home, mname),
-			Node: nodes[0], OtherNodes: phrase.ListFirst(nodes[1:], maxMissingNodes-1, ", "),
+			Node: ids[0], OtherNodes: phrase.ListFirst(ids[1:], maxMissingNodes-1, ", "),
 		})
 	}
-	return out, more
+	return out
 }
 
 // compareWithNodes returns a former node that has one of the addresses, or else the targets that have

@@ -23,6 +23,18 @@ type Problem struct {
 
 	Subject string `json:"subject,omitempty"` // the pool, zone, node or other object; empty: the cluster
 	Group   string `json:"group,omitempty"`   // equal for problems with one cause; the first of them stands for the others
+
+	// Omitted is positive in an entry that only counts the problems with its code that the list lacks.
+	Omitted int `json:"-"`
+}
+
+// Key identifies a problem over time. Its texts change, since they contain times and numbers.
+func (p *Problem) Key() string {
+	zone := p.Zone
+	if p.Code == codeSecondaryBehind.name { // the zone is only an example
+		zone = ""
+	}
+	return p.Code + "\n" + p.Node + "\n" + zone + "\n" + p.Subject
 }
 
 // Values of Problem.Kind, which select the page that the web interface links to.
@@ -33,13 +45,13 @@ const (
 	kindPartlyUndone = "partly_undone"
 )
 
-// nextOmitted is the next step of a problem that stands for those beyond the limit of a list.
-const nextOmitted = "solve those above, and `eider cluster health` lists the next ones"
-
 // Problems returns the problems of a cluster, the most severe first. Commands, the API, the web
 // interface and the metrics all show this list. Deadlines are compared with the clocks of the nodes;
 // now is only used if no node reports its clock.
-func Problems(st ClusterStatus, now time.Time) []Problem {
+func Problems(st ClusterStatus, now time.Time) []Problem { return listProblems(st, now, shownPart) }
+
+// listProblems returns the problems of a cluster. listsOf returns the status of a node for addLists.
+func listProblems(st ClusterStatus, now time.Time, listsOf func(*NodeStatus) *NodeStatus) []Problem {
 	now, isAgreed := clusterTime(st, now)
 	l := problemList{}
 
@@ -62,20 +74,17 @@ func Problems(st ClusterStatus, now time.Time) []Problem {
 	l.addStolenKeys(st)
 	l.addAlerts(st)
 
+	current := mostCurrent(st)
 	for i := range st.Nodes {
-		l.addNode(&st.Nodes[i])
-		l.addZones(&st.Nodes[i])
-		l.addMovedServers(st.Nodes[i].MovedServers, st.Nodes)
-		l.addFindings(&st.Nodes[i])
-		l.addHTTPS(&st.Nodes[i], now)
-		l.addKerberosFailures(&st.Nodes[i])
+		n := &st.Nodes[i]
+		l.addNode(n)
+		l.addLists(listsOf(n), st.Nodes, n == current, now)
+		l.addHTTPS(n, now)
+		l.addKerberosFailures(n)
 	}
 
-	if n := mostCurrent(st); n != nil {
-		l.addZoneConditions(n, now)
-		l.addUnmatchableRules(n.Conditions.UnmatchableRules)
-		l.addOmitted(codeRuleUnmatchable, n.Conditions.MoreUnmatchableRules, "%d more rules cannot match")
-		l.addTokens(n.Conditions.Tokens, now)
+	if current != nil {
+		l.addTokens(current.Conditions.Tokens, now)
 	}
 
 	l.addProxyRules(st.Nodes)
@@ -87,6 +96,19 @@ func Problems(st ClusterStatus, now time.Time) []Problem {
 	slices.SortStableFunc(l, func(a, b Problem) int { return cmp.Compare(b.rank(), a.rank()) })
 	l.groupByCause()
 	return l
+}
+
+// addLists adds the problems in those lists of a status that Shorten limits. isCurrent means that the
+// node reports for the replicated data.
+func (l *problemList) addLists(n *NodeStatus, nodes []NodeStatus, isCurrent bool, now time.Time) {
+	l.addZones(n)
+	l.addMovedServers(n.MovedServers, nodes)
+	l.addFindings(n)
+	if isCurrent {
+		l.addZoneConditions(n, now)
+		l.addUnmatchableRules(n.Conditions.UnmatchableRules)
+	}
+	l.addOmitted(countOmitted(n, isCurrent))
 }
 
 // rank is higher for worse problems. The worst is a cluster without a leader, since monitoring systems
@@ -119,12 +141,15 @@ func Texts(problems []Problem) (out []string) {
 type problemList []Problem
 
 // add completes p, which has a cause and a next step, and adds it.
-func (l *problemList) add(c code, p Problem) {
+func (l *problemList) add(c code, p Problem) { *l = append(*l, p.withCode(c)) }
+
+// withCode sets the code of p and the fields that follow from the others, and returns p.
+func (p *Problem) withCode(c code) Problem {
 	p.Code = c.name
 	p.Severity = c.severity
 	p.Text = p.Cause + "; " + p.Next
 	p.Subject = cmp.Or(p.Subject, p.Zone, textIf(p.Node != "", "node "+p.Node))
-	*l = append(*l, p)
+	return *p
 }
 
 // addAtNode adds a problem of one node.
@@ -171,17 +196,20 @@ var commonCauses = []struct {
 // groupByCause sets Problem.Group. The effects stay in the list, since alerts select them by their codes.
 func (l problemList) groupByCause() {
 	for _, row := range commonCauses {
-		for _, cause := range l {
-			if cause.Code != row.cause.name || cause.Group != "" {
-				continue
+		scopeOf := func(p *Problem) string { return textIf(!row.isClusterWide, p.Subject) }
+
+		groups := map[string]string{} // by scope
+		for i := range l {
+			if p := &l[i]; p.Code == row.cause.name && p.Group == "" && groups[scopeOf(p)] == "" {
+				groups[scopeOf(p)] = p.Code + ":" + p.Subject
 			}
-			for i := range l {
-				p := &l[i]
-				isRelated := p.Code == cause.Code || slices.ContainsFunc(row.effects, func(c code) bool { return c.name == p.Code })
-				hasSubject := row.isClusterWide || p.Subject == cause.Subject
-				if isRelated && hasSubject && p.Group == "" {
-					p.Group = cause.Code + ":" + cause.Subject
-				}
+		}
+
+		for i := range l {
+			p := &l[i]
+			isRelated := p.Code == row.cause.name || slices.ContainsFunc(row.effects, func(c code) bool { return c.name == p.Code })
+			if isRelated && p.Group == "" {
+				p.Group = groups[scopeOf(p)]
 			}
 		}
 	}
@@ -209,7 +237,6 @@ func (l *problemList) addAffected(c zoneCondition) {
 		for _, a := range c.list.First {
 			l.add(c.code, Problem{Kind: c.kind, Zone: a.Zone, Subject: a.Name, Cause: c.cause(a), Next: c.next(a.Zone)})
 		}
-		l.addOmitted(c.code, c.list.Total-len(c.list.First), "%d more zones or pools have the problem "+c.code.name)
 	}
 }
 

@@ -66,7 +66,7 @@ type UnmatchableRule = nodestatus.UnmatchableRule
 func (l *problemList) addUnmatchableRules(rules []UnmatchableRule) {
 	for _, r := range rules {
 		l.add(codeRuleUnmatchable, Problem{
-			Cause: r.Cause,
+			Subject: fmt.Sprintf("rule %d", r.ID), Cause: r.Cause,
 			Next: fmt.Sprintf("`eider acl list` shows the rule; if you need it, add it again with the right name; then run `%s`",
 				suggest.Command("eider acl remove %v", r.ID)),
 		})

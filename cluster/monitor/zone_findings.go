@@ -15,8 +15,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// maxFindings is the maximum number of findings with one code in a status.
-const maxFindings = 5
+// maxFixedFindings limits the work of a status after many findings were fixed. The next scan removes the others.
+const maxFixedFindings = 200
 
 // findingList contains the findings of package diagnose about the zones that the leader has scanned.
 // Only current, allWithCode and surveys are safe for concurrent use.
@@ -28,10 +28,8 @@ type findingList struct {
 	recheck map[record.Name]int64              // Unix time at which the findings of a zone change, since signatures age
 	nextDue int64                              // at most the earliest of these; 0: there is none
 
-	mu     sync.Mutex
-	all    []diagnose.Finding
-	first  []diagnose.Finding
-	totals map[string]int // by code
+	mu  sync.Mutex
+	all []diagnose.Finding // see publish
 }
 
 func (l *findingList) reset() {
@@ -103,57 +101,72 @@ func (l *findingList) examineDue(view *store.View, now time.Time, pause func() b
 	return hasExamined
 }
 
-// publish selects the first findings of each code for current.
+// publish updates the findings for current. Those that a short status lists come first. The others are
+// not sorted, since a scan publishes after each step.
 func (l *findingList) publish() {
-	byCode := map[string][]diagnose.Finding{}
-	totals := map[string]int{}
-	var all []diagnose.Finding
+	firstByCode := map[string][]diagnose.Finding{}
+	var others []diagnose.Finding
 	for _, found := range slices.AppendSeq(slices.Collect(maps.Values(l.byZone)), maps.Values(l.byCut)) {
-		all = append(all, found...)
 		for _, f := range found {
-			totals[f.Code]++
-			list := byCode[f.Code]
+			list := firstByCode[f.Code]
 			at, _ := slices.BinarySearchFunc(list, f, func(a, b diagnose.Finding) int {
 				return cmp.Or(strings.Compare(a.Zone, b.Zone), strings.Compare(a.Cause, b.Cause))
 			})
-			if at < maxFindings {
-				byCode[f.Code] = slices.Insert(list, at, f)[:min(len(list)+1, maxFindings)]
-			}
+			list = slices.Insert(list, at, f)
+
+			end := min(len(list), maxListed)
+			firstByCode[f.Code] = list[:end]
+			others = append(others, list[end:]...)
 		}
 	}
+
+	var all []diagnose.Finding
+	for _, code := range slices.Sorted(maps.Keys(firstByCode)) {
+		all = append(all, firstByCode[code]...)
+	}
+	all = append(all, others...)
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.all = all
-	l.first = nil
-	l.totals = totals
-	for _, code := range slices.Sorted(maps.Keys(byCode)) {
-		l.first = append(l.first, byCode[code]...)
-	}
 }
 
-// current returns the published findings, without those that have been fixed since.
-func (l *findingList) current(view operator.Reader, now time.Time) nodestatus.ZoneFindings {
-	out := nodestatus.ZoneFindings{More: map[string]int{}}
+func (l *findingList) published() []diagnose.Finding {
 	l.mu.Lock()
-	first := l.first
-	maps.Copy(out.More, l.totals)
-	l.mu.Unlock()
-	for _, f := range first {
-		out.More[f.Code]--
-		if f.StillHolds(view, now) {
-			out.First = append(out.First, f)
+	defer l.mu.Unlock()
+	return l.all
+}
+
+// current returns the published findings. It verifies those that a short status lists, so that a fix shows at once.
+func (l *findingList) current(view operator.Reader, now time.Time) nodestatus.ZoneFindings {
+	all := l.published()
+	verified := map[string]int{} // by code
+	isFixed := map[int]bool{}
+	for i := range all {
+		switch f := &all[i]; {
+		case verified[f.Code] == maxListed, len(isFixed) == maxFixedFindings:
+		case f.StillHolds(view, now):
+			verified[f.Code]++
+		default:
+			isFixed[i] = true
 		}
 	}
-	return out
+	if len(isFixed) == 0 {
+		return nodestatus.ZoneFindings{First: all}
+	}
+
+	var remaining []diagnose.Finding
+	for i := range all {
+		if !isFixed[i] {
+			remaining = append(remaining, all[i])
+		}
+	}
+	return nodestatus.ZoneFindings{First: remaining}
 }
 
-// allWithCode is like current, but returns all findings with one code.
+// allWithCode returns the findings with one code, and verifies each.
 func (l *findingList) allWithCode(view operator.Reader, code string, now time.Time) (found []diagnose.Finding) {
-	l.mu.Lock()
-	all := l.all
-	l.mu.Unlock()
-
-	for _, f := range all {
+	for _, f := range l.published() {
 		if f.Code == code && f.StillHolds(view, now) {
 			found = append(found, f)
 		}
@@ -161,9 +174,9 @@ func (l *findingList) allWithCode(view operator.Reader, code string, now time.Ti
 	return found
 }
 
-// findingCodes are the codes in ZoneFindings.More.
+// findingCodes are the codes of the findings of a scan.
 var findingCodes = []code{
-	codeSignaturesExpiring, codeFormerNameServer, codeMovedNameServer, codeZoneIncomplete, codeRecordsHidden, codeGuardHidden,
+	codeSignaturesExpiring, codeZoneIncomplete, codeRecordsHidden, codeGuardHidden,
 	codeWeakAlgorithm, codeChildZoneBogus, codeDNSSECInvalid,
 }
 
@@ -185,10 +198,10 @@ func (l *problemList) addFindings(n *NodeStatus) {
 		}
 
 		isAboutSignatures := c == codeSignaturesExpiring || c == codeDNSSECInvalid
-		l.add(c, Problem{Kind: textIf(isAboutSignatures, kindDNSSEC), Zone: f.Zone, Cause: f.Cause, Next: next})
-	}
-	for _, c := range findingCodes {
-		l.addOmitted(c, n.Findings.More[c.name], "%d more zones or names have the problem "+c.name)
+		l.add(c, Problem{
+			Kind: textIf(isAboutSignatures, kindDNSSEC), Zone: f.Zone, Cause: f.Cause, Next: next,
+			Subject: textIf(c == codeChildZoneBogus, f.Subject), // a zone may have many child zones
+		})
 	}
 }
 

@@ -269,7 +269,7 @@ func TestCutListsSayHowManyMoreThereAre(t *testing.T) {
 	s.scan()
 	n := NodeStatus{Role: "leader", Left: map[string]string{"192.0.2.1": "n1"}}
 	s.collector.Fill(&n)
-	texts := Warnings(ClusterStatus{Nodes: []NodeStatus{n}}, time.Now())
+	texts := Warnings(ClusterStatus{Nodes: []NodeStatus{Shorten(n)}}, time.Now())
 	for code, more := range map[string]int{"former_name_server": 4, "zone_incomplete": 3} {
 		want := fmt.Sprintf("%d more zones or names have the problem %s", more, code)
 		if !slices.ContainsFunc(texts, func(text string) bool { return strings.HasPrefix(text, want) }) {

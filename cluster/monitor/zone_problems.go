@@ -12,13 +12,11 @@ import (
 	"github.com/eider-dns/eider/cluster/internal/nodestatus"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/suggest"
 )
 
 const (
-	// maxListedSecondaries is the maximum number of problems about lagging secondaries.
-	maxListedSecondaries = 10
-
 	// Thresholds of the problems, and of the alerts, about DNSSEC.
 	lastValidWarnBefore = 3 * 24 * time.Hour
 	MaxRolloverWait     = 7 * 24 * time.Hour
@@ -43,7 +41,6 @@ func (l *problemList) addZones(n *NodeStatus) {
 			Next: fmt.Sprintf("remove the cause; `%s` shows the settings of the zone", suggest.Command("eider zone show %v", f.Zone)),
 		})
 	}
-	l.addOmitted(codePTROutdated, n.ReverseFailed-len(n.ReverseErrors), "%d more zones have outdated PTR records")
 	for _, f := range n.FormerServers {
 		cause, command := nodestatus.DescribeFormerServer(f)
 		next := fmt.Sprintf("if a new node takes its place, give %s that address with `eider record set`, and update the glue; "+
@@ -53,13 +50,6 @@ func (l *problemList) addZones(n *NodeStatus) {
 				f.Node, suggest.Command("eider cluster invite %v=ADDRESS", f.Node), command)
 		}
 		l.add(codeFormerNameServer, Problem{Zone: f.Zone, Cause: cause, Next: next})
-	}
-}
-
-// addOmitted adds a problem that stands for those beyond the limit of a list, if there are any.
-func (l *problemList) addOmitted(c code, omitted int, format string) {
-	if omitted > 0 {
-		l.add(c, Problem{Cause: fmt.Sprintf(format, omitted), Next: nextOmitted})
 	}
 }
 
@@ -76,7 +66,6 @@ func (l *problemList) addPools(n *NodeStatus) {
 			Next:  "`eider check` shows why; after the repair, an address returns only after several successful probes",
 		})
 	}
-	l.addOmitted(codePoolDown, n.UnhealthyPoolCount-len(n.UnhealthyPools), "%d more pools have no healthy address")
 	if !n.ChecksPaused.IsZero() {
 		l.addAtNode(codeChecksPaused, n,
 			fmt.Sprintf("health checks cannot update pools since %s: there is no leader", formatTime(n.ChecksPaused)),
@@ -94,7 +83,6 @@ func (l *problemList) addPools(n *NodeStatus) {
 				suggest.Word(a.Target), n.ID),
 		})
 	}
-	l.addOmitted(codeAliasUnresolved, n.AliasesFailed-len(n.AliasErrors), "%d more ALIAS targets cannot be resolved")
 	for _, o := range n.Outdated {
 		l.add(codeAddressesOutdated, Problem{
 			Subject: o.Name,
@@ -104,7 +92,6 @@ func (l *problemList) addPools(n *NodeStatus) {
 				suggest.Command("eider record show %v", o.Name)),
 		})
 	}
-	l.addOmitted(codeAddressesOutdated, n.OutdatedNames-len(n.Outdated), "%d more names keep their previous addresses")
 }
 
 // addTransfers adds failed transfers from primaries, and zones that secondaries may refuse.
@@ -117,7 +104,6 @@ func (l *problemList) addTransfers(n *NodeStatus) {
 				suggest.Command("eider zone show %v", f.Zone), suggest.Command("eider zone refresh %v", f.Zone)),
 		})
 	}
-	l.addOmitted(codeTransferFailed, n.NotPulled-len(n.PullErrors), "transfers of %d more secondary zones failed")
 	l.addKeyDifferences(n)
 	for _, u := range n.Unfit {
 		cause := fmt.Sprintf("secondaries may refuse zone %s because of %s %s: %s", u.Zone, u.Owner, u.Type, u.Why)
@@ -134,7 +120,6 @@ func (l *problemList) addTransfers(n *NodeStatus) {
 			Next: fmt.Sprintf("%s; `%s` shows it", remedy, suggest.Command("eider record show %v", u.Owner)),
 		})
 	}
-	l.addOmitted(codeZoneIncompatible, n.UnfitZones-len(n.Unfit), "secondaries may refuse %d more zones")
 }
 
 // addKeyDifferences adds the signed secondary zones whose primary has other keys.
@@ -147,8 +132,6 @@ func (l *problemList) addKeyDifferences(n *NodeStatus) {
 				"otherwise restore the previous keys on the primary", suggest.Command("eider zone delete %v --force", d.Zone)),
 		})
 	}
-
-	l.addOmitted(codePrimaryKeysDiffer, n.OtherKeys-len(n.KeyDifferences), "the primaries of %d more zones have other keys")
 }
 
 // SecondaryFinding is a problem with connected secondaries or their catalogs.
@@ -164,7 +147,6 @@ func (l *problemList) addSecondaryFindings(findings []SecondaryFinding) {
 		for _, f := range findings {
 			if f.Code == c.name {
 				l.add(c, Problem{Zone: f.Zone, Subject: f.Subject, Cause: f.Cause, Next: f.Next})
-				l.addOmitted(c, f.More, "%d more zones or secondaries have the problem "+c.name)
 			}
 		}
 	}
@@ -172,7 +154,7 @@ func (l *problemList) addSecondaryFindings(findings []SecondaryFinding) {
 
 // addUnauditedSecondaries adds each secondary whose zones the leader cannot compare.
 func (l *problemList) addUnauditedSecondaries(list []notify.UnauditedSecondary) {
-	for _, secondary := range list[:min(len(list), maxListedSecondaries)] {
+	for _, secondary := range list {
 		address, _, _ := strings.Cut(secondary.Secondary, "%")
 		l.add(codeSecondaryUnaudited, Problem{
 			Subject: "secondary " + address,
@@ -182,12 +164,11 @@ func (l *problemList) addUnauditedSecondaries(list []notify.UnauditedSecondary) 
 				suggest.Command("eider zone propagation %v", secondary.Zone)),
 		})
 	}
-	l.addOmitted(codeSecondaryUnaudited, len(list)-maxListedSecondaries, "%d more secondaries have never answered a query for a serial")
 }
 
 // addLaggingSecondaries adds each secondary that lacks changes.
 func (l *problemList) addLaggingSecondaries(lagging []notify.LaggingSecondary) {
-	for _, secondary := range lagging[:min(len(lagging), maxListedSecondaries)] {
+	for _, secondary := range lagging {
 		zones := operator.Count(secondary.Zones, "zone")
 		others := ""
 		example := "ZONE"
@@ -210,19 +191,24 @@ func (l *problemList) addLaggingSecondaries(lagging []notify.LaggingSecondary) {
 				suggest.Command("eider zone propagation %v", example)),
 		})
 	}
-	l.addOmitted(codeSecondaryBehind, len(lagging)-maxListedSecondaries, "%d more secondaries are behind")
+}
+
+func codeOfFault(f signer.Finding) string {
+	switch {
+	case f.Refused:
+		return codeDNSSECRefused.name
+	case f.Unverified:
+		return codeDNSSECUnverified.name
+	}
+	return codeDNSSECInvalid.name
 }
 
 func (l *problemList) addDNSSECFindings(n *NodeStatus) {
 	for _, f := range n.ZoneFaults {
-		c := codeDNSSECInvalid
+		c := codeNamed(codeOfFault(f))
 		next := fmt.Sprintf("`%s` lists all errors", suggest.Command("eider dnssec check %v -n=%v", f.Zone, n.ID))
-		switch {
-		case f.Refused:
-			c = codeDNSSECRefused
+		if f.Refused {
 			next = fmt.Sprintf("`%s` shows the served version", suggest.Command("eider zone show %v", f.Zone))
-		case f.Unverified:
-			c = codeDNSSECUnverified
 		}
 		l.add(c, Problem{Kind: kindDNSSEC, Node: n.ID, Zone: f.Zone, Cause: fmt.Sprintf("node %s: %s", n.ID, f.Text), Next: next})
 	}
@@ -231,19 +217,24 @@ func (l *problemList) addDNSSECFindings(n *NodeStatus) {
 func (l *problemList) addUnconfirmedChanges(n *NodeStatus) {
 	for _, id := range n.NotUndone {
 		l.add(codeChangeNotUndone, Problem{
-			Cause: fmt.Sprintf("change %s was not confirmed and cannot be reverted", id),
+			Subject: "change " + id,
+			Cause:   fmt.Sprintf("change %s was not confirmed and cannot be reverted", id),
 			Next: fmt.Sprintf("`%s` shows the reason, `%s` keeps the change",
 				suggest.Command("eider confirm --undo %v", id), suggest.Command("eider confirm %v", id)),
 		})
 	}
 	for _, id := range slices.Sorted(maps.Keys(n.PartlyUndone)) {
 		l.add(codeChangePartlyUndone, Problem{
-			Kind: kindPartlyUndone, Change: id,
+			Kind: kindPartlyUndone, Change: id, Subject: "change " + id,
 			Cause: fmt.Sprintf("change %s was not confirmed and only partly undone; not reverted: %s", id, n.PartlyUndone[id]),
 			Next:  fmt.Sprintf("check these, then run `%s`", suggest.Command("eider confirm %v", id)),
 		})
 	}
 }
+
+// reportsExpiration reports whether the expired secondary zones of a node are problems. A new zone
+// counts as expired during its first transfer.
+func reportsExpiration(n *NodeStatus) bool { return n.NotPulled > 0 || n.Leader == "" }
 
 // addZoneConditions adds the problems with zones that every node knows, as reported by n.
 func (l *problemList) addZoneConditions(n *NodeStatus, now time.Time) {
@@ -264,7 +255,7 @@ func (l *problemList) addZoneConditions(n *NodeStatus, now time.Time) {
 	const day = 24 * time.Hour
 	for _, condition := range []zoneCondition{{
 		codeZoneExpired, "", named.Expired,
-		textIf(n.NotPulled > 0 || n.Leader == "", // a new zone counts as expired during its first transfer
+		textIf(reportsExpiration(n),
 			counted("secondary zones that have expired or were never transferred, and return SERVFAIL", c.ExpiredZones-c.EmptyPrimaries)),
 		about("secondary zone %s has expired or was never transferred, and returns SERVFAIL"),
 		always("restore the transfers; `eider zone list` shows the secondary zones"),

@@ -295,5 +295,5 @@ func (st *senderState) unaudited() (out []UnauditedSecondary) {
 		}
 	}
 	slices.SortFunc(out, func(a, b UnauditedSecondary) int { return cmp.Compare(a.Secondary, b.Secondary) })
-	return out[:min(len(out), maxLate)]
+	return out
 }

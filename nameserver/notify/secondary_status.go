@@ -24,8 +24,6 @@ const (
 	MaxBehindRows = 10_000
 	// maxLateZones limits the zones in a LaggingSecondary.
 	maxLateZones = 5
-	// maxLate limits the secondaries in a LagSummary.
-	maxLate = 100
 	// summaryAge is how long a LagSummary is cached, and longSummaryAge the same if there are many
 	// jobs.
 	summaryAge     = 200 * time.Millisecond
@@ -51,6 +49,8 @@ type LaggingSecondary struct {
 	First     []string  `json:"first"`          // up to maxLateZones of them
 	Since     time.Time `json:"since"`          // the earliest time since when one of them is behind
 	Why       string    `json:"why"`            // description for that zone
+
+	Apexes []record.Name `json:"-"` // of all these zones, in any order
 }
 
 // BehindPage is one page of the list of secondaries that are behind.
@@ -321,13 +321,13 @@ func (s *Sender) Tally() LagSummary {
 
 // zonesBehind collects the zones that one secondary lacks.
 type zonesBehind struct {
-	zones int
+	zones []record.Name
 	first []record.Name // sorted; at most maxLateZones
 	worst *job          // the one that has been behind for the longest time
 }
 
 func (b *zonesBehind) add(j *job) {
-	b.zones++
+	b.zones = append(b.zones, j.apex)
 	if j.behindSince.Before(b.worst.behindSince) {
 		b.worst = j
 	}
@@ -361,7 +361,7 @@ func (held heldCatalogs) explainsLag(view View, j *job) bool {
 	return isHeld(j.apex)
 }
 
-// summarizeLag returns the secondaries that lack the most zones, and counts the causes. Only the
+// summarizeLag returns the secondaries that lack zones, and counts the causes. Only the
 // leader has this information.
 func (st *senderState) summarizeLag(now time.Time) (t LagSummary) {
 	t.until = now.Add(summaryAge)
@@ -404,11 +404,12 @@ func (st *senderState) summarizeLag(now time.Time) (t LagSummary) {
 	for to, behind := range bySecondary {
 		late := LaggingSecondary{
 			Secondary: to.String(),
-			Zones:     behind.zones,
+			Zones:     len(behind.zones),
+			Apexes:    behind.zones,
 			Since:     behind.worst.behindSince.UTC(),
 			Why:       st.sender.describe(to, behind.worst.status, behind.worst),
 		}
-		if behind.zones > 1 {
+		if late.Zones > 1 {
 			late.Why += fmt.Sprintf(" (for %v)", behind.worst.apex)
 		}
 
@@ -422,6 +423,5 @@ func (st *senderState) summarizeLag(now time.Time) (t LagSummary) {
 	slices.SortFunc(t.Late, func(a, b LaggingSecondary) int {
 		return cmp.Or(cmp.Compare(b.Zones, a.Zones), cmp.Compare(a.Secondary, b.Secondary))
 	})
-	t.Late = t.Late[:min(len(t.Late), maxLate)]
 	return t
 }

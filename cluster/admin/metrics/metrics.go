@@ -457,7 +457,7 @@ func (s sink) problems(list []monitor.Problem) {
 		counts[[2]string{code, string(severity)}] = 0
 	}
 	for i := range list {
-		counts[[2]string{list[i].Code, string(list[i].Severity)}]++
+		counts[[2]string{list[i].Code, string(list[i].Severity)}] += max(1, list[i].Omitted)
 	}
 	for labels, count := range counts {
 		s.gauge(problemsDesc, float64(count), labels[:]...)

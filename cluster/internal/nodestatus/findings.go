@@ -13,7 +13,7 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
-// MaxAffected is the maximum number of zones or pools that get a problem of their own for one condition.
+// MaxAffected is the maximum number of zones or pools with one condition in a short status.
 const MaxAffected = 20
 
 // AffectedZones names the zones and pools behind the numbers in Conditions. Release 1.0.0 omits it.
@@ -32,12 +32,13 @@ type AffectedZones struct {
 	WrongDelegation AffectedList `json:"wrong_delegation,omitzero"` // has no number in Conditions
 }
 
-// AffectedList contains the first zones or pools with a condition.
+// AffectedList contains the zones or pools with a condition; in a short status, only the first.
 type AffectedList struct {
 	First []Affected `json:"first"`
 	Total int        `json:"total"`
 
-	Omitted []Affected `json:"-"` // those after First; they stay on the node
+	// Deprecated: It is empty. In a complete status, First has all.
+	Omitted []Affected `json:"-"`
 }
 
 // Affected is a zone, or a pool in it.
@@ -112,7 +113,8 @@ type SecondaryFinding struct {
 	Next    string `json:"next"`
 	More    int    `json:"more,omitempty"` // number of further findings with this code that are omitted
 
-	OmittedZones []record.Name `json:"-"` // the zones of these; they stay on the node
+	// Deprecated: It is empty. A complete status has a finding for each zone.
+	OmittedZones []record.Name `json:"-"`
 }
 
 // AlertStatus contains the numbers of the targets of alerts, and the deliveries that fail at one node.
@@ -234,17 +236,13 @@ type UnmatchableRule struct {
 	Cause string `json:"cause"`
 }
 
-// AddIf counts a zone or pool if it has the condition.
+// AddIf adds a zone or pool if it has the condition.
 func (l *AffectedList) AddIf(hasCondition bool, a Affected) {
 	if !hasCondition {
 		return
 	}
 	l.Total++
-	if len(l.First) < MaxAffected {
-		l.First = append(l.First, a)
-	} else {
-		l.Omitted = append(l.Omitted, a)
-	}
+	l.First = append(l.First, a)
 }
 
 func (f FormerServer) String() string {

@@ -66,11 +66,11 @@ func (a *adviser) watchWarnings(ctx context.Context, to destination, changes []r
 	}
 }
 
-// maxListedRules is the maximum number of rules with one problem in the status of a node.
+// maxListedRules is the maximum number of proxyRules in the status of a node.
 const maxListedRules = 20
 
-// unmatchableRules returns the access rules with a name that cannot match, and the number of further ones.
-func (a *adviser) unmatchableRules() (list []monitor.UnmatchableRule, more int) {
+// unmatchableRules returns the access rules that cannot match.
+func (a *adviser) unmatchableRules() (list []monitor.UnmatchableRule) {
 	state := a.adviceState(a.store.View())
 	defer state.View.Close()
 
@@ -79,9 +79,7 @@ func (a *adviser) unmatchableRules() (list []monitor.UnmatchableRule, more int) 
 			list = append(list, monitor.UnmatchableRule{ID: r.ID, Cause: cause})
 		}
 	}
-
-	more = max(0, len(list)-maxListedRules)
-	return list[:len(list)-more], more
+	return list
 }
 
 // proxyRules returns the numbers of the first access rules that match all clients of a reverse proxy.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eider/internal/alerts"
 	"github.com/eider-dns/eider/store/slots"
 )
@@ -18,11 +19,17 @@ func (n *Node) newAlerts() *alerts.Service {
 		},
 		Secret:    n.secret,
 		Role:      n.alertRole,
-		Health:    func(ctx context.Context) alerts.Health { return alerts.HealthOf(n.admin.Cluster(ctx), conditionsJob) },
+		Health:    n.alertHealth,
 		StateFile: filepath.Join(n.settings.Node.DataDir, alerts.FileName),
 		CheckDir:  n.inspection.DataDir.Check,
 		Jobs:      n.settings.Jobs,
 		Log:       n.log,
+	})
+}
+
+func (n *Node) alertHealth(ctx context.Context) alerts.Health {
+	return alerts.HealthOf(n.admin.Cluster(ctx), conditionsJob, func(id string, codes []string) (monitor.NodeStatus, error) {
+		return n.reporter.requestCompleteStatus(ctx, id, codes)
 	})
 }
 

@@ -73,7 +73,7 @@ func (cc *conditionCollector) collect() monitor.Conditions {
 	cc.addExpiringCredentials(&c)
 	cc.addWorkerConditions(&c)
 
-	c.UnmatchableRules, c.MoreUnmatchableRules = cc.adviser.unmatchableRules()
+	c.UnmatchableRules = cc.adviser.unmatchableRules()
 	c.ProxyRules = cc.adviser.proxyRules()
 	cc.addKerberosConditions(&c)
 	c.Secret = cc.secret.Check()

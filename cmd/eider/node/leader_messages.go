@@ -18,7 +18,7 @@ import (
 //
 // The prefixes are:
 //
-//	requests: secondariesRequest, worksRequest, probeRequest, inspectionRequest,
+//	requests: secondariesRequest, worksRequest, probeRequest, inspectionRequest, completeStatusRequest,
 //	          problemZonesRequest, addressesRequest; others go to the health checks, and start like JSON
 //	messages: notifyMessage, confirmedDSMessage, wrongDSMessage; others go to the incoming transfers
 //
@@ -58,6 +58,8 @@ func (m *messageRouter) answerNode(request []byte) ([]byte, error) {
 		return m.servers.inspector.HandleRequest(body)
 	case problemZonesRequest:
 		return m.reporter.answerProblemZones(string(body))
+	case completeStatusRequest:
+		return m.reporter.answerCompleteStatus(string(body))
 	case addressesRequest:
 		return m.directory.HandleRequest(body)
 	default:

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -102,33 +101,21 @@ func (sr *statusReporter) answerProblemZones(code string) ([]byte, error) {
 
 // localZonesWithProblem returns the zones in which this node sees the problem with a code.
 func (sr *statusReporter) localZonesWithProblem(code string) ([]string, error) {
-	st, err := sr.servers.admin.CompleteStatus(code)
+	st, err := sr.completeStatus(code)
 	if err != nil {
 		return nil, err
 	}
 
-	// The problems with these codes are about a secondary, a name or the cluster, and name at most one of their zones.
+	// The problems with these codes are about a name or the cluster, and name none of their zones.
 	switch code {
 	case "alias_unresolved":
 		return sr.zonesWithUnresolvedAliases(&st), nil
 	case "addresses_outdated":
 		return sr.zonesWithOutdatedAddresses(&st), nil
-	case "secondary_behind":
-		return sr.zonesWithLaggingSecondaries(&st), nil
 	case "keys_stolen":
 		return sr.zonesWithStolenKeys(&st)
 	}
 
-	st.Conditions = sr.conditions.current()
-	if st.Conditions.FailedJobs[conditionsJob] != "" {
-		return nil, errors.New("it has not finished checking its zones")
-	}
-	if sr.workers.signer != nil {
-		st.ZoneFaults = append(sr.workers.signer.AllFindings(), sr.proposer.validator.AllFindings()...)
-	}
-	if sr.workers.reverse != nil {
-		st.ReverseErrors = sr.workers.reverse.Stats().Failures
-	}
 	if code == "mname_outdated" && st.Role == "leader" {
 		st.OutdatedMNAMEs = sr.allOutdatedMNAMEs(&st)
 	}
@@ -172,24 +159,6 @@ func (sr *statusReporter) zonesWithOutdatedAddresses(st *monitor.NodeStatus) (zo
 		name, _ := record.ParseName(outdated.Name) // was formatted from a name
 		if zone, ok := view.ZoneOf(name); ok {
 			zones = append(zones, zone.Apex.String())
-		}
-	}
-	return zones
-}
-
-func (sr *statusReporter) zonesWithLaggingSecondaries(st *monitor.NodeStatus) (zones []string) {
-	if len(st.Behind) == 0 {
-		return nil
-	}
-
-	ctx, cancel := context.WithTimeout(context.Background(), leaderZonesTimeout)
-	defer cancel()
-	view := sr.store.View()
-	defer view.Close()
-
-	for zone, summary := range sr.workers.notifies.Summarize(ctx, slices.Collect(view.Zones())) {
-		if summary.State == "behind" {
-			zones = append(zones, zone)
 		}
 	}
 	return zones

@@ -7,9 +7,6 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// maxReverseErrors is the maximum number of zones with outdated PTR records in a status.
-const maxReverseErrors = 5
-
 // newReverseMaintainer returns the component that maintains PTR records while this node is the
 // leader.
 func (n *Node) newReverseMaintainer() *reverse.Maintainer {

@@ -22,7 +22,7 @@ type statusReporter struct {
 	mnames monitor.MNAMEChecker
 }
 
-// status returns the local status of this node.
+// status returns the local status of this node. Its lists are complete.
 func (sr *statusReporter) status() monitor.NodeStatus {
 	st := monitor.NodeStatus{Role: "starting", Staleness: -1, RaftAddr: sr.settings.Node.RaftLoc} // -1: never up to date
 	if c := sr.proposer.get(); c != nil {
@@ -98,14 +98,13 @@ func (sr *statusReporter) addListeners(st *monitor.NodeStatus) {
 func (sr *statusReporter) addWorkers(st *monitor.NodeStatus) {
 	if sr.workers.signer != nil {
 		st.KeysClosed = sr.workers.signer.UndecryptableZones()
-		st.ZoneFaults = append(sr.workers.signer.Findings(), sr.proposer.validator.Findings()...)
+		st.ZoneFaults = append(sr.workers.signer.AllFindings(), sr.proposer.validator.AllFindings()...)
 		st.ClusterClock, _ = sr.workers.signer.Time()
 	}
 
 	if sr.workers.reverse != nil {
-		failures := sr.workers.reverse.Stats().Failures
-		st.ReverseErrors = failures[:min(len(failures), maxReverseErrors)]
-		st.ReverseFailed = len(failures)
+		st.ReverseErrors = sr.workers.reverse.Stats().Failures
+		st.ReverseFailed = len(st.ReverseErrors)
 	}
 
 	if sr.workers.alerts != nil {
@@ -163,7 +162,7 @@ func (sr *statusReporter) addStorageProblems(st *monitor.NodeStatus) {
 func (sr *statusReporter) encodeStatus() []byte {
 	st := sr.servers.admin.Status()
 	st.Conditions = sr.conditions.current()
-	b, err := json.Marshal(st)
+	b, err := json.Marshal(monitor.Shorten(st))
 	if err != nil {
 		return nil // cannot happen: all fields can be encoded
 	}
@@ -249,7 +248,7 @@ func (sr *statusReporter) readiness() (warnings []string, err error) {
 		return nil, errors.New("no complete data yet: this node is catching up")
 	}
 
-	st := sr.status()
+	st := monitor.Shorten(sr.status())
 	stale := sr.activeConfig().node.Stale
 	since := time.Duration(st.Staleness * float64(time.Second))
 	// If st.Stale is only due to the EXPIRE field of a zone, the node still answers for the others.

@@ -39,20 +39,19 @@ func (d *delivery) isReady(now time.Time) bool { return !d.isBusy && !now.Before
 // nextMessage returns the message that is due, if any. A node that is not responsible only completes
 // its earlier messages: it retries them, and reports the end of their problems.
 func (d *delivery) nextMessage(open []monitor.Problem, isResponsible bool, now time.Time) (m message, isDue bool) {
-	isOpen := map[string]bool{}
+	ended := maps.Clone(d.Told)
 	for _, p := range open {
-		isOpen[keyOf(p)] = true
-		if d.Told[keyOf(p)].Severity.ExitStatus() < p.Severity.ExitStatus() {
+		key := p.Key()
+		delete(ended, key)
+		if d.Told[key].Severity.ExitStatus() < p.Severity.ExitStatus() {
 			m.begun = append(m.begun, p)
 		} else {
 			m.ongoing = append(m.ongoing, p)
 		}
 	}
 
-	for _, key := range slices.Sorted(maps.Keys(d.Told)) {
-		if !isOpen[key] {
-			m.ended = append(m.ended, d.Told[key])
-		}
+	for _, key := range slices.Sorted(maps.Keys(ended)) {
+		m.ended = append(m.ended, ended[key])
 	}
 
 	switch {
@@ -77,7 +76,8 @@ func (d *delivery) begin(m *message) {
 
 	d.IsUnconfirmed = true
 	for _, p := range slices.Concat(m.begun, m.ongoing) {
-		d.Told[keyOf(p)] = p
+		// The texts would multiply the size of the state file.
+		d.Told[p.Key()] = monitor.Problem{Code: p.Code, Severity: p.Severity, Node: p.Node, Zone: p.Zone, Subject: p.Subject}
 	}
 }
 
@@ -97,6 +97,6 @@ func (d *delivery) finish(m *message, err error, now time.Time) {
 	d.IsUnconfirmed = false
 	d.LastSent = now
 	for _, p := range m.ended {
-		delete(d.Told, keyOf(p))
+		delete(d.Told, p.Key())
 	}
 }

@@ -213,6 +213,47 @@ func TestMessagesFollowProblems(t *testing.T) {
 			}
 			n.pass(time.Hour, nil)
 		},
+		"a problem that keeps returning is sent once": func(n *fakeNode) {
+			for _, want := range [][]string{nil, nil, nil, {oneCritical}, nil, nil} {
+				n.pass(40*time.Second, deadNode("ns2"), want...)
+				n.pass(20*time.Second, nil)
+			}
+			n.pass(due, nil, oneEnded)
+		},
+		"short elections do not add up": func(n *fakeNode) {
+			for range 100 {
+				n.pass(pollInterval, noQuorum)
+				n.pass(time.Minute, nil)
+			}
+		},
+		"a node that keeps restarting between two polls is sent": func(n *fakeNode) {
+			for range crashLoopRestarts + 1 {
+				n.locked(func() { n.health.Starts = map[string]time.Time{"ns2": time.Now()} })
+				n.pass(30*time.Second, nil)
+			}
+			n.pass(due, nil, oneCritical)
+			n.pass(stableUptime, nil, oneEnded)
+		},
+		"occasional restarts do not add up": func(n *fakeNode) {
+			for range 2 * crashLoopRestarts {
+				n.locked(func() { n.health.Starts = map[string]time.Time{"ns2": time.Now()} })
+				n.pass(2*stableUptime, nil)
+			}
+		},
+		"a secondary stays behind if its first zone changes": func(n *fakeNode) {
+			behindOn := func(zone string) []monitor.Problem {
+				return []monitor.Problem{{Code: "secondary_behind", Severity: monitor.Warning, Subject: "secondary 192.0.2.1", Zone: zone}}
+			}
+			n.pass(time.Hour, behindOn("b.test."), "1 warning")
+			n.pass(time.Hour, behindOn("a.test."))
+		},
+		"a count that release 1.3.0 has reported ends with the last of its problems": func(n *fakeNode) {
+			n.pass(due, slices.Concat(poolDown, []monitor.Problem{{Code: "pool_down", Severity: monitor.Critical}}), "2 critical problems")
+			n.stop()
+			n.start()
+			n.pass(time.Hour, poolDown)
+			n.pass(due, nil, "2 problems ended")
+		},
 		"a problem that returns at once has not ended": func(n *fakeNode) {
 			n.pass(due, deadNode("ns2"), oneCritical)
 			n.pass(30*time.Second, nil)
@@ -267,7 +308,7 @@ func TestMessagesFollowProblems(t *testing.T) {
 		},
 		"a problem beyond the limit of a list does not end": func(n *fakeNode) {
 			n.pass(due, poolDown, oneCritical)
-			n.pass(time.Hour, []monitor.Problem{{Code: "pool_down", Severity: monitor.Critical}}, "2 critical problems")
+			n.pass(time.Hour, []monitor.Problem{{Code: "pool_down", Severity: monitor.Critical, Omitted: 1}})
 		},
 		"a failed message is reported and retried, even if its problem ends": func(n *fakeNode) {
 			n.locked(func() { n.isFailing = true })
@@ -400,7 +441,7 @@ func TestNumberOfTargetsIsLimited(t *testing.T) {
 
 func TestCodesOfIncompleteHealthExist(t *testing.T) {
 	t.Parallel()
-	for _, code := range []string{codeNoQuorum, codeNoLeader, codeZonesNotExamined} {
+	for _, code := range []string{codeNoQuorum, codeNoLeader, codeZonesNotExamined, codeNodeUnreachable} {
 		if _, exists := monitor.Codes()[code]; !exists {
 			t.Errorf("package monitor has no code %s, so alerts would end problems that health merely lacks", code)
 		}
@@ -418,14 +459,14 @@ func TestNoProblemEndsUntilTheLeaderHasExaminedTheZones(t *testing.T) {
 		leader.Voter = true
 		leader.Voters = 1
 		leader.Findings.IsIncomplete = isIncomplete
-		return HealthOf(monitor.ClusterStatus{Asked: "ns1", Nodes: []monitor.NodeStatus{leader}}, "conditions")
+		return HealthOf(monitor.ClusterStatus{Asked: "ns1", Nodes: []monitor.NodeStatus{leader}}, "conditions", nil)
 	}
 	expired := monitor.Problem{Code: "signatures_expiring", Severity: monitor.Critical, Zone: "a.test.", Subject: "a.test."}
 	isExpired := func(p monitor.Problem) bool { return p.Code == expired.Code }
 
 	var tracked tracker
 	start := time.Now()
-	tracked.restore(expired, start)
+	tracked.restore(expired)
 
 	tracked.observe(healthOfLeader(true), start)
 	tracked.observe(healthOfLeader(true), start.Add(2*endDelay))

@@ -9,6 +9,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/store/newfile"
 )
 
@@ -65,8 +66,13 @@ func (s *Service) load(t *tracker) {
 
 		d.notBefore = d.LastSent.Add(messagePause)
 		s.deliveries[id] = &d
-		for _, p := range d.Told {
-			t.restore(p, now)
+
+		// Release 1.3.0 had other keys for some problems.
+		told := d.Told
+		d.Told = map[string]monitor.Problem{}
+		for _, p := range told {
+			d.Told[p.Key()] = p
+			t.restore(p)
 		}
 	}
 }

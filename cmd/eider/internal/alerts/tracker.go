@@ -30,15 +30,20 @@ type Health struct {
 	Problems    []monitor.Problem // the most severe first
 	SilentNodes []string          // whose own problems are unknown
 	Leader      string
+	Starts      map[string]time.Time // of the nodes that answer queries, each by its own clock
 }
 
 // HealthOf returns the Health for a status. conditionsJob is the job with which a node examines itself:
-// while that fails, the status lacks most problems of the node.
-func HealthOf(st monitor.ClusterStatus, conditionsJob string) Health {
-	h := Health{Problems: monitor.Problems(st, time.Now()), Leader: st.Leader()}
+// while that fails, the status lacks most problems of the node. For request, see monitor.AllProblems.
+func HealthOf(st monitor.ClusterStatus, conditionsJob string, request func(string, []string) (monitor.NodeStatus, error)) Health {
+	h := Health{Problems: monitor.AllProblems(st, time.Now(), request), Leader: st.Leader(), Starts: map[string]time.Time{}}
 	for i := range st.Nodes {
-		if n := &st.Nodes[i]; n.Role == monitor.RoleUnreachable || n.Conditions.FailedJobs[conditionsJob] != "" {
+		n := &st.Nodes[i]
+		if n.Role == monitor.RoleUnreachable || n.Conditions.FailedJobs[conditionsJob] != "" {
 			h.SilentNodes = append(h.SilentNodes, n.ID)
+		}
+		if !n.AnsweringSince.IsZero() {
+			h.Starts[n.ID] = n.AnsweringSince
 		}
 	}
 	return h
@@ -52,81 +57,106 @@ func (h Health) isCritical() bool {
 	return h.has(func(p monitor.Problem) bool { return p.Severity == monitor.Critical })
 }
 
-// mayHide reports whether a problem that h lacks may still exist.
-func (h Health) mayHide(absent monitor.Problem) bool {
-	if slices.Contains(h.SilentNodes, cmp.Or(absent.Node, h.Leader)) { // the leader reports the problems of zones
-		return true
+// hiding returns a function that reports whether a problem that h lacks may still exist.
+func (h Health) hiding() func(*trackedProblem) bool {
+	// Only a leader finds most problems of zones.
+	lacksLeader := h.has(func(p monitor.Problem) bool {
+		return p.Code == codeNoQuorum || (p.Code == codeNoLeader && p.Node == "")
+	})
+
+	type scope struct{ code, subject string }
+	hasProblem := map[scope]bool{}
+	isShortened := map[string]bool{} // by code
+	for i := range h.Problems {
+		p := &h.Problems[i]
+		hasProblem[scope{p.Code, ""}] = true
+		hasProblem[scope{p.Code, p.Zone}] = true
+		if p.Omitted > 0 {
+			isShortened[p.Code] = true
+		}
 	}
 
-	return h.has(func(p monitor.Problem) bool {
-		// Only a leader finds most problems of zones.
-		lacksLeader := p.Code == codeNoQuorum || (p.Code == codeNoLeader && p.Node == "")
-		// A long list names only its first zones or pools. One problem without a subject counts the others.
-		countsOthers := p.Code == absent.Code && p.Subject == ""
-		return lacksLeader || countsOthers
-	})
-}
+	return func(absent *trackedProblem) bool {
+		// Release 1.3.0 has reported some problems of a zone or of the cluster as one.
+		if absent.isRestored && absent.Node == "" && hasProblem[scope{absent.Code, absent.Subject}] {
+			return true
+		}
 
-// keyOf identifies a problem over time. Its texts change, since they contain times and numbers.
-func keyOf(p monitor.Problem) string {
-	return p.Code + "\n" + p.Node + "\n" + p.Zone + "\n" + p.Subject
+		reporter := cmp.Or(absent.Node, h.Leader) // the leader reports the problems of zones
+		return lacksLeader || isShortened[absent.Code] || slices.Contains(h.SilentNodes, reporter)
+	}
 }
 
 // tracker decides when problems begin and end. It is not safe for concurrent use.
 type tracker struct {
-	byKey map[string]*trackedProblem
+	byKey    map[string]*trackedProblem
+	restarts restartCounter
 }
 
 type trackedProblem struct {
-	monitor.Problem           // as last seen
-	position        int       // in the list in which it was last seen
-	since           time.Time // start of its uninterrupted presence
-	criticalSince   time.Time // the same as a critical problem; zero: it is a warning
-	absentSince     time.Time // start of its certain absence; zero: it may exist
+	monitor.Problem      // as last seen
+	position        int  // in the list in which it was last seen
+	isRestored      bool // it is from the state file, and has not been seen since
+
+	present     presence  // with any severity
+	critical    presence  // as a critical problem
+	absentSince time.Time // start of its certain absence; zero: it may exist
 
 	reportedAs monitor.Severity // empty until it has lasted long enough
 }
 
 // restore tracks a problem that was reported before a restart.
-func (t *tracker) restore(p monitor.Problem, now time.Time) {
-	t.track(p, now).reportedAs = p.Severity
+func (t *tracker) restore(p monitor.Problem) {
+	p.Cause = cmp.Or(p.Subject, "the cluster") + " had this problem before this node restarted, and its end is not confirmed"
+	p.Next = "run `eider cluster health`"
+
+	tracked := t.track(p.Key())
+	tracked.Problem = p
+	tracked.isRestored = true
+	tracked.reportedAs = p.Severity
 }
 
-func (t *tracker) track(p monitor.Problem, now time.Time) *trackedProblem {
+func (t *tracker) track(key string) *trackedProblem {
 	if t.byKey == nil {
 		t.byKey = map[string]*trackedProblem{}
 	}
-
-	tracked := t.byKey[keyOf(p)]
-	if tracked == nil {
-		tracked = &trackedProblem{since: now}
-		t.byKey[keyOf(p)] = tracked
+	if t.byKey[key] == nil {
+		t.byKey[key] = &trackedProblem{}
 	}
-	tracked.Problem = p
-	return tracked
+	return t.byKey[key]
 }
 
-// observe updates the problems from the health at a time.
+// observe updates the problems from the health at one poll.
 func (t *tracker) observe(h Health, now time.Time) {
 	isPresent := map[string]bool{}
-	for position, p := range h.Problems {
-		if p.Severity == monitor.Notice || isPresent[keyOf(p)] {
+	for position, p := range slices.Concat(t.restarts.observe(h.Starts, now), h.Problems) {
+		key := p.Key()
+		if p.Severity == monitor.Notice || p.Omitted > 0 || isPresent[key] {
 			continue
 		}
-		isPresent[keyOf(p)] = true
+		isPresent[key] = true
 
-		tracked := t.track(p, now)
+		tracked := t.track(key)
+		tracked.Problem = p
 		tracked.position = position
 		tracked.advance(now)
 	}
 
+	mayHide := h.hiding()
 	areZonesExamined := !h.has(func(p monitor.Problem) bool { return p.Code == codeZonesNotExamined })
 	for key, tracked := range t.byKey {
+		if isPresent[key] {
+			continue
+		}
+		tracked.present.record(false, now)
+		tracked.critical.record(false, now)
+
 		switch {
-		case isPresent[key]:
 		case tracked.reportedAs == "":
-			delete(t.byKey, key)
-		case h.mayHide(tracked.Problem):
+			if tracked.present.balance == 0 {
+				delete(t.byKey, key)
+			}
+		case mayHide(tracked):
 			tracked.absentSince = time.Time{}
 		case tracked.absentSince.IsZero():
 			tracked.absentSince = now
@@ -138,17 +168,15 @@ func (t *tracker) observe(h Health, now time.Time) {
 
 // advance records that the problem is present.
 func (p *trackedProblem) advance(now time.Time) {
+	p.isRestored = false
 	p.absentSince = time.Time{}
-	if p.Severity != monitor.Critical {
-		p.criticalSince = time.Time{}
-	} else if p.criticalSince.IsZero() {
-		p.criticalSince = now
-	}
+	p.present.record(true, now)
+	p.critical.record(p.Severity == monitor.Critical, now)
 
 	switch {
-	case p.Severity == monitor.Critical && now.Sub(p.criticalSince) >= criticalDelay:
+	case p.critical.hasLasted(criticalDelay, now):
 		p.reportedAs = monitor.Critical
-	case p.reportedAs == "" && now.Sub(p.since) >= warningDelay:
+	case p.reportedAs == "" && p.present.hasLasted(warningDelay, now):
 		p.reportedAs = monitor.Warning
 	}
 }
@@ -163,7 +191,10 @@ func (t *tracker) open() []monitor.Problem {
 		}
 	}
 	slices.SortFunc(begun, func(a, b *trackedProblem) int {
-		return cmp.Or(cmp.Compare(a.position, b.position), cmp.Compare(keyOf(a.Problem), keyOf(b.Problem)))
+		if a.position != b.position {
+			return cmp.Compare(a.position, b.position)
+		}
+		return cmp.Compare(a.Key(), b.Key())
 	})
 
 	problems := make([]monitor.Problem, len(begun))

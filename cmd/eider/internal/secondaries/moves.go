@@ -185,15 +185,13 @@ func (s *Survey) WaitingMoves(view *store.View, rules *access.Snapshot, moves *M
 			continue
 		}
 
-		list.add("zone_move_waiting", move.apex, func() monitor.SecondaryFinding {
-			next := move.adviseRejoining(overdue)
-			if shared > 0 {
-				next = adviseRemoving(view, move.member.From, overdue, s.connectionsIn(view, rules))
-			}
-			return monitor.SecondaryFinding{Zone: move.apex.String(), Cause: move.describe(overdue), Next: next}
-		})
+		next := move.adviseRejoining(overdue)
+		if shared > 0 {
+			next = adviseRemoving(view, move.member.From, overdue, s.connectionsIn(view, rules))
+		}
+		list.add("zone_move_waiting", monitor.SecondaryFinding{Zone: move.apex.String(), Cause: move.describe(overdue), Next: next})
 	}
-	return list.finish()
+	return list
 }
 
 // countWorkingIn returns the number of targets whose address is among the others, and is not overdue there.

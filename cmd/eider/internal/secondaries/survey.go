@@ -17,9 +17,6 @@ import (
 	"github.com/eider-dns/eider/store/zoneindex"
 )
 
-// maxListed is the maximum number of problems with one code.
-const maxListed = 20
-
 // Survey finds the problems of secondaries. It is safe for concurrent use, and its zero value is ready.
 type Survey struct {
 	connections cached[[]notify.Connection]
@@ -28,7 +25,7 @@ type Survey struct {
 	loops       zoneindex.Index[record.Zone]   // see addLoops
 	outside     zoneindex.Index[record.Zone]   // see zonesOutside
 	moves       zoneindex.Index[announcedMove] // see WaitingMoves
-	usedSerials zoneindex.Index[record.Zone]   // see addUsedSerials
+	usedSerials zoneindex.Index[usedSerial]    // see addUsedSerials
 }
 
 // Follow releases the views that the searches have last read. Call it every few seconds.
@@ -69,39 +66,11 @@ func (c *cached[T]) get(view *store.View, compute func() T) T {
 	return c.value
 }
 
-// findingList collects the first findings of each code, and the zones of the others.
-type findingList struct {
-	first   []monitor.SecondaryFinding
-	totals  map[string]int
-	omitted map[string][]record.Name
-}
+type findingList []monitor.SecondaryFinding
 
-// add counts a finding about a zone. It calls describe only for those that are listed.
-func (l *findingList) add(code string, apex record.Name, describe func() monitor.SecondaryFinding) {
-	if l.totals == nil {
-		l.totals = map[string]int{}
-		l.omitted = map[string][]record.Name{}
-	}
-
-	l.totals[code]++
-	if l.totals[code] > maxListed {
-		l.omitted[code] = append(l.omitted[code], apex)
-		return
-	}
-
-	f := describe()
+func (l *findingList) add(code string, f monitor.SecondaryFinding) {
 	f.Code = code
-	l.first = append(l.first, f)
-}
-
-// finish returns the findings. The last one of each code has the omitted ones.
-func (l *findingList) finish() []monitor.SecondaryFinding {
-	for i, f := range slices.Backward(l.first) {
-		l.first[i].OmittedZones = l.omitted[f.Code]
-		l.first[i].More = len(l.omitted[f.Code])
-		delete(l.omitted, f.Code)
-	}
-	return l.first
+	*l = append(*l, f)
 }
 
 func (s *Survey) connectionsIn(view *store.View, rules *access.Snapshot) []notify.Connection {
@@ -115,21 +84,19 @@ func (s *Survey) Warnings(view *store.View, rules *access.Snapshot, copies *Copi
 		if len(c.Lacks) == 0 {
 			continue
 		}
-		list.add("secondary_incomplete", c.Zone, func() monitor.SecondaryFinding {
-			disconnect := suggest.Command("eider disconnect %v", c.Credential())
-			return monitor.SecondaryFinding{
-				Zone: c.Zone.String(), Subject: "secondary " + c.Credential(), Cause: c.Problem(),
-				Next: fmt.Sprintf("%s; if it is no longer in use, run `%s`", c.Remedy(), disconnect),
-			}
+		disconnect := suggest.Command("eider disconnect %v", c.Credential())
+		list.add("secondary_incomplete", monitor.SecondaryFinding{
+			Zone: c.Zone.String(), Subject: "secondary " + c.Credential(), Cause: c.Problem(),
+			Next: fmt.Sprintf("%s; if it is no longer in use, run `%s`", c.Remedy(), disconnect),
 		})
 	}
 
 	for _, catalog := range copies.held(view) {
-		list.add("catalog_held", catalog.apex, catalog.describe)
+		list.add("catalog_held", catalog.describe())
 	}
 
 	s.addUsedSerials(&list, view, targets)
-	return list.finish()
+	return list
 }
 
 func (h heldCatalog) describe() monitor.SecondaryFinding {
@@ -174,7 +141,7 @@ func (s *Survey) Notices(view *store.View, rules *access.Snapshot) []monitor.Sec
 		}
 
 		addClosedMembers(&list, view, rules)
-		return list.finish()
+		return list
 	})
 }
 
@@ -200,14 +167,12 @@ func addClosedMembers(list *findingList, view *store.View, rules *access.Snapsho
 			continue
 		}
 
-		list.add("closed_zone_published", apex, func() monitor.SecondaryFinding {
-			return monitor.SecondaryFinding{
-				Zone: apex.String(),
-				Cause: fmt.Sprintf("zone %v has rules for queries, which the secondaries of the catalog %v do not get",
-					apex, member.Catalog),
-				Next: fmt.Sprintf("unless they restrict its queries themselves, take it from them with `%s`",
-					suggest.Command("eider zone set %v member= feed=off", apex)),
-			}
+		list.add("closed_zone_published", monitor.SecondaryFinding{
+			Zone: apex.String(),
+			Cause: fmt.Sprintf("zone %v has rules for queries, which the secondaries of the catalog %v do not get",
+				apex, member.Catalog),
+			Next: fmt.Sprintf("unless they restrict its queries themselves, take it from them with `%s`",
+				suggest.Command("eider zone set %v member= feed=off", apex)),
 		})
 	}
 }
@@ -228,13 +193,11 @@ func (s *Survey) addLoops(list *findingList, view *store.View, connections []not
 	}
 	query := zoneindex.Query[record.Zone]{Setting: record.ZoneSecondary, Examine: isLoop, Basis: fmt.Sprintf("%q", targets)}
 	for _, zone := range s.loops.Search(view, query) {
-		list.add("zone_follows_secondary", zone.Apex, func() monitor.SecondaryFinding {
-			return monitor.SecondaryFinding{
-				Zone:  zone.Apex.String(),
-				Cause: fmt.Sprintf("zone %v follows its own secondary, so it may have no server that accepts changes", zone.Apex),
-				Next: fmt.Sprintf("unless that server is still its primary, run `%s`",
-					suggest.Command("eider zone set %v primaries=", zone.Apex)),
-			}
+		list.add("zone_follows_secondary", monitor.SecondaryFinding{
+			Zone:  zone.Apex.String(),
+			Cause: fmt.Sprintf("zone %v follows its own secondary, so it may have no server that accepts changes", zone.Apex),
+			Next: fmt.Sprintf("unless that server is still its primary, run `%s`",
+				suggest.Command("eider zone set %v primaries=", zone.Apex)),
 		})
 	}
 }
@@ -256,10 +219,8 @@ func (s *Survey) addLeftOut(list *findingList, view *store.View, rules *access.S
 		if slices.ContainsFunc(record.CatalogsOf(view, zone.Apex), isReaching) {
 			continue
 		}
-		list.add("zone_left_out", zone.Apex, func() monitor.SecondaryFinding {
-			closed.Closed[zone.Apex.Lower()] = len(rules.RulesNaming(zone.Apex, access.Query)) > 0
-			return describeLeftOut(zone.Apex, catalog, filter.Excludes(zone.Apex, hasViews(view, zone)))
-		})
+		closed.Closed[zone.Apex.Lower()] = len(rules.RulesNaming(zone.Apex, access.Query)) > 0
+		list.add("zone_left_out", describeLeftOut(zone.Apex, catalog, filter.Excludes(zone.Apex, hasViews(view, zone))))
 	}
 }
 

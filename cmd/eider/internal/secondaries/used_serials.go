@@ -7,25 +7,32 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/zoneindex"
 	"github.com/eider-dns/eider/zonefile"
 )
 
+// usedSerial is a zone with a reused serial. It is described once, and not for each status.
+type usedSerial struct {
+	zone    record.Zone
+	finding monitor.SecondaryFinding
+}
+
 // addUsedSerials adds the zones whose secondaries may have other records under the same or a later serial.
 func (s *Survey) addUsedSerials(list *findingList, view *store.View, targets TargetFinder) {
-	for _, zone := range zonesWith(&s.usedSerials, view, record.ZoneUsedSerial) {
+	examine := func(zone record.Zone) (usedSerial, bool) {
 		used, isUsed := record.UsedSerial(view.ZoneSetting(zone.Apex, record.ZoneUsedSerial), zone.Serial)
-		if !isUsed || len(secondariesOf(view, zone, targets)) == 0 {
-			continue
-		}
+		return usedSerial{zone, monitor.SecondaryFinding{
+			Zone: zone.Apex.String(),
+			Cause: fmt.Sprintf("zone %v has serial %d, but its secondaries may keep the records of a replaced version with serial %d",
+				zone.Apex, zone.Serial, used),
+			Next: adviseUsedSerial(view, zone, used),
+		}}, isUsed
+	}
 
-		list.add("serial_reused", zone.Apex, func() monitor.SecondaryFinding {
-			return monitor.SecondaryFinding{
-				Zone: zone.Apex.String(),
-				Cause: fmt.Sprintf("zone %v has serial %d, but its secondaries may keep the records of a replaced version with serial %d",
-					zone.Apex, zone.Serial, used),
-				Next: adviseUsedSerial(view, zone, used),
-			}
-		})
+	for _, used := range s.usedSerials.Search(view, zoneindex.Query[usedSerial]{Setting: record.ZoneUsedSerial, Examine: examine}) {
+		if len(secondariesOf(view, used.zone, targets)) > 0 {
+			list.add("serial_reused", used.finding)
+		}
 	}
 }
 

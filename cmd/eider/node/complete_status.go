@@ -1,0 +1,83 @@
+package node
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/eider-dns/eider/cluster/monitor"
+)
+
+// completeStatusRequest starts a request for a status with all problems of some codes, which follow,
+// separated by spaces. The response is JSON, compressed with gzip to fit into one message.
+const completeStatusRequest = 'c'
+
+const (
+	// completeStatusTimeout limits such a request. It is below the interval at which alerts poll.
+	completeStatusTimeout = 5 * time.Second
+	// maxCompleteStatus limits the size of the decompressed response in bytes.
+	maxCompleteStatus = 256 << 20
+)
+
+// completeStatus returns the status of this node with all that its components have found. For code, see
+// the method CompleteStatus of the admin server.
+func (sr *statusReporter) completeStatus(code string) (monitor.NodeStatus, error) {
+	st, err := sr.servers.admin.CompleteStatus(code)
+	if err != nil {
+		return st, err
+	}
+
+	st.Conditions = sr.conditions.current()
+	if st.Conditions.FailedJobs[conditionsJob] != "" {
+		return st, errors.New("it has not finished checking its zones")
+	}
+	return st, nil
+}
+
+// requestCompleteStatus returns the status of a member with all problems of some codes. It fails for
+// nodes up to release 1.3.0.
+func (sr *statusReporter) requestCompleteStatus(ctx context.Context, id string, codes []string) (st monitor.NodeStatus, _ error) {
+	c := sr.proposer.get()
+	if c == nil {
+		return st, errStarting
+	}
+	if id == sr.settings.Node.ID {
+		own, err := sr.completeStatus("")
+		return monitor.Shorten(own, codes...), err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, completeStatusTimeout)
+	defer cancel()
+	response, err := c.Ask(ctx, id, append([]byte{completeStatusRequest}, strings.Join(codes, " ")...))
+	if err != nil {
+		return st, err
+	}
+
+	text, err := gzip.NewReader(bytes.NewReader(response))
+	if err != nil {
+		return st, err
+	}
+	err = json.NewDecoder(io.LimitReader(text, maxCompleteStatus)).Decode(&st)
+	return st, err
+}
+
+// answerCompleteStatus answers a completeStatusRequest.
+func (sr *statusReporter) answerCompleteStatus(codes string) ([]byte, error) {
+	st, err := sr.completeStatus("")
+	if err != nil {
+		return nil, err
+	}
+
+	var response bytes.Buffer
+	text := gzip.NewWriter(&response)
+	if err := json.NewEncoder(text).Encode(monitor.Shorten(st, strings.Fields(codes)...)); err != nil {
+		return nil, err
+	}
+	err = text.Close()
+	return response.Bytes(), err
+}
