@@ -155,6 +155,7 @@ func (l *problemList) addOperatorCertificates(st ClusterStatus, now time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(newest)) {
 		if left := newest[name].Sub(now); left > 0 && left <= credentialWarnBefore && now.After(due[name]) {
 			l.add(codeOperatorExpiring, Problem{
+				Subject: "operator " + name,
 				Cause: fmt.Sprintf("the certificate of operator %s expires %s; then commands that use it fail",
 					name, formatTime(newest[name])),
 				Next: fmt.Sprintf("in the directory with the CA key, run `%s`, and connect with it once",

@@ -6,11 +6,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/internal/nodestatus"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // The components of a node put all that they find into its *complete status*. Nodes and commands poll
@@ -141,10 +143,20 @@ func replicatedLists(n *NodeStatus) []countedList {
 		affected(codeLeasesOverdue, &c.Affected.Leases),
 		affected(codeWrongDS, &c.Affected.WrongDS),
 		affected(codeSignaturesExpiring, &c.Affected.Expiring),
+		affected(codeSignaturesExpiring, &c.Affected.Refused),
 		affected(codeRolloverWaiting, &c.Affected.Waiting),
 		affected(codeDelegationWrong, &c.Affected.WrongDelegation),
 		withRest(codeRuleUnmatchable, &c.UnmatchableRules, &c.MoreUnmatchableRules, maxListedRules),
 	}
+}
+
+// expiringRefusedZones returns the list Refused, also for a node of an earlier release.
+func expiringRefusedZones(c *Conditions, now time.Time) []Affected {
+	isSoon := !c.LastValidExpires.IsZero() && c.LastValidExpires.Sub(now) < LastValidWarnBefore
+	if isSoon && c.Affected.Refused.Total == 0 {
+		return []Affected{{Zone: c.Affected.LastValid, Time: c.LastValidExpires}}
+	}
+	return c.Affected.Refused.First
 }
 
 // withTotal returns a list whose count includes the listed entries.
@@ -260,7 +272,7 @@ func (l *problemList) addOmitted(omitted map[string]int) {
 		p := Problem{
 			Omitted: omitted[name],
 			Cause:   fmt.Sprintf(cmp.Or(omittedCauses[c], "%d more zones or names have the problem "+name), omitted[name]),
-			Next:    "`eider zone list --problem " + name + "` lists all affected zones",
+			Next:    fmt.Sprintf("`%s` lists all affected zones", suggest.Command("eider zone list --problem=%v", name)),
 		}
 		if c == codeRuleUnmatchable || c == codeSecondaryUnaudited { // they concern no zone
 			p.Next = "solve those above, and `eider cluster health` lists the next ones"

@@ -187,9 +187,15 @@ func isFindingCode(name string) bool {
 // addFindings adds the findings about zones that the leader reports.
 func (l *problemList) addFindings(n *NodeStatus) {
 	l.addIncompleteExamination(n)
+
+	isRefused := map[string]bool{}
+	for _, refused := range expiringRefusedZones(&n.Conditions, n.Clock) {
+		isRefused[refused.Zone] = true
+	}
+
 	for _, f := range n.Findings.First {
 		c := code{f.Code, Severity(f.Severity)}
-		if c == codeSignaturesExpiring && f.Zone == n.Conditions.Affected.LastValid && isSoon(n.Conditions.LastValidExpires, n.Clock) {
+		if c == codeSignaturesExpiring && isRefused[f.Zone] {
 			continue // addZoneConditions has the cause
 		}
 		next := f.Fix
@@ -203,8 +209,4 @@ func (l *problemList) addFindings(n *NodeStatus) {
 			Subject: textIf(c == codeChildZoneBogus, f.Subject), // a zone may have many child zones
 		})
 	}
-}
-
-func isSoon(expires, now time.Time) bool {
-	return !expires.IsZero() && expires.Sub(now) < lastValidWarnBefore
 }

@@ -18,7 +18,7 @@ import (
 
 const (
 	// Thresholds of the problems, and of the alerts, about DNSSEC.
-	lastValidWarnBefore = 3 * 24 * time.Hour
+	LastValidWarnBefore = 3 * 24 * time.Hour
 	MaxRolloverWait     = 7 * 24 * time.Hour
 )
 
@@ -311,11 +311,12 @@ func (l *problemList) addZoneConditions(n *NodeStatus, now time.Time) {
 	}} {
 		l.addAffected(condition)
 	}
-	if expires := c.LastValidExpires; !expires.IsZero() && expires.Sub(now) < lastValidWarnBefore {
-		zone := named.LastValid
+	for _, refused := range expiringRefusedZones(c, now) {
+		zone := refused.Zone
 		l.add(codeSignaturesExpiring, Problem{
-			Zone:  zone,
-			Cause: fmt.Sprintf("signatures of %s, whose new versions are refused, expire %s", cmp.Or(zone, "a zone"), formatTime(expires)),
+			Zone: zone,
+			Cause: fmt.Sprintf("signatures of %s, whose new versions are refused, expire %s",
+				cmp.Or(zone, "a zone"), formatTime(refused.Time)),
 			Next: fmt.Sprintf("correct the zone at its signer, then run `%s` or load it again",
 				suggest.Command("eider zone refresh %v", cmp.Or(zone, "ZONE"))),
 		})

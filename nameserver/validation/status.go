@@ -2,6 +2,7 @@ package validation
 
 import (
 	"fmt"
+	"iter"
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/signer"
@@ -106,6 +107,18 @@ func describeUnverified(apex record.Name, names string) signer.Finding {
 		Text: "DNSSEC validation cannot detect wrong signatures in " + names +
 			": a key has an unsupported algorithm or size, such as DSA or GOST; " +
 			"change the algorithm at the signer, or set dnssec-validation=off",
+	}
+}
+
+// Expirations returns each zone whose latest version was refused, with the first expiration of a served signature.
+func (v *Validator) Expirations() iter.Seq2[record.Name, time.Time] {
+	return func(yield func(record.Name, time.Time) bool) {
+		zones, _ := v.failedZones()
+		for _, z := range zones {
+			if z.Refused != nil && z.Expires != 0 && !yield(z.apex, time.Unix(z.Expires, 0)) {
+				return
+			}
+		}
 	}
 }
 

@@ -30,6 +30,10 @@ type AffectedZones struct {
 	LastValid string       `json:"last_valid,omitempty"`
 
 	WrongDelegation AffectedList `json:"wrong_delegation,omitzero"` // has no number in Conditions
+
+	// Refused has the zones whose new versions are refused, if their signatures expire soon. Releases up to
+	// 1.3.0 name only the first one, in LastValid.
+	Refused AffectedList `json:"refused,omitzero"`
 }
 
 // AffectedList contains the zones or pools with a condition; in a short status, only the first.

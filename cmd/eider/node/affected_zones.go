@@ -1,7 +1,6 @@
 package node
 
 import (
-	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/monitor"
@@ -49,6 +48,10 @@ func (cc *conditionCollector) nameAffectedZones(c *monitor.Conditions) {
 
 	if !c.LastValidExpires.IsZero() {
 		named.LastValid = cc.proposer.validator.Stats().ExpiringZone.String()
+		now := cc.clock.Time()
+		for apex, expires := range cc.proposer.validator.Expirations() {
+			named.Refused.AddIf(expires.Sub(now) < monitor.LastValidWarnBefore, monitor.Affected{Zone: apex.String(), Time: expires})
+		}
 	}
 
 	wrong := cc.workers.delegations.findWrong(view)
@@ -61,7 +64,9 @@ func (cc *conditionCollector) nameAffectedZones(c *monitor.Conditions) {
 // nameSignedZones adds the zones with problems of DNSSEC. verified are those in which a verification has found a wrong DS record.
 func (cc *conditionCollector) nameSignedZones(view *store.View, c *monitor.Conditions, verified []record.Zone) {
 	named := &c.Affected
+	isVerified := map[record.Name]bool{}
 	for _, zone := range verified {
+		isVerified[zone.Apex] = true
 		named.WrongDS.AddIf(true, affectedZone(zone.Apex))
 		cc.workers.delegations.wake() // the zone may have been restored
 	}
@@ -71,7 +76,7 @@ func (cc *conditionCollector) nameSignedZones(view *store.View, c *monitor.Condi
 		for zone := range view.ZoneSettings(record.ZoneDNSSEC) {
 			s := cc.workers.signer.Summary(zone.Apex)
 			at := func(t time.Time) monitor.Affected { return monitor.Affected{Zone: zone.Apex.String(), Time: t} }
-			named.WrongDS.AddIf(s.WrongDS && !slices.Contains(verified, zone), affectedZone(zone.Apex))
+			named.WrongDS.AddIf(s.WrongDS && !isVerified[zone.Apex], affectedZone(zone.Apex))
 			named.Expiring.AddIf(!s.Overdue.IsZero(), at(s.Overdue))
 			named.Waiting.AddIf(!s.WaitingSince.IsZero() && now.Sub(s.WaitingSince) > monitor.MaxRolloverWait, at(s.WaitingSince))
 		}

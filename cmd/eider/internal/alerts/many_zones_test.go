@@ -43,6 +43,7 @@ var zoneProblems = []zoneProblem{
 	{"wrong_ds", condition("wrong_ds", `"wrong_ds":TOTAL,`)},
 	{"delegation_wrong", condition("wrong_delegation", "")},
 	{"signatures_expiring", condition("expiring", `"signatures_expire":"2000-01-01T00:00:00Z",`)},
+	{"signatures_expiring", condition("refused", "")},
 	{"rollover_waiting", condition("waiting", `"rollover_wait_seconds":1000000,`)},
 }
 

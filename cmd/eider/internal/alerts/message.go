@@ -109,7 +109,7 @@ func (m *message) details(clean func(string) string) string {
 func shortList(problems []monitor.Problem, describe func(monitor.Problem) string, size int) (lines []string, omitted int) {
 	shown := map[string]int{}
 	for _, p := range problems {
-		// A problem without a subject concerns the cluster, or counts the zones that health does not name.
+		// A problem without a subject concerns the cluster.
 		isRepetitive := p.Subject != "" && shown[p.Code] >= maxPerCode
 		line := describe(p)
 		if isRepetitive || len(line) >= size {

@@ -120,9 +120,8 @@ func (s *Service) poll(ctx context.Context, w *watch, now time.Time) {
 	}
 
 	open := w.tracker.open()
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	for _, t := range targets {
+		s.mu.Lock() // for each target, since Status must not wait until many problems are compared for all
 		d := s.deliveries[t.ID]
 		switch {
 		case t.isHeartbeat() && role != Leader:
@@ -139,6 +138,7 @@ func (s *Service) poll(ctx context.Context, w *watch, now time.Time) {
 				w.requests.Go(func() { s.deliver(ctx, t, d, &m) })
 			}
 		}
+		s.mu.Unlock()
 	}
 }
 
