@@ -162,6 +162,9 @@ func applyImport(c *endpoint.Call, file *importFile, serial uint32, hasSerial bo
 	defer view.Close()
 
 	options, _ := c.ChangeOptions() // postImport has reported the error
+	if options.Owner, err = c.Caller.ResolveOwner(options.Owner); err != nil {
+		return endpoint.Invalidf("%v", err)
+	}
 	change, err := file.change(view, options)
 	if err != nil {
 		return err

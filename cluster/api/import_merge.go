@@ -43,9 +43,16 @@ func (m *importMerge) change(flags uint8, options operator.ChangeOptions) (*draf
 		return d, err
 	}
 
-	if options.Expires != 0 {
-		d.TooLarge = "the file is too large for one change, which a lease needs; split it"
+	if d.AfterLoad, err = m.adoptions(options.Owner); err != nil {
+		return nil, err
 	}
+	switch {
+	case options.Expires != 0:
+		d.TooLarge = "the file is too large for one change, which a lease needs; split it"
+	case (&record.Change{Ops: d.AfterLoad}).TooLarge(record.MaxSetting):
+		d.TooLarge = "the file gives an owner to too many existing records for one change; split it, or run `eider record owner` first"
+	}
+
 	ops, err := m.ops(flags)
 	d.Diff = draft.DiffOfOps(m.file.apex, ops)
 	return d, err
@@ -103,6 +110,13 @@ func (m *importMerge) check(added []addedRRset) error {
 	// The reader has compared the addresses with a POOL or an ALIAS of the file.
 	addsSource := slices.ContainsFunc(added, func(set addedRRset) bool { return set.Type.IsAddressSource() })
 
+	// Unless the merge is lenient, the state machine refuses this.
+	isThisName := func(server []byte) bool { return added[0].Owner.Equal(record.Name(server)) }
+	if addsSource && slices.ContainsFunc(draft.RRsetIn(m.view, m.zone.ID, m.zone.Apex, record.TypeNS).Data, isThisName) {
+		m.warnf("the name server %s gets a POOL or an ALIAS, which generates changing addresses; give it A and AAAA records",
+			added[0].Owner)
+	}
+
 	for _, set := range added {
 		isGenerated := m.classes.GeneratesRRset(set.Owner, set.Type)
 		if !isGenerated && !isSingleton(set.Type) {
@@ -154,6 +168,29 @@ func (m *importMerge) ops(flags uint8) (ops []record.Op, err error) {
 				op.Flags |= record.OpKeepTTL
 			}
 			ops = append(ops, op)
+		}
+		return nil
+	})
+	return ops, err
+}
+
+// adoptions returns the ops for the existing records of the file that get the owner, or lose their lease.
+func (m *importMerge) adoptions(owner record.OwnerID) (ops []record.Op, err error) {
+	err = m.eachName(func(added []addedRRset) error {
+		for _, set := range added {
+			if len(ops) > record.MaxOps || m.classes.GeneratesRRset(set.Owner, set.Type) {
+				continue
+			}
+
+			stored := operator.ReadRRset(m.view, m.zone, set.Owner, set.Type)
+			adopted := slices.DeleteFunc(slices.Clone(set.Data), func(data []byte) bool {
+				ownership := stored.Claims.Of(set.Type, data)
+				return !record.HasRData(set.Type, stored.Data, data) || (ownership.Owner == owner && ownership.Expires == 0)
+			})
+			if len(adopted) > 0 {
+				op := record.AddOp(m.file.apex, set.Owner, set.Type, set.TTL, adopted...)
+				ops = append(ops, op.WithFlags(record.OpKeepTTL|record.OpLenient))
+			}
 		}
 		return nil
 	})

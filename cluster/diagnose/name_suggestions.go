@@ -68,6 +68,10 @@ func ExplainNoZone(reader func() operator.Reader, res record.Result, ops []recor
 			res.Reason = fmt.Sprintf("no zone of the cluster holds %s; the name of this address is %s", owner, reverse)
 			return res
 		}
+		if mistake := zonefile.NameMistake(owner.WithoutDot()); mistake != "" {
+			res.Reason = fmt.Sprintf("no zone of the cluster holds %s; the name %s", owner, mistake)
+			return res
+		}
 		if owner.Labels() > 1 && !LacksKnownTLD(owner) {
 			return res // the reason already suggests creating the zone
 		}

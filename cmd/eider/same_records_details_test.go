@@ -48,6 +48,9 @@ func TestSameDetailsAtAnySize(t *testing.T) {
 	t.Run("a lenient file warns about the pool of a name server", n.testLenientNameServer)
 	t.Run("a refusal names the new record", n.testRefusal)
 	t.Run("an RRset keeps its case", n.testCase)
+	t.Run("a merge with an owner adopts records", n.testAdoption)
+	t.Run("a name server keeps its stored pool", n.testStoredPool)
+	t.Run("typed names are examined", n.testTypedNames)
 }
 
 var mistakenContent = content{
@@ -122,6 +125,47 @@ func (n *detailsNode) testCase(t *testing.T) {
 			if got := n.listZone(t, d.zones[0]).records; !slices.Equal(got, want) {
 				t.Errorf("%s: got %q, want %q", d.name, got, want)
 			}
+		}
+	}
+}
+
+func (n *detailsNode) testAdoption(t *testing.T) {
+	const existing = "l.ZONE 60 A 192.0.2.8"
+	for _, options := range []string{"", "owner=git expires=24h"} {
+		for _, f := range []form{smallForm, largeForm} {
+			d := n.prepare(t, "merge", f, content{existing: existing, existingOptions: options, records: []string{existing}, owner: "git"})
+			if got := d.way.send(d); got.isRefused {
+				t.Fatalf("%s: %s", d.name, got.text)
+			}
+			if got := n.listZone(t, d.zones[0]).records; !slices.Equal(got, []string{existing + " owner=git"}) {
+				t.Errorf("%s, after %q: got %q, want a permanent record of git", d.name, options, got)
+			}
+		}
+	}
+}
+
+func (n *detailsNode) testStoredPool(t *testing.T) {
+	for _, f := range []form{smallForm, largeForm} {
+		d := n.prepare(t, "merge", f, content{records: []string{"other.ZONE 60 A 192.0.2.8"}})
+		lenient := n.run(t, "ns1 60 POOL 192.0.2.5\n", "api", "POST", "/eider/v1/zones/"+d.zones[0]+"/import?mode=merge&lenient=1", "-")
+		if !strings.Contains(lenient.text, "generates changing addresses") {
+			t.Errorf("want a warning about the name server, got %s", lenient.text)
+		}
+		if got := d.way.send(d); got.isRefused {
+			t.Errorf("%s: %s", d.name, got.text)
+		}
+	}
+}
+
+func (n *detailsNode) testTypedNames(t *testing.T) {
+	for line, want := range map[string]string{
+		"record add www.a,b.test A 192.0.2.1":        "comma",
+		"key add k:MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIz": "write only NAME",
+	} {
+		var out strings.Builder
+		runConcurrently(t.Context(), &out, append(strings.Fields(line), "--socket", n.Socket)...)
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("%s: want %q, got %s", line, want, &out)
 		}
 	}
 }

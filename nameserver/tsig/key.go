@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"hash"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -144,14 +145,17 @@ func (k *Key) mac(parts ...[]byte) []byte {
 	return h.Sum(nil)
 }
 
+// base64Secret matches base64 that ends with padding, or encodes at least 18 bytes.
+var base64Secret = regexp.MustCompile(`=$|^([A-Za-z0-9+/]{4}){6,}$`)
+
 // CheckName refuses the name of a new key if it is the text [ALGORITHM:]NAME:SECRET, with which other
 // programs describe a whole key. Lists and logs would show the secret.
 func CheckName(name record.Name) error {
 	fields := strings.Split(name.WithoutDot(), ":")
 	_, _, err := ParseAlgorithm(fields[0])
 	hasAlgorithm := len(fields) > 2 && err == nil
-	hasPadding := len(fields) > 1 && strings.HasSuffix(fields[len(fields)-1], "=")
-	if hasAlgorithm || hasPadding {
+	hasSecret := len(fields) > 1 && base64Secret.MatchString(fields[len(fields)-1])
+	if hasAlgorithm || hasSecret {
 		return errors.New("the name of the key has the form [ALGORITHM:]NAME:SECRET; write only NAME, " +
 			"and import the key with: eider key add NAME --algorithm ALGORITHM --secret SECRET")
 	}

@@ -190,10 +190,15 @@ func (rg *rrsetGenerator) nameServers(z *zoneState) (servers []record.Name) {
 	return servers
 }
 
-// checkLoadedNameServers refuses a complete load in which a name server has a POOL or an ALIAS.
-func (rg *rrsetGenerator) checkLoadedNameServers(load *zoneState) error {
+// checkLoadedNameServers refuses a complete load in which a name server has a POOL or an ALIAS. Like
+// a change, a load may keep such a name server of the current zone, which is nil if there is none.
+func (rg *rrsetGenerator) checkLoadedNameServers(load, current *zoneState) error {
+	isStored := func(server record.Name) bool {
+		return current != nil && rg.rrsets.hasSource(current, server.Key()) && slices.ContainsFunc(rg.nameServers(current), server.Equal)
+	}
+
 	for _, server := range rg.nameServers(load) {
-		if rg.rrsets.hasSource(load, server.Key()) {
+		if rg.rrsets.hasSource(load, server.Key()) && !isStored(server) {
 			return refuse(record.ReasonMakerOfNS, server, load.apex)
 		}
 	}

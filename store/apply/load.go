@@ -272,7 +272,7 @@ func (lo *loadOps) commit(op *record.Op) error {
 	}
 	isLenient := (op.Flags|load.loadInfo.Flags)&record.OpLenient != 0
 	if lo.level >= storedStatesLevel && !isLenient {
-		if err := lo.generator.checkLoadedNameServers(&load); err != nil {
+		if err := lo.generator.checkLoadedNameServers(&load, lo.ch.zoneAt(load.apexKey)); err != nil {
 			return err
 		}
 	}

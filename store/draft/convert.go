@@ -61,8 +61,9 @@ func (d *Draft) records(fn func(Record) error) error {
 
 // zone returns the Zone for a load of the draft, without its records.
 func (d *Draft) zone() *Zone {
-	z := &Zone{Apex: d.apex, Flags: d.Flags, By: d.By, Pre: d.Pre, More: d.More, ID: d.ID, original: d.original}
-	z.Steps = d.Steps || (&record.Change{Ops: d.More}).TooLarge(record.MaxEntry) // even a small zone would not fit next to them
+	more := slices.Concat(d.AfterLoad, d.More)
+	z := &Zone{Apex: d.apex, Flags: d.Flags, By: d.By, Pre: d.Pre, More: more, ID: d.ID, original: d.original}
+	z.Steps = d.Steps || (&record.Change{Ops: more}).TooLarge(record.MaxEntry) // even a small zone would not fit next to them
 	if d.Source == nil {
 		z.Apex = cmp.Or(d.Spelling, d.Whole.apex)
 	}

@@ -28,6 +28,10 @@ type Draft struct {
 	ID     record.RequestID // repeated requests with the same ID are applied once; zero: a new ID
 	Steps  bool             // see Zone.Steps
 
+	// AfterLoad has the ops of Diff that the content cannot express, since they change only attributes.
+	// They are part of the last change if the whole zone is loaded.
+	AfterLoad []record.Op
+
 	Signing func(how string) // see Load.Signing
 	// TooLarge is the reason for refusing a diff that does not fit into one change. If it is empty, the
 	// whole zone is loaded instead.
