@@ -170,7 +170,7 @@ func (z Zone) apply(w Writer, op Op) bool {
 		return r.Set == poolOf(op.Set) && w.isForeign(v)
 	})
 	mayTargetDisabled := (op.Kind == Remove || op.Kind == Disable) && op.WithDisabled
-	onlyDisabled := mayTargetDisabled &&
+	onlyDisabled := mayTargetDisabled && !w.IsUpdate && // an update always addresses the served records, too
 		!slices.ContainsFunc(op.Data, func(data string) bool { return !z.Records[Record{op.Set, data}].Disabled })
 	removesHidden := isHidden && (op.Kind == Remove || op.Kind == Delete)
 	isExempt := op.Kind == Comment || onlyDisabled || removesHidden
