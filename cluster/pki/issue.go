@@ -123,7 +123,7 @@ func LoadCA(bundle, keyFile string) (*CA, error) {
 	if err != nil {
 		return nil, err
 	}
-	key, err := readKey(keyFile)
+	key, err := readKey(keyFile, certs[0])
 	if err != nil {
 		return nil, err
 	}
@@ -179,8 +179,9 @@ func parseCertificates(data []byte) ([]*x509.Certificate, error) {
 	return certs, nil
 }
 
-// readKey reads a private key. Errors never contain any part of it.
-func readKey(path string) (crypto.Signer, error) {
+// readKey reads the private key of a certificate, or else the first key of the file. Errors never
+// contain any part of it.
+func readKey(path string, cert *x509.Certificate) (crypto.Signer, error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return nil, err
@@ -192,12 +193,9 @@ func readKey(path string) (crypto.Signer, error) {
 	if err != nil {
 		return nil, err
 	}
-	for {
-		var block *pem.Block
-		block, data = pem.Decode(data)
-		if block == nil {
-			return nil, fmt.Errorf("%s: no private key found; supported formats: PKCS #8, EC and RSA keys in PEM", path)
-		}
+
+	var first crypto.Signer
+	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
 		var key any
 		switch block.Type {
 		case "PRIVATE KEY":
@@ -213,8 +211,18 @@ func readKey(path string) (crypto.Signer, error) {
 		if err != nil || !ok {
 			return nil, fmt.Errorf("%s: invalid private key; supported formats: PKCS #8, EC and RSA keys in PEM", path)
 		}
-		return signer, nil
+		if sameKey(cert, signer) {
+			return signer, nil
+		}
+		if first == nil {
+			first = signer
+		}
 	}
+
+	if first == nil {
+		return nil, fmt.Errorf("%s: no private key found; supported formats: PKCS #8, EC and RSA keys in PEM", path)
+	}
+	return first, nil
 }
 
 func readFile(path string) ([]byte, error) { return text.ReadFile(path, maxFileSize) }
@@ -227,25 +235,57 @@ const (
 )
 
 // WriteKey writes the key of a CA, readable only by its owner. It never overwrites a file.
-func (ca *CA) WriteKey(path string) error { return writeKey(path, ca.key, false) }
+func (ca *CA) WriteKey(path string) error { return createKey(path, ca.key) }
 
 // WriteBundle writes certificates to a PEM file atomically.
 func WriteBundle(path string, certs []*x509.Certificate) error {
 	return writeFile(path, encodeCertificates(certs), publicMode)
 }
 
-// WritePair writes a key, then its certificate. A node that reads the files in between notices that
-// they do not match, and tries again.
+// WritePair writes a key and its certificate. If it is interrupted while it replaces a pair, either
+// the previous or the new pair is usable.
 func WritePair(certFile, keyFile string, chain []*x509.Certificate, key crypto.Signer, overwrite bool) error {
 	if !overwrite {
 		if _, err := os.Lstat(certFile); err == nil {
 			return fmt.Errorf("%s already exists; use --force to replace it", certFile)
 		}
+		if err := createKey(keyFile, key); err != nil {
+			return err
+		}
+		return WriteBundle(certFile, chain)
 	}
-	if err := writeKey(keyFile, key, overwrite); err != nil {
+
+	text, err := EncodeKey(key)
+	if err != nil {
 		return err
 	}
-	return WriteBundle(certFile, chain)
+	if err := writeFile(keyFile, WithCurrentKey(certFile, keyFile, text), secretMode); err != nil {
+		return err
+	}
+	if err := WriteBundle(certFile, chain); err != nil {
+		return err
+	}
+	return writeFile(keyFile, text, secretMode)
+}
+
+// WithCurrentKey returns the content that keyFile must have while certFile is replaced: the key of the
+// current certificate, if there is one, followed by nextKey. Two files cannot be replaced atomically,
+// so readers select the key that matches the certificate.
+func WithCurrentKey(certFile, keyFile string, nextKey []byte) []byte {
+	// Through a link, root could copy another key to a file that the service reads.
+	if info, err := os.Lstat(keyFile); err != nil || !info.Mode().IsRegular() {
+		return nextKey
+	}
+	pair, err := loadPair(certFile, keyFile)
+	if err != nil || pair.Leaf.IsCA {
+		return nextKey
+	}
+
+	current, err := EncodeKey(pair.PrivateKey.(crypto.Signer))
+	if err != nil {
+		return nextKey
+	}
+	return append(current, nextKey...)
 }
 
 func encodeCertificates(certs []*x509.Certificate) []byte {
@@ -256,22 +296,19 @@ func encodeCertificates(certs []*x509.Certificate) []byte {
 	return out
 }
 
-func writeKey(path string, key crypto.Signer, overwrite bool) error {
+func createKey(path string, key crypto.Signer) error {
 	text, err := EncodeKey(key)
 	if err != nil {
 		return err
 	}
-	if !overwrite {
-		if _, err := os.Lstat(path); err == nil {
-			return fmt.Errorf("%s already exists; replacing the key would invalidate its certificates", path)
-		}
+	if _, err := os.Lstat(path); err == nil {
+		return fmt.Errorf("%s already exists; replacing the key would invalidate its certificates", path)
 	}
 	return writeFile(path, text, secretMode)
 }
 
-// writeFile writes a file atomically. Secret files are never readable by other users. The file gets
-// the owner of the previous one, or of its directory, since nodes may not run as root. It also keeps
-// the mode with which a node reads it through its group.
+// writeFile creates the directory of a file, and writes the file. It keeps the mode with which a node
+// reads the previous one through its group.
 func writeFile(path string, data []byte, mode fs.FileMode) error {
 	if previous, err := os.Lstat(path); err == nil && previous.Mode() == groupMode {
 		mode = groupMode
@@ -279,18 +316,5 @@ func writeFile(path string, data []byte, mode fs.FileMode) error {
 	if err := newfile.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(filepath.Dir(path), ".new-*") // with permissions 0600
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close())
-	if err == nil {
-		newfile.ChownLike(f.Name(), path, filepath.Dir(path))
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		os.Remove(f.Name())
-	}
-	return err
+	return newfile.Write(path, data, mode)
 }

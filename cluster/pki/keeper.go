@@ -314,7 +314,7 @@ func loadPair(certFile, keyFile string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := readKey(keyFile)
+	key, err := readKey(keyFile, certs[0])
 	if err != nil {
 		return tls.Certificate{}, err
 	}

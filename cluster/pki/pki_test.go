@@ -367,3 +367,31 @@ func TestTransitionalCAIsTrustedOnlyOnRequestOrAsIssuer(t *testing.T) {
 		}
 	}
 }
+
+func TestEachStepOfARenewalLeavesAUsablePair(t *testing.T) {
+	f := newTestFiles(t)
+	ca := f.ca()
+	f.issue(ca, self, time.Hour)
+
+	for range 2 { // the second renewal finds the files of an interrupted one
+		cert, key, err := ca.Issue(self, nil, time.Now(), time.Hour)
+		f.must(err)
+		text, err := EncodeKey(key)
+		f.must(err)
+
+		f.must(writeFile(f.files.Key, WithCurrentKey(f.files.Cert, f.files.Key, text), secretMode))
+		_, err = f.open()
+		f.must(err)
+
+		f.must(WriteBundle(f.files.Cert, []*x509.Certificate{cert}))
+		_, err = f.open()
+		f.must(err)
+	}
+
+	f.issue(ca, self, time.Hour)
+	text, err := os.ReadFile(f.files.Key)
+	f.must(err)
+	if keys := bytes.Count(text, []byte("-----BEGIN")); keys != 1 {
+		t.Errorf("a complete renewal leaves %d keys", keys)
+	}
+}

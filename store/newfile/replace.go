@@ -22,6 +22,21 @@ func Replace(path string, mode os.FileMode, write func(io.Writer) error) error {
 	}
 
 	path = followLinks(path)
+	return renameOver(path, mode, write, path)
+}
+
+// Write is like Replace, but replaces a symbolic link itself, since root must not follow one that
+// the user of a service has made. A new file gets the owner of its directory.
+func Write(path string, data []byte, mode os.FileMode) error {
+	write := func(w io.Writer) error {
+		_, err := w.Write(data)
+		return err
+	}
+	return renameOver(path, mode, write, path, filepath.Dir(path))
+}
+
+// renameOver writes a temporary file, and durably renames it to path. ownedLike is for ChownLike.
+func renameOver(path string, mode os.FileMode, write func(io.Writer) error, ownedLike ...string) error {
 	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*")
 	if err != nil {
 		return err
@@ -31,7 +46,7 @@ func Replace(path string, mode os.FileMode, write func(io.Writer) error) error {
 		return err
 	}
 
-	ChownLike(f.Name(), path)
+	ChownLike(f.Name(), ownedLike...)
 	if err := os.Rename(f.Name(), path); err != nil {
 		os.Remove(f.Name())
 		return err

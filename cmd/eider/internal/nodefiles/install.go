@@ -26,9 +26,27 @@ func (f *Files) inOrder() []file {
 	return append(slices.Clone(f.others), file{config.FileName, f.ConfigText, publicMode})
 }
 
+// writesTo returns the writes that put the files into dir. If they replace the node's key, its file has
+// both keys until the new certificate is in place, so that the node starts after an interruption.
+func (f *Files) writesTo(dir string) []file {
+	writes := f.inOrder()
+	at := slices.IndexFunc(writes, reference{path: f.Node.KeyFile}.covers)
+	if at < 0 || f.isInstalled(dir, writes[at]) {
+		return writes
+	}
+
+	key := writes[at]
+	bothKeys := key
+	bothKeys.text = pki.WithCurrentKey(Resolve(dir, f.Node.CertFile), Resolve(dir, key.path), key.text)
+	if bytes.Equal(bothKeys.text, key.text) {
+		return writes
+	}
+	return slices.Concat([]file{bothKeys}, writes[:at], writes[at+1:], []file{key})
+}
+
 // Export writes the files to dir, and replaces those that exist.
 func (f *Files) Export(dir string) error {
-	for _, e := range f.inOrder() {
+	for _, e := range f.writesTo(dir) {
 		if err := CheckWritable(dir, Resolve(dir, e.path)); err != nil {
 			return err
 		}
@@ -79,7 +97,7 @@ func (f *Files) Install(dir string) error {
 		}
 	}
 
-	for _, e := range f.inOrder() {
+	for _, e := range f.writesTo(dir) {
 		if f.isSecret(e) || e.path == filepath.Clean(f.Node.KeyFile) {
 			e.mode = privateMode
 		}
