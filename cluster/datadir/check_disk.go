@@ -247,6 +247,8 @@ type Checkpoint struct {
 	Applied       uint64 // index of the last command or configuration in it
 	Configuration []byte // in Raft's encoding
 	Sum           uint64
+
+	MayLackChanges bool // it is not the last one of a clean stop; only InspectForRecovery reads this
 }
 
 // MissingEntries describes a log that starts after the end of the checkpoint.

@@ -35,7 +35,11 @@ func (i *Inspection) hold(plan startPlan) {
 	}
 	name := raftlog.File
 	problem := plan.log.problem
-	advice := "stop the node, move the file away if it exists, and run `" + suggest.Command("eider cluster recover %v", i.facts.dir) + "`"
+	command := suggest.Command("eider cluster recover %v", i.facts.dir)
+	if separate := SeparateLogDir(i.facts.dir, i.facts.raftDir); separate != "" {
+		command = suggest.Command("eider cluster recover --raft-dir=%v %v", separate, i.facts.dir)
+	}
+	advice := "stop the node, move the file away if it exists, and run `" + command + "`"
 	if plan.identity.problem != nil && !errors.Is(problem, errOlderCopy) {
 		name = IdentityFile
 		problem = plan.identity.problem

@@ -118,10 +118,16 @@ func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c r
 		return err
 	}
 
-	if findServer(c, peer.ID) == nil {
-		return nil
+	if findServer(c, peer.ID) != nil {
+		return m.checkSuccession(ctx, peer)
 	}
-	return m.checkSuccession(ctx, peer)
+
+	// Such a node could never catch up, and the admission would cost it its vote in its own cluster.
+	if index := m.peers.guard.history().Applied.Conflict(peer.History.Applied); index != 0 {
+		return fmt.Errorf("node %s has other changes than this leader from index %d on; "+
+			"`eider cluster health` on both hosts shows which side has a majority", peer.ID, index)
+	}
+	return nil
 }
 
 // checkExpected returns an error unless the table of members lets a node join. For a node that the table

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/datadir"
-	"github.com/eider-dns/eider/store/suggest"
 )
 
 // If a cluster is recovered on two disks that cannot reach each other, there are two clusters with
@@ -100,7 +99,7 @@ func (c *conflictResolver) yieldedError(id string, winner datadir.Token) error {
 			"the other recovery is active, and the two cannot be merged. To keep the other one, "+
 			"save what only this node has (`eider zone dump`), move its data directory %s away and start it. To keep this one, "+
 			"stop the other cluster and run: %s",
-			errConflictingRecovery, id, epoch, c.dir, suggest.Command("eider cluster recover --yes %v", c.dir)),
+			errConflictingRecovery, id, epoch, c.dir, datadir.RecoveryCommand(c.dir, c.raftDir)),
 	}
 }
 
@@ -146,6 +145,7 @@ func (m *memberManager) resolveConflicts(r *raftInstance) {
 
 	for id, peer := range m.peers.queryAll(local, peerTimeout) {
 		m.secondCluster.observeHello(local, peer) // the nodes that seemed lost may have a leader
+		m.state.refusals.addEarlierEpoch(local, peer)
 		if findServer(members, id) != nil || r.ctx.Err() != nil {
 			continue
 		}

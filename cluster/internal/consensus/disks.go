@@ -2,10 +2,8 @@ package consensus
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 
 	"github.com/hashicorp/raft"
 
@@ -13,16 +11,50 @@ import (
 	"github.com/eider-dns/eider/cluster/internal/clusterinfo"
 	"github.com/eider-dns/eider/cluster/internal/raftconfig"
 	"github.com/eider-dns/eider/cluster/raftlog"
-	"github.com/eider-dns/eider/store/boltfile"
 )
 
 // Disk describes the cluster state in one data directory.
 type Disk = clusterinfo.Disk
 
+var errNoData = errors.New("it has no data")
+
 // compareDisks compares two disks by their epoch and log. A log with a later last term contains
-// everything that was committed in earlier terms.
+// everything that was committed in earlier terms, unless a disk was reverted, or its term is unknown.
+// So a disk that has applied entries beyond the end of the other is more recent in any case.
 func compareDisks(d, o *Disk) int {
-	return cmp.Or(cmp.Compare(d.Epoch, o.Epoch), cmp.Compare(d.LastTerm, o.LastTerm), cmp.Compare(d.LastIndex, o.LastIndex))
+	switch {
+	case d.Epoch != o.Epoch:
+		return cmp.Compare(d.Epoch, o.Epoch)
+	case d.Applied > o.LastIndex, o.Applied > d.LastIndex:
+		return cmp.Compare(d.Applied, o.Applied)
+	}
+	return cmp.Or(cmp.Compare(d.LastTerm, o.LastTerm), cmp.Compare(d.LastIndex, o.LastIndex))
+}
+
+// checkComparable returns an error if neither of two disks continues the history of the other.
+func checkComparable(d, o *Disk) error {
+	areFoundingsKnown := d.Founding != "" && o.Founding != ""
+	switch {
+	case d.Epoch == o.Epoch && d.Recovery != o.Recovery:
+		return fmt.Errorf("%s and %s were recovered independently, both to epoch %d, and have different histories",
+			d.Where, o.Where, d.Epoch)
+	case areFoundingsKnown && d.Founding == o.Founding: // a node that has lost its identity has a provisional cluster ID
+		return nil
+	case d.ClusterID != o.ClusterID:
+		return fmt.Errorf("%s belongs to cluster %.8s, and %s to cluster %.8s", d.Where, d.ClusterID, o.Where, o.ClusterID)
+	case areFoundingsKnown:
+		return fmt.Errorf("%s and %s belong to clusters that were created separately", d.Where, o.Where)
+	}
+	return nil
+}
+
+// foundingText returns Disk.Founding. After a recovery, the founding proves nothing: a node that has
+// rejoined may still have the previous one.
+func foundingText(founding datadir.Token, epoch uint64) string {
+	if epoch > 0 || founding == (datadir.Token{}) {
+		return ""
+	}
+	return founding.String()
 }
 
 // BestDisk returns the index of the disk with the most recent state, or -1 if none is usable. It
@@ -31,20 +63,21 @@ func BestDisk(disks []Disk) (int, error) {
 	best := -1
 	for i := range disks {
 		d := &disks[i]
-		switch {
-		case d.Error != "":
+		if d.Error != "" {
 			continue
-		case best >= 0 && d.Epoch == disks[best].Epoch && d.Recovery != disks[best].Recovery:
-			return -1,
-				fmt.Errorf("%s and %s were recovered independently, both to epoch %d, and have different histories; "+
-					"select one by naming only that one, and move the other data directory away",
-					d.Where, disks[best].Where, d.Epoch)
-		case best >= 0 && d.ClusterID != disks[best].ClusterID:
-			return -1, fmt.Errorf("%s belongs to cluster %.8s, and %s to cluster %.8s; only disks of the same cluster can be compared",
-				d.Where, d.ClusterID, disks[best].Where, disks[best].ClusterID)
+		}
+		if best < 0 {
+			best = i
+			continue
+		}
+		if err := checkComparable(d, &disks[best]); err != nil {
+			return -1, fmt.Errorf("%w; select one by naming only that one, and move the other data directory away", err)
 		}
 
-		if best < 0 || compareDisks(d, &disks[best]) > 0 {
+		// Among equal disks, that of a voter is best: its node can be recovered without a restart.
+		order := compareDisks(d, &disks[best])
+		winsTie := d.Voter && !disks[best].Voter
+		if order > 0 || (order == 0 && winsTie) {
 			best = i
 		}
 	}
@@ -84,70 +117,38 @@ type checkpointSummer interface {
 	CheckpointSum() (index, sum uint64)
 }
 
-// Disks returns the state of the disks of this node and of all reachable nodes.
-func (n *Node) Disks(ctx context.Context) []Disk {
-	var out []Disk
-	for _, s := range n.ClusterStatus(ctx) {
-		d := Disk{ID: s.ID, Where: s.Address, Error: s.Error}
-		if s.Reachable {
-			st := s.Status
-			d = Disk{
-				ID:         s.ID,
-				Where:      s.Address,
-				Cluster:    st.Cluster,
-				ClusterID:  st.ClusterID,
-				Epoch:      st.Epoch,
-				Recovery:   st.Recovery,
-				LastTerm:   st.LastTerm,
-				LastIndex:  st.LastIndex,
-				Applied:    st.Applied,
-				Checkpoint: min(st.Durable, st.Applied),
-				StateSum:   st.StateSum,
-				Voter:      st.Voter,
-				Leader:     st.Leader,
-				Voters:     countVoters(n.addresses.servers()),
-
-				IsIncomplete: st.IsCatchingUp,
-			}
-		}
-		out = append(out, d)
+// InspectDisk reads the data directory of a stopped node and its log in raftDir, without changing them.
+func InspectDisk(dir, raftDir string, checkpoint datadir.Checkpoint) (Disk, error) {
+	id, hasLog, err := datadir.InspectForRecovery(dir, raftDir, checkpoint)
+	if err != nil {
+		return Disk{ID: id.ID, Where: dir}, err
 	}
-	return out
-}
 
-// InspectDisk reads the data directory of a stopped node without changing it.
-func InspectDisk(dir string, checkpoint datadir.Checkpoint) (Disk, error) {
 	d := Disk{
+		ID:         id.ID,
 		Where:      dir,
+		Cluster:    id.Name,
+		ClusterID:  id.Cluster.String(),
+		Founding:   foundingText(id.Founding, id.Epoch),
+		Epoch:      id.Epoch,
+		Recovery:   id.RecoveryText(),
 		Checkpoint: checkpoint.Applied,
 		LastTerm:   checkpoint.Term,
 		LastIndex:  checkpoint.Index,
-		Applied:    max(raftlog.AppliedBefore(dir), checkpoint.Applied),
+		Applied:    checkpoint.Applied,
 		StateSum:   checkpoint.Sum,
+		LacksLog:   !hasLog,
+
+		IsIncomplete: checkpoint.Applied < id.CatchUpTo,
 	}
-
-	id, err := readIdentityOf(dir)
-	if err != nil {
-		return d, err
-	}
-
-	d.ID = id.ID
-	d.Cluster = id.Name
-	d.ClusterID = id.Cluster.String()
-	d.Epoch = id.Epoch
-	d.Recovery = id.RecoveryText()
-	d.IsIncomplete = d.Applied < id.CatchUpTo
-
-	switch lost, err := inspectLog(dir, id, checkpoint.Index); {
-	case err != nil:
-		return d, err
-	case lost && checkpoint.Index == 0:
+	if !hasLog && checkpoint.Index == 0 {
 		return d, errors.New("it has neither a log nor a checkpoint")
-	case lost:
+	}
+	if !hasLog {
 		return d, setDiskVoters(&d, checkpoint.Configuration)
 	}
 
-	logs, err := raftlog.OpenReadOnly(id.LogDir(dir))
+	logs, err := raftlog.OpenReadOnly(raftDir)
 	if err != nil {
 		return d, err
 	}
@@ -157,9 +158,14 @@ func InspectDisk(dir string, checkpoint datadir.Checkpoint) (Disk, error) {
 	if err != nil {
 		return d, err
 	}
+	if last == 0 {
+		return d, errNoData
+	}
 
 	d.LastIndex = last
 	d.LastTerm = term
+	d.Applied = max(d.Applied, min(raftlog.AppliedBefore(dir), last))
+	d.IsIncomplete = d.Applied < id.CatchUpTo
 	return d, setDiskVoters(&d, config)
 }
 
@@ -171,43 +177,6 @@ func setDiskVoters(d *Disk, encoded []byte) error {
 	d.Voters = countVoters(c.Servers)
 	d.Voter = hasVoter(c.Servers, d.ID)
 	return nil
-}
-
-func readIdentityOf(dir string) (id datadir.Identity, err error) {
-	id, err = datadir.ReadIdentity(filepath.Join(dir, datadir.IdentityFile))
-	switch {
-	case err != nil:
-		return id, fmt.Errorf("%s is not the data directory of a node: %s: %w", dir, datadir.IdentityFile, err)
-	case id.Removed:
-		return id, fmt.Errorf("%w: the disk in %s", ErrRemoved, dir)
-	}
-	return id, nil
-}
-
-// inspectLog checks the log of a disk before bbolt opens it, because some damage makes bbolt panic.
-// It reports whether the log is missing or was never written.
-func inspectLog(dir string, id datadir.Identity, durable uint64) (lost bool, err error) {
-	path := filepath.Join(id.LogDir(dir), raftlog.File)
-	facts, err := raftlog.ReadFacts(id.LogDir(dir))
-	isUnused := facts.ID != id.LogID && facts.Last == 0 && facts.Term == 0
-
-	switch {
-	case errors.Is(err, boltfile.ErrLocked):
-		return false,
-			fmt.Errorf("%s is in use; stop the node, or query it while it is running (-c and -n, or --socket, and no directory)", path)
-	case err != nil:
-		return false, fmt.Errorf("the log %s: %w; if you move it away, the disk still has its checkpoint", path, err)
-	case !facts.There || isUnused:
-		return true, nil
-	case facts.ID != id.LogID:
-		return false, fmt.Errorf("the log %s does not match %s of this disk; mount the right volume; "+
-			"if you move the log away instead, the disk still has its checkpoint", path, datadir.IdentityFile)
-	}
-
-	if err := facts.Short(dir, durable); err != nil {
-		return false, fmt.Errorf("the log %s: %w; if you move it away, the disk still has its checkpoint", path, err)
-	}
-	return false, nil
 }
 
 // logEnd returns the position of the last entry in the log or checkpoint, and the newest configuration of

@@ -48,7 +48,28 @@ func TestInspectDiskFindsLogInSeparateDirectory(t *testing.T) {
 	must(t, logs.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogNoop}))
 	must(t, logs.Close())
 	must(t, s.Change(func(i *datadir.Identity) { i.LogID, i.RaftDir = logID, logDir }))
-	if d, err := InspectDisk(dir, datadir.Checkpoint{}); err != nil || d.LastIndex != 1 {
+	if d, err := InspectDisk(dir, logDir, datadir.Checkpoint{}); err != nil || d.LastIndex != 1 {
 		t.Errorf("got %+v, %v", d, err)
+	}
+}
+
+func TestBestDisk(t *testing.T) {
+	first := Disk{Founding: "a", LastTerm: 3, LastIndex: 10, Applied: 8}
+	for _, tt := range []struct {
+		rule   string
+		second Disk
+		want   int
+	}{
+		{"the epoch comes first", Disk{Epoch: 1, LastTerm: 1, LastIndex: 2}, 1},
+		{"a later term outweighs uncommitted entries", Disk{LastTerm: 2, LastIndex: 20, Applied: 8}, 0},
+		{"applied entries outweigh a later term", Disk{LastTerm: 2, LastIndex: 20, Applied: 20}, 1},
+		{"a log need not be applied", Disk{LastTerm: 3, LastIndex: 9, Applied: 9}, 0},
+		{"a voter wins a tie", Disk{LastTerm: 3, LastIndex: 10, Voter: true}, 1},
+		{"the founding outweighs a provisional cluster ID", Disk{Founding: "a", ClusterID: "new", LastTerm: 3, LastIndex: 11}, 1},
+		{"foundings are not compared", Disk{Founding: "b", LastTerm: 9, LastIndex: 99}, -1},
+	} {
+		if got, err := BestDisk([]Disk{first, tt.second}); got != tt.want {
+			t.Errorf("%s: got %d, %v", tt.rule, got, err)
+		}
 	}
 }

@@ -163,6 +163,9 @@ func (g *historyGuard) compare(r *raftInstance) error {
 	n := g.node
 	refused := g.refused.Swap(nil)
 	answers := n.peers.queryAll(n.peers.localInfo(), n.Patience(pollTimeout))
+	if err := g.judgeOnlyVoter(r, answers); err != nil {
+		return err
+	}
 	if err := g.judge(answers); err != nil || refused == nil {
 		return err
 	}
@@ -175,6 +178,38 @@ func (g *historyGuard) compare(r *raftInstance) error {
 		return lostChangesError(refused.index)
 	}
 	return nil
+}
+
+// judgeOnlyVoter returns an error if this node takes itself for the only voter, but a majority of a larger
+// configuration counts it, and has applied other entries. In judge, such a node is its own majority. It would
+// follow their leader without applying anything, and seem current, since its own entries have the same indexes.
+func (g *historyGuard) judgeOnlyVoter(r *raftInstance, answers map[string]peerInfo) error {
+	if !r.isOnlyVoter() {
+		return nil
+	}
+
+	local := g.node.peers.localInfo()
+	applied := g.history().Applied
+	against := 0
+	for _, peer := range answers {
+		index := applied.Conflict(peer.History.Applied)
+		isFellowVoter := isComparable(local, peer) && peer.Voter && peer.countsCaller()
+		if index == 0 || !isFellowVoter || g.node.settings.isFenced(peer.Incarnation) {
+			continue
+		}
+
+		against++
+		if peer.Voters > 1 && against > peer.Voters/2 {
+			return lostChangesError(index)
+		}
+	}
+	return nil
+}
+
+// isOnlyVoter reports whether the latest configuration has no voter but this node.
+func (r *raftInstance) isOnlyVoter() bool {
+	servers := r.servers()
+	return countVoters(servers) == 1 && hasVoter(servers, r.id)
 }
 
 // checkSnapshot refuses a snapshot that lacks entries that this node has applied. terms are those of

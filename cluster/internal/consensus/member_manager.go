@@ -269,6 +269,9 @@ func (m *memberManager) queryMembers(r *raftInstance, servers []raft.Server) *po
 				}
 				return
 			}
+			if answer.State == stateName(raft.Leader) { // it may take itself for the only voter
+				m.secondCluster.introduceLeader(ctx, m.addresses.Address(id))
+			}
 			m.witnesses.set(answer.ID, answer.Witness)
 
 			mu.Lock()

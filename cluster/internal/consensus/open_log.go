@@ -187,24 +187,34 @@ func (l *logFiles) markStart(r *raftInstance) (*raftInstance, error) {
 
 // writeStartMark returns an error only if a write to the log has failed.
 func (l *logFiles) writeStartMark(logs *raftlog.Store) error {
-	// The two files cannot be written atomically. The log therefore accepts both marks until the
-	// identity has the new one, and a crash between the writes is not mistaken for a restored copy.
-	mark := datadir.NewToken()
-	if err := logs.Mark(mark, l.identity.Get().StartMark); err != nil {
-		return err
-	}
-
-	err := l.identity.Change(func(i *datadir.Identity) {
-		i.StartMark = mark
+	logErr, identityErr := renewStartMark(logs, l.identity, func(i *datadir.Identity) {
 		i.RaftDir = datadir.SeparateLogDir(l.dir, l.raftDir)
 		i.Addresses = withAddress(i.Addresses, l.self.RaftLoc)
 	})
-	if err != nil {
-		l.log.Warn("failed to store the start mark", slog.String("file", datadir.IdentityFile), slog.Any("err", err))
-		return nil
+	if identityErr != nil {
+		l.log.Warn("failed to store the start mark", slog.String("file", datadir.IdentityFile), slog.Any("err", identityErr))
+	}
+	return logErr
+}
+
+// renewStartMark stores a new start mark in both files, and makes a change in the same write of the identity.
+func renewStartMark(logs *raftlog.Store, identity *datadir.IdentityStore, change func(*datadir.Identity)) (logErr, identityErr error) {
+	// The two files cannot be written atomically. The log therefore accepts both marks until the
+	// identity has the new one, and a crash between the writes is not mistaken for a restored copy.
+	mark := datadir.NewToken()
+	if err := logs.Mark(mark, identity.Get().StartMark); err != nil {
+		return err, nil
 	}
 
-	return logs.Mark(mark, mark) // the previous mark is no longer valid
+	err := identity.Change(func(i *datadir.Identity) {
+		i.StartMark = mark
+		change(i)
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	return logs.Mark(mark, mark), nil // the previous mark is no longer valid
 }
 
 // adopt assigns the log to this identity, and returns the ID of the log. If the log is not the known one,

@@ -71,6 +71,8 @@ type peerInfo struct {
 	PastAddresses []string `json:"past_addresses,omitempty"`
 	KnownIndex    uint64   `json:"known_index,omitempty"`
 
+	WantsDisk bool `json:"wants_disk,omitempty"` // the caller compares disks for a recovery (disk_survey.go)
+
 	// The following fields are only used in responses.
 	Leader        string `json:"leader,omitempty"`
 	LeaderAddress string `json:"leader_address,omitempty"`
@@ -88,6 +90,9 @@ type peerInfo struct {
 
 	AdmissionTerm uint64 `json:"admission_term,omitempty"` // current term of a leader that answers callAdmit
 
+	Disk   *Disk           `json:"disk,omitempty"`   // if the caller wants it; releases up to 1.3.0 omit it
+	Fenced []datadir.Token `json:"fenced,omitempty"` // the removed disks; only with Disk
+
 	connection port.Hello // of a request
 }
 
@@ -101,8 +106,10 @@ func (p *peerInfo) applied() (index uint64) {
 
 // admissionTerm returns the term of a leader that has answered callAdmit. Releases up to 1.3.0 omit
 // it, so the term of their last applied entry takes its place.
-func (p *peerInfo) admissionTerm() uint64 {
-	term := p.AdmissionTerm
+func (p *peerInfo) admissionTerm() uint64 { return max(p.AdmissionTerm, p.appliedTerm()) }
+
+// appliedTerm returns the term of the last entry that a member has applied, or 0 if it is unknown.
+func (p *peerInfo) appliedTerm() (term uint64) {
 	for _, span := range p.History.Applied {
 		term = max(term, span.Term)
 	}
@@ -356,7 +363,11 @@ func (n *Node) onHello(ctx context.Context, peer peerInfo, host string) peerInfo
 		n.addAddresses(ctx, &answer, peer, host)
 	}
 	n.secondCluster.observeHello(answer, peer)
+	n.state.refusals.addEarlierEpoch(answer, peer)
 	n.addMembership(&answer, peer)
+	if peer.WantsDisk && !answer.Removed {
+		n.addDisk(&answer)
+	}
 	return answer
 }
 

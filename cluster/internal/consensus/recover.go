@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -18,7 +19,6 @@ import (
 	"github.com/eider-dns/eider/cluster/raftlog"
 	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/suggest"
 )
 
 // A cluster that has permanently lost a majority is recovered from the disk with the most recent
@@ -30,35 +30,33 @@ import (
 // The RecoverCluster function of the Raft library is not suitable: it stores the configuration at
 // index 1, which a checkpoint with a newer configuration ignores, and it clears the log.
 
-// RecoverDisk makes a stopped node the only voter of its cluster, at the next epoch.
-func RecoverDisk(dir string, checkpoint datadir.Checkpoint, log *slog.Logger) error {
-	id, err := readIdentityOf(dir)
-	if err != nil {
-		return err
-	}
-	lost, err := inspectLog(dir, id, checkpoint.Index)
+// RecoverDisk makes a stopped node, whose log is in raftDir, the only voter of its cluster, at the next epoch.
+func RecoverDisk(dir, raftDir string, checkpoint datadir.Checkpoint, log *slog.Logger) error {
+	id, hasLog, err := datadir.InspectForRecovery(dir, raftDir, checkpoint)
 	if err != nil {
 		return err
 	}
 
+	id.RaftDir = datadir.SeparateLogDir(dir, raftDir)
 	s := datadir.NewIdentityStore(dir, id)
-	defer preserveLogOwner(s.Path, id.LogDir(dir))()
+	defer preserveLogOwner(s.Path, raftDir)()
 
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	logs, err := raftlog.Open(ctx, raftlog.Options{Dir: id.LogDir(dir), StallAfter: time.Hour, Log: log})
+	logs, err := raftlog.Open(ctx, raftlog.Options{Dir: raftDir, StallAfter: time.Hour, Log: log})
 	if err != nil {
 		return err
 	}
 
-	if lost && id.LogID != (datadir.Token{}) {
+	if !hasLog && id.LogID != (datadir.Token{}) {
 		if err := replaceLostLog(dir, logs, id.StartMark); err != nil {
 			return errors.Join(err, logs.Close())
 		}
 	}
 
 	if err = writeRecovery(logs, s, checkpoint); err == nil {
-		err = logs.Mark(id.StartMark, id.StartMark) // one of the files may be an older copy, which no longer matters
+		// If dir is a copy, the new mark keeps its original from starting with this log in the previous epoch.
+		err = errors.Join(renewStartMark(logs, s, func(*datadir.Identity) {}))
 	}
 	return errors.Join(err, logs.Close())
 }
@@ -89,6 +87,9 @@ func preserveLogOwner(identity, dir string) func() {
 	for _, path := range files() {
 		_, err := os.Lstat(path)
 		existed[path] = err == nil
+	}
+	if !existed[filepath.Join(dir, raftlog.File)] { // the operator may have created it, to confirm the loss of the log
+		delete(existed, filepath.Join(dir, raftlog.SegmentsDir))
 	}
 
 	return func() {
@@ -180,6 +181,7 @@ func beginEpoch(i *datadir.Identity, servers []raft.Server, point datadir.Recove
 	i.Admitted = true
 	i.AdmittedAt = 0
 	i.NeedsAdmission = false
+	i.DiscardReason = ""
 	i.YieldedTo = datadir.Token{}
 	i.LostFrom = 0
 	i.LargerCluster = nil
@@ -220,12 +222,19 @@ func (n *Node) Recover(ctx context.Context, force bool) (epoch uint64, err error
 	}
 
 	r := n.state.running.Load()
+	if r != nil {
+		if err := n.checkRecoveryNeeded(ctx, r, force); err != nil {
+			return 0, err
+		}
+	}
+	if !force {
+		if err := n.checkMostRecent(ctx); err != nil {
+			return 0, err
+		}
+	}
 	if r == nil {
 		return 0, fmt.Errorf("%w; stop it and name its data directory: %s",
-			n.state.notRunningError(), suggest.Command("eider cluster recover --yes %v", n.dir))
-	}
-	if err := n.checkRecoverable(ctx, r, force); err != nil {
-		return 0, err
+			n.state.notRunningError(), datadir.RecoveryCommand(n.dir, n.raftDir))
 	}
 
 	request := recoveryRequest{done: make(chan error, 1)}
@@ -245,8 +254,8 @@ func (n *Node) Recover(ctx context.Context, force bool) (epoch uint64, err error
 	return n.identity.Get().Epoch, err
 }
 
-// checkRecoverable returns an error if the cluster needs no recovery, or should be recovered elsewhere.
-func (n *Node) checkRecoverable(ctx context.Context, r *raftInstance, force bool) error {
+// checkRecoveryNeeded returns an error if the cluster has a leader, or can elect one.
+func (n *Node) checkRecoveryNeeded(ctx context.Context, r *raftInstance, force bool) error {
 	// An only voter that refuses changes leads, and a recovery is how an operator chooses it.
 	if n.secondCluster.changes.checkRefusal() != nil {
 		if n.secondCluster.seesLeader.Load() && !force {
@@ -259,30 +268,39 @@ func (n *Node) checkRecoverable(ctx context.Context, r *raftInstance, force bool
 		return err
 	}
 
-	disks := n.Disks(ctx)
 	reachable := 0
-	self := 0
-	for i, d := range disks {
-		if d.ID == n.id {
-			self = i
-		}
-		if d.Error == "" && d.Voter && d.Epoch == n.identity.Get().Epoch {
+	for _, s := range n.ClusterStatus(ctx) {
+		if s.Reachable && s.Status.Voter {
 			reachable++
 		}
 	}
 	if voters := countVoters(r.servers()); reachable > voters/2 {
 		return fmt.Errorf("%d of %d voters are reachable, which is a majority; wait for their election", reachable, voters)
 	}
+	return nil
+}
 
-	best, err := BestDisk(disks)
+// checkMostRecent returns an error if the cluster should be recovered on another node.
+func (n *Node) checkMostRecent(ctx context.Context) error {
+	disks := n.Disks(ctx)
+	own := &disks[slices.IndexFunc(disks, func(d Disk) bool { return d.ID == n.id })]
+	at, err := BestDisk(disks)
 	switch {
 	case err != nil:
 		return err
-	case !force && best >= 0 && compareDisks(&disks[best], &disks[self]) > 0:
-		return fmt.Errorf("node %s has more recent state (term %d, index %d; here: term %d, index %d); recover that node instead",
-			disks[best].ID, disks[best].LastTerm, disks[best].LastIndex, disks[self].LastTerm, disks[self].LastIndex)
+	case own.Error != "" && at < 0:
+		return fmt.Errorf("cannot recover from node %s: %s; run `eider cluster recover` on the other hosts", n.id, own.Error)
+	case own.Error != "":
+		return fmt.Errorf("cannot recover from node %s: %s; recover node %s instead", n.id, own.Error, disks[at].ID)
+	case compareDisks(&disks[at], own) > 0:
+		return fmt.Errorf("node %s has more recent state (%s; here: %s); recover that node instead, "+
+			"or add --force to lose its later changes", disks[at].ID, describePosition(&disks[at]), describePosition(own))
 	}
 	return nil
+}
+
+func describePosition(d *Disk) string {
+	return fmt.Sprintf("epoch %d, term %d, index %d, applied %d", d.Epoch, d.LastTerm, d.LastIndex, d.Applied)
 }
 
 // recoverInstance recovers the cluster. It closes the Raft instance and returns the one to continue

@@ -38,7 +38,7 @@ func TestRecoverWithLogBehindCheckpoint(t *testing.T) {
 				must(t, l.StoreLog(&raft.Log{Index: i, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(conf)}))
 			}
 			must(t, l.Close())
-			must(t, RecoverDisk(dir, datadir.Checkpoint{Index: 100, Term: 2, Configuration: raft.EncodeConfiguration(conf)},
+			must(t, RecoverDisk(dir, dir, datadir.Checkpoint{Index: 100, Term: 2, Configuration: raft.EncodeConfiguration(conf)},
 				slog.New(slog.DiscardHandler)))
 			l = open()
 			defer l.Close()

@@ -9,10 +9,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/internal/consensus"
+	"github.com/eider-dns/eider/cluster/raftlog"
 )
 
 // snapshotEveryEntry makes nodes write a checkpoint after every change.
@@ -301,5 +304,141 @@ func TestInvitationWithoutQuorumSuggestsRecovery(t *testing.T) {
 		if err := c.Node(last).RecordInvitation(t.Context()); err == nil || !strings.Contains(err.Error(), "eider cluster recover") {
 			t.Errorf("got %v, want the advice to recover", err)
 		}
+	})
+}
+
+// waitRecoveryRefused waits until node i refuses a recovery with a text.
+func waitRecoveryRefused(t *testing.T, c *clustertest.Cluster, i int, want string) {
+	t.Helper()
+	c.Until("the refusal contains: "+want, func() error {
+		_, err := c.Node(i).Recover(t.Context(), false)
+		if err == nil {
+			t.Fatalf("node %d was recovered", i)
+		}
+		if !strings.Contains(err.Error(), want) {
+			return err
+		}
+		return nil
+	})
+}
+
+func TestRecoverySeesADiskWhoseAdmissionItHasMissed(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startSettled(t, clustertest.Options{Nodes: 5})
+		c.Stop(4)
+		replaceDisk(t, c, 3)
+		propose(t, c.Node(3), 1)
+		for i := range 3 {
+			c.Kill(i)
+		}
+		time.Sleep(10 * time.Second) // node 3 may have led
+		c.Restart(4)
+		waitRecoveryRefused(t, c, 4, "node 3 has more recent state")
+		c.Kill(4)
+	})
+}
+
+func TestRecoverySeesANodeWithoutRaft(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{Tuning: snapshotEveryEntry})
+		stale := startStaleNode(t, c)
+		newer := (stale + 1) % 3
+		check(t, os.Remove(filepath.Join(c.Dir(newer), raftlog.File)))
+		c.Restart(newer)
+		waitRecoveryRefused(t, c, stale, fmt.Sprintf("node %d has more recent state", newer))
+		c.Kill(newer)
+	})
+}
+
+func TestEmptyNodeRecommendsTheNodeWithData(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startSettled(t, clustertest.Options{})
+		c.Kill(0)
+		c.Kill(1)
+		time.Sleep(10 * time.Second)
+		c.Wipe(0)
+		c.Restart(0)
+		waitRecoveryRefused(t, c, 0, "it has no data; recover node 2 instead")
+		c.Kill(0)
+	})
+}
+
+func TestRemovedDiskIsNeitherRecommendedNorInformed(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startSettled(t, clustertest.Options{})
+		c.Lead(0)
+		c.Kill(2)
+		_, err := c.Node(0).ChangeMembers(t.Context(), cluster.MemberOp{Kind: cluster.MemberRemove, ID: "2"})
+		check(t, err)
+		c.Kill(1)
+		c.Restart(2)
+
+		for i, want := range map[int]int{0: 3, 2: 1} {
+			if disks := c.Node(i).Disks(t.Context()); len(disks) != want || !strings.Contains(disks[want-1].Error, "removed") {
+				t.Errorf("node %d shows %+v", i, disks)
+			}
+		}
+		c.Kill(2)
+	})
+}
+
+func TestRunningNodeOfAnEarlierEpochIsReported(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startSettled(t, clustertest.Options{})
+		c.Kill(1)
+		c.Kill(2)
+		recoverNode(t, c, 0)
+
+		id := readIdentity(t, c.Dir(1))
+		id.LostFrom = 2 // such a node never asks to rejoin
+		check(t, id.Write(filepath.Join(c.Dir(1), datadir.IdentityFile)))
+		c.Restart(1)
+		isReported := func(s cluster.Status) bool {
+			return strings.Contains(strings.Join(s.RefusedHosts, ""), "still at epoch 0")
+		}
+		waitNode(c, 0, "reports node 1", isReported)
+
+		c.Kill(1)
+		c.Wipe(1)
+		c.Restart(1)
+		time.Sleep(time.Minute)
+		waitNode(c, 0, "has admitted node 1", func(s cluster.Status) bool { return !isReported(s) && s.Voters+s.NonVoters == 2 })
+	})
+}
+
+func TestOnlyVoterWithConflictingEntriesIsReported(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startSettled(t, clustertest.Options{})
+		c.Stop(0)
+
+		// The log has the entries of a recovery, but the identity has the previous epoch.
+		id := readIdentity(t, c.Dir(0))
+		check(t, cluster.RecoverDisk(c.Dir(0), c.Checkpoint(0), discardLog))
+		id.StartMark = readIdentity(t, c.Dir(0)).StartMark
+		check(t, id.Write(filepath.Join(c.Dir(0), datadir.IdentityFile)))
+		c.Partition([]int{1, 2})
+		c.Restart(0)
+		propose(t, c.Node(0), 1)
+		propose(t, c.Node(1), 1)
+		propose(t, c.Node(2), 1)
+
+		c.Heal()
+		time.Sleep(time.Minute)
+		waitNode(c, 0, "reports the conflict", func(s cluster.Status) bool { return s.HoldsLostChanges || s.SecondCluster != "" })
+		c.Kill(0)
+	})
+}
+
+func TestOriginalRejoinsAfterACopyWasRecoveredWithItsLog(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startWithRaftDirs(t, snapshotEveryEntry)
+		copied := t.TempDir()
+		check(t, os.CopyFS(copied, os.DirFS(c.Dir(0))))
+		check(t, cluster.RecoverDiskWithLog(copied, c.Dir(0)+"-log", c.Checkpoint(0), discardLog))
+		for i := range 3 {
+			c.Restart(i)
+		}
+		propose(t, c.Node(1), 1)
+		c.WaitEqual()
 	})
 }

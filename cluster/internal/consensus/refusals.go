@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -83,6 +84,21 @@ func (f *refusals) addHost(id, host string, reason error) {
 		f.log.Warn("refused a host", slog.String("peer", id), slog.String("from", host), slog.Any("err", reason))
 	}
 	f.hosts[key] = refused
+}
+
+// addEarlierEpoch records a running node that a recovery has left behind, if the local node leads. Such
+// a node is no member, so no status would show it otherwise. One with a leader is a second cluster.
+func (f *refusals) addEarlierEpoch(local, peer peerInfo) {
+	isLeftBehind := peer.Cluster == local.Cluster && peer.Epoch < local.Epoch && peer.Leader == ""
+	hasData := peer.isMember() || peer.Applied > 0
+	if !local.Leads || !isLeftBehind || !hasData {
+		return
+	}
+
+	host, _, _ := net.SplitHostPort(peer.Address) // its configuration was validated
+	f.addHost(peer.ID, host, fmt.Errorf("it is still at epoch %d, and the cluster was recovered without it to epoch %d; "+
+		"on its host, save its data with `sudo eider backup left-behind.backup`, and start it with an empty data directory",
+		peer.Epoch, local.Epoch))
 }
 
 // removeHost forgets a host that has been admitted.

@@ -15,7 +15,7 @@ import (
 
 // CheckOnlyNode returns an error unless dir belongs to the stopped only voter of a cluster.
 func CheckOnlyNode(dir string, checkpoint datadir.Checkpoint) error {
-	disk, err := InspectDisk(dir, checkpoint)
+	disk, err := InspectDisk(dir, datadir.LogDir(dir), checkpoint)
 	if err == nil && disk.Voters != 1 { // after an interrupted RenameDisk, the voter has another ID
 		return fmt.Errorf("%s does not belong to a single node; add hosts to its cluster with `eider cluster invite`", dir)
 	}
@@ -25,14 +25,14 @@ func CheckOnlyNode(dir string, checkpoint datadir.Checkpoint) error {
 // RenameDisk gives the stopped only node of a cluster another cluster name, ID and address. After an
 // interruption, it must be repeated before the node starts.
 func RenameDisk(dir string, checkpoint datadir.Checkpoint, cluster, id, address string) error {
-	identity, err := readIdentityOf(dir)
+	identity, hasLog, err := datadir.InspectForRecovery(dir, datadir.LogDir(dir), checkpoint)
 	if err != nil {
 		return err
 	}
 	if err := CheckOnlyNode(dir, checkpoint); err != nil {
 		return err
 	}
-	if lost, _ := inspectLog(dir, identity, checkpoint.Index); lost { // CheckOnlyNode has reported errors
+	if !hasLog {
 		return errors.New("the node has no log; start and stop it once")
 	}
 

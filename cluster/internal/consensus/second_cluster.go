@@ -58,8 +58,8 @@ type secondClusterResolver struct {
 	rejectedAt time.Time
 }
 
-// introduceLeader gives the leader's address to a member whose handshake has failed. After the loss of its
-// disk, the member may know no other node.
+// introduceLeader gives the leader's address to a member whose handshake has failed, or that leads, too. After
+// the loss of its disk, the member may know no other node.
 func (sc *secondClusterResolver) introduceLeader(ctx context.Context, address string) {
 	local := sc.node.peers.localInfo()
 	local.History = progress.History{} // so that the receiver starts no comparison (historyGuard.observeHello)

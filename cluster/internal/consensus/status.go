@@ -274,6 +274,10 @@ func (n *Node) applyLeaderUpdate(from port.Hello, update leaderUpdate) {
 		return
 	}
 
+	if r.isOnlyVoter() { // Raft sees no conflict if both have led the same term
+		n.guard.requestComparison()
+	}
+
 	n.safe.Store(update.Safe)
 	n.fsm.setHasVote(!slices.Contains(update.Voteless, n.id))
 	if update.Witnesses != nil {

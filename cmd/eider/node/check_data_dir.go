@@ -147,5 +147,7 @@ func CheckpointIn(dir string) (datadir.Checkpoint, error) {
 	case err != nil:
 		return datadir.Checkpoint{}, err
 	}
-	return datadir.Checkpoint{Index: m.Index, Applied: m.Applied(), Term: m.Term, Configuration: m.Config, Sum: m.Sum}, nil
+	return datadir.Checkpoint{
+		Index: m.Index, Applied: m.Applied(), Term: m.Term, Configuration: m.Config, Sum: m.Sum, MayLackChanges: !isFinalCheckpoint(dir),
+	}, nil
 }

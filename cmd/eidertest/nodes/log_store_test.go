@@ -139,7 +139,7 @@ func TestRaftDir(t *testing.T) {
 			if err != nil || !strings.Contains(out, filepath.Join(dir, "raft.db")) || !strings.Contains(out, "stopped cleanly") {
 				t.Errorf("check: %v\n%s", err, out)
 			}
-			out, err = c.Run("cluster", "recover", node.DataDir)
+			out, err = c.Run("cluster", "recover", "--raft-dir", dir, node.DataDir)
 			if err != nil || !strings.Contains(out, "most recent") {
 				t.Errorf("recover: %v\n%s", err, out)
 			}

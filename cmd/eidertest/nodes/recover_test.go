@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -214,4 +216,44 @@ func TestRemovedNodeStaysOutAfterRecovery(t *testing.T) {
 	if _, err := removed.Stop(); err != nil || !strings.Contains(removed.Log(), "removed from the cluster") {
 		t.Errorf("the removed node exited with %v:\n%s", err, Tail(removed.Log(), 1000))
 	}
+}
+
+func TestRecoveryUsesOnlyALogThatIsNamed(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	node := c.Nodes[0]
+	_, err := node.Stop()
+	Must(t, err)
+	logDir := t.TempDir()
+	moveLog := func(from, to string) {
+		for _, name := range []string{"raft.db", "raft.wal"} {
+			Must(t, os.Rename(filepath.Join(from, name), filepath.Join(to, name)))
+		}
+	}
+	moveLog(node.DataDir, logDir)
+	setLogStores(t, c, []string{""}, []string{logDir})
+	Must(t, node.Start())
+	waitWritable(t, node, "ADD: last.zone.test A 192.0.2.1")
+	node.Kill()
+
+	copied := t.TempDir()
+	for _, name := range []string{"identity.json", "store.db"} {
+		content, err := os.ReadFile(filepath.Join(node.DataDir, name))
+		Must(t, err)
+		Must(t, os.WriteFile(filepath.Join(copied, name), content, 0o600))
+	}
+	MustFail(t, c, "if it is a copy", "cluster", "recover", "--yes", "-c", c.Config, copied)
+	MustFail(t, c, "may be more recent", "cluster", "recover", "--yes", "-c", c.Config, copied, node.DataDir)
+	Must(t, os.Mkdir(filepath.Join(copied, "raft.wal"), 0o700))
+	if out := RunEider(t, c, "cluster", "recover", "--yes", copied); !strings.Contains(out, "has no log") {
+		t.Errorf("no warning about the log:\n%s", out)
+	}
+
+	volume := t.TempDir()
+	moveLog(logDir, volume)
+	MustFail(t, c, "mount the volume", "cluster", "recover", "--yes", "--raft-dir", logDir, node.DataDir)
+	moveLog(volume, logDir)
+	RunEider(t, c, "cluster", "recover", "--yes", "-c", c.Config, node.DataDir)
+	Must(t, node.Start())
+	WaitData(t, node, "last.zone.test.", dns.TypeA, "192.0.2.1")
 }

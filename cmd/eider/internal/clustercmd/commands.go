@@ -233,6 +233,7 @@ func recoverCommand() *cli.Command {
 	return command.Local(command.Other, "recover", "recover a cluster that permanently lost its majority", "[DIR...]",
 		command.Help(`Without DIR the connected node inspects itself and all reachable nodes; with DIR the command reads
 the data directories of stopped nodes. It shows what each contains and which is the most recent, and changes nothing.
+It uses a log outside DIR only with --raft-dir, or if the configuration names both directories.
 
 With --yes, the connected node, or the most recent data directory, becomes the only voter of the cluster in a
 new epoch. Its log becomes authoritative. Former members cannot continue with their old state: when they
@@ -245,6 +246,7 @@ Make sure that the lost nodes are off: changes that they still commit would be l
 		option.ConnectionFlags(option.BoolFlag("yes", "recover the cluster; without it, nothing changes"),
 			option.BoolFlag("force",
 				"with --yes: continue even if another data directory is more recent; its extra changes are lost", "anyway"),
+			option.StringFlag(option.RaftDir, "log `DIR` of the one data directory; with --yes, the command writes to it"),
 			option.JSONFlag(), option.TimeoutFlag(30*time.Second)),
 		recoverCluster)
 }

@@ -1,11 +1,12 @@
 package clustercmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
+	"path/filepath"
 	"text/tabwriter"
 	"time"
 
@@ -13,21 +14,26 @@ import (
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/installed"
+	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/cmd/eider/node"
 	"github.com/eider-dns/eider/store/suggest"
 )
 
 func recoverCluster(c *cli.Context) error {
+	if c.IsSet(option.RaftDir) && c.NArg() != 1 {
+		return cmdline.Errorf(c, "--raft-dir needs exactly one data directory; to compare several, copy each log into its directory")
+	}
 	if c.NArg() == 0 {
 		return connect.WithNode(c, func(ctx context.Context, node *client.Client) error { return recoverFromNode(ctx, c, node) })
 	}
-	if err := recoverFromDirs(c, c.Args().Slice()); err != nil {
-		return err
-	}
-	return nil
+	return recoverFromDirs(c, c.Args().Slice())
 }
 
 // recoverFromNode recovers the cluster from the connected node if --yes is set. Otherwise it shows the
@@ -62,10 +68,10 @@ func recoverFromNode(ctx context.Context, c *cli.Context, node *client.Client) e
 		output.Line(c, "node %s is the leader: the cluster has a majority and needs no recovery", leader)
 	case leader != "":
 		output.Line(c, "node %s was the leader until recently and may still be; try again in a few seconds", leader)
-	case best >= 0 && !isKnownBest(disks, best):
-		output.Line(c, "nothing was changed; node %s has no log in use, so the nodes that it cannot inspect may be more recent: "+
-			"run this command on their hosts, or stop all nodes and name their data directories", disks[best].ID)
-	case best >= 0:
+	case best < 0:
+		output.Line(c, "nothing was changed; none of these nodes can be used for a recovery: "+
+			"run this command on the other hosts, or name the data directories of stopped nodes")
+	default:
 		output.Message(c, "nothing was changed; to recover from node %s, connect to it and run: %s",
 			disks[best].ID, suggest.Command("eider cluster recover --yes -n=%v", disks[best].ID))
 	}
@@ -90,18 +96,19 @@ func awaitElection(ctx context.Context, node *client.Client) {
 	}
 }
 
-// isKnownBest reports whether the result of cluster.BestDisk can be recommended. A node that has lost its
-// log is rejected by those that still have one, and so only sees itself.
-func isKnownBest(disks []cluster.Disk, best int) bool {
-	return disks[best].LastIndex > 0 || !slices.ContainsFunc(disks, func(d cluster.Disk) bool { return d.Error != "" })
-}
-
 // reportedLeader returns the node that others consider the leader, and whether it confirms that.
-// After a leader is lost, the others still report it for a moment.
+// After a leader is lost, the others still report it for a moment. Only the latest epoch counts.
 func reportedLeader(disks []cluster.Disk) (id string, leads bool) {
+	var epoch uint64
+	for _, d := range disks {
+		if d.Error == "" {
+			epoch = max(epoch, d.Epoch)
+		}
+	}
+
 	for _, d := range disks {
 		switch {
-		case d.Error != "" || d.Leader == "": // it reports no leader
+		case d.Error != "" || d.Leader == "" || d.Epoch < epoch:
 		case d.Leader == d.ID:
 			return d.ID, true
 		default:
@@ -116,14 +123,22 @@ func reportedLeader(disks []cluster.Disk) (id string, leads bool) {
 func recoverFromDirs(c *cli.Context, dirs []string) error {
 	disks := make([]cluster.Disk, len(dirs))
 	points := make([]datadir.Checkpoint, len(dirs))
+	logDirs := make([]string, len(dirs))
+	uncompared := "" // a directory whose log may be intact elsewhere
 	for i, dir := range dirs {
 		var err error
+		if logDirs[i], err = selectLogDir(c, dir); err != nil {
+			return err
+		}
 		if points[i], err = node.CheckpointIn(dir); err == nil {
-			disks[i], err = cluster.InspectDisk(dir, points[i])
+			disks[i], err = cluster.InspectDiskWithLog(dir, logDirs[i], points[i])
 		}
 		disks[i].Where = dir
 		if err != nil {
 			disks[i].Error = err.Error()
+		}
+		if errors.Is(err, datadir.ErrLogElsewhere) {
+			uncompared = dir
 		}
 	}
 
@@ -136,19 +151,50 @@ func recoverFromDirs(c *cli.Context, dirs []string) error {
 	case !c.Bool("yes"):
 		if !c.Bool("json") {
 			output.Message(c, "nothing was changed; to recover from node %s: %s",
-				disks[best].ID, suggest.Command("eider cluster recover --yes %v", disks[best].Where))
+				disks[best].ID, datadir.RecoveryCommand(dirs[best], logDirs[best]))
 		}
 		return nil
 	}
 
+	if uncompared != "" && !c.Bool("force") {
+		return fmt.Errorf("%s may be more recent, but its log is missing; follow the advice above, or add --force to omit it", uncompared)
+	}
+
 	log := slog.New(slog.NewTextHandler(c.App.ErrWriter, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	if err := cluster.RecoverDisk(disks[best].Where, points[best], log); err != nil {
+	if err := cluster.RecoverDiskWithLog(dirs[best], logDirs[best], points[best], log); err != nil {
 		return err
 	}
 	outcome := map[string]any{"status": "OK", "node": disks[best].ID, "epoch": disks[best].Epoch + 1}
 	return output.Outcome(c, outcome, "OK node=%s epoch=%d; start this node first; "+
 		"former members that start later keep data that matches this history, or quarantine their files and rejoin empty",
 		disks[best].ID, disks[best].Epoch+1)
+}
+
+// selectLogDir returns the directory of the log that belongs to a data directory. It does not follow the
+// path in the identity, which in a copy leads to the log of the original.
+func selectLogDir(c *cli.Context, dir string) (string, error) {
+	if c.IsSet(option.RaftDir) {
+		return c.String(option.RaftDir), nil
+	}
+
+	path := cmp.Or(c.String(option.Config), connect.LocalConfigPath())
+	conf, err := config.Load(path)
+	if err != nil && c.IsSet(option.Config) {
+		return "", err
+	}
+	if conf == nil { // a recovery needs no configuration
+		return dir, nil
+	}
+
+	identity, _ := datadir.ReadIdentity(filepath.Join(dir, datadir.IdentityFile)) // the table shows the error
+	self, _ := conf.Node(identity.ID)                                             // an unknown node has no directories
+	if nodefiles.SameFile(filepath.Dir(path), installed.ConfigDir()) {
+		self.DataDir = installed.DataDir()
+	}
+	if !nodefiles.SameFile(self.DataDir, dir) {
+		return dir, nil
+	}
+	return self.LogDir(dir), nil
 }
 
 // printDisks prints the state of disks and returns the position of the most recent one, which is negative
@@ -163,7 +209,7 @@ func printDisks(c *cli.Context, disks []cluster.Disk) (int, error) {
 	fmt.Fprintln(w, "NODE\tEPOCH\tTERM\tINDEX\tAPPLIED\tCHECKPOINT\tSTATE\tVOTER\tLOCATION\t")
 	for i, d := range disks {
 		note := ""
-		if i == best && isKnownBest(disks, best) {
+		if i == best {
 			note = "most recent"
 		}
 		if d.Error != "" {
@@ -184,6 +230,10 @@ func printDisks(c *cli.Context, disks []cluster.Disk) (int, error) {
 
 	if best >= 0 && disks[best].IsIncomplete {
 		warnIncomplete(c, disks[best].ID)
+	}
+	if best >= 0 && disks[best].LacksLog {
+		output.Warning(c, "node %s has no log, so a recovery loses any changes after its checkpoint at index %d",
+			disks[best].ID, disks[best].Checkpoint)
 	}
 	for _, p := range cluster.DifferingDisks(disks) {
 		a := disks[p[0]]
