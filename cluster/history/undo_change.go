@@ -31,6 +31,8 @@ type Change struct {
 	isPartial       bool // Parts lacks zones in which the change stays in effect
 	hasDroppedParts bool // the journals no longer have all its zones
 
+	repetitions []store.JournalEntry // see scannedEntry.repetition
+
 	members     []*Change // of a batch (undo_batch.go), newest first; the other fields are those of the first
 	names       nameSet   // of a member: the names that it has changed
 	isRemainder bool      // see Split
@@ -80,6 +82,10 @@ func (c *Change) Entries(view View) (entries []ChangeEntry) {
 // effects returns the effects of the change on each zone. The history has no settings.
 func (c *Change) effects(view View) (zones []record.TrialZone) {
 	for _, part := range c.Parts {
+		if i := slices.IndexFunc(c.repetitions, func(e store.JournalEntry) bool { return e.Zone.Equal(part.Zone) }); i >= 0 {
+			part = c.repetitions[i]
+		}
+
 		d, _ := part.Diff()
 		at := slices.IndexFunc(zones, func(z record.TrialZone) bool { return z.Zone == part.Zone.String() })
 		if at < 0 {

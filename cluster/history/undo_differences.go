@@ -49,41 +49,55 @@ func differencesBefore(view View, entry *scannedEntry) []string {
 		return nil
 	}
 
-	s := versionsOf(view, zone)
-	after := slices.IndexFunc(s.list, func(v version) bool { return v.entry != nil && v.entry.Change >= entry.Change() })
-	if after > 0 {
-		if subjects, err := s.changedRRsets(after - 1); err == nil {
-			return subjects
-		}
-	}
-	return []string{"possibly the zone " + entry.Zone.String() + ", which cannot be compared"}
-}
-
-// changedRRsets names the RRsets whose lasting records differ between a version and the current one.
-func (s *versions) changedRRsets(i int) (subjects []string, err error) {
-	past, err := s.stateAt(i, "")
-	if err != nil {
-		return nil, err
-	}
-	current := s.storedState(len(s.list) - 1)
-
-	names := nameSet{}
-	if past.base.ID == current.base.ID {
-		names.addChanged(past)
-	} else if err := names.addDifference(past, current); err != nil {
-		return nil, err
+	c, ok := compareWithStateBefore(view, zone, entry)
+	if !ok {
+		return []string{"possibly the zone " + entry.Zone.String() + ", which cannot be compared"}
 	}
 
-	for _, name := range slices.Sorted(maps.Keys(names)) {
-		was := past.at(name)
-		is := current.at(name)
+	var subjects []string
+	for _, name := range slices.Sorted(maps.Keys(c.names)) {
+		was := c.past.at(name)
+		is := c.current.at(name)
 		for _, id := range rrsetsOf(was, is) {
 			if !sameWritten(id.t, lasting(was[id]), lasting(is[id])) {
 				subjects = append(subjects, id.describe(name))
 			}
 		}
 	}
-	return subjects, nil
+	return subjects
+}
+
+// zoneComparison has two states of a zone, and the names at which they may differ.
+type zoneComparison struct {
+	past, current *zoneState
+	names         nameSet
+}
+
+// compareWithStateBefore returns false if the state before an entry is no longer available.
+func compareWithStateBefore(view View, zone record.Zone, entry *scannedEntry) (c zoneComparison, ok bool) {
+	s := versionsOf(view, zone)
+	after := slices.IndexFunc(s.list, func(v version) bool { return v.entry != nil && v.entry.Change >= entry.Change() })
+	if after <= 0 {
+		return c, false
+	}
+	past, err := s.stateAt(after-1, "")
+	if err != nil {
+		return c, false
+	}
+
+	c = zoneComparison{past: past, current: s.storedState(len(s.list) - 1), names: nameSet{}}
+	if past.base.ID != zone.ID {
+		return c, c.names.addDifference(past, c.current) == nil
+	}
+	c.names.addChanged(past)
+	return c, true
+}
+
+// isSame reports whether a name differs only in generated records.
+func (c zoneComparison) isSame(name record.Name) bool {
+	was := c.past.at(name)
+	is := c.current.at(name)
+	return !slices.ContainsFunc(rrsetsOf(was, is), func(id rrsetID) bool { return !sameWritten(id.t, was[id], is[id]) })
 }
 
 // lasting returns an RRset without the records that come and go without a user: leased and generated

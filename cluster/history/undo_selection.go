@@ -73,6 +73,8 @@ type scannedEntry struct {
 	startsZone  bool // the zone did not exist before
 	isUndeleted bool // the entry has deleted the zone, and the next one has restored it
 	isCanceled  bool // see undo_canceled.go
+
+	repetition *store.JournalEntry // of a deletion: the undo of the return, which has retained the zone in its place
 }
 
 // Select returns the changes of users that match a selection and are still in effect. It omits undos,
@@ -124,6 +126,10 @@ func Select(view View, s *Selection) *Selected {
 		if len(numbers) == 0 || numbers[number] {
 			out.consider(view, s, parts, authors)
 		}
+	}
+
+	if out.FromChange != 0 && len(s.Numbers) == 0 {
+		out.omitRestored(view, s)
 	}
 
 	out.Authors = slices.Sorted(maps.Keys(authors))
@@ -208,6 +214,9 @@ func (out *Selected) consider(view View, s *Selection, parts []scannedEntry, oth
 		default:
 			change.Parts = append(change.Parts, part.JournalEntry)
 			part.selected = change
+			if part.repetition != nil {
+				change.repetitions = append(change.repetitions, *part.repetition)
+			}
 		}
 	}
 

@@ -169,7 +169,7 @@ func describeLeftOut(left history.LeftOut) string {
 		parts = append(parts, operator.Count(left.PartlyUndone, "partly undone change"))
 	}
 	if left.Canceled > 0 {
-		parts = append(parts, operator.Count(left.Canceled, "change")+" canceled by the deletion or return of a zone")
+		parts = append(parts, operator.Count(left.Canceled, "change")+" canceled by others")
 	}
 	if left.Undos > 0 {
 		parts = append(parts, operator.Count(left.Undos, "undo"))
