@@ -141,6 +141,20 @@ func (s *Sender) querySOA(ctx context.Context, zone record.Zone, to Target) (sta
 			return soaStatus{cause: CauseNoKey}
 		}
 	}
+	return s.querySOAWith(ctx, zone, to, key)
+}
+
+// QuerySerial is Sender.Query for a program that is no node. key may be nil. Without a serial, why
+// describes the failure, and isSilent reports whether not even an invalid response has arrived.
+func QuerySerial(ctx context.Context, zone record.Zone, to Target, key *tsig.Key) (serial *uint32, why string, isSilent bool) {
+	status := new(Sender).querySOAWith(ctx, zone, to, key)
+	if status.hasSerial {
+		return &status.serial, "", false
+	}
+	return nil, status.text(nil), status.cause == CauseNoResponse && status.badReply == nil
+}
+
+func (s *Sender) querySOAWith(ctx context.Context, zone record.Zone, to Target, key *tsig.Key) (status soaStatus) {
 	for range statusTries {
 		status = s.exchange(ctx, "udp", zone, to, key)
 		if status.cause != CauseNoResponse || status.badReply != nil {

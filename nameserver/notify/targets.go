@@ -168,6 +168,12 @@ func (s *Sender) Targets(view View, zone record.Zone) []Target {
 	return s.targets(view, zone, soa)
 }
 
+// TargetFinder returns Sender.Targets for a program that is no node. own are the addresses of the nodes.
+func TargetFinder(rules *access.Snapshot, own []netip.AddrPort) func(View, record.Zone) []Target {
+	s := &Sender{options: Options{Own: own, Access: func() *access.Snapshot { return rules }}}
+	return s.Targets
+}
+
 // Configured returns the setting of a zone, with the targets of its catalogs that have record.Feed.
 // Its own entry for an address takes precedence, and so do "off" and "only:". But an entry without a
 // key gets that of the catalog, since a connected secondary refuses unsigned messages. An invalid

@@ -92,7 +92,12 @@ func checkCanStart(apex record.Name, setting settingReader, policy Policy, impor
 			"add them first: dig +noall +answer DNSKEY %v @ADDR | eider record add -f -",
 			apex, suggest.Word(apex.String()))
 	case len(published) > 0 && !imported.Imported && policy.Others == "":
-		// The text must fit into record.MaxReason.
+		// The texts must fit into record.MaxReason.
+		if setting(record.ZoneValidation) != nil { // it may refuse the removal of the keys
+			return refusalf("%v is signed with keys that this cluster does not have: import them (`eider dnssec import`), "+
+				"or sign together with their server (dnssec=on,%s=ADDR); if they are lost, follow dnssec.md#lost-keys",
+				apex, multiSignerOption)
+		}
 		return refusalf("%v is signed with keys that this cluster does not have: import them (`eider dnssec import`), "+
 			"or sign together with their server (dnssec=on,%s=ADDR); if they are lost (see dnssec.md#lost-keys), "+
 			"have the parent zone remove the DS, wait for its TTL, run `%s`, and enable signing then",

@@ -275,3 +275,16 @@ func isInitial(apex record.Name, set *record.RRset) bool {
 	}
 	return set.Type == record.TypeNS && record.Name(set.Data[0]) == record.Root
 }
+
+// SOAFirst yields the SOA record before all other RRsets, as required in zone files.
+func SOAFirst(sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
+	return func(yield func(record.RRset) bool) {
+		for _, first := range []bool{true, false} {
+			for set := range sets {
+				if (set.Type == record.TypeSOA) == first && !yield(set) {
+					return
+				}
+			}
+		}
+	}
+}

@@ -3,6 +3,7 @@ package deployment_test
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -24,16 +25,17 @@ func TestManualDisasterRecovery(t *testing.T) {
 		return
 	}
 	install := ManualBlocks(t, "install:")
-	lost := append(ManualBlocks(t, "lost:"), ManualBlocks(t, "lost with an offline CA:")...)
-	if len(lost) != 6 {
-		t.Fatalf("the manual has %d blocks, want 6", len(lost))
+	lost := slices.Concat(ManualBlocks(t, "lost:"), ManualBlocks(t, "saved by hand:"), ManualBlocks(t, "lost with an offline CA:"))
+	if len(lost) != 7 {
+		t.Fatalf("the manual has %d blocks, want 7", len(lost))
 	}
-	save := lost[0]
-	restore := lost[1]
-	newer := lost[2]
-	verify := lost[3]
-	files := lost[4]
-	reuseFiles := lost[5]
+	restore := lost[0]
+	applyScript := strings.ReplaceAll(lost[1], "1234567", "*")
+	verify := lost[2]
+	save := lost[3]
+	applyByHand := lost[4]
+	files := lost[5]
+	reuseFiles := lost[6]
 	run := h.run
 
 	run(
@@ -84,6 +86,7 @@ func TestManualDisasterRecovery(t *testing.T) {
 		t.Errorf("want a visible failure with a wrong key, got\n%s", out)
 	}
 
+	run("eider zone set example.org notify=" + secondaries[0] + "%xfr-key")
 	run("eider backup ../eider.backup", "cp secret.key ..", "eider key export xfr-key > ../transfer.key")
 	for i, start := range []string{strings.TrimSpace(files) + runPrinted, reuseFiles} {
 		name := fmt.Sprintf("newer%d.example.org", i)
@@ -95,6 +98,7 @@ func TestManualDisasterRecovery(t *testing.T) {
 			wipe += "; rm -r prod"
 		}
 		run(wipe)
+		newer := []string{applyScript, applyByHand}[i]
 		out := run(save, install[0], start, restore, newer, verify)
 		if !strings.Contains(out, saved) || !strings.Contains(out, "OK zone=example.org.") {
 			t.Errorf("the commands of the manual printed\n%s", out)

@@ -141,8 +141,10 @@ func testHeldCatalog(t *testing.T, isRestored bool) {
 		t.Errorf("%v\n%s%s", err, behind, health)
 	}
 
-	loaded := Run(t, c, strings.Fields(regexp.MustCompile("`eider (zone load .*)`").FindStringSubmatch(report)[1])...)
-	WantTexts(t, loaded, "has no keys for them; the first expires 20", "dnssec.md#lost-keys")
+	loaded := Run(t, c, strings.Fields(regexp.MustCompile("`eider (zone load .*?)`").FindStringSubmatch(report)[1])...)
+	WantTexts(t, loaded, "has no keys for them; the first expires 20", "dnssec.md#lost-keys", "dnssec-validation=enforce")
+	Run(t, c, strings.Fields(regexp.MustCompile("`eider (zone set .*?)`").FindStringSubmatch(report)[1])...)
+	MustFail(t, c, "failed DNSSEC validation", "record", "add", "-c", c.Config, "_acme-challenge.late.test", "TXT", "x")
 	WantTexts(t, Run(t, c, "zone", "refresh", catalog, "--confirm-removals"), "removals=0")
 	Must(t, eidertest.Until("the secondary serves all zones", func() bool { return serves(knot, "a.test.") && serves(knot, "late.test.") }))
 	if health, _ := c.Run("cluster", "health", "-c", c.Config); strings.Contains(health, "--confirm-removals") {
@@ -150,8 +152,18 @@ func testHeldCatalog(t *testing.T, isRestored bool) {
 	}
 
 	if isRestored {
+		Run(t, c, "zone", "set", "late.test", "dnssec-validation=off")
 		testLostKeys(t, c, "late.test")
+	} else {
+		signWithNewKeys(t, c, "late.test")
 	}
+}
+
+func signWithNewKeys(t *testing.T, c *eidertest.Cluster, zone string) {
+	for line := range strings.Lines(strings.ReplaceAll(ManualBlocks(t, "lost keys:")[0], "example.org", zone)) {
+		Run(t, c, strings.Fields(line)[1:]...)
+	}
+	Run(t, c, "dnssec", "check", zone)
 }
 
 // testLostKeys breaks a zone that was loaded with its signatures, and repairs it as the manual says.
@@ -175,10 +187,7 @@ func testLostKeys(t *testing.T, c *eidertest.Cluster, zone string) {
 	Run(t, c, "record", "add", "t."+zone, "A", "192.0.2.9")
 	Must(t, eidertest.Until("health reports the changed zone", isReported))
 
-	for line := range strings.Lines(strings.ReplaceAll(ManualBlocks(t, "lost keys:")[0], "example.org", zone)) {
-		Run(t, c, strings.Fields(line)[1:]...)
-	}
-	Run(t, c, "dnssec", "check", zone)
+	signWithNewKeys(t, c, zone)
 	if isReported() {
 		t.Error("health still reports the zone after it was signed with new keys")
 	}

@@ -16,6 +16,7 @@ import (
 //     secondary serves them, or health names the zone or the secondary.
 //  2. No zone vanishes from a secondary, and no closed zone appears there, unless the command said so.
 //  3. The commands that health advises end the problem.
+//  4. No restore silently destroys the last copy of a record (last_copies_test.go).
 //
 // The acknowledged records are those of the node that got the commands, or those of the old primary
 // for a zone that follows it. The model test checks that the node has the right ones.
@@ -323,9 +324,11 @@ func contentAt(address, apex string) content {
 		isServed:    true,
 		isValidated: soa.isValidated && host.isValidated && probe.isValidated,
 		serial:      soa.records[0].(*dns.SOA).Serial,
-		records:     fmt.Sprintf("www %v, probe %v", host.data, probe.data),
+		records:     describeRecords(host.data, probe.data),
 	}
 }
+
+func describeRecords(www, probe []string) string { return fmt.Sprintf("www %v, probe %v", www, probe) }
 
 // response is the result of a query.
 type response struct {

@@ -386,6 +386,7 @@ type backup struct {
 	command     *scriptPart
 	zones       []string
 	connections map[*secondary]connection
+	contents    map[zoneAt]content // of the open zones in the cluster, for each secondary that gets them
 }
 
 func (w *world) takeBackup() {
@@ -393,6 +394,7 @@ func (w *world) takeBackup() {
 		file:        fmt.Sprintf("%d.backup", len(w.backups)),
 		zones:       w.zonesWhere(anyZone),
 		connections: map[*secondary]connection{},
+		contents:    w.contentsForSecondaries(),
 	}
 	for _, s := range w.secondaries() {
 		b.connections[s] = s.connection
@@ -419,7 +421,7 @@ var advisedWithdrawal = regexp.MustCompile(`to take it from them: (eider zone se
 func planRestore(w *world) action {
 	b := pick(w, w.backups...)
 	return func() {
-		output, _ := w.try("eider restore --yes %s", b.use())
+		output, _ := w.restore(b, "")
 		for _, command := range advisedRule.FindAllString(output, -1) {
 			if w.connectedSecondaryIn(command) != nil {
 				w.try("%s", command)
@@ -438,7 +440,7 @@ func planRestore(w *world) action {
 func planExactRestore(w *world) action {
 	b := pick(w, w.backups...)
 	return func() {
-		output, _ := w.try("eider restore --yes --exact %s", b.use())
+		output, _ := w.restore(b, " --exact")
 		for _, s := range w.connectedSecondaries() {
 			if s.connection != b.connections[s] && s.isNamedIn(output) {
 				w.reconnect(s)
@@ -466,7 +468,7 @@ func planTotalLoss(w *world) action {
 		if !w.isRepeating {
 			w.replaceCluster()
 		}
-		w.must("eider restore --yes --with-settings --with-credentials %s", b.use())
+		w.restoreAfterLoss(b)
 		w.adoptSurroundings(b.connections)
 	}
 }

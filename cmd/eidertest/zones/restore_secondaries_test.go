@@ -109,7 +109,7 @@ func TestSecondariesFollowRestore(t *testing.T) {
 		Run(t, c, "key", "init-secret")
 		wantRefused("with another secret")
 		Must(t, os.Rename(secret+".old", secret))
-		Run(t, c, "restore", backup)
+		Run(t, c, "restore", "--overwrite-newer", backup)
 		waitSecondaries("restored", "kept", "later")
 		VerifyZone(t, c, "restored")
 	}

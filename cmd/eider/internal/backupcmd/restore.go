@@ -32,6 +32,7 @@ const restorePatience = time.Minute
 const (
 	flagWithCredentials = "with-credentials"
 	flagWithSettings    = "with-settings"
+	flagOverwriteNewer  = "overwrite-newer"
 	withoutKeys         = "without-keys"
 )
 
@@ -46,6 +47,8 @@ func Restore() *cli.Command {
 			"unless --exact is set. Concurrent changes to a zone are lost. "+
 			"Users and tokens need --with-credentials, so that revoked ones stay revoked. "+
 			"You can repeat the command after an interruption.\n"+
+			"In another cluster, it first saves the zones of which secondaries have newer copies in a new directory, "+
+			"with a script that applies them.\nIf it cannot save such a copy, it skips the zone, and exits with status 1.\n"+
 			"In a terminal it asks before it replaces or deletes zones. At the end it lists what was not restored.\n"+
 			"With --zone it restores only that zone and its settings, without TSIG keys and access rules. "+
 			"The zone may already have been deleted when the backup was made.",
@@ -64,6 +67,7 @@ func Restore() *cli.Command {
 			option.BoolFlag("yes", "replace existing zones without asking for confirmation", "y"),
 			option.BoolFlag(withoutKeys,
 				"continue without the secret_file of the backup: signed zones keep their old signatures, which are not renewed"),
+			option.BoolFlag(flagOverwriteNewer, "restore zones even if secondaries have newer copies that cannot be saved"),
 			option.RetryFlag(restorePatience)),
 		restoreBackup)
 }
@@ -80,6 +84,7 @@ func restoreBackup(c *cli.Context) error {
 	opts := restore.Options{
 		Exact: c.Bool("exact"), WithCredentials: c.Bool(flagWithCredentials), WithoutKeys: c.Bool(withoutKeys),
 		WithSettings: c.Bool(flagWithSettings), DryRun: dry != nil, Patience: c.Duration(option.RetryFor),
+		OverwriteNewer: c.Bool(flagOverwriteNewer), FetchKey: connect.FetchKey,
 	}
 
 	withNode := connect.WithNode

@@ -16,7 +16,10 @@ import (
 
 // restoreOutput returns the functions that print the progress of a restore.
 func restoreOutput(c *cli.Context) restore.Output {
+	sudo, connection := output.TargetOf(c)
 	return restore.Output{
+		Sudo: sudo, Connection: connection,
+
 		Noticef: func(format string, a ...any) { output.Notice(c, format, a...) },
 		Loaded:  func(loaded zoneload.Loaded) { output.Loaded(c, loaded) },
 		Signing: output.SigningProgress(c),

@@ -30,6 +30,11 @@ func WithTarget(c *cli.Context, message string) string {
 	})
 }
 
+// TargetOf returns the additions of WithTarget for a command that connects like the current one.
+func TargetOf(c *cli.Context) (sudo string, options suggest.Options) {
+	return sudoPrefix(), targetOptions(c, c.Command, nil)
+}
+
 // sudoPrefix returns the start of the command line if sudo has started this program. The commands of a
 // shell that sudo has started need none, and would lose their environment.
 func sudoPrefix() string {

@@ -24,6 +24,7 @@ type Report struct {
 	Changes     []statediff.Difference `json:"changes,omitzero"` // of a dry run
 	NotRestored []Omission             `json:"not_restored"`
 	UnusedRules []UnusedRule           `json:"unused_rules"`
+	NewerCopies NewerCopies            `json:"newer_copies,omitzero"`
 }
 
 // Failed reports whether any step has failed. Output has received the reasons.
@@ -190,6 +191,8 @@ func (r *inspection) reasonInZone(d statediff.Difference) string {
 	keepsContent := here != nil && here.keepsContent
 
 	switch {
+	case r.skippedZones[apex.Lower()]:
+		return "a secondary has a newer copy"
 	case isSigning && r.keysUnreadable[apex.Lower()]:
 		return "the keys need the secret_file of the backup"
 	case d.Kind == statediff.SigningKeys && here != nil && here.isSigned:

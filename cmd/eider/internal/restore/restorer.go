@@ -1,6 +1,8 @@
 package restore
 
 import (
+	"context"
+	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
@@ -8,9 +10,11 @@ import (
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/backup"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // Options are the choices of the user. Messages refer to them by the flags of `eider restore`.
@@ -19,8 +23,12 @@ type Options struct {
 	WithSettings    bool          // set the settings of the cluster; requires SelectAll
 	WithCredentials bool          // add the users and tokens that the cluster lacks; requires SelectAll
 	WithoutKeys     bool          // continue if the cluster cannot decrypt the keys of signed zones
+	OverwriteNewer  bool          // restore a zone even if a secondary has a newer copy that cannot be saved
 	DryRun          bool          // the node is a sandbox
 	Patience        time.Duration // maximum wait for a leader, for each request
+
+	// FetchKey returns a TSIG key of the cluster with its secret. Only Run needs it.
+	FetchKey func(context.Context, *client.Client, record.Name) (*tsig.Key, error)
 }
 
 // Output receives the progress of a restore.
@@ -29,6 +37,10 @@ type Output struct {
 	Loaded  func(zoneload.Loaded)
 	Kept    func(apex record.Name, serial uint32, reason string) // a zone whose content is not restored
 	Signing func(progress string)                                // see draft.Sender
+
+	// The script that applies newer copies needs the privileges and the cluster of the restore.
+	Sudo       string          // the start of a command line, or ""
+	Connection suggest.Options // those that have selected the cluster
 }
 
 // Restorer restores one backup, once. Its parts share one inspection, and only zoneSteps uses another
@@ -38,6 +50,7 @@ type Restorer struct {
 	keyChecks
 	clusterSteps
 	accessSteps
+	rescueSteps
 	zoneSteps
 	reporter
 }
@@ -86,6 +99,7 @@ type inspection struct {
 	heldCatalogs   map[record.Name]bool         // an earlier restore holds them back
 	copyRules      []access.Rule                // see planCopy
 	failedZones    map[record.Name]bool         // zones that could not be loaded or deleted
+	skippedZones   map[record.Name]bool         // those of them whose newer copy could not be saved
 }
 
 // The parts of a Restorer.
@@ -97,6 +111,12 @@ type (
 	accessSteps struct { // restores TSIG keys and access rules
 		*inspection
 		isAccessDeferred bool // finishAccess has keys or access rules to remove
+	}
+	rescueSteps struct { // saves the newer copies of secondaries
+		*inspection
+		newer                            NewerCopies
+		rescueDir                        string          // "" until a copy is saved
+		forwardCommands, reverseCommands strings.Builder // of the script
 	}
 	attributeSteps struct { // restores comments, owners and leases
 		*inspection
@@ -127,10 +147,12 @@ func newRestorer(file *backup.File) *Restorer {
 	in := &inspection{
 		source:       source{file: file, view: file.Store.View(), savedZones: map[record.Name]*savedZone{}},
 		currentZones: map[record.Name]*currentZone{}, keysUnreadable: map[record.Name]bool{}, failedZones: map[record.Name]bool{},
+		skippedZones: map[record.Name]bool{},
 	}
 	return &Restorer{
 		inspection: in, keyChecks: keyChecks{in}, clusterSteps: clusterSteps{in}, reporter: reporter{in},
 		accessSteps: accessSteps{inspection: in},
+		rescueSteps: rescueSteps{inspection: in},
 		zoneSteps:   zoneSteps{attributeSteps: attributeSteps{inspection: in}, loadedCatalogs: map[record.Name]zoneload.Loaded{}},
 	}
 }

@@ -45,6 +45,7 @@ func (r *Restorer) Run(ctx context.Context, node *client.Client) (*Report, error
 	}
 
 	report := r.report(after)
+	report.NewerCopies = r.newer
 	if r.opts.DryRun {
 		report.Changes = r.dryRunChanges(before, after)
 	}
@@ -53,6 +54,7 @@ func (r *Restorer) Run(ctx context.Context, node *client.Client) (*Report, error
 
 // runSteps changes the cluster. Failures that do not end the restore are printed and counted.
 func (r *Restorer) runSteps(ctx context.Context) error {
+	defer r.printRescueAdvice()
 	defer r.printOnlyLoad()
 	const early = true // see checkAccessLimits
 	whole := r.isWhole
@@ -78,10 +80,12 @@ func (r *Restorer) runSteps(ctx context.Context) error {
 		{true, r.restoreGeoIP},
 		{whole, r.restoreOverrides}, // before the zones, which would otherwise serve drained addresses for a moment
 		{hasEarlyZones && exact, with(r.removeExtraZones, early)},
+		{hasEarlyZones && !r.isTest, with(r.saveNewerCopies, early)},
 		{hasEarlyZones, with(r.loadZones, early)},
 		{whole, r.restoreAccess}, // before the zones, which would otherwise be public for a moment
 
 		// Restore the zones.
+		{!r.isTest, with(r.saveNewerCopies, !early)}, // after the keys, which its transfers need
 		{true, with(r.loadZones, !early)},
 		{true, r.startGracePeriod},
 		{true, r.addDeferredLeases},

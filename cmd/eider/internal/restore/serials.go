@@ -215,7 +215,8 @@ func (r *zoneSteps) remainingSteps(zone *savedZone) string {
 	switch {
 	case r.keysUnreadable[zone.Apex.Lower()]:
 		return "it has the signatures of the backup, which are not renewed. " +
-			"Before they expire, remove the DS record from the parent zone; see dnssec.md#lost-keys"
+			"Prevent changes that would break them with `" + suggest.Command("eider zone set %v dnssec-validation=enforce", zone.Apex) +
+			"`. Before they expire, remove the DS record from the parent zone; see dnssec.md#lost-keys"
 	case r.neverTransferred(zone):
 		return "it was never transferred, and returns SERVFAIL until a primary responds"
 	case r.isSameCluster || r.setting(zone, record.ZoneSecondary) != nil || r.hasOwnSerials(zone):

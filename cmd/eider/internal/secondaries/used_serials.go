@@ -30,7 +30,7 @@ func (s *Survey) addUsedSerials(list *findingList, view *store.View, targets Tar
 	}
 
 	for _, used := range s.usedSerials.Search(view, zoneindex.Query[usedSerial]{Setting: record.ZoneUsedSerial, Examine: examine}) {
-		if len(secondariesOf(view, used.zone, targets)) > 0 {
+		if len(OfZone(view, used.zone, targets)) > 0 {
 			list.add("serial_reused", used.finding)
 		}
 	}

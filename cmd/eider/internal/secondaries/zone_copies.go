@@ -125,7 +125,7 @@ func (c ZoneComparer) compareIfDue(ctx context.Context, apex record.Name, a *att
 		return
 	}
 
-	targets := secondariesOf(view, zone, c.Targets)
+	targets := OfZone(view, zone, c.Targets)
 	if a.zone != zone || !slices.Equal(a.targets, targets) {
 		*a = attempt{zone: zone, targets: targets, judged: a.judged, firstSeen: a.firstSeen}
 	}
@@ -146,9 +146,9 @@ func (c ZoneComparer) compareIfDue(ctx context.Context, apex record.Name, a *att
 	a.next = time.Now().Add(a.pause)
 }
 
-// secondariesOf returns the targets of a zone and of its catalog. The latter have the zone even if it
+// OfZone returns the targets of a zone and of its catalog. The latter have the zone even if it
 // does not notify them.
-func secondariesOf(view *store.View, zone record.Zone, find TargetFinder) []notify.Target {
+func OfZone(view *store.View, zone record.Zone, find TargetFinder) []notify.Target {
 	targets := find(view, zone)
 	member, err := record.DecodeMember(view.ZoneSetting(zone.Apex, record.ZoneMember))
 	if err != nil {
@@ -288,7 +288,7 @@ func (c ZoneComparer) judgeCopy(
 		return copyAwaited
 	case *status.Serial != zone.Serial:
 		return copyDifferent
-	case c.getsView(view, zone, to):
+	case GetsView(view, c.Access, zone, to):
 		return copyUnreadable
 	}
 
@@ -312,10 +312,10 @@ func (c ZoneComparer) judgeCopy(
 	return copyDifferent
 }
 
-// getsView reports whether the transfers to a secondary contain other records than the default ones.
-func (c ZoneComparer) getsView(view *store.View, zone record.Zone, to notify.Target) bool {
+// GetsView reports whether the transfers to a secondary contain other records than the default ones.
+func GetsView(view *store.View, rules *access.Cache, zone record.Zone, to notify.Target) bool {
 	requester := access.Client{From: to.Addr.Addr(), Key: to.Key}
-	return hasViews(view, zone) && c.Access.At(view).ViewFor(requester, zone.Apex) != ""
+	return hasViews(view, zone) && rules.At(view).ViewFor(requester, zone.Apex) != ""
 }
 
 // transferredRRsets returns the RRsets of a zone that a transfer contains.

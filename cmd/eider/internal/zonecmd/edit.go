@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -83,7 +82,7 @@ func (e *zoneEditor) editableText() (text []byte, differs bool) {
 	var out editBuffer
 	var localRecords []byte
 	others := func(yield func(record.RRset) bool) {
-		for set := range draft.Written(soaFirst(e.generated.Without(e.apex, e.generated.WithoutAutomaticPTRs(e.current.RRsets())))) {
+		for set := range draft.Written(draft.SOAFirst(e.generated.Without(e.apex, e.generated.WithoutAutomaticPTRs(e.current.RRsets())))) {
 			if set.Type.Local() {
 				localRecords = zonefile.AppendRRset(localRecords, set)
 			} else if !yield(set) {
@@ -97,19 +96,6 @@ func (e *zoneEditor) editableText() (text []byte, differs bool) {
 
 	omitsRecords := e.generated.Signatures || e.generated.Digest || e.generated.Reverse
 	return append(out.text, localRecords...), omitsRecords || len(localRecords) > 0
-}
-
-// soaFirst yields the SOA record before all other RRsets, as required in zone files.
-func soaFirst(sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
-	return func(yield func(record.RRset) bool) {
-		for _, first := range []bool{true, false} {
-			for set := range sets {
-				if (set.Type == record.TypeSOA) == first && !yield(set) {
-					return
-				}
-			}
-		}
-	}
 }
 
 // fileNameFor returns a file name for a zone.

@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -69,7 +70,7 @@ func dumpZone(ctx context.Context, c *cli.Context, node *client.Client, apex rec
 		if err != nil {
 			return err
 		}
-		dump = func(w io.Writer) error { return writeRRsets(c, w, apex, soaFirst(content.RRsets())) }
+		dump = func(w io.Writer) error { return writeRRsets(c, w, apex, draft.SOAFirst(content.RRsets())) }
 	}
 	if path := c.String("output"); path != "" && path != "-" {
 		return newfile.Replace(path, 0o644, dump)

@@ -321,9 +321,11 @@ func adaptSignatures(c *cli.Context, current, next *draft.Content, generated dra
 // warnForeignSignatures warns that a zone is stored with the signatures of a transfer.
 func warnForeignSignatures(c *cli.Context, zone *draft.Content) {
 	output.Warning(c, "%s gets the signatures of the transfer, which the cluster does not renew, since it has no keys for them; "+
-		"the first expires %s. Validating resolvers reject the zone then, or as soon as you change it here. "+
+		"the first expires %s. Validating resolvers reject the zone then, or as soon as you change it here; "+
+		"`%s` refuses such changes. "+
 		"Import its keys (`eider dnssec import`), or load each new version from its signer; if the keys are lost, see dnssec.md#lost-keys",
-		zone.Apex(), firstExpiration(zone, time.Now()).UTC().Format(time.RFC3339))
+		zone.Apex(), firstExpiration(zone, time.Now()).UTC().Format(time.RFC3339),
+		suggest.Command("eider zone set %v dnssec-validation=enforce", zone.Apex()))
 }
 
 // firstExpiration returns the time at which the first RRset of a signed zone loses its last signature.
