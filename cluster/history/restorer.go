@@ -182,8 +182,8 @@ func (z *zoneRestore) compare(out *restoreOps, name record.Name, from, wanted, r
 	}
 
 	apex := z.current.zone.Apex
-	ops := draft.Compare(apex, slices.Values(from.servedRRsets(name)), slices.Values(wanted.servedRRsets(name)),
-		record.OpLenient, false).Ops()
+	served := withoutAdoptedPTR(from, wanted).servedRRsets(name)
+	ops := draft.Compare(apex, slices.Values(served), slices.Values(wanted.servedRRsets(name)), record.OpLenient, false).Ops()
 	for _, op := range ops {
 		// The removals of all names precede the additions, which they may make room for.
 		if op.Kind == record.OpRemove || op.Kind == record.OpRemoveRRset {
@@ -208,6 +208,21 @@ func (z *zoneRestore) compare(out *restoreOps, name record.Name, from, wanted, r
 		}
 	}
 	return nil
+}
+
+// withoutAdoptedPTR returns a state without its automatic PTR record, if that is wanted as a record of a
+// user. It must be added like a new one, since the addition of any other PTR record removes it.
+func withoutAdoptedPTR(from, wanted nameState) nameState {
+	id := rrsetID{t: record.TypePTR}
+	want := wanted[id]
+	isAdopted := func(r recordState) bool { return r.generated && want.written(id.t, r.RData).isServed() }
+	if len(want.served()) < 2 || !slices.ContainsFunc(from[id].records, isAdopted) {
+		return from
+	}
+
+	from = maps.Clone(from)
+	delete(from, id)
+	return from
 }
 
 // writeAttributes adds the operations that give an RRset the wanted attributes, unless the state
