@@ -281,14 +281,14 @@ func (l *problemList) addZoneConditions(n *NodeStatus, now time.Time) {
 		about("zone %s has records that are served although a lease has ended"),
 		always(fmt.Sprintf("on the host of node %s, `sudo journalctl -u eider` shows why they are not removed", n.ID)),
 	}, {
-		codeWrongDS, kindDNSSEC, named.WrongDS, counted("zones whose parent has a DS record that matches none of their keys", c.WrongDS),
-		about("the parent of zone %s has a DS record that matches none of its keys"),
+		codeWrongDS, kindDNSSEC, named.WrongDS, counted("zones whose parent has a DS record that matches no signing key", c.WrongDS),
+		about("the parent of zone %s has a DS record that matches no key that signs it"),
 		func(zone string) string {
 			return "correct or remove it at the registrar; if the cluster signs the zone, " + signingStatus("the steps")(zone)
 		},
 	}, {
 		codeDelegationWrong, "", named.WrongDelegation, counted("zones whose delegation has become wrong", named.WrongDelegation.Total),
-		about("the delegation of zone %s was right, but its NS records or glue in the parent zone no longer match"),
+		about("the delegation of zone %s was right, but its NS records or glue no longer match, or no name server has an address"),
 		func(zone string) string {
 			return fmt.Sprintf("check that the domain is paid for; `%s` shows what to correct at the registrar",
 				suggest.Command("eider zone delegation %v", zone))

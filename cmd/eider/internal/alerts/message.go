@@ -93,7 +93,7 @@ func (m *message) details(clean func(string) string) string {
 
 	lines, omitted := shortList(open, describeOpen, maxOpenBytes)
 	if omitted > 0 {
-		lines = append(lines, clean("`eider cluster health` lists "+operator.Count(omitted, "further problem")))
+		lines = append(lines, clean("`eider cluster health` reports "+operator.Count(omitted, "further problem")))
 	}
 
 	endedLines, omitted := shortList(m.ended, describeEnded, maxEndedBytes)

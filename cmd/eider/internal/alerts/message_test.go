@@ -64,7 +64,7 @@ func TestManyProblemsMakeShortMessage(t *testing.T) {
 		filler, want string
 		size         int
 	}{
-		{"zones with one problem are counted", 1, "fails", "lists 997 further problems", 600},
+		{"zones with one problem are counted", 1, "fails", "reports 997 further problems", 600},
 		{"many long problems fit into any target", 1000, strings.Repeat("<", 2000), "further problems", 2000},
 	} {
 		m := &message{cluster: tt.filler, node: tt.filler}
