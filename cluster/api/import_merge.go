@@ -50,7 +50,7 @@ func (m *importMerge) change(flags uint8, options operator.ChangeOptions) (*draf
 	case options.Expires != 0:
 		d.TooLarge = "the file is too large for one change, which a lease needs; split it"
 	case (&record.Change{Ops: d.AfterLoad}).TooLarge(record.MaxSetting):
-		d.TooLarge = "the file gives an owner to too many existing records for one change; split it, or run `eider record owner` first"
+		d.TooLarge = "the file gives an owner to too many existing records for one change; split it, or run `eider owner set` first"
 	}
 
 	ops, err := m.ops(flags)
