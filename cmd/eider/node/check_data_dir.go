@@ -15,7 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/statistics"
-	"github.com/eider-dns/eider/cmd/eider/internal/https"
+	"github.com/eider-dns/eider/cmd/eider/node/internal/https"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 )

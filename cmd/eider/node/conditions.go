@@ -12,7 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/tokens"
-	"github.com/eider-dns/eider/cmd/eider/internal/secondaries"
+	"github.com/eider-dns/eider/cmd/eider/node/internal/secondaries"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store/newfile"
 )

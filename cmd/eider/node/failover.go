@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/port"
-	"github.com/eider-dns/eider/cmd/eider/internal/failover"
+	"github.com/eider-dns/eider/cmd/eider/node/internal/failover"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/view"
 )

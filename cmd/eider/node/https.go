@@ -11,7 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/api"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/monitor"
-	"github.com/eider-dns/eider/cmd/eider/internal/https"
+	"github.com/eider-dns/eider/cmd/eider/node/internal/https"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/view"
 )

@@ -15,7 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/secrets"
 	"github.com/eider-dns/eider/cluster/tokens"
-	"github.com/eider-dns/eider/cmd/eider/internal/secondaries"
+	"github.com/eider-dns/eider/cmd/eider/node/internal/secondaries"
 	"github.com/eider-dns/eider/nameserver"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/catalog"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin/metrics"
 	"github.com/eider-dns/eider/cluster/config"
-	"github.com/eider-dns/eider/cmd/eider/internal/hostnames"
+	"github.com/eider-dns/eider/cmd/eider/node/internal/hostnames"
 )
 
 // bindQueries opens a DNS listener whose address has a host name.

@@ -14,7 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/diagnose"
-	"github.com/eider-dns/eider/cmd/eider/internal/hostnames"
+	"github.com/eider-dns/eider/cmd/eider/node/internal/hostnames"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )

@@ -16,7 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/raftlog"
-	"github.com/eider-dns/eider/cmd/eider/internal/hostnames"
+	"github.com/eider-dns/eider/cmd/eider/node/internal/hostnames"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/backup"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
-	"github.com/eider-dns/eider/cmd/eider/internal/secondaries"
+	"github.com/eider-dns/eider/cmd/eider/node/internal/secondaries"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"

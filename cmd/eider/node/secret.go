@@ -16,7 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/cmd/eider/internal/alerts"
-	"github.com/eider-dns/eider/cmd/eider/internal/https"
+	"github.com/eider-dns/eider/cmd/eider/node/internal/https"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/gss"
 	"github.com/eider-dns/eider/nameserver/signer"

@@ -11,7 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cmd/eider/internal/secondaries"
+	"github.com/eider-dns/eider/cmd/eider/internal/zonecopy"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store"
@@ -114,7 +114,7 @@ func (r *rescueSteps) findCopies(current *store.View, early bool) (byZone [][]*z
 			continue
 		}
 
-		targets := secondaries.OfZone(r.view, zone.Zone, findTargets)
+		targets := zonecopy.Holders(r.view, zone.Zone, findTargets)
 		for _, source := range append(record.CatalogsOf(r.view, apex), apex) {
 			targets = append(targets, connected[source.Lower()]...)
 		}
@@ -128,7 +128,7 @@ func (r *rescueSteps) findCopies(current *store.View, early bool) (byZone [][]*z
 		var copies []*zoneCopy
 		for i, at := range targets {
 			if !slices.Contains(targets[:i], at) {
-				copies = append(copies, &zoneCopy{zone: zone, at: at, isView: secondaries.GetsView(r.view, rules, zone.Zone, at)})
+				copies = append(copies, &zoneCopy{zone: zone, at: at, isView: zonecopy.GetsView(r.view, rules, zone.Zone, at)})
 			}
 		}
 		if len(copies) > 0 {

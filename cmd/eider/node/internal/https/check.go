@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/config"
-	"github.com/eider-dns/eider/cmd/eider/internal/failover"
+	"github.com/eider-dns/eider/cmd/eider/node/internal/failover"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"

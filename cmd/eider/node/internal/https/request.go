@@ -15,7 +15,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
-	"github.com/eider-dns/eider/cmd/eider/internal/acmecert"
+	"github.com/eider-dns/eider/cmd/eider/node/internal/acmecert"
 	"github.com/eider-dns/eider/zonefile"
 )
 

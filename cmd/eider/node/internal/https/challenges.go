@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/clusterconfig"
-	"github.com/eider-dns/eider/cmd/eider/internal/acmecert"
+	"github.com/eider-dns/eider/cmd/eider/node/internal/acmecert"
 	"github.com/eider-dns/eider/store/record"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/clusterconfig"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/monitor"
-	"github.com/eider-dns/eider/cmd/eider/internal/failover"
+	"github.com/eider-dns/eider/cmd/eider/node/internal/failover"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/view"

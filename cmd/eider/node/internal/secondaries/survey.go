@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cmd/eider/internal/zonecopy"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store"
@@ -78,7 +79,9 @@ func (s *Survey) connectionsIn(view *store.View, rules *access.Snapshot) []notif
 }
 
 // Warnings returns the incomplete secondaries, the held catalogs and the reused serials. It is cheap enough for each status.
-func (s *Survey) Warnings(view *store.View, rules *access.Snapshot, copies *Copies, targets TargetFinder) []monitor.SecondaryFinding {
+func (s *Survey) Warnings(
+	view *store.View, rules *access.Snapshot, copies *Copies, targets zonecopy.TargetFinder,
+) []monitor.SecondaryFinding {
 	var list findingList
 	for _, c := range s.connectionsIn(view, rules) {
 		if len(c.Lacks) == 0 {
@@ -220,7 +223,7 @@ func (s *Survey) addLeftOut(list *findingList, view *store.View, rules *access.S
 			continue
 		}
 		closed.Closed[zone.Apex.Lower()] = len(rules.RulesNaming(zone.Apex, access.Query)) > 0
-		list.add("zone_left_out", describeLeftOut(zone.Apex, catalog, filter.Excludes(zone.Apex, hasViews(view, zone))))
+		list.add("zone_left_out", describeLeftOut(zone.Apex, catalog, filter.Excludes(zone.Apex, zonecopy.HasViews(view, zone))))
 	}
 }
 
@@ -247,11 +250,4 @@ func describeLeftOut(apex, catalog record.Name, why record.Exclusion) monitor.Se
 
 	f.Next = fmt.Sprintf("to add it, run `%s`; to keep it out, set feed=off", suggest.Command("eider zone set %v member=%v", apex, catalog))
 	return f
-}
-
-func hasViews(view *store.View, zone record.Zone) bool {
-	for range view.InViewsOf(zone) {
-		return true
-	}
-	return false
 }

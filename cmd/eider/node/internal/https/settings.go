@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/clusterconfig"
-	"github.com/eider-dns/eider/cmd/eider/internal/acmecert"
+	"github.com/eider-dns/eider/cmd/eider/node/internal/acmecert"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
 )

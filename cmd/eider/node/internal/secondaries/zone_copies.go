@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/eider-dns/eider/cmd/eider/internal/zonecopy"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/scheduling"
@@ -50,14 +51,11 @@ const (
 	copyDifferent // it has other records under the same serial, or a later serial
 )
 
-// TargetFinder returns the NOTIFY targets of a zone.
-type TargetFinder func(notify.View, record.Zone) []notify.Target
-
 // ZoneComparer compares the records of zones whose serial proves nothing.
 type ZoneComparer struct {
 	Options
 	Access  *access.Cache
-	Targets TargetFinder
+	Targets zonecopy.TargetFinder
 	Propose func(context.Context, []record.Change) ([]record.Result, error)
 }
 
@@ -125,7 +123,7 @@ func (c ZoneComparer) compareIfDue(ctx context.Context, apex record.Name, a *att
 		return
 	}
 
-	targets := OfZone(view, zone, c.Targets)
+	targets := zonecopy.Holders(view, zone, c.Targets)
 	if a.zone != zone || !slices.Equal(a.targets, targets) {
 		*a = attempt{zone: zone, targets: targets, judged: a.judged, firstSeen: a.firstSeen}
 	}
@@ -144,17 +142,6 @@ func (c ZoneComparer) compareIfDue(ctx context.Context, apex record.Name, a *att
 		a.pause = min(a.pause, maxAwaitedPause)
 	}
 	a.next = time.Now().Add(a.pause)
-}
-
-// OfZone returns the targets of a zone and of its catalog. The latter have the zone even if it
-// does not notify them.
-func OfZone(view *store.View, zone record.Zone, find TargetFinder) []notify.Target {
-	targets := find(view, zone)
-	member, err := record.DecodeMember(view.ZoneSetting(zone.Apex, record.ZoneMember))
-	if err != nil {
-		return targets
-	}
-	return append(targets, notify.TargetsNotIn(notify.Configured(view, member.Catalog).Targets, targets)...)
 }
 
 // comparison is the result of comparing the copies of a zone.
@@ -288,7 +275,7 @@ func (c ZoneComparer) judgeCopy(
 		return copyAwaited
 	case *status.Serial != zone.Serial:
 		return copyDifferent
-	case GetsView(view, c.Access, zone, to):
+	case zonecopy.GetsView(view, c.Access, zone, to):
 		return copyUnreadable
 	}
 
@@ -310,12 +297,6 @@ func (c ZoneComparer) judgeCopy(
 		return copyEqual
 	}
 	return copyDifferent
-}
-
-// GetsView reports whether the transfers to a secondary contain other records than the default ones.
-func GetsView(view *store.View, rules *access.Cache, zone record.Zone, to notify.Target) bool {
-	requester := access.Client{From: to.Addr.Addr(), Key: to.Key}
-	return hasViews(view, zone) && rules.At(view).ViewFor(requester, zone.Apex) != ""
 }
 
 // transferredRRsets returns the RRsets of a zone that a transfer contains.

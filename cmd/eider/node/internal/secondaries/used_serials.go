@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cmd/eider/internal/zonecopy"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -18,7 +19,7 @@ type usedSerial struct {
 }
 
 // addUsedSerials adds the zones whose secondaries may have other records under the same or a later serial.
-func (s *Survey) addUsedSerials(list *findingList, view *store.View, targets TargetFinder) {
+func (s *Survey) addUsedSerials(list *findingList, view *store.View, targets zonecopy.TargetFinder) {
 	examine := func(zone record.Zone) (usedSerial, bool) {
 		used, isUsed := record.UsedSerial(view.ZoneSetting(zone.Apex, record.ZoneUsedSerial), zone.Serial)
 		return usedSerial{zone, monitor.SecondaryFinding{
@@ -30,7 +31,7 @@ func (s *Survey) addUsedSerials(list *findingList, view *store.View, targets Tar
 	}
 
 	for _, used := range s.usedSerials.Search(view, zoneindex.Query[usedSerial]{Setting: record.ZoneUsedSerial, Examine: examine}) {
-		if len(OfZone(view, used.zone, targets)) > 0 {
+		if len(zonecopy.Holders(view, used.zone, targets)) > 0 {
 			list.add("serial_reused", used.finding)
 		}
 	}

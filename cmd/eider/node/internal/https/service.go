@@ -18,7 +18,7 @@ import (
 	"github.com/eider-dns/eider/cluster/clusterconfig"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/monitor"
-	"github.com/eider-dns/eider/cmd/eider/internal/acmecert"
+	"github.com/eider-dns/eider/cmd/eider/node/internal/acmecert"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/view"
