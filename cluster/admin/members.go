@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/client"
@@ -47,7 +48,7 @@ func (s *memberOps) Members(ctx context.Context) (MemberList, error) {
 }
 
 // ActOnMembers runs a membership operation as a caller: join, remove, promote, demote, cleanup,
-// upgrade, moved, transfer, leave or recover. MemberQuery describes the parameters.
+// upgrade, moved, transfer, leave, recover or check-remove. MemberQuery describes the parameters.
 func (s *memberOps) ActOnMembers(
 	ctx context.Context, caller operator.Caller, operation string, q url.Values,
 ) (result client.MemberResult, err error) {
@@ -56,8 +57,9 @@ func (s *memberOps) ActOnMembers(
 	}
 	ctx = cluster.WithMemberAuthor(operator.WithCaller(ctx, caller), caller.Who, caller.Reason)
 	id := q.Get("id")
-	if operation == "leave" || operation == "remove" {
-		status := s.status.Cluster(ctx)
+	var status monitor.ClusterStatus
+	if operation == "leave" || operation == "remove" || operation == "check-remove" {
+		status = s.status.Cluster(ctx)
 		leaving := id
 		if operation == "leave" {
 			leaving = status.Asked
@@ -75,6 +77,8 @@ func (s *memberOps) ActOnMembers(
 	switch operation {
 	case "leave":
 		result.Index, err = s.members.Leave(ctx)
+	case "check-remove":
+		err = predictRemoval(s.members.Members(ctx).Nodes, status.Nodes, id)
 	case "recover":
 		result.Epoch, err = s.members.Recover(ctx, parameters.IsTrue(q.Get("anyway")))
 	case "transfer":
@@ -102,4 +106,53 @@ func (s *memberOps) ActOnMembers(
 		return result, &StatusError{http.StatusNotFound, fmt.Sprintf("unknown membership operation %q", operator.Truncate(operation))}
 	}
 	return result, err
+}
+
+// predictRemoval returns the reason why the leader would refuse to remove a member, judging by the
+// nodes that respond to this one. The checks of the leader cannot serve a dry run: they bind disks,
+// and transfer the leadership.
+func predictRemoval(members []cluster.Member, nodes []monitor.NodeStatus, id string) error {
+	at := slices.IndexFunc(members, func(m cluster.Member) bool { return m.ID == id })
+	if at < 0 {
+		return fmt.Errorf("there is no node %q in the cluster", operator.Truncate(id))
+	}
+
+	responds := map[string]bool{}
+	isWitness := map[string]bool{}
+	for i := range nodes {
+		responds[nodes[i].ID] = nodes[i].Role != monitor.RoleUnreachable
+		isWitness[nodes[i].ID] = nodes[i].Witness
+	}
+	countOthers := func(matches func(cluster.Member) bool) (all, responding int) {
+		for _, m := range members {
+			if m.ID == id || !m.In || !matches(m) {
+				continue
+			}
+			all++
+			if responds[m.ID] {
+				responding++
+			}
+		}
+		return all, responding
+	}
+
+	voters, votes := countOthers(func(m cluster.Member) bool { return m.Voter })
+	witnesses, _ := countOthers(func(m cluster.Member) bool { return isWitness[m.ID] })
+	full, respondingFull := countOthers(func(m cluster.Member) bool { return !isWitness[m.ID] })
+	mayLeaveOnlyWitnesses := witnesses > 0 && members[at].In && !isWitness[id]
+
+	switch {
+	case mayLeaveOnlyWitnesses && full == 0:
+		return fmt.Errorf("node %s is the last full node, and witnesses answer no queries; add another full node first", id)
+	case mayLeaveOnlyWitnesses && respondingFull == 0 && responds[id]:
+		return fmt.Errorf("node %s is the last reachable full node, and witnesses answer no queries; start another full node first", id)
+	case voters == 0:
+		return fmt.Errorf("node %s is the only voter; make another node a voter first", id)
+	case 2*votes <= voters:
+		return fmt.Errorf("without the vote of node %s, a majority of the %d other voters is not reachable; "+
+			"restart them, or remove failed nodes first", id, voters)
+	case members[at].Voter && !responds[id] && 2*votes <= voters+1:
+		return fmt.Errorf("the cluster has no quorum to remove node %s; restart a voter, or see `eider cluster recover`", id)
+	}
+	return nil
 }
