@@ -42,6 +42,7 @@ func TestExtendedRevokedCertificate(t *testing.T) {
 		answer, _ := answers.ReadString('\n')
 		return answer
 	}
+	r.run("eider certificate revoke bob --dry-run --timeout 1m")
 	r.run("eider certificate revoke carol --timeout 1m")
 	if answer := add("before"); !strings.HasPrefix(answer, "OK ") {
 		t.Errorf("after the revocation of another operator: %s", answer)
@@ -69,6 +70,7 @@ func TestExtendedRevokedCertificate(t *testing.T) {
 	r.fails("eider zone list --context bob", "it was revoked")
 	r.fails("eider certificate revoke --file $TLS/ca.pem", "not the certificate of an operator")
 	r.fails("eider certificate revoke --file $TLS/node-0.pem", "still uses")
+	r.fails("eider certificate revoke --file $TLS/node-0.pem --dry-run", "still uses")
 	r.fails("eider certificate revoke operator-bob.pem", "looks like a file")
 	r.fails("eider certificate revoke 'a b'", "invalid operator name")
 

@@ -46,6 +46,7 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 		Usage:    "authoritative DNS server, replicated with Raft",
 		UsageText: "eider [OPTIONS] COMMAND [VERB] [OPTIONS] [ARGUMENTS]\n" +
 			"eider -n ID -c FILE [OPTIONS]        (same as eider node ...)",
+		Description:               connectionLine,
 		HideVersion:               true, // there is a version command
 		DisableSliceFlagSeparator: true, // file names may contain commas
 		Reader:                    stdin,
@@ -56,8 +57,8 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 		Action:                    syntax.UnknownCommand,
 		// Help sorts the categories by name.
 		Commands: slices.Concat(
-			category("Basics", nodecmd.Node(), zonecmd.Zone(), recordcmd.Record(), querycmd.Query(), clustercmd.Status(), accesscmd.Web(),
-				accesscmd.Connect(), accesscmd.Disconnect(), historycmd.Changes(), historycmd.Undo()),
+			category("Basics", nodecmd.Node(), zonecmd.Zone(), recordcmd.Record(), recordcmd.Console(), querycmd.Query(),
+				clustercmd.Status(), accesscmd.Web(), accesscmd.Connect(), accesscmd.Disconnect(), historycmd.Changes(), historycmd.Undo()),
 			category("DNS features", dnsseccmd.DNSSEC(), viewcmd.View(), checkcmd.Check(), zonecmd.Template(),
 				recordcmd.Owner(), historycmd.Confirm()),
 			category("Migration and backup", migratecmd.Import(), migratecmd.Compare(), backupcmd.Backup(), backupcmd.Restore()),
@@ -67,7 +68,7 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 			category("Security",
 				accesscmd.Key(), accesscmd.Keytab(), accesscmd.ACL(), accesscmd.Token(), accesscmd.User(), accesscmd.Session(),
 				certcmd.Certificate(), httpscmd.HTTPS()),
-			category("Tools", recordcmd.Console(), apicmd.API(), versionCommand(), completion.Command(), manCommand()),
+			category("Tools", apicmd.API(), versionCommand(), completion.Command(), manCommand(), connectionTopic()),
 		),
 	}
 	prepareCommands("", app.Commands)

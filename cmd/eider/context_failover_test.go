@@ -4,6 +4,7 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -32,9 +33,30 @@ const (
 	outcomeUnknown         = "outcome unknown"
 )
 
-// commandTour runs each command that needs only a quorum. The first one is a change, which has to wait
-// for an election.
-var commandTour = []tourStep{
+// commandTour runs each command that needs only a quorum. Unless specialSteps has a command, its step
+// follows from its declaration.
+func commandTour() []tourStep {
+	steps := []tourStep{
+		{line: "eider zone create %.example --timeout 1m"}, // the first change has to wait for an election
+		{line: "eider record add www.%.example A 192.0.2.1"},
+	}
+
+	commands := allCommands()
+	for _, name := range slices.Sorted(maps.Keys(commands)) {
+		if args, ok := sampleArguments(commands[name], "%.example"); ok && needsDerivedStep(name, commands[name]) {
+			steps = append(steps, tourStep{line: "eider " + name + " " + args})
+		}
+	}
+	return append(steps, specialSteps...)
+}
+
+func needsDerivedStep(name string, cmd *cli.Command) bool {
+	isSpecial := slices.ContainsFunc(specialSteps, func(s tourStep) bool { return strings.Contains(s.line+" ", "eider "+name+" ") })
+	return cmdline.HasFlag(cmd.Flags, option.Context) && !isSpecial && !slices.Contains(outsideTour, name)
+}
+
+// specialSteps need certain arguments or earlier steps, or expect an error.
+var specialSteps = []tourStep{
 	{line: "eider zone create %.test --timeout 1m"},
 	{line: "eider zone mname %.test update.example.net"},
 	{line: "eider record add www.%.test A 192.0.2.1"},
@@ -45,10 +67,8 @@ var commandTour = []tourStep{
 	{line: "eider record remove www.%.test A 192.0.2.3"},
 	{line: "eider record replace 192.0.2.2 192.0.2.4 --zone %.test --yes"},
 	{line: "eider record list www.%.test --consistency linearizable"},
-	{line: "eider record show www.%.test"},
 	{line: "eider record explain www.%.test --from 192.0.2.1"},
 	{line: "eider owner set git www.%.test", lost: appliedWithoutResponse},
-	{line: "eider owner list"},
 	{line: "eider owner release --force www.%.test A", lost: appliedWithoutResponse},
 	{line: "eider record add trial.%.test A 192.0.2.1 --confirm 10m"},
 	{line: "eider confirm"},
@@ -56,9 +76,6 @@ var commandTour = []tourStep{
 	{line: "eider changes --zone %.test | sed -n '1s/.*change=\\([0-9]*\\).*/\\1/p' > change"},
 	{line: "eider undo $(cat change)", lost: appliedWithoutResponse},
 	{line: "eider zone mname %.test update.%.test=192.0.2.1"},
-	{line: "eider zone list"},
-	{line: "eider zone show %.test"},
-	{line: "eider zone history %.test"},
 	{line: "eider zone dump %.test > %.test.zone && awk '$4 == \"SOA\" {print $7}' %.test.zone > serial"},
 	{line: "eider zone load %.test.zone"},
 	{line: "echo 'a.%.test. 60 A 192.0.2.1' >> %.test.zone; eider zone replace %.test %.test.zone"},
@@ -87,11 +104,9 @@ var commandTour = []tourStep{
 	{line: "eider dnssec ds-seen %.test none", lost: appliedWithoutResponse},
 	{line: "eider dnssec roll %.test", lost: appliedWithoutResponse},
 	{line: "eider view set % 10.0.0.0/8"},
-	{line: "eider view list"},
 	{line: "eider view remove %"},
 	{line: "eider view geoip", refusal: "no GeoIP database"},
 	{line: "echo 'www A 192.0.2.1' > template; eider template set % template"},
-	{line: "eider template list"},
 	{line: "eider template remove %"},
 	{line: "eider https enable --cluster-ca --serve none"},
 	{line: "eider https status"},
@@ -100,8 +115,6 @@ var commandTour = []tourStep{
 	{line: "eider config show --origin"},
 	{line: "eider config unset limits.transfers"},
 	{line: "eider key add %"},
-	{line: "eider key list-secrets"},
-	{line: "eider key list"},
 	{line: "eider key export %"},
 	{line: "eider acl add --zone %.test --key % --allow update", lost: appliedWithoutResponse},
 	{line: "eider acl list | awk '/%.test/ {print $1}' > rule"},
@@ -113,26 +126,18 @@ var commandTour = []tourStep{
 	{line: "eider disconnect lego-%"},
 	{line: "echo BQIAAAAqAAIAAVQAA0ROUwABbgAAAAEAAAABAQARABAwMTIzNDU2Nzg5YWJjZGVm | base64 -d > keytab"},
 	{line: "eider keytab import keytab", lost: appliedWithoutResponse},
-	{line: "eider keytab list"},
 	{line: "eider keytab remove DNS/n@T"},
-	{line: "eider key list-stolen"},
-	{line: "eider alert list"},
 	{line: "eider token add %", lost: appliedWithoutResponse},
 	{line: "eider token rotate %", lost: appliedWithoutResponse},
-	{line: "eider token list"},
 	{line: "eider token remove %"},
 	{line: "eider user add %", lost: appliedWithoutResponse},
-	{line: "eider user list"},
 	{line: "eider user set-role % read"},
 	{line: "eider user reset %", lost: appliedWithoutResponse},
 	{line: "eider user remove-2fa % 2>&1 | grep -E '^OK|has no second factor'"},
 	{line: "eider user remove %"},
 	{line: "eider web"},
-	{line: "eider session list"},
 	{line: "eider session end 0123", refusal: "no such session"},
 	{line: "eider certificate revoke %"},
-	{line: "eider certificate revoked"},
-	{line: "eider certificate list"},
 	{line: "eider backup %.backup"},
 	{line: "eider restore --zone %.test %.backup"},
 	{line: "echo 'zone \"%.test\" { type primary; file \"%.test.zone\"; };' > named.conf"},
@@ -140,13 +145,9 @@ var commandTour = []tourStep{
 	{line: "eider api /eider/v1/zones"},
 	{line: "eider tail --for 100ms"},
 	{line: "eider config reload", refusal: "select the node with -n"},
-	{line: "eider status"},
-	{line: "eider cluster status"},
 	{line: "eider cluster health || test $? -le 2"},
-	{line: "eider cluster members"},
 	{line: "eider cluster wait --leader"},
 	{line: "eider cluster upgrade"},
-	{line: "eider cluster rotate-cookies"},
 	{line: "eider cluster cleanup off", lost: outcomeUnknown},
 	{line: "eider cluster invite --list"},
 	{line: "eider cluster admit % --non-voter", lost: outcomeUnknown},
@@ -169,18 +170,11 @@ var outsideTour = []string{
 }
 
 func TestTourContainsAllCommandsWithContext(t *testing.T) {
-	var walk func(prefix string, commands []*cli.Command)
-	walk = func(prefix string, commands []*cli.Command) {
-		for _, cmd := range commands {
-			name := prefix + cmd.Name
-			walk(name+" ", cmd.Subcommands)
-			inTour := slices.ContainsFunc(commandTour, func(s tourStep) bool { return strings.Contains(s.line+" ", "eider "+name+" ") })
-			if cmdline.HasFlag(cmd.Flags, option.Context) && !inTour && !slices.Contains(outsideTour, name) {
-				t.Errorf("eider %s: add it to commandTour, or to outsideTour if it needs more than a quorum", name)
-			}
+	for name, cmd := range allCommands() {
+		if _, ok := sampleArguments(cmd, "%.example"); !ok && needsDerivedStep(name, cmd) {
+			t.Errorf("eider %s: add its arguments to specialSteps, or a value for its placeholder to sampleArguments", name)
 		}
 	}
-	walk("", newApp(nil, nil, nil).Commands)
 }
 
 // runStep runs a step of a tour, and returns its duration. It must fail with wantError, or succeed if
@@ -231,7 +225,7 @@ func TestLongCommandsWithKilledLeader(t *testing.T) {
 	t.Parallel()
 	r := startRemoteCluster(t)
 	r.failNode(failure{signal: syscall.SIGKILL, leader: true, isFirst: true})
-	for _, step := range commandTour {
+	for _, step := range commandTour() {
 		r.runStep(step, "tour", step.refusal)
 	}
 }
@@ -250,7 +244,7 @@ func TestMeasureCommandsWithOneFailedNode(t *testing.T) {
 		repair := r.failNode(f)
 		slowest := time.Duration(0)
 		slowestLine := ""
-		for _, step := range commandTour {
+		for _, step := range commandTour() {
 			took := r.runStep(step, fmt.Sprintf("tour%d", i), step.refusal)
 			if took > 5*time.Second {
 				t.Errorf("%+v: %s took %v", f, step.line, took)
@@ -260,7 +254,7 @@ func TestMeasureCommandsWithOneFailedNode(t *testing.T) {
 				slowestLine = step.line
 			}
 		}
-		t.Logf("%+v: the slowest of %d commands took %v: %s", f, len(commandTour), slowest.Round(time.Millisecond), slowestLine)
+		t.Logf("%+v: the slowest of %d commands took %v: %s", f, len(commandTour()), slowest.Round(time.Millisecond), slowestLine)
 		repair()
 	}
 }

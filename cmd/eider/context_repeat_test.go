@@ -130,7 +130,7 @@ func TestExtendedLostResponses(t *testing.T) {
 	r := startRemoteCluster(t)
 	failing := startFailingNode(r)
 	r.addContext("all", "alice", failing.addr, failing.successor(r, r.addresses[1]))
-	for _, step := range commandTour {
+	for _, step := range commandTour() {
 		failing.armed.Store(true)
 		r.runStep(step, "lost", cmp.Or(step.refusal, step.lost))
 	}

@@ -9,6 +9,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 )
 
@@ -20,9 +23,49 @@ const (
 // The wrapping of package cli would misalign tables and break the examples.
 func init() {
 	cli.HelpPrinter = func(w io.Writer, template string, data any) {
-		var text strings.Builder
-		cli.HelpPrinterCustom(&text, template, data, nil)
-		fmt.Fprint(w, wrapHelp(text.String(), min(cmp.Or(output.Width(w), helpWidth), helpWidth)))
+		fmt.Fprint(w, wrapHelp(helpText(template, data), min(cmp.Or(output.Width(w), helpWidth), helpWidth)))
+	}
+}
+
+const connectionLine = "To select a node or a cluster (-n, --context), see `eider help connection`."
+
+// helpText returns a page of the help, with one line in place of the connection options.
+func helpText(template string, data any) string {
+	if cmd, ok := data.(*cli.Command); ok {
+		if own, connects := option.WithoutConnectionFlags(cmd.Flags); connects {
+			shortened := *cmd
+			shortened.Flags = own
+			data = &shortened
+			template += "\n   " + connectionLine + "\n"
+		}
+	}
+
+	var text strings.Builder
+	cli.HelpPrinterCustom(&text, template, data, nil)
+	return text.String()
+}
+
+// connectionTopic returns the page `eider help connection`. Package cli has help only for commands.
+func connectionTopic() *cli.Command {
+	var text strings.Builder
+	text.WriteString("Without these options, a command uses the node or the configuration in the working directory, " +
+		"otherwise the current context, otherwise the service on this host.\n")
+	for _, f := range option.ConnectionFlags() {
+		text.WriteString("\n" + f.String())
+	}
+
+	return &cli.Command{
+		Name:      "connection",
+		Usage:     "options that select a node, and authenticate to it",
+		UsageText: "eider [OPTIONS] COMMAND [VERB] [OPTIONS] [ARGUMENTS]",
+		Description: command.Help(text.String(),
+			"eider zone list -c cluster-config.json -n ns1",
+			"eider zone list --context prod",
+			"eider zone list --socket 192.0.2.1:8053 --ca ca.pem --cert operator-alice.pem"),
+		Hidden: true,
+		Action: func(c *cli.Context) error {
+			return cmdline.Errorf(c, "this is a help topic; did you mean `eider connect`?")
+		},
 	}
 }
 

@@ -16,9 +16,7 @@ func TestHelpFitsATerminalOf80Columns(t *testing.T) {
 	original := cli.HelpPrinter
 	defer func() { cli.HelpPrinter = original }()
 	cli.HelpPrinter = func(w io.Writer, template string, data any) {
-		var text strings.Builder
-		cli.HelpPrinterCustom(&text, template, data, nil)
-		fmt.Fprint(w, wrapHelp(text.String(), 80))
+		fmt.Fprint(w, wrapHelp(helpText(template, data), 80))
 	}
 	checkHelpWidth(t, 80)
 }

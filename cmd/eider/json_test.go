@@ -20,6 +20,7 @@ var withoutJSON = map[string]string{
 	"node":          "it writes a log, and has --log-format json",
 	"cluster files": "it writes files or a tar archive",
 	"completion":    "it prints a shell script",
+	"connection":    "it is a help topic",
 	"man":           "it writes files",
 }
 

@@ -253,8 +253,8 @@ func TestHelp(t *testing.T) {
 			if cmd.Usage == "" {
 				t.Errorf("%s: no usage", name)
 			}
-			if len(cmd.Subcommands) == 0 && !strings.Contains(cmd.Description, name+" ") &&
-				!strings.Contains(cmd.Description, name+"\n") && !strings.HasSuffix(cmd.Description, name) {
+			hasExample := strings.Contains(cmd.Description, name+" ") || strings.Contains(cmd.Description+"\n", name+"\n")
+			if len(cmd.Subcommands) == 0 && !cmd.Hidden && !hasExample {
 				t.Errorf("%s: no example in its help", name)
 			}
 			walk(name, cmd.Subcommands)

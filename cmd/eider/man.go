@@ -89,12 +89,7 @@ func writeNounPage(w io.Writer, noun *cli.Command) {
 // writeCommandSection describes a command, and returns whether it connects to a node.
 func writeCommandSection(w io.Writer, words string, cmd *cli.Command) (asks bool) {
 	fmt.Fprintf(w, ".SH %s\n.B %s\n", strings.ToUpper(escapeRoff(words)), escapeRoff(words))
-	flags := slices.Clone(cmd.VisibleFlags())
-	asks = cmdline.HasFlag(flags, "socket")
-	if asks {
-		shared := option.ConnectionFlags()
-		flags = slices.DeleteFunc(flags, func(f cli.Flag) bool { return cmdline.HasFlag(shared, f.Names()[0]) })
-	}
+	flags, asks := option.WithoutConnectionFlags(cmd.VisibleFlags())
 	if len(cmd.Flags) > 0 {
 		fmt.Fprintln(w, "[OPTIONS]")
 	}

@@ -108,23 +108,16 @@ func describeCommand(out *strings.Builder, name string, cmd *cli.Command) {
 	fmt.Fprintf(out, "\n## %s\n\n%s.\n\n```text\n%s\n```\n\n",
 		name, strings.ToUpper(cmd.Usage[:1])+escapeMarkdown(cmd.Usage[1:]), strings.TrimSpace(usage+" "+cmd.ArgsUsage))
 	writeDescription(out, cmd.Description)
-	var shared []string // commands.md lists the connection flags once
-	if slices.ContainsFunc(cmd.Flags, func(f cli.Flag) bool { return f.Names()[0] == "socket" }) {
-		for _, f := range option.ConnectionFlags() {
-			shared = append(shared, f.Names()[0])
-		}
-	}
+	flags, connects := option.WithoutConnectionFlags(cmd.Flags) // commands.md lists those once
 	rows := ""
-	for _, f := range cmd.Flags {
-		if !slices.Contains(shared, f.Names()[0]) {
-			option, means, _ := strings.Cut(f.String(), "\t")
-			rows += fmt.Sprintf("| `%s` | %s |\n", strings.TrimSpace(option), escapeCell(means))
-		}
+	for _, f := range flags {
+		names, means, _ := strings.Cut(f.String(), "\t")
+		rows += fmt.Sprintf("| `%s` | %s |\n", strings.TrimSpace(names), escapeCell(means))
 	}
 	if rows != "" {
 		out.WriteString("\n| option | meaning |\n|---|---|\n" + rows)
 	}
-	if shared != nil {
+	if connects {
 		out.WriteString("\nThis command needs a running node: see [select a node](commands.md#select-a-node).\n")
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -35,10 +36,34 @@ type listing struct {
 
 var listedZones = []string{"plain.test", "signed.test", "child.signed.test", "2.0.192.in-addr.arpa", "catalog.test", "secondary.test"}
 
-var listings = []listing{
+// listings has the commands that read from a node, with arguments that follow from their declarations.
+var listings = sync.OnceValue(func() []listing {
+	all := slices.Clone(specialListings)
+	for name, cmd := range allCommands() {
+		if !isOrdinaryListing(name, cmd) {
+			continue
+		}
+
+		derived := listing{command: name}
+		for _, zone := range listedZones {
+			args, _ := sampleArguments(cmd, zone) // see TestEveryCommandIsComparedAfterARestore
+			derived.args = append(derived.args, args)
+		}
+		derived.args = slices.Compact(derived.args)
+		all = append(all, derived)
+	}
+	return all
+})
+
+func isOrdinaryListing(name string, cmd *cli.Command) bool {
+	readsFromNode := cmdline.HasFlag(cmd.Flags, "socket") && !cmdline.HasFlag(cmd.Flags, option.Yes)
+	isSpecial := slices.ContainsFunc(specialListings, func(l listing) bool { return l.command == name })
+	return readsFromNode && !isSpecial && !slices.Contains(notListings, name)
+}
+
+// specialListings need other arguments, may differ, or belong to commands that can also make changes.
+var specialListings = []listing{
 	{command: "zone list", args: []string{"", "--deleted"}, items: []string{"deleted zones"}},
-	{command: "zone show", args: listedZones},
-	{command: "zone dump", args: listedZones},
 	{command: "zone history", args: []string{"plain.test"}, whole: "history"},
 	{command: "changes", whole: "history"},
 	{command: "record list", args: []string{"", "--zone plain.test"}},
@@ -48,18 +73,8 @@ var listings = []listing{
 	{command: "confirm", args: []string{"--list"}, items: []string{"pending changes"}},
 	{command: "dnssec status", args: []string{"signed.test"}},
 	{command: "dnssec ds", args: []string{"signed.test"}},
-	{command: "view list"},
 	{command: "view geoip"},
-	{command: "template list"},
-	{command: "https status"},
-	{command: "check"},
-	{command: "check list"},
-	{command: "certificate revoked"},
-	{command: "key list"},
-	{command: "key list-stolen"},
-	{command: "keytab list"},
 	{command: "key export", args: []string{"ddns"}},
-	{command: "acl list"},
 	{command: "token list", items: []string{"tokens"}},
 	{command: "user list", items: []string{"users"}},
 	{command: "session list", items: []string{"sessions"}},
@@ -68,25 +83,14 @@ var listings = []listing{
 	{command: "cluster health", whole: "members"},
 }
 
-// notListings contains the other commands, except for those with --dry-run.
+// notListings read from a node, but their output cannot be compared.
 var notListings = []string{
-	// They change something.
-	"template set", "template remove", "key init-secret", "key adopt-secret", "certificate revoke", "keytab import", "keytab remove",
-	"session end", "web", "node", "config reload", "cluster leave", "cluster remove", "cluster replace", "cluster promote",
-	"cluster demote", "cluster transfer-leader", "cluster cleanup", "cluster upgrade", "cluster recover", "cluster rotate-cookies",
-	"cluster admit", "cluster invite", "cluster rekey", "cluster rekey finish",
-	"key switch-secret", "key retire-secret",
-	"key accept-stolen", "alert add", "alert remove", "alert resume", "alert test",
-	"alert list", // another cluster pauses the targets; see TestAlertTargetsAreSecretAndFollowBackups
-	// They use local files.
-	"key new-secret", "key list-secrets",
-	"setup",
-	"zone check", "dnssec export", "backup", "backup verify", "verify", "version", "completion", "man", "config check", "config show",
-	"cluster init", "cluster files", "certificate init", "certificate node", "certificate operator", "certificate rotate-ca",
-	"certificate retire-ca", "certificate show", "context add", "context use", "context list", "context remove", "key export-secret",
+	"alert list",       // another cluster pauses the targets; see TestAlertTargetsAreSecretAndFollowBackups
 	"certificate list", // needs TLS; see TestRevokedNodeCertificate
+	// They use local files.
+	"key list-secrets", "key export-secret", "dnssec export", "config show",
 	// They show queries, other servers, or the data of a listing.
-	"query", "status", "compare", "tail", "api", "zone propagation", "zone delegation", "dnssec check", "zone diff", "cluster wait",
+	"query", "status", "compare", "tail", "zone propagation", "zone delegation", "dnssec check", "zone diff", "cluster wait",
 }
 
 // changingParts matches the parts of all listings that a kind explains.
@@ -99,23 +103,15 @@ var changingParts = map[string]*regexp.Regexp{
 }
 
 func TestEveryCommandIsComparedAfterARestore(t *testing.T) {
-	var names []string
-	var walk func(prefix string, commands []*cli.Command)
-	walk = func(prefix string, commands []*cli.Command) {
-		for _, cmd := range commands {
-			name := prefix + cmd.Name
-			names = append(names, name)
-			walk(name+" ", cmd.Subcommands)
-			isGroup := len(cmd.Subcommands) > 0 && len(cmd.Flags) == 0
-			isListing := slices.ContainsFunc(listings, func(l listing) bool { return l.command == name })
-			if !isGroup && !isListing && !slices.Contains(notListings, name) && !cmdline.HasFlag(cmd.Flags, option.DryRun) {
-				t.Errorf("eider %s: add it to listings if it prints replicated data, else to notListings", name)
-			}
+	commands := allCommands()
+	for name, cmd := range commands {
+		if _, ok := sampleArguments(cmd, "plain.test"); !ok && isOrdinaryListing(name, cmd) {
+			t.Errorf("eider %s: add its arguments to specialListings, or a value for its placeholder to sampleArguments", name)
 		}
 	}
-	walk("", newApp(nil, nil, nil).Commands)
+
 	for _, name := range notListings {
-		if !slices.Contains(names, name) {
+		if commands[name] == nil {
 			t.Errorf("there is no command %q", name)
 		}
 	}
@@ -182,7 +178,7 @@ func fillCluster(t *testing.T, n testNode, silent string) {
 // runListings returns the output of all listings by their command lines.
 func runListings(n testNode) map[string]string {
 	outputs := map[string]string{}
-	for _, l := range listings {
+	for _, l := range listings() {
 		for _, line := range l.commandLines() {
 			out, _ := n.Run(append(strings.Fields(line), "-c", n.config)...)
 			outputs[line] = strings.ReplaceAll(out, " -c "+n.config, "") // of suggested commands
@@ -277,7 +273,7 @@ func TestRestoreNamesEveryDifference(t *testing.T) {
 			_ = eidertest.Until("the leader has added its records", func() bool { // the differences are the better message
 				differences = nil
 				after := runListings(target)
-				for _, l := range listings {
+				for _, l := range listings() {
 					for _, line := range l.commandLines() {
 						if l.unexplained(before[line], out) != l.unexplained(after[line], out) {
 							differences = append(differences, fmt.Sprintf("eider %s was\n%sand is\n%s", line, before[line], after[line]))

@@ -21,7 +21,7 @@ type step struct {
 // action runs the commands of a step. It may be called twice.
 type action func()
 
-// steps is the table from which the test draws. A command that changes the cluster belongs here, or
+// steps is the table from which the test draws. A command for which needsStep holds belongs here, or
 // in excusedCommands.
 var steps = []step{
 	{"create a zone", []string{"zone create"}, 2, planCreate},

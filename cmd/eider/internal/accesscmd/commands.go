@@ -59,7 +59,7 @@ func Key() *cli.Command {
 			option.RequestFlags(&cli.StringFlag{Name: "format", Value: "nsupdate", Usage: "output `FORMAT`: nsupdate, knot or knsupdate"}),
 			parseKeyExport, exportKey),
 
-		command.Local(command.Other, "init-secret", "create the file that encrypts TSIG keys", "",
+		command.Local(command.ChangesHost, "init-secret", "create the file that encrypts TSIG keys", "",
 			command.Help("The file encrypts the TSIG keys in the log and in checkpoints. "+
 				"Create it once, at the path of \"secret_file\" in the configuration,\nand copy it to every node. "+
 				"A node without it serves all zones but cannot verify signatures. Running nodes detect the file without a restart.\n"+

@@ -27,7 +27,7 @@ import (
 const reencryptionPoll = 250 * time.Millisecond
 
 func newSecretCommand() *cli.Command {
-	return command.Local(command.Other, "new-secret", "create a further secret next to the secret_file", "",
+	return command.Local(command.ChangesHost, "new-secret", "create a further secret next to the secret_file", "",
 		command.Help("The name of the file is that of the secret_file, a dot, and the ID of the secret. "+
 			"Create it once, and give it to every host.\n"+
 			"Running nodes detect it, but the cluster keeps its secret until you run `eider key switch-secret`.",

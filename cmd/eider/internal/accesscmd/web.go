@@ -22,7 +22,7 @@ import (
 )
 
 func Web() *cli.Command {
-	return command.Client(command.Other, "web", "print a sign-in link for the web interface", "",
+	return command.Client(command.ChangesHost, "web", "print a sign-in link for the web interface", "",
 		command.Help("The link is valid for 10 minutes and grants full access for 12 hours. Changes appear in the history under your name.",
 			"eider web",
 			"eider web --url https://dns.example.org        # if browsers do not reach the node at its http_loc"),

@@ -43,7 +43,7 @@ func Alert() *cli.Command {
 		command.Client(command.Reads, "list", "list the targets by their hosts", "",
 			command.Help("`eider cluster health` reports the targets that fail.", "eider alert list", "eider alert list --json"),
 			option.RequestFlags(), cmdline.NoArgs, command.PrintList(listTargets, "ID\tHOST\tFORMAT\tSTATE", formatTarget)),
-		command.Client(command.Other, "test", "send a test message, or call a heartbeat", "[TARGET]",
+		command.Client(command.ChangesHost, "test", "send a test message, or call a heartbeat", "[TARGET]",
 			command.Help("The connected node tests all targets, or those with an ID or a host. If one fails, the exit status is 1.\n"+
 				"Any node may have to send alerts, so run it on each host.",
 				"eider alert test", "eider alert test ntfy.example.net"),

@@ -41,7 +41,8 @@ func Backup() *cli.Command {
 			"eider backup /backup/eider-$(date +%F).backup",
 			"eider backup - | ssh vault 'cat > eider.backup'",
 			"eider backup verify eider.backup"),
-		option.ConnectionFlags(option.JSONFlag()),
+		option.ConnectionFlags(option.BoolFlag(option.Yes, "do not ask about a FILE that resembles a command", "y"),
+			option.JSONFlag()),
 		createBackup)
 	cmd.Subcommands = []*cli.Command{backupVerifyCommand()}
 	return cmd

@@ -34,7 +34,7 @@ func Certificate() *cli.Command {
 }
 
 func initCommand() *cli.Command {
-	return command.Local(command.Other, "init", "create a CA and a certificate for each node", "",
+	return command.Local(command.ChangesHost, "init", "create a CA and a certificate for each node", "",
 		command.Help("It writes ca.pem, ca.key, node-ID.pem and node-ID.key to the directory of tls.ca_file (default: tls/ca.pem).\n"+
 			"Copy ca.pem and its own two files to each node. "+
 			"Keep ca.key away from the nodes: it can issue certificates for nodes and operators.\n"+
@@ -47,7 +47,7 @@ func initCommand() *cli.Command {
 }
 
 func nodeCommand() *cli.Command {
-	return command.Local(command.Other, "node", "issue certificates for nodes", "ID...",
+	return command.Local(command.ChangesHost, "node", "issue certificates for nodes", "ID...",
 		command.Help("It writes the cert_file and key_file of the node. "+
 			"A running node loads a new certificate automatically within seconds.\n"+
 			"By default, a certificate expires with its CA. The previous one stays valid until you revoke it.",
@@ -63,7 +63,7 @@ func nodeCommand() *cli.Command {
 }
 
 func operatorCommand() *cli.Command {
-	return command.Local(command.Other, "operator", "issue a certificate for remote administration", "NAME",
+	return command.Local(command.ChangesHost, "operator", "issue a certificate for remote administration", "NAME",
 		command.Help("It writes operator-NAME.pem and operator-NAME.key to the directory of tls.ca_file. "+
 			"The certificate is valid for 90 days. NAME appears in the audit log.\n"+
 			"The admin port accepts it, and so does the HTTP port if http_auth is set. The cluster port does not.",
@@ -74,7 +74,7 @@ func operatorCommand() *cli.Command {
 }
 
 func rotateCACommand() *cli.Command {
-	return command.Local(command.Other, "rotate-ca", "create a new CA next to the current one", "",
+	return command.Local(command.ChangesHost, "rotate-ca", "create a new CA next to the current one", "",
 		command.Help("On a voter of `eider setup`, use `eider cluster rekey`. Otherwise replace a CA in three steps.\n"+
 			"First run rotate-ca and copy tls.ca_file, which now contains both CAs, to every node.\n"+
 			"Then issue new certificates for all nodes and operators. "+
@@ -92,7 +92,7 @@ func rotateCACommand() *cli.Command {
 }
 
 func retireCACommand() *cli.Command {
-	return command.Local(command.Other, "retire-ca", "trust only the newest CA", "",
+	return command.Local(command.ChangesHost, "retire-ca", "trust only the newest CA", "",
 		command.Help("This is the last step of a CA rotation: only the CA with the current key remains in tls.ca_file. "+
 			"Nodes that receive the file close all connections\n"+
 			"that use certificates of removed CAs. "+

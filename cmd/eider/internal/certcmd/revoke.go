@@ -22,7 +22,7 @@ import (
 )
 
 func revokeCommand() *cli.Command {
-	return command.Client(command.Changes, "revoke", "revoke the certificates of an operator or a node", "[NAME]",
+	return command.Client(command.ChangesAccess, "revoke", "revoke the certificates of an operator or a node", "[NAME]",
 		command.Help("With NAME it revokes all certificates of that operator whose validity has started; "+
 			"the validity starts an hour before a certificate is issued.\n"+
 			"NAME is not checked against issued certificates: a misspelled name is accepted, and the intended one stays valid.\n"+
@@ -31,6 +31,7 @@ func revokeCommand() *cli.Command {
 			"With --file it revokes only that certificate. All nodes reject it, also on open connections, "+
 			"and its web sessions end.\nA revocation cannot be undone. Tokens and users that the operator has created stay valid.",
 			"eider certificate revoke alice",
+			"eider certificate revoke --node-id ns3 --dry-run",
 			"eider certificate revoke --node-id ns3",
 			"eider certificate revoke --file tls/operator-alice.pem"),
 		option.RequestFlags(option.StringFlag("file", "`FILE` of the only certificate to revoke"),

@@ -39,7 +39,7 @@ func Cluster() *cli.Command {
 }
 
 func initCommand() *cli.Command {
-	return command.Local(command.Other, "init", "create the configuration and certificates of a new cluster", "[DIR]",
+	return command.Local(command.ChangesHost, "init", "create the configuration and certificates of a new cluster", "[DIR]",
 		command.Help("It writes to DIR, by default the working directory: "+
 			"cluster-config.json and secret.key, which are the same for all nodes, a CA, and certificates\n"+
 			"for each node and one operator. It overwrites and starts nothing, and prints the next commands.\n"+
@@ -73,7 +73,7 @@ func initCommand() *cli.Command {
 }
 
 func filesCommand() *cli.Command {
-	return command.Local(command.Other, "files", "export the files that a node needs", "ID [DIR]",
+	return command.Local(command.ChangesHost, "files", "export the files that a node needs", "ID [DIR]",
 		command.Help("It copies the configuration, the secret, the CA certificate, "+
 			"and the node's certificate and key to DIR, or writes a tar archive to standard output.\n"+
 			"The private keys of the CA, of other nodes and of operators are not included.\n"+
@@ -164,8 +164,10 @@ func removeCommand() *cli.Command {
 			"if the node still runs, it exits as soon as it notices. The command is refused if the\n"+
 			"remaining nodes would not have a reachable majority. It also revokes an admission (cluster admit).\n"+
 			"Healthy nodes should leave with `eider cluster leave`, which transfers leadership first; --force removes them anyway.",
+			"eider cluster remove 2 --dry-run",
 			"eider cluster remove 2"),
-		option.RequestFlags(option.BoolFlag("force", "remove the node even if it is healthy")),
+		option.RequestFlags(option.BoolFlag(option.DryRun, "check the removal and show its consequences without changing anything"),
+			option.BoolFlag("force", "remove the node even if it is healthy")),
 		nodeIDArg, removeNode)
 }
 
@@ -230,7 +232,7 @@ func upgradeCommand() *cli.Command {
 }
 
 func recoverCommand() *cli.Command {
-	return command.Local(command.Other, "recover", "recover a cluster that permanently lost its majority", "[DIR...]",
+	return command.Local(command.ChangesHost, "recover", "recover a cluster that permanently lost its majority", "[DIR...]",
 		command.Help(`Without DIR the connected node inspects itself and all reachable nodes; with DIR the command reads
 the data directories of stopped nodes. It shows what each contains and which is the most recent, and changes nothing.
 It uses a log outside DIR only with --raft-dir, or if the configuration names both directories.
@@ -243,7 +245,7 @@ Make sure that the lost nodes are off: changes that they still commit would be l
 			"eider cluster recover --yes -c cluster-config.json -n 2",
 			"eider cluster recover eider-data/0 eider-data/2",
 			"eider cluster recover --yes eider-data/0 eider-data/2"),
-		option.ConnectionFlags(option.BoolFlag("yes", "recover the cluster; without it, nothing changes"),
+		option.ConnectionFlags(option.BoolFlag("yes", "recover the cluster; without it, nothing changes", "y"),
 			option.BoolFlag("force",
 				"with --yes: continue even if another data directory is more recent; its extra changes are lost", "anyway"),
 			option.StringFlag(option.RaftDir, "log `DIR` of the one data directory; with --yes, the command writes to it"),

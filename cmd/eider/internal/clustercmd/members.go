@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"text/tabwriter"
 	"time"
@@ -184,11 +185,46 @@ func removeNode(ctx context.Context, c *cli.Context, node *client.Client, id str
 			id, suggest.Command("eider cluster leave -n=%v", id), suggest.Command("eider cluster remove --force %v", id))
 	}
 
+	if c.Bool(option.DryRun) {
+		return previewRemoval(ctx, c, node, id)
+	}
+
 	advice := revocationAdvice(ctx, node, id) // first, since the connected node may be the one to remove
 	err := changeMembers(ctx, c, node, cluster.MemberOp{Kind: cluster.MemberRemove, ID: id}, nil)
 	if err == nil && advice != "" {
 		output.Notice(c, "%s", advice)
 	}
+	return err
+}
+
+// previewRemoval prints what removeNode would do. It is an operation of its own, since an older node
+// would ignore a parameter, and remove the member.
+func previewRemoval(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
+	members, err := node.Members(ctx)
+	if err != nil {
+		return err
+	}
+	voters := countIntendedVoters(slices.DeleteFunc(members.Nodes, func(m cluster.Member) bool { return m.ID == id }))
+	advice := revocationAdvice(ctx, node, id)
+
+	preview, err := node.ChangeMembers(ctx, cluster.MemberOp{Kind: "check-remove", ID: id})
+	var refusal *client.RequestError
+	if errors.As(err, &refusal) && refusal.Status == http.StatusNotFound {
+		return errors.New("--dry-run: " + output.OldNodeMessage)
+	}
+	if err != nil {
+		return err
+	}
+
+	err = output.Outcome(c, memberOutcome{output.DryRunStatus, preview}, "%s node=%s remaining-voters=%d", output.DryRunStatus, id, voters)
+	noteFormerServers(c, preview)
+	if voters == 2 {
+		output.Warning(c, twoVoters)
+	}
+	if advice != "" {
+		output.Notice(c, "%s", advice)
+	}
+	output.Notice(c, "dry run: nothing was changed")
 	return err
 }
 
@@ -319,6 +355,11 @@ func printMemberChange(c *cli.Context, done client.MemberResult, err error) erro
 		return err
 	}
 	err = output.Outcome(c, memberOutcome{"OK", done}, "OK index=%d", done.Index)
+	noteFormerServers(c, done)
+	return err
+}
+
+func noteFormerServers(c *cli.Context, done client.MemberResult) {
 	for _, f := range done.FormerServers {
 		if c.Command.Name != "leave" {
 			output.Notice(c, "%s", f)
@@ -327,11 +368,7 @@ func printMemberChange(c *cli.Context, done client.MemberResult, err error) erro
 		// Notice would add the options that select the node that has left.
 		fmt.Fprintf(c.App.ErrWriter, "eider: correct this at a remaining member: %s\n", f)
 	}
-	noteMoreServers(c, done)
-	return err
-}
 
-func noteMoreServers(c *cli.Context, done client.MemberResult) {
 	if done.MoreFormerServers > 0 {
 		output.Notice(c, "%d more NS records name this node; the health of the cluster lists them next", done.MoreFormerServers)
 	}

@@ -64,7 +64,7 @@ func rekeyCommand() *cli.Command {
 				"eider cluster rekey finish",
 				"eider cluster rekey finish --since 2026-12-20"),
 			flags(&cli.StringFlag{Name: "since", Value: "7d", Usage: "`TIME` of the theft: an age (24h, 7d) or a date (2026-12-20)"},
-				option.BoolFlag("yes", "do not ask whether the new secret has an off-site copy")),
+				option.BoolFlag("yes", "do not ask whether the new secret has an off-site copy", "y")),
 			withRekey((*rekey).finish)),
 	}
 	return cmd
@@ -330,10 +330,7 @@ func (r *rekey) describeHosts(ids []string) string {
 func (r *rekey) remove(ctx context.Context, id string) error {
 	r.takeLeadership(ctx)
 	done, err := r.node.ChangeMembers(ctx, cluster.MemberOp{Kind: cluster.MemberRemove, ID: id})
-	for _, server := range done.FormerServers {
-		output.Notice(r.c, "%s", server)
-	}
-	noteMoreServers(r.c, done)
+	noteFormerServers(r.c, done)
 	return err
 }
 

@@ -1,5 +1,5 @@
 // Package command builds commands, and adds what they have in common: the connection to a node,
-// warnings, --reason, --dry-run and --wait.
+// warnings, --yes, --reason, --dry-run and --wait.
 package command
 
 import (
@@ -149,6 +149,20 @@ func addDryRun(cmd *cli.Command, level uint16) {
 	}
 }
 
+// addYes adds --yes, so that a script need not know which commands ask. Those that do ask describe the
+// flag themselves.
+func addYes(cmd *cli.Command) {
+	if cmdline.HasFlag(cmd.Flags, option.Yes) {
+		return
+	}
+
+	shortNames := []string{"y"}
+	if syntax.TakesRecordData(cmd) { // -y is valid data
+		shortNames = nil
+	}
+	cmd.Flags = append(cmd.Flags, option.BoolFlag(option.Yes, "never ask for confirmation; it overrides no refusal", shortNames...))
+}
+
 // Kind describes the effect of a command, from which its common flags and notices follow.
 type Kind int
 
@@ -156,15 +170,16 @@ const (
 	// Reads is for commands that change nothing. All other kinds name the current context when
 	// they connect.
 	Reads Kind = iota
-	// Changes is for commands that change the cluster. It adds --reason.
+	// Changes is for commands that change the cluster. It adds --yes and --reason.
 	Changes
-	// ChangesZones is for commands that change records or zones. It adds --reason and --dry-run.
+	// ChangesZones is for commands that change records or zones. It also adds --dry-run.
 	// Commands that implement --dry-run themselves, such as `zone sync`, use Changes.
 	ChangesZones
-	// ChangesAccess is like ChangesZones, for keys, access rules, tokens and users.
+	// ChangesAccess is like ChangesZones, for keys, access rules, tokens, users and revocations.
 	ChangesAccess
-	// Other adds no flag. It is for commands that write local files, act on one node, or prepare a
-	// change, such as `cluster wait`.
+	// ChangesHost is for commands that change local files, or act on one node. It adds --yes.
+	ChangesHost
+	// Other adds no flag. It is for `node`, and for commands that prepare a change, such as `cluster wait`.
 	Other
 )
 
@@ -177,12 +192,17 @@ func (k Kind) applyTo(cmd *cli.Command) {
 			c.Context = connect.WithoutContextNotice(c.Context)
 			return action(c)
 		}
+	case ChangesHost:
+		addYes(cmd)
 	case Changes:
+		addYes(cmd)
 		addReason(cmd)
 	case ChangesZones:
+		addYes(cmd)
 		addReason(cmd)
 		addDryRun(cmd, 0)
 	case ChangesAccess:
+		addYes(cmd)
 		addReason(cmd)
 		addDryRun(cmd, record.AccessSandboxLevel)
 	}

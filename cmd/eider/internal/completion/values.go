@@ -64,7 +64,7 @@ func (l *completion) argumentValues(placeholder string) valueSource {
 		return configKeys(strings.TrimSuffix(strings.TrimPrefix(placeholder, "KEY"), "VALUE"))
 	case placeholder == "KEY=VALUE":
 		return settingWords
-	case placeholder == "ZONE", noun == "record" && strings.HasPrefix(placeholder, "OWNER"):
+	case placeholder == "ZONE", noun == "record" && strings.HasPrefix(placeholder, "NAME"):
 		return zoneNames
 	case verb == "add" || verb == "admit" || verb == "join": // the name is new
 		return nil

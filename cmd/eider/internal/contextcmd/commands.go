@@ -24,7 +24,7 @@ import (
 
 func Context() *cli.Command {
 	return command.Group("context", "name the clusters that you administer from this host",
-		command.Local(command.Other, "add", "store the addresses and credentials of a cluster", "NAME ADDRESS...",
+		command.Local(command.ChangesHost, "add", "store the addresses and credentials of a cluster", "NAME ADDRESS...",
 			command.Help("Each ADDRESS is the operator_loc of a node, HOST[:PORT]; the default port is "+defaultOperatorPort+". "+
 				"Commands use the first node that responds,\n"+
 				"and continue on another one if it fails. The context contains the paths of the certificates, or a copy of the token.\n"+
@@ -33,7 +33,7 @@ func Context() *cli.Command {
 				"eider context add ci ns1.example.org:8053 --ca ca.pem --token-file - < token"),
 			append(option.RemoteFlags(), option.BoolFlag("force", "replace an existing context"), option.JSONFlag()),
 			withArgs(2, -1, "NAME or ADDRESS", contexts.Editing(addContext))),
-		command.Local(command.Other, "use", "make a context the default of all commands", "NAME",
+		command.Local(command.ChangesHost, "use", "make a context the default of all commands", "NAME",
 			command.Help("Other ways to select a node take precedence: the options, $EIDER_CONTEXT, $EIDER_SOCKET, "+
 				"a node in the working directory,\n"+
 				"and a cluster-config.json of another cluster in that directory. Commands that make changes name the context.",
@@ -45,7 +45,7 @@ func Context() *cli.Command {
 			command.Help("A star marks the current context. Tokens are not shown.", "eider context list"),
 			[]cli.Flag{option.JSONFlag()},
 			withArgs(0, 0, "no argument", listContexts)),
-		command.Local(command.Other, "remove", "remove a context", "NAME",
+		command.Local(command.ChangesHost, "remove", "remove a context", "NAME",
 			command.Help("Its certificate or token stays valid; see `eider certificate revoke` and `eider token remove`.",
 				"eider context remove staging"),
 			[]cli.Flag{option.JSONFlag()},

@@ -41,7 +41,7 @@ func Config() *cli.Command {
 			option.ConnectionFlags(option.BoolFlag("json", "print JSON on one line"), option.TimeoutFlag(option.DefaultTimeout),
 				option.BoolFlag("origin", "list each setting with its origin: the default, the cluster, or the file of a node")),
 			showConfig),
-		command.Client(command.Other, "reload", "reload the configuration of a running node", "",
+		command.Client(command.ChangesHost, "reload", "reload the configuration of a running node", "",
 			command.Help("The node reloads the file it was started with. If the file has errors, nothing changes and the status is 1.\n"+
 				"Otherwise it lists all changed settings, and which of them apply only after a restart. "+
 				"The node also reloads its certificates\n"+

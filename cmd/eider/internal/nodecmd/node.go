@@ -59,8 +59,8 @@ of members. The node waits until an operator admits it with "eider cluster admit
 A witness is the third voter of a cluster with two full nodes, on a small host. It answers no queries,
 and leads only while no full node can. Use --witness, or "witness": true in the configuration.
 
-Standard input accepts lines such as ADD: OWNER [TTL] TYPE RDATA and
-REMOVE: OWNER [TTL] TYPE [RDATA]; each receives one answer line. HELP lists the others.
+Standard input accepts lines such as ADD: NAME [TTL] TYPE RDATA and
+REMOVE: NAME [TTL] TYPE [RDATA]; each receives one answer line. HELP lists the others.
 The node continues to run after the end of the input. SIGTERM and Ctrl-C stop it cleanly. SIGHUP
 reloads its configuration and certificates and reopens the audit file, like "eider config reload",
 which also prints the result.

@@ -31,7 +31,7 @@ func OfChange(c *cli.Context) operator.ChangeOptions {
 }
 
 func OwnerFlag() cli.Flag {
-	return CheckedFlag("owner", "make the change as the owner `NAME` of records; self: your token", operator.ParseOwner)
+	return CheckedFlag("owner", "make the change as this `OWNER` of records; self: your token", operator.ParseOwner)
 }
 
 func ExpiresFlag() cli.Flag {

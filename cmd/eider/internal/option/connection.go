@@ -1,6 +1,8 @@
 package option
 
 import (
+	"slices"
+
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
@@ -41,6 +43,17 @@ func contextFlag() cli.Flag {
 func ConnectionFlags(more ...cli.Flag) []cli.Flag {
 	more = append(more, contextFlag(), socketFlag(), selectedNodeFlag(), ConfigFlag(), DataDirFlag())
 	return append(more, RemoteFlags()...)
+}
+
+// WithoutConnectionFlags returns the other flags of a command, and whether it has the ConnectionFlags.
+// If it has not, flags such as --config have a meaning of their own, and stay.
+func WithoutConnectionFlags(flags []cli.Flag) (own []cli.Flag, connects bool) {
+	if !cmdline.HasFlag(flags, "socket") {
+		return flags, false
+	}
+
+	shared := ConnectionFlags()
+	return slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool { return cmdline.HasFlag(shared, f.Names()[0]) }), true
 }
 
 // RemoteFlags returns the flags for the credentials to connect to a node on another host.

@@ -38,6 +38,7 @@ const (
 	DryRun   = "dry-run"
 	Reason   = "reason"
 	RetryFor = "retry-for"
+	Yes      = "yes"
 )
 
 func NodeFlag() cli.Flag {

@@ -33,27 +33,43 @@ func parseAddition(c *cli.Context) ([]string, error) {
 			return nil, cmdline.Errorf(c, "--%s requires --file", flag)
 		}
 	}
-	if err := cmdline.CheckArgs(c, 3, -1, "OWNER, TYPE or RDATA"); err != nil {
+	if err := cmdline.CheckArgs(c, 3, -1, "NAME, TYPE or RDATA"); err != nil {
 		return nil, err
 	}
+
 	words := zonefile.QuoteArgs(c.Args().Slice())
 	if ttl := c.String("ttl"); ttl != "" {
 		words = slices.Insert(words, 1, ttl)
 	}
-	text := strings.Join(words, " ")
-	if _, err := zonefile.ParseRR(text, zonefile.LineOptions{DefaultTTL: zoneconfig.DefaultTTL}); err != nil {
-		return nil, cmdline.Errorf(c, "%w", err)
+
+	var lines []string
+	for _, text := range splitAddresses(words) {
+		if _, err := zonefile.ParseRR(text, zonefile.LineOptions{DefaultTTL: zoneconfig.DefaultTTL}); err != nil {
+			return nil, cmdline.Errorf(c, "%w", err)
+		}
+		lines = append(lines, "ADD: "+text)
 	}
-	return []string{"ADD: " + text}, nil
+	return lines, nil
+}
+
+// splitAddresses returns a record for each address in words. For other types than A and AAAA, all
+// words are one record.
+func splitAddresses(words []string) []string {
+	if records, err := parseRecords(words); err == nil && len(records) > 1 {
+		if first, err := zonefile.ParseRR(records[0], zonefile.LineOptions{}); err == nil && first.Type.Address() {
+			return records
+		}
+	}
+	return []string{strings.Join(words, " ")}
 }
 
 func parseRemoval(c *cli.Context) ([]string, error) {
-	if err := cmdline.CheckArgs(c, 1, -1, "OWNER"); err != nil {
+	if err := cmdline.CheckArgs(c, 1, -1, "NAME"); err != nil {
 		return nil, err
 	}
 	switch whole := c.Bool("name"); {
 	case whole && c.NArg() > 1:
-		return nil, cmdline.Errorf(c, "--name takes only an OWNER")
+		return nil, cmdline.Errorf(c, "--name takes only a NAME")
 	case !whole && c.NArg() == 1:
 		return nil, cmdline.Errorf(c, "TYPE is missing; to remove all records of %s, use --name", c.Args().First())
 	}
@@ -73,7 +89,7 @@ func parseRecordSet(c *cli.Context) ([]string, error) {
 	if len(words) == 2 && strings.EqualFold(words[1], record.NothingText) { // hides a name from a view
 		minArgs = 2
 	}
-	if err := cmdline.CheckArgs(c, minArgs, -1, "OWNER, TYPE or DATA"); err != nil {
+	if err := cmdline.CheckArgs(c, minArgs, -1, "NAME, TYPE or DATA"); err != nil {
 		return nil, err
 	}
 	if ttl := c.String("ttl"); ttl != "" {
@@ -90,7 +106,7 @@ func parseRecordSet(c *cli.Context) ([]string, error) {
 	return lines, nil
 }
 
-// parseRecords returns the records that arguments describe: OWNER [TTL] [CLASS] TYPE, followed by
+// parseRecords returns the records that arguments describe: NAME [TTL] [CLASS] TYPE, followed by
 // the fields of one record, or by one argument for each record. If both are possible it returns an
 // error, because a TXT record with two strings differs from two TXT records.
 func parseRecords(words []string) ([]string, error) {
@@ -146,7 +162,7 @@ func parseRecords(words []string) ([]string, error) {
 }
 
 func parseTTLChange(c *cli.Context) ([]string, error) {
-	if err := cmdline.CheckArgs(c, 3, 3, "OWNER TYPE TTL"); err != nil {
+	if err := cmdline.CheckArgs(c, 3, 3, "NAME TYPE TTL"); err != nil {
 		return nil, err
 	}
 	if _, err := cmdline.ParseType(c, c.Args().Get(1)); err != nil {

@@ -10,13 +10,15 @@ import (
 
 func Record() *cli.Command {
 	return command.Group("record", "add, change, remove and list records",
-		command.Local(command.ChangesZones, "add", "add a record, or all records of a file", "OWNER [TTL] [CLASS] TYPE RDATA...",
+		command.Local(command.ChangesZones, "add", "add a record, or all records of a file", "NAME [TTL] [CLASS] TYPE RDATA...",
 			command.Help("The command returns after the record is committed and the connected node serves it.\n"+
 				"Without a TTL the RRset keeps its current one. If the record exists, the result is UNCHANGED and the status 0.\n"+
+				"A and AAAA take several addresses, which are added in one change.\n"+
 				"The format of FILE is that of a zone file without an SOA record. "+
 				"In it, a record without a TTL gets that of $TTL or of the previous record, if any. "+
 				"All its records are added in one change; an error in any line cancels it.",
 				"eider record add www.example.com A 192.0.2.1",
+				"eider record add www.example.com AAAA 2001:db8::1 2001:db8::2",
 				"eider record add example.com 300 MX 5 mail.example.com",
 				`eider record add example.com TXT "v=spf1 -all"`,
 				`eider record add example.com CAA 0 issue "letsencrypt.org; validationmethods=dns-01"`,
@@ -32,7 +34,7 @@ func Record() *cli.Command {
 			addRecords),
 
 		command.Client(command.ChangesZones, "remove", "remove a record, an RRset, or all records of a name",
-			"OWNER [[TTL] [CLASS] TYPE [RDATA...]]",
+			"NAME [[TTL] [CLASS] TYPE [RDATA...]]",
 			command.Help("With RDATA it removes one record, with only a type the RRset, and with only a name all its RRsets\n"+
 				"(at the apex all except SOA and NS). If there is nothing to remove, the result is NOT-FOUND and the status 1.",
 				"eider record remove www.example.com A 192.0.2.1",
@@ -43,7 +45,7 @@ func Record() *cli.Command {
 				option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag())...),
 			parseRemoval, submitLines),
 
-		command.Read("list", "list records", "[OWNER [TYPE]]",
+		command.Read("list", "list records", "[NAME [TYPE]]",
 			command.Help("At consistency level local it does not need a quorum. --json prints one object a line.",
 				"eider record list www.example.com",
 				"eider record list --below example.com AAAA",
@@ -51,10 +53,10 @@ func Record() *cli.Command {
 				"eider record list --consistency linearizable www.example.com",
 				"eider record list --index 1042 www.example.com"),
 			option.ReadFlags(option.ZoneNameFlag("only records in `ZONE`"), option.StringFlag("type", "only records of `TYPE`"),
-				option.BoolFlag("below", "include all names below OWNER"), option.JSONFlag()),
+				option.BoolFlag("below", "include all names below NAME"), option.JSONFlag()),
 			parseRecordFilter, listRecords),
 
-		command.Client(command.ChangesZones, "set", "replace an RRset in one change", "OWNER [TTL] [CLASS] TYPE DATA...",
+		command.Client(command.ChangesZones, "set", "replace an RRset in one change", "NAME [TTL] [CLASS] TYPE DATA...",
 			command.Help("The new records replace all existing records of the type at once. "+
 				"Without a TTL the RRset keeps its current one.\n"+
 				"Use one argument for each record, quoted if it contains spaces.",
@@ -67,7 +69,7 @@ func Record() *cli.Command {
 				option.ExpiresFlag(), option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag())...),
 			parseRecordSet, submitLines),
 
-		command.Client(command.ChangesZones, "ttl", "change the TTL of an RRset", "OWNER TYPE TTL",
+		command.Client(command.ChangesZones, "ttl", "change the TTL of an RRset", "NAME TYPE TTL",
 			command.Help("Concurrent changes to the records are preserved. "+
 				"If the RRset does not exist, the result is NOT-FOUND and the status 1.",
 				"eider record ttl www.example.com A 300",
@@ -77,14 +79,14 @@ func Record() *cli.Command {
 
 		replaceCommand(),
 
-		command.Client(command.Reads, "show", "show the records of a name with their comments", "OWNER [TYPE]",
+		command.Client(command.Reads, "show", "show the records of a name with their comments", "NAME [TYPE]",
 			command.Help("Comments precede their records, as in a zone file. --json prints one object for each type.",
 				"eider record show www.example.com",
 				"eider record show example.com MX --json"),
 			option.ConnectionFlags(option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag()),
 			optionalTypeArg, showRecords),
 
-		command.Client(command.Reads, "explain", "show and explain the response for a client", "OWNER [TYPE]",
+		command.Client(command.Reads, "explain", "show and explain the response for a client", "NAME [TYPE]",
 			command.Help("The result takes into account the view of the client's address, health checks and access rules.",
 				"eider record explain www.example.com --from 10.1.2.3",
 				"eider record explain www.example.com AAAA --from 2001:db8::1"),
@@ -92,7 +94,7 @@ func Record() *cli.Command {
 				option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag()),
 			parseExplainQuery, explainRecords),
 
-		command.Client(command.ChangesZones, "comment", "set the comments of an RRset", "OWNER[@VIEW] TYPE [TEXT...]",
+		command.Client(command.ChangesZones, "comment", "set the comments of an RRset", "NAME[@VIEW] TYPE [TEXT...]",
 			command.Help("Each TEXT is one comment. They replace all existing comments; without TEXT these are removed. "+
 				"Comments do not appear in DNS responses and do not change the serial.\n"+
 				"The web interface and the PowerDNS API show the same comments; `eider zone dump` prints them before the records.\n"+

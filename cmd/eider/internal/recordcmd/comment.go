@@ -33,15 +33,15 @@ type commentedRRset struct {
 // viewType is the type of records that replace others for the clients of a view.
 var viewType = zonefile.TypeString(record.TypeView)
 
-// rrsetArg selects RRsets: OWNER or OWNER@VIEW, and TYPE, which may be "".
+// rrsetArg selects RRsets: NAME or NAME@VIEW, and TYPE, which may be "".
 type rrsetArg struct{ name, rrtype, view string }
 
 func optionalTypeArg(c *cli.Context) (rrsetArg, error) {
-	return parseRRsetArg(c, 1, 2, "OWNER [TYPE]")
+	return parseRRsetArg(c, 1, 2, "NAME [TYPE]")
 }
 
 func requiredTypeArg(c *cli.Context) (rrsetArg, error) {
-	return parseRRsetArg(c, 2, -1, "OWNER TYPE")
+	return parseRRsetArg(c, 2, -1, "NAME TYPE")
 }
 
 func parseRRsetArg(c *cli.Context, low, high int, what string) (a rrsetArg, err error) {
@@ -60,7 +60,7 @@ func parseRRsetArg(c *cli.Context, low, high int, what string) (a rrsetArg, err 
 		a.view = v.View
 		return a, nil
 	}
-	owner, err := cmdline.ParseName(c, "OWNER", c.Args().First())
+	owner, err := cmdline.ParseName(c, "NAME", c.Args().First())
 	a.name = owner.String()
 	return a, err
 }

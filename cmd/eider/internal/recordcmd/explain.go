@@ -14,7 +14,7 @@ import (
 )
 
 func parseExplainQuery(c *cli.Context) (url.Values, error) {
-	owner, err := cmdline.FirstNameArg(c, "OWNER", 1, 2, "OWNER [TYPE]")
+	owner, err := cmdline.FirstNameArg(c, "NAME", 1, 2, "NAME [TYPE]")
 	if err != nil {
 		return nil, err
 	}

@@ -18,10 +18,10 @@ import (
 )
 
 func parseRecordFilter(c *cli.Context) (f client.Filter, err error) {
-	if err := cmdline.CheckArgs(c, 0, 2, "[OWNER [TYPE]]"); err != nil {
+	if err := cmdline.CheckArgs(c, 0, 2, "[NAME [TYPE]]"); err != nil {
 		return f, err
 	}
-	return parseFilterArgs(c, 0, "OWNER")
+	return parseFilterArgs(c, 0, "NAME")
 }
 
 // parseFilterArgs parses --zone, --type, --below, and a name and a type in the arguments from the

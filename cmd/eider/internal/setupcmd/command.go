@@ -13,7 +13,7 @@ import (
 
 // Setup returns the command.
 func Setup() *cli.Command {
-	return command.Local(command.Other, "setup", "set up this host as a node of a cluster", "[ID=ADDRESS]",
+	return command.Local(command.ChangesHost, "setup", "set up this host as a node of a cluster", "[ID=ADDRESS]",
 		command.Help("With ID=ADDRESS it creates a cluster. With --join it uses the token that `eider cluster invite` has printed.\n"+
 			"It checks the host, writes its files, starts the service, and waits for the node.\n"+
 			"It turns daily backups on, except with --files, where the configuration decides.\n"+

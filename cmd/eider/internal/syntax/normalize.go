@@ -46,7 +46,7 @@ func Normalize(app *cli.App, args []string) ([]string, error) {
 	if err == nil {
 		err = cmp.Or(checkFlags(app.ErrWriter, found.Flags, given), checkDashes(found.Flags, words))
 	}
-	if err == nil && takesRecordData(found) && !isPlainData {
+	if err == nil && TakesRecordData(found) && !isPlainData {
 		rest, err = checkRecordData(app.ErrWriter, found, words, rest)
 	}
 	if err != nil {

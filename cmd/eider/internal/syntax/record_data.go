@@ -14,9 +14,9 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// takesRecordData reports whether the last arguments of a command are record data or comments, in
+// TakesRecordData reports whether the last arguments of a command are record data or comments, in
 // which any word is valid.
-func takesRecordData(cmd *cli.Command) bool {
+func TakesRecordData(cmd *cli.Command) bool {
 	return strings.Contains(cmd.ArgsUsage, "DATA...") || strings.Contains(cmd.ArgsUsage, "TEXT...")
 }
 
@@ -30,7 +30,7 @@ var (
 // splitSoleData is cmdline.SplitFlags for a command line whose record data is one word that starts with a hyphen
 // and resembles no option of any command, such as the value of an ACME challenge. Otherwise ok is false.
 func splitSoleData(app *cli.App, cmd *cli.Command, words []string) (flags, args []string, ok bool) {
-	if !takesRecordData(cmd) || slices.Contains(words, "--") {
+	if !TakesRecordData(cmd) || slices.Contains(words, "--") {
 		return nil, nil, false
 	}
 	flags, args = cmdline.SplitWords(cmd.Flags, words, func(string) bool { return false })

@@ -45,8 +45,10 @@ func Zone() *cli.Command {
 			command.Help("The difference is committed as one change with one serial, which secondaries receive by IXFR.\n"+
 				"If it is too large for one change, the whole zone is loaded, and secondaries transfer it completely.\n"+
 				"If the zone changes concurrently, the command is refused. "+
-				"The serial of the file is used if it is later than that of the zone.",
+				"The serial of the file is used if it is later than that of the zone.\n"+
+				"You can also write ZONE=FILE, as for `eider zone load`.",
 				"eider zone replace example.com example.com.zone",
+				"eider zone replace example.com=example.com.zone",
 				"eider zone replace --dry-run example.com example.com.zone",
 				"eider zone replace --from-transfer example.com example.com.axfr"),
 			option.ConnectionFlags(option.RecordFlags(

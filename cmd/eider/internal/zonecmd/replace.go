@@ -375,7 +375,14 @@ func parseZoneReplacement(c *cli.Context) (z zoneText, err error) {
 		return z, cmdline.Errorf(c, "wrong order of arguments; did you mean: %s", suggest.Command("eider zone replace %v %v", z.path, zone))
 	}
 
-	if z.apex, err = cmdline.FirstNameArg(c, "ZONE", 2, 2, "ZONE FILE"); err != nil {
+	if name, path, _ := strings.Cut(zone, "="); c.NArg() == 1 && path != "" {
+		zone = name
+		z.path = path
+	} else if err := cmdline.CheckArgs(c, 2, 2, "ZONE FILE"); err != nil {
+		return z, err
+	}
+
+	if z.apex, err = cmdline.ParseName(c, "ZONE", zone); err != nil {
 		return z, err
 	}
 	z.text, err = os.ReadFile(z.path) // read only once, since it may be a pipe
