@@ -36,6 +36,8 @@ type ChangeEntry struct {
 
 	OwnerID record.OwnerID `json:"owned_by,omitempty"` // owner as which the change was made
 
+	NewTTLs int `json:"new_ttls,omitempty"` // number of records that count as Removed and Added, since their TTL changed
+
 	Annotated  int             `json:"annotated,omitempty"`  // number of RRsets whose attributes changed without their served records
 	Attributes []AttributeLine `json:"attributes,omitempty"` // if requested: the attributes that Changes does not show
 
@@ -105,6 +107,8 @@ func (e *ChangeEntry) Summarize() {
 			sets = append(sets, name)
 		}
 	}
+	e.NewTTLs = countNewTTLs(e.Changes)
+
 	slices.Sort(sets)
 	sets = slices.Compact(sets)
 	served := len(sets)
@@ -116,6 +120,20 @@ func (e *ChangeEntry) Summarize() {
 	e.Annotated = len(sets) - served
 	e.RRsets = sets[:min(len(sets), maxRRsetsNamed)]
 	e.More = len(sets) - len(e.RRsets)
+}
+
+// countNewTTLs returns the number of records that lines remove, and add with another TTL.
+func countNewTTLs(lines []DiffLine) (count int) {
+	ttls := map[[3]string]uint32{}
+	for _, l := range lines {
+		key := [3]string{l.Owner, l.Type, l.RData}
+		if l.Sign == "-" {
+			ttls[key] = l.TTL
+		} else if previous, wasRemoved := ttls[key]; wasRemoved && previous != l.TTL && !ChangesWithSerial(l.Type) {
+			count++
+		}
+	}
+	return count
 }
 
 // Record is a record in presentation format, as shown by `record list`.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 )
 
 // Health follows the verifications of the command, and that after `dnssec ds-seen`.

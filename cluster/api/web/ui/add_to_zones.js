@@ -92,10 +92,10 @@ const addRecordDialog = () =>
       h(
         'footer',
         null,
-        h('button', { key: 'stage', class: offersSave() ? '' : 'primary', title: t.stageHow, disabled: form.done >= 0 }, t.stageNew),
+        h('button.primary', { key: 'stage', title: t.stageHow, disabled: form.done >= 0 }, t.stageNew),
         offersSave() &&
           h(
-            'button.primary',
+            'button',
             {
               key: 'save',
               type: 'button',

@@ -12,7 +12,7 @@ import { relativeOwner } from './view_records.js';
  * @typedef {{sign: string, owner: string, ttl?: number, type: string, rdata?: string, owned_by?: string,
  *   expires?: string, disabled?: boolean, comment?: string}} Line
  * @typedef {{zone: string, from: number, removed: number, added: number, start?: boolean, deleted?: boolean,
- *   changes?: Line[], attributes?: Line[], warnings?: string[]}} ZoneDiff
+ *   new_ttls?: number, partial?: boolean, changes?: Line[], attributes?: Line[], warnings?: string[]}} ZoneDiff
  */
 
 const maxLines = 300;

@@ -1,8 +1,10 @@
-// The settings of the cluster and their origin, on the Nodes page. Only commands change them.
+// The settings of the cluster and their origin, on the Nodes page. Only commands change them, so the page
+// shows these.
 import { get } from './api.js';
 import { h } from './dom.js';
-import { loadError, row, table, withCode } from './components.js';
-import { redraw } from './state.js';
+import { dialog, formField, iconButton, loadError, row, table, withCode } from './components.js';
+import { copyLine, shellWord } from './controls.js';
+import { redraw, showDialog } from './state.js';
 import { nodeName, t } from './text.js';
 
 /** @typedef {{key: string, value: string, origin: string, files?: Record<string, string>, ignored?: Record<string, string>}} Setting */
@@ -18,15 +20,36 @@ export async function loadClusterSettings() {
   redraw();
 }
 
+/** @param {Setting} s */
+function showCommands(s) {
+  const words = t.clusterSettings;
+  const form = { value: s.value };
+  showDialog(() =>
+    dialog(
+      words.change(s.key),
+      { key: 'setting command', focus: '[name=value]' },
+      h('p', null, words.changeHow),
+      h('div.form', null, formField(form, 'value', words.columns[1])),
+      h(
+        'dl.copies',
+        null,
+        copyLine(words.set, `sudo eider config set ${shellWord(`${s.key}=${form.value}`)}`),
+        s.origin === 'cluster' && copyLine(words.unset, `sudo eider config unset ${shellWord(s.key)}`),
+      ),
+    ),
+  );
+}
+
 /** A row for the common value, and one for each node that departs from it. @param {Setting} s */
 function settingRows(s) {
   const words = t.clusterSettings;
   const value = (/** @type {string} */ text) => (text ? h('span.mono', null, text.replaceAll(',', ', ')) : words.none);
+  const change = iconButton('edit', words.change(s.key), () => showCommands(s));
   return [
     { origin: s.origin === 'cluster' ? words.cluster : words.byDefault, shown: value(s.value) },
     ...Object.entries(s.files ?? {}).map(([id, text]) => ({ origin: words.file(nodeName(id)), shown: value(text) })),
     ...Object.entries(s.ignored ?? {}).map(([id, why]) => ({ origin: words.ignored(nodeName(id)), shown: why })),
-  ].map(({ origin, shown }) => row({ key: s.key + origin }, h('span.mono', null, s.key), shown, origin));
+  ].map(({ origin, shown }, i) => row({ key: s.key + origin }, h('span.mono', null, s.key), shown, origin, i === 0 && change));
 }
 
 function toggleDefaults() {

@@ -224,8 +224,7 @@ async function submit(event) {
 }
 
 /** The effect on one zone in a few words; empty if only attributes change. @param {ZoneDiff} d */
-const describeDiff = (d) =>
-  d.deleted ? t.zoneWillBeDeleted(displayName(d.zone)) : d.added + d.removed > 0 ? t.counts(d.added, d.removed) : '';
+const describeDiff = (d) => (d.deleted ? t.zoneWillBeDeleted(displayName(d.zone)) : d.added + d.removed > 0 ? t.counts(d) : '');
 
 function actionDialog() {
   if (!current) return dialog('', {});
@@ -248,6 +247,7 @@ function actionDialog() {
     current.warnings.length > 0 && warningsNotice(current.warnings, act.fixes),
     act.preview && !ready && !why && h('p.checked', { role: 'status' }, t.checking),
     counts && h('p.muted', null, counts),
+    diff.some((d) => d.partial) && h('p.notice', { key: 'partial' }, t.partialPreview),
     h(
       'div.diff',
       { tabindex: listsRecords ? 0 : null, role: 'group', 'aria-label': act.title },

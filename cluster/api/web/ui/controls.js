@@ -4,7 +4,7 @@ import { iconButton } from './components.js';
 import { secondsOf } from './dns.js';
 import { h } from './dom.js';
 import { icon } from './icons.js';
-import { redraw, redrawNow } from './state.js';
+import { announce, redraw, redrawNow } from './state.js';
 import { t } from './text.js';
 
 /** @typedef {import('./dom.js').Kid} Kid */
@@ -143,4 +143,33 @@ export const equivalentCommand = (words) =>
     { key: 'command' },
     h('summary', null, t.equivalentCommand),
     h('pre.mono', null, ['eider', ...words.map(shellWord)].join(' ')),
+  );
+
+let copied = ''; // the text that was copied last
+
+/** @param {string} text */
+async function copy(text) {
+  await navigator.clipboard.writeText(text);
+  copied = text;
+  announce(t.copied);
+}
+
+/** A line of a `dl.copies`, with a button that copies its value. @param {string} name @param {string} value */
+export const copyLine = (name, value) =>
+  h(
+    'div.copy',
+    { key: name },
+    h('dt', null, name),
+    h('dd.mono', null, value),
+    h(
+      'dd',
+      null,
+      navigator.clipboard &&
+        h(
+          'button.quiet',
+          { type: 'button', 'aria-label': `${t.copy} ${name}`, onclick: () => copy(value) },
+          icon('copy'),
+          copied === value ? t.copied : t.copy,
+        ),
+    ),
   );

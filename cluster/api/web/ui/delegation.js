@@ -1,12 +1,11 @@
 // The Delegation tab of a zone: what to enter at the registrar, and the verification of the result.
 import { get, zonePath } from './api.js';
 import { loadError, notice } from './components.js';
-import { shellWord } from './controls.js';
+import { copyLine, shellWord } from './controls.js';
 import { isInZone, withoutDot } from './dns.js';
 import { h } from './dom.js';
 import { zoneLink } from './links.js';
 import { isAdmin } from './rights.js';
-import { copyLine } from './signing.js';
 import { redraw } from './state.js';
 import { formatTime, t } from './text.js';
 import { findPosition, zone } from './zone.js';

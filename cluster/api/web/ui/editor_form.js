@@ -264,14 +264,14 @@ const buttons = ({ row, type, data, parts }, fixed) =>
     null,
     canSave() &&
       h(
-        'button.primary',
+        'button',
         { key: 'save', type: 'button', title: t.saveNowHow, onclick: (/** @type {Event} */ e) => stageEdit(e, true) },
         t.saveNow,
         h('kbd', { 'aria-hidden': 'true' }, `${ctrlKey} \u23ce`),
       ),
     h(
-      'button',
-      { key: 'stage', class: canSave() ? '' : 'primary', title: t.stageHow, disabled: saving },
+      'button.primary',
+      { key: 'stage', title: t.stageHow, disabled: saving },
       row ? t.stageEdit : t.stageNew,
       h('kbd', { 'aria-hidden': 'true' }, '\u23ce'),
     ),

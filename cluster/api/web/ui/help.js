@@ -16,6 +16,8 @@ const sections = {
   lookup: 'monitoring.md#lookup',
   access: 'access.md',
   nodes: 'members.md',
+  alerts: 'alerts.md',
+  backups: 'recovery.md',
   account: 'access.md#users',
   'zone/': 'web.md#change-records',
   'zone/pools': 'views.md#failover-and-alias',

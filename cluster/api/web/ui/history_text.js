@@ -69,7 +69,7 @@ function describeRecords(e) {
   const visible = (e.rrsets ?? []).filter((s) => !s.endsWith(` ${NO_ADDRESS}`));
   const sets = visible.map((s) => `${unescapeBytes(toUnicode(relativeOwner(s.split(' ')[0], e.zone)))} ${s.split(' ')[1]}`);
   const names = sets.join(', ') + (e.more ? ` ${t.andMore(e.more)}` : '');
-  return e.added || e.removed ? t.changedRecords(e.added, e.removed, names) : names && t.changedAttributes(names);
+  return e.added || e.removed ? t.changedRecords(e, names) : names && t.changedAttributes(names);
 }
 
 /** @param {Entry} e @param {boolean} namesZone */

@@ -5,6 +5,8 @@ import { zoneLink } from './links.js';
 import { movedNotice } from './other_nodes.js';
 import * as queryCounts from './query_counts.js';
 import { accountPage } from './account.js';
+import * as alerts from './alerts.js';
+import { backupsPage } from './backups.js';
 import * as delegation from './delegation.js';
 import { withoutDot, displayName } from './dns.js';
 import { h, paint } from './dom.js';
@@ -129,6 +131,7 @@ function loadPage(find = '') {
   else if (tab === 'queries') queryCounts.load(name);
   else if (tab === 'history' || state.route.page === 'history') history.load(name, decodeURIComponent(find));
   else if (state.route.page === 'nodes') members.load();
+  else if (state.route.page === 'alerts') alerts.load();
   else if (state.route.page === 'statistics') statistics.load();
   else if (state.route.page === 'access') {
     loadAccess();
@@ -209,6 +212,8 @@ function currentPage() {
   if (name === 'zones') return zones.zonesPage();
   if (name === 'history') return h('div', { key: 'history' }, pageHeader('', t.history), history.historyPage());
   if (name === 'nodes') return members.nodesPage();
+  if (name === 'alerts') return alerts.alertsPage();
+  if (name === 'backups') return backupsPage();
   if (name === 'statistics') return statistics.statisticsPage();
   if (name === 'lookup') return lookupPage();
   if (name === 'access') return accessPage();

@@ -11,7 +11,7 @@ import { leader, statusHistory, isUnreachable } from './cluster_status.js';
 import { loadError, timeAgo, row, table, pageHeader } from './components.js';
 import { zoneLink } from './links.js';
 import { problemsOf, problemsSection } from './problems.js';
-import { isRestricted } from './rights.js';
+import { isAdmin, isRestricted } from './rights.js';
 import { describeStep } from './signing.js';
 import { redraw, state } from './state.js';
 import { nodeName, number, t, capitalizeNode, userName } from './text.js';
@@ -176,7 +176,7 @@ const figure = (label, link, value, more) =>
 
 /** @param {NonNullable<NodeStatus['alerts']>} alerts */
 function alertsFigure({ targets = 0, heartbeats = 0, paused = 0 }) {
-  const link = manualLink('alerts.md');
+  const link = isAdmin() ? { href: '#/alerts' } : manualLink('alerts.md');
   if (targets + heartbeats) return figure(t.alerts, link, t.alertsOn, t.alertTargets(targets, heartbeats));
   if (paused) return figure(t.alerts, link, t.alertsPaused, t.resumeAlerts);
   return figure(t.alerts, link, t.noAlerts, t.setUpAlerts);
@@ -199,8 +199,8 @@ function figures(nodes) {
     figure(t.zones, { href: '#/zones' }, number(nodes.find((n) => n.id === state.cluster?.asked)?.zones ?? 0)),
     figure(t.queriesTab, { href: '#/statistics' }, number(Math.round(queries)), t.perSecondInTotal),
     backup?.last_backup
-      ? figure(t.lastBackup, manualLink('recovery.md'), timeAgo(backup.last_backup), t.at(backup.id))
-      : figure(t.lastBackup, manualLink('recovery.md#automatic-backups'), t.noBackup, t.scheduleBackups),
+      ? figure(t.lastBackup, { href: '#/backups' }, timeAgo(backup.last_backup), t.at(backup.id))
+      : figure(t.lastBackup, { href: '#/backups' }, t.noBackup, t.scheduleBackups),
     alertsFigure(nodes.find((n) => n.id === state.cluster?.asked)?.alerts ?? {}),
   );
 }

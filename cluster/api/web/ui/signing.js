@@ -1,10 +1,9 @@
 // The DNSSEC page of a zone: next steps, the DS record for the parent zone, and the keys.
 import { confirmAction } from './confirm_action.js';
 import { get, zonePath } from './api.js';
-import { amountControl, equivalentCommand, formatAmount, parseDuration, switchControl } from './controls.js';
+import { amountControl, copyLine, equivalentCommand, formatAmount, parseDuration, switchControl } from './controls.js';
 import { displayName, withoutDot } from './dns.js';
 import { h } from './dom.js';
-import { icon } from './icons.js';
 import { zoneLink } from './links.js';
 import { problemsOf } from './problems.js';
 import { canCommit } from './cluster_status.js';
@@ -35,7 +34,6 @@ const view = {
   read: 0,
   why: '',
   form: 'ds',
-  copied: '',
   checking: false,
   /** The progress or the result of the last check of the DS record. */
   dsCheck: '',
@@ -45,7 +43,7 @@ const view = {
 
 /** @param {string} apex */
 export async function load(apex) {
-  if (view.zone !== apex) Object.assign(view, { zone: apex, is: null, report: null, copied: '', dsCheck: '' });
+  if (view.zone !== apex) Object.assign(view, { zone: apex, is: null, report: null, dsCheck: '' });
   view.read = Date.now();
   try {
     const got = await get(`${zonePath(apex)}/dnssec`);
@@ -278,33 +276,6 @@ const steps = (z) =>
           stepButton(s, z),
         ),
       ),
-    ),
-  );
-
-/** @param {string} text */
-async function copy(text) {
-  await navigator.clipboard.writeText(text);
-  view.copied = text;
-  announce(t.copied);
-}
-
-/** @param {string} name @param {string} value */
-export const copyLine = (name, value) =>
-  h(
-    'div.copy',
-    { key: name },
-    h('dt', null, name),
-    h('dd.mono', null, value),
-    h(
-      'dd',
-      null,
-      navigator.clipboard &&
-        h(
-          'button.quiet',
-          { type: 'button', 'aria-label': `${t.copy} ${name}`, onclick: () => copy(value) },
-          icon('copy'),
-          view.copied === value ? t.copied : t.copy,
-        ),
     ),
   );
 

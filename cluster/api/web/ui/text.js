@@ -73,6 +73,8 @@ export const userName = (who) => who.replace(/^person /, '');
 /** Capitalizes "node" at the start of a sentence, but not the names of nodes. @param {string} text */
 export const capitalizeNode = (text) => text.replace(/^node /, 'Node ');
 
+/** @typedef {{added: number, removed: number, new_ttls?: number}} RecordCounts a record with a new TTL is in all three */
+
 export const t = {
   name: 'Eider',
   skip: 'Skip to content',
@@ -448,7 +450,11 @@ export const t = {
   clusterSettings: {
     title: 'Cluster settings',
     how: 'Operators change them with `eider config set KEY=VALUE`. A value in the configuration file of a node overrides them there.',
-    columns: ['Setting', 'Value', 'Origin'],
+    columns: ['Setting', 'Value', 'Origin', 'Actions'],
+    change: (/** @type {string} */ key) => `Change ${key}`,
+    changeHow: 'Run a command on the host of a node. It applies to all nodes.',
+    set: 'Set the value',
+    unset: 'Use the default',
     cluster: 'Cluster',
     byDefault: 'Default',
     none: 'None',
@@ -467,9 +473,14 @@ export const t = {
   wasChanged: 'changed',
   theZone: 'the zone',
   inZone: (/** @type {string} */ what, /** @type {string} */ zone) => `${what} in ${zone}`,
-  changedRecords: (/** @type {number} */ added, /** @type {number} */ removed, /** @type {string} */ names) =>
-    [added && `added ${countOf(added, 'record')}`, removed && `removed ${countOf(removed, 'record')}`].filter(Boolean).join(' and ') +
-    (names && ` (${names})`),
+  changedRecords: (/** @type {RecordCounts} */ { added, removed, new_ttls: ttls = 0 }, /** @type {string} */ names) =>
+    [
+      added > ttls && `added ${countOf(added - ttls, 'record')}`,
+      removed > ttls && `removed ${countOf(removed - ttls, 'record')}`,
+      ttls && `changed the TTL of ${countOf(ttls, 'record')}`,
+    ]
+      .filter(Boolean)
+      .join(' and ') + (names && ` (${names})`),
   automaticChanges: (/** @type {number} */ n) => countOf(n, 'automatic change'),
   storedValues: 'Stored values',
   /** The serial has no name, since it is not shown as a change. */
@@ -650,7 +661,9 @@ export const t = {
   importDo: 'Commit',
   imported: (/** @type {string} */ zone) => `${zone} was imported.`,
   warnings: (/** @type {number} */ n) => countOf(n, 'warning'),
-  counts: (/** @type {number} */ added, /** @type {number} */ removed) => `${countOf(added, 'record')} added, ${number(removed)} removed`,
+  counts: (/** @type {RecordCounts} */ { added, removed, new_ttls: ttls = 0 }) =>
+    `${countOf(added - ttls, 'record')} added, ${number(removed - ttls)} removed` + (ttls ? `, ${number(ttls)} with a new TTL` : ''),
+  partialPreview: 'This change is too large to preview. It has further differences, which are not counted, shown or checked.',
 
   done: 'Done.',
   votes: 'voter',
@@ -892,15 +905,48 @@ export const t = {
   perSecondInTotal: 'per second, all nodes',
   lastBackup: 'Last backup',
   noBackup: 'None known',
-  scheduleBackups: 'How to schedule backups',
+  scheduleBackups: 'Set up backups',
   alerts: 'Alerts',
   alertsOn: 'On',
   alertTargets: (/** @type {number} */ webhooks, /** @type {number} */ heartbeats) =>
     `${webhooks} webhook${webhooks === 1 ? '' : 's'}, ${heartbeats} heartbeat${heartbeats === 1 ? '' : 's'}`,
   alertsPaused: 'Paused',
-  resumeAlerts: 'How to resume alerts',
+  resumeAlerts: 'Resume alerts',
   noAlerts: 'Not set up',
-  setUpAlerts: 'How to set up alerts',
+  setUpAlerts: 'Set up alerts',
+  alertsPage: {
+    none: 'No alerts yet',
+    how: 'A webhook gets a message when a problem begins or ends. A heartbeat lets an outside monitor notice the loss of all nodes.',
+    onlyAdmins: 'Only administrators can see and change alerts.',
+    columns: ['Host', 'Kind', 'Test result', 'Actions'],
+    add: 'Add alert',
+    url: 'URL',
+    urlHow: 'The cluster stores it encrypted, and shows only its host.',
+    kind: 'Kind',
+    formats: /** @type {Record<string, string>} */ ({
+      json: 'Webhook with JSON (Slack, Mattermost)',
+      text: 'Webhook with plain text (ntfy)',
+      heartbeat: 'Heartbeat (Healthchecks, Uptime Kuma)',
+    }),
+    test: 'Test',
+    testing: 'Sending\u2026',
+    messageSent: (/** @type {string} */ node) => `Message sent by ${node}.`,
+    heartbeatSent: (/** @type {string} */ node) => `Heartbeat sent by ${node}. Check at the monitor that it has arrived.`,
+    failed: (/** @type {string} */ node, /** @type {string} */ why) => `Failed from ${node}: ${why}.`,
+    remove: 'Remove',
+    removeHow: 'The cluster stops sending to this target. To add it again, you need its URL.',
+    resume: 'Resume',
+    resumeHow: 'A restore has paused this target. Resume it only if this cluster replaces the one that made the backup.',
+  },
+  backupsPage: {
+    title: 'Backups',
+    last: 'Last automatic backup',
+    commands: 'Commands',
+    how: 'Run these on the host of a node. Keep a copy of each backup, and of the secret, outside the cluster.',
+    write: 'Back up now',
+    interval: 'Set the interval',
+    schedule: 'How to turn on automatic backups',
+  },
   leaderIs: (/** @type {string} */ id) => `${nodeName(id)} is the leader`,
   needsAttention: 'Needs attention:',
   problems: 'Needs attention',

@@ -1,0 +1,33 @@
+// The Backups page. Backups are files on the hosts, so it shows the commands for them.
+import { pageHeader, row, table, timeAgo } from './components.js';
+import { copyLine } from './controls.js';
+import { h } from './dom.js';
+import { manualLink } from './help.js';
+import { servingNodes } from './cluster_status.js';
+import { t } from './text.js';
+
+const words = t.backupsPage;
+
+export function backupsPage() {
+  const rows = servingNodes().map((n) => row({ key: n.id }, n.id, n.last_backup ? timeAgo(n.last_backup) : t.noBackup));
+
+  return h(
+    'div',
+    { key: 'backups' },
+    pageHeader(h('a', { href: '#/overview' }, t.overview), words.title),
+    table('', words.title, [t.node, words.last], rows),
+    h(
+      'section.access',
+      null,
+      h('h2', null, words.commands),
+      h('p.muted', null, words.how),
+      h(
+        'dl.copies',
+        null,
+        copyLine(words.write, 'sudo eider backup eider.backup'),
+        copyLine(words.interval, 'sudo eider config set backup.every=6h'),
+      ),
+      h('div.acts.forms', null, h('a.button', manualLink('recovery.md#automatic-backups'), words.schedule)),
+    ),
+  );
+}
