@@ -195,9 +195,14 @@ func (e *episode) setOwner() bool {
 	from := pick(e, "", "", "git", "ops")
 	to := pick(e, "", "git", "ops", "token:k8s", "key:dhcp")
 	force := e.oneIn(2)
-	if from == to {
+
+	// A record that was added under --shared gives its next owner no right to the name either. The model
+	// has no such mark.
+	mayBeShared := e.zones[apex].Has(func(r model.Record, v model.Value) bool { return r.Name == name && v.Owner == "token:acme" })
+	if from == to || (mayBeShared && force) {
 		return false
 	}
+
 	e.logf("give %s of %q to %q, force=%t", name, from, to, force)
 	after, want := e.zones[apex].SetOwner(name, from, to, force)
 	e.commit(apex, overrider, after, want, func() response {
