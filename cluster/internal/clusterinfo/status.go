@@ -113,7 +113,7 @@ type Disk struct {
 	Leader     string `json:"leader,omitempty"`
 
 	IsIncomplete bool `json:"incomplete,omitempty"` // the node has not caught up since it started with an empty store
-	LacksLog     bool `json:"lacks_log,omitempty"`  // the directory of a stopped node has only a checkpoint
+	LacksLog     bool `json:"lacks_log,omitempty"`  // the node has lost its log, and has only a checkpoint
 
 	Founding string `json:"founding,omitempty"` // ID of the bootstrap of its cluster; "": unknown, or recovered since
 }

@@ -124,6 +124,8 @@ func findExclusion(local peerInfo, peers []peerInfo, members []NodeStatus) strin
 func (n *Node) addDisk(info *peerInfo) {
 	d := diskOfStatus(n.Status(), *info)
 	d.Voters = info.Voters
+	id := n.identity.Get()
+	d.LacksLog = id.LostLogID != (datadir.Token{}) && !id.Admitted
 	info.Disk = &d
 	info.Addresses = n.addresses.members()
 

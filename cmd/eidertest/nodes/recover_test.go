@@ -245,9 +245,7 @@ func TestRecoveryUsesOnlyALogThatIsNamed(t *testing.T) {
 	MustFail(t, c, "if it is a copy", "cluster", "recover", "--yes", "-c", c.Config, copied)
 	MustFail(t, c, "may be more recent", "cluster", "recover", "--yes", "-c", c.Config, copied, node.DataDir)
 	Must(t, os.Mkdir(filepath.Join(copied, "raft.wal"), 0o700))
-	if out := RunEider(t, c, "cluster", "recover", "--yes", copied); !strings.Contains(out, "has no log") {
-		t.Errorf("no warning about the log:\n%s", out)
-	}
+	WantTexts(t, RunEider(t, c, "cluster", "recover", "--yes", copied), "has no log", "set its raft_dir")
 
 	volume := t.TempDir()
 	moveLog(logDir, volume)
@@ -256,4 +254,8 @@ func TestRecoveryUsesOnlyALogThatIsNamed(t *testing.T) {
 	RunEider(t, c, "cluster", "recover", "--yes", "-c", c.Config, node.DataDir)
 	Must(t, node.Start())
 	WaitData(t, node, "last.zone.test.", dns.TypeA, "192.0.2.1")
+
+	// The directory of a running node cannot be compared either.
+	WantTexts(t, RunEider(t, c, "cluster", "recover", copied, node.DataDir), "may be more recent")
+	MustFail(t, c, "may be more recent", "cluster", "recover", "--yes", copied, node.DataDir)
 }

@@ -125,3 +125,14 @@ func TestRestoreWarnsOnceOfASilentSecondary(t *testing.T) {
 		t.Errorf("want one warning, got\n%s", out)
 	}
 }
+
+func TestScriptOfRestoreCanOverrideGuards(t *testing.T) {
+	t.Parallel()
+	l := startTotalLoss(t, "record add www.a.test A 192.0.2.1")
+	Run(t, l.lost, "record", "remove", "www.a.test", "A")
+	Run(t, l.next, "restore", "--yes", l.backup)
+	Run(t, l.next, "zone", "set", "a.test", "guard=www A")
+
+	l.runScript(t, "--force")
+	WaitData(t, l.next.Nodes[0], "later.a.test.", dns.TypeA, "192.0.2.9")
+}

@@ -23,12 +23,13 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/cmd/eider/node"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/suggest"
 )
 
 func recoverCluster(c *cli.Context) error {
 	if c.IsSet(option.RaftDir) && c.NArg() != 1 {
-		return cmdline.Errorf(c, "--raft-dir needs exactly one data directory; to compare several, copy each log into its directory")
+		return cmdline.Errorf(c, "--raft-dir needs exactly one data directory; to compare several, name their configuration with -c")
 	}
 	if c.NArg() == 0 {
 		return connect.WithNode(c, func(ctx context.Context, node *client.Client) error { return recoverFromNode(ctx, c, node) })
@@ -43,6 +44,9 @@ func recoverFromNode(ctx context.Context, c *cli.Context, node *client.Client) e
 		if status, err := node.Status(ctx); err == nil && status.IsCatchingUp {
 			warnIncomplete(c, status.ID)
 		}
+		disks, _ := node.Disks(ctx) // Recover reports a failure of the node
+		warnMissingLogs(c, disks)
+
 		done, err := node.Recover(ctx, c.Bool("force"))
 		if err != nil {
 			return err
@@ -81,6 +85,16 @@ func recoverFromNode(ctx context.Context, c *cli.Context, node *client.Client) e
 func warnIncomplete(c *cli.Context, id string) {
 	output.Warning(c, "node %s had not caught up, so a recovery serves a past state: removed records, tokens and access rules may return, "+
 		"and restrictions may be missing; if you have a later backup, restore it with --exact --with-settings --with-credentials", id)
+}
+
+// warnMissingLogs names the disks whose position is only that of their checkpoint.
+func warnMissingLogs(c *cli.Context, disks []cluster.Disk) {
+	for _, d := range disks {
+		if d.LacksLog && d.Error == "" {
+			output.Warning(c, "node %s has no log, so a recovery loses any changes that only it had after index %d; "+
+				"if its volume is merely unmounted, mount it and start the node instead", d.ID, d.Checkpoint)
+		}
+	}
 }
 
 // awaitElection gives a recovered node the time to elect itself, so that the next command finds a leader.
@@ -124,7 +138,7 @@ func recoverFromDirs(c *cli.Context, dirs []string) error {
 	disks := make([]cluster.Disk, len(dirs))
 	points := make([]datadir.Checkpoint, len(dirs))
 	logDirs := make([]string, len(dirs))
-	uncompared := "" // a directory whose log may be intact elsewhere
+	uncompared := "" // a directory whose node is running, or whose log may be intact elsewhere
 	for i, dir := range dirs {
 		var err error
 		if logDirs[i], err = selectLogDir(c, dir); err != nil {
@@ -137,7 +151,7 @@ func recoverFromDirs(c *cli.Context, dirs []string) error {
 		if err != nil {
 			disks[i].Error = err.Error()
 		}
-		if errors.Is(err, datadir.ErrLogElsewhere) {
+		if errors.Is(err, datadir.ErrLogElsewhere) || errors.Is(err, store.ErrLocked) {
 			uncompared = dir
 		}
 	}
@@ -148,6 +162,14 @@ func recoverFromDirs(c *cli.Context, dirs []string) error {
 		return err
 	case best < 0:
 		return errors.New("none of these directories can be used for a recovery")
+	case uncompared != "" && !c.Bool("force"):
+		err := fmt.Errorf("nothing was changed: %s may be more recent, but cannot be compared; "+
+			"stop its node or provide its log, or add --force to omit it", uncompared)
+		if c.Bool("yes") {
+			return err
+		}
+		output.Warning(c, "%v", err)
+		return nil
 	case !c.Bool("yes"):
 		if !c.Bool("json") {
 			output.Message(c, "nothing was changed; to recover from node %s: %s",
@@ -156,14 +178,19 @@ func recoverFromDirs(c *cli.Context, dirs []string) error {
 		return nil
 	}
 
-	if uncompared != "" && !c.Bool("force") {
-		return fmt.Errorf("%s may be more recent, but its log is missing; follow the advice above, or add --force to omit it", uncompared)
-	}
-
 	log := slog.New(slog.NewTextHandler(c.App.ErrWriter, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	before, _ := datadir.ReadIdentity(filepath.Join(dirs[best], datadir.IdentityFile)) // the recovery reports an error
 	if err := cluster.RecoverDiskWithLog(dirs[best], logDirs[best], points[best], log); err != nil {
 		return err
 	}
+
+	if before.RaftDir != "" && !nodefiles.SameFile(before.LogDir(dirs[best]), logDirs[best]) {
+		output.Warning(c, "the recovered log is in %s, and the node had its log in %s; before you start the node, set its raft_dir to %[1]s",
+			logDirs[best], before.LogDir(dirs[best]))
+	}
+	output.Notice(c, "if this is an old copy, secondaries may have newer records, which they lose when the node starts; "+
+		"save their zone files first")
+
 	outcome := map[string]any{"status": "OK", "node": disks[best].ID, "epoch": disks[best].Epoch + 1}
 	return output.Outcome(c, outcome, "OK node=%s epoch=%d; start this node first; "+
 		"former members that start later keep data that matches this history, or quarantine their files and rejoin empty",
@@ -231,10 +258,7 @@ func printDisks(c *cli.Context, disks []cluster.Disk) (int, error) {
 	if best >= 0 && disks[best].IsIncomplete {
 		warnIncomplete(c, disks[best].ID)
 	}
-	if best >= 0 && disks[best].LacksLog {
-		output.Warning(c, "node %s has no log, so a recovery loses any changes after its checkpoint at index %d",
-			disks[best].ID, disks[best].Checkpoint)
-	}
+	warnMissingLogs(c, disks)
 	for _, p := range cluster.DifferingDisks(disks) {
 		a := disks[p[0]]
 		b := disks[p[1]]

@@ -129,7 +129,7 @@ func runReplace(c *cli.Context) error {
 
 	if len(planned) == 0 {
 		run.result.Status = record.Unchanged.String()
-		return output.Outcome(c, run.result, "UNCHANGED: no record to change contains %q", search.Get("old"))
+		return output.Outcome(c, run.result, "UNCHANGED: no record to change contains %q as a whole word", search.Get("old"))
 	}
 	if err := command.ConfirmListed(c, "Replace "+describeReplacements(planned)+"?"); err != nil {
 		return err

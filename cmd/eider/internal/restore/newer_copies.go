@@ -81,6 +81,10 @@ func (r *rescueSteps) saveNewerCopies(ctx context.Context, early bool) error {
 
 	for _, ofZone := range byZone {
 		newest := r.selectNewest(ofZone)
+		if len(newest) > 0 {
+			newest[0].zone.newerSerial = newest[0].serial
+		}
+
 		err := r.saveOneOf(ctx, reader, newest)
 		if ctx.Err() != nil {
 			return ctx.Err()

@@ -90,7 +90,7 @@ func (r *rescueSteps) saveCopy(c *zoneCopy, content *draft.Content) (err error) 
 func (r *rescueSteps) commandsFor(c *zoneCopy, content *draft.Content, file string) string {
 	zone := c.zone
 	options := suggest.Options(strings.TrimSpace(string(r.out.Connection) + ` "$@"`))
-	replace := suggest.Command("eider zone replace %v --from-transfer --force=owner --lenient %v", options, zone.Apex) +
+	replace := suggest.Command("eider zone replace --from-transfer --force=owner --lenient %v %v", options, zone.Apex) +
 		` "$dir"/` + suggest.Word(file) + "\n"
 
 	switch {

@@ -17,9 +17,12 @@ import (
 // restoredSerial returns the serial for the content of a zone. The cluster increases it if it has
 // already used that serial.
 func (r *zoneSteps) restoredSerial(zone *savedZone) uint32 {
-	last := zone.Serial // the latest serial that is known: of the backup, or of the deleted zone
+	last := zone.Serial // the latest serial that is known: of the backup, of the deleted zone, or of a secondary
 	if deleted, ok := r.view.Tombstone(zone.originalName); ok && record.SerialLess(last, deleted) {
 		last = deleted
+	}
+	if zone.newerSerial != nil && record.SerialLess(last, *zone.newerSerial) {
+		last = *zone.newerSerial
 	}
 
 	here := r.currentZones[zone.Apex.Lower()]

@@ -19,6 +19,8 @@ type savedZone struct {
 	// isFollowing means that the zone got its primaries with its content. A transfer may have followed,
 	// whose expiration time must not be replaced by that of the backup.
 	isFollowing bool
+
+	newerSerial *uint32 // that a secondary has; nil if none has a later one than the backup
 }
 
 // setting returns a setting of a zone in the backup. A renamed zone is independent: it is neither
