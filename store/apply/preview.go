@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"iter"
 	"math"
+	"slices"
 
 	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/dnssec"
@@ -133,21 +134,26 @@ type ZoneDiff struct {
 const maxPreviewDiff = 1 << 20
 
 // Different returns the effects of the changes so far on the zones that they have used.
-func (r *Preview) Different() (out []ZoneDiff) {
-	left := maxPreviewDiff
-	seen := map[string]bool{}
-	for _, apexKey := range r.zones {
-		if seen[apexKey] {
-			continue
-		}
+func (r *Preview) Different() []ZoneDiff { return slices.Collect(r.ZoneDiffs()) }
 
-		seen[apexKey] = true
-		if d, size, differs := r.diffZone([]byte(apexKey), left); differs {
+// ZoneDiffs is Different for a caller that may stop early. Apply no changes during the iteration.
+func (r *Preview) ZoneDiffs() iter.Seq[ZoneDiff] {
+	return func(yield func(ZoneDiff) bool) {
+		left := maxPreviewDiff
+		seen := map[string]bool{}
+		for _, apexKey := range r.zones {
+			if seen[apexKey] {
+				continue
+			}
+
+			seen[apexKey] = true
+			d, size, differs := r.diffZone([]byte(apexKey), left)
+			if differs && !yield(d) {
+				return
+			}
 			left -= size
-			out = append(out, d)
 		}
 	}
-	return out
 }
 
 // diffZone returns the difference between a zone in the view and in the preview, and its size in
@@ -199,8 +205,32 @@ func (r *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size int
 // errStop ends a comparison of trees early.
 var errStop = errors.New("comparison stopped")
 
+// setSpaces are the key spaces for which layout.HoldsSet is true, in the order of their keys.
+var setSpaces = slices.DeleteFunc(slices.Clone(layout.OfContent[:]), func(space byte) bool { return !layout.HoldsSet(space) })
+
+// errEndOfContent stops a comparison of two trees at the first key of another content.
+var errEndOfContent = errors.New("end of the content")
+
+// diffSpaces is tree.Diff for the keys of one content in some key spaces. The differences of other
+// contents add nothing to its cost.
+func diffSpaces(before, after *tree.Node, id uint32, spaces []byte, fn func(key, old, val []byte, had, has bool) error) error {
+	for _, space := range spaces {
+		prefix := layout.AppendID(nil, space, id)
+		err := tree.DiffFrom(before, after, prefix, func(key, old, val []byte, had, has bool) error {
+			if !bytes.HasPrefix(key, prefix) {
+				return errEndOfContent
+			}
+			return fn(key, old, val, had, has)
+		})
+		if err != nil && !errors.Is(err, errEndOfContent) {
+			return err
+		}
+	}
+	return nil
+}
+
 // diffContent adds the differences within one content to w. It returns false if they are too large.
-// The cost depends on the writes of the changes.
+// The cost depends on the writes to this content.
 func (r *Preview) diffContent(id uint32, apexKey []byte, maxBytes int, w *journal.Writer) bool {
 	soa := layout.AppendSet(nil, layout.RRset, id, apexKey, record.TypeSOA)
 
@@ -208,8 +238,8 @@ func (r *Preview) diffContent(id uint32, apexKey []byte, maxBytes int, w *journa
 	after := r.m.tree.Root
 	w.AddRRset(soa, names.SetIn(before, id, apexKey, record.TypeSOA), names.SetIn(after, id, apexKey, record.TypeSOA), true, true)
 
-	err := tree.Diff(before, after, func(key, old, val []byte, had, has bool) error {
-		if !layout.HoldsSet(key[0]) || string(key[1:layout.IDLen]) != string(soa[1:layout.IDLen]) || string(key) == string(soa) {
+	err := diffSpaces(before, after, id, setSpaces, func(key, old, val []byte, had, has bool) error {
+		if bytes.Equal(key, soa) {
 			return nil
 		}
 		if len(w.Removed)+len(w.Added) > maxBytes {
@@ -262,8 +292,8 @@ func (r *Preview) ChangedZone(apex record.Name) (z ChangedZone, ok bool) {
 		return z, true
 	}
 
-	_ = tree.Diff(r.base, after, func(key, _, _ []byte, _, _ bool) error { // fails only if the callback does
-		if id, name, t, isSet := layout.SplitSet(key); layout.HoldsSet(key[0]) && isSet && id == current.ID {
+	_ = diffSpaces(r.base, after, current.ID, setSpaces, func(key, _, _ []byte, _, _ bool) error { // fails only if the callback does
+		if _, name, t, isSet := layout.SplitSet(key); isSet {
 			z.Touched = append(z.Touched, dnssec.Touched{Key: bytes.Clone(name), Type: t})
 		}
 		return nil

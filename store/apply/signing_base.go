@@ -2,7 +2,6 @@ package apply
 
 import (
 	"bytes"
-	"errors"
 	"slices"
 
 	"github.com/eider-dns/eider/store/codec"
@@ -70,22 +69,13 @@ func (z *PreviewedZone) hasChainOf(root *tree.Node, id uint32) bool {
 	return true
 }
 
-// errEndOfContent stops a comparison of two trees.
-var errEndOfContent = errors.New("end of the content")
-
 // addWritten adds the RRsets that differ from the same content in an earlier state. The cost depends
 // on their number.
 func (z *PreviewedZone) addWritten(before *tree.Node) {
-	for _, space := range signedSpaces {
-		prefix := layout.AppendID(nil, space, z.ID)
-		_ = tree.DiffFrom(before, z.root, prefix, func(key, _, _ []byte, _, _ bool) error { // the only error is errEndOfContent
-			if !bytes.HasPrefix(key, prefix) {
-				return errEndOfContent
-			}
-			z.addTouched(key)
-			return nil
-		})
-	}
+	_ = diffSpaces(before, z.root, z.ID, signedSpaces[:], func(key, _, _ []byte, _, _ bool) error { // fails only if the callback does
+		z.addTouched(key)
+		return nil
+	})
 }
 
 // addDifferent adds the RRsets that differ from other content. The cost depends on the size of both.
