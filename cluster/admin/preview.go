@@ -107,7 +107,7 @@ func (p *Preview) write(ctx context.Context, changes []record.Change, apply prev
 			p.notes = append(p.notes, results[i].Reason)
 		}
 	}
-	return results, err
+	return results, operator.DryRunError(err)
 }
 
 // View returns the state after the changes so far. It need not be closed.
@@ -120,12 +120,27 @@ func (p *Preview) View() *store.View {
 
 // DryRun returns the input of Report.
 func (p *Preview) DryRun() effects.DryRun {
-	diffs := p.Preview.Different()
-	return effects.DryRun{
-		Before: p.view, After: p.View(), Request: p.request, Diffs: diffs, Entries: history.PreviewEntries(p.view, diffs),
-		Notes: slices.Clip(p.notes), Violations: p.Violations(), AutomaticPTRs: p.automaticPTRs(),
-		Events: timeline.Previewed(p.View(), p.view.Index(), p.caller.Role),
+	run, _ := p.describe(context.Background()) // only the context makes it fail
+	return run
+}
+
+// describe is DryRun for any number of zones: it stops when ctx ends.
+func (p *Preview) describe(ctx context.Context) (effects.DryRun, error) {
+	run := effects.DryRun{
+		Before: p.view, After: p.View(), Request: p.request, Entries: []history.ChangeEntry{},
+		Notes: slices.Clip(p.notes), Violations: p.Violations(),
 	}
+	for diff := range p.ZoneDiffs() {
+		if err := ctx.Err(); err != nil {
+			return effects.DryRun{}, operator.DryRunError(err)
+		}
+		run.Diffs = append(run.Diffs, diff)
+		run.Entries = append(run.Entries, history.PreviewEntries(p.view, []store.ZoneDiff{diff})...)
+	}
+
+	run.AutomaticPTRs = p.automaticPTRs()
+	run.Events = timeline.Previewed(p.View(), p.view.Index(), p.caller.Role)
+	return run, nil
 }
 
 // maxEntriesForPTRs is the size of the store, in RRsets and other entries, up to which a preview shows

@@ -100,17 +100,25 @@ func (b *Sandbox) Snapshot(st *store.Store) (*store.Copy, error) {
 	return st.SnapshotOf(b.preview.Preview)
 }
 
-// effect returns the effect of the changes so far.
-func (b *Sandbox) effect() client.Effect {
+// effect returns the effect of the changes so far. It stops when ctx ends.
+func (b *Sandbox) effect(ctx context.Context) (client.Effect, error) {
 	after := b.View()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	run := b.preview.DryRun()
+
+	run, err := b.preview.describe(ctx)
+	if err != nil {
+		return client.Effect{}, err
+	}
+
 	out := client.Effect{Diff: run.Entries, Report: run.Report()}
 	for _, apex := range slices.Sorted(maps.Keys(b.configured)) {
+		if err := ctx.Err(); err != nil {
+			return client.Effect{}, operator.DryRunError(err)
+		}
 		out.Settings = append(out.Settings, changedSettings(b.before, after, apex)...)
 	}
-	return out
+	return out, nil
 }
 
 // changedSettings compares the settings of a zone in two views.

@@ -63,7 +63,12 @@ func (s *sandboxTable) postSandboxEffect(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return sandbox.effect(), nil
+
+	effect, err := sandbox.effect(r.Context())
+	if err != nil {
+		return nil, withStatus(http.StatusServiceUnavailable, err)
+	}
+	return effect, nil
 }
 
 // serveInSandbox passes a request to the server of a sandbox.

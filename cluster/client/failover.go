@@ -100,10 +100,23 @@ type attempt struct {
 	settled     bool        // the response accounts for the earlier attempts
 }
 
+// purpose determines the error of a request that gets no response.
+type purpose uint8
+
+const (
+	toRead    purpose = iota
+	toChange          // in a sandbox, it counts as toPreview
+	toPreview         // a dry run
+)
+
 // run calls send until it succeeds, or until a failure may not be repeated; how is the rule for that.
 // send must record what happened in the attempt. If a change may have been applied, but no response
 // says so, the error wraps operator.ErrUnknown.
-func (c *Client) run(ctx context.Context, how repetition, isChange bool, send func(context.Context, *attempt) error) error {
+func (c *Client) run(ctx context.Context, how repetition, why purpose, send func(context.Context, *attempt) error) error {
+	if why == toChange && c.sandbox != "" {
+		why = toPreview
+	}
+
 	f := c.failover
 	start := time.Now()
 	if how == byRequest && (f == nil || !f.hasRequestIDs) {
@@ -130,14 +143,11 @@ func (c *Client) run(ctx context.Context, how repetition, isChange bool, send fu
 			repeat = repeat && a.unavailable && mayAwaitElection(ctx, start, errorResponses)
 		}
 		if repeat && next.Node == nil {
-			next = f.selectAfter(ctx, a, isChange)
+			next = f.selectAfter(ctx, a, why != toRead)
 		}
 
 		if !repeat || next.Node == nil {
-			if isChange && a.leavesOutcomeUnknown(sentEarlier) {
-				return unknownOutcome(err)
-			}
-			return err
+			return why.finalError(err, a.leavesOutcomeUnknown(sentEarlier))
 		}
 
 		if a.sent.Load() { // the next node has to settle only such attempts
@@ -180,7 +190,7 @@ func (c *Client) OnOneNode(ctx context.Context, do func(context.Context, *Client
 	if c.failover == nil {
 		return do(ctx, c)
 	}
-	return c.run(ctx, harmless, false, func(ctx context.Context, a *attempt) error {
+	return c.run(ctx, harmless, toRead, func(ctx context.Context, a *attempt) error {
 		err := do(ctx, a.node.WithLevel(c.level))
 		if err != nil {
 			probing, cancel := context.WithTimeout(ctx, shortSilence)
@@ -195,6 +205,20 @@ func (c *Client) OnOneNode(ctx context.Context, do func(context.Context, *Client
 // allowsRepeat reports whether the rule allows another attempt after a has failed.
 func (r repetition) allowsRepeat(a *attempt) bool {
 	return r != never && (r != ifNotSent || !a.sent.Load())
+}
+
+// finalError returns the error of a request whose last attempt has failed with err. isUnanswered means
+// that a node may have processed the request without responding.
+func (p purpose) finalError(err error, isUnanswered bool) error {
+	switch {
+	case p == toChange && isUnanswered:
+		return unknownOutcome(err)
+	case p == toPreview && isUnanswered:
+		return operator.DryRunError(&operator.OutcomeError{Text: err.Error(), Kind: operator.ErrUnknown})
+	case p == toPreview:
+		return operator.DryRunError(err)
+	}
+	return err
 }
 
 // unknownOutcome returns an error that wraps only operator.ErrUnknown, and has the text of err.

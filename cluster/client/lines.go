@@ -28,7 +28,7 @@ var errLinesUnavailable = errors.New("the cluster is unavailable")
 // to each. If an earlier attempt turns out to be applied, all lines get the response to the change.
 // Refusals and UNAVAILABLE are among the replies, so check these even if there is no error.
 func (c *Client) SubmitLines(ctx context.Context, lines []string) (replies []string, err error) {
-	err = c.run(ctx, byRequest, true, func(ctx context.Context, a *attempt) (err error) {
+	err = c.run(ctx, byRequest, toChange, func(ctx context.Context, a *attempt) (err error) {
 		replies, err = a.exchangeLines(ctx, lines)
 		return err
 	})

@@ -75,7 +75,7 @@ func (c *Client) proposeBody(ctx context.Context, r *route.Route, body []byte, c
 
 	var results []record.Result
 	var last *attempt
-	err := c.run(ctx, byOwnIDs, true, func(ctx context.Context, a *attempt) error {
+	err := c.run(ctx, byOwnIDs, purposeOfWrite(path), func(ctx context.Context, a *attempt) error {
 		last = a
 		if err := a.checkRelease(ctx, changesRequirement(changes)); err != nil {
 			return err
@@ -102,7 +102,7 @@ func (c *Client) proposeBody(ctx context.Context, r *route.Route, body []byte, c
 		return results, err
 	}
 
-	if !last.sent.Load() && !last.responded {
+	if !last.sent.Load() && !last.responded && !operator.LacksLeader(err) {
 		return results, fmt.Errorf("%w: cannot connect: %w", operator.ErrNoLeader, err)
 	}
 	return results, err

@@ -31,7 +31,12 @@ func (c *Client) request(ctx context.Context, rule repeatRule, method, path stri
 	var resp *http.Response
 	var node *Client
 	isChange := !isRead(method) && rule.repetition != harmless
-	err := c.run(ctx, rule.repetition, isChange, func(ctx context.Context, a *attempt) (err error) {
+	why := toRead
+	if isChange {
+		why = purposeOfWrite(path)
+	}
+
+	err := c.run(ctx, rule.repetition, why, func(ctx context.Context, a *attempt) (err error) {
 		node = a.node
 		resp, err = a.do(ctx, method, path, "", body) //nolint:bodyclose // the caller closes it, or the end of ctx
 		if err == nil && isChange {

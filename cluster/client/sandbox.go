@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"github.com/eider-dns/eider/cluster/effects"
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -87,6 +89,19 @@ func (c *Client) OpenSandbox(ctx context.Context) (*Sandbox, error) {
 	inside.base = c.base + SandboxPath + "/" + url.PathEscape(info.ID)
 	s.Client = &inside
 	return s, nil
+}
+
+// purposeOfWrite distinguishes dry runs from changes. path may include a query string.
+func purposeOfWrite(path string) purpose {
+	u, err := url.Parse(path)
+	if err != nil {
+		return toChange
+	}
+
+	if u.Path == v1Preview.Path || strings.HasPrefix(u.Path, SandboxPath) || parameters.IsTrue(u.Query().Get(parameters.DryRunName)) {
+		return toPreview
+	}
+	return toChange
 }
 
 // sandboxError explains why a sandbox was not opened, and marks the errors that are temporary.

@@ -67,6 +67,15 @@ func OutcomeOf(err error) Outcome {
 	return Failed
 }
 
+// DryRunError returns the error of a dry run that has failed with err. Its outcome is never Unknown,
+// since a dry run applies nothing.
+func DryRunError(err error) error {
+	if OutcomeOf(err) != Unknown {
+		return err
+	}
+	return fmt.Errorf("%w: the dry run was interrupted: %s", ErrNoLeader, Unknown.Detail(err))
+}
+
 // Detail returns the text of err without the outcome o at its start. It has to read the text, since
 // nodes send an error to each other and to clients as its outcome and its whole text.
 func (o Outcome) Detail(err error) string {

@@ -85,7 +85,7 @@ func (s *Syncer) previewInSandbox(ctx context.Context, updates []*update, ignore
 		switch {
 		case result.Status != StatusError, ignoreGuards && u.result.Cause == record.CauseGuard:
 			continue
-		case operator.OutcomeOf(u.err) == operator.Unknown: // of a change in the sandbox, not in the cluster
+		case operator.OutcomeOf(u.err) != operator.Failed:
 			return fmt.Errorf("the node did not respond while it checked zone %s; run the command again", u.plan.Apex)
 		case u.err == nil:
 			result.Reason = u.result.Reason

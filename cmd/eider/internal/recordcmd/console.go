@@ -58,11 +58,14 @@ func runConsole(ctx context.Context, c *cli.Context, node *client.Client) error 
 	good, bye, err := printAnswers(c, conn, out)
 	fmt.Fprintln(c.App.ErrWriter, out.tally.String())
 
+	isLost := !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed)
 	asked := out.sentQuit.Load()
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed):
+	case isLost && output.DryRunOf(c) != nil:
+		return fmt.Errorf("connection lost: %w", err)
+	case isLost:
 		return fmt.Errorf("connection lost: %w; the outcome of lines without an answer is unknown", err)
 	case out.stopped.Load():
 		return fmt.Errorf("stopped after an error; nothing after line %d was sent", out.last.Load())

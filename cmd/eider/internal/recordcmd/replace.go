@@ -137,6 +137,9 @@ func runReplace(c *cli.Context) error {
 
 	for _, transaction := range splitIntoTransactions(planned) {
 		if err := run.apply(transaction); err != nil {
+			if output.DryRunOf(c) != nil {
+				return err
+			}
 			return fmt.Errorf("stopped after replacing %s: %w; the next change may have been applied",
 				describeReplacements(run.replaced), err)
 		}

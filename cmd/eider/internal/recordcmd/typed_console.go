@@ -193,6 +193,9 @@ func (t *typedConsole) exchange(line string) (string, error) {
 			return answer, nil
 		}
 	}
+	if output.DryRunOf(t.c) != nil {
+		return "", errDisconnected
+	}
 	return "", fmt.Errorf("%w; the outcome of the last line is unknown", errDisconnected)
 }
 
