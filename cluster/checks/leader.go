@@ -233,6 +233,9 @@ func observeOp(s record.Subject, previous, next *record.Observation) record.Op {
 func (c *Checker) expiredObservations(state *poolState) (list []stateChange) {
 	now := c.o.Now()
 	for s, o := range state.observed {
+		if len(o.Addresses) > 0 { // of an ALIAS target; parsing all their subjects at each tick would be slow
+			continue
+		}
 		if _, _, ofAlias := s.Alias(); ofAlias {
 			continue
 		}

@@ -15,7 +15,6 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -26,8 +25,8 @@ import (
 )
 
 const (
-	// pollInterval is the interval in which the leader starts due queries. If the state has changed, it
-	// also reads the targets and resolves those in zones of this cluster.
+	// pollInterval is the interval in which the leader starts due queries. If a change may have
+	// affected the targets, it also reads them and resolves those in zones of this cluster.
 	pollInterval = 250 * time.Millisecond
 	// minQueryInterval and maxQueryInterval limit the time between two queries for a target, which
 	// depends on its TTL. After a failure it is minQueryInterval.
@@ -103,16 +102,13 @@ type UnresolvedTarget struct {
 // Missing returns the first targets without a current result, and their total number. On other
 // nodes than the leader it returns none.
 func (f *Follower) Missing(limit int) (first []UnresolvedTarget, total int) {
-	for _, t := range f.Targets() {
-		if t.Err == nil {
-			continue
-		}
-		total++
+	failing := f.sortedTargets(func(t *target) bool { return t.err != nil })
+	for _, t := range failing {
 		if len(first) < limit {
 			first = append(first, UnresolvedTarget{t.String(), t.Since.UTC().Truncate(time.Second), t.Err.Error(), len(t.Addresses) > 0})
 		}
 	}
-	return first, total
+	return first, len(failing)
 }
 
 // Follower keeps the addresses of ALIAS targets up to date while this node is the leader. It is
@@ -128,8 +124,9 @@ type Follower struct {
 
 	// The following fields belong to the goroutine of run.
 	answer     lookup.Answer
-	resolvedIn uint64    // versioned.StateVersion of the last lookup of all targets; zero: it has to be repeated
-	nextSweep  time.Time // time of the next check for unused targets; zero: this node was not the leader
+	resolvedIn View                 // the latest view for which the lookups of all targets are valid; nil: they have to be repeated
+	lookedUp   map[record.Name]bool // the names in these lookups, and their ancestors
+	nextSweep  time.Time            // time of the next check for unused targets; zero: this node was not the leader
 }
 
 // Open starts a Follower. It runs until Close.
@@ -154,14 +151,26 @@ func (f *Follower) Close() {
 }
 
 // Targets returns all targets, ordered by name. On other nodes than the leader it returns none.
-func (f *Follower) Targets() []Target {
+func (f *Follower) Targets() []Target { return f.sortedTargets(func(*target) bool { return true }) }
+
+// sortedTargets returns the wanted targets, ordered by name.
+func (f *Follower) sortedTargets(isWanted func(*target) bool) []Target {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	out := make([]Target, 0, len(f.targets))
+
+	byText := map[string][]Target{} // a comparison that formats the names would dominate the cost
 	for _, t := range f.targets {
-		out = append(out, Target{Name: t.name, For: t.audience, Addresses: t.addresses, Err: t.err, Since: t.failingSince})
+		if isWanted(t) {
+			state := Target{Name: t.name, For: t.audience, Addresses: t.addresses, Err: t.err, Since: t.failingSince}
+			text := state.String()
+			byText[text] = append(byText[text], state)
+		}
 	}
-	slices.SortFunc(out, func(a, b Target) int { return strings.Compare(a.String(), b.String()) })
+
+	out := make([]Target, 0, len(byText))
+	for _, text := range slices.Sorted(maps.Keys(byText)) {
+		out = append(out, byText[text]...)
+	}
 	return out
 }
 
@@ -181,16 +190,18 @@ func (f *Follower) run(term context.Context) {
 		}
 	}
 	f.nextSweep = time.Time{}
-	f.resolvedIn = 0
+	f.resolvedIn = nil
+	f.lookedUp = nil
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	clear(f.targets)
 }
 
-// versioned is a View that shows whether the state has changed.
-type versioned interface {
-	// StateVersion is equal only for views with the same content. It is not zero.
-	StateVersion() uint64
+// comparer is a View that shows whether changes have affected the targets.
+type comparer interface {
+	// SameLookups reports whether an earlier view, which is closed, has the same ALIAS records,
+	// observations and audiences, and the same addresses for the names.
+	SameLookups(before View, names map[record.Name]bool) bool
 }
 
 // updateTargets resolves the targets in zones of this cluster, starts due queries for others, and
@@ -201,24 +212,22 @@ func (f *Follower) updateTargets(term context.Context, now time.Time) (changes [
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
-	version := uint64(0)
-	if v, ok := view.(versioned); ok {
-		version = v.StateVersion()
-	}
-	if version != 0 && version == f.resolvedIn && !now.After(f.nextSweep) {
+	v, canCompare := view.(comparer)
+	isUnaffected := canCompare && f.resolvedIn != nil && v.SameLookups(f.resolvedIn, f.lookedUp)
+	if isUnaffected && !now.After(f.nextSweep) {
 		changes = f.updateQueried(term, now, view)
 	} else {
 		changes = f.updateAll(term, now, view)
 	}
 
-	f.resolvedIn = version
+	f.resolvedIn = view
 	if len(changes) > 0 { // they may fail, and must then be proposed again
-		f.resolvedIn = 0
+		f.resolvedIn = nil
 	}
 	return changes
 }
 
-// updateQueried is updateAll for an unchanged state. It visits only the targets outside of this cluster
+// updateQueried is updateAll for unaffected lookups. It visits only the targets outside of this cluster
 // whose query has ended or is due.
 func (f *Follower) updateQueried(term context.Context, now time.Time, view View) (changes []record.Change) {
 	for subject, t := range f.targets {
@@ -237,6 +246,7 @@ func (f *Follower) updateQueried(term context.Context, now time.Time, view View)
 
 // updateAll looks up all targets, and deletes the unused ones. The caller holds mu.
 func (f *Follower) updateAll(term context.Context, now time.Time, view View) (changes []record.Change) {
+	f.lookedUp = make(map[record.Name]bool, len(f.lookedUp))
 	used := map[record.Subject]bool{}
 	propose := func(name record.Name, a record.Audience, l lookupResult) {
 		subject := record.SubjectOfAlias(name, a)

@@ -213,3 +213,45 @@ func TestLocalChangesAreFollowedImmediately(t *testing.T) {
 		t.Errorf("unused target still has the addresses %s", got)
 	}
 }
+
+// comparingView is a testView whose targets and observations change only through the Follower.
+type comparingView struct {
+	testView
+	lookups *int
+}
+
+func (v comparingView) SameLookups(before View, names map[record.Name]bool) bool {
+	return v.SameAddresses(before.(comparingView).View, names)
+}
+
+func (v comparingView) Zone(key []byte) (record.ZoneRef, bool) {
+	*v.lookups++
+	return v.View.Zone(key)
+}
+
+func TestOnlyRelatedChangesRepeatLookups(t *testing.T) {
+	w := &testStore{
+		Store:        storetest.New(t),
+		targets:      []record.Name{record.MustName("www.example.org.")},
+		observations: map[record.Subject]record.Observation{},
+	}
+	w.LoadText("$ORIGIN example.org.\n@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 192.0.2.1\nwww CNAME LB\nlb 60 A 192.0.2.2\n")
+	lookups := 0
+	f := newTestFollower(t, w)
+	f.options.View = func() View { return comparingView{testView{w.View(), w}, &lookups} }
+	now := time.Now()
+	f.step(t, now)
+
+	lookups = 0
+	w.Must(storetest.Add(t, "other.example.org. 60 A 192.0.2.3")...)
+	f.step(t, now)
+	if lookups > 0 {
+		t.Errorf("%d lookups after an unrelated change", lookups)
+	}
+
+	w.Must(storetest.Op(t, record.OpReplaceRRset, "lb.example.org. 60 A 192.0.2.4"))
+	f.step(t, now)
+	if got := w.addresses("www.example.org."); got != "192.0.2.4" {
+		t.Errorf("got %s after a change behind the CNAME record", got)
+	}
+}

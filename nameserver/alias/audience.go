@@ -79,6 +79,9 @@ func (r *reader) Zone(key []byte) (record.ZoneRef, bool) {
 // resolver, but that the audience may not query. The resolver may have more access than the
 // audience.
 func (f *Follower) deniedZoneIn(owners []string, a record.Audience) record.Name {
+	f.mu.Lock() // views share their list of aliases
+	defer f.mu.Unlock()
+
 	view := f.options.View()
 	defer view.Close()
 	r := readerFor(view, a)

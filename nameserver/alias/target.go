@@ -67,12 +67,29 @@ type lookupResult struct {
 	deniedZone   record.Name // the zone of the addresses, if the audience may not query it
 }
 
+// nameRecorder collects the names that lookups visit, and their ancestors.
+type nameRecorder struct {
+	lookup.Reader
+	names map[record.Name]bool
+}
+
+// Zone is called for the name in the question, and for each name to which a CNAME or DNAME record leads.
+func (r *nameRecorder) Zone(key []byte) (record.ZoneRef, bool) {
+	if name, err := record.NameFromKey(key); err == nil {
+		for ; !r.names[name]; name = name.Parent() { // the root is its own parent
+			r.names[name] = true
+		}
+	}
+	return r.Reader.Zone(key)
+}
+
 // resolveLocal resolves a target in the zones of this cluster that are visible to its audience.
 func (f *Follower) resolveLocal(view View, name record.Name, a record.Audience) (l lookupResult) {
 	reader := readerFor(view, a)
+	recorder := &nameRecorder{reader, f.lookedUp}
 	for _, t := range addressTypes {
 		q := lookup.Question{Name: []byte(name), Type: t}
-		lookup.Resolve(reader, &q, &f.answer)
+		lookup.Resolve(recorder, &q, &f.answer)
 		if reader.deniedZone != "" {
 			return lookupResult{deniedZone: reader.deniedZone}
 		}

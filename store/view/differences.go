@@ -72,3 +72,57 @@ func (v *View) diffPrefix(before *View, prefix []byte, fn func(key, old, val []b
 		return nil
 	})
 }
+
+// SameAddresses reports whether queries for the addresses of some names certainly have the same answers
+// as in before, in every DNS view. names must be in lower case, and include the names to which CNAME and
+// DNAME records lead, and the ancestors of all these. The cost depends on the differences between the
+// views, not on the names. It returns false if one of the views is not Resident.
+func (v *View) SameAddresses(before *View, names map[record.Name]bool) bool {
+	if !v.sameSpace(before, layout.InView) {
+		return false
+	}
+
+	same := true
+	v.EachZoneSince(before, func(zone record.Zone, exists bool) {
+		if same && names[zone.Apex.Lower()] {
+			previous, _ := before.FindZone(zone.Apex)
+			same = exists && previous.ID == zone.ID && v.sameAddressesIn(before, zone.ID, names)
+		}
+	})
+	return same
+}
+
+// sameAddressesIn is SameAddresses for one content, whose apex is among the names.
+func (v *View) sameAddressesIn(before *View, id uint32, names map[record.Name]bool) bool {
+	for change := range v.ChangedSets(before, id, id) {
+		name, err := record.NameFromKey(change.Key)
+		if err != nil {
+			return false
+		}
+
+		closest := closestMatch(name, names)
+		redirects := change.Type == record.TypeCNAME || change.Type == record.TypeDNAME || change.Type == record.TypeNS
+		if closest == name && (redirects || change.Type.Address()) {
+			return false
+		}
+
+		// Records of any type at or below a name make it exist, which decides whether a wildcard applies.
+		_, existed := before.Node(id, closest.Key(), nil)
+		_, exists := v.Node(id, closest.Key(), nil)
+		if existed != exists {
+			return false
+		}
+	}
+	return true
+}
+
+// closestMatch returns the first of a name and its ancestors that is among the names, or is the
+// wildcard directly below one of them.
+func closestMatch(name record.Name, names map[record.Name]bool) record.Name {
+	for ; name != record.Root; name = name.Parent() {
+		if names[name] || (name.Wildcard() && names[name.Parent()]) {
+			break
+		}
+	}
+	return name
+}

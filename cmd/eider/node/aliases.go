@@ -15,7 +15,7 @@ import (
 // newAliasFollower returns the component that resolves the targets of ALIAS records while this node
 // is the leader.
 func (n *Node) newAliasFollower() *alias.Follower {
-	var known targets // used only by the goroutine of the follower
+	var known targets // the follower uses one view at a time
 	return alias.Open(alias.Options{
 		View:    func() alias.View { return aliasView{n.store.View(), &known} },
 		Propose: n.proposer.Propose, Leading: n.leadsOnline, Resolvers: n.resolvers, Log: n.log,
@@ -97,8 +97,20 @@ func (v aliasView) zonesByAliasUse() map[aliasUse][]record.Name {
 	return zonesByUse
 }
 
-// StateVersion saves package alias from resolving the targets in an unchanged state.
-func (v aliasView) StateVersion() uint64 { return v.Version() }
+// SameLookups saves package alias from resolving the targets after changes that cannot affect them.
+func (v aliasView) SameLookups(earlier alias.View, names map[record.Name]bool) bool {
+	before := earlier.(aliasView).View
+	if before == v.View {
+		return true
+	}
+
+	v.refreshTargets() // it releases the memory of the previous view
+	hasSameAudiences := attachmentOf(before) == attachmentOf(v.View)
+	if !hasSameAudiences || !v.hasSameAliases(before) {
+		return false
+	}
+	return v.SameObservations(before) && v.SameAddresses(before, names)
+}
 
 func (v aliasView) Targets() []record.Name { return v.refreshTargets().names }
 
