@@ -16,6 +16,7 @@ import (
 // For example, a script adds a and b, and between these changes a DHCP server adds c. The two changes of
 // the script are one batch, whose undo ignores the name c. Had the DHCP server changed a or b, they
 // would be undone separately: the undo of a batch cannot tell who has changed one of its names.
+// The same holds if a is a delegation and c is below it, since the order of the undos then matters.
 
 const (
 	// maxBatchChanges is the number of changes in a batch, whose numbers must fit into record.MaxDetails.
@@ -30,8 +31,8 @@ var errBrokenBatch = errors.New("the history lacks some of the changes")
 // openBatch is a batch that earlier changes may still join.
 type openBatch struct {
 	batch  *Change
-	own    nameSet // changed by the batch
-	others nameSet // changed by others since the current position in the journal
+	own    footprint // changed by the batch
+	others footprint // changed by others since the current position in the journal
 }
 
 // Batches returns the selected changes in the order in which they are undone, as far as possible
@@ -51,15 +52,16 @@ func (out *Selected) Batches(view View) (batches []*Change) {
 			continue
 		}
 
-		names, isSimple := namesOf(&entry.JournalEntry)
+		changed, isSimple := footprintOf(&entry.JournalEntry)
 		var joined *openBatch
 		switch {
 		case change == nil || change == previous:
 		case isSimple && out.mayJoinBatch(change):
-			change.names = names
-			joined = joinBatch(open[zone], change)
+			change.names = changed.names
+			joined = joinBatch(open[zone], change, changed)
 			if joined == nil {
-				joined = &openBatch{batch: newBatch([]*Change{change}), own: maps.Clone(names), others: nameSet{}}
+				joined = &openBatch{batch: newBatch([]*Change{change}), own: newFootprint(), others: newFootprint()}
+				joined.own.add(changed)
 				open[zone] = append(open[zone], joined)
 				batches = append(batches, joined.batch)
 			}
@@ -72,10 +74,10 @@ func (out *Selected) Batches(view View) (batches []*Change) {
 
 		open[zone] = slices.DeleteFunc(open[zone], func(b *openBatch) bool {
 			if b == joined {
-				return len(b.batch.members) == maxBatchChanges || len(b.own) >= maxBatchNames
+				return len(b.batch.members) == maxBatchChanges || len(b.own.names) >= maxBatchNames
 			}
-			maps.Copy(b.others, names)
-			return !isSimple || names.overlaps(b.own)
+			b.others.add(changed)
+			return !isSimple || changed.overlaps(b.own)
 		})
 	}
 	return batches
@@ -87,43 +89,66 @@ func (out *Selected) mayJoinBatch(c *Change) bool {
 }
 
 // joinBatch adds a change to the first batch that can take it, and returns that batch or nil.
-func joinBatch(open []*openBatch, c *Change) *openBatch {
+func joinBatch(open []*openBatch, c *Change, changed footprint) *openBatch {
 	for _, b := range open {
 		a := &b.batch.Attribution
-		if a.Author == c.Attribution.Author && a.Owner == c.Attribution.Owner && !c.names.overlaps(b.others) {
+		if a.Author == c.Attribution.Author && a.Owner == c.Attribution.Owner && !changed.overlaps(b.others) {
 			b.batch.members = append(b.batch.members, c)
-			maps.Copy(b.own, c.names)
+			b.own.add(changed)
 			return b
 		}
 	}
 	return nil
 }
 
-// namesOf returns the names that an entry has changed, apart from the serial. isSimple is false if it
-// also affects other names: as a whole zone, or through a zone cut or a DNAME record.
-func namesOf(entry *store.JournalEntry) (names nameSet, isSimple bool) {
+// footprint is the part of a zone that changes have affected.
+type footprint struct {
+	names nameSet // with changed records or attributes, apart from the serial
+	cuts  nameSet // those with a changed delegation or DNAME record, which affects all names below
+	above nameSet // the ancestors of the names
+}
+
+func newFootprint() footprint { return footprint{nameSet{}, nameSet{}, nameSet{}} }
+
+func (f footprint) add(other footprint) {
+	maps.Copy(f.names, other.names)
+	maps.Copy(f.cuts, other.cuts)
+	maps.Copy(f.above, other.above)
+}
+
+// overlaps reports whether both affect a common name. The cost depends only on the size of f.
+func (f footprint) overlaps(other footprint) bool {
+	return f.names.overlaps(other.names) || f.cuts.overlaps(other.above) || f.above.overlaps(other.cuts)
+}
+
+// footprintOf returns the footprint of an entry. isSimple is false if it affects the whole zone.
+func footprintOf(entry *store.JournalEntry) (f footprint, isSimple bool) {
 	d, ok := entry.Diff()
 	if !ok || isAboutWholeZone(entry, &d) {
-		return nil, false
+		return f, false
 	}
 
-	names = nameSet{}
+	f = newFootprint()
 	for _, set := range slices.Concat(d.Removed, d.Added) {
 		isCut := set.Type == record.TypeNS && !set.Owner.Equal(entry.Zone)
 		if isCut || set.Type == record.TypeDNAME {
-			return nil, false
+			f.cuts[set.Owner.Lower()] = true
 		}
 
 		isNewSerial := set.Type == record.TypeSOA && !d.ChangesSOA()
 		isDigest := set.Type == record.TypeZONEMD && set.Owner.Equal(entry.Zone)
 		if !isNewSerial && !isDigest {
-			names[set.Owner.Lower()] = true
+			f.names[set.Owner.Lower()] = true
 		}
 	}
 	for i := range d.Attributes {
-		names[d.Attributes[i].Owner] = true
+		f.names[d.Attributes[i].Owner] = true
 	}
-	return names, true
+
+	for name := range f.names {
+		f.above.addAbove(name, entry.Zone)
+	}
+	return f, true
 }
 
 func (names nameSet) overlaps(others nameSet) bool {

@@ -106,10 +106,12 @@ func restoredEntries(view View, entries []*scannedEntry) map[*scannedEntry]nameS
 		if entry.selected == nil {
 			continue
 		}
-		names, isSimple := namesOf(&entry.JournalEntry)
-		if !isSimple {
+		changed, isSimple := footprintOf(&entry.JournalEntry)
+		if !isSimple || len(changed.cuts) > 0 {
 			return nil
 		}
+
+		names := changed.names
 		if _, isPending := entry.selected.Trial(view); isPending || len(entry.selected.Parts) > 1 {
 			open = slices.AppendSeq(open, maps.Keys(names))
 			continue

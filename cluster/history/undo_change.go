@@ -81,15 +81,17 @@ func (c *Change) Entries(view View) (entries []ChangeEntry) {
 
 // effects returns the effects of the change on each zone. The history has no settings.
 func (c *Change) effects(view View) (zones []record.TrialZone) {
+	positions := map[record.Name]int{}
 	for _, part := range c.Parts {
 		if i := slices.IndexFunc(c.repetitions, func(e store.JournalEntry) bool { return e.Zone.Equal(part.Zone) }); i >= 0 {
 			part = c.repetitions[i]
 		}
 
 		d, _ := part.Diff()
-		at := slices.IndexFunc(zones, func(z record.TrialZone) bool { return z.Zone == part.Zone.String() })
-		if at < 0 {
+		at, isKnown := positions[part.Zone]
+		if !isKnown {
 			at = len(zones)
+			positions[part.Zone] = at
 			zones = append(zones, record.TrialZone{Zone: part.Zone.String(), From: d.From, Made: startsZone(view, &part, &d)})
 		}
 		zones[at].To = d.To
