@@ -154,7 +154,8 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		endpoint.Handle(client.RouteRemoveOverride.Route, deleteCheck).WithAdmin().Once(replayResult),
 		endpoint.NewRoute(get, eiderZonePath+"/pools", readRole,
 			"list names with a pool, their current responses and the state of each address",
-			nil, nil, []poolInfo{}, 200, endpoint.OnZone(getPools)).WithAdmin(),
+			[]endpoint.Parameter{{"brief", "1: leave the names and weights of members empty; they list all pools with that address"}},
+			nil, []poolInfo{}, 200, endpoint.OnZone(getPools)).WithAdmin(),
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/members", readRole,
 			"list cluster members and nodes that want to join", nil, nil, memberList{}, 200, getMembers),

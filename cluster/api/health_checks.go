@@ -1,7 +1,9 @@
 package api
 
 import (
+	"encoding/json"
 	"errors"
+	"io"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -86,37 +88,62 @@ type poolInfo struct {
 	Members []checks.Address `json:"members"` // all addresses, in the order of the record
 }
 
+// getPools sends one pool at a time. Without brief, each member repeats the names of all pools that share
+// its address, so the whole response may not fit into memory.
 func getPools(c *endpoint.Call, view operator.Reader, z record.Zone) error {
 	addresses, err := c.Admin.CheckedAddresses(c.R.Context())
 	if err != nil {
 		return endpoint.NotFoundf("%v", err)
 	}
-	members := map[string]*checks.Address{}
-	for i := range addresses {
-		members[strings.TrimSpace(addresses[i].Address+" "+addresses[i].Check)] = &addresses[i]
+
+	isBrief := endpoint.IsSet(c.R, "brief")
+	members := map[string]checks.Address{}
+	for _, a := range addresses {
+		if isBrief {
+			a.Names = []string{}
+			a.Weights = nil
+		}
+		members[strings.TrimSpace(a.Address+" "+a.Check)] = a
 	}
-	out := []poolInfo{}
-	for _, p := range admin.Pools(view, z) {
-		pool := poolInfo{
-			Name:    p.Owner.String(),
-			View:    p.View,
-			TTL:     p.TTL,
-			Pool:    p.Pool.String(),
-			Answers: []string{},
-			Members: []checks.Address{},
+
+	c.ExtendWriteDeadline()
+	c.W.Header().Set("Content-Type", "application/json")
+	_, _ = io.WriteString(c.W, "[") // after a failure, all further writes fail, too
+	encoder := json.NewEncoder(c.W)
+	for i, p := range admin.Pools(view, z) {
+		if i > 0 {
+			_, _ = io.WriteString(c.W, ",")
 		}
-		for _, a := range p.Answers {
-			pool.Answers = append(pool.Answers, a.String())
+		if encoder.Encode(newPoolInfo(&p, members)) != nil {
+			return nil //nolint:nilerr // the client has disconnected
 		}
-		for _, group := range p.Pool.Groups {
-			for _, a := range group {
-				// Otherwise the pool is newer than the list of addresses.
-				if member := members[string(record.SubjectOf(a, &p.Pool.Check))]; member != nil {
-					pool.Members = append(pool.Members, *member)
-				}
+		c.ExtendWriteDeadline()
+	}
+	_, _ = io.WriteString(c.W, "]")
+	return nil
+}
+
+// newPoolInfo describes a pool. members contains the addresses of all pools, by record.Subject.
+func newPoolInfo(p *admin.Pool, members map[string]checks.Address) poolInfo {
+	pool := poolInfo{
+		Name:    p.Owner.String(),
+		View:    p.View,
+		TTL:     p.TTL,
+		Pool:    p.Pool.String(),
+		Answers: []string{},
+		Members: []checks.Address{},
+	}
+	for _, a := range p.Answers {
+		pool.Answers = append(pool.Answers, a.String())
+	}
+
+	for _, group := range p.Pool.Groups {
+		for _, a := range group {
+			// Otherwise the pool is newer than the list of addresses.
+			if member, ok := members[string(record.SubjectOf(a, &p.Pool.Check))]; ok {
+				pool.Members = append(pool.Members, member)
 			}
 		}
-		out = append(out, pool)
 	}
-	return c.WriteJSON(http.StatusOK, out)
+	return pool
 }

@@ -141,6 +141,7 @@ func TestLongForms(t *testing.T) {
 		p.waitServed(c.Nodes, "app.zone.test.", "192.0.2.11")
 		p.waitForText("by bob")
 		p.click("Undrain")
+		p.waitForCommand("eider check undrain 192.0.2.10")
 		p.click("Undrain")
 		p.waitServed(c.Nodes, "app.zone.test.", "192.0.2.10")
 

@@ -30,7 +30,7 @@ export async function load(apex) {
   if (view.zone !== apex) Object.assign(view, { zone: apex, pools: null, why: '', shown: pageSize });
   Object.assign(view, { read: Date.now(), version: zone.version });
   try {
-    const pools = await get(`${zonePath(apex)}/pools`);
+    const pools = await get(`${zonePath(apex)}/pools?brief=1`);
     if (view.zone === apex) Object.assign(view, { pools, why: '' });
   } catch (e) {
     if (view.zone === apex) view.why = /** @type {Error} */ (e).message;
@@ -38,13 +38,28 @@ export async function load(apex) {
   redraw();
 }
 
+/** Returns the names whose pools contain an address, in all zones. @param {string} address */
+async function namesWith(address) {
+  const members = /** @type {Member[]} */ (await get('/eider/v1/checks'));
+  return [...new Set(members.filter((m) => m.address === address).flatMap((m) => m.names))];
+}
+
 /** Starts or ends the maintenance of an address. @param {Member} m */
-function toggleDrain(m) {
+async function toggleDrain(m) {
+  let names;
+  try {
+    names = await namesWith(m.address);
+  } catch (e) {
+    view.why = /** @type {Error} */ (e).message;
+    redraw();
+    return;
+  }
+
   const action = m.state === 'drained' ? 'undrain' : 'drain';
   confirmAction({
     title: `${t[action]} ${m.address}`,
     text: t.drainHelp[action],
-    about: m.names,
+    about: names,
     button: t[action],
     command: ['check', action, m.address],
     method: action === 'drain' ? 'PUT' : 'DELETE',
