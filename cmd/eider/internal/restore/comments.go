@@ -14,6 +14,7 @@ import (
 
 // restoreComments restores the comments and disabled records of each zone, and removes newer ones.
 func (r *attributeSteps) restoreComments(ctx context.Context) error {
+	queue := r.newQueue()
 	for _, zone := range r.zones {
 		what := "comments and disabled records of zone " + zone.Apex.String()
 		ops, err := r.commentOps(ctx, zone, r.currentZones[zone.Apex.Lower()] != nil && r.level >= record.CommentsLevel)
@@ -21,12 +22,12 @@ func (r *attributeSteps) restoreComments(ctx context.Context) error {
 			return fmt.Errorf("%s: %w", what, err)
 		}
 		for part := range chunkOps(ops) {
-			if err := r.propose(ctx, what, part); err != nil {
+			if err := queue.add(ctx, what, record.Change{Ops: part}); err != nil {
 				return err
 			}
 		}
 	}
-	return nil
+	return queue.flush(ctx)
 }
 
 // commentOps returns the ops that restore the comments and disabled records of a zone. replace

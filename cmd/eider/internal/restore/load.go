@@ -142,15 +142,16 @@ func (r *zoneSteps) removeExtraZones(ctx context.Context, early bool) error {
 
 	// Members must leave a catalog before it can be deleted.
 	leaveCatalogOp := func(apex record.Name) record.Op { return record.DeleteZoneSettingOp(apex, record.ZoneMember) }
+	queue := r.newQueue()
+	queue.refused = func(c *record.Change) { r.failedZones[c.Ops[0].Owner.Lower()] = true }
 	for _, newOp := range []func(record.Name) record.Op{leaveCatalogOp, record.DeleteZoneOp} {
 		for _, apex := range extra {
-			before := r.failures
-			if err := r.propose(ctx, "removal of zone "+apex.String(), []record.Op{newOp(apex)}); err != nil {
+			if err := queue.add(ctx, "removal of zone "+apex.String(), record.Change{Ops: []record.Op{newOp(apex)}}); err != nil {
 				return err
 			}
-			if r.failures > before {
-				r.failedZones[apex.Lower()] = true
-			}
+		}
+		if err := queue.flush(ctx); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"fmt"
 	"iter"
 
 	"github.com/eider-dns/eider/cluster/client"
@@ -37,6 +38,15 @@ func (r *attributeSteps) restoreOwners(ctx context.Context) (err error) {
 		hasOwnerships[apex.Lower()] = true
 	}
 
+	// A token may not restore owners, but everything else.
+	reportFailure := func(err error) {
+		if err != nil {
+			r.failures++
+			r.out.Noticef("restore: %v", err)
+		}
+	}
+
+	queue := r.newQueue()
 	for _, zone := range r.zones {
 		if zone.isCopy() && r.view.HasClaims(zone.originalName) {
 			r.out.Noticef("the copy %s has no owners or leases: all its records are permanent", zone.Apex)
@@ -49,11 +59,12 @@ func (r *attributeSteps) restoreOwners(ctx context.Context) (err error) {
 			continue
 		}
 
-		if err := r.restoreZoneOwners(ctx, zone); err != nil { // a token may not restore owners, but everything else
-			r.failures++
-			r.out.Noticef("restore: owners and leases of zone %s: %v", zone.Apex, err)
+		reportFailure(r.restoreZoneOwners(ctx, zone, queue))
+		if r.node.UsesToken() { // a forbidden change fails its whole proposal
+			reportFailure(queue.flush(ctx))
 		}
 	}
+	reportFailure(queue.flush(ctx))
 	return nil
 }
 
@@ -141,7 +152,8 @@ func (r *attributeSteps) eachSavedServedRecord(ctx context.Context, zone *savedZ
 
 // restoreZoneOwners changes the owners and leases of a zone that differ from the backup. It
 // shortens no lease. A lease that has ended since the backup ends again after the grace period.
-func (r *attributeSteps) restoreZoneOwners(ctx context.Context, zone *savedZone) error {
+func (r *attributeSteps) restoreZoneOwners(ctx context.Context, zone *savedZone, queue *changeQueue) error {
+	what := "owners and leases of zone " + zone.Apex.String()
 	changes := NewOwnershipChanges(r.level, r.clocks.Now().Earliest)
 	err := r.eachSavedRecord(ctx, zone, func(rec *OwnedRecord, saved record.Claim) {
 		if end, ok := r.leaseEnds[recordIDOf(rec, saved)]; ok {
@@ -150,14 +162,17 @@ func (r *attributeSteps) restoreZoneOwners(ctx context.Context, zone *savedZone)
 		changes.Add(rec, saved)
 	})
 	if err != nil {
-		return err
+		return fmt.Errorf("%s: %w", what, err)
 	}
-	return changes.Apply(func(list []record.Change) (results []record.Result, err error) {
+
+	for _, change := range changes.list() {
 		r.changedMore = true
-		err = r.retryWithoutLeader(ctx, func() (err error) {
-			results, err = r.forceProposer().Propose(ctx, list)
+		if err := queue.add(ctx, what, change); err != nil {
 			return err
-		})
-		return results, err
-	})
+		}
+	}
+	if changes.err != nil {
+		return fmt.Errorf("%s: %w", what, changes.err)
+	}
+	return nil
 }

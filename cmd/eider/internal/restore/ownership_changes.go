@@ -80,9 +80,14 @@ func (p *OwnershipChanges) addAgain(rec *OwnedRecord, wanted record.Claim) {
 // Fail sets the error that Apply returns after it has proposed the changes.
 func (p *OwnershipChanges) Fail(err error) { p.err = err }
 
+// list returns the changes in the order in which they must be applied.
+func (p *OwnershipChanges) list() []record.Change {
+	return append(p.permanent.changes(), p.assigned.changes()...)
+}
+
 // Apply proposes the changes. After a refusal, it continues with the other owners.
 func (p *OwnershipChanges) Apply(propose func([]record.Change) ([]record.Result, error)) error {
-	for changes := range slices.Chunk(append(p.permanent.changes(), p.assigned.changes()...), maxOwnershipChanges) {
+	for changes := range slices.Chunk(p.list(), maxOwnershipChanges) {
 		results, err := propose(changes)
 		if err != nil {
 			return err

@@ -31,32 +31,38 @@ func (r *target) forceProposer() operator.Proposer {
 
 // propose proposes a change and prints a refusal; what describes the change.
 func (r *target) propose(ctx context.Context, what string, ops []record.Op) error {
-	res, err := r.proposeChange(ctx, record.Change{Ops: ops})
-	if err != nil {
-		return fmt.Errorf("%s: %w", what, err)
+	queue := r.newQueue()
+	if err := queue.add(ctx, what, record.Change{Ops: ops}); err != nil {
+		return err
 	}
-	if res.Status == record.Refused {
-		r.failures++
-		r.out.Noticef("restore: %s: %s", what, res.Reason)
-	}
-	return nil
+	return queue.flush(ctx)
 }
 
-// proposeChange proposes a change. It retries for up to --retry-for if there is no leader.
+// proposeChange is proposeChanges for one change.
 func (r *target) proposeChange(ctx context.Context, change record.Change) (record.Result, error) {
-	var results []record.Result
-	err := r.retryWithoutLeader(ctx, func() (err error) {
-		results, err = r.forceProposer().Propose(ctx, []record.Change{change})
+	results, err := r.proposeChanges(ctx, []record.Change{change})
+	if err != nil {
+		return record.Result{}, err
+	}
+	return results[0], nil
+}
+
+// proposeChanges proposes changes. It retries for up to --retry-for if there is no leader. After an
+// error, the results are those of the first changes.
+func (r *target) proposeChanges(ctx context.Context, changes []record.Change) (results []record.Result, err error) {
+	err = r.retryWithoutLeader(ctx, func() error {
+		part, err := r.forceProposer().Propose(ctx, changes[len(results):])
+		results = append(results, part...)
 		return err
 	})
-	switch {
-	case err != nil:
-		return record.Result{}, err
-	case len(results) != 1:
-		return record.Result{}, operator.ErrNoResult
+	for _, res := range results {
+		r.changedMore = r.changedMore || res.Status == record.OK
 	}
-	r.changedMore = r.changedMore || results[0].Status == record.OK
-	return results[0], nil
+
+	if err == nil && len(results) != len(changes) {
+		return nil, operator.ErrNoResult
+	}
+	return results, err
 }
 
 // retryWithoutLeader calls do, and repeats it for up to --retry-for while there is no leader.

@@ -21,6 +21,7 @@ func (r *zoneSteps) restoreZoneSettings(ctx context.Context) error {
 		defer func(before bool) { r.changedMore = before }(r.changedMore)
 	}
 
+	queue := r.newQueue()
 	for _, members := range [2]bool{false, true} {
 		for _, zone := range r.zones {
 			var ops []record.Op
@@ -35,9 +36,13 @@ func (r *zoneSteps) restoreZoneSettings(ctx context.Context) error {
 			if members { // again, since the leader may have finished without the secondaries of the catalog
 				ops = append(ops, r.comparisonOps(zone)...)
 			}
-			if err := r.propose(ctx, "settings of zone "+zone.Apex.String(), ops); err != nil {
+			if err := queue.add(ctx, "settings of zone "+zone.Apex.String(), record.Change{Ops: ops}); err != nil {
 				return err
 			}
+		}
+
+		if err := queue.flush(ctx); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -98,6 +98,7 @@ func formatKeyTags(keys [][]byte) string {
 // restoreSigning restores the DNSSEC settings, and keys that could not be restored with the
 // content.
 func (r *zoneSteps) restoreSigning(ctx context.Context) error {
+	queue := r.newQueue()
 	for _, zone := range r.zones {
 		policy := r.setting(zone, record.ZoneDNSSEC)
 		if policy == nil {
@@ -114,9 +115,9 @@ func (r *zoneSteps) restoreSigning(ctx context.Context) error {
 		if len(ops) == 0 { // signing was disabled during the restore
 			continue
 		}
-		if err := r.propose(ctx, "signing of zone "+zone.Apex.String(), ops); err != nil {
+		if err := queue.add(ctx, "signing of zone "+zone.Apex.String(), record.Change{Ops: ops}); err != nil {
 			return err
 		}
 	}
-	return nil
+	return queue.flush(ctx)
 }
