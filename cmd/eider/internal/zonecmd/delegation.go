@@ -3,6 +3,7 @@ package zonecmd
 import (
 	"context"
 	"errors"
+	"net/http"
 	"net/url"
 	"time"
 
@@ -17,11 +18,17 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
 	// delegationTimeout is the time limit for one zone. It exceeds the time for which a node waits for other servers.
 	delegationTimeout = 40 * time.Second
+	// parallelDelegations is the number of zones that are verified at once. A node allows four, so one
+	// remains for other users.
+	parallelDelegations = 3
+	// busyNodePause is the time before a request is repeated that has exceeded that limit.
+	busyNodePause = 250 * time.Millisecond
 	// exitUnknown is the exit status if a parent zone did not respond, as for Nagios plugins.
 	exitUnknown = 3
 )
@@ -67,13 +74,17 @@ type zoneDelegation struct {
 }
 
 func verifyDelegations(ctx context.Context, c *cli.Context, node *client.Client, zones []record.Name) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	verifier := startDelegationVerifier(ctx, node, zones)
+
 	if command.ReadsZones(c) {
-		return verifyListedDelegations(ctx, c, node, zones)
+		return verifyListedDelegations(ctx, c, verifier, zones)
 	}
 
 	hasStatus := map[string]bool{}
 	for _, apex := range zones {
-		report, err := verifyDelegation(ctx, node, apex)
+		report, err := verifier.report(ctx, apex)
 
 		// A wrong name must not keep the other zones from being verified.
 		var refused *client.RequestError
@@ -102,10 +113,10 @@ func verifyDelegations(ctx context.Context, c *cli.Context, node *client.Client,
 }
 
 // verifyListedDelegations is verifyDelegations for the zones from standard input.
-func verifyListedDelegations(ctx context.Context, c *cli.Context, node *client.Client, zones []record.Name) error {
+func verifyListedDelegations(ctx context.Context, c *cli.Context, verifier *delegationVerifier, zones []record.Name) error {
 	isUnknown := false
-	verify := func(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
-		report, err := verifyDelegation(ctx, node, apex)
+	verify := func(ctx context.Context, c *cli.Context, _ *client.Client, apex record.Name) error {
+		report, err := verifier.report(ctx, apex)
 		if err != nil {
 			return err
 		}
@@ -125,18 +136,74 @@ func verifyListedDelegations(ctx context.Context, c *cli.Context, node *client.C
 		return nil
 	}
 
-	err := command.ForEachZone{Request: verify}.Run(ctx, c, node, zones)
+	err := command.ForEachZone{Request: verify}.Run(ctx, c, verifier.node, zones)
 	if err == nil && isUnknown {
 		return exit.StatusError(exitUnknown)
 	}
 	return err
 }
 
-func verifyDelegation(ctx context.Context, node *client.Client, apex record.Name) (inspect.DelegationReport, error) {
-	ctx, cancel := context.WithTimeout(ctx, delegationTimeout)
-	defer cancel()
+// delegationVerifier verifies several zones at once, ahead of a caller that reports them in order.
+type delegationVerifier struct {
+	node    *client.Client
+	pending map[record.Name]*verification // not yet returned by report
+}
 
-	return client.RouteDelegation.Call(ctx, node, url.Values{"zone": {apex.String()}}, client.NoBody{})
+// verification is the request for one zone. report and err are valid once done is closed.
+type verification struct {
+	apex   record.Name
+	done   chan struct{}
+	report inspect.DelegationReport
+	err    error
+}
+
+// startDelegationVerifier starts to verify zones in the background. The end of ctx cancels the requests.
+func startDelegationVerifier(ctx context.Context, node *client.Client, zones []record.Name) *delegationVerifier {
+	v := &delegationVerifier{node: node, pending: map[record.Name]*verification{}}
+	queue := make(chan *verification, len(zones))
+	for _, apex := range zones {
+		v.pending[apex] = &verification{apex: apex, done: make(chan struct{})}
+		queue <- v.pending[apex]
+	}
+	close(queue)
+
+	for range parallelDelegations {
+		go func() {
+			for next := range queue {
+				next.report, next.err = verifyDelegation(ctx, node, next.apex)
+				close(next.done)
+			}
+		}()
+	}
+	return v
+}
+
+// report waits for the result of a zone. A further call for that zone repeats the request.
+func (v *delegationVerifier) report(ctx context.Context, apex record.Name) (inspect.DelegationReport, error) {
+	started, ok := v.pending[apex]
+	if !ok {
+		return verifyDelegation(ctx, v.node, apex)
+	}
+
+	delete(v.pending, apex)
+	<-started.done
+	return started.report, started.err
+}
+
+// verifyDelegation verifies one zone. It waits while the node verifies too many others.
+func verifyDelegation(ctx context.Context, node *client.Client, apex record.Name) (report inspect.DelegationReport, err error) {
+	isBusy := func(err error) bool {
+		response, ok := errors.AsType[*client.RequestError](err)
+		return ok && response.Status == http.StatusTooManyRequests
+	}
+
+	err = sleep.Retry(ctx, busyNodePause, delegationTimeout, isBusy, func() (err error) {
+		ctx, cancel := context.WithTimeout(ctx, delegationTimeout)
+		defer cancel()
+		report, err = client.RouteDelegation.Call(ctx, node, url.Values{"zone": {apex.String()}}, client.NoBody{})
+		return err
+	})
+	return report, err
 }
 
 func printDelegation(c *cli.Context, d zoneDelegation) error {
