@@ -40,6 +40,7 @@ var benches = []bench{
 	},
 	{"feed", "N and 10 N zones: CPU time to follow their catalog, and one change behind many with ten secondaries", feedBench},
 	{"jobs", "background work: N and 100 N signed zones while another zone changes; restart with 200,000 zones", jobsBench},
+	{"requests", "CPU time of dry runs, bulk commands, lists and ALIAS targets, with N and 10 N items", requestsBench},
 	{"signing", "the signed zone of a registry, compared with Knot: signing, queries, transfers", signingBench},
 	{"growth", "signing and transfer of that zone and of one with ten times the size, compared with Knot", growthBench},
 	{"rollover", "load, signing, restart and key rollover of that zone, with changes and a validating client", rolloverBench},
@@ -87,7 +88,7 @@ func main() {
 
 	only := flag.String("only", "", "comma-separated benchmarks to run: "+strings.Join(names, ", "))
 	flag.StringVar(&s.eider, "eider", "bin/eider", "eider binary")
-	flag.StringVar(&s.base, "base", "", "binary to compare with in idle, input, updates, members, feed and queries")
+	flag.StringVar(&s.base, "base", "", "binary to compare with in idle, input, updates, members, feed, requests and queries")
 	flag.StringVar(&s.dir, "dir", "", "directory for data (default: a temporary directory)")
 	flag.Float64Var(&s.scale, "scale", 1, "factor for the number of changes, kills and records")
 	flag.BoolVar(&s.json, "json", false, "print one JSON object instead of lines")
@@ -97,7 +98,7 @@ func main() {
 			strings.Join(updateCaseNames(), ", ")+"; for distance: "+strings.Join(wanWorkloadNames(), ", ")+
 			"; for input: "+strings.Join(inputWorkloads, ", ")+
 			"; for idle: "+strings.Join(idleWorkloads, ", ")+"; for signing: "+strings.Join(signingWorkloads, ", ")+
-			"; for jobs: "+strings.Join(jobsWorkloads, ", "))
+			"; for jobs: "+strings.Join(jobsWorkloads, ", ")+"; for requests: "+strings.Join(requestWorkloadNames(), ", "))
 
 	flag.IntVar(&s.delegations, "delegations", 200_000, "number of delegations in the zone (signing, growth and rollover)")
 	flag.BoolVar(&s.ed25519, "ed25519", false, "use Ed25519 instead of ECDSA P-256 (signing and growth)")
