@@ -17,7 +17,7 @@ func TestEditTextOfSignedZone(t *testing.T) {
 	stored := storetest.RRsets(t, "example.org. 60 A 192.0.2.1\nexample.org. 60 NS ns.example.org.\n"+
 		"example.org. 60 SOA a. b. 1 2 3 4 5\nwww.example.org. 60 A 192.0.2.1")
 	slices.SortStableFunc(stored, func(a, b record.RRset) int { return int(a.Type) - int(b.Type) })
-	sets := soaFirst(draft.Generated{Signatures: true}.Without(apex, slices.Values(stored)))
+	sets := draft.SOAFirst(draft.Generated{Signatures: true}.Without(apex, slices.Values(stored)))
 	if err := zonefile.Format(io.Discard, apex, sets); err != nil {
 		t.Error(err)
 	}
