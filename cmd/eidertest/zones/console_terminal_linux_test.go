@@ -135,6 +135,12 @@ func TestConsoleOnATerminal(t *testing.T) {
 	u.press("list b.zone.test\r", "IN AAAA 2001:db8::1", prompt)
 	u.press("help\r", "\nLIST [NAME", prompt)
 
+	// A deleted wide character leaves the screen, and the cursor skips both columns of another one.
+	u.press("ADD: w.zone.test TXT 日本語", "日本語")
+	u.press("\x7f\x1b[D", "\x1b[JADD: w.zone.test TXT 日本\r"+strings.Repeat("\x1b[C", len(prompt+"ADD: w.zone.test TXT ")+2))
+	u.press("\x7f\r", "OK", prompt)
+	WaitData(t, node, "w.zone.test.", dns.TypeTXT, `"\230\156\172"`)
+
 	// A paste keeps its tabs, its length and bytes that are not UTF-8.
 	u.press("ADD:\tc.zone.test\tTXT\t\"\xe9\"\rADD: d.zone.test TXT "+strings.Repeat("x", 5000)+"end\r", "OK", "OK", prompt)
 	WaitData(t, node, "c.zone.test.", dns.TypeTXT, `"\233"`)

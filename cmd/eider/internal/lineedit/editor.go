@@ -1,12 +1,12 @@
 // Package lineedit reads lines from a terminal, with editing, history and completion.
 //
-// golang.org/x/term edits the line. This package adds job control, the keys of further terminals, and
-// pastes with tabs or long lines. It changes nothing but the mode of the terminal, and keeps its
-// signals and its output processing, so Ctrl-C and the output of other programs work as usual.
+// golang.org/x/term edits the line. This package adds job control, the keys of further terminals,
+// pastes with tabs or long lines, and the display of wide characters. It changes nothing but the mode
+// of the terminal, and keeps its signals and its output processing, so Ctrl-C and the output of other
+// programs work as usual.
 package lineedit
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +41,7 @@ type Editor struct {
 	line     *term.Terminal
 	complete Completer
 	keys     keyReader
+	display  display
 }
 
 // Open returns an editor that reads keys from in, and shows the line on screen. It returns false
@@ -57,14 +58,14 @@ func Open(in io.Reader, screen io.Writer, prompt string, complete Completer) (*E
 		return nil, false
 	}
 
-	e := &Editor{device: device, screen: screenFile, complete: complete}
+	e := &Editor{device: device, screen: screenFile, complete: complete, display: display{screen: screenFile, prompt: prompt}}
 	e.keys.editor = e
 	e.line = term.NewTerminal(struct {
 		io.Reader
 		io.Writer
-	}{&e.keys, echoWriter{screenFile}}, prompt)
+	}{&e.keys, io.Discard}, "")
 	e.line.History = new(history)
-	e.line.AutoCompleteCallback = e.completeWord
+	e.line.AutoCompleteCallback = e.handleKey
 	return e, true
 }
 
@@ -78,11 +79,15 @@ func (e *Editor) ReadLine(ctx context.Context) (string, error) {
 	}
 
 	e.keys.ctx = ctx
+	e.display.show("", 0, e.columns())
 	line, err := e.line.ReadLine()
-	if errors.Is(err, term.ErrPasteIndicator) {
-		return line, nil
+	if err != nil && !errors.Is(err, term.ErrPasteIndicator) {
+		return "", err
 	}
-	return line, err
+
+	e.display.show(line, len(line), e.columns())
+	e.display.leave(e.columns())
+	return line, nil
 }
 
 // acquire waits until the process is in the foreground, and sets the mode for editing. It reports
@@ -94,20 +99,15 @@ func (e *Editor) acquire(ctx context.Context) (hasChanged bool, err error) {
 	if ctx.Err() != nil {
 		return false, ctx.Err()
 	}
-
-	width, height := e.size()
-	if err := e.line.SetSize(width, height); err != nil {
-		return false, err
-	}
 	return e.device.startEditing()
 }
 
-func (e *Editor) size() (width, height int) {
-	width, height, err := term.GetSize(int(e.screen.Fd()))
-	if err != nil || width == 0 {
-		return defaultWidth, height
+func (e *Editor) columns() int {
+	columns, _, err := term.GetSize(int(e.screen.Fd()))
+	if err != nil || columns == 0 {
+		return defaultWidth
 	}
-	return width, height
+	return columns
 }
 
 // receive waits for input, and returns it.
@@ -118,7 +118,7 @@ func (e *Editor) receive(ctx context.Context) ([]byte, error) {
 			return nil, err
 		}
 		if hasChanged {
-			_, _ = e.line.Write(nil) // shows the prompt and the line again
+			e.display.repeat(e.columns())
 		}
 
 		// A shell may have taken the terminal during the wait.
@@ -130,7 +130,7 @@ func (e *Editor) receive(ctx context.Context) ([]byte, error) {
 
 // suspend stops the job, as Ctrl-Z does. The mode is restored first: afterwards the shell has the terminal.
 func (e *Editor) suspend() {
-	fmt.Fprintln(e.screen)
+	e.display.leave(e.columns())
 	e.device.stopEditing()
 	stopJob()
 	time.Sleep(pollInterval) // the signal must take effect before the mode is set again
@@ -149,13 +149,18 @@ func (e *Editor) DiscardInput() {
 // Close restores the mode of the terminal.
 func (e *Editor) Close() { e.device.stopEditing() }
 
-// completeWord handles Tab. It extends the word before the cursor as far as all completions agree, or
-// else lists them.
-func (e *Editor) completeWord(line string, cursor int, key rune) (newLine string, newCursor int, ok bool) {
+// handleKey receives the keys that package term does not know, with its line and cursor.
+func (e *Editor) handleKey(line string, cursor int, key rune) (newLine string, newCursor int, ok bool) {
+	e.display.show(line, cursor, e.columns())
 	if key != '\t' {
 		return "", 0, false
 	}
+	return e.completeWord(line, cursor)
+}
 
+// completeWord handles Tab. It extends the word before the cursor as far as all completions agree, or
+// else lists them.
+func (e *Editor) completeWord(line string, cursor int) (newLine string, newCursor int, ok bool) {
 	before := line[:cursor]
 	words := e.complete(before)
 	if len(words) == 0 {
@@ -167,8 +172,8 @@ func (e *Editor) completeWord(line string, cursor int, key rune) (newLine string
 	if len(words) == 1 {
 		completed += " "
 	} else if len(completed) <= cursor-start {
-		width, _ := e.size()
-		_, _ = io.WriteString(e.line, formatList(words, width))
+		e.display.leave(e.columns())
+		fmt.Fprint(e.screen, formatList(words, e.columns()))
 		return "", 0, false
 	}
 	return before[:start] + completed + line[cursor:], start + len(completed), true
@@ -200,13 +205,6 @@ func formatList(words []string, width int) string {
 		}
 	}
 	return strings.Join(lines, "\n") + "\n"
-}
-
-// echoWriter shows a tab of the line as a space, since the editor counts it as one column.
-type echoWriter struct{ screen io.Writer }
-
-func (w echoWriter) Write(p []byte) (int, error) {
-	return w.screen.Write(bytes.ReplaceAll(p, []byte("\t"), []byte(" ")))
 }
 
 // history implements term.History without blank lines and repetitions.

@@ -17,6 +17,8 @@ import (
 const (
 	escape     = '\x1b'
 	keySuspend = "\x1a" // Ctrl-Z
+	keyClear   = "\x0c" // Ctrl-L
+	keyShow    = "\x00" // has no meaning, so package term passes it to Editor.handleKey
 	pasteStart = "\x1b[200~"
 	pasteEnd   = "\x1b[201~"
 )
@@ -61,7 +63,7 @@ func (r *keyReader) advance() error {
 	hasOnlyTabs := len(r.received) > 0 && len(bytes.TrimLeft(r.received, "\t")) == 0
 	if hasOnlyTabs && !r.editor.device.hasInput(pasteGap) {
 		r.received = nil
-		r.translated = []byte("\t")
+		r.translated = []byte("\t" + keyShow)
 		return nil
 	}
 
@@ -73,11 +75,17 @@ func (r *keyReader) advance() error {
 	}
 
 	r.received = r.received[n:]
-	if key == keySuspend {
+	continuesPaste := len(r.received) > 0 && r.received[0] >= ' ' && utf8.FullRune(r.received)
+	switch {
+	case key == keySuspend:
 		r.editor.suspend()
-		return nil
+	case key == keyClear:
+		r.editor.display.clearScreen(r.editor.columns())
+	case continuesPaste: // showing each character would take quadratic time
+		r.translated = []byte(key)
+	default:
+		r.translated = []byte(key + keyShow)
 	}
-	r.translated = []byte(key)
 	return nil
 }
 
