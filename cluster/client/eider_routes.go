@@ -82,7 +82,8 @@ var (
 		"override the state of an address, for maintenance or external monitoring").oneChange("")
 	RouteRemoveOverride = action[NoBody, ChangeReport](del, "/checks/{address}", "remove the override of an address").oneChange("")
 
-	RouteChangeMembers = action[NoBody, MemberResult](post, "/members/{act}", MemberOpsSummary, MemberParameters...).repeated(memberRule)
+	RouteChangeMembers = action[NoBody, MemberResult](post, "/members/{act}",
+		MemberOpsSummary+"; check-remove is a dry run of remove", MemberParameters...).repeated(memberRule)
 )
 
 // Routes for credentials.

@@ -43,6 +43,7 @@ func TestExtendedRevokedCertificate(t *testing.T) {
 		return answer
 	}
 	r.run("eider certificate revoke bob --dry-run --timeout 1m")
+	r.run("eider certificate revoke alice --dry-run --timeout 1m") // the caller
 	r.run("eider certificate revoke carol --timeout 1m")
 	if answer := add("before"); !strings.HasPrefix(answer, "OK ") {
 		t.Errorf("after the revocation of another operator: %s", answer)

@@ -181,6 +181,10 @@ func printJoinHint(c *cli.Context, id string, m cluster.Members) {
 
 func removeNode(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
 	if !c.Bool("force") && isHealthy(ctx, node, id) {
+		if c.Bool(option.DryRun) { // the advice must not turn a dry run into a removal
+			return fmt.Errorf("node %s is healthy, so it should leave instead; to check its removal anyway: %s",
+				id, suggest.Command("eider cluster remove --dry-run --force %v", id))
+		}
 		return fmt.Errorf("node %s is healthy; let it leave with `%s`, or remove it anyway: %s",
 			id, suggest.Command("eider cluster leave -n=%v", id), suggest.Command("eider cluster remove --force %v", id))
 	}
@@ -216,7 +220,12 @@ func previewRemoval(ctx context.Context, c *cli.Context, node *client.Client, id
 		return err
 	}
 
-	err = output.Outcome(c, memberOutcome{output.DryRunStatus, preview}, "%s node=%s remaining-voters=%d", output.DryRunStatus, id, voters)
+	outcome := struct {
+		memberOutcome
+		Node            string `json:"node"`
+		RemainingVoters int    `json:"remaining_voters"`
+	}{memberOutcome{output.DryRunStatus, preview}, id, voters}
+	err = output.Outcome(c, outcome, "%s node=%s remaining-voters=%d", output.DryRunStatus, id, voters)
 	noteFormerServers(c, preview)
 	if voters == 2 {
 		output.Warning(c, twoVoters)
