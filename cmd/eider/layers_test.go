@@ -97,9 +97,13 @@ var prohibitions = []struct {
 		except:   patterns{"nameserver/scheduling"},
 	},
 	{
-		reason:   "only commands read flags and print",
-		packages: patterns{"checkpoint", "cluster", "nameserver", "store", "zonefile", "cmd/eider/node", "cmd/eider/internal/restore"},
-		never:    patterns{"github.com/urfave/cli", "cmd/eider/internal/output"},
+		reason: "only commands read flags and print",
+		packages: patterns{
+			"checkpoint", "cluster", "nameserver", "store", "zonefile", "cmd/eider/node",
+			"cmd/eider/internal/restore", "cmd/eider/internal/rekey", "cmd/eider/internal/promotion", "cmd/eider/internal/zonereplace",
+			"cmd/eider/internal/crosscheck", "cmd/eider/internal/dryrun",
+		},
+		never: patterns{"github.com/urfave/cli", "cmd/eider/internal/output"},
 	},
 	{
 		reason:   "the validator would repeat the mistakes of the signer",

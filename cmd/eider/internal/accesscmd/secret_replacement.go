@@ -147,7 +147,7 @@ func switchSecret(ctx context.Context, c *cli.Context, node *client.Client, id s
 		return fmt.Errorf("the cluster has switched, but some keys may still need the previous secret: %w; "+
 			"the leader continues, and `eider key list-secrets` shows the progress", err)
 	}
-	warnOfUndecryptable(c, found)
+	WarnOfUndecryptable(c, found)
 	if len(found.IDs(access.SecretPrevious)) > 0 {
 		output.Notice(c, "the re-encryption is complete; next, run `eider key retire-secret`")
 	}
@@ -155,16 +155,15 @@ func switchSecret(ctx context.Context, c *cli.Context, node *client.Client, id s
 }
 
 // ReplaceSecret switches to a secret, waits for the re-encryption, and retires the previous secrets.
-func ReplaceSecret(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
+func ReplaceSecret(ctx context.Context, node *client.Client, id string) (access.SecretInventory, error) {
 	if _, err := node.SwitchSecret(ctx, id); err != nil {
-		return err
+		return access.SecretInventory{}, err
 	}
 	found, err := waitForReencryption(ctx, node, id)
 	if err == nil && len(found.IDs(access.SecretPrevious)) > 0 {
 		_, err = node.RetireSecrets(ctx)
 	}
-	warnOfUndecryptable(c, found)
-	return err
+	return found, err
 }
 
 // nextSecret returns the only new secret, or that of an unfinished replacement.
@@ -197,7 +196,7 @@ func waitForReencryption(ctx context.Context, node *client.Client, id string) (a
 	}
 }
 
-func warnOfUndecryptable(c *cli.Context, found access.SecretInventory) {
+func WarnOfUndecryptable(c *cli.Context, found access.SecretInventory) {
 	for _, label := range found.Undecryptable {
 		output.Warning(c, "no secret of this node decrypts this value, which stays as it is: %s", label)
 	}
@@ -212,7 +211,7 @@ func retireSecret(ctx context.Context, c *cli.Context, node *client.Client, _ st
 	if err != nil {
 		return err
 	}
-	warnOfUndecryptable(c, found)
+	WarnOfUndecryptable(c, found)
 	for _, id := range found.IDs(access.SecretPrevious) {
 		output.Notice(c, "the secret %s is retired; its files remain, and only older backups need it", id)
 	}

@@ -105,7 +105,8 @@ func (p *invitationPlan) checkAccepted(ctx context.Context, node *client.Client)
 		return nil
 	}
 
-	for end := time.Now().Add(statusTimeout / 2); ; time.Sleep(statusPoll) { // a member may have just received its files
+	const patience, poll = 5 * time.Second, 250 * time.Millisecond
+	for end := time.Now().Add(patience); ; time.Sleep(poll) { // a member may have just received its files
 		var lacking, uncertain []string
 		for i := range p.status.Nodes {
 			n := &p.status.Nodes[i]
@@ -156,14 +157,12 @@ func hostOf(address string) string {
 	return host
 }
 
-func shouldVote(m cluster.Member) bool { return m.Voter || m.Vote == "yes" }
-
 // roleOf returns the role of a member.
 func (p *invitationPlan) roleOf(id string) invitation.Role {
 	switch member, status := p.find(id); {
 	case status.Witness:
 		return invitation.Witness
-	case shouldVote(member):
+	case nodefiles.ShouldVote(member):
 		return invitation.Voter
 	}
 	return invitation.NonVoter
@@ -176,7 +175,7 @@ func (p *invitationPlan) chooseRole(id string) (invitation.Role, error) {
 	switch {
 	case member.In && replaced != "" && replaced != id:
 		return "", fmt.Errorf("node %s is already a member; use `%s`", id, suggest.Command("eider cluster replace %v %v", replaced, id))
-	case p.c.Bool("non-voter") && shouldVote(member):
+	case p.c.Bool("non-voter") && nodefiles.ShouldVote(member):
 		return "", fmt.Errorf("node %s is a voter; first run `%s`", id, suggest.Command("eider cluster demote %v", id))
 	case p.c.Bool("non-voter"):
 		return invitation.NonVoter, nil
@@ -325,7 +324,7 @@ func (p *invitationPlan) countVoters(ctx context.Context, node *client.Client) i
 
 func countIntendedVoters(members []cluster.Member) (voters int) {
 	for _, m := range members {
-		if shouldVote(m) && m.Replaces == "" {
+		if nodefiles.ShouldVote(m) && m.Replaces == "" {
 			voters++
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/dryrun"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/record"
@@ -85,7 +86,7 @@ func confirmUndo(c *cli.Context, number uint64) error {
 	var warnings []string
 	err := connect.WithNode(c, func(ctx context.Context, node *client.Client) (err error) {
 		ctx = operator.WithWarnings(ctx)
-		effect, err = connect.InSandbox(ctx, node, func(sandbox *client.Client) (err error) {
+		effect, err = dryrun.InSandbox(ctx, node, func(sandbox *client.Client) (err error) {
 			done, err = sandbox.Undo(ctx, number, option.OfChange(c))
 			return err
 		})

@@ -14,15 +14,13 @@ import (
 
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/crosscheck"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/nameserver/compare"
 	"github.com/eider-dns/eider/nameserver/compare/questions"
 )
-
-// defaultRate is a light load for any nameserver, in queries per second.
-const defaultRate = 5000
 
 func Compare() *cli.Command {
 	return command.Local(command.Reads, "compare", "compare the responses of two nameservers", "@OLD[:PORT] @NEW[:PORT] [FILE...]",
@@ -45,7 +43,7 @@ func Compare() *cli.Command {
 			&cli.StringSliceFlag{Name: "transfer", Usage: "generate queries from `ZONE`, transferred from OLD; repeatable"},
 			option.StringFlag("dnstap", "receive queries from a nameserver that sends dnstap to the unix socket `PATH`, which is created"),
 			option.StringFlag("from", "source `ADDR` of the queries, to test views"),
-			&cli.IntFlag{Name: "rate", Value: defaultRate, Usage: "maximum rate of `N` queries per second for each server; 0 for no limit"},
+			&cli.IntFlag{Name: "rate", Value: crosscheck.DefaultRate, Usage: "maximum rate of `N` queries per second for each server; 0 for no limit"},
 			&cli.DurationFlag{
 				Name:  "timeout",
 				Value: time.Second,

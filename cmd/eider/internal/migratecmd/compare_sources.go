@@ -10,11 +10,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/crosscheck"
 	"github.com/eider-dns/eider/nameserver/compare"
 	"github.com/eider-dns/eider/nameserver/compare/questions"
 	"github.com/eider-dns/eider/nameserver/secondary"
@@ -52,7 +51,7 @@ func compareSources(c *cli.Context, old string, left *questions.Skipped) (source
 		if err != nil {
 			return nil, done, fmt.Errorf("--transfer: %w", err)
 		}
-		all = append(all, transferQuestions(&secondary.Client{Primary: primary}, apex))
+		all = append(all, crosscheck.TransferQuestions(&secondary.Client{Primary: primary}, apex))
 	}
 
 	if path := c.String("dnstap"); path != "" {
@@ -74,7 +73,7 @@ func compareSources(c *cli.Context, old string, left *questions.Skipped) (source
 			return nil, done, fmt.Errorf("queries are generated from the zones of the cluster unless a file or flag is given: %w", err)
 		}
 		done = node.Close
-		all = append(all, clusterQuestions(node, zones))
+		all = append(all, crosscheck.ClusterQuestions(node, zones))
 	}
 
 	return func(ctx context.Context, put func(compare.Question) error) error {
@@ -112,55 +111,5 @@ func zoneFileQuestions(src zoneload.Source) compare.Source {
 		return zoneload.EachRecord(src, func(apex record.Name, rr zonefile.RR) error {
 			return zone.Record(apex, rr.Owner, uint16(rr.Type))
 		})
-	}
-}
-
-// transferQuestions generates queries from a zone that the old server transfers.
-func transferQuestions(old *secondary.Client, apex record.Name) compare.Source {
-	return func(ctx context.Context, put func(compare.Question) error) error {
-		content, err := old.AXFR(ctx, apex)
-		if err != nil {
-			return fmt.Errorf("zone transfer of %s: %w; use --zone or --zone-file instead", apex, err)
-		}
-
-		zone := questions.Zone{Put: put}
-		for set := range content.RRsets() {
-			if err := zone.Record(apex, set.Owner, uint16(set.Type)); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-}
-
-// clusterQuestions generates queries from the given zones of the cluster, or from all.
-func clusterQuestions(node *client.Client, zones []record.Name) compare.Source {
-	return func(ctx context.Context, put func(compare.Question) error) error {
-		if len(zones) == 0 {
-			_, err := node.Zones(ctx, func(z client.ZoneInfo) error {
-				apex, err := record.ParseName(z.Zone)
-				zones = append(zones, apex)
-				return err
-			})
-			if err != nil {
-				return err
-			}
-		}
-
-		zone := questions.Zone{Put: put}
-		for _, apex := range zones {
-			_, err := node.Records(ctx, client.Filter{Zone: apex}, func(r history.Record) error {
-				owner, err := record.ParseName(r.Owner)
-				if err != nil {
-					return err
-				}
-				t, _ := zonefile.ParseType(r.Type)
-				return zone.Record(apex, owner, uint16(t))
-			})
-			if err != nil {
-				return err
-			}
-		}
-		return nil
 	}
 }

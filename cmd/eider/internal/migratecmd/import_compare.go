@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/crosscheck"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
@@ -68,7 +68,7 @@ func compareImported(ctx context.Context, c *cli.Context, node *client.Client, p
 	if err != nil || len(zones) == 0 {
 		return // nothing to compare, or the connection was lost and that was reported
 	}
-	to, err := queryAddress(ctx, node)
+	to, err := crosscheck.NodeAddress(ctx, node)
 	if err != nil {
 		say("no comparison with the old server: %v", err)
 		return
@@ -91,7 +91,7 @@ func compareImported(ctx context.Context, c *cli.Context, node *client.Client, p
 	var source netip.Addr
 	asClient := ""
 	if len(p.Views) > 0 {
-		source = commonSourceAddress(from, to)
+		source = crosscheck.CommonSourceAddress(from, to)
 		if source.IsValid() {
 			asClient = fmt.Sprintf(", as a client at %v; to test other views: `%s`",
 				source, suggest.Command("eider compare @%v @%v --from ADDR", from, to))
@@ -100,8 +100,8 @@ func compareImported(ctx context.Context, c *cli.Context, node *client.Client, p
 	printText(c, fmt.Sprintf("\nComparing the responses of %s and %s for these zones%s:", from, to, asClient))
 
 	skipped := new(questions.Skipped)
-	options := compare.Options{From: source, Old: from, New: to, Rate: defaultRate, Timeout: time.Second, Settle: importSettleTime}
-	err = runCompare(ctx, c, options, clusterQuestions(node, zones), skipped)
+	options := compare.Options{From: source, Old: from, New: to, Rate: crosscheck.DefaultRate, Timeout: time.Second, Settle: importSettleTime}
+	err = runCompare(ctx, c, options, crosscheck.ClusterQuestions(node, zones), skipped)
 	var quiet exit.QuietError
 	if err != nil && !errors.As(err, &quiet) {
 		say("comparison with the old server: %v; %s", err, later(from))
@@ -114,7 +114,7 @@ func oldServerAddresses(c *cli.Context, p *plan.Plan, follow secondary.Primary) 
 	case c.IsSet("compare"):
 		return []string{cmdline.ServerAddress(strings.TrimPrefix(c.String("compare"), "@"))}
 	case follow.Addr.IsValid():
-		return []string{queryAddr(follow)}
+		return []string{crosscheck.PrimaryAddress(follow)}
 	case c.String("root") != "": // the files are from another host, so their addresses may not be reachable
 		return nil
 	}
@@ -129,7 +129,7 @@ func oldServerAddresses(c *cli.Context, p *plan.Plan, follow secondary.Primary) 
 // import, or else the reason why there is none. node may be nil.
 func serverToAsk(ctx context.Context, c *cli.Context, node *client.Client, p *plan.Plan, follow secondary.Primary) (addr, why string) {
 	if follow.Addr.IsValid() {
-		return queryAddr(follow), ""
+		return crosscheck.PrimaryAddress(follow), ""
 	}
 	if c.Bool("no-compare") {
 		return "", "--no-compare is set"
@@ -149,38 +149,9 @@ func serverToAsk(ctx context.Context, c *cli.Context, node *client.Client, p *pl
 
 	own := ""
 	if node != nil {
-		own, _ = queryAddress(ctx, node) // a node without one cannot be mistaken for the old server
+		own, _ = crosscheck.NodeAddress(ctx, node) // a node without one cannot be mistaken for the old server
 	}
 	return findOldServer(ctx, candidates, own, zones)
-}
-
-// queryAddr returns the address at which a primary answers plain queries.
-func queryAddr(p secondary.Primary) string {
-	if p.TLS {
-		return cmdline.ServerAddress(p.Addr.Addr().String())
-	}
-	return p.Addr.String()
-}
-
-// commonSourceAddress returns a local address from which both servers can be queried, so that both
-// apply the same view. It returns the zero Addr if there is none.
-func commonSourceAddress(servers ...string) (from netip.Addr) {
-	for _, at := range servers {
-		// Dialing UDP sends nothing, but makes the system choose a source address.
-		conn, err := net.Dial("udp", at)
-		if err != nil {
-			return netip.Addr{}
-		}
-		own := conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
-		_ = conn.Close()
-		switch {
-		case from.IsValid() && from.Is4() != own.Is4():
-			return netip.Addr{}
-		case !from.IsValid() || from.IsLoopback(): // a non-loopback address also reaches the local host
-			from = own
-		}
-	}
-	return from
 }
 
 // importedZones returns the primary zones of a plan that exist in the cluster. Those that are secondary
@@ -203,34 +174,6 @@ func importedZones(ctx context.Context, node *client.Client, p *plan.Plan, mayFo
 	return zones, err
 }
 
-// queryAddress returns the address at which the connected node answers queries.
-func queryAddress(ctx context.Context, node *client.Client) (string, error) {
-	st, err := node.Status(ctx)
-	if err != nil {
-		return "", err
-	}
-
-	for _, text := range st.QueryAddrs {
-		at, err := netip.ParseAddrPort(text)
-		if err != nil {
-			continue
-		}
-		if !at.Addr().IsUnspecified() {
-			return text, nil
-		}
-
-		// The node listens on all addresses. Use the host of the connection, or loopback for a Unix socket.
-		host := map[bool]string{true: "127.0.0.1", false: "::1"}[at.Addr().Is4()]
-		if network, addr := client.SplitAddr(node.Addr()); network != "unix" {
-			if h, _, err := net.SplitHostPort(addr); err == nil {
-				host = h
-			}
-		}
-		return net.JoinHostPort(host, fmt.Sprint(at.Port())), nil
-	}
-	return "", errors.New("the node does not answer queries")
-}
-
 // findOldServer returns the first address with an authoritative answer for one of the zones, or
 // else the reason why there is none. It skips the address of the node, which may have replaced the
 // old server.
@@ -246,7 +189,7 @@ func findOldServer(ctx context.Context, old []string, node string, zones []recor
 			// Spread the probes evenly over the zones.
 			m := new(dns.Msg).SetQuestion(zones[i*len(zones)/min(maxProbedZones, len(zones))].String(), dns.TypeSOA)
 			m.RecursionDesired = false
-			r, err := exchangeUDPThenTCP(ctx, m, addr, time.Second)
+			r, err := crosscheck.ExchangeUDPThenTCP(ctx, m, addr, time.Second)
 			if err != nil {
 				break
 			}
@@ -260,13 +203,4 @@ func findOldServer(ctx context.Context, old []string, node string, zones []recor
 		}
 	}
 	return "", cmp.Or(why, strings.Join(old, ", ")+" does not respond")
-}
-
-// exchangeUDPThenTCP sends a query over UDP, and over TCP if there is no complete response. timeout is for TCP.
-func exchangeUDPThenTCP(ctx context.Context, m *dns.Msg, addr string, timeout time.Duration) (r *dns.Msg, err error) {
-	r, _, err = (&dns.Client{Timeout: time.Second}).ExchangeContext(ctx, m, addr)
-	if err != nil || r.Truncated {
-		r, _, err = (&dns.Client{Net: "tcp", Timeout: timeout}).ExchangeContext(ctx, m, addr)
-	}
-	return r, err
 }

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -232,3 +233,6 @@ func (f *Files) Certificate() *x509.Certificate {
 	cert, _ := x509.ParseCertificate(block.Bytes)
 	return cert
 }
+
+// ShouldVote reports whether a member votes, or is meant to. Only such members get the CA key.
+func ShouldVote(m cluster.Member) bool { return m.Voter || m.Vote == "yes" }

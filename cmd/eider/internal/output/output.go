@@ -125,6 +125,11 @@ func Notice(c *cli.Context, format string, a ...any) {
 
 func Warning(c *cli.Context, format string, a ...any) { Notice(c, "warning: "+format, a...) }
 
+// Warner returns Warning for a procedure that knows no command line.
+func Warner(c *cli.Context) func(format string, a ...any) {
+	return func(format string, a ...any) { Warning(c, format, a...) }
+}
+
 // printedNotice is the context key of a notice that a command has printed.
 type printedNotice string
 

@@ -21,6 +21,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/cmd/eider/internal/zonereplace"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -132,11 +133,11 @@ func (e *zoneEditor) run(ctx context.Context) (keep bool, err error) {
 		case ctx.Err() != nil:
 			return changed, ctx.Err()
 		case !changed:
-			return false, printReplaced(e.c, replaceResult{Zone: e.apex.String(), Status: "UNCHANGED", Serial: e.current.Serial()})
+			return false, printReplaced(e.c, zonereplace.Result{Zone: e.apex.String(), Status: "UNCHANGED", Serial: e.current.Serial()})
 		}
 
 		// Every edit invalidates a digest, so a mismatch is no sign of a damaged file.
-		file, err := zoneText{e.apex, e.path, text}.read(e.c, func() bool { return true })
+		file, err := newReplacer(e.c).Read(zonereplace.Text{Apex: e.apex, Path: e.path, Data: text}, func() bool { return true })
 		if err != nil {
 			output.Notice(e.c, "%v", err)
 			if output.PromptChoice(ctx, e.c, "[e]dit again or [q]uit?", "eq") == 'e' {
@@ -144,7 +145,7 @@ func (e *zoneEditor) run(ctx context.Context) (keep bool, err error) {
 			}
 			return true, errors.New("the text has errors; nothing was changed")
 		}
-		if !file.inheritsTTL && hasNewDefaultTTL(e.original, text) {
+		if !file.InheritsTTL && hasNewDefaultTTL(e.original, text) {
 			output.Warning(e.c, "the changed $TTL has no effect, since every record states its own TTL; "+
 				"change the TTLs of the records, or delete them to use $TTL")
 		}
@@ -186,11 +187,11 @@ func (e *zoneEditor) askToCommit(ctx context.Context) error {
 
 // commit replaces the zone by the edited text. It reports whether to open the editor again, and
 // whether the text has uncommitted changes.
-func (e *zoneEditor) commit(ctx context.Context, file *zoneFile) (again, keep bool, err error) {
+func (e *zoneEditor) commit(ctx context.Context, file *zonereplace.File) (again, keep bool, err error) {
 	out, err := e.replace(ctx, file)
-	var refused *refusedError
+	var refused *zonereplace.RefusedError
 	switch {
-	case out.isCommitted:
+	case out.IsCommitted:
 		return false, e.c.Bool(option.DryRun), err
 	case errors.Is(err, errEditAgain):
 		return true, true, nil
@@ -198,14 +199,14 @@ func (e *zoneEditor) commit(ctx context.Context, file *zoneFile) (again, keep bo
 		return false, true, nil
 	case !errors.As(err, &refused):
 		return false, err != nil, err
-	case refused.result.Cause == record.CauseSerial:
+	case refused.Result.Cause == record.CauseSerial:
 		return false, true, fmt.Errorf("refused: %s: the zone was changed in the meantime; "+
 			"nothing was committed. To see the changes: `%s`. Merge them into your text, then run `%s`, and again without --dry-run",
-			refused.result.Reason, suggest.Command("eider zone diff %v %v", e.apex, e.current.Serial()),
+			refused.Result.Reason, suggest.Command("eider zone diff %v %v", e.apex, e.current.Serial()),
 			suggest.Command("eider zone replace --dry-run %v %v %v", replaceOptions(e.c), e.apex, e.path))
 	}
 
-	output.Notice(e.c, "refused: %s", refused.result.Reason)
+	output.Notice(e.c, "refused: %s", refused.Result.Reason)
 	if output.PromptChoice(ctx, e.c, "[e]dit again or [q]uit?", "eq") == 'e' {
 		return true, true, nil
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"time"
 
@@ -20,7 +19,6 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
-	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -211,16 +209,4 @@ func zoneSources(c *cli.Context) ([]zoneload.Source, error) {
 		found.Sources[i].IncludeAny = true
 	}
 	return found.Sources, err
-}
-
-// warnTooMany warns of RRsets with more records than BIND accepts, unless the warning is in printed.
-func warnTooMany(c *cli.Context, content *draft.Content, printed []string) {
-	for set := range content.RRsets() {
-		if len(set.Data) <= zonefile.MaxRecordsPerType {
-			continue
-		}
-		if text := zonefile.TooManyRecords(set.Owner, set.Type); !slices.Contains(printed, text) {
-			output.Warning(c, "%s", text)
-		}
-	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/cmd/eider/internal/zonereplace"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -67,7 +68,7 @@ func transferAndLoad(ctx context.Context, c *cli.Context, node *client.Client, a
 	if err != nil {
 		return err
 	}
-	warnTooMany(c, content, nil)
+	zonereplace.WarnTooMany(output.Warner(c), content, nil)
 
 	loader := draft.Loader{Sender: draft.Sender{
 		Proposer: option.OfChange(c).WrapProposer(node),
@@ -88,10 +89,10 @@ func transferAndLoad(ctx context.Context, c *cli.Context, node *client.Client, a
 		return exit.QuietError{}
 	}
 
-	if isSigned(content) && !loaded.Unchanged {
+	if zonereplace.IsSigned(content) && !loaded.Unchanged {
 		// A zone that the cluster signs has a status, and ignores the signatures of a load.
 		if _, err := node.DNSSEC(ctx, apex); err != nil {
-			warnForeignSignatures(c, content)
+			zonereplace.WarnForeignSignatures(output.Warner(c), content)
 		}
 	}
 	return command.WaitForSecondaries(c, node, output.ZoneSerial{Zone: loaded.Zone.String(), Serial: loaded.Serial})

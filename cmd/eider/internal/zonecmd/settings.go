@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/dryrun"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/record"
@@ -61,7 +62,7 @@ func confirmMemberChange(c *cli.Context, apex record.Name) error {
 	var warnings []string
 	err = connect.WithNode(c, func(ctx context.Context, node *client.Client) (err error) {
 		ctx = operator.WithWarnings(ctx)
-		effect, err = connect.InSandbox(ctx, node, func(sandbox *client.Client) error {
+		effect, err = dryrun.InSandbox(ctx, node, func(sandbox *client.Client) error {
 			_, err := option.OfChange(c).WrapProposer(sandbox).Propose(ctx, []record.Change{{Ops: ops}})
 			return err
 		})

@@ -1,4 +1,4 @@
-package zonecmd
+package zonereplace
 
 import (
 	"context"
@@ -6,13 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
-
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cmd/eider/internal/option"
-	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/cmd/eider/internal/restore"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -68,26 +64,26 @@ func (r *replacedRecords) inheritedOwnership() (ownership record.Claim, ok bool)
 
 // inheritOwnership returns the ops that give new records the owner and the lease of the records
 // that they replace. Without them, the program that wrote a record could not change it again.
-func inheritOwnership(ctx context.Context, c *cli.Context, node *client.Client, d *draft.Diff) (ops []record.Op, err error) {
+func (r *Replacer) inheritOwnership(ctx context.Context, node *client.Client, d *draft.Diff) (ops []record.Op, err error) {
 	replacements, err := replacementsWithOwners(ctx, node, d)
 	if err != nil {
 		return nil, fmt.Errorf("cannot list the owners of the replaced records: %w", err)
 	}
 
 	var ambiguous []string
-	for _, r := range replacements {
-		if ownership, ok := r.inheritedOwnership(); ok {
-			for _, data := range r.set.Data {
+	for _, replaced := range replacements {
+		if ownership, ok := replaced.inheritedOwnership(); ok {
+			for _, data := range replaced.set.Data {
 				ownership.RData = data
-				ops = append(ops, record.SetClaim(d.Apex, r.set.Owner, r.set.Type, ownership))
+				ops = append(ops, record.SetClaim(d.Apex, replaced.set.Owner, replaced.set.Type, ownership))
 			}
-		} else if slices.ContainsFunc(r.ownerships, func(o record.Claim) bool { return !o.SameTerms(ownership) }) {
-			ambiguous = append(ambiguous, r.set.Owner.String()+" "+zonefile.TypeString(r.set.Type))
+		} else if slices.ContainsFunc(replaced.ownerships, func(o record.Claim) bool { return !o.SameTerms(ownership) }) {
+			ambiguous = append(ambiguous, replaced.set.Owner.String()+" "+zonefile.TypeString(replaced.set.Type))
 		}
 	}
 
 	if len(ambiguous) > 0 {
-		output.Warning(c, "the new records of %s inherit no owner or lease, since the replaced ones differ in these; see `eider owner set`",
+		r.Warnf("the new records of %s inherit no owner or lease, since the replaced ones differ in these; see `eider owner set`",
 			strings.Join(ambiguous, ", "))
 	}
 	if len(ops) == 0 {
@@ -136,15 +132,15 @@ func exceedsChange(ops []record.Op) bool {
 
 // commitBeforeOwners is commitReplacement for a draft with too many owners for one change. It sets them
 // afterwards. If only that fails, the result is record.OK.
-func commitBeforeOwners(ctx context.Context, c *cli.Context, node *client.Client, d draft.Draft) (record.Result, bool, error) {
+func (r *Replacer) commitBeforeOwners(ctx context.Context, node *client.Client, d draft.Draft) (record.Result, bool, error) {
 	ops := d.More
-	options := option.OfChange(c)
+	options := r.Change
 	if options.Confirm != 0 {
 		return record.Result{}, false, fmt.Errorf("the owners and leases of %d records need several changes, which --confirm cannot undo; "+
 			"omit it, and use `eider zone rollback --force` if necessary", len(ops))
 	}
 	d.More = nil
-	res, whole, err := commitReplacement(ctx, c, node, &d)
+	res, whole, err := r.commitReplacement(ctx, node, &d)
 	res.Change = 0 // no single undo reverses all changes
 	sender := draft.Sender{Proposer: options.WrapProposer(node), Patience: draft.DefaultTimeout}
 	for n := len(ops); err == nil && len(ops) > 0; ops = ops[n:] {

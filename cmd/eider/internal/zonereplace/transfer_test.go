@@ -1,4 +1,4 @@
-package zonecmd
+package zonereplace
 
 import "testing"
 

@@ -1,4 +1,4 @@
-package zonecmd
+package zonereplace
 
 import (
 	"bytes"
@@ -12,11 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
-
-	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
@@ -25,8 +23,6 @@ import (
 // A zone transfer has the records that a secondary serves: addresses instead of a POOL or an ALIAS,
 // and no views or attributes. `zone replace --from-transfer` completes it from the zone before it
 // computes the difference, so that nodes receive only ordinary operations.
-
-const flagFromTransfer = "from-transfer"
 
 // maxListedNames is the number of names that a warning about a replacement lists.
 const maxListedNames = 5
@@ -71,16 +67,16 @@ func (l localRRsets) source(name record.Name) (record.RRset, bool) {
 	return record.RRset{}, false
 }
 
-// warnRemovedLocalRRsets prints a warning for each kind of local RRset that a replacement removes.
-func warnRemovedLocalRRsets(c *cli.Context, current, next *draft.Content) {
+// warnRemovedLocalRRsets warns for each kind of local RRset that a replacement removes.
+func (r *Replacer) warnRemovedLocalRRsets(current, next *draft.Content) {
 	names := map[record.Type][]string{}
 	for _, sets := range missingLocalRRsets(current, next) {
 		for _, set := range sets {
 			names[set.Type] = append(names[set.Type], set.Owner.String())
 		}
 	}
-	advice := "; if the file is a zone transfer, which cannot have them, --" + flagFromTransfer + " keeps them"
-	if c.Bool(flagFromTransfer) {
+	advice := "; if the file is a zone transfer, which cannot have them, --from-transfer keeps them"
+	if r.FromTransfer {
 		advice = ", since the transfer has a CNAME record there or a DNAME record above"
 		delete(names, record.TypeView) // removeDisplaced has warned
 	}
@@ -89,21 +85,21 @@ func warnRemovedLocalRRsets(c *cli.Context, current, next *draft.Content) {
 		what string
 	}{{record.TypePool, "POOL records"}, {record.TypeAlias, "ALIAS records"}, {record.TypeView, "records of views"}} {
 		if list := names[kind.t]; len(list) > 0 {
-			output.Warning(c, "the file removes the %s at %s%s", kind.what, joinNames(c, list), advice)
+			r.Warnf("the file removes the %s at %s%s", kind.what, r.joinNames(list), advice)
 		}
 	}
 }
 
 // completeTransfer returns the content of a transfer with the local RRsets of the zone, and without
 // the records that the cluster generates from them.
-func completeTransfer(c *cli.Context, current, transfer *draft.Content, generated draft.Generated) (*draft.Content, error) {
+func (r *Replacer) completeTransfer(current, transfer *draft.Content, generated draft.Generated) (*draft.Content, error) {
 	kept := missingLocalRRsets(current, transfer)
 	for set := range transfer.RRsets() {
 		if set.Type == record.TypeCNAME && len(set.Data) > 0 { // it has replaced the addresses
 			kept.removeSource(set.Owner)
 		}
 	}
-	kept.removeDisplaced(c, current, transfer, generated.Signatures)
+	r.removeDisplaced(kept, current, transfer, generated.Signatures)
 
 	var served draft.RecordSet
 	for set := range current.RRsets() {
@@ -117,7 +113,7 @@ func completeTransfer(c *cli.Context, current, transfer *draft.Content, generate
 	next := draft.New(transfer.Apex(), draft.Bounds{})
 	for set := range generated.WithoutAutomaticPTRs(transfer.RRsets()) {
 		if source, ok := kept.source(set.Owner); ok && set.Type.Address() {
-			warnOtherAddresses(c, source, set, &served)
+			r.warnOtherAddresses(source, set, &served)
 		} else if err := addRRset(next, set); err != nil {
 			return nil, err
 		}
@@ -130,12 +126,12 @@ func completeTransfer(c *cli.Context, current, transfer *draft.Content, generate
 			}
 		}
 	}
-	return adaptSignatures(c, current, next, generated)
+	return r.adaptSignatures(current, next, generated)
 }
 
 // removeDisplaced removes the local records that the lost version of the zone cannot have had: those
 // below a new DNAME and, in a signed zone, those of views whose default records are gone.
-func (l localRRsets) removeDisplaced(c *cli.Context, current, transfer *draft.Content, signed bool) {
+func (r *Replacer) removeDisplaced(l localRRsets, current, transfer *draft.Content, signed bool) {
 	newDNAMEs := map[record.Name]bool{}
 	types := map[record.Name][]record.Type{}
 	for set := range transfer.RRsets() {
@@ -174,9 +170,9 @@ func (l localRRsets) removeDisplaced(c *cli.Context, current, transfer *draft.Co
 	}
 
 	if len(changed) > 0 {
-		output.Warning(c, "the file removes records of views at %s, "+
+		r.Warnf("the file removes records of views at %s, "+
 			"since the transfer lacks their default records or has a DNAME record above",
-			joinNames(c, changed))
+			r.joinNames(changed))
 	}
 }
 
@@ -195,12 +191,12 @@ func hasDefaultFor(t record.Type, types []record.Type, hasSource bool) bool {
 
 // joinNames sorts names, and returns the first ones for a warning. For a transfer it returns all, since
 // the user cannot find them in the file.
-func joinNames(c *cli.Context, names []string) string {
+func (r *Replacer) joinNames(names []string) string {
 	slices.Sort(names)
-	if c.Bool(flagFromTransfer) {
+	if r.FromTransfer {
 		return strings.Join(names, " ")
 	}
-	return joinFirst(names[:min(len(names), maxListedNames)], len(names))
+	return phrase.ListFirst(names, maxListedNames, " ")
 }
 
 func addRRset(to *draft.Content, set record.RRset) (err error) {
@@ -213,9 +209,9 @@ func addRRset(to *draft.Content, set record.RRset) (err error) {
 	return err
 }
 
-// warnOtherAddresses prints a warning if a transfer has addresses that the POOL of their name does
+// warnOtherAddresses warns if a transfer has addresses that the POOL of their name does
 // not list, or that its ALIAS does not serve, since that record may have been changed.
-func warnOtherAddresses(c *cli.Context, source, addresses record.RRset, served *draft.RecordSet) {
+func (r *Replacer) warnOtherAddresses(source, addresses record.RRset, served *draft.RecordSet) {
 	var listed []netip.Addr
 	if source.Type == record.TypePool {
 		pool, _ := record.ParsePool(string(source.Data[0])) // the node has accepted it
@@ -228,7 +224,7 @@ func warnOtherAddresses(c *cli.Context, source, addresses record.RRset, served *
 		}
 	}
 	if len(others) > 0 {
-		output.Warning(c, "%s keeps its %s record, which lacks these addresses of the transfer: %s; `%s` shows it",
+		r.Warnf("%s keeps its %s record, which lacks these addresses of the transfer: %s; `%s` shows it",
 			source.Owner, zonefile.TypeString(source.Type), strings.Join(others, ", "),
 			suggest.Command("eider record show %v", source.Owner))
 	}
@@ -281,30 +277,31 @@ func apexRRset(zone *draft.Content, t record.Type) record.RRset {
 	return record.RRset{}
 }
 
-func isSigned(zone *draft.Content) bool { return len(apexRRset(zone, record.TypeSOA).Sigs) > 0 }
+// IsSigned reports whether the SOA record of a zone has signatures.
+func IsSigned(zone *draft.Content) bool { return len(apexRRset(zone, record.TypeSOA).Sigs) > 0 }
 
 // adaptSignatures returns a completed transfer without its DNSSEC records if they would be invalid in a
 // zone that is unsigned so far. It warns whenever the zone and the transfer are signed differently.
-func adaptSignatures(c *cli.Context, current, next *draft.Content, generated draft.Generated) (*draft.Content, error) {
+func (r *Replacer) adaptSignatures(current, next *draft.Content, generated draft.Generated) (*draft.Content, error) {
 	apex := current.Apex()
 	advice := "remove its DS record from the parent zone, or sign it with `" +
 		suggest.Command("eider zone set %v dnssec=on", apex) + "` and replace the DS record"
 	switch {
 	case generated.Signatures:
-		warnDroppedKeys(c, current, next)
+		r.warnDroppedKeys(current, next)
 		return next, nil
-	case isSigned(current) == isSigned(next):
+	case IsSigned(current) == IsSigned(next):
 		return next, nil
-	case isSigned(current):
-		output.Warning(c, "%s becomes unsigned, since the transfer has no signatures; %s", apex, advice)
+	case IsSigned(current):
+		r.Warnf("%s becomes unsigned, since the transfer has no signatures; %s", apex, advice)
 		return next, nil
 	}
 	obstacle := signatureObstacle(current, next, generated)
 	if obstacle == "" {
-		warnForeignSignatures(c, next)
+		WarnForeignSignatures(r.Warnf, next)
 		return next, nil
 	}
-	output.Warning(c, "%s stays unsigned: the keys, signatures and NSEC or NSEC3 records of the transfer are dropped, since %s; %s",
+	r.Warnf("%s stays unsigned: the keys, signatures and NSEC or NSEC3 records of the transfer are dropped, since %s; %s",
 		apex, obstacle, advice)
 	unsigned := draft.New(apex, draft.Bounds{})
 	for set := range (draft.Generated{Signatures: true, Digest: true}).Without(apex, next.RRsets()) {
@@ -313,14 +310,14 @@ func adaptSignatures(c *cli.Context, current, next *draft.Content, generated dra
 		}
 	}
 	if !generated.Digest && len(apexRRset(next, record.TypeZONEMD).Data) > 0 {
-		output.Warning(c, "the ZONEMD record of the transfer is dropped, since it covers the signatures")
+		r.Warnf("the ZONEMD record of the transfer is dropped, since it covers the signatures")
 	}
 	return unsigned, nil
 }
 
-// warnForeignSignatures warns that a zone is stored with the signatures of a transfer.
-func warnForeignSignatures(c *cli.Context, zone *draft.Content) {
-	output.Warning(c, "%s gets the signatures of the transfer, which the cluster does not renew, since it has no keys for them; "+
+// WarnForeignSignatures warns that a zone is stored with the signatures of a transfer.
+func WarnForeignSignatures(warnf Warnf, zone *draft.Content) {
+	warnf("%s gets the signatures of the transfer, which the cluster does not renew, since it has no keys for them; "+
 		"the first expires %s. Validating resolvers reject the zone then, or as soon as you change it here; "+
 		"`%s` refuses such changes. "+
 		"Import its keys (`eider dnssec import`), or load each new version from its signer; if the keys are lost, see dnssec.md#lost-keys",
@@ -363,15 +360,15 @@ func signatureObstacle(current, next *draft.Content, generated draft.Generated) 
 }
 
 // warnDroppedKeys names the keys of a transfer that a zone which the cluster signs does not have.
-func warnDroppedKeys(c *cli.Context, current, transfer *draft.Content) {
+func (r *Replacer) warnDroppedKeys(current, transfer *draft.Content) {
 	const t = record.TypeDNSKEY
 	var tags []string
 	for _, key := range record.WithoutRData(t, apexRRset(transfer, t).Data, apexRRset(current, t).Data) {
 		tags = append(tags, strconv.Itoa(int(dnssec.KeyTag(key))))
 	}
 	if len(tags) > 0 {
-		output.Warning(c, "the cluster signs %s with its own keys, and drops these DNSKEY records of the transfer: %s; "+
+		r.Warnf("the cluster signs %s with its own keys, and drops these DNSKEY records of the transfer: %s; "+
 			"compare the DS record in the parent zone with `%s`",
-			current.Apex(), joinNames(c, tags), suggest.Command("eider dnssec ds %v", current.Apex()))
+			current.Apex(), r.joinNames(tags), suggest.Command("eider dnssec ds %v", current.Apex()))
 	}
 }

@@ -1,4 +1,4 @@
-package migratecmd
+package promotion
 
 import (
 	"context"
@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/crosscheck"
 	"github.com/eider-dns/eider/nameserver/parent"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
@@ -17,55 +17,37 @@ import (
 // A migration takes weeks. By the time of the promotion, the old server may have new zones or other
 // keys, or it may be dead.
 
-// readOldConfig reads --old-config, if it is set.
-func (p *promotion) readOldConfig() (err error) {
-	if p.c.IsSet("old-config") {
-		p.old, err = readOldConfig(p.c, p.c.String("old-config"), p.c.String("old-software"))
-		if err != nil {
-			return fmt.Errorf("--old-config: %w", err)
-		}
-		return nil
-	}
-
-	for _, name := range []string{"old-software", "root", "view", "api-key-file"} {
-		if p.c.IsSet(name) {
-			return cmdline.Errorf(p.c, "--%s requires --old-config", name)
-		}
-	}
-	return nil
-}
-
 // addMissingZones adds the zones of the old configuration that the cluster lacks.
 func (p *promotion) addMissingZones() {
-	if p.old == nil {
+	if p.opts.OldConfig == nil {
 		return
 	}
 
-	for i := range p.old.Zones {
-		zone := &p.old.Zones[i]
+	for i := range p.opts.OldConfig.Zones {
+		zone := &p.opts.OldConfig.Zones[i]
 		if !p.apexes[zone.Apex.Lower()] {
 			reason := "it is defined at " + zone.At.String()
-			p.zones = append(p.zones, &movingZone{Zone: zone.Apex.String(), Status: missing, Reason: reason})
+			p.zones = append(p.zones, &Zone{Name: zone.Apex.String(), Status: Missing, Reason: reason})
 		}
 	}
 
 	// These do not affect the exit status, since no repetition of the import brings them.
-	for _, remark := range p.old.Remarks {
+	for _, remark := range p.opts.OldConfig.Remarks {
 		apex, err := record.ParseName(remark.Zone)
 		if remark.Zone == "" || (err == nil && p.apexes[apex.Lower()]) {
 			continue
 		}
 
 		reason := "the cluster lacks it, and the import skips it: " + strings.TrimPrefix(remark.What, "zone "+remark.Zone+": ")
-		p.zones = append(p.zones, &movingZone{Zone: remark.Zone, Status: skipped, Reason: reason})
+		p.zones = append(p.zones, &Zone{Name: remark.Zone, Status: Skipped, Reason: reason})
 	}
 }
 
 // checkOldServer returns an error if the old server does not respond, before the user is asked to confirm.
 func (p *promotion) checkOldServer(ctx context.Context) error {
-	if zones := p.with(ready); len(zones) > 0 {
+	if zones := p.zones.With(Ready); len(zones) > 0 {
 		probe := *zones[0] // a refusal must not change the status of the zone yet
-		_, _, _ = p.oldSerial(ctx, &probe, failed)
+		_, _, _ = p.oldSerial(ctx, &probe, Failed)
 	}
 
 	if p.silence == nil || ctx.Err() != nil {
@@ -77,11 +59,11 @@ func (p *promotion) checkOldServer(ctx context.Context) error {
 // explainSilence returns the error for an old server that does not respond, with the way to go on without it.
 func (p *promotion) explainSilence() error {
 	var following, empty []string
-	for _, z := range p.with(ready) {
+	for _, z := range p.zones.With(Ready) {
 		if z.transfers.Expired && z.transfers.Checked == 0 && !z.transfers.Former {
-			empty = append(empty, z.Zone)
+			empty = append(empty, z.Name)
 		} else {
-			following = append(following, z.Zone)
+			following = append(following, z.Name)
 		}
 	}
 
@@ -118,9 +100,9 @@ func quoteWords(words []string) []string {
 // They do not if the old server has only withdrawn keys with which the cluster does not sign.
 func (p *promotion) compareKeys(ctx context.Context, apex record.Name) string {
 	unknown := fmt.Sprintf("its DNSKEY records differ (keys); `%s` shows them",
-		suggest.Command("eider compare @%v @NODE --zone=%v", queryAddr(p.from), apex))
+		suggest.Command("eider compare @%v @NODE --zone=%v", crosscheck.PrimaryAddress(p.from), apex))
 
-	old, err := netip.ParseAddrPort(queryAddr(p.from))
+	old, err := netip.ParseAddrPort(crosscheck.PrimaryAddress(p.from))
 	if err != nil {
 		return unknown
 	}

@@ -1,0 +1,201 @@
+// Package zonereplace gives a zone the content of a file or of a zone transfer, by committing the difference.
+package zonereplace
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cmd/eider/internal/dryrun"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// Options are the choices of the user. Messages refer to them by the flags of `eider zone replace`.
+type Options struct {
+	FromTransfer bool // keep what a transfer cannot have: pools, ALIAS records, views, owners and leases
+	Lenient      bool // accept records that violate DNS rules
+	Change       operator.ChangeOptions
+}
+
+// Warnf reports a warning.
+type Warnf func(format string, a ...any)
+
+// Replacer has the steps of a replacement: Read, Complete, Plan, and then Preview or Apply.
+type Replacer struct {
+	Options
+
+	Warnf   Warnf
+	Signing func(progress string) // see draft.Sender
+}
+
+// Result describes a replacement. It is also the output of --json.
+type Result struct {
+	Zone    string   `json:"zone"`
+	Status  string   `json:"status"` // OK, UNCHANGED, DRY-RUN
+	Index   uint64   `json:"index,omitempty"`
+	Serial  uint32   `json:"serial"`
+	Removed int      `json:"removed"`
+	Added   int      `json:"added"`
+	Whole   bool     `json:"whole,omitempty"` // loaded completely, because the difference was too large
+	Note    string   `json:"note,omitempty"`
+	Diff    []string `json:"diff,omitempty"` // with --dry-run
+
+	Preview *client.Effect `json:"preview,omitempty"` // with --dry-run
+
+	Change uint64 `json:"change,omitempty"` // number for `eider undo`
+
+	IsCommitted bool `json:"-"`
+}
+
+// Plan is a replacement that has not been committed.
+type Plan struct {
+	Draft   *draft.Draft
+	Summary Result // with the serial before the change
+}
+
+// Complete returns the content that a file gives the zone, and warns if that lacks pools, ALIAS records
+// or views. An edited dump does not need it, since the user has seen these records.
+func (r *Replacer) Complete(current, next *draft.Content, generated draft.Generated) (_ *draft.Content, err error) {
+	if r.FromTransfer {
+		if next, err = r.completeTransfer(current, next, generated); err != nil {
+			return nil, err
+		}
+	}
+	r.warnRemovedLocalRRsets(current, next)
+	return next, nil
+}
+
+// Plan computes the difference between two versions of a zone.
+func (r *Replacer) Plan(ctx context.Context, node *client.Client, current, next *draft.Content, generated draft.Generated) (Plan, error) {
+	d := r.draftReplacement(current, next, generated)
+	if r.FromTransfer {
+		var err error
+		if d.More, err = r.inheritOwnership(ctx, node, d.Diff); err != nil {
+			return Plan{}, err
+		}
+	}
+	if d.Diff.Empty() && !generated.Signatures {
+		r.warnInvalidSOASignature(current)
+	}
+
+	summary := Result{Zone: next.Apex().String(), Status: "OK", Serial: current.Serial()}
+	summary.Removed, summary.Added = d.Diff.Count()
+	return Plan{Draft: d, Summary: summary}, nil
+}
+
+// Preview applies a plan to a sandbox. Its result is also valid with the error of a refusal.
+func (r *Replacer) Preview(ctx context.Context, node *client.Client, plan Plan) (out Result, err error) {
+	out = plan.Summary
+	if plan.Draft.Diff.Empty() {
+		return out, nil
+	}
+
+	out.Preview, err = dryrun.InSandbox(ctx, node, func(sandbox *client.Client) error {
+		res, whole, err := r.commitReplacement(ctx, sandbox, plan.Draft)
+		if err == nil {
+			out.Whole = whole
+			out.Note = res.Reason
+		}
+		return err
+	})
+	return out, err
+}
+
+// Apply commits a plan.
+func (r *Replacer) Apply(ctx context.Context, node *client.Client, plan Plan) (Result, error) {
+	d := plan.Draft
+	out := plan.Summary
+
+	// So many owners are set after the records have changed, when their refusal would come too late.
+	if exceedsChange(d.More) {
+		_, err := dryrun.InSandbox(ctx, node, func(sandbox *client.Client) error {
+			_, _, err := r.commitReplacement(ctx, sandbox, d)
+			return err
+		})
+		if err != nil && !client.CannotPreview(err) {
+			return out, err
+		}
+	}
+
+	res, whole, err := r.commitReplacement(ctx, node, d)
+	if err != nil && res.Status == record.OK {
+		return out, fmt.Errorf("zone %s was replaced, but some records may lack their owners and leases: %w; "+
+			"run `%s`, and repeat the command",
+			d.Diff.Apex, err, suggest.Command("eider zone rollback --force %v %v", d.Diff.Apex, out.Serial))
+	}
+	if err != nil {
+		return out, err
+	}
+
+	out.IsCommitted = true
+	out.Status = res.Status.String()
+	out.Index = res.Index
+	out.Change = res.Change
+	out.Whole = whole
+	out.Note = res.Reason
+	for _, z := range res.Zones {
+		out.Serial = z.Serial
+	}
+	return out, nil
+}
+
+// draftReplacement returns the difference between two versions of a zone. It warns if it omits
+// automatic records of next.
+func (r *Replacer) draftReplacement(current, next *draft.Content, generated draft.Generated) *draft.Draft {
+	var flags uint8
+	if r.Lenient {
+		flags = record.OpLenient
+	}
+
+	recordsInFile := next.Records()
+	d := draft.Of(current.RRsets(), current.Serial(), generated, next, flags)
+	if next.Records() < recordsInFile {
+		r.Warnf("%s", zonefile.AutomaticSkipped)
+	}
+	return d
+}
+
+// warnInvalidSOASignature warns if the SOA record has signatures, and none is valid. The node adds
+// this note to changes, but a file that differs only by an earlier serial causes no change.
+func (r *Replacer) warnInvalidSOASignature(zone *draft.Content) {
+	soa := apexRRset(zone, record.TypeSOA)
+	keys := apexRRset(zone, record.TypeDNSKEY)
+	if len(soa.Sigs) > 0 && len(keys.Data) > 0 && !zonefile.SOASignatureValid(soa, keys) {
+		r.Warnf("the SOA record of %s with serial %d has no valid signature, so validating resolvers reject it: "+
+			"sign the zone again where its keys are, with a later serial, and load it", zone.Apex(), zone.Serial())
+	}
+}
+
+// commitReplacement commits a difference. A refusal is an error.
+func (r *Replacer) commitReplacement(ctx context.Context, node *client.Client, d *draft.Draft) (record.Result, bool, error) {
+	if exceedsChange(d.More) {
+		return r.commitBeforeOwners(ctx, node, *d)
+	}
+	d.Signing = r.Signing
+	res, whole, err := d.Commit(ctx, r.Change.WrapProposer(node))
+	if err == nil && res.Status == record.Refused {
+		err = &RefusedError{Result: res, isTransfer: r.FromTransfer}
+	}
+	return res, whole, err
+}
+
+// RefusedError is the refusal of a replacement by the cluster.
+type RefusedError struct {
+	Result     record.Result
+	isTransfer bool
+}
+
+func (e *RefusedError) Error() string {
+	text := "refused: " + e.Result.Reason
+	switch {
+	case e.Result.Cause == record.CauseSerial:
+		return text + ": the zone was changed in the meantime; check the difference again"
+	case e.Result.IsRefusedByOwner() && !e.isTransfer:
+		return text + "; to keep the records of other owners, use `eider zone sync`"
+	}
+	return text
+}
