@@ -65,6 +65,10 @@ func TestRevokedNodeCertificate(t *testing.T) {
 
 	_, _ = stolen.Stop()
 	wantInOutput(t, Run(t, c, "cluster", "remove", "2"), "eider certificate revoke")
+	wantInOutput(t, Run(t, c, "certificate", "revoke", "--node-id", "2", "--dry-run"), "DRY-RUN node=2 revoked=")
+	if out := Run(t, c, "certificate", "list"); strings.Contains(out, " revoked ") {
+		t.Errorf("the dry run has revoked a certificate:\n%s", out)
+	}
 	wantInOutput(t, Run(t, c, "certificate", "revoke", "--node-id", "2"), "OK node=2 revoked=")
 	_, text, _ := admin.DoWithRetry("GET", path, "")
 	var list []client.NodeCertificate
