@@ -100,7 +100,9 @@ func compareImported(ctx context.Context, c *cli.Context, node *client.Client, p
 	printText(c, fmt.Sprintf("\nComparing the responses of %s and %s for these zones%s:", from, to, asClient))
 
 	skipped := new(questions.Skipped)
-	options := compare.Options{From: source, Old: from, New: to, Rate: crosscheck.DefaultRate, Timeout: time.Second, Settle: importSettleTime}
+	options := compare.Options{
+		From: source, Old: from, New: to, Rate: crosscheck.DefaultRate, Timeout: time.Second, Settle: importSettleTime,
+	}
 	err = runCompare(ctx, c, options, crosscheck.ClusterQuestions(node, zones), skipped)
 	var quiet exit.QuietError
 	if err != nil && !errors.As(err, &quiet) {

@@ -397,7 +397,9 @@ func (p *promotion) compare(ctx context.Context, zones []*Zone) (map[record.Name
 		return nil, fmt.Errorf("%v is the node itself; specify the old server with --from", old)
 	}
 
-	o := compare.Options{Old: old, New: to, From: crosscheck.CommonSourceAddress(old, to), Rate: crosscheck.DefaultRate, Timeout: time.Second}
+	o := compare.Options{
+		Old: old, New: to, From: crosscheck.CommonSourceAddress(old, to), Rate: crosscheck.DefaultRate, Timeout: time.Second,
+	}
 	var otherKeys []record.Name // zones with different DNSKEY records
 	o.Each = func(d compare.Difference) error {
 		// Find the zone of the name. The DS records of an apex belong to the parent zone.
