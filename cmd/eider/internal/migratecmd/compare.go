@@ -44,7 +44,8 @@ func Compare() *cli.Command {
 			option.StringFlag("dnstap", "receive queries from a nameserver that sends dnstap to the unix socket `PATH`, which is created"),
 			option.StringFlag("from", "source `ADDR` of the queries, to test views"),
 			&cli.IntFlag{
-				Name: "rate", Value: crosscheck.DefaultRate, Usage: "maximum rate of `N` queries per second for each server; 0 for no limit",
+				Name: "rate", Value: crosscheck.DefaultRate,
+				Usage: "maximum rate of `N` queries per second for each server; 0 for no limit",
 			},
 			&cli.DurationFlag{
 				Name:  "timeout",
