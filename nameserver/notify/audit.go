@@ -25,6 +25,17 @@ const (
 	auditPerAddress = 10
 )
 
+// auditor runs the audit. It adds jobs to the queue, and sends nothing itself.
+type auditor struct {
+	view      func() View
+	queue     *jobQueue
+	confirmed *confirmations // read-only
+	isSilent  func(netip.AddrPort) bool
+
+	progress audit
+	watcher  targetWatcher
+}
+
 // audit is the progress of the comparison of all zones. The next leader continues it (lag).
 type audit struct {
 	Age       time.Duration `json:"age"` // time since startedAt; only set in a lag
@@ -95,30 +106,30 @@ type targetWatcher struct {
 
 // auditReturnedTargets lets the audit continue with the zones of abandoned jobs whose target is back.
 // Two views do not show a target that was removed and added again between them.
-func (st *senderState) auditReturnedTargets(view View) {
-	for _, k := range st.watcher.abandoned {
+func (au *auditor) auditReturnedTargets(view View) {
+	for _, k := range au.watcher.abandoned {
 		_, exists := view.FindZone(k.apex)
 		if exists && slices.Contains(Configured(view, k.apex).Targets, k.to) {
-			st.audit.joined = append(st.audit.joined, k.apex)
+			au.progress.joined = append(au.progress.joined, k.apex)
 		}
 	}
-	st.watcher.abandoned = nil
+	au.watcher.abandoned = nil
 }
 
 // auditNewTargets lets the audit continue with the zones that have new targets since the last call.
-func (st *senderState) auditNewTargets() {
-	view := st.sender.options.View()
+func (au *auditor) auditNewTargets() {
+	view := au.view()
 	defer view.Close()
-	before := st.watcher.previous
-	a := &st.audit
-	st.watcher.previous = view
-	st.auditReturnedTargets(view)
+	before := au.watcher.previous
+	a := &au.progress
+	au.watcher.previous = view
+	au.auditReturnedTargets(view)
 
-	st.watcher.zones.Changed(view, func(apex record.Name) {
+	au.watcher.zones.Changed(view, func(apex record.Name) {
 		feeds := func(v View) bool { return record.Feed(v.ZoneSetting(apex, record.ZoneFeed)).Notifies() }
 		previous, existed := before.FindZone(apex)
 		if zone, ok := view.FindZone(apex); ok && zone.ID != previous.ID {
-			st.auditUnnotified(view, zone)
+			au.auditUnnotified(view, zone)
 		}
 
 		hasJoined := existed && !bytes.Equal(before.ZoneSetting(apex, record.ZoneMember), view.ZoneSetting(apex, record.ZoneMember))
@@ -142,19 +153,19 @@ func (st *senderState) auditNewTargets() {
 
 // auditUnnotified lets the audit continue with new content that a target has not heard of. A restore
 // loads a zone before it adds it to its catalog, and two views may not show the state in between.
-func (st *senderState) auditUnnotified(view View, zone record.Zone) {
-	if view.ZoneSetting(zone.Apex, record.ZoneMember) == nil || len(st.audit.joined) >= maxRecent {
+func (au *auditor) auditUnnotified(view View, zone record.Zone) {
+	if view.ZoneSetting(zone.Apex, record.ZoneMember) == nil || len(au.progress.joined) >= maxRecent {
 		return
 	}
 
 	isUnnotified := func(to Target) bool {
 		k := jobKey{zone.Apex.Lower(), to}
-		confirmed, isConfirmed := st.confirmed.byJob[k]
+		confirmed, isConfirmed := au.confirmed.byJob[k]
 		hasContent := isConfirmed && confirmed.serial == zone.Serial
-		return !hasContent && st.findJob(k) == nil && st.hasRoom(to.Addr) // without room, a scan finds the zone
+		return !hasContent && au.queue.findJob(k) == nil && au.queue.hasRoom(to.Addr) // without room, a scan finds the zone
 	}
 	if slices.ContainsFunc(Configured(view, zone.Apex).Targets, isUnnotified) {
-		st.audit.joined = append(st.audit.joined, zone.Apex)
+		au.progress.joined = append(au.progress.joined, zone.Apex)
 	}
 }
 
@@ -169,10 +180,10 @@ func (b *auditBudget) isSpent() bool {
 }
 
 // auditZone creates the jobs for the targets of a zone.
-func (st *senderState) auditZone(view View, zone record.Zone, budget *auditBudget, now time.Time) {
+func (au *auditor) auditZone(view View, zone record.Zone, budget *auditBudget, now time.Time) {
 	budget.zones++
 	for _, to := range Configured(view, zone.Apex).Targets {
-		if st.auditSecondary(view, zone, to, now) {
+		if au.auditSecondary(view, zone, to, now) {
 			budget.queries++
 			budget.byAddress[to.Addr]++
 			budget.busiest = max(budget.busiest, budget.byAddress[to.Addr])
@@ -181,8 +192,8 @@ func (st *senderState) auditZone(view View, zone record.Zone, budget *auditBudge
 }
 
 // auditStep starts a round if it is time, and creates the jobs for the next zones.
-func (st *senderState) auditStep(now time.Time) {
-	a := &st.audit
+func (au *auditor) auditStep(now time.Time) {
+	a := &au.progress
 	if a.isDue || (!a.IsRunning && now.Sub(a.startedAt) >= auditInterval) {
 		a.IsRunning = true
 		a.After = nil
@@ -197,12 +208,12 @@ func (st *senderState) auditStep(now time.Time) {
 		return
 	}
 
-	view := complete(st.sender.options.View())
+	view := complete(au.view())
 	defer view.Close()
 	budget := auditBudget{byAddress: map[netip.AddrPort]int{}}
 	for ; len(a.joined) > 0 && !budget.isSpent(); a.joined = a.joined[1:] {
 		if zone, ok := view.FindZone(a.joined[0]); ok {
-			st.auditZone(view, zone, &budget, now)
+			au.auditZone(view, zone, &budget, now)
 		}
 	}
 	if !a.IsRunning {
@@ -214,7 +225,7 @@ func (st *senderState) auditStep(now time.Time) {
 			return
 		}
 		a.After = []byte(zone.Apex)
-		st.auditZone(view, zone, &budget, now)
+		au.auditZone(view, zone, &budget, now)
 	}
 	a.IsRunning = false
 	a.After = nil
@@ -223,20 +234,20 @@ func (st *senderState) auditStep(now time.Time) {
 
 // auditSecondary schedules a query for a zone, and reports whether one is needed. The jobs of a
 // secondary that is silent or has too many of them already report it.
-func (st *senderState) auditSecondary(view View, zone record.Zone, to Target, now time.Time) bool {
-	st.audit.set(to.Addr, st.audit.Secondaries[to.Addr])
+func (au *auditor) auditSecondary(view View, zone record.Zone, to Target, now time.Time) bool {
+	au.progress.set(to.Addr, au.progress.Secondaries[to.Addr])
 
 	k := jobKey{zone.Apex.Lower(), to}
 	_, soa := soaOf(view, zone)
 	numbers, ok := record.ParseSOA(soa)
-	if !ok || record.IsPlaceholderSOA(soa) || st.findJob(k) != nil {
+	if !ok || record.IsPlaceholderSOA(soa) || au.queue.findJob(k) != nil {
 		return false
 	}
-	if !st.hasRoom(to.Addr) || (st.isSilent(to.Addr) && len(st.jobsAt(to.Addr)) > 0) {
+	if !au.queue.hasRoom(to.Addr) || (au.isSilent(to.Addr) && len(au.queue.jobsAt(to.Addr)) > 0) {
 		return false
 	}
 
-	j := st.addJob(k, now)
+	j := au.queue.addJob(k, now)
 	j.isAudit = true
 	j.speculative = true
 	j.changeIndex = noIndex
@@ -245,33 +256,8 @@ func (st *senderState) auditSecondary(view View, zone record.Zone, to Target, no
 	j.behindSince = now
 	j.createdAt = now
 	j.notifyUntil = now.Add(notifyDuration(numbers.Refresh))
-	st.schedule(j, actionQuery, now)
+	au.queue.schedule(j, actionQuery, now)
 	return true
-}
-
-// endAuditQuery handles a query of the audit that has shown no serial. That only means that the zone is
-// missing if the secondary answers such queries.
-func (st *senderState) endAuditQuery(j *job, now time.Time) {
-	if !st.audit.Secondaries[j.to.Addr].Answers {
-		st.audit.set(j.to.Addr, auditedSecondary{Zone: j.apex.String()})
-		st.removeJob(j)
-		return
-	}
-	j.status.cause = cmp.Or(j.status.cause, CauseNoResponse)
-	st.markBehind(j)
-	st.retry(j, now)
-}
-
-// markBehind records that the secondary of a job lacks the zone, also for the next leader.
-func (st *senderState) markBehind(j *job) {
-	if j.isAudit {
-		view := st.sender.options.View()
-		defer view.Close()
-		zone, _ := view.FindZone(j.apex)
-		j.changeIndex = lastChange(view, zone)
-	}
-	j.speculative = false
-	j.isAudit = false
 }
 
 // UnauditedSecondary is a secondary that has never shown a serial, so that its zones cannot be compared.
@@ -281,10 +267,10 @@ type UnauditedSecondary struct {
 }
 
 // unaudited returns the first such secondaries that are still targets.
-func (st *senderState) unaudited() (out []UnauditedSecondary) {
-	view := st.sender.options.View()
+func (au *auditor) unaudited() (out []UnauditedSecondary) {
+	view := au.view()
 	defer view.Close()
-	for addr, s := range st.audit.Secondaries {
+	for addr, s := range au.progress.Secondaries {
 		apex, err := record.ParseName(s.Zone)
 		if s.Zone == "" || err != nil {
 			continue

@@ -15,7 +15,7 @@ import (
 // auditFor runs the audit for some time, and passes each message to respond.
 func (s *simulation) auditFor(d time.Duration, respond func(*job)) {
 	for end := s.now.Add(d); s.now.Before(end); {
-		s.auditStep(s.now)
+		s.auditor.auditStep(s.now)
 		for next := s.now.Add(pollInterval); s.now.Before(next); {
 			if j := s.nextMessage(next.Sub(s.now)); j != nil {
 				respond(j)
@@ -53,7 +53,7 @@ func TestAuditFindsLostZones(t *testing.T) {
 					s.reply(j, tt.rcode, tt.serial)
 				}
 			})
-			got := s.summarizeLag(s.now)
+			got := s.reporter().summarizeLag(s.now)
 			if notified != tt.notified || (len(got.Late) == 1) != tt.late || (len(got.Unaudited) == 1) != tt.unaudited {
 				t.Errorf("notified: %v, reported: %+v, unaudited: %+v", notified, got.Late, got.Unaudited)
 			}
@@ -79,7 +79,7 @@ func TestNewLeaderContinuesTheAudit(t *testing.T) {
 		if err != nil || json.Unmarshal(passed, &received) != nil {
 			t.Fatalf("the lag does not survive JSON: %s, error %v", passed, err)
 		}
-		s.audit = resumeAudit(&received, s.now)
+		s.auditor.progress = resumeAudit(&received, s.now)
 	}
 	for _, want := range []int{1, 2} { // the second round starts after an hour
 		for i := range zones {
@@ -102,8 +102,8 @@ func TestNewTargetsAreAuditedAtOnce(t *testing.T) {
 	set(catalog, record.ZoneCatalog, []byte(record.CatalogProducer))
 	set(catalog, record.ZoneFeed, []byte(record.FeedNotify))
 	s := b.simulate(t, at)
-	s.leading, s.audit = true, resumeAudit(nil, s.now)
-	s.auditNewTargets()
+	s.leading, s.auditor.progress = true, resumeAudit(nil, s.now)
+	s.auditor.auditNewTargets()
 
 	for _, tt := range []struct {
 		rule, want string
@@ -120,7 +120,7 @@ func TestNewTargetsAreAuditedAtOnce(t *testing.T) {
 		{"another setting changes", "[]", func() { set(catalog, record.ZoneSerialPolicy, []byte(record.SerialIncrement)) }},
 	} {
 		tt.change()
-		s.auditNewTargets()
+		s.auditor.auditNewTargets()
 
 		var asked []record.Name
 		s.auditFor(time.Second, func(j *job) {
@@ -141,12 +141,12 @@ func TestTargetThatReturnsBetweenPollsIsAudited(t *testing.T) {
 	b.setTargets(t, "other.test.", at.at())
 	s := b.simulate(t, at)
 	s.leading = true
-	s.audit = resumeAudit(nil, s.now)
-	s.auditNewTargets()
+	s.auditor.progress = resumeAudit(nil, s.now)
+	s.auditor.auditNewTargets()
 
 	apex := record.MustName("other.test.")
 	view := s.sender.options.View()
-	unfinished := s.addJob(jobKey{apex, Configured(view, apex).Targets[0]}, s.now)
+	unfinished := s.queue.addJob(jobKey{apex, Configured(view, apex).Targets[0]}, s.now)
 	view.Close()
 
 	b.setTargets(t, "other.test.", newSecondary(t).at())
@@ -154,7 +154,7 @@ func TestTargetThatReturnsBetweenPollsIsAudited(t *testing.T) {
 		t.Fatal("the job continues without its target")
 	}
 	b.setTargets(t, "other.test.", at.at())
-	s.auditNewTargets()
+	s.auditor.auditNewTargets()
 
 	var asked []record.Name
 	s.auditFor(time.Second, func(j *job) {

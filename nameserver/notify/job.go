@@ -80,35 +80,10 @@ type addressHealth struct {
 // isSilent reports whether messages to the address are slowed down.
 func (h *addressHealth) isSilent() bool { return h.timedOut || h.unanswered >= maxUnanswered }
 
-// findJob returns the job for a secondary, or nil.
-func (st *senderState) findJob(k jobKey) *job {
-	for _, j := range st.jobs[k.apex] {
-		if j.to == k.to {
-			return j
-		}
-	}
-	return nil
-}
-
 // notifyDuration returns for how long NOTIFYs about a change are sent.
 func notifyDuration(refresh uint32) time.Duration {
 	return min(max(time.Duration(refresh)*time.Second, minNotifyTime), maxNotifyTime)
 }
-
-// jobLimit returns the number of jobs up to which an address gets further ones. Addresses that do not
-// respond keep theirs, but cannot take the reserve of the others.
-func (st *senderState) jobLimit() int {
-	switch count := st.jobCount(); {
-	case count < maxJobs:
-		return maxJobsPerAddress
-	case count < 2*maxJobs:
-		return reservedJobs
-	}
-	return 0
-}
-
-// hasRoom reports whether an address can get another job.
-func (st *senderState) hasRoom(addr netip.AddrPort) bool { return len(st.jobsAt(addr)) < st.jobLimit() }
 
 // isSilent reports whether messages to an address are slowed down.
 func (st *senderState) isSilent(addr netip.AddrPort) bool {
@@ -138,16 +113,16 @@ func (st *senderState) scheduleZone(view View, zone record.Zone, now time.Time, 
 
 	for _, to := range targets {
 		k := jobKey{apex, to}
-		j := st.findJob(k)
+		j := st.queue.findJob(k)
 		if j == nil {
-			mayExceed := !bulk && !st.isSilent(to.Addr) && st.jobLimit() > 0
-			if !st.hasRoom(to.Addr) && !mayExceed {
+			mayExceed := !bulk && !st.isSilent(to.Addr) && st.queue.jobLimit() > 0
+			if !st.queue.hasRoom(to.Addr) && !mayExceed {
 				st.sender.counters.dropped.Add(1)
 				st.deferCheck(k, min(st.recordedIndex+1, lastChange(view, zone)))
 				continue
 			}
 
-			j = st.addJob(k, now)
+			j = st.queue.addJob(k, now)
 			j.behindSince = now
 			j.createdAt = now
 			j.changeIndex = noIndex
@@ -167,47 +142,13 @@ func (st *senderState) scheduleZone(view View, zone record.Zone, now time.Time, 
 		j.failedRounds = 0
 		j.inconclusiveRounds = 0
 		j.notifyUntil = now.Add(notifyDuration(numbers.Refresh))
-		st.scheduleEarliestNotify(j, now)
+		st.queue.scheduleEarliestNotify(j, now)
 	}
-}
-
-// scheduleEarliestNotify schedules a NOTIFY as soon as the interval since the last one allows. A
-// job that is held keeps waiting.
-func (st *senderState) scheduleEarliestNotify(j *job, now time.Time) {
-	if j.held {
-		return
-	}
-
-	earliest := latest(now, j.notifiedAt.Add(minNotifyInterval))
-	if j.tries > 0 { // no response yet
-		earliest = latest(now, j.notifiedAt.Add(minRetryInterval))
-	}
-
-	if j.action != actionNotify || earliest.Before(j.due) {
-		st.schedule(j, actionNotify, earliest)
-		return
-	}
-	st.reschedule(j, j.due) // for its new urgency
-}
-
-// addJob adds a job that sends a NOTIFY.
-func (st *senderState) addJob(k jobKey, at time.Time) *job {
-	j := &job{jobKey: k, due: at}
-	j.timer.Value = j
-	j.rank.Value = j
-
-	st.jobs[k.apex] = append(st.jobs[k.apex], j)
-	if st.addresses[k.to.Addr] == nil {
-		st.addresses[k.to.Addr] = &addressJobs{jobs: make(map[*job]struct{})}
-	}
-	st.addresses[k.to.Addr].jobs[j] = struct{}{}
-	st.enqueue(j)
-	return j
 }
 
 // removeOtherJobs removes the jobs of a zone for secondaries that are no longer targets.
 func (st *senderState) removeOtherJobs(apex record.Name, targets []Target) {
-	for _, j := range slices.Clone(st.jobs[apex]) {
+	for _, j := range slices.Clone(st.queue.jobs[apex]) {
 		if !slices.Contains(targets, j.to) {
 			st.abandonJob(j)
 		}
@@ -231,21 +172,13 @@ func soaOf(view View, zone record.Zone) (ttl uint32, soa []byte) {
 
 // abandonJob removes a job whose secondary is no longer a target, and may still lack the zone.
 func (st *senderState) abandonJob(j *job) {
-	st.watcher.abandoned = append(st.watcher.abandoned, j.jobKey)
+	st.auditor.watcher.abandoned = append(st.auditor.watcher.abandoned, j.jobKey)
 	st.removeJob(j)
 }
 
 func (st *senderState) removeJob(j *job) {
-	st.dequeue(j)
-	delete(st.addresses[j.to.Addr].jobs, j)
 	st.forgetMessage(j)
-	jobs := st.jobs[j.apex]
-	jobs = slices.Delete(jobs, slices.Index(jobs, j), slices.Index(jobs, j)+1)
-	if len(jobs) > 0 {
-		st.jobs[j.apex] = jobs
-	} else {
-		delete(st.jobs, j.apex)
-	}
+	st.queue.remove(j)
 }
 
 // runJob executes the next action of a job, or postpones it.
@@ -259,27 +192,27 @@ func (st *senderState) runJob(j *job, now time.Time) {
 	switch {
 	case j.isAudit && isUnanswered:
 		st.endAuditQuery(j, now)
-	case j.speculative && isUnanswered && len(st.jobsAt(j.to.Addr)) > 1:
+	case j.speculative && isUnanswered && len(st.queue.jobsAt(j.to.Addr)) > 1:
 		// The address's only remaining job detects when it responds again.
 		st.deferCheck(j.jobKey, j.changeIndex)
 		st.removeJob(j)
 	case isPastRefresh && (j.pendingFrom == 0 || health != nil):
 		// The secondary has refreshed the zone itself by now.
 		j.pendingFrom = 0
-		st.schedule(j, actionQuery, now)
+		st.queue.schedule(j, actionQuery, now)
 	case j.pendingFrom > st.servedIndex && st.sender.options.Served != nil:
 		j.held = true
 		st.held = append(st.held, j)
-		st.reschedule(j, now.Add(time.Hour))
+		st.queue.reschedule(j, now.Add(time.Hour))
 	case blocked:
 		if j.status.cause == CausePending {
 			j.status.cause = CauseNoResponse
 		}
-		st.reschedule(j, health.nextAttempt)
-	case repeatsNotify && st.hasRoomForRepeat(j):
-		st.schedule(j, actionRepeat, now)
+		st.queue.reschedule(j, health.nextAttempt)
+	case repeatsNotify && st.queue.hasRoomForRepeat(j):
+		st.queue.schedule(j, actionRepeat, now)
 	case repeatsNotify: // the zone may arrive in the meantime
-		st.schedule(j, actionQuery, now.Add(min(j.queryDelay(now), maxProbeDelay)))
+		st.queue.schedule(j, actionQuery, now.Add(min(j.queryDelay(now), maxProbeDelay)))
 	case j.isNotify():
 		st.sendNotify(j, now)
 	case j.action == actionQuery:
@@ -288,10 +221,6 @@ func (st *senderState) runJob(j *job, now time.Time) {
 		j.status = soaStatus{cause: CauseNoResponse}
 		st.retry(j, now)
 	}
-}
-
-func (st *senderState) hasRoomForRepeat(j *job) bool {
-	return st.addresses[j.to.Addr].queues[typeRepeat].count < maxRepeats
 }
 
 // currentZone returns the current zone of a job and its SOA. If the zone no longer exists or the
@@ -324,7 +253,7 @@ func (st *senderState) keyFor(j *job, now time.Time) (key *tsig.Key, ok bool) {
 	}
 	j.status = soaStatus{cause: CauseNoKey}
 	st.logFailure(j, j.status.text(j))
-	st.schedule(j, j.action, now.Add(maxRetryDelay))
+	st.queue.schedule(j, j.action, now.Add(maxRetryDelay))
 	st.missingKeys[j.to.Key] = struct{}{}
 	return nil, false
 }
@@ -337,11 +266,11 @@ func (st *senderState) resumeKeyless(now time.Time) {
 		}
 
 		delete(st.missingKeys, name)
-		for _, jobs := range st.jobs {
+		for _, jobs := range st.queue.jobs {
 			for _, j := range jobs {
 				if j.to.Key == name && j.status.cause == CauseNoKey && !j.held {
 					j.status = soaStatus{cause: CausePending}
-					st.reschedule(j, now)
+					st.queue.reschedule(j, now)
 				}
 			}
 		}
@@ -379,7 +308,7 @@ func (st *senderState) sendNotify(j *job, now time.Time) {
 	}
 
 	backoff := firstRetry << min(j.tries, 16)
-	st.schedule(j, actionNotify, now.Add(min(backoff, max(j.queryDelay(now), firstRetry))))
+	st.queue.schedule(j, actionNotify, now.Add(min(backoff, max(j.queryDelay(now), firstRetry))))
 	j.tries++
 }
 
@@ -394,5 +323,12 @@ func (st *senderState) sendQuery(j *job, now time.Time) {
 	}
 	j.queriedAt = now
 	st.sendMessage(j, soaQuery(st.newID(j), j.apex), key, now)
-	st.schedule(j, actionTimeout, now.Add(queryTimeout))
+	st.queue.schedule(j, actionTimeout, now.Add(queryTimeout))
+}
+
+// runDueJobs runs the jobs that are due, until each queue reaches its rate limit.
+func (st *senderState) runDueJobs(now time.Time) {
+	for j := st.queue.dueJob(now); j != nil; j = st.queue.dueJob(now) {
+		st.runJob(j, now)
+	}
 }

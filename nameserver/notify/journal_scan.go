@@ -55,7 +55,7 @@ func (st *senderState) resumeDeferred(now time.Time) {
 	st.deferred.All = noIndex
 	st.deferred.Speculative = false
 	for a, f := range st.deferred.ByAddress {
-		if health := st.failing[a]; (health == nil || !health.nextAttempt.After(now)) && len(st.jobsAt(a)) < st.jobLimit()/2 {
+		if health := st.failing[a]; (health == nil || !health.nextAttempt.After(now)) && len(st.queue.jobsAt(a)) < st.queue.jobLimit()/2 {
 			delete(st.deferred.ByAddress, a)
 			due.markMissingFrom(a, f)
 		}
@@ -123,9 +123,9 @@ func (st *senderState) scanZonesWithoutHistory(view store.Reader, now time.Time)
 
 // isFull reports whether the scan has to wait because there are enough jobs.
 func (st *senderState) isFull(now time.Time) bool {
-	first := st.lanes[typeQuery].queues.First()
+	first := st.queue.lanes[typeQuery].queues.First()
 	isLate := first != nil && now.Sub(first.Value.oldest.First().Time()) > scanAhead
-	return st.scan.lastJob.Sub(now) > scanAhead || isLate || st.jobLimit() == 0
+	return st.scan.lastJob.Sub(now) > scanAhead || isLate || st.queue.jobLimit() == 0
 }
 
 // scanPreviousChange checks the next change in the journals. It returns false if the remaining ones
@@ -162,19 +162,19 @@ func (st *senderState) checkSecondaries(view View, zone record.Zone, index uint6
 
 	for _, to := range st.sender.targets(view, zone, soa) {
 		k := jobKey{zone.Apex.Lower(), to}
-		if index < scan.indexFor(to.Addr) || st.findJob(k) != nil {
+		if index < scan.indexFor(to.Addr) || st.queue.findJob(k) != nil {
 			continue
 		}
 
 		health := st.failing[to.Addr]
 		speculative := scan.Speculative && now.Sub(when) > maxNotifyTime // the secondary has refreshed the zone itself since
 		blocked := health != nil && health.nextAttempt.After(now)
-		if !st.hasRoom(to.Addr) || (speculative && blocked) {
+		if !st.queue.hasRoom(to.Addr) || (speculative && blocked) {
 			st.deferCheck(k, index)
 			continue
 		}
 
-		j := st.addJob(k, latest(now, scan.nextJob[to.Addr]))
+		j := st.queue.addJob(k, latest(now, scan.nextJob[to.Addr]))
 		j.behindSince = when
 		j.createdAt = now
 		j.changeIndex = index
@@ -189,10 +189,10 @@ func (st *senderState) checkSecondaries(view View, zone record.Zone, index uint6
 			j.pendingFrom = viewIndex(view)
 			j.pendingTo = viewIndex(view)
 		} else {
-			st.schedule(j, actionQuery, j.due)
+			st.queue.schedule(j, actionQuery, j.due)
 		}
 
-		scan.nextJob[to.Addr] = j.due.Add(st.interval(j.action.messageType()))
+		scan.nextJob[to.Addr] = j.due.Add(st.queue.interval(j.action.messageType()))
 		scan.lastJob = latest(scan.lastJob, scan.nextJob[to.Addr])
 	}
 }

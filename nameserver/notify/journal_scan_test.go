@@ -76,8 +76,8 @@ func TestNewLeaderContinuesFromLag(t *testing.T) {
 			if text := strings.Join(got, " "); text != tt.want {
 				t.Errorf("got  %s\nwant %s", text, tt.want)
 			}
-			if s.scan != nil || s.jobCount() > 0 || s.deferred.lowestIndex() != noIndex {
-				t.Errorf("remaining: scan %v, %d jobs, deferred %+v", s.scan, s.jobCount(), s.deferred)
+			if s.scan != nil || s.queue.jobCount() > 0 || s.deferred.lowestIndex() != noIndex {
+				t.Errorf("remaining: scan %v, %d jobs, deferred %+v", s.scan, s.queue.jobCount(), s.deferred)
 			}
 		})
 	}
@@ -134,15 +134,15 @@ func TestSilentSecondaryWithoutLag(t *testing.T) {
 	for end := s.now.Add(time.Hour); s.now.Before(end); {
 		s.nextMessage(end.Sub(s.now))
 	}
-	behind := s.behind("", MaxBehindRows, s.now)
-	if len(behind) > 0 || s.jobCount() != 1 || s.deferred.lowestIndex() == noIndex || s.isComplete(s.now) {
-		t.Fatalf("%d zones behind, %d jobs, deferred %+v", len(behind), s.jobCount(), s.deferred)
+	behind := s.reporter().behind("", MaxBehindRows, s.now)
+	if len(behind) > 0 || s.queue.jobCount() != 1 || s.deferred.lowestIndex() == noIndex || s.reporter().isComplete(s.now) {
+		t.Fatalf("%d zones behind, %d jobs, deferred %+v", len(behind), s.queue.jobCount(), s.deferred)
 	}
 	s.scheduleZones(slices.Values([]record.Name{record.MustName("z9.test.")}), s.now)
 	for end := s.now.Add(time.Minute); s.now.Before(end); {
 		s.nextMessage(end.Sub(s.now))
 	}
-	if behind := s.behind("", MaxBehindRows, s.now); len(behind) != 1 || behind[0].Zone != "z9.test." || behind[0].Cause != "silent" {
+	if behind := s.reporter().behind("", MaxBehindRows, s.now); len(behind) != 1 || behind[0].Zone != "z9.test." || behind[0].Cause != "silent" {
 		t.Fatalf("behind: %+v", behind)
 	}
 	asked := map[record.Name]bool{}
@@ -153,8 +153,8 @@ func TestSilentSecondaryWithoutLag(t *testing.T) {
 		}
 		s.resumeDeferred(s.now) // called by poll
 	}
-	if len(asked) != zones || s.jobCount() > 0 || s.deferred.lowestIndex() != noIndex || !s.isComplete(s.now) {
-		t.Errorf("queried %d zones, %d jobs remain, deferred %+v", len(asked), s.jobCount(), s.deferred)
+	if len(asked) != zones || s.queue.jobCount() > 0 || s.deferred.lowestIndex() != noIndex || !s.reporter().isComplete(s.now) {
+		t.Errorf("queried %d zones, %d jobs remain, deferred %+v", len(asked), s.queue.jobCount(), s.deferred)
 	}
 }
 
@@ -194,14 +194,14 @@ func TestRepeatedNotifiesHaveOwnQueue(t *testing.T) {
 	const zones = 3000
 	s := newLeader(t, zones)
 	s.takeOver(s.now)
-	for s.lanes[typeRepeat].count < maxRepeats {
+	for s.queue.lanes[typeRepeat].count < maxRepeats {
 		j := s.nextMessage(time.Hour)
 		if j == nil {
-			t.Fatalf("only %d repeated NOTIFYs", s.lanes[typeRepeat].count)
+			t.Fatalf("only %d repeated NOTIFYs", s.queue.lanes[typeRepeat].count)
 		}
 		s.reply(j, 0, 1)
 	}
-	begin, jobs := s.now, slices.Collect(s.allJobs())
+	begin, jobs := s.now, slices.Collect(s.queue.allJobs())
 	last := jobs[slices.IndexFunc(jobs, func(j *job) bool { return j.action == actionRepeat })]
 	for _, j := range jobs {
 		if j != last {
@@ -224,17 +224,17 @@ func TestRecheckAfterFirstZoneArrived(t *testing.T) {
 			s.reply(j, uint8(dns.RcodeServerFailure), 0)
 		}
 	}
-	if n := len(s.behind("", MaxBehindRows, s.now)); n != zones {
+	if n := len(s.reporter().behind("", MaxBehindRows, s.now)); n != zones {
 		t.Fatalf("%d zones are behind, want %d", n, zones)
 	}
-	for i, j := range slices.Collect(s.allJobs()) { // as if the NOTIFYs had been sent one after the other
-		s.reschedule(j, s.now.Add(time.Duration(i)*time.Second))
+	for i, j := range slices.Collect(s.queue.allJobs()) { // as if the NOTIFYs had been sent one after the other
+		s.queue.reschedule(j, s.now.Add(time.Duration(i)*time.Second))
 	}
 	var first time.Time
-	for s.jobCount() > 0 {
+	for s.queue.jobCount() > 0 {
 		j := s.nextMessage(time.Hour)
 		if j == nil {
-			t.Fatalf("no message for %d jobs", s.jobCount())
+			t.Fatalf("no message for %d jobs", s.queue.jobCount())
 		}
 		s.reply(j, 0, 11)
 		if first.IsZero() && j.action != actionNotify {
@@ -253,10 +253,10 @@ func TestOldChangesAreConfirmedQuickly(t *testing.T) {
 	s.now = s.now.Add(20 * time.Hour)
 	s.startScan(lag{}, s.now) // no change was notified
 	start := s.now
-	for s.jobCount() > 0 || s.scan != nil {
+	for s.queue.jobCount() > 0 || s.scan != nil {
 		j := s.nextMessage(time.Hour)
 		if j == nil {
-			t.Fatalf("no message for %d jobs", s.jobCount())
+			t.Fatalf("no message for %d jobs", s.queue.jobCount())
 		}
 		s.reply(j, 0, 11)
 	}

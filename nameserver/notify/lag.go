@@ -73,12 +73,12 @@ func (l *lag) merge(o *lag) {
 
 // currentLag returns what the next leader needs to know.
 func (st *senderState) currentLag(now time.Time) *lag {
-	out := &lag{All: st.recordedIndex + 1, Unsent: st.recordedIndex + 1, Audit: st.audit.snapshot(now)}
+	out := &lag{All: st.recordedIndex + 1, Unsent: st.recordedIndex + 1, Audit: st.auditor.progress.snapshot(now)}
 	if st.scan != nil {
 		out.merge(&st.scan.lag)
 	}
 	out.merge(&st.deferred)
-	for j := range st.allJobs() {
+	for j := range st.queue.allJobs() {
 		out.markMissingFrom(j.to.Addr, j.changeIndex)
 	}
 	return out

@@ -169,8 +169,8 @@ type Sender struct {
 	requesters  map[netip.Addr]struct{} // addresses of recent transfer requests (replies.go)
 }
 
-// New starts a Sender.
-func New(o Options) *Sender {
+// NewSender returns a Sender that does no background work until Start.
+func NewSender(o Options) *Sender {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
@@ -187,7 +187,18 @@ func New(o Options) *Sender {
 	ctx, cancel := context.WithCancel(context.Background())
 	s.cancel = cancel
 	s.ctx = ctx
-	s.running.Go(func() { s.run(ctx) })
+	return s
+}
+
+// Start starts sending; reports wait for it. Call it at most once, before Close.
+func (s *Sender) Start() {
+	s.running.Go(func() { s.run(s.ctx) })
+}
+
+// New starts a Sender.
+func New(o Options) *Sender {
+	s := NewSender(o)
+	s.Start()
 	return s
 }
 

@@ -476,8 +476,8 @@ func (b *testSender) simulate(t *testing.T, from *secondary) *simulation {
 func (s *simulation) nextMessage(within time.Duration) *job {
 	end := s.now.Add(within)
 	for {
-		if j := s.dueJob(s.now); j != nil {
-			q := s.queueOf(j)
+		if j := s.queue.dueJob(s.now); j != nil {
+			q := s.queue.queueOf(j)
 			before := q.sent
 			s.runJob(j, s.now)
 			if q.sent != before {
@@ -485,7 +485,7 @@ func (s *simulation) nextMessage(within time.Duration) *job {
 			}
 			continue
 		}
-		next, found := s.nextDue()
+		next, found := s.queue.nextDue()
 		if !found || next.After(end) {
 			next = end
 			found = false
@@ -612,10 +612,10 @@ func TestNotifyUntilSecondaryIsCurrent(t *testing.T) {
 				t.Errorf("%d NOTIFYs, want %d to %d; %d SOA queries, want %d to %d",
 					told, tt.least, tt.most, asked, tt.leastAsks, tt.mostAsks)
 			}
-			behind := s.behind("", MaxBehindRows, s.now)
+			behind := s.reporter().behind("", MaxBehindRows, s.now)
 			switch {
-			case tt.why == "" && len(s.jobs)+s.jobCount()+len(s.pendingReplies)+len(behind) != 0:
-				t.Errorf("%d jobs remain, behind: %+v", len(s.jobs), behind)
+			case tt.why == "" && len(s.queue.jobs)+s.queue.jobCount()+len(s.pendingReplies)+len(behind) != 0:
+				t.Errorf("%d jobs remain, behind: %+v", len(s.queue.jobs), behind)
 			case tt.why != "" &&
 				(len(behind) != 1 || behind[0].Cause != tt.cause.String() ||
 					!strings.Contains(behind[0].Why, tt.why) || !behind[0].Since.Equal(begin)):
@@ -659,13 +659,13 @@ func TestFailingAddressDoesNotDelayOthers(t *testing.T) {
 		}
 		begin := s.now
 		s.scheduleZones(slices.Values(names[:1]), s.now)
-		for s.findJob(jobKey{names[0], Target{Addr: netip.MustParseAddrPort(well.LocalAddr().String())}}).tries == 0 {
+		for s.queue.findJob(jobKey{names[0], Target{Addr: netip.MustParseAddrPort(well.LocalAddr().String())}}).tries == 0 {
 			s.nextMessage(time.Second)
 		}
-		if took := s.now.Sub(begin); took > minNotifyInterval+10*s.interval(typeNotify) {
+		if took := s.now.Sub(begin); took > minNotifyInterval+10*s.queue.interval(typeNotify) {
 			t.Errorf("NOTIFY for change %d after %v", i, took)
 		}
-		for j := range s.allJobs() {
+		for j := range s.queue.allJobs() {
 			if j.apex == names[0] {
 				s.reply(j, 0, 0)
 				break
@@ -683,7 +683,7 @@ func TestFailingAddressDoesNotDelayOthers(t *testing.T) {
 		t.Errorf("an address that does not respond got %d messages in half an hour", n)
 	}
 	var last *job
-	for s.jobCount() > 0 && (last == nil || last.apex == names[0]) {
+	for s.queue.jobCount() > 0 && (last == nil || last.apex == names[0]) {
 		last = s.nextMessage(time.Hour)
 	}
 	if last == nil {

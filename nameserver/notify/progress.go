@@ -36,11 +36,11 @@ func (j *job) isStarvedOfQueries(now time.Time) bool {
 // queryBetweenNotifies sends an SOA query at once. The next NOTIFY does not wait for its timeout.
 func (st *senderState) queryBetweenNotifies(j *job, now time.Time) {
 	j.notifiedAt = now // gives the response the whole interval before the next NOTIFY
-	st.schedule(j, actionQuery, now)
+	st.queue.schedule(j, actionQuery, now)
 	st.sendQuery(j, now)
 
-	if st.findJob(j.jobKey) == j && j.pendingFrom != 0 {
-		st.scheduleEarliestNotify(j, now)
+	if st.queue.findJob(j.jobKey) == j && j.pendingFrom != 0 {
+		st.queue.scheduleEarliestNotify(j, now)
 	}
 }
 

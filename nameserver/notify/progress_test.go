@@ -37,7 +37,7 @@ func TestSecondaryOfABusyZoneIsBehindOnlyIfItLacksAnOldChange(t *testing.T) {
 				view.Close()
 
 				s.respondFor(tt.interval, serials[max(0, len(serials)-1-int(tt.lag/tt.interval))])
-				wasBehind = wasBehind || len(s.behind("", 1, s.now)) > 0
+				wasBehind = wasBehind || len(s.reporter().behind("", 1, s.now)) > 0
 			}
 
 			if wasBehind != tt.isBehind {

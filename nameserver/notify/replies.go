@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -41,7 +42,7 @@ func (st *senderState) sendMessage(j *job, msg []byte, key *tsig.Key, now time.T
 	if conn := st.socketFor(j.to.Addr.Addr()); conn != nil {
 		_, _ = conn.WriteToUDPAddrPort(msg, j.to.Addr) // lost messages are sent again
 	}
-	st.countMessage(j, now)
+	st.queue.countMessage(j, now)
 
 	if j.isAudit {
 		return // a secondary that ignores queries still gets its NOTIFYs at the full rate
@@ -98,7 +99,7 @@ func (st *senderState) markReachable(addr netip.AddrPort, now time.Time) {
 // have refreshed the zone itself.
 func (st *senderState) resumeJobs(addr netip.AddrPort, now time.Time) {
 	var jobs []*job
-	for j := range st.jobsAt(addr) {
+	for j := range st.queue.jobsAt(addr) {
 		isWaiting := j.due.After(now) || j.action == actionRepeat
 		if j.action != actionTimeout && !j.held && isWaiting {
 			jobs = append(jobs, j)
@@ -111,7 +112,7 @@ func (st *senderState) resumeJobs(addr netip.AddrPort, now time.Time) {
 			next = actionQuery
 		}
 		j.tries = 0
-		st.schedule(j, next, now)
+		st.queue.schedule(j, next, now)
 	}
 }
 
@@ -165,7 +166,7 @@ func (st *senderState) handleSOA(j *job, a response, now time.Time) {
 	before := j.status.cause
 	j.status = classify(a, zone.Serial)
 	if j.status.hasSerial {
-		st.audit.markAnswering(j.to.Addr)
+		st.auditor.progress.markAnswering(j.to.Addr)
 	}
 
 	switch {
@@ -190,7 +191,7 @@ func (st *senderState) handleSOA(j *job, a response, now time.Time) {
 
 	// The time allowed for a transfer doubles with each round. Until it has passed, only query again.
 	if next := j.notifiedAt.Add(min(transferTime<<min(j.failedRounds+j.inconclusiveRounds, 16), maxRetryDelay)); now.Before(next) {
-		st.schedule(j, actionQuery, now.Add(min(j.queryDelay(now), next.Sub(now))))
+		st.queue.schedule(j, actionQuery, now.Add(min(j.queryDelay(now), next.Sub(now))))
 		return
 	}
 	st.retry(j, now)
@@ -208,7 +209,7 @@ func (st *senderState) recheckAddress(addr netip.AddrPort, now time.Time) {
 	st.recheckedAt[addr] = now
 
 	var jobs []*job
-	for j := range st.jobsAt(addr) { // including those whose NOTIFY is about to be repeated
+	for j := range st.queue.jobsAt(addr) { // including those whose NOTIFY is about to be repeated
 		retriesNotify := j.action == actionNotify && j.pendingFrom == 0 && j.status.cause != 0
 		isWaiting := j.due.After(now) && (j.action == actionQuery || retriesNotify)
 		if j.action == actionRepeat || isWaiting {
@@ -217,7 +218,7 @@ func (st *senderState) recheckAddress(addr netip.AddrPort, now time.Time) {
 	}
 
 	for _, j := range jobs {
-		st.schedule(j, actionQuery, now)
+		st.queue.schedule(j, actionQuery, now)
 	}
 }
 
@@ -246,16 +247,16 @@ func (st *senderState) handleNotifyReply(j *job, rcode uint8, now time.Time) {
 		return
 	}
 	if j.pendingFrom != 0 {
-		st.schedule(j, actionNotify, latest(now, j.notifiedAt.Add(minNotifyInterval)))
+		st.queue.schedule(j, actionNotify, latest(now, j.notifiedAt.Add(minNotifyInterval)))
 		return
 	}
 
 	first := transferTime << min(j.failedRounds+j.inconclusiveRounds, 16) // the first NOTIFY may be recent even if the change is old
 	pause := min(j.queryDelay(now), first)
-	if st.jobCount() > fewJobs {
+	if st.queue.jobCount() > fewJobs {
 		pause = max(pause, transferTime)
 	}
-	st.schedule(j, actionQuery, now.Add(pause))
+	st.queue.schedule(j, actionQuery, now.Add(pause))
 }
 
 // retry sends another NOTIFY to a secondary that is still behind. If it refuses them, does not
@@ -272,7 +273,7 @@ func (st *senderState) retry(j *job, now time.Time) {
 	}
 
 	if j.inconclusiveRounds >= maxInconclusiveRounds || now.After(j.notifyUntil) {
-		st.schedule(j, actionQuery, now.Add(j.queryDelay(now)))
+		st.queue.schedule(j, actionQuery, now.Add(j.queryDelay(now)))
 		return
 	}
 
@@ -280,7 +281,7 @@ func (st *senderState) retry(j *job, now time.Time) {
 	if j.failedRounds == logAfterRounds && j.inconclusiveRounds == 0 {
 		st.logFailure(j, fmt.Sprintf("still outdated after repeated NOTIFYs for serial %d", j.notifiedSerial))
 	}
-	st.schedule(j, actionNotify, now)
+	st.queue.schedule(j, actionNotify, now)
 }
 
 func rcodeText(code uint8) string {
@@ -376,4 +377,29 @@ func (st *senderState) resumeRequesters(requesters []netip.Addr, now time.Time) 
 			st.resumeJobs(to, now)
 		}
 	}
+}
+
+// endAuditQuery handles a query of the audit that has shown no serial. That only means that the zone is
+// missing if the secondary answers such queries.
+func (st *senderState) endAuditQuery(j *job, now time.Time) {
+	if !st.auditor.progress.Secondaries[j.to.Addr].Answers {
+		st.auditor.progress.set(j.to.Addr, auditedSecondary{Zone: j.apex.String()})
+		st.removeJob(j)
+		return
+	}
+	j.status.cause = cmp.Or(j.status.cause, CauseNoResponse)
+	st.markBehind(j)
+	st.retry(j, now)
+}
+
+// markBehind records that the secondary of a job lacks the zone, also for the next leader.
+func (st *senderState) markBehind(j *job) {
+	if j.isAudit {
+		view := st.sender.options.View()
+		defer view.Close()
+		zone, _ := view.FindZone(j.apex)
+		j.changeIndex = lastChange(view, zone)
+	}
+	j.speculative = false
+	j.isAudit = false
 }

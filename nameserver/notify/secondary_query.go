@@ -384,9 +384,9 @@ func (st *senderState) queryFallback(j *job) {
 func (st *senderState) handleFallback(c fallbackResult, now time.Time) {
 	st.fallbacks--
 	if c.hasSerial {
-		st.audit.markAnswering(c.to.Addr)
+		st.auditor.progress.markAnswering(c.to.Addr)
 	}
-	j := st.findJob(c.jobKey)
+	j := st.queue.findJob(c.jobKey)
 	if j == nil || !c.hasSerial {
 		return
 	}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/store/record"
@@ -135,11 +134,11 @@ func (s *Sender) HandleLeaderQuery(query []byte) ([]byte, error) {
 			}
 			out = list
 		case q.Summarize != nil:
-			out = st.summarizeZones(q.Summarize, now)
+			out = st.reporter().summarizeZones(q.Summarize, now)
 		case q.Zone != "":
-			out = st.statusOfZone(apexes[0])
+			out = st.reporter().statusOfZone(apexes[0])
 		default:
-			out = BehindPage{st.behind(q.After, min(q.Limit, MaxBehindRows), now), st.isComplete(now)}
+			out = BehindPage{st.reporter().behind(q.After, min(q.Limit, MaxBehindRows), now), st.reporter().isComplete(now)}
 		}
 	})
 	if err == nil && !isLeader {
@@ -160,46 +159,6 @@ func (s *Sender) Behind(ctx context.Context, after string, limit int) (BehindPag
 // Key returns the value of after with which a list continues after p.
 func (p SecondaryStatus) Key() string { return p.Zone + " " + p.Secondary }
 
-func (st *senderState) statusOf(j *job) SecondaryStatus {
-	p := SecondaryStatus{
-		Zone:      j.apex.String(),
-		Secondary: j.to.String(),
-		Since:     j.behindSince.UTC(),
-		Cause:     j.status.cause.String(),
-		Why:       st.sender.describe(j.to, j.status, j),
-	}
-	if j.status.hasSerial {
-		p.Serial = &j.status.serial
-	}
-	return p
-}
-
-// statusOfZone returns the secondaries of a zone whose status is known.
-func (st *senderState) statusOfZone(apex record.Name) (out []SecondaryStatus) {
-	view := st.sender.options.View()
-	defer view.Close()
-	zone, ok := view.FindZone(apex)
-	if !ok {
-		return nil
-	}
-	_, soa := soaOf(view, zone)
-	for _, to := range st.sender.targets(view, zone, soa) {
-		k := jobKey{apex, to}
-		if j := st.findJob(k); j != nil && !j.isAudit {
-			out = append(out, st.statusOf(j))
-		} else if confirmed, ok := st.confirmed.byJob[k]; ok {
-			out = append(out, SecondaryStatus{
-				Zone:      apex.String(),
-				Secondary: to.String(),
-				Has:       true,
-				Serial:    &confirmed.serial,
-				Since:     confirmed.time.UTC(),
-			})
-		}
-	}
-	return out
-}
-
 // unconfirmedSecondaries returns the secondaries of a zone that have not been confirmed, after the
 // time since, to have this serial or a later one. It queries them immediately, since they may have
 // lost the zone, or this node may have just become the leader.
@@ -215,33 +174,33 @@ func (st *senderState) unconfirmedSecondaries(apex record.Name, serial uint32, n
 		k := jobKey{apex, to}
 		confirmed, isConfirmed := st.confirmed.byJob[k]
 		isConfirmed = isConfirmed && !record.SerialLess(confirmed.serial, serial) && !record.SerialLess(zone.Serial, confirmed.serial)
-		j := st.findJob(k)
+		j := st.queue.findJob(k)
 		if j != nil && j.isAudit { // it would end without a result
 			st.removeJob(j)
 			j = nil
 		}
 		if j != nil && j.isBulk { // a caller waits for it
 			j.isBulk = false
-			st.reschedule(j, j.due)
+			st.queue.reschedule(j, j.due)
 		}
 		switch {
 		case j == nil && isConfirmed && !confirmed.time.Before(since), j != nil && isConfirmed && j.status.cause == CausePending:
 			continue
 		case j == nil:
-			j = st.addJob(k, now)
+			j = st.queue.addJob(k, now)
 			j.behindSince = now
 			j.createdAt = now
 			j.changeIndex = lastChange(view, zone)
 			j.notifiedSerial = zone.Serial
 			j.notifyUntil = now.Add(minNotifyTime)
 			j.speculative = isConfirmed
-			st.schedule(j, actionQuery, now)
+			st.queue.schedule(j, actionQuery, now)
 		case j.status.cause == CauseOldSerial && !record.SerialLess(j.status.serial, serial):
 			continue // it only lacks a later change
 		case now.Sub(j.queriedAt) >= queryTimeout && j.due.After(now) && j.canQueryEarly():
-			st.schedule(j, actionQuery, now)
+			st.queue.schedule(j, actionQuery, now)
 		}
-		out = append(out, st.statusOf(j))
+		out = append(out, st.reporter().statusOf(j))
 	}
 	return out
 }
@@ -252,42 +211,6 @@ func (j *job) canQueryEarly() bool {
 		return j.pendingFrom == 0
 	}
 	return j.action == actionQuery || j.action == actionRepeat
-}
-
-// isBehind reports whether the secondary is reported as behind.
-func (j *job) isBehind(now time.Time) bool {
-	isNew := j.status.cause == CausePending && now.Sub(j.createdAt) < behindAfter
-	return now.Sub(j.behindSince) >= behindAfter && !j.speculative && !isNew
-}
-
-// isComplete reports whether all secondaries that lack an older change are known.
-func (st *senderState) isComplete(now time.Time) bool {
-	for j := range st.allJobs() {
-		if now.Sub(j.behindSince) >= behindAfter && !j.isBehind(now) { // not queried yet
-			return false
-		}
-	}
-	return st.scan == nil && st.deferred.lowestIndex() == noIndex
-}
-
-func (st *senderState) behind(after string, limit int, now time.Time) []SecondaryStatus {
-	var late []*job
-	for j := range st.allJobs() {
-		if j.isBehind(now) {
-			late = append(late, j)
-		}
-	}
-	keys := make(map[*job]string, len(late))
-	for _, j := range late {
-		keys[j] = SecondaryStatus{Zone: j.apex.String(), Secondary: j.to.String()}.Key()
-	}
-	late = slices.DeleteFunc(late, func(j *job) bool { return keys[j] <= after })
-	slices.SortFunc(late, func(a, b *job) int { return cmp.Compare(keys[a], keys[b]) })
-	out := []SecondaryStatus{}
-	for _, j := range late[:min(len(late), limit)] {
-		out = append(out, st.statusOf(j))
-	}
-	return out
 }
 
 // LagSummary summarizes which secondaries are behind.
@@ -310,118 +233,11 @@ func (s *Sender) Tally() LagSummary {
 	}
 	done := make(chan LagSummary, 1)
 	select {
-	case s.tasks <- func(st *senderState) { done <- st.summarizeLag(now) }:
+	case s.tasks <- func(st *senderState) { done <- st.reporter().summarizeLag(now) }:
 		t := <-done
 		s.tally.Store(&t)
 		return t
 	case <-s.ctx.Done():
 		return LagSummary{} // the Sender is closed
 	}
-}
-
-// zonesBehind collects the zones that one secondary lacks.
-type zonesBehind struct {
-	zones []record.Name
-	first []record.Name // sorted; at most maxLateZones
-	worst *job          // the one that has been behind for the longest time
-}
-
-func (b *zonesBehind) add(j *job) {
-	b.zones = append(b.zones, j.apex)
-	if j.behindSince.Before(b.worst.behindSince) {
-		b.worst = j
-	}
-
-	if at, _ := slices.BinarySearch(b.first, j.apex); at < maxLateZones {
-		b.first = slices.Insert(b.first, at, j.apex)
-		b.first = b.first[:min(len(b.first), maxLateZones)]
-	}
-}
-
-// heldCatalogs is a result of Options.HeldCatalogs.
-type heldCatalogs map[record.Name][]netip.AddrPort
-
-// explainsLag reports whether a secondary is behind because it does not get a catalog. It then keeps
-// its own version of the catalog, and refuses queries for the new members. Other faults still count.
-func (held heldCatalogs) explainsLag(view View, j *job) bool {
-	if len(held) == 0 {
-		return false
-	}
-	isHeld := func(catalog record.Name) bool { return slices.Contains(held[catalog.Lower()], j.to.Addr) }
-
-	// Knot DNS does not sign its refusal for a zone that it lacks, so that response is invalid.
-	hasInvalidResponse := j.badReply != nil || j.status.badReply != nil
-
-	switch cause := j.status.cause; {
-	case cause == CauseRefused, cause == CauseNoResponse && hasInvalidResponse:
-		return slices.ContainsFunc(record.CatalogsOf(view, j.apex), isHeld)
-	case cause == CauseNoResponse, cause == CauseNoKey:
-		return false
-	}
-	return isHeld(j.apex)
-}
-
-// summarizeLag returns the secondaries that lack zones, and counts the causes. Only the
-// leader has this information.
-func (st *senderState) summarizeLag(now time.Time) (t LagSummary) {
-	t.until = now.Add(summaryAge)
-	if st.jobCount() > fewJobs {
-		t.until = now.Add(longSummaryAge)
-	}
-	if !st.leading {
-		return t
-	}
-
-	t.Causes = map[string]int{}
-	t.Unaudited = st.unaudited()
-	for _, text := range causeTexts {
-		t.Causes[text] = 0
-	}
-
-	var held heldCatalogs
-	if st.sender.options.HeldCatalogs != nil {
-		held = st.sender.options.HeldCatalogs()
-	}
-
-	view := st.sender.options.View()
-	defer view.Close()
-
-	bySecondary := map[Target]*zonesBehind{}
-	for j := range st.allJobs() {
-		if !j.isBehind(now) || held.explainsLag(view, j) {
-			continue
-		}
-		t.Causes[j.status.cause.String()]++
-
-		behind := bySecondary[j.to]
-		if behind == nil {
-			behind = &zonesBehind{worst: j}
-			bySecondary[j.to] = behind
-		}
-		behind.add(j)
-	}
-
-	for to, behind := range bySecondary {
-		late := LaggingSecondary{
-			Secondary: to.String(),
-			Zones:     len(behind.zones),
-			Apexes:    behind.zones,
-			Since:     behind.worst.behindSince.UTC(),
-			Why:       st.sender.describe(to, behind.worst.status, behind.worst),
-		}
-		if late.Zones > 1 {
-			late.Why += fmt.Sprintf(" (for %v)", behind.worst.apex)
-		}
-
-		_, late.More = st.deferred.ByAddress[to.Addr]
-		for _, apex := range behind.first {
-			late.First = append(late.First, apex.String())
-		}
-		t.Late = append(t.Late, late)
-	}
-
-	slices.SortFunc(t.Late, func(a, b LaggingSecondary) int {
-		return cmp.Or(cmp.Compare(b.Zones, a.Zones), cmp.Compare(a.Secondary, b.Secondary))
-	})
-	return t
 }

@@ -4,15 +4,44 @@ import (
 	"cmp"
 	"iter"
 	"net/netip"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/internal/due"
 	"github.com/eider-dns/eider/store/record"
 )
 
-// A job waits in senderState.timers until it is due, and then in the sendQueue of its address for its
+// A job waits in jobQueue.timers until it is due, and then in the sendQueue of its address for its
 // type of message. Each queue has its own rate, so neither addresses nor types delay each other.
+
+// jobQueue contains all jobs, and decides which one runs next. It sends nothing.
+type jobQueue struct {
+	rate      *atomic.Int64          // see Sender.SetRate
+	jobs      map[record.Name][]*job // by apex
+	addresses map[netip.AddrPort]*addressJobs
+	timers    due.Queue[*job] // jobs that are not due yet
+	lanes     [messageTypes]lane
+	startedAt time.Time
+}
+
+func newJobQueue(rate *atomic.Int64) *jobQueue {
+	return &jobQueue{
+		rate:      rate,
+		jobs:      make(map[record.Name][]*job),
+		addresses: make(map[netip.AddrPort]*addressJobs),
+		startedAt: time.Now(),
+	}
+}
+
+// removeAll removes all jobs.
+func (jq *jobQueue) removeAll() {
+	clear(jq.jobs)
+	clear(jq.addresses)
+	jq.timers = due.Queue[*job]{}
+	jq.lanes = [messageTypes]lane{}
+}
 
 // messageType is a type of message with its own rate limits.
 type messageType uint8
@@ -74,9 +103,9 @@ const bulkDelay = 365 * 24 * time.Hour
 
 // urgency returns the position of a job in sendQueue.urgent: single changes come before bulk changes,
 // and among either, the latest one first. The end of a bulk change looks like a single change after it.
-func (st *senderState) urgency(j *job) time.Time {
+func (jq *jobQueue) urgency(j *job) time.Time {
 	// The queue takes the earliest time first, so mirror the time of the change at startedAt.
-	at := st.startedAt.Add(st.startedAt.Sub(j.changedAt))
+	at := jq.startedAt.Add(jq.startedAt.Sub(j.changedAt))
 	if j.isBulk {
 		return at.Add(bulkDelay)
 	}
@@ -84,24 +113,24 @@ func (st *senderState) urgency(j *job) time.Time {
 }
 
 // interval returns the minimum interval between messages of a type to one address.
-func (st *senderState) interval(t messageType) time.Duration {
-	notify := time.Second / time.Duration(cmp.Or(st.sender.rate.Load(), DefaultRate))
+func (jq *jobQueue) interval(t messageType) time.Duration {
+	notify := time.Second / time.Duration(cmp.Or(jq.rate.Load(), DefaultRate))
 	return [...]time.Duration{typeNotify: notify, typeRepeat: repeatFactor * notify, typeQuery: min(queryInterval, notify)}[t]
 }
 
-func (st *senderState) queueOf(j *job) *sendQueue {
-	return &st.addresses[j.to.Addr].queues[j.action.messageType()]
+func (jq *jobQueue) queueOf(j *job) *sendQueue {
+	return &jq.addresses[j.to.Addr].queues[j.action.messageType()]
 }
 
 // countMessage delays the messages that follow that of a job.
-func (st *senderState) countMessage(j *job, now time.Time) {
+func (jq *jobQueue) countMessage(j *job, now time.Time) {
 	t := j.action.messageType()
-	q := st.queueOf(j)
-	l := &st.lanes[t]
+	q := jq.queueOf(j)
+	l := &jq.lanes[t]
 
 	earliest := now.Add(-maxCatchUp)
-	q.nextSend = latest(q.nextSend, earliest).Add(st.interval(t))
-	l.nextSend = latest(l.nextSend, earliest).Add(st.interval(t) / totalFactor)
+	q.nextSend = latest(q.nextSend, earliest).Add(jq.interval(t))
+	l.nextSend = latest(l.nextSend, earliest).Add(jq.interval(t) / totalFactor)
 
 	q.sent++
 	if q.oldest.First() != nil {
@@ -109,26 +138,102 @@ func (st *senderState) countMessage(j *job, now time.Time) {
 	}
 }
 
+// findJob returns the job for a secondary, or nil.
+func (jq *jobQueue) findJob(k jobKey) *job {
+	for _, j := range jq.jobs[k.apex] {
+		if j.to == k.to {
+			return j
+		}
+	}
+	return nil
+}
+
+// jobLimit returns the number of jobs up to which an address gets further ones. Addresses that do not
+// respond keep theirs, but cannot take the reserve of the others.
+func (jq *jobQueue) jobLimit() int {
+	switch count := jq.jobCount(); {
+	case count < maxJobs:
+		return maxJobsPerAddress
+	case count < 2*maxJobs:
+		return reservedJobs
+	}
+	return 0
+}
+
+// hasRoom reports whether an address can get another job.
+func (jq *jobQueue) hasRoom(addr netip.AddrPort) bool { return len(jq.jobsAt(addr)) < jq.jobLimit() }
+
+// addJob adds a job that sends a NOTIFY.
+func (jq *jobQueue) addJob(k jobKey, at time.Time) *job {
+	j := &job{jobKey: k, due: at}
+	j.timer.Value = j
+	j.rank.Value = j
+
+	jq.jobs[k.apex] = append(jq.jobs[k.apex], j)
+	if jq.addresses[k.to.Addr] == nil {
+		jq.addresses[k.to.Addr] = &addressJobs{jobs: make(map[*job]struct{})}
+	}
+	jq.addresses[k.to.Addr].jobs[j] = struct{}{}
+	jq.enqueue(j)
+	return j
+}
+
+func (jq *jobQueue) hasRoomForRepeat(j *job) bool {
+	return jq.addresses[j.to.Addr].queues[typeRepeat].count < maxRepeats
+}
+
+// scheduleEarliestNotify schedules a NOTIFY as soon as the interval since the last one allows. A
+// job that is held keeps waiting.
+func (jq *jobQueue) scheduleEarliestNotify(j *job, now time.Time) {
+	if j.held {
+		return
+	}
+
+	earliest := latest(now, j.notifiedAt.Add(minNotifyInterval))
+	if j.tries > 0 { // no response yet
+		earliest = latest(now, j.notifiedAt.Add(minRetryInterval))
+	}
+
+	if j.action != actionNotify || earliest.Before(j.due) {
+		jq.schedule(j, actionNotify, earliest)
+		return
+	}
+	jq.reschedule(j, j.due) // for its new urgency
+}
+
+// remove is the inverse of addJob.
+func (jq *jobQueue) remove(j *job) {
+	jq.dequeue(j)
+	delete(jq.addresses[j.to.Addr].jobs, j)
+	jobs := jq.jobs[j.apex]
+	jobs = slices.Delete(jobs, slices.Index(jobs, j), slices.Index(jobs, j)+1)
+	if len(jobs) > 0 {
+		jq.jobs[j.apex] = jobs
+	} else {
+		delete(jq.jobs, j.apex)
+	}
+}
+
 // jobCount returns the number of jobs.
-func (st *senderState) jobCount() (n int) {
-	for i := range st.lanes {
-		n += st.lanes[i].count
+func (jq *jobQueue) jobCount() (n int) {
+	for i := range jq.lanes {
+		n += jq.lanes[i].count
 	}
 	return n
 }
 
 // jobsAt returns the jobs of an address. The caller must not modify the result.
-func (st *senderState) jobsAt(addr netip.AddrPort) map[*job]struct{} {
-	if a := st.addresses[addr]; a != nil {
+func (jq *jobQueue) jobsAt(addr netip.AddrPort) map[*job]struct{} {
+	if a := jq.addresses[addr]; a != nil {
 		return a.jobs
 	}
 	return nil
 }
 
 // allJobs iterates over all jobs in no particular order.
-func (st *senderState) allJobs() iter.Seq[*job] {
+func (jq *jobQueue) allJobs() iter.Seq[*job] {
 	return func(yield func(*job) bool) {
-		for _, a := range st.addresses {
+		for _, a := range jq.addresses {
 			for j := range a.jobs {
 				if !yield(j) {
 					return
@@ -139,17 +244,17 @@ func (st *senderState) allJobs() iter.Seq[*job] {
 }
 
 // enqueue makes a job that is in no queue wait for its next action.
-func (st *senderState) enqueue(j *job) {
-	st.queueOf(j).count++
-	st.lanes[j.action.messageType()].count++
-	st.timers.Set(&j.timer, j.due)
+func (jq *jobQueue) enqueue(j *job) {
+	jq.queueOf(j).count++
+	jq.lanes[j.action.messageType()].count++
+	jq.timers.Set(&j.timer, j.due)
 }
 
 // dequeue is the inverse of enqueue.
-func (st *senderState) dequeue(j *job) {
-	q := st.queueOf(j)
+func (jq *jobQueue) dequeue(j *job) {
+	q := jq.queueOf(j)
 	q.count--
-	st.lanes[j.action.messageType()].count--
+	jq.lanes[j.action.messageType()].count--
 	j.timer.Remove()
 	j.rank.Remove()
 	if q.oldest.First() == nil {
@@ -158,25 +263,25 @@ func (st *senderState) dequeue(j *job) {
 }
 
 // reschedule changes the time of a job's next action.
-func (st *senderState) reschedule(j *job, at time.Time) { st.schedule(j, j.action, at) }
+func (jq *jobQueue) reschedule(j *job, at time.Time) { jq.schedule(j, j.action, at) }
 
 // schedule sets the next action of a job and its time.
-func (st *senderState) schedule(j *job, next action, at time.Time) {
-	st.dequeue(j)
+func (jq *jobQueue) schedule(j *job, next action, at time.Time) {
+	jq.dequeue(j)
 	j.action = next
 	j.due = at
-	st.enqueue(j)
+	jq.enqueue(j)
 }
 
 // nextDue returns the time at which the next job may run; false if there is none.
-func (st *senderState) nextDue() (at time.Time, found bool) {
-	if first := st.timers.First(); first != nil {
+func (jq *jobQueue) nextDue() (at time.Time, found bool) {
+	if first := jq.timers.First(); first != nil {
 		at = first.Time()
 		found = true
 	}
 
-	for i := range st.lanes {
-		l := &st.lanes[i]
+	for i := range jq.lanes {
+		l := &jq.lanes[i]
 		if first := l.queues.First(); first != nil && (!found || latest(first.Time(), l.nextSend).Before(at)) {
 			at = latest(first.Time(), l.nextSend)
 			found = true
@@ -187,41 +292,34 @@ func (st *senderState) nextDue() (at time.Time, found bool) {
 
 // dueJob moves the jobs that have become due from the timers to their queues. It returns a job that
 // is within the rate limits, or nil. The job stays in its queue.
-func (st *senderState) dueJob(now time.Time) *job {
-	for first := st.timers.Due(now); first != nil; first = st.timers.Due(now) {
+func (jq *jobQueue) dueJob(now time.Time) *job {
+	for first := jq.timers.Due(now); first != nil; first = jq.timers.Due(now) {
 		j := first.Value
-		q := st.queueOf(j)
+		q := jq.queueOf(j)
 		if q.oldest.First() == nil {
 			q.turn.Value = q
-			st.lanes[j.action.messageType()].queues.Set(&q.turn, q.nextSend)
+			jq.lanes[j.action.messageType()].queues.Set(&q.turn, q.nextSend)
 		}
 		q.oldest.Set(&j.timer, j.due)
 		if j.action == actionNotify && j.pendingFrom != 0 && !j.changedAt.IsZero() {
-			q.urgent.Set(&j.rank, st.urgency(j))
+			q.urgent.Set(&j.rank, jq.urgency(j))
 		}
 	}
 
-	for i := range st.lanes {
-		if first := st.lanes[i].queues.Due(now); first != nil && !st.lanes[i].nextSend.After(now) {
+	for i := range jq.lanes {
+		if first := jq.lanes[i].queues.Due(now); first != nil && !jq.lanes[i].nextSend.After(now) {
 			return first.Value.next()
 		}
 	}
 	return nil
 }
 
-// runDueJobs runs the jobs that are due, until each queue reaches its rate limit.
-func (st *senderState) runDueJobs(now time.Time) {
-	for j := st.dueJob(now); j != nil; j = st.dueJob(now) {
-		st.runJob(j, now)
-	}
-}
-
 // dropIdleAddresses forgets the addresses without jobs. They stay until the next poll, so that their
 // rate also holds for jobs that end quickly.
-func (st *senderState) dropIdleAddresses() {
-	for addr, a := range st.addresses {
+func (jq *jobQueue) dropIdleAddresses() {
+	for addr, a := range jq.addresses {
 		if len(a.jobs) == 0 {
-			delete(st.addresses, addr)
+			delete(jq.addresses, addr)
 		}
 	}
 }

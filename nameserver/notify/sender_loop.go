@@ -11,27 +11,22 @@ import (
 	"sync"
 	"time"
 
-	"github.com/eider-dns/eider/nameserver/internal/due"
 	"github.com/eider-dns/eider/nameserver/internal/outgoing"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store/record"
 )
 
-// senderState contains the jobs, queues and sockets of a Sender. Only the goroutine of run accesses
-// it.
+// senderState sends the messages of the jobs in its queue, and handles the responses. Only the
+// goroutine of run accesses it, its queue, its auditor and its reporter.
 type senderState struct {
-	sender         *Sender
+	sender  *Sender
+	queue   *jobQueue
+	auditor *auditor
+
 	leading        bool
 	electedAt      time.Time // when this node became the leader, even if it does not send yet
 	recentChanges  map[record.Name]recentChange
-	jobs           map[record.Name][]*job // by apex
-	addresses      map[netip.AddrPort]*addressJobs
-	timers         due.Queue[*job] // jobs that are not due yet
-	lanes          [messageTypes]lane
-	startedAt      time.Time
 	bulk           bulkDetector
-	audit          audit
-	watcher        targetWatcher
 	pendingReplies map[replyKey]*job
 	sockets        [2]*net.UDPConn // IPv4, IPv6
 	replies        chan reply
@@ -79,23 +74,23 @@ type replyKey struct {
 }
 
 func newState(s *Sender) *senderState {
-	return &senderState{
+	st := &senderState{
 		sender:          s,
+		queue:           newJobQueue(&s.rate),
 		recentChanges:   make(map[record.Name]recentChange),
-		jobs:            make(map[record.Name][]*job),
 		pendingReplies:  make(map[replyKey]*job),
 		replies:         make(chan reply, 64),
 		failing:         make(map[netip.AddrPort]*addressHealth),
 		missingKeys:     make(map[record.Name]struct{}),
 		servedResults:   make(chan uint64, 1),
-		addresses:       make(map[netip.AddrPort]*addressJobs),
-		startedAt:       time.Now(),
 		recheckedAt:     make(map[netip.AddrPort]time.Time),
 		background:      new(sync.WaitGroup),
 		deferred:        lag{All: noIndex},
 		lagReplies:      make(chan *lag, 1),
 		fallbackResults: make(chan fallbackResult, maxFallbacks),
 	}
+	st.auditor = &auditor{view: s.options.View, queue: st.queue, confirmed: &st.confirmed, isSilent: st.isSilent}
+	return st
 }
 
 func (s *Sender) run(ctx context.Context) {
@@ -124,8 +119,8 @@ func (s *Sender) run(ctx context.Context) {
 			st.poll(time.Now())
 			if st.leading {
 				st.resumeRequesters(s.takeRequesters(), time.Now())
-				st.auditNewTargets()
-				st.auditStep(time.Now())
+				st.auditor.auditNewTargets()
+				st.auditor.auditStep(time.Now())
 			}
 			st.fetchLag(ctx, time.Now())
 		case <-s.wake:
@@ -150,7 +145,7 @@ func (s *Sender) run(ctx context.Context) {
 		if len(st.held) > 0 && !st.checkingServed {
 			st.checkServed(ctx)
 		}
-		s.counters.waiting.Store(int64(st.lanes[typeNotify].count + st.lanes[typeRepeat].count))
+		s.counters.waiting.Store(int64(st.queue.lanes[typeNotify].count + st.queue.lanes[typeRepeat].count))
 	}
 }
 
@@ -196,7 +191,7 @@ func (st *senderState) readReplies(conn *net.UDPConn) {
 // idleTime returns the time until the next action.
 func (st *senderState) idleTime() time.Duration {
 	pause := time.Hour
-	if at, found := st.nextDue(); found {
+	if at, found := st.queue.nextDue(); found {
 		pause = time.Until(at)
 	}
 	if st.scan != nil {
@@ -216,7 +211,7 @@ func (st *senderState) poll(now time.Time) {
 	}
 
 	maps.DeleteFunc(st.recentChanges, func(_ record.Name, at recentChange) bool { return now.Sub(at.time) > recentTime })
-	st.dropIdleAddresses()
+	st.queue.dropIdleAddresses()
 
 	view := st.sender.options.View()
 	defer view.Close()
@@ -267,18 +262,15 @@ func (st *senderState) stepDown(now time.Time) {
 	st.previousLag = st.currentLag(now)
 	st.leading = false
 
-	clear(st.jobs)
+	st.queue.removeAll()
 	clear(st.pendingReplies)
 	clear(st.failing)
-	clear(st.addresses)
 	clear(st.missingKeys)
-	st.timers = due.Queue[*job]{}
-	st.lanes = [messageTypes]lane{}
 	st.held = nil
 	st.confirmed = confirmations{}
 	st.deferred = lag{All: noIndex}
 	st.scan = nil
-	st.watcher = targetWatcher{}
+	st.auditor.watcher = targetWatcher{}
 }
 
 // hasApplied reports whether this node has applied all log entries before an index.
@@ -293,7 +285,7 @@ func (st *senderState) hasApplied(index uint64) bool {
 // checked.
 func (st *senderState) takeOver(now time.Time) {
 	from := st.previousLag
-	st.audit = resumeAudit(from, now)
+	st.auditor.progress = resumeAudit(from, now)
 	if from == nil || !st.hasApplied(from.Unsent) { // unknown, or the cluster was recovered from an earlier state
 		from = &lag{Unsent: noIndex, Speculative: true}
 	}
@@ -381,9 +373,9 @@ func (st *senderState) resumeHeld(index uint64, now time.Time) {
 	held := st.held
 	st.held = nil
 	for _, j := range held {
-		if st.findJob(j.jobKey) == j {
+		if st.queue.findJob(j.jobKey) == j {
 			j.held = false
-			st.reschedule(j, now)
+			st.queue.reschedule(j, now)
 		}
 	}
 }

@@ -44,8 +44,8 @@ func (s *Sender) Summarize(ctx context.Context, zones []record.Zone) map[string]
 	return out
 }
 
-func (st *senderState) summarizeZones(names []string, now time.Time) zoneSummaries {
-	view := st.sender.options.View()
+func (r reporter) summarizeZones(names []string, now time.Time) zoneSummaries {
+	view := r.sender.options.View()
 	defer view.Close()
 	out := map[string]ZoneSummary{}
 	for _, name := range names {
@@ -58,8 +58,8 @@ func (st *senderState) summarizeZones(names []string, now time.Time) zoneSummari
 			continue
 		}
 		_, soa := soaOf(view, zone)
-		for _, to := range st.sender.targets(view, zone, soa) {
-			one := st.summarizeSecondary(jobKey{apex.Lower(), to}, zone.Serial, now)
+		for _, to := range r.sender.targets(view, zone, soa) {
+			one := r.summarizeSecondary(jobKey{apex.Lower(), to}, zone.Serial, now)
 			if one.State == "current" && hasReusedSerial(view, zone) {
 				one.State = "behind"
 			}
@@ -71,9 +71,9 @@ func (st *senderState) summarizeZones(names []string, now time.Time) zoneSummari
 	return zoneSummaries{out}
 }
 
-func (st *senderState) summarizeSecondary(k jobKey, serial uint32, now time.Time) ZoneSummary {
-	confirmed, isConfirmed := st.confirmed.byJob[k]
-	switch j := st.findJob(k); {
+func (r reporter) summarizeSecondary(k jobKey, serial uint32, now time.Time) ZoneSummary {
+	confirmed, isConfirmed := r.confirmed.byJob[k]
+	switch j := r.queue.findJob(k); {
 	case j != nil && j.isBehind(now):
 		return ZoneSummary{"behind", j.queriedAt.UTC()}
 	case j != nil && !j.speculative:
