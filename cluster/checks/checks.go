@@ -112,8 +112,8 @@ type Checker struct {
 	reports reportCollector
 }
 
-// Open starts a Checker.
-func Open(o Options) *Checker {
+// New returns a Checker that does no background work until Start.
+func New(o Options) *Checker {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -137,8 +137,19 @@ func Open(o Options) *Checker {
 	c.updates.completed.L = &c.updates.mu
 	c.local = newLocalProbes(o.ID, o.Eyes, o.Now, func(out Outcome) { c.probes[out].Add(1) })
 	c.ctx, c.cancel = context.WithCancel(context.Background())
+	return c
+}
+
+// Start starts the probes and the updates of pools. Call it at most once, before Close.
+func (c *Checker) Start() {
 	c.done.Go(c.runProbes)
 	c.done.Go(c.runUpdates)
+}
+
+// Open starts a Checker.
+func Open(o Options) *Checker {
+	c := New(o)
+	c.Start()
 	return c
 }
 

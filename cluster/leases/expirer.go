@@ -71,18 +71,24 @@ type Expirer struct {
 
 // Open starts an Expirer, which runs until Close.
 func Open(o Options) *Expirer {
-	e := newExpirer(o)
-	var ctx context.Context
-	ctx, e.cancel = context.WithCancel(context.Background())
-	e.running.Go(func() { e.run(ctx) })
+	e := NewExpirer(o)
+	e.Start()
 	return e
 }
 
-func newExpirer(o Options) *Expirer {
+// NewExpirer returns an Expirer that does no background work until Start.
+func NewExpirer(o Options) *Expirer {
 	if o.LastContact.IsZero() {
 		o.LastContact = time.Now()
 	}
-	return &Expirer{options: o, outages: outages{lastContact: o.LastContact}, refused: map[view.LeasedSet]time.Time{}}
+	return &Expirer{options: o, cancel: func() {}, outages: outages{lastContact: o.LastContact}, refused: map[view.LeasedSet]time.Time{}}
+}
+
+// Start starts ending leases on the leader. Call it at most once, before Close.
+func (e *Expirer) Start() {
+	ctx, cancel := context.WithCancel(context.Background())
+	e.cancel = cancel
+	e.running.Go(func() { e.run(ctx) })
 }
 
 // Close stops the Expirer. A proposed removal may still be committed.

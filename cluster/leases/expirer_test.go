@@ -33,7 +33,7 @@ func newFixture(t *testing.T) *fixture {
 func (f *fixture) elect(lastContact time.Time) {
 	clock := NewClock(nil)
 	clock.Observe(comparison(0, 0, 0))
-	f.Expirer = newExpirer(Options{
+	f.Expirer = NewExpirer(Options{
 		Clock: clock, View: f.store.View, Propose: f.propose, CatchUp: func(context.Context) error { return nil },
 		Leading: func() bool { return true }, Log: slog.New(slog.DiscardHandler), LastContact: lastContact,
 	})

@@ -90,39 +90,49 @@ type Options struct {
 
 // Keeper manages the keys of one node. It is safe for concurrent use.
 type Keeper struct {
-	o      Options
-	ctx    context.Context
-	cancel context.CancelFunc
-	done   chan struct{}
+	o       Options
+	ctx     context.Context
+	cancel  context.CancelFunc
+	running sync.WaitGroup
 
 	mu         sync.Mutex // guards the fields below and serializes calls of Publish
 	published  string     // setting whose keys were published last
 	unreadable string     // last setting with an unknown format
 }
 
-// Open publishes the current keys, and later ones until Close.
-func Open(o Options) *Keeper {
+// New returns a Keeper that does no background work until Start.
+func New(o Options) *Keeper {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	k := &Keeper{o: o, done: make(chan struct{})}
+	k := &Keeper{o: o}
 	k.ctx, k.cancel = context.WithCancel(context.Background())
+	return k
+}
+
+// Start publishes the current keys, and then later ones. Call it at most once, before Close.
+func (k *Keeper) Start() {
 	k.publish()
-	go k.run()
+	k.running.Go(k.run)
+}
+
+// Open publishes the current keys, and later ones until Close.
+func Open(o Options) *Keeper {
+	k := New(o)
+	k.Start()
 	return k
 }
 
 // Close stops the Keeper. A pending proposal is canceled, but may still be applied.
 func (k *Keeper) Close() {
 	k.cancel()
-	<-k.done
+	k.running.Wait()
 }
 
 func (k *Keeper) run() {
-	defer close(k.done)
 	t := scheduling.NewTicker(pollInterval)
 	defer t.Stop()
 	job := k.o.Jobs.Add("rotating cookie secrets")

@@ -129,8 +129,8 @@ type Follower struct {
 	nextSweep  time.Time            // time of the next check for unused targets; zero: this node was not the leader
 }
 
-// Open starts a Follower. It runs until Close.
-func Open(o Options) *Follower {
+// New returns a Follower that does no background work until Start.
+func New(o Options) *Follower {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
@@ -138,9 +138,21 @@ func Open(o Options) *Follower {
 		o.Resolvers = func() resolver.Servers { return nil }
 	}
 	f := &Follower{options: o, querySlots: make(chan struct{}, maxParallelQueries), targets: make(map[record.Subject]*target)}
+	f.cancel = func() {}
+	return f
+}
+
+// Start starts resolving targets on the leader. Call it at most once, before Close.
+func (f *Follower) Start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	f.cancel = cancel
-	f.running.Go(func() { scheduling.Lead(ctx, o.Leading, f.run) })
+	f.running.Go(func() { scheduling.Lead(ctx, f.options.Leading, f.run) })
+}
+
+// Open starts a Follower. It runs until Close.
+func Open(o Options) *Follower {
+	f := New(o)
+	f.Start()
 	return f
 }
 

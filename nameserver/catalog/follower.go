@@ -89,17 +89,29 @@ type Follower struct {
 	loggedRefusals  map[record.Name]string // the same for refused changes
 }
 
-// Open starts a Follower. It runs until Close.
-func Open(o Options) *Follower {
+// New returns a Follower that does no background work until Start.
+func New(o Options) *Follower {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	f := &Follower{options: o, loggedProblems: make(map[record.Name]string), loggedRefusals: make(map[record.Name]string)}
 	f.lastStats.Store(&Stats{})
+	f.cancel = func() {}
+	return f
+}
+
+// Start starts following catalogs on the leader. Call it at most once, before Close.
+func (f *Follower) Start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	f.cancel = cancel
-	f.running.Go(func() { scheduling.Lead(ctx, o.Leading, f.run) })
-	f.running.Go(func() { scheduling.Lead(ctx, o.Leading, f.runMoves) })
+	f.running.Go(func() { scheduling.Lead(ctx, f.options.Leading, f.run) })
+	f.running.Go(func() { scheduling.Lead(ctx, f.options.Leading, f.runMoves) })
+}
+
+// Open starts a Follower. It runs until Close.
+func Open(o Options) *Follower {
+	f := New(o)
+	f.Start()
 	return f
 }
 

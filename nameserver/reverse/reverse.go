@@ -69,12 +69,24 @@ type Maintainer struct {
 	failing map[*zone]bool // zones that may have failed edits
 }
 
-// Open starts a Maintainer. It runs until Close.
-func Open(o Options) *Maintainer {
+// New returns a Maintainer that does no background work until Start.
+func New(o Options) *Maintainer {
 	m := &Maintainer{options: o, failing: map[*zone]bool{}}
+	m.cancel = func() {}
+	return m
+}
+
+// Start starts updating PTR records on the leader. Call it at most once, before Close.
+func (m *Maintainer) Start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel = cancel
-	m.running.Go(func() { scheduling.Lead(ctx, o.Leading, m.run) })
+	m.running.Go(func() { scheduling.Lead(ctx, m.options.Leading, m.run) })
+}
+
+// Open starts a Maintainer. It runs until Close.
+func Open(o Options) *Maintainer {
+	m := New(o)
+	m.Start()
 	return m
 }
 

@@ -163,8 +163,8 @@ type Puller struct {
 	clock     atomic.Int64 // Unix seconds at the last poll
 }
 
-// Open starts a Puller, which runs until Close.
-func Open(o Options) *Puller {
+// New returns a Puller that does no background work until Start.
+func New(o Options) *Puller {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -190,10 +190,21 @@ func Open(o Options) *Puller {
 	}
 	p.clearTasks()
 	p.ctx, p.cancel = context.WithCancel(context.Background())
-	if !o.SkipsFirstSearch {
+	return p
+}
+
+// Start starts refreshing and expiring zones. Call it at most once, before Close.
+func (p *Puller) Start() {
+	if !p.options.SkipsFirstSearch {
 		p.updateExpired()
 	}
 	p.running.Go(p.run)
+}
+
+// Open starts a Puller, which runs until Close.
+func Open(o Options) *Puller {
+	p := New(o)
+	p.Start()
 	return p
 }
 

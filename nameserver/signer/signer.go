@@ -108,8 +108,8 @@ type Signer struct {
 	running sync.WaitGroup
 }
 
-// Open starts a Signer, which runs until Close.
-func Open(o Options) *Signer {
+// New returns a Signer that does no background work until Start.
+func New(o Options) *Signer {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if o.Preview == nil {
 		o.Preview = o.Plan
@@ -121,6 +121,13 @@ func Open(o Options) *Signer {
 	s.clocksCompared = make(chan struct{})
 	_, _ = rand.Read(s.pacer.stepPrefix[:]) // never fails
 	s.markClocksCompared = sync.OnceFunc(func() { close(s.clocksCompared) })
+	return s
+}
+
+// Start starts the background work. Call it at most once, before Close.
+func (s *Signer) Start() {
+	o := &s.environment.options
+	ctx := s.environment.ctx
 
 	s.running.Go(s.maintainer.maintainZones)
 	s.running.Go(s.scanZones)
@@ -139,6 +146,12 @@ func Open(o Options) *Signer {
 	s.running.Go(func() { scheduling.Lead(ctx, o.Leading, s.syncParentDS) })
 	s.running.Go(s.revalidator.revalidateZones)
 	s.running.Go(s.repairs.confirmInvalidSets)
+}
+
+// Open starts a Signer, which runs until Close.
+func Open(o Options) *Signer {
+	s := New(o)
+	s.Start()
 	return s
 }
 
