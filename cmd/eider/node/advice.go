@@ -14,7 +14,11 @@ import (
 
 // adviser finds questionable settings in a state. It changes nothing.
 type adviser struct {
-	*resources
+	secret       *access.Secret
+	access       *access.Cache
+	store        *store.Store
+	activeConfig func() *activeConfig
+
 	credentials tokens.Store // read-only, for conditions
 }
 

@@ -16,7 +16,7 @@ func (cc *conditionCollector) nameAffectedZones(c *monitor.Conditions) {
 	named := &c.Affected
 
 	if c.PoolsInLastGroup+c.DisputedChecks > 0 {
-		for _, p := range cc.workers.checks.PoolStates() {
+		for _, p := range cc.checks.PoolStates() {
 			pool := monitor.Affected{Zone: p.Zone.String(), Name: p.Name.String()}
 			named.Standby.AddIf(p.IsInLastGroup, pool)
 			named.Disputed.AddIf(p.IsDisputed, pool)
@@ -25,7 +25,7 @@ func (cc *conditionCollector) nameAffectedZones(c *monitor.Conditions) {
 
 	if c.ExpiredZones > 0 {
 		for zone := range view.Zones() {
-			if cc.servers.dns.IsZoneExpired(zone.ID) {
+			if cc.dns.IsZoneExpired(zone.ID) {
 				isSecondary := view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil
 				named.Expired.AddIf(isSecondary, affectedZone(zone.Apex))
 				named.Empty.AddIf(!isSecondary, affectedZone(zone.Apex))
@@ -35,26 +35,26 @@ func (cc *conditionCollector) nameAffectedZones(c *monitor.Conditions) {
 
 	if c.BlockedCatalogs > 0 {
 		for zone := range view.ZoneSettings(record.ZoneCatalog) {
-			st, _ := cc.workers.catalogs.Status(zone.Apex)
+			st, _ := cc.catalogs.Status(zone.Apex)
 			named.Catalogs.AddIf(st.Problem != "" || st.Held || st.Clashes > 0, affectedZone(zone.Apex))
 		}
 	}
 
 	if c.OverdueLeases > 0 {
-		for _, apex := range cc.workers.expirer.OverdueZones() {
+		for _, apex := range cc.expirer.OverdueZones() {
 			named.Leases.AddIf(true, affectedZone(apex))
 		}
 	}
 
 	if !c.LastValidExpires.IsZero() {
-		named.LastValid = cc.proposer.validator.Stats().ExpiringZone.String()
+		named.LastValid = cc.validator.Stats().ExpiringZone.String()
 		now := cc.clock.Time()
-		for apex, expires := range cc.proposer.validator.Expirations() {
+		for apex, expires := range cc.validator.Expirations() {
 			named.Refused.AddIf(expires.Sub(now) < monitor.LastValidWarnBefore, monitor.Affected{Zone: apex.String(), Time: expires})
 		}
 	}
 
-	wrong := cc.workers.delegations.findWrong(view)
+	wrong := cc.delegations.findWrong(view)
 	for _, zone := range wrong.servers {
 		named.WrongDelegation.AddIf(true, affectedZone(zone.Apex))
 	}
@@ -68,13 +68,13 @@ func (cc *conditionCollector) nameSignedZones(view *store.View, c *monitor.Condi
 	for _, zone := range verified {
 		isVerified[zone.Apex] = true
 		named.WrongDS.AddIf(true, affectedZone(zone.Apex))
-		cc.workers.delegations.wake() // the zone may have been restored
+		cc.delegations.wake() // the zone may have been restored
 	}
 
 	if c.WrongDS > 0 || !c.SignaturesExpire.IsZero() || c.RolloverWait > monitor.MaxRolloverWait.Seconds() {
 		now := cc.clock.Time()
 		for zone := range view.ZoneSettings(record.ZoneDNSSEC) {
-			s := cc.workers.signer.Summary(zone.Apex)
+			s := cc.signer.Summary(zone.Apex)
 			at := func(t time.Time) monitor.Affected { return monitor.Affected{Zone: zone.Apex.String(), Time: t} }
 			named.WrongDS.AddIf(s.WrongDS && !isVerified[zone.Apex], affectedZone(zone.Apex))
 			named.Expiring.AddIf(!s.Overdue.IsZero(), at(s.Overdue))

@@ -9,7 +9,7 @@ import (
 	"github.com/eider-dns/eider/store/slots"
 )
 
-// newAlerts returns the component that reports problems to webhooks. backgroundJobs runs it.
+// newAlerts returns the component that reports problems to webhooks.
 func (n *Node) newAlerts() *alerts.Service {
 	return alerts.New(alerts.Options{
 		ClusterName: n.settings.Config.Cluster,
@@ -18,7 +18,7 @@ func (n *Node) newAlerts() *alerts.Service {
 			View: func() slots.View { return n.store.View() }, Propose: n.proposer.Propose, CatchUp: n.barrier.catchUpForEdit,
 		},
 		Secret:    n.secret,
-		Role:      n.alertRole,
+		Role:      n.raft.alertRole,
 		Health:    n.alertHealth,
 		StateFile: filepath.Join(n.settings.Node.DataDir, alerts.FileName),
 		CheckDir:  n.inspection.DataDir.Check,
@@ -33,10 +33,10 @@ func (n *Node) alertHealth(ctx context.Context) alerts.Health {
 	})
 }
 
-func (res *resources) alertRole() alerts.Role {
-	c := res.proposer.get()
+func (r *deferredRaft) alertRole() alerts.Role {
+	c := r.get()
 	switch {
-	case c == nil || !res.proposer.isServing():
+	case c == nil || !r.isServing():
 		return alerts.Starting
 	case c.IsLeader():
 		return alerts.Leader

@@ -16,7 +16,7 @@ import (
 // is the leader.
 func (n *Node) newAliasFollower() *alias.Follower {
 	var known targets // the follower uses one view at a time
-	return alias.Open(alias.Options{
+	return alias.New(alias.Options{
 		View:    func() alias.View { return aliasView{n.store.View(), &known} },
 		Propose: n.proposer.Propose, Leading: n.leadsOnline, Resolvers: n.resolvers, Log: n.log,
 		Jobs: n.settings.Jobs,
@@ -24,7 +24,7 @@ func (n *Node) newAliasFollower() *alias.Follower {
 }
 
 // resolvers returns the resolvers for names outside the cluster.
-func (res *resources) resolvers() resolver.Servers { return res.activeConfig().config.Resolvers }
+func (n *Node) resolvers() resolver.Servers { return n.activeConfig().config.Resolvers }
 
 // targets contains the targets of all ALIAS records in a view.
 type targets struct {

@@ -15,7 +15,10 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/backup"
 	"github.com/eider-dns/eider/store/newfile"
 )
@@ -45,18 +48,25 @@ const (
 
 // backupWriter writes backups for clients and on a schedule. Calls of scheduleBackups must not overlap.
 type backupWriter struct {
-	*resources
+	settings     *Settings
+	log          *slog.Logger
+	raft         *deferredRaft
+	secret       *access.Secret
+	inspection   *datadir.Inspection
+	store        *store.Store
+	activeConfig func() *activeConfig
+
 	requestedBackup atomic.Int64                   // time of the last backup for a client, in Unix seconds
 	schedule        atomic.Pointer[backupSchedule] // nil without a schedule
 }
 
 // writeBackup writes a backup of the current state.
 func (bw *backupWriter) writeBackup(w io.Writer) error {
-	fsm := bw.fsm.Load()
+	fsm := bw.raft.fsm.Load()
 	if fsm == nil {
 		return errors.New("this node is still starting and has no data to back up yet")
 	}
-	if !bw.proposer.isServing() {
+	if !bw.raft.isServing() {
 		return errCatchingUp
 	}
 
@@ -149,6 +159,23 @@ func (bw *backupWriter) scheduleBackups(to config.Backup) {
 
 	bw.schedule.Store(b)
 	go b.run(ctx, previous)
+}
+
+// start starts the schedule of the active configuration.
+func (bw *backupWriter) start() { bw.scheduleBackups(bw.activeConfig().config.Backup) }
+
+// cancel cancels the schedule and a running backup. It does not wait.
+func (bw *backupWriter) cancel() {
+	if b := bw.schedule.Load(); b != nil {
+		b.cancel()
+	}
+}
+
+// close is like cancel, but waits until ctx ends at the latest.
+func (bw *backupWriter) close(ctx context.Context) {
+	if b := bw.schedule.Load(); b != nil {
+		b.close(ctx)
+	}
 }
 
 // failures returns the number of failures of this schedule and the previous ones.
@@ -270,12 +297,12 @@ func (b *backupSchedule) untilNext(every time.Duration) time.Duration {
 // create writes a backup and deletes the oldest ones, so that keep remain. It reports whether the
 // backup was written.
 func (b *backupSchedule) create(ctx context.Context, dir string, keep int) bool {
-	if !b.writer.proposer.isServing() {
+	if !b.writer.raft.isServing() {
 		return false // no data yet
 	}
 
 	b.job.End() // a large store takes long to start, which must not count as a hang
-	if _, err := b.writer.proposer.wait(ctx); err != nil {
+	if _, err := b.writer.raft.wait(ctx); err != nil {
 		return false
 	}
 

@@ -15,7 +15,10 @@ import (
 // certificateFiles holds the certificates that the configuration names. Its fields do not change after
 // open; a reload replaces their content.
 type certificateFiles struct {
-	*resources
+	settings     *Settings
+	log          *slog.Logger
+	activeConfig func() *activeConfig
+
 	keys      *pki.Keeper            // certificates of the cluster; nil without "tls"
 	httpCert  *pki.PublicCertificate // certificate of http_loc; nil if it has none of its own
 	queryCert *pki.PublicCertificate // certificate for DNS over TLS, QUIC and HTTPS; nil if there is none
@@ -145,12 +148,12 @@ func isLoopbackHost(host string) bool {
 // connectionStats returns the statistics of rejected connections and certificate reloads, or false
 // if the node is still starting.
 func (sr *statusReporter) connectionStats() (metrics.PortStats, bool) {
-	c := sr.proposer.get()
+	c := sr.raft.get()
 	if c == nil {
 		return metrics.PortStats{}, false
 	}
 
-	server := sr.servers.admin
+	server := sr.admin()
 	st := metrics.PortStats{Strangers: c.Strangers(), Operators: server.Refused(), FailedSignIns: server.FailedSignIns()}
 	if sr.certs.keys != nil {
 		st.FailedReloads = sr.certs.keys.FailedReloads()

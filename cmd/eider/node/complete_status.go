@@ -27,7 +27,7 @@ const (
 // completeStatus returns the status of this node with all that its components have found. For code, see
 // the method CompleteStatus of the admin server.
 func (sr *statusReporter) completeStatus(code string) (monitor.NodeStatus, error) {
-	st, err := sr.servers.admin.CompleteStatus(code)
+	st, err := sr.admin().CompleteStatus(code)
 	if err != nil {
 		return st, err
 	}
@@ -42,7 +42,7 @@ func (sr *statusReporter) completeStatus(code string) (monitor.NodeStatus, error
 // requestCompleteStatus returns the status of a member with all problems of some codes. It fails for
 // nodes up to release 1.3.0.
 func (sr *statusReporter) requestCompleteStatus(ctx context.Context, id string, codes []string) (st monitor.NodeStatus, _ error) {
-	c := sr.proposer.get()
+	c := sr.raft.get()
 	if c == nil {
 		return st, errStarting
 	}

@@ -9,11 +9,22 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/checks"
+	"github.com/eider-dns/eider/cluster/leases"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/cmd/eider/node/internal/secondaries"
+	"github.com/eider-dns/eider/nameserver"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/catalog"
+	"github.com/eider-dns/eider/nameserver/gss"
+	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/nameserver/validation"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/newfile"
 )
 
@@ -36,15 +47,35 @@ const problemsMaxWait = 5 * time.Second
 
 // problems returns the problems of the cluster, for the metrics.
 func (sr *statusReporter) problems() []monitor.Problem {
-	return monitor.Problems(sr.servers.admin.Cluster(context.Background()), time.Now())
+	return monitor.Problems(sr.admin().Cluster(context.Background()), time.Now())
 }
 
 // conditionCollector gathers the facts from which problems are derived. The status reads a sample of them, so
 // that a component that hangs does not block it.
 type conditionCollector struct {
-	statusSources
-	taps    *dnstapOutput
-	adviser *adviser
+	settings    *Settings
+	raft        *deferredRaft
+	secret      *access.Secret
+	access      *access.Cache
+	certs       *certificateFiles
+	store       *store.Store
+	clock       *leases.Clock
+	backups     *backupWriter
+	follower    *settingsFollower
+	validator   *validation.Validator
+	adviser     *adviser
+	kerberos    *gss.Server
+	notifies    *notify.Sender
+	dns         *nameserver.Server
+	taps        *dnstapOutput
+	delegations *delegationWatch
+	transfersIn *secondary.Puller
+	copies      *secondaries.Copies
+	moves       *secondaries.Moves
+	catalogs    *catalog.Follower
+	signer      *signer.Signer
+	expirer     *leases.Expirer
+	checks      *checks.Checker
 
 	sampler     monitor.Sampler[monitor.Conditions]
 	secondaries secondaries.Survey
@@ -61,10 +92,10 @@ func (cc *conditionCollector) collect() monitor.Conditions {
 	c := monitor.Conditions{
 		FullDisks:         cc.fullDisks(),
 		CertificateErrors: cc.certs.certificateErrors(),
-		EmptyPrimaries:    cc.workers.transfersIn.EmptyPrimaries(),
-		QueryPanics:       cc.servers.dns.Stats().Panics,
-		ExpiredZones:      cc.workers.transfersIn.Stats().Expired,
-		LastValidExpires:  cc.proposer.validator.Stats().Expires,
+		EmptyPrimaries:    cc.transfersIn.EmptyPrimaries(),
+		QueryPanics:       cc.dns.Stats().Panics,
+		ExpiredZones:      cc.transfersIn.Stats().Expired,
+		LastValidExpires:  cc.validator.Stats().Expires,
 	}
 	if stats, isEnabled := cc.taps.stats(); isEnabled {
 		c.DnstapDisconnected = !stats.Connected
@@ -78,8 +109,8 @@ func (cc *conditionCollector) collect() monitor.Conditions {
 	cc.addKerberosConditions(&c)
 	c.Secret = cc.secret.Check()
 	c.StolenKeys, c.StolenKeyLabels = cc.secret.CountStolenKeys()
-	if cc.isLeader() {
-		c.OverdueLeases = cc.workers.expirer.Stats().Overdue
+	if cc.raft.isLeader() {
+		c.OverdueLeases = cc.expirer.Stats().Overdue
 	}
 
 	// This must follow the counts above: it searches only for problems whose count is not zero.
@@ -109,14 +140,14 @@ func (cc *conditionCollector) addExpiringCredentials(c *monitor.Conditions) {
 
 // addWorkerConditions adds the problems of catalogs, pools and signed zones.
 func (cc *conditionCollector) addWorkerConditions(c *monitor.Conditions) {
-	catalogs := cc.workers.catalogs.Stats()
+	catalogs := cc.catalogs.Stats()
 	c.BlockedCatalogs = catalogs.Broken + catalogs.Held + catalogs.Clashes
 
-	pools := cc.workers.checks.Stats()
+	pools := cc.checks.Stats()
 	c.PoolsInLastGroup = pools.Pools["last"] // those that answer with the last of several groups
 	c.DisputedChecks = pools.Disputed
 
-	signing := cc.workers.signer.Stats()
+	signing := cc.signer.Stats()
 	c.SignaturesExpire = signing.Overdue
 	c.WrongDS = signing.WrongDS
 	for reason, wait := range signing.Waits {
@@ -165,7 +196,7 @@ const spareDescriptors = 4
 // collection hangs.
 func (cc *conditionCollector) current() monitor.Conditions {
 	c, pending := cc.sampler.Sample()
-	c.Settings = cc.reloader.follower.report()
+	c.Settings = cc.follower.report()
 	cc.addSecondaryWarnings(&c)
 
 	c.FailedJobs = cc.settings.Jobs.Failures()
@@ -193,7 +224,7 @@ func (cc *conditionCollector) sample(ctx context.Context) {
 	defer tick.Stop()
 	for last := time.Now(); tick.Wait(ctx); {
 		cc.probeDescriptors()
-		if c := cc.proposer.get(); c == nil || c.IsLeader() {
+		if c := cc.raft.get(); c == nil || c.IsLeader() {
 			continue
 		}
 		if time.Since(last) >= conditionsMaxAge/2 {

@@ -18,36 +18,33 @@ const configCheckInterval = 5 * time.Second
 
 // configWatch compares the configuration file with the active configuration.
 type configWatch struct {
-	reloader   *reloader
+	settings     *Settings
+	raft         *deferredRaft
+	activeConfig func() *activeConfig
+
 	mu         sync.Mutex             // held during a check, so that the latest result is stored last
 	difference atomic.Pointer[string] // nil or empty if there is none
-	close      func()                 // stops the watch and waits for it; never nil
-}
-
-// watchConfig starts a configWatch. Without a configuration file it does nothing.
-func (r *reloader) watchConfig() *configWatch {
-	w := &configWatch{reloader: r, close: func() {}}
-	if r.settings.Again != nil {
-		w.close = runInBackground(w.run)
-	}
-	return w
 }
 
 // run calls check whenever the file or the active configuration has changed, until ctx ends.
 func (w *configWatch) run(ctx context.Context) {
+	if w.settings.Again == nil {
+		return
+	}
+
 	type stamp struct {
 		size     int64
 		modified time.Time
 		active   *activeConfig // stored settings decide whether a change of the file has an effect
 	}
 
-	job := w.reloader.settings.Jobs.Add("reading the configuration file")
+	job := w.settings.Jobs.Add("reading the configuration file")
 	var seen stamp
 	for range scheduling.Ticks(ctx, configCheckInterval) {
 		job.StepIO(0)
 		var now stamp
-		if info, err := os.Stat(w.reloader.settings.File); err == nil {
-			now = stamp{info.Size(), info.ModTime(), w.reloader.activeConfig()}
+		if info, err := os.Stat(w.settings.File); err == nil {
+			now = stamp{info.Size(), info.ModTime(), w.activeConfig()}
 		}
 
 		// Without a stamp, the file is unreadable, and the reason may have changed.
@@ -61,22 +58,22 @@ func (w *configWatch) run(ctx context.Context) {
 
 // check reads the file and compares it with the active configuration.
 func (w *configWatch) check() {
-	if w.reloader.settings.Again == nil {
+	if w.settings.Again == nil {
 		return
 	}
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	file, err := w.reloader.readConfigFile()
+	file, err := w.readConfigFile()
 	if err != nil {
 		text := "is invalid, so the node could not restart: " + strings.Join(strings.Fields(err.Error()), " ")
 		w.difference.Store(&text)
 		return
 	}
 
-	active := w.reloader.activeConfig()
-	id := w.reloader.settings.Node.ID
+	active := w.activeConfig()
+	id := w.settings.Node.ID
 	next := newActiveConfig(active.file.Reloaded(file, id), active.node, active.stored)
 
 	var text []string
@@ -95,4 +92,21 @@ func (w *configWatch) text() string {
 		return *t
 	}
 	return ""
+}
+
+// readConfigFile reads the configuration file. After the cluster has been bootstrapped, it ignores
+// the expected number of nodes: in Kubernetes, that changes in the files of all nodes with each new
+// node.
+func (w *configWatch) readConfigFile() (*config.Config, error) {
+	file, err := w.settings.Again()
+	if err != nil {
+		return nil, err
+	}
+
+	if c := w.raft.get(); c != nil && c.Applied() > 0 {
+		adjusted := *file
+		adjusted.Expect = w.activeConfig().config.Expect
+		return &adjusted, nil
+	}
+	return file, nil
 }

@@ -7,7 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/eider-dns/eider/nameserver/resolver"
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -28,7 +30,10 @@ const noSystemResolversEnv = "EIDER_DS_SEEN_NO_SYSTEM_RESOLVERS"
 // verifyingSigner is the signer of the admin server. Dry runs have another one, and thus send nothing.
 type verifyingSigner struct {
 	*signer.Signer
-	*resources
+	log       *slog.Logger
+	raft      *deferredRaft
+	store     *store.Store
+	resolvers func() resolver.Servers
 }
 
 // SawDS implements admin.Signer.
@@ -41,7 +46,7 @@ func (s verifyingSigner) SawDS(ctx context.Context, apex record.Name, tags []uin
 	}
 
 	// The confirmation is committed, so the command must not fail.
-	if err := s.sendToLeader(ctx, append([]byte{confirmedDSMessage}, apex...)); err != nil {
+	if err := s.raft.sendToLeader(ctx, append([]byte{confirmedDSMessage}, apex...)); err != nil {
 		s.log.Info("failed to request the verification of a delegation", slog.String("zone", apex.String()), slog.Any("err", err))
 	}
 	return nil

@@ -71,9 +71,9 @@ func withStoreMode(ctx context.Context, s storeMode) context.Context {
 
 // watchDelegations connects a delegationWatch to the Inspector.
 func (n *Node) watchDelegations() {
-	n.delegations = delegationWatch{
-		view: n.store.View, propose: n.proposer.Propose, verify: n.inspector.VerifyDelegation, sendToLeader: n.sendToLeader,
-		now: func() time.Time { return n.clock.Time() }, log: n.log, wakeups: make(chan struct{}, 1),
+	n.delegations = &delegationWatch{
+		view: n.store.View, propose: n.proposer.Propose, verify: n.inspector.VerifyDelegation, sendToLeader: n.raft.sendToLeader,
+		now: n.clock.Time, log: n.log, wakeups: make(chan struct{}, 1),
 	}
 	n.inspector.Verified = n.delegations.save
 }

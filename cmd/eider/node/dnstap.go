@@ -5,19 +5,25 @@ import (
 	"sync"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/nameserver"
 	"github.com/eider-dns/eider/nameserver/dnstap"
 	"github.com/eider-dns/eider/nameserver/tap"
 )
 
 // dnstapOutput sends queries and responses to a dnstap receiver. It sends nothing until configure is called.
 type dnstapOutput struct {
-	*resources
-	servers *servers
+	settings *Settings
+	log      *slog.Logger
+	dns      *nameserver.Server
 
 	mu     sync.Mutex
 	config config.Dnstap
 	sender *dnstap.Sender
 }
+
+func (t *dnstapOutput) start() { t.configure(t.settings.Node.Dnstap) }
+
+func (t *dnstapOutput) stop() { t.configure(config.Dnstap{}) }
 
 // configure changes the dnstap configuration. The zero value disables dnstap.
 func (t *dnstapOutput) configure(to config.Dnstap) {
@@ -41,8 +47,8 @@ func (t *dnstapOutput) configure(to config.Dnstap) {
 	network, address := to.Address()
 	t.sender = dnstap.Start(dnstap.Options{
 		Network: network, Address: address, Sample: to.Sample,
-		Identity: t.settings.Node.ID, Version: t.version(),
-		Open: t.servers.dns.Tap, Log: t.log.With(slog.String("of", "dnstap")),
+		Identity: t.settings.Node.ID, Version: t.settings.version(),
+		Open: t.dns.Tap, Log: t.log.With(slog.String("of", "dnstap")),
 		Jobs: t.settings.Jobs,
 	})
 }
@@ -53,7 +59,7 @@ func (q *queryRecorders) tap() func(tap.Options) *tap.Tap {
 	if len(q.settings.Node.QueryLoc) == 0 {
 		return nil
 	}
-	return q.servers.dns.Tap
+	return q.dns.Tap
 }
 
 // stats returns the dnstap statistics, or false if dnstap is disabled.
@@ -67,4 +73,4 @@ func (t *dnstapOutput) stats() (dnstap.Stats, bool) {
 }
 
 // version returns the version string for version.bind queries and dnstap.
-func (res *resources) version() string { return "eider " + res.settings.Version }
+func (s *Settings) version() string { return "eider " + s.Version }

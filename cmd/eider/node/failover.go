@@ -29,16 +29,16 @@ func (n *Node) newNameKeeper() *failover.NameKeeper {
 	return &failover.NameKeeper{
 		View:        func() view.Reader { return n.store.View() },
 		PublicAddrs: n.publicAddrsByMember,
-		Works:       n.memberWorks,
+		Works:       n.raft.memberWorks,
 		Propose:     n.proposer.Propose,
 		Jobs:        n.settings.Jobs,
 	}
 }
 
 // works reports whether this node is current and can take changes.
-func (res *resources) works() bool {
-	c := res.proposer.get()
-	if c == nil || !res.proposer.isServing() {
+func (n *Node) works() bool {
+	c := n.raft.get()
+	if c == nil || !n.raft.isServing() {
 		return false
 	}
 
@@ -49,31 +49,31 @@ func (res *resources) works() bool {
 		return false
 	}
 
-	_, auditHangs := res.audit.Hanging()
+	_, auditHangs := n.audit.Hanging()
 	return !st.Degraded && !st.Delays.CannotForward && !auditHangs
 }
 
 // memberWorks implements failover.NameKeeper.Works.
-func (res *resources) memberWorks(ctx context.Context, id string) bool {
-	ctx, cancel := context.WithTimeout(ctx, res.proposer.Patience(worksTimeout))
+func (r *deferredRaft) memberWorks(ctx context.Context, id string) bool {
+	ctx, cancel := context.WithTimeout(ctx, r.Patience(worksTimeout))
 	defer cancel()
 
-	response, err := res.askMember(ctx, id, worksRequest, nil)
+	response, err := r.askMember(ctx, id, worksRequest, nil)
 	isEarlierRelease := errors.As(err, new(port.RemoteError))
 	return isEarlierRelease || string(response) == worksResponse
 }
 
 // answerWorks answers a worksRequest.
-func (res *resources) answerWorks() []byte {
-	if res.works() {
+func (n *Node) answerWorks() []byte {
+	if n.works() {
 		return []byte(worksResponse)
 	}
 	return nil
 }
 
 // askMember sends a request of a kind to messageRouter.answerNode of a member.
-func (res *resources) askMember(ctx context.Context, id string, kind byte, request []byte) ([]byte, error) {
-	c := res.proposer.get()
+func (r *deferredRaft) askMember(ctx context.Context, id string, kind byte, request []byte) ([]byte, error) {
+	c := r.get()
 	if c == nil {
 		return nil, errStarting
 	}
@@ -89,14 +89,14 @@ func (n *Node) newHandOver() *failover.HandOver {
 		CountFailing: n.countFailingTasks,
 		Tasks:        n.externalTasks,
 		Probe:        n.probeTask,
-		Members:      n.memberIDs,
+		Members:      n.raft.memberIDs,
 		CanLead:      n.canTakeOver,
-		IsRekeying:   n.isRekeying,
+		IsRekeying:   n.raft.isRekeying,
 		Ask: func(ctx context.Context, id string, request []byte) ([]byte, error) {
-			return n.askMember(ctx, id, probeRequest, request)
+			return n.raft.askMember(ctx, id, probeRequest, request)
 		},
 		TransferTo: func(ctx context.Context, id string) error {
-			if err := n.proposer.TransferLeadership(ctx, id); err != nil && n.isLeader() {
+			if err := n.membership.TransferLeadership(ctx, id); err != nil && n.raft.isLeader() {
 				return err
 			}
 			return nil
@@ -111,12 +111,12 @@ func (n *Node) canTakeOver() bool {
 	if !n.works() || n.settings.Node.Witness {
 		return false
 	}
-	return n.proposer.get().Status().Voter && n.signer.UndecryptableZones() == 0
+	return n.raft.get().Status().Voter && n.signer.UndecryptableZones() == 0
 }
 
 // isRekeying reports whether a rekey is unfinished. A stolen node may then still be a voter.
-func (res *resources) isRekeying() bool {
-	c := res.proposer.get()
+func (r *deferredRaft) isRekeying() bool {
+	c := r.get()
 	if c == nil {
 		return false
 	}
@@ -124,9 +124,9 @@ func (res *resources) isRekeying() bool {
 	return rekey.IsUnfinished() || rekey.MustStartOver()
 }
 
-func (w *workers) countFailingTasks() int {
-	_, count := w.transfersIn.Failing(0)
-	w.aliases.EachExternal(func(_ record.Name, isFailing bool) {
+func (n *Node) countFailingTasks() int {
+	_, count := n.transfersIn.Failing(0)
+	n.aliases.EachExternal(func(_ record.Name, isFailing bool) {
 		if isFailing {
 			count++
 		}
@@ -135,25 +135,25 @@ func (w *workers) countFailingTasks() int {
 }
 
 // externalTasks returns the transfers and lookups of the leader.
-func (w *workers) externalTasks() (tasks []failover.Task) {
-	w.transfersIn.EachZone(func(apex record.Name, primaries string, isFailing bool) {
+func (n *Node) externalTasks() (tasks []failover.Task) {
+	n.transfersIn.EachZone(func(apex record.Name, primaries string, isFailing bool) {
 		tasks = append(tasks, failover.Task{Kind: failover.Transfer, Name: apex.String(), Source: primaries, IsFailing: isFailing})
 	})
-	w.aliases.EachExternal(func(name record.Name, isFailing bool) {
+	n.aliases.EachExternal(func(name record.Name, isFailing bool) {
 		tasks = append(tasks, failover.Task{Kind: failover.Lookup, Name: name.String(), Source: name.String(), IsFailing: isFailing})
 	})
 	return tasks
 }
 
-func (w *workers) probeTask(ctx context.Context, task failover.Task) bool {
+func (n *Node) probeTask(ctx context.Context, task failover.Task) bool {
 	name, err := record.ParseName(task.Name)
 	switch {
 	case err != nil:
 		return false
 	case task.Kind == failover.Transfer:
-		return w.transfersIn.Probe(ctx, name)
+		return n.transfersIn.Probe(ctx, name)
 	case task.Kind == failover.Lookup:
-		return w.aliases.Probe(ctx, name)
+		return n.aliases.Probe(ctx, name)
 	}
 	return false
 }

@@ -18,8 +18,8 @@ import (
 // newChecker returns the component that checks the health of pool addresses. The leader collects
 // the results of all nodes.
 func (n *Node) newChecker() *checks.Checker {
-	guard := &checks.Guard{Allow: func() []config.CheckTarget { return n.activeConfig().config.CheckAllow }, Own: n.pools.ownAddresses.get}
-	return checks.Open(checks.Options{
+	guard := &checks.Guard{Allow: func() []config.CheckTarget { return n.activeConfig().config.CheckAllow }, Own: n.ownAddresses.get}
+	return checks.New(checks.Options{
 		ID: n.settings.Node.ID, Labels: func() map[string]string { return n.activeConfig().node.Labels },
 		Eyes: &checks.Prober{Guard: guard, Dial: checks.Dial, Node: n.settings.Node.ID, Resolve: n.resolveAddresses},
 		View: func() checks.View {
@@ -32,19 +32,19 @@ func (n *Node) newChecker() *checks.Checker {
 		},
 		Propose: n.proposer.Propose, Leading: n.leadsOnline,
 		Nodes: func() []string {
-			if c := n.proposer.get(); c != nil {
+			if c := n.raft.get(); c != nil {
 				return slices.Collect(maps.Keys(c.Addresses()))
 			}
 			return nil
 		},
 		Voters: func() int {
-			if c := n.proposer.get(); c != nil {
+			if c := n.raft.get(); c != nil {
 				return c.Status().Voters
 			}
 			return 0
 		},
 		Ask: func(ctx context.Context, id string, question []byte) ([]byte, error) {
-			if c := n.proposer.get(); c != nil {
+			if c := n.raft.get(); c != nil {
 				return c.Ask(ctx, id, question)
 			}
 			return nil, errors.New("this node is still starting")
@@ -55,9 +55,9 @@ func (n *Node) newChecker() *checks.Checker {
 }
 
 // resolveAddresses returns the addresses of a name from the configured resolvers.
-func (res *resources) resolveAddresses(ctx context.Context, name string) (found []netip.Addr, err error) {
+func (n *Node) resolveAddresses(ctx context.Context, name string) (found []netip.Addr, err error) {
 	for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA} {
-		reply, err := res.resolvers().Ask(ctx, strings.TrimSuffix(name, ".")+".", uint16(t))
+		reply, err := n.resolvers().Ask(ctx, strings.TrimSuffix(name, ".")+".", uint16(t))
 		if err != nil {
 			return nil, err
 		}

@@ -22,12 +22,12 @@ func (n *Node) newAPI() *api.Server {
 		External: func() string { return n.activeConfig().node.ExternalURL },
 		Proxies:  func() []netip.Prefix { return n.activeConfig().node.ProxyFrom },
 		OpenID:   n.openID.Load, Groups: n.openIDRuleGroups, Log: n.log, Inspector: n.inspector,
-		Rules: n.access.At, Notify: n.notifySecondaries, Settings: n.configValues, Figures: n.reporter.powerDNSStats,
+		Rules: n.access.At, Notify: n.raft.notifySecondaries, Settings: n.configValues, Figures: n.reporter.powerDNSStats,
 		PlanHTTPS:     n.https.Plan,
 		Alerts:        n.alerts,
 		HTTPProxies:   func() []netip.Prefix { return n.activeConfig().node.HTTPProxyFrom },
 		KeyUses:       n.countKeyUses,
-		IsZoneExpired: func(zone uint32) bool { return n.dns.IsZoneExpired(zone) },
+		IsZoneExpired: n.dns.IsZoneExpired,
 		ZoneStates:    n.reporter.zoneStates,
 
 		ZonesWithProblem: n.reporter.zonesWithProblem,
@@ -100,7 +100,7 @@ func (n *Node) configValues() map[string]string {
 // powerDNSStats returns query statistics with the names that PowerDNS uses. A query is counted
 // after its response; latency is the mean in microseconds.
 func (sr *statusReporter) powerDNSStats() map[string]uint64 {
-	st := sr.servers.dns.Stats()
+	st := sr.dns.Stats()
 	out := map[string]uint64{"udp-queries": 0, "tcp-queries": 0, "servfail-packets": 0, "dnsupdate-queries": st.Updates, "latency": 0}
 	for _, r := range st.Replies {
 		if r.Transport == nameserver.UDP {

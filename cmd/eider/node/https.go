@@ -22,11 +22,11 @@ func (n *Node) newHTTPS() *https.Service {
 	o := https.Options{
 		ID: own.ID, DataDir: own.DataDir, Version: n.settings.Version, Log: n.log, Secret: n.secret, Now: n.clock.Time,
 		IsNeededForDNS: n.certs.queryCert == nil && len(own.QueryTLSLoc)+len(own.QueryQUICLoc)+len(own.QueryHTTPSLoc) > 0,
-		ListenAddrs:    n.httpsAddrs, IsLeader: n.isLeader, Propose: n.proposer.Propose, WaitServed: n.waitServed,
+		ListenAddrs:    n.httpsAddrs, IsLeader: n.raft.isLeader, Propose: n.proposer.Propose, WaitServed: n.waitServed,
 		View:        func() view.Reader { return n.store.View() },
 		IsClosed:    func(zone record.Name) bool { return n.currentAccess().IsClosed(zone) },
 		QueryACL:    func() config.QueryACL { return n.activeConfig().config.QueryACL },
-		CatchUp:     func(ctx context.Context) error { _, err := n.proposer.ReadIndex(ctx); return err },
+		CatchUp:     func(ctx context.Context) error { _, err := n.raft.ReadIndex(ctx); return err },
 		PublicAddrs: n.publicAddrsByMember, OtherListeners: n.http.list, ReachableNodes: n.httpsOfReachableNodes,
 	}
 
@@ -80,7 +80,7 @@ func (n *Node) httpsAddrs(ctx context.Context) (addrs []netip.Addr) {
 // publicAddrsByMember omits members without public addresses, such as witnesses.
 func (n *Node) publicAddrsByMember() map[string][]netip.AddrPort {
 	byID := map[string][]netip.AddrPort{}
-	if c := n.proposer.get(); c != nil {
+	if c := n.raft.get(); c != nil {
 		for id := range c.Addresses() {
 			if public := n.directory.Public(id); len(public) > 0 {
 				byID[id] = public

@@ -8,10 +8,13 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/cmd/eider/internal/narration"
+	"github.com/eider-dns/eider/nameserver"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -19,13 +22,17 @@ import (
 // progressInterval is the interval between progress messages of a long import.
 const progressInterval = 5 * time.Second
 
-// localInput loads the zone files of the settings and executes the lines of standard input. Only autoZone may
-// be called before the node has started.
+// localInput loads the zone files of the settings and executes the lines of standard input.
 type localInput struct {
-	*resources
-	servers *servers
-
-	hasLegacyFile bool // a zone file of the settings has the legacy format
+	settings     *Settings
+	log          *slog.Logger
+	raft         *deferredRaft
+	store        *store.Store
+	proposer     *deferredProposer
+	dns          *nameserver.Server
+	admin        *admin.Server
+	activeConfig func() *activeConfig
+	autoZone     func(*config.Config) bool
 }
 
 // importZones loads the zone files of -z, each once. It waits for the cluster without a time limit.
@@ -178,7 +185,7 @@ func (t *importLog) finish() {
 
 // waitReady waits until a leader is known and this node has applied all committed changes.
 func (l *localInput) waitReady(ctx context.Context) error {
-	_, err := l.servers.admin.Wait(ctx, client.WaitFor{Leader: true})
+	_, err := l.admin.Wait(ctx, client.WaitFor{Leader: true})
 	return err
 }
 
@@ -192,8 +199,8 @@ func (l *localInput) hasZone(apex record.Name) bool {
 
 // autoZone reports whether input lines create missing zones. If auto_zone is unset, they do on a
 // node that was started with a file of distributed-dns, whose users expect it.
-func (l *localInput) autoZone(c *config.Config) bool {
-	return c.AutoZone || (!c.NoAutoZone && l.hasLegacyFile)
+func (n *Node) autoZone(c *config.Config) bool {
+	return c.AutoZone || (!c.NoAutoZone && n.hasLegacyFile)
 }
 
 // waitForImport delays the lines on standard input until the zone files are loaded, at most by the

@@ -3,19 +3,21 @@ package node
 import (
 	"context"
 	"errors"
-	"maps"
+	"log/slog"
 	"net/netip"
 	"path/filepath"
-	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/inspect"
 	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/port"
 	"github.com/eider-dns/eider/cluster/statistics"
 	"github.com/eider-dns/eider/cluster/tail"
+	"github.com/eider-dns/eider/nameserver"
 )
 
 // inspectionRequest starts a request for inspect.Inspector.
@@ -23,8 +25,12 @@ const inspectionRequest = 'i'
 
 // queryRecorders holds the components that record queries. It records nothing until start is called.
 type queryRecorders struct {
-	*resources
-	servers *servers
+	settings     *Settings
+	log          *slog.Logger
+	inspection   *datadir.Inspection
+	dns          *nameserver.Server
+	activeConfig func() *activeConfig
+	adminView    func() operator.Reader
 
 	statistics atomic.Pointer[statistics.Recorder] // nil until the node answers queries
 	top        atomic.Pointer[tail.TopRecorder]    // nil without top_queries
@@ -35,29 +41,19 @@ type queryRecorders struct {
 
 func (n *Node) newInspector() *inspect.Inspector {
 	return &inspect.Inspector{
-		Members: n.memberIDs, Request: n.messages.requestInspection, Resolvers: func() []netip.AddrPort { return n.resolvers() },
+		Members: n.raft.memberIDs, Request: n.requestInspection, Resolvers: func() []netip.AddrPort { return n.resolvers() },
 		ServesDNS: n.recorders.tap() != nil, Statistics: n.recorders.statistics.Load, Top: n.recorders.top.Load, Respond: n.dns.Preview,
 		Nodes: func(ctx context.Context) []monitor.NodeStatus { return n.reporter.nodes(ctx) },
 	}
 }
 
-// memberIDs returns the IDs of all members, including this node.
-func (res *resources) memberIDs() []string {
-	ids := []string{res.settings.Node.ID}
-	if c := res.proposer.get(); c != nil {
-		ids = slices.AppendSeq(ids, maps.Keys(c.Addresses()))
-	}
-	config.SortIDs(ids)
-	return slices.Compact(ids)
-}
-
 // requestInspection sends a request to the Inspector of a member.
-func (m *messageRouter) requestInspection(ctx context.Context, id string, request []byte) ([]byte, error) {
-	if id == m.settings.Node.ID {
-		return m.servers.inspector.HandleRequest(request)
+func (n *Node) requestInspection(ctx context.Context, id string, request []byte) ([]byte, error) {
+	if id == n.settings.Node.ID {
+		return n.inspector.HandleRequest(request)
 	}
 
-	c := m.proposer.get()
+	c := n.raft.get()
 	if c == nil {
 		return nil, errStarting
 	}
@@ -120,7 +116,7 @@ func (q *queryRecorders) setTopQueries(to config.TopQueries) {
 
 // responseCounts returns the numbers of responses since the start.
 func (q *queryRecorders) responseCounts() statistics.Counts {
-	s := q.servers.dns.Stats()
+	s := q.dns.Stats()
 	out := statistics.Counts{
 		Rcodes:     map[string]uint64{},
 		Types:      map[string]uint64{},

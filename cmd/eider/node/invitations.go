@@ -12,19 +12,19 @@ import (
 )
 
 // Invite opens an invitation.
-func (p *deferredProposer) Invite(ctx context.Context, o invitation.Offer, verify func() error) (invitation.Receipt, error) {
-	n, err := p.wait(ctx)
+func (m *membership) Invite(ctx context.Context, o invitation.Offer, verify func() error) (invitation.Receipt, error) {
+	n, err := m.raft.wait(ctx)
 	if err != nil {
 		return invitation.Receipt{}, err
 	}
 	receipt, err := n.Invite(ctx, o, verify)
-	p.audit.LogAction(ctx, "member invite "+operator.Truncate(o.ID)+" as "+operator.Truncate(o.RoleText()), n.Applied(), err)
+	m.audit.LogAction(ctx, "member invite "+operator.Truncate(o.ID)+" as "+operator.Truncate(o.RoleText()), n.Applied(), err)
 	return receipt, err
 }
 
 // Invitations returns the invitations that can still be used.
-func (p *deferredProposer) Invitations(ctx context.Context) (invitation.List, error) {
-	n, err := p.wait(ctx)
+func (m *membership) Invitations(ctx context.Context) (invitation.List, error) {
+	n, err := m.raft.wait(ctx)
 	if err != nil {
 		return invitation.List{}, err
 	}
@@ -32,21 +32,21 @@ func (p *deferredProposer) Invitations(ctx context.Context) (invitation.List, er
 }
 
 // CancelInvitation cancels the invitations for a node.
-func (p *deferredProposer) CancelInvitation(ctx context.Context, id string) (invitation.List, error) {
-	n, err := p.wait(ctx)
+func (m *membership) CancelInvitation(ctx context.Context, id string) (invitation.List, error) {
+	n, err := m.raft.wait(ctx)
 	if err != nil {
 		return invitation.List{}, err
 	}
 	list, err := n.CancelInvitation(ctx, id)
 	if len(list.Invitations) > 0 {
-		p.audit.LogAction(ctx, "member cancel invitation "+id, n.Applied(), err)
+		m.audit.LogAction(ctx, "member cancel invitation "+id, n.Applied(), err)
 	}
 	return list, err
 }
 
 // SetRekey records a step of a rekey.
-func (p *deferredProposer) SetRekey(ctx context.Context, r cluster.Rekey) error {
-	n, err := p.wait(ctx)
+func (m *membership) SetRekey(ctx context.Context, r cluster.Rekey) error {
+	n, err := m.raft.wait(ctx)
 	if err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (p *deferredProposer) SetRekey(ctx context.Context, r cluster.Rekey) error 
 	}
 
 	err = n.SetRekey(ctx, r)
-	p.audit.LogAction(ctx, action, n.Applied(), err)
+	m.audit.LogAction(ctx, action, n.Applied(), err)
 	return err
 }
 

@@ -2,19 +2,16 @@ package node
 
 import (
 	"context"
-	"log/slog"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/eider-dns/eider/cluster/config"
 )
 
 // The limit applies to the process, so this test must not be parallel.
 func TestNodeThatIsNoFollowerProbesDescriptors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(&Settings{Config: config.Default(), Log: slog.New(slog.DiscardHandler)})
+		n := newConstructedNode(t)
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
 		var limit syscall.Rlimit

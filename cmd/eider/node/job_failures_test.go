@@ -3,7 +3,6 @@ package node
 import (
 	"errors"
 	"io"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/config"
-	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eider/internal/logqueue"
 	"github.com/eider-dns/eider/nameserver/scheduling"
@@ -34,7 +32,7 @@ func TestHealthReportsJobsWhileConditionsHang(t *testing.T) {
 	}{
 		{"backup_failed", "no progress", func(t *testing.T, n *Node, out blockedWriter) func() {
 			dir := t.TempDir()
-			n.backups.schedule.Store(&backupSchedule{writer: &n.backups, config: config.Backup{Dir: dir}, stopped: out, cancel: func() {}})
+			n.backups.schedule.Store(&backupSchedule{writer: n.backups, config: config.Backup{Dir: dir}, stopped: out, cancel: func() {}})
 			n.backups.scheduleBackups(config.Backup{Dir: dir, Every: time.Hour, Keep: 1}) // waits for the previous backup
 			return func() {
 				n.backups.scheduleBackups(config.Backup{})
@@ -61,7 +59,7 @@ func TestHealthReportsJobsWhileConditionsHang(t *testing.T) {
 		}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			n := newNode(&Settings{Config: config.Default(), Log: slog.New(slog.DiscardHandler)})
+			n := newConstructedNode(t)
 			out := make(blockedWriter)
 			n.conditions.sampler.Compute = func() monitor.Conditions { <-out; return monitor.Conditions{} }
 			isReported := func() bool {
@@ -85,11 +83,10 @@ func TestHealthReportsJobsWhileConditionsHang(t *testing.T) {
 
 func TestFailedPruningIsRepeatedBeforeTheNextBackup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(&Settings{Config: config.Default(), Log: slog.New(slog.DiscardHandler)})
-		n.inspection = &datadir.Inspection{}
+		n := newConstructedNode(t)
 		dir := t.TempDir()
 		path := func(age time.Duration) string {
-			prefix := (&backupSchedule{writer: &n.backups}).prefix()
+			prefix := (&backupSchedule{writer: n.backups}).prefix()
 			return filepath.Join(dir, prefix+time.Now().Add(-age).UTC().Format(backupTimeLayout)+backupSuffix)
 		}
 		old := path(time.Hour)
@@ -125,7 +122,7 @@ func TestFailedLogLineIsReportedForLessThanAMinute(t *testing.T) {
 
 func TestMissingConditionsAreNeverTakenForHealth(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(&Settings{Config: config.Default(), Log: slog.New(slog.DiscardHandler)})
+		n := newConstructedNode(t)
 		n.conditions.sampler.Compute = func() monitor.Conditions { time.Sleep(3 * time.Second); return monitor.Conditions{} }
 		for _, want := range []struct{ isPending, warns bool }{{true, true}, {false, true}, {false, false}} {
 			if c := n.conditions.current(); c.Pending != want.isPending || (len(c.FailedJobs) > 0) != want.warns {

@@ -25,5 +25,5 @@ func (cc *conditionCollector) addKerberosConditions(c *monitor.Conditions) {
 			c.UndecryptableKeytabs++
 		}
 	}
-	c.KerberosFailures = cc.servers.kerberos.Failures()
+	c.KerberosFailures = cc.kerberos.Failures()
 }

@@ -6,8 +6,13 @@ import (
 	"net/netip"
 
 	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/inspect"
 	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cmd/eider/node/internal/failover"
+	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -31,31 +36,35 @@ const notifyMessage = 'n'
 // secondariesRequest starts a request about secondaries.
 const secondariesRequest = 's'
 
-// messageRouter passes requests and messages between the components of different nodes. It receives none
-// before listen has created all components.
+// messageRouter passes requests and messages between the components of different nodes.
 type messageRouter struct {
-	*resources
-	servers  *servers
-	workers  *workers
-	reporter *statusReporter
+	directory   *monitor.Directory
+	notifies    *notify.Sender
+	inspector   *inspect.Inspector
+	delegations *delegationWatch
+	transfersIn *secondary.Puller
+	checks      *checks.Checker
+	handOver    *failover.HandOver
+	reporter    *statusReporter
+	answerWorks func() []byte
 }
 
 // answerNode answers a request of another node.
 func (m *messageRouter) answerNode(request []byte) ([]byte, error) {
 	if len(request) == 0 {
-		return m.workers.checks.HandleRequest(request)
+		return m.checks.HandleRequest(request)
 	}
 
 	body := request[1:]
 	switch request[0] {
 	case secondariesRequest:
-		return m.workers.notifies.HandleLeaderQuery(body)
+		return m.notifies.HandleLeaderQuery(body)
 	case worksRequest:
 		return m.answerWorks(), nil
 	case probeRequest:
-		return m.workers.handOver.HandleRequest(body)
+		return m.handOver.HandleRequest(body)
 	case inspectionRequest:
-		return m.servers.inspector.HandleRequest(body)
+		return m.inspector.HandleRequest(body)
 	case problemZonesRequest:
 		return m.reporter.answerProblemZones(string(body))
 	case completeStatusRequest:
@@ -63,13 +72,13 @@ func (m *messageRouter) answerNode(request []byte) ([]byte, error) {
 	case addressesRequest:
 		return m.directory.HandleRequest(body)
 	default:
-		return m.workers.checks.HandleRequest(request)
+		return m.checks.HandleRequest(request)
 	}
 }
 
 // requestFromLeader sends a request about secondaries to the leader.
-func (res *resources) requestFromLeader(ctx context.Context, request []byte) ([]byte, error) {
-	c := res.proposer.get()
+func (r *deferredRaft) requestFromLeader(ctx context.Context, request []byte) ([]byte, error) {
+	c := r.get()
 	if c == nil {
 		return nil, errors.New("this node is still starting")
 	}
@@ -82,8 +91,8 @@ func (res *resources) requestFromLeader(ctx context.Context, request []byte) ([]
 }
 
 // sendToLeader sends a message to the leader.
-func (res *resources) sendToLeader(ctx context.Context, message []byte) error {
-	c := res.proposer.get()
+func (r *deferredRaft) sendToLeader(ctx context.Context, message []byte) error {
+	c := r.get()
 	if c == nil {
 		return errors.New("this node is still starting")
 	}
@@ -93,30 +102,30 @@ func (res *resources) sendToLeader(ctx context.Context, message []byte) error {
 // receiveMessage handles a message to the leader.
 func (m *messageRouter) receiveMessage(message []byte) error {
 	if string(message) == wrongDSMessage {
-		m.workers.delegations.wake()
+		m.delegations.wake()
 		return nil
 	}
 
 	if len(message) > 1 && message[0] == confirmedDSMessage && record.Name(message[1:]).Valid() {
-		m.workers.delegations.verifyConfirmed(record.Name(message[1:]))
+		m.delegations.verifyConfirmed(record.Name(message[1:]))
 		return nil
 	}
 
 	if len(message) < 2 || message[0] != notifyMessage {
-		return m.workers.transfersIn.Told(message)
+		return m.transfersIn.Told(message)
 	}
 
 	apex := record.Name(message[1:])
 	if !apex.Valid() {
 		return errors.New("message without a zone")
 	}
-	m.workers.notifies.Changed([]record.ZoneSerial{{Zone: apex}}, false)
+	m.notifies.Changed([]record.ZoneSerial{{Zone: apex}}, false)
 	return nil
 }
 
 // notifySecondaries makes the leader notify the secondaries of a zone.
-func (res *resources) notifySecondaries(ctx context.Context, apex record.Name) error {
-	return res.sendToLeader(ctx, append([]byte{notifyMessage}, apex...))
+func (r *deferredRaft) notifySecondaries(ctx context.Context, apex record.Name) error {
+	return r.sendToLeader(ctx, append([]byte{notifyMessage}, apex...))
 }
 
 // addressesRequest starts a request that announces the public addresses of a member.
@@ -124,7 +133,7 @@ const addressesRequest = 'a'
 
 func (n *Node) newDirectory() *monitor.Directory {
 	return monitor.NewDirectory(monitor.DirectoryOptions{
-		Config: n.settings.Config, Cluster: n.proposer.get, Prefix: addressesRequest,
+		Config: n.settings.Config, Cluster: n.raft.get, Prefix: addressesRequest,
 		Self:      func() config.Node { return n.activeConfig().node },
 		Listeners: func() []netip.AddrPort { return n.dns.Addrs() },
 		Lookup:    n.names.Lookup,

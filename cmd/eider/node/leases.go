@@ -8,25 +8,18 @@ import (
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/leases"
 	"github.com/eider-dns/eider/cluster/monitor"
-	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // newExpirer returns the component that ends leases while this node is the leader.
 func (n *Node) newExpirer() *leases.Expirer {
-	return leases.Open(leases.Options{
-		Clock: n.clock, View: func() *store.View { return n.store.View() }, Propose: n.proposer.Propose,
-		CatchUp: func(ctx context.Context) error { _, err := n.proposer.ReadIndex(ctx); return err },
-		Leading: n.isLeader, HasLeader: n.hasLeader, Log: n.log,
+	return leases.NewExpirer(leases.Options{
+		Clock: n.clock, View: n.store.View, Propose: n.proposer.Propose,
+		CatchUp: func(ctx context.Context) error { _, err := n.raft.ReadIndex(ctx); return err },
+		Leading: n.raft.isLeader, HasLeader: n.raft.hasLeader, Log: n.log,
 		LastContact: cluster.LastContact(n.settings.Node.DataDir),
 		Jobs:        n.settings.Jobs,
 	})
-}
-
-// hasLeader reports whether this node is in contact with a leader.
-func (res *resources) hasLeader() bool {
-	c := res.proposer.get()
-	return c != nil && c.HasLeader()
 }
 
 // startLeases sets the start of the leases in changes to the agreed time.
@@ -40,7 +33,7 @@ func (w *writePath) startLeases(ctx context.Context, changes []record.Change) ([
 
 // observeClocks passes the clocks of the nodes, which were queried since begin, to the agreed clock.
 func (m *memberSurvey) observeClocks(nodes []monitor.NodeStatus, begin time.Time) {
-	c := leases.Comparison{Begin: begin, End: time.Now(), Nodes: len(nodes), LastEntry: m.proposer.get().LastEntryTime}
+	c := leases.Comparison{Begin: begin, End: time.Now(), Nodes: len(nodes), LastEntry: m.raft.get().LastEntryTime}
 	for i := range nodes {
 		st := &nodes[i]
 		if !st.Clock.IsZero() {

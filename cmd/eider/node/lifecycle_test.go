@@ -2,11 +2,15 @@ package node
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"reflect"
+	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/miekg/dns"
@@ -85,4 +89,116 @@ func TestQueriesAreAnsweredFromBeforeRaftUntilTheLastCheckpoint(t *testing.T) {
 	if !sawRaftStart.Load() || !sawCheckpoint.Load() {
 		t.Errorf("saw the start of Raft: %t, a checkpoint: %t", sawRaftStart.Load(), sawCheckpoint.Load())
 	}
+}
+
+// newConstructedNode returns a node of which no step has started.
+func newConstructedNode(t *testing.T) *Node {
+	t.Helper()
+	n := newNode(singleNodeSettings(t, slog.DiscardHandler))
+	if err := n.openResources(); err != nil {
+		t.Fatal(err)
+	}
+	if err := n.construct(); err != nil {
+		t.Fatal(err)
+	}
+
+	t.Cleanup(func() {
+		if err := n.cleanUp(nil); err != nil {
+			t.Error(err)
+		}
+	})
+	return n
+}
+
+// No step is stopped here, so synctest would find a goroutine that a constructor has started.
+func TestConstructionStartsNothingAndLeavesNoDependencyNil(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		optional := []string{
+			"Node.stopCatchUp", "Node.raft.node", "Node.certs.keys", "Node.certs.httpCert", "Node.certs.queryCert", "Node.taps.sender",
+		}
+		n := newConstructedNode(t)
+		isVisited := map[uintptr]bool{reflect.ValueOf(n.settings).Pointer(): true}
+
+		var check func(path string, v reflect.Value)
+		check = func(path string, v reflect.Value) {
+			if v.Kind() != reflect.Pointer && v.Kind() != reflect.Func {
+				return
+			}
+			if v.IsNil() {
+				if !slices.Contains(optional, path) {
+					t.Errorf("%s is nil; construct it earlier, and pass it", path)
+				}
+				return
+			}
+
+			isPart := v.Kind() == reflect.Pointer && v.Type().Elem().PkgPath() == reflect.TypeFor[Node]().PkgPath()
+			if !isPart || isVisited[v.Pointer()] {
+				return
+			}
+			isVisited[v.Pointer()] = true
+			for field, value := range v.Elem().Fields() {
+				check(path+"."+field.Name, value)
+			}
+		}
+		check("Node", reflect.ValueOf(n))
+	})
+}
+
+func TestEveryStepCanBeStoppedWithoutHavingStarted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		if err := stopSteps(t.Context(), newConstructedNode(t).orderedSteps()); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// A new step need not be listed here.
+func TestOrderOfStartingAndStopping(t *testing.T) {
+	wantStarts := []string{
+		"DNS sockets", "dnstap", "first staleness", "cookie secrets", "public addresses", "literal own addresses", "health checks",
+		"NOTIFY", "admin and HTTP sockets", "systemd", "Raft and answers",
+	}
+	wantStops := []string{
+		"systemd", "catching up", "stored settings", "configuration file",
+		"HTTPS", "HTTP listeners", "admin server", "DNS UPDATE", "Kerberos", "transfers out", "NOTIFY",
+		"leases", "catalogs", "transfers in", "validator", "signer", "health checks", "ALIAS targets", "PTR records", "own addresses",
+		"backup schedule", "background jobs", "public addresses", "comparisons of catalogs", "cookie secrets",
+		"Raft", "last checkpoint", "staleness", "DNS sockets", "dnstap", "query recorders", "running backup",
+	}
+
+	var calls []string
+	recorded := func(name string, original action, wanted []string) action {
+		if original == nil || !slices.Contains(wanted, name) {
+			return nil
+		}
+		return call(func() { calls = append(calls, name) })
+	}
+	steps := newConstructedNode(t).orderedSteps()
+	for i, s := range steps {
+		steps[i].start = recorded(s.name, s.start, wantStarts)
+		steps[i].stop = recorded(s.name, s.stop, wantStops)
+	}
+
+	err := errors.Join(startSteps(t.Context(), steps), stopSteps(t.Context(), steps))
+	if want := slices.Concat(wantStarts, wantStops); err != nil || !slices.Equal(calls, want) {
+		t.Errorf("error: %v\ngot  %q\nwant %q", err, calls, want)
+	}
+}
+
+func TestQueriesGetTimeToDrainAfterASlowCheckpointHasFailed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		wait := func(ctx context.Context) { <-ctx.Done() }
+		fail := func(ctx context.Context) error {
+			wait(ctx)
+			return os.ErrInvalid
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), stopTimeout)
+		defer cancel()
+
+		start := time.Now()
+		err := stopSteps(ctx, []step{{stop: withoutError(wait)}, {stop: withoutError(wait)}, {stop: fail, mayOverrun: true}})
+		if took := time.Since(start); took != stopTimeout+drainTimeout || !errors.Is(err, os.ErrInvalid) {
+			t.Errorf("the stop took %v, and returned %v", took, err)
+		}
+	})
 }

@@ -9,13 +9,11 @@ import (
 	"github.com/eider-dns/eider/checkpoint"
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/admin/metrics"
-	"github.com/eider-dns/eider/cluster/api"
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/secrets"
 	"github.com/eider-dns/eider/cluster/tokens"
-	"github.com/eider-dns/eider/cmd/eider/node/internal/secondaries"
 	"github.com/eider-dns/eider/nameserver"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/catalog"
@@ -28,66 +26,26 @@ import (
 // storeFile is the name of the checkpoint in the data directory.
 const storeFile = datadir.StoreFile
 
-// listen creates all components and opens all sockets, so that a port in use stops the start before
-// anything changes. Queries are not answered until serve is called.
-//
-// The order matters: a method value such as n.transfers.Handle binds its component at once, which must
-// therefore exist. A component that is created later is reached through a function that reads its
-// field at the time of the call, as n.transfersIn is in newQueryServer.
-func (n *Node) listen(ctx context.Context) (err error) {
-	n.kerberos = n.newKerberos()
-	n.https = n.newHTTPS()
-	n.transfers = n.newTransfers()
-	n.notifies = n.newNotifies()
-	n.updates = n.newUpdateServer()
-	if n.dns, err = n.newQueryServer(); err != nil {
-		return err
-	}
-
-	n.stale = n.monitorStaleness()
-	n.reloader.configWatch = n.reloader.watchConfig()
-	if err := n.dns.Listen(ctx); err != nil {
-		return err
-	}
-	n.taps.configure(n.settings.Node.Dnstap)
-
-	n.inspector = n.newInspector()
-	n.createWorkers()
-
-	if n.admin, err = n.newAdminServer(); err != nil {
-		return err
-	}
-	n.openID.Store(newOpenIDClient(&n.settings.Config.OpenID))
-	apiServer := n.newAPI()
-	n.admin.Mount(api.EiderPrefix, apiServer)
-
-	n.backups.scheduleBackups(n.activeConfig().config.Backup)
-	n.jobs.stop = n.jobs.start()
-	return n.listenInterfaces(apiServer)
-}
-
 // listenInterfaces opens the sockets for operators, the HTTP API and the metrics.
-func (n *Node) listenInterfaces(apiServer *api.Server) error {
+func (n *Node) listenInterfaces(context.Context) error {
 	own := &n.settings.Node
 	if own.OperatorLoc != "" {
 		if err := n.listenOperators(); err != nil {
 			return err
 		}
 	}
-	if err := n.listenDynDNS(apiServer); err != nil {
+	if err := n.listenDynDNS(n.api); err != nil {
 		return err
 	}
 	if err := n.listenAdmin(); err != nil {
 		return err
 	}
 
-	sources := n.metricsSources()
-	n.setHTTPSHandlers(apiServer, sources)
 	if own.HTTPLoc == "" {
 		return nil
 	}
 	return n.http.bind(n.names, "http_loc", own.HTTPLoc, func(address string) (*metrics.Listener, error) {
-		return metrics.ListenBeside(address, sources, n.reporter.readiness, n.metricsGuard(), n.httpHandlers(apiServer, sources))
+		return metrics.ListenBeside(address, n.metrics, n.reporter.readiness, n.metricsGuard(), n.httpHandlers(n.api, n.metrics))
 	})
 }
 
@@ -95,7 +53,7 @@ func (n *Node) listenInterfaces(apiServer *api.Server) error {
 func (n *Node) newUpdateServer() *update.Server {
 	return update.New(update.Options{
 		View: func() update.View { return n.store.View() }, Access: n.access, Propose: n.proposer.Propose, Log: n.log,
-		CatchUp:    func(ctx context.Context) error { _, err := n.proposer.ReadIndex(ctx); return err },
+		CatchUp:    func(ctx context.Context) error { _, err := n.raft.ReadIndex(ctx); return err },
 		WithClient: withClientAddress,
 		Kerberos:   n.kerberos,
 		NameView:   func() update.NameView { return n.store.View() },
@@ -122,7 +80,7 @@ func (n *Node) newQueryServer() (*nameserver.Server, error) {
 		View:            func() nameserver.View { return n.store.View() },
 		ProbeName:       n.directory.ProbeName(),
 		Identity:        s.Node.ID,
-		Version:         n.version(),
+		Version:         n.settings.version(),
 		MaxUDP:          s.Config.Limits.UDPSize,
 		UDPWorkers:      s.Config.Limits.Workers,
 		WorkerNice:      s.Config.Limits.WorkerNice,
@@ -152,15 +110,9 @@ func (n *Node) newQueryServer() (*nameserver.Server, error) {
 	})
 }
 
-// createWorkers creates the components that work in the background, except for n.notifies.
-func (n *Node) createWorkers() {
-	n.watchDelegations()
-	n.secrets = n.newCookieKeeper()
-
-	n.transfersIn = n.newTransfersIn()
-	n.compareSecondaries()
-	n.moves = secondaries.NewMoves(n.store.View, n.notifies.Where)
-	n.catalogs = catalog.Open(catalog.Options{
+// newCatalogFollower returns the component that follows catalogs while this node is the leader.
+func (n *Node) newCatalogFollower() *catalog.Follower {
+	return catalog.New(catalog.Options{
 		View:        func() catalog.View { return n.store.View() },
 		Propose:     n.proposer.Propose,
 		Leading:     n.leadsOnline,
@@ -168,17 +120,6 @@ func (n *Node) createWorkers() {
 		Log:         n.log,
 		Jobs:        n.settings.Jobs,
 	})
-
-	n.appliedSurvey = newAppliedSurvey(n.reporter.members)
-	n.signer = n.newSigner()
-
-	n.expirer = n.newExpirer()
-	n.checks = n.newChecker()
-	n.aliases = n.newAliasFollower()
-	n.nameKeeper = n.newNameKeeper()
-	n.handOver = n.newHandOver()
-	n.alerts = n.newAlerts()
-	n.reverse = n.newReverseMaintainer()
 }
 
 // newAdminServer returns the server behind the admin socket, operator_loc and standard input.
@@ -187,10 +128,10 @@ func (n *Node) newAdminServer() (*admin.Server, error) {
 	return admin.New(admin.Options{
 		Proposer:  n.proposer,
 		Reader:    n.adminView,
-		Wait:      n.proposer.WaitApplied,
-		ReadIndex: n.proposer.ReadIndex,
+		Wait:      n.raft.WaitApplied,
+		ReadIndex: n.raft.ReadIndex,
 		Local:     n.reporter.status,
-		Leading:   n.isLeader,
+		Leading:   n.raft.isLeader,
 		Nodes:     n.reporter.nodes,
 
 		ZonesWithProblem: n.reporter.zonesWithProblem,
@@ -198,10 +139,10 @@ func (n *Node) newAdminServer() (*admin.Server, error) {
 		Queries:       func() uint64 { s := n.dns.Stats(); return s.Total() },
 		Traffic:       n.reporter.queryStats,
 		RotateCookies: n.secrets.Rotate,
-		Members:       n.proposer,
+		Members:       n.membership,
 		Puller:        n.transfersIn,
 		Catalogs:      n.catalogs,
-		Signer:        verifyingSigner{n.signer, &n.resources},
+		Signer:        verifyingSigner{Signer: n.signer, log: n.log, raft: n.raft, store: n.store, resolvers: n.resolvers},
 		Checks:        n.checks,
 		Aliases:       n.aliases,
 		Arrivals:      secondaryTracker{n.notifies, n.copies},
@@ -232,9 +173,9 @@ func (n *Node) newAdminServer() (*admin.Server, error) {
 		Reload:        n.Reload,
 		SandboxServer: n.newSandboxServer,
 		Version:       n.settings.Version,
-		AutoZone:      n.input.autoZone(n.activeConfig().config),
+		AutoZone:      n.autoZone(n.activeConfig().config),
 		Timeout:       s.Config.Timeouts.Propose,
-		Patience:      n.proposer.Patience,
+		Patience:      n.raft.Patience,
 		Log:           n.log,
 	})
 }
@@ -252,7 +193,7 @@ func (n *Node) metricsSources() metrics.Sources {
 		Pulls:      n.transfersIn.Stats,
 		Catalogs:   n.catalogs.Stats,
 		DNSSEC:     n.signer.Stats,
-		Validation: n.proposer.validator.Stats,
+		Validation: n.validator.Stats,
 		Checks:     n.checks.Stats,
 		Leases:     n.expirer.Stats,
 		Aliases:    n.aliases.Targets,
@@ -274,11 +215,11 @@ func (n *Node) metricsSources() metrics.Sources {
 
 // newTransfersIn returns the component that transfers secondary zones while this node is the leader.
 func (n *Node) newTransfersIn() *secondary.Puller {
-	return secondary.Open(secondary.Options{
+	return secondary.New(secondary.Options{
 		View: func() secondary.View { return n.store.View() }, Access: n.access, Propose: n.proposer.Propose,
 		Leading: n.leadsOnline, ExpiredSet: n.dns.SetExpiredSet, Memory: n.activeConfig().config.Limits.PullMemory,
 		Roots: secondary.RootsIn(n.settings.Config.PrimaryCAFile), Sources: n.settings.Node.SourceAddrs,
-		Tell: n.sendToLeader, Validator: n.proposer.validator, AgreedTime: n.clock.Time, Log: n.log,
+		Tell: n.raft.sendToLeader, Validator: n.validator, AgreedTime: n.clock.Time, Log: n.log,
 		Jobs: n.settings.Jobs, SkipsFirstSearch: true, // start runs it while the store is loaded
 		HasSecondaries: hasSecondaries,
 	})
@@ -292,19 +233,19 @@ func hasSecondaries(view secondary.View, apex record.Name) bool {
 
 // adminView returns the view for the admin interface. It is nil until the node answers queries:
 // before, it could return older data than before a crash.
-func (res *resources) adminView() operator.Reader {
-	if res.answeringSince.Load() == nil {
+func (n *Node) adminView() operator.Reader {
+	if n.answeringSince.Load() == nil {
 		return nil
 	}
-	return res.store.View()
+	return n.store.View()
 }
 
 // newCookieKeeper returns the component that loads the DNS Cookie secrets from the store and
 // rotates them.
 func (n *Node) newCookieKeeper() *secrets.Keeper {
-	return secrets.Open(secrets.Options{
+	return secrets.New(secrets.Options{
 		Proposer: n.proposer,
-		Leading:  n.isLeader,
+		Leading:  n.raft.isLeader,
 		Now:      n.clock.Time,
 		Setting: func() []byte {
 			v := n.store.View()
@@ -326,7 +267,7 @@ func (n *Node) newCookieKeeper() *secrets.Keeper {
 // checkpointStats returns the statistics of the state machine, or false if the node is still
 // starting.
 func (sr *statusReporter) checkpointStats() (checkpoint.Stats, bool) {
-	fsm := sr.fsm.Load()
+	fsm := sr.raft.fsm.Load()
 	if fsm == nil {
 		return checkpoint.Stats{}, false
 	}

@@ -17,8 +17,8 @@ func (l *localInput) startNarrator(imported <-chan narration.Import) (stop func(
 	node := &narration.Node{
 		ID:          l.settings.Node.ID,
 		Config:      l.settings.Config,
-		QueryAddrs:  slices.Compact(addressTexts(l.servers.dns.Addrs())),
-		Status:      l.proposer.get().ClusterStatus,
+		QueryAddrs:  slices.Compact(addressTexts(l.dns.Addrs())),
+		Status:      l.raft.get().ClusterStatus,
 		Imported:    imported,
 		ExampleName: l.exampleName,
 	}

@@ -78,7 +78,7 @@ func Start(ctx context.Context, s Settings) (*Node, error) {
 	}
 
 	again := newNode(&s)
-	again.inspection = n.inspection
+	again.files.inspection = n.files.inspection
 	if err := again.start(ctx); err != nil {
 		return nil, err
 	}
@@ -112,10 +112,10 @@ func (n *Node) Run(ctx context.Context, in io.Reader, out io.Writer) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-n.proposer.get().Removed():
+		case <-n.raft.get().Removed():
 			n.log.Warn("this node was removed from the cluster and exits; to join again as a new node, move its data directory away")
 			return nil
-		case <-n.proposer.get().Anew():
+		case <-n.raft.get().Anew():
 			return ErrAnew
 		case err := <-outdatedMount:
 			return err
@@ -135,9 +135,9 @@ func (n *Node) Stop() error {
 	defer cancel()
 
 	select {
-	case <-n.proposer.get().Anew(): // the process continues; systemd would kill it after a STOPPING message
+	case <-n.raft.get().Anew(): // the process continues; systemd would kill it after a STOPPING message
 	default:
-		n.systemd.stopStatus()
+		n.systemd.stop()
 		n.systemd.notify("STOPPING=1\nSTATUS=stopping")
 	}
 

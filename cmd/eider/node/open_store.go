@@ -27,10 +27,16 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// dataFiles opens and quarantines the files of the data directory. It is the only part that assigns
-// fields of resources: inspection and store. It lists each quarantined file in inspection.Aside.
+// dataFiles opens and quarantines the files of the data directory.
 type dataFiles struct {
-	*resources
+	settings *Settings
+	log      *slog.Logger
+	raft     *deferredRaft
+	access   *access.Cache
+
+	// The results of openFiles.
+	inspection *datadir.Inspection // its field Aside lists each quarantined file
+	store      *store.Store
 }
 
 // openFiles inspects the data directory, quarantines unusable files, and opens the store. If the
@@ -65,7 +71,7 @@ func (d *dataFiles) openFiles() error {
 	if d.store.Applied() < max(d.inspection.CatchUpTo, 1) {
 		d.store.SetWithheld(true)
 	} else {
-		close(d.proposer.serving)
+		close(d.raft.serving)
 	}
 	return nil
 }
@@ -194,7 +200,7 @@ func (d *dataFiles) quarantineDamaged(path string, why error) {
 		return
 	}
 
-	if c := d.proposer.get(); c != nil {
+	if c := d.raft.get(); c != nil {
 		c.NoteAside(a)
 	}
 }
@@ -330,7 +336,4 @@ func accessGuards(v nameserver.View) *access.Guards { return attachmentOf(v).gua
 func clientViews(v nameserver.View) *views.Table { return attachmentOf(v).views }
 
 // isReadOnly reports whether the node has started on a read-only disk.
-func (res *resources) isReadOnly() bool { return res.inspection.ReadOnly != "" }
-
-// isOnlyNode reports whether this was a single-node cluster at the start.
-func (res *resources) isOnlyNode() bool { return res.inspection.IsAlone }
+func (d *dataFiles) isReadOnly() bool { return d.inspection.ReadOnly != "" }

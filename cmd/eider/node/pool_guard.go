@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/diagnose"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eider/node/internal/hostnames"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -25,10 +26,11 @@ const ownAddressInterval = 30 * time.Second
 // poolGuard checks the pools in changes against the targets that health checks may contact. Probes
 // have their own checks.Guard (newChecker), with the same rules and the same ownAddresses.
 type poolGuard struct {
-	*resources
-	workers *workers
-
-	ownAddresses ownAddresses // addresses of all nodes
+	settings      *Settings
+	store         *store.Store
+	ownAddresses  *ownAddresses
+	activeConfig  func() *activeConfig
+	checkCapacity func(*record.Pool) error
 }
 
 // poolCheck returns a function that fails for a pool that the settings of a state do not allow. In a
@@ -45,17 +47,21 @@ func (g *poolGuard) poolCheck(state func() *store.View) func(*record.Pool) error
 			guard = &checks.Guard{Allow: func() []config.CheckTarget { return allowed }, Own: g.ownAddresses.get}
 		}
 
-		if err := guard.CheckPool(p); err != nil || g.workers.checks == nil {
+		if err := guard.CheckPool(p); err != nil {
 			return err
 		}
-		return g.workers.checks.CheckCapacity(p)
+		return g.checkCapacity(p)
 	}
 }
 
 // ownAddresses contains the addresses and ports of all nodes of the cluster.
 type ownAddresses struct {
+	settings  *Settings
+	raft      *deferredRaft
+	names     *hostnames.Resolver
+	directory *monitor.Directory
+
 	current atomic.Pointer[checks.NodeAddresses]
-	close   func() // set by start
 }
 
 func (o *ownAddresses) get() checks.NodeAddresses {
@@ -65,25 +71,28 @@ func (o *ownAddresses) get() checks.NodeAddresses {
 	return checks.NodeAddresses{}
 }
 
-// start updates the addresses periodically until close. locs returns the host:port pairs of all
-// nodes. IP addresses are known when start returns, host names later.
-func (o *ownAddresses) start(locs func() []string, names *hostnames.Resolver) {
-	o.current.Store(parseOwnAddresses(locs(), func(string) []netip.Addr { return nil }))
-	o.close = runInBackground(func(ctx context.Context) {
-		tick := time.NewTicker(ownAddressInterval)
-		defer tick.Stop()
-		for {
-			o.current.Store(parseOwnAddresses(locs(), func(host string) []netip.Addr {
-				found, _ := names.Lookup(ctx, host) // a host without an address adds none
-				return found
-			}))
-			select {
-			case <-tick.C:
-			case <-ctx.Done():
-				return
-			}
+// readLiterals sets the addresses that need no lookup.
+func (o *ownAddresses) readLiterals() {
+	o.current.Store(parseOwnAddresses(o.clusterAddresses(), func(string) []netip.Addr { return nil }))
+}
+
+// run updates the addresses periodically, with those of host names, until ctx ends.
+func (o *ownAddresses) run(ctx context.Context) {
+	lookup := func(host string) []netip.Addr {
+		found, _ := o.names.Lookup(ctx, host) // a host without an address adds none
+		return found
+	}
+
+	tick := time.NewTicker(ownAddressInterval)
+	defer tick.Stop()
+	for {
+		o.current.Store(parseOwnAddresses(o.clusterAddresses(), lookup))
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
 		}
-	})
+	}
 }
 
 // parseOwnAddresses returns the addresses and ports in locs, and the addresses of this host.
@@ -139,13 +148,13 @@ func interfaceAddresses() (addresses []netip.Addr) {
 }
 
 // clusterAddresses returns all known host:port pairs at which nodes of the cluster listen.
-func (g *poolGuard) clusterAddresses() []string {
-	locs := g.directory.Listeners()
-	for _, node := range g.settings.Config.Nodes {
+func (o *ownAddresses) clusterAddresses() []string {
+	locs := o.directory.Listeners()
+	for _, node := range o.settings.Config.Nodes {
 		locs = append(locs, node.RaftLoc, node.RaftListen, node.AdminLoc, node.OperatorLoc, node.HTTPLoc, node.DynDNSLoc)
 		locs = slices.Concat(locs, node.QueryLoc, node.QueryTLSLoc, node.QueryQUICLoc, node.QueryHTTPSLoc)
 	}
-	if c := g.proposer.get(); c != nil {
+	if c := o.raft.get(); c != nil {
 		locs = slices.AppendSeq(locs, maps.Values(c.Addresses()))
 	}
 	return locs

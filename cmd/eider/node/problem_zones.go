@@ -31,7 +31,7 @@ const (
 // zonesWithProblem returns all zones that have the problem with a code, of which health names only
 // the first. A name may occur several times.
 func (sr *statusReporter) zonesWithProblem(ctx context.Context, code string) ([]record.Name, error) {
-	c := sr.proposer.get()
+	c := sr.raft.get()
 	if c == nil {
 		return nil, errStarting
 	}
@@ -64,7 +64,7 @@ func (sr *statusReporter) collectProblemZones(ctx context.Context, c *cluster.No
 		return nil, cluster.ErrNoLeader
 	}
 
-	followers := slices.DeleteFunc(sr.memberIDs(), func(id string) bool { return id == leader })
+	followers := slices.DeleteFunc(sr.raft.memberIDs(), func(id string) bool { return id == leader })
 	found := make([][]record.Name, len(followers))
 	var requests sync.WaitGroup
 	for i, id := range followers {

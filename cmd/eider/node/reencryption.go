@@ -27,6 +27,7 @@ const (
 type reencryption struct {
 	secret   *access.Secret
 	view     func() access.View
+	raft     *deferredRaft
 	proposer *deferredProposer
 	jobs     *scheduling.Jobs
 	log      *slog.Logger
@@ -39,7 +40,7 @@ func (r reencryption) lead(term context.Context) {
 
 	for term.Err() == nil {
 		job.Step()
-		applied := r.proposer.get().Applied()
+		applied := r.raft.get().Applied()
 		r.storeRecordedSecret(term)
 
 		current := r.secret.Choice().Current
@@ -68,7 +69,7 @@ func (r reencryption) storeRecordedSecret(term context.Context) {
 	if r.secret.Choice().Current != "" {
 		return
 	}
-	if st := r.proposer.get().Status(); st.Voters+st.NonVoters > 1 {
+	if st := r.raft.get().Status(); st.Voters+st.NonVoters > 1 {
 		return
 	}
 
@@ -117,5 +118,5 @@ func (r reencryption) waitForChange(ctx context.Context, applied uint64, lacksSe
 		ctx, cancel = context.WithTimeout(ctx, reencryptionRetry)
 		defer cancel()
 	}
-	_ = r.proposer.WaitApplied(ctx, applied+1) // the caller checks its term
+	_ = r.raft.WaitApplied(ctx, applied+1) // the caller checks its term
 }

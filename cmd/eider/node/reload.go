@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"sync"
 
+	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/nameserver"
@@ -22,7 +23,7 @@ type activeConfig struct {
 }
 
 // activeConfig returns the configuration in use.
-func (res *resources) activeConfig() *activeConfig { return res.active.Load() }
+func (n *Node) activeConfig() *activeConfig { return n.active.Load() }
 
 var (
 	errStarting = errors.New("this node is still starting; try again in a moment")
@@ -31,12 +32,16 @@ var (
 
 // reloader reads the configuration again, one reload at a time. Only its follower activates the result.
 type reloader struct {
-	*resources
-	certs *certificateFiles
+	settings     *Settings
+	log          *slog.Logger
+	raft         *deferredRaft
+	certs        *certificateFiles
+	audit        *audit.Log
+	follower     *settingsFollower
+	configWatch  *configWatch
+	activeConfig func() *activeConfig
 
-	reloading   sync.Mutex // held during a reload
-	configWatch *configWatch
-	follower    *settingsFollower
+	reloading sync.Mutex // held during a reload
 }
 
 // Reload reloads the configuration and certificates, and reopens the audit log. If the
@@ -79,31 +84,14 @@ func (r *reloader) reload() (done client.Reloaded, err error) {
 	return done, nil
 }
 
-// readConfigFile reads the configuration file. After the cluster has been bootstrapped, it ignores
-// the expected number of nodes: in Kubernetes, that changes in the files of all nodes with each new
-// node.
-func (r *reloader) readConfigFile() (*config.Config, error) {
-	file, err := r.settings.Again()
-	if err != nil {
-		return nil, err
-	}
-
-	if c := r.proposer.get(); c != nil && c.Applied() > 0 {
-		adjusted := *file
-		adjusted.Expect = r.activeConfig().config.Expect
-		return &adjusted, nil
-	}
-	return file, nil
-}
-
 // nextConfig reads the file. It returns the configuration to activate, and the changes in the file
 // that only take effect after a restart.
 func (r *reloader) nextConfig() (next *activeConfig, needRestart []config.Difference, err error) {
-	if r.proposer.get() == nil {
+	if r.raft.get() == nil {
 		return nil, nil, errStarting
 	}
 
-	file, err := r.readConfigFile()
+	file, err := r.configWatch.readConfigFile()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -200,14 +188,14 @@ func (n *Node) applyConfig(next *activeConfig) {
 	n.transfers.SetLimits(limits.Transfers, transferRate(limits))
 	n.notifies.SetRate(limits.NotifyRate)
 	n.transfersIn.SetMemory(limits.PullMemory)
-	n.admin.SetAutoZone(n.input.autoZone(next.config))
+	n.admin.SetAutoZone(n.autoZone(next.config))
 	n.admin.SetWebURL(n.certs.webURL())
 	n.https.Configure(next.stored)
 
 	if !old.config.OpenID.Equal(&next.config.OpenID) {
 		n.openID.Store(newOpenIDClient(&next.config.OpenID))
 	}
-	if c := n.proposer.get(); c != nil {
+	if c := n.raft.get(); c != nil {
 		c.SetAutoJoin(next.config.AutoJoin)
 	}
 

@@ -10,9 +10,9 @@ import (
 // newReverseMaintainer returns the component that maintains PTR records while this node is the
 // leader.
 func (n *Node) newReverseMaintainer() *reverse.Maintainer {
-	return reverse.Open(reverse.Options{
+	return reverse.New(reverse.Options{
 		View: n.store.View, Guards: func(v *store.View) *access.Guards { return accessGuards(v) },
-		Propose: n.proposer.Propose, Leading: n.isLeader, Log: n.log,
+		Propose: n.proposer.Propose, Leading: n.raft.isLeader, Log: n.log,
 		Jobs: n.settings.Jobs,
 	})
 }

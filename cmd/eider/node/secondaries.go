@@ -38,25 +38,25 @@ func (t secondaryTracker) CompareCatalog(ctx context.Context, zone record.Zone) 
 
 // secondaryNotices returns the findings about secondaries that may need a scan of all zones.
 func (cc *conditionCollector) secondaryNotices() []monitor.SecondaryFinding {
-	if !cc.isLeader() {
+	if !cc.raft.isLeader() {
 		return nil
 	}
 	view := cc.store.View()
 	defer view.Close()
 
 	rules := cc.access.At(view)
-	return slices.Concat(cc.secondaries.Notices(view, rules), cc.secondaries.WaitingMoves(view, rules, cc.workers.moves))
+	return slices.Concat(cc.secondaries.Notices(view, rules), cc.secondaries.WaitingMoves(view, rules, cc.moves))
 }
 
 // addSecondaryWarnings adds the other findings. They are not sampled, so that health shows the
 // effect of a command at once.
 func (cc *conditionCollector) addSecondaryWarnings(c *monitor.Conditions) {
-	if !cc.isLeader() {
+	if !cc.raft.isLeader() {
 		return
 	}
 	view := cc.store.View()
 	defer view.Close()
 
-	warnings := cc.secondaries.Warnings(view, cc.access.At(view), cc.workers.copies, cc.workers.comparer.Targets)
+	warnings := cc.secondaries.Warnings(view, cc.access.At(view), cc.copies, cc.notifies.Targets)
 	c.Secondaries = slices.Concat(warnings, c.Secondaries)
 }

@@ -29,22 +29,29 @@ import (
 // secretSetup connects the cluster secret to the store and the members. prepare runs before this node
 // proposes a change.
 type secretSetup struct {
-	*resources
+	settings *Settings
+	log      *slog.Logger
+	raft     *deferredRaft
+	view     func() *store.View
+
+	secret        *access.Secret
+	unsettledKeys zoneindex.Index[record.Name] // see unsettledValues
 }
 
-func (p *secretSetup) newSecret() *access.Secret {
+func newSecretSetup(s *Settings, log *slog.Logger, raft *deferredRaft, view func() *store.View) *secretSetup {
+	p := &secretSetup{settings: s, log: log, raft: raft, view: view}
 	majority := secretMajority(p.reportedSecrets, func() string { return p.secret.Fingerprint() })
-	secret := access.NewClusterSecret(p.settings.Config.SecretFile, access.SecretCluster{
-		View: func() access.View { return p.store.View() }, Sealed: p.sealedValues, Majority: majority,
+	p.secret = access.NewClusterSecret(p.settings.Config.SecretFile, access.SecretCluster{
+		View: func() access.View { return p.view() }, Sealed: p.sealedValues, Majority: majority,
 	})
-	secret.SkipSettled(p.unsettledValues)
-	return secret
+	p.secret.SkipSettled(p.unsettledValues)
+	return p
 }
 
 // sealedValues iterates over everything that the secret encrypts ("seals"), except for TSIG keys,
 // which package access knows.
 func (p *secretSetup) sealedValues(yield func(slots.Sealed) bool) {
-	view := p.store.View()
+	view := p.view()
 	defer view.Close()
 	eachSealed(view, func() bool { return signer.EachSealed(view, yield) }, yield)
 }
@@ -53,7 +60,7 @@ func (p *secretSetup) sealedValues(yield func(slots.Sealed) bool) {
 // It remembers those zones while they and basis stay the same (access.Secret.SkipSettled).
 func (p *secretSetup) unsettledValues(basis string, isSettled func(slots.Sealed) bool) iter.Seq[slots.Sealed] {
 	return func(yield func(slots.Sealed) bool) {
-		view := p.store.View()
+		view := p.view()
 		defer view.Close()
 
 		examine := func(zone record.Zone) (record.Name, bool) {
@@ -85,7 +92,7 @@ func eachSealed(view *store.View, eachSigningKey func() bool, yield func(slots.S
 
 // reportedSecrets returns the fingerprint that each member reports, if there are several members.
 func (p *secretSetup) reportedSecrets(ctx context.Context) (ids []string) {
-	c := p.proposer.get()
+	c := p.raft.get()
 	if c == nil {
 		return nil
 	}
@@ -103,14 +110,14 @@ func (p *secretSetup) reportedSecrets(ctx context.Context) (ids []string) {
 
 // prepare creates the secret file of a single node in its data directory. It creates none
 // for a member of a larger cluster or for existing keys, which need the original file.
-func (p *secretSetup) prepare(status cluster.Status) {
+func (p *secretSetup) prepare(status cluster.Status, startedAlone bool) {
 	s := p.settings
 	if p.hasEncryptedKeys() {
 		p.warnAboutUnusedSecret()
 		return
 	}
 
-	if !s.CreateSecret || !p.isOnlyNode() || status.Voters+status.NonVoters > 1 {
+	if !s.CreateSecret || !startedAlone || status.Voters+status.NonVoters > 1 {
 		return
 	}
 
@@ -134,7 +141,7 @@ func (p *secretSetup) hasEncryptedKeys() bool {
 		}
 	}
 
-	view := p.store.View()
+	view := p.view()
 	defer view.Close()
 	return access.KeyCount(view) > 0
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -14,7 +15,10 @@ const maxSerialJumps = 256
 // Otherwise secondaries would keep the lost changes until the next change of the zone. It is used
 // by one goroutine.
 type serialJump struct {
-	*resources
+	log      *slog.Logger
+	store    *store.Store
+	proposer *deferredProposer
+
 	done     string      // last completed value of the setting
 	current  string      // value of the setting in progress
 	lastZone record.Name // last zone of the current run; refused changes are not repeated

@@ -10,6 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/diagnose"
+	"github.com/eider-dns/eider/cluster/leases"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/nameserver/validation"
@@ -22,11 +23,11 @@ var earliestTime = time.Date(2025, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // newSigner returns the component that signs zones while this node is the leader.
 func (n *Node) newSigner() *signer.Signer {
-	return signer.Open(signer.Options{
-		View:      func() *store.View { return n.store.View() },
+	return signer.New(signer.Options{
+		View:      n.store.View,
 		Preview:   n.store.PreviewEntry,
 		Propose:   n.proposer.Propose,
-		Leading:   n.isLeader,
+		Leading:   n.raft.isLeader,
 		Secret:    n.secret,
 		Applied:   n.appliedSurvey.hasApplied,
 		HandOver:  n.survey.transferToSigner,
@@ -41,13 +42,13 @@ func (n *Node) newSigner() *signer.Signer {
 		SignedZones: n.store.SignedZones,
 		VerifyEvery: n.settings.Config.Limits.VerifyEvery,
 		Differences: func() uint64 {
-			if c := n.proposer.get(); c != nil {
+			if c := n.raft.get(); c != nil {
 				return c.DataDifferences()
 			}
 			return 0
 		},
 		ConfirmData: func(ctx context.Context) bool {
-			c := n.proposer.get()
+			c := n.raft.get()
 			return c != nil && c.ConfirmData(ctx)
 		},
 		Jobs: n.settings.Jobs,
@@ -56,20 +57,22 @@ func (n *Node) newSigner() *signer.Signer {
 
 // memberSurvey evaluates the status of the members for the signer and the clock. It keeps no state.
 type memberSurvey struct {
-	*resources
-	workers  *workers
-	reporter *statusReporter
+	settings   *Settings
+	raft       *deferredRaft
+	clock      *leases.Clock
+	membership *membership
+	members    func(context.Context) []monitor.NodeStatus
 }
 
 // clockOffset compares the clocks for signatures and deadlines. It returns how far those of most
 // nodes are ahead of the local one.
 func (m *memberSurvey) clockOffset(ctx context.Context) (time.Duration, bool) {
-	if m.proposer.get() == nil {
+	if m.raft.get() == nil {
 		return 0, false
 	}
 
 	begin := time.Now()
-	nodes := m.reporter.members(ctx)
+	nodes := m.members(ctx)
 	m.observeClocks(nodes, begin)
 	ahead, ok := medianClockOffset(nodes, m.settings.Node.ID, begin.Add(time.Since(begin)/2))
 	if ok && len(nodes) == 2 { // a step of one clock must not replace all signatures
@@ -117,13 +120,13 @@ func medianClockOffset(nodes []monitor.NodeStatus, own string, queried time.Time
 // transferToSigner transfers leadership to a node that can decrypt the keys of all signed zones,
 // preferably a full node.
 func (m *memberSurvey) transferToSigner(ctx context.Context) error {
-	nodes := m.reporter.members(ctx)
+	nodes := m.members(ctx)
 	for _, witness := range []bool{false, true} {
 		for _, st := range nodes {
 			isOtherVoter := st.ID != m.settings.Node.ID && st.Voter && st.Role == "follower"
 			canDecryptAll := st.KeysClosed == 0
 			if isOtherVoter && canDecryptAll && st.Witness == witness {
-				return m.proposer.TransferLeadership(ctx, st.ID)
+				return m.membership.TransferLeadership(ctx, st.ID)
 			}
 		}
 	}
@@ -132,9 +135,9 @@ func (m *memberSurvey) transferToSigner(ctx context.Context) error {
 
 // canSignAsWell reports whether the node with this status report can decrypt the keys of as many
 // zones as this one. Otherwise, it would return the leadership (transferToSigner).
-func (m *memberSurvey) canSignAsWell(report []byte) bool {
+func (n *Node) canSignAsWell(report []byte) bool {
 	st, err := monitor.DecodeReport(report)
-	return err != nil || st.KeysClosed <= m.workers.signer.UndecryptableZones() // KeysClosed is the same count
+	return err != nil || st.KeysClosed <= n.signer.UndecryptableZones() // KeysClosed is the same count
 }
 
 var _ admin.Signer = (*signer.Signer)(nil)
@@ -142,33 +145,13 @@ var _ admin.Signer = (*signer.Signer)(nil)
 // newValidator returns the component that validates zones that other servers sign.
 func (n *Node) newValidator() *validation.Validator {
 	return validation.New(validation.Options{
-		View: func() *store.View { return n.store.View() }, Leading: n.isLeader, Resolvers: n.resolvers, Log: n.log,
+		View: n.store.View, Leading: n.raft.isLeader, Resolvers: n.resolvers, Log: n.log,
 		Offline: n.settings.offline,
 		CatchUp: func(ctx context.Context) error {
-			_, err := n.proposer.ReadIndex(ctx)
+			_, err := n.raft.ReadIndex(ctx)
 			return err
 		},
 	})
-}
-
-// followClockSteps plans jobs again after each step of the agreed time, until ctx ends. These jobs
-// are due at a time of day, but wait by the monotonic clock. Jobs that poll the agreed time, such as
-// the ends of leases and of deleted zones, need no notice.
-func (j *backgroundJobs) followClockSteps(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case step := <-j.clock.Steps():
-			j.log.Warn("agreed time stepped; scheduled jobs are planned again", slog.Duration("by", step.Round(time.Second)))
-			j.workers.signer.Replan()
-			j.workers.transfersIn.Replan()
-			j.workers.delegations.replan()
-			if b := j.backups.schedule.Load(); b != nil {
-				b.replan()
-			}
-		}
-	}
 }
 
 // unsignedLogInterval is the minimum interval between log messages about unsigned changes.
@@ -179,8 +162,7 @@ const unsignedLogInterval = time.Minute
 // zone was signed elsewhere, every change does that, because it increases the serial. Validating
 // resolvers then reject the SOA record and all negative answers.
 type soaSignatureCheck struct {
-	view func() *store.View // set before the first proposal
-	log  *slog.Logger
+	log *slog.Logger
 
 	mu         sync.Mutex
 	lastLogged time.Time

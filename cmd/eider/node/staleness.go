@@ -21,10 +21,13 @@ const staleInterval = 250 * time.Millisecond
 // stalenessMonitor passes the staleness of the node to the nameserver, so that queries need not
 // read the clock.
 type stalenessMonitor struct {
-	*resources
-	dns       *nameserver.Server
+	settings     *Settings
+	raft         *deferredRaft
+	store        *store.Store
+	dns          *nameserver.Server
+	activeConfig func() *activeConfig
+
 	startTime time.Time
-	close     func()
 	exceeded  atomic.Bool // the age of the data exceeds stale_limit, or the EXPIRE field of a zone if that applies
 	mu        sync.Mutex  // held during update, which changes of the configuration also call
 	minExpire minExpireCache
@@ -37,18 +40,13 @@ func staleOptions(s config.Stale) nameserver.Stale {
 	return nameserver.Stale{Limit: s.Limit, Expire: s.Expire, Refuse: s.Answer == config.StaleServfail}
 }
 
-// monitorStaleness starts the monitor. The first measurement is complete when it returns.
-func (n *Node) monitorStaleness() *stalenessMonitor {
-	w := &stalenessMonitor{resources: &n.resources, dns: n.dns, startTime: time.Now()}
-	w.update()
-	w.close = runInBackground(func(ctx context.Context) {
-		tick := scheduling.NewTicker(staleInterval)
-		defer tick.Stop()
-		for tick.Wait(ctx) {
-			w.update()
-		}
-	})
-	return w
+// run repeats update until ctx ends.
+func (w *stalenessMonitor) run(ctx context.Context) {
+	tick := scheduling.NewTicker(staleInterval)
+	defer tick.Stop()
+	for tick.Wait(ctx) {
+		w.update()
+	}
 }
 
 func (w *stalenessMonitor) update() {
@@ -59,7 +57,7 @@ func (w *stalenessMonitor) update() {
 	w.dns.SetStale(age)
 
 	s := w.activeConfig().node.Stale
-	if c := w.proposer.get(); c != nil {
+	if c := w.raft.get(); c != nil {
 		c.SetStaleLimit(s.Limit)
 	}
 
@@ -69,7 +67,7 @@ func (w *stalenessMonitor) update() {
 
 // age returns the time since this node was last up to date, or 0 if it has no data.
 func (w *stalenessMonitor) age() time.Duration {
-	if c := w.proposer.get(); c != nil {
+	if c := w.raft.get(); c != nil {
 		if d, ok := c.Staleness(); ok {
 			return d
 		}
@@ -77,7 +75,7 @@ func (w *stalenessMonitor) age() time.Duration {
 		return max(time.Since(at), 0)
 	}
 
-	if w.proposer.isServing() {
+	if w.raft.isServing() {
 		return time.Since(w.startTime) // the age of the data is unknown
 	}
 	return 0

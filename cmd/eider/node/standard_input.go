@@ -28,7 +28,7 @@ func (l *localInput) serveInput(ctx context.Context, in io.Reader, out io.Writer
 		ctx = console.WithTerminal(ctx)
 	}
 
-	if err := l.servers.admin.ServeLines(ctx, &terminalReader{ctx, in}, out); err != nil && ctx.Err() == nil {
+	if err := l.admin.ServeLines(ctx, &terminalReader{ctx, in}, out); err != nil && ctx.Err() == nil {
 		l.log.Warn("standard input ended", slog.Any("err", err))
 		return
 	}

@@ -9,15 +9,52 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cmd/eider/internal/alerts"
+	"github.com/eider-dns/eider/cmd/eider/node/internal/hostnames"
+	"github.com/eider-dns/eider/cmd/eider/node/internal/https"
+	"github.com/eider-dns/eider/nameserver"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/nameserver/reverse"
+	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/nameserver/validation"
+	"github.com/eider-dns/eider/store"
 )
 
 // statusReporter describes the node and the cluster for the status, the API and the metrics. It also answers
 // before Raft has started.
 type statusReporter struct {
-	statusSources
-	conditions *conditionCollector
+	settings       *Settings
+	raft           *deferredRaft
+	names          *hostnames.Resolver
+	secret         *access.Secret
+	certs          *certificateFiles
+	audit          *audit.Log
+	store          *store.Store
+	directory      *monitor.Directory
+	backups        *backupWriter
+	configWatch    *configWatch
+	validator      *validation.Validator
+	https          *https.Service
+	notifies       *notify.Sender
+	dns            *nameserver.Server
+	stale          *stalenessMonitor
+	signer         *signer.Signer
+	checks         *checks.Checker
+	alerts         *alerts.Service
+	reverse        *reverse.Maintainer
+	conditions     *conditionCollector
+	activeConfig   func() *activeConfig
+	adminView      func() operator.Reader
+	currentAccess  func() *access.Snapshot
+	answeringSince func() *time.Time
+	admin          func() *admin.Server // it completes the status, and is constructed later
 
 	mnames monitor.MNAMEChecker
 }
@@ -25,7 +62,7 @@ type statusReporter struct {
 // status returns the local status of this node. Its lists are complete.
 func (sr *statusReporter) status() monitor.NodeStatus {
 	st := monitor.NodeStatus{Role: "starting", Staleness: -1, RaftAddr: sr.settings.Node.RaftLoc} // -1: never up to date
-	if c := sr.proposer.get(); c != nil {
+	if c := sr.raft.get(); c != nil {
 		st = monitor.StatusOf(c.Status())
 		st.Rekey = c.Rekey()
 	}
@@ -43,9 +80,9 @@ func (sr *statusReporter) status() monitor.NodeStatus {
 	sr.addWorkers(&st)
 
 	st.LastBackup = sr.backups.lastBackup()
-	st.Stale = sr.servers.stale != nil && sr.servers.stale.exceeded.Load()
+	st.Stale = sr.stale.exceeded.Load()
 	st.ListenerErrors = sr.names.Problems(st.Leader == "") // in a working cluster, loopback is intended
-	st.ConfigDiffers = sr.reloader.configWatch.text()
+	st.ConfigDiffers = sr.configWatch.text()
 
 	sr.addCertificates(&st)
 	sr.addStorageProblems(&st)
@@ -68,7 +105,7 @@ func (sr *statusReporter) addIndexes(st *monitor.NodeStatus) {
 	durable := sr.store.Durable()
 	st.Applied = sr.store.Applied()
 	st.Checkpointed = durable.Applied()
-	if !sr.proposer.isServing() {
+	if !sr.raft.isServing() {
 		st.Applied = 0
 		st.Checkpointed = 0
 	}
@@ -76,7 +113,7 @@ func (sr *statusReporter) addIndexes(st *monitor.NodeStatus) {
 
 // addListeners adds the addresses at which this node answers, once it does.
 func (sr *statusReporter) addListeners(st *monitor.NodeStatus) {
-	since := sr.answeringSince.Load()
+	since := sr.answeringSince()
 	if since == nil {
 		return
 	}
@@ -84,7 +121,7 @@ func (sr *statusReporter) addListeners(st *monitor.NodeStatus) {
 	st.AnsweringSince = *since
 	st.DynDNS = sr.certs.certifiedURL(sr.settings.Node.DynDNSLoc)
 
-	dns := sr.servers.dns
+	dns := sr.dns
 	st.QueryAddrs = addressTexts(dns.Addrs())
 	st.TLSAddrs = addressTexts(dns.TLSAddrs())
 	st.QUICAddrs = addressTexts(dns.QUICAddrs())
@@ -96,20 +133,14 @@ func (sr *statusReporter) addListeners(st *monitor.NodeStatus) {
 
 // addWorkers adds the findings of the signer, and the state of PTR records and alerts.
 func (sr *statusReporter) addWorkers(st *monitor.NodeStatus) {
-	if sr.workers.signer != nil {
-		st.KeysClosed = sr.workers.signer.UndecryptableZones()
-		st.ZoneFaults = append(sr.workers.signer.AllFindings(), sr.proposer.validator.AllFindings()...)
-		st.ClusterClock, _ = sr.workers.signer.Time()
-	}
+	st.KeysClosed = sr.signer.UndecryptableZones()
+	st.ZoneFaults = append(sr.signer.AllFindings(), sr.validator.AllFindings()...)
+	st.ClusterClock, _ = sr.signer.Time()
 
-	if sr.workers.reverse != nil {
-		st.ReverseErrors = sr.workers.reverse.Stats().Failures
-		st.ReverseFailed = len(st.ReverseErrors)
-	}
+	st.ReverseErrors = sr.reverse.Stats().Failures
+	st.ReverseFailed = len(st.ReverseErrors)
 
-	if sr.workers.alerts != nil {
-		st.Alerts = sr.workers.alerts.Status()
-	}
+	st.Alerts = sr.alerts.Status()
 }
 
 // addCertificates adds the state of all certificates of this node.
@@ -121,9 +152,7 @@ func (sr *statusReporter) addCertificates(st *monitor.NodeStatus) {
 		st.TrustsOldCA = keys.TrustsOldCA()
 	}
 
-	if sr.servers.https != nil {
-		st.HTTPS = sr.servers.https.Status()
-	}
+	st.HTTPS = sr.https.Status()
 
 	if cert := sr.certs.httpCert; cert != nil {
 		st.HTTPCertExpires = cert.Expiry()
@@ -143,7 +172,7 @@ func (sr *statusReporter) addStorageProblems(st *monitor.NodeStatus) {
 				d.Round(time.Second)))
 	}
 
-	fsm := sr.fsm.Load()
+	fsm := sr.raft.fsm.Load()
 	if fsm == nil {
 		return
 	}
@@ -160,7 +189,7 @@ func (sr *statusReporter) addStorageProblems(st *monitor.NodeStatus) {
 
 // encodeStatus returns the status for other nodes.
 func (sr *statusReporter) encodeStatus() []byte {
-	st := sr.servers.admin.Status()
+	st := sr.admin().Status()
 	st.Conditions = sr.conditions.current()
 	b, err := json.Marshal(monitor.Shorten(st))
 	if err != nil {
@@ -171,9 +200,9 @@ func (sr *statusReporter) encodeStatus() []byte {
 
 // members returns the status of all nodes of the cluster, without what nodes finds in the zones.
 func (sr *statusReporter) members(ctx context.Context) []monitor.NodeStatus {
-	c := sr.proposer.get()
+	c := sr.raft.get()
 	if c == nil {
-		return []monitor.NodeStatus{sr.servers.admin.Status()}
+		return []monitor.NodeStatus{sr.admin().Status()}
 	}
 
 	nodes := monitor.NodesOf(c.ClusterStatus(ctx))
@@ -194,7 +223,7 @@ func (sr *statusReporter) members(ctx context.Context) []monitor.NodeStatus {
 // nodes returns the status of all nodes of the cluster, with the MNAMEs that do not lead to them.
 func (sr *statusReporter) nodes(ctx context.Context) []monitor.NodeStatus {
 	nodes := sr.members(ctx)
-	if sr.proposer.get() == nil {
+	if sr.raft.get() == nil {
 		return nodes
 	}
 
@@ -212,7 +241,7 @@ func (sr *statusReporter) nodes(ctx context.Context) []monitor.NodeStatus {
 
 // queryStats returns the numbers of responses by response code, and their latency.
 func (sr *statusReporter) queryStats() monitor.Traffic {
-	s := sr.servers.dns.Stats()
+	s := sr.dns.Stats()
 	out := monitor.Traffic{Rcodes: map[string]uint64{}, Latency: s.Latency[:], Dropped: s.KernelDropped}
 	for _, r := range s.Replies {
 		out.Rcodes[r.Rcode] += r.Count
@@ -229,7 +258,7 @@ func addressTexts[A fmt.Stringer](addresses []A) (texts []string) {
 
 // writeLatencies returns the durations of syncs and commits. They are zero until the cluster is open.
 func (sr *statusReporter) writeLatencies() cluster.Latencies {
-	if c := sr.proposer.get(); c != nil {
+	if c := sr.raft.get(); c != nil {
 		return c.Latencies()
 	}
 	return cluster.Latencies{}
@@ -240,11 +269,11 @@ func (sr *statusReporter) writeLatencies() cluster.Latencies {
 // otherwise a single cause could take all nodes out of service. A ready node may have warnings.
 func (sr *statusReporter) readiness() (warnings []string, err error) {
 	switch {
-	case sr.answeringSince.Load() == nil:
+	case sr.answeringSince() == nil:
 		return nil, errors.New("not answering queries yet")
 	case sr.store.Applied() == 0:
 		return nil, errors.New("no data yet: this node has not received anything from the cluster")
-	case !sr.proposer.isServing():
+	case !sr.raft.isServing():
 		return nil, errors.New("no complete data yet: this node is catching up")
 	}
 

@@ -66,6 +66,8 @@ func (f *settingsFollower) start() {
 	f.refresh()
 }
 
+func (f *settingsFollower) stop() { f.setRunning(false) }
+
 func (f *settingsFollower) setRunning(to bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -22,11 +22,17 @@ const (
 
 // systemdNotifier reports the readiness to systemd. stopStatus is never nil.
 type systemdNotifier struct {
-	*resources
+	settings *Settings
+	log      *slog.Logger
 	reporter *statusReporter
 
 	stopStatus func() // stops the status reports to systemd
 }
+
+func (s *systemdNotifier) start() { s.stopStatus = s.startStatus() }
+
+// stop may be called repeatedly.
+func (s *systemdNotifier) stop() { s.stopStatus() }
 
 // startStatus reports to systemd that the node is ready, and then each change of its readiness
 // text. The returned function stops it and may be called repeatedly.

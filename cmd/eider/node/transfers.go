@@ -40,7 +40,7 @@ func (n *Node) newTransfers() *transfer.Server {
 		MaxUDP:       n.settings.Config.Limits.UDPSize,
 		PlainThreads: !n.settings.Config.Limits.TuneThreads,
 		Log:          n.log,
-		OnRequest:    func(from netip.Addr) { n.notifies.TransferRequested(from) },
+		OnRequest:    n.notifies.TransferRequested,
 	})
 }
 
@@ -60,7 +60,10 @@ func (n *Node) remainingValidity(zone uint32) (seconds uint32, ok bool) {
 // readBarrier makes requests wait for committed changes. While isCutOff is set, one goroutine waits instead
 // of the queries.
 type readBarrier struct {
-	*resources
+	settings *Settings
+	log      *slog.Logger
+	raft     *deferredRaft
+
 	isCutOff atomic.Bool // no leader confirms reads (catchUpForQuery)
 }
 
@@ -70,7 +73,7 @@ func (b *readBarrier) catchUp(ctx context.Context, timeout time.Duration) error 
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
-	_, err := b.proposer.ReadIndex(ctx)
+	_, err := b.raft.ReadIndex(ctx)
 	if err != nil {
 		b.log.Debug("answering with the current state of this node", slog.Any("err", err))
 	}
@@ -121,26 +124,26 @@ func (n *Node) countKeyUses() map[string]int {
 }
 
 // currentAccess returns the current keys and access rules.
-func (res *resources) currentAccess() *access.Snapshot {
-	v := res.store.View()
+func (n *Node) currentAccess() *access.Snapshot {
+	v := n.store.View()
 	defer v.Close()
-	return res.access.At(v)
+	return n.access.At(v)
 }
 
 // applied is called with changed zones after a change was applied, before its proposer receives the
 // result. mayBeIncomplete means that any other zone may have changed, for example after a snapshot.
 func (n *Node) applied(zones []record.ZoneSerial, mayBeIncomplete bool) {
-	n.reloader.follower.stateChanged(mayBeIncomplete)
+	n.follower.stateChanged(mayBeIncomplete)
 	n.transfersIn.Changed(zones, mayBeIncomplete)
 	n.notifies.Changed(zones, mayBeIncomplete)
 }
 
 // newNotifies returns the component that notifies secondaries while this node is the leader.
 func (n *Node) newNotifies() *notify.Sender {
-	sender := notify.New(notify.Options{
+	sender := notify.NewSender(notify.Options{
 		View: func() notify.View { return n.store.View() }, Access: n.currentAccess, Leading: n.leadsOnline, Offline: n.settings.offline,
 		Served: func(ctx context.Context, index uint64) { n.admin.Served(ctx, index) },
-		IsOwn:  n.directory.IsMemberAddress, Sources: n.settings.Node.SourceAddrs, Leader: n.requestFromLeader, Log: n.log,
+		IsOwn:  n.directory.IsMemberAddress, Sources: n.settings.Node.SourceAddrs, Leader: n.raft.requestFromLeader, Log: n.log,
 		Jobs: n.settings.Jobs,
 
 		HeldCatalogs: func() map[record.Name][]netip.AddrPort { return n.copies.HeldCatalogs() }, // copies is created later
@@ -152,7 +155,7 @@ func (n *Node) newNotifies() *notify.Sender {
 // withholdsZone reports whether a zone must not be transferred. A secondary would keep wrong data
 // after the repair of this node, since the serial stays the same.
 func (n *Node) withholdsZone(zone uint32) bool {
-	c := n.proposer.get()
+	c := n.raft.get()
 	return n.dns.IsZoneExpired(zone) || (c != nil && c.DiffersFromMajority())
 }
 

@@ -7,7 +7,9 @@ import (
 	"log/slog"
 
 	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/diagnose"
+	"github.com/eider-dns/eider/cluster/leases"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/reverse"
@@ -41,9 +43,15 @@ func (p raftProposer) Propose(ctx context.Context, changes []record.Change) ([]r
 
 // writePath checks, completes and audits changes. It keeps no state between them, so calls may be concurrent.
 type writePath struct {
-	*resources
-	pools   *poolGuard
-	adviser *adviser
+	settings   *Settings
+	raft       *deferredRaft
+	audit      *audit.Log
+	store      *store.Store
+	clock      *leases.Clock
+	validator  *validation.Validator
+	adviser    *adviser
+	pools      *poolGuard
+	signatures *soaSignatureCheck
 }
 
 // write is the path of all changes from an interface to Raft, and of their dry runs.
@@ -96,10 +104,10 @@ func (w *writePath) watchWarnings(ctx context.Context, to destination, changes [
 // commit writes changes to the cluster, which must have started.
 func (w *writePath) commit(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	to := destination{
-		view:       w.proposer.signatures.view, // the current state of the store
-		proposer:   raftProposer{w.proposer.get()},
-		validator:  w.proposer.validator,
-		signatures: w.proposer.signatures,
+		view:       w.store.View,
+		proposer:   raftProposer{w.raft.get()},
+		validator:  w.validator,
+		signatures: w.signatures,
 	}
 	return w.write(ctx, to, changes)
 }
@@ -110,8 +118,8 @@ func (w *writePath) dryRun(ctx context.Context, state func() *store.View, previe
 	to := destination{
 		view:       state,
 		proposer:   preview,
-		validator:  w.proposer.validator.DryRun(ctx, state),
-		signatures: &soaSignatureCheck{view: state, log: slog.New(slog.DiscardHandler)},
+		validator:  w.validator.DryRun(ctx, state),
+		signatures: &soaSignatureCheck{log: slog.New(slog.DiscardHandler)},
 		isDryRun:   true,
 	}
 	return w.write(ctx, to, changes)
@@ -181,7 +189,7 @@ func (w *writePath) notifyNewSecondaries(ctx context.Context, changes []record.C
 	for i := range results {
 		for _, op := range changes[i].Ops {
 			if op.IsZoneSetting(record.ZoneNotify) && results[i].Status == record.OK {
-				_ = w.notifySecondaries(ctx, op.Owner) // they are notified of the next change
+				_ = w.raft.notifySecondaries(ctx, op.Owner) // they are notified of the next change
 			}
 		}
 	}

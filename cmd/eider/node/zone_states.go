@@ -21,11 +21,11 @@ const secondariesTimeout = time.Second
 func (sr *statusReporter) zoneStates(ctx context.Context, view operator.Reader, zones []record.Zone) []monitor.ZoneStates {
 	ctx, cancel := context.WithTimeout(ctx, secondariesTimeout)
 	defer cancel()
-	secondaries := sr.workers.notifies.Summarize(ctx, zones)
+	secondaries := sr.notifies.Summarize(ctx, zones)
 
 	// A zone has the worst state of its pools.
 	pools := map[record.Name]string{}
-	for _, p := range sr.workers.checks.PoolStates() {
+	for _, p := range sr.checks.PoolStates() {
 		switch apex := p.Zone.Lower(); {
 		case p.IsDown || pools[apex] == "down":
 			pools[apex] = "down"
@@ -68,7 +68,7 @@ func (sr *statusReporter) dnssecState(view operator.Reader, z record.Zone, seen 
 		return observedState(seen.DS, seen.Checked) // another server signs it
 	}
 
-	switch s := sr.workers.signer.Summary(z.Apex); {
+	switch s := sr.signer.Summary(z.Apex); {
 	case s.IsInvalid:
 		return monitor.ObservedState{State: "invalid"}
 	case s.State == signer.StateSigned, s.ParentDS == parent.DSWrong:
