@@ -142,7 +142,8 @@ func TestSilentSecondaryWithoutLag(t *testing.T) {
 	for end := s.now.Add(time.Minute); s.now.Before(end); {
 		s.nextMessage(end.Sub(s.now))
 	}
-	if behind := s.reporter().behind("", MaxBehindRows, s.now); len(behind) != 1 || behind[0].Zone != "z9.test." || behind[0].Cause != "silent" {
+	behind = s.reporter().behind("", MaxBehindRows, s.now)
+	if len(behind) != 1 || behind[0].Zone != "z9.test." || behind[0].Cause != "silent" {
 		t.Fatalf("behind: %+v", behind)
 	}
 	asked := map[record.Name]bool{}
