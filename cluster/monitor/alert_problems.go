@@ -22,7 +22,7 @@ func (l *problemList) addAlerts(st ClusterStatus) {
 			l.add(codeAlertFailed, Problem{
 				Node: n.ID, Subject: "alert target " + f.ID,
 				Cause: fmt.Sprintf("node %s cannot deliver to the alert target %s: %s", n.ID, f.Host, f.Error),
-				Next: fmt.Sprintf("the node tries again every minute; check the target and the firewall, or run `%s`",
+				Next: fmt.Sprintf("the node keeps trying; check the target and the firewall, or run `%s`",
 					suggest.Command("eider alert remove %v", f.ID)),
 			})
 		}

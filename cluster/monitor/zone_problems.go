@@ -284,7 +284,8 @@ func (l *problemList) addZoneConditions(n *NodeStatus, now time.Time) {
 		codeWrongDS, kindDNSSEC, named.WrongDS, counted("zones whose parent has a DS record that matches no signing key", c.WrongDS),
 		about("the parent of zone %s has a DS record that matches no key that signs it"),
 		func(zone string) string {
-			return "correct or remove it at the registrar; if the cluster signs the zone, " + signingStatus("the steps")(zone)
+			return "correct or remove it at the registrar; if the cluster signs the zone, " + signingStatus("the steps")(zone) +
+				"; if the domain has moved to another provider, leave the record alone, and set parent=off"
 		},
 	}, {
 		codeDelegationWrong, "", named.WrongDelegation, counted("zones whose delegation has become wrong", named.WrongDelegation.Total),

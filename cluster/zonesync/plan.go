@@ -25,6 +25,8 @@ type Plan struct {
 	// Unresolved is the number of differences that the plan only names in notes: zones without a
 	// file, and records without an owner in RRsets of a file. It is not saved.
 	Unresolved int
+	// Unchanged lists the zones that have a file, but no changes. It is not saved.
+	Unchanged []record.Name
 }
 
 // ZonePlan is the part of a plan for one zone.

@@ -99,6 +99,10 @@ func (s *Syncer) addZones(ctx context.Context, plan *Plan, files []zoneload.File
 		c.skipMarked(f.Content, f.Marked())
 		c.compareFile(f.Content)
 
+		if len(z.Changes) == 0 {
+			plan.Unchanged = append(plan.Unchanged, z.Apex)
+		}
+
 		plan.Unresolved += c.unowned
 		if c.hasSkipped {
 			plan.skipped++

@@ -38,7 +38,6 @@ func (p *Puller) refreshZone(ctx context.Context, z *task, mode refreshMode) (so
 	var current record.SOA // of the first primary without a newer version
 	answered := -1         // index of that primary
 	lowerSerial := -1      // index of the first primary with a lower serial
-	isBehind := false      // a primary has a newer version, whose transfer has failed
 	for i, index := range p.primaryOrder(z) {
 		// Unreachable primaries are last in the order, so the rest would only add timeouts.
 		if answered >= 0 && p.isUnreachable(z.primaries[index]) && z.primaries[index].Addr.Addr() != z.notifier {
@@ -46,10 +45,11 @@ func (p *Puller) refreshZone(ctx context.Context, z *task, mode refreshMode) (so
 		}
 
 		var client *Client
-		newer := false
 		client, err = p.switchPrimary(z, index, i > 0, memory)
 		if err == nil {
+			var newer bool
 			soa, newer, err = p.refreshFrom(ctx, z, client, mode)
+			z.noteMissed(client.Primary, newer, err)
 			if err == nil && !newer {
 				if answered < 0 {
 					current = soa
@@ -74,17 +74,13 @@ func (p *Puller) refreshZone(ctx context.Context, z *task, mode refreshMode) (so
 		if lowerSerial < 0 && errors.Is(err, errStaleSerial) {
 			lowerSerial = index
 		}
-		isBehind = isBehind || newer
 		errs = append(errs, err)
 	}
 
-	// A primary with the local serial has postponed the expiration, but the zone is not up to date.
-	if answered >= 0 && isBehind {
-		return current, errors.Join(errs...)
-	}
+	// A primary with the local serial has postponed the expiration, but the zone may not be up to date.
 	if answered >= 0 {
 		z.lastGood = answered
-		return current, nil
+		return current, z.missedError()
 	}
 	if lowerSerial >= 0 {
 		return p.acceptLowerSerial(ctx, z, lowerSerial, memory, errs)
@@ -93,6 +89,30 @@ func (p *Puller) refreshZone(ctx context.Context, z *task, mode refreshMode) (so
 		errs = append(errs, err)
 	}
 	return soa, errors.Join(errs...)
+}
+
+// noteMissed updates z.missed with the results of refreshFrom.
+func (z *task) noteMissed(primary Primary, newer bool, err error) {
+	switch {
+	case errors.Is(err, errChanged), errors.Is(err, errMemory): // they say nothing about the primary
+	case newer && err == nil:
+		z.missed = nil
+	case newer && z.missed == nil:
+		z.missed = map[Primary]error{primary: err}
+	case newer:
+		z.missed[primary] = err
+	case err == nil || errors.Is(err, errStaleSerial):
+		delete(z.missed, primary)
+	}
+}
+
+// missedError returns an error if a primary of the zone was last seen with a newer version.
+func (z *task) missedError() error {
+	var errs []error
+	for _, primary := range z.primaries {
+		errs = append(errs, z.missed[primary])
+	}
+	return errors.Join(errs...)
 }
 
 // switchPrimary returns a client for the primary with this index, which takes over the memory of

@@ -107,6 +107,10 @@ type task struct {
 	primaries []Primary
 	lastGood  int // index of the primary that responded last
 
+	// missed has the errors of the primaries with a newer version that could not be transferred. That
+	// remains true if they stop responding. Only the refresh uses it.
+	missed map[Primary]error
+
 	timer       due.Item[*task] // in Puller.timers, then in Puller.ready, and in neither during a refresh
 	isRequested bool            // by a NOTIFY or a user, so that it precedes the refreshes by timers
 	notifiers   []netip.Addr    // primaries that have sent a NOTIFY, and have not been queried since

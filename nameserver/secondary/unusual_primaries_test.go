@@ -162,4 +162,14 @@ func TestStalePrimaryDoesNotHideFailingTransfers(t *testing.T) {
 		_, failing := b.secondary.Failing(1)
 		return failing == 1
 	})
+
+	// It remains reported if the newer primary no longer shows its serial.
+	refusing.mu.Lock()
+	refusing.reply = func(q *dns.Msg) []*dns.Msg { return []*dns.Msg{new(dns.Msg).SetRcode(q, dns.RcodeServerFailure)} }
+	refusing.mu.Unlock()
+	before := b.secondary.stats.current.Load()
+	b.waitFor("further refreshes", func() bool { return b.secondary.stats.current.Load() >= before+2 })
+	if _, failing := b.secondary.Failing(1); failing != 1 {
+		t.Error("the zone counts as up to date")
+	}
 }

@@ -84,6 +84,10 @@ func (cfg *signingConfig) dsOps(d *delegation) (ops []record.Op) {
 		return nil
 	}
 
+	if keys == 0 && cfg.isDelegatedToOtherKeys() {
+		return nil
+	}
+
 	// The last matching record is removed only because signing is being disabled.
 	if roll.Ask == 0 && (hasUnknown || roll.Want != 0) {
 		return nil

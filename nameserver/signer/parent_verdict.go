@@ -21,7 +21,8 @@ import (
 //     the cluster does not sign.
 //
 // This file derives one verdict from them, for the status, health, the DS records to publish and the
-// schedule of verifications. The verdict is only advice: a rollover depends on the signing state alone.
+// schedule of verifications. The verdict advances no rollover. A verification can only hold back a step
+// that would make the zone bogus.
 
 // ParentVerdict is the conclusion from what was last seen at the parent of a zone.
 type ParentVerdict struct {
@@ -76,8 +77,7 @@ func (cfg *signingConfig) judgeParent(view *store.View) ParentVerdict {
 	v := judgeVerification(cfg.setting)
 	verified := parent.DecodeObservation(cfg.setting(record.ZoneDelegation))
 
-	// With other signers, the DS record of this cluster has to precede the change of the delegation.
-	v.LacksKeys = leadsToOtherKeys(verified) && !cfg.state.Roll.IsMultiSigner()
+	v.LacksKeys = cfg.isDelegatedToOtherKeys()
 	if v.hasLeft {
 		return v
 	}
@@ -98,6 +98,30 @@ func (cfg *signingConfig) judgeParent(view *store.View) ParentVerdict {
 		v.Checked = time.Time{}
 	}
 	return v
+}
+
+// isDelegatedToOtherKeys reports whether a DS record for the keys of a zone would make resolvers reject it.
+func (cfg *signingConfig) isDelegatedToOtherKeys() bool {
+	// With other signers, the DS record of this cluster has to precede the change of the delegation.
+	return leadsToOtherKeys(parent.DecodeObservation(cfg.setting(record.ZoneDelegation))) && !cfg.state.Roll.IsMultiSigner()
+}
+
+// revokeRefutedAbsence replaces a user's confirmation that there is no DS record, if a later verification
+// has found that of the old key. The rollover would otherwise remove the key that resolvers need.
+func (cfg *signingConfig) revokeRefutedAbsence() {
+	confirmed := cfg.state.Parent
+	if confirmed == nil || !confirmed.EndsRollover {
+		return
+	}
+	verified := parent.DecodeObservation(cfg.setting(record.ZoneDelegation))
+	if verified.DS != parent.DSMatches || verified.Checked.Unix() < confirmed.At {
+		return
+	}
+
+	keys, _ := cfg.findKSKs(verified.KeyTag)
+	if old := keys &^ cfg.state.Roll.Ask; old != 0 {
+		cfg.state.Parent = &ObservedDS{Keys: old, TTL: confirmed.TTL, At: verified.Checked.Unix()}
+	}
 }
 
 // prefersVerification reports whether a verification says more about the DS RRset than the signing state.

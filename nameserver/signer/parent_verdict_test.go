@@ -2,6 +2,7 @@ package signer_test
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -51,6 +52,11 @@ func TestRolloverEndsWithoutDSOnlyAfterAConfirmationAndItsTTL(t *testing.T) {
 		expect("within the TTL", ttl-time.Second, 2)
 		report(n.status().Keys[0].Tag)
 		expect("the old DS has appeared", 2*ttl, 2)
+
+		report()
+		verified := fmt.Sprintf(`{"checked":%q,"ds":"matches","key_tag":%d}`, time.Now().Format(time.RFC3339), n.status().Keys[0].Tag)
+		n.do(record.SetZoneSettingOp(apex, record.ZoneDelegation, []byte(verified)))
+		expect("a verification has found the old DS", 2*ttl, 2)
 
 		report()
 		expect("after the TTL", 2*ttl, 1)

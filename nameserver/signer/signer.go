@@ -202,6 +202,10 @@ func readSigningConfig(view *store.View, apex record.Name) (cfg signingConfig, e
 	if cfg.policy, err = DecodePolicy(value); err != nil {
 		return cfg, err
 	}
-	cfg.state, err = decodeState(cfg.setting(record.ZoneSigning))
-	return cfg, err
+	if cfg.state, err = decodeState(cfg.setting(record.ZoneSigning)); err != nil {
+		return cfg, err
+	}
+
+	cfg.revokeRefutedAbsence()
+	return cfg, nil
 }

@@ -89,7 +89,8 @@ func loadFiles(ctx context.Context, c *cli.Context, node *client.Client, sources
 		}
 
 		output.Loaded(c, loaded)
-		if loaded.Err == nil && !loaded.Unchanged && c.IsSet("wait") {
+		isSkipped := loaded.Unchanged && loader.IfAbsent
+		if loaded.Err == nil && !isSkipped && c.IsSet("wait") {
 			awaited = append(awaited, output.ZoneSerial{Zone: loaded.Zone.String(), Serial: loaded.Serial})
 		}
 	})

@@ -112,7 +112,7 @@ func (r *replacement) replace(ctx context.Context, file *zonereplace.File) (out 
 		return out, printReplacementPreview(c, d.Diff, out, err)
 	case d.Diff.Empty():
 		out.Status = "UNCHANGED"
-		return out, printReplaced(c, out)
+		return out, r.finish(c, out) // an earlier run may have ended before the secondaries had the zone
 	case isEdit:
 		if err := r.confirm(ctx); err != nil {
 			return out, err
@@ -126,10 +126,15 @@ func (r *replacement) replace(ctx context.Context, file *zonereplace.File) (out 
 		out.Note = "" // omit the note about the increased serial, which the edited text announces
 	}
 
+	return out, r.finish(c, out)
+}
+
+// finish prints the result, and waits for the secondaries.
+func (r *replacement) finish(c *cli.Context, out zonereplace.Result) error {
 	if err := printReplaced(c, out); err != nil {
-		return out, err
+		return err
 	}
-	return out, command.WaitForSecondaries(c, r.node, output.ZoneSerial{Zone: out.Zone, Serial: out.Serial})
+	return command.WaitForSecondaries(c, r.node, output.ZoneSerial{Zone: out.Zone, Serial: out.Serial})
 }
 
 // printReplacementPreview prints a dry run, and returns the error with which the replacement would fail.

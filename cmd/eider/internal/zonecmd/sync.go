@@ -136,7 +136,10 @@ func syncZones(ctx context.Context, c *cli.Context, node *client.Client, in sync
 	if c.Bool("json") {
 		err = plan.WriteJSON(output.Unescaped(c.App.Writer), results)
 	}
-	err = errors.Join(err, refusal, reportSyncResults(c, node, results))
+	err = errors.Join(err, refusal, reportSyncResults(c, results))
+	if err == nil && !onlyShowsPlan(c) {
+		err = waitForSyncedZones(c, node, plan)
+	}
 	if n := plan.Count().Conflicts; n > 0 {
 		err = errors.Join(err, fmt.Errorf("the files cannot be applied completely: the plan lists %s", operator.Count(n, "conflict")))
 	}
@@ -182,13 +185,27 @@ func applyPlan(ctx context.Context, c *cli.Context, syncer *zonesync.Syncer, pla
 	return syncer.Apply(ctx, plan)
 }
 
-// reportSyncResults prints the result of each zone, and waits for secondaries. It returns an error
-// if a zone has failed.
-func reportSyncResults(c *cli.Context, node *client.Client, results []zonesync.Result) error {
-	var applied []output.ZoneSerial
+// waitForSyncedZones also waits for unchanged zones, since an earlier run may have ended before the
+// secondaries had them.
+func waitForSyncedZones(c *cli.Context, node *client.Client, plan *zonesync.Plan) error {
+	var zones []output.ZoneSerial
+	for _, z := range plan.Zones {
+		if len(z.Changes) > 0 {
+			zones = append(zones, output.ZoneSerial{Zone: z.Apex.String()})
+		}
+	}
+	for _, apex := range plan.Unchanged {
+		zones = append(zones, output.ZoneSerial{Zone: apex.String()})
+	}
+	return command.WaitForSecondaries(c, node, zones...)
+}
+
+// reportSyncResults prints the result of each zone. It returns an error if a zone has failed.
+func reportSyncResults(c *cli.Context, results []zonesync.Result) error {
+	failed := 0
 	for _, r := range results {
-		if r.Status != zonesync.StatusError {
-			applied = append(applied, output.ZoneSerial{Zone: r.Zone, Serial: r.Serial})
+		if r.Status == zonesync.StatusError {
+			failed++
 		}
 		switch {
 		case c.Bool("json"):
@@ -201,8 +218,8 @@ func reportSyncResults(c *cli.Context, node *client.Client, results []zonesync.R
 				r.Status, r.Index, r.Zone, r.Serial, output.FormatChangeNumber(r.Change), output.FormatNote(r.Reason))
 		}
 	}
-	if failed := len(results) - len(applied); failed > 0 {
+	if failed > 0 {
 		return fmt.Errorf("%d of %s failed; run the command again to apply what remains", failed, operator.Count(len(results), "zone"))
 	}
-	return command.WaitForSecondaries(c, node, applied...)
+	return nil
 }
