@@ -19,6 +19,7 @@ func (n *Node) newAlerts() *alerts.Service {
 		},
 		Secret:    n.secret,
 		Role:      n.raft.alertRole,
+		Term:      func() uint64 { return n.raft.get().Status().Term },
 		Health:    n.alertHealth,
 		StateFile: filepath.Join(n.settings.Node.DataDir, alerts.FileName),
 		CheckDir:  n.inspection.DataDir.Check,

@@ -90,3 +90,24 @@ func (c *restartCounter) observe(starts map[string]time.Time, now time.Time) (pr
 	}
 	return problems
 }
+
+// electionCounter counts the recent elections. Its zero value is ready.
+type electionCounter struct {
+	count   int
+	term    uint64
+	noticed time.Time // of the latest election
+}
+
+// observe records the current term, and returns the number of elections without stableUptime between them.
+func (c *electionCounter) observe(term uint64, now time.Time) int {
+	if now.Sub(c.noticed) >= stableUptime {
+		c.count = 0
+	}
+	if c.term != 0 && term != c.term {
+		c.count++
+		c.noticed = now
+	}
+
+	c.term = term
+	return c.count
+}

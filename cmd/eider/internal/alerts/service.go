@@ -44,6 +44,7 @@ type Options struct {
 	Cluster slots.Cluster
 	Secret  *access.Secret
 	Role    func() Role
+	Term    func() uint64 // of Raft; it is not called while the role is Starting
 	Health  func(context.Context) Health
 
 	StateFile string       // has the open problems that this node has reported; empty: they are forgotten at a restart
@@ -71,6 +72,7 @@ func New(o Options) *Service {
 // watch is the state of Run.
 type watch struct {
 	tracker         tracker
+	elections       electionCounter
 	lastResponsible time.Time
 	requests        sync.WaitGroup
 }
@@ -96,14 +98,17 @@ func (s *Service) poll(ctx context.Context, w *watch, now time.Time) {
 		return
 	}
 
-	isResponsible := role != Follower
+	// Leaders that keep crashing do not last long enough to report it, so their followers must.
+	elections := w.elections.observe(s.options.Term(), now)
+	isResponsible := role != Follower || elections >= crashLoopRestarts
 	if isResponsible {
 		w.lastResponsible = now
 	}
 
 	targets := s.activeTargets()
 	owesEnd := s.updateDeliveries(targets)
-	mustWatch := len(targets) > 0 && (owesEnd || now.Sub(w.lastResponsible) < watchAfterDuty)
+	mayBecomeResponsible := elections > 0 || now.Sub(w.lastResponsible) < watchAfterDuty
+	mustWatch := len(targets) > 0 && (owesEnd || mayBecomeResponsible)
 
 	mayCallHeartbeat := false
 	if mustWatch {

@@ -54,6 +54,7 @@ type fakeNode struct {
 	mu        sync.Mutex
 	settings  settings
 	role      Role
+	term      uint64
 	health    Health
 	polls     int  // number of requests for the health
 	proposals int  // number of log entries
@@ -92,6 +93,10 @@ func newFakeNode(t *testing.T) *fakeNode {
 		Role: func() (role Role) {
 			n.locked(func() { role = n.role })
 			return role
+		},
+		Term: func() (term uint64) {
+			n.locked(func() { term = n.term })
+			return term
 		},
 		Health: func(context.Context) (h Health) {
 			n.locked(func() {
@@ -265,6 +270,18 @@ func TestMessagesFollowProblems(t *testing.T) {
 			all := slices.Concat(deadNode("ns2"), deadNode("ns3"), deadNode("ns4"))
 			n.pass(80*time.Second, all, oneCritical)
 			n.pass(time.Hour, all, "3 critical problems")
+		},
+		"a follower reports a leader that keeps crashing": func(n *fakeNode) {
+			n.become(Follower)
+			for range crashLoopRestarts + 2 {
+				n.locked(func() {
+					n.term++
+					n.health.Starts = map[string]time.Time{"ns2": time.Now()}
+				})
+				n.pass(30*time.Second, nil)
+			}
+			n.pass(due, nil, oneCritical)
+			n.pass(stableUptime, nil, oneEnded)
 		},
 		"a follower leaves problems to its leader": func(n *fakeNode) {
 			n.become(Follower)
