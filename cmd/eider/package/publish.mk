@@ -13,12 +13,12 @@ release-tag: ## fail unless TAG is the version of the source, and the changelog 
 	@grep -qxF '## $(patsubst v%,%,$(TAG))' CHANGELOG.md || \
 		{ echo "release-tag: CHANGELOG.md lacks the heading \"## $(patsubst v%,%,$(TAG))\""; exit 2; }
 
-# On the page of a release, relative links would lead nowhere.
+# The notes are also read in mail and feeds, where only whole URLs work.
 release-notes: ## write the changelog's section of this version to dist/notes.md; REPOSITORY=OWNER/NAME
 	@test -n '$(REPOSITORY)' || { echo "release-notes: set REPOSITORY=OWNER/NAME"; exit 2; }
 	@mkdir -p $(DIST)
 	@awk '/^## / { inside = $$2 == "$(NUMBER)"; next } inside' CHANGELOG.md | \
-		sed -E 's,\]\((docs|examples)/,](/$(REPOSITORY)/blob/$(VERSION)/\1/,g' > $(DIST)/notes.md
+		sed -E 's,\]\((docs|examples)/,](https://github.com/$(REPOSITORY)/blob/$(VERSION)/\1/,g' > $(DIST)/notes.md
 	@grep -q . $(DIST)/notes.md || { echo "release-notes: CHANGELOG.md has no section for $(NUMBER)"; exit 2; }
 
 release-verify: ## fail unless the files in dist/ match their checksums
