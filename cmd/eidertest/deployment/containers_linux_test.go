@@ -19,16 +19,16 @@ func TestLongManualContainers(t *testing.T) {
 	RequireTools(t, "podman", "podman-compose", "dig")
 	RequireNamespaces(t)
 	blocks := ManualBlocks(t, "containers:")
-	if len(blocks) != 7 {
-		t.Fatalf("docs/containers.md has %d blocks, want 7", len(blocks))
+	if len(blocks) != 6 {
+		t.Fatalf("docs/containers.md has %d blocks, want 6", len(blocks))
 	}
 	load := blocks[0]
 	singleNode := blocks[1]
 	compose := blocks[2]
 	podman := blocks[3]
 	change := blocks[4]
-	upgrade := blocks[5]
-	remove := blocks[6]
+	upgrade := ManualBlock(t, "upgrade containers:")
+	remove := blocks[5]
 	files := strings.Join(ManualBlocks(t, "container files:"), "")
 	dir := t.TempDir()
 	makeImage(t, dir, "1.3.0")

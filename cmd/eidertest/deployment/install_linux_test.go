@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -32,7 +33,7 @@ func TestManualInstall(t *testing.T) {
 	if !RunInNamespaces(t, packagesEnv+"="+dist) {
 		return
 	}
-	blocks := append(ManualBlocks(t, "install:"), ManualBlocks(t, "offline CA:")...)
+	blocks := slices.Concat(ManualBlocks(t, "install:"), ManualBlocks(t, "upgrade packages:"), ManualBlocks(t, "offline CA:"))
 	if len(blocks) != 5 {
 		t.Fatalf("the manual has %d blocks, want 5", len(blocks))
 	}
@@ -40,8 +41,8 @@ func TestManualInstall(t *testing.T) {
 		blocks[i] = strings.ReplaceAll(blocks[i], "amd64", runtime.GOARCH)
 	}
 	install := blocks[0]
-	upgrade := blocks[1]
-	remove := blocks[2]
+	remove := blocks[1]
+	upgrade := blocks[2]
 	files := blocks[3]
 	change := blocks[4]
 	hostsScript, err := filepath.Abs("testdata/machines.sh")

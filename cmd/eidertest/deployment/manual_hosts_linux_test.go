@@ -92,6 +92,26 @@ func TestManualCertificatesAndUpdate(t *testing.T) {
 	h.monitorWithPrometheus()
 }
 
+// The blocks named "administration" run on an installed cluster, in the order of their pages, and
+// print the output that the manual shows.
+func TestManualAdministration(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "it shows unsigned zones")
+	h := installCluster(t)
+	if h == nil {
+		return
+	}
+	h.waitVoters(3)
+	out := h.run("eider cluster wait --all --timeout 2m",
+		"eider zone create example.com --ns ns1.example.com=192.0.2.1 --ns ns2.example.com=192.0.2.2")
+	for _, addr := range []string{"192.0.2.1", "192.0.2.2", "192.0.2.3"} { // any node may write the backup
+		WaitData(t, h.node(addr), "ns1.example.com.", dns.TypeA, "192.0.2.1")
+	}
+	out += h.run("eider zone list", "eider backup eider.backup")
+	out += h.run(ManualBlocks(t, "administration:")...)
+	CheckShownOutput(t, "administration", out)
+}
+
 // checkSingleNodeCommands checks that the examples of `config reload` and `web` reach their node.
 func (h *installedHosts) checkSingleNodeCommands() {
 	h.t.Helper()

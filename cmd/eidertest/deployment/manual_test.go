@@ -22,7 +22,7 @@ func TestManualBlocksArePortable(t *testing.T) {
 	for _, page := range []string{
 		"install", "first-cluster", "containers", "monitoring", "zones", "history",
 		"migration", "members", "access", "dynamic-update", "recovery",
-		"first-day", "offline-ca", "input-lines", "migration-without-import", "reference/faults",
+		"first-day", "offline-ca", "input-lines", "migration-without-import", "reference/faults", "upgrade", "theft",
 	} {
 		text, err := os.ReadFile("../../../docs/" + page + ".md")
 		Must(t, err)
@@ -196,6 +196,7 @@ func TestManualWalkthrough(t *testing.T) {
 	CheckShownOutput(t, "runs", string(out))
 	if tasks != nil {
 		checkAPITasks(t, tasks, string(out))
+		CheckShownOutput(t, "api", string(out))
 	}
 	for _, want := range wants {
 		if !strings.Contains(string(out), want) {

@@ -121,10 +121,12 @@ func TestManualOffice(t *testing.T) {
 
 	allResolvers := []string{officeServers[0].resolver, officeServers[1].resolver, officeWitness}
 	address := o.waitResolved("", allResolvers...)
+	var name string
 	Must(t, eidertest.Until("the check of the page succeeds", func() bool { // a renewal removes the name for a moment
-		out, _ := o.try(ManualBlock(t, "office check:"))
-		return out == "laptop.home.arpa.\n"
+		name, _ = o.try(ManualBlock(t, "office check:"))
+		return name == "laptop.home.arpa.\n"
 	}))
+	CheckShownOutput(t, "office check", name)
 	if !resolves(officeServers[0].resolver+":53", "12.2.168.192.in-addr.arpa.", dns.TypePTR, "ns2.home.arpa.") {
 		t.Error("the address of ns2 does not have its name")
 	}

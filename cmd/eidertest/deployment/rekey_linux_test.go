@@ -10,7 +10,7 @@ import (
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
-// The four commands of docs/recovery.md lock a host out, during signed updates.
+// The four commands of docs/theft.md lock a host out, during signed updates.
 func TestLongRekeyLocksHostOut(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
@@ -32,6 +32,7 @@ func TestLongRekeyLocksHostOut(t *testing.T) {
 	h.run("ssh ns1 'eider cluster members | grep ns4 && ! ls /etc/eider/secret.key.*'")
 
 	out := h.runConsole(ManualBlock(t, "rekey:"))
+	CheckShownOutput(t, "rekey", out)
 	for _, want := range []string{
 		"off-site", "token backdoor added", "eider dnssec roll example.org", "eider key rotate dhcp", "token rotate backdoor", "\nOK\n",
 	} {

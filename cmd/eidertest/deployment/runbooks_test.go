@@ -17,7 +17,7 @@ var fencedBlock = regexp.MustCompile("(?ms)^```.*?^```$")
 // problem. choiceHeaders are those of tables that describe optional actions.
 var (
 	symptomHeaders = []string{"alert", "correct data", "event", "loss", "message", "symptom"}
-	choiceHeaders  = []string{"if", "response", "situation"}
+	choiceHeaders  = []string{"`DIR` is", "case", "if", "response", "situation"}
 )
 
 // runbooks maps the prefix of each runbook row or symptom heading to a test that causes the
@@ -69,9 +69,9 @@ var runbooks = map[string]string{
 	"dnssec: resolvers reject a child zone":                 "TestManualDNSSECTroubleshooting",
 	"dnssec: a change is refused because it needs too many": "TestTrialWithManySignatures",
 
-	"install: `node ID does not answer`":      "TestManualInstall",
-	"install: `the node was not restarted`":   "TestManualInstall",
-	"install: `Job for eider.service failed`": "TestManualInstall",
+	"upgrade: `node ID does not answer`":      "TestManualInstall",
+	"upgrade: `the node was not restarted`":   "TestManualInstall",
+	"upgrade: `Job for eider.service failed`": "TestManualInstall",
 
 	"containers: no pod becomes ready":                     "TestBootstrapWithExpectedCount",
 	"containers: a pod restarts repeatedly":                "- it only refers to the log",
@@ -142,6 +142,9 @@ var runbooks = map[string]string{
 
 	"faults: A leader without an uplink":        "TestLongLeaderWithoutUplinkHandsOver",
 	"faults: Late mounts":                       "TestLateMountIsLeftUntouchedAndUsedAfterRestart",
+	"faults: If the log has its own directory":  "TestRecoveryUsesOnlyALogThatIsNamed",
+	"faults: Other cases of a total loss":       "TestManualDisasterRecovery",
+	"faults: Newer zones that a restore":        "TestManualDisasterRecovery",
 	"faults: If the remaining node was":         "TestRecoveryAtIncompleteNodeWarnsAndServes",
 	"faults: When a lost node returns":          "TestRecoverFromLostQuorum",
 	"faults: If you recovered twice by mistake": "TestRecoveredTwice",
@@ -193,7 +196,7 @@ var runbooks = map[string]string{
 	"rekey: ": "TestLongRekeyContinuesAfterInterruptions",
 
 	"members: there are only two hosts": "TestWitnessJoins",
-	"install: When the witness leads":   "TestWitnessHasOnlyCopyOfLastChange",
+	"nodes: When the witness leads":     "TestWitnessHasOnlyCopyOfLastChange",
 }
 
 // Every symptom in the manual has a test. When you add one, write the test and list it in runbooks.

@@ -113,7 +113,7 @@ func TestSetupSurvivesFirstHost(t *testing.T) {
 	h.run("ssh ns2 eider cluster wait --all --timeout 2m")
 
 	h.destroy("ns1")
-	h.runConsole(ManualBlock(t, "replace a host:"))
+	CheckShownOutput(t, "replace a host", h.runConsole(ManualBlock(t, "replace a host:")))
 	WaitData(t, h.node("192.0.2.4"), "www.example.org.", dns.TypeA, "192.0.2.10")
 	h.waitOutput("ssh ns4 eider cluster members | cut -d' ' -f1 | xargs", "NODE ns2 ns3 ns4")
 	h.wantOutput("ssh ns4 eider changes --all", "invitation ns4", "voter in place of ns1, used by 192.0.2.4")
@@ -166,7 +166,9 @@ func TestSetupTakesOverTrial(t *testing.T) {
 	h.wantRefusal("ssh ns1 eider setup ns1=198.51.100.1", "does not have the address", "--listen 192.0.2.1")
 	h.run("ssh ns1 'mv /run/eider.pid.trial /run/eider.pid; systemctl disable --now eider'", takeOver, takeOver)
 
-	if out := h.runConsole(ManualBlock(t, "add a host:")); strings.Count(out, "two voters") != 2 {
+	out := h.runConsole(ManualBlock(t, "add a host:"))
+	CheckShownOutput(t, "add a host", out)
+	if strings.Count(out, "two voters") != 2 {
 		t.Errorf("both commands must warn of two voters:\n%s", out)
 	}
 	h.run("ssh ns4 eider key export k | cmp - key")

@@ -14,7 +14,7 @@ import (
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
-// The steps of docs/recovery.md lock a stolen host out, during signed updates and changes of leader.
+// The steps of docs/theft.md lock a stolen host out, during signed updates and changes of leader.
 func TestLongStolenHost(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()

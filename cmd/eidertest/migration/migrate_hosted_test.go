@@ -29,6 +29,7 @@ func TestManualHostedDNS(t *testing.T) {
 	if err != nil {
 		t.Fatalf("the commands of the manual failed: %v\n%s", err, out)
 	}
+	CheckShownOutput(t, "hosted DNS", out)
 	for _, want := range []string{
 		`www\S*\s+300\s.*192\.0\.2\.10`, `mail\S*\s+120\s`, `NS\s+ns2`, `MX\s+10 mail\.example\.com\.\n`, `app\.example\.net\. A blue`,
 		`ALIAS\s+\*\.example\.net\.`,

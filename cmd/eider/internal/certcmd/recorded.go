@@ -74,7 +74,7 @@ func revokeNodeCertificates(ctx context.Context, c *cli.Context, node *client.Cl
 	}
 	connect.RememberRevocations(c, certs)
 	output.Notice(c, "a stolen host that had the CA key can issue new certificates, and requires a new CA: "+
-		"see recovery.md#a-host-is-stolen")
+		"see theft.md")
 	return err
 }
 

@@ -174,7 +174,7 @@ func printReview(c *cli.Context, review *rekey.Review, since time.Time) {
 	if len(review.Keys) == 0 {
 		output.Message(c, "\nno zone key, TSIG key, keytab, second factor or alert target is left to replace")
 	} else {
-		output.Message(c, "\nthe thief still has the keys that these commands replace; for details, see reference/secret.md#after-a-theft")
+		output.Message(c, "\nthe thief still has the keys that these commands replace; for details, see theft.md")
 	}
 	for _, line := range review.Keys {
 		output.Message(c, "  %s", line)

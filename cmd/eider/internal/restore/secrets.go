@@ -63,7 +63,7 @@ func (r *keyChecks) warnOfReplacedSecret(ctx context.Context, needed []string) {
 	for _, s := range found.Secrets {
 		if s.State != access.SecretCurrent && s.State != access.SecretNew && slices.Contains(needed, s.ID) {
 			r.out.Noticef("restore: warning: the cluster has replaced the secret %s of this backup; "+
-				"if it was stolen, replace the restored keys: see reference/secret.md#after-a-theft", s.ID)
+				"if it was stolen, replace the restored keys: see theft.md", s.ID)
 		}
 	}
 }
