@@ -271,6 +271,10 @@ func (s *Secret) stolenValues(view Reader, t thefts) iter.Seq2[fingerprintID, sl
 // StolenIn returns a function that reports whether a value has a stolen key that is not accepted.
 func (s *Secret) StolenIn(view Reader) func(slots.Sealed) bool {
 	t := readThefts(view)
+	if len(t.secrets) == 0 { // there is no need to read the files
+		return func(slots.Sealed) bool { return false }
+	}
+
 	set, _ := s.reload() // a node without the secret cannot use the value either
 	return func(v slots.Sealed) bool {
 		id, isStolen := t.identify(set.known, v)

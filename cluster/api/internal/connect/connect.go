@@ -342,13 +342,6 @@ func settingOp(apex record.Name, n record.ZoneSetting, value []byte) record.Op {
 	return record.SetZoneSettingOp(apex, n, value)
 }
 
-func settingData(value []byte) [][]byte {
-	if value == nil {
-		return nil
-	}
-	return [][]byte{value}
-}
-
 // commit makes a change, and returns its refusal as an error.
 func commit(ctx context.Context, s *admin.Server, c record.Change) error {
 	res, err := s.Do(ctx, operator.CallerOf(ctx), c)

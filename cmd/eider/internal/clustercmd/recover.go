@@ -185,8 +185,8 @@ func recoverFromDirs(c *cli.Context, dirs []string) error {
 	}
 
 	if before.RaftDir != "" && !nodefiles.SameFile(before.LogDir(dirs[best]), logDirs[best]) {
-		output.Warning(c, "the recovered log is in %s, and the node had its log in %s; before you start the node, set its raft_dir to %[1]s",
-			logDirs[best], before.LogDir(dirs[best]))
+		output.Warning(c, "the recovered log is in %s, and the node had its log in %s; "+
+			"before you start the node, set its raft_dir to %[1]s", logDirs[best], before.LogDir(dirs[best]))
 	}
 	output.Notice(c, "if this is an old copy, secondaries may have newer records, which they lose when the node starts; "+
 		"save their zone files first")

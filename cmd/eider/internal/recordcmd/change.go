@@ -55,12 +55,32 @@ func parseAddition(c *cli.Context) ([]string, error) {
 // splitAddresses returns a record for each address in words. For other types than A and AAAA, all
 // words are one record.
 func splitAddresses(words []string) []string {
-	if records, err := parseRecords(words); err == nil && len(records) > 1 {
-		if first, err := zonefile.ParseRR(records[0], zonefile.LineOptions{}); err == nil && first.Type.Address() {
-			return records
+	at, t := findType(words)
+	if !t.Address() || len(words) <= at+2 {
+		return []string{strings.Join(words, " ")}
+	}
+
+	// An address may also be written in several words, such as in the generic form of RFC 3597.
+	together := strings.Join(words, " ")
+	if _, err := zonefile.ParseRR(together, zonefile.LineOptions{}); err == nil {
+		return []string{together}
+	}
+
+	var records []string
+	for _, address := range words[at+1:] {
+		records = append(records, strings.Join(words[:at+1], " ")+" "+address)
+	}
+	return records
+}
+
+// findType returns the first type after the name, and its position, which is 0 if there is none.
+func findType(words []string) (at int, t record.Type) {
+	for i := 1; i < len(words); i++ {
+		if t, ok := zonefile.ParseType(words[i]); ok {
+			return i, t
 		}
 	}
-	return []string{strings.Join(words, " ")}
+	return 0, 0
 }
 
 func parseRemoval(c *cli.Context) ([]string, error) {
@@ -110,11 +130,7 @@ func parseRecordSet(c *cli.Context) ([]string, error) {
 // the fields of one record, or by one argument for each record. If both are possible it returns an
 // error, because a TXT record with two strings differs from two TXT records.
 func parseRecords(words []string) ([]string, error) {
-	isType := func(word string) bool {
-		_, ok := zonefile.ParseType(word)
-		return ok
-	}
-	typeAt := 1 + slices.IndexFunc(words[1:], isType)
+	typeAt, t := findType(words)
 	hasType := typeAt > 0
 
 	if !hasType && strings.EqualFold(words[len(words)-1], record.NothingText) {
@@ -135,7 +151,7 @@ func parseRecords(words []string) ([]string, error) {
 	data := quoted[typeAt+1:]
 	together := head + " " + strings.Join(data, " ")
 	_, errTogether := zonefile.ParseRR(together, zonefile.LineOptions{})
-	if t, _ := zonefile.ParseType(words[typeAt]); len(data) == 1 || t.IsAddressSource() { // a name has only one such record
+	if len(data) == 1 || t.IsAddressSource() { // a name has only one such record
 		return []string{together}, errTogether
 	}
 
@@ -144,6 +160,9 @@ func parseRecords(words []string) ([]string, error) {
 	for i, argument := range data {
 		each[i] = head + " " + argument
 		if _, err := zonefile.ParseRR(each[i], zonefile.LineOptions{}); err != nil {
+			if t.Address() && errTogether != nil { // this argument is wrong, not the list
+				return nil, err
+			}
 			return []string{together}, errTogether
 		}
 
