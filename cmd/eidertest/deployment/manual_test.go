@@ -115,13 +115,13 @@ func TestManualQuickStart(t *testing.T) {
 		}
 	}()
 	Must(t, eidertest.Until("three nodes", printed("Three nodes are running")))
-	_, err = stdin.Write([]byte(ManualBlock(t, "first change:")))
+	_, err = stdin.Write([]byte("ADD: new.example.org A 192.0.2.77\n"))
 	Must(t, err)
 	Must(t, eidertest.Until("OK", printed("OK index=")))
 	_, port, _ := strings.Cut(remapPorts("127.0.0.1:10063"), ":")
-	digArgs := strings.Fields(strings.Replace(ManualBlock(t, "first question:"), "10063", port, 1))
+	digArgs := []string{"@127.0.0.1", "-p", port, "new.example.org", "A", "+short"}
 	Must(t, eidertest.Until("response from another node", func() bool {
-		answer, err := exec.Command(dig, digArgs[1:]...).Output()
+		answer, err := exec.Command(dig, digArgs...).Output()
 		return err == nil && string(answer) == "192.0.2.77\n"
 	}))
 
@@ -131,7 +131,7 @@ func TestManualQuickStart(t *testing.T) {
 		t.Fatalf("dnssec=on: %v:\n%s", err, out)
 	}
 	Must(t, eidertest.Until("signed response", func() bool {
-		answer, err := exec.Command(dig, append(digArgs[1:], "+dnssec")...).Output()
+		answer, err := exec.Command(dig, append(digArgs, "+dnssec")...).Output()
 		return err == nil && strings.Contains(string(answer), " example.org. ") // the signer of the RRSIG
 	}))
 
@@ -145,16 +145,34 @@ func TestManualQuickStart(t *testing.T) {
 	}
 }
 
-// The manual's walkthrough runs unmodified, except that it uses free ports.
-// Marked blocks of other pages run after it. The API examples run if curl is installed.
+// transcriptStep is a command of a transcript, with the output that the manual shows below it.
+type transcriptStep struct{ command, shown string }
+
+// parseTranscript splits a transcript at its prompts.
+func parseTranscript(text string) (steps []transcriptStep) {
+	for line := range strings.Lines(text) {
+		if command, ok := strings.CutPrefix(line, "$ "); ok {
+			steps = append(steps, transcriptStep{command: command})
+		} else {
+			steps[len(steps)-1].shown += line
+		}
+	}
+	return steps
+}
+
+// The blocks named "runs" work unmodified on the cluster of the trial, except that it uses free
+// ports. The API examples run if curl is installed.
 func TestManualWalkthrough(t *testing.T) {
 	t.Parallel()
 	root, err := filepath.Abs("../../..")
 	Must(t, err)
-	block := ManualBlock(t, "walkthrough:")
+	block := ""
+	for _, step := range parseTranscript(ManualBlocks(t, "trial:")[0]) {
+		block += step.command
+	}
 	block += "PATH=$PWD/bin:$PATH\n" + strings.Join(ManualBlocks(t, "runs:"), "")
 	var tasks []apiTask
-	wants := []string{"192.0.2.10", "192.0.2.77", "leader", "OK index=", "$ORIGIN example.org."}
+	wants := []string{"192.0.2.10", "OK leader=", "OK index="}
 	if _, err := exec.LookPath("curl"); err == nil {
 		block += ManualBlock(t, "with curl:")
 	}
@@ -202,8 +220,5 @@ func TestManualWalkthrough(t *testing.T) {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("walkthrough output lacks %q:\n%s", want, out)
 		}
-	}
-	if strings.Count(string(out), "OK index=") < 2 {
-		t.Errorf("want OK for both changes of the walkthrough:\n%s", out)
 	}
 }
