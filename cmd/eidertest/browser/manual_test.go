@@ -58,5 +58,9 @@ func TestLongManualIsReadable(t *testing.T) {
 	p.run(chromedp.Navigate(manual + "/search.md?q=forgot+password+nomatch"))
 	p.waitForText("No section contains all of these words")
 	p.wait(`document.querySelector('main a')?.getAttribute('href') === 'access.md#forgotten-password'`)
+
+	// Other forms of a word, and its synonyms, match too.
+	p.run(chromedp.Navigate(manual + "/search.md?q=how+do+I+revert+bulk+changes"))
+	p.wait(`document.querySelector('main a')?.getAttribute('href') === 'history.md#undo-many-changes'`)
 	p.wantNoErrors()
 }
