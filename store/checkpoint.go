@@ -39,7 +39,7 @@ func (s *Store) Fold(reached LogPosition) error {
 	}
 
 	isIdle := s.markWritten(changes) == 0
-	s.reclaimMemory(state.Root, state.Entries, writtenKeys, isIdle)
+	s.reclaimMemory(state.Entries, writtenKeys, isIdle)
 	return nil
 }
 

@@ -3,9 +3,6 @@ package store
 import (
 	"runtime"
 	"runtime/debug"
-	"unsafe"
-
-	"github.com/eider-dns/eider/store/tree"
 )
 
 const (
@@ -21,14 +18,11 @@ const (
 )
 
 // reclaimMemory returns memory that loads and checkpoints have freed to the kernel, which Go alone
-// would do within minutes, and requests huge pages for the rest. Queries access names at random.
-// Without huge pages, most accesses to more than 100 MB would need a page table walk. If the
-// operator has set transparent huge pages to "never", there are none. It takes two garbage
-// collections and 0.1 s per 100 MB, in the background.
+// would do within minutes. It runs in the background.
 //
 // idle means that no changes are waiting for a checkpoint. During a load, memory is only reclaimed
 // once there are many keys, and again when their number has doubled.
-func (s *Store) reclaimMemory(root *tree.Node, keys, written int, idle bool) {
+func (s *Store) reclaimMemory(keys, written int, idle bool) {
 	s.writtenSinceReclaim += written
 	if !reclaimDue(keys, s.writtenSinceReclaim, s.keysAtReclaim, idle) {
 		return
@@ -36,14 +30,7 @@ func (s *Store) reclaimMemory(root *tree.Node, keys, written int, idle bool) {
 
 	s.writtenSinceReclaim = 0
 	s.keysAtReclaim = keys
-	s.releaseMemory(root)
-
-	unused, used := heapUsage()
-	isFragmented := unused > max(compactMinBytes, used/compactDivisor)
-	if idle && isFragmented {
-		s.compact()
-		s.releaseMemory(s.file.Folded())
-	}
+	s.ReleaseMemory()
 }
 
 // reclaimDue reports whether reclaiming memory is worthwhile. keysAtReclaim is the number of keys
@@ -59,9 +46,9 @@ func reclaimDue(keys, written, keysAtReclaim int, idle bool) bool {
 	return (idle && hasWrittenEnough) || hasDoubled
 }
 
-// releaseMemory does the work of reclaimMemory. Only one call runs at a time, and none after the
-// store was closed.
-func (s *Store) releaseMemory(root *tree.Node) {
+// ReleaseMemory returns the garbage of the process to the kernel, which takes two garbage collections.
+// Only one call runs at a time, and none after the store was closed.
+func (s *Store) ReleaseMemory() {
 	if s.stopping.Load() || !s.reclaimMu.TryLock() {
 		return
 	}
@@ -69,9 +56,4 @@ func (s *Store) releaseMemory(root *tree.Node) {
 
 	runtime.GC() // FreeOSMemory runs a second collection, which frees what pools hold
 	debug.FreeOSMemory()
-	tree.CollapseHeap(unsafe.Pointer(root), s.stopping.Load)
 }
-
-// ReleaseMemory returns the garbage of the process to the kernel, and requests huge pages for the rest
-// of the heap. It takes two garbage collections.
-func (s *Store) ReleaseMemory() { s.releaseMemory(s.state().Root) }

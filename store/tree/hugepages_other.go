@@ -1,8 +1,0 @@
-//go:build !linux
-
-package tree
-
-import "unsafe"
-
-// CollapseHeap does nothing on this system.
-func CollapseHeap(unsafe.Pointer, func() bool) {}
