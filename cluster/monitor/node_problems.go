@@ -38,6 +38,11 @@ func (l *problemList) addDisk(n *NodeStatus) {
 	for _, diskError := range n.Troubles {
 		l.addAtNode(codeDiskError, n, diskError, "on its host, check `df -h` and `sudo dmesg`; the node continues once writes succeed")
 	}
+
+	isNoDamage := map[string]bool{} // by reason, which the small files share with the log and the store
+	for _, a := range n.SetAside {
+		isNoDamage[a.Why] = isNoDamage[a.Why] || a.IsIntact
+	}
 	for _, a := range n.SetAside {
 		next := "on its host, check `sudo dmesg` for disk errors"
 		switch {
@@ -48,6 +53,8 @@ func (l *problemList) addDisk(n *NodeStatus) {
 				suggest.Command("sudo eider restore --dry-run %v", a.Backup))
 		case a.IsIntact:
 			next = "check that the host has the right volumes; the file is intact, and stays until you delete it"
+		case isNoDamage[a.Why]:
+			next = "see the other files that were renamed for this reason"
 		}
 		l.addAtNode(codeFileQuarantined, n, fmt.Sprintf("%s was renamed to %s: %s", a.File, a.To, a.Why), next)
 	}

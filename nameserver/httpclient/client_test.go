@@ -134,3 +134,10 @@ func TestRetryAfterIsCapped(t *testing.T) {
 		}
 	}
 }
+
+func TestIgnoredProxyIsNamed(t *testing.T) {
+	t.Setenv("HTTPS_PROXY", "http://user:SECRET#%@127.0.0.1:3128")
+	if got := Explain(&net.DNSError{}); !strings.Contains(got, "HTTPS_PROXY is ignored") || strings.Contains(got, "SECRET") {
+		t.Errorf("got %q, want the name of the variable and no secret", got)
+	}
+}

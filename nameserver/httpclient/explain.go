@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
+	"os"
 	"syscall"
 )
 
@@ -23,11 +25,27 @@ func (e proxyStatusError) Error() string { return describeStatus(int(e)) }
 // Explain says why a request has failed; "it" is the server. The errors of package http quote the
 // URL and parts of the response, which can be secret. This text contains neither.
 func Explain(err error) string {
+	// Package http silently connects without a proxy that it cannot parse.
+	for _, name := range []string{"HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy"} {
+		if !isValidProxy(os.Getenv(name)) {
+			return explainFailure(err) + "; " + name + " is ignored, since its URL is invalid: percent-encode its password"
+		}
+	}
+	return explainFailure(err)
+}
+
+func isValidProxy(text string) bool {
+	_, withScheme := url.Parse(text)
+	_, withoutScheme := url.Parse("http://" + text)
+	return withScheme == nil || withoutScheme == nil
+}
+
+func explainFailure(err error) string {
 	if status, ok := errors.AsType[proxyStatusError](err); ok {
 		return explainProxyRefusal(int(status))
 	}
 	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "proxyconnect" {
-		return "cannot use the proxy of HTTPS_PROXY or HTTP_PROXY: " + Explain(failed.Err)
+		return "cannot use the proxy of HTTPS_PROXY or HTTP_PROXY: " + explainFailure(failed.Err)
 	}
 
 	var (
