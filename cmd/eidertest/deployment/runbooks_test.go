@@ -185,6 +185,7 @@ var runbooks = map[string]string{
 	"troubleshooting: `nsupdate` reports":               "TestRacedNsupdate",
 	"troubleshooting: a change has disappeared":         "TestUnconfirmedChangesAreUndone",
 	"troubleshooting: a record or zone was deleted":     "TestManualWalkthrough",
+	"troubleshooting: port 53 is already in use":        "TestRunScriptWithPortInUse",
 	"troubleshooting: a node exits with status 2":       "TestGrowAndShrink",
 	"troubleshooting: a new node does not join":         "TestManualMembers",
 	"troubleshooting: nodes cannot connect":             "TestManualAlerts",
