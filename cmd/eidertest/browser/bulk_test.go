@@ -69,6 +69,7 @@ func TestLongBulkChanges(t *testing.T) {
 		return strings.Count(out, "  signed") == 5
 	}))
 
+	p.wait(noDialog) // it would take the keys
 	p.typeInto(".search input", "z2")
 	p.selectOption("[name=signing]", "signed")
 	p.waitForTexts(".zones tbody th", "z21.test", "z210.test", "z211.test", "z212.test", "z213.test")

@@ -3,6 +3,8 @@ package browser_test
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -202,7 +204,10 @@ func TestLongTour(t *testing.T) {
 	covered.add(p)
 	reader := openWithCoverage(t, b, c.Nodes[0], invite(t, c, "erin", "read"))
 	reader.acceptInvite()
-	reader.tour("read-only-empty", []stop{{name: "zones", hash: "#/zones", want: "An administrator can create or import zones"}})
+	reader.tour("read-only-empty", []stop{
+		{name: "alerts", hash: "#/alerts", want: "Only administrators can see and change alerts"},
+		{name: "zones", hash: "#/zones", want: "An administrator can create or import zones"},
+	})
 	reader.wait(`document.querySelector('.rail [href="#/nodes"]') && !document.querySelector('[href="#/access"]')`)
 	run("user", "remove", "erin")
 	reader.tour("session", []stop{{name: "ended", want: "Your session has ended"}})
@@ -571,6 +576,16 @@ func TestLongTour(t *testing.T) {
 		}, want: "Nothing is committed yet"},
 		{name: "remove-token", hash: "#/access", action: click("Remove acme"), want: "All nodes refuse this token"},
 		{name: "end-session", hash: "#/access", action: click("End the session of carol"), want: "on all nodes"},
+	})
+	webhook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer webhook.Close()
+	p.tour("operations", []stop{
+		{name: "backups", hash: "#/backups", want: "Back up now"},
+		{name: "alerts-none", hash: "#/alerts", want: "No alerts yet"},
+		{name: "alert-add", action: click("Add alert"), want: "The cluster stores it encrypted"},
+		{name: "alerts", action: fill("dialog [name=url]", webhook.URL+"\n"), want: "Remove"},
+		{name: "alert-remove", action: click("Remove"), want: "The cluster stops sending to this target"},
+		{name: "alert-removed", action: func() { p.clickSelector("dialog button.danger") }, want: "No alerts yet"},
 	})
 	p.tour("account", []stop{
 		{name: "password", hash: "#/account", action: click("Change password"), want: "Confirm password"},
