@@ -14,6 +14,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/nameserver/parent"
+	"github.com/eider-dns/eider/nameserver/resolver"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -32,6 +33,7 @@ type destination struct {
 	names       []string
 	lookupErr   error // with parent.LeadsUnknown
 	isHidden    bool  // no response shows that the parent zone itself has the delegation
+	isBogus     bool  // the DS records demand keys that the resolver does not find
 }
 
 // delegatedServer is a name server that the parent zone lists.
@@ -81,8 +83,19 @@ func (in *Inspector) findDestination(ctx context.Context, c *ChildZone, delegati
 	mayHaveOtherKeys := found.leads == parent.LeadsToOthers || slices.ContainsFunc(servers, isForeign)
 	if mayHaveOtherKeys && (hasDS || len(c.signingKeys) > 0) {
 		found.keys = in.compareServedKeys(ctx, c)
+		found.isBogus = found.keys == parent.KeysMissing && slices.ContainsFunc(delegations, c.trustsOnlyOwnKeys)
 	}
 	return found
+}
+
+// trustsOnlyOwnKeys reports whether a delegation has DS records, and none for another signer.
+func (c *ChildZone) trustsOnlyOwnKeys(d parent.Delegation) bool {
+	for _, ds := range d.DS {
+		if result, _ := c.classifyDS([][]byte{ds}); result != parent.DSMatches {
+			return false
+		}
+	}
+	return len(d.DS) > 0
 }
 
 func isFromParent(d parent.Delegation) bool { return d.Err == nil && !d.IsFromChild }
@@ -160,7 +173,8 @@ func (in *Inspector) compareServedKeys(ctx context.Context, c *ChildZone) string
 	ctx, cancel := context.WithTimeout(ctx, destinationTimeout)
 	defer cancel()
 
-	reply, err := in.queryResolvers(ctx, c.apex.String(), dns.TypeDNSKEY)
+	// If the keys are missing and there is a DS record, validation fails.
+	reply, err := refuseReferral(resolver.Servers(in.Resolvers()).AskUnvalidated(ctx, c.apex.String(), dns.TypeDNSKEY))
 	if err != nil || reply.Rcode == dns.RcodeNameError { // the resolver does not know a private zone
 		return parent.KeysUnknown
 	}
@@ -191,6 +205,9 @@ func (d destination) amend(apex record.Name, ns *DelegationCheck) {
 		status = StatusError
 		text = fmt.Sprintf("no name server of the delegation (%s) has an address, so resolvers cannot find this zone; "+
 			"check their address records, and that their domain is paid for", joinNames(d.names))
+	case d.isBogus:
+		status = StatusError
+		text = fmt.Sprintf("validating resolvers reject the answers of the name servers (%s); check their addresses", joinNames(d.names))
 	case d.leads == parent.LeadsUnknown:
 		text = fmt.Sprintf("unconfirmed: cannot look up the addresses of the name servers (%s): %v", joinNames(d.names), d.lookupErr)
 	case d.leads == parent.LeadsToOthers:

@@ -68,6 +68,32 @@ func TestDelegationIsFollowedToItsServers(t *testing.T) {
 	}
 }
 
+func TestServersWithoutTheKeysOfTheDSAreWrong(t *testing.T) {
+	apex := record.MustName("z.test.")
+	own := []byte{1, 1, 3, 15, 0, 0, 1}
+	other := []byte{1, 1, 3, 15, 0, 0, 2}
+	validating := resolvertest.Serve(t, func(_ dns.Question, m *dns.Msg) {
+		if !m.CheckingDisabled {
+			m.Rcode = dns.RcodeServerFailure
+		}
+	})
+	in := Inspector{Resolvers: func() []netip.AddrPort { return []netip.AddrPort{validating} }}
+	child := &ChildZone{apex: apex, signingKeys: [][]byte{own}}
+
+	for want, trusted := range map[string][][]byte{StatusError: {own}, StatusWarning: {own, other}} {
+		delegation := parent.Delegation{NS: map[string][]netip.Addr{"ns.z.test.": {netip.MustParseAddr("192.0.2.9")}}}
+		for _, key := range trusted {
+			delegation.DS = append(delegation.DS, dnssec.DS(apex, key, dnssec.DigestSHA256))
+		}
+
+		got := DelegationCheck{Status: StatusOK}
+		in.findDestination(t.Context(), child, []parent.Delegation{delegation}).amend(apex, &got)
+		if got.Status != want {
+			t.Errorf("%d DS records: got %+v, want %s", len(trusted), got, want)
+		}
+	}
+}
+
 func TestAnswerFromTheZoneItselfConfirmsNoDelegation(t *testing.T) {
 	for rcodeOfDS, want := range map[int]string{dns.RcodeSuccess: StatusWarning, dns.RcodeNameError: StatusError} {
 		hasBothZones := resolvertest.Serve(t, func(q dns.Question, m *dns.Msg) {

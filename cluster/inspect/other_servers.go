@@ -111,7 +111,7 @@ func nodeAddresses(nodes []monitor.NodeStatus) (addrs []netip.Addr) {
 // resolve returns the addresses of a name. Without an error, an empty result means that it has none.
 func (in *Inspector) resolve(ctx context.Context, name string) (addrs []netip.Addr, _ error) {
 	for _, t := range []uint16{dns.TypeA, dns.TypeAAAA} {
-		reply, err := in.queryResolvers(ctx, name, t)
+		reply, err := refuseReferral(resolver.Servers(in.Resolvers()).Ask(ctx, name, t))
 		if err != nil {
 			return nil, err
 		}
@@ -120,9 +120,8 @@ func (in *Inspector) resolve(ctx context.Context, name string) (addrs []netip.Ad
 	return addrs, nil
 }
 
-// queryResolvers returns an answer or a negative response. A referral is neither (RFC 2308 section 2.2).
-func (in *Inspector) queryResolvers(ctx context.Context, name string, t uint16) (*dns.Msg, error) {
-	reply, err := resolver.Servers(in.Resolvers()).Ask(ctx, name, t)
+// refuseReferral passes on an answer or a negative response. A referral is neither (RFC 2308 section 2.2).
+func refuseReferral(reply *dns.Msg, err error) (*dns.Msg, error) {
 	if err != nil {
 		return nil, err
 	}

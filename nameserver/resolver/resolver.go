@@ -23,13 +23,23 @@ type Servers []netip.AddrPort
 
 // Ask returns the first reply with NOERROR or NXDOMAIN for an absolute name. If all fail, it
 // returns the error of the last resolver.
-func (s Servers) Ask(ctx context.Context, name string, t uint16) (reply *dns.Msg, err error) {
+func (s Servers) Ask(ctx context.Context, name string, t uint16) (*dns.Msg, error) {
+	return s.ask(ctx, new(dns.Msg).SetQuestion(name, t))
+}
+
+// AskUnvalidated is like Ask, but also gets records that fail DNSSEC validation. Use it only to diagnose.
+func (s Servers) AskUnvalidated(ctx context.Context, name string, t uint16) (*dns.Msg, error) {
+	m := new(dns.Msg).SetQuestion(name, t)
+	m.CheckingDisabled = true
+	return s.ask(ctx, m)
+}
+
+func (s Servers) ask(ctx context.Context, m *dns.Msg) (reply *dns.Msg, err error) {
 	servers, err := s.orSystem()
 	if err != nil {
 		return nil, err
 	}
-	m := new(dns.Msg)
-	m.SetQuestion(name, t)
+
 	m.SetEdns0(dns.DefaultMsgSize, false)
 	for _, server := range servers {
 		if reply, err = Exchange(ctx, "udp", m, server); err != nil {

@@ -248,3 +248,21 @@ func TestZonesWithAndWithoutProblemsTakeTurns(t *testing.T) {
 		t.Errorf("the order is %s, want XaYbX", order)
 	}
 }
+
+func TestMissingKeysAreKeptUntilRefuted(t *testing.T) {
+	missing := parent.Observation{DS: parent.DSMatches, Keys: parent.KeysMissing, IsWrong: true}
+	corrected := parent.Observation{DS: parent.DSMatches}
+
+	for _, tt := range []struct {
+		rule       string
+		seen, want parent.Observation
+	}{
+		{"the resolver fails", parent.Observation{DS: parent.DSMatches, Keys: parent.KeysUnknown}, missing},
+		{"a lucky answer", parent.Observation{DS: parent.DSMatches, Keys: parent.KeysServed, IsWrong: true}, missing},
+		{"the delegation is corrected", corrected, corrected},
+	} {
+		if got := keepUnrefuted(tt.seen, missing); got != tt.want {
+			t.Errorf("%s: got %+v, want %+v", tt.rule, got, tt.want)
+		}
+	}
+}

@@ -149,6 +149,9 @@ func keepUnrefuted(seen, stored parent.Observation) parent.Observation {
 		return seen
 	}
 
+	// If the delegation lists other servers beside those of the zone, the resolver finds the keys only by chance.
+	isMixed := seen.IsWrong && seen.Leads == "" && seen.Keys == parent.KeysServed
+
 	switch {
 	case seen.Leads == parent.LeadsUnknown && stored.Leads == parent.LeadsNowhere:
 		seen.Leads = stored.Leads
@@ -157,8 +160,14 @@ func keepUnrefuted(seen, stored parent.Observation) parent.Observation {
 	case seen.Leads == parent.LeadsUnknown && stored.Leads == parent.LeadsToOthers:
 		seen.Leads = stored.Leads
 		seen.Keys = stored.Keys
-	case seen.Keys == parent.KeysUnknown && stored.Keys == parent.KeysMissing && seen.Leads == stored.Leads:
+	case (seen.Keys == parent.KeysUnknown || isMixed) && stored.Keys == parent.KeysMissing && seen.Leads == stored.Leads:
 		seen.Keys = stored.Keys
+	}
+
+	isStillBogus := stored.IsWrong && seen.Keys == parent.KeysMissing && seen.DS == parent.DSMatches
+	if isStillBogus {
+		seen.Delegation = stored.Delegation
+		seen.IsWrong = true
 	}
 	return seen
 }
