@@ -145,8 +145,8 @@ func (k *Key) mac(parts ...[]byte) []byte {
 	return h.Sum(nil)
 }
 
-// base64Secret matches base64 that ends with padding, or encodes at least 18 bytes.
-var base64Secret = regexp.MustCompile(`=$|^([A-Za-z0-9+/]{4}){6,}$`)
+// base64Secret matches base64 with padding, or of 24 or 48 bytes, the usual sizes that need none.
+var base64Secret = regexp.MustCompile(`=$|^([A-Za-z0-9+/]{32}){1,2}$`)
 
 // CheckName refuses the name of a new key if it is the text [ALGORITHM:]NAME:SECRET, with which other
 // programs describe a whole key. Lists and logs would show the secret.
@@ -154,7 +154,10 @@ func CheckName(name record.Name) error {
 	fields := strings.Split(name.WithoutDot(), ":")
 	_, _, err := ParseAlgorithm(fields[0])
 	hasAlgorithm := len(fields) > 2 && err == nil
-	hasSecret := len(fields) > 1 && base64Secret.MatchString(fields[len(fields)-1])
+
+	last := strings.ToLower(fields[len(fields)-1])
+	isHexID := strings.Trim(last, "0123456789abcdef") == ""
+	hasSecret := len(fields) > 1 && base64Secret.MatchString(last) && !isHexID
 	if hasAlgorithm || hasSecret {
 		return errors.New("the name of the key has the form [ALGORITHM:]NAME:SECRET; write only NAME, " +
 			"and import the key with: eider key add NAME --algorithm ALGORITHM --secret SECRET")

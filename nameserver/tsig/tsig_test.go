@@ -453,3 +453,11 @@ func FuzzCheck(f *testing.F) {
 		}
 	})
 }
+
+func TestLongNameWithColonIsNoSecret(t *testing.T) {
+	for _, name := range []string{"site:kubernetesproductioncluster1.", "host:0123456789abcdef0123456789abcdef."} {
+		if err := CheckName(record.MustName(name)); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
