@@ -194,6 +194,10 @@ var runbooks = map[string]string{
 
 	"clients: When a node fails": "TestLongClientsSurviveAnyNode",
 
+	"web: When a node fails":            "TestLongContinueElsewhere",
+	"alerts: When the heartbeat stops":  "TestOnlyHealthyLeaderCallsHeartbeat",
+	"owners: When a sync is incomplete": "- it is a script: zone_sync_owners.txtar",
+
 	"rekey: ": "TestLongRekeyContinuesAfterInterruptions",
 
 	"members: there are only two hosts": "TestWitnessJoins",
@@ -212,7 +216,10 @@ func TestManualRunbooksHaveTests(t *testing.T) {
 	}
 	testNames := ""
 	tests := regexp.MustCompile(`(?m)^func (Test\w+)\(t \*testing\.T\)`)
-	for _, dir := range []string{"../*", "../../eider", "../../eider-chaos", "../../../cluster", "../../../cluster/internal/consensus"} {
+	for _, dir := range []string{
+		"../*", "../../eider", "../../eider/internal/alerts", "../../eider-chaos",
+		"../../../cluster", "../../../cluster/internal/consensus",
+	} {
 		files, err := filepath.Glob(dir + "/*_test.go")
 		Must(t, err)
 		for _, file := range files {
