@@ -144,7 +144,7 @@ func (s *Sender) querySOA(ctx context.Context, zone record.Zone, to Target) (sta
 	return s.querySOAWith(ctx, zone, to, key)
 }
 
-// QuerySerial is Sender.Query for a program that is no node. key may be nil. Without a serial, why
+// QuerySerial is Sender.Query for programs other than nodes. key may be nil. Without a serial, why
 // describes the failure, and isSilent reports whether not even an invalid response has arrived.
 func QuerySerial(ctx context.Context, zone record.Zone, to Target, key *tsig.Key) (serial *uint32, why string, isSilent bool) {
 	status := new(Sender).querySOAWith(ctx, zone, to, key)

@@ -168,7 +168,7 @@ func (s *Sender) Targets(view View, zone record.Zone) []Target {
 	return s.targets(view, zone, soa)
 }
 
-// TargetFinder returns Sender.Targets for a program that is no node. own are the addresses of the nodes.
+// TargetFinder returns Sender.Targets for programs other than nodes. own are the addresses of the nodes.
 func TargetFinder(rules *access.Snapshot, own []netip.AddrPort) func(View, record.Zone) []Target {
 	s := &Sender{options: Options{Own: own, Access: func() *access.Snapshot { return rules }}}
 	return s.Targets

@@ -144,7 +144,7 @@ func (n *Node) addDisk(info *peerInfo) {
 }
 
 // diskOfPeer returns the disk of a node that has responded to a survey. Releases up to 1.3.0 describe their
-// log only to members, so their applied entries may have to stand for it.
+// log only to members, so their applied entries may have to be compared instead.
 func diskOfPeer(peer peerInfo, members []NodeStatus) Disk {
 	if peer.Disk != nil {
 		return *peer.Disk

@@ -87,7 +87,7 @@ func (f *refusals) addHost(id, host string, reason error) {
 }
 
 // addEarlierEpoch records a running node that a recovery has left behind, if the local node leads. Such
-// a node is no member, so no status would show it otherwise. One with a leader is a second cluster.
+// a node is not a member, so no status would show it otherwise. One with a leader is a second cluster.
 func (f *refusals) addEarlierEpoch(local, peer peerInfo) {
 	isLeftBehind := peer.Cluster == local.Cluster && peer.Epoch < local.Epoch && peer.Leader == ""
 	hasData := peer.isMember() || peer.Applied > 0

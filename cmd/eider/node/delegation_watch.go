@@ -151,6 +151,7 @@ func keepUnrefuted(seen, stored parent.Observation) parent.Observation {
 
 	// If the delegation lists other servers beside those of the zone, the resolver finds the keys only by chance.
 	isMixed := seen.IsWrong && seen.Leads == "" && seen.Keys == parent.KeysServed
+	isInconclusive := seen.Keys == parent.KeysUnknown || isMixed
 
 	switch {
 	case seen.Leads == parent.LeadsUnknown && stored.Leads == parent.LeadsNowhere:
@@ -160,7 +161,7 @@ func keepUnrefuted(seen, stored parent.Observation) parent.Observation {
 	case seen.Leads == parent.LeadsUnknown && stored.Leads == parent.LeadsToOthers:
 		seen.Leads = stored.Leads
 		seen.Keys = stored.Keys
-	case (seen.Keys == parent.KeysUnknown || isMixed) && stored.Keys == parent.KeysMissing && seen.Leads == stored.Leads:
+	case isInconclusive && stored.Keys == parent.KeysMissing && seen.Leads == stored.Leads:
 		seen.Keys = stored.Keys
 	}
 
