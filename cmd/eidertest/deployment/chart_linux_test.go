@@ -294,7 +294,7 @@ func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 		t.Skipf("namespaces are unavailable: %v: %s", err, out)
 	}
 	dir := t.TempDir()
-	if out, err := exec.Command("make", "-C", "../../..", "chart", "VERSION=v1.3.0", "DIST="+dir).CombinedOutput(); err != nil {
+	if out, err := exec.Command("make", "-C", "../../..", "chart", "VERSION=v1.4.0", "DIST="+dir).CombinedOutput(); err != nil {
 		t.Fatalf("make chart: %v\n%s", err, out)
 	}
 	block := func(name string) string {
