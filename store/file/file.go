@@ -10,6 +10,7 @@ package file
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -22,6 +23,7 @@ import (
 
 	"github.com/eider-dns/eider/store/disk"
 	"github.com/eider-dns/eider/store/internal/threshold"
+	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/tree"
 )
 
@@ -77,11 +79,9 @@ type File struct {
 // another process holds the file for more than a second, and ErrDamaged if it is corrupt.
 func Open(path string, o Options) (*File, error) {
 	o.Disk = disk.Or(o.Disk)
-	_, statErr := os.Stat(path)
-	isNew := errors.Is(statErr, os.ErrNotExist)
-	if isNew { // no process has it open, and the new file may need the space
-		if err := removeLeftovers(o.Disk, path); err != nil {
-			return nil, err
+	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) && !o.ReadOnly {
+		if err := create(newfile.FollowLinks(path), o); err != nil {
+			return nil, fmt.Errorf("create store file %s: %w", path, err)
 		}
 	}
 
@@ -92,18 +92,6 @@ func Open(path string, o Options) (*File, error) {
 	if err := removeLeftovers(o.Disk, path); err != nil && !o.ReadOnly { // safe now that this process holds the lock
 		db.Close()
 		return nil, err
-	}
-
-	if isNew {
-		if err := initFile(db); err != nil {
-			db.Close()
-			o.Disk.Remove(path)
-			return nil, fmt.Errorf("create store file %s: %w", path, err)
-		}
-		if err := syncDir(o.Disk, filepath.Dir(path)); err != nil {
-			db.Close()
-			return nil, err
-		}
 	}
 
 	f := &File{path: path, o: o, parallelKeys: uint64(threshold.Select(parallelReadKeys, 100))}
@@ -121,6 +109,33 @@ func Open(path string, o Options) (*File, error) {
 
 	f.durable.Store(&at)
 	return f, nil
+}
+
+// create writes an empty store under a temporary name, and then gives it the name path. After a
+// crash, the file is thus complete or absent. If another process has created it meanwhile, that one
+// stays.
+func create(path string, o Options) error {
+	if err := removeLeftovers(o.Disk, path); err != nil { // the new file may need the space
+		return err
+	}
+
+	spool := path + spoolSuffix + rand.Text()
+	defer os.Remove(spool) // otherwise removeLeftovers does it
+	db, err := openFile(spool, o)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(initFile(db), db.Close()); err != nil {
+		return err
+	}
+
+	// Unlike a rename, a link never overwrites. But some file systems have no links.
+	if err := os.Link(spool, path); err != nil && !errors.Is(err, os.ErrExist) {
+		if err := o.Disk.Rename(spool, path); err != nil {
+			return err
+		}
+	}
+	return syncDir(o.Disk, filepath.Dir(path))
 }
 
 // removeLeftovers deletes the spool files of snapshots that a crash left behind.

@@ -21,7 +21,7 @@ func Replace(path string, mode os.FileMode, write func(io.Writer) error) error {
 		return err
 	}
 
-	path = followLinks(path)
+	path = FollowLinks(path)
 	return renameOver(path, mode, write, path)
 }
 
@@ -80,8 +80,8 @@ func writeInto(path string, write func(io.Writer) error) error {
 	return errors.Join(write(struct{ io.Writer }{f}), f.Close())
 }
 
-// followLinks returns the final target of a path, which need not exist.
-func followLinks(path string) string {
+// FollowLinks returns the final target of a path, which need not exist.
+func FollowLinks(path string) string {
 	for range maxLinks {
 		to, err := os.Readlink(path)
 		if err != nil { // not a link
