@@ -165,8 +165,7 @@ func TestLongHostKeepsSafeFiles(t *testing.T) {
 	h.run("ssh ns1 'systemctl start eider && eider cluster wait --all --timeout 2m && eider certificate rotate-ca'")
 	h.wantRefusal("ssh ns1 eider cluster invite ns3=192.0.2.3", "would reject a new voter: ns2")
 
-	h.run("ssh ns2 systemctl disable --now eider")
-	h.waitOutput("ssh ns1 eider cluster health", "no_quorum")
+	h.loseQuorum("ns2", "ns1")
 	moved := "ssh ns2 eider setup --join " + h.token("ns1", "ns2=192.0.2.2:4400")
 	h.wantOutput(moved, "--replace-config replaces it")
 	h.run(moved+" --replace-config", "ssh ns2 grep 192.0.2.2:4400 /etc/eider/cluster-config.json", "ssh ns2 systemctl disable --now eider")

@@ -86,6 +86,16 @@ func (h *installedHosts) destroy(host string) {
 		"rm -rf /var/lib/eider /var/lib/eider-ca /var/backups/eider /etc/eider/* /etc/eider/.[a-z]*'")
 }
 
+// loseQuorum stops one of two voters, and leaves the other without a leader. Health alone does not show
+// that: it reports no_quorum at once, while a leader stays in office for its lease, and can still admit nodes.
+func (h *installedHosts) loseQuorum(lost, survivor string) {
+	h.t.Helper()
+	h.run("ssh "+survivor+" eider cluster wait --all --timeout 2m",
+		"ssh "+lost+" systemctl disable --now eider",
+		"ssh "+survivor+" systemctl restart eider")
+	h.waitOutput("ssh "+survivor+" eider cluster health", "no_quorum")
+}
+
 func (h *installedHosts) emptyDataDir(host string) {
 	h.t.Helper()
 	h.run("ssh " + host + " 'systemctl disable --now eider; rm -r /var/lib/eider; systemctl start eider'")
@@ -134,8 +144,8 @@ func TestSetupFoundsNoClusterNextToSurvivor(t *testing.T) {
 	h.wantRefusal("ssh ns1 eider setup --dir /own --new-cluster", "start it")
 
 	h.run("ssh ns1 eider setup ns1=192.0.2.1")
-	h.run("ssh ns2 eider setup --join "+h.token("ns1", "ns2=192.0.2.2"), "ssh ns1 systemctl disable --now eider")
-	h.waitOutput("ssh ns2 eider cluster health", "no_quorum")
+	h.run("ssh ns2 eider setup --join "+h.token("ns1", "ns2=192.0.2.2"))
+	h.loseQuorum("ns1", "ns2")
 	h.emptyDataDir("ns1")
 	h.waitOutput("ssh ns1 eider cluster health", "no leader to admit")
 	h.wantRefusal("ssh ns1 eider setup --new-cluster", "still has data", "eider cluster recover")
