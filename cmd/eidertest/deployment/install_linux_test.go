@@ -136,11 +136,11 @@ func TestManualInstall(t *testing.T) {
 			`systemd-analyze verify /usr/lib/systemd/system/eider.service' 2>&1)"`,
 		"ssh 192.0.2.3 '" + strings.TrimSpace(remove) + "\nls /etc/eider/secret.key /var/lib/eider/store.db && id eider'",
 		"eider record add more.example.org 300 A 192.0.2.78",
-		"echo removed $(dig @192.0.2.2 +short more.example.org A)",
 	}, "\n"))
+	WaitData(t, c.Nodes[1], "more.example.org.", dns.TypeA, "192.0.2.78")
 	for _, want := range []string{
 		"joined 192.0.2.77", "after 192.0.2.1 192.0.2.77 192.0.2.10, starts: 4", "after 192.0.2.2 192.0.2.77 192.0.2.10, starts: 3",
-		"after 192.0.2.3 192.0.2.77 192.0.2.10, starts: 2", "unit: ", "/var/lib/eider/store.db", "removed 192.0.2.78",
+		"after 192.0.2.3 192.0.2.77 192.0.2.10, starts: 2", "unit: ", "/var/lib/eider/store.db",
 	} {
 		if !strings.Contains(out, "\n"+want+"\n") {
 			t.Errorf("no line %q in\n%s", want, out)
