@@ -115,6 +115,7 @@ func TestManualDisasterRecovery(t *testing.T) {
 	// Then two hosts are lost, and so is the directory with the CA key.
 	run("for host in 192.0.2.2 192.0.2.3; do ssh $host 'systemctl disable --now eider; " +
 		"rm -rf /var/lib/eider /etc/eider/*'; done; cd ..; rm -r prod; unset EIDER_SOCKET EIDER_CA EIDER_CERT")
+	h.waitRecoveryAdvised("ns1")
 	left := ManualBlocks(t, "left:")
 	initOffset := strings.Index(left[0], "eider cluster init")
 	files, join, _ := strings.Cut(left[0][initOffset:], "\n")

@@ -92,7 +92,14 @@ func (h *installedHosts) editConfig(lines string) {
 	Must(h.t, os.WriteFile(path, []byte(strings.Replace(string(text), "\"nodes\": {\n", lines, 1)), 0o644))
 }
 
-// WaitVoters waits until the cluster has n voters.
+// waitRecoveryAdvised waits until the last node knows no leader. For a moment after the loss of the
+// quorum, it still leads, or names its former leader.
+func (h *installedHosts) waitRecoveryAdvised(node string) {
+	h.t.Helper()
+	h.waitOutput("ssh "+node+" eider cluster recover", "to recover from node "+node)
+}
+
+// waitVoters waits until the cluster has n voters.
 func (h *installedHosts) waitVoters(n int) {
 	h.t.Helper()
 	Must(h.t, eidertest.Until("the voters", func() bool {

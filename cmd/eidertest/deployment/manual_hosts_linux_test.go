@@ -6,7 +6,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -63,9 +62,7 @@ func TestManualQuorumLoss(t *testing.T) {
 	}
 	h.run("ssh ns1 eider record add before.example.org A 192.0.2.7",
 		"for host in ns2 ns3; do ssh $host 'systemctl disable --now eider; rm -r /var/lib/eider /etc/eider/*'; done")
-	Must(t, eidertest.Until("ns1 steps down", func() bool {
-		return !strings.Contains(h.run("ssh ns1 eider cluster recover"), "needs no recovery")
-	}))
+	h.waitRecoveryAdvised("ns1")
 	out := h.run(append(ManualBlocks(t, "recover:"), ManualBlock(t, "rejoin:"))...)
 	h.waitVoters(3)
 	h.run("ssh ns2 eider record add after.example.org A 192.0.2.8")
