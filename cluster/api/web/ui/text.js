@@ -1191,6 +1191,7 @@ export const t = {
   watchParent: 'Check the parent zone for the DS record automatically (parent=auto)',
   checkDS: 'Check DS record',
   isSigned: 'Signed.',
+  serversLackKeys: 'It is delegated to servers without its keys, so validating resolvers reject their answers. Correct the delegation.',
   dsMatches: 'The parent zone has a matching DS record.',
   dsUnchecked: 'The DS record in the parent zone was not checked.',
   dsConfirmed: 'The DS record was confirmed manually or assumed by an import, but not checked.',

@@ -132,6 +132,8 @@ func formatSigningState(z *signer.Status) string {
 	switch {
 	case hasEarlyDS(z):
 		text += ", DS published early"
+	case z.Secure && z.Withheld == signer.WithheldElsewhere:
+		text += ", but delegated to servers without its keys"
 	case z.Secure:
 		text += ", secure"
 	case z.Bogus:

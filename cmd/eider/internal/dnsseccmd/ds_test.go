@@ -24,3 +24,15 @@ func TestPendingDSNamesZoneThatWaitsForNodes(t *testing.T) {
 		}
 	}
 }
+
+func TestZoneIsNotCalledSecureWhileItsServersLackTheKeys(t *testing.T) {
+	for withheld, want := range map[string]string{
+		"":                       "example.org.  signed, secure",
+		signer.WithheldElsewhere: "example.org.  signed, but delegated to servers without its keys",
+	} {
+		zone := signer.Status{Zone: "example.org.", State: signer.StateSigned, Secure: true, Withheld: withheld}
+		if got := formatSigningState(&zone); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
