@@ -34,7 +34,7 @@ cat > /run/tools/systemctl <<'END'
 #!/bin/sh -e
 unit=/usr/lib/systemd/system/eider.service pid=/run/eider.pid log=/var/log/eider.log
 runs() { [ -f $pid ] && kill -0 "$(cat $pid)" 2>/dev/null; }
-answers() { grep -c msg=answering $log 2>/dev/null || true; }
+answers() { cat $log 2>/dev/null | grep -c msg=answering || true; }
 # unit_value KEY: print a value of the unit, with an empty ${NODE}.
 unit_value() { sed -n "s/^$1=//p" $unit | sed 's/\${NODE}/""/'; }
 start() {
