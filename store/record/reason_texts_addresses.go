@@ -120,16 +120,18 @@ var viewTexts = map[ReasonNumber]reasonText{
 	ReasonNoViewRRset:   {CauseRule, nil, "cannot sign %v %v in view %v: no such RRset"},
 	ReasonSignedViewNone: {
 		CauseRule, nil,
-		"cannot hide %[3]v in view %[2]v: %[1]v is signed; " +
+		"cannot hide %[3]v in view %[2]v if %[1]v is signed; " +
 			"move the name to a zone of its own and restrict queries with `eider acl add --allow query`",
 	},
 	ReasonSignedViewType: {
-		CauseRule, nil, "cannot add %[3]v records to %[2]v only in view %[4]v: %[1]v is signed, so a name has the same types in all views",
+		CauseRule, nil,
+		"%[2]v cannot have %[3]v records only in view %[4]v: if %[1]v is signed, a name has the same types in all views; " +
+			"give it such records outside of views, too, or none in the view",
 	},
 	ReasonSignedViewAddress: {
 		CauseRule, nil,
-		"cannot add %[2]v records to %[3]v only in view %[4]v: " +
-			"%[1]v is signed, so a name has the same types in all views; add such an address outside of views first",
+		"%[3]v cannot have %[2]v records only in view %[4]v: " +
+			"if %[1]v is signed, a name has the same types in all views; add such an address outside of views first",
 	},
 	ReasonViewApexCNAME: {
 		CauseRule, nil,

@@ -331,11 +331,11 @@ func TestVariantsOfSignedZones(t *testing.T) {
 		{"PATCH", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("www.zone.test.", "A", "10.0.0.10")), 204, ""},
 		{
 			"PATCH", "/zones/zone.test..office", rrsetPatch(deleteRRsetJSON("gone.zone.test.", "A")), 422,
-			"cannot hide gone.zone.test. in view office: zone.test. is signed",
+			"cannot hide gone.zone.test. in view office if zone.test. is signed",
 		},
 		{
 			"PATCH", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("printer.zone.test.", "A", "10.0.0.20")),
-			422, "zone.test. is signed, so a name has the same types in all views",
+			422, "zone.test. is signed, a name has the same types in all views",
 		},
 		{"PUT", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("www.zone.test.", "A", "10.0.0.11")), 422, "is signed"},
 		{"GET", "/zones/zone.test..office?rrset_name=www.zone.test.", "", 200, "10.0.0.10"},
