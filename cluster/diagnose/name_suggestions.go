@@ -76,7 +76,7 @@ func ExplainNoZone(reader func() operator.Reader, res record.Result, ops []recor
 			return res // the reason already suggests creating the zone
 		}
 
-		res.Reason = explainRelativeName(view, owner)
+		res.Reason = explainRelativeName(view, owner, ViewSuffix(ops[i].Type, ops[i].Data...))
 		return res
 	}
 	return res
@@ -84,18 +84,28 @@ func ExplainNoZone(reader func() operator.Reader, res record.Result, ops []recor
 
 // explainRelativeName returns the reason for refusing a name that was probably meant to be
 // relative to a zone.
-func explainRelativeName(view operator.Reader, name record.Name) string {
+func explainRelativeName(view operator.Reader, name record.Name, viewSuffix string) string {
 	reason := fmt.Sprintf("no zone of the cluster holds %s; names are absolute", name)
 	if suggestion := Qualify(name, IntendedZone(name, zoneApexes(view))); suggestion != "" {
-		reason += fmt.Sprintf("; did you mean %s?", suggestion)
+		reason += fmt.Sprintf("; did you mean %s?", suggestion+viewSuffix)
 	} else {
-		reason += ", for example www.example.org"
+		reason += ", for example www.example.org" + viewSuffix
 	}
 
 	if name.Labels() > 1 {
 		reason += fmt.Sprintf(" If not, create its zone first: %s", suggest.Command("eider zone create %v", name))
 	}
 	return reason
+}
+
+// ViewSuffix returns "@VIEW" for records of a view, and otherwise "". Whoever used a suggested name
+// without it would publish the records to all clients.
+func ViewSuffix(t record.Type, rdata ...[]byte) string {
+	if t != record.TypeView || len(rdata) == 0 {
+		return ""
+	}
+	v, _ := record.SplitInView(rdata[0])
+	return "@" + v.View
 }
 
 // IntendedZone returns the zone that a relative name probably belongs to: the first one that

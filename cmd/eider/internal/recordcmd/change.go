@@ -33,7 +33,7 @@ func parseAddition(c *cli.Context) ([]string, error) {
 			return nil, cmdline.Errorf(c, "--%s requires --file", flag)
 		}
 	}
-	if err := cmdline.CheckArgs(c, 3, -1, "NAME, TYPE or RDATA"); err != nil {
+	if err := cmdline.CheckArgs(c, minRecordArgs(c), -1, "NAME, TYPE or RDATA"); err != nil {
 		return nil, err
 	}
 
@@ -50,6 +50,15 @@ func parseAddition(c *cli.Context) ([]string, error) {
 		lines = append(lines, "ADD: "+text)
 	}
 	return lines, nil
+}
+
+// minRecordArgs returns the number of arguments that a record needs. NOTHING, which hides a name from a
+// view, has no data.
+func minRecordArgs(c *cli.Context) int {
+	if strings.EqualFold(c.Args().Get(1), record.NothingText) {
+		return 2
+	}
+	return 3
 }
 
 // splitAddresses returns a record for each address in words. For other types than A and AAAA, all
@@ -105,11 +114,7 @@ func parseRemoval(c *cli.Context) ([]string, error) {
 
 func parseRecordSet(c *cli.Context) ([]string, error) {
 	words := slices.Clone(c.Args().Slice())
-	minArgs := 3
-	if len(words) == 2 && strings.EqualFold(words[1], record.NothingText) { // hides a name from a view
-		minArgs = 2
-	}
-	if err := cmdline.CheckArgs(c, minArgs, -1, "NAME, TYPE or DATA"); err != nil {
+	if err := cmdline.CheckArgs(c, minRecordArgs(c), -1, "NAME, TYPE or DATA"); err != nil {
 		return nil, err
 	}
 	if ttl := c.String("ttl"); ttl != "" {

@@ -19,14 +19,14 @@ import (
 // checkShortNames returns a refusal if lines contain ambiguous names, or "".
 func checkShortNames(ctx context.Context, node *client.Client, lines []string) (string, error) {
 	var short []record.Name
-	var owner record.Name
+	var changed zonefile.Target
 	for _, line := range lines {
 		_, text, _ := strings.Cut(line, ": ")
 		if strings.HasPrefix(line, "TTL: ") {
 			text, _, _ = strings.Cut(text, " ") // the rest is not RDATA
 		}
 		if target, err := zonefile.ParseTarget(text); err == nil {
-			owner = target.Owner
+			changed = target
 		}
 
 		for _, name := range diagnose.UnqualifiedNames(text) {
@@ -45,28 +45,32 @@ func checkShortNames(ctx context.Context, node *client.Client, lines []string) (
 		zones = append(zones, apex)
 		return err
 	})
-	return suggestFullNames(short, owner, zones), err
+	return suggestFullNames(short, changed, zones), err
 }
 
 // suggestFullNames returns a refusal with both interpretations of short names, or "" if they exist
 // in one of the zones. All lines of a change have the same owner.
-func suggestFullNames(short []record.Name, owner record.Name, zones []record.Name) string {
+func suggestFullNames(short []record.Name, changed zonefile.Target, zones []record.Name) string {
 	short = slices.DeleteFunc(short, func(name record.Name) bool { return slices.ContainsFunc(zones, name.In) })
 
 	zone := record.Name("")
 	for _, apex := range zones {
-		if owner.In(apex) && len(apex) > len(zone) {
+		if changed.Owner.In(apex) && len(apex) > len(zone) {
 			zone = apex
 		}
 	}
 	if zone == "" {
-		zone = diagnose.IntendedZone(owner, slices.Values(zones))
+		zone = diagnose.IntendedZone(changed.Owner, slices.Values(zones))
 	}
 
 	var whole, meant []string
 	for _, name := range short {
 		whole = append(whole, name.String())
-		meant = append(meant, diagnose.Qualify(name, zone))
+		full := diagnose.Qualify(name, zone)
+		if full != "" && name == changed.Owner {
+			full += diagnose.ViewSuffix(changed.Type, changed.Data)
+		}
+		meant = append(meant, full)
 	}
 
 	switch {
