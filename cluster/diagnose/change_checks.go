@@ -6,6 +6,8 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -276,6 +278,25 @@ func findOldKeys(e *examination) {
 		cause := fmt.Sprintf("%s returns with its old DNSSEC keys; if the secret was replaced because they were stolen, roll them", apex)
 		e.report(apex, cause, suggest.Command("eider dnssec roll %v", apex))
 	}
+}
+
+// findSingleKey reports that ksk+zsk has no effect, since the zone was already signed with a single key.
+func findSingleKey(e *examination) {
+	apex := e.zone.Apex
+	wasSigned := earlier(e, e.hasSetting(record.ZoneDNSSEC))
+	policy, err := signer.DecodePolicy(e.view.ZoneSetting(apex, record.ZoneDNSSEC))
+	keys := e.atApex(record.TypeDNSKEY)
+	if !wasSigned || err != nil || policy.Off || !policy.Split || keys == nil {
+		return
+	}
+
+	for it := keys.Data(); it.Next(); {
+		if dnssec.KeyFlags(it.RData())&dnssec.FlagSEP == 0 {
+			return
+		}
+	}
+	e.report(apex, fmt.Sprintf("%s keeps its single key, since ksk+zsk takes effect only when signing starts", apex),
+		"for separate keys, stop signing (see dnssec.md#stop-signing), and then sign the zone again")
 }
 
 // findRemovedView reports the first such record. A refusal would lose the zone, which cannot be edited before it returns.

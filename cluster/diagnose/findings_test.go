@@ -262,6 +262,15 @@ var signatureCases = []findingCase{
 		s.Must(s.sign(15, month)...)
 		return s.remove("z.test." + zoneKey)
 	}},
+	{"single_key", "keeps its single key", "change", func(s site) []record.Op {
+		s.Must(s.sign(15, month)...)
+		s.Must(zoneSetting("z.test.", record.ZoneDNSSEC, "{}")...)
+		return zoneSetting("z.test.", record.ZoneDNSSEC, `{"split":true}`)
+	}},
+	{"single_key", "single key", "", func(s site) []record.Op { // the key is that of another signer
+		s.Must(s.sign(15, month)...)
+		return zoneSetting("z.test.", record.ZoneDNSSEC, `{"split":true}`)
+	}},
 	{"old_keys", "returns with its old DNSSEC keys", "change", func(s site) []record.Op {
 		s.Must(zoneSetting("z.test.", record.ZoneDNSSEC, "{}")...)
 		s.deleteZone()
