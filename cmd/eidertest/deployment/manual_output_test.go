@@ -6,7 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/mapfile"
 )
 
 func TestShownOutputMayDifferOnlyInWhatVaries(t *testing.T) {
@@ -51,6 +53,16 @@ func TestManualOutputHasTests(t *testing.T) {
 	}
 }
 
+// runOnFirstNode returns the output of a shell script whose commands go to the first node.
+func runOnFirstNode(t *testing.T, c *eidertest.Cluster, script string) string {
+	t.Helper()
+	dir := t.TempDir()
+	Must(t, os.Symlink(Binary, filepath.Join(dir, "eider")))
+	out, _ := RunProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "EIDER_SOCKET=" + c.Nodes[0].Socket}, "",
+		"sh", "-c", "cd "+c.Dir+"\n"+script)
+	return out
+}
+
 // The blocks named "example" run on one node, and print the output that the manual shows. Unlike in
 // the walkthrough, commands may fail, since the manual also shows errors.
 func TestManualExamples(t *testing.T) {
@@ -58,12 +70,60 @@ func TestManualExamples(t *testing.T) {
 	SkipIfSigned(t, "it shows unsigned zones")
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "zone", "load", ExampleZone(t))
-	dir := t.TempDir()
-	Must(t, os.Symlink(Binary, filepath.Join(dir, "eider")))
-	out, _ := RunProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "EIDER_SOCKET=" + c.Nodes[0].Socket}, "",
-		"sh", "-c", "cd "+c.Dir+"\neider key init-secret -c "+c.Config+"\neider zone create example.com\n"+
-			strings.Join(ManualBlocks(t, "example:"), ""))
+	out := runOnFirstNode(t, c, "eider key init-secret -c "+c.Config+"\neider zone create example.com\n"+
+		strings.Join(ManualBlocks(t, "example:"), ""))
 	CheckShownOutput(t, "example", out)
+}
+
+// Examples that presume certain zones, keys or changes print the output that the manual shows.
+func TestManualExamplesWithPreconditions(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "it shows unsigned zones")
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	runOnFirstNode(t, c, "eider key init-secret -c "+c.Config)
+	Run(t, c, "zone", "load", ExampleZone(t))
+
+	database, err := mapfile.Write(c.Dir, [][3]string{
+		{"192.0.2.0/25", "DE", "EU"}, {"192.0.2.128/25", "AT", "EU"}, {"203.0.113.0/24", "CH", "EU"},
+	})
+	Must(t, err)
+	Must(t, os.Rename(database, filepath.Join(c.Dir, "GeoLite2-Country.mmdb")))
+	Run(t, c, "zone", "create", "office.example.org")
+	Run(t, c, "view", "set", "office", "10.0.0.0/8")
+	Run(t, c, "key", "add", "office")
+	CheckShownOutput(t, "views", runOnFirstNode(t, c, strings.Join(ManualBlocks(t, "views:"), "")))
+	Run(t, c, "zone", "delete", "office.example.org")
+	Run(t, c, "zone", "load", ExampleZone(t)) // without the records of views
+
+	Run(t, c, "zone", "create", "example.net")
+	CheckShownOutput(t, "catalog here", runOnFirstNode(t, c, ManualBlock(t, "catalog here:")))
+
+	Run(t, c, "record", "add", "--owner", "git", "www.example.com", "A", "192.0.2.1")
+	Run(t, c, "record", "add", "shop.apps.example.com", "A", "192.0.2.2", "192.0.2.3")
+	Run(t, c, "record", "add", "pc.example.com", "A", "192.0.2.4")
+	Run(t, c, "owner", "set", "key:old-dhcp", "pc.example.com")
+	CheckShownOutput(t, "owners", runOnFirstNode(t, c, ManualBlock(t, "owners:")))
+
+	deploy := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "deploy", "admin")}
+	for _, name := range []string{"a.example.org.", "b.example.org."} {
+		body := `{"ops":[{"do":"replace","name":"` + name + `","type":"A","ttl":60,"records":["192.0.2.1"]}]}`
+		if status, response, _ := deploy.Do("POST", "/eider/v1/changes", body); status/100 != 2 {
+			t.Fatalf("adding %s: %d %s", name, status, response)
+		}
+	}
+	CheckShownOutput(t, "undo many", runOnFirstNode(t, c, strings.TrimSpace(ManualBlock(t, "undo many:"))+" --yes"))
+
+	waitForStatus := func(text string) (status string) {
+		Must(t, eidertest.Until("the DNSSEC status contains "+text, func() bool {
+			status = Run(t, c, "dnssec", "status", "example.org")
+			return strings.Contains(status, text)
+		}))
+		return status
+	}
+	Run(t, c, "zone", "set", "example.org", "dnssec=on")
+	waitForStatus("for cached data to expire")
+	runOnFirstNode(t, c, ManualBlock(t, "stop signing:"))
+	CheckShownOutput(t, "stop signing", waitForStatus("remove its DS"))
 }
 
 // The plans in docs/owners.md are those of a zone that others also write to.
@@ -71,10 +131,7 @@ func TestManualZoneSync(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "it shows an unsigned zone")
 	c := StartCluster(t, 1, nil)
-	dir := t.TempDir()
-	Must(t, os.Symlink(Binary, filepath.Join(dir, "eider")))
-	out, _ := RunProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "EIDER_SOCKET=" + c.Nodes[0].Socket}, "",
-		"sh", "-c", "cd "+dir+`
+	out := runOnFirstNode(t, c, "cd "+t.TempDir()+`
 		mkdir zones
 		write() { printf '%s\n' '$TTL 3600' '@ SOA ns1 admin 1 3600 900 1209600 300' '@ NS ns1' "$@" > zones/example.com.zone; }
 		write 'ns1 A 192.0.2.1' 'www A 192.0.2.10'

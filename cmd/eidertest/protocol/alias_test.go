@@ -93,7 +93,7 @@ func TestManualAlias(t *testing.T) {
 	RunEider(t, c, "record", "add", "lb.zone.test", "60", "A", "192.0.2.4")
 	for line := range strings.Lines(ManualBlock(t, "alias:")) {
 		words := strings.Fields(strings.NewReplacer("example.org", "zone.test", "provider.example", "zone.test").Replace(line))
-		RunEider(t, c, words[1:]...)
+		CheckShownOutput(t, "alias", RunEider(t, c, words[1:]...))
 	}
 	WaitData(t, c.Nodes[0], "zone.test.", dns.TypeA, "192.0.2.4")
 }

@@ -168,6 +168,12 @@ func TestManualSecondaryZones(t *testing.T) {
 		t.Errorf("%d commands were run", commands)
 	}
 	o.WaitInSync(t, c, "example.net")
+	var state string
+	Must(t, eidertest.Until("the state of the first transfer", func() bool {
+		state = Run(t, c, "zone", "show", "example.net")
+		return strings.Contains(state, "up to date at")
+	}))
+	CheckShownOutput(t, "primaries", state)
 	WaitRcode(t, c, "example.org", dns.RcodeSuccess)
 	out := Run(t, c, "zone", "dump", "catalog.example")
 	for _, member := range []string{"example.com.", "example.net."} {

@@ -192,12 +192,14 @@ func TestManualFailover(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
 	replacer := strings.NewReplacer("www.example.org", "shop.zone.test", "example.org", "zone.test")
+	printed := map[string]string{}
 	for _, marker := range []string{"failover:", "drain:", "weights:"} {
 		for line := range strings.Lines(ManualBlock(t, marker)) {
 			words := strings.Fields(replacer.Replace(line))
-			RunEider(t, c, words[1:]...)
+			printed[marker] += RunEider(t, c, words[1:]...)
 		}
 	}
+	CheckShownOutput(t, "drain", printed["drain:"])
 	WaitData(t, c.Nodes[0], "shop.zone.test.", dns.TypeA, "192.0.2.10", "192.0.2.11")
 }
 
