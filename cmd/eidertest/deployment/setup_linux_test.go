@@ -144,7 +144,7 @@ func TestSetupFoundsNoClusterNextToSurvivor(t *testing.T) {
 	h.wantRefusal("ssh ns1 eider setup --dir /own --new-cluster", "start it")
 
 	h.run("ssh ns1 eider setup ns1=192.0.2.1")
-	h.run("ssh ns2 eider setup --join "+h.token("ns1", "ns2=192.0.2.2"))
+	h.run("ssh ns2 eider setup --join " + h.token("ns1", "ns2=192.0.2.2"))
 	h.loseQuorum("ns1", "ns2")
 	h.emptyDataDir("ns1")
 	h.waitOutput("ssh ns1 eider cluster health", "no leader to admit")
