@@ -212,10 +212,11 @@ func (r *recorder) restore(saved *store.View) {
 // Nodes of several releases edit the same lists during an upgrade, so the changes must never differ
 // from testdata/changes.txt. Do not regenerate that file.
 func TestChangesKeepTheirBytes(t *testing.T) {
-	cryptotest.SetGlobalRandom(t, 1)
 	var out bytes.Buffer
 	first := newRecorder(t, &out)
 	second := newRecorder(t, &out)
+
+	cryptotest.SetGlobalRandom(t, 1) // after opening the stores, which draws names for temporary files
 	first.editCredentials()
 	first.editAccess("a.", "b.", "c.")
 	first.editTemplatesAndViews("a", "b", "c")
