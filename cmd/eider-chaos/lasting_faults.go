@@ -106,8 +106,8 @@ func isolate(f *injection) {
 	f.s.mesh.Heal()
 }
 
-// blockLog stops reading the standard error of the leader, and restarts the other nodes one by one,
-// which the leader logs. Changes must continue at all nodes.
+// blockLog stops reading the standard error of the leader. The other nodes then restart and take
+// the lead in turn, which the blocked node logs. Changes must continue at all nodes.
 func blockLog(f *injection) {
 	n := f.leader()
 	resume := n.SuspendLog()
@@ -121,6 +121,9 @@ func blockLog(f *injection) {
 		f.terminate(other)
 		f.wait(time.Second)
 		f.start(other)
+		f.requireChanges(f.s.nodes)
+
+		f.log("transfers leadership to %s: %v", other.ID, f.transfer(other))
 		f.requireChanges(f.s.nodes)
 	}
 	f.holdUntilJudged()
