@@ -67,6 +67,7 @@ type Options struct {
 	HTTPSURL      func() string                                    // see accounts.Options
 	Audit         *audit.Log                                       // audit log; nil: disabled
 	Backup        func(io.Writer) error                            // writes a backup of this node's data; nil: unavailable
+	BackupSent    func()                                           // is called after a backup that is not temporary; may be nil
 	Access        *access.Editor                                   // TSIG keys and access rules
 	Puller        Puller                                           // transfers secondary zones; nil: disabled
 	Catalogs      Catalogs                                         // catalog consumer; nil: disabled

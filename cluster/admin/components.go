@@ -116,6 +116,7 @@ type nodeOps struct {
 	auth          *authenticator
 	audit         *audit.Log
 	backup        func(io.Writer) error
+	backupSent    func()
 	rotateCookies func(ctx context.Context) (record.Result, error)
 	reload        func() (client.Reloaded, error)
 
@@ -199,7 +200,7 @@ func (s *Server) connect(o *Options, cancel context.CancelFunc) {
 	s.zoneOps = zoneOps{transfers: o.Puller, catalogs: o.Catalogs, collector: &status.collector, problems: o.ZonesWithProblem}
 	s.memberOps = memberOps{backend: b, status: status, members: o.Members, leaveInProgress: make(chan struct{}, 1)}
 	s.nodeOps = nodeOps{
-		auth: auth, audit: o.Audit, backup: o.Backup, rotateCookies: o.RotateCookies, reload: o.Reload,
+		auth: auth, audit: o.Audit, backup: o.Backup, backupSent: o.BackupSent, rotateCookies: o.RotateCookies, reload: o.Reload,
 		observer: tail.Observer{Reader: o.Reader, Tap: o.Tap},
 	}
 	s.previewer = previewer{backend: b, signer: o.Signer, dryRun: o.DryRun, automaticPTRs: o.AutomaticPTRs}

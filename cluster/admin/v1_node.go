@@ -70,6 +70,11 @@ func (s *nodeOps) getBackup(r *request) (any, error) {
 	if err != nil && out.written {
 		panic(http.ErrAbortHandler) // the client must not mistake a partial body for a backup
 	}
+
+	isKept := err == nil && !parameters.IsTrue(r.query.Get("temporary"))
+	if isKept && s.backupSent != nil {
+		s.backupSent()
+	}
 	return nil, withStatus(http.StatusInternalServerError, err)
 }
 

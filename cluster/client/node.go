@@ -91,6 +91,13 @@ func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 	return err
 }
 
+// TemporaryBackup is like Backup, for a caller that only inspects the data. The node does not report
+// it as its last backup, unless it runs an older release.
+func (c *Client) TemporaryBackup(ctx context.Context, w io.Writer) error {
+	_, err := c.copyBody(ctx, v1Backup, url.Values{"temporary": {"1"}}, "the backup", w)
+	return err
+}
+
 // Tail passes each observed query to each and returns the last summary. If ctx is done early, it
 // returns no error.
 func (c *Client) Tail(ctx context.Context, filter tail.Filter, each func(tail.Query) error) (summary tail.Summary, err error) {

@@ -176,8 +176,9 @@ var (
 	_ = postJSON[map[string]string, ChangeResult]("/v1/zone", "change the settings of a zone; an empty value removes a setting",
 		query{zoneParam, timeoutParam}).oneChange("").withMaxBody(maxSettingsBody)
 
-	v1Backup = getFile("/v1/backup", adminRole, "backup of this node's data", BackupType, nil)
-	v1Tail   = getStream[tail.Query]("/v1/tail", adminRole,
+	v1Backup = getFile("/v1/backup", adminRole, "backup of this node's data", BackupType,
+		query{{"temporary", "1: the client will not keep it, so the status does not report it as the last backup"}})
+	v1Tail = getStream[tail.Query]("/v1/tail", adminRole,
 		"queries as they are answered, with {\"summary\": {...}} once a second", tail.Parameters).endingWith(tailSummary{})
 	_               = getFile("/v1/openapi.json", readRole, "description of these routes (OpenAPI 3.1)", "application/json", nil)
 	v1RotateCookies = postJSON[NoBody, Rotated]("/v1/rotate-cookies", "replace the secrets of DNS Cookies",

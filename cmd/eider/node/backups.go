@@ -89,14 +89,8 @@ func (bw *backupWriter) writeBackup(w io.Writer) error {
 	return err
 }
 
-// writeRequestedBackup writes a backup for a client.
-func (bw *backupWriter) writeRequestedBackup(w io.Writer) error {
-	err := bw.writeBackup(w)
-	if err == nil {
-		bw.requestedBackup.Store(time.Now().Unix())
-	}
-	return err
-}
+// recordRequestedBackup records that a client has received a backup to keep.
+func (bw *backupWriter) recordRequestedBackup() { bw.requestedBackup.Store(time.Now().Unix()) }
 
 // lastBackup returns the time of the latest scheduled backup, or of a later one for a client since the start.
 func (bw *backupWriter) lastBackup() time.Time {

@@ -146,7 +146,8 @@ func (n *Node) newAdminServer() (*admin.Server, error) {
 		Checks:        n.checks,
 		Aliases:       n.aliases,
 		Arrivals:      secondaryTracker{n.notifies, n.copies},
-		Backup:        n.backups.writeRequestedBackup,
+		Backup:        n.backups.writeBackup,
+		BackupSent:    n.backups.recordRequestedBackup,
 		Tokens: &tokens.Store{
 			View: func() tokens.Reader { return n.store.View() }, Propose: n.proposer.Propose, CatchUp: n.barrier.catchUpForEdit,
 			Secret: n.secret, Now: n.clock.Time, Confirm: n.updates.CatchUp,

@@ -175,7 +175,7 @@ func downloadBackup(ctx context.Context, node *client.Client) (*backup.File, err
 		return nil, err
 	}
 	defer os.Remove(file.Name())
-	if err := errors.Join(node.Backup(ctx, file), file.Close()); err != nil {
+	if err := errors.Join(node.TemporaryBackup(ctx, file), file.Close()); err != nil {
 		return nil, err
 	}
 	return backup.Open(file.Name(), "")
