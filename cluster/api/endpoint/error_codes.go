@@ -51,7 +51,7 @@ func (e *Error) errorCode() string {
 }
 
 // requiredCommand matches the commands for which the web interface has no action.
-var requiredCommand = regexp.MustCompile(`eider (config set|https enable) `)
+var requiredCommand = regexp.MustCompile(`eider (config set|https enable|key init-secret|key adopt-secret)\b`)
 
 // message returns the text for users of a graphical client, or "" if it is the same as Text.
 func (e *Error) message() string {

@@ -21,6 +21,7 @@ func TestMessageOmitsLabelsAndCommands(t *testing.T) {
 	}{
 		{wrong, "wrong", "internal", ""},
 		{Invalidf("wrong; see: eider status"), "wrong; see: eider status", "invalid", "wrong"},
+		{Invalidf("no secret; run `eider key init-secret`"), "no secret; run `eider key init-secret`", "invalid", ""},
 		{NotFoundf("no zone"), "Not Found: no zone", "not_found", "no zone"},
 		{LabeledErrorf(http.StatusUnauthorized, "no; use `eider web`"), "Unauthorized: no; use `eider web`", "unauthorized", "no"},
 		{InvalidField("ttl", "wrong"), "ttl: wrong", "invalid", "wrong"},

@@ -78,6 +78,7 @@ func TestAlertTargetsAreSecretAndFollowBackups(t *testing.T) {
 	RunAPISteps(t, c, APIToken(t, c, "robot", "admin"), []APIStep{
 		{"add", "POST", "/eider/v1/alerts", `{"url":"` + hook + `"}`, 200, "index"},
 		{"invalid URL", "POST", "/eider/v1/alerts", `{"url":"mailto:a@b.test"}`, 422, "https://"},
+		{"no scheme", "POST", "/eider/v1/alerts", `{"url":"127.0.0.1:9000/x"}`, 422, "must start with https://"},
 		{"list", "GET", "/eider/v1/alerts", "", 200, `"format":"json"`},
 		{"test", "POST", "/eider/v1/alerts/test", "{}", 200, `"node":"0"}`},
 		{"resume", "POST", "/eider/v1/alerts/resume", "{}", 200, "index"},
@@ -112,6 +113,7 @@ func TestAlertTargetsAreSecretAndFollowBackups(t *testing.T) {
 
 	rehearsal := StartCluster(t, 1, map[string]any{"secret_file": secretFile})
 	wantOutput(rehearsal, "restore "+backup, "is paused")
+	wantOutput(rehearsal, "status", "none known") // the copy that the restore has read is no backup
 	wantOutput(rehearsal, "cluster health", "WARNING alerts_paused")
 	wantOutput(rehearsal, "alert test", "nothing was sent")
 	Run(t, rehearsal, "alert", "resume", "-n", "0")
@@ -119,6 +121,7 @@ func TestAlertTargetsAreSecretAndFollowBackups(t *testing.T) {
 
 	Run(t, c, "alert", "add", "--heartbeat", receiver.url+"/ping/SECRET", "-n", "0")
 	Must(t, eidertest.Until("the leader calls the heartbeat", func() bool { return receiver.count("GET /ping/SECRET") > 0 }))
+	wantOutput(c, "alert add --format text "+hook, "changed from json to text")
 	if log := c.Nodes[0].Log(); strings.Contains(log, "SECRET") {
 		t.Errorf("the log has a URL or a response:\n%s", log)
 	}

@@ -141,12 +141,14 @@ func parseURL(text string) (*url.URL, error) {
 		return nil, fmt.Errorf("the URL has %d bytes, but at most %d are possible", len(text), MaxURL)
 	}
 
+	lower := strings.ToLower(text)
+	if !strings.HasPrefix(lower, "https://") && !strings.HasPrefix(lower, "http://") {
+		return nil, errors.New("the URL must start with https:// or http://")
+	}
+
 	u, err := url.Parse(text)
 	if err != nil || strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' }) {
 		return nil, errors.New("invalid URL; check its port, and encode spaces and special characters with %")
-	}
-	if u.Scheme != "https" && u.Scheme != "http" {
-		return nil, errors.New("the URL must start with https:// or http://")
 	}
 	if u.Hostname() == "" || len(u.Host) > maxHost || strings.ContainsFunc(u.Host, isForeignToHosts) {
 		return nil, errors.New("the URL needs a host name or an IP address; write an international name with xn--")
@@ -190,9 +192,12 @@ func (s *Service) Add(ctx context.Context, in client.NewAlertTarget) (record.Res
 		return record.Result{}, err
 	}
 
+	var previous target
 	res, err := targetList.Update(ctx, s.options.Cluster, func(edit *slots.Edit) error {
+		previous = target{} // an earlier attempt may have set it
 		for slot, t := range targetList.All(edit) {
 			if s.hasURL(t, in.URL) {
+				previous = t
 				t.Format = format
 				t.Paused = false
 				targetList.Set(edit, slot, t)
@@ -203,6 +208,10 @@ func (s *Service) Add(ctx context.Context, in client.NewAlertTarget) (record.Res
 		targetList.Add(edit, added)
 		return nil
 	})
+	if err == nil && previous.ID != "" && previous.Format != format {
+		operator.Warn(ctx, fmt.Sprintf("the alert target %s already has this URL, so its format was changed from %s to %s; "+
+			"a second target needs another URL", previous.ID, previous.Format, format))
+	}
 	if err == nil && u.Scheme == "http" && !isLoopback(u.Hostname()) {
 		operator.Warn(ctx, "with http://, the URL and the messages cross the network unencrypted; prefer https://")
 	}
