@@ -32,15 +32,28 @@ func TestLongAdministratorManagesAlerts(t *testing.T) {
 
 	p.click("Test")
 	p.waitForText("status 403")
+	p.navigate("#/overview")
+	p.navigate("#/alerts")
+	p.waitForText("Does not receive alerts from node 0")
+	id := eval[string](p, `document.querySelector('.alerts th small').textContent`)
 	p.inspect("alerts-failed")
 	status.Store(http.StatusOK)
 	p.click("Test")
 	p.waitForText("Message sent")
 	p.wait(`!document.body.innerHTML.includes('SECRET')`)
 
+	p.click("Add alert")
+	p.selectOption("[name=format]", "text")
+	p.typeInto("[name=url]", target.URL+"/SECRET\n")
+	p.waitForText("The alert target " + id + " already has this URL")
+	p.inspect("alerts-replaced")
+
 	p.click("Remove")
 	p.clickSelector("dialog button.danger")
 	p.waitForText("No alerts yet")
+
+	runEider(t, c, "alert", "add", target.URL+"/elsewhere")
+	p.waitForText("Webhook with JSON")
 	p.wantNoErrors()
 }
 
@@ -60,13 +73,30 @@ func TestLongPageShowsCommandsThatWork(t *testing.T) {
 	p.navigate("#/overview")
 	p.clickSelector(`.figures a[href="#/backups"]`)
 	runShown()
+	eval[any](p, `navigator.clipboard.writeText = () => Promise.reject(new DOMException('denied', 'NotAllowedError')); null`)
+	p.click("Copy")
+	p.waitForText("Blocked: copy by hand")
 	p.inspect("backups")
+	p.emulate("light", 375, 700)
+	p.wait(`document.querySelector('.backups').innerText.includes('Last backup')`)
 
 	p.navigate("#/nodes")
 	p.click("Change limits.rrl")
 	runShown()
 	p.inspect("cluster-setting-command")
 	p.wantNoErrors()
+}
+
+func TestLongRestrictedUserIsRefusedBackups(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	c, _ := startCluster(t)
+	out := runEider(t, c, "token", "add", "bob", "--role", "rules", "-n", "0")
+	token, _, _ := strings.Cut(out[strings.Index(out, "eider_"):], "\n")
+
+	p := openSignedIn(t, startBrowser(t), c.Nodes[0], token)
+	p.navigate("#/backups")
+	p.waitForText("Your role does not let you see backups")
 }
 
 func TestLongHistoryNamesChangesOfTTLs(t *testing.T) {

@@ -3,6 +3,8 @@ package browser_test
 import (
 	"testing"
 
+	"github.com/chromedp/chromedp/kb"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -22,4 +24,16 @@ func TestLongClusterSettings(t *testing.T) {
 	p.inspect("cluster-settings")
 	p.clickSelector(".cluster-settings + p button")
 	p.waitForText("limits.rrl_slip")
+
+	p.click("Change stale_limit")
+	p.waitForText("no effect on node 1")
+	p.inspect("cluster-setting-overridden")
+	p.typeInto("[name=value]", "2h"+kb.Escape)
+	p.wait(noDialog)
+
+	p.click("Change auto_zone")
+	p.waitForText("Enter true or false")
+	p.wait(`!document.querySelector('dialog .copy')`)
+	p.typeInto("[name=value]", "true")
+	p.waitForText("eider config set auto_zone=true")
 }

@@ -62,5 +62,13 @@ func TestLongManualIsReadable(t *testing.T) {
 	// Other forms of a word, and its synonyms, match too.
 	p.run(chromedp.Navigate(manual + "/search.md?q=how+do+I+revert+bulk+changes"))
 	p.wait(`document.querySelector('main a')?.getAttribute('href') === 'history.md#undo-many-changes'`)
+
+	for query, link := range map[string]string{
+		"restore+a+backup":   "recovery.md#back-up-and-restore-all-zones",
+		"email+notification": "alerts.md#email-notifications",
+	} {
+		p.run(chromedp.Navigate(manual + "/search.md?q=" + query))
+		p.wait(fmt.Sprintf(`[...document.querySelectorAll('main a')].slice(0, 3).some((a) => a.getAttribute('href') === %q)`, link))
+	}
 	p.wantNoErrors()
 }

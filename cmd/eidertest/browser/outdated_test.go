@@ -82,7 +82,7 @@ func TestLongOutdatedReviews(t *testing.T) {
 		p.click("Edit www A")
 		p.click("Disable")
 		p.click("Override the guard")
-		p.wait(`document.querySelector('dialog footer .primary:enabled')`)
+		p.wait(`document.querySelector('#commit button:last-child:enabled')`)
 		run("zone", "set", "zone.test", "guard=www A|AAAA")
 		p.click("Disable")
 		p.waitForText(outdated)
@@ -116,12 +116,12 @@ func TestLongOutdatedReviews(t *testing.T) {
 		run("zone", "create", "late.test")
 		for _, address := range []string{"192.0.2.70", "192.0.2.71"} {
 			run("record", "set", "kept.late.test", "A", address)
-			p.clickSelector("#commit button.primary:enabled")
+			p.clickSelector("#commit button:last-child:enabled")
 			p.waitForText(address)
 			p.waitForText(outdated)
 			p.waitServed(c.Nodes, "kept.late.test.", address)
 		}
-		p.clickSelector("#commit button.primary:enabled")
+		p.clickSelector("#commit button:last-child:enabled")
 		p.waitServed(c.Nodes, "kept.late.test.")
 	})
 	p.wantNoErrors("409", "412")

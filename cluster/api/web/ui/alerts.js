@@ -6,8 +6,8 @@ import { h } from './dom.js';
 import { askBeforeClosing, dialogHasInput } from './drafts.js';
 import { icon } from './icons.js';
 import { isAdmin } from './rights.js';
-import { announce, redraw, showDialog } from './state.js';
-import { nodeName, t } from './text.js';
+import { announce, redraw, showDialog, state } from './state.js';
+import { nodeName, sentence, t } from './text.js';
 
 /**
  * @typedef {{id: string, host: string, format: string, paused: boolean}} Target
@@ -16,18 +16,31 @@ import { nodeName, t } from './text.js';
 
 const path = '/eider/v1/alerts';
 const words = t.alertsPage;
+const reloadInterval = 2000; // ms; the event stream only reports changes of zones
 
-const view = { targets: /** @type {Target[] | null} */ (null), why: '', tests: /** @type {Map<string, Test>} */ (new Map()) };
+const view = {
+  targets: /** @type {Target[] | null} */ (null),
+  why: '',
+  warning: '',
+  reloadAt: 0,
+  tests: /** @type {Map<string, Test>} */ (new Map()),
+};
 const form = { url: '', format: 'json', why: '', busy: false };
 
-export async function load() {
-  if (!isAdmin()) return;
+export function load() {
   view.tests.clear();
+  view.warning = '';
+  if (isAdmin()) loadTargets();
+}
+
+async function loadTargets() {
+  view.reloadAt = Infinity; // slow requests must not pile up
   try {
     Object.assign(view, { targets: (await get(path)) ?? [], why: '' });
   } catch (e) {
     view.why = /** @type {Error} */ (e).message;
   }
+  view.reloadAt = Date.now() + reloadInterval;
   redraw();
 }
 
@@ -43,10 +56,12 @@ async function add(event) {
   redraw();
 
   try {
-    await requestJSON('POST', path, { url: form.url.trim(), format: form.format });
+    let warning = '';
+    await requestJSON('POST', path, { url: form.url.trim(), format: form.format }, {}, (text) => (warning = text));
     form.url = ''; // it is a secret
     showDialog(null);
     finishChange();
+    view.warning = warning;
   } catch (e) {
     form.why = /** @type {Error} */ (e).message;
   }
@@ -97,7 +112,7 @@ async function test(target) {
 /** @param {'remove' | 'resume'} action @param {Target} target */
 const confirmChange = (action, { id, host }) =>
   confirmAction({
-    title: `${words[action]} ${host}?`,
+    title: `${words[action]} ${host} (${id})?`,
     text: words[`${action}How`],
     button: words[action],
     danger: action === 'remove',
@@ -108,17 +123,25 @@ const confirmChange = (action, { id, host }) =>
     done: finishChange,
   });
 
+/** A line for each node whose last delivery to a target has failed. @param {Target} target */
+const deliveryFailures = ({ id }) =>
+  (state.cluster?.nodes ?? []).map((node) => {
+    const failure = node.alerts?.failures?.find((one) => one.id === id);
+    const isShownAsTest = view.tests.get(id)?.failed && node.id === state.cluster?.asked;
+    return failure && !isShownAsTest && h('p.bad', { key: node.id }, withCode(words.undelivered(nodeName(node.id), failure.error)));
+  });
+
 /** @param {Target} target */
 function targetRow(target) {
   const result = view.tests.get(target.id);
   const button = (/** @type {string} */ text, /** @type {() => void} */ onclick) =>
-    h('button', { key: text, type: 'button', 'aria-label': `${text} ${target.host}`, onclick }, text);
+    h('button', { key: text, type: 'button', 'aria-label': `${text} ${target.host} (${target.id})`, onclick }, text);
 
   return row(
     { key: target.id },
-    [target.host, ...(target.paused ? badge(t.alertsPaused) : [])],
+    [target.host, ...(target.paused ? badge(t.alertsPaused) : []), h('small.mono', null, target.id)],
     words.formats[target.format] ?? target.format,
-    h('span', { role: 'status', class: result?.failed ? 'bad' : '' }, withCode(result?.text ?? '')),
+    [...deliveryFailures(target), h('span', { role: 'status', class: result?.failed ? 'bad' : '' }, withCode(result?.text ?? ''))],
     h(
       'div.acts',
       null,
@@ -137,12 +160,14 @@ function targetList(targets) {
 export function alertsPage() {
   const overview = h('a', { href: '#/overview' }, t.overview);
   if (!isAdmin()) return h('div', { key: 'alerts' }, pageHeader(overview, t.alerts), h('p', null, words.onlyAdmins));
+  if (Date.now() > view.reloadAt) loadTargets();
 
   return h(
     'div',
     { key: 'alerts' },
     pageHeader(overview, t.alerts, h('button.primary', { type: 'button', id: 'add', onclick: openAddDialog }, icon('add'), words.add)),
     loadError(view.why),
+    view.warning && h('p.notice', { key: 'warning', role: 'alert' }, sentence(view.warning)),
     view.targets && targetList(view.targets),
   );
 }

@@ -37,10 +37,10 @@ const isChange = (method, path) => method !== 'GET' && !/[?&]dry_run=|^\/eider\/
  * Sends a request and reads the whole response.
  * @param {string} method
  * @param {string} path
- * @param {RequestInit} init
+ * @param {RequestInit & {onWarning?: (text: string) => void}} init
  * @param {number} [timeout] in ms
  */
-async function send(method, path, init, timeout = isChange(method, path) ? changeTimeout : readTimeout) {
+async function send(method, path, { onWarning, ...init }, timeout = isChange(method, path) ? changeTimeout : readTimeout) {
   const signal = AbortSignal.any([pending.signal, AbortSignal.timeout(timeout)]);
   const noResponse = isChange(method, path) ? new Failure(0, t.outcomeUnknown, undefined, true) : new Failure(0, t.requestFailed);
   const answer = await trackRequest(fetch(path, { ...init, method, signal, cache: 'no-store' })).catch(() => null);
@@ -55,6 +55,8 @@ async function send(method, path, init, timeout = isChange(method, path) ? chang
   } catch {
     throw noResponse;
   }
+  const warning = answer.headers.get('Eider-Warning');
+  if (warning) onWarning?.(warning);
   if (answer.ok) return out;
   if (answer.status === 401 && state.session && !(method === 'POST' && path === '/eider/v1/session')) {
     // that form shows its own error
@@ -77,11 +79,12 @@ function errorText(body) {
  * @param {string} path
  * @param {unknown} [body]
  * @param {Record<string, string>} [headers]
+ * @param {(text: string) => void} [onWarning] for a change that has no dry run to show its warnings
  * @returns {Promise<any>}
  */
-export function requestJSON(method, path, body, headers = {}) {
+export function requestJSON(method, path, body, headers = {}, onWarning) {
   const sent = body === undefined || typeof body === 'string' || body instanceof Blob ? body : JSON.stringify(body);
-  return send(method, path, { headers, body: sent });
+  return send(method, path, { headers, body: sent, onWarning });
 }
 
 /** @param {string} path @param {number} [timeout] in ms @returns {Promise<any>} */

@@ -4,18 +4,23 @@ import { copyLine } from './controls.js';
 import { h } from './dom.js';
 import { manualLink } from './help.js';
 import { servingNodes } from './cluster_status.js';
+import { isRestricted } from './rights.js';
 import { t } from './text.js';
 
 const words = t.backupsPage;
 
 export function backupsPage() {
+  const header = pageHeader(h('a', { href: '#/overview' }, t.overview), words.title);
+  if (isRestricted()) return h('div', { key: 'backups' }, header, h('p', null, words.restricted));
+
   const rows = servingNodes().map((n) => row({ key: n.id }, n.id, n.last_backup ? timeAgo(n.last_backup) : t.noBackup));
 
   return h(
     'div',
     { key: 'backups' },
-    pageHeader(h('a', { href: '#/overview' }, t.overview), words.title),
-    table('', words.title, [t.node, words.last], rows),
+    header,
+    h('p.muted', null, words.lastHow),
+    table('shares backups', words.title, [t.node, t.lastBackup], rows),
     h(
       'section.access',
       null,

@@ -4,6 +4,8 @@ import { get } from './api.js';
 import { h } from './dom.js';
 import { dialog, formField, iconButton, loadError, row, table, withCode } from './components.js';
 import { copyLine, shellWord } from './controls.js';
+import { disposableInput } from './drafts.js';
+import { manualLink } from './help.js';
 import { redraw, showDialog } from './state.js';
 import { nodeName, t } from './text.js';
 
@@ -24,18 +26,24 @@ export async function loadClusterSettings() {
 function showCommands(s) {
   const words = t.clusterSettings;
   const form = { value: s.value };
+  const hint = words.hints[s.key];
+  const overriding = Object.keys(s.files ?? {}).map(nodeName);
+  const isComplete = () => !hint || form.value.trim() !== '';
+
   showDialog(() =>
     dialog(
       words.change(s.key),
       { key: 'setting command', focus: '[name=value]' },
       h('p', null, words.changeHow),
-      h('div.form', null, formField(form, 'value', words.columns[1])),
+      overriding.length > 0 && h('p.notice', null, words.overridden(overriding.join(', '))),
+      h('div.form', disposableInput, formField(form, 'value', words.columns[1], hint)),
       h(
         'dl.copies',
         null,
-        copyLine(words.set, `sudo eider config set ${shellWord(`${s.key}=${form.value}`)}`),
+        isComplete() && copyLine(words.set, `sudo eider config set ${shellWord(`${s.key}=${form.value.trim()}`)}`),
         s.origin === 'cluster' && copyLine(words.unset, `sudo eider config unset ${shellWord(s.key)}`),
       ),
+      h('div.acts', null, h('a.button', manualLink(`reference/configuration.md#${s.key}`), words.reference)),
     ),
   );
 }
@@ -43,7 +51,8 @@ function showCommands(s) {
 /** A row for the common value, and one for each node that departs from it. @param {Setting} s */
 function settingRows(s) {
   const words = t.clusterSettings;
-  const value = (/** @type {string} */ text) => (text ? h('span.mono', null, text.replaceAll(',', ', ')) : words.none);
+  const empty = s.key in words.hints ? words.notSet : words.none;
+  const value = (/** @type {string} */ text) => (text ? h('span.mono', null, text.replaceAll(',', ', ')) : empty);
   const change = iconButton('edit', words.change(s.key), () => showCommands(s));
   return [
     { origin: s.origin === 'cluster' ? words.cluster : words.byDefault, shown: value(s.value) },

@@ -56,6 +56,24 @@ export const searchField = (label, value, change) =>
 export const iconButton = (name, title, onclick, props) =>
   h('button.icon-only', { type: 'button', title, 'aria-label': title, onclick, ...props }, icon(name));
 
+const enterPause = 500; // ms
+
+/**
+ * Lets Enter on the title of a confirmation press its primary button. The button cannot take the
+ * focus itself, since it is disabled during the dry run. Enter needs a pause before it, so that a held
+ * or repeated key does not confirm a dialog that it has just opened.
+ * @param {HTMLDialogElement} el
+ */
+function confirmOnEnter(el) {
+  let pauseStart = performance.now();
+  el.querySelector('h2')?.addEventListener('keydown', (e) => {
+    if (e.key !== 'Enter' || e.ctrlKey || e.metaKey) return;
+    const isDeliberate = !e.repeat && e.timeStamp - pauseStart >= enterPause;
+    pauseStart = e.timeStamp;
+    if (isDeliberate) /** @type {HTMLElement | null} */ (el.querySelector('#commit button.primary'))?.click();
+  });
+}
+
 /**
  * A dialog over the page. `props.oncancel` replaces the effect of Esc and of its close button.
  * @param {string} title
@@ -71,6 +89,7 @@ export const dialog = (title, props, ...kids) =>
       mounted: (/** @type {any} */ el) => {
         el.showModal();
         el.querySelector(props.focus ?? 'h2')?.focus();
+        confirmOnEnter(el);
       },
       onclose: (/** @type {any} */ e) => e.target.isConnected && showDialog(null),
     },

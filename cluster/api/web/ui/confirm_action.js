@@ -289,7 +289,7 @@ function actionButtons(act, isDisabled, diff) {
   const { back } = act;
   const leave = () => (back ? keepInput(back) : showDialog(null));
   const beside = h('button', { type: 'button', onclick: leave }, back ? t.backToPassword : t.cancel);
-  const danger = act.danger || diff.some((d) => d.deleted);
+  const danger = act.danger || diff.some((d) => d.deleted || d.removed > 0);
 
   return h('form.commit', { id: 'commit', onsubmit: submit }, formFooter({ why: '', busy: isDisabled }, act.button, { danger, beside }));
 }

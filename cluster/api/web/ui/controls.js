@@ -145,14 +145,26 @@ export const equivalentCommand = (words) =>
     h('pre.mono', null, ['eider', ...words.map(shellWord)].join(' ')),
   );
 
-let copied = ''; // the text that was copied last
+/** The text of the last click on a copy button, and the label that reports the result. */
+let lastCopy = { text: '', label: t.copy };
 
 /** @param {string} text */
 async function copy(text) {
-  await navigator.clipboard.writeText(text);
-  copied = text;
-  announce(t.copied);
+  try {
+    await navigator.clipboard.writeText(text);
+    lastCopy = { text, label: t.copied };
+  } catch {
+    lastCopy = { text, label: t.copyDenied };
+  }
+  announce(lastCopy.label);
 }
+
+/** @param {string} text */
+const copyLabel = (text) => (lastCopy.text === text ? lastCopy.label : t.copy);
+
+/** A button that copies a text, if the browser offers its clipboard. @param {string} text @param {import('./dom.js').Props} props */
+export const copyButton = (text, props) =>
+  navigator.clipboard && h('button', { type: 'button', onclick: () => copy(text), ...props }, icon('copy'), copyLabel(text));
 
 /** A line of a `dl.copies`, with a button that copies its value. @param {string} name @param {string} value */
 export const copyLine = (name, value) =>
@@ -161,15 +173,5 @@ export const copyLine = (name, value) =>
     { key: name },
     h('dt', null, name),
     h('dd.mono', null, value),
-    h(
-      'dd',
-      null,
-      navigator.clipboard &&
-        h(
-          'button.quiet',
-          { type: 'button', 'aria-label': `${t.copy} ${name}`, onclick: () => copy(value) },
-          icon('copy'),
-          copied === value ? t.copied : t.copy,
-        ),
-    ),
+    h('dd', null, copyButton(value, { class: 'quiet', 'aria-label': `${copyLabel(value)} ${name}` })),
   );

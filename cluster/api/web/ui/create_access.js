@@ -5,9 +5,8 @@ import { zoneChoices, zoneField } from './choices.js';
 import { submitAction } from './confirm_action.js';
 import { withoutDot, splitList } from './dns.js';
 import { h } from './dom.js';
-import { icon } from './icons.js';
 import { formField, formFooter, dialog, formSelect, withCode } from './components.js';
-import { formatAmount, parseDuration, switchControl } from './controls.js';
+import { copyButton, formatAmount, parseDuration, switchControl } from './controls.js';
 import { zonesOf } from './rights.js';
 import { redraw, announce, showDialog } from './state.js';
 import { formatTime, t } from './text.js';
@@ -19,7 +18,7 @@ import { parseSeconds } from './typed.js';
 const form = { kind: 'tokens', fields: {}, why: '', busy: false };
 
 /** The result of the last form, shown in its own dialog. */
-const created = { title: '', how: '', secret: '', notes: /** @type {string[]} */ ([]), copied: false };
+const created = { title: '', how: '', secret: '', notes: /** @type {string[]} */ ([]) };
 
 /** @type {Record<Kind, Record<string, string>>} */
 const defaults = {
@@ -158,7 +157,7 @@ export async function showKey(name) {
 
 /** @param {string} title @param {string} how @param {string} secret @param {string[]} [notes] */
 export function showSecret(title, how, secret, notes = []) {
-  Object.assign(created, { title, how, secret, notes, copied: false });
+  Object.assign(created, { title, how, secret, notes });
   showDialog(secretDialog);
 }
 
@@ -169,25 +168,7 @@ const secretDialog = () =>
     [...created.notes, created.how].map((text) => h('p', null, withCode(text))),
     loopbackOrigin.test(created.secret) && h('p.muted', null, withCode(t.loopbackLink)),
     created.secret && h('pre.mono', { tabindex: 0 }, created.secret),
-    created.secret &&
-      navigator.clipboard &&
-      h(
-        'div.acts',
-        null,
-        h(
-          'button.primary',
-          {
-            type: 'button',
-            onclick: async () => {
-              await navigator.clipboard.writeText(created.secret);
-              created.copied = true;
-              announce(t.copied);
-            },
-          },
-          icon('copy'),
-          created.copied ? t.copied : t.copy,
-        ),
-      ),
+    created.secret && h('div.acts', null, copyButton(created.secret, { class: 'primary' })),
   );
 
 /** @param {string} name @param {string} label @param {string[][]} options */

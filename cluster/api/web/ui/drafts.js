@@ -8,6 +8,9 @@ import { t } from './text.js';
 let question = { dialog: state.dialog, form: state.dialog };
 const isAsking = () => state.dialog !== null && state.dialog === question.dialog;
 
+/** The attributes of a form that only composes a command. It submits nothing, so closing it needs no question. */
+export const disposableInput = { oninput: (/** @type {Event} */ e) => e.stopPropagation() };
+
 addEventListener('input', (e) => {
   if (e.target instanceof Element && e.target.matches('dialog :is(textarea, input:not([type=checkbox], [type=radio], [type=file]))'))
     state.typedIn = state.dialog;

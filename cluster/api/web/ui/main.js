@@ -354,6 +354,7 @@ const shortcutsDialog = () =>
 addEventListener('keydown', (e) => {
   if (!state.session) return;
   if (e.key === 'Enter' && (e.ctrlKey || e.metaKey)) {
+    if (e.repeat) return e.preventDefault(); // it would commit the review that it has opened
     const form = /** @type {HTMLFormElement | null} */ (document.getElementById('commit'));
     if (form) form.requestSubmit();
     else if (!state.dialog) openReview();

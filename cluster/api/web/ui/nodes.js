@@ -3,6 +3,7 @@ import { confirmAction } from './confirm_action.js';
 import { clusterSettings, loadClusterSettings } from './cluster_settings.js';
 import { get } from './api.js';
 import { h } from './dom.js';
+import { disposableInput } from './drafts.js';
 import { icon } from './icons.js';
 import { canCommit, leader, loadStatus } from './cluster_status.js';
 import { formField, notice, row, dialog, table, pageHeader, loadError } from './components.js';
@@ -141,7 +142,7 @@ function newNodeDialog() {
     { key: 'node', focus: 'input.mono' },
     h(
       'div.form',
-      { oninput: (/** @type {Event} */ e) => e.stopPropagation() }, // there is nothing to submit, so closing needs no question
+      disposableInput,
       replaces
         ? h('p', null, t.replaceText(nodeName(replaces)))
         : h('label.check', null, h('input', { type: 'checkbox', checked: vote, onchange }), t.nodeVotes),

@@ -218,25 +218,34 @@ const field = (name, label, props) =>
     }),
   );
 
+/**
+ * Each action has a form of its own, so that Enter in a field runs the action of that field.
+ * @param {() => void} run
+ * @param {...import('./dom.js').Kid} controls
+ */
+function actionForm(run, ...controls) {
+  const onsubmit = (/** @type {Event} */ e) => {
+    e.preventDefault();
+    run();
+  };
+  return h('form', { onsubmit }, controls);
+}
+
 /** @param {Hit[]} picked */
 function bulkForm(picked) {
   const isComplete = Boolean(edit.from.trim() && edit.to.trim()) && edit.to !== edit.from;
   const counted = isComplete ? countMatches(picked) : null;
   return h(
-    'form.everywhere',
-    {
-      key: 'bulk',
-      onsubmit: (/** @type {Event} */ e) => {
-        e.preventDefault();
-        if (isComplete) stageAndReview(() => replaceInHits(picked));
-      },
-    },
+    'div.everywhere',
+    { key: 'bulk' },
     h('b', { key: 'n', role: 'status' }, t.selected(picked.length)),
-    field('from', t.replaceFrom),
-    field('to', t.replaceTo),
-    h('button.primary', { key: 'do', disabled: !isComplete }, t.replaceIn(counted?.records ?? 0, counted?.zones ?? 0)),
-    field('ttl', t.colTTL, { placeholder: '5m' }),
-    h('button', { key: 'set', type: 'button', disabled: !edit.ttl.trim(), onclick: () => setTTL(picked) }, t.setTTL),
+    actionForm(
+      () => stageAndReview(() => replaceInHits(picked)),
+      field('from', t.replaceFrom),
+      field('to', t.replaceTo),
+      h('button.primary', { disabled: !isComplete }, t.replaceIn(counted?.records ?? 0, counted?.zones ?? 0)),
+    ),
+    actionForm(() => setTTL(picked), field('ttl', t.colTTL, { placeholder: '5m' }), h('button', { disabled: !edit.ttl.trim() }, t.setTTL)),
     h('button.danger', { key: 'gone', type: 'button', onclick: () => stageAndReview(() => changeHits(picked, null)) }, t.removeButton),
     edit.why && h('p.bad', { key: 'why', role: 'alert' }, edit.why),
   );

@@ -583,6 +583,7 @@ function conflictsDialog() {
 }
 
 function commitForm() {
+  const removesRecords = staged.all().some((e) => e.had && staged.remainingRecords(e).length < e.had.records.length);
   const onsubmit = (/** @type {Event} */ e) => {
     e.preventDefault();
     commitChange();
@@ -598,7 +599,7 @@ function commitForm() {
       null,
       h('p', null, commit.parts.length > 1 ? t.severalChanges(commit.parts.length) : t.oneChange),
       h(
-        'button.primary',
+        removesRecords ? 'button.danger' : 'button.primary',
         { disabled: Boolean(commit.step) || !commit.ok || !canCommit() },
         isSending() ? `${t.committing} ${commit.progress}` : t.commitTo(staged.zones().map(displayName)),
       ),

@@ -1,8 +1,8 @@
 // Two-factor authentication: codes of an authenticator app, and recovery codes.
 import { Failure, requestJSON, get } from './api.js';
 import { h } from './dom.js';
-import { icon } from './icons.js';
 import { formField, formFooter, dialog } from './components.js';
+import { copyButton } from './controls.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { t } from './text.js';
 
@@ -99,19 +99,7 @@ const recoveryCodesDialog = () =>
     h(
       'div.acts',
       null,
-      navigator.clipboard &&
-        h(
-          'button.primary',
-          {
-            type: 'button',
-            onclick: async () => {
-              await navigator.clipboard.writeText(recoveryCodes.join('\n'));
-              announce(t.copied);
-            },
-          },
-          icon('copy'),
-          t.copy,
-        ),
+      copyButton(recoveryCodes.join('\n'), { class: 'primary' }),
       h('button', { type: 'button', onclick: () => showDialog(null) }, t.recoveryCodesSaved),
     ),
   );

@@ -10,7 +10,7 @@
  *   staleness_seconds: number, queries_per_second: number, latency_p99_seconds?: number, rcodes?:
  * Record<string, number>, zones: number, query_addrs?: string[], error?: string,
  *   to_vote?: boolean, certificate_expires?: string, public_addrs?: string[], last_backup?: string,
- *   alerts?: {targets?: number, heartbeats?: number, paused?: number},
+ *   alerts?: {targets?: number, heartbeats?: number, paused?: number, failures?: {id: string, error: string}[]},
  *   web?: string, labels?: Record<string, string>, raft_addr?: string, troubles?: string[], witness?: boolean}}
  * NodeStatus
  * @typedef {{code: string, severity: string, text: string, cause: string, kind?: string, node?: string,
