@@ -584,6 +584,11 @@ func TestLongTour(t *testing.T) {
 		{name: "alerts-none", hash: "#/alerts", want: "No alerts yet"},
 		{name: "alert-add", action: click("Add alert"), want: "The cluster stores it encrypted"},
 		{name: "alerts", action: fill("dialog [name=url]", webhook.URL+"\n"), want: "Remove"},
+		{name: "alert-replaced", want: "already has this URL", action: func() {
+			p.click("Add alert")
+			p.selectOption("[name=format]", "text")
+			p.typeInto("dialog [name=url]", webhook.URL+"\n")
+		}},
 		{name: "alert-remove", action: click("Remove"), want: "The cluster stops sending to this target"},
 		{name: "alert-removed", action: func() { p.clickSelector("dialog button.danger") }, want: "No alerts yet"},
 	})
