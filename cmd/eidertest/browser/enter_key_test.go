@@ -7,6 +7,9 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
+// later is a time for enterSubmits that is long after each dialog has opened.
+const later = 1e9
+
 // enterSubmits presses Enter in a confirmation, and reports whether that submits it. The event has a
 // made-up time, in ms since the page was loaded, so that the speed of the computer does not matter.
 func (p *tab) enterSubmits(at int, isHeld bool) bool {
@@ -26,7 +29,6 @@ func (p *tab) enterSubmits(at int, isHeld bool) bool {
 func TestLongEnterRunsOnlyTheIntendedAction(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
-	const later = 1e9
 	c, token := startCluster(t)
 	loadZone(t, c, "enter.test", "@ 60 SOA ns h 1 2 3 4 5\n@ 60 NS ns.example.\nwww 60 A 192.0.2.231\n")
 	p := openSignedIn(t, startBrowser(t), c.Nodes[0], token)

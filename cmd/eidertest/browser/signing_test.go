@@ -88,8 +88,11 @@ func TestLongSigning(t *testing.T) {
 		p.screenshot("overview")
 		p.navigate("#/zones/soon.test./dnssec")
 		p.click("DS record is published")
+		if p.enterSubmits(later, false) {
+			t.Fatal("Enter has confirmed the DS record")
+		}
 		p.waitForText("Older keys are then removed from the zone")
-		p.wait(`(() => { const b = document.querySelector('dialog button.primary:enabled'); b?.click(); return b; })()`)
+		p.wait(`(() => { const b = document.querySelector('dialog button.danger:enabled'); b?.click(); return b; })()`)
 		p.waitForText("assumed by an import, but not checked")
 		p.screenshot("secure")
 	})
@@ -97,8 +100,11 @@ func TestLongSigning(t *testing.T) {
 		p.T = t
 		keys := eval[int](p, `document.querySelectorAll('.signing tbody tr').length`)
 		p.click("Roll over keys")
+		if p.enterSubmits(later, false) {
+			t.Fatal("Enter has confirmed a rollover")
+		}
 		p.waitForText("so the zone always validates")
-		p.wait(`(() => { const b = document.querySelector('dialog button.primary:enabled'); b?.click(); return b; })()`)
+		p.wait(`(() => { const b = document.querySelector('dialog button.danger:enabled'); b?.click(); return b; })()`)
 		p.wait(fmt.Sprintf(`document.querySelectorAll('.signing tbody tr').length > %d`, keys))
 		p.screenshot("rolling")
 		p.emulate("dark", 390, 1800)

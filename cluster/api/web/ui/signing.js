@@ -115,6 +115,12 @@ const changeSigning = (words, method, path, body, back) =>
  */
 const setDNSSEC = (dnssec, words, back) => changeSigning(words, 'PATCH', 'settings', { dnssec }, back);
 
+/** A rollover cannot be canceled, so its confirmation counts as dangerous. */
+function rollKeys() {
+  const words = { title: t.rollTitle(displayName(view.zone)), text: t.rollText, button: t.roll, danger: true };
+  changeSigning(words, 'POST', 'dnssec/roll', { ksk: true, zsk: true });
+}
+
 /** Enables DNSSEC, and offers parent=auto unless the zone has that setting. @param {string} dnssec @param {() => void} [back] */
 async function enableDNSSEC(dnssec, back) {
   const { route } = state;
@@ -208,7 +214,7 @@ function submitOptions(event) {
   event.preventDefault();
   const back = () => showDialog(optionsDialog);
   if (view.is?.state === 'unsigned') enableDNSSEC(policy(), back);
-  else setDNSSEC(policy(), { title: t.signTitle(displayName(view.zone)), text: t.signingChange, button: t.save }, back);
+  else setDNSSEC(policy(), { title: t.signingChangeTitle(displayName(view.zone)), text: t.signingChange, button: t.save }, back);
 }
 
 const optionsDialog = () =>
@@ -243,7 +249,7 @@ function stepButton(step, z) {
       'button',
       {
         type: 'button',
-        onclick: () => changeSigning({ title: button, text, button }, 'POST', 'dnssec/ds-seen', { tags: list, ttl: 86400 }),
+        onclick: () => changeSigning({ title: button, text, button, danger: true }, 'POST', 'dnssec/ds-seen', { tags: list, ttl: 86400 }),
       },
       button,
     );
@@ -408,21 +414,7 @@ const signingActions = (z) =>
     'div.acts',
     { key: 'acts' },
     h('button', { type: 'button', onclick: check, disabled: view.checking }, t.checkSignatures),
-    canChange() &&
-      z.state === 'signed' &&
-      h(
-        'button',
-        {
-          type: 'button',
-          disabled: !canCommit(),
-          onclick: () =>
-            changeSigning({ title: t.rollTitle(displayName(z.zone)), text: t.rollText, button: t.roll }, 'POST', 'dnssec/roll', {
-              ksk: true,
-              zsk: true,
-            }),
-        },
-        t.roll,
-      ),
+    canChange() && z.state === 'signed' && h('button', { type: 'button', disabled: !canCommit(), onclick: rollKeys }, t.roll),
     canChange() && z.state !== 'leaving' && z.state !== 'ending' && h('button', { type: 'button', onclick: openOptions }, t.signingHow),
     canChange() &&
       z.state !== 'leaving' &&

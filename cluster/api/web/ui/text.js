@@ -1168,7 +1168,10 @@ export const t = {
     'Eider creates keys and signs all records. Resolvers validate the zone once its DS record is in the parent zone; ' +
     'this page shows the DS record when it can be published.',
   signingHow: 'Signing options',
-  signingChange: 'Existing keys are kept until they are replaced. Other changes re-sign the zone.',
+  signingChangeTitle: (/** @type {string} */ zone) => `Change the signing of ${zone}`,
+  signingChange:
+    'Existing keys are kept until they are replaced. A zone with one key does not get separate keys, even in a rollover. ' +
+    'Other changes re-sign the zone.',
   signingRest: (/** @type {string} */ words) => `Other options that stay set: ${words}`,
   signingChoices: {
     algorithm: {
@@ -1178,7 +1181,7 @@ export const t = {
     },
     keys: {
       name: 'Keys',
-      how: 'With separate keys, the ZSK can be replaced without a change in the parent zone.',
+      how: 'With separate keys, the ZSK can be replaced without a change in the parent zone. Takes effect only when signing starts.',
       options: ['One key (CSK)', 'Separate keys (KSK and ZSK)'],
     },
     denial: {
@@ -1266,7 +1269,7 @@ export const t = {
   keyZSK: 'ZSK',
   keySigns: 'active',
   keyPublished: 'published, not active',
-  keyUnpublished: 'not published yet',
+  keyUnpublished: 'not published',
   keyRetiring: 'retiring',
   keyKept: 'kept from the old server until the next rollover',
   keyOther: 'external signer',
