@@ -295,7 +295,7 @@ func findSingleKey(e *examination) {
 			return
 		}
 	}
-	e.report(apex, fmt.Sprintf("%s keeps its single key, since ksk+zsk takes effect only when signing starts", apex),
+	e.report(apex, fmt.Sprintf("%s keeps its single key despite dnssec=%v: ksk+zsk takes effect only when signing starts", apex, policy),
 		"for separate keys, stop signing (see dnssec.md#stop-signing), and then sign the zone again")
 }
 
