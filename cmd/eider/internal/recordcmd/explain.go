@@ -34,7 +34,7 @@ func parseExplainQuery(c *cli.Context) (url.Values, error) {
 func explainRecords(ctx context.Context, c *cli.Context, node *client.Client, query url.Values) error {
 	got, err := client.RouteExplain.Call(ctx, node, query, client.NoBody{})
 	if err != nil {
-		return err
+		return explainViewInName(c, err, "the address in --from selects the view")
 	}
 	if c.Bool("json") {
 		return output.JSON(c, got)

@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
 )
 
 func parseRecordFilter(c *cli.Context) (f client.Filter, err error) {
@@ -57,7 +58,18 @@ func listRecords(ctx context.Context, c *cli.Context, node *client.Client, f cli
 	if err == nil && n == 0 && !c.Bool("json") {
 		return errNoRecord
 	}
-	return err
+	return explainViewInName(c, err, "`eider record show NAME@VIEW` prints the records of a view")
+}
+
+// explainViewInName adds advice to the error of a command that takes no view, if its name has one.
+func explainViewInName(c *cli.Context, err error, advice string) error {
+	if err == nil {
+		return nil
+	}
+	if target, _ := zonefile.ParseTarget(c.Args().First()); target.Type != record.TypeView {
+		return err
+	}
+	return fmt.Errorf("%w; this command takes a name without @VIEW: %s", err, advice)
 }
 
 var errNoRecord = errors.New("no such record")
