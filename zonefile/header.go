@@ -134,6 +134,9 @@ var vendorTypes = map[string]string{
 func parseType(t token) (record.Type, *Error) {
 	typ, ok := lookupType(t.text)
 	if !ok {
+		if t.is(record.NothingText) {
+			return 0, t.errorf("%s hides a name from a view; write the name as NAME@VIEW", record.NothingText)
+		}
 		if hint, known := vendorTypes[strings.ToUpper(string(t.text))]; known {
 			return 0, t.errorf("unsupported type %s: %s", t, hint)
 		}

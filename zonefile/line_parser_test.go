@@ -115,6 +115,7 @@ func TestParseRRErrors(t *testing.T) {
 		{"a.b MX 65536 a.b", `column 8: expected a preference from 0 to 65535, got "65536"`},
 		{"a.b FOO bar", `column 5: expected a TTL, class IN or a type such as A, MX or TYPE65280, got "FOO"`},
 		{"a.b ANAME c.d", `column 5: unsupported type "ANAME": use ALIAS instead`},
+		{"a.b nothing", `column 5: NOTHING hides a name from a view; write the name as NAME@VIEW`},
 		{"a.b POOL c.d", `column 10: invalid address "c.d"; for example: POOL 192.0.2.10 192.0.2.11 else 198.51.100.7 check=https:/health`},
 		{"a.b CH A 1.2.3.4", `column 5: expected class IN, got "CH"; other classes are not supported`},
 		{"a.b CLASS42 A 1.2.3.4", `column 5: expected class IN, got "CLASS42"; other classes are not supported`},
