@@ -285,8 +285,9 @@ func findSingleKey(e *examination) {
 	apex := e.zone.Apex
 	wasSigned := earlier(e, e.hasSetting(record.ZoneDNSSEC))
 	policy, err := signer.DecodePolicy(e.view.ZoneSetting(apex, record.ZoneDNSSEC))
+	asksForSeparateKeys := err == nil && !policy.Off && policy.Split
 	keys := e.atApex(record.TypeDNSKEY)
-	if !wasSigned || err != nil || policy.Off || !policy.Split || keys == nil {
+	if !wasSigned || !asksForSeparateKeys || keys == nil {
 		return
 	}
 

@@ -98,8 +98,8 @@ func explainRelativeName(view operator.Reader, name record.Name, viewSuffix stri
 	return reason
 }
 
-// ViewSuffix returns "@VIEW" for records of a view, and otherwise "". Whoever used a suggested name
-// without it would publish the records to all clients.
+// ViewSuffix returns "@VIEW" for records of a view, and otherwise "". Without it, a suggested name
+// would publish the records to all clients.
 func ViewSuffix(t record.Type, rdata ...[]byte) string {
 	if t != record.TypeView || len(rdata) == 0 {
 		return ""

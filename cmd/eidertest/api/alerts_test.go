@@ -113,7 +113,7 @@ func TestAlertTargetsAreSecretAndFollowBackups(t *testing.T) {
 
 	rehearsal := StartCluster(t, 1, map[string]any{"secret_file": secretFile})
 	wantOutput(rehearsal, "restore "+backup, "is paused")
-	wantOutput(rehearsal, "status", "none known") // the copy that the restore has read is no backup
+	wantOutput(rehearsal, "status", "none known") // a restore does not count as a backup
 	wantOutput(rehearsal, "cluster health", "WARNING alerts_paused")
 	wantOutput(rehearsal, "alert test", "nothing was sent")
 	Run(t, rehearsal, "alert", "resume", "-n", "0")

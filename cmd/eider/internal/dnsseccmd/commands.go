@@ -189,10 +189,12 @@ func hasEarlyDS(z *signer.Status) bool {
 
 	// A rollover puts its own steps before the request for the DS. The DS is still early while one
 	// of them is due or in progress.
-	hasEarlierStep := z.Next == "publish" || z.Next == "resign" || z.Waits == "nodes" || z.Waits == "signatures"
+	isStepDue := z.Next == "publish" || z.Next == "resign"
+	isStepInProgress := z.Waits == "nodes" || z.Waits == "signatures"
+	isRequestDelayed := isStepDue || isStepInProgress || z.Waits == "caches"
 
 	_, isEarly := z.KeysForParent()
-	return isEarly && z.State == signer.StateSigned && (z.Waits == "caches" || hasEarlierStep)
+	return isEarly && z.State == signer.StateSigned && isRequestDelayed
 }
 
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
