@@ -35,6 +35,15 @@ func TestShownOutputMayDifferOnlyInWhatVaries(t *testing.T) {
 	}
 }
 
+func TestVaryingTextMayLookLikeADuration(t *testing.T) {
+	t.Parallel()
+	for _, id := range []string{"94ae95a7", "1462910d", "63d14d8d"} {
+		if !ContainsShown("OK ("+id+", text) after 2s\n", "OK (3fa1c09b, text) after 80ms\n", []string{`\(\w+,`}) {
+			t.Errorf("the ID %s differs, although a pattern matches it", id)
+		}
+	}
+}
+
 func TestManualOutputHasTests(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("../*/*_test.go")

@@ -2,16 +2,18 @@ package e2e
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
 
+// alwaysVaries matches times, dates, durations, log indexes, serials and the numbers of changes.
+const alwaysVaries = `\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d)?Z?)?|\b(\d+(\.\d+)?(µs|ms|s|m|h|d))+\b|` +
+	`\b(index|serial|change)[= ]\d+(->\d+)?`
+
 var (
 	// OutputComment matches the comment above a block of output, with its name and its patterns.
 	OutputComment = regexp.MustCompile(`<!-- output of ([^:]+):(?: varies (.+?))? -->`)
-	// alwaysVaries matches times, dates, durations, log indexes, serials and the numbers of changes.
-	alwaysVaries = regexp.MustCompile(`\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d)?Z?)?|\b(\d+(\.\d+)?(µs|ms|s|m|h|d))+\b|` +
-		`\b(index|serial|change)[= ]\d+(->\d+)?`)
 	// targetOptions matches the options of a test, which suggested commands repeat.
 	targetOptions = regexp.MustCompile(`( -n \w+)? (-c|--socket) /[\w./-]+`)
 )
@@ -42,28 +44,28 @@ func CheckShownOutput(t *testing.T, name, out string) {
 // ContainsShown reports whether out contains the lines of shown in the same order and without gaps.
 // Text that matches one of the patterns may differ, and "..." stands for omitted text or lines.
 func ContainsShown(out, shown string, patterns []string) bool {
+	// With one expression, each pattern sees the original text, even an ID that looks like a duration.
+	alternatives := slices.Concat(patterns, []string{alwaysVaries})
+	varies := regexp.MustCompile("(?m)" + strings.Join(alternatives, "|"))
+
 	expr := `(?m)^`
-	for line := range strings.Lines(normalizeOutput(shown, patterns)) {
+	for line := range strings.Lines(normalizeOutput(shown, varies)) {
 		if line == "...\n" {
 			expr += `(.*\n)*`
 		} else {
 			expr += strings.ReplaceAll(regexp.QuoteMeta(line), `\.\.\.`, `.*`)
 		}
 	}
-	return regexp.MustCompile(expr).MatchString(normalizeOutput(out, patterns))
+	return regexp.MustCompile(expr).MatchString(normalizeOutput(out, varies))
 }
 
 // normalizeOutput removes the widths of columns, empty lines and the text that varies between runs.
-func normalizeOutput(text string, patterns []string) string {
+func normalizeOutput(text string, varies *regexp.Regexp) string {
 	var lines strings.Builder
 	for line := range strings.Lines(text) {
 		if words := strings.Fields(line); len(words) > 0 {
 			lines.WriteString(strings.Join(words, " ") + "\n")
 		}
 	}
-	text = alwaysVaries.ReplaceAllString(lines.String(), "*")
-	for _, pattern := range patterns {
-		text = regexp.MustCompile("(?m)"+pattern).ReplaceAllString(text, "*")
-	}
-	return text
+	return varies.ReplaceAllString(lines.String(), "*")
 }
