@@ -40,8 +40,10 @@ const (
 	Level11 = 11
 	// Level12 (1.4.0) lets a majority set the level of a new cluster, and binds absent nodes to no disk.
 	Level12 = 12
+	// Level13 (1.5.0) extends the signing state with what is known about the DS records at the parent.
+	Level13 = 13
 
-	latestLevel = Level12
+	latestLevel = Level13
 )
 
 // Features of level 4.

@@ -19,6 +19,7 @@ func PastReleases() []PastRelease {
 		{"1.1.0", "e057bd23", Level9},
 		{"1.2.0", "bf98d6f8", Level10},
 		{"1.3.0", "e0107c95", Level11},
+		{"1.4.0", "c734f52f", Level12},
 	}
 }
 
