@@ -117,6 +117,7 @@ func writeReleasedDataDir(t *testing.T) {
 			Must(t, os.WriteFile(filepath.Join(c.Dir, outputFileName(q)), []byte(RunEider(t, c, append(q, "-c", c.Config)...)), 0o644))
 		}
 	}
+	RunEider(t, c, "backup", "-c", c.Config, filepath.Join(c.Dir, releasedBackup))
 	_, err = node.Stop()
 	Must(t, err)
 	Must(t, os.Remove(c.Config))
