@@ -43,16 +43,7 @@ func (l *problemList) addUnreachable(st ClusterStatus) {
 				fmt.Sprintf("if node %s was removed, stop it; otherwise %s", asked.ID, nextRenewNode(asked.ID)))
 		case cluster.FailureOwnCertificate: // addCertificates has reported the cause
 		case cluster.FailureHandshake:
-			c := codeNodeUnreachable
-			cause := fmt.Sprintf("node %s cannot use the connection to it: %s", asked.ID, n.Error)
-			if st.AwaitsAdmissionBy(n) {
-				c = codeNodeJoining
-				cause = fmt.Sprintf("it is running, but node %s is not admitted, and cannot use the connection to it: %s",
-					asked.ID, n.Error)
-			}
-			l.addAtNode(c, n, cause,
-				"on its host, run `sudo eider cluster health` and `sudo journalctl -u eider`; "+
-					"if a node has missed a new CA, see members.md#give-a-member-new-files")
+			l.addFailedHandshake(st, n)
 		default:
 			l.addAtNode(codeNodeUnreachable, n, fmt.Sprintf("it does not respond at %s: %s", n.RaftAddr, n.Error), nextSilentNode(n))
 		}
@@ -63,6 +54,40 @@ func (l *problemList) addUnreachable(st ClusterStatus) {
 				formatTime(asked.Clock), strings.Join(notYetValid, ", ")),
 			nextSetClock)
 	}
+}
+
+// addFailedHandshake adds a running node to which the node that was asked cannot connect.
+func (l *problemList) addFailedHandshake(st ClusterStatus, n *NodeStatus) {
+	const nextAskNode = "on its host, run `sudo eider cluster health` and `sudo journalctl -u eider`"
+
+	switch {
+	case n.AwaitsAdmission() && st.Leader() == "":
+		l.addAtNode(codeNodeJoining, n, "it is running, but cannot vote until a leader has admitted it",
+			"it joins automatically once the other nodes have elected a leader")
+	case n.AwaitsAdmission():
+		l.addAtNode(codeNodeUnreachable, n, "it is running, but the leader has not admitted it", nextAskNode)
+	case st.AwaitsAdmissionBy(n):
+		l.addAtNode(codeNodeJoining, n,
+			fmt.Sprintf("it is running, but node %s is not admitted, and cannot use the connection to it: %s", st.Asked, n.Error),
+			nextAskNode)
+	default:
+		l.addAtNode(codeNodeUnreachable, n, fmt.Sprintf("node %s cannot use the connection to it: %s", st.Asked, n.Error),
+			nextAskNode+"; if a node has missed a new CA, see members.md#give-a-member-new-files")
+	}
+}
+
+// absentVoters sorts the unreachable nodes by what they lack. It takes all for voters, since only its
+// own status shows that a node is not one.
+func absentVoters(nodes []NodeStatus) (absent clusterinfo.AbsentVoters) {
+	for i := range nodes {
+		switch n := &nodes[i]; {
+		case n.AwaitsAdmission():
+			absent.Unadmitted = append(absent.Unadmitted, n.ID)
+		case n.Role == RoleUnreachable && !n.NeedsAdmission:
+			absent.Stopped = append(absent.Stopped, n.ID)
+		}
+	}
+	return absent
 }
 
 // addQuorum adds the lack of a leader, in the cluster or at single nodes.
@@ -128,12 +153,20 @@ func quorumProblem(st ClusterStatus, responding, voters int, areOthersRunning bo
 		cause += "; queries are still answered"
 	}
 
+	absent := absentVoters(st.Nodes)
+	if len(absent.Unadmitted) > 0 {
+		cause += "; " + absent.Cause()
+	}
+
 	var next string
 	switch {
 	case areOthersRunning:
 		next = "other nodes are running, so do not recover the cluster; " +
 			"solve the other problems, then run `eider cluster wait --leader`"
-	case slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.Role == RoleUnreachable }):
+	case len(absent.Stopped) > 0 && len(absent.Unadmitted) > 0:
+		next = absent.Remedy() + ", and the cluster continues; " +
+			"only if most disks are permanently lost, run `eider cluster recover`, which can lose the last changes"
+	case slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.Role == RoleUnreachable && !n.AwaitsAdmission() }):
 		next = "bring the other nodes back, and the cluster continues; " +
 			"only if their disks are permanently lost, run `eider cluster recover`, which can lose the last changes"
 	default:

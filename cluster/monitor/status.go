@@ -90,6 +90,7 @@ func NodesOf(nodes []cluster.NodeStatus) []NodeStatus {
 		case !n.Reachable:
 			out[i] = NodeStatus{
 				ID: n.ID, Role: RoleUnreachable, Witness: n.Witness, RaftAddr: n.Address, Staleness: -1, Error: n.Error, Failure: n.Failure,
+				NeedsAdmission: n.NeedsAdmission,
 			}
 		case err != nil || report.ID != n.ID:
 			out[i] = StatusOf(n.Status)

@@ -4,6 +4,7 @@ package clusterinfo
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/store/record"
@@ -43,6 +44,28 @@ const (
 	FailureRevoked        Failure = "revoked"         // the certificate of this node is revoked
 	FailureHandshake      Failure = "handshake"       // any other rejection, by either node
 )
+
+// AbsentVoters contains the IDs of the voters that take no part in an election.
+type AbsentVoters struct {
+	Unadmitted []string // they run, but wait for a leader to admit them
+	Stopped    []string // they would vote if they ran
+}
+
+// Cause describes Unadmitted, which must not be empty.
+func (a *AbsentVoters) Cause() string {
+	if len(a.Unadmitted) == 1 {
+		return "node " + a.Unadmitted[0] + " is running, but cannot vote until a leader has admitted it"
+	}
+	return "nodes " + strings.Join(a.Unadmitted, " and ") + " are running, but cannot vote until a leader has admitted them"
+}
+
+// Remedy names the nodes to start.
+func (a *AbsentVoters) Remedy() string {
+	if len(a.Stopped) == 0 {
+		return "see `eider cluster health`"
+	}
+	return "start node " + strings.Join(a.Stopped, " and node ")
+}
 
 // Upgrade describes an unfinished upgrade: all nodes support a higher feature level than the
 // cluster uses.

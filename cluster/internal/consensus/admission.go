@@ -88,6 +88,10 @@ func (m *memberManager) admit(ctx context.Context, r *raftInstance, peer peerInf
 
 	m.log.Info("node admitted", slog.String("peer", peer.ID), slog.String("address", peer.Address), slog.Bool("before", server != nil))
 	m.announceMembers(ctx, r)
+
+	if isVacant(server) && m.settings.shouldVote(peer.ID, peer.Voter) {
+		go m.promoteFirstDisk(r, peer)
+	}
 	return nil
 }
 

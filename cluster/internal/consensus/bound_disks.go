@@ -202,6 +202,24 @@ func (b *boundPeers) hasNode(id string) bool {
 	return false
 }
 
+// metDisks remembers the disks whose handshakes this process has accepted. No other disk can have
+// responded to a message of Raft. It is safe for concurrent use.
+type metDisks struct {
+	ids sync.Map // node IDs, by disk
+}
+
+func (m *metDisks) add(h *port.Hello) { m.ids.Store(datadir.Token(h.Incarnation), h.ID) }
+
+// hasOther reports whether a node was met with another disk.
+func (m *metDisks) hasOther(id string, disk datadir.Token) bool {
+	for metDisk, metID := range m.ids.Range {
+		if metID == id && metDisk != disk {
+			return true
+		}
+	}
+	return false
+}
+
 // checkCaller returns an error if a call is reserved for members, and this node counts another disk
 // as the caller. A caller that is no member is only refused by a leader with bound servers. A
 // connection may be from an unexpected disk, or may have outlived its disk's membership.

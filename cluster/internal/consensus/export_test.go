@@ -30,7 +30,7 @@ func (n *Node) IsCaughtUp(id string) bool { return n.members.isCaughtUp(id) }
 
 // FinishPromotion continues like a poll of this leader that has decided to make a node a voter.
 func (n *Node) FinishPromotion(id string) {
-	n.members.promote(n.state.running.Load(), raft.Server{ID: raft.ServerID(id)})
+	n.members.promote(n.state.running.Load(), id, n.members.isDueForVote)
 }
 
 // StartElection starts an election although this node has a leader, unless one is in progress.
@@ -189,6 +189,11 @@ func (n *Node) StoreAddress(of *Node, address string) error {
 // ListDisk adds the disk of another node to the list, as a handshake does.
 func (n *Node) ListDisk(of *Node) error {
 	return n.identity.VerifyPeer(of.id, of.identity.Get().Incarnation)
+}
+
+// UnlistDisk removes another node from the list, so that this leader binds it to no disk.
+func (n *Node) UnlistDisk(id string) error {
+	return n.identity.Change(func(i *datadir.Identity) { delete(i.Nodes, id) })
 }
 
 // AppendBinding makes this leader bind another node. It does not wait for the commit.

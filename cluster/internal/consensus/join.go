@@ -247,22 +247,6 @@ func appendResumption(logs *raftlog.Store, checkpoint *raft.SnapshotMeta, id dat
 	})
 }
 
-// explainMissingLeader says what this node waits for if members respond, but none of them leads.
-func (j *joiner) explainMissingLeader(answers map[string]peerInfo) string {
-	var silent []string
-	for _, node := range j.config.Nodes {
-		if _, hasAnswered := answers[node.ID]; node.Voter && node.ID != j.id && !hasAnswered {
-			silent = append(silent, "node "+node.ID)
-		}
-	}
-
-	reason := "the running nodes have no leader to admit this one, which cannot vote until then"
-	if len(silent) > 0 {
-		reason += "; start " + strings.Join(silent, " and ")
-	}
-	return reason + "; only if most voters are permanently lost, run `eider cluster recover` on a remaining one"
-}
-
 // requestAdmission asks the leader, if there is one, to admit this node.
 func (j *joiner) requestAdmission(answers map[string]peerInfo) (bool, error) {
 	leaderAddress := ""
@@ -341,6 +325,7 @@ func (j *joiner) contactPeers(r *raftInstance) {
 		return
 	}
 
+	j.state.absentVoters.Store(j.findAbsentVoters(r, answers))
 	j.learnFounding(answers)
 	j.followLeader(answers)
 	for _, peer := range answers {

@@ -148,11 +148,13 @@ func (m *memberManager) run(r *raftInstance) {
 
 		switch {
 		case r.raft.State() == raft.Leader:
+			m.state.absentVoters.Store(nil)
 			m.poll(r)
 		case m.isLeaderless(r):
 			m.resetPolls()
 			m.joiner.contactPeers(r)
 		default:
+			m.state.absentVoters.Store(nil)
 			m.resetPolls()
 		}
 	}
@@ -209,8 +211,8 @@ func (m *memberManager) poll(r *raftInstance) {
 	m.certificates.recordPoll(r.ctx, servers, round.statuses)
 
 	for _, s := range servers {
-		if s.Suffrage == raft.Nonvoter && m.isCaughtUp(string(s.ID)) && m.shouldVote(string(s.ID)) {
-			m.promote(r, s)
+		if s.Suffrage == raft.Nonvoter && m.isDueForVote(string(s.ID)) {
+			m.promote(r, string(s.ID), m.isDueForVote)
 			return // the next promotion is based on the new configuration
 		}
 	}
@@ -311,6 +313,7 @@ func (m *memberManager) newLeaderUpdate(r *raftInstance) leaderUpdate {
 	}
 	m.stateMu.Unlock()
 
+	target := r.target() // before the servers, so that a node can tell whether its promotion is later
 	var voteless []string
 	witnesses := []string{}
 	for _, s := range r.servers() {
@@ -323,7 +326,7 @@ func (m *memberManager) newLeaderUpdate(r *raftInstance) leaderUpdate {
 	}
 
 	return leaderUpdate{
-		leaderTarget: r.target(),
+		leaderTarget: target,
 		Safe:         m.safe.Load(),
 		Nodes:        m.announcedList(),
 		Diverged:     diverged,

@@ -115,7 +115,7 @@ func (n *Node) WaitFirstLevel(ctx context.Context) error {
 	ctx, cancel := withDefaultTimeout(ctx, n.Patience(n.config.Timeouts.Propose))
 	defer cancel()
 	if err := n.waitWhileNew(ctx); err != nil {
-		return proposalError(withMajorityAdvice(err), false)
+		return proposalError(n.state.withMajorityAdvice(err), false)
 	}
 
 	// The level now needs every member. It follows at once if all run, and otherwise perhaps never.

@@ -31,7 +31,12 @@ func (n *Node) checkPeer(h *port.Hello) error {
 	if err := n.secondCluster.screenHandshake(h.ID, h.Host); err != nil {
 		return err
 	}
-	return n.peers.admitDisk(h)
+	if err := n.peers.admitDisk(h); err != nil {
+		return err
+	}
+
+	n.peers.metDisks.add(h)
+	return nil
 }
 
 // standing returns what a peer with a revoked certificate is told. isRemoved means that its disk was

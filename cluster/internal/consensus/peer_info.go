@@ -87,6 +87,7 @@ type peerInfo struct {
 	MovedTo    string            `json:"moved_to,omitempty"`    // stored address of the caller, if a later copy of its disk ran there
 	VotersAt   map[string]string `json:"voters_at,omitempty"`   // stored addresses of the voters, by ID; only from a leader
 	Addresses  map[string]string `json:"addresses,omitempty"`   // where the responder dials the members, by ID
+	Vacant     []string          `json:"vacant,omitempty"`      // IDs of the servers that the responder binds to no disk
 
 	AdmissionTerm uint64 `json:"admission_term,omitempty"` // current term of a leader that answers callAdmit
 
@@ -145,6 +146,7 @@ type peerFinder struct {
 	process     datadir.Token // random ID of this process, to detect copies of a data directory
 	isDuplicate atomic.Bool
 	boundPeers  boundPeers
+	metDisks    metDisks
 }
 
 // localInfo returns the information about this node.
@@ -365,6 +367,9 @@ func (n *Node) onHello(ctx context.Context, peer peerInfo, host string) peerInfo
 	n.secondCluster.observeHello(answer, peer)
 	n.state.refusals.addEarlierEpoch(answer, peer)
 	n.addMembership(&answer, peer)
+	if !answer.Removed {
+		answer.Vacant = vacantIDs(n.addresses.servers())
+	}
 	if peer.WantsDisk && !answer.Removed {
 		n.addDisk(&answer)
 	}

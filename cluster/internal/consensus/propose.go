@@ -218,17 +218,9 @@ func (p *proposer) attempt(ctx context.Context, changes [][]byte, since uint64, 
 		// The node that refused the last attempt may learn of a new leader before this one does.
 		target = leaderHint
 	case err != nil:
-		return failedOutcome(withMajorityAdvice(err))
+		return failedOutcome(p.state.withMajorityAdvice(err))
 	}
 	return p.forward(ctx, target, changes, since, changed)
-}
-
-// withMajorityAdvice explains errNoLeaderKnown to the author of a change. Other errors are unchanged.
-func withMajorityAdvice(err error) error {
-	if errors.Is(err, errNoLeaderKnown) {
-		return fmt.Errorf("%w; changes require a majority of the nodes, see `eider cluster status`", err)
-	}
-	return err
 }
 
 // proposeLocal proposes changes while this node is the leader.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/internal/clusterinfo"
 )
 
 // States of a node while Raft is not running.
@@ -45,6 +46,8 @@ type nodeState struct {
 	// ID or has removed the ID. It is nil without such a refusal.
 	replaced atomic.Pointer[string]
 	refusals refusals
+
+	absentVoters atomic.Pointer[clusterinfo.AbsentVoters] // nil unless this member has long been without a leader
 }
 
 // setJoining sets the reason why the node waits for its admission, and adds the causes that it knows.

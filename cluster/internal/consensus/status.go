@@ -121,6 +121,10 @@ type NodeStatus struct {
 	Status    Status        `json:"status"`
 	Report    []byte        `json:"report,omitempty"` // Options.Report of the node
 
+	// NeedsAdmission means that an unreachable node cannot vote until a leader admits it. If its
+	// handshake fails, it is running, and that is the reason.
+	NeedsAdmission bool `json:"needs_admission,omitempty"`
+
 	Links map[string]Link `json:"links,omitempty"` // of a voter to the other voters, by ID; nil with older releases
 }
 
@@ -279,7 +283,13 @@ func (n *Node) applyLeaderUpdate(from port.Hello, update leaderUpdate) {
 	}
 
 	n.safe.Store(update.Safe)
-	n.fsm.setHasVote(!slices.Contains(update.Voteless, n.id))
+
+	// A promotion can overtake a poll.
+	isOvertaken := update.Target > 0 && update.Target < n.fsm.configIndex.Load()
+	if !isOvertaken {
+		n.fsm.setHasVote(!slices.Contains(update.Voteless, n.id))
+	}
+
 	if update.Witnesses != nil {
 		for _, s := range r.servers() {
 			n.witnesses.set(string(s.ID), slices.Contains(update.Witnesses, string(s.ID)))
@@ -354,6 +364,7 @@ func (n *Node) addRemoteStatus(ctx context.Context, s *NodeStatus) {
 	s.Took = time.Since(start)
 	if err != nil {
 		s.Failure, s.Error = describeFailure(err)
+		s.NeedsAdmission = n.probeAdmission(ctx, s)
 		return
 	}
 

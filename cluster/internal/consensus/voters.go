@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/eider-dns/eider/store/sleep"
 )
 
 const (
@@ -20,6 +22,8 @@ const (
 	quorumTimeout = 2 * time.Second
 	// quorumPollInterval is the interval at which the responses are checked.
 	quorumPollInterval = 20 * time.Millisecond
+	// firstDiskTimeout is the time after which promoteFirstDisk leaves a node to the polls.
+	firstDiskTimeout = time.Minute
 )
 
 // isCaughtUp reports whether the disk that counts as a node has kept up with the log for some time.
@@ -34,31 +38,64 @@ func (m *memberManager) shouldVote(id string) bool {
 	return m.settings.shouldVote(id, m.lastPoll(id).status.WantsVote)
 }
 
-// promote makes a non-voter a voter.
-func (m *memberManager) promote(r *raftInstance, s raft.Server) {
+// isDueForVote reports whether the polls show that a non-voter is to be promoted.
+func (m *memberManager) isDueForVote(id string) bool { return m.isCaughtUp(id) && m.shouldVote(id) }
+
+// promoteFirstDisk makes a node that has filled a vacancy a voter as soon as it has the log. The node
+// already answers then, so its user expects the cluster to survive the loss of another one.
+//
+// If this leader has met another disk with that ID, the promotion is left to the polls. Raft could
+// count a late response of that disk for this one, which only Tuning.Stable prevents.
+func (m *memberManager) promoteFirstDisk(r *raftInstance, peer peerInfo) {
+	ctx, cancel := context.WithTimeout(r.ctx, firstDiskTimeout)
+	defer cancel()
+
+	isDue := func(id string) bool {
+		hasLog := r.hasRecentEntries(raft.ServerID(id))
+		return hasLog && !m.peers.metDisks.hasOther(id, peer.Incarnation) && m.settings.shouldVote(id, peer.Voter)
+	}
+
+	for sleep.For(ctx, quorumPollInterval) && r.raft.State() == raft.Leader {
+		if isDue(peer.ID) {
+			m.promote(r, peer.ID, isDue)
+		}
+		if hasVoter(r.servers(), peer.ID) {
+			return
+		}
+	}
+}
+
+// hasRecentEntries reports whether a follower lacks at most maxPromotionLag committed entries.
+func (r *raftInstance) hasRecentEntries(id raft.ServerID) bool {
+	commit := r.raft.CommitIndex()
+	return r.transport.Notifier.HasEntries(id, r.raft.CurrentTerm(), commit-min(commit, maxPromotionLag))
+}
+
+// promote makes a non-voter a voter, if isDue still holds for it.
+func (m *memberManager) promote(r *raftInstance, id string, isDue func(id string) bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
 	c, index := r.configuration()
-	server := findServer(c, string(s.ID))
+	server := findServer(c, id)
 	if server == nil || server.Suffrage != raft.Nonvoter {
 		return
 	}
 
 	// While this waited for the lock, the ID may have moved to another disk, or an operator may have demoted it.
-	if !m.isCaughtUp(string(s.ID)) || !m.shouldVote(string(s.ID)) || !r.hasConfiguration(s.ID) {
+	if !isDue(id) || !r.hasConfiguration(server.ID) {
 		return
 	}
 
 	err := m.checkMayChangeServers(r.ctx, r)
 	if err == nil {
-		err = r.await(r.raft.AddVoter(s.ID, server.Address, index, changeTimeout))
+		err = r.await(r.raft.AddVoter(server.ID, server.Address, index, changeTimeout))
 	}
 	if err != nil {
-		m.log.Warn("failed to make a node a voter", slog.String("peer", string(s.ID)), slog.Any("err", err))
+		m.log.Warn("failed to make a node a voter", slog.String("peer", id), slog.Any("err", err))
 		return
 	}
-	m.log.Info("node made a voter", slog.String("peer", string(s.ID)))
+	m.log.Info("node made a voter", slog.String("peer", id))
 }
 
 // demote permanently makes a node a non-voter.

@@ -57,6 +57,11 @@ func (c ClusterStatus) AwaitsAdmissionBy(n *NodeStatus) bool {
 	return n.Failure == clusterinfo.FailureHandshake && slices.ContainsFunc(c.Nodes, isJoining)
 }
 
+// AwaitsAdmission reports whether n is running, but has no status, since no leader has admitted it.
+func (n *NodeStatus) AwaitsAdmission() bool {
+	return n.NeedsAdmission && n.Failure == clusterinfo.FailureHandshake
+}
+
 // Applied returns the highest applied index of all nodes. Nodes below feature level 6 may include
 // entries that are not passed to the state machine, and other nodes may never reach that index.
 func (c ClusterStatus) Applied() (index uint64) {

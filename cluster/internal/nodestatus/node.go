@@ -131,6 +131,10 @@ type NodeStatus struct {
 	Failure clusterinfo.Failure  `json:"failure,omitempty"`       // kind of Error if the node is unreachable
 	Asking  []clusterinfo.Asking `json:"join_requests,omitempty"` // reported by the leader: nodes that wait for approval
 
+	// NeedsAdmission means that an unreachable node cannot vote until a leader admits it. If its
+	// handshake fails, it is running, and that is the reason.
+	NeedsAdmission bool `json:"needs_admission,omitempty"`
+
 	DroppedPerSecond float64 `json:"dropped_per_second,omitempty"` // UDP packets lost in the last minute because buffers were full
 
 	Conditions Conditions `json:"conditions,omitzero"` // only in the status of the whole cluster

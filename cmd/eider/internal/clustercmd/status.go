@@ -63,6 +63,9 @@ func (r statusReport) overview(c *cli.Context, width int) string {
 		if r.AwaitsAdmissionBy(&n) {
 			row[1] = "running, status unknown"
 		}
+		if n.AwaitsAdmission() {
+			row[1] = "running, not admitted"
+		}
 		if n.Role != monitor.RoleUnreachable {
 			up++
 			queries += n.QueriesPerSecond
@@ -206,6 +209,9 @@ func printClusterStatus(ctx context.Context, c *cli.Context, node *client.Client
 		if n.Role == monitor.RoleUnreachable {
 			if st.AwaitsAdmissionBy(&n) {
 				n.Role = "running"
+			}
+			if n.AwaitsAdmission() {
+				n.Role = "joining"
 			}
 			row = n.ID + "\t" + formatRole(n) + strings.Repeat("\t-", len(rows[0])-2)
 		}

@@ -247,6 +247,8 @@ func operatorAddress(nodes []monitor.NodeStatus, id string) (string, error) {
 		switch {
 		case n.ID != id:
 			continue
+		case n.AwaitsAdmission():
+			return "", fmt.Errorf("node %s is running, but no leader has admitted it; omit -n to use another node", id)
 		case n.Failure == cluster.FailureHandshake:
 			return "", fmt.Errorf("another member cannot use the connection to node %s: %s; "+
 				"if a node has missed a new CA, see members.md#give-a-member-new-files", id, n.Error)

@@ -15,7 +15,8 @@ import (
 )
 
 // phase is the status that node 0 sees for some seconds. nodes has a character for each node:
-// v voter, n waits for its vote, j joining, r rejects the handshake, - down, x not a member.
+// v voter, n waits for its vote, j joining, r rejects the handshake, - down, x not a member,
+// a awaits its admission, 0 has never started.
 type phase struct {
 	nodes, leader string
 	seconds       int
@@ -23,7 +24,7 @@ type phase struct {
 
 func (p phase) statuses() (list []cluster.NodeStatus) {
 	for i, kind := range p.nodes {
-		s := cluster.NodeStatus{ID: strconv.Itoa(i), Reachable: kind != '-' && kind != 'r'}
+		s := cluster.NodeStatus{ID: strconv.Itoa(i), Reachable: !strings.ContainsRune("-ra0", kind)}
 		switch kind {
 		case 'x':
 			continue
@@ -31,6 +32,11 @@ func (p phase) statuses() (list []cluster.NodeStatus) {
 			s.Status = cluster.Status{State: "follower", Leader: p.leader, ToVote: true, Voter: kind == 'v'}
 		case 'j':
 			s.Status = cluster.Status{State: "joining", Reason: "not admitted"}
+		case 'a':
+			s.Failure = cluster.FailureHandshake
+			s.NeedsAdmission = true
+		case '0':
+			s.NeedsAdmission = true
 		case 'r':
 			s.Failure = cluster.FailureHandshake
 			s.Error = "another cluster"
@@ -127,6 +133,15 @@ a majority is up, but has no leader; queries still work, changes do not
 node 2 is down: 2 of 3 are up, node 1 leads; changes work again
 warning: cannot connect to node 2: another cluster
 node 2 has left the cluster: 2 of 2
+`,
+	},
+	"a node that starts without a leader completes no majority": {
+		phases: []phase{{"v-0", "", 10}, {"vv0", "1", 10}, {"v-0", "", 10}, {"v-a", "", 60}, {"vvv", "0", 10}},
+		want: `node 0 answers at 127.0.0.1:10053; waiting for node 1
+ready: 2 of 3 nodes are up, node 1 leads; loaded example.org. (61 records)
+node 1 is down: no majority; queries still work, changes do not
+no majority; queries still work, changes do not; node 2 is running, but cannot vote until a leader has admitted it; start node 1
+nodes 1 and 2 are up: 3 of 3 are up, node 0 leads; changes work again
 `,
 	},
 	"a script gets only the complete start": {

@@ -61,10 +61,28 @@ func (s *situation) waitingText() string {
 		return "not ready: " + s.obstacle
 	case s.needed == 0:
 		return "waiting for the election of a leader"
-	case s.needed == len(s.missing):
-		return "waiting for " + nodesText(s.missing)
+	case len(s.unadmitted) > 0, len(s.missing) == 0:
+		return "not ready: " + s.admissionText()
 	}
-	return "waiting for " + numberWord(s.needed) + " of the " + nodesText(s.missing)
+	return "waiting for " + s.neededText()
+}
+
+// neededText names the nodes that would complete a majority. There must be missing ones.
+func (s *situation) neededText() string {
+	if s.needed >= len(s.missing) {
+		return nodesText(s.missing)
+	}
+	return numberWord(s.needed) + " of the " + nodesText(s.missing)
+}
+
+// admissionText explains why running nodes do not complete a majority.
+func (s *situation) admissionText() string {
+	cause := eventText(s.unadmitted,
+		"is running, but cannot vote until a leader has admitted it", "are running, but cannot vote until a leader has admitted them")
+	if s.needed > len(s.missing) {
+		return clauses(cause, "too few nodes can vote, see `eider cluster health`")
+	}
+	return clauses(cause, "start "+s.neededText())
 }
 
 func (s *situation) readyText() string {
@@ -117,10 +135,16 @@ func (s *situation) outageText(answersQueries bool) string {
 	if s.needed == 0 {
 		cause = "a majority is up, but has no leader"
 	}
+
+	effect := "queries still work, changes do not"
 	if !answersQueries {
-		return cause + "; changes do not work"
+		effect = "changes do not work"
 	}
-	return cause + "; queries still work, changes do not"
+
+	if s.needed > 0 && len(s.unadmitted) > 0 {
+		return clauses(cause, effect, s.admissionText())
+	}
+	return clauses(cause, effect)
 }
 
 // warningsSince returns a sentence for each node whose handshakes have begun to fail.

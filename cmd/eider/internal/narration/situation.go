@@ -24,8 +24,10 @@ type situation struct {
 	up      []string
 	leader  string // "": none
 
-	missing []string // voters that do not run
-	needed  int      // the number of these that a majority requires
+	missing []string // voters that do not run, and would vote if they did
+	needed  int      // the number of further votes that a majority requires
+
+	unadmitted []string // running nodes that cannot vote, and have no leader to admit them
 
 	obstacle   string            // why this node takes no part, unless it only waits for missing voters
 	rejections map[string]string // errors of lasting handshake failures, by node
@@ -40,6 +42,7 @@ func (s *situation) works() bool { return s.leader != "" && s.obstacle == "" }
 func (s *situation) equal(other *situation) bool {
 	sameNodes := slices.Equal(s.members, other.members) && slices.Equal(s.up, other.up) && slices.Equal(s.missing, other.missing)
 	sameState := s.leader == other.leader && s.needed == other.needed && (s.obstacle == "") == (other.obstacle == "")
+	sameNodes = sameNodes && slices.Equal(s.unadmitted, other.unadmitted)
 	return sameNodes && sameState && s.isTransitional == other.isTransitional
 }
 
@@ -71,6 +74,10 @@ func (m *member) isUp() bool {
 
 func (m *member) rejects() bool {
 	return m.Failure == cluster.FailureHandshake || m.Failure.ConcernsValidity()
+}
+
+func (m *member) awaitsAdmission() bool {
+	return m.NeedsAdmission && m.Failure == cluster.FailureHandshake
 }
 
 // record updates the members from a sample.
@@ -112,7 +119,13 @@ func (o *observer) situationOf(statuses []cluster.NodeStatus) *situation {
 		if m.isUp() {
 			s.up = append(s.up, id)
 		}
-		if self.runsRaft() && m.rejects() && time.Since(m.rejectedSince) >= rejectionTime {
+
+		switch {
+		case !self.runsRaft() || !m.rejects():
+		case m.awaitsAdmission() && s.leader == "":
+			s.unadmitted = append(s.unadmitted, id)
+			m.rejectedSince = time.Time{} // the next leader needs a moment to admit it
+		case time.Since(m.rejectedSince) >= rejectionTime:
 			s.rejections[id] = m.Error
 		}
 	}
@@ -131,12 +144,13 @@ func (o *observer) situationOf(statuses []cluster.NodeStatus) *situation {
 	return s
 }
 
-// missingVoters returns the voters that do not run, and the number of them that a majority requires.
+// missingVoters returns situation.missing and situation.needed.
 func (o *observer) missingVoters(statuses []cluster.NodeStatus) (missing []string, needed int) {
 	// A node that is not a member yet learns only from a rejection that another one runs.
 	countsRejections := !o.members[o.node.ID].runsRaft()
 
 	running := 0
+	unadmitted := 0
 	for i := range statuses {
 		m := o.members[statuses[i].ID]
 		hasStarted := m.Reachable || m.rejects()
@@ -144,13 +158,15 @@ func (o *observer) missingVoters(statuses []cluster.NodeStatus) (missing []strin
 		case !m.isVoter:
 		case m.runsRaft(), countsRejections && hasStarted:
 			running++
+		case m.NeedsAdmission:
+			unadmitted++
 		default:
 			missing = append(missing, m.ID)
 		}
 	}
 
-	majority := (running+len(missing))/2 + 1
-	return missing, min(max(majority-running, 0), len(missing))
+	majority := (running+unadmitted+len(missing))/2 + 1
+	return missing, min(max(majority-running, 0), unadmitted+len(missing))
 }
 
 // obstacle returns situation.obstacle.
