@@ -84,6 +84,8 @@ type Options struct {
 
 	SandboxServer SandboxServer // nil: sandboxes serve only lines and the routes of zones and records below /v1
 
+	WaitForData func(context.Context) error // see console.Console; may be nil
+
 	Version  string        // of Eider
 	AutoZone bool          // create a zone when a record is added outside all zones
 	Timeout  time.Duration // of a change; 0: DefaultTimeout
@@ -154,7 +156,9 @@ func New(o Options) (*Server, error) {
 		Log:         s.log,
 	})
 	s.connect(&o, cancel)
-	s.console = console.Console{Proposer: o.Proposer, Reader: o.Reader, Timeout: s.changeTimeout, Status: s.Status, Log: s.log}
+	s.console = console.Console{
+		Proposer: o.Proposer, Reader: o.Reader, WaitForData: o.WaitForData, Timeout: s.changeTimeout, Status: s.Status, Log: s.log,
+	}
 	s.SetWebURL(o.WebURL)
 	s.SetAutoZone(o.AutoZone)
 	s.http = s.httpServer()

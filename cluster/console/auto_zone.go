@@ -34,11 +34,13 @@ func (c *Console) withAutoZone(op record.Op, view operator.Reader) ([]record.Op,
 
 // missingZone returns the zone that auto_zone creates for an op, if any.
 func missingZone(op *record.Op, view operator.Reader) (apex record.Name, ok bool) {
-	if !op.WritesRecords() || view == nil {
+	if !op.WritesRecords() {
 		return "", false
 	}
-	if _, ok := view.ZoneOf(op.Owner); ok {
-		return "", false
+	if view != nil { // without a view, only the state machine can tell
+		if _, ok := view.ZoneOf(op.Owner); ok {
+			return "", false
+		}
 	}
 
 	apex = registrableDomain(op.Owner)

@@ -32,8 +32,25 @@ func WithTerminal(ctx context.Context) context.Context {
 
 func isTerminal(ctx context.Context) bool { return ctx.Value(terminalKey{}) != nil }
 
-// CheckTyped returns an error if a line contains what a terminal sends for a key such as an arrow.
+// terminalLineSize is the number of bytes after which Linux silently drops the rest of a typed or
+// pasted line (termios(3)). A longer line comes from a terminal in a mode without this limit.
+const terminalLineSize = 4095
+
+// CheckUncut returns an error if a terminal has probably dropped the end of a line.
+func CheckUncut(line string) error {
+	if len(line) == terminalLineSize {
+		return fmt.Errorf("the terminal has cut the line after %d bytes; nothing of it was done", terminalLineSize)
+	}
+	return nil
+}
+
+// CheckTyped returns an error if a terminal has cut a line, or the line contains what a terminal sends
+// for a key such as an arrow.
 func CheckTyped(line string) error {
+	if err := CheckUncut(line); err != nil {
+		return fmt.Errorf("%w; save it in a file, and run `eider console < FILE`", err)
+	}
+
 	i := strings.IndexFunc(line, func(r rune) bool { return (r < ' ' && r != '\t') || r == '\x7f' })
 	if i < 0 {
 		return nil

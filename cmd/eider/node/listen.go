@@ -174,6 +174,7 @@ func (n *Node) newAdminServer() (*admin.Server, error) {
 		Reload:        n.Reload,
 		SandboxServer: n.newSandboxServer,
 		Version:       n.settings.Version,
+		WaitForData:   n.waitForData,
 		AutoZone:      n.autoZone(n.activeConfig().config),
 		Timeout:       s.Config.Timeouts.Propose,
 		Patience:      n.raft.Patience,

@@ -137,6 +137,7 @@ type Node struct {
 	// Only these change after the construction.
 	active         atomic.Pointer[activeConfig] // reloadable configuration
 	answeringSince atomic.Pointer[time.Time]    // time of the first answer; nil before
+	answering      chan struct{}                // closed once the stored settings are in effect, too
 	openID         atomic.Pointer[oidc.Client]  // identity provider for sign-ins; nil if there is none
 	http           httpListeners
 	steps          []step // nil if the construction has failed
@@ -147,6 +148,7 @@ type Node struct {
 func newNode(s *Settings) *Node {
 	s.Jobs = cmp.Or(s.Jobs, new(scheduling.Jobs))
 	n := &Node{settings: s, log: s.Log.With(slog.String("node", s.Node.ID)), raft: newDeferredRaft(s.Node.ID)}
+	n.answering = make(chan struct{})
 	n.names = hostnames.Open(filepath.Join(s.Node.DataDir, hostnames.File), n.log)
 	n.hasLegacyFile = zoneload.HasLegacyFile(s.Zones)
 

@@ -29,6 +29,8 @@ func newDeferredRaft(id string) *deferredRaft {
 	return &deferredRaft{id: id, ready: make(chan struct{}), serving: make(chan struct{})}
 }
 
+var errChangeDuringStart = fmt.Errorf("%w: this node is still starting; nothing was changed", cluster.ErrNoLeader)
+
 // errCatchingUp is the error of requests that need a complete store.
 var errCatchingUp = errors.New("this node has no complete data yet; use another node, or wait until it has caught up")
 
@@ -91,7 +93,7 @@ func (r *deferredRaft) wait(ctx context.Context) (*cluster.Node, error) {
 	case <-r.ready:
 		return r.node, nil
 	case <-ctx.Done():
-		return nil, fmt.Errorf("%w: this node is still starting; nothing was changed", cluster.ErrNoLeader)
+		return nil, errChangeDuringStart
 	}
 }
 
