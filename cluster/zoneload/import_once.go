@@ -3,33 +3,20 @@ package zoneload
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
-	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
 // A node gets the same files at each start, so it imports a file only if the cluster has never had
-// its zone. Otherwise removed records would return.
-//
-// But a user may type a record before the node with the file has started, and auto_zone then creates
-// the zone with an invented SOA and NS record. Such a zone takes its file as if the file had come
-// first: one change loads the file, and adds the typed records again. This requires that
-//
-//   - the history is complete and has only additions, so that no removed record returns, and
-//   - the zone has not changed since that history was read, so that no typed record is lost.
-//
-// The history then has a load, so the zone takes no file again.
+// its zone. Otherwise removed records would return. import_late.go has the one exception.
 
 // Import is Load for the files of a starting node, whose store is s. It skips zones that exist or
 // were deleted, unless they consist of typed records. It sets IfAbsent and Known itself.
@@ -55,6 +42,14 @@ func (l *Loaded) CompareCommand() string {
 		return suggest.Command("eider zone load --dry-run %v", l.Source.Path)
 	}
 	return suggest.Command("eider zone replace --dry-run %v %v", l.Zone, l.Source.Path)
+}
+
+// ReplaceCommand returns the command that replaces a zone with its skipped file.
+func (l *Loaded) ReplaceCommand() string {
+	if len(l.soa) > 1 {
+		return suggest.Command("eider zone load %v", l.Source.Path)
+	}
+	return suggest.Command("eider zone replace %v %v", l.Zone, l.Source.Path)
 }
 
 // importer is the state of a call of Import.
@@ -114,8 +109,7 @@ func (im *importer) reconsider(ctx context.Context, skipped Loaded) Loaded {
 			return loaded
 		}
 
-		// Another node may have loaded its file in the meantime.
-		if _, isStill := im.inspect(skipped.Zone); isStill && ctx.Err() == nil {
+		if !im.wasLoadedMeanwhile(skipped.Zone, fileSOA) && ctx.Err() == nil {
 			skipped.Ignored = "auto_zone created the zone first, and it cannot take the file: " + err.Error()
 		}
 		return skipped
@@ -130,10 +124,46 @@ func (im *importer) reconsider(ctx context.Context, skipped Loaded) Loaded {
 	case record.SerialLess(inZone.Serial, inFile.Serial):
 		skipped.Ignored = fmt.Sprintf("a file is imported only once, but its serial %d is later than the zone's %d",
 			inFile.Serial, inZone.Serial)
-	case im.wasEditedLast(&skipped, inFile.Serial):
+	case im.wasEditedLast(&skipped, inFile.Serial) && !im.wasApplied(ctx, &skipped, inFile.Serial):
 		skipped.Ignored = fmt.Sprintf("a file is imported only once, but it was edited since, and has the serial %d", inFile.Serial)
 	}
 	return skipped
+}
+
+// wasApplied reports whether a zone equals its file, apart from the changes since it had the file's serial.
+func (im *importer) wasApplied(ctx context.Context, skipped *Loaded, serial uint32) bool {
+	var content *draft.Content
+	reader := Loader{Lenient: im.loader.Lenient}
+	err := reader.Read(ctx, []Source{skipped.Source}, func(zone FileZone, err error) error {
+		if err == nil && zone.Apex.Equal(skipped.Zone) {
+			content = zone.Content
+		}
+		return err
+	})
+	if err != nil || content == nil {
+		return false
+	}
+
+	view := im.store.View()
+	defer view.Close()
+
+	var changed draft.RecordSet
+	hasChangedSOA := false
+	for diff := range view.History(skipped.Zone) {
+		if !record.SerialLess(diff.From, serial) {
+			addRecords(&changed, slices.Concat(diff.Removed, diff.Added))
+			hasChangedSOA = hasChangedSOA || diff.ChangesSOA()
+		}
+	}
+
+	replacement, exists := draft.On(view, content, 0)
+	if !exists {
+		return false
+	}
+
+	isSOA := func(set record.RRset) bool { return set.Type == record.TypeSOA }
+	differences := slices.Concat(replacement.Diff.Removed, replacement.Diff.Added)
+	return hasRecords(&changed, differences) && (hasChangedSOA || !slices.ContainsFunc(differences, isSOA))
 }
 
 // wasEditedLast reports whether a file has a later serial than the last load of its zone, and was saved
@@ -171,137 +201,23 @@ func (im *importer) inspect(apex record.Name) (soa []byte, isAutoZone bool) {
 	return bytes.Clone(view.Get(zone.ID, apex.Key(), record.TypeSOA).First()), isUnloadedAutoZone(view, apex)
 }
 
-// loadBeforeTypedRecords replaces the content of a zone with that of a file and its typed records.
-func (im *importer) loadBeforeTypedRecords(ctx context.Context, src Source, apex record.Name) (Loaded, error) {
-	replacer := im.loader
-	replacer.IfAbsent = false
-	run := replacer.newRun(nil)
-
-	f := run.read(ctx, src, false)
-	defer f.records.close()
-	if f.err != nil {
-		return Loaded{}, f.err
-	}
-	if f.isSigned || len(f.digests) > 0 {
-		return Loaded{}, errors.New("the signatures or the ZONEMD record of the file do not cover the typed records")
-	}
-	run.lenient = run.Lenient || f.summary.Form == zonefile.Legacy
-
-	start := time.Now()
-	var zone *draft.Zone
-	result, err := record.Retry(record.BasisRecords, func() (record.Result, error) {
-		typed, version, err := im.typedRecords(apex)
-		if err != nil {
-			return record.Result{}, err
-		}
-
-		zone = &draft.Zone{Apex: apex, Flags: run.flags(), By: sourceAuthor(src), Pre: version.Still(apex), More: typed}
-		if err := run.sendZones(ctx, src, f.summary, f.records, zone); err != nil {
-			return record.Result{}, err
-		}
-		return zone.Result, zone.Err
-	})
-	if err != nil {
-		return Loaded{}, err
-	}
-	if result.Status == record.Refused {
-		finding, _, _ := strings.Cut(result.Reason, "; ") // its advice assumes that the zone has the records of the file
-		return Loaded{}, fmt.Errorf("together with the typed records, it is refused: %s", finding)
-	}
-
-	run.reader.reportFindings(f.parsedFile)
-	loaded := LoadedZone(src, zone)
-	loaded.Took = f.duration + time.Since(start)
-	return loaded, nil
-}
-
-// typedRecords returns the ops that add the typed records of a zone again, and its version. It fails
-// unless the zone consists of them.
-func (im *importer) typedRecords(apex record.Name) ([]record.Op, ZoneVersion, error) {
-	view := im.store.View()
-	defer view.Close()
-
-	if !isUnloadedAutoZone(view, apex) {
-		return nil, ZoneVersion{}, errors.New("the zone was replaced in the meantime")
-	}
-	for diff := range view.History(apex) {
-		if !onlyAddsRecords(&diff) {
-			return nil, ZoneVersion{}, fmt.Errorf("change %d did more than add records", diff.Change)
-		}
-	}
-
-	var ops []record.Op
-	zone, _ := view.FindZone(apex)
-	for set := range draft.Written(view.RRsets(zone.ID, "")) {
-		if set.Type == record.TypeSOA {
-			if !isInventedSOA(apex, set.Data[0]) {
-				return nil, ZoneVersion{}, errors.New("the file would replace a typed SOA record")
-			}
-			continue
-		}
-
-		if set.Type == record.TypeNS && set.Owner.Equal(apex) {
-			set.Data = record.WithoutRData(set.Type, set.Data, [][]byte{zonefile.DefaultNS(apex)})
-		}
-		if len(set.Data) > 0 {
-			ops = append(ops, addAsTyped(apex, set))
-		}
-	}
-	return ops, ZoneVersion{Exists: true, Serial: zone.Serial}, nil
-}
-
-// addAsTyped returns the op of the lines that added an RRset. It shares no memory with set.
-func addAsTyped(apex record.Name, set record.RRset) record.Op {
-	data := make([][]byte, len(set.Data))
-	for i := range data {
-		data[i] = bytes.Clone(set.Data[i])
-	}
-
-	op := record.AddOp(apex, set.Owner, set.Type, set.TTL, data...)
-	if set.TTL == zoneconfig.DefaultTTL { // a line without a TTL keeps that of the file's RRset
-		return op.WithFlags(record.OpKeepTTL)
-	}
-	return op
-}
-
-// isUnloadedAutoZone reports whether the history of a zone begins with its creation by auto_zone,
-// and has no load or deletion. Journals lose their oldest diffs first, so such a history is complete.
-func isUnloadedAutoZone(view *store.View, apex record.Name) bool {
-	isCreated := false
-	for diff := range view.History(apex) {
-		switch {
-		case diff.AutoZone:
-			isCreated = true
-		case !isCreated:
-			return false
-		case diff.Start, diff.Replaced, diff.Deleted:
-			return false
-		}
-	}
-	return isCreated
-}
-
-// onlyAddsRecords reports whether a diff is like that of ADD lines. A line with another TTL removes
-// the records of its RRset, and adds them again.
-func onlyAddsRecords(diff *journal.Diff) bool {
-	if diff.Signed || len(diff.Attributes) > 0 || diff.Attribution.Owner != "" {
-		return false
-	}
-
-	var added draft.RecordSet
-	for _, set := range diff.Added {
+func addRecords(records *draft.RecordSet, sets []record.RRset) {
+	for _, set := range sets {
 		for _, data := range set.Data {
-			added.Add(set.Owner, set.Type, data)
+			records.Add(set.Owner, set.Type, bytes.Clone(data))
 		}
 	}
+}
 
-	for _, set := range diff.Removed {
-		isGone := func(data []byte) bool { return !added.Has(set.Owner, set.Type, data) }
-		if set.Type != record.TypeSOA && slices.ContainsFunc(set.Data, isGone) {
+// hasRecords reports whether records contains those of sets, apart from the SOA record.
+func hasRecords(records *draft.RecordSet, sets []record.RRset) bool {
+	for _, set := range sets {
+		isMissing := func(data []byte) bool { return !records.Has(set.Owner, set.Type, data) }
+		if set.Type != record.TypeSOA && slices.ContainsFunc(set.Data, isMissing) {
 			return false
 		}
 	}
-	return !diff.ChangesSOA()
+	return true
 }
 
 // isInventedSOA reports whether a zone has the SOA rdata that auto_zone gives it.

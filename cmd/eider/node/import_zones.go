@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/nameserver"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -116,6 +117,9 @@ func (l *localInput) newLoader() zoneload.Loader {
 // The rest is only counted.
 const maxLoggedZones = 100
 
+// maxLoggedRecords is the number of records of one zone that are logged individually.
+const maxLoggedRecords = 20
+
 // importLog logs the results of an import: every error, but only a summary of many successes.
 type importLog struct {
 	log              *slog.Logger
@@ -140,7 +144,7 @@ func (t *importLog) record(l zoneload.Loaded) {
 		t.ignored++
 		if t.ignored <= maxLoggedZones {
 			t.unsilenced.Warn("zone file not imported", file, zone,
-				slog.String("reason", l.Ignored), slog.String("compare", l.CompareCommand()))
+				slog.String("reason", l.Ignored), slog.String("compare", l.CompareCommand()), slog.String("replace", l.ReplaceCommand()))
 		}
 	case l.Unchanged:
 		t.existing++
@@ -148,6 +152,7 @@ func (t *importLog) record(l zoneload.Loaded) {
 	default:
 		t.loaded++
 		t.summary.AddLoaded(l.Zone.String(), l.Records)
+		t.warnAboutMixedRRsets(&l)
 		if l.Note != "" && t.loaded <= maxLoggedZones {
 			t.log.Warn("zone file", slog.String("what", zonefile.Warning{File: l.Source.Path, What: l.Note}.String()))
 		}
@@ -155,6 +160,23 @@ func (t *importLog) record(l zoneload.Loaded) {
 			t.log.Info("zone loaded", file, zone, slog.Int("records", l.Records),
 				slog.Uint64("serial", uint64(l.Serial)), slog.Uint64("index", l.Index), slog.Duration("took", l.Took))
 		}
+	}
+}
+
+// warnAboutMixedRRsets logs the records that a file has put beside typed ones, which a SET line would
+// have replaced.
+func (t *importLog) warnAboutMixedRRsets(l *zoneload.Loaded) {
+	file := slog.String("file", l.Source.Path)
+	for _, rr := range l.Mixed[:min(len(l.Mixed), maxLoggedRecords)] {
+		rrType := zonefile.TypeString(rr.Type)
+		remove := suggest.Command("eider record remove %v %v %v", rr.Owner, rrType, zonefile.FormatRData(rr.Type, rr.Data))
+		t.unsilenced.Warn("zone file added a record beside typed ones", file,
+			slog.Any("name", rr.Owner), slog.String("type", rrType), slog.String("remove", remove))
+	}
+
+	if omitted := len(l.Mixed) - maxLoggedRecords; omitted > 0 {
+		t.unsilenced.Warn("zone file added more records beside typed ones", file,
+			slog.Int("records", omitted), slog.String("compare", l.CompareCommand()))
 	}
 }
 

@@ -13,6 +13,13 @@ var narratedMessages = []string{"leader lost", "node is unreachable"}
 // causeKeys are the attributes that hold the cause of a log message.
 var causeKeys = []string{"err", "reason", "why", "what"}
 
+// commandPurposes introduces the attributes that hold a command.
+var commandPurposes = map[string]string{
+	"compare": "to compare it with the zone",
+	"replace": "to serve it, and remove the records that it lacks",
+	"remove":  "if you meant to replace that record",
+}
+
 // LogHandler returns a handler that prints the records of at least a level, which is a warning or
 // above, in the form "warning: MESSAGE (KEY VALUE, ...): CAUSE; KEY: LONGER TEXT".
 func (n *Narrator) LogHandler(level slog.Level) slog.Handler {
@@ -40,8 +47,8 @@ func (h *logHandler) Handle(_ context.Context, r slog.Record) error {
 		case value == "":
 		case slices.Contains(causeKeys, a.Key):
 			causes = append(causes, value)
-		case a.Key == "compare":
-			remarks = append(remarks, h.narrator.WithTarget("to compare it with the zone: "+value))
+		case commandPurposes[a.Key] != "":
+			remarks = append(remarks, h.narrator.WithTarget(commandPurposes[a.Key]+": "+value))
 		case strings.Contains(value, " "):
 			remarks = append(remarks, a.Key+": "+value)
 		default:
