@@ -9,9 +9,7 @@ import (
 	"errors"
 	"io"
 	"os"
-	"os/signal"
 	"slices"
-	"syscall"
 
 	"github.com/urfave/cli/v2"
 
@@ -29,7 +27,7 @@ func main() { os.Exit(run(os.Args, os.Stdin, os.Stdout, os.Stderr)) }
 // run runs the program; args[0] is its name. The context of commands is canceled on SIGINT or
 // SIGTERM; the same signal again kills the process.
 func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	ctx, stop := signalContext()
+	ctx, stop := exit.SignalContext()
 	defer stop()
 	return runApp(ctx, newApp(stdin, stdout, stderr), args)
 }
@@ -58,22 +56,4 @@ func runApp(ctx context.Context, app *cli.App, args []string) int {
 		err = alertcmd.WithoutURLs(app, args[1:], err)
 	}
 	return exit.Report(err, app.ErrWriter)
-}
-
-// signalContext returns a context that is cancelled on SIGINT or SIGTERM. If the same signal arrives
-// again, it kills the process; the other signal is ignored. On Ctrl-C, a node receives SIGINT from
-// the terminal and often SIGTERM from the script that started it, and must still stop cleanly.
-func signalContext() (ctx context.Context, stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	go func() {
-		select {
-		case first := <-signals:
-			signal.Reset(first)
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
-	return ctx, func() { cancel(); signal.Stop(signals) }
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eider/internal/buildinfo"
@@ -25,6 +26,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/listeners"
 	"github.com/eider-dns/eider/cmd/eider/internal/logqueue"
 	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
@@ -85,7 +87,7 @@ func runNode(c *cli.Context) error {
 	err := serveNode(c, queue)
 	isFlushed := queue.Flush(logqueue.FlushTimeout)
 	if errors.Is(err, node.ErrAnew) {
-		err = restartProcess()
+		err = restartProcess(c.Context)
 	}
 	if err != nil && !isFlushed { // printing the error would block the exit
 		return exit.StatusError(exit.Report(err, io.Discard))
@@ -102,7 +104,7 @@ func serveNode(c *cli.Context, queue *logqueue.Queue) error {
 	ignoreTerminalSignals()
 	hangUp := make(chan os.Signal, 1) // a signal during the start is handled afterwards
 	signal.Notify(hangUp, syscall.SIGHUP)
-	defer signal.Stop(hangUp)
+	defer signal.Ignore(syscall.SIGHUP) // by default, it would kill a node that restarts
 
 	settings, err := settingsFromFlags(c, queue)
 	if err != nil {
@@ -116,14 +118,16 @@ func serveNode(c *cli.Context, queue *logqueue.Queue) error {
 		return nil
 	}
 	if err != nil {
-		return nodeError(err)
+		return nodeError(withRunningProcess(err, &settings.Node))
 	}
 	if wantsWelcome(c) {
-		printWelcome(ctx, c.App.ErrWriter, settings.Node)
+		printWelcome(ctx, &output.EscapingWriter{Out: queue}, settings.Node)
 	}
 
+	// The program flushes its own writer at the exit, which would wait for a response that no process reads.
+	responses := &output.EscapingWriter{Out: output.Unescaped(c.App.Writer)}
 	ended := make(chan error, 1)
-	go func() { ended <- n.Run(ctx, c.App.Reader, c.App.Writer) }()
+	go func() { ended <- n.Run(ctx, c.App.Reader, responses) }()
 	for running := true; running; {
 		select {
 		case <-hangUp:
@@ -185,6 +189,23 @@ func refuseSecondCluster(c *cli.Context) error {
 		"to start a node of that cluster: %s\nfor a separate single node, choose another directory with -d", members[0].DataDir, start)}
 }
 
+// withRunningProcess adds to the error of a start which process has the sockets of the node, if any. A
+// node survives the closing of its terminal, so its user may not know that it runs.
+func withRunningProcess(err error, n *config.Node) error {
+	if network, path := client.SplitAddr(n.AdminLoc); network == "unix" {
+		if pid := listeners.ProcessAtSocket(path); pid != 0 {
+			return fmt.Errorf("%w\nprocess %d is running as this node; to stop it: kill %[2]d", err, pid)
+		}
+	}
+
+	for _, address := range append([]string{n.RaftLoc}, n.QueryLoc...) {
+		if process := listeners.ProcessAtPort("tcp", address); process != "" {
+			return fmt.Errorf("%w\n%s is in use by %s", err, address, process)
+		}
+	}
+	return err
+}
+
 // nodeError turns an error into a cmdline.Error if a restart does not help.
 func nodeError(err error) error {
 	if errors.Is(err, cluster.ErrRemoved) || config.IsProblem(err) {
@@ -194,9 +215,15 @@ func nodeError(err error) error {
 }
 
 // restartProcess replaces the process by a new one with the same process ID and arguments, which
-// quarantines unusable data before it opens anything. It returns only on failure; then a service
-// manager has to restart the node.
-func restartProcess() error {
+// quarantines unusable data before it opens anything. It returns nil if a signal has ended ctx. After
+// an error, a service manager has to restart the node.
+func restartProcess(ctx context.Context) error {
+	// The new process would not know of a signal that this one has received.
+	exit.ReleaseSignals(ctx)
+	if ctx.Err() != nil {
+		return nil
+	}
+
 	path, err := os.Executable()
 	if err == nil {
 		err = syscall.Exec(path, os.Args, os.Environ())

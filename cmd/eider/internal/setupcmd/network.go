@@ -14,6 +14,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/listeners"
 	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 )
@@ -130,7 +131,7 @@ func (h *host) checkPorts(f *nodefiles.Files) error {
 				alternative = ", or select one address of this host with --listen"
 			}
 			return fmt.Errorf("%s (%s) is in use by %s; stop it or move it to another address%s, and repeat the command",
-				l.address, l.network, cmp.Or(portHolder(l), "another program"), alternative)
+				l.address, l.network, cmp.Or(listeners.ProcessAtPort(l.network, l.address), "another program"), alternative)
 		case errors.Is(err, syscall.EADDRNOTAVAIL):
 			return fmt.Errorf("this host does not have the address %s of node %s; behind NAT, "+
 				"name its private address with --listen of `eider setup` or `eider cluster init`", host, f.Node.ID)

@@ -3,5 +3,3 @@
 package setupcmd
 
 func isClockUnsynchronized() bool { return false }
-
-func portHolder(listener) string { return "" }
