@@ -128,13 +128,32 @@ func listenUnix(path string) (net.Listener, error) {
 
 	l, err := net.Listen("unix", path)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w; %s", err, otherSocketAdvice)
 	}
-	if err := os.Chmod(path, 0o600); err != nil {
+	if err := restrictSocket(path, os.Chmod); err != nil {
 		l.Close()
 		return nil, err
 	}
 	return l, nil
+}
+
+// otherSocketAdvice is for directories that a virtual machine or a container shares with its host,
+// which often do not support sockets fully.
+const otherSocketAdvice = "set admin_loc to a path in a private directory on a local file system, or keep the data there with -d DIR"
+
+// restrictSocket keeps other users from connecting to a socket, whose clients are not authenticated.
+func restrictSocket(path string, chmod func(string, fs.FileMode) error) error {
+	chmodErr := chmod(path, 0o600)
+	if chmodErr == nil {
+		return nil
+	}
+
+	dir := filepath.Dir(path)
+	if info, err := os.Stat(dir); err == nil && isPrivate(info) {
+		return nil
+	}
+	return fmt.Errorf("%w, and other users can enter %s; give that directory to this user with the mode 700, or %s",
+		chmodErr, dir, otherSocketAdvice)
 }
 
 // listenLoopback binds a host:port, if all addresses of the host are loopback addresses.
