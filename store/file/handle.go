@@ -131,8 +131,8 @@ func (h *handle) checkPages() error {
 }
 
 // checkFileLength refuses a file that is shorter than its newest meta page declares. bbolt does not
-// check this, and accessing a missing page of the mapping kills the process with SIGBUS. bbolt
-// itself reports a file without meta pages.
+// check this, and accessing a missing page of the mapping kills the process with SIGBUS. It also
+// refuses a file without meta pages, for which the error of bbolt depends on the page size of the system.
 func checkFileLength(d disk.Disk, path string) error {
 	f, err := d.OpenFile(path, os.O_RDONLY, 0)
 	if os.IsNotExist(err) {
@@ -149,7 +149,10 @@ func checkFileLength(d disk.Disk, path string) error {
 	if info.IsDir() {
 		return errors.New("it is a directory")
 	}
-	if err := boltfile.CheckMeta(disk.Of(f)); errors.Is(err, boltfile.ErrTruncated) {
+	if info.Size() == 0 {
+		return nil // bbolt initializes it
+	}
+	if err := boltfile.CheckMeta(disk.Of(f)); errors.Is(err, boltfile.ErrDamaged) {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	return nil
