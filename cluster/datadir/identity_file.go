@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/eider-dns/eider/cluster/internal/nosync"
+	"github.com/eider-dns/eider/store/disk"
 	"github.com/eider-dns/eider/store/newfile"
 )
 
@@ -92,7 +94,8 @@ func checksumOffset(b []byte) int {
 // name, so that crashes leave at most one.
 func writeDurable(path string, data []byte) error {
 	tmp := path + ".tmp"
-	f, err := os.OpenFile(tmp, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
+	files := nosync.Disk()
+	f, err := files.OpenFile(tmp, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
@@ -106,7 +109,7 @@ func writeDurable(path string, data []byte) error {
 		os.Remove(tmp)
 		return err
 	}
-	return newfile.SyncDir(filepath.Dir(path))
+	return disk.SyncDir(files, filepath.Dir(path))
 }
 
 // LogDir returns the directory of the log that belongs to a data directory, according to its

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/bbolt"
 	bberrors "go.etcd.io/bbolt/errors"
 
+	"github.com/eider-dns/eider/cluster/internal/nosync"
 	"github.com/eider-dns/eider/store/boltfile"
 )
 
@@ -33,12 +34,14 @@ func openBolt(dir string, o bbolt.Options) (*boltStore, error) {
 	b := &boltStore{}
 	o.Timeout = lockTimeout
 	o.NoFreelistSync = true // the free list would be written with each append
+	o.NoGrowSync = nosync.IsActive()
 	o.OpenFile = func(name string, flag int, mode os.FileMode) (_ *os.File, err error) {
 		b.file, err = os.OpenFile(name, flag, mode)
 		return b.file, err
 	}
 	err := b.guard(func() (err error) {
 		options := raftboltdb.Options{Path: filepath.Join(dir, File), BoltOptions: &o, MsgpackUseNewTimeFormat: true}
+		options.NoSync = nosync.IsActive()
 		b.store, err = raftboltdb.New(options) //chaos:open-votes
 		return err
 	})

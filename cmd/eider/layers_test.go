@@ -46,7 +46,7 @@ var layers = []struct {
 	{"shared parts of the program", patterns{"cmd/eider/internal"}},
 	{"node", patterns{"cmd/eider/node"}},
 	{"commands", patterns{"cmd/eider", "cmd/eider/internal/*cmd"}},
-	{"test tools", patterns{"cmd", "cluster/clustertest"}},
+	{"test tools", patterns{"cmd", "cluster/clustertest", "cluster/internal/virtual"}},
 }
 
 // layerOf returns the position of a package in layers, or -1 if it is not one of Eider.

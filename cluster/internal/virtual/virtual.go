@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/internal/nosync"
 	"github.com/eider-dns/eider/store/newfile"
 )
 
@@ -27,6 +28,9 @@ const (
 // Run runs a test in virtual time. If the test hangs or leaves a goroutine, the process exits with
 // the stacks and the result of describe, which must be safe for concurrent use, or nil.
 func Run(t *testing.T, test func(*testing.T), describe func() string) {
+	restoreSyncs := nosync.Begin()
+	defer restoreSyncs()
+
 	abort := func(reason any) {
 		if describe != nil {
 			fmt.Fprintln(os.Stderr, describe())
@@ -82,7 +86,7 @@ func eachSecond(done <-chan struct{}, f func()) {
 	}
 }
 
-// Dir is like TempDir, but prefers a file system in memory, since syncs take real time.
+// Dir is like TempDir, but prefers a file system in memory, which is faster.
 func Dir(tb testing.TB) string {
 	const memory = "/dev/shm"
 	if free, _ := newfile.FreeSpace(memory); free < 2<<30 { // containers often have only 64 MiB

@@ -25,6 +25,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/eider-dns/eider/cluster/internal/nosync"
 	"github.com/eider-dns/eider/store/disk"
 )
 
@@ -103,7 +104,9 @@ func newLog(dir string, o Options) *Log {
 	if o.Size == 0 {
 		o.Size = DefaultSize
 	}
-	o.Disk = disk.Or(o.Disk)
+	if o.Disk == nil {
+		o.Disk = nosync.Disk()
+	}
 	return &Log{dir: dir, options: o}
 }
 
