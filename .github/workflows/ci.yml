@@ -15,7 +15,7 @@ permissions:
 
 jobs:
   stage:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: ${{ inputs.tier == 'all' && 360 || 90 }}
     strategy:
       fail-fast: ${{ inputs.tier != 'all' }}
@@ -60,7 +60,7 @@ jobs:
   # One stage skips what another runs, so only all results together show which tests never ran.
   skips:
     needs: stage
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 10
     container:
       image: golang:1.26-bookworm
@@ -78,7 +78,7 @@ jobs:
 
   # It needs the vulnerability database, so .ci/run omits it.
   vuln:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 15
     container:
       image: golang:1.26-bookworm

@@ -15,7 +15,7 @@ jobs:
 
   # Both images have the newest patch release of Go, but different versions of everything else.
   build:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 45
     strategy:
       matrix:
@@ -40,7 +40,7 @@ jobs:
 
   publish:
     needs: [tests, build]
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 20
     permissions:
       contents: write
