@@ -71,7 +71,6 @@ func (im *importer) loadBeforeTypedRecords(ctx context.Context, src Source, apex
 
 	run.reader.reportFindings(f.parsedFile)
 	loaded := LoadedZone(src, zone)
-	loaded.soa = f.soa
 	loaded.Took = f.duration + time.Since(start)
 
 	err = f.records.each(src.Path, run.reader.options(src), im.collectMixed(&loaded, zone.More))

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/store/apply"
+	"github.com/eider-dns/eider/store/storetest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -85,4 +86,16 @@ func TestEditedFileIsReportedUnlessTheEditWasApplied(t *testing.T) {
 			assert.Equal(t, tt.isReported, result.Ignored != "", "the warning is %q", result.Ignored)
 		})
 	}
+}
+
+func TestDumpOfATypedZoneIsNotReported(t *testing.T) {
+	const removed = "old.big.test. 60 A 192.0.2.1"
+	it := newImportTest(t)
+	it.add(removed, "new.big.test. 60 A 192.0.2.2")
+	it.apply(storetest.Remove(it, removed)...)
+
+	result := it.start("big.test=", it.records())
+
+	assert.True(t, result.Unchanged)
+	assert.Empty(t, result.Ignored)
 }

@@ -100,6 +100,7 @@ func (im *importer) reconsider(ctx context.Context, skipped Loaded) Loaded {
 		return skipped
 	}
 
+	inFile, hasSOA := record.ParseSOA(fileSOA)
 	isInvented := isInventedSOA(skipped.Zone, zoneSOA)
 	hasFileSOA := sameExceptSerial(zoneSOA, fileSOA)
 	wasReplaced := hasFileSOA && !isInvented // by zone replace, which is no load
@@ -109,13 +110,13 @@ func (im *importer) reconsider(ctx context.Context, skipped Loaded) Loaded {
 			return loaded
 		}
 
-		if !im.wasLoadedMeanwhile(skipped.Zone, fileSOA) && ctx.Err() == nil {
+		hasFile := im.wasLoadedMeanwhile(skipped.Zone, fileSOA) || im.wasApplied(ctx, &skipped, inFile.Serial)
+		if !hasFile && ctx.Err() == nil {
 			skipped.Ignored = "auto_zone created the zone first, and it cannot take the file: " + err.Error()
 		}
 		return skipped
 	}
 
-	inFile, hasSOA := record.ParseSOA(fileSOA)
 	inZone, _ := record.ParseSOA(zoneSOA)
 	switch {
 	case !hasSOA:
