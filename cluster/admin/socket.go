@@ -103,7 +103,7 @@ func listenUnix(path string) (net.Listener, error) {
 	}
 
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w; %s", err, otherSocketAdvice)
 	}
 
 	// Remove the socket of a dead process, which refuses connections.
@@ -139,7 +139,8 @@ func listenUnix(path string) (net.Listener, error) {
 
 // otherSocketAdvice is for directories that a virtual machine or a container shares with its host,
 // which often do not support sockets fully.
-const otherSocketAdvice = "set admin_loc to a path in a private directory on a local file system, or keep the data there with -d DIR"
+const otherSocketAdvice = "set admin_loc to a path in a directory of this user on a local file system " +
+	"(without a configuration, select that directory with -d)"
 
 // restrictSocket keeps other users from connecting to a socket, whose clients are not authenticated.
 func restrictSocket(path string, chmod func(string, fs.FileMode) error) error {

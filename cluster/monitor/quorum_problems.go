@@ -58,21 +58,19 @@ func (l *problemList) addUnreachable(st ClusterStatus) {
 
 // addFailedHandshake adds a running node to which the node that was asked cannot connect.
 func (l *problemList) addFailedHandshake(st ClusterStatus, n *NodeStatus) {
-	const nextAskNode = "on its host, run `sudo eider cluster health` and `sudo journalctl -u eider`"
-
 	switch {
 	case n.AwaitsAdmission() && st.Leader() == "":
 		l.addAtNode(codeNodeJoining, n, "it is running, but cannot vote until a leader has admitted it",
 			"it joins automatically once the other nodes have elected a leader")
 	case n.AwaitsAdmission():
-		l.addAtNode(codeNodeUnreachable, n, "it is running, but the leader has not admitted it", nextAskNode)
+		l.addAtNode(codeNodeUnreachable, n, "it is running, but the leader has not admitted it", nextAskNode(n))
 	case st.AwaitsAdmissionBy(n):
 		l.addAtNode(codeNodeJoining, n,
 			fmt.Sprintf("it is running, but node %s is not admitted, and cannot use the connection to it: %s", st.Asked, n.Error),
-			nextAskNode)
+			nextAskNode(n))
 	default:
 		l.addAtNode(codeNodeUnreachable, n, fmt.Sprintf("node %s cannot use the connection to it: %s", st.Asked, n.Error),
-			nextAskNode+"; if a node has missed a new CA, see members.md#give-a-member-new-files")
+			nextAskNode(n)+"; if a node has missed a new CA, see members.md#give-a-member-new-files")
 	}
 }
 
@@ -223,6 +221,13 @@ func nextStartNode(n *NodeStatus) string {
 		return fmt.Sprintf("start it again, for example with `%s`", suggest.Command("eider node -n=%v -c cluster-config.json", n.ID))
 	}
 	return "on its host, run `sudo systemctl start eider`; if that fails, `sudo journalctl -u eider` shows why"
+}
+
+func nextAskNode(n *NodeStatus) string {
+	if sharesHost(n) {
+		return fmt.Sprintf("run `%s`, and read the output of that node", suggest.Command("eider cluster health -n=%v", n.ID))
+	}
+	return "on its host, run `sudo eider cluster health` and `sudo journalctl -u eider`"
 }
 
 func nextSilentNode(n *NodeStatus) string {

@@ -86,10 +86,20 @@ func runNode(c *cli.Context) error {
 	queue := &logqueue.Queue{Out: output.Unescaped(c.App.ErrWriter)}
 	err := serveNode(c, queue)
 	isFlushed := queue.Flush(logqueue.FlushTimeout)
-	if errors.Is(err, node.ErrAnew) {
-		err = restartProcess(c.Context)
+	if err == nil {
+		return nil
 	}
-	if err != nil && !isFlushed { // printing the error would block the exit
+
+	// From here on, a signal must end the process. A restart would forget it, and printing may block.
+	exit.ReleaseSignals(c.Context)
+	if errors.Is(err, node.ErrAnew) {
+		if c.Err() != nil {
+			return nil
+		}
+		err = restartProcess()
+	}
+
+	if !isFlushed { // printing the error would block the exit
 		return exit.StatusError(exit.Report(err, io.Discard))
 	}
 	return err
@@ -194,7 +204,8 @@ func refuseSecondCluster(c *cli.Context) error {
 func withRunningProcess(err error, n *config.Node) error {
 	if network, path := client.SplitAddr(n.AdminLoc); network == "unix" {
 		if pid := listeners.ProcessAtSocket(path); pid != 0 {
-			return fmt.Errorf("%w\nprocess %d is running as this node; to stop it: kill %[2]d", err, pid)
+			return fmt.Errorf("%w\nprocess %d is running as this node; stop it with `kill %[2]d`, or after Ctrl-Z resume it with `fg`",
+				err, pid)
 		}
 	}
 
@@ -215,15 +226,9 @@ func nodeError(err error) error {
 }
 
 // restartProcess replaces the process by a new one with the same process ID and arguments, which
-// quarantines unusable data before it opens anything. It returns nil if a signal has ended ctx. After
-// an error, a service manager has to restart the node.
-func restartProcess(ctx context.Context) error {
-	// The new process would not know of a signal that this one has received.
-	exit.ReleaseSignals(ctx)
-	if ctx.Err() != nil {
-		return nil
-	}
-
+// quarantines unusable data before it opens anything. It returns only on failure; then a service
+// manager has to restart the node.
+func restartProcess() error {
 	path, err := os.Executable()
 	if err == nil {
 		err = syscall.Exec(path, os.Args, os.Environ())
