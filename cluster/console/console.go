@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -56,7 +55,6 @@ type Console struct {
 	// WaitForData waits until Reader and AutoZone reflect the data of a starting node. Lines that
 	// change records fail with its error. It may be nil.
 	WaitForData func(context.Context) error
-	hasData     atomic.Bool // WaitForData has succeeded
 }
 
 // Serve reads lines from r and writes one response line per line to w, in order, except for blank
@@ -153,6 +151,7 @@ type lineSession struct {
 	tx        *transaction     // open transaction, or nil
 	pending   []*pendingChange // changes to propose, in order
 	ttlRRsets map[string]bool  // the rrsetKey of each pending TTL line
+	hasData   bool             // waitForData has succeeded
 	dataErr   error            // why the node had no data when the pending changes were built, or nil
 }
 
@@ -191,7 +190,7 @@ func (s *lineSession) serve(ctx context.Context, batch []Line, out io.Writer) (q
 		return false
 	}
 
-	s.dataErr = s.console.waitForData(ctx, batch)
+	s.dataErr = s.waitForData(ctx, batch)
 	view := s.console.Reader()
 	replies, quit := s.handleLines(ctx, batch, view)
 	if view != nil {
@@ -205,26 +204,6 @@ func (s *lineSession) serve(ctx context.Context, batch []Line, out io.Writer) (q
 		}
 	}
 	return quit
-}
-
-// waitForData calls WaitForData if a line changes records. Others, such as STATUS, must not wait.
-func (c *Console) waitForData(ctx context.Context, batch []Line) error {
-	changesRecords := func(line Line) bool {
-		cmd, err := parseLine(line.Text)
-		return err == nil && cmd.verb >= verbAdd && cmd.verb <= verbTTL
-	}
-	if c.WaitForData == nil || c.hasData.Load() || !slices.ContainsFunc(batch, changesRecords) {
-		return nil
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout())
-	defer cancel()
-	if err := c.WaitForData(ctx); err != nil {
-		return err
-	}
-
-	c.hasData.Store(true)
-	return nil
 }
 
 // handleLines returns the replies to the lines up to the first QUIT. Their changes may still be pending.

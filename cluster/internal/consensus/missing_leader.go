@@ -80,6 +80,14 @@ func (s *nodeState) withMajorityAdvice(err error) error {
 	return fmt.Errorf("%w; changes require a majority of the nodes, see `eider cluster status`", err)
 }
 
+// CheckLeader returns nil if a leader is known, and otherwise the error with which a change would fail.
+func (n *Node) CheckLeader() error {
+	if _, _, _, err := n.state.findLeader(); err != nil {
+		return proposalError(n.state.withMajorityAdvice(err), false)
+	}
+	return nil
+}
+
 // explainMissingLeader says what this node waits for if members respond, but none of them leads.
 func (j *joiner) explainMissingLeader(answers map[string]peerInfo) string {
 	var vacant []string
@@ -100,5 +108,5 @@ func (j *joiner) explainMissingLeader(answers map[string]peerInfo) string {
 	if len(absent.Stopped) > 0 {
 		reason += "; " + absent.Remedy()
 	}
-	return reason + "; only if most voters are permanently lost, run `eider cluster recover` on a remaining one"
+	return reason + "; only if most voters are permanently lost, see recovery.md#when-the-quorum-is-lost"
 }

@@ -117,9 +117,6 @@ func (l *localInput) newLoader() zoneload.Loader {
 // The rest is only counted.
 const maxLoggedZones = 100
 
-// maxLoggedRecords is the number of records of one zone that are logged individually.
-const maxLoggedRecords = 20
-
 // importLog logs the results of an import: every error, but only a summary of many successes.
 type importLog struct {
 	log              *slog.Logger
@@ -167,16 +164,11 @@ func (t *importLog) record(l zoneload.Loaded) {
 // have replaced.
 func (t *importLog) warnAboutMixedRRsets(l *zoneload.Loaded) {
 	file := slog.String("file", l.Source.Path)
-	for _, rr := range l.Mixed[:min(len(l.Mixed), maxLoggedRecords)] {
+	for _, rr := range l.Mixed {
 		rrType := zonefile.TypeString(rr.Type)
 		remove := suggest.Command("eider record remove %v %v %v", rr.Owner, rrType, zonefile.FormatRData(rr.Type, rr.Data))
 		t.unsilenced.Warn("zone file added a record beside typed ones", file,
 			slog.Any("name", rr.Owner), slog.String("type", rrType), slog.String("remove", remove))
-	}
-
-	if omitted := len(l.Mixed) - maxLoggedRecords; omitted > 0 {
-		t.unsilenced.Warn("zone file added more records beside typed ones", file,
-			slog.Int("records", omitted), slog.String("compare", l.CompareCommand()))
 	}
 }
 
@@ -225,9 +217,26 @@ func (n *Node) autoZone(c *config.Config) bool {
 	return c.AutoZone || (!c.NoAutoZone && n.hasLegacyFile)
 }
 
-// waitForImport delays the lines on standard input until the zone files are loaded, at most by the
-// timeout of a change. Otherwise a REMOVE line would not find the records of the files.
-func (l *localInput) waitForImport(ctx context.Context, imported <-chan struct{}) {
+// waitForImport holds back a line on standard input until the zone files are loaded, since it may
+// refer to their records. It fails like a change if the cluster has no leader.
+func (l *localInput) waitForImport(ctx context.Context, imported <-chan struct{}) error {
+	for {
+		select {
+		case <-imported:
+			return nil
+		case <-ctx.Done():
+			return errChangeDuringStart
+		case <-time.After(l.raft.Patience(l.activeConfig().config.Timeouts.Propose)):
+			if err := l.raft.get().CheckLeader(); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// delayFirstLines gives the other nodes more time to start before the first lines can fail. A script
+// may start all nodes together, and write its lines at once.
+func (l *localInput) delayFirstLines(ctx context.Context, imported <-chan struct{}) {
 	c := l.activeConfig().config
 	if !l.autoZone(c) {
 		return

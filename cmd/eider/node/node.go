@@ -12,6 +12,7 @@ import (
 	"log/slog"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/console"
 	"github.com/eider-dns/eider/cmd/eider/internal/narration"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store"
@@ -103,8 +104,9 @@ func (n *Node) Run(ctx context.Context, in io.Reader, out io.Writer) error {
 		imported <- err
 	}()
 	go func() {
-		n.input.waitForImport(ctx, importEnded)
-		n.input.serveInput(ctx, in, out)
+		n.input.delayFirstLines(ctx, importEnded)
+		waitForImport := func() error { return n.input.waitForImport(ctx, importEnded) }
+		n.input.serveInput(console.WithImportWait(ctx, waitForImport), in, out)
 	}()
 
 	outdatedMount := n.files.watchReadOnlyMount(ctx)

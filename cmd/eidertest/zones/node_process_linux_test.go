@@ -28,6 +28,18 @@ func TestLineThatTheTerminalHasCutIsRefused(t *testing.T) {
 	assert.Empty(t, c.Nodes[0].Data("long.zone.test.", dns.TypeTXT))
 }
 
+func TestFirstLineWaitsForTheZoneFileOfItsNode(t *testing.T) {
+	t.Parallel()
+	c := NewCluster(t, 1, map[string]any{"timeouts": map[string]any{"propose": "60s"}})
+	WriteFile(t, ZoneFile(c), ZoneText+"$GENERATE 1-5000 host$ A 192.0.2.1\n")
+	require.NoError(t, c.Nodes[0].Start("-z", ZoneFile(c)))
+
+	require.NoError(t, c.Nodes[0].Type("REMOVE: host5000.zone.test A\n"))
+	WaitOutput(t, "\n", c.Nodes[0].Output)
+
+	assert.Regexp(t, "^OK ", c.Nodes[0].Output())
+}
+
 func TestSecondStartNamesTheRunningProcess(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
