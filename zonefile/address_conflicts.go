@@ -31,11 +31,11 @@ func (s *addressSources) add(rr *RR, isCommented bool) {
 	(*s)[rr.Owner.Lower()] = &addressSource{*rr, isCommented}
 }
 
-// mayHaveGenerated reports whether Eider may have written an address for a source after ;$: one of
-// the POOL, or any before the ALIAS.
+// mayHaveGenerated reports whether an address may be a generated one, which is not lost: one of the
+// POOL, or any before an ALIAS that follows ;$.
 func (s *addressSource) mayHaveGenerated(address *RR) bool {
 	if s.Type != record.TypePool {
-		return address.File != s.File || address.Line < s.Line
+		return s.isCommented && (address.File != s.File || address.Line < s.Line)
 	}
 	pool, _ := record.ParsePool(string(s.Data)) // the reader has checked it
 	addr, _ := netip.AddrFromSlice(address.Data)
@@ -63,7 +63,7 @@ func (s addressSources) check(path string, o Options) error {
 		if source == nil || !rr.Type.Address() {
 			return nil
 		}
-		if source.isCommented && source.mayHaveGenerated(&rr) {
+		if source.mayHaveGenerated(&rr) {
 			return nil
 		}
 

@@ -20,8 +20,9 @@ func TestAddressesConflictWithPoolOrAlias(t *testing.T) {
 		},
 		{
 			"an address before a POOL, with another record between them",
-			"www A 192.0.2.1\nother A 192.0.2.2\nWWW POOL 192.0.2.1\n", ":5:1: the POOL of WWW.z.test. in line 7",
+			"www A 192.0.2.1\nother A 192.0.2.2\nWWW POOL 192.0.2.3\n", ":5:1: the POOL of WWW.z.test. in line 7",
 		},
+		{"an address of the POOL", "www A 192.0.2.1\nwww POOL 192.0.2.1\n", ""},
 		{"other types", "@ ALIAS lb.example.\n@ TXT x\n", ""},
 		{"generated addresses", "www A 192.0.2.1\n;$ www POOL 192.0.2.1 192.0.2.2\n", ""},
 		{"another name", "www A 192.0.2.1\n@ ALIAS www\n", ""},

@@ -2,6 +2,7 @@ package zonefile
 
 import (
 	"bytes"
+	"fmt"
 	"math"
 	"strings"
 
@@ -81,6 +82,15 @@ func (h *header) parseToken(t token) (done bool, err *Error) {
 	}
 	h.typeToken = t
 	return true, nil
+}
+
+// ParseTTL parses a TTL in seconds or with units, such as 1h30m.
+func ParseTTL(text string) (uint32, error) {
+	ttl, err := parseTTL(token{text: []byte(strings.TrimSpace(text))})
+	if err != nil {
+		return 0, fmt.Errorf("invalid TTL %.40q; for example 300 or 1h, and at most %d seconds", text, record.MaxTTL)
+	}
+	return ttl, nil
 }
 
 // parseTTL parses a TTL, optionally with units, of at most record.MaxTTL (RFC 2181 section 8).

@@ -55,9 +55,13 @@ func ParseRR(s string, o LineOptions) (RR, error) {
 	}
 	o.warn(&p.rdata)
 	if o.Warn != nil && p.ownerHasAt {
-		o.Warn(fmt.Sprintf("the @ is part of the name %s; to select a view, put it at the end, as in www.example.org@office", rr.Owner))
+		o.Warn(misplacedViewNote(rr.Owner))
 	}
 	return rr, nil
+}
+
+func misplacedViewNote(owner record.Name) string {
+	return fmt.Sprintf("the @ is part of the name %s; to select a view, put it at the end, as in www.example.org@office", owner)
 }
 
 // Target is the argument of a REMOVE line: a record, an RRset or all records of a name.
@@ -161,13 +165,7 @@ func (p *lineParser) parseTarget() (t Target, err *Error) {
 	t.HasType = true
 	if p.consumeAny() {
 		t.HasType = false
-		t = t.inView(p.view, 0)
-		p.skipSpace()
-		if p.pos < len(p.text) {
-			at := token{text: p.text[p.pos:], line: p.line, column: p.pos + 1}
-			return t, at.errorf("expected the end of the line after ANY, got %s", at)
-		}
-		return t, nil
+		return t.inView(p.view, 0), p.expectEndAfterAny()
 	}
 
 	h, err := p.parseHeader(exampleTarget)
@@ -225,6 +223,15 @@ func (p *lineParser) consumeAny() bool {
 		return true
 	}
 	return false
+}
+
+func (p *lineParser) expectEndAfterAny() *Error {
+	p.skipSpace()
+	if p.pos == len(p.text) {
+		return nil
+	}
+	at := token{text: p.text[p.pos:], line: p.line, column: p.pos + 1}
+	return at.errorf("expected the end of the line after ANY, got %s", at)
 }
 
 func (p *lineParser) parseOwner(example string) (record.Name, *Error) {
@@ -297,6 +304,11 @@ func (p *lineParser) skipSpace() {
 // next returns the next token. At the end of the line, t has only a position and ok is false.
 func (p *lineParser) next() (t token, ok bool, err *Error) {
 	p.skipSpace()
+	return p.scanToken()
+}
+
+// scanToken is like next, but skips neither white space nor a comment.
+func (p *lineParser) scanToken() (t token, ok bool, err *Error) {
 	t = token{line: p.line, column: p.pos + 1}
 	if p.pos == len(p.text) {
 		return t, false, nil
@@ -417,6 +429,7 @@ func (p *lineParser) restOfLine(rest []byte) []byte {
 						fmt.Sprintf("the text ends before the %c, which starts a comment; in quotes it is part of the text", c),
 						token{line: p.line, column: p.pos + i + 1})
 				}
+				p.commentAt = p.pos + i
 				rest = rest[:i]
 				break
 			}

@@ -1,7 +1,6 @@
 package zonefile
 
 import (
-	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -27,6 +26,12 @@ func (p *lineParser) explainMissingType(t token) *Error {
 		return nil
 	}
 
+	// A suggestion must work when pasted, but responses replace tabs and have a limited length.
+	const maxSuggestion = 300
+	if len(p.text) > maxSuggestion || strings.Contains(data, "\t") {
+		return t.errorf("expected a type such as %s, got %s", typ, t)
+	}
+
 	candidates := [][]string{slices.Concat(before, []string{typ, data})}
 	if last := len(before) - 1; last > 0 && typ == "CNAME" { // what looks like a TTL may be a preference
 		candidates = append(candidates, slices.Concat(before[:last], []string{"MX", before[last], data}))
@@ -40,7 +45,7 @@ func (p *lineParser) explainMissingType(t token) *Error {
 		trial.rdata.absolute = p.rdata.absolute
 
 		if _, err := trial.parseRR(LineOptions{}); err == nil {
-			suggestions = append(suggestions, fmt.Sprintf("`%.300s`", line))
+			suggestions = append(suggestions, "`"+line+"`")
 		}
 	}
 	if len(suggestions) == 0 {

@@ -12,10 +12,7 @@ import (
 
 // isPlainText reports whether data is the text of a TXT record itself, not its zone file syntax.
 func isPlainText(t record.Type, data []byte) bool {
-	if t != record.TypeTXT && t != typeSPF {
-		return false
-	}
-	return len(data) > 0 && !hasTextSyntax(data)
+	return hasStrings(t) && len(data) > 0 && !hasTextSyntax(data)
 }
 
 // hasTextSyntax reports whether data has quoted strings, possibly in parentheses, or the generic form.
@@ -29,28 +26,27 @@ func hasTextSyntax(data []byte) bool {
 		return false
 	}
 
-	// A word after the parentheses makes it prose: ("old") is gone.
-	rest := bytes.TrimLeft(afterParenthesis(inner), "() \t\r\n")
+	// A word in or after the parentheses makes it prose: ("old" server), or ("old") is gone.
+	rest := bytes.TrimLeft(afterStrings(inner), "() \t\r\n")
 	return len(rest) == 0 || bytes.ContainsAny(rest[:1], `";#`)
 }
 
-// afterParenthesis returns the text after the first closing parenthesis outside quotes and comments.
-func afterParenthesis(text []byte) []byte {
+// afterStrings returns the text from the first word or closing parenthesis outside quotes and comments.
+func afterStrings(text []byte) []byte {
 	for len(text) > 0 {
-		first := text[0]
-		text = text[1:]
-
-		switch first {
-		case ')':
-			return text
+		switch text[0] {
+		case ' ', '\t', '\r', '\n', '(', ',': // textMistake reports a comma between strings
+			text = text[1:]
 		case ';':
 			_, text, _ = bytes.Cut(text, []byte("\n"))
 		case '"':
-			n, problem := scanQuoted(text)
+			n, problem := scanQuoted(text[1:])
 			if problem != "" {
 				return nil
 			}
-			text = text[n+1:]
+			text = text[n+2:]
+		default:
+			return text
 		}
 	}
 	return nil

@@ -1,6 +1,7 @@
 package zonefile
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -19,31 +20,52 @@ func QuoteArgs(args []string) []string {
 	}
 
 	at := 1 + slices.IndexFunc(args[1:], func(w string) bool { _, is := ParseType(w); return is }) // of the type; 0 if none
-	data := args[at+1:]
-	if at == 0 || len(data) == 0 {
+	if at == 0 {
 		return args
 	}
-	if data[0] == `\#` || strings.HasPrefix(data[0], "[") {
-		return args
-	}
-
 	t, _ := ParseType(args[at])
-	out := slices.Clone(args[:at+1])
-	if layout := fieldsOf(t); layout != nil && layout[0].kind == kindStrings {
-		return append(out, quoteTXTArgs(data)...)
+	return slices.Concat(args[:at+1], quoteData(t, args[at+1:]))
+}
+
+// quoteData implements QuoteArgs for the arguments after the type.
+func quoteData(t record.Type, data []string) (out []string) {
+	if len(data) == 0 || data[0] == `\#` || strings.HasPrefix(data[0], "[") {
+		return data
+	}
+	if hasStrings(t) {
+		return quoteTXTArgs(data)
 	}
 
 	for i, w := range data {
 		switch {
 		case strings.Contains(w, `"`):
+		case isTextField(t, i) && isWholeRecord(t, w) && isWholeRecord(t, data[0]):
 		case isTextField(t, i) && (startsComment(w) || strings.ContainsAny(w, " \t;")):
 			w = quote(w)
+		case w == "" && isInnerTextField(t, data, i):
+			w = `""`
+		case isTextField(t, i) && innerParenthesis.MatchString(w):
+			w = quote(strings.ReplaceAll(w, `\\`, `\`)) // a zone file has \\1 for the back-reference \1
 		case !startsComment(w):
 			w = strings.ReplaceAll(strings.ReplaceAll(w, `\;`, ";"), ";", `\;`)
 		}
 		out = append(out, w)
 	}
 	return out
+}
+
+// innerParenthesis matches an unescaped parenthesis that opens within a word, as in a regular expression.
+var innerParenthesis = regexp.MustCompile(`[^\\(]\(`)
+
+// isWholeRecord reports whether an argument has all fields of a type that starts with a number, such as CAA.
+func isWholeRecord(t record.Type, arg string) bool {
+	return !isTextField(t, 0) && !strings.Contains(arg, ";") && len(strings.Fields(arg)) == len(partsOf(t))
+}
+
+// isInnerTextField reports whether each argument is one field, and argument i is free text before the last.
+// An empty last one is more probably an unset shell variable, with which a CAA record would forbid all CAs.
+func isInnerTextField(t record.Type, data []string, i int) bool {
+	return len(data) == len(partsOf(t)) && i < len(data)-1 && isTextField(t, i)
 }
 
 // quoteTXTArgs implements QuoteArgs for the rdata of a TXT.

@@ -34,12 +34,19 @@ type rdataParser struct {
 	warnings  textWarnings
 	generic   bool // the last record was in the generic form of RFC 3597
 
-	dottedIsAbsolute bool // only names with a single label are relative
+	dottedIsAbsolute bool        // only names with a single label are relative
+	onName           func(token) // is called for each name in rdata; may be nil
 }
 
-// isAbsolute reports whether a name in rdata is absolute even without a final dot.
-func (r *rdataParser) isAbsolute(name token) bool {
-	return r.absolute || (r.dottedIsAbsolute && len(splitLabels(fullStops.Replace(string(name.text)))) > 1)
+// appendTarget appends a name to the rdata, and reports whether it was converted to its xn-- form.
+func (r *rdataParser) appendTarget(name token, what string) (converted bool, err *Error) {
+	if r.onName != nil {
+		r.onName(name)
+	}
+
+	isAbsolute := r.absolute || (r.dottedIsAbsolute && len(splitLabels(fullStops.Replace(string(name.text)))) > 1)
+	r.wire, converted, err = scanName(r.wire, name, r.origin, isAbsolute, what)
+	return converted, err
 }
 
 // fieldKind is the data type of an rdata field.
@@ -107,6 +114,9 @@ func fieldsOf(t record.Type) []field {
 	}
 	return nil
 }
+
+// hasStrings reports whether the data of a type is a list of texts, as for TXT.
+func hasStrings(t record.Type) bool { return t == record.TypeTXT || t == typeSPF }
 
 // parse parses rdata of type t. head is the type token, which gives errors a position if there are no
 // other tokens. The result is valid until the next call.
@@ -207,8 +217,8 @@ func (r *rdataParser) parseFields(t record.Type, layout []field, head token, tok
 		switch f.kind {
 		case kindName:
 			start := len(r.wire)
-			converted := false
-			if r.wire, converted, err = scanName(r.wire, at, r.origin, r.isAbsolute(at), f.what); err != nil {
+			converted, err := r.appendTarget(at, f.what)
+			if err != nil {
 				return err
 			}
 			if converted {
@@ -354,25 +364,14 @@ func ParseRData(t record.Type, text string) ([]byte, error) {
 			return nil, token{column: p.pos + 1}.errorf("expected a value, got a comment; put a text that contains a semicolon in quotes")
 		}
 
-		if p.pos < len(p.text) && p.text[p.pos] == '#' { // not a comment here
-			n, problem := scanWord(p.text[p.pos:])
-			if problem != "" {
-				return nil, token{column: p.pos + 1}.errorf("%s", problem)
-			}
-			tokens = append(tokens, token{text: p.text[p.pos : p.pos+n], column: p.pos + 1})
-			p.pos += n
-			continue
-		}
-
-		tok, ok, err := p.next()
+		tok, ok, err := p.scanToken() // a # starts no comment here
 		if err != nil {
 			return nil, err
 		}
 		if !ok {
 			break
 		}
-		isText := t == record.TypeTXT || t == typeSPF
-		if isText && !tok.quoted && !isGeneric(p.text) {
+		if hasStrings(t) && !tok.quoted && !isGeneric(p.text) {
 			return nil, tok.errorf(`expected a quoted text, for example "v=spf1 -all", got %s`, tok)
 		}
 		tokens = append(tokens, tok)

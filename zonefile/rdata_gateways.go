@@ -60,7 +60,7 @@ func (r *rdataParser) gateway(kind byte, at token) (err *Error) {
 	case 2:
 		return r.appendValue(field{kindIPv6, "an IPv6 address"}, at)
 	case 3:
-		r.wire, err = appendName(r.wire, at, r.origin, r.isAbsolute(at), "the name of a gateway")
+		_, err = r.appendTarget(at, "the name of a gateway")
 		return err
 	}
 	return at.errorf("expected a gateway of type 0 to 3, got one of type %d", kind)

@@ -120,7 +120,7 @@ func readA6(r *rdataParser, what string, tokens []token) (_ int, parseErr *Error
 			return 0, missingToken(tokens, "the name of the prefix")
 		}
 		name := tokens[consumed]
-		r.wire, parseErr = appendName(r.wire, name, r.origin, r.isAbsolute(name), "the name of the prefix")
+		_, parseErr = r.appendTarget(name, "the name of the prefix")
 		if parseErr != nil {
 			return 0, parseErr
 		}

@@ -21,7 +21,7 @@ import (
 // describes the part for error messages.
 
 func readName(r *rdataParser, what string, tokens []token) (_ int, err *Error) {
-	r.wire, err = appendName(r.wire, tokens[0], r.origin, r.isAbsolute(tokens[0]), what)
+	_, err = r.appendTarget(tokens[0], what)
 	return 1, err
 }
 

@@ -84,7 +84,7 @@ func TextWarning(t record.Type, data []byte) string {
 // appendTexts appends the strings of a TXT or similar record, or the value of a CAA record.
 func appendTexts(texts [][]byte, t record.Type, data []byte) [][]byte {
 	switch {
-	case fieldsOf(t) != nil && fieldsOf(t)[0].kind == kindStrings:
+	case hasStrings(t):
 		for rest := data; len(rest) > 0 && len(rest) > int(rest[0]); rest = rest[1+int(rest[0]):] {
 			texts = append(texts, rest[1:1+int(rest[0])])
 		}
@@ -152,10 +152,8 @@ func (o *textWarnings) checkTexts(texts []token) {
 		}
 	}
 
-	if word, _, more := bytes.Cut(texts[0].text, []byte(" ")); !texts[0].quoted && (more || len(texts) > 1) {
-		if _, isTTL := parseDuration(word); isTTL {
-			o.add("ttl", fmt.Sprintf("%s is part of the text; write a TTL before the type, or put the text in quotes", word), texts[0])
-		}
+	if note := misplacedTTLNote(texts); note != "" {
+		o.add("ttl", note, texts[0])
 	}
 
 	startsWithWord := !texts[0].quoted && !texts[0].raw
@@ -166,6 +164,42 @@ func (o *textWarnings) checkTexts(texts []token) {
 				texts[0]),
 			texts[0])
 	}
+}
+
+// misplacedTTLNote returns a note if the first or the last word of a text is probably a TTL, or "".
+func misplacedTTLNote(texts []token) string {
+	const note = "%s is part of the text; write a TTL before the type, or put the text in double quotes"
+	first := texts[0]
+	last := texts[len(texts)-1]
+	if first.quoted && last.quoted {
+		return ""
+	}
+
+	word := first.text
+	if end := bytes.IndexAny(word, " \t"); end >= 0 {
+		word = word[:end]
+	} else if len(texts) == 1 {
+		return ""
+	}
+	if _, isTTL := parseDuration(word); isTTL && !first.quoted {
+		return fmt.Sprintf(note, word)
+	}
+
+	// Many texts end with a number, such as "rack 7".
+	word = last.text[bytes.LastIndexAny(last.text, " \t")+1:]
+	_, isTTL := parseDuration(word)
+	followsQuotes := isTTL && first.quoted
+	if !last.quoted && (followsQuotes || isUsualTTL(string(word))) {
+		return fmt.Sprintf(note, word)
+	}
+	return ""
+}
+
+// isUsualTTL reports whether a word is a multiple of half a minute, up to a week.
+func isUsualTTL(word string) bool {
+	const step, week = 30, 7 * 24 * 60 * 60
+	seconds, _ := ParseSeconds(strings.TrimPrefix(word, "ttl="))
+	return seconds > 0 && seconds <= week && seconds%step == 0
 }
 
 // add records a problem at the position of t.
