@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -103,7 +104,8 @@ func (p *Preview) write(ctx context.Context, changes []record.Change, apply prev
 		results, err = apply.Propose(ctx, changes)
 	}
 	for i := range results {
-		if results[i].Status != record.Refused && results[i].Reason != "" {
+		isExpected := results[i].HasSerialNote() && keepsSOA(&changes[i])
+		if results[i].Status != record.Refused && results[i].Reason != "" && !isExpected {
 			p.notes = append(p.notes, results[i].Reason)
 		}
 	}
@@ -271,4 +273,13 @@ func (s *previewer) Different(res record.Result) []history.ChangeEntry {
 		out = append(out, history.AppliedEntries(view, res)...)
 	}
 	return out
+}
+
+// keepsSOA reports whether a change adds the SOA record that it requires to exist, which only sets its TTL.
+func keepsSOA(c *record.Change) bool {
+	return slices.ContainsFunc(c.Pre, func(pre record.Precondition) bool {
+		return pre.Type == record.TypeSOA && slices.ContainsFunc(c.Ops, func(op record.Op) bool {
+			return op.Type == record.TypeSOA && slices.EqualFunc(op.Data, pre.Data, bytes.Equal)
+		})
+	})
 }

@@ -124,8 +124,7 @@ func (s *Server) postImport(c *endpoint.Call) error {
 	}
 
 	if options.Expires != 0 && !file.merge {
-		file.addWarning(zonefile.Warning{What: "expires applies only to new records and to RRsets whose TTL changes; " +
-			"to renew leases, use mode=merge"})
+		file.addWarning(zonefile.Warning{What: "expires applies only to new records; to renew leases, use mode=merge"})
 	}
 
 	serial, hasSerial, err := endpoint.ParseIfMatch(c.R.Header.Get("If-Match"))

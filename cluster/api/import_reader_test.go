@@ -50,7 +50,8 @@ func TestEveryImportChecksItsFile(t *testing.T) {
 			s := New(Options{Door: &concurrentBackend{storeBackend: &storeBackend{store: st}}})
 			s.ServeHTTP(w, newRequest("POST", way.path, way.body))
 			got := w.Header().Get("Eider-Warning") + w.Body.String()
-			if (w.Code >= 400) != tt.isRefused || !strings.Contains(got, tt.says) {
+			hidesLoss := way.name == "PowerDNS" && tt.says == "would be lost" // its clients show no warnings
+			if (w.Code >= 400) != (tt.isRefused || hidesLoss) || !strings.Contains(got, tt.says) {
 				t.Errorf("%s, %s: got %d %s, want %q", tt.rule, way.name, w.Code, got, tt.says)
 			}
 		}

@@ -28,6 +28,12 @@ var errLinesUnavailable = errors.New("the cluster is unavailable")
 // to each. If an earlier attempt turns out to be applied, all lines get the response to the change.
 // Refusals and UNAVAILABLE are among the replies, so check these even if there is no error.
 func (c *Client) SubmitLines(ctx context.Context, lines []string) (replies []string, err error) {
+	for i, line := range lines {
+		if strings.ContainsAny(strings.TrimRight(line, "\r\n"), "\r\n") { // the node would run the rest as a further line
+			return nil, fmt.Errorf(`line %d contains a line break; in record data, write it as \010 or \013`, i+1)
+		}
+	}
+
 	err = c.run(ctx, byRequest, toChange, func(ctx context.Context, a *attempt) (err error) {
 		replies, err = a.exchangeLines(ctx, lines)
 		return err

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"fmt"
 	"strings"
 
 	"golang.org/x/net/publicsuffix"
@@ -9,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // withAutoZone returns the ops of a line. If auto_zone is enabled and the name is outside all
@@ -46,6 +48,16 @@ func missingZone(op *record.Op, view operator.Reader) (apex record.Name, ok bool
 		return "", false // the root and unknown top-level domains are created explicitly only
 	}
 	return apex, true
+}
+
+// createdZoneNote returns the note about a zone that auto_zone has created. A name such as app is a
+// top-level domain, but was probably meant to be relative.
+func createdZoneNote(apex record.Name) string {
+	note := fmt.Sprintf("auto_zone created the zone %s", apex)
+	if diagnose.LooksUnqualified(apex) || diagnose.LacksKnownTLD(apex) {
+		note += "; names are absolute; to undo this, run `" + suggest.Command("eider zone delete %v", apex) + "`"
+	}
+	return note
 }
 
 // explainNoZone extends the refusal of a name outside all zones. Unless the name is probably a

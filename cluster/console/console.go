@@ -310,11 +310,7 @@ func (s *lineSession) handleRecordLine(cmd command, view operator.Reader) reply 
 	}
 
 	if s.tx != nil {
-		note, err := setTargetZone(&cmd.op, s.tx.options.Zone, view)
-		if err != nil {
-			return s.reject(cmd.verb, err)
-		}
-		if note != "" {
+		if note := setTargetZone(&cmd.op, s.tx.options.Zone, view); note != "" {
 			cmd.notes = append(cmd.notes, note)
 		}
 	}
@@ -325,6 +321,9 @@ func (s *lineSession) handleRecordLine(cmd command, view operator.Reader) reply 
 	}
 
 	notes := append(cmd.notes, diagnose.RecordWarnings(&cmd.op, view)...)
+	if note := hostNumberNote(&cmd.op, view); note != "" {
+		notes = append(notes, note)
+	}
 	if s.tx == nil {
 		return reply{change: newPendingChange(s.author, ops, notes)}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -39,6 +40,10 @@ var verbs = map[string]verb{
 	"ADD": verbAdd, "REMOVE": verbRemove, "SET": verbSet, "TTL": verbTTL, "BEGIN": verbBegin, "COMMIT": verbCommit,
 	"ABORT": verbAbort, "STATUS": verbStatus, "HELP": verbHelp, "QUIT": verbQuit,
 }
+
+// deleteVerb matches the synonyms of REMOVE. They need their colon: without it, the line may be from a
+// script for nsupdate, whose prerequisites would be ignored.
+var deleteVerb = regexp.MustCompile(`(?i)^(DELETE|DEL)[ \t]*:`)
 
 // helpText is the response to HELP. Like all responses, it is one line.
 const helpText = "HELP: ADD: owner [ttl] [class] type rdata | REMOVE: owner [ttl] [class] type [rdata] | REMOVE: owner | " +
@@ -85,27 +90,25 @@ func parseLine(line string) (_ command, err error) {
 
 	word, rest := splitVerb(line)
 	verb, ok := verbs[strings.ToUpper(word)]
-	if !ok {
+	if !ok && deleteVerb.MatchString(line) {
+		verb = verbRemove
+	} else if !ok {
 		verb, suggestion := suggestVerb(line, word)
 		return command{verb: verb}, fmt.Errorf("unknown verb %q; use ADD:, REMOVE: or another verb listed by HELP%s",
 			operator.Truncate(word), suggestion)
 	}
 
 	cmd := command{verb: verb}
+	if _, isDefaultTTL := zonefile.ParseSeconds(rest); isDefaultTTL && verb == verbTTL {
+		return cmd, fmt.Errorf("%w%s", errNoTTL, NsupdateAdvice(line))
+	}
+
 	switch verb {
-	case verbAdd:
-		cmd.op, err = parseAdd(rest, cmd.addNote)
-		return cmd, err
-	case verbRemove:
-		cmd.op, err = parseRemove(rest, cmd.addNote)
-		return cmd, err
-	case verbSet:
-		cmd.op, err = parseAdd(rest, cmd.addNote)
-		cmd.op.Kind = record.OpReplaceRRset
-		return cmd, err
-	case verbTTL:
-		cmd.op, err = parseTTL(rest, cmd.addNote)
-		return cmd, err
+	case verbAdd, verbRemove, verbSet, verbTTL:
+		if cmd.op, err = parseOp(verb, rest, cmd.addNote); err != nil {
+			return cmd, withRearrangements(err, verb, word, rest)
+		}
+		return cmd, nil
 	case verbBegin:
 		cmd.options, err = operator.ParseOptionWords(rest)
 		return cmd, err
@@ -145,6 +148,22 @@ func isASCIILetter(r rune) bool {
 	isLower := 'a' <= r && r <= 'z'
 	isUpper := 'A' <= r && r <= 'Z'
 	return isLower || isUpper
+}
+
+// parseOp parses the text after ADD, REMOVE, SET or TTL.
+func parseOp(v verb, s string, note func(string)) (record.Op, error) {
+	switch v {
+	case verbRemove:
+		return parseRemove(s, note)
+	case verbTTL:
+		return parseTTL(s, note)
+	}
+
+	op, err := parseAdd(s, note)
+	if v == verbSet {
+		op.Kind = record.OpReplaceRRset
+	}
+	return op, err
 }
 
 // parseAdd parses the record of an ADD line. Without a TTL, an existing RRset keeps its TTL.
@@ -236,51 +255,4 @@ func withoutComment(s string) string {
 		return s
 	}
 	return s[:i]
-}
-
-// maxVerbDistance is the maximum edit distance at which a misspelled verb is recognized.
-const maxVerbDistance = 2
-
-// suggestVerb returns the end of the error message for an unknown first word. v is verbBegin if the word
-// probably means BEGIN, and otherwise verbNone. Only BEGIN is treated as if it were recognized, since the
-// following lines must be applied together or not at all.
-func suggestVerb(line, word string) (v verb, suggestion string) {
-	letters := strings.ToUpper(strings.Map(func(r rune) rune {
-		if isASCIILetter(r) {
-			return r
-		}
-		return -1
-	}, word))
-
-	// The whole line may be a record without a verb.
-	if _, err := zonefile.ParseRR(line, zonefile.LineOptions{}); err == nil {
-		return verbNone, `; did you mean "ADD: ` + operator.Truncate(line) + `"?`
-	}
-
-	switch {
-	case strings.ContainsRune(word, '.'):
-		return verbNone, ""
-	case strings.HasPrefix(letters, "BEGIN"), letters == "START", letters == "TRANSACTION", letters == "STARTTRANSACTION":
-		return verbBegin, "; did you mean BEGIN?"
-	}
-
-	best := ""
-	distance := maxVerbDistance + 1
-	for _, name := range [...]string{"BEGIN", "COMMIT", "ABORT", "REMOVE", "STATUS"} { // other verbs are too short
-		if len(letters) > len(name)+maxVerbDistance {
-			continue
-		}
-		if d := operator.EditDistance(letters, name); d < distance {
-			best = name
-			distance = d
-		}
-	}
-
-	switch best {
-	case "":
-		return verbNone, ""
-	case "BEGIN":
-		return verbBegin, "; did you mean BEGIN?"
-	}
-	return verbNone, "; did you mean " + best + "?"
 }

@@ -75,7 +75,8 @@ func TestSuggestionsForRelativeNames(t *testing.T) {
 		{
 			"an address as an owner, with auto_zone", true, "ADD: 192.0.2.10 PTR www.example.org",
 			`OK index=3 zone=192.0.2.10. serial=1 note="192.0.2.10. is a name, not an address; ` +
-				`the name of this address is 10.2.0.192.in-addr.arpa; auto_zone created the zone 192.0.2.10."`,
+				`the name of this address is 10.2.0.192.in-addr.arpa; auto_zone created the zone 192.0.2.10.; ` +
+				"names are absolute; to undo this, run `eider zone delete 192.0.2.10.`\"",
 		},
 		{
 			"an MX target without dots", false, "ADD: example.org MX 5 mail",

@@ -275,7 +275,7 @@ func (c *createdZones) notes(res record.Result, ops []record.Op) (notes []string
 		for d := range c.view.History(apex) {
 			if d.Start && d.Index == res.Index {
 				c.reported[apex] = true
-				notes = append(notes, fmt.Sprintf("auto_zone created the zone %s", apex))
+				notes = append(notes, createdZoneNote(apex))
 			}
 			break
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -51,6 +52,10 @@ func setTTL(c *record.Change, view operator.Reader) (response string) {
 func completeTTLChange(c *record.Change, op *record.Op, earlier []*record.Op, view operator.Reader) bool {
 	name := op.Owner.Lower()
 	stored, zone, _ := operator.LookupRRset(view, name, op.Type)
+	if op.Zone != "" { // the name may also be in a child zone
+		zone, _ = record.ZoneAt(view, op.Zone)
+		stored = draft.RRsetIn(view, zone.ID, name, op.Type)
+	}
 	atApex := name.Equal(zone.Apex)
 
 	data := stored.Data
@@ -61,7 +66,7 @@ func completeTTLChange(c *record.Change, op *record.Op, earlier []*record.Op, vi
 		return false
 	}
 
-	pre := record.Precondition{Kind: record.PreRRsetEquals, Owner: name, Type: op.Type, Data: stored.Data}
+	pre := record.Precondition{Kind: record.PreRRsetEquals, Zone: op.Zone, Owner: name, Type: op.Type, Data: stored.Data}
 	if len(stored.Data) == 0 {
 		pre.Kind = record.PreRRsetAbsent
 	}

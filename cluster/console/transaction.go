@@ -139,27 +139,23 @@ func (s *lineSession) inputEnded() {
 // setTargetZone makes an op change the zone that a transaction names (ChangeOptions.Zone), even if
 // the owner is in a child zone on the same cluster. Delegations need this, since their NS records
 // are in the parent zone. The note warns if the record can only be glue.
-func setTargetZone(op *record.Op, apex record.Name, view operator.Reader) (note string, err error) {
+func setTargetZone(op *record.Op, apex record.Name, view operator.Reader) (note string) {
 	if apex == "" || view == nil || !op.Owner.In(apex) {
-		return "", nil
+		return ""
 	}
 
 	closest, ok := view.ZoneOf(op.Owner)
 	if !ok || closest.Apex.Equal(apex) {
-		return "", nil
+		return ""
 	}
 	if zone, ok := view.ZoneOf(apex); !ok || !zone.Apex.Equal(apex) {
-		return "", nil // not a zone, only the origin of relative names
-	}
-
-	if isTTLChange(op) {
-		return "", fmt.Errorf("TTL lines are not supported in a transaction for another zone; %s is in %s", op.Owner, closest.Apex)
+		return "" // not a zone, only the origin of relative names
 	}
 
 	op.Zone = apex
 	delegates := op.Owner.Equal(closest.Apex) && (op.Type == record.TypeNS || op.Type == record.TypeDS)
-	if op.WritesRecords() && !delegates {
+	if op.WritesRecords() && !isTTLChange(op) && !delegates {
 		note = fmt.Sprintf("in %s this record can only be glue: %s belongs to the child zone %s", apex, op.Owner, closest.Apex)
 	}
-	return note, nil
+	return note
 }

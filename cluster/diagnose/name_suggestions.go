@@ -86,14 +86,16 @@ func ExplainNoZone(reader func() operator.Reader, res record.Result, ops []recor
 // relative to a zone.
 func explainRelativeName(view operator.Reader, name record.Name, viewSuffix string) string {
 	reason := fmt.Sprintf("no zone of the cluster holds %s; names are absolute", name)
+	otherwise := "; if this name is intended"
 	if suggestion := Qualify(name, IntendedZone(name, zoneApexes(view))); suggestion != "" {
 		reason += fmt.Sprintf("; did you mean %s?", suggestion+viewSuffix)
+		otherwise = " If not"
 	} else {
 		reason += ", for example www.example.org" + viewSuffix
 	}
 
 	if name.Labels() > 1 {
-		reason += fmt.Sprintf(" If not, create its zone first: %s", suggest.Command("eider zone create %v", name))
+		reason += otherwise + ", create its zone first: " + suggest.Command("eider zone create %v", name)
 	}
 	return reason
 }
@@ -108,26 +110,33 @@ func ViewSuffix(t record.Type, rdata ...[]byte) string {
 	return "@" + v.View
 }
 
-// IntendedZone returns the zone that a relative name probably belongs to: the first one that
-// overlaps with the end of the name, otherwise the first zone. It returns "" if there is no zone.
+// IntendedZone returns the zone that a relative name probably belongs to: the only one that overlaps
+// with the end of the name, otherwise the only forward zone. It returns "" if there is no such zone.
 func IntendedZone(name record.Name, zones iter.Seq[record.Name]) (zone record.Name) {
+	var forward, overlapping []record.Name
 	searched := 0
 	for apex := range zones {
 		searched++
 		if searched > maxZonesSearched {
-			break
+			return ""
 		}
 		if apex == record.Root || zonefile.IsReverse(apex) {
 			continue
 		}
-		if zone == "" {
-			zone = apex
-		}
+
+		forward = append(forward, apex)
 		if overlap(name, apex) > 0 {
-			return apex
+			overlapping = append(overlapping, apex)
 		}
 	}
-	return zone
+
+	switch {
+	case len(overlapping) == 1:
+		return overlapping[0]
+	case len(forward) == 1:
+		return forward[0]
+	}
+	return ""
 }
 
 // reverseNameOf returns the reverse name of an address that was entered as an owner name.

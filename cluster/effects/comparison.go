@@ -1,6 +1,7 @@
 package effects
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"time"
@@ -42,13 +43,22 @@ func (c *comparison) compareGenerated(was, is [][]byte) {
 	}
 }
 
+// staysInView reports whether a removed record of a view is among the added ones with another TTL.
+func staysInView(t record.Type, removed []byte, added [][]byte) bool {
+	was, _ := record.SplitInView(removed)
+	return t == record.TypeView && slices.ContainsFunc(added, func(data []byte) bool {
+		is, _ := record.SplitInView(data)
+		return is.View == was.View && is.Type == was.Type && bytes.Equal(is.RData, was.RData)
+	})
+}
+
 func (c *comparison) findSideEffects() {
 	t := c.is.Type
 	removed := record.WithoutRDataFold(t, record.WithoutRDataFold(t, c.was.Data, c.is.Data), c.is.Note.Disabled)
 	added := record.WithoutRDataFold(t, record.WithoutRDataFold(t, c.is.Data, c.was.Data), c.was.Note.Disabled)
 
 	for _, data := range removed {
-		if c.request&removesRecords == 0 && t != record.TypeSOA {
+		if c.request&removesRecords == 0 && t != record.TypeSOA && !staysInView(t, data, added) {
 			c.addEffect("replaced", data, "is removed to make room for the new records")
 		}
 	}

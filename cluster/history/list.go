@@ -80,11 +80,19 @@ func (f *Filter) matches(d *store.Diff) bool {
 
 	isMatch := func(set record.RRset) bool {
 		hasName := f.Name == "" || set.Owner.Equal(f.Name)
-		hasType := f.Type == 0 || set.Type == f.Type
+		hasType := f.Type == 0 || set.Type == f.Type || hasTypeInView(&set, f.Type)
 		return hasName && hasType
 	}
 	return slices.ContainsFunc(d.Removed, isMatch) || slices.ContainsFunc(d.Added, isMatch) ||
 		slices.ContainsFunc(d.Attributes, func(a store.AttributeDiff) bool { return isMatch(record.RRset{Owner: a.Owner, Type: a.Type}) })
+}
+
+// hasTypeInView reports whether an RRset contains records of a type for the clients of a view.
+func hasTypeInView(set *record.RRset, t record.Type) bool {
+	return set.Type == record.TypeView && slices.ContainsFunc(set.Data, func(data []byte) bool {
+		v, ok := record.SplitInView(data)
+		return ok && v.Type == t
+	})
 }
 
 // maxClockSkew is the maximum time by which a change may appear to be older than the previous one,

@@ -63,6 +63,16 @@ func (o *ChangeOptions) SetForce(text string) error {
 	return nil
 }
 
+// AddForce is SetForce for an option that may be repeated: force=owner and force=guard add up.
+func (o *ChangeOptions) AddForce(text string) error {
+	earlier := o.Overrides()
+	err := o.SetForce(text)
+	if earlier != 0 && earlier != o.Overrides() {
+		o.ForceOnly = 0
+	}
+	return err
+}
+
 // Ops returns the marker ops (record.OpKind.Marker) for the options.
 func (o ChangeOptions) Ops() (ops []record.Op) {
 	if o.Force {
@@ -137,7 +147,7 @@ func ParseOptionWords(text string) (o ChangeOptions, err error) {
 		case word[0] == '#', word[0] == ';': // a comment
 			return o, nil
 		case strings.EqualFold(word, forceKey), strings.EqualFold(word, forceKey+"=owner"), strings.EqualFold(word, forceKey+"=guard"):
-			if err := o.SetForce(value); err != nil {
+			if err := o.AddForce(value); err != nil {
 				return o, err
 			}
 		case hasValue && strings.EqualFold(key, confirmKey):
@@ -182,10 +192,12 @@ func (o ChangeOptions) SetParams(q url.Values) {
 
 // ParseChangeOptions is the inverse of SetParams. It stops at the first invalid parameter.
 func ParseChangeOptions(q url.Values) (o ChangeOptions, err error) {
-	if q.Has(forceKey) {
-		err = o.SetForce(q.Get(forceKey))
+	for _, text := range q[forceKey] {
+		if err := o.AddForce(text); err != nil {
+			return o, err
+		}
 	}
-	if q.Has(confirmKey) && err == nil {
+	if q.Has(confirmKey) {
 		o.Confirm, err = parseConfirm(q.Get(confirmKey))
 	}
 	if q.Has(ownerKey) && err == nil {

@@ -28,6 +28,21 @@ func ParseNewApexes(text string) ([]record.Name, error) {
 	return reverse.ZonesOf(network), nil
 }
 
+// ZoneText returns the name of the reverse zone for a network, and any other text unchanged. A network
+// with several reverse zones is an error.
+func ZoneText(text string) (string, error) {
+	network, _ := netip.ParsePrefix(text)
+	if network.Bits() <= 0 || network.IsSingleIP() {
+		return text, nil
+	}
+
+	zones := reverse.ZonesOf(network)
+	if len(zones) > 1 {
+		return "", fmt.Errorf("%s has %d reverse zones, from %s to %s; name one at a time", text, len(zones), zones[0], zones[len(zones)-1])
+	}
+	return zones[0].String(), nil
+}
+
 // ParseReverseNetwork parses a network that is to get reverse zones.
 func ParseReverseNetwork(text string) (netip.Prefix, error) {
 	network, err := netip.ParsePrefix(text)

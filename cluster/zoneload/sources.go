@@ -122,6 +122,11 @@ func (f *finder) addError(err error) { f.errs = append(f.errs, err) }
 func (f *finder) add(arg string) {
 	info, err := os.Stat(arg)
 	if zone, path, ok := strings.Cut(arg, "="); err != nil && ok { // a file name may contain "="
+		zone, err := ZoneText(zone)
+		if err != nil {
+			f.addError(err)
+			return
+		}
 		apex, nameErr := ParseNewZone(zone)
 		if nameErr != nil {
 			f.addError(fmt.Errorf("%q: invalid zone name before \"=\": %w; for example \"example.com=example.com.zone\"", arg, nameErr))

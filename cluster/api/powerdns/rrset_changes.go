@@ -230,7 +230,10 @@ func opsForRRset(op record.Op, changeType string, set *rrset, annotations *annot
 	switch {
 	case changeType == "PRUNE":
 		op.Kind = record.OpRemove
-		op.Data = append(served, disabled...)
+		op.Data = nil
+		for _, data := range slices.Concat(served, disabled) {
+			op.Data = append(op.Data, record.StoredForms(op.Owner, op.Type, data)...)
+		}
 		disabled = nil
 	case changeType == "EXTEND" && len(disabled) > 0: // the record may currently be served
 		op.Kind = record.OpRemove

@@ -89,7 +89,12 @@ func (r *reader) addAlias(d *domain, next row) {
 
 // writeRecord writes a record to the spool in zone file format.
 func (r *reader) writeRecord(d *domain, row row) {
-	line := fmt.Sprintf("%s. %d IN %s %s", strings.TrimSuffix(row.name, "."), row.ttl, row.kind, row.content)
+	name := strings.TrimSuffix(row.name, ".") + "."
+	if owner, err := zonefile.ParseName(name); err == nil { // a space, ; or @ in it must not become syntax
+		name = zonefile.QuoteArgs([]string{owner.String()})[0]
+	}
+
+	line := fmt.Sprintf("%s %d IN %s %s", name, row.ttl, row.kind, row.content)
 	rr, err := zonefile.ParseRR(line, zonefile.LineOptions{})
 	apex, nameErr := record.ParseName(d.name)
 	switch {
