@@ -39,7 +39,7 @@ func TestSynonymsShadowNoCommand(t *testing.T) {
 func TestUsageErrorsSuggestTheNearestWord(t *testing.T) {
 	for line, want := range map[string]string{
 		"zoen list":                 "did you mean `eider zone`?",
-		"-n 0 zones":                "did you mean `eider zone`?",
+		"-n 0 zonne":                "did you mean `eider zone`?",
 		"cert show":                 "did you mean `eider certificate`?",
 		"zone lsit":                 "did you mean `eider zone list`?",
 		"record delte":              "did you mean `eider record remove`?",
@@ -52,7 +52,7 @@ func TestUsageErrorsSuggestTheNearestWord(t *testing.T) {
 		"zone delete a --dryrun":    "did you mean --dry-run?",
 		"--sockt s zone list":       "unknown option --sockt; did you mean --socket?",
 		"--socket s version":        "does not connect",
-		"record add x TXT a --qqqq": "write -- before it",
+		"record add x TXT a --qqqq": "unknown option --qqqq\nUsage:",
 		"zone list --socket":        "--socket needs a value",
 		"-n 0 zone list --node 1":   "are the same option",
 		"query a.test +short":       "did you mean --short?",
@@ -71,11 +71,11 @@ func TestUsageErrorsSuggestTheNearestWord(t *testing.T) {
 
 func TestCommandsOfOtherProgramsGetAHint(t *testing.T) {
 	for want, guesses := range map[string]string{
-		"zone show":               "zone-status a, zone status a, zonestatus a, show-zone a, zone view a",
-		"zone list":               "list-all-zones, list-zones",
-		"zone create":             "addzone a, create-zone a, create-secondary-zone a 192.0.2.1",
+		"zone show":               "zone view a, zone get a",
+		"zone list":               "list zones, domains",
+		"zone create":             "addzone a, create-secondary-zone a 192.0.2.1",
 		"zone check":              "zone-check a, check-zone a",
-		"zone set ZONE dnssec":    "secure-zone a, zone secure a, sign a, dnssec enable a",
+		"zone set ZONE dnssec":    "sign a, zone sign a, dnssec disable a",
 		"zone replace":            "reload, zone-reload a, zone reload a",
 		"record add":              "add-record a www A 192.0.2.1",
 		"record remove":           "delete-rrset a www A",

@@ -40,6 +40,9 @@ var formerNames = map[string][]string{
 }
 
 func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
+	dnssec := dnsseccmd.DNSSEC()
+	dnssec.Subcommands = append(dnssec.Subcommands, zonecmd.EnableDNSSEC())
+
 	app := &cli.App{
 		Name:     "eider",
 		HelpName: "eider",
@@ -59,7 +62,7 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 		Commands: slices.Concat(
 			category("Basics", nodecmd.Node(), zonecmd.Zone(), recordcmd.Record(), recordcmd.Console(), querycmd.Query(),
 				clustercmd.Status(), accesscmd.Web(), accesscmd.Connect(), accesscmd.Disconnect(), historycmd.Changes(), historycmd.Undo()),
-			category("DNS features", dnsseccmd.DNSSEC(), viewcmd.View(), checkcmd.Check(), zonecmd.Template(),
+			category("DNS features", dnssec, viewcmd.View(), checkcmd.Check(), zonecmd.Template(),
 				recordcmd.Owner(), historycmd.Confirm()),
 			category("Migration and backup", migratecmd.Import(), migratecmd.Compare(), backupcmd.Backup(), backupcmd.Restore()),
 			category("Operation",

@@ -41,9 +41,12 @@ func helpText(template string, data any) string {
 	}
 
 	var text strings.Builder
-	cli.HelpPrinterCustom(&text, template, data, nil)
+	cli.HelpPrinterCustom(&text, template, data, map[string]any{"join": mainName})
 	return text.String()
 }
+
+// mainName replaces the function with which the templates of package cli list all names of a command.
+func mainName(names []string, _ string) string { return names[0] }
 
 // connectionTopic returns the page `eider help connection`. Package cli has help only for commands.
 func connectionTopic() *cli.Command {

@@ -57,6 +57,9 @@ func runApp(ctx context.Context, app *cli.App, args []string) int {
 		clustercmd.ReportHealthMisuse(app, args[1:], err)
 		err = alertcmd.WithoutURLs(app, args[1:], err)
 	}
+	if err != nil {
+		err = syntax.WithUsage(app, args[1:], err)
+	}
 	return exit.Report(err, app.ErrWriter)
 }
 

@@ -175,8 +175,8 @@ var intendedDifferences = []struct {
 		expectation{refusal: "too large for one change"},
 	},
 	{
-		"address next to pool", func(w way, _ form) bool { return strings.HasPrefix(w.name, "import") || w.name == "PowerDNS new" },
-		"`zone replace`, `zone edit` | imports of both APIs",
+		"address next to pool", func(w way, _ form) bool { return strings.HasPrefix(w.name, "import") },
+		"`zone edit`, the PowerDNS API | `/import`",
 		expectation{warning: "would be lost", state: []string{"app.ZONE 60 POOL 192.0.2.71", "app.ZONE 60 A 192.0.2.71 generated"}},
 	},
 	{

@@ -60,7 +60,7 @@ func removeRule(ctx context.Context, c *cli.Context, node *client.Client, id int
 
 	var zones []record.Name
 	for _, text := range cmdline.SplitLists(c.StringSlice("zone")) {
-		apex, err := zonefile.ParseName(text)
+		apex, err := cmdline.ParseZone(text)
 		if err != nil {
 			return cmdline.Errorf(c, "--zone: %w", err)
 		}
@@ -120,7 +120,7 @@ func ruleNumberArg(c *cli.Context) (int, error) {
 func parseRule(c *cli.Context) (r access.Rule, err error) {
 	var zones []record.Name
 	for _, text := range cmdline.SplitLists(c.StringSlice("zone")) {
-		zone, err := zonefile.ParseName(text)
+		zone, err := cmdline.ParseZone(text)
 		if err != nil {
 			return r, err
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
@@ -64,6 +65,14 @@ func parseConnect(c *cli.Context) (client.ConnectRequest, error) {
 	if _, err := accounts.ParseLifetime(in.Life); err != nil {
 		return in, cmdline.Errorf(c, "--expires: %w", err)
 	}
+	for i, text := range in.Names {
+		name, err := zoneload.ZoneText(text)
+		if err != nil {
+			return in, cmdline.Errorf(c, "%w", err)
+		}
+		in.Names[i] = name
+	}
+
 	if in.AllZones && in.Catalog != "" {
 		return in, cmdline.Errorf(c, "--all-zones and --catalog exclude each other")
 	}

@@ -23,7 +23,6 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/cmd/eider/internal/restore"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/zonefile"
 )
 
 // restorePatience is the default of --retry-for.
@@ -143,7 +142,7 @@ func selectSavedZones(c *cli.Context, r *restore.Restorer) error {
 	for _, text := range names {
 		apex, err := record.ParseName(text)
 		if err != nil || !r.HasZone(apex) { // earlier releases converted no names
-			apex, err = zonefile.ParseName(text)
+			apex, err = cmdline.ParseZone(text)
 		}
 		if err != nil {
 			return cmdline.Errorf(c, "--zone: %w", err)
@@ -153,7 +152,7 @@ func selectSavedZones(c *cli.Context, r *restore.Restorer) error {
 		}
 	}
 	if as != "" {
-		apex, err := zonefile.ParseName(as)
+		apex, err := cmdline.ParseZone(as)
 		if err != nil {
 			return cmdline.Errorf(c, "--as: %w", err)
 		}

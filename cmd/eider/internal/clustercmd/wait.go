@@ -15,7 +15,6 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/sleep"
-	"github.com/eider-dns/eider/zonefile"
 )
 
 // waitPollInterval is the interval between connection attempts while waiting for a node.
@@ -28,7 +27,7 @@ func waitForCluster(c *cli.Context) error {
 
 	f := client.WaitFor{Index: c.Uint64("index"), Leader: c.Bool("leader"), All: c.Bool("all")}
 	if text := c.String("zone"); text != "" {
-		apex, err := zonefile.ParseName(text)
+		apex, err := cmdline.ParseZone(text)
 		if err != nil {
 			return cmdline.Errorf(c, "--zone: %w", err)
 		}

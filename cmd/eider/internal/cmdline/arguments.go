@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 	zonetext "github.com/eider-dns/eider/zonefile/text"
@@ -62,9 +63,18 @@ func FirstNameArg(c *cli.Context, label string, low, high int, what string) (rec
 	return ParseName(c, label, c.Args().First())
 }
 
-// ParseName parses a domain name; what is the name of its argument or flag.
+// ParseZone parses a domain name, or a network as the name of its reverse zone.
+func ParseZone(text string) (record.Name, error) {
+	text, err := zoneload.ZoneText(text)
+	if err != nil {
+		return "", err
+	}
+	return zonefile.ParseName(text)
+}
+
+// ParseName is ParseZone with a usage error; what is the name of the argument or flag.
 func ParseName(c *cli.Context, what, text string) (record.Name, error) {
-	name, err := zonefile.ParseName(text)
+	name, err := ParseZone(text)
 	if err != nil {
 		return "", Errorf(c, "%s: %w", what, err)
 	}
@@ -94,11 +104,16 @@ func ZoneArg(c *cli.Context) (record.Name, error) { return FirstNameArg(c, "ZONE
 // CheckArgs returns an error unless a command has between low and high arguments; high < 0 means no
 // limit. what describes the arguments in the error.
 func CheckArgs(c *cli.Context, low, high int, what string) error {
-	switch n := c.NArg(); {
+	return CheckCount(c, c.Args().Slice(), low, high, what)
+}
+
+// CheckCount is CheckArgs for the given arguments.
+func CheckCount(c *cli.Context, args []string, low, high int, what string) error {
+	switch n := len(args); {
 	case n < low:
 		return Errorf(c, "%s is missing", what)
 	case high >= 0 && n > high:
-		return Errorf(c, "unexpected argument %q; the command takes %s", c.Args().Get(high), what)
+		return Errorf(c, "unexpected argument %q; the command takes %s", args[high], what)
 	}
 	return nil
 }

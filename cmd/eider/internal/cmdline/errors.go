@@ -11,6 +11,8 @@ import (
 type Error struct {
 	Err         error
 	HelpCommand string // the command whose help is suggested
+
+	HasSuggestion bool // the message already shows what to type
 }
 
 func (e *Error) Error() string { return e.Err.Error() }

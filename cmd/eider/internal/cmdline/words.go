@@ -158,3 +158,10 @@ func SubcommandNames(parent *cli.Command) (names []string) {
 	}
 	return names
 }
+
+// OptionWords returns the flags of the command of c with their values, as they were typed.
+func OptionWords(c *cli.Context) []string {
+	parent := c.Lineage()[1]
+	flags, _ := SplitWords(c.Command.Flags, parent.Args().Tail(), func(string) bool { return false })
+	return flags
+}

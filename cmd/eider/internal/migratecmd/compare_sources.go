@@ -43,7 +43,7 @@ func compareSources(c *cli.Context, old string, left *questions.Skipped) (source
 	}
 
 	for _, text := range c.StringSlice("transfer") {
-		apex, err := zonefile.ParseName(text)
+		apex, err := cmdline.ParseZone(text)
 		if err != nil {
 			return nil, done, cmdline.Errorf(c, "--transfer: %w", err)
 		}
@@ -60,7 +60,7 @@ func compareSources(c *cli.Context, old string, left *questions.Skipped) (source
 
 	var zones []record.Name
 	for _, text := range c.StringSlice("zone") {
-		apex, err := zonefile.ParseName(text)
+		apex, err := cmdline.ParseZone(text)
 		if err != nil {
 			return nil, done, cmdline.Errorf(c, "--zone: %w", err)
 		}

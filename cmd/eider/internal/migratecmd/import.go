@@ -19,6 +19,7 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/servers"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
@@ -27,7 +28,9 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/zonefile"
 	"github.com/eider-dns/eider/zonefile/text"
 )
 
@@ -90,7 +93,7 @@ func importServer(c *cli.Context) error {
 
 	p, err := readOldConfig(c, c.Args().First(), c.String("from"))
 	if err != nil {
-		return err
+		return explainZoneFile(c.Args().First(), err)
 	}
 
 	if !c.Bool("dry-run") {
@@ -110,6 +113,25 @@ func importServer(c *cli.Context) error {
 		defer node.Close()
 	}
 	return runImport(c.Context, c, node, p, follow)
+}
+
+// explainZoneFile replaces the error about a configuration if the file is a zone file.
+func explainZoneFile(path string, err error) error {
+	if !cmdline.IsFile(path) {
+		return err
+	}
+
+	errFound := errors.New("found a record")
+	options := zonefile.Options{Form: zonefile.RFC1035, Origin: record.Root, Part: true}
+	if _, found := zonefile.ReadFile(path, options, func(zonefile.RR) error { return errFound }); !errors.Is(found, errFound) {
+		return err
+	}
+
+	load := suggest.Command("eider zone load %v", path)
+	if zoneload.OriginFromFileName(path) == "" {
+		load = suggest.Command("eider zone load ZONE %v", path)
+	}
+	return fmt.Errorf("%s is a zone file, not the configuration of a nameserver; to create or replace its zone, run `%s`", path, load)
 }
 
 // readOldConfig reads the configuration of the old server, with the flags that import and promote share.

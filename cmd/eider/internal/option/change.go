@@ -108,5 +108,5 @@ func (v *overrideValue) Set(text string) error {
 	if b, err := strconv.ParseBool(text); err == nil {
 		text = strconv.FormatBool(b)
 	}
-	return v.options.SetForce(text)
+	return v.options.AddForce(text)
 }

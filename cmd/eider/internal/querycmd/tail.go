@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tail"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
@@ -146,8 +147,13 @@ func parseTail(c *cli.Context) (t tail.Filter, err error) {
 	if err := cmdline.CheckArgs(c, 0, 0, "no arguments"); err != nil {
 		return t, err
 	}
-	q := url.Values{}
-	for _, flag := range []string{"zone", "type", "rcode", "from", "sample", "for"} {
+	zone, err := zoneload.ZoneText(c.String("zone"))
+	if err != nil {
+		return t, cmdline.Errorf(c, "--zone: %w", err)
+	}
+
+	q := url.Values{"zone": {zone}}
+	for _, flag := range []string{"type", "rcode", "from", "sample", "for"} {
 		q.Set(flag, c.String(flag))
 	}
 	if t, err = tail.Parse(q); err != nil {

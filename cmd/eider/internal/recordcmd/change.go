@@ -2,201 +2,178 @@ package recordcmd
 
 import (
 	"context"
-	"fmt"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cluster/console"
+	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
-func addRecords(c *cli.Context) error {
-	if c.IsSet("file") {
-		return addRecordsFromFile(c)
+// recordChange is a change of one RRset, or the removal of a name.
+type recordChange struct {
+	zonefile.ArgRecords
+	lines []string // for the node
+}
+
+// newRecordChange returns a change whose first line has the verb first, and the others the verb further.
+func newRecordChange(records zonefile.ArgRecords, first, further string) recordChange {
+	change := recordChange{ArgRecords: records}
+	verb := first
+	for _, text := range records.Lines() {
+		change.lines = append(change.lines, shortened(verb+": "+text))
+		verb = further
 	}
-	lines, err := parseAddition(c)
+	return change
+}
+
+// escapeOrHighByte matches the escape of a byte from 128 on, and the escape that could be mistaken for its start.
+var escapeOrHighByte = regexp.MustCompile(`\\(\\|12[89]|1[3-9]\d|2\d\d)`)
+
+// shortened returns a line without the escapes of non-ASCII text, if these make it too long for a node.
+func shortened(line string) string {
+	head, texts, hasTexts := strings.Cut(line, ` "`)
+	if len(line) <= console.MaxLine || !hasTexts {
+		return line
+	}
+
+	return head + ` "` + escapeOrHighByte.ReplaceAllStringFunc(texts, func(escape string) string {
+		if value, err := strconv.Atoi(escape[1:]); err == nil {
+			return string([]byte{byte(value)})
+		}
+		return escape
+	})
+}
+
+func addRecords(c *cli.Context) error {
+	switch {
+	case c.IsSet("file"):
+		return addRecordsFromFile(c)
+	case c.IsSet("split"):
+		return cmdline.Errorf(c, "--split requires --file")
+	}
+
+	change, err := withSuggestions(parseAddition)(c)
 	if err != nil {
 		return err
 	}
-	return connect.WithNode(c, func(ctx context.Context, node *client.Client) error { return submitLines(ctx, c, node, lines) })
+	return connect.WithNode(c, func(ctx context.Context, node *client.Client) error { return submitChange(ctx, c, node, change) })
 }
 
-func parseAddition(c *cli.Context) ([]string, error) {
-	for _, flag := range []string{"zone", "split"} {
-		if c.IsSet(flag) {
-			return nil, cmdline.Errorf(c, "--%s requires --file", flag)
-		}
-	}
-	if err := cmdline.CheckArgs(c, minRecordArgs(c), -1, "NAME, TYPE or RDATA"); err != nil {
-		return nil, err
-	}
-
-	words := zonefile.QuoteArgs(c.Args().Slice())
-	if ttl := c.String("ttl"); ttl != "" {
-		words = slices.Insert(words, 1, ttl)
-	}
-
-	var lines []string
-	for _, text := range splitAddresses(words) {
-		if _, err := zonefile.ParseRR(text, zonefile.LineOptions{DefaultTTL: zoneconfig.DefaultTTL}); err != nil {
-			return nil, cmdline.Errorf(c, "%w", err)
-		}
-		lines = append(lines, "ADD: "+text)
-	}
-	return lines, nil
+func parseAddition(c *cli.Context, args arguments) (recordChange, error) {
+	records, err := parseNewRecords(c, args, zonefile.ToAdd)
+	return newRecordChange(records, "ADD", "ADD"), err
 }
 
-// minRecordArgs returns the number of arguments that a record needs. NOTHING, which hides a name from a
-// view, has no data.
-func minRecordArgs(c *cli.Context) int {
-	if strings.EqualFold(c.Args().Get(1), record.NothingText) {
-		return 2
-	}
-	return 3
+func parseRecordSet(c *cli.Context, args arguments) (recordChange, error) {
+	records, err := parseNewRecords(c, args, zonefile.ToSet)
+	return newRecordChange(records, "SET", "ADD"), err
 }
 
-// splitAddresses returns a record for each address in words. For other types than A and AAAA, all
-// words are one record.
-func splitAddresses(words []string) []string {
-	at, t := findType(words)
-	if !t.Address() || len(words) <= at+2 {
-		return []string{strings.Join(words, " ")}
+// parseNewRecords parses the arguments and --ttl of add and set.
+func parseNewRecords(c *cli.Context, args arguments, purpose zonefile.ArgPurpose) (records zonefile.ArgRecords, err error) {
+	if len(args.words) == 1 && strings.ContainsAny(args.words[0], " \t,") {
+		return records, cmdline.Errorf(c, "NAME, TYPE and RDATA must be separate arguments")
+	}
+	if err := cmdline.CheckCount(c, args.words, 2, -1, "NAME, TYPE or RDATA"); err != nil {
+		return records, err
+	}
+	if records, err = args.records(c, purpose); err != nil || strings.TrimSpace(c.String("ttl")) == "" {
+		return records, err
 	}
 
-	// An address may also be written in several words, such as in the generic form of RFC 3597.
-	together := strings.Join(words, " ")
-	if _, err := zonefile.ParseRR(together, zonefile.LineOptions{}); err == nil {
-		return []string{together}
+	if records.HasTTL {
+		return records, cmdline.Errorf(c, "two TTLs given: %d and --ttl %s", records.TTL, c.String("ttl"))
 	}
-
-	var records []string
-	for _, address := range words[at+1:] {
-		records = append(records, strings.Join(words[:at+1], " ")+" "+address)
+	if records.TTL, err = zonefile.ParseTTL(c.String("ttl")); err != nil {
+		return records, cmdline.Errorf(c, "--ttl: %w", err)
 	}
-	return records
+	records.HasTTL = true
+	return records, nil
 }
 
-// findType returns the first type after the name, and its position, which is 0 if there is none.
-func findType(words []string) (at int, t record.Type) {
-	for i := 1; i < len(words); i++ {
-		if t, ok := zonefile.ParseType(words[i]); ok {
-			return i, t
-		}
+func parseRemoval(c *cli.Context, args arguments) (change recordChange, err error) {
+	if err := cmdline.CheckCount(c, args.words, 1, -1, "NAME"); err != nil {
+		return change, err
 	}
-	return 0, 0
+	if args.isWholeName && len(args.words) > 1 {
+		return change, cmdline.Errorf(c, "--name takes only a NAME; to remove one type, omit --name")
+	}
+
+	records, err := args.records(c, zonefile.ToSelect)
+	switch {
+	case err != nil:
+		return change, err
+	case args.isWholeName:
+	case !records.HasType && !records.IsAny:
+		return change, cmdline.Errorf(c, "TYPE is missing; to remove all records of %s, use --name", args.words[0])
+	case len(args.words) == 1:
+		return change, cmdline.Errorf(c, "NAME and TYPE must be separate arguments")
+	}
+	return newRecordChange(records, "REMOVE", "REMOVE"), nil
 }
 
-func parseRemoval(c *cli.Context) ([]string, error) {
-	if err := cmdline.CheckArgs(c, 1, -1, "NAME"); err != nil {
-		return nil, err
+// submitChange submits a change and prints its result. With --wait it then waits for the secondaries.
+func submitChange(ctx context.Context, c *cli.Context, node *client.Client, change recordChange) error {
+	problem, err := checkShortNames(ctx, node, &change.ArgRecords)
+	switch {
+	case err != nil:
+		return err
+	case problem != "":
+		return printAnswer(c, problem)
 	}
-	switch whole := c.Bool("name"); {
-	case whole && c.NArg() > 1:
-		return nil, cmdline.Errorf(c, "--name takes only a NAME")
-	case !whole && c.NArg() == 1:
-		return nil, cmdline.Errorf(c, "TYPE is missing; to remove all records of %s, use --name", c.Args().First())
-	}
-	if i := slices.Index(c.Args().Slice(), ""); i >= 0 { // probably an unset shell variable: without the argument, more would be removed
-		return nil, cmdline.Errorf(c, `argument %d is empty; write an empty string as '""'`, i+1)
-	}
-	text := strings.Join(zonefile.QuoteArgs(c.Args().Slice()), " ")
-	if _, err := zonefile.ParseTarget(text); err != nil {
-		return nil, cmdline.Errorf(c, "%w", err)
-	}
-	return []string{"REMOVE: " + text}, nil
-}
 
-func parseRecordSet(c *cli.Context) ([]string, error) {
-	words := slices.Clone(c.Args().Slice())
-	if err := cmdline.CheckArgs(c, minRecordArgs(c), -1, "NAME, TYPE or DATA"); err != nil {
-		return nil, err
-	}
-	if ttl := c.String("ttl"); ttl != "" {
-		words = slices.Insert(words, 1, ttl)
-	}
-	records, err := parseRecords(words)
+	notes := slices.Concat(change.Notes, otherZoneNotes(ctx, node, &change.ArgRecords))
+	reply, err := submitLines(ctx, c, node, change.lines, notes)
 	if err != nil {
-		return nil, cmdline.Errorf(c, "%w", err)
+		return err
 	}
-	lines := []string{"SET: " + records[0]}
-	for _, r := range records[1:] {
-		lines = append(lines, "ADD: "+r)
+	if err := printAnswer(c, reply); err != nil {
+		return err
 	}
-	return lines, nil
+
+	answer := output.ParseAnswer(reply)
+	if c.Command.Name == "set" && isForTerminal(c) && output.DryRunOf(c) == nil { // a dry run prints its differences
+		printRemoved(ctx, c, node, change.Owner, answer)
+	}
+	return command.WaitForSecondaries(c, node, answer.Zones...)
 }
 
-// parseRecords returns the records that arguments describe: NAME [TTL] [CLASS] TYPE, followed by
-// the fields of one record, or by one argument for each record. If both are possible it returns an
-// error, because a TXT record with two strings differs from two TXT records.
-func parseRecords(words []string) ([]string, error) {
-	typeAt, t := findType(words)
-	hasType := typeAt > 0
+// isForTerminal reports whether a user reads the output of a command, and not a script.
+func isForTerminal(c *cli.Context) bool {
+	return !c.Bool("json") && output.IsTerminal(output.Unescaped(c.App.Writer))
+}
 
-	if !hasType && strings.EqualFold(words[len(words)-1], record.NothingText) {
-		line := strings.Join(words, " ")
-		_, err := zonefile.ParseRR(line, zonefile.LineOptions{})
-		return []string{line}, err
+// printRemoved prints the records of a name that a change has removed, according to the history.
+func printRemoved(ctx context.Context, c *cli.Context, node *client.Client, name record.Name, answer output.Answer) {
+	if answer.Status != record.OK.String() {
+		return
 	}
-	if !hasType || typeAt == len(words)-1 {
-		_, err := zonefile.ParseRR(strings.Join(words, " "), zonefile.LineOptions{})
-		if err == nil {
-			err = fmt.Errorf("TYPE is missing")
+
+	filter := history.Filter{Name: name, Before: answer.Index + 1, Limit: 1, Diff: true}
+	_, _ = node.Changes(ctx, filter, func(entry history.ChangeEntry) error { // the change has succeeded in any case
+		if entry.Index != answer.Index || (answer.Change != 0 && entry.Change != answer.Change) {
+			return nil
 		}
-		return nil, err
-	}
 
-	quoted := zonefile.QuoteArgs(words)
-	head := strings.Join(quoted[:typeAt+1], " ")
-	data := quoted[typeAt+1:]
-	together := head + " " + strings.Join(data, " ")
-	_, errTogether := zonefile.ParseRR(together, zonefile.LineOptions{})
-	if len(data) == 1 || t.IsAddressSource() { // a name has only one such record
-		return []string{together}, errTogether
-	}
-
-	each := make([]string, len(data))
-	areWholeRecords := true
-	for i, argument := range data {
-		each[i] = head + " " + argument
-		if _, err := zonefile.ParseRR(each[i], zonefile.LineOptions{}); err != nil {
-			if t.Address() && errTogether != nil { // this argument is wrong, not the list
-				return nil, err
+		for _, line := range entry.Changes {
+			isKept := slices.ContainsFunc(entry.Changes, func(other history.DiffLine) bool {
+				return other.Sign == "+" && other.Type == line.Type && other.RData == line.RData
+			})
+			if !isKept && !history.ChangesWithSerial(line.Type) {
+				output.Line(c, "removed: %s %d IN %s %s", line.Owner, line.TTL, line.Type, line.RData)
 			}
-			return []string{together}, errTogether
 		}
-
-		// As it was typed, an argument shows by its quotes or spaces that it is a whole record.
-		typed := words[typeAt+1+i]
-		hasSeveralFields := strings.ContainsAny(typed, " \t") && argument == typed
-		areWholeRecords = areWholeRecords && (strings.HasPrefix(strings.TrimLeft(typed, "( "), `"`) || hasSeveralFields)
-	}
-
-	if errTogether == nil && !areWholeRecords {
-		return nil, fmt.Errorf(`%d arguments could be one %s record or %d; `+
-			`for one record use one argument, such as '"a" "b"', for several quote each, such as '"a"' '"b"'`,
-			len(data), strings.ToUpper(words[typeAt]), len(data))
-	}
-	return each, nil
-}
-
-func parseTTLChange(c *cli.Context) ([]string, error) {
-	if err := cmdline.CheckArgs(c, 3, 3, "NAME TYPE TTL"); err != nil {
-		return nil, err
-	}
-	if _, err := cmdline.ParseType(c, c.Args().Get(1)); err != nil {
-		return nil, err
-	}
-	words := append(zonefile.QuoteArgs([]string{c.Args().First()}), c.Args().Tail()...)
-	if rr, err := zonefile.ParseRR(words[0]+" "+c.Args().Get(2)+" TXT x", zonefile.LineOptions{}); err != nil {
-		return nil, cmdline.Errorf(c, "%w", err)
-	} else if !rr.HasTTL {
-		return nil, cmdline.Errorf(c, "invalid TTL %q; for example 300 or 1h", c.Args().Get(2))
-	}
-	return []string{"TTL: " + strings.Join(words, " ")}, nil
+		return nil
+	})
 }

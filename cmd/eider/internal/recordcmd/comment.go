@@ -33,52 +33,67 @@ type commentedRRset struct {
 // viewType is the type of records that replace others for the clients of a view.
 var viewType = zonefile.TypeString(record.TypeView)
 
-// rrsetArg selects RRsets: NAME or NAME@VIEW, and TYPE, which may be "".
-type rrsetArg struct{ name, rrtype, view string }
+// rrsetArg selects RRsets: NAME or NAME@VIEW, and TYPE and --zone, which may be "".
+type rrsetArg struct{ name, rrtype, view, zone string }
 
-func optionalTypeArg(c *cli.Context) (rrsetArg, error) {
-	return parseRRsetArg(c, 1, 2, "NAME [TYPE]")
+func optionalTypeArg(c *cli.Context, args arguments) (rrsetArg, error) {
+	return parseRRsetArg(c, args, 1, 2, "NAME [TYPE]")
 }
 
-func requiredTypeArg(c *cli.Context) (rrsetArg, error) {
-	return parseRRsetArg(c, 2, -1, "NAME TYPE")
+func requiredTypeArg(c *cli.Context, args arguments) (rrsetArg, error) {
+	return parseRRsetArg(c, args, 2, -1, "NAME TYPE")
 }
 
-func parseRRsetArg(c *cli.Context, low, high int, what string) (a rrsetArg, err error) {
-	if err := cmdline.CheckArgs(c, low, high, what); err != nil {
+func parseRRsetArg(c *cli.Context, args arguments, low, high int, what string) (a rrsetArg, err error) {
+	if err := cmdline.CheckCount(c, args.words, low, high, what); err != nil {
 		return a, err
 	}
-	if text := c.Args().Get(1); text != "" {
+	if text := args.word(1); text != "" {
 		if _, err := cmdline.ParseType(c, text); err != nil {
 			return a, err
 		}
 		a.rrtype = strings.ToUpper(text)
 	}
-	target, err := zonefile.ParseTarget(c.Args().First())
-	if v, ok := record.SplitInView(target.Data); err == nil && target.Type == record.TypeView && ok {
-		a.name = target.Owner.String()
-		a.view = v.View
-		return a, nil
+	if args.zone != "" {
+		a.zone = args.zone.String()
 	}
-	owner, err := cmdline.ParseName(c, "NAME", c.Args().First())
-	a.name = owner.String()
+
+	name, view, err := args.nameAndView(c)
+	a.name = name.String()
+	a.view = view
 	return a, err
 }
 
-// fetchRRsets returns the RRsets of a name with their comments; rrtype "" selects all types.
-func fetchRRsets(ctx context.Context, node *client.Client, name, rrtype string) ([]client.ZoneRRset, error) {
-	got, err := client.RouteRRsets.Call(ctx, node, url.Values{"name": {name}, "type": {rrtype}}, client.NoBody{})
-	return got.RRsets, err
-}
-
-func showRecords(ctx context.Context, c *cli.Context, node *client.Client, a rrsetArg) error {
+// fetchRRsets returns the selected RRsets with their comments and disabled records.
+func fetchRRsets(ctx context.Context, node *client.Client, a rrsetArg) ([]client.ZoneRRset, error) {
 	if a.view != "" {
 		a.rrtype = viewType
 	}
-	sets, err := fetchRRsets(ctx, node, a.name, a.rrtype)
+
+	query := url.Values{"name": {a.name}, "type": {a.rrtype}, "details": {"1"}}
+	got, err := client.RouteRRsets.Call(ctx, node, query, client.NoBody{})
+	isInOtherZone := func(set client.ZoneRRset) bool { return a.zone != "" && !strings.EqualFold(set.Zone, a.zone) }
+	return slices.DeleteFunc(got.RRsets, isInOtherZone), err
+}
+
+// parseListed parses a record of a list. Lists do not escape a # at the start of a name, as a line must.
+func parseListed(set *client.ZoneRRset, data string) (zonefile.RR, error) {
+	name := zonefile.QuoteArgs([]string{set.Name})[0]
+	return zonefile.ParseRR(name+" "+set.Type+" "+data, zonefile.LineOptions{})
+}
+
+func showRecords(ctx context.Context, c *cli.Context, node *client.Client, a rrsetArg) error {
+	sets, err := fetchRRsets(ctx, node, a)
 	if err != nil {
 		return err
 	}
+
+	for _, set := range sets {
+		for _, data := range set.Disabled {
+			fmt.Fprintf(c.App.ErrWriter, "eider: disabled, and not served: %s %s %s\n", set.Name, set.Type, data)
+		}
+	}
+	sets = slices.DeleteFunc(sets, func(set client.ZoneRRset) bool { return len(set.Records) == 0 })
 
 	for _, set := range sets {
 		if c.Bool("json") {
@@ -97,7 +112,7 @@ func showRecords(ctx context.Context, c *cli.Context, node *client.Client, a rrs
 		}
 
 		for _, data := range set.Records {
-			rr, err := zonefile.ParseRR(set.Name+" "+set.Type+" "+data, zonefile.LineOptions{})
+			rr, err := parseListed(&set, data)
 			if err == nil && rr.Type == record.TypeView {
 				output.Line(c, "%s", zonefile.FormatRR(rr))
 				continue
@@ -120,7 +135,7 @@ func showRecords(ctx context.Context, c *cli.Context, node *client.Client, a rrs
 // checkInView returns an error if a name has no records of a type for the clients of a view, or if the
 // new comments would replace one that may describe another view or type.
 func checkInView(ctx context.Context, node *client.Client, a rrsetArg, comments []string) error {
-	sets, err := fetchRRsets(ctx, node, a.name, viewType)
+	sets, err := fetchRRsets(ctx, node, a)
 	if err != nil {
 		return err
 	}
@@ -128,7 +143,7 @@ func checkInView(ctx context.Context, node *client.Client, a rrsetArg, comments 
 	var exists, hasOthers, replaces bool
 	for _, set := range sets {
 		for _, data := range set.Records {
-			rr, err := zonefile.ParseRR(set.Name+" "+set.Type+" "+data, zonefile.LineOptions{})
+			rr, err := parseListed(&set, data)
 			v, isInView := record.SplitInView(rr.Data)
 			isValid := err == nil && isInView
 			isNamed := isValid && v.View == a.view && zonefile.TypeString(v.Type) == a.rrtype
@@ -156,7 +171,7 @@ func setComments(ctx context.Context, c *cli.Context, node *client.Client, a rrs
 		}
 		a.rrtype = viewType
 	}
-	step := client.Step{Do: "comment", Name: a.name, Type: a.rrtype, Comments: c.Args().Slice()[2:]}
+	step := client.Step{Do: "comment", Zone: a.zone, Name: a.name, Type: a.rrtype, Comments: c.Args().Slice()[2:]}
 	done, err := client.RouteTransaction.Call(ctx, node, nil, client.Transaction{Ops: []client.Step{step}})
 	var refused *client.RequestError
 	switch {

@@ -38,6 +38,9 @@ func Console() *cli.Command {
 			Usage: "stop after the first line that fails; each line waits for the answer to the previous one",
 		}, option.JSONFlag()),
 		func(c *cli.Context) error {
+			if first := c.Args().First(); first != "" && first != "-" {
+				output.Warning(c, "the argument %q is ignored; the console reads its lines from standard input", first)
+			}
 			return connect.WithNode(c, func(ctx context.Context, node *client.Client) error { return runConsole(ctx, c, node) })
 		})
 }

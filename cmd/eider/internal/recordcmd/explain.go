@@ -13,12 +13,15 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 )
 
-func parseExplainQuery(c *cli.Context) (url.Values, error) {
-	owner, err := cmdline.FirstNameArg(c, "NAME", 1, 2, "NAME [TYPE]")
+func parseExplainQuery(c *cli.Context, args arguments) (url.Values, error) {
+	if err := cmdline.CheckCount(c, args.words, 1, 2, "NAME [TYPE]"); err != nil {
+		return nil, err
+	}
+	owner, err := args.name(c)
 	if err != nil {
 		return nil, err
 	}
-	rrtype := c.Args().Get(1)
+	rrtype := args.word(1)
 	if rrtype != "" {
 		if _, err := cmdline.ParseType(c, rrtype); err != nil {
 			return nil, err

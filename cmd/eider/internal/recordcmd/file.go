@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -21,11 +22,11 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
-	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
+	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 const (
@@ -86,26 +87,23 @@ func fileName(c *cli.Context) string {
 
 // readAdditions reads the whole file and splits it into parts that fit into one change each.
 func readAdditions(c *cli.Context) (parts [][]addition, err error) {
-	// Relative to the root, names are absolute with or without a trailing dot.
-	origin := record.Root
-	if zone := c.String("zone"); zone != "" {
-		if origin, err = zonefile.ParseName(zone); err != nil {
-			return nil, cmdline.Errorf(c, "--zone: %w", err)
-		}
+	zone, err := cmdline.NameFlag(c, "zone")
+	if err != nil {
+		return nil, err
 	}
+	origin := cmp.Or(zone, record.Root) // relative to the root, names are absolute with or without a trailing dot
 
 	list := additionList{hasDefaultTTL: c.IsSet("ttl"), seen: map[string]bool{}}
 	if text := c.String("ttl"); text != "" {
-		rr, err := zonefile.ParseRR(". "+text+" TXT x", zonefile.LineOptions{})
-		if err != nil || !rr.HasTTL {
-			return nil, cmdline.Errorf(c, "--ttl: invalid TTL %q; for example 300 or 1h", text)
+		if list.defaultTTL, err = zonefile.ParseTTL(text); err != nil {
+			return nil, cmdline.Errorf(c, "--ttl: %w", err)
 		}
-		list.defaultTTL = rr.TTL
 	}
 
+	var text []byte
 	src := zoneload.Source{Path: c.String("file"), Origin: origin, Form: zonefile.RFC1035}
 	if src.Path == "-" {
-		text, err := io.ReadAll(io.LimitReader(c.App.Reader, maxInputSize+1))
+		text, err = io.ReadAll(io.LimitReader(c.App.Reader, maxInputSize+1))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", fileName(c), err)
 		}
@@ -116,8 +114,23 @@ func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 	}
 
 	reader := zoneload.Reader{Part: true, Warn: output.WarningPrinter(c)}
-	err = reader.Read(src, list.add)
-	return list.parts, err
+	if err := reader.Read(src, list.add); err != nil {
+		return nil, fmt.Errorf("%w%s", err, adviceForScript(src.Path, text))
+	}
+	return list.parts, nil
+}
+
+// updateLine matches a line that only a script for nsupdate has.
+var updateLine = regexp.MustCompile(`(?im)^\s*(update\s+(add|del|delete)\s|send\s*$)`)
+
+// adviceForScript returns the end of the error for a file, or the text of standard input, that is a
+// script for nsupdate. Otherwise it returns "".
+func adviceForScript(path string, text []byte) string {
+	if cmdline.IsFile(path) {
+		const maxScript = 1 << 20
+		text, _ = zonetext.ReadFile(path, maxScript) // the advice is optional
+	}
+	return console.NsupdateAdvice(string(updateLine.Find(text)))
 }
 
 // additionList collects the records of a file in parts that fit into one change each.
@@ -146,13 +159,22 @@ func (l *additionList) add(rr zonefile.RR) error {
 			at, maxFileRecords)
 	}
 
-	if !rr.HasTTL && l.hasDefaultTTL {
+	hasOwnTTL := rr.HasTTL
+	if !hasOwnTTL && l.hasDefaultTTL {
 		rr.TTL = l.defaultTTL
 		rr.HasTTL = true
 	}
 
-	text := zonefile.FormatRR(rr)
 	set := string(record.AppendTypeKey(rr.Owner.Key(), rr.Type))
+	if v, ok := record.SplitInView(rr.Data); ok && rr.Type == record.TypeView { // each view and type has its own TTL
+		set += v.View + " " + zonefile.TypeString(v.Type)
+		if !hasOwnTTL {
+			v.TTL = rr.TTL
+			rr.Data = v.RDataOf()
+		}
+	}
+
+	text := zonefile.FormatRR(rr)
 	if !rr.HasTTL || l.seen[set] { // the RRset keeps its TTL
 		words := strings.SplitN(text, "\t", 3)
 		text = words[0] + "\t" + words[2]
@@ -178,11 +200,7 @@ func (l *additionList) add(rr zonefile.RR) error {
 // addParts adds the parts in order and stops at the first error. With --split it splits parts
 // that would need too many signatures.
 func addParts(ctx context.Context, c *cli.Context, node *client.Client, parts [][]addition) error {
-	options := option.OfChange(c)
-	if zone := c.String("zone"); zone != "" {
-		options.Zone, _ = zonefile.ParseName(zone) // validated by readAdditions
-	}
-
+	options := optionsOf(c)
 	done := 0
 	changed := false
 	var serials []output.ZoneSerial // the latest of each changed zone

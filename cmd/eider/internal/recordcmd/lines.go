@@ -10,7 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 )
@@ -42,40 +42,41 @@ func sendLines(ctx context.Context, node *client.Client, lines []string) ([]stri
 	return replies, err
 }
 
-// submitLines submits lines as one change and prints the result: the first line that failed, else
-// the answer to the last one. With --wait it then waits for the secondaries.
-func submitLines(ctx context.Context, c *cli.Context, node *client.Client, lines []string) error {
-	problem, err := checkShortNames(ctx, node, lines)
-	switch {
-	case err != nil:
-		return err
-	case problem != "":
-		return printAnswer(c, problem)
-	}
-	if options := option.OfChange(c); len(lines) > 1 || options != (operator.ChangeOptions{}) {
+// optionsOf returns the options of a change, including --zone, which the command must have validated.
+func optionsOf(c *cli.Context) operator.ChangeOptions {
+	options := option.OfChange(c)
+	options.Zone, _ = cmdline.NameFlag(c, "zone")
+	return options
+}
+
+// submitLines submits lines as one change. It returns the answer to the first line that failed, or else
+// that to the last one, with the given notes.
+func submitLines(ctx context.Context, c *cli.Context, node *client.Client, lines, notes []string) (reply string, _ error) {
+	if options := optionsOf(c); len(lines) > 1 || options != (operator.ChangeOptions{}) {
 		lines = inTransaction(options, lines)
 	}
 	replies, err := sendLines(ctx, node, lines)
 	if err != nil {
-		return err
+		return "", err
 	}
-	reply := withNotesOfLines(replies)
+
 	if i := slices.IndexFunc(replies, func(r string) bool { return isFailure(output.ParseAnswer(r).Status) }); i >= 0 {
-		reply = replies[i]
+		return replies[i], nil
 	}
-	if err := printAnswer(c, reply); err != nil {
-		return err
-	}
-	return command.WaitForSecondaries(c, node, output.ParseAnswer(reply).Zones...)
+	return withNotesOfLines(replies, notes), nil
 }
 
-// withNotesOfLines returns the last answer with the notes of all: in a transaction, each line has its own.
-func withNotesOfLines(replies []string) string {
+// withNotesOfLines returns the last answer with the given notes and those of all answers: in a
+// transaction, each line has its own.
+func withNotesOfLines(replies, notes []string) string {
 	last := replies[len(replies)-1]
-	if !output.ParseAnswer(last).Succeeded() {
-		return last
+	if answer := output.ParseAnswer(last); answer.Status == "NOT-FOUND" && answer.Reason == "" {
+		if len(notes) == 0 {
+			return last
+		}
+		notes = slices.Concat([]string{errNoRecord.Error()}, notes)
 	}
-	var notes []string
+
 	for _, reply := range replies {
 		if note := output.ParseAnswer(reply).Reason; note != "" && !slices.Contains(notes, note) {
 			notes = append(notes, note)

@@ -10,26 +10,24 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 
-func parseRecordFilter(c *cli.Context) (f client.Filter, err error) {
-	if err := cmdline.CheckArgs(c, 0, 2, "[NAME [TYPE]]"); err != nil {
+// parseRecordFilter parses [NAME [TYPE]], --zone, --type and --below.
+func parseRecordFilter(c *cli.Context, args arguments) (f client.Filter, err error) {
+	if err := cmdline.CheckCount(c, args.words, 0, 2, "[NAME [TYPE]]"); err != nil {
 		return f, err
 	}
-	return parseFilterArgs(c, 0, "NAME")
-}
 
-// parseFilterArgs parses --zone, --type, --below, and a name and a type in the arguments from the
-// index first on. label is the placeholder for the name in the help.
-func parseFilterArgs(c *cli.Context, first int, label string) (f client.Filter, err error) {
 	typeName := c.String("type")
-	if t := c.Args().Get(first + 1); t != "" {
+	if t := args.word(1); t != "" {
 		if typeName != "" {
 			return f, cmdline.Errorf(c, "two types given: %s and --type %s", t, typeName)
 		}
@@ -40,23 +38,34 @@ func parseFilterArgs(c *cli.Context, first int, label string) (f client.Filter, 
 			return f, err
 		}
 	}
-	if owner := c.Args().Get(first); owner != "" {
-		if f.Owner, err = cmdline.ParseName(c, label, owner); err != nil {
+	if args.word(0) != "" {
+		if f.Owner, err = args.name(c); err != nil {
 			return f, err
 		}
 	}
+
+	f.Zone = args.zone
 	f.Below = c.Bool("below")
 	if f.Below && f.Owner == "" {
-		return f, cmdline.Errorf(c, "--below requires the argument %s", label)
+		return f, cmdline.Errorf(c, "--below requires the argument NAME")
 	}
-	f.Zone, err = cmdline.NameFlag(c, "zone")
-	return f, err
+	return f, nil
 }
 
 func listRecords(ctx context.Context, c *cli.Context, node *client.Client, f client.Filter) error {
 	n, err := printRecords(ctx, c, node, f)
+	isOneName := f.Owner != "" && f.Zone == "" && !f.Below
+	if isOneName && err == nil && isForTerminal(c) {
+		if _, err := node.Zone(ctx, f.Owner); err == nil {
+			output.Notice(c, "this lists only the apex; for the whole zone, run `%s`", suggest.Command("eider record list --zone=%v", f.Owner))
+		}
+	}
+
 	if err == nil && n == 0 && !c.Bool("json") {
 		return errNoRecord
+	}
+	if err != nil && isOneName && diagnose.LooksUnqualified(f.Owner) {
+		return fmt.Errorf("%w; names are absolute unless you add --zone ZONE", err)
 	}
 	return explainViewInName(c, err, "`eider record show NAME@VIEW` prints the records of a view")
 }

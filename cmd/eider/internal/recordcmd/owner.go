@@ -110,12 +110,18 @@ func parseOwnerRelease(c *cli.Context) (client.OwnerChange, error) {
 
 // parseOwnerSelection returns the selected records; NAME is the argument at the index first.
 func parseOwnerSelection(c *cli.Context, first int) (change client.OwnerChange, err error) {
-	f, err := parseFilterArgs(c, first, "NAME")
+	args, err := argumentsOf(c)
+	if err != nil {
+		return change, err
+	}
+	args.words = args.words[first:]
+
+	f, err := parseRecordFilter(c, args)
 	switch {
 	case err != nil:
 		return change, err
-	case c.IsSet("from") && c.String("from") == "", c.NArg() > first && f.Owner == "": // probably an unset shell variable
-		return change, cmdline.Errorf(c, "NAME and --from must not be empty")
+	case len(args.words) > 0 && f.Owner == "", len(args.words) > 1 && f.Type == 0: // probably an unset shell variable
+		return change, cmdline.Errorf(c, "NAME and TYPE must not be empty")
 	case f.Zone == "" && f.Owner == "" && !c.IsSet("from"):
 		return change, cmdline.Errorf(c, "no records are selected; give a NAME, --zone or --from")
 	}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -109,6 +110,9 @@ func parseReplace(c *cli.Context) (url.Values, error) {
 	return search, command.CheckCanConfirm(c)
 }
 
+// addressStart matches the numbers that may be meant as the start of an address or as labels of a name.
+var addressStart = regexp.MustCompile(`^\d{1,3}(\.\d{1,3}){1,2}\.?$`)
+
 func runReplace(c *cli.Context) error {
 	search, err := parseReplace(c)
 	if err != nil {
@@ -128,6 +132,9 @@ func runReplace(c *cli.Context) error {
 	run.show(planned, skipped)
 
 	if len(planned) == 0 {
+		if old := search.Get("old"); addressStart.MatchString(old) {
+			output.Notice(c, "%s is read as the start of an address; to replace it in reverse names, add .in-addr.arpa to OLD and NEW", old)
+		}
 		run.result.Status = record.Unchanged.String()
 		return output.Outcome(c, run.result, "UNCHANGED: no record to change contains %q as a whole word", search.Get("old"))
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/eider-dns/eider/cluster/console"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eider/internal/lineedit"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
@@ -247,7 +248,7 @@ func parseListLine(line string) (filter client.Filter, err error) {
 
 	if len(args) > 0 {
 		filter.Below = true
-		if filter.Owner, err = zonefile.ParseName(args[0]); err != nil {
+		if filter.Owner, err = cmdline.ParseZone(args[0]); err != nil {
 			return filter, err
 		}
 	}

@@ -138,7 +138,8 @@ func (r *attributeSteps) eachSavedRecord(ctx context.Context, zone *savedZone, f
 // eachSavedServedRecord is eachSavedRecord for clusters in which disabled records have no owners.
 func (r *attributeSteps) eachSavedServedRecord(ctx context.Context, zone *savedZone, fn func(*OwnedRecord, record.Claim)) error {
 	_, err := r.node.Records(ctx, client.Filter{Zone: zone.Apex}, func(rec history.Record) error {
-		rr, err := zonefile.ParseRR(rec.Owner+" "+rec.Type+" "+rec.RData, zonefile.LineOptions{})
+		name := zonefile.QuoteArgs([]string{rec.Owner})[0] // a # at its start would be a comment
+		rr, err := zonefile.ParseRR(name+" "+rec.Type+" "+rec.RData, zonefile.LineOptions{})
 		if err != nil {
 			return nil //nolint:nilerr // a record that was loaded leniently cannot be added again
 		}

@@ -52,7 +52,7 @@ func withoutEmptyValues(command string, given []givenFlag) (words []string, err 
 	for i, g := range given {
 		switch {
 		case !g.hasValue || g.flag.Names()[0] == option.Node: // the systemd unit passes --node even if it has no ID
-		case g.value == "" && !MayBeEmpty(command, g.flag, given):
+		case (g.value == "" || hasNoItems(given, g.flag)) && !MayBeEmpty(command, g.flag, given):
 			return nil, fmt.Errorf("%s is empty; specify a value, or omit the option", g.word)
 		case g.value == "":
 			continue
@@ -72,11 +72,15 @@ func MayBeEmpty(command string, f cli.Flag, given []givenFlag) bool {
 	case !isText && !cmdline.IsRepeatable(f), slices.Contains(neverEmpty, name):
 		return false
 	case slices.Contains(limitingFlags[command], name): // another item of a list keeps the limit
-		return cmdline.IsRepeatable(f) && slices.ContainsFunc(given, func(g givenFlag) bool {
-			return g.flag == f && len(cmdline.SplitLists([]string{g.value})) > 0
-		})
+		return cmdline.IsRepeatable(f) && !hasNoItems(given, f)
 	}
 	return true
+}
+
+// hasNoItems reports whether all values of a flag consist of commas and white space, like "$A,$B" if both
+// variables are unset.
+func hasNoItems(given []givenFlag, f cli.Flag) bool {
+	return !slices.ContainsFunc(given, func(g givenFlag) bool { return g.flag == f && len(cmdline.SplitLists([]string{g.value})) > 0 })
 }
 
 // lastValue returns the value of the last occurrence of a flag.

@@ -21,7 +21,7 @@ func Normalize(app *cli.App, args []string) ([]string, error) {
 		return args, nil
 	}
 
-	found, names, words := cmdline.FindCommand(app, withImpliedCommand(args[1:]))
+	found, names, words := cmdline.FindCommand(app, withMainNames(app, withImpliedCommand(args[1:])))
 	command := slices.Concat(args[:1], names)
 	if cmdline.IsGroup(found) { // it shows its help, or reports the first word that it does not know
 		i := cmdline.FirstArgument(found, words)
@@ -34,6 +34,8 @@ func Normalize(app *cli.App, args []string) ([]string, error) {
 	flags, rest, isPlainData := splitSoleData(app, found, words)
 	if !isPlainData {
 		flags, rest = cmdline.SplitFlags(found.Flags, words)
+	} else if data := rest[len(rest)-1]; optionWithValue.MatchString(data) {
+		warnOfOptionInData(app.ErrWriter, data)
 	}
 
 	// cli would take an argument for a help topic

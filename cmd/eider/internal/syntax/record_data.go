@@ -62,9 +62,7 @@ func checkRecordData(stderr io.Writer, cmd *cli.Command, words, args []string) (
 	data := recordData(before)
 	for _, word := range data {
 		if optionLike.MatchString(word) && !spfMechanism.MatchString(word) {
-			fmt.Fprintf(stderr,
-				"eider: warning: %q is not an option of this command, so it is part of the data; if that is intended, write -- before it\n",
-				word)
+			warnOfOptionInData(stderr, word)
 		}
 	}
 	switch {
@@ -76,6 +74,13 @@ func checkRecordData(stderr io.Writer, cmd *cli.Command, words, args []string) (
 	}
 	return slices.Concat([]string{"--"}, before, words[separator:]), nil
 }
+
+func warnOfOptionInData(stderr io.Writer, word string) {
+	fmt.Fprintf(stderr, "eider: warning: %q is not an option of this command, so it is part of the data\n", word)
+}
+
+// optionWithValue matches an option of another program, such as --value=text, but no value in base64.
+var optionWithValue = regexp.MustCompile(`^--[a-z-]+=[^=]`)
 
 // recordData returns the arguments after the name and the type of a record.
 func recordData(args []string) []string {

@@ -48,6 +48,9 @@ func commandHint(c *cli.Context) string {
 	if meant := similarCommands(c); hint == "" && len(meant) > 0 {
 		hint = didYouMean(meant)
 	}
+	if hint == "" && cmdline.IsGroup(c.Command) {
+		hint = equivalentOfKey("", keyOf(word))
+	}
 	return output.WithTarget(c, hint)
 }
 
@@ -125,7 +128,7 @@ func didYouMean(alternatives []string) string {
 
 // OnUsageError is called when package cli cannot parse the flags of a command.
 func OnUsageError(c *cli.Context, err error, _ bool) error {
-	return cmdline.Errorf(c, "%w", explainFlagError(c.Command, err))
+	return cmdline.Errorf(c, "%w", explainFlagError(c, err))
 }
 
 // These expressions match the errors of the packages flag and cli, which have no types.
@@ -137,9 +140,9 @@ var (
 )
 
 // explainFlagError rewrites an error of the flag parser, and adds advice for the command line.
-func explainFlagError(cmd *cli.Command, err error) error {
+func explainFlagError(c *cli.Context, err error) error {
 	if m := undefinedFlag.FindStringSubmatch(err.Error()); m != nil {
-		return unknownOption(cmd, m[1])
+		return unknownOption(c, m[1])
 	}
 	if m := missingFlagValue.FindStringSubmatch(err.Error()); m != nil {
 		return fmt.Errorf("%s needs a value", cmdline.FlagWord(m[1]))
@@ -148,7 +151,7 @@ func explainFlagError(cmd *cli.Command, err error) error {
 		return fmt.Errorf("%s and %s are the same option; use one of them", cmdline.FlagWord(m[1]), cmdline.FlagWord(m[2]))
 	}
 	if m := invalidFlagValue.FindStringSubmatch(err.Error()); m != nil {
-		switch cmdline.FindFlag(cmd.Flags, cmdline.FlagWord(m[2])).(type) {
+		switch cmdline.FindFlag(c.Command.Flags, cmdline.FlagWord(m[2])).(type) {
 		case *cli.BoolFlag:
 			return fmt.Errorf("%s: invalid value %s; omit it, or use true or false", cmdline.FlagWord(m[2]), m[1])
 		case *cli.DurationFlag:
@@ -160,8 +163,12 @@ func explainFlagError(cmd *cli.Command, err error) error {
 	return err
 }
 
-// unknownOption returns the error for a flag that cmd does not have.
-func unknownOption(cmd *cli.Command, name string) error {
+// placeholder matches the name of an argument in a usage line.
+var placeholder = regexp.MustCompile(`[A-Z]+`)
+
+// unknownOption returns the error for a flag that a command does not have.
+func unknownOption(c *cli.Context, name string) error {
+	cmd := c.Command
 	flags := cmd.Flags
 	if cmdline.IsGroup(cmd) {
 		flags = cmdline.AllFlags(cmd)
@@ -176,77 +183,13 @@ func unknownOption(cmd *cli.Command, name string) error {
 		meant[i] = cmdline.FlagWord(meant[i])
 	}
 	switch {
+	case equivalentOfKey(cmdline.CommandName(c), keyOf(name)) != "" && !cmdline.IsGroup(cmd): // WithUsage adds it
+	case slices.Contains(placeholder.FindAllString(cmd.ArgsUsage, -1), strings.ToUpper(name)):
+		text += "; " + strings.ToUpper(name) + " is an argument"
 	case len(meant) > 0:
 		text += "; " + didYouMean(meant)
 	case !cmdline.HasFlag(flags, "socket") && cmdline.FindFlag(option.ConnectionFlags(), cmdline.FlagWord(name)) != nil:
 		text += "; this command does not connect to the admin port of a node"
-	case cmd.ArgsUsage != "":
-		text += "; if it is an argument, write -- before it"
 	}
 	return errors.New(text)
-}
-
-// synonyms lists the verbs that mean the same.
-var synonyms = [][]string{{"add", "create"}, {"remove", "delete", "rm"}, {"list", "ls"}}
-
-// AddSynonyms makes the synonyms of a verb its aliases. If several commands of the group use verbs
-// of one set, the verbs differ in meaning there, and get no aliases.
-func AddSynonyms(commands []*cli.Command) {
-	for _, verbs := range synonyms {
-		users := slices.DeleteFunc(slices.Clone(commands), func(cmd *cli.Command) bool { return !slices.ContainsFunc(verbs, cmd.HasName) })
-		if len(users) == 1 {
-			users[0].Aliases = append(users[0].Aliases, slices.DeleteFunc(slices.Clone(verbs), users[0].HasName)...)
-		}
-	}
-}
-
-// equivalents has the commands of knotc, pdnsutil, rndc and gh that have another name in Eider. Their
-// words are joined by hyphens.
-var equivalents = []struct{ guesses, hint string }{
-	{"zone-status zonestatus showzone zone-view zone-info", "did you mean `eider zone show ZONE`?"},
-	{"list-zone list-all-zones zone-list-all", "did you mean `eider zone list`, or `eider zone dump ZONE` for the records?"},
-	{"zone-set", "did you mean `eider record add` for records, or `eider zone set` for settings?"},
-	{"rectify-zone rectify-all-zones", "zones need no rectifying; `eider dnssec check ZONE` verifies a signed one"},
-	{"flush increase-serial", "each change raises the serial, and is stored and served at once; see `eider zone history ZONE`"},
-	{"zone-read zone-flush zone-export dumpdb", "did you mean `eider zone dump ZONE`?"},
-	{"addzone zone-new", "did you mean `eider zone create ZONE`?"},
-	{"delzone zone-purge", "did you mean `eider zone delete ZONE`?"},
-	{"modzone set-meta set-kind", "did you mean `eider zone set ZONE KEY=VALUE`?"},
-	{"create-secondary-zone create-slave-zone", "did you mean `eider zone create ZONE primaries=ADDRESS`?"},
-	{"reload reconfig zone-reload", "did you mean `eider config reload`, or `eider zone replace ZONE FILE` for a zone file?"},
-	{"retransfer zone-retransfer", "did you mean `eider zone refresh --force ZONE`?"},
-	{"notify zone-notify", "each change notifies the secondaries; `eider zone propagation ZONE` shows their state"},
-	{"freeze thaw zone-freeze zone-thaw", "a zone needs no freeze; `eider zone edit ZONE` opens it in your editor"},
-	{"zone-begin zone-commit zone-abort", "for a transaction, send BEGIN, the changes and COMMIT to `eider console`"},
-	{"rrset zone-get record-get", "did you mean `eider record`, such as `eider record list NAME`?"},
-	{"replace-rrset record-edit record-update", "did you mean `eider record set NAME TYPE RDATA`?"},
-	{"zone-unset delete-rrset", "did you mean `eider record remove NAME TYPE`?"},
-	{"sign zone-sign secure-zone dnssec-enable disable-dnssec", "did you mean `eider zone set ZONE dnssec=on`, or dnssec=off?"},
-	{"signing list-keys list-tsig-keys tsig-list", "did you mean `eider dnssec status`, or `eider key list` for TSIG keys?"},
-	{"zone-key-rollover dnssec-rollover add-zone-key", "did you mean `eider dnssec roll ZONE`?"},
-	{"zone-ksk-submitted dnssec-checkds", "did you mean `eider dnssec ds-seen ZONE TAG`?"},
-	{"export-zone-ds export-zone-dnskey", "did you mean `eider dnssec ds ZONE`?"},
-	{"generate-tsig-key import-tsig-key tsig-keygen", "did you mean `eider key add NAME`?"},
-	{"activate-tsig-key", "did you mean `eider acl add --zone ZONE --key NAME --allow transfer`?"},
-	{"conf-read conf-get config-get config-list", "did you mean `eider config show`?"},
-	{"zone-backup backup-create", "did you mean `eider backup FILE`?"},
-	{"zone-demote", "to follow a primary again, run `eider zone set ZONE primaries=ADDR`"},
-	{"zone-restore", "did you mean `eider restore --zone ZONE FILE` or `eider zone undelete ZONE`?"},
-	{"stats zone-stats", "did you mean `eider status`? `eider web` has more statistics"},
-	{"querylog", "did you mean `eider tail`?"},
-	{"stop halt", "send SIGTERM to the node, or run `sudo systemctl stop eider`"},
-	{"login auth-login browse", "did you mean `eider context add` for a remote cluster, or `eider web`?"},
-	{"auth-status", "did you mean `eider context list`?"},
-}
-
-// equivalentOf returns the hint for a word and the word before or after it, or "". They may be in either order.
-func equivalentOf(word, neighbor string) string {
-	for _, guess := range []string{neighbor + "-" + word, word + "-" + neighbor} {
-		for _, row := range equivalents {
-			if slices.Contains(strings.Fields(row.guesses), strings.Trim(guess, "-")) {
-				return row.hint
-			}
-		}
-	}
-	return ""
 }

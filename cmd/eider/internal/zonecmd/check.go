@@ -24,10 +24,7 @@ import (
 )
 
 func checkZoneFiles(c *cli.Context) error {
-	if err := cmdline.CheckArgs(c, 1, -1, "FILE, ZONE=FILE or DIR"); err != nil {
-		return err
-	}
-	sources, err := zoneSources(c)
+	sources, err := sourcesOrZoneAndFile(c)
 	if err != nil {
 		return err
 	}

@@ -15,16 +15,20 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 )
 
+const zoneAndFileHelp = "For one zone you can also write ZONE FILE, unless ZONE is a file, or FILE is named after another zone."
+
 func Zone() *cli.Command {
 	return command.Group("zone", "manage zones",
 		command.Local(command.ChangesZones, "load", "load zones from files, replacing existing content", "FILE|ZONE=FILE|DIR...",
 			command.Help("Each file is read and checked completely before its zone is replaced, all at once.\n"+
 				"For a directory, all its zone files are loaded. Without $ORIGIN, "+
 				"the zone name is that of the file (example.com, example.com.zone, db.example.com, 192.168.1.db), or ZONE.\n"+
+				zoneAndFileHelp+"\n"+
 				"With --from-primary the argument is a ZONE, which is transferred once (AXFR). "+
 				"If a zone changes while it is loaded, it is not replaced, unless --force is set.\n"+
 				"For small differences, `eider zone replace` is faster.",
 				"eider zone load example.com.zone",
+				"eider zone load example.org export.txt",
 				"eider zone load example.org=./old/db.example",
 				"eider zone load example.net --from-primary 192.0.2.1 --key transfer-key",
 				"eider zone load --if-absent /etc/zones"),
@@ -155,8 +159,9 @@ func Zone() *cli.Command {
 			cmdline.ZoneArg, deleteZone),
 		command.Local(command.Other, "check", "validate zone files without a cluster", "FILE|ZONE=FILE|DIR...",
 			command.Help("It reports all errors that loading would report, records that could not be served correctly, "+
-				"and probable mistakes. Status 1: a file has errors, or with --strict warnings.",
+				"and probable mistakes. Status 1: a file has errors, or with --strict warnings.\n"+zoneAndFileHelp,
 				"eider zone check example.com.zone",
+				"eider zone check example.org export.txt",
 				"eider zone check --lenient /etc/zones",
 				`eider zone check --guard "@ MX, www A|AAAA" example.com.zone`),
 			[]cli.Flag{

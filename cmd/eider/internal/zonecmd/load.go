@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
@@ -19,8 +20,6 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
-	"github.com/eider-dns/eider/store/suggest"
-	"github.com/eider-dns/eider/zonefile"
 )
 
 func loadZones(c *cli.Context) error {
@@ -34,13 +33,7 @@ func loadZones(c *cli.Context) error {
 		return cmdline.Errorf(c, "--key and --ca-file require --from-primary")
 	}
 
-	if err := cmdline.CheckArgs(c, 1, -1, "FILE, ZONE=FILE or DIR"); err != nil {
-		return err
-	}
-	if err := refuseSeparateZoneArgument(c); err != nil {
-		return err
-	}
-	sources, err := zoneSources(c)
+	sources, err := sourcesOrZoneAndFile(c)
 	if err != nil {
 		return err
 	}
@@ -54,21 +47,6 @@ func loadZones(c *cli.Context) error {
 	})
 }
 
-// refuseSeparateZoneArgument returns an error for `ZONE FILE` in place of `ZONE=FILE`.
-func refuseSeparateZoneArgument(c *cli.Context) error {
-	zone := c.Args().First()
-	path := c.Args().Get(1)
-	if c.NArg() != 2 || cmdline.FileExists(zone) || !cmdline.IsFile(path) {
-		return nil
-	}
-
-	if _, err := zonefile.ParseName(zone); err == nil && !strings.Contains(zone, "=") {
-		return cmdline.Errorf(c, "no such file: %s; write the zone and its file as one argument: %s",
-			zone, suggest.Command("eider zone load %v", zone+"="+path))
-	}
-	return nil
-}
-
 // loadFiles loads zone files, and prints the result of each zone.
 func loadFiles(ctx context.Context, c *cli.Context, node *client.Client, sources []zoneload.Source) error {
 	defer reportNoLeader(ctx, c, node)()
@@ -78,10 +56,14 @@ func loadFiles(ctx context.Context, c *cli.Context, node *client.Client, sources
 		defer debug.SetGCPercent(debug.SetGCPercent(loadGCPercent))
 	}
 
+	numbers := changeNumbers{node: node}
 	var lastPrinted error
 	var awaited []output.ZoneSerial
 	err := loader.Load(ctx, sources, func(loaded zoneload.Loaded) {
 		if loaded.Err == nil && !loaded.Unchanged {
+			if loaded.Change == 0 && output.DryRunOf(c) == nil {
+				loaded.Change = numbers.of(ctx, &loaded)
+			}
 			loaded.Err = restoreOrIgnoreMarks(ctx, c, node, &loaded)
 		}
 		if loaded.Err != nil {
@@ -198,16 +180,32 @@ func reportNoLeader(ctx context.Context, c *cli.Context, node *client.Client) (e
 	return func() { cancel(); <-ended }
 }
 
-// zoneSources returns the zone files named by the arguments. It warns of files in directories that
-// are not zone files. Files may include any file, since the user who runs the command can read them
-// anyway.
-func zoneSources(c *cli.Context) ([]zoneload.Source, error) {
-	found, err := zoneload.FindSources(c.Args().Slice())
-	for _, left := range found.LeftOut {
-		output.Warning(c, "%s", left)
+// changeNumbers finds the numbers for `eider undo` of new zones that were loaded together. The result of
+// such a load has none, since each zone is a change of its own in the history.
+type changeNumbers struct {
+	node   *client.Client
+	index  uint64            // of the log entry that byZone describes
+	byZone map[string]uint64 // by name in lower case
+}
+
+var errEarlierEntry = errors.New("the history has reached an earlier log entry")
+
+// of returns the number of the change that has created a zone, or 0.
+func (n *changeNumbers) of(ctx context.Context, loaded *zoneload.Loaded) uint64 {
+	if n.index != loaded.Index {
+		n.index = loaded.Index
+		n.byZone = map[string]uint64{}
+		_, _ = n.node.Changes(ctx, history.Filter{Before: n.index + 1}, n.add) // the load has succeeded in any case
 	}
-	for i := range found.Sources {
-		found.Sources[i].IncludeAny = true
+	return n.byZone[loaded.Zone.Lower().String()]
+}
+
+func (n *changeNumbers) add(entry history.ChangeEntry) error {
+	if entry.Index < n.index {
+		return errEarlierEntry
 	}
-	return found.Sources, err
+	if entry.Index == n.index && entry.Start && entry.From == 0 {
+		n.byZone[strings.ToLower(entry.Zone)] = entry.Change
+	}
+	return nil
 }

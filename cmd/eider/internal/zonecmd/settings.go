@@ -86,6 +86,34 @@ func setZone(ctx context.Context, c *cli.Context, node *client.Client, apex reco
 	return proposeZoneChange(ctx, c, node, ops)
 }
 
+// EnableDNSSEC returns `eider dnssec enable`, the name that other programs have for dnssec=on.
+func EnableDNSSEC() *cli.Command {
+	cmd := command.Client(command.ChangesZones, "enable", "sign a zone", "ZONE",
+		command.Help("It is the same as `eider zone set ZONE dnssec=on`, except that a signed zone keeps its policy.",
+			"eider dnssec enable example.com"),
+		option.RequestFlags(option.ChangeFlags()...), cmdline.ZoneArg, enableDNSSEC)
+	cmd.Hidden = true
+	return cmd
+}
+
+func enableDNSSEC(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
+	z, err := node.WithLevel(client.Level{Consistency: client.Linearizable}).Zone(ctx, apex)
+	if err != nil {
+		return err
+	}
+	for _, s := range z.Settings {
+		if s.Key == "dnssec" && s.Set && s.Value != "off" {
+			return output.Unchanged(c, "the zone already has dnssec="+s.Value)
+		}
+	}
+
+	ops, err := zoneconfig.ParseSettings(apex, []string{"dnssec=on"})
+	if err != nil {
+		return err
+	}
+	return proposeZoneChange(ctx, c, node, ops)
+}
+
 func showZone(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 	z, err := node.ZoneWithFindings(ctx, apex)
 	if err != nil {

@@ -76,7 +76,7 @@ func parseSyncInput(c *cli.Context) (in syncInput, err error) {
 		if err := cmdline.CheckArgs(c, 1, -1, "DIR"); err != nil {
 			return in, err
 		}
-		in.sources, err = zoneSources(c)
+		in.sources, err = zoneSources(c, c.Args().Slice())
 		return in, err
 	case c.NArg() > 0 || c.IsSet("out") || c.IsSet("lenient"):
 		return in, cmdline.Errorf(c, "--plan cannot be combined with zone files, --out or --lenient")
