@@ -159,7 +159,7 @@ func (p *argParser) noteFieldsInText(typed []string) {
 		isProse := len(words) > 1 && !slices.ContainsFunc(words, isUsualTTL)
 		texts[i] = token{text: []byte(arg), quoted: isProse || hasTextSyntax([]byte(arg))}
 	}
-	if note := misplacedTTLNote(texts); note != "" && !p.out.HasTTL && typed[0] != `\#` {
+	if note := misplacedTTLNote(texts); note != "" && typed[0] != `\#` {
 		p.addNote(note)
 	}
 

@@ -1,6 +1,7 @@
 package zonefile
 
 import (
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -131,9 +132,11 @@ func assignNames(before, middle, after []string, t record.Type) (all []Rearrange
 	if len(words) > 1 {
 		// After the type, a number or a text is more probably data than a name.
 		isNumber := !strings.ContainsFunc(words[1], isNameSign)
-		isData := len(before) == 1 && (hasStrings(t) || len(after) == 1 || isNumber)
+		takesAnyWord := hasStrings(t) || fieldsOf(t) == nil
+		isData := len(before) == 1 && (takesAnyWord || len(after) == 1 || isNumber)
 		isTTL := len(middle) == 1 && isUsualTTL(words[1]) && t != record.TypePTR
-		if zone, name := joinNames(words[0], words[1]); !isData && !isTTL {
+		if !isData && !isTTL {
+			zone, name := joinNames(words[0], words[1])
 			add(zone, name, words[2:])
 		}
 	}
@@ -158,6 +161,10 @@ func joinNames(zone, host string) (_, name string) {
 	isLikeType := host == strings.ToUpper(host) && host != strings.ToLower(host)
 	isHost := hostWord.MatchString(host) && !isAddress && !isLikeType
 	if err != nil || !isHost || !strings.Contains(zone, ".") {
+		return "", ""
+	}
+
+	if number, _ := ParseSeconds(host); number > math.MaxUint8 && apex.IsReverse() {
 		return "", ""
 	}
 

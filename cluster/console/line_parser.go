@@ -192,6 +192,10 @@ func parseRemove(s string, note func(string)) (record.Op, error) {
 		return record.Op{}, err
 	}
 
+	if text := removedHostNote(s, &target); text != "" {
+		note(text)
+	}
+
 	switch {
 	case target.HasData:
 		forms := record.StoredForms(target.Owner, target.Type, target.Data)

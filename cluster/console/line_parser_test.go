@@ -76,7 +76,7 @@ func TestParseLineNone(t *testing.T) {
 
 func TestParseLineErrors(t *testing.T) {
 	for _, tt := range []struct{ rule, line, want string }{
-		{"an unknown verb is named", "DELETE: a.com A 192.0.2.1", `unknown verb "DELETE"`},
+		{"an unknown verb is named", "ERASE: a.com A 192.0.2.1", `unknown verb "ERASE"`},
 		{"a record without a verb", "a.com A 192.0.2.1", `unknown verb "a.com"`},
 		{"a verb followed by other letters", "ADDRESS: a.com", `unknown verb "ADDRESS"`},
 		{"no record", "ADD:", "missing record after the verb"},

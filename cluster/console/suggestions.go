@@ -6,6 +6,7 @@ import (
 	"math"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/diagnose"
@@ -35,13 +36,12 @@ func suggestAddition(line string, rr *zonefile.RR) string {
 
 // withRearrangements adds to the error of a line the other orders of its fields that are valid.
 func withRearrangements(err error, v verb, word, fields string) error {
-	format := func(r zonefile.Rearrangement) string { return strings.Join(r.Words, " ") }
 	isValid := func(r zonefile.Rearrangement) bool {
 		hasNote := false
-		_, err := parseOp(v, format(r), func(string) { hasNote = true })
-		hasShortName := slices.ContainsFunc(diagnose.UnqualifiedNames(format(r)), diagnose.LooksUnqualified)
+		_, err := parseOp(v, lineOf(r), func(string) { hasNote = true })
+		hasShortName := slices.ContainsFunc(diagnose.UnqualifiedNames(lineOf(r)), diagnose.LooksUnqualified)
 		isSound := err == nil && !hasNote && !hasShortName
-		return isSound && canSuggest(format(r))
+		return isSound && canSuggest(lineOf(r))
 	}
 	if len(fields) > maxSuggestion {
 		return err
@@ -49,12 +49,27 @@ func withRearrangements(err error, v verb, word, fields string) error {
 
 	var lines []string
 	for _, r := range zonefile.Rearrange([]string{fields}, isValid) {
-		lines = append(lines, "`"+strings.ToUpper(word)+": "+format(r)+"`")
+		lines = append(lines, "`"+strings.ToUpper(word)+": "+lineOf(r)+"`")
 	}
 	if len(lines) == 0 {
 		return err
 	}
 	return fmt.Errorf("%w; did you mean %s?", err, strings.Join(lines, " or "))
+}
+
+// lineOf returns a rearrangement as the text after a verb. If it has a zone, it completes relative targets.
+func lineOf(r zonefile.Rearrangement) string {
+	line := strings.Join(r.Words, " ")
+	zone, _ := zonefile.ParseName(r.Zone)
+	records, err := zonefile.ParseArgs([]string{line}, zone, zonefile.ToAdd)
+	if err != nil || zone == "" || len(records.Data) != 1 {
+		return line
+	}
+
+	if len(zonefile.Targets(records.Type, records.Data[0])) > 0 {
+		return records.Lines()[0]
+	}
+	return line
 }
 
 // nsupdateCommands are the first words of the lines in a script for nsupdate, except for add, which means the same here.
@@ -94,6 +109,20 @@ func hostNumberNote(op *record.Op, view operator.Reader) string {
 		op.TTL, op.Owner)
 }
 
+// removedHostNote is hostNumberNote for the text of a REMOVE line, whose op has no TTL.
+func removedHostNote(fields string, target *zonefile.Target) string {
+	if target.Type != record.TypePTR || !isReverseNameOfNetwork(target.Owner) {
+		return ""
+	}
+
+	words := strings.Fields(fields)
+	number, err := strconv.ParseUint(words[min(1, len(words)-1)], 10, 8)
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%d is read as a TTL, and ignored; for the host %[1]d, write the name %[1]d.%[2]s", number, target.Owner)
+}
+
 // networkName matches the reverse names of networks, including classless ones (RFC 2317).
 var networkName = regexp.MustCompile(`(?i)^((\d+[-/]\d+\.)?(\d+\.){1,3}in-addr|([[:xdigit:]]\.){1,31}ip6)\.arpa\.$`)
 
@@ -117,6 +146,9 @@ func suggestVerb(line, word string) (v verb, suggestion string) {
 	if rr, err := zonefile.ParseRR(line, zonefile.LineOptions{}); err == nil {
 		return verbNone, suggestAddition(line, &rr)
 	}
+	if deleteVerb.MatchString(word + ":") {
+		return verbNone, "; " + letters + " needs a colon" + NsupdateAdvice(line)
+	}
 	if advice := NsupdateAdvice(line); advice != "" {
 		return verbNone, advice
 	}
@@ -124,6 +156,8 @@ func suggestVerb(line, word string) (v verb, suggestion string) {
 	switch {
 	case strings.ContainsRune(word, '.'):
 		return verbNone, ""
+	case letters == "LIST", letters == "GET":
+		return verbNone, "; to list records, run `eider record list --zone ZONE`"
 	case letters == "UPDATE", letters == "REPLACE", letters == "UPSERT":
 		return verbNone, "; SET: replaces an RRset"
 	case strings.HasPrefix(letters, "BEGIN"), letters == "START", letters == "TRANSACTION", letters == "STARTTRANSACTION":

@@ -120,7 +120,7 @@ func TestInvalidTransactionChangesNothing(t *testing.T) {
 func TestInvalidLineDoesNotAffectNextLine(t *testing.T) {
 	for _, line := range []string{
 		"berlin A 192.0.2.1", "a.example.org A 192.0.2.1", "begin.example.org A 192.0.2.1",
-		"DELETE: a.example.org", "ADD: bad", "COMMIT", "42",
+		"ERASE: a.example.org", "ADD: bad", "COMMIT", "42",
 	} {
 		s, _ := newStoreConsole(t, "example.org")
 		got := sendLines(t, s, line+"\nADD: www.example.org A 192.0.2.2\n")

@@ -141,6 +141,10 @@ func IntendedZone(name record.Name, zones iter.Seq[record.Name]) (zone record.Na
 
 // reverseNameOf returns the reverse name of an address that was entered as an owner name.
 func reverseNameOf(name record.Name) (reverse string, ok bool) {
+	if network, err := netip.ParsePrefix(name.WithoutDot()); err == nil {
+		return ReverseName(network), true
+	}
+
 	addr, err := netip.ParseAddr(name.WithoutDot())
 	if err != nil {
 		return "", false

@@ -178,7 +178,6 @@ var adviceCases = []struct {
 	{"record remove -- $Z NS ns2.other.", "zone show -- $Z", "record add", "NAME=ns3.other.", "+Z NS ns3.other.", ""},
 	{"record add -- $Z NS ns.$Z", "zone show -- $Z", "record add", "ADDRESS=192.0.2.1", "+ns.Z A 192.0.2.1", ""},
 	{"", "zone replace -- $F $Z", "zone replace", "", "", ""},
-	{"", "zone load -- $Z $F", "zone load", "", "", ""},
 }
 
 func TestAdviceSolvesTheProblemAndChangesNothingElse(t *testing.T) {

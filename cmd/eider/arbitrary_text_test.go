@@ -32,7 +32,7 @@ other TXT "old"
 func arbitraryText(random *rand.Rand) string {
 	pieces := []string{
 		"\r", "\n", "\r\n", " ", "\t", ";", " #", `"`, `\`, "(", ")", "@", ",", "&", "\x00", "\u2028", "old", " ANY ;", " A ;",
-		"\rREMOVE: other.a.test\r", "\nother.a.test. 60 A 192.0.2.66\n", "\nCOMMIT\n", "&hostname=other.a.test",
+		"\rREMOVE: other.a.test A\r", "\nother.a.test. 60 A 192.0.2.66\n", "\nCOMMIT\n", "&hostname=other.a.test&",
 	}
 
 	var text []byte

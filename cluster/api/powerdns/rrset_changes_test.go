@@ -78,6 +78,7 @@ func TestClientsReadWhatTheyHavePatched(t *testing.T) {
 		{"the placeholder NS is hidden", "", "DELETE @ - NS", ""},
 		{"deletions come first", one, "REPLACE a 60 CNAME b.test.; DELETE a - A", "a 60 CNAME b.test."},
 		{"steps of one RRset keep their order", one, "REPLACE " + two + "; DELETE a - A", ""},
+		{"PRUNE finds a pool by its text", "", "EXTEND a - POOL 192.0.2.1 check=https:/ | PRUNE a - POOL 192.0.2.1 check=https:/", ""},
 		{"EXTEND keeps the TTL", one, "EXTEND a - A 192.0.2.2", one + ",192.0.2.2"},
 		{"EXTEND sets the TTL", one, "EXTEND a 30 A 192.0.2.2", "a 30 A 192.0.2.1,192.0.2.2"},
 		{"EXTEND has a default TTL", "", "EXTEND a - A 192.0.2.1", "a 3600 A 192.0.2.1"},

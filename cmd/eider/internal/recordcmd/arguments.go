@@ -89,27 +89,57 @@ func withSuggestions[T any](parse argumentParser[T]) func(*cli.Context) (T, erro
 		if err != nil {
 			return parsed, err
 		}
-		if _, err := netip.ParsePrefix(typed.word(0)); err == nil {
-			apex, err := cmdline.ParseName(c, "NAME", typed.words[0])
-			if err != nil {
-				return parsed, err
-			}
-			typed.words[0] = apex.String()
-		}
-
-		if parsed, err = parse(c, typed); err == nil {
-			return parsed, nil
-		}
-		commands := suggestCommands(c, typed, func(args arguments) bool {
+		accepts := func(args arguments) bool {
 			_, err := parse(c, args)
 			return err == nil
-		})
-		if misuse, ok := errors.AsType[*cmdline.Error](err); ok && len(commands) > 0 {
-			misuse.HasSuggestion = true
-			err = fmt.Errorf("%w\nNothing was done. Did you mean:\n   %s", err, strings.Join(commands, "\n   "))
 		}
-		return parsed, err
+		if typed, err = typed.withoutNetwork(c, accepts); err != nil {
+			return parsed, err
+		}
+
+		if parsed, err = parse(c, typed); err != nil {
+			return parsed, withCommands(err, suggestCommands(c, typed, accepts)...)
+		}
+		return parsed, nil
 	}
+}
+
+// withCommands adds the commands that the user may have meant to a usage error.
+func withCommands(err error, commands ...string) error {
+	misuse, ok := errors.AsType[*cmdline.Error](err)
+	if !ok || len(commands) == 0 {
+		return err
+	}
+	misuse.HasSuggestion = true
+	return fmt.Errorf("%w\nNothing was done. Did you mean:\n   %s", err, strings.Join(commands, "\n   "))
+}
+
+// withoutNetwork replaces a network in the first argument by its reverse zone: all of it for `record
+// list`, and otherwise its apex. There it refuses a TTL, which is more probably the number of a host.
+func (a arguments) withoutNetwork(c *cli.Context, accepts func(arguments) bool) (arguments, error) {
+	network, _ := netip.ParsePrefix(a.word(0))
+	if !network.IsValid() || network.IsSingleIP() {
+		return a, nil
+	}
+	apex, err := cmdline.ParseName(c, "NAME", a.words[0])
+	if err != nil {
+		return a, err
+	}
+
+	if _, isType := zonefile.ParseType(a.word(1)); len(a.words) > 1 && !isType {
+		err := cmdline.Errorf(c, "%s is a zone; give it with --zone, and the name as the first argument", network)
+		if meant := (arguments{words: a.words[1:], zone: apex}); accepts(meant) {
+			return a, withCommands(err, commandLine(c, meant))
+		}
+		return a, err
+	}
+
+	a.words[0] = apex.String()
+	if c.Command.Name == "list" && a.zone == "" && !c.Bool("below") {
+		a.words[0] = ""
+		a.zone = apex
+	}
+	return a, nil
 }
 
 // suggestCommands returns a command for each rearrangement that the command accepts.

@@ -77,6 +77,13 @@ func parseAddition(c *cli.Context, args arguments) (recordChange, error) {
 
 func parseRecordSet(c *cli.Context, args arguments) (recordChange, error) {
 	records, err := parseNewRecords(c, args, zonefile.ToSet)
+	if err != nil {
+		set, _ := args.records(c, zonefile.ToSelect)
+		lacksData := set.HasType && len(set.Data) == 0
+		if lacksData && (set.HasTTL || c.IsSet("ttl")) {
+			err = cmdline.Errorf(c, "DATA is missing; to change only the TTL, run `eider record ttl NAME TYPE TTL`")
+		}
+	}
 	return newRecordChange(records, "SET", "ADD"), err
 }
 
@@ -125,6 +132,10 @@ func parseRemoval(c *cli.Context, args arguments) (change recordChange, err erro
 
 // submitChange submits a change and prints its result. With --wait it then waits for the secondaries.
 func submitChange(ctx context.Context, c *cli.Context, node *client.Client, change recordChange) error {
+	if err := checkZoneExists(ctx, node, optionsOf(c).Zone); err != nil {
+		return err
+	}
+
 	problem, err := checkShortNames(ctx, node, &change.ArgRecords)
 	switch {
 	case err != nil:
@@ -147,6 +158,20 @@ func submitChange(ctx context.Context, c *cli.Context, node *client.Client, chan
 		printRemoved(ctx, c, node, change.Owner, answer)
 	}
 	return command.WaitForSecondaries(c, node, answer.Zones...)
+}
+
+// checkZoneExists returns an error if apex is neither empty nor a zone. The node would take it for the
+// origin of a file, and change another zone.
+func checkZoneExists(ctx context.Context, node *client.Client, apex record.Name) error {
+	if apex == "" {
+		return nil
+	}
+
+	_, err := node.Zone(ctx, apex)
+	if err != nil { // the zone may just have been created at another node
+		_, err = node.WithLevel(client.Level{Consistency: client.Linearizable}).Zone(ctx, apex)
+	}
+	return err
 }
 
 // isForTerminal reports whether a user reads the output of a command, and not a script.

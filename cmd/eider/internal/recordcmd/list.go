@@ -55,13 +55,18 @@ func parseRecordFilter(c *cli.Context, args arguments) (f client.Filter, err err
 func listRecords(ctx context.Context, c *cli.Context, node *client.Client, f client.Filter) error {
 	n, err := printRecords(ctx, c, node, f)
 	isOneName := f.Owner != "" && f.Zone == "" && !f.Below
-	if isOneName && err == nil && isForTerminal(c) {
+	isEmpty := err == nil && n == 0 && !c.Bool("json")
+	if isOneName && (isEmpty || isForTerminal(c)) {
 		if _, err := node.Zone(ctx, f.Owner); err == nil {
-			output.Notice(c, "this lists only the apex; for the whole zone, run `%s`", suggest.Command("eider record list --zone=%v", f.Owner))
+			output.Notice(c, "this lists only the apex; for the whole zone, run `%s`",
+				suggest.Command("eider record list --zone=%v", f.Owner))
 		}
 	}
 
-	if err == nil && n == 0 && !c.Bool("json") {
+	if isEmpty && f.Zone != "" && f.Owner != "" { // the name may have been completed
+		return fmt.Errorf("%w at %s", errNoRecord, f.Owner)
+	}
+	if isEmpty {
 		return errNoRecord
 	}
 	if err != nil && isOneName && diagnose.LooksUnqualified(f.Owner) {

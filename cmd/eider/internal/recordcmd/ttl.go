@@ -75,7 +75,8 @@ const largeZoneAdvice = "if a zone has too many records for one change, change i
 // changeAllTTLs sets the TTLs of a zone in one change.
 func changeAllTTLs(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name, ttl uint32) error {
 	plan := ttlPlan{ttl: ttl, isListed: map[string]bool{}}
-	if _, err := node.WithLevel(client.Level{Consistency: client.Linearizable}).Records(ctx, client.Filter{Zone: apex}, plan.add); err != nil {
+	current := node.WithLevel(client.Level{Consistency: client.Linearizable})
+	if _, err := current.Records(ctx, client.Filter{Zone: apex}, plan.add); err != nil {
 		return err
 	}
 	if len(plan.pools) > 0 {

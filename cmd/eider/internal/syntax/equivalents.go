@@ -23,7 +23,9 @@ var equivalents = []struct{ guesses, hint string }{
 	{"zone-flush zone-export zone-cat zone-records export dumpdb", "did you mean `eider zone dump ZONE`?"},
 	{"addzone zone-new", "did you mean `eider zone create ZONE`?"},
 	{"delzone zone-purge", "did you mean `eider zone delete ZONE`?"},
-	{"modzone zone-set-kind set-kind zone-config zone-modify", "did you mean `eider zone set ZONE KEY=VALUE`?"},
+	{"zone-ttl zone-set-ttl", "did you mean `eider record ttl --zone ZONE --all TTL`?"},
+	{"set-kind zone-set-kind", "`eider zone promote ZONE` makes a zone primary, and `eider zone set ZONE primaries=ADDRESS` secondary"},
+	{"modzone zone-config zone-modify", "did you mean `eider zone set ZONE KEY=VALUE`?"},
 	{"create-secondary-zone create-slave-zone zone-create-secondary", "did you mean `eider zone create ZONE primaries=ADDRESS`?"},
 	{"reload reconfig zone-reload", "did you mean `eider zone replace ZONE FILE` for a zone file, or `eider config reload`?"},
 	{"retransfer zone-retransfer", "did you mean `eider zone refresh --force ZONE`?"},
@@ -143,6 +145,10 @@ var keyEquivalents = []struct{ prefix, keys, hint string }{
 	{"acl add", "address ip from network source", "give addresses with --prefix"},
 	{"acl add", "action transfer update", "give the operations with --allow"},
 	{"key add", "hmac-sha1 hmac-sha256 hmac-sha512 a", "give the algorithm with --algorithm, and an existing secret with --secret"},
+	{"record", "ptr set-ptr reverse", "the cluster adds PTR records after `eider zone set NETWORK reverse=auto`"},
+	{"token add", "read-only readonly admin scope", "give the permissions with --role, such as --role read"},
+	{"user add", "read-only readonly admin", "give the permissions with --role, such as --role read"},
+	{"token add", "zone", "give it --role rules, and then run `eider acl add --zone ZONE --token NAME --allow update`"},
 	{"query", "server p port", "write the server as @HOST:PORT"},
 }
 

@@ -30,14 +30,15 @@ func WithUsage(app *cli.App, words []string, err error) error {
 		lines = append(lines, "Hint:    "+hint)
 	}
 	lines = append(lines, strings.Join([]string{"Usage:  ", app.Name, name, strings.TrimSpace("[OPTIONS] " + cmd.ArgsUsage)}, " "))
-	if example := closestExample(cmd, rest); example != "" {
+	if example := closestExample(cmd, app.Name+" "+name, rest); example != "" {
 		lines = append(lines, "Example: "+example)
 	}
 	return fmt.Errorf("%w\n%s", err, strings.Join(lines, "\n"))
 }
 
 // closestExample returns the first example in the help of a command that has the most of these words, or "".
-func closestExample(cmd *cli.Command, words []string) (closest string) {
+// path is the full name of the command.
+func closestExample(cmd *cli.Command, path string, words []string) (closest string) {
 	_, examples, _ := strings.Cut(cmd.Description, "Examples:\n")
 	most := -1
 	for example := range strings.Lines(strings.ReplaceAll(examples, "\\\n", "")) {
@@ -50,7 +51,7 @@ func closestExample(cmd *cli.Command, words []string) (closest string) {
 			}
 		}
 
-		if shared > most && slices.Contains(fields, "eider") {
+		if shared > most && strings.Contains(example, path) {
 			closest = strings.Join(fields, " ")
 			most = shared
 		}

@@ -3,14 +3,18 @@ package zonecmd
 import (
 	"fmt"
 	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -34,6 +38,9 @@ func sourcesOrZoneAndFile(c *cli.Context) ([]zoneload.Source, error) {
 		args = []string{args[0] + "=" + args[1]} // the reader refuses a file with the SOA record of another zone
 	case isZoneArgument(args[0]) && !cmdline.FileExists(args[1]) && !strings.Contains(args[1], "="):
 		args = args[1:] // the error is that the file is missing
+	case !cmdline.FileExists(args[0]) && cmdline.IsFile(args[1]) && !strings.ContainsAny(args[0], "=/"):
+		return nil, fmt.Errorf("%s: no such file; if it is a zone, write it and its file as one argument: %s",
+			args[0], suggest.Word(args[0]+"="+args[1]))
 	case cmdline.IsFile(args[0]) && isZoneArgument(args[1]):
 		return nil, fmt.Errorf("%s: no such file or directory; if it is the zone, write it before its file", args[1])
 	}
@@ -45,15 +52,13 @@ func isDirectory(path string) bool {
 	return err == nil && info.IsDir()
 }
 
-// isZoneArgument reports whether an argument is a zone, and neither a file nor named like a missing one.
-func isZoneArgument(text string) bool {
-	apexes, err := zoneload.ParseNewApexes(text)
-	if err != nil || cmdline.FileExists(text) || strings.Contains(text, "=") {
-		return false
-	}
+// likeFileName matches the arguments that are rather a missing file, or ZONE=FILE, than a zone.
+var likeFileName = regexp.MustCompile(`(?i)^db\.|\.(zone|db|hosts|rev|dns|txt|signed|bak)$|[=*]`)
 
-	origin := zoneload.OriginFromFileName(text)
-	return origin == "" || origin.Equal(apexes[0]) || apexes[0].IsReverse()
+// isZoneArgument reports whether an argument is a zone, and neither a file nor named like one.
+func isZoneArgument(text string) bool {
+	_, err := zoneload.ParseNewApexes(text)
+	return err == nil && !cmdline.FileExists(text) && !likeFileName.MatchString(text)
 }
 
 // checkFileName refuses a file that is named after another zone. If its names are relative, nothing else
@@ -64,21 +69,40 @@ func checkFileName(c *cli.Context, zone, path string) error {
 		return err
 	}
 
-	named := zoneload.OriginFromFileName(path)
-	if named == "" || named.Equal(apex) {
+	if !isNamedAfterOtherZone(strings.ToLower(filepath.Base(path)), apex.Lower()) {
 		return nil
 	}
+	return cmdline.Errorf(c, "%s is named after another zone than %s; if it is the right file, write both as one argument: %s",
+		path, apex, suggest.Word(zone+"="+path))
+}
 
-	// For example.org, neither example.zone nor export.zone is named after a zone, but lan.zone is.
-	if label := named.Lower().WithoutDot(); named.Labels() == 1 {
-		isAbbreviation := slices.Contains(strings.Split(apex.Lower().String(), "."), label)
-		if isAbbreviation || !zonefile.DomainSuffix("host."+label) {
-			return nil
-		}
+// numberedFile matches the name of a file for a reverse zone, whose numbers may be in either order.
+var numberedFile = regexp.MustCompile(`^(?:db\.)?(\d{1,3}(?:\.\d{1,3})+)(?:\.[a-z]+)*$`)
+
+// isNamedAfterOtherZone ignores endings such as .bak or .signed. Both names are in lower case.
+func isNamedAfterOtherZone(file string, apex record.Name) bool {
+	labels := strings.Split(apex.String(), ".")
+	isForeign := func(label string) bool { return !slices.Contains(labels, label) }
+	if m := numberedFile.FindStringSubmatch(file); m != nil && zoneload.OriginFromFileName(file) == "" {
+		return slices.ContainsFunc(strings.Split(m[1], "."), isForeign)
 	}
 
-	return cmdline.Errorf(c, "%s is named after the zone %s, not %s; if it is the right file, write both as one argument: %s",
-		path, named, apex, suggest.Word(zone+"="+path))
+	switch named := zoneload.OriginFromFileName(file); {
+	case named == apex:
+		return false
+	case named != "" && named.Labels() == 1: // lan.zone is named after a zone, unlike new.zone, or example.zone for example.org
+		isPrivateDomain := diagnose.LacksKnownTLD(named) && zonefile.DomainSuffix("host."+named.String())
+		return isPrivateDomain && isForeign(named.WithoutDot())
+	case named != "":
+		hasEnding := strings.HasPrefix(named.String(), apex.String()) && !zonefile.DomainSuffix(named.String())
+		return !hasEnding
+	}
+
+	shorter := strings.TrimSuffix(file, "~")
+	if shorter == file {
+		shorter = strings.TrimSuffix(file, filepath.Ext(file))
+	}
+	return shorter != file && shorter != "" && isNamedAfterOtherZone(shorter, apex)
 }
 
 // zoneSources returns the zone files named by the arguments. It warns of files in directories that
