@@ -9,12 +9,14 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
+	"github.com/eider-dns/eider/zonefile"
 )
 
 // bystanders is a zone in which requests for the TXT records of host.a.test, or the address of dyn.a.test,
@@ -32,7 +34,7 @@ other TXT "old"
 func arbitraryText(random *rand.Rand) string {
 	pieces := []string{
 		"\r", "\n", "\r\n", " ", "\t", ";", " #", `"`, `\`, "(", ")", "@", ",", "&", "\x00", "\u2028", "old", " ANY ;", " A ;",
-		"\rREMOVE: other.a.test A\r", "\nother.a.test. 60 A 192.0.2.66\n", "\nCOMMIT\n", "&hostname=other.a.test&",
+		"\rREMOVE: other.a.test A\r", "\nother.a.test.\t60 A 192.0.2.66\n", "\nCOMMIT\n", "&hostname=other.a.test&",
 	}
 
 	var text []byte
@@ -48,11 +50,22 @@ func arbitraryText(random *rand.Rand) string {
 
 // textWay is an interface that changes one RRset. send appends texts to a valid name and to valid data.
 type textWay struct {
-	rrset string // a pattern for the records in a zoneListing
+	named func(afterName string) (pattern string) // matches the named records in a zoneListing
 	send  func(t *testing.T, n *recordsNode, afterName, afterData string) (isRefused bool)
 }
 
-const hostTexts = `^host\.ZONE(@\S+)? \d+ TXT `
+func hostTexts(string) string { return `^host\.ZONE(@\S+)? \d+ TXT ` }
+
+// listedAddresses follows DynDNS2, whose parameter hostname is a list: each of its words names a host.
+func listedAddresses(afterName string) string {
+	var hosts []string
+	for _, word := range regexp.MustCompile("[ ,]+").Split("dyn.a.test"+afterName, -1) {
+		if name, err := zonefile.ParseName(word); err == nil {
+			hosts = append(hosts, regexp.QuoteMeta(strings.ReplaceAll(name.String(), "a.test.", "ZONE")))
+		}
+	}
+	return `(?i)^(dyn\.ZONE|` + strings.Join(hosts, "|") + `) \d+ A `
+}
 
 func viaArguments(verb string, hasData bool) textWay {
 	return textWay{hostTexts, func(t *testing.T, n *recordsNode, afterName, afterData string) bool {
@@ -99,7 +112,7 @@ var textWays = map[string]textWay{
 		set := object{"changetype": "REPLACE", "name": name, "type": "TXT", "ttl": 60, "records": []object{{"content": data}}}
 		return object{"rrsets": []object{set}}
 	}),
-	"DynDNS2": {`^dyn\.ZONE \d+ A `, sendDynDNS},
+	"DynDNS2": {listedAddresses, sendDynDNS},
 }
 
 func TestArbitraryTextChangesOnlyTheNamedRRset(t *testing.T) {
@@ -131,7 +144,7 @@ func assertOnlyNamedRRsetChanges(t *testing.T, n *recordsNode, way textWay, afte
 
 	after := n.listZone(t, "a.test.").records
 	if !isRefused {
-		isNamed := regexp.MustCompile(way.rrset).MatchString
+		isNamed := regexp.MustCompile(way.named(afterName)).MatchString
 		before = slices.DeleteFunc(before, isNamed)
 		after = slices.DeleteFunc(after, isNamed)
 	}

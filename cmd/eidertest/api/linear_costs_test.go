@@ -84,6 +84,7 @@ var bulkCommands = map[string]bulkCommand{
 	"owner":    {prepare: (*sizedNode).addOwnedRecords, line: "eider owner release --timeout 1m --from script"},
 	"rollback": {prepare: changeOneByOne("TXT x"), line: "eider zone rollback --timeout 1m many.test $SERIAL"},
 	"restore":  {prepare: (*sizedNode).backUpAndSync, line: "eider restore --yes saved$ROUND"},
+	"ttl":      {prepare: changeOneByOne("TXT x"), line: "eider record ttl --timeout 1m --force --zone many.test --all 10$ROUND"},
 	"backup":   {line: "eider backup saved$ROUND", isRead: true},
 	"verify":   {line: "ls zones | sed s/zone$// | eider zone delegation -", isRead: true, hasEntryPerOne: true},
 
