@@ -367,7 +367,8 @@ func removeZones(edit *slots.Edit, slot int, r Rule, selected func(record.Name) 
 
 // Replace returns a change that removes the rules selected by remove and adds others. remove sees a
 // rule for several zones as one rule for each. The precondition of the change is that keys and rules
-// are still those of view (record.CauseSetting). Without differences, it has no ops.
+// are still those of view (record.CauseSetting). Without differences, it has no ops. An added rule keeps
+// its ID if that is free, since the first matching rule selects the view of a transfer.
 func Replace(view Reader, remove func(*Rule) bool, next []Rule) (record.Change, error) {
 	keys := keyList.Sorted(view)
 	edit := ruleList.Edit(view)
@@ -384,7 +385,14 @@ func Replace(view Reader, remove func(*Rule) bool, next []Rule) (record.Change, 
 		if r.Key != "" && !slices.ContainsFunc(keys, func(k sealedKey) bool { return k.name == r.Key }) {
 			return record.Change{}, &NotFoundError{fmt.Sprintf("key %v", r.Key)}
 		}
-		ruleList.Add(edit, r)
+
+		slot := r.ID - 1
+		r.ID = 0
+		if slot >= 0 && slot < ruleList.Limit && edit.Setting(ruleList.Setting(slot)) == nil {
+			ruleList.Set(edit, slot, r)
+		} else {
+			ruleList.Add(edit, r)
+		}
 	}
 	edit.SkipUnchanged()
 	return edit.Change()

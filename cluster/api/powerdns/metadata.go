@@ -161,7 +161,12 @@ func setMetadata(c *endpoint.Call, kind string, update func(existing []string) [
 	}
 
 	err = editZone(c, func(state operator.Reader, z record.Zone) (record.Change, error) {
-		values := update(metadataOf(c, state, z.Apex, kind))
+		existing := metadataOf(c, state, z.Apex, kind)
+		values := update(existing)
+		if slices.Equal(values, existing) {
+			return record.Change{}, nil
+		}
+
 		saved, err := apiClientDataOf(state, z.Apex).withMetadata(kind, values).saveChange(state, z.Apex)
 		if err != nil {
 			return saved, err
@@ -265,10 +270,15 @@ func setAlsoNotify(state operator.Reader, apex record.Name, values []string) (c 
 
 	var targets []string
 	for _, text := range values {
-		text = normalizeAddress(text)
+		address := normalizeAddress(text)
+		text = address
 		for _, t := range existing.Targets {
-			if addressText(t.Addr) == text {
-				text = t.String()
+			if addressText(t.Addr) != address {
+				continue
+			}
+
+			text = t.String()
+			if !slices.Contains(targets, text) { // an address may be listed once for each of its keys
 				break
 			}
 		}

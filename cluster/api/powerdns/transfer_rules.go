@@ -1,6 +1,7 @@
 package powerdns
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strings"
@@ -24,7 +25,7 @@ func isTransferRule(r *access.Rule, apex record.Name, byKey bool) bool {
 	if byKey {
 		return r.Key != "" && len(r.Prefixes) == 0
 	}
-	return r.Key == ""
+	return cmp.Or(string(r.Key), r.Token, r.Person, r.Group, string(r.Principal), r.Realm) == ""
 }
 
 // transferEntries returns the list entries that correspond to a rule.
@@ -50,44 +51,57 @@ func transferList(rules *access.Snapshot, apex record.Name, byKey bool) []string
 	return slices.Compact(out)
 }
 
-// setTransferList returns the change of access rules that makes them match a list. Rules that also
-// allow other operations are not changed, so their entries must be in the list.
+// setTransferList returns the change of access rules that makes them match a list. The entries that stay
+// keep their rules, with the options that PowerDNS cannot express. Rules that also allow other operations
+// are not changed, so their entries must be in the list.
 func setTransferList(state operator.Reader, apex record.Name, byKey bool, values []string) (record.Change, error) {
-	missing := map[string]bool{}
+	isWanted := map[string]bool{}
 	var entries []string
 	for _, text := range values {
 		entry, err := parseTransferEntry(text, byKey)
 		if err != nil {
 			return record.Change{}, err
 		}
-		if !missing[entry] {
+		if !isWanted[entry] {
 			entries = append(entries, entry)
 		}
-		missing[entry] = true
+		isWanted[entry] = true
 	}
 
+	exists := map[string]bool{}
+	losesEntry := map[int]bool{} // by the ID of the rule
+	var shortened []access.Rule
 	for _, r := range access.RulesIn(state) {
-		if !isTransferRule(&r, apex, byKey) || r.Allow == access.Transfer {
+		if !isTransferRule(&r, apex, byKey) {
 			continue
 		}
+
 		for _, entry := range transferEntries(&r) {
-			if !missing[entry] {
+			exists[entry] = true
+			if isWanted[entry] {
+				continue
+			}
+			if r.Allow != access.Transfer {
 				return record.Change{},
 					endpoint.Invalidf("access rule %d for %s also allows other operations (%s); change it with `eider acl`",
 						r.ID, entry, strings.Join(r.Allow.Names(), ", "))
 			}
-			missing[entry] = false // an existing rule covers it
+			losesEntry[r.ID] = true
+		}
+
+		r.Prefixes = slices.DeleteFunc(slices.Clone(r.Prefixes), func(p netip.Prefix) bool { return !isWanted[p.String()] })
+		if losesEntry[r.ID] && len(r.Prefixes) > 0 {
+			shortened = append(shortened, r.WithZones(apex))
 		}
 	}
 
-	entries = slices.DeleteFunc(entries, func(entry string) bool { return !missing[entry] })
-	newRules, err := newTransferRules(apex, byKey, entries)
+	added, err := newTransferRules(apex, byKey, slices.DeleteFunc(entries, func(entry string) bool { return exists[entry] }))
 	if err != nil {
 		return record.Change{}, err
 	}
 
-	isReplaced := func(r *access.Rule) bool { return isTransferRule(r, apex, byKey) && r.Allow == access.Transfer }
-	change, err := access.Replace(state, isReplaced, newRules)
+	isReplaced := func(r *access.Rule) bool { return losesEntry[r.ID] && r.NamesZone(apex) }
+	change, err := access.Replace(state, isReplaced, append(shortened, added...))
 	if err != nil {
 		return change, endpoint.Invalidf("%v", err)
 	}

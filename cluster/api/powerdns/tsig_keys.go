@@ -1,6 +1,7 @@
 package powerdns
 
 import (
+	"cmp"
 	"net/http"
 	"strings"
 
@@ -110,16 +111,13 @@ func putKey(c *endpoint.Call) error {
 		return endpoint.KeyError(err)
 	}
 
-	if body.Algorithm != "" {
-		existing.Algorithm = body.Algorithm
-	}
-	if body.Key != "" {
-		existing.Secret = body.Key
-	}
-
-	key, err := c.Backend.ReplaceKey(ctx, c.Caller, existing)
-	if err != nil {
-		return endpoint.KeyError(err)
+	key := existing
+	key.Algorithm = cmp.Or(body.Algorithm, existing.Algorithm)
+	key.Secret = cmp.Or(body.Key, existing.Secret)
+	if key != existing {
+		if key, err = c.Backend.ReplaceKey(ctx, c.Caller, key); err != nil {
+			return endpoint.KeyError(err)
+		}
 	}
 	return c.WriteJSON(http.StatusOK, newTSIGKey(key, keyNameAsSent(body.Name, name.String())))
 }

@@ -1,6 +1,7 @@
 package powerdns
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strings"
@@ -183,8 +184,8 @@ func (b *zoneBody) primaries(state operator.Reader, apex record.Name) ([]seconda
 				return nil, endpoint.Invalidf("masters: invalid address %.80q; for example 192.0.2.1 or 192.0.2.1:5300", text)
 			}
 
-			if len(existing) > 0 {
-				p.Key = existing[0].Key
+			for _, other := range existing {
+				p.Key = cmp.Or(p.Key, other.Key)
 			}
 			if i := slices.IndexFunc(existing, func(q secondary.Primary) bool { return q.Addr == p.Addr }); i >= 0 {
 				p = existing[i]
@@ -223,17 +224,28 @@ func putZone(c *endpoint.Call) error {
 		return err
 	}
 
-	err := editZone(c, func(state operator.Reader, z record.Zone) (record.Change, error) {
+	options, err := c.ChangeOptions()
+	if err != nil {
+		return err
+	}
+	setsOwnership := options.Owner != "" || options.Expires != 0
+
+	err = editZone(c, func(state operator.Reader, z record.Zone) (record.Change, error) {
 		if viewName := pathViewName(c); viewName != "" {
 			return body.variantChange(state, z, viewName)
 		}
 
-		change, err := body.settingsChange(state, z.Apex, false)
+		change, err := body.withoutUnchangedSettings(state, z).settingsChange(state, z.Apex, false)
 		if err != nil || body.RRsets == nil {
 			return change, err
 		}
 
-		content, err := body.contentOps(state, z)
+		var unchanged map[rrsetKey]bool
+		if !setsOwnership {
+			unchanged = unchangedRRsets(state, z, body.RRsets)
+		}
+
+		content, err := body.contentOps(state, z, unchanged)
 		change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial})
 		change.Ops = append(content, change.Ops...)
 		return change, err

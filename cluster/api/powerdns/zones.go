@@ -351,8 +351,8 @@ func (s sentTypes) keepsAddresses(name record.Name, t record.Type) bool {
 
 // contentOps returns the ops that replace all RRsets of a zone. The SOA is only replaced if the
 // request contains one. VIEW records stay, and so do generated records whose source remains.
-// It modifies b.RRsets.
-func (b *zoneBody) contentOps(state operator.Reader, z record.Zone) ([]record.Op, error) {
+// The unchanged RRsets get no ops. It modifies b.RRsets.
+func (b *zoneBody) contentOps(state operator.Reader, z record.Zone, unchanged map[rrsetKey]bool) ([]record.Op, error) {
 	annotations := newAnnotationReader(state, z.Apex)
 	sent := sentTypes{}
 	targets := make([]record.Op, len(b.RRsets))
@@ -367,8 +367,12 @@ func (b *zoneBody) contentOps(state operator.Reader, z record.Zone) ([]record.Op
 		sent[name] = append(sent[name], op.Type)
 	}
 
-	for i := range b.RRsets {
-		set := &b.RRsets[i]
+	var changed []rrset
+	for i, set := range b.RRsets {
+		if unchanged[rrsetKey{targets[i].Owner.Lower(), targets[i].Type}] {
+			continue
+		}
+
 		isEmpty := len(set.Records) == 0
 		if isEmpty && set.Comments == nil && annotations != nil {
 			set.Comments = endpoint.BoundedList[comment]{}
@@ -376,9 +380,10 @@ func (b *zoneBody) contentOps(state operator.Reader, z record.Zone) ([]record.Op
 		if isEmpty && sent.keepsAddresses(targets[i].Owner, targets[i].Type) { // only their comments are listed
 			set.Records = nil
 		}
+		changed = append(changed, set)
 	}
 
-	replacements, err := rrsetOps(z.Apex, b.RRsets, annotations)
+	replacements, err := rrsetOps(z.Apex, changed, annotations)
 	if err != nil {
 		return nil, err
 	}
