@@ -71,11 +71,18 @@ func (s *nodeOps) getBackup(r *request) (any, error) {
 		panic(http.ErrAbortHandler) // the client must not mistake a partial body for a backup
 	}
 
-	isKept := err == nil && !parameters.IsTrue(r.query.Get("temporary"))
-	if isKept && s.backupSent != nil {
-		s.backupSent()
+	isKept := !parameters.IsTrue(r.query.Get("temporary")) && !parameters.IsTrue(r.query.Get("unconfirmed"))
+	if err == nil && isKept {
+		s.RecordSavedBackup()
 	}
 	return nil, withStatus(http.StatusInternalServerError, err)
+}
+
+// RecordSavedBackup makes the present time that of the last backup in the status of this node.
+func (s *nodeOps) RecordSavedBackup() {
+	if s.backupSent != nil {
+		s.backupSent()
+	}
 }
 
 // getTail streams queries as they are answered.

@@ -149,6 +149,11 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		endpoint.Handle(client.RouteAwaitSecondaries.Route, getSecondaryStatus).WithAdmin(),
 		endpoint.Handle(client.RouteLagging.Route, getLaggingSecondaries).WithAdmin(),
 
+		endpoint.Handle(client.RouteBackupSaved.Route, func(c *endpoint.Call) error {
+			c.Admin.RecordSavedBackup()
+			return c.NoContent()
+		}).WithAdmin().SkipLeaderCheck(), // a backup needs no quorum
+
 		endpoint.Handle(client.RouteChecks.Route, getChecks).WithAdmin(),
 		endpoint.Handle(client.RouteSetOverride.Route, putCheck).WithAdmin().Once(replayResult),
 		endpoint.Handle(client.RouteRemoveOverride.Route, deleteCheck).WithAdmin().Once(replayResult),

@@ -63,6 +63,9 @@ var (
 // maxGeoIPFile is the maximum size of a GeoIP database in bytes. Databases with cities take half of it.
 const maxGeoIPFile = 160 << 20
 
+// RouteBackupSaved completes Client.SaveBackup.
+var RouteBackupSaved = action[NoBody, NoBody](post, "/backup-saved", "report that a backup of this node was saved, for its status")
+
 // RouteDelegation verifies the delegation of a zone.
 var RouteDelegation = read[nodestatus.DelegationReport]("/zones/{zone}/delegation",
 	"compare a zone with its NS, glue and DS records in the parent zone; queries the name servers of that zone")

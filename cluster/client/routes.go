@@ -177,7 +177,10 @@ var (
 		query{zoneParam, timeoutParam}).oneChange("").withMaxBody(maxSettingsBody)
 
 	v1Backup = getFile("/v1/backup", adminRole, "backup of this node's data", BackupType,
-		query{{"temporary", "1: the client will not keep it, so the status does not report it as the last backup"}})
+		query{
+			{"temporary", "1: the client will not keep it, so the status does not report it as the last backup"},
+			{"unconfirmed", "1: the status reports it only after POST " + EiderPath + "/backup-saved"},
+		})
 	v1Tail = getStream[tail.Query]("/v1/tail", adminRole,
 		"queries as they are answered, with {\"summary\": {...}} once a second", tail.Parameters).endingWith(tailSummary{})
 	_               = getFile("/v1/openapi.json", readRole, "description of these routes (OpenAPI 3.1)", "application/json", nil)

@@ -77,6 +77,12 @@ func findEmptyZone(e *examination) {
 	}
 
 	apex := e.zone.Apex
+	if record.IsSkippedSOA(e.atApex(record.TypeSOA).First()) {
+		e.report(apex, fmt.Sprintf("a restore has skipped %s, so it returns SERVFAIL; `%s` replaces its records with those of the backup",
+			apex, suggest.Command("eider restore --zone=%v FILE", apex)), "")
+		return
+	}
+
 	load := suggest.Command("eider zone replace %v FILE", apex)
 	if !draft.IsPlaceholder(e.view, e.zone) {
 		e.report(apex, "the zone was never transferred, and denies all names except those added since; load its records", load)

@@ -105,6 +105,9 @@ func mergeClientViews(current, saved []record.ClientView, onlyMissing bool) (cha
 			v.Prefixes = without(v.Prefixes, other.Prefixes)
 			v.Countries = without(v.Countries, other.Countries)
 			v.Continents = without(v.Continents, other.Continents)
+			if onlyMissing {
+				leaveClientsTo(&other, &v)
+			}
 		}
 		if clientCount(&v) < before {
 			warnings = append(warnings, fmt.Sprintf("view %s loses the clients that are in another view; its remaining clients: %s",
@@ -119,6 +122,19 @@ func mergeClientViews(current, saved []record.ClientView, onlyMissing bool) (cha
 		})
 	}
 	return slices.DeleteFunc(wanted, isUnchanged), warnings
+}
+
+// leaveClientsTo removes the entries of a restored view that may take precedence over those of an existing
+// one. Their clients would leave that view in all zones.
+func leaveClientsTo(existing, restored *record.ClientView) {
+	restored.Prefixes = slices.DeleteFunc(slices.Clone(restored.Prefixes), func(p netip.Prefix) bool {
+		covers := func(other netip.Prefix) bool { return other.Bits() <= p.Bits() && other.Contains(p.Addr()) }
+		mayHaveLocation := !p.Addr().IsPrivate() && !p.Addr().IsLoopback()
+		return slices.ContainsFunc(existing.Prefixes, covers) || (mayHaveLocation && len(existing.Locations()) > 0)
+	})
+	if len(existing.Continents) > 0 {
+		restored.Countries = nil
+	}
 }
 
 // FormatViewClients lists the prefixes, countries and continents of a view as in `eider view set`.

@@ -88,7 +88,7 @@ var zoneSettings = []zoneSetting{
 		parse: parseJournal, format: formatJournal,
 	},
 	{
-		key: "notify", number: record.ZoneNotify, level: record.Level2, restore: copied, defaultText: "the zone's name servers",
+		key: "notify", number: record.ZoneNotify, level: record.Level2, restore: restored, defaultText: "the zone's name servers",
 		help: "secondaries to notify in addition to the zone's name servers: ADDR[@PORT][%KEY],...; " +
 			"only:ADDR,... to notify only these; off to notify none",
 		parse: parseWith(notify.Parse, notify.Setting.Encode), format: formatWith(notify.Decode, notify.Setting.String),
@@ -138,6 +138,7 @@ var internalSettings = []zoneSetting{
 	{key: "serial of the primary", number: record.ZonePrimarySerial, restore: restored},
 	{key: "metadata of API clients", number: record.ZoneClient, restore: restored},
 	{key: "old server of the migration", number: record.ZoneMigrated, level: record.MigratedLevel, restore: restored},
+	{key: "name servers that are secondaries", number: record.ZoneProvenServers, level: record.Level13, restore: restored},
 	{key: "recent removals", number: record.ZoneRemovals, restore: notRestored},
 	{key: "verification of the delegation", number: record.ZoneDelegation, restore: notRestored},
 	{key: "validation results", number: record.ZoneValidated, restore: notRestored},

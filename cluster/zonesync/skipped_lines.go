@@ -15,7 +15,7 @@ import (
 
 // skipMarked selects the lines to skip from those that a dump has marked, and adds notes for them.
 func (c *comparison) skipMarked(file *draft.Content, marked []zonefile.RR) {
-	if len(marked) == 0 || c.isSealed(file) {
+	if len(marked) == 0 || file.IsSealed(draft.Generated{Digest: c.zone.Digest, Signatures: c.zone.Signed}) {
 		return
 	}
 	byHolder := map[string][]*zonefile.RR{}
@@ -65,20 +65,6 @@ func (c *comparison) replacesManaged(name record.Name, t record.Type) (replaces 
 func (c *comparison) skipf(format string, args ...any) {
 	c.notef(format, args...)
 	c.hasSkipped = true
-}
-
-// isSealed reports whether the zone gets the signatures or the digest of a file, which are only
-// valid with all its records.
-func (c *comparison) isSealed(file *draft.Content) bool {
-	for set := range (draft.Generated{Digest: c.zone.Digest, Signatures: c.zone.Signed}).Without(c.plan.Apex, file.RRsets()) {
-		if !set.Owner.Equal(c.plan.Apex) {
-			break
-		}
-		if set.Type == record.TypeZONEMD || (set.Type == record.TypeSOA && len(set.Sigs) > 0) {
-			return true
-		}
-	}
-	return false
 }
 
 // withoutMarked returns an RRset of the file without the skipped lines. Managed records that such a

@@ -254,9 +254,15 @@ type contentView interface {
 // IsPlaceholder reports whether a zone was created as a secondary zone, and has got no records since.
 // It may have become a primary zone. Its serial and generated records do not count, since signing,
 // a digest, an undelete and a restore change them. Neither does its MNAME.
+//
+// A zone that a restore has skipped is a placeholder until it gets another SOA record. Otherwise the
+// first record that a client adds would replace the only copy, which a secondary has.
 func IsPlaceholder(view contentView, zone record.Zone) bool {
 	hasSOA := false // it comes first, and ends the loop for nearly all zones
 	for set := range (Generated{Digest: true, Signatures: true}).Without(zone.Apex, view.RRsets(zone.ID, "")) {
+		if set.Type == record.TypeSOA && slices.ContainsFunc(set.Data, record.IsSkippedSOA) {
+			return true
+		}
 		if !isInitial(zone.Apex, &set) {
 			return false
 		}
@@ -274,6 +280,38 @@ func isInitial(apex record.Name, set *record.RRset) bool {
 		return set.TTL == 0 && record.IsPlaceholderSOA(set.Data[0])
 	}
 	return set.Type == record.TypeNS && record.Name(set.Data[0]) == record.Root
+}
+
+// Remove removes some records.
+func (c *Content) Remove(records *RecordSet) {
+	c.entries = slices.DeleteFunc(c.entries, func(e entry) bool { return records.Has(c.owner(&e), e.dataType(), c.data(&e)) })
+}
+
+// AtApex returns an RRset at the apex, which is empty if there is none.
+func (c *Content) AtApex(t record.Type) record.RRset {
+	for set := range c.RRsets() {
+		if !set.Owner.Equal(c.apex) {
+			break // the apex sorts first
+		}
+		if set.Type == t {
+			return set
+		}
+	}
+	return record.RRset{}
+}
+
+// IsSealed reports whether a zone gets the signatures or the digest of c, which are only valid with all
+// its records.
+func (c *Content) IsSealed(generated Generated) bool {
+	for set := range generated.Without(c.apex, c.RRsets()) {
+		if !set.Owner.Equal(c.apex) {
+			break
+		}
+		if set.Type == record.TypeZONEMD || (set.Type == record.TypeSOA && len(set.Sigs) > 0) {
+			return true
+		}
+	}
+	return false
 }
 
 // SOAFirst yields the SOA record before all other RRsets, as required in zone files.

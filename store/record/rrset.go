@@ -277,6 +277,14 @@ func SameData(a, b RRset) bool {
 // as both names, and 0 as the serial and all timers. Any change of the zone's records replaces it.
 const PlaceholderSOA = string(Root+Root) + "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"
 
+// SkippedSOA is the PlaceholderSOA of a zone that a restore has skipped. Its MNAME is skipped.invalid.
+const SkippedSOA = "\x07skipped\x07invalid" + PlaceholderSOA
+
+// IsSkippedSOA reports whether the rdata of an SOA record is SkippedSOA, apart from the serial.
+func IsSkippedSOA(rdata []byte) bool {
+	return len(rdata) == len(SkippedSOA) && string(WithSerial(rdata, 0)) == SkippedSOA
+}
+
 // IsPlaceholderSOA reports whether the rdata of an SOA record is PlaceholderSOA, apart from the MNAME
 // and the serial.
 func IsPlaceholderSOA(rdata []byte) bool {

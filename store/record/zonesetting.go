@@ -90,6 +90,9 @@ const (
 	// ZoneUsedSerial, or UncomparedConnection. It is set until the leader has compared the zone with its
 	// secondaries, from UsedSerialLevel on. The state machine does not interpret it.
 	ZoneUncompared ZoneSetting = 35
+	// ZoneProvenServers lists the name servers that have proved to be secondaries of the zone
+	// (nameserver/notify), from Level13 on. The state machine does not interpret it.
+	ZoneProvenServers ZoneSetting = 38
 	// ZoneKey is the first of MaxZoneKeys settings with one signing key each. The signer writes
 	// them with OpSigner.
 	ZoneKey ZoneSetting = 0x100

@@ -105,7 +105,7 @@ func createBackup(c *cli.Context) error {
 	isConnected := false
 	err := connect.WithNode(c, func(ctx context.Context, node *client.Client) error {
 		isConnected = true
-		return saveBackup(c, func(w io.Writer) error { return node.Backup(ctx, w) })
+		return node.SaveBackup(ctx, func(write func(io.Writer) error) error { return saveBackup(c, write) })
 	})
 	if isConnected {
 		return err
@@ -171,8 +171,10 @@ func saveBackup(c *cli.Context, write func(io.Writer) error) error {
 
 // Save writes a backup of a node to a file, and verifies it.
 func Save(ctx context.Context, node *client.Client, path string) error {
-	_, err := writeVerified(path, func(w io.Writer) error { return node.Backup(ctx, w) })
-	return err
+	return node.SaveBackup(ctx, func(write func(io.Writer) error) error {
+		_, err := writeVerified(path, write)
+		return err
+	})
 }
 
 func writeVerified(path string, write func(io.Writer) error) (made backupSummary, err error) {

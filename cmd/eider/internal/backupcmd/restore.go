@@ -48,7 +48,8 @@ func Restore() *cli.Command {
 			"Users and tokens need --with-credentials, so that revoked ones stay revoked. "+
 			"You can repeat the command after an interruption.\n"+
 			"In another cluster, it first saves the zones of which secondaries have newer copies in a new directory, "+
-			"with a script that applies them.\nIf it cannot save such a copy, it skips the zone, and exits with status 1.\n"+
+			"with a script that applies them.\nIf it cannot save such a copy, or if that has a key-signing key that the backup lacks, "+
+			"it skips the zone, and exits with status 1.\n"+
 			"In a terminal it asks before it replaces or deletes zones. At the end it lists what was not restored.\n"+
 			"With --zone it restores only that zone and its settings, without TSIG keys and access rules. "+
 			"The zone may already have been deleted when the backup was made.",
@@ -66,8 +67,10 @@ func Restore() *cli.Command {
 			option.BoolFlag(flagWithSettings, "also restore the settings of the cluster; with --exact, remove all others"),
 			option.BoolFlag("yes", "replace existing zones without asking for confirmation", "y"),
 			option.BoolFlag(withoutKeys,
-				"continue without the secret_file of the backup: signed zones keep their old signatures, which are not renewed"),
-			option.BoolFlag(flagOverwriteNewer, "restore zones even if secondaries have newer copies that cannot be saved"),
+				"continue without the secret_file of the backup: signed zones keep their old signatures, which are not renewed; "+
+					"those with a POOL, an ALIAS or a view become unsigned"),
+			option.BoolFlag(flagOverwriteNewer,
+				"restore zones even if secondaries have newer copies that cannot be saved, or with other keys"),
 			option.RetryFlag(restorePatience)),
 		restoreBackup)
 }

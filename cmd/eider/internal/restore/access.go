@@ -106,6 +106,7 @@ func (r *accessSteps) inspectRestrictions(ctx context.Context) error {
 	saved := access.RulesIn(r.view)
 	for _, zone := range r.zones {
 		if zone.isCopy() {
+			r.warnOfLongNames(zone)
 			return r.planCopy(ctx, zone, rules) // it is the only zone
 		}
 		if restrictsQueries(saved, zone.originalName) && !restrictsQueries(rules, zone.Apex) {

@@ -137,7 +137,7 @@ func (r *Restorer) Withdrawals(ctx context.Context, node *client.Client) (texts 
 }
 
 // stayOutOps returns the op that keeps a new zone out of the catalog of all zones, if it needs one.
-func (r *zoneSteps) stayOutOps(zone *savedZone) []record.Op {
+func (r *inspection) stayOutOps(zone *savedZone) []record.Op {
 	if apex := zone.Apex.Lower(); r.allZones == "" || r.currentZones[apex] != nil || r.keptMembers[apex] {
 		return nil
 	}

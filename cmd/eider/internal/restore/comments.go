@@ -117,10 +117,7 @@ func (r *attributeSteps) removeDisabledOp(zone *savedZone, set *store.NotedSet, 
 // annotatedRRsets returns the RRsets of a zone in the backup that have comments or disabled
 // records, under the new name of the zone.
 func (r *attributeSteps) annotatedRRsets(zone *savedZone) iter.Seq[store.NotedSet] {
-	sets := r.view.Notes(zone.originalName, "")
-	if zone.deletedVersion != nil {
-		sets = r.view.KeptNotes(zone.deletedVersion)
-	}
+	sets := r.savedNotes(zone)
 	if zone.Apex.Equal(zone.originalName) {
 		return sets
 	}
@@ -141,4 +138,12 @@ func (r *attributeSteps) annotatedRRsets(zone *savedZone) iter.Seq[store.NotedSe
 			}
 		}
 	}
+}
+
+// savedNotes is annotatedRRsets under the original name of the zone.
+func (r *source) savedNotes(zone *savedZone) iter.Seq[store.NotedSet] {
+	if zone.deletedVersion != nil {
+		return r.view.KeptNotes(zone.deletedVersion)
+	}
+	return r.view.Notes(zone.originalName, "")
 }

@@ -8,6 +8,8 @@ import (
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/reverse"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
@@ -28,6 +30,31 @@ func (r *target) reverseSetting(zone *savedZone, saved []byte) []byte {
 		return nil
 	}
 	return []byte(reverse.Exclude)
+}
+
+// warnOfLongNames names the records that a copy lacks, since a name does not fit below its apex.
+func (r *accessSteps) warnOfLongNames(zone *savedZone) {
+	var omitted []string
+	check := func(name record.Name, t record.Type, records [][]byte) {
+		isTooLong := func(data []byte) bool { return record.RDataUnder(t, data, zone.originalName, zone.Apex) == nil }
+		if name.Under(zone.originalName, zone.Apex) == "" || slices.ContainsFunc(records, isTooLong) {
+			omitted = append(omitted, name.String()+" "+zonefile.TypeString(t))
+		}
+	}
+
+	for set := range (draft.Generated{Signatures: true}).Without(zone.originalName, r.view.RRsets(zone.ID, "")) {
+		check(set.Owner, set.Type, set.Data)
+	}
+	for set := range r.savedNotes(zone) {
+		if len(set.Note.Disabled) > 0 {
+			check(set.Owner, set.Type, set.Note.Disabled)
+		}
+	}
+
+	if len(omitted) > 0 {
+		r.out.Noticef("restore: warning: the copy lacks records with a name that is too long below %s: %s; "+
+			"to get them, choose a shorter name with --as", zone.Apex, phrase.ListFirst(omitted, maxNamedZones, ", "))
+	}
 }
 
 // planCopy selects the access rules for a copy: the query restrictions that the original has in the

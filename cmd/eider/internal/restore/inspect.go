@@ -5,7 +5,9 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
 	"github.com/eider-dns/eider/store/suggest"
@@ -19,6 +21,7 @@ type currentZone struct {
 	keepsContent    bool // the content comes from another source now and in the backup, so it is not restored
 	isSecondary     bool
 	awaitsTransfer  bool   // a secondary without data, which gets that of the backup
+	isPlaceholder   bool   // it has no records yet, for example since an earlier restore has skipped it
 	guard           string // in the format of `zone set`; empty if there is none
 }
 
@@ -51,6 +54,9 @@ func (r *Restorer) inspectCluster(ctx context.Context) error {
 			return fmt.Errorf("--as: zone %s already exists; nothing was changed. If it is the copy from an interrupted restore, "+
 				"delete it with `%s` and repeat the command", apex, suggest.Command("eider zone delete %v", apex))
 		}
+		if r.mustBeNew {
+			return fmt.Errorf("--as: zone %s already exists; nothing was changed. Choose another name, or omit --as to replace it", apex)
+		}
 
 		detail, err := r.node.Zone(ctx, apex)
 		if err != nil {
@@ -59,7 +65,10 @@ func (r *Restorer) inspectCluster(ctx context.Context) error {
 		r.currentZones[apex.Lower()] = r.compareZone(&detail, zone)
 	}
 	r.inspectAllZones(r.currentView)
-	r.isSameCluster = r.currentFile.ClusterID == r.file.ClusterID
+
+	// A cluster with the configuration of a lost one has its ID, too. A recovery also changes the founding.
+	hasSameFounding := cluster.MembersIn(r.currentView.Setting).Founding == cluster.MembersIn(r.view.Setting).Founding
+	r.isSameCluster = r.currentFile.ClusterID == r.file.ClusterID && hasSameFounding
 
 	if err := r.readClocks(ctx); err != nil {
 		return err
@@ -70,6 +79,7 @@ func (r *Restorer) inspectCluster(ctx context.Context) error {
 	if err := r.checkLimits(ctx); err != nil {
 		return err
 	}
+	r.planZones()
 
 	if !r.isWhole {
 		return r.inspectRestrictions(ctx)
@@ -88,7 +98,7 @@ func (r *Restorer) checkLimits(ctx context.Context) error {
 		return err
 	}
 	for _, kind := range r.savedLists(slots.BeforeZones) {
-		err = cmp.Or(err, cmp.Or(kind.PlanRestore(current, r.view, !r.isWhole).Errors...))
+		err = cmp.Or(err, cmp.Or(kind.PlanRestore(current, r.selectedSettings(), !r.isWhole).Errors...))
 	}
 	if err == nil && r.isWhole {
 		err = r.checkAccessLimits(current)
@@ -120,6 +130,10 @@ func (r *Restorer) compareZone(now *client.ZoneDetail, zone *savedZone) *current
 		serial: now.Serial, isSigned: set["dnssec"] != "", guard: set["guard"],
 		isSecondary: isSecondary, becameSecondary: isSecondary && !wasSecondary,
 	}
+	if existing, ok := r.currentView.FindZone(zone.Apex); ok {
+		here.isPlaceholder = draft.IsPlaceholder(r.currentView, existing)
+	}
+
 	if isSecondary && wasSecondary {
 		here.awaitsTransfer = isEmpty && !r.neverTransferred(zone)
 		here.keepsContent = !here.awaitsTransfer
@@ -127,6 +141,12 @@ func (r *Restorer) compareZone(now *client.ZoneDetail, zone *savedZone) *current
 		here.keepsContent = isProducer && r.isCatalogProducer(zone)
 	}
 	return here
+}
+
+// hasRecordsHere reports whether the cluster had a version of a zone before the restore.
+func (r *inspection) hasRecordsHere(zone *savedZone) bool {
+	here := r.currentZones[zone.Apex.Lower()]
+	return here != nil && !here.isPlaceholder
 }
 
 // keepsContent reports whether the content of an existing zone is not restored.

@@ -29,7 +29,7 @@ import (
 func (r *keyChecks) checkKeys(ctx context.Context) error {
 	var signed []*savedZone
 	for _, zone := range r.zones {
-		if r.signingOps(zone.Apex) != nil {
+		if r.setting(zone, record.ZoneDNSSEC) != nil && !r.isAlreadySigned(zone) {
 			signed = append(signed, zone)
 		}
 	}
@@ -48,7 +48,8 @@ func (r *keyChecks) checkKeys(ctx context.Context) error {
 	}
 	if why != "" {
 		return fmt.Errorf("nothing was changed: zone %s; without valid signatures, resolvers would reject it. "+
-			"If that file is lost, --without-keys restores such zones with their old signatures, which are not renewed", why)
+			"If that file is lost, --without-keys restores such zones with their old signatures, which are not renewed; "+
+			"those with a POOL, an ALIAS or a view become unsigned", why)
 	}
 	return r.checkSameSecret(ctx)
 }
@@ -61,16 +62,16 @@ func (r *keyChecks) findUnreadableKeys(ctx context.Context, zones []*savedZone) 
 		batch := zones[:count]
 		zones = zones[count:]
 
-		batchReason, err := r.previewKeyError(ctx, ops)
+		res, err := r.preview(ctx, ops)
 		if err != nil {
 			return "", err
 		}
-		if batchReason == "" {
+		if res.Status != record.Refused { // any refusal may come before the keys are tried
 			continue
 		}
 
 		for _, zone := range batch {
-			reason, err := r.previewKeyError(ctx, r.keyTestOps(zone))
+			reason, err := r.testKeys(ctx, zone)
 			if err != nil {
 				return "", err
 			}
@@ -112,18 +113,29 @@ func (r *keyChecks) keyTestOps(zone *savedZone) (ops []record.Op) {
 		ops = append(ops, record.DeleteZoneOp(zone.Apex))
 	}
 	ops = append(ops, secondary.Create(zone.Apex, nil)[0])
-	return append(ops, r.signingOps(zone.Apex)...)
+	return append(ops, r.savedKeyOps(zone)...)
 }
 
-// previewKeyError returns the reason if a change would be refused because of keys that cannot be
-// decrypted. It ignores other reasons, which may depend on the missing content.
-func (r *keyChecks) previewKeyError(ctx context.Context, ops []record.Op) (why string, err error) {
-	var res record.Result
+// testKeys returns the reason if the keys of a zone cannot be decrypted. It ignores other refusals, which
+// may depend on the missing content.
+func (r *keyChecks) testKeys(ctx context.Context, zone *savedZone) (why string, err error) {
+	res, err := r.preview(ctx, r.keyTestOps(zone))
+	why = signer.UndecryptableKeyReason(res)
+	if err != nil || why != "" || res.Status != record.Refused {
+		return why, err
+	}
+
+	// A zone with a guard, for example, cannot be deleted. Signing its present content takes longer.
+	res, err = r.preview(ctx, r.savedKeyOps(zone))
+	return signer.UndecryptableKeyReason(res), err
+}
+
+func (r *keyChecks) preview(ctx context.Context, ops []record.Op) (res record.Result, err error) {
 	err = r.retryWithoutLeader(ctx, func() (err error) {
 		res, err = r.node.Preview(operator.WithWarnings(ctx), record.Change{Ops: ops}) // its warnings are about the empty zone
 		return err
 	})
-	return signer.UndecryptableKeyReason(res), err
+	return res, err
 }
 
 // checkSameSecret returns an error if the secret of any node differs from that of the connected

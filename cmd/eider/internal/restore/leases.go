@@ -114,7 +114,7 @@ func (r *attributeSteps) findLeaseEnds(ctx context.Context) error {
 // awaitsSavedKeys reports whether an interrupted restore has loaded a zone with its signatures, but not
 // its private keys. Such a load cannot defer records, so some may still lack their leases.
 func (r *attributeSteps) awaitsSavedKeys(ctx context.Context, zone *savedZone) (bool, error) {
-	if r.mayOmitRecords(zone) || !r.isSignedHere(zone) {
+	if r.mayOmitRecords(zone) || !zone.isSignedHere() {
 		return false, nil
 	}
 	current, err := r.currentState(ctx)
@@ -177,8 +177,7 @@ func (r *attributeSteps) leasesForContent(zone *savedZone) (ops []record.Op) {
 // mayOmitRecords reports whether the load of a zone may lack records. It must not if the zone gets
 // the signatures and the NSEC chain of the backup.
 func (r *attributeSteps) mayOmitRecords(zone *savedZone) bool {
-	here := r.currentZones[zone.Apex.Lower()]
-	return (here != nil && here.isSigned) || !r.wasSigned(zone)
+	return zone.plan.signing == keepsOwnKeys || !r.wasSigned(zone)
 }
 
 // withoutDeferredLeases returns the RRsets of a zone without the records for addDeferredLeases.

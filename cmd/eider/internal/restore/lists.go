@@ -3,9 +3,11 @@ package restore
 import (
 	"context"
 	"maps"
+	"slices"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/clusterconfig"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/countries"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -22,12 +24,56 @@ func (r *clusterSteps) savedLists(step slots.RestoreStep) (lists []*slots.Kind) 
 	return lists
 }
 
+// selectedViews shows the settings of the backup with only some of its views.
+type selectedViews struct {
+	saved  *store.View
+	isUsed map[string]bool
+}
+
+// Setting implements slots.Reader.
+func (s selectedViews) Setting(id record.Setting) []byte {
+	value := s.saved.Setting(id)
+	if id < record.SettingView || id >= record.SettingView+record.MaxViews {
+		return value
+	}
+	if v, err := record.DecodeClientView(value); err != nil || !s.isUsed[v.Name] {
+		return nil
+	}
+	return value
+}
+
+// selectedSettings returns the settings from which lists are restored. Views apply to all zones, so a
+// restore of some zones omits those for which they have no records.
+func (r *source) selectedSettings() slots.Reader {
+	if r.isWhole {
+		return r.view
+	}
+	return selectedViews{r.view, r.usedViews()}
+}
+
+// usedViews returns the names of the views for which the selected zones have records.
+func (r *source) usedViews() map[string]bool {
+	names := map[string]bool{}
+	for _, zone := range r.zones {
+		for set := range r.view.RRsets(zone.ID, "") {
+			if set.Type != record.TypeView {
+				continue
+			}
+			for _, data := range set.Data {
+				inView, _ := record.SplitInView(data) // the store has validated it
+				names[inView.View] = true
+			}
+		}
+	}
+	return names
+}
+
 // restoreLists restores the lists of a step.
 func (r *clusterSteps) restoreLists(ctx context.Context, step slots.RestoreStep) error {
 	for _, kind := range r.savedLists(step) {
 		var failures []error
 		err := r.applyPlan(ctx, kind.Plural, func(current *store.View) ([]record.Change, error) {
-			plan := kind.PlanRestore(current, r.view, !r.isWhole || step == slots.WithCredentials)
+			plan := kind.PlanRestore(current, r.selectedSettings(), !r.isWhole || step == slots.WithCredentials)
 			if r.isTest { // they concern a cluster that stays
 				plan.Warnings = nil
 			}
@@ -62,12 +108,20 @@ func (r *clusterSteps) restoreClusterSettings(ctx context.Context) error {
 	})
 }
 
-// restoreGeoIP restores the GeoIP database. With --zone, an existing one is kept.
+// restoreGeoIP restores the GeoIP database. With --zone, it only adds a missing one that the zones need.
 func (r *clusterSteps) restoreGeoIP(ctx context.Context) error {
 	packed, err := countries.LoadPacked(r.view)
 	if err != nil || packed == nil {
 		return err
 	}
+	if !r.isWhole {
+		isUsed := r.usedViews()
+		needsGeoIP := func(v record.ClientView) bool { return isUsed[v.Name] && len(v.Locations()) > 0 }
+		if !slices.ContainsFunc(zoneconfig.ClientViews(r.view), needsGeoIP) {
+			return nil
+		}
+	}
+
 	return r.retryWithoutLeader(ctx, func() error {
 		if !r.isWhole {
 			has, err := r.node.HasGeoIP(ctx)

@@ -15,6 +15,8 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -25,7 +27,8 @@ import (
 // For example, the backup has serial 5 of a zone, and a secondary has serial 8. Before the zone is loaded,
 // the restore queries that serial, transfers the *newer copy* to a file, and adds a command that applies it
 // to a script (rescue_directory.go). If the transfer fails, the zone is skipped like one whose load has
-// failed. That also holds its catalog back, so the secondary keeps the zone.
+// failed. That also holds its catalog back, so the secondary keeps the zone. So is a zone whose copy shows a
+// later key rollover: the parent zone may have no DS record for the keys of the backup.
 
 // NewerCopies lists the zones of which secondaries had later versions than the backup.
 type NewerCopies struct {
@@ -47,15 +50,12 @@ type zoneCopy struct {
 
 // saveNewerCopies saves the newer copies of the early zones, or of the others.
 func (r *rescueSteps) saveNewerCopies(ctx context.Context, early bool) error {
+	if r.isSameCluster {
+		return nil
+	}
 	current, err := r.currentState(ctx)
 	if err != nil {
 		return err
-	}
-
-	// A cluster with the configuration of a lost one has its ID, too. A recovery also changes the founding.
-	hasLaterVersions := r.isSameCluster && cluster.MembersIn(current.Setting).Founding == cluster.MembersIn(r.view.Setting).Founding
-	if hasLaterVersions {
-		return nil
 	}
 
 	byZone := r.findCopies(current, early)
@@ -82,10 +82,12 @@ func (r *rescueSteps) saveNewerCopies(ctx context.Context, early bool) error {
 	for _, ofZone := range byZone {
 		newest := r.selectNewest(ofZone)
 		if len(newest) > 0 {
-			newest[0].zone.newerSerial = newest[0].serial
+			zone := newest[0].zone
+			zone.newerSerial = newest[0].serial
+			zone.plan.serial = r.decideSerial(zone)
 		}
 
-		err := r.saveOneOf(ctx, reader, newest)
+		err := r.saveOneOf(ctx, current, reader, newest)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -94,8 +96,34 @@ func (r *rescueSteps) saveNewerCopies(ctx context.Context, early bool) error {
 		}
 	}
 
-	r.zones = slices.DeleteFunc(r.zones, func(zone *savedZone) bool { return r.skippedZones[zone.Apex.Lower()] })
-	return r.finishRescue()
+	if err := r.finishRescue(); err != nil {
+		return err
+	}
+	return r.setSkippedZonesAside(ctx)
+}
+
+// setSkippedZonesAside takes the skipped zones out of the further steps. Those that the cluster lacks get a
+// placeholder, since a restored parent zone would deny their names, and resolvers would not try the secondary.
+func (r *rescueSteps) setSkippedZonesAside(ctx context.Context) error {
+	isSkipped := func(zone *savedZone) bool { return r.skippedZones[zone.Apex.Lower()] }
+	queue := r.newQueue()
+	for _, zone := range r.zones {
+		if !isSkipped(zone) || r.currentZones[zone.Apex.Lower()] != nil {
+			continue
+		}
+
+		if zonecopy.HasViews(r.view, zone.Zone) { // the placeholder must not join a catalog that leaves the zone out
+			delete(r.keptMembers, zone.Apex.Lower())
+		}
+		create := record.CreateZoneOp(zone.Apex, 0, [][]byte{[]byte(record.SkippedSOA), []byte(record.Root)})
+		change := record.Change{Ops: append([]record.Op{create}, r.stayOutOps(zone)...)}
+		if err := queue.add(ctx, "placeholder of zone "+zone.Apex.String(), change); err != nil {
+			return err
+		}
+	}
+
+	r.zones = slices.DeleteFunc(r.zones, isSkipped)
+	return queue.flush(ctx)
 }
 
 // findCopies returns the copies that the restore may overwrite, for each zone that has secondaries.
@@ -204,18 +232,49 @@ func (r *rescueSteps) isRestoredVersion(c *zoneCopy) bool {
 }
 
 // saveOneOf saves the first of some equal copies that can be transferred, if there are any.
-func (r *rescueSteps) saveOneOf(ctx context.Context, reader *copyReader, copies []*zoneCopy) (firstErr error) {
+func (r *rescueSteps) saveOneOf(ctx context.Context, current *store.View, reader *copyReader, copies []*zoneCopy) (firstErr error) {
 	for _, c := range copies {
 		content, err := reader.transfer(ctx, c)
 		if err == nil && record.SerialLess(content.Serial(), *c.serial) { // several servers may share an address
 			err = errors.New("the transfer has an earlier serial")
 		}
-		if err == nil {
-			return r.saveCopy(c, content)
+		if err != nil {
+			firstErr = cmp.Or(firstErr, err)
+			continue
 		}
-		firstErr = cmp.Or(firstErr, err)
+
+		if keys := r.lostKSKs(current, c.zone, content); len(keys) > 0 {
+			problem := fmt.Sprintf("the newer copy of %s at secondary %s has key-signing keys that the backup lacks (key tags: %s), "+
+				"and validating resolvers reject the restored zone if the parent zone has DS records only for these",
+				c.zone.Apex, c.at, formatKeyTags(keys))
+			if !r.opts.OverwriteNewer {
+				r.skip(c.zone, problem+"; have the DS records removed, wait for their TTL, and use --overwrite-newer")
+				return nil
+			}
+			r.out.Noticef("restore: warning: %s", problem)
+		}
+		return r.saveCopy(c, content)
 	}
 	return firstErr
+}
+
+// lostKSKs returns the key-signing keys of a newer copy that the zone lacks after the restore.
+func (r *rescueSteps) lostKSKs(current *store.View, zone *savedZone, newer *draft.Content) (lost [][]byte) {
+	if r.setting(zone, record.ZoneSecondary) != nil && !r.hasOwnSerials(zone) { // it gets them from its primary
+		return nil
+	}
+
+	known := slices.Concat(draft.RRsetIn(r.view, zone.ID, zone.Apex, record.TypeDNSKEY).Data, r.savedKSKs(zone))
+	if existing, ok := current.FindZone(zone.Apex); ok && zone.plan.signing == keepsOwnKeys {
+		known = append(known, draft.RRsetIn(current, existing.ID, zone.Apex, record.TypeDNSKEY).Data...)
+	}
+
+	for _, key := range newer.AtApex(record.TypeDNSKEY).Data {
+		if dnssec.KeyFlags(key)&dnssec.FlagSEP != 0 && !record.HasRData(record.TypeDNSKEY, known, key) {
+			lost = append(lost, key)
+		}
+	}
+	return lost
 }
 
 // handleUnsaved skips a zone whose newer copy could not be saved, unless that copy is dispensable.
@@ -232,10 +291,14 @@ func (r *rescueSteps) handleUnsaved(c *zoneCopy, cause error) {
 	case r.hasCurrentSerial(c):
 		r.out.Noticef("restore: warning: %s; the cluster has the same serial, and keeps its version in the history", problem)
 	default:
-		r.out.Noticef("restore: skipped: %s", problem)
-		r.failures++
-		r.failedZones[apex.Lower()] = true
-		r.skippedZones[apex.Lower()] = true
-		r.newer.Skipped = append(r.newer.Skipped, apex.String())
+		r.skip(c.zone, problem)
 	}
+}
+
+func (r *rescueSteps) skip(zone *savedZone, problem string) {
+	r.out.Noticef("restore: skipped: %s", problem)
+	r.failures++
+	r.failedZones[zone.Apex.Lower()] = true
+	r.skippedZones[zone.Apex.Lower()] = true
+	r.newer.Skipped = append(r.newer.Skipped, zone.Apex.String())
 }

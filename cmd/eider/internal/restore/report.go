@@ -3,6 +3,7 @@ package restore
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cmd/eider/internal/statediff"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
@@ -44,7 +46,10 @@ type UnusedRule struct {
 	Missing string `json:"missing"` // for example "token certbot"
 }
 
-const secondaryIsKept = "a secondary zone keeps the records of its primary"
+const (
+	secondaryIsKept = "a secondary zone keeps the records of its primary"
+	signingIsKept   = "the zone stays signed, since its parent may have a DS record"
+)
 
 // neverRestored contains the reasons for the kinds of items that no restore brings back.
 var neverRestored = map[statediff.Kind]string{
@@ -99,8 +104,14 @@ func (r *reporter) report(after statediff.State) Report {
 		differences = statediff.CompareZones(saved, after, zones)
 	}
 
+	for _, apex := range slices.Sorted(maps.Keys(r.skippedZones)) {
+		skipped := statediff.Difference{Change: statediff.Removed, Kind: statediff.Zones, Name: apex.String()}
+		report.NotRestored = append(report.NotRestored, Omission{skipped, "a secondary has a newer copy"})
+	}
+
 	for _, d := range differences {
-		if r.isOnlyReencrypted(d, after) {
+		apex, _ := record.ParseName(d.Zone) // was formatted from a name
+		if r.isOnlyReencrypted(d, after) || (d.Zone != "" && r.skippedZones[apex.Lower()]) {
 			continue
 		}
 		if d.Change != statediff.Added {
@@ -108,7 +119,7 @@ func (r *reporter) report(after statediff.State) Report {
 		} else if r.staysSigned(d) {
 			d.Change = statediff.Changed
 			d.Name = "dnssec=off"
-			report.NotRestored = append(report.NotRestored, Omission{d, "the zone stays signed, since its parent may have a DS record"})
+			report.NotRestored = append(report.NotRestored, Omission{d, signingIsKept})
 		}
 	}
 	return report
@@ -190,13 +201,20 @@ func (r *inspection) reasonInZone(d statediff.Difference) string {
 	isPrimariesSetting := d.Kind == statediff.Settings && (key == "primaries" || key == "from")
 	keepsContent := here != nil && here.keepsContent
 
+	zone := cmp.Or(r.savedZones[apex.Lower()], &savedZone{})
+	isOmitted := func(n record.ZoneSetting) bool {
+		return d.Kind == statediff.Settings && key == zoneconfig.SettingKey(n) && r.omitsGenerator(zone, n)
+	}
+
 	switch {
-	case r.skippedZones[apex.Lower()]:
-		return "a secondary has a newer copy"
 	case isSigning && r.keysUnreadable[apex.Lower()]:
 		return "the keys need the secret_file of the backup"
 	case d.Kind == statediff.SigningKeys && here != nil && here.isSigned:
 		return "the zone was already signed, and keeps its keys"
+	case isSigning && zone.plan.signing == keepsOwnKeys && zone.plan.policy == nil:
+		return signingIsKept
+	case isOmitted(record.ZoneReverse) || isOmitted(record.ZoneZONEMD):
+		return "without the keys, generated records would break the signatures"
 	case isPrimariesSetting && r.staysPrimary[apex.Lower()]:
 		return "that server is now a secondary of the zone, which stays primary"
 	case d.Kind == statediff.Settings && key == "member" && r.keptMembers[apex.Lower()]:

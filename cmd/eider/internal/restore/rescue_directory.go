@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/operator"
@@ -100,25 +102,15 @@ func (r *rescueSteps) commandsFor(c *zoneCopy, content *draft.Content, file stri
 		r.out.Noticef("restore: warning: the script does not apply the newer copy of %s, since secondary %s has the records of a view; "+
 			"compare that file with `%s`", zone.Apex, c.at, suggest.Command("eider zone dump %v", zone.Apex))
 		return "# This copy has the records of a view, which all clients would get:\n# " + replace
-	case r.isSignedHere(zone) || !hasSignedSOA(content):
+	case zone.isSignedHere() || zone.plan.signing == losesSignatures || len(content.AtApex(record.TypeSOA).Sigs) == 0:
 		return replace
 	case !r.wasSigned(zone):
-		r.out.Noticef("restore: warning: %s was first signed after the backup, and becomes unsigned; validating resolvers reject it "+
-			"while they have its DS record, so have that removed from the parent zone at once", zone.Apex)
+		r.out.Noticef("restore: warning: %s was first signed after the backup, and becomes unsigned; %s", zone.Apex, removeDSAdvice)
 		return replace
 	}
 
 	// The cluster has no keys for the signatures, so any change would make the zone bogus.
 	return replace + suggest.Command("eider zone set %v %v dnssec-validation=enforce", options, zone.Apex) + "\n"
-}
-
-func hasSignedSOA(content *draft.Content) bool {
-	for set := range content.RRsets() {
-		if set.Type == record.TypeSOA {
-			return len(set.Sigs) > 0
-		}
-	}
-	return false
 }
 
 // finishRescue writes the script and names the directory, before an interruption of the restore can prevent it.
@@ -156,9 +148,21 @@ func (r *rescueSteps) printRescueAdvice() {
 			"and apply them with `%[1]s`", command)
 	}
 	if skipped := r.newer.Skipped; len(skipped) > 0 {
-		r.out.Noticef("restore: skipped %s (%s), so that secondaries keep their newer copies; remove the cause and repeat the command, "+
-			"or copy the zone files from the secondaries and repeat it with --overwrite-newer; "+
+		r.out.Noticef("restore: skipped %s (%s), so that secondaries keep their newer copies; remove the cause and run `%s`, "+
+			"or copy the zone files from the secondaries and add --overwrite-newer; "+
 			"see reference/faults.md#newer-zones-that-a-restore-cannot-save",
-			operator.Count(len(skipped), "zone"), phrase.ListFirst(skipped, maxNamedZones, " "))
+			operator.Count(len(skipped), "zone"), phrase.ListFirst(skipped, maxNamedZones, " "), r.commandFor(r.unfinishedZones()))
 	}
+}
+
+// unfinishedZones returns the skipped zones, and the selected catalogs that are held back because of them.
+func (r *rescueSteps) unfinishedZones() []record.Name {
+	zones := maps.Clone(r.skippedZones)
+	for apex := range r.skippedZones {
+		member, err := record.DecodeMember(r.setting(r.savedZones[apex], record.ZoneMember))
+		if err == nil && r.savedZones[member.Catalog] != nil {
+			zones[member.Catalog] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(zones))
 }

@@ -23,7 +23,7 @@ type Options struct {
 	WithSettings    bool          // set the settings of the cluster; requires SelectAll
 	WithCredentials bool          // add the users and tokens that the cluster lacks; requires SelectAll
 	WithoutKeys     bool          // continue if the cluster cannot decrypt the keys of signed zones
-	OverwriteNewer  bool          // restore a zone even if a secondary has a newer copy that cannot be saved
+	OverwriteNewer  bool          // restore a zone even if a secondary has a newer copy that cannot be saved, or has other keys
 	DryRun          bool          // the node is a sandbox
 	Patience        time.Duration // maximum wait for a leader, for each request
 
@@ -61,6 +61,7 @@ type source struct {
 	file       *backup.File
 	view       *store.View                // of file
 	isWhole    bool                       // see SelectAll
+	mustBeNew  bool                       // see Rename
 	savedZones map[record.Name]*savedZone // all selected zones
 	zones      []*savedZone               // the selected zones in order, without those whose load has failed
 }
@@ -87,7 +88,7 @@ type inspection struct {
 	target
 	clocks         leases.Comparison            // see readClocks
 	startTime      time.Time                    // by the clocks of the nodes
-	isSameCluster  bool                         // the backup is from this cluster
+	isSameCluster  bool                         // the backup is from this cluster, which has all later versions
 	currentZones   map[record.Name]*currentZone // selected zones that exist in the cluster
 	keysUnreadable map[record.Name]bool         // signed zones whose keys cannot be decrypted
 	earlyZones     map[record.Name]bool         // see checkAccessLimits
@@ -99,7 +100,7 @@ type inspection struct {
 	heldCatalogs   map[record.Name]bool         // an earlier restore holds them back
 	copyRules      []access.Rule                // see planCopy
 	failedZones    map[record.Name]bool         // zones that could not be loaded or deleted
-	skippedZones   map[record.Name]bool         // those of them whose newer copy could not be saved
+	skippedZones   map[record.Name]bool         // those of them whose newer copy must not be replaced
 }
 
 // The parts of a Restorer.

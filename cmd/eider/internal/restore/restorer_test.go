@@ -112,7 +112,7 @@ func TestSerialJumpsUnlessTheLatestOneIsKnown(t *testing.T) {
 		r.SelectAll()
 		r.isSameCluster = tt.isSameCluster
 		r.currentZones[apex] = tt.current
-		if got := r.restoredSerial(r.zones[0]); (tt.jumps && got < 100+1<<16) || (!tt.jumps && got != 100) {
+		if got := r.decideSerial(r.zones[0]); (tt.jumps && got < 100+1<<16) || (!tt.jumps && got != 100) {
 			t.Errorf("%s: serial 100 becomes %d", tt.rule, got)
 		}
 	}

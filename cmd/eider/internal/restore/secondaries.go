@@ -83,7 +83,7 @@ func (r *zoneSteps) warnEarlierSerials(ctx context.Context) error {
 // For an existing one, the cluster knows better what the secondaries have.
 func (r *zoneSteps) usedSerialOps(zone *savedZone) []record.Op {
 	value := r.setting(zone, record.ZoneUsedSerial)
-	if value == nil || r.level < record.UsedSerialLevel || r.currentZones[zone.Apex.Lower()] != nil {
+	if value == nil || r.level < record.UsedSerialLevel || r.hasRecordsHere(zone) {
 		return nil
 	}
 	return []record.Op{record.SetZoneSettingOp(zone.Apex, record.ZoneUsedSerial, value)}
@@ -173,7 +173,7 @@ func (r *zoneSteps) holdDuringRestore(zone *savedZone) []record.Op {
 // checkCatalog asks the secondaries of a catalog whose members are restored, and which has a serial
 // that they ignore.
 func (r *zoneSteps) checkCatalog(ctx context.Context, zone *savedZone) (catalogCheck, error) {
-	check := catalogCheck{serial: r.restoredSerial(zone)}
+	check := catalogCheck{serial: zone.plan.serial}
 	if !r.mayHaveUnknownCopies(zone) {
 		return check, nil
 	}

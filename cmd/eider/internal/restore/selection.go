@@ -39,8 +39,9 @@ func (r *source) Select(apex record.Name) error {
 	return nil
 }
 
-// Rename sets the new name of the only selected zone.
+// Rename sets the new name of the only selected zone. Run then replaces no zone, even if that is its old name.
 func (r *source) Rename(apex record.Name) {
+	r.mustBeNew = true
 	r.zones[0].Apex = apex
 	r.savedZones = map[record.Name]*savedZone{apex.Lower(): r.zones[0]}
 }
@@ -56,7 +57,7 @@ func (r *Restorer) AffectedZones(ctx context.Context, node *client.Client) (repl
 	_, err = r.upToDateNode().Zones(ctx, func(z client.ZoneInfo) error {
 		apex, err := record.ParseName(z.Zone)
 		switch zone := r.savedZones[apex.Lower()]; {
-		case zone != nil && !zone.isCopy(): // a copy replaces nothing
+		case zone != nil && !r.mustBeNew:
 			replaced = append(replaced, z.Zone)
 		case zone == nil && r.opts.Exact:
 			deleted = append(deleted, z.Zone)

@@ -3,8 +3,10 @@ package restore
 import (
 	"context"
 	"iter"
+	"strings"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -14,9 +16,8 @@ import (
 // Unless the cluster knows the latest serial, a restored zone therefore gets one that is later than
 // any it may have had since the backup.
 
-// restoredSerial returns the serial for the content of a zone. The cluster increases it if it has
-// already used that serial.
-func (r *zoneSteps) restoredSerial(zone *savedZone) uint32 {
+// decideSerial returns the serial for the content of a zone whose signingOutcome is decided.
+func (r *inspection) decideSerial(zone *savedZone) uint32 {
 	last := zone.Serial // the latest serial that is known: of the backup, of the deleted zone, or of a secondary
 	if deleted, ok := r.view.Tombstone(zone.originalName); ok && record.SerialLess(last, deleted) {
 		last = deleted
@@ -41,11 +42,11 @@ func (r *zoneSteps) restoredSerial(zone *savedZone) uint32 {
 
 // hasOwnSerials reports whether the cluster chooses the serials of a zone. Otherwise they come from
 // its primary, or are covered by the signatures of another signer.
-func (r *zoneSteps) hasOwnSerials(zone *savedZone) bool {
+func (r *inspection) hasOwnSerials(zone *savedZone) bool {
 	if r.setting(zone, record.ZoneSecondary) != nil {
 		return r.setting(zone, record.ZonePrimarySerial) != nil && !r.keysUnreadable[zone.Apex.Lower()]
 	}
-	return r.isSignedHere(zone) || !r.wasSigned(zone)
+	return zone.plan.signing != keepsSignatures
 }
 
 // becomesSecondary reports whether a zone that is missing or primary becomes a secondary zone with
@@ -76,14 +77,6 @@ func (r *zoneSteps) hasSavedVersion(ctx context.Context, zone *savedZone) (bool,
 	return ok && draft.Compare(zone.Apex, current.RRsets(existing.ID, ""), r.zoneContent(zone), 0, true).Empty(), nil
 }
 
-// isSignedHere reports whether the cluster signs a zone after the restore.
-func (r *inspection) isSignedHere(zone *savedZone) bool {
-	if here := r.currentZones[zone.Apex.Lower()]; here != nil && here.isSigned {
-		return true
-	}
-	return r.setting(zone, record.ZoneDNSSEC) != nil && !r.keysUnreadable[zone.Apex.Lower()]
-}
-
 // wasSigned reports whether the SOA record of a zone is signed in the backup.
 func (r *source) wasSigned(zone *savedZone) bool {
 	set := r.view.Get(zone.ID, zone.originalName.Key(), record.TypeSOA)
@@ -93,8 +86,8 @@ func (r *source) wasSigned(zone *savedZone) bool {
 // replaceSerial returns sets with the serial for the restore. If that is another one, or the cluster
 // signs the zone, it omits the ZONEMD record and the signatures of the SOA, which would be outdated.
 func (r *zoneSteps) replaceSerial(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
-	serial := r.restoredSerial(zone)
-	signs := r.isSignedHere(zone)
+	serial := zone.plan.serial
+	signs := zone.isSignedHere()
 	if r.isCatalogProducer(zone) {
 		serial = staleSerial(zone.Serial)
 	}
@@ -132,12 +125,17 @@ func (r *zoneSteps) publishCatalogs(ctx context.Context) error {
 		if !r.isCatalogProducer(zone) {
 			continue
 		}
-		if n := r.missingMembers(zone.originalName); n > 0 {
+
+		current, err := r.currentState(ctx)
+		if err != nil {
+			return err
+		}
+		if missing := r.missingMembers(current, zone.originalName); len(missing) > 0 {
 			r.failures++
 			r.out.Noticef("restore: catalog %s lacks %s, which consumers would delete; "+
 				"the catalog keeps a serial that consumers ignore. "+
-				"To complete it, restore its members too; for all zones of the backup: %s",
-				zone.Apex, operator.Count(n, "member zone"), r.wholeRestoreCommand())
+				"To complete it, restore it with these members: %s",
+				zone.Apex, operator.Count(len(missing), "member zone"), r.commandFor(append(missing, zone.Apex)))
 			r.printCatalog(ctx, zone)
 			continue
 		}
@@ -188,34 +186,43 @@ func (r *zoneSteps) printCatalog(ctx context.Context, zone *savedZone) {
 	r.out.Loaded(loaded)
 }
 
-// wholeRestoreCommand returns the command that restores all zones under the same conditions.
-func (r *zoneSteps) wholeRestoreCommand() string {
-	var options suggest.Options
+// commandFor returns the command that restores some zones under the same conditions. Advice never names
+// the whole backup, since that would revert the later changes of the zones that are already restored.
+func (r *inspection) commandFor(zones []record.Name) string {
+	var options []string
 	if r.opts.WithoutKeys {
-		options = "--without-keys"
+		options = append(options, "--without-keys")
 	}
-	return suggest.Command("eider restore %v %v", options, r.path)
+	for _, apex := range zones {
+		options = append(options, suggest.Command("--zone=%v", apex))
+	}
+	return suggest.Command("eider restore %v %v", suggest.Options(strings.Join(options, " ")), r.path)
 }
 
-// missingMembers returns the number of zones in the backup that are members of a catalog and were
-// not restored.
-func (r *zoneSteps) missingMembers(catalog record.Name) (n int) {
+// missingMembers returns the members that a catalog has in the backup, unless they were restored or
+// it already lists them.
+func (r *zoneSteps) missingMembers(current *store.View, catalog record.Name) (missing []record.Name) {
 	restored := make(map[record.Name]bool, len(r.zones))
 	for _, zone := range r.zones {
 		restored[zone.Apex.Lower()] = true
 	}
 	for zone := range r.view.Zones() {
-		m, err := record.DecodeMember(r.view.ZoneSetting(zone.Apex, record.ZoneMember))
-		if err == nil && m.Catalog.Equal(catalog) && !restored[zone.Apex.Lower()] {
-			n++
+		isMemberIn := func(view *store.View) bool {
+			m, err := record.DecodeMember(view.ZoneSetting(zone.Apex, record.ZoneMember))
+			return err == nil && m.Catalog.Equal(catalog)
+		}
+		if isMemberIn(r.view) && !restored[zone.Apex.Lower()] && !isMemberIn(current) {
+			missing = append(missing, zone.Apex)
 		}
 	}
-	return n
+	return missing
 }
 
 // remainingSteps describes what the user has to do for a zone that the cluster cannot sign.
 func (r *zoneSteps) remainingSteps(zone *savedZone) string {
 	switch {
+	case zone.plan.signing == losesSignatures: // the load has its own note
+		return ""
 	case r.keysUnreadable[zone.Apex.Lower()]:
 		return "it has the signatures of the backup, which are not renewed. " +
 			"Prevent changes that would break them with `" + suggest.Command("eider zone set %v dnssec-validation=enforce", zone.Apex) +

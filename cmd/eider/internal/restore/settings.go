@@ -54,6 +54,9 @@ func (r *zoneSteps) settingToRestore(zone *savedZone, setting record.ZoneSetting
 	if setting == record.ZoneSerialPolicy && r.isCatalogProducer(zone) {
 		return nil, false // publishCatalogs restores it
 	}
+	if r.omitsGenerator(zone, setting) {
+		return nil, true
+	}
 
 	value = r.setting(zone, setting)
 	switch setting {
@@ -62,12 +65,13 @@ func (r *zoneSteps) settingToRestore(zone *savedZone, setting record.ZoneSetting
 	case record.ZoneParent:
 		// A signed zone stays signed. Without the setting, its key rollovers would stall, and a wrong
 		// DS record would go unnoticed.
-		here := r.currentZones[zone.Apex.Lower()]
-		staysSigned := here != nil && here.isSigned && r.setting(zone, record.ZoneDNSSEC) == nil
+		staysSigned := zone.plan.signing == keepsOwnKeys && zone.plan.policy == nil
 		return value, value != nil || !staysSigned
 	case record.ZoneRefresh:
 		value = secondary.Restored(value)
 		return value, value != nil && !r.keepsContent(zone) && !zone.isFollowing
+	case record.ZoneProvenServers: // of an existing zone, the cluster knows the secondaries better
+		return value, value != nil && r.level >= record.Level13 && !r.hasRecordsHere(zone)
 	case record.ZoneGuard: // older clusters do not support guards; for tokens, see reportGuards
 		hasGuard := value != nil || r.currentGuard(zone) != ""
 		return value, hasGuard && r.maySetGuards()
@@ -147,5 +151,5 @@ func (r *zoneSteps) settingsForContent(apex record.Name) []record.Op {
 		}
 	}
 	return slices.Concat(ops, r.holdDuringRestore(zone), r.usedSerialOps(zone), r.comparisonOps(zone),
-		r.stayOutOps(zone), r.signingOps(apex))
+		r.stayOutOps(zone), r.signingOps(zone))
 }

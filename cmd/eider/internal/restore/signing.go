@@ -16,17 +16,16 @@ import (
 
 // signingOps returns the operations that restore the keys of a signed zone. They belong to the
 // change that publishes the content: without current signatures, resolvers with a DS record would
-// reject the zone. A zone that is already signed here keeps its current keys, which resolvers have
-// cached.
-func (r *inspection) signingOps(apex record.Name) (ops []record.Op) {
-	zone := r.savedZones[apex.Lower()]
-	policy := r.setting(zone, record.ZoneDNSSEC)
-	here := r.currentZones[apex.Lower()]
-	isAlreadySigned := here != nil && here.isSigned
-	if policy == nil || isAlreadySigned || r.keysUnreadable[apex.Lower()] {
+// reject the zone.
+func (r *inspection) signingOps(zone *savedZone) []record.Op {
+	if zone.plan.signing != getsSavedKeys {
 		return nil
 	}
+	return r.savedKeyOps(zone)
+}
 
+// savedKeyOps returns the operations that give a zone the keys, the signing state and the policy of the backup.
+func (r *inspection) savedKeyOps(zone *savedZone) (ops []record.Op) {
 	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
 		if v := r.setting(zone, n); v != nil {
 			ops = append(ops, record.SetZoneSettingOp(zone.Apex, n, v).WithFlags(record.OpSigner))
@@ -36,15 +35,14 @@ func (r *inspection) signingOps(apex record.Name) (ops []record.Op) {
 		state := signer.RestoredState(v, r.clocks.Now().Latest.Unix())
 		ops = append(ops, record.SetZoneSettingOp(zone.Apex, record.ZoneSigning, state).WithFlags(record.OpSigner))
 	}
-	return append(ops, record.SetZoneSettingOp(zone.Apex, record.ZoneDNSSEC, policy))
+	return append(ops, record.SetZoneSettingOp(zone.Apex, record.ZoneDNSSEC, r.setting(zone, record.ZoneDNSSEC)))
 }
 
 // warnOtherZoneKeys warns of signed zones that lack a key of the backup to which the DS record in
 // the parent zone may refer.
 func (r *zoneSteps) warnOtherZoneKeys(ctx context.Context) error {
 	for _, zone := range r.zones {
-		here := r.currentZones[zone.Apex.Lower()]
-		if here == nil || !here.isSigned || r.setting(zone, record.ZoneDNSSEC) == nil {
+		if zone.plan.signing != keepsOwnKeys || r.setting(zone, record.ZoneDNSSEC) == nil {
 			continue
 		}
 
@@ -76,7 +74,7 @@ func (r *zoneSteps) warnOtherZoneKeys(ctx context.Context) error {
 
 // savedKSKs returns the DNSKEY rdata of the KSKs and CSKs of a zone in the backup, except for those
 // of other signers.
-func (r *zoneSteps) savedKSKs(zone *savedZone) (keys [][]byte) {
+func (r *inspection) savedKSKs(zone *savedZone) (keys [][]byte) {
 	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
 		dnskey, private, ok := record.SplitZoneKey(r.setting(zone, n))
 		if ok && len(private) > 0 && dnssec.KeyFlags(dnskey)&dnssec.FlagSEP != 0 {
@@ -100,7 +98,7 @@ func formatKeyTags(keys [][]byte) string {
 func (r *zoneSteps) restoreSigning(ctx context.Context) error {
 	queue := r.newQueue()
 	for _, zone := range r.zones {
-		policy := r.setting(zone, record.ZoneDNSSEC)
+		policy := zone.plan.policy
 		if policy == nil {
 			continue
 		}
@@ -108,7 +106,7 @@ func (r *zoneSteps) restoreSigning(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		ops := r.signingOps(zone.Apex)
+		ops := r.signingOps(zone)
 		if made.Signatures {
 			ops = []record.Op{record.SetZoneSettingOp(zone.Apex, record.ZoneDNSSEC, policy)}
 		}

@@ -4,6 +4,7 @@ import (
 	"iter"
 
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
@@ -20,11 +21,12 @@ type savedZone struct {
 	// whose expiration time must not be replaced by that of the backup.
 	isFollowing bool
 
+	plan        zonePlan
 	newerSerial *uint32 // that a secondary has; nil if none has a later one than the backup
 }
 
 // setting returns a setting of a zone in the backup. A renamed zone is independent: it is neither
-// secondary nor a member of a catalog.
+// secondary nor a member of a catalog, and it has no secondaries.
 func (r *inspection) setting(zone *savedZone, n record.ZoneSetting) []byte {
 	value := r.view.ZoneSetting(zone.originalName, n)
 	if zone.deletedVersion != nil {
@@ -37,6 +39,9 @@ func (r *inspection) setting(zone *savedZone, n record.ZoneSetting) []byte {
 		return nil
 	case zone.isCopy() && n == record.ZoneFeed && r.level >= record.CatalogFeedLevel:
 		return []byte(record.FeedOff)
+	case zone.isCopy() && n == record.ZoneNotify:
+		off, _ := notify.Setting{Off: true}.Encode() // it has no values that could fail
+		return off
 	case zone.isCopy() && !zoneconfig.IsCopied(n):
 		return nil
 	}

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
-	"net/http"
 	"os"
 	"strings"
 
@@ -50,11 +48,10 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, text 
 		return err
 	}
 
-	current, err := connect.FetchZone(ctx, node, apex)
-	var refusal *client.RequestError
-	if errors.As(err, &refusal) && refusal.Status == http.StatusNotFound {
-		return fmt.Errorf("%w; to create a zone from a file: `eider zone load`", err)
+	if err := replacer.CatchUp(ctx, node, apex, c.Bool(option.DryRun)); err != nil {
+		return err
 	}
+	current, err := connect.FetchZone(ctx, node, apex)
 	if err != nil {
 		return err
 	}
@@ -63,7 +60,7 @@ func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, text 
 	if err != nil {
 		return err
 	}
-	if file.Content, err = replacer.Complete(current, file.Content, generated); err != nil {
+	if file.Content, err = replacer.Complete(current, file, generated); err != nil {
 		return err
 	}
 

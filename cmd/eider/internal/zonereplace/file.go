@@ -7,6 +7,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -21,9 +22,10 @@ type Text struct {
 // File is a parsed Text.
 type File struct {
 	Content     *draft.Content
-	Warnings    []string // those that were reported, without their positions
-	lastRecord  int      // line of the last record outside of included files
-	InheritsTTL bool     // a record states no TTL
+	Warnings    []string      // those that were reported, without their positions
+	lastRecord  int           // line of the last record outside of included files
+	leased      []zonefile.RR // those that a dump marks with a lease
+	InheritsTTL bool          // a record states no TTL
 }
 
 // Read parses a text, and reports its warnings. For acceptsWrongDigest, see zoneload.Reader.
@@ -51,6 +53,10 @@ func (r *Replacer) Read(z Text, acceptsWrongDigest func() bool) (*File, error) {
 		}
 		file.InheritsTTL = file.InheritsTTL || !rr.HasTTL
 
+		if rr.Mark != nil && rr.Mark.Expires != 0 && record.Claimable(rr.Type, rr.Owner.Equal(z.Apex)) {
+			rr.Data = bytes.Clone(rr.Data)
+			file.leased = append(file.leased, rr)
+		}
 		if rr.IsAutomatic() {
 			file.Content.MarkAutomatic(rr.Owner, rr.Data)
 		}
@@ -74,6 +80,46 @@ func (r *Replacer) Read(z Text, acceptsWrongDigest func() bool) (*File, error) {
 
 	WarnTooMany(r.Warnf, file.Content, file.Warnings)
 	return file, file.Content.Check()
+}
+
+// skipEndedLeases removes the records from a file that it marks with a lease, and that the zone lacks.
+// They would return as permanent records. It only warns of those that the user may have edited.
+func (r *Replacer) skipEndedLeases(file *File, current *draft.Content, generated draft.Generated) {
+	if len(file.leased) == 0 {
+		return
+	}
+
+	existing := map[rrsetKey][][]byte{}
+	for set := range current.RRsets() {
+		existing[rrsetKey{set.Owner.Lower(), zonefile.TypeString(set.Type)}] = set.Data
+	}
+
+	isSealed := file.Content.IsSealed(generated)
+	var ended draft.RecordSet
+	var skipped, permanent []string
+	for _, rr := range file.leased {
+		key := rrsetKey{rr.Owner.Lower(), zonefile.TypeString(rr.Type)}
+		text := fmt.Sprintf("%s %s in line %d", rr.Owner, key.rrtype, rr.Line)
+		mayBeEdited := rr.Mark.WholeRRset && len(existing[key]) > 0
+		switch {
+		case record.HasRData(rr.Type, existing[key], rr.Data):
+		case isSealed || mayBeEdited:
+			permanent = append(permanent, text)
+		default:
+			ended.Add(rr.Owner, rr.Type, rr.Data)
+			skipped = append(skipped, text)
+		}
+	}
+	file.Content.Remove(&ended)
+
+	const maxListed = 5
+	if len(skipped) > 0 {
+		r.Warnf("skipped records that the file marks with a lease, and that the zone lacks: %s; to add one permanently, remove its mark",
+			phrase.ListFirst(skipped, maxListed, ", "))
+	}
+	if len(permanent) > 0 {
+		r.Warnf("these new records do not get the lease with which the file marks them: %s", phrase.ListFirst(permanent, maxListed, ", "))
+	}
 }
 
 // WarnTooMany warns of RRsets with more records than BIND accepts, unless the warning is in printed.

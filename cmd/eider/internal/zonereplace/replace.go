@@ -3,7 +3,10 @@ package zonereplace
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -24,7 +27,7 @@ type Options struct {
 // Warnf reports a warning.
 type Warnf func(format string, a ...any)
 
-// Replacer has the steps of a replacement: Read, Complete, Plan, and then Preview or Apply.
+// Replacer has the steps of a replacement: Read, CatchUp, Complete, Plan, and then Preview or Apply.
 type Replacer struct {
 	Options
 
@@ -57,9 +60,34 @@ type Plan struct {
 	Summary Result // with the serial before the change
 }
 
+// dryRunPatience is the time for which a dry run waits for a quorum.
+const dryRunPatience = 2 * time.Second
+
+// CatchUp waits until the node has all acknowledged changes. A file that equals an outdated copy causes
+// no change, so no precondition would reveal that. A dry run continues with a warning.
+func (r *Replacer) CatchUp(ctx context.Context, node *client.Client, apex record.Name, isDryRun bool) error {
+	level := client.Level{Consistency: client.Linearizable}
+	if isDryRun {
+		level.Wait = dryRunPatience
+	}
+
+	_, err := node.WithLevel(level).Zone(ctx, apex)
+	if refusal, ok := errors.AsType[*client.RequestError](err); ok && refusal.Status == http.StatusNotFound {
+		return fmt.Errorf("%w; to create a zone from a file: `eider zone load`", err)
+	}
+	if err != nil && isDryRun {
+		r.Warnf("the node's copy of the zone may be outdated: %v", err)
+		return nil
+	}
+	return err
+}
+
 // Complete returns the content that a file gives the zone, and warns if that lacks pools, ALIAS records
 // or views. An edited dump does not need it, since the user has seen these records.
-func (r *Replacer) Complete(current, next *draft.Content, generated draft.Generated) (_ *draft.Content, err error) {
+func (r *Replacer) Complete(current *draft.Content, file *File, generated draft.Generated) (next *draft.Content, err error) {
+	r.skipEndedLeases(file, current, generated)
+
+	next = file.Content
 	if r.FromTransfer {
 		if next, err = r.completeTransfer(current, next, generated); err != nil {
 			return nil, err
@@ -162,8 +190,8 @@ func (r *Replacer) draftReplacement(current, next *draft.Content, generated draf
 // warnInvalidSOASignature warns if the SOA record has signatures, and none is valid. The node adds
 // this note to changes, but a file that differs only by an earlier serial causes no change.
 func (r *Replacer) warnInvalidSOASignature(zone *draft.Content) {
-	soa := apexRRset(zone, record.TypeSOA)
-	keys := apexRRset(zone, record.TypeDNSKEY)
+	soa := zone.AtApex(record.TypeSOA)
+	keys := zone.AtApex(record.TypeDNSKEY)
 	if len(soa.Sigs) > 0 && len(keys.Data) > 0 && !zonefile.SOASignatureValid(soa, keys) {
 		r.Warnf("the SOA record of %s with serial %d has no valid signature, so validating resolvers reject it: "+
 			"sign the zone again where its keys are, with a later serial, and load it", zone.Apex(), zone.Serial())

@@ -1,0 +1,106 @@
+package restore
+
+import (
+	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+// The plan fixes the DNSSEC outcome and the serial of each zone before anything is changed. A restore, its
+// dry run and the test of a backup make the same plan, and the later steps only read it. The newer copy of
+// a secondary can still raise a serial or skip a zone: its transfer needs the restored TSIG keys.
+
+// signingOutcome is the DNSSEC state of a zone after the restore.
+type signingOutcome uint8
+
+const (
+	staysUnsigned   signingOutcome = iota
+	keepsOwnKeys                   // the cluster already signs it, with keys that resolvers have cached
+	getsSavedKeys                  // the cluster signs it with the keys of the backup
+	keepsSignatures                // those of the backup, for which the cluster has no keys
+	losesSignatures                // it has no keys either, and generated records would be bogus among them
+)
+
+// zonePlan contains the decisions about a zone.
+type zonePlan struct {
+	signing signingOutcome
+	policy  []byte // the value of record.ZoneDNSSEC to set; nil leaves that setting alone
+	serial  uint32 // the cluster increases it if it has already used it
+}
+
+// planZones makes the plan, and warns of the outcomes that differ from what the user may expect.
+func (r *zoneSteps) planZones() {
+	for _, zone := range r.zones {
+		zone.plan.signing = r.decideSigning(zone)
+		zone.plan.policy = r.decidePolicy(zone)
+		zone.plan.serial = r.decideSerial(zone)
+		if !r.isTest {
+			r.warnOfUnsigning(zone)
+		}
+	}
+}
+
+func (r *zoneSteps) decideSigning(zone *savedZone) signingOutcome {
+	switch {
+	case r.isAlreadySigned(zone):
+		return keepsOwnKeys
+	case r.setting(zone, record.ZoneDNSSEC) != nil && !r.keysUnreadable[zone.Apex.Lower()]:
+		return getsSavedKeys
+	case !r.wasSigned(zone):
+		return staysUnsigned
+	}
+
+	for set := range r.view.RRsets(zone.ID, "") {
+		if set.Type.Local() {
+			return losesSignatures
+		}
+	}
+	return keepsSignatures
+}
+
+// decidePolicy never turns off the signing of a zone that the cluster signs. The operator may have
+// canceled that since the backup, and it would ask the parent zone to delete the DS record.
+func (r *zoneSteps) decidePolicy(zone *savedZone) []byte {
+	saved := r.setting(zone, record.ZoneDNSSEC)
+	if !zone.isSignedHere() || (zone.plan.signing == keepsOwnKeys && endsSigning(saved)) {
+		return nil
+	}
+	return saved
+}
+
+// endsSigning reports whether a value of record.ZoneDNSSEC is dnssec=off.
+func endsSigning(value []byte) bool {
+	policy, err := signer.DecodePolicy(value)
+	return err == nil && policy.Off
+}
+
+func (r *zoneSteps) warnOfUnsigning(zone *savedZone) {
+	switch {
+	case zone.plan.signing == losesSignatures:
+		r.out.Noticef("restore: warning: %s becomes unsigned, since a POOL, an ALIAS or a view cannot be signed without its keys; %s",
+			zone.Apex, removeDSAdvice)
+	case endsSigning(zone.plan.policy):
+		r.out.Noticef("restore: warning: %s has dnssec=off in the backup, so it asks the parent zone to delete its DS record; "+
+			"to keep it signed: %s", zone.Apex, suggest.Command("eider zone set %v dnssec=on", zone.Apex))
+	}
+}
+
+const removeDSAdvice = "validating resolvers reject it while they have its DS record, so have that removed from the parent zone at once"
+
+// isAlreadySigned reports whether the cluster signs a zone before the restore.
+func (r *inspection) isAlreadySigned(zone *savedZone) bool {
+	here := r.currentZones[zone.Apex.Lower()]
+	return here != nil && here.isSigned
+}
+
+// isSignedHere reports whether the cluster signs the zone after the restore.
+func (z *savedZone) isSignedHere() bool {
+	return z.plan.signing == keepsOwnKeys || z.plan.signing == getsSavedKeys
+}
+
+// omitsGenerator reports whether a zone does not get a setting by which the cluster would change its
+// records, since that would break the signatures that it keeps.
+func (r *inspection) omitsGenerator(zone *savedZone, n record.ZoneSetting) bool {
+	generates := n == record.ZoneZONEMD || (n == record.ZoneReverse && string(r.setting(zone, n)) == record.ReverseAuto)
+	return generates && zone.plan.signing == keepsSignatures && r.keysUnreadable[zone.Apex.Lower()]
+}
