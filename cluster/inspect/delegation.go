@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/internal/nodestatus"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/parent"
+	"github.com/eider-dns/eider/nameserver/resolver"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/draft"
@@ -111,8 +112,8 @@ func readNameServers(view operator.Reader, z record.Zone, cut record.Name) map[s
 	return servers
 }
 
-// VerifyDelegation compares a zone with the records in its parent zone. It queries only resolvers
-// and the name servers of the parent zone. The only error is ErrTooManyChecks.
+// VerifyDelegation compares a zone with the records in its parent zone. It queries resolvers, the
+// name servers of the parent zone, and the delegated ones. The only error is ErrTooManyChecks.
 func (in *Inspector) VerifyDelegation(ctx context.Context, c *ChildZone) (DelegationReport, error) {
 	out := DelegationReport{Servers: []ParentServer{}}
 	if c.local != nil {
@@ -147,6 +148,11 @@ func (in *Inspector) VerifyDelegation(ctx context.Context, c *ChildZone) (Delega
 		text := "no name server of the parent zone sent a usable response"
 		if err != nil {
 			text = "cannot find the name servers of the parent zone: " + err.Error()
+		}
+
+		mayLackTopLevel := err != nil || (apex == record.Root && c.apex.Labels() > 1)
+		if mayLackTopLevel && len(in.Resolvers()) == 0 {
+			text += "; the resolver of the system may hide top-level domains, as systemd-resolved does: " + resolver.SetResolversAdvice
 		}
 		out.Checks = []DelegationCheck{{Subject: "parent", Status: StatusUnknown, Text: text}}
 	} else {

@@ -15,17 +15,26 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/parent"
 	"github.com/eider-dns/eider/nameserver/resolver"
-	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // Equal names in the parent zone and in the zone do not prove that resolvers get here: the names may
 // have no addresses, or those of the previous provider. Other names may still lead to the nodes. This
 // file follows a delegation to its addresses. If these are not known to be the cluster's, it compares
-// the keys that a resolver finds, which tells a secondary from another provider.
+// the keys that they serve, which tells a secondary from another provider.
+//
+// The resolver of a node may have an internal version of a domain (split DNS). So it is never asked for
+// keys, and its denial of an address that the parent zone or the cluster has proves nothing.
 
-// destinationTimeout limits the lookup of the addresses, and that of the keys.
+// destinationTimeout limits the lookup of the addresses.
 const destinationTimeout = 5 * time.Second
+
+// Limits of the queries for keys.
+const (
+	maxKeyQueries = 32 // addresses of all delegated servers
+	keysTimeout   = 3 * time.Second
+	dnsPort       = 53
+)
 
 // destination is the result of following a delegation.
 type destination struct {
@@ -33,14 +42,15 @@ type destination struct {
 	names       []string
 	lookupErr   error // with parent.LeadsUnknown
 	isHidden    bool  // no response shows that the parent zone itself has the delegation
-	isBogus     bool  // the DS records demand keys that the resolver does not find
+	isBogus     bool  // the DS records demand keys that a delegated server lacks
 }
 
 // delegatedServer is a name server that the parent zone lists.
 type delegatedServer struct {
-	name  string
-	addrs []netip.Addr
-	err   error // of the lookup
+	name        string
+	addrs       []netip.Addr
+	err         error        // of the lookup
+	unconfirmed []netip.Addr // known addresses that the resolver does not return
 }
 
 // findDestination follows the delegations that the servers of the parent zone have sent.
@@ -80,9 +90,11 @@ func (in *Inspector) findDestination(ctx context.Context, c *ChildZone, delegati
 		found.leads = parent.LeadsNowhere
 	}
 
-	mayHaveOtherKeys := found.leads == parent.LeadsToOthers || slices.ContainsFunc(servers, isForeign)
+	others := otherAddresses(servers, nodes)
+	isUncertain := found.leads == parent.LeadsToOthers || (found.leads == parent.LeadsUnknown && len(others) > 0)
+	mayHaveOtherKeys := isUncertain || slices.ContainsFunc(servers, isForeign)
 	if mayHaveOtherKeys && (hasDS || len(c.signingKeys) > 0) {
-		found.keys = in.compareServedKeys(ctx, c)
+		found.keys = in.compareServedKeys(ctx, c, others)
 		found.isBogus = found.keys == parent.KeysMissing && slices.ContainsFunc(delegations, c.trustsOnlyOwnKeys)
 	}
 	return found
@@ -139,55 +151,106 @@ func (in *Inspector) lookUpServers(ctx context.Context, c *ChildZone, delegation
 		slots <- struct{}{}
 		all.Go(func() {
 			defer func() { <-slots }()
-			addrs, err := in.lookUpServer(ctx, c, name, glue[name])
-			servers[i] = delegatedServer{name, addrs, err}
+			servers[i] = in.lookUpServer(ctx, c, name, glue[name])
 		})
 	}
 	all.Wait()
 	return servers
 }
 
-// lookUpServer returns the addresses at which resolvers query a delegated name server.
-func (in *Inspector) lookUpServer(ctx context.Context, c *ChildZone, name string, glue []netip.Addr) ([]netip.Addr, error) {
+// lookUpServer finds the addresses at which resolvers query a delegated name server.
+func (in *Inspector) lookUpServer(ctx context.Context, c *ChildZone, name string, glue []netip.Addr) delegatedServer {
 	if dns.IsSubDomain(c.apex.String(), name) {
-		return glue, nil
+		return delegatedServer{name: name, addrs: glue}
 	}
 
-	// Unless the resolvers have found the parent zone, they may not know private names. If they have, they
-	// know better: the cluster keeps the addresses in a domain that has expired.
+	// Unless the resolvers have found the parent zone, they may not know private names.
 	known := slices.Concat(glue, c.serverSet.addrs[name])
 	mayBePrivate := c.local != nil || len(c.parentServers) > 0
 	if mayBePrivate && len(known) > 0 {
-		return known, nil
+		return delegatedServer{name: name, addrs: known}
 	}
 
-	addrs, err := in.resolve(ctx, name)
-	if err != nil && len(glue) > 0 {
-		return glue, nil
+	addrs, err := resolver.Servers(in.Resolvers()).LookUp(ctx, name)
+	found := delegatedServer{name: name, addrs: addrs, err: err}
+	isDenied := err == nil && len(addrs) == 0
+	switch {
+	case err != nil && len(glue) > 0:
+		return delegatedServer{name: name, addrs: glue}
+	case len(glue) > 0 && !found.hasAnyOf(glue):
+		found.unconfirmed = glue
+	case isDenied && len(known) > 0 && !in.deniesDomain(ctx, c.serverSet.homes[name]):
+		found.unconfirmed = known
+	default:
+		return found
 	}
-	return addrs, err
+
+	found.err = fmt.Errorf("the resolver does not return the address of %s (%s), as with split DNS",
+		name, strings.Join(addressTexts(found.unconfirmed), ", "))
+	return found
 }
 
-// compareServedKeys returns the value of parent.Observation.Keys.
-func (in *Inspector) compareServedKeys(ctx context.Context, c *ChildZone) string {
-	ctx, cancel := context.WithTimeout(ctx, destinationTimeout)
+// deniesDomain reports whether a zone of the cluster does not exist for the resolver. The cluster keeps
+// the addresses in a domain that has expired.
+func (in *Inspector) deniesDomain(ctx context.Context, apex record.Name) bool {
+	reply, err := resolver.Servers(in.Resolvers()).Ask(ctx, apex.String(), dns.TypeSOA)
+	return err == nil && reply.Rcode == dns.RcodeNameError
+}
+
+// otherAddresses returns the addresses of delegated servers that are not those of nodes.
+func otherAddresses(servers []delegatedServer, nodes []netip.Addr) (out []netip.Addr) {
+	for _, s := range servers {
+		addrs := s.addrs
+		if len(s.unconfirmed) > 0 { // the others may be those of an internal server
+			addrs = s.unconfirmed
+		}
+
+		for _, addr := range addrs {
+			isUnicast := addr.IsGlobalUnicast() || addr.IsLoopback()
+			if isUnicast && !slices.Contains(nodes, addr) && !slices.Contains(out, addr) {
+				out = append(out, addr)
+			}
+		}
+	}
+	return out[:min(len(out), maxKeyQueries)]
+}
+
+// compareServedKeys returns the value of parent.Observation.Keys. One server without the keys suffices to
+// make validation fail. Silent servers decide nothing.
+func (in *Inspector) compareServedKeys(ctx context.Context, c *ChildZone, addrs []netip.Addr) string {
+	ctx, cancel := context.WithTimeout(ctx, keysTimeout)
 	defer cancel()
 
-	// If the keys are missing and there is a DS record, validation fails.
-	reply, err := refuseReferral(resolver.Servers(in.Resolvers()).AskUnvalidated(ctx, c.apex.String(), dns.TypeDNSKEY))
-	if err != nil || reply.Rcode == dns.RcodeNameError { // the resolver does not know a private zone
-		return parent.KeysUnknown
+	results := make([]string, len(addrs))
+	var all sync.WaitGroup
+	for i, addr := range addrs {
+		all.Go(func() { results[i] = in.compareKeysAt(ctx, c, netip.AddrPortFrom(addr, dnsPort)) })
 	}
-	if len(reply.Answer) == 0 && len(c.signingKeys) == 0 {
+	all.Wait()
+
+	for _, result := range []string{parent.KeysMissing, parent.KeysServed} {
+		if slices.Contains(results, result) {
+			return result
+		}
+	}
+	return parent.KeysUnknown
+}
+
+// compareKeysAt is compareServedKeys for one server.
+func (in *Inspector) compareKeysAt(ctx context.Context, c *ChildZone, server netip.AddrPort) string {
+	queryKeys := parent.Keys
+	if in.queryKeys != nil {
+		queryKeys = in.queryKeys
+	}
+
+	served, _, err := queryKeys(ctx, c.apex, []netip.AddrPort{server})
+	if err != nil || len(served)+len(c.signingKeys) == 0 {
 		return parent.KeysUnknown
 	}
 
-	for _, rr := range reply.Answer {
-		served, ok := rr.(*dns.DNSKEY)
-		isServed := func(key []byte) bool { return signer.Key{DNSKEY: key}.PublicKey() == served.PublicKey }
-		if ok && slices.ContainsFunc(c.signingKeys, isServed) {
-			return parent.KeysServed
-		}
+	isServed := func(key []byte) bool { return record.HasRData(record.TypeDNSKEY, served, key) }
+	if slices.ContainsFunc(c.signingKeys, isServed) {
+		return parent.KeysServed
 	}
 	return parent.KeysMissing
 }
@@ -227,7 +290,10 @@ func (d destination) amend(apex record.Name, ns *DelegationCheck) {
 		parts = append(parts, text)
 	}
 	if d.keys == parent.KeysMissing {
-		parts = append(parts, "the DNSKEY records that the resolver finds differ from those of this zone")
+		parts = append(parts, "the DNSKEY records of a delegated name server differ from those of this zone")
+	}
+	if d.keys == parent.KeysUnknown {
+		parts = append(parts, "the keys are unconfirmed, since no delegated name server has shown any")
 	}
 	ns.Status = status
 	ns.Text = strings.Join(parts, "; ")

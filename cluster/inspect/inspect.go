@@ -47,6 +47,9 @@ type Inspector struct {
 	// Respond returns this node's response to a DNS query from a client, which may be the zero Addr.
 	Respond func(query []byte, from netip.Addr) []byte
 
+	// queryKeys replaces parent.Keys in tests, whose servers cannot have port 53.
+	queryKeys func(context.Context, record.Name, []netip.AddrPort) ([][]byte, uint32, error)
+
 	delegationChecks atomic.Int32 // number of running checks
 }
 

@@ -2,15 +2,12 @@ package inspect
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -30,17 +27,19 @@ const (
 type ServerSet struct {
 	apex        record.Name
 	addrs       map[string][]netip.Addr // by name; empty if the cluster does not have the name
+	homes       map[string]record.Name  // the zones of the cluster that have these names
 	secondaries []netip.Addr            // that the zone notifies
 }
 
 // ReadServers copies the addresses of the name servers of a zone. known has those that the view lacks, and may be nil.
 func ReadServers(view operator.Reader, apex record.Name, servers [][]byte, known map[record.Name][]netip.Addr) ServerSet {
-	s := ServerSet{apex: apex, addrs: map[string][]netip.Addr{}}
+	s := ServerSet{apex: apex, addrs: map[string][]netip.Addr{}, homes: map[string]record.Name{}}
 	for _, data := range servers {
 		name := record.Name(data).Lower()
 		addrs := known[name]
 		if home, ok := view.ZoneOf(name); ok && addrs == nil {
 			addrs = readAddresses(view, home, name)
+			s.homes[name.String()] = home.Apex
 		}
 		s.addrs[name.String()] = addrs
 	}
@@ -83,7 +82,11 @@ func (in *Inspector) LeadElsewhere(ctx context.Context, s ServerSet) string {
 	for i, name := range names {
 		found[i] = s.addrs[name]
 		if len(found[i]) == 0 {
-			all.Go(func() { found[i], _ = in.resolve(ctx, name) })
+			all.Go(func() {
+				if addrs, err := resolver.Servers(in.Resolvers()).LookUp(ctx, name); err == nil {
+					found[i] = addrs
+				}
+			})
 		}
 	}
 	all.Wait()
@@ -106,32 +109,4 @@ func nodeAddresses(nodes []monitor.NodeStatus) (addrs []netip.Addr) {
 		addrs = append(addrs, nodes[i].UpdateAddrs()...)
 	}
 	return addrs
-}
-
-// resolve returns the addresses of a name. Without an error, an empty result means that it has none.
-func (in *Inspector) resolve(ctx context.Context, name string) (addrs []netip.Addr, _ error) {
-	for _, t := range []uint16{dns.TypeA, dns.TypeAAAA} {
-		reply, err := refuseReferral(resolver.Servers(in.Resolvers()).Ask(ctx, name, t))
-		if err != nil {
-			return nil, err
-		}
-		addrs = append(addrs, resolver.Addresses(reply)...)
-	}
-	return addrs, nil
-}
-
-// refuseReferral passes on an answer or a negative response. A referral is neither (RFC 2308 section 2.2).
-func refuseReferral(reply *dns.Msg, err error) (*dns.Msg, error) {
-	if err != nil {
-		return nil, err
-	}
-
-	hasAuthority := func(t uint16) bool {
-		return slices.ContainsFunc(reply.Ns, func(rr dns.RR) bool { return rr.Header().Rrtype == t })
-	}
-	isEmpty := reply.Rcode == dns.RcodeSuccess && len(reply.Answer) == 0
-	if isEmpty && hasAuthority(dns.TypeNS) && !hasAuthority(dns.TypeSOA) {
-		return nil, errors.New("the resolver does not offer recursion")
-	}
-	return reply, nil
 }

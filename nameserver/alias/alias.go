@@ -331,10 +331,10 @@ func (f *Follower) updateTarget(
 	}
 
 	next := record.Observation{Since: now.Unix(), By: record.Author("alias: " + name.String()), Addresses: slices.Clone(t.addresses)}
-	if t.denied {
+	if t.denied || (t.isWithdrawn && len(t.addresses) == 0) {
 		next.State = record.Down
 	}
-	hasNoResult := len(t.addresses) == 0 && !t.denied
+	hasNoResult := len(t.addresses) == 0 && next.State != record.Down
 	if hasNoResult {
 		return c, false
 	}

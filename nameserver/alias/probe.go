@@ -2,6 +2,7 @@ package alias
 
 import (
 	"context"
+	"net/netip"
 
 	"github.com/eider-dns/eider/nameserver/resolver"
 	"github.com/eider-dns/eider/store/record"
@@ -14,7 +15,7 @@ func (f *Follower) EachExternal(fn func(name record.Name, isFailing bool)) {
 	defer f.mu.Unlock()
 	for _, t := range f.targets {
 		if t.externalName != "" && !t.denied {
-			fn(t.externalName, t.err != nil)
+			fn(t.externalName, t.err != nil && !t.isPartial) // Probe would succeed here, too
 		}
 	}
 }
@@ -27,7 +28,11 @@ func (f *Follower) Probe(ctx context.Context, name record.Name) bool {
 	for _, t := range addressTypes {
 		go func() {
 			reply, err := servers.Ask(ctx, name.String(), uint16(t))
-			found <- err == nil && len(resolver.Addresses(reply)) > 0
+			var addrs []netip.Addr
+			if err == nil {
+				addrs, _ = servers.WithoutHostsFile(resolver.Addresses(reply))
+			}
+			found <- len(addrs) > 0
 		}()
 	}
 

@@ -3,6 +3,7 @@ package alias
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -24,6 +25,8 @@ type target struct {
 	querying     bool            // a query is running
 	hasNewResult bool            // a query has ended since the last updateTarget
 	nextQuery    time.Time       // time of the next query
+	isPartial    bool            // the last query has found addresses, even if it has an error
+	isWithdrawn  bool            // its only addresses came from /etc/hosts
 	err          error           // error of the last query
 	failingSince time.Time       // time of the first failure; zero without one
 }
@@ -127,7 +130,7 @@ type addressReplies struct {
 	ttl         uint32      // the lowest of all answers, in seconds; at most maxQueryInterval
 	deniedZone  record.Name // the first result of deniedZoneIn, or ""
 	failedTypes []record.Type
-	err         error // of the last query that failed
+	err         error // of the last query that failed, or resolver.ErrLoopback
 }
 
 // queryAddresses queries the resolvers for each address type of externalName.
@@ -149,6 +152,10 @@ func (f *Follower) queryAddresses(ctx context.Context, t *target, externalName r
 			replies.ttl = min(replies.ttl, rr.Header().Ttl)
 		}
 	}
+
+	var dropped error
+	replies.addresses, dropped = servers.WithoutHostsFile(replies.addresses)
+	replies.err = cmp.Or(dropped, replies.err)
 	return replies
 }
 
@@ -161,7 +168,7 @@ func (r *addressReplies) failedForTypeOf(addr netip.Addr) bool {
 }
 
 // query queries resolvers for the addresses of a target. If the query for one type fails, the
-// addresses of that type are kept.
+// addresses of that type are kept, and the target is reported.
 func (f *Follower) query(ctx context.Context, t *target, name, externalName record.Name) {
 	select {
 	case f.querySlots <- struct{}{}:
@@ -193,7 +200,14 @@ func (f *Follower) query(ctx context.Context, t *target, name, externalName reco
 	}
 	t.denied = false
 
-	var err error
+	// An earlier release may have published the loopback address.
+	if errors.Is(replies.err, resolver.ErrLoopback) && len(t.addresses) > 0 {
+		t.addresses = slices.DeleteFunc(slices.Clone(t.addresses), netip.Addr.IsLoopback)
+		t.isWithdrawn = len(t.addresses) == 0
+	}
+
+	err := replies.err
+	t.isPartial = len(replies.addresses) > 0
 	if found := replies.addresses; len(found) > 0 {
 		for _, a := range t.addresses {
 			if replies.failedForTypeOf(a) {
@@ -202,11 +216,11 @@ func (f *Follower) query(ctx context.Context, t *target, name, externalName reco
 		}
 		t.update(now, found[:min(len(found), record.MaxObserved)])
 
-		if len(replies.failedTypes) == 0 {
+		if err == nil {
 			wait = max(wait, time.Duration(replies.ttl)*time.Second)
 		}
 	} else {
-		err = cmp.Or(replies.err, ErrNoAddress)
+		err = cmp.Or(err, ErrNoAddress)
 	}
 
 	if err != nil && t.err == nil {

@@ -4,11 +4,13 @@
 package resolver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/miekg/dns"
@@ -109,4 +111,49 @@ func Owners(reply *dns.Msg) (names []string) {
 		names = append(names, rr.Header().Name)
 	}
 	return names
+}
+
+// ErrLoopback reports the addresses that WithoutHostsFile has dropped.
+var ErrLoopback = errors.New("ignored a loopback address from the resolver of the system, which may have read it from /etc/hosts; " +
+	SetResolversAdvice)
+
+// SetResolversAdvice is the remedy if the resolver of the system differs from the Internet.
+const SetResolversAdvice = "name a recursive resolver with `eider config set resolvers=ADDRESS`"
+
+// WithoutHostsFile drops the loopback addresses from a result of the system's resolvers, and then also
+// returns ErrLoopback. A local stub answers from /etc/hosts, where the host's own name has such an address.
+func (s Servers) WithoutHostsFile(addrs []netip.Addr) ([]netip.Addr, error) {
+	if len(s) > 0 || !slices.ContainsFunc(addrs, netip.Addr.IsLoopback) {
+		return addrs, nil
+	}
+	return slices.DeleteFunc(slices.Clone(addrs), netip.Addr.IsLoopback), ErrLoopback
+}
+
+// LookUp returns the addresses of an absolute name, without those of /etc/hosts. If the query for one
+// family fails, it returns the other with the error. Without an error, an empty result means that the
+// name has no address.
+func (s Servers) LookUp(ctx context.Context, name string) (addrs []netip.Addr, firstErr error) {
+	for _, t := range []uint16{dns.TypeA, dns.TypeAAAA} {
+		reply, err := s.Ask(ctx, name, t)
+		switch {
+		case err != nil:
+			firstErr = cmp.Or(firstErr, err)
+		case isReferral(reply):
+			firstErr = cmp.Or(firstErr, errors.New("the resolver does not offer recursion"))
+		default:
+			addrs = append(addrs, Addresses(reply)...)
+		}
+	}
+
+	addrs, err := s.WithoutHostsFile(addrs)
+	return addrs, cmp.Or(firstErr, err)
+}
+
+// isReferral reports whether a reply is neither an answer nor a negative response (RFC 2308 section 2.2).
+func isReferral(reply *dns.Msg) bool {
+	hasAuthority := func(t uint16) bool {
+		return slices.ContainsFunc(reply.Ns, func(rr dns.RR) bool { return rr.Header().Rrtype == t })
+	}
+	isEmpty := reply.Rcode == dns.RcodeSuccess && len(reply.Answer) == 0
+	return isEmpty && hasAuthority(dns.TypeNS) && !hasAuthority(dns.TypeSOA)
 }
