@@ -31,6 +31,25 @@ type catalogComparer interface {
 	CompareCatalog(ctx context.Context, zone record.Zone) *client.CatalogCopies
 }
 
+// nameServerTracker is a SecondaryTracker that also knows which name servers are no secondaries.
+type nameServerTracker interface {
+	Unproven(ctx context.Context, apex record.Name) []notify.UnprovenServer
+	HasSecondaries(zones []record.ZoneSerial) bool
+}
+
+// LacksSecondaries reports whether WaitForSecondaries has nobody to wait for.
+func (s *propagationWatcher) LacksSecondaries(zones []record.ZoneSerial) bool {
+	tracker, ok := s.status.secondaries.(nameServerTracker)
+	return ok && len(zones) > 0 && !tracker.HasSecondaries(zones)
+}
+
+func (s *propagationWatcher) unprovenServers(ctx context.Context, apex record.Name) []notify.UnprovenServer {
+	if tracker, ok := s.status.secondaries.(nameServerTracker); ok {
+		return tracker.Unproven(ctx, apex)
+	}
+	return nil
+}
+
 // maxComparisonTime is the time for which Propagation reads these copies. A firewall may drop TCP, and
 // commands give up after 5 seconds.
 const maxComparisonTime = 4 * time.Second
@@ -89,8 +108,12 @@ func (s *propagationWatcher) Propagation(ctx context.Context, view operator.Read
 	go func() { nodes <- s.status.Cluster(ctx) }()
 	copies := make(chan *client.CatalogCopies, 1)
 	go func() { copies <- s.compareCatalog(ctx, z) }()
+	unproven := make(chan []notify.UnprovenServer, 1)
+	go func() { unproven <- s.unprovenServers(ctx, z.Apex) }()
+
 	secondaries, err := s.status.secondaries.Where(ctx, z.Apex)
 	out.Catalog = <-copies
+	out.Unproven = <-unproven
 	for _, n := range (<-nodes).Nodes {
 		if !n.Witness {
 			out.Nodes = append(out.Nodes, nodeZoneStatus(&n, z.Serial, changes))

@@ -26,14 +26,60 @@ func getSecondaryStatus(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	if text := c.R.URL.Query().Get("serial"); text != "" {
+	return awaitSecondaries(c, []record.ZoneSerial{{Zone: z.Apex, Serial: z.Serial}}, []string{c.R.URL.Query().Get("serial")})
+}
+
+func getSecondaryStatusOfZones(c *endpoint.Call) error {
+	query := c.R.URL.Query()
+	if len(query["zone"]) == 0 {
+		return endpoint.Invalidf("zone: name at least one zone")
+	}
+	if query.Has("serial") && len(query["serial"]) != len(query["zone"]) {
+		return endpoint.Invalidf("serial: give one for each zone, or none")
+	}
+
+	zones, err := currentSerials(c, query["zone"])
+	if err != nil {
+		return err
+	}
+	return awaitSecondaries(c, zones, query["serial"])
+}
+
+func currentSerials(c *endpoint.Call, names []string) (zones []record.ZoneSerial, _ error) {
+	view, err := c.OpenView()
+	if err != nil {
+		return nil, err
+	}
+	defer view.Close()
+
+	for _, name := range names {
+		apex, err := record.ParseName(name)
+		if err != nil {
+			return nil, endpoint.Invalidf("zone: %v", err)
+		}
+		z, ok := record.ZoneAt(view, apex)
+		if !ok {
+			return nil, endpoint.ZoneNotFound(apex)
+		}
+		zones = append(zones, record.ZoneSerial{Zone: z.Apex, Serial: z.Serial})
+	}
+	return zones, nil
+}
+
+// awaitSecondaries waits and responds. Each of serials that is not empty replaces that of its zone.
+func awaitSecondaries(c *endpoint.Call, zones []record.ZoneSerial, serials []string) error {
+	for i, text := range serials {
+		if text == "" {
+			continue
+		}
 		n, err := strconv.ParseUint(text, 10, 32)
 		if err != nil {
 			return endpoint.Invalidf("serial: invalid number %.40q", text)
 		}
-		z.Serial = uint32(n)
+		zones[i].Serial = uint32(n)
 	}
-	out, err := c.WaitForSecondaries([]record.ZoneSerial{{Zone: z.Apex, Serial: z.Serial}})
+
+	out, err := c.WaitForSecondaries(zones)
 	if err != nil {
 		return err
 	}

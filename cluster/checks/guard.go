@@ -87,6 +87,13 @@ func findRange(list []addressRange, a netip.Addr) *addressRange {
 	return nil
 }
 
+// IsPublic reports whether an address, and any that it embeds, may belong to a host on the Internet.
+func IsPublic(addr netip.Addr) bool {
+	return !slices.ContainsFunc(embeddedAddresses(addr), func(a netip.Addr) bool {
+		return findRange(forbiddenRanges, a) != nil || findRange(restrictedRanges, a) != nil || findRange(documentationRanges, a) != nil
+	})
+}
+
 // ShouldProbe reports whether an address must be probed. Documentation addresses are healthy
 // without a probe. The error, an ErrForbidden, contains the reason and how to allow the address.
 func (g *Guard) ShouldProbe(target netip.AddrPort) (shouldProbe bool, err error) {

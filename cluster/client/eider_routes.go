@@ -77,6 +77,9 @@ var (
 	RouteAwaitSecondaries = read[SecondaryStatus]("/zones/{zone}/arrived",
 		"wait until all secondaries of a zone have a serial, and list those that do not",
 		parameter{"serial", "minimum serial, by default the current one"}, parameters.Within)
+	RouteAwaitZones = read[SecondaryStatus]("/arrived", "wait until the secondaries of several zones have their serials",
+		parameter{"zone", "name of a zone; repeatable"},
+		parameter{"serial", "minimum serial, once for each zone; if empty or omitted, the current one"}, parameters.Within)
 	RouteLagging = read[LaggingPage]("/behind", "list zones with lagging secondaries, one row for each secondary, in pages",
 		parameters.Page...)
 

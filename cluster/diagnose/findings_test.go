@@ -390,6 +390,14 @@ var recordCases = []findingCase{
 	{"addresses_replaced", "loses 192.0.2.2", "change", func(s site) []record.Op {
 		return s.upload("z.test. 60 SOA ns. h. 9 60 60 600 60", "z.test. 60 NS ns.example.net.", "mail.z.test. 60 POOL 192.0.2.9")
 	}},
+	{"weights_ignored", "ignores the weights of the POOL of app.z.test.", "change show", func(s site) []record.Op {
+		s.Must(s.add("app.z.test. 60 POOL 192.0.2.8*3 192.0.2.9", "shop.z.test. 60 CNAME app.z.test.")...)
+		return s.add("a.z.test. 60 ALIAS shop.z.test.")
+	}},
+	{"weights_ignored", "the ALIAS of a.z.test.", "change show", func(s site) []record.Op {
+		s.Must(s.add("a.z.test. 60 ALIAS app.z.test.")...)
+		return s.add("app.z.test. 60 POOL 192.0.2.8*3 192.0.2.9")
+	}},
 	{"pool_ttl", "for 600 seconds", "change", func(s site) []record.Op {
 		return s.upload("z.test. 60 SOA ns. h. 9 60 60 600 60", "z.test. 60 NS ns.example.net.", "a.z.test. 600 POOL 192.0.2.9")
 	}},

@@ -40,6 +40,7 @@ const (
 type destination struct {
 	leads, keys string // see parent.Observation
 	names       []string
+	isDenied    bool  // the resolver confirms the addresses of no name server, although some have known ones
 	lookupErr   error // with parent.LeadsUnknown
 	isHidden    bool  // no response shows that the parent zone itself has the delegation
 	isBogus     bool  // the DS records demand keys that a delegated server lacks
@@ -47,10 +48,10 @@ type destination struct {
 
 // delegatedServer is a name server that the parent zone lists.
 type delegatedServer struct {
-	name        string
-	addrs       []netip.Addr
-	err         error        // of the lookup
-	unconfirmed []netip.Addr // known addresses that the resolver does not return
+	name     string
+	addrs    []netip.Addr
+	err      error // of the lookup
+	isDenied bool  // the resolver returns none of addrs
 }
 
 // findDestination follows the delegations that the servers of the parent zone have sent.
@@ -67,6 +68,10 @@ func (in *Inspector) findDestination(ctx context.Context, c *ChildZone, delegati
 		found.lookupErr = cmp.Or(found.lookupErr, s.err)
 	}
 
+	isConfirmed := func(s delegatedServer) bool { return len(s.addrs) > 0 && !s.isDenied }
+	hasAddress := slices.ContainsFunc(servers, func(s delegatedServer) bool { return len(s.addrs) > 0 })
+	found.isDenied = hasAddress && !slices.ContainsFunc(servers, isConfirmed)
+
 	var nodes []netip.Addr
 	if in.Nodes != nil {
 		nodes = nodeAddresses(in.Nodes(ctx))
@@ -75,7 +80,6 @@ func (in *Inspector) findDestination(ctx context.Context, c *ChildZone, delegati
 	isOwn := func(s delegatedServer) bool { return s.hasAnyOf(own) }
 	isListed := func(s delegatedServer) bool { return isOwn(s) || c.lists(s) }
 	isForeign := func(s delegatedServer) bool { return !isListed(s) }
-	hasAddress := slices.ContainsFunc(servers, func(s delegatedServer) bool { return len(s.addrs) > 0 })
 
 	switch {
 	case slices.ContainsFunc(servers, isOwn):
@@ -173,20 +177,13 @@ func (in *Inspector) lookUpServer(ctx context.Context, c *ChildZone, name string
 
 	addrs, err := resolver.Servers(in.Resolvers()).LookUp(ctx, name)
 	found := delegatedServer{name: name, addrs: addrs, err: err}
-	isDenied := err == nil && len(addrs) == 0
+	hasNoAddress := err == nil && len(addrs) == 0
 	switch {
-	case err != nil && len(glue) > 0:
-		return delegatedServer{name: name, addrs: glue}
 	case len(glue) > 0 && !found.hasAnyOf(glue):
-		found.unconfirmed = glue
-	case isDenied && len(known) > 0 && !in.deniesDomain(ctx, c.serverSet.homes[name]):
-		found.unconfirmed = known
-	default:
-		return found
+		return delegatedServer{name: name, addrs: glue, isDenied: err == nil}
+	case hasNoAddress && len(known) > 0 && !in.deniesDomain(ctx, c.serverSet.homes[name]):
+		return delegatedServer{name: name, addrs: known, isDenied: true}
 	}
-
-	found.err = fmt.Errorf("the resolver does not return the address of %s (%s), as with split DNS",
-		name, strings.Join(addressTexts(found.unconfirmed), ", "))
 	return found
 }
 
@@ -200,12 +197,7 @@ func (in *Inspector) deniesDomain(ctx context.Context, apex record.Name) bool {
 // otherAddresses returns the addresses of delegated servers that are not those of nodes.
 func otherAddresses(servers []delegatedServer, nodes []netip.Addr) (out []netip.Addr) {
 	for _, s := range servers {
-		addrs := s.addrs
-		if len(s.unconfirmed) > 0 { // the others may be those of an internal server
-			addrs = s.unconfirmed
-		}
-
-		for _, addr := range addrs {
+		for _, addr := range s.addrs {
 			isUnicast := addr.IsGlobalUnicast() || addr.IsLoopback()
 			if isUnicast && !slices.Contains(nodes, addr) && !slices.Contains(out, addr) {
 				out = append(out, addr)
@@ -273,6 +265,9 @@ func (d destination) amend(apex record.Name, ns *DelegationCheck) {
 		text = fmt.Sprintf("validating resolvers reject the answers of the name servers (%s); check their addresses", joinNames(d.names))
 	case d.leads == parent.LeadsUnknown:
 		text = fmt.Sprintf("unconfirmed: cannot look up the addresses of the name servers (%s): %v", joinNames(d.names), d.lookupErr)
+	case d.isDenied:
+		text = fmt.Sprintf("unconfirmed: the resolver of this node does not return the known addresses of the name servers (%s); "+
+			"that is harmless with split DNS, so check them from outside", joinNames(d.names))
 	case d.leads == parent.LeadsToOthers:
 		text = describeOtherServers(apex, d.names)
 	case d.isHidden:
@@ -302,5 +297,6 @@ func (d destination) amend(apex record.Name, ns *DelegationCheck) {
 // isUnconfirmed reports whether the delegation may or may not work. A hidden primary, for example,
 // looks like a zone that is still with its previous provider.
 func (d destination) isUnconfirmed() bool {
-	return d.isHidden || d.leads == parent.LeadsUnknown || d.leads == parent.LeadsToOthers
+	mayLeadHere := d.leads == parent.LeadsUnknown || d.leads == parent.LeadsToOthers
+	return d.isHidden || d.isDenied || mayLeadHere
 }

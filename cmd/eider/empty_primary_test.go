@@ -29,7 +29,7 @@ func TestNewSerialDoesNotServeAZoneWithoutTransfer(t *testing.T) {
 	}
 	check(t, eidertest.Until("cluster health reports the zones", func() bool {
 		out, _ := n.paste("eider cluster health")
-		return strings.Count(out, "before its first transfer, and returns SERVFAIL") == 4
+		return strings.Count(out, "before its first transfer or was skipped by a restore, and returns SERVFAIL") == 4
 	}))
 	if out := n.must("eider record add www.undeleted.test A 192.0.2.1"); !strings.Contains(out, "denies all names") {
 		t.Errorf("the first record has no note: %s", out)

@@ -2,10 +2,12 @@ package access
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // AllowsTransfer reports whether a client may transfer a zone, by a rule for it or for the members
@@ -128,4 +130,24 @@ func (e *Editor) propose(ctx context.Context, changes []record.Change) ([]record
 		changes[i].Ops = append(slices.Clip(changes[i].Ops), record.Overrule())
 	}
 	return e.Propose(ctx, changes)
+}
+
+// TransferRules returns the rules by which a secondary can transfer a whole zone, including those for
+// every zone and for the members of its catalogs.
+func (s *Snapshot) TransferRules(state record.ZoneSettingReader, zone record.Name) (out []*Rule) {
+	for _, r := range append(s.rulesOf(zone), s.memberRules(state, zone)...) {
+		isForServers := r.Key != "" || r.principalCount() == 0
+		isWholeTransfer := r.Allow&Transfer != 0 && !r.Own
+		if isForServers && isWholeTransfer && r.appliesToZone(zone) {
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+// RefusedRefresh returns the warning about a secondary that may transfer a zone, but not query it. Other
+// servers fall back to a transfer if their SOA query is refused.
+func RefusedRefresh(zone, key record.Name) string {
+	return fmt.Sprintf("the secondary with the key %s has no rule for queries of %s, so Knot DNS stops refreshing the zone; to add one: %s",
+		key, zone, suggest.Command("eider acl add --zone=%v --key=%v --allow query", zone, key))
 }

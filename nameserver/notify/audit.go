@@ -27,10 +27,11 @@ const (
 
 // auditor runs the audit. It adds jobs to the queue, and sends nothing itself.
 type auditor struct {
-	view      func() View
-	queue     *jobQueue
-	confirmed *confirmations // read-only
-	isSilent  func(netip.AddrPort) bool
+	view       func() View
+	queue      *jobQueue
+	confirmed  *confirmations // read-only
+	configured func(record.ZoneSettingReader, record.Name) Setting
+	isSilent   func(netip.AddrPort) bool
 
 	progress audit
 	watcher  targetWatcher
@@ -109,7 +110,7 @@ type targetWatcher struct {
 func (au *auditor) auditReturnedTargets(view View) {
 	for _, k := range au.watcher.abandoned {
 		_, exists := view.FindZone(k.apex)
-		if exists && slices.Contains(Configured(view, k.apex).Targets, k.to) {
+		if exists && slices.Contains(au.configured(view, k.apex).Targets, k.to) {
 			au.progress.joined = append(au.progress.joined, k.apex)
 		}
 	}
@@ -137,8 +138,8 @@ func (au *auditor) auditNewTargets() {
 			return
 		}
 
-		known := Configured(before, apex).Targets
-		hasNewTarget := slices.ContainsFunc(Configured(view, apex).Targets, func(to Target) bool { return !slices.Contains(known, to) })
+		known := au.configured(before, apex).Targets
+		hasNewTarget := slices.ContainsFunc(au.configured(view, apex).Targets, func(to Target) bool { return !slices.Contains(known, to) })
 		switch {
 		case feeds(view):
 			a.isDue = a.isDue || hasNewTarget || !feeds(before)
@@ -164,7 +165,7 @@ func (au *auditor) auditUnnotified(view View, zone record.Zone) {
 		hasContent := isConfirmed && confirmed.serial == zone.Serial
 		return !hasContent && au.queue.findJob(k) == nil && au.queue.hasRoom(to.Addr) // without room, a scan finds the zone
 	}
-	if slices.ContainsFunc(Configured(view, zone.Apex).Targets, isUnnotified) {
+	if slices.ContainsFunc(au.configured(view, zone.Apex).Targets, isUnnotified) {
 		au.progress.joined = append(au.progress.joined, zone.Apex)
 	}
 }
@@ -182,7 +183,7 @@ func (b *auditBudget) isSpent() bool {
 // auditZone creates the jobs for the targets of a zone.
 func (au *auditor) auditZone(view View, zone record.Zone, budget *auditBudget, now time.Time) {
 	budget.zones++
-	for _, to := range Configured(view, zone.Apex).Targets {
+	for _, to := range au.configured(view, zone.Apex).Targets {
 		if au.auditSecondary(view, zone, to, now) {
 			budget.queries++
 			budget.byAddress[to.Addr]++
@@ -275,7 +276,7 @@ func (au *auditor) unaudited() (out []UnauditedSecondary) {
 		if s.Zone == "" || err != nil {
 			continue
 		}
-		targets := Configured(view, apex).Targets
+		targets := au.configured(view, apex).Targets
 		if i := slices.IndexFunc(targets, func(t Target) bool { return t.Addr == addr }); i >= 0 {
 			out = append(out, UnauditedSecondary{targets[i].String(), s.Zone})
 		}

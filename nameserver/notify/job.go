@@ -27,6 +27,7 @@ type job struct {
 	changedAt   time.Time      // when the leader learned of the last change; zero for the jobs of a scan
 	isBulk      bool           // that change is one of many (bulkDetector)
 	isMember    bool           // a catalog lists the zone, so the secondary may not know it yet
+	isUnproven  bool           // its target may be no secondary (name_servers.go)
 	isAudit     bool           // the audit has created it, and has no result yet
 	held        bool           // waits until all nodes serve the change
 	notifiedAt  time.Time      // time of the last NOTIFY
@@ -93,19 +94,24 @@ func (st *senderState) isSilent(addr netip.AddrPort) bool {
 
 // scheduleZone schedules NOTIFYs to all targets of a zone. isBulk is only called if it has any.
 func (st *senderState) scheduleZone(view View, zone record.Zone, now time.Time, isBulk func() bool) {
+	apex := zone.Apex.Lower()
+	r := st.sender.recipients(view, zone)
+	targets := r.all()
+
+	st.removeOtherJobs(apex, targets)
+	st.scheduleTargets(view, zone, targets, r.unproven, now, isBulk)
+	st.awaitLookups(apex, &r, now.Add(unprovenTime))
+}
+
+// scheduleTargets is scheduleZone for some targets, which may be among the unproven ones.
+func (st *senderState) scheduleTargets(view View, zone record.Zone, targets, unproven []Target, now time.Time, isBulk func() bool) {
 	_, soa := soaOf(view, zone)
 	numbers, ok := record.ParseSOA(soa)
-	if !ok {
+	if !ok || len(targets) == 0 {
 		return
 	}
 
 	apex := zone.Apex.Lower()
-	targets := st.sender.targets(view, zone, soa)
-	st.removeOtherJobs(apex, targets)
-	if len(targets) == 0 {
-		return
-	}
-
 	bulk := isBulk()
 	isMember := len(record.CatalogsOf(view, apex)) > 0
 	// Changes that are reported together keep the order of the log.
@@ -132,6 +138,7 @@ func (st *senderState) scheduleZone(view View, zone record.Zone, now time.Time, 
 		j.isBulk = bulk && (j.isBulk || j.pendingFrom == 0) // a waiting single change stays urgent
 		j.speculative = false
 		j.isAudit = false
+		j.isUnproven = slices.Contains(unproven, to)
 		j.isMember = isMember
 		j.changedAt = changedAt
 		if j.pendingFrom == 0 {
@@ -188,8 +195,11 @@ func (st *senderState) runJob(j *job, now time.Time) {
 	isUnanswered := blocked || j.action == actionTimeout
 	isPastRefresh := j.isNotify() && !j.held && now.After(j.notifyUntil)
 	repeatsNotify := j.action == actionNotify && j.pendingFrom == 0 && !j.notifiedAt.IsZero()
+	isFutile := j.isUnproven && now.Sub(latest(j.createdAt, j.changedAt)) > unprovenTime
 
 	switch {
+	case isFutile && (j.pendingFrom == 0 || blocked):
+		st.removeJob(j)
 	case j.isAudit && isUnanswered:
 		st.endAuditQuery(j, now)
 	case j.speculative && isUnanswered && len(st.queue.jobsAt(j.to.Addr)) > 1:
@@ -224,14 +234,19 @@ func (st *senderState) runJob(j *job, now time.Time) {
 }
 
 // currentZone returns the current zone of a job and its SOA. If the zone no longer exists or the
-// secondary is no longer a target, it removes the job.
+// secondary is no longer a target, it removes the job. Otherwise it updates isUnproven.
 func (st *senderState) currentZone(j *job) (zone record.Zone, ttl uint32, soa []byte, ok bool) {
 	view := st.sender.options.View()
 	defer view.Close()
+
+	var r recipients
 	if zone, ok = view.FindZone(j.apex); ok {
 		ttl, soa = soaOf(view, zone)
+		r = st.sender.recipients(view, zone)
 	}
-	if soa == nil || !slices.Contains(st.sender.targets(view, zone, soa), j.to) {
+
+	j.isUnproven = slices.Contains(r.unproven, j.to)
+	if soa == nil || (!j.isUnproven && !slices.Contains(r.counted, j.to)) {
 		st.abandonJob(j)
 		return zone, 0, nil, false
 	}
@@ -279,7 +294,7 @@ func (st *senderState) resumeKeyless(now time.Time) {
 
 // sendNotify sends a NOTIFY with the current SOA of the zone.
 func (st *senderState) sendNotify(j *job, now time.Time) {
-	if j.tries == logAfterTries {
+	if j.tries == logAfterTries && !j.isUnproven {
 		st.health(j.to.Addr).timedOut = true
 		st.sender.counters.failed.Add(1)
 		st.logFailure(j, soaStatus{cause: CauseNoResponse}.text(j))

@@ -160,7 +160,15 @@ func (st *senderState) checkSecondaries(view View, zone record.Zone, index uint6
 		return
 	}
 
-	for _, to := range st.sender.targets(view, zone, soa) {
+	// Unproven servers only get the changes that may have caused no NOTIFY at all.
+	targets := st.sender.targets(view, zone, soa)
+	isUnsent := index >= scan.Unsent || (scan.Speculative && now.Sub(when) < recentTime)
+	mayBeMissed := isUnsent || (!scan.Speculative && index >= scan.All)
+	if _, isAwaited := st.awaitedLookups[zone.Apex.Lower()]; mayBeMissed && !isAwaited && len(st.awaitedLookups) < maxJobs {
+		st.awaitedLookups[zone.Apex.Lower()] = awaitedLookup{targets, now.Add(unprovenTime)}
+	}
+
+	for _, to := range targets {
 		k := jobKey{zone.Apex.Lower(), to}
 		if index < scan.indexFor(to.Addr) || st.queue.findJob(k) != nil {
 			continue
@@ -185,7 +193,7 @@ func (st *senderState) checkSecondaries(view View, zone record.Zone, index uint6
 		}
 		j.notifyUntil = now.Add(notifyDuration(numbers.Refresh))
 
-		if index >= scan.Unsent || (scan.Speculative && now.Sub(when) < recentTime) {
+		if isUnsent {
 			j.pendingFrom = viewIndex(view)
 			j.pendingTo = viewIndex(view)
 		} else {

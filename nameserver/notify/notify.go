@@ -141,6 +141,13 @@ type Options struct {
 	// with the secondaries that do not get them. Tally omits the lag that this causes. It may be nil.
 	HeldCatalogs func() map[record.Name][]netip.AddrPort
 
+	// LookUp returns the addresses of an absolute name. Without it, only the zones of the cluster have any.
+	LookUp func(ctx context.Context, name string) ([]netip.Addr, error)
+	// IsPublic reports whether an address is on the Internet. Without it, none is.
+	IsPublic func(netip.Addr) bool
+	// Propose stores which name servers have proved to be secondaries. It may be nil.
+	Propose func(ctx context.Context, changes []record.Change) ([]record.Result, error)
+
 	Sources []netip.Addr // source addresses, at most one per family; by default the system selects them
 
 	Offline bool // no sockets are opened; Leading must return false
@@ -160,13 +167,17 @@ type Sender struct {
 	counters    counters
 	rate        atomic.Int64 // see SetRate
 	routes      routeCache
+	addresses   addressCache
 	tally       atomic.Pointer[LagSummary] // cached result of Tally
+
+	isStoringProofs atomic.Bool
 
 	mu          sync.Mutex // guards the fields below
 	changed     map[record.Name]struct{}
 	moreChanged bool
 	leading     bool                    // Changed wakes run; otherwise run polls
 	requesters  map[netip.Addr]struct{} // addresses of recent transfer requests (replies.go)
+	proofs      map[proof]time.Time     // not stored yet, with the time of the observation
 }
 
 // NewSender returns a Sender that does no background work until Start.
@@ -187,6 +198,10 @@ func NewSender(o Options) *Sender {
 	ctx, cancel := context.WithCancel(context.Background())
 	s.cancel = cancel
 	s.ctx = ctx
+
+	if o.LookUp != nil && !o.Offline {
+		s.addresses.lookUp = func(name record.Name) ([]netip.Addr, error) { return o.LookUp(ctx, name.String()) }
+	}
 	return s
 }
 

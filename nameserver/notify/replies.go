@@ -165,7 +165,8 @@ func (st *senderState) handleSOA(j *job, a response, now time.Time) {
 
 	before := j.status.cause
 	j.status = classify(a, zone.Serial)
-	if j.status.hasSerial {
+	st.observeSerial(j, zone.Serial, now)
+	if j.status.hasSerial && !j.isUnproven {
 		st.auditor.progress.markAnswering(j.to.Addr)
 	}
 
@@ -234,7 +235,7 @@ func (st *senderState) handleNotifyReply(j *job, rcode uint8, now time.Time) {
 	j.notifyRcode = rcode
 	if rcode == message.NoError {
 		st.sender.counters.answered.Add(1)
-	} else {
+	} else if !j.isUnproven {
 		st.sender.counters.refused.Add(1)
 		if !j.isMember || j.failedRounds >= logAfterRounds {
 			st.logFailure(j, rcodeText(rcode))
@@ -272,7 +273,8 @@ func (st *senderState) retry(j *job, now time.Time) {
 		st.logFailure(j, j.status.text(j))
 	}
 
-	if j.inconclusiveRounds >= maxInconclusiveRounds || now.After(j.notifyUntil) {
+	hasIgnoredNotify := j.isUnproven && j.failedRounds > 0 // it probably has another source
+	if j.inconclusiveRounds >= maxInconclusiveRounds || now.After(j.notifyUntil) || hasIgnoredNotify {
 		st.queue.schedule(j, actionQuery, now.Add(j.queryDelay(now)))
 		return
 	}
@@ -295,7 +297,7 @@ func rcodeText(code uint8) string {
 // logFailure logs the first of several consecutive failures of an address.
 func (st *senderState) logFailure(j *job, reason string) {
 	health := st.health(j.to.Addr)
-	if health.logged {
+	if health.logged || j.isUnproven {
 		return
 	}
 	health.logged = true

@@ -71,6 +71,10 @@ func (r reporter) statusOfZone(apex record.Name) (out []SecondaryStatus) {
 
 // isBehind reports whether the secondary is reported as behind.
 func (j *job) isBehind(now time.Time) bool {
+	if j.isUnproven {
+		return false
+	}
+
 	isNew := j.status.cause == CausePending && now.Sub(j.createdAt) < behindAfter
 	return now.Sub(j.behindSince) >= behindAfter && !j.speculative && !isNew
 }
@@ -78,7 +82,7 @@ func (j *job) isBehind(now time.Time) bool {
 // isComplete reports whether all secondaries that lack an older change are known.
 func (r reporter) isComplete(now time.Time) bool {
 	for j := range r.queue.allJobs() {
-		if now.Sub(j.behindSince) >= behindAfter && !j.isBehind(now) { // not queried yet
+		if now.Sub(j.behindSince) >= behindAfter && !j.isBehind(now) && !j.isUnproven { // not queried yet
 			return false
 		}
 	}
@@ -147,6 +151,13 @@ func (held heldCatalogs) explainsLag(view View, j *job) bool {
 	return isHeld(j.apex)
 }
 
+// followsOldPrimary reports whether a secondary still belongs to the server that its zone follows in a
+// migration. It need not know the nodes, and a signed zone has other serials there.
+func followsOldPrimary(view View, j *job) bool {
+	isMigrating := view.ZoneSetting(j.apex, record.ZoneMigrated) != nil && view.ZoneSetting(j.apex, record.ZoneSecondary) != nil
+	return isMigrating && (j.to.Key == "" || !connectionList.Has(complete(view), j.to.Key.String()))
+}
+
 // summarizeLag returns the secondaries that lack zones, and counts the causes. Only the
 // leader has this information.
 func (r reporter) summarizeLag(now time.Time) (t LagSummary) {
@@ -174,7 +185,7 @@ func (r reporter) summarizeLag(now time.Time) (t LagSummary) {
 
 	bySecondary := map[Target]*zonesBehind{}
 	for j := range r.queue.allJobs() {
-		if !j.isBehind(now) || held.explainsLag(view, j) {
+		if !j.isBehind(now) || held.explainsLag(view, j) || followsOldPrimary(view, j) {
 			continue
 		}
 		t.Causes[j.status.cause.String()]++

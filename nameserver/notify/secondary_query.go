@@ -288,13 +288,23 @@ func (s *Sender) Arrived(ctx context.Context, zones []record.ZoneSerial) (lackin
 			err = cmp.Or(err, s.checkAllNotified(view, zone))
 		}
 		lacking = append(lacking, unnotified(view, connections, z.Zone)...)
-		lacking = s.appendUnproved(lacking, view, z.Zone)
+		lacking = s.appendReusedSerials(lacking, view, z.Zone)
 	}
 	return lacking, err
 }
 
-// appendUnproved appends the secondaries of a zone with a reused serial, unless lacking has them.
-func (s *Sender) appendUnproved(lacking []SecondaryStatus, view View, apex record.Name) []SecondaryStatus {
+// HasSecondaries reports whether Arrived has anybody to wait for.
+func (s *Sender) HasSecondaries(zones []record.ZoneSerial) bool {
+	view := s.options.View()
+	defer view.Close()
+	return slices.ContainsFunc(zones, func(z record.ZoneSerial) bool {
+		zone, exists := view.FindZone(z.Zone)
+		return exists && len(s.Targets(view, zone)) > 0
+	})
+}
+
+// appendReusedSerials appends the secondaries of a zone with a reused serial, unless lacking has them.
+func (s *Sender) appendReusedSerials(lacking []SecondaryStatus, view View, apex record.Name) []SecondaryStatus {
 	zone, ok := view.FindZone(apex)
 	if !ok || !hasReusedSerial(view, zone) {
 		return lacking

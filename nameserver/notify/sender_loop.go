@@ -34,6 +34,9 @@ type senderState struct {
 	confirmed      confirmations
 	missingKeys    map[record.Name]struct{} // TSIG keys for which jobs wait
 
+	awaitedLookups  map[record.Name]awaitedLookup
+	unprovenSerials confirmations // the last serial of each unproven server, current or not
+
 	recheckedAt map[netip.AddrPort]time.Time // last call of recheckAddress
 
 	background    *sync.WaitGroup // background tasks
@@ -84,12 +87,13 @@ func newState(s *Sender) *senderState {
 		missingKeys:     make(map[record.Name]struct{}),
 		servedResults:   make(chan uint64, 1),
 		recheckedAt:     make(map[netip.AddrPort]time.Time),
+		awaitedLookups:  make(map[record.Name]awaitedLookup),
 		background:      new(sync.WaitGroup),
 		deferred:        lag{All: noIndex},
 		lagReplies:      make(chan *lag, 1),
 		fallbackResults: make(chan fallbackResult, maxFallbacks),
 	}
-	st.auditor = &auditor{view: s.options.View, queue: st.queue, confirmed: &st.confirmed, isSilent: st.isSilent}
+	st.auditor = &auditor{view: s.options.View, queue: st.queue, confirmed: &st.confirmed, configured: s.configured, isSilent: st.isSilent}
 	return st
 }
 
@@ -119,10 +123,12 @@ func (s *Sender) run(ctx context.Context) {
 			st.poll(time.Now())
 			if st.leading {
 				st.resumeRequesters(s.takeRequesters(), time.Now())
+				st.resumeAfterLookups(time.Now())
 				st.auditor.auditNewTargets()
 				st.auditor.auditStep(time.Now())
 			}
 			st.fetchLag(ctx, time.Now())
+			st.storeProofs(ctx)
 		case <-s.wake:
 			st.takeChanges(time.Now())
 		case r := <-st.replies:
@@ -266,6 +272,7 @@ func (st *senderState) stepDown(now time.Time) {
 	clear(st.pendingReplies)
 	clear(st.failing)
 	clear(st.missingKeys)
+	clear(st.awaitedLookups)
 	st.held = nil
 	st.confirmed = confirmations{}
 	st.deferred = lag{All: noIndex}

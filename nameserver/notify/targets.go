@@ -154,15 +154,23 @@ func Decode(value []byte) (s Setting, err error) {
 	return s, nil
 }
 
-// targets returns the secondaries that get NOTIFYs for a zone. Those with a key that is limited to
-// its own records get none, because a serial does not identify the content of their transfers.
+// targets returns the secondaries that count for a zone. It starts no lookups.
 func (s *Sender) targets(view View, zone record.Zone, soa []byte) []Target {
+	if view.ZoneSetting(zone.Apex, record.ZoneProvenServers) == nil {
+		return s.listedTargets(view, zone, soa)
+	}
+	return s.findRecipients(view, zone, s.addresses.peek).counted
+}
+
+// listedTargets returns the targets that need no proof. Those with a key that is limited to
+// its own records get none, because a serial does not identify the content of their transfers.
+func (s *Sender) listedTargets(view View, zone record.Zone, soa []byte) []Target {
 	return slices.DeleteFunc(s.candidates(view, zone, soa, MaxTargets), func(t Target) bool {
 		return t.Key != "" && s.options.Access != nil && s.options.Access().Writer(access.Client{Key: t.Key}, zone.Apex).Limited
 	})
 }
 
-// Targets returns the secondaries that get the NOTIFY messages of a zone.
+// Targets returns the secondaries that get the NOTIFY messages of a zone, without the unproven ones.
 func (s *Sender) Targets(view View, zone record.Zone) []Target {
 	_, soa := soaOf(view, zone)
 	return s.targets(view, zone, soa)
@@ -171,6 +179,7 @@ func (s *Sender) Targets(view View, zone record.Zone) []Target {
 // TargetFinder returns Sender.Targets for programs other than nodes. own are the addresses of the nodes.
 func TargetFinder(rules *access.Snapshot, own []netip.AddrPort) func(View, record.Zone) []Target {
 	s := &Sender{options: Options{Own: own, Access: func() *access.Snapshot { return rules }}}
+	s.options.IsPublic = func(netip.Addr) bool { return true } // it only finds proven servers, whose addresses a node has checked
 	return s.Targets
 }
 
@@ -183,21 +192,43 @@ func Configured(state record.ZoneSettingReader, apex record.Name) Setting {
 	if err != nil || setting.Off {
 		return Setting{Off: true}
 	}
+
+	inherited := Inherited(state, apex)
+	addKeys(setting.Targets, inherited)
+	if !setting.Only {
+		setting.Targets = append(setting.Targets, TargetsNotIn(inherited, setting.Targets)...)
+	}
+	return setting
+}
+
+// Inherited returns the targets of those catalogs of a zone that have record.Feed.
+func Inherited(state record.ZoneSettingReader, apex record.Name) (targets []Target) {
 	for _, catalog := range record.CatalogsOf(state, apex) {
 		if !record.Feed(state.ZoneSetting(catalog, record.ZoneFeed)).Notifies() {
 			continue
 		}
-		inherited, _ := Decode(state.ZoneSetting(catalog, record.ZoneNotify)) // an invalid one has no targets
-		for _, to := range inherited.Targets {
-			unsigned := slices.Index(setting.Targets, Target{Addr: to.Addr})
-			if unsigned >= 0 && !slices.Contains(setting.Targets, to) {
-				setting.Targets[unsigned] = to
-			}
-		}
-		if !setting.Only {
-			setting.Targets = append(setting.Targets, TargetsNotIn(inherited.Targets, setting.Targets)...)
+
+		ofCatalog := ownSetting(state, catalog).Targets
+		addKeys(targets, ofCatalog)
+		targets = append(targets, TargetsNotIn(ofCatalog, targets)...)
+	}
+	return targets
+}
+
+// addKeys gives each target without a key that of one of the others with its address.
+func addKeys(targets, others []Target) {
+	for _, to := range others {
+		unsigned := slices.Index(targets, Target{Addr: to.Addr})
+		if unsigned >= 0 && !slices.Contains(targets, to) {
+			targets[unsigned] = to
 		}
 	}
+}
+
+// configured is Configured without the nodes, which an import copies from the old primary.
+func (s *Sender) configured(state record.ZoneSettingReader, apex record.Name) Setting {
+	setting := Configured(state, apex)
+	setting.Targets = slices.DeleteFunc(setting.Targets, func(to Target) bool { return s.isOwn(to.Addr) })
 	return setting
 }
 
@@ -225,7 +256,7 @@ func TargetsNotIn(targets, others []Target) (missing []Target) {
 // servers whose addresses are in zones of this cluster. The primary in the SOA and the cluster's
 // own nodes are excluded (RFC 1996 sections 2.3 and 3.3).
 func (s *Sender) candidates(view View, zone record.Zone, soa []byte, limit int) []Target {
-	setting := Configured(view, zone.Apex)
+	setting := s.configured(view, zone.Apex)
 	out := setting.Targets
 	if setting.Off || setting.Only {
 		return out
@@ -243,13 +274,8 @@ func (s *Sender) candidates(view View, zone record.Zone, soa []byte, limit int) 
 		if err != nil || name.Equal(primary) {
 			continue
 		}
-		key := name.Key()
-		ref, ok := view.Zone(key)
-		if !ok {
-			continue // its addresses are not in a zone of this cluster
-		}
 
-		for _, to := range s.usableAddresses(view, ref.ID, key) {
+		for _, to := range s.usableAddresses(localAddresses(view, name), s.isExcluded) {
 			if len(out) < limit && !slices.ContainsFunc(out, func(t Target) bool { return t.Addr == to }) {
 				out = append(out, Target{Addr: to})
 			}
@@ -260,11 +286,18 @@ func (s *Sender) candidates(view View, zone record.Zone, soa []byte, limit int) 
 
 // usableAddresses returns the addresses of a name server that get NOTIFYs. If this host has a route to
 // only one of its address families, the other is omitted.
-func (s *Sender) usableAddresses(view View, zone uint32, key []byte) []netip.AddrPort {
-	v4 := addressesIn(view.Get(zone, key, record.TypeA))
-	v6 := addressesIn(view.Get(zone, key, record.TypeAAAA))
+func (s *Sender) usableAddresses(addrs []netip.Addr, isExcluded func(netip.AddrPort) bool) []netip.AddrPort {
+	var v4, v6 []netip.AddrPort
+	for _, addr := range addrs {
+		if addr.Is4() {
+			v4 = append(v4, netip.AddrPortFrom(addr, dnsPort))
+		} else {
+			v6 = append(v6, netip.AddrPortFrom(addr, dnsPort))
+		}
+	}
+
 	if len(v4) > 0 && len(v6) > 0 {
-		isCovered := func(a netip.AddrPort) bool { return s.isOwn(a) || (!s.isExcluded(a) && s.routes.to(a).err == nil) }
+		isCovered := func(a netip.AddrPort) bool { return s.isOwn(a) || (!isExcluded(a) && s.routes.to(a).err == nil) }
 		has4 := slices.ContainsFunc(v4, isCovered)
 		has6 := slices.ContainsFunc(v6, isCovered)
 		switch {
@@ -274,17 +307,26 @@ func (s *Sender) usableAddresses(view View, zone uint32, key []byte) []netip.Add
 			v4 = nil
 		}
 	}
-	return slices.DeleteFunc(append(v4, v6...), s.isExcluded)
+	return slices.DeleteFunc(append(v4, v6...), isExcluded)
 }
 
-func addressesIn(set record.Set) (out []netip.AddrPort) {
-	if set == nil {
+// localAddresses returns the addresses of a name in the zones of this cluster.
+func localAddresses(view View, name record.Name) (out []netip.Addr) {
+	key := name.Key()
+	ref, ok := view.Zone(key)
+	if !ok {
 		return nil
 	}
-	it := set.Data()
-	for it.Next() {
-		if addr, ok := netip.AddrFromSlice(it.RData()); ok {
-			out = append(out, netip.AddrPortFrom(addr.Unmap(), dnsPort))
+
+	for _, t := range []record.Type{record.TypeA, record.TypeAAAA} {
+		set := view.Get(ref.ID, key, t)
+		if set == nil {
+			continue
+		}
+		for it := set.Data(); it.Next(); {
+			if addr, ok := netip.AddrFromSlice(it.RData()); ok {
+				out = append(out, addr.Unmap())
+			}
 		}
 	}
 	return out

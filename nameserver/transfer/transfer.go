@@ -94,6 +94,8 @@ type Options struct {
 	Left func(zone uint32) (seconds uint32, ok bool)
 	// OnRequest is called with the address of each authorized query. It must not block, and may be nil.
 	OnRequest func(from netip.Addr)
+	// OnTransfer is like OnRequest, for a client that gets a zone and is not limited to its own records.
+	OnTransfer func(apex record.Name, to netip.Addr)
 	// FindContext is as in nameserver.Options. Contexts only sign refusals: after an unsigned one, the
 	// client would miss a sequence number, and reject the next response.
 	FindContext func(name record.Name) (tsig.Context, error)
@@ -245,6 +247,10 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 		a.logRefusal(from, a.client.Key, "the catalog is held back")
 		s.counters.refused.Add(1)
 		return a.sendError(servFail)
+	}
+
+	if s.options.OnTransfer != nil && a.ownerID == "" {
+		s.options.OnTransfer(zone.Apex, from.Addr())
 	}
 	return a.respond(complete(view), zone)
 }

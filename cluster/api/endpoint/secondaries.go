@@ -49,6 +49,7 @@ func (c *Call) WaitForSecondaries(zones []record.ZoneSerial) (out SecondaryStatu
 	defer cancel()
 	out.Lacking, err = c.Admin.WaitForSecondaries(ctx, zones)
 	out.Arrived = err == nil && len(out.Lacking) == 0
+	out.NoSecondaries = out.Arrived && c.Admin.LacksSecondaries(zones)
 	if err != nil {
 		out.Error = err.Error()
 	}

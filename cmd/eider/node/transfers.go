@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -41,6 +42,7 @@ func (n *Node) newTransfers() *transfer.Server {
 		PlainThreads: !n.settings.Config.Limits.TuneThreads,
 		Log:          n.log,
 		OnRequest:    n.notifies.TransferRequested,
+		OnTransfer:   n.notifies.Transferred,
 	})
 }
 
@@ -145,6 +147,12 @@ func (n *Node) newNotifies() *notify.Sender {
 		Served: func(ctx context.Context, index uint64) { n.admin.Served(ctx, index) },
 		IsOwn:  n.directory.IsMemberAddress, Sources: n.settings.Node.SourceAddrs, Leader: n.raft.requestFromLeader, Log: n.log,
 		Jobs: n.settings.Jobs,
+
+		IsPublic: checks.IsPublic,
+		LookUp:   func(ctx context.Context, name string) ([]netip.Addr, error) { return n.resolvers().LookUp(ctx, name) },
+		Propose: func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+			return n.proposer.Propose(ctx, changes)
+		},
 
 		HeldCatalogs: func() map[record.Name][]netip.AddrPort { return n.copies.HeldCatalogs() }, // copies is created later
 	})

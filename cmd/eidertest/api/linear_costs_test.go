@@ -37,6 +37,7 @@ const (
 // costQueries contains the parameters of GET routes: the required ones, and those that select the most data.
 var costQueries = map[string]string{
 	"/api/v1/servers/{server}/search-data": "?q=*&max=100000",
+	"/eider/v1/arrived":                    "?zone={zone}&within=0s",
 	"/eider/v1/changes":                    "?diff=1&all=1&limit=1000",
 	"/eider/v1/explain":                    "?name=a0.{zone}.&type=A&from=192.0.2.1",
 	"/eider/v1/lookup":                     "?name=a0.{zone}.&type=A",

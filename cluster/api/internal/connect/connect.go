@@ -171,6 +171,7 @@ func (a *attempt) run(ctx context.Context) error {
 	if a.isCatalog {
 		a.warnAboutMembers(view)
 	}
+	a.warnRefusedRefresh(view)
 	if err := a.addNotifyTarget(ctx, view); err != nil {
 		return err
 	}

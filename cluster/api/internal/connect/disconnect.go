@@ -135,10 +135,21 @@ func removeTargets(ctx context.Context, s *admin.Server, view operator.Reader, k
 	var c record.Change
 	for zone := range view.Zones() {
 		setting, _ := notify.Decode(view.ZoneSetting(zone.Apex, record.ZoneNotify)) // an invalid one has no targets
-		before := len(setting.Targets)
-		setting.Targets = slices.DeleteFunc(setting.Targets, func(t notify.Target) bool { return t.Key == key })
-		if len(setting.Targets) == before {
+		hasKey := func(t notify.Target) bool { return t.Key == key }
+		if !slices.ContainsFunc(setting.Targets, hasKey) {
 			continue
+		}
+
+		before := slices.Clone(setting.Targets)
+		setting.Targets = slices.DeleteFunc(setting.Targets, hasKey)
+
+		// With only:, the zone does not inherit the target of a secondary that still gets it through a catalog.
+		for _, to := range notify.Inherited(view, zone.Apex) {
+			hasAddress := func(t notify.Target) bool { return t.Addr == to.Addr }
+			isLost := slices.ContainsFunc(before, hasAddress) && !slices.ContainsFunc(setting.Targets, hasAddress)
+			if setting.Only && isLost && !hasKey(to) {
+				setting.Targets = append(setting.Targets, to)
+			}
 		}
 
 		if len(setting.Targets) == 0 && setting.Only { // the name servers still get no NOTIFY

@@ -87,3 +87,24 @@ func (a *attempt) storeConnection(ctx context.Context) error {
 	}
 	return commit(ctx, a.sandbox, change)
 }
+
+// warnRefusedRefresh names the rules that Knot DNS needs for closed zones. It adds none, since such a rule
+// would keep its zone closed after the operator has removed the others.
+func (a *attempt) warnRefusedRefresh(view operator.Reader) {
+	if a.ID != "knot" {
+		return
+	}
+
+	rules := access.NewCache(access.NewSecret("")).At(view)
+	secondary := access.Client{Key: a.key, From: a.secondary.Addr()}
+	connected := a.rules[0].Zone
+	for zone := range view.Zones() {
+		getsZone := zone.Apex.Equal(connected)
+		if a.isCatalog {
+			getsZone = slices.Contains(record.CatalogsOf(view, zone.Apex), connected)
+		}
+		if getsZone && !rules.MayQuery(secondary, zone.Apex.Key()) {
+			a.warnings = append(a.warnings, access.RefusedRefresh(zone.Apex, a.key))
+		}
+	}
+}

@@ -13,7 +13,8 @@ import { formatTime, sentence, t } from './text.js';
 
 /**
  * @typedef {{secondary: string, has: boolean, serial?: number, since?: string, why?: string, changes?: number}} Secondary
- * @typedef {{serial: number, secondaries: Secondary[]}} Propagation
+ * @typedef {{name: string, address?: string, serial?: number, why: string}} Unproven
+ * @typedef {{serial: number, secondaries: Secondary[], unproven?: Unproven[]}} Propagation
  */
 
 const reloadInterval = 10_000; // ms
@@ -40,6 +41,22 @@ export function observed() {
     : {};
 }
 
+/** @param {number | undefined} serial */
+function serialCell(serial) {
+  return [h('span.unit', null, `${t.serial} `), serial === undefined ? t.unknown : h('span.mono', null, serial)];
+}
+
+/** A name server that does not count as a secondary. @param {Unproven} s */
+function unprovenRow(s) {
+  return row(
+    { key: `${s.name} ${s.address}` },
+    [h('span.mono', null, s.address ?? withoutDot(s.name)), s.address && h('small', null, ` ${withoutDot(s.name)}`)],
+    serialCell(s.serial),
+    [h('span.state', null, t.notCounted), h('small', null, withCode(sentence(s.why)))],
+    '',
+  );
+}
+
 /** @param {Secondary} s */
 function secondaryRow(s) {
   const { key } = parseServer(s.secondary);
@@ -47,7 +64,7 @@ function secondaryRow(s) {
   return row(
     { key: s.secondary },
     [h('span.mono', null, s.secondary.split('%')[0]), key && h('small', null, ` ${t.key} ${key}`)],
-    [h('span.unit', null, `${t.serial} `), s.serial === undefined ? t.unknown : h('span.mono', null, s.serial)],
+    serialCell(s.serial),
     [h('span.state', { class: s.has ? 'good' : 'warm' }, status), s.why && h('small', null, withCode(sentence(s.why)))],
     s.since && timeAgo(s.since),
   );
@@ -59,6 +76,7 @@ export function secondariesPage() {
 
   const connect = () => openConnect({ client: 'bind', name: withoutDot(zone) });
   const add = isAdmin() && h('button.primary', { key: 'add', type: 'button', id: 'add', onclick: connect }, icon('add'), t.addSecondary);
+  const rows = [...(is?.secondaries ?? []).map(secondaryRow), ...(is?.unproven ?? []).map(unprovenRow)];
 
   return h(
     'section.secondaries',
@@ -66,7 +84,7 @@ export function secondariesPage() {
     loadError(view.why),
     !is && !view.why && h('p.muted', null, t.queryingSecondaries),
     is &&
-      (is.secondaries.length
+      (rows.length
         ? [
             h(
               'div.tools',
@@ -76,7 +94,7 @@ export function secondariesPage() {
               isAdmin() && h('a.button', { href: `${zoneLink(zone)}/settings` }, t.edit('')),
               add,
             ),
-            table('', t.secondaries, [t.ipAddress, t.serial, t.status, t.since], is.secondaries.map(secondaryRow)),
+            table('', t.secondaries, [t.ipAddress, t.serial, t.status, t.since], rows),
           ]
         : emptyState(t.noSecondaries, t.noSecondariesHow, add)),
   );

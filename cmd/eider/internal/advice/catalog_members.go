@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/suggest"
 )
 
 // Secondaries serve a member of a catalog without being configured for it, so nobody adds there what
@@ -42,20 +42,23 @@ func (c *Change) warnCatalogMembers(ctx context.Context, s Stored) {
 	}
 }
 
-// warnRefusedRefresh warns about the keys that may transfer a closed zone as a member of a catalog, but not query it.
+// warnRefusedRefresh warns about the secondaries whose key may transfer a closed zone, but not query it.
 func warnRefusedRefresh(ctx context.Context, s Stored, apex record.Name) {
 	rules := s.Access.At(s.View)
-	for _, catalog := range record.CatalogsOf(s.View, apex) {
-		for _, r := range rules.RulesNaming(catalog, access.Transfer) {
-			secondary := access.Client{Key: r.Key}
-			if len(r.Prefixes) > 0 {
-				secondary.From = r.Prefixes[0].Addr()
-			}
-			if r.Members && r.Key != "" && !rules.MayQuery(secondary, apex.Key()) {
-				code("not_transferred").in(apex).warnf(ctx,
-					"the secondary with the key %s has no rule for queries of %s, so Knot DNS stops refreshing the zone; to add one: %s",
-					r.Key, apex, suggest.Command("eider acl add --zone=%v --key=%v --allow query", apex, r.Key))
-			}
+	targets := notify.Configured(s.View, apex).Targets
+	for _, r := range rules.TransferRules(s.View, apex) {
+		secondary := access.Client{Key: r.Key}
+		if len(r.Prefixes) > 0 {
+			secondary.From = r.Prefixes[0].Addr()
+		}
+		target := slices.IndexFunc(targets, func(to notify.Target) bool { return to.Key == r.Key })
+		if target >= 0 {
+			secondary.From = targets[target].Addr.Addr()
+		}
+
+		isSecondary := r.Key != "" && (r.Members || target >= 0)
+		if isSecondary && !rules.MayQuery(secondary, apex.Key()) {
+			code("not_transferred").in(apex).warnf(ctx, "%s", access.RefusedRefresh(apex, r.Key))
 		}
 	}
 }

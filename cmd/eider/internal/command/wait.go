@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -30,22 +31,40 @@ func WaitForSecondaries(c *cli.Context, node *client.Client, zones ...output.Zon
 	end := time.Now().Add(c.Duration("wait"))
 	ctx, cancel := context.WithDeadline(c.Context, end.Add(option.DefaultTimeout)) // --timeout was for the change
 	defer cancel()
+
 	var lacking []string
-	for _, z := range zones {
-		q := url.Values{"zone": {z.Zone}, "within": {max(time.Until(end), 0).String()}}
-		if z.Serial != 0 { // 0 stands for the current serial
-			q.Set("serial", strconv.FormatUint(uint64(z.Serial), 10))
+	hadNobody := len(zones) > 0
+	maxZones := len(zones)
+	for len(zones) > 0 {
+		q := waitQuery(zones[:min(len(zones), maxZones)])
+		q.Set("within", max(time.Until(end), 0).String())
+		count := len(q["zone"])
+		route := client.RouteAwaitZones
+		if count == 1 {
+			route = client.RouteAwaitSecondaries
 		}
-		done, err := client.RouteAwaitSecondaries.Call(ctx, node, q, client.NoBody{})
+
+		done, err := route.Call(ctx, node, q, client.NoBody{})
+		refusal, isRefused := errors.AsType[*client.RequestError](err)
 		switch {
+		case count > 1 && isRefused && refusal.Status == http.StatusNotFound: // the node may run an older release
+			maxZones = 1
+			continue
 		case err != nil:
 			return fmt.Errorf("the change succeeded, but the state of the secondaries is unknown: %w", err)
 		case done.Error != "":
 			return fmt.Errorf("the change succeeded, but the state of the secondaries is unknown: %s", done.Error)
 		}
+
+		zones = zones[count:]
+		hadNobody = hadNobody && done.NoSecondaries
 		for _, r := range done.Lacking {
 			lacking = append(lacking, fmt.Sprintf("%s at %s (%s)", r.Zone, r.Secondary, r.Why))
 		}
+	}
+
+	if hadNobody {
+		output.Notice(c, "--wait had no secondary to wait for; `eider zone propagation ZONE` lists the servers of a zone")
 	}
 	if lacking == nil {
 		return nil
@@ -55,6 +74,29 @@ func WaitForSecondaries(c *cli.Context, node *client.Client, zones ...output.Zon
 	more := phrase.AndMore(", ", len(lacking)-len(listed))
 	return errors.New("the change succeeded, but some secondaries are still behind after " + c.Duration("wait").String() +
 		": " + strings.Join(listed, ", ") + more + "; `eider zone propagation` lists the secondaries that are behind")
+}
+
+// maxWaitQuery is the approximate size of the parameters of one request, in bytes. Proxies limit it.
+const maxWaitQuery = 6 << 10
+
+// waitQuery returns the parameters for as many of the first zones as fit into one request.
+func waitQuery(zones []output.ZoneSerial) url.Values {
+	q := url.Values{}
+	size := 0
+	for _, z := range zones {
+		serial := "" // the current one
+		if z.Serial != 0 {
+			serial = strconv.FormatUint(uint64(z.Serial), 10)
+		}
+		q.Add("zone", z.Zone)
+		q.Add("serial", serial)
+
+		size += len("&zone=&serial=") + len(url.QueryEscape(z.Zone)) + len(serial)
+		if size > maxWaitQuery {
+			break
+		}
+	}
+	return q
 }
 
 // maxListedSecondaries is the maximum number of secondaries in an error.

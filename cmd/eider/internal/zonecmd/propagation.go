@@ -36,6 +36,15 @@ func printZonePropagation(ctx context.Context, c *cli.Context, node *client.Clie
 		fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%s\n",
 			s.Secondary, serialOrDash(s.Serial), formatPropagation(s.Has, s.Changes, s.Cause), timeOrDash(s.Since), output.OrDash(s.Why))
 	}
+	for _, s := range w.Unproven {
+		server := s.Name
+		why := s.Why
+		if s.Address != "" {
+			server = s.Address
+			why = s.Name + ": " + s.Why
+		}
+		fmt.Fprintf(out, "%s\t%s\tnot counted\t-\t%s\n", server, serialOrDash(s.Serial), why)
+	}
 	if err := out.Flush(); err != nil {
 		return err
 	}
