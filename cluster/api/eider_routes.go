@@ -147,7 +147,7 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 
 		endpoint.Handle(client.RoutePropagation.Route, endpoint.OnZone(getZoneSerials)).WithAdmin(),
 		endpoint.Handle(client.RouteAwaitSecondaries.Route, getSecondaryStatus).WithAdmin(),
-		endpoint.Handle(client.RouteAwaitZones.Route, getSecondaryStatusOfZones).WithAdmin(),
+		endpoint.Handle(client.RouteAwaitZones.Route, getSecondaryStatusOfZones).WithAdmin().AllowRepeated("zone"),
 		endpoint.Handle(client.RouteLagging.Route, getLaggingSecondaries).WithAdmin(),
 
 		endpoint.Handle(client.RouteBackupSaved.Route, func(c *endpoint.Call) error {

@@ -3,6 +3,7 @@ package api
 import (
 	"net/http"
 	"strconv"
+	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
@@ -34,15 +35,16 @@ func getSecondaryStatusOfZones(c *endpoint.Call) error {
 	if len(query["zone"]) == 0 {
 		return endpoint.Invalidf("zone: name at least one zone")
 	}
-	if query.Has("serial") && len(query["serial"]) != len(query["zone"]) {
-		return endpoint.Invalidf("serial: give one for each zone, or none")
+	serials := strings.Split(query.Get("serials"), ",")
+	if query.Get("serials") != "" && len(serials) != len(query["zone"]) {
+		return endpoint.Invalidf("serials: give one for each zone, or none")
 	}
 
 	zones, err := currentSerials(c, query["zone"])
 	if err != nil {
 		return err
 	}
-	return awaitSecondaries(c, zones, query["serial"])
+	return awaitSecondaries(c, zones, serials)
 }
 
 func currentSerials(c *endpoint.Call, names []string) (zones []record.ZoneSerial, _ error) {

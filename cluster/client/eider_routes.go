@@ -79,7 +79,7 @@ var (
 		parameter{"serial", "minimum serial, by default the current one"}, parameters.Within)
 	RouteAwaitZones = read[SecondaryStatus]("/arrived", "wait until the secondaries of several zones have their serials",
 		parameter{"zone", "name of a zone; repeatable"},
-		parameter{"serial", "minimum serial, once for each zone; if empty or omitted, the current one"}, parameters.Within)
+		parameter{"serials", "minimum serial of each zone, separated by commas; empty: the current one"}, parameters.Within)
 	RouteLagging = read[LaggingPage]("/behind", "list zones with lagging secondaries, one row for each secondary, in pages",
 		parameters.Page...)
 

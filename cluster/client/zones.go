@@ -301,6 +301,8 @@ type ZonePropagation struct {
 	Nodes       []NodeZoneStatus      `json:"nodes"`
 	Secondaries []SecondaryZoneStatus `json:"secondaries"`
 	Catalog     *CatalogCopies        `json:"catalog,omitempty"` // only for a catalog of the cluster
+
+	Unproven []notify.UnprovenServer `json:"unproven,omitempty"` // name servers that do not count as secondaries
 }
 
 // NodeZoneStatus is the state of a zone on a cluster node.
@@ -326,6 +328,8 @@ type SecondaryStatus struct {
 	Arrived bool                     `json:"arrived"`           // all secondaries have the serial
 	Lacking []notify.SecondaryStatus `json:"lacking,omitempty"` // secondaries that do not have it yet
 	Error   string                   `json:"error,omitempty"`   // reason why the status is unknown
+
+	NoSecondaries bool `json:"no_secondaries,omitempty"` // there was nobody to wait for
 }
 
 // LaggingPage is a page of the secondaries that lag behind.

@@ -109,6 +109,7 @@ var checks = []check{
 	{"signatures_expiring", critical, inZone | inHealth | inFile, findExpiringSignatures, addsSignatures},
 	{"weak_algorithm", "", inZone | inHealth | inFile, findWeakSignatures, addsSignatures},
 	{"weak_algorithm", "", inZone | inHealth | inFile, findWeakDS, addsDS},
+	{"weights_ignored", "", inZone, findIgnoredWeights, addsAliasOrWeights},
 	{"mail_record", "", inZone | inFile, findMailMistakes, addsText},
 	fromContent(zonefile.CodeTargetIsAlias, addsAliasTarget),
 

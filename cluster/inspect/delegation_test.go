@@ -44,6 +44,9 @@ func TestDelegationIsComparedWithTheZone(t *testing.T) {
 	one := func(records ...string) []netip.AddrPort { return []netip.AddrPort{parentServer(t, records...)} }
 	refusing := resolvertest.Serve(t, func(_ dns.Question, m *dns.Msg) { m.Rcode = dns.RcodeRefused })
 	in := Inspector{Resolvers: func() []netip.AddrPort { return []netip.AddrPort{refusing} }}
+	in.queryKeys = func(context.Context, record.Name, []netip.AddrPort) ([][]byte, uint32, error) {
+		return nil, 0, context.DeadlineExceeded
+	}
 	for _, tt := range []struct {
 		rule         string
 		isSigned     bool
@@ -114,7 +117,7 @@ func TestDelegationToOtherServersIsNoMatch(t *testing.T) {
 		apex := record.MustName("z.test.")
 		servers := map[string][]netip.Addr{tt.server: nil}
 		child := &ChildZone{apex: apex, servers: servers, local: &parent.Delegation{NS: servers}}
-		child.serverSet = ServerSet{apex, servers, tt.secondaries}
+		child.serverSet = ServerSet{apex: apex, addrs: servers, secondaries: tt.secondaries}
 		if got, err := in.VerifyDelegation(t.Context(), child); err != nil || got.Status != tt.status || stored != tt.stored {
 			t.Errorf("%+v: got %v, %v, and stored %q", tt, got, err, stored)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
 	"testing"
 
 	"github.com/miekg/dns"
@@ -16,6 +17,11 @@ import (
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
+
+// servingKeys returns an Inspector.queryKeys for delegated servers that all have the same keys.
+func servingKeys(keys ...[]byte) func(context.Context, record.Name, []netip.AddrPort) ([][]byte, uint32, error) {
+	return func(context.Context, record.Name, []netip.AddrPort) ([][]byte, uint32, error) { return keys, 60, nil }
+}
 
 func TestDelegationIsFollowedToItsServers(t *testing.T) {
 	key := append([]byte{1, 1, 3, 15}, make([]byte, 32)...)
@@ -53,6 +59,10 @@ func TestDelegationIsFollowedToItsServers(t *testing.T) {
 			},
 			Verified: func(_ context.Context, _ record.Name, seen parent.Observation) { stored = seen },
 		}
+		in.queryKeys = servingKeys()
+		if slices.Contains(tt.resolved, ownKey) {
+			in.queryKeys = servingKeys(key)
+		}
 		child := &ChildZone{
 			apex: record.MustName("z.test."), servers: map[string][]netip.Addr{"ns.test.": nil}, signingKeys: [][]byte{key},
 			parentServers: []netip.AddrPort{parentServer(t, "z.test. NS "+tt.delegated)},
@@ -72,12 +82,7 @@ func TestServersWithoutTheKeysOfTheDSAreWrong(t *testing.T) {
 	apex := record.MustName("z.test.")
 	own := []byte{1, 1, 3, 15, 0, 0, 1}
 	other := []byte{1, 1, 3, 15, 0, 0, 2}
-	validating := resolvertest.Serve(t, func(_ dns.Question, m *dns.Msg) {
-		if !m.CheckingDisabled {
-			m.Rcode = dns.RcodeServerFailure
-		}
-	})
-	in := Inspector{Resolvers: func() []netip.AddrPort { return []netip.AddrPort{validating} }}
+	in := Inspector{queryKeys: servingKeys()}
 	child := &ChildZone{apex: apex, signingKeys: [][]byte{own}}
 
 	for want, trusted := range map[string][][]byte{StatusError: {own}, StatusWarning: {own, other}} {

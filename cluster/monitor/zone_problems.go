@@ -261,9 +261,10 @@ func (l *problemList) addZoneConditions(n *NodeStatus, now time.Time) {
 		always("restore the transfers; `eider zone list` shows the secondary zones"),
 	}, {
 		codeZoneExpired, "", named.Empty,
-		counted("zones that became primary before their first transfer, and return SERVFAIL", c.EmptyPrimaries),
-		about("zone %s became primary before its first transfer, and returns SERVFAIL"),
-		always("load the records, or delete the zone; `eider zone list` shows it as expired"),
+		counted("zones that became primary before their first transfer or that a restore has skipped, and return SERVFAIL",
+			c.EmptyPrimaries),
+		about("zone %s became primary before its first transfer or was skipped by a restore, and returns SERVFAIL"),
+		always("load or restore the records, or delete the zone; `eider zone list` shows it as expired"),
 	}, {
 		codeCatalogBlocked, "", named.Catalogs, counted("catalogs, or changes of their members, that are not applied", c.BlockedCatalogs),
 		about("catalog %s has changes that are not applied"),

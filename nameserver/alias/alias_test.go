@@ -145,12 +145,12 @@ func TestTargets(t *testing.T) {
 			[]string{"192.0.2.9", "192.0.2.9"},
 			"SERVFAIL",
 		},
-		{"SERVFAIL only for AAAA", "a.test.", []string{"a.test. A=192.0.2.9;a.test. AAAA=SERVFAIL"}, []string{"192.0.2.9"}, ""},
+		{"SERVFAIL only for AAAA", "a.test.", []string{"a.test. A=192.0.2.9;a.test. AAAA=SERVFAIL"}, []string{"192.0.2.9"}, "SERVFAIL"},
 		{
 			"SERVFAIL for AAAA keeps the IPv6 addresses", "a.test.",
 			[]string{"a.test. A=192.0.2.9;a.test. AAAA=2001:db8::9", "a.test. A=192.0.2.10;a.test. AAAA=SERVFAIL"},
 			[]string{"192.0.2.9 2001:db8::9", "192.0.2.10 2001:db8::9"},
-			"",
+			"SERVFAIL",
 		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {

@@ -84,9 +84,8 @@ func TestRestoreSkipsAZoneWhoseNewerCopyCannotBeSaved(t *testing.T) {
 
 	for range 2 {
 		MustFail(t, l.next, "skipped 1 zone (a.test.)", "restore", "-c", l.next.Config, "--yes", l.backup)
-		if zones := Run(t, l.next, "zone", "list"); strings.Contains(zones, "a.test") || !strings.Contains(zones, "b.test") {
-			t.Errorf("want all zones but a.test, got\n%s", zones)
-		}
+		WantTexts(t, Run(t, l.next, "zone", "show", "a.test"), "a restore has skipped a.test.")
+		WantTexts(t, Run(t, l.next, "zone", "dump", "b.test"), "ns.example.net.")
 		WantTexts(t, Run(t, l.next, "zone", "propagation", "--json", "all-zones.invalid"), `"held":true`)
 	}
 

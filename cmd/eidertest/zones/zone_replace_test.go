@@ -83,3 +83,14 @@ func TestZoneReplace(t *testing.T) {
 		t.Errorf("a refused file changed the zone")
 	}
 }
+
+func TestReplaceDoesNotTrustANodeWithoutQuorum(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 2, nil)
+	c.StopAll()
+	Must(t, c.Nodes[0].Start())
+	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
+
+	MustFail(t, c, "leader", "zone", "replace", "--socket", c.Nodes[0].Socket, "zone.test", ZoneFile(c))
+	WantTexts(t, RunEider(t, c, "zone", "replace", "--dry-run", "--socket", c.Nodes[0].Socket, "zone.test", ZoneFile(c)), "may be outdated")
+}

@@ -1316,6 +1316,7 @@ export const t = {
   addSecondary: 'Add secondary',
   queryingSecondaries: 'Querying the secondaries\u2026',
   currentSerial: (/** @type {number} */ serial) => `The current serial is ${serial}. `,
+  notCounted: 'Not counted',
   noSecondaries: 'No secondaries yet',
   noSecondariesHow: 'A secondary is a server outside this cluster that transfers the zone. Those that get NOTIFY messages are listed here.',
 

@@ -36,15 +36,8 @@ func WaitForSecondaries(c *cli.Context, node *client.Client, zones ...output.Zon
 	hadNobody := len(zones) > 0
 	maxZones := len(zones)
 	for len(zones) > 0 {
-		q := waitQuery(zones[:min(len(zones), maxZones)])
-		q.Set("within", max(time.Until(end), 0).String())
-		count := len(q["zone"])
-		route := client.RouteAwaitZones
-		if count == 1 {
-			route = client.RouteAwaitSecondaries
-		}
-
-		done, err := route.Call(ctx, node, q, client.NoBody{})
+		count := countForOneRequest(zones[:min(len(zones), maxZones)])
+		done, err := awaitZones(ctx, node, zones[:count], max(time.Until(end), 0))
 		refusal, isRefused := errors.AsType[*client.RequestError](err)
 		switch {
 		case count > 1 && isRefused && refusal.Status == http.StatusNotFound: // the node may run an older release
@@ -79,24 +72,31 @@ func WaitForSecondaries(c *cli.Context, node *client.Client, zones ...output.Zon
 // maxWaitQuery is the approximate size of the parameters of one request, in bytes. Proxies limit it.
 const maxWaitQuery = 6 << 10
 
-// waitQuery returns the parameters for as many of the first zones as fit into one request.
-func waitQuery(zones []output.ZoneSerial) url.Values {
-	q := url.Values{}
-	size := 0
-	for _, z := range zones {
-		serial := "" // the current one
-		if z.Serial != 0 {
-			serial = strconv.FormatUint(uint64(z.Serial), 10)
-		}
-		q.Add("zone", z.Zone)
-		q.Add("serial", serial)
+// countForOneRequest returns the number of the first zones that fit into one request.
+func countForOneRequest(zones []output.ZoneSerial) (count int) {
+	for size := 0; count < len(zones) && size < maxWaitQuery; count++ {
+		size += len("&zone=%2C4294967295") + len(url.QueryEscape(zones[count].Zone))
+	}
+	return count
+}
 
-		size += len("&zone=&serial=") + len(url.QueryEscape(z.Zone)) + len(serial)
-		if size > maxWaitQuery {
-			break
+// awaitZones sends one request. For a single zone, it uses the route that all releases have.
+func awaitZones(ctx context.Context, node *client.Client, zones []output.ZoneSerial, within time.Duration) (client.SecondaryStatus, error) {
+	q := url.Values{"within": {within.String()}}
+	serials := make([]string, len(zones))
+	for i, z := range zones {
+		q.Add("zone", z.Zone)
+		if z.Serial != 0 { // 0 stands for the current serial
+			serials[i] = strconv.FormatUint(uint64(z.Serial), 10)
 		}
 	}
-	return q
+
+	if len(zones) == 1 {
+		q.Set("serial", serials[0])
+		return client.RouteAwaitSecondaries.Call(ctx, node, q, client.NoBody{})
+	}
+	q.Set("serials", strings.Join(serials, ","))
+	return client.RouteAwaitZones.Call(ctx, node, q, client.NoBody{})
 }
 
 // maxListedSecondaries is the maximum number of secondaries in an error.

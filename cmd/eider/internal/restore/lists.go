@@ -36,7 +36,7 @@ func (s selectedViews) Setting(id record.Setting) []byte {
 	if id < record.SettingView || id >= record.SettingView+record.MaxViews {
 		return value
 	}
-	if v, err := record.DecodeClientView(value); err != nil || !s.isUsed[v.Name] {
+	if v, ok := record.DecodeClientView(value); !ok || !s.isUsed[v.Name] {
 		return nil
 	}
 	return value

@@ -1,0 +1,115 @@
+package zones_test
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+// startWithSkippedZone restores a backup, which saves the newer copy of a.test and skips sub.b.test. That
+// zone was signed after the backup. It returns the output.
+func startWithSkippedZone(t *testing.T) (totalLoss, string) {
+	SkipIfSigned(t, "it signs its own zone")
+	l := startTotalLoss(t, "zone create sub.b.test --ns ns.example.net.", "acl add --zone sub.b.test --prefix 127.0.0.1 --allow transfer")
+	RunLines(t, l.lost, "zone set sub.b.test parent=off dnssec=on")
+
+	out, err := l.next.Run("restore", "-c", l.next.Config, "--yes", l.backup)
+	require.Error(t, err, out)
+	require.Contains(t, out, "key-signing keys that the backup lacks")
+	return l, out
+}
+
+func TestSkippedZoneIsNeitherDeniedNorTransferred(t *testing.T) {
+	t.Parallel()
+	l, _ := startWithSkippedZone(t)
+
+	RunLines(t, l.next, "record add _acme-challenge.sub.b.test TXT token")
+
+	overTCP := dns.Client{Net: "tcp", Timeout: time.Minute}
+	for name, qtype := range map[string]uint16{"www.sub.b.test.": dns.TypeA, "sub.b.test.": dns.TypeAXFR} {
+		reply, _, err := overTCP.Exchange(new(dns.Msg).SetQuestion(name, qtype), l.next.Nodes[0].Query)
+		require.NoError(t, err)
+		assert.Equal(t, dns.RcodeServerFailure, reply.Rcode, name)
+	}
+}
+
+func TestAdviceForASkippedZoneKeepsRescuedRecords(t *testing.T) {
+	t.Parallel()
+	l, out := startWithSkippedZone(t)
+	advice := regexp.MustCompile("remove the cause and run `eider ([^`]+)`").FindStringSubmatch(out)
+	require.NotNil(t, advice, out)
+
+	l.runScript(t)
+	RunEider(t, l.next, append(strings.Fields(advice[1]), "--overwrite-newer")...)
+
+	assert.Contains(t, Run(t, l.next, "zone", "dump", "a.test"), "192.0.2.9")
+	assert.NotEmpty(t, FirstAnswer(l.next.Nodes[0].Query, "sub.b.test", dns.TypeSOA))
+	assert.NotContains(t, Run(t, l.next, "zone", "propagation", "--json", "all-zones.invalid"), `"held":true`)
+}
+
+// startWithOtherSecret returns a backup with the signed zone a.test, and a cluster that cannot decrypt its keys.
+func startWithOtherSecret(t *testing.T, commands ...string) (next *eidertest.Cluster, backup string) {
+	SkipIfSigned(t, "the new cluster must lack the keys")
+	config := map[string]any{"secret_file": "secret.key"}
+	backup = filepath.Join(t.TempDir(), "backup")
+	lost := StartCluster(t, 1, config)
+	RunLines(t, lost, "key init-secret", "zone create a.test --ns ns.example.net. parent=off dnssec=on")
+	RunLines(t, lost, commands...)
+	Run(t, lost, "backup", backup)
+
+	next = StartCluster(t, 1, config)
+	Run(t, next, "key", "init-secret")
+	return next, backup
+}
+
+func TestGuardDoesNotHideAWrongSecret(t *testing.T) {
+	t.Parallel()
+	next, backup := startWithOtherSecret(t)
+	Run(t, next, "zone", "create", "a.test", "--ns", "ns.example.net.", "guard=@ NS")
+
+	MustFail(t, next, "nothing was changed", "restore", "-c", next.Config, "--yes", backup)
+}
+
+func TestDryRunNamesAZoneThatBecomesUnsigned(t *testing.T) {
+	t.Parallel()
+	next, backup := startWithOtherSecret(t, "record add www.a.test 60 POOL 192.0.2.1")
+
+	out := Run(t, next, "restore", "--dry-run", "--without-keys", backup)
+
+	assert.Contains(t, out, "a.test. becomes unsigned")
+	assert.NotContains(t, out, "has the signatures")
+}
+
+func TestSerialJumpsInAClusterRebuiltFromTheSameFiles(t *testing.T) {
+	SkipIfSigned(t, "the rebuilt cluster must have the serial of the backup")
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	node := c.Nodes[0]
+	backup := filepath.Join(t.TempDir(), "backup")
+	Run(t, c, "backup", backup)
+	c.StopAll()
+	require.NoError(t, os.RemoveAll(node.DataDir))
+	require.NoError(t, node.Start("-z", ZoneFile(c)))
+	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	serial := func() uint32 {
+		var zone struct{ Serial uint32 }
+		require.NoError(t, json.Unmarshal([]byte(Run(t, c, "zone", "show", "--json", "zone.test")), &zone))
+		return zone.Serial
+	}
+	before := serial()
+
+	Run(t, c, "restore", "--yes", backup)
+
+	assert.GreaterOrEqual(t, serial(), before+1<<16)
+}
