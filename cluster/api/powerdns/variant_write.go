@@ -97,9 +97,16 @@ func (b *zoneBody) saveVariant(state operator.Reader, apex record.Name, viewName
 		if _, err := parseSOAEdit(*b.SOAEditAPI); err != nil {
 			return change, err
 		}
-		v.SOAEditAPI = b.SOAEditAPI
+
+		isInherited := !created && v.SOAEditAPI == nil && *b.SOAEditAPI == soaEditAPI(state, apex)
+		if !isInherited {
+			v.SOAEditAPI = b.SOAEditAPI
+		}
 	}
 
+	if v == data.Variants[viewName] && !created {
+		return change, nil
+	}
 	return data.withVariant(viewName, &v).saveChange(state, apex)
 }
 
@@ -113,8 +120,14 @@ func (b *zoneBody) checkViewSettings(state operator.Reader, apex record.Name) er
 		return *s
 	}
 
+	hasOtherKeys := hasEntries(b.PrimaryKeys)
+	if hasOtherKeys {
+		change, err := setTransferList(state, apex, true, *b.PrimaryKeys)
+		hasOtherKeys = err != nil || len(change.Ops) > 0
+	}
+
 	// sent is true if the request has a value that a variant cannot have. Empty values pass, and so do
-	// the zone's own values of dnssec and nsec3param.
+	// the zone's own values of the members that GET shows for a variant, too.
 	for _, setting := range []struct {
 		member string
 		sent   bool
@@ -122,9 +135,9 @@ func (b *zoneBody) checkViewSettings(state operator.Reader, apex record.Name) er
 		{"kind", !slices.Contains([]string{"", "native", "master", "primary"}, strings.ToLower(value(b.Kind)))},
 		{"masters", hasEntries(b.Masters)},
 		{"slave_tsig_key_ids", hasEntries(b.SecondaryKeys)},
-		{"master_tsig_key_ids", hasEntries(b.PrimaryKeys)},
+		{"master_tsig_key_ids", hasOtherKeys},
 		{"catalog", value(b.Catalog) != ""},
-		{"soa_edit", value(b.SOAEdit) != ""},
+		{"soa_edit", value(b.SOAEdit) != "" && value(b.SOAEdit) != apiClientDataOf(state, apex).SOAEdit},
 		{"dnssec", b.DNSSEC != nil && *b.DNSSEC && !isSigned(state, apex)},
 		{"nsec3param", value(b.NSEC3Param) != "" && value(b.NSEC3Param) != nsec3Param(state, apex)},
 		{"nsec3narrow", b.NSEC3Narrow},

@@ -143,7 +143,8 @@ func TestRestoreKeepsWorkingKeyOfSameName(t *testing.T) {
 func TestRestoreOfMovedClients(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
-	RunLines(t, c, "view set a 10.1.0.0/16 country=DE", "view set b 10.2.0.0/16", "view set c 10.3.0.0/16 10.4.0.0/16", "backup saved",
+	RunLines(t, c, "view set a 10.1.0.0/16 country=DE", "view set b 10.2.0.0/16", "view set c 10.3.0.0/16 10.4.0.0/16",
+		"record add www.zone.test@c A 10.0.0.1", "backup saved", "record remove www.zone.test@c A",
 		"view remove c", "view set a 10.9.0.0/16", "view set b 10.1.0.0/16", "view set a 10.2.0.0/16",
 		"view set newer 10.3.0.0/16 10.5.0.0/16 country=DE")
 	wantViews := func(want ...string) {

@@ -244,9 +244,9 @@ func (r *rescueSteps) saveOneOf(ctx context.Context, current *store.View, reader
 		}
 
 		if keys := r.lostKSKs(current, c.zone, content); len(keys) > 0 {
-			problem := fmt.Sprintf("the newer copy of %s at secondary %s has key-signing keys that the backup lacks (key tags: %s), "+
-				"and validating resolvers reject the restored zone if the parent zone has DS records only for these",
-				c.zone.Apex, c.at, formatKeyTags(keys))
+			problem := fmt.Sprintf("secondary %s has serial %d of %s, with key-signing keys that the backup lacks (key tags: %s); "+
+				"validating resolvers reject the restored zone if the parent zone has DS records only for these",
+				c.at, content.Serial(), c.zone.Apex, formatKeyTags(keys))
 			if !r.opts.OverwriteNewer {
 				r.skip(c.zone, problem+"; have the DS records removed, wait for their TTL, and use --overwrite-newer")
 				return nil

@@ -24,7 +24,7 @@ type File struct {
 	Content     *draft.Content
 	Warnings    []string      // those that were reported, without their positions
 	lastRecord  int           // line of the last record outside of included files
-	leased      []zonefile.RR // those that a dump marks with a lease
+	marked      []zonefile.RR // those that a dump marks with an owner or a lease
 	InheritsTTL bool          // a record states no TTL
 }
 
@@ -53,9 +53,9 @@ func (r *Replacer) Read(z Text, acceptsWrongDigest func() bool) (*File, error) {
 		}
 		file.InheritsTTL = file.InheritsTTL || !rr.HasTTL
 
-		if rr.Mark != nil && rr.Mark.Expires != 0 && record.Claimable(rr.Type, rr.Owner.Equal(z.Apex)) {
+		if rr.Mark != nil && !rr.IsAutomatic() && record.Claimable(rr.Type, rr.Owner.Equal(z.Apex)) {
 			rr.Data = bytes.Clone(rr.Data)
-			file.leased = append(file.leased, rr)
+			file.marked = append(file.marked, rr)
 		}
 		if rr.IsAutomatic() {
 			file.Content.MarkAutomatic(rr.Owner, rr.Data)
@@ -83,9 +83,10 @@ func (r *Replacer) Read(z Text, acceptsWrongDigest func() bool) (*File, error) {
 }
 
 // skipEndedLeases removes the records from a file that it marks with a lease, and that the zone lacks.
-// They would return as permanent records. It only warns of those that the user may have edited.
+// They would return as permanent records. It only warns of those that the user may have edited, and of
+// those with an owner but no lease.
 func (r *Replacer) skipEndedLeases(file *File, current *draft.Content, generated draft.Generated) {
-	if len(file.leased) == 0 {
+	if len(file.marked) == 0 {
 		return
 	}
 
@@ -96,15 +97,15 @@ func (r *Replacer) skipEndedLeases(file *File, current *draft.Content, generated
 
 	isSealed := file.Content.IsSealed(generated)
 	var ended draft.RecordSet
-	var skipped, permanent []string
-	for _, rr := range file.leased {
+	var skipped, unmarked []string
+	for _, rr := range file.marked {
 		key := rrsetKey{rr.Owner.Lower(), zonefile.TypeString(rr.Type)}
 		text := fmt.Sprintf("%s %s in line %d", rr.Owner, key.rrtype, rr.Line)
 		mayBeEdited := rr.Mark.WholeRRset && len(existing[key]) > 0
 		switch {
 		case record.HasRData(rr.Type, existing[key], rr.Data):
-		case isSealed || mayBeEdited:
-			permanent = append(permanent, text)
+		case rr.Mark.Expires == 0 || isSealed || mayBeEdited:
+			unmarked = append(unmarked, text)
 		default:
 			ended.Add(rr.Owner, rr.Type, rr.Data)
 			skipped = append(skipped, text)
@@ -117,8 +118,9 @@ func (r *Replacer) skipEndedLeases(file *File, current *draft.Content, generated
 		r.Warnf("skipped records that the file marks with a lease, and that the zone lacks: %s; to add one permanently, remove its mark",
 			phrase.ListFirst(skipped, maxListed, ", "))
 	}
-	if len(permanent) > 0 {
-		r.Warnf("these new records do not get the lease with which the file marks them: %s", phrase.ListFirst(permanent, maxListed, ", "))
+	if len(unmarked) > 0 {
+		r.Warnf("these new records do not get the lease or owner with which the file marks them: %s",
+			phrase.ListFirst(unmarked, maxListed, ", "))
 	}
 }
 
