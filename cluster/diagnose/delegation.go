@@ -77,8 +77,9 @@ func findEmptyZone(e *examination) {
 	}
 
 	apex := e.zone.Apex
-	if record.IsSkippedSOA(e.atApex(record.TypeSOA).First()) {
-		e.report(apex, fmt.Sprintf("a restore has skipped %s, so it returns SERVFAIL; `%s` replaces its records with those of the backup",
+	if draft.IsSkipped(e.view, e.zone) {
+		e.report(apex, fmt.Sprintf("a restore has skipped %s, so it returns SERVFAIL; "+
+			"`%s` brings back its keys and settings, and replaces its records",
 			apex, suggest.Command("eider restore --zone=%v FILE", apex)), "")
 		return
 	}

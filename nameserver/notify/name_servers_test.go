@@ -101,7 +101,7 @@ func TestTransferMakesAServerCountForOtherNodesAndRestores(t *testing.T) {
 	zone, _ := resolvedRecipients(t, s)
 	require.Empty(t, s.Targets(z.current(t), zone))
 
-	s.Transferred(hostedApex, privateServer)
+	s.Transferred(zone, privateServer)
 	z.Apply(s.changesFor(s.takeProofs())...)
 
 	want := []Target{{Addr: netip.AddrPortFrom(privateServer, dnsPort)}}
@@ -133,6 +133,17 @@ func TestOnlyAFollowedSerialIsAProof(t *testing.T) {
 			assert.Len(t, st.sender.takeProofs(), tt.proofs)
 		})
 	}
+}
+
+func TestFollowedSerialCountsOnlyIfSomebodyHasTransferredIt(t *testing.T) {
+	s := newHostedZone(t, "10.0.0.0/8").newSender(t)
+	zone, _ := resolvedRecipients(t, s)
+
+	s.addProof(proof{apex: hostedApex, addr: publicServer, isIndirect: true, serial: zone.Serial}, time.Now())
+	assert.Empty(t, s.changesFor(s.takeProofs()))
+
+	s.Transferred(zone, netip.MustParseAddr("10.0.0.99"))
+	assert.Len(t, s.changesFor(s.takeProofs()), 1)
 }
 
 func TestUnprovenServerIsNeverBehind(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -32,11 +33,55 @@ func decodeProven(value []byte) (servers provenServers) {
 type proof struct {
 	apex record.Name // lower case
 	addr netip.Addr
+
+	// isIndirect means that the server has only moved to serial. That counts once any client has transferred
+	// this version, since a second provider reaches the same serial by the same edit.
+	isIndirect bool
+	serial     uint32
 }
 
 // Transferred reports an authorized request for a whole zone. It never blocks.
-func (s *Sender) Transferred(apex record.Name, to netip.Addr) {
-	s.addProof(proof{apex.Lower(), to.Unmap()}, time.Now())
+func (s *Sender) Transferred(zone record.Zone, to netip.Addr) {
+	s.addProof(proof{apex: zone.Apex.Lower(), addr: to.Unmap()}, time.Now())
+	s.addTransfers(map[string]uint32{zone.Apex.Lower().String(): zone.Serial})
+}
+
+// addTransfers records the serials that a node has transferred, by zone.
+func (s *Sender) addTransfers(serials map[string]uint32) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.transfers == nil || len(s.transfers) >= maxRecent {
+		s.transfers = map[string]uint32{}
+	}
+	maps.Copy(s.transfers, serials)
+}
+
+// takeTransfers removes some of these serials, for a follower's report to the leader.
+func (s *Sender) takeTransfers() map[string]uint32 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return takeSome(s.transfers)
+}
+
+// isConclusive reports whether a proof needs no further transfer.
+func (s *Sender) isConclusive(p proof) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	transferred, ok := s.transfers[p.apex.String()]
+	return !p.isIndirect || (ok && !record.SerialLess(transferred, p.serial))
+}
+
+// takeSome moves up to scanStepSize entries to a new map.
+func takeSome[K comparable, V any](from map[K]V) map[K]V {
+	taken := map[K]V{}
+	for key, value := range from {
+		if len(taken) == scanStepSize {
+			break
+		}
+		taken[key] = value
+		delete(from, key)
+	}
+	return taken
 }
 
 func (s *Sender) addProof(p proof, seenAt time.Time) {
@@ -54,19 +99,7 @@ func (s *Sender) addProof(p proof, seenAt time.Time) {
 func (s *Sender) takeProofs() map[proof]time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.proofs) == 0 {
-		return nil
-	}
-
-	taken := map[proof]time.Time{}
-	for p, seenAt := range s.proofs {
-		if len(taken) == scanStepSize {
-			break
-		}
-		taken[p] = seenAt
-		delete(s.proofs, p)
-	}
-	return taken
+	return takeSome(s.proofs)
 }
 
 // observeSerial reports an unproven server that has moved to a serial of which it was notified. An equal
@@ -80,7 +113,7 @@ func (st *senderState) observeSerial(j *job, current uint32, now time.Time) {
 	earlier, wasShown := st.unprovenSerials.byJob[j.jobKey]
 	isOurs := shown == current || shown == j.notifiedSerial
 	if wasShown && isOurs && record.SerialLess(earlier.serial, shown) {
-		st.sender.addProof(proof{j.apex, j.to.Addr.Addr()}, now)
+		st.sender.addProof(proof{apex: j.apex, addr: j.to.Addr.Addr(), isIndirect: true, serial: shown}, now)
 	}
 	st.unprovenSerials.add(j.jobKey, shown, now)
 }
@@ -131,13 +164,13 @@ func (s *Sender) changesFor(proofs map[proof]time.Time) (changes []record.Change
 		if isNew || r.isPending || r.hasFailed {
 			s.addProof(p, seenAt)
 		}
-		if !isNew || hasChange[p.apex] {
+		if !isNew || hasChange[p.apex] || !s.isConclusive(p) {
 			continue
 		}
 
 		servers := provenServers{}
 		for _, server := range r.further {
-			if _, isSeen := proofs[proof{p.apex, server.addr}]; isSeen || server.isProven {
+			if server.addr == p.addr || server.isProven {
 				servers[server.name.String()] = append(servers[server.name.String()], server.addr)
 			}
 		}

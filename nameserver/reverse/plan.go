@@ -7,6 +7,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -40,6 +41,9 @@ func (t *tracker) plan(z *zone, addr netip.Addr) (edit, bool) {
 	var target record.Name
 	var ttl uint32
 	if !isManual && isAuthoritative(v, stored, key) {
+		if slices.ContainsFunc(own, t.isInSkippedZone) {
+			return edit{}, false
+		}
 		target, ttl = t.chooseHost(z, addr, own)
 	}
 
@@ -55,6 +59,12 @@ func (t *tracker) plan(z *zone, addr netip.Addr) (edit, bool) {
 	default:
 		return edit{addr, record.ReplaceOp(z.apex, name, record.TypePTR, ttl, []byte(target))}, true
 	}
+}
+
+// isInSkippedZone reports whether the addresses of a host are unknown until its zone is restored.
+func (t *tracker) isInSkippedZone(name []byte) bool {
+	home, ok := t.view.ZoneOf(record.Name(name))
+	return ok && draft.IsSkipped(t.view, home)
 }
 
 // chooseHost returns the target and the TTL for the PTR record of an address. The target is empty

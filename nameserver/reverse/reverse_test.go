@@ -375,3 +375,17 @@ func TestMaximalNamesFitInChange(t *testing.T) {
 		t.Errorf("%d proposals, stats: %+v", n, f.m.Stats())
 	}
 }
+
+func TestRecordStaysWhileItsForwardZoneIsSkipped(t *testing.T) {
+	forward := record.MustName("example.org.")
+	f := newFixture(t, testZone, forward.String())
+	f.add("mail.example.org. 60 A 192.0.2.25")
+	f.settle()
+
+	f.Must(record.DeleteZoneOp(forward))
+	f.Must(record.CreateZoneOp(forward, 0, [][]byte{[]byte(record.SkippedSOA), []byte(record.Root)}))
+	f.wantPTR("25."+testZone, "mail.example.org.")
+
+	f.Must(record.DeleteZoneOp(forward))
+	f.wantPTR("25."+testZone, "")
+}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -115,6 +116,11 @@ func (t *tracker) compare(before *store.View, whole map[*zone]bool) {
 			t.compareForward(before, apex, old.ID, z.ID)
 			if exists != existed {
 				t.queueHiddenBy(apex)
+			}
+			if existed && draft.IsSkipped(before, old) { // the index lacks the hosts whose records were kept for it
+				for _, managed := range t.zones.byApex {
+					whole[managed] = true
+				}
 			}
 			return
 		}

@@ -95,7 +95,7 @@ type Options struct {
 	// OnRequest is called with the address of each authorized query. It must not block, and may be nil.
 	OnRequest func(from netip.Addr)
 	// OnTransfer is like OnRequest, for a client that gets a zone and is not limited to its own records.
-	OnTransfer func(apex record.Name, to netip.Addr)
+	OnTransfer func(zone record.Zone, to netip.Addr)
 	// FindContext is as in nameserver.Options. Contexts only sign refusals: after an unsigned one, the
 	// client would miss a sequence number, and reject the next response.
 	FindContext func(name record.Name) (tsig.Context, error)
@@ -250,7 +250,7 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 	}
 
 	if s.options.OnTransfer != nil && a.ownerID == "" {
-		s.options.OnTransfer(zone.Apex, from.Addr())
+		s.options.OnTransfer(zone, from.Addr())
 	}
 	return a.respond(complete(view), zone)
 }

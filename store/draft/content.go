@@ -271,6 +271,15 @@ func IsPlaceholder(view contentView, zone record.Zone) bool {
 	return hasSOA
 }
 
+// IsSkipped reports whether a zone is the placeholder of one that a restore has skipped. Its lack of
+// records says nothing about the real zone.
+func IsSkipped(view interface {
+	Get(uint32, []byte, record.Type) record.Set
+}, zone record.Zone) bool {
+	soa := view.Get(zone.ID, zone.Apex.Key(), record.TypeSOA)
+	return soa != nil && record.IsSkippedSOA(soa.First())
+}
+
 // isInitial reports whether a secondary zone has an RRset before its first transfer.
 func isInitial(apex record.Name, set *record.RRset) bool {
 	if len(set.Data) != 1 || !set.Owner.Equal(apex) {

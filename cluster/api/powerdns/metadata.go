@@ -289,7 +289,7 @@ func setAlsoNotify(state operator.Reader, apex record.Name, values []string) (c 
 	switch {
 	case existing.Only && text == "", existing.Off && text == "":
 		text = "off"
-	case existing.Only:
+	case existing.Only, existing.Off: // the name servers still get none
 		text = "only:" + text
 	}
 

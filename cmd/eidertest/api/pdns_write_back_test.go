@@ -81,3 +81,15 @@ func TestRemainingTransferEntriesKeepTheirView(t *testing.T) {
 	assert.Contains(t, rules, "10.0.0.3")
 	assert.NotRegexp(t, `10\.0\.0\.3.*--view`, rules)
 }
+
+func TestAlsoNotifyAddsNoNameServersToASilentZone(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	RunLines(t, c, "zone set zone.test notify=off")
+	api := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
+
+	status, response, _ := api.Do("PUT", powerDNSZones+"zone.test./metadata/ALSO-NOTIFY", `{"metadata": ["127.0.0.1:9"]}`)
+
+	require.Equal(t, http.StatusOK, status, response)
+	assert.Contains(t, Run(t, c, "zone", "show", "zone.test"), "only:127.0.0.1@9")
+}

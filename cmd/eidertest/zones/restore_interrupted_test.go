@@ -161,7 +161,7 @@ func TestRestoreOfMovedClients(t *testing.T) {
 		wantViews("a\t10.1.0.0/16 country=DE", "b\t10.2.0.0/16", "c\t10.3.0.0/16 10.4.0.0/16", "newer\t10.5.0.0/16")
 	}, "saved")
 
-	RunLines(t, c, "view remove c", "record add later.zone.test A 192.0.2.9")
+	RunLines(t, c, "record remove www.zone.test@c A", "view remove c", "record add later.zone.test A 192.0.2.9")
 	for i := range record.MaxViews - 3 {
 		Run(t, c, "view", "set", fmt.Sprint("v", i), fmt.Sprintf("172.16.%d.0/24", i))
 	}

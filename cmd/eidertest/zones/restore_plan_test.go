@@ -58,6 +58,20 @@ func TestAdviceForASkippedZoneKeepsRescuedRecords(t *testing.T) {
 	assert.NotContains(t, Run(t, l.next, "zone", "propagation", "--json", "all-zones.invalid"), `"held":true`)
 }
 
+func TestBackupOfASkippedZoneDoesNotReplaceItLater(t *testing.T) {
+	t.Parallel()
+	l, _ := startWithSkippedZone(t)
+	incomplete := filepath.Join(t.TempDir(), "backup")
+	assert.Contains(t, Run(t, l.next, "backup", incomplete), "has skipped (sub.b.test.)")
+	Run(t, l.next, "restore", "--zone", "sub.b.test", "--overwrite-newer", l.backup)
+
+	out := Run(t, l.next, "restore", "--exact", incomplete)
+
+	assert.Contains(t, out, "the cluster keeps its own version")
+	assert.NotRegexp(t, `serials \(.*sub\.b\.test`, out)
+	assert.NotEmpty(t, FirstAnswer(l.next.Nodes[0].Query, "sub.b.test", dns.TypeSOA))
+}
+
 // startWithOtherSecret returns a backup with the signed zone a.test, and a cluster that cannot decrypt its keys.
 func startWithOtherSecret(t *testing.T, commands ...string) (next *eidertest.Cluster, backup string) {
 	SkipIfSigned(t, "the new cluster must lack the keys")

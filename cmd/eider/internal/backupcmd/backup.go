@@ -29,6 +29,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/node"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/backup"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/newfile"
 )
 
@@ -70,6 +71,8 @@ type backupSummary struct {
 	backup.Header
 	TSIGKeys int `json:"tsig_keys"`
 	Deleted  int `json:"deleted_zones"` // zones that `restore --zone` can restore
+
+	skipped []string // zones of which it has only a placeholder
 }
 
 func summarizeBackup(f *backup.File) backupSummary {
@@ -77,6 +80,11 @@ func summarizeBackup(f *backup.File) backupSummary {
 	defer view.Close()
 	out := backupSummary{Header: f.Header, TSIGKeys: access.KeyCount(view)}
 	out.SecretIDs = strings.Join(restore.BackupSecretIDs(f.SecretIDs, view), ",")
+	for zone := range view.Zones() {
+		if draft.IsSkipped(view, zone) {
+			out.skipped = append(out.skipped, zone.Apex.String())
+		}
+	}
 	for k := range view.Kept() {
 		if k.Deleted {
 			out.Deleted++
@@ -86,6 +94,11 @@ func summarizeBackup(f *backup.File) backupSummary {
 }
 
 func printBackup(c *cli.Context, b backupSummary) {
+	if len(b.skipped) > 0 {
+		output.Warning(c, "the backup lacks the zones that a restore has skipped (%s), so keep the backup of that restore",
+			output.ListSome(b.skipped))
+	}
+
 	if c.Bool("json") {
 		output.JSON(c, b) //nolint:errcheck // a closed stdout is seen by the next write
 		return

@@ -105,10 +105,9 @@ func (r *rescueSteps) saveNewerCopies(ctx context.Context, early bool) error {
 // setSkippedZonesAside takes the skipped zones out of the further steps. Those that the cluster lacks get a
 // placeholder, since a restored parent zone would deny their names, and resolvers would not try the secondary.
 func (r *rescueSteps) setSkippedZonesAside(ctx context.Context) error {
-	isSkipped := func(zone *savedZone) bool { return r.skippedZones[zone.Apex.Lower()] }
 	queue := r.newQueue()
 	for _, zone := range r.zones {
-		if !isSkipped(zone) || r.currentZones[zone.Apex.Lower()] != nil {
+		if !r.isSkipped(zone) || r.currentZones[zone.Apex.Lower()] != nil {
 			continue
 		}
 
@@ -122,7 +121,7 @@ func (r *rescueSteps) setSkippedZonesAside(ctx context.Context) error {
 		}
 	}
 
-	r.zones = slices.DeleteFunc(r.zones, isSkipped)
+	r.zones = slices.DeleteFunc(r.zones, r.isSkipped)
 	return queue.flush(ctx)
 }
 
@@ -220,7 +219,7 @@ func (r *rescueSteps) selectNewest(copies []*zoneCopy) (newest []*zoneCopy) {
 // hasCurrentSerial reports whether a copy has the serial of the zone in the cluster.
 func (r *rescueSteps) hasCurrentSerial(c *zoneCopy) bool {
 	here := r.currentZones[c.zone.Apex.Lower()]
-	return here != nil && here.serial == *c.serial
+	return r.hasRecordsHere(c.zone) && here.serial == *c.serial
 }
 
 // isRestoredVersion reports whether a copy is the current version of a zone that was restored before. A
@@ -291,6 +290,9 @@ func (r *rescueSteps) handleUnsaved(c *zoneCopy, cause error) {
 	case r.hasCurrentSerial(c):
 		r.out.Noticef("restore: warning: %s; the cluster has the same serial, and keeps its version in the history", problem)
 	default:
+		if c.zone.plan.signing == getsSavedKeys { // the load of its parent zone finds no key for the DS record
+			problem += "; keep its DS record, since the secondary still serves the signed zone"
+		}
 		r.skip(c.zone, problem)
 	}
 }
@@ -299,6 +301,6 @@ func (r *rescueSteps) skip(zone *savedZone, problem string) {
 	r.out.Noticef("restore: skipped: %s", problem)
 	r.failures++
 	r.failedZones[zone.Apex.Lower()] = true
-	r.skippedZones[zone.Apex.Lower()] = true
+	r.skippedZones[zone.Apex.Lower()] = newerCopyIsKept
 	r.newer.Skipped = append(r.newer.Skipped, zone.Apex.String())
 }

@@ -1,7 +1,10 @@
 package restore
 
 import (
+	"slices"
+
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -30,6 +33,7 @@ type zonePlan struct {
 
 // planZones makes the plan, and warns of the outcomes that differ from what the user may expect.
 func (r *zoneSteps) planZones() {
+	r.omitPlaceholders()
 	for _, zone := range r.zones {
 		zone.plan.signing = r.decideSigning(zone)
 		zone.plan.policy = r.decidePolicy(zone)
@@ -39,6 +43,26 @@ func (r *zoneSteps) planZones() {
 		}
 	}
 }
+
+// omitPlaceholders keeps the existing zones of which the backup has only the placeholder from an earlier restore.
+func (r *zoneSteps) omitPlaceholders() {
+	for _, zone := range r.zones {
+		if !draft.IsSkipped(r.view, record.Zone{ID: zone.ID, Apex: zone.originalName}) || r.isTest {
+			continue
+		}
+
+		outcome := "it returns SERVFAIL until you restore it from an earlier backup"
+		if r.hasRecordsHere(zone) {
+			outcome = "the cluster keeps its own version"
+			r.skippedZones[zone.Apex.Lower()] = "the backup lacks its records"
+			r.failedZones[zone.Apex.Lower()] = true // so that it keeps its rules for queries
+		}
+		r.out.Noticef("restore: warning: the backup lacks the records of %s, which an earlier restore had skipped; %s", zone.Apex, outcome)
+	}
+	r.zones = slices.DeleteFunc(r.zones, r.isSkipped)
+}
+
+func (r *inspection) isSkipped(zone *savedZone) bool { return r.skippedZones[zone.Apex.Lower()] != "" }
 
 func (r *zoneSteps) decideSigning(zone *savedZone) signingOutcome {
 	switch {

@@ -47,6 +47,7 @@ type UnusedRule struct {
 }
 
 const (
+	newerCopyIsKept = "a secondary has a newer copy"
 	secondaryIsKept = "a secondary zone keeps the records of its primary"
 	signingIsKept   = "the zone stays signed, since its parent may have a DS record"
 )
@@ -106,12 +107,11 @@ func (r *reporter) report(after statediff.State) Report {
 
 	for _, apex := range slices.Sorted(maps.Keys(r.skippedZones)) {
 		skipped := statediff.Difference{Change: statediff.Removed, Kind: statediff.Zones, Name: apex.String()}
-		report.NotRestored = append(report.NotRestored, Omission{skipped, "a secondary has a newer copy"})
+		report.NotRestored = append(report.NotRestored, Omission{skipped, r.skippedZones[apex]})
 	}
 
 	for _, d := range differences {
-		apex, _ := record.ParseName(d.Zone) // was formatted from a name
-		if r.isOnlyReencrypted(d, after) || (d.Zone != "" && r.skippedZones[apex.Lower()]) {
+		if r.isOnlyReencrypted(d, after) || r.isOfSkippedZone(d) {
 			continue
 		}
 		if d.Change != statediff.Added {
@@ -123,6 +123,16 @@ func (r *reporter) report(after statediff.State) Report {
 		}
 	}
 	return report
+}
+
+// isOfSkippedZone reports whether an item belongs to a zone that the report lists as a whole.
+func (r *reporter) isOfSkippedZone(d statediff.Difference) bool {
+	name := d.Zone
+	if slices.Contains([]statediff.Kind{statediff.Zones, statediff.Serials, statediff.Signatures, statediff.History}, d.Kind) {
+		name = d.Name
+	}
+	apex, err := record.ParseName(name)
+	return name != "" && err == nil && r.skippedZones[apex.Lower()] != ""
 }
 
 // dryRunChanges returns the differences that a restore has made, without those that every restore

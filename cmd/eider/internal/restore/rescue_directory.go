@@ -157,8 +157,13 @@ func (r *rescueSteps) printRescueAdvice() {
 
 // unfinishedZones returns the skipped zones, and the selected catalogs that are held back because of them.
 func (r *rescueSteps) unfinishedZones() []record.Name {
-	zones := maps.Clone(r.skippedZones)
-	for apex := range r.skippedZones {
+	zones := map[record.Name]bool{}
+	for apex, reason := range r.skippedZones {
+		if reason != newerCopyIsKept {
+			continue
+		}
+
+		zones[apex] = true
 		member, err := record.DecodeMember(r.setting(r.savedZones[apex], record.ZoneMember))
 		if err == nil && r.savedZones[member.Catalog] != nil {
 			zones[member.Catalog] = true

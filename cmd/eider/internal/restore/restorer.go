@@ -100,7 +100,7 @@ type inspection struct {
 	heldCatalogs   map[record.Name]bool         // an earlier restore holds them back
 	copyRules      []access.Rule                // see planCopy
 	failedZones    map[record.Name]bool         // zones that could not be loaded or deleted
-	skippedZones   map[record.Name]bool         // those of them whose newer copy must not be replaced
+	skippedZones   map[record.Name]string       // those of them that must not be replaced, with the reason
 }
 
 // The parts of a Restorer.
@@ -148,7 +148,7 @@ func newRestorer(file *backup.File) *Restorer {
 	in := &inspection{
 		source:       source{file: file, view: file.Store.View(), savedZones: map[record.Name]*savedZone{}},
 		currentZones: map[record.Name]*currentZone{}, keysUnreadable: map[record.Name]bool{}, failedZones: map[record.Name]bool{},
-		skippedZones: map[record.Name]bool{},
+		skippedZones: map[record.Name]string{},
 	}
 	return &Restorer{
 		inspection: in, keyChecks: keyChecks{in}, clusterSteps: clusterSteps{in}, reporter: reporter{in},

@@ -193,3 +193,13 @@ func TestTransferDuringARestoreKeepsItsExpirationTime(t *testing.T) {
 		}
 	}
 }
+
+func TestSerialOfAPlaceholderIsNoVersionOfTheZone(t *testing.T) {
+	r := openBackup(t)
+	r.SelectAll()
+	r.currentZones[apex] = &currentZone{serial: 101, isPlaceholder: true}
+
+	if r.hasCurrentSerial(&zoneCopy{zone: r.zones[0], serial: new(uint32(101))}) {
+		t.Error("the copy of the secondary counts as dispensable")
+	}
+}
