@@ -72,9 +72,9 @@ func (l *problemList) addPools(n *NodeStatus) {
 			"restore the quorum; `eider check` shows the state of each address")
 	}
 	for _, a := range n.AliasErrors {
-		effect := "names that use it keep their addresses"
+		effect := "names that use it have the addresses that were last found for it"
 		if !a.Kept {
-			effect = "names that use it have no address"
+			effect = "names that use it get no address from it"
 		}
 		l.add(codeAliasUnresolved, Problem{
 			Subject: a.Target,
@@ -264,7 +264,8 @@ func (l *problemList) addZoneConditions(n *NodeStatus, now time.Time) {
 		counted("zones that became primary before their first transfer or that a restore has skipped, and return SERVFAIL",
 			c.EmptyPrimaries),
 		about("zone %s became primary before its first transfer or was skipped by a restore, and returns SERVFAIL"),
-		always("load or restore the records, or delete the zone; `eider zone list` shows it as expired"),
+		always("load the records, or delete the zone; a skipped zone gets its keys and settings only from `eider restore --zone`; " +
+			"`eider zone list` shows it as expired"),
 	}, {
 		codeCatalogBlocked, "", named.Catalogs, counted("catalogs, or changes of their members, that are not applied", c.BlockedCatalogs),
 		about("catalog %s has changes that are not applied"),

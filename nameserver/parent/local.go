@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -86,6 +87,9 @@ func (c Cut) HasDSOfOtherKeys() bool {
 // case, the signer maintains them, and reports wrong ones.
 func (c Cut) unmanagedDS() [][]byte {
 	if c.zones.ZoneSetting(c.child, record.ZoneDNSSEC) != nil {
+		return nil
+	}
+	if child, ok := c.zones.ZoneOf(c.child); ok && draft.IsSkipped(c.zones, child) {
 		return nil
 	}
 	return dnssec.UsableDS(readRRset(c.zones, c.Parent, c.child, record.TypeDS).Data)

@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/validator"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/sleep"
 	"github.com/eider-dns/eider/store/suggest"
@@ -201,6 +202,9 @@ func hasBrokenDS(view *store.View) func(owner record.Name, ds record.Set) bool {
 	return func(owner record.Name, ds record.Set) bool {
 		zone, ok := view.FindZone(owner)
 		if !ok || !zone.Apex.Equal(owner) || !hasSupportedDS(ds) {
+			return false
+		}
+		if draft.IsSkipped(view, zone) {
 			return false
 		}
 		return !validator.MatchesDS(owner, dnssec.UsableDS(rdataOf(ds)), view.Content(zone.ID).Get(owner.Key(), record.TypeDNSKEY))

@@ -149,7 +149,7 @@ func keepUnrefuted(seen, stored parent.Observation) parent.Observation {
 		return seen
 	}
 
-	// If the delegation lists other servers beside those of the zone, the resolver finds the keys only by chance.
+	// If the delegation lists other servers beside those of the zone, the one that lacks the keys may just have been silent.
 	isMixed := seen.IsWrong && seen.Leads == "" && seen.Keys == parent.KeysServed
 	isInconclusive := seen.Keys == parent.KeysUnknown || isMixed
 
