@@ -153,7 +153,7 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		endpoint.Handle(client.RouteBackupSaved.Route, func(c *endpoint.Call) error {
 			c.Admin.RecordSavedBackup()
 			return c.NoContent()
-		}).WithAdmin().SkipLeaderCheck(), // a backup needs no quorum
+		}).WithAdmin(),
 
 		endpoint.Handle(client.RouteChecks.Route, getChecks).WithAdmin(),
 		endpoint.Handle(client.RouteSetOverride.Route, putCheck).WithAdmin().Once(replayResult),

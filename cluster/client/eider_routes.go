@@ -63,7 +63,7 @@ var (
 // maxGeoIPFile is the maximum size of a GeoIP database in bytes. Databases with cities take half of it.
 const maxGeoIPFile = 160 << 20
 
-// RouteBackupSaved completes Client.SaveBackup.
+// RouteBackupSaved completes Client.UnconfirmedBackup.
 var RouteBackupSaved = action[NoBody, NoBody](post, "/backup-saved", "report that a backup of this node was saved, for its status")
 
 // RouteDelegation verifies the delegation of a zone.

@@ -91,19 +91,11 @@ func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 	return err
 }
 
-// SaveBackup calls save with a function like Backup. The node reports the result as its last backup only
-// if save succeeds, unless it runs an older release.
-func (c *Client) SaveBackup(ctx context.Context, save func(write func(io.Writer) error) error) error {
-	err := save(func(w io.Writer) error {
-		_, err := c.copyBody(ctx, v1Backup, url.Values{"unconfirmed": {"1"}}, "the backup", w)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-
-	_, _ = RouteBackupSaved.Call(ctx, c, nil, NoBody{}) // the backup is complete even if the node does not learn of it
-	return nil
+// UnconfirmedBackup is like Backup. The node reports it as its last backup only after a call of
+// RouteBackupSaved, unless it runs an older release.
+func (c *Client) UnconfirmedBackup(ctx context.Context, w io.Writer) error {
+	_, err := c.copyBody(ctx, v1Backup, url.Values{"unconfirmed": {"1"}}, "the backup", w)
+	return err
 }
 
 // TemporaryBackup is like Backup, for a caller that only inspects the data. The node does not report

@@ -187,7 +187,8 @@ func (l *problemList) addLaggingSecondaries(lagging []notify.LaggingSecondary) {
 			Cause: fmt.Sprintf("secondary %s is behind on %s since %s, %s%s: %s",
 				secondary.Secondary, zones, formatTime(secondary.Since), strings.Join(secondary.First, ", "), others, secondary.Why),
 			Next: fmt.Sprintf("`%s` queries it now and shows details, such as a closed port; then check that server and its log; "+
-				"if it is no longer in use, remove it from the setting notify",
+				"if it is no longer in use, remove it from the setting notify or from the NS records; "+
+				"if it is no secondary, set notify=only:ADDR or notify=off",
 				suggest.Command("eider zone propagation %v", example)),
 		})
 	}

@@ -158,6 +158,18 @@ func TestUnprovenServerIsNeverBehind(t *testing.T) {
 	assert.Empty(t, st.reporter().behind("", MaxBehindRows, now.Add(time.Minute)))
 }
 
+func TestSecondaryOfTheOldServerIsReportedOnlyAfterThePromotion(t *testing.T) {
+	z := newHostedZone(t, "")
+	j := &job{jobKey: jobKey{apex: hostedApex}}
+
+	z.Must(record.SetZoneSettingOp(hostedApex, record.ZoneMigrated, []byte("192.0.2.1")),
+		record.SetZoneSettingOp(hostedApex, record.ZoneSecondary, []byte("[]")))
+	assert.True(t, followsOldPrimary(z.current(t), j))
+
+	z.Must(record.DeleteZoneSettingOp(hostedApex, record.ZoneSecondary))
+	assert.False(t, followsOldPrimary(z.current(t), j))
+}
+
 func TestLookupsAreCachedAndBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lookups atomic.Int32

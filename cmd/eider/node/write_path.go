@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/audit"
@@ -15,7 +17,9 @@ import (
 	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/nameserver/validation"
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // destination is the state to which changes are applied: the cluster, or a preview.
@@ -64,7 +68,7 @@ func (w *writePath) write(ctx context.Context, to destination, changes []record.
 		if err := w.checkUndoLevel(to.view, c); err != nil {
 			return err
 		}
-		return cmp.Or(reverse.CheckChange(to.view, c), zoneconfig.CheckLevel(to.view, c))
+		return cmp.Or(reverse.CheckChange(to.view, c), zoneconfig.CheckLevel(to.view, c), checkSkippedZones(to.view, c))
 	}
 
 	addWarnings := w.watchWarnings(ctx, to, changes)
@@ -224,6 +228,29 @@ func (w *writePath) checkUndoLevel(state func() *store.View, c *record.Change) e
 
 	if _, required := undo.AtLevel(level); required > level {
 		return errUndoNeedsLevel
+	}
+	return nil
+}
+
+// checkSkippedZones refuses a new SOA record for a zone that a restore has skipped, unless it comes with
+// name servers, as in a file. The empty zone would be served, and replace the copies of secondaries.
+func checkSkippedZones(open func() *store.View, c *record.Change) error {
+	for i := range c.Ops {
+		op := &c.Ops[i]
+		if op.Type != record.TypeSOA || !op.WritesRecords() {
+			continue
+		}
+
+		view := open()
+		zone, exists := view.FindZone(op.Owner)
+		isSkipped := exists && draft.IsSkipped(view, zone)
+		view.Close()
+
+		setsServers := func(other record.Op) bool { return other.Type == record.TypeNS && other.Owner.Equal(op.Owner) }
+		if isSkipped && !slices.ContainsFunc(c.Ops, setsServers) {
+			return fmt.Errorf("cannot change the SOA record of %s: a restore has skipped the zone; first run `%s`",
+				op.Owner, suggest.Command("eider restore --zone=%v FILE", op.Owner))
+		}
 	}
 	return nil
 }

@@ -21,7 +21,8 @@ import (
 // zone was signed after the backup. It returns the output.
 func startWithSkippedZone(t *testing.T) (totalLoss, string) {
 	SkipIfSigned(t, "it signs its own zone")
-	l := startTotalLoss(t, "zone create sub.b.test --ns ns.example.net.", "acl add --zone sub.b.test --prefix 127.0.0.1 --allow transfer")
+	l := startTotalLoss(t, "record add sub.b.test NS ns.example.net.",
+		"zone create sub.b.test --ns ns.example.net.", "acl add --zone sub.b.test --prefix 127.0.0.1 --allow transfer")
 	RunLines(t, l.lost, "zone set sub.b.test parent=off dnssec=on")
 
 	out, err := l.next.Run("restore", "-c", l.next.Config, "--yes", l.backup)
@@ -35,6 +36,7 @@ func TestSkippedZoneIsNeitherDeniedNorTransferred(t *testing.T) {
 	l, _ := startWithSkippedZone(t)
 
 	RunLines(t, l.next, "record add _acme-challenge.sub.b.test TXT token")
+	MustFail(t, l.next, "a restore has skipped", "record", "set", "-c", l.next.Config, "sub.b.test", "SOA", "ns. h. 9 60 60 600 60")
 
 	overTCP := dns.Client{Net: "tcp", Timeout: time.Minute}
 	for name, qtype := range map[string]uint16{"www.sub.b.test.": dns.TypeA, "sub.b.test.": dns.TypeAXFR} {
@@ -70,6 +72,35 @@ func TestBackupOfASkippedZoneDoesNotReplaceItLater(t *testing.T) {
 	assert.Contains(t, out, "the cluster keeps its own version")
 	assert.NotRegexp(t, `serials \(.*sub\.b\.test`, out)
 	assert.NotEmpty(t, FirstAnswer(l.next.Nodes[0].Query, "sub.b.test", dns.TypeSOA))
+}
+
+func TestFileEndsTheSkippingOfAZone(t *testing.T) {
+	t.Parallel()
+	l, _ := startWithSkippedZone(t)
+	file := filepath.Join(t.TempDir(), "zone")
+	WriteFile(t, file, "@ 60 SOA ns. h. 9 60 60 600 60\n@ 60 NS ns.\n")
+
+	Run(t, l.next, "zone", "replace", "sub.b.test", file)
+
+	assert.NotEmpty(t, FirstAnswer(l.next.Nodes[0].Query, "sub.b.test", dns.TypeSOA))
+}
+
+func TestNewerKeyIsFoundWithoutATransfer(t *testing.T) {
+	SkipIfSigned(t, "it signs its own zone")
+	t.Parallel()
+	l := startTotalLoss(t)
+	RunLines(t, l.lost, "acl remove 1", "zone set a.test parent=off dnssec=on")
+
+	MustFail(t, l.next, "key-signing keys that the backup lacks", "restore", "-c", l.next.Config, "--yes", l.backup)
+}
+
+func TestDSRecordOfASkippedChildIsNotCalledWrong(t *testing.T) {
+	t.Parallel()
+	l, _ := startWithSkippedZone(t)
+
+	RunLines(t, l.next, "record add sub.b.test DS 1 13 2 "+strings.Repeat("ab", 32), "zone set b.test parent=off dnssec=on")
+
+	assert.NotContains(t, Run(t, l.next, "dnssec", "status", "b.test"), "remove the DS")
 }
 
 // startWithOtherSecret returns a backup with the signed zone a.test, and a cluster that cannot decrypt its keys.

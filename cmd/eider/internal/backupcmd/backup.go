@@ -118,7 +118,7 @@ func createBackup(c *cli.Context) error {
 	isConnected := false
 	err := connect.WithNode(c, func(ctx context.Context, node *client.Client) error {
 		isConnected = true
-		return node.SaveBackup(ctx, func(write func(io.Writer) error) error { return saveBackup(c, write) })
+		return fetchAndConfirm(ctx, node, func(write func(io.Writer) error) error { return saveBackup(c, write) })
 	})
 	if isConnected {
 		return err
@@ -182,9 +182,23 @@ func saveBackup(c *cli.Context, write func(io.Writer) error) error {
 	return err
 }
 
+// fetchAndConfirm calls save with a function that writes a backup of a node. The node reports it as its
+// last backup only if save succeeds.
+func fetchAndConfirm(ctx context.Context, node *client.Client, save func(write func(io.Writer) error) error) error {
+	if err := save(func(w io.Writer) error { return node.UnconfirmedBackup(ctx, w) }); err != nil {
+		return err
+	}
+
+	// The backup is complete even if the node does not learn of it.
+	ctx, cancel := context.WithTimeout(ctx, option.DefaultTimeout)
+	defer cancel()
+	_, _ = client.RouteBackupSaved.Call(ctx, node, nil, client.NoBody{})
+	return nil
+}
+
 // Save writes a backup of a node to a file, and verifies it.
 func Save(ctx context.Context, node *client.Client, path string) error {
-	return node.SaveBackup(ctx, func(write func(io.Writer) error) error {
+	return fetchAndConfirm(ctx, node, func(write func(io.Writer) error) error {
 		_, err := writeVerified(path, write)
 		return err
 	})

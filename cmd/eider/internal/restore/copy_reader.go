@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/nameserver/parent"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/draft"
@@ -127,4 +128,13 @@ func (cr *copyReader) transfer(ctx context.Context, c *zoneCopy) (*draft.Content
 		return nil, fmt.Errorf("%w; the transfer needs that key: add it, or restore the whole backup with its secret_file", keyErr)
 	}
 	return content, err
+}
+
+// queryKeys returns the DNSKEY records of a copy, or none if they are unknown.
+func (cr *copyReader) queryKeys(ctx context.Context, c *zoneCopy) [][]byte {
+	if cr.timedOut[c.at.Addr] != nil {
+		return nil
+	}
+	keys, _, _ := parent.Keys(ctx, c.zone.Apex, []netip.AddrPort{c.at.Addr})
+	return keys
 }

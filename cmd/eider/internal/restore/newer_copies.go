@@ -242,23 +242,39 @@ func (r *rescueSteps) saveOneOf(ctx context.Context, current *store.View, reader
 			continue
 		}
 
-		if keys := r.lostKSKs(current, c.zone, content); len(keys) > 0 {
-			problem := fmt.Sprintf("secondary %s has serial %d of %s, with key-signing keys that the backup lacks (key tags: %s); "+
-				"validating resolvers reject the restored zone if the parent zone has DS records only for these",
-				c.at, content.Serial(), c.zone.Apex, formatKeyTags(keys))
-			if !r.opts.OverwriteNewer {
-				r.skip(c.zone, problem+"; have the DS records removed, wait for their TTL, and use --overwrite-newer")
-				return nil
-			}
-			r.out.Noticef("restore: warning: %s", problem)
+		if r.skipIfKeysAreLost(current, c, content.AtApex(record.TypeDNSKEY).Data) {
+			return nil
 		}
 		return r.saveCopy(c, content)
+	}
+
+	// A secondary that refuses the transfer still shows its keys.
+	if firstErr != nil {
+		r.skipIfKeysAreLost(current, copies[0], reader.queryKeys(ctx, copies[0]))
 	}
 	return firstErr
 }
 
+// skipIfKeysAreLost reports whether it has skipped a zone because of the DNSKEY records of its newer copy.
+func (r *rescueSteps) skipIfKeysAreLost(current *store.View, c *zoneCopy, dnskeys [][]byte) bool {
+	lost := r.lostKSKs(current, c.zone, dnskeys)
+	if len(lost) == 0 {
+		return false
+	}
+
+	problem := fmt.Sprintf("secondary %s has serial %d of %s, with key-signing keys that the backup lacks (key tags: %s); "+
+		"validating resolvers reject the restored zone if the parent zone has DS records only for these",
+		c.at, *c.serial, c.zone.Apex, formatKeyTags(lost))
+	if r.opts.OverwriteNewer {
+		r.out.Noticef("restore: warning: %s", problem)
+		return false
+	}
+	r.skip(c.zone, problem+"; have those DS records removed, wait for their TTL, and use --overwrite-newer")
+	return true
+}
+
 // lostKSKs returns the key-signing keys of a newer copy that the zone lacks after the restore.
-func (r *rescueSteps) lostKSKs(current *store.View, zone *savedZone, newer *draft.Content) (lost [][]byte) {
+func (r *rescueSteps) lostKSKs(current *store.View, zone *savedZone, dnskeys [][]byte) (lost [][]byte) {
 	if r.setting(zone, record.ZoneSecondary) != nil && !r.hasOwnSerials(zone) { // it gets them from its primary
 		return nil
 	}
@@ -268,7 +284,7 @@ func (r *rescueSteps) lostKSKs(current *store.View, zone *savedZone, newer *draf
 		known = append(known, draft.RRsetIn(current, existing.ID, zone.Apex, record.TypeDNSKEY).Data...)
 	}
 
-	for _, key := range newer.AtApex(record.TypeDNSKEY).Data {
+	for _, key := range dnskeys {
 		if dnssec.KeyFlags(key)&dnssec.FlagSEP != 0 && !record.HasRData(record.TypeDNSKEY, known, key) {
 			lost = append(lost, key)
 		}
@@ -283,6 +299,8 @@ func (r *rescueSteps) handleUnsaved(c *zoneCopy, cause error) {
 		c.at, *c.serial, apex, c.zone.Serial, cause)
 
 	switch {
+	case r.isSkipped(c.zone): // because of its keys
+		r.out.Noticef("restore: warning: %s", problem)
 	case r.opts.OverwriteNewer:
 		r.out.Noticef("restore: warning: %s; it will be overwritten", problem)
 	case r.setting(c.zone, record.ZoneSecondary) != nil:
