@@ -147,7 +147,13 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 
 		endpoint.Handle(client.RoutePropagation.Route, endpoint.OnZone(getZoneSerials)).WithAdmin(),
 		endpoint.Handle(client.RouteAwaitSecondaries.Route, getSecondaryStatus).WithAdmin(),
+		endpoint.Handle(client.RouteAwaitZones.Route, getSecondaryStatusOfZones).WithAdmin().AllowRepeated("zone"),
 		endpoint.Handle(client.RouteLagging.Route, getLaggingSecondaries).WithAdmin(),
+
+		endpoint.Handle(client.RouteBackupSaved.Route, func(c *endpoint.Call) error {
+			c.Admin.RecordSavedBackup()
+			return c.NoContent()
+		}).WithAdmin(),
 
 		endpoint.Handle(client.RouteChecks.Route, getChecks).WithAdmin(),
 		endpoint.Handle(client.RouteSetOverride.Route, putCheck).WithAdmin().Once(replayResult),

@@ -63,6 +63,9 @@ var (
 // maxGeoIPFile is the maximum size of a GeoIP database in bytes. Databases with cities take half of it.
 const maxGeoIPFile = 160 << 20
 
+// RouteBackupSaved completes Client.UnconfirmedBackup.
+var RouteBackupSaved = action[NoBody, NoBody](post, "/backup-saved", "report that a backup of this node was saved, for its status")
+
 // RouteDelegation verifies the delegation of a zone.
 var RouteDelegation = read[nodestatus.DelegationReport]("/zones/{zone}/delegation",
 	"compare a zone with its NS, glue and DS records in the parent zone; queries the name servers of that zone")
@@ -74,6 +77,9 @@ var (
 	RouteAwaitSecondaries = read[SecondaryStatus]("/zones/{zone}/arrived",
 		"wait until all secondaries of a zone have a serial, and list those that do not",
 		parameter{"serial", "minimum serial, by default the current one"}, parameters.Within)
+	RouteAwaitZones = read[SecondaryStatus]("/arrived", "wait until the secondaries of several zones have their serials",
+		parameter{"zone", "name of a zone; repeatable"},
+		parameter{"serials", "minimum serial of each zone, separated by commas; empty: the current one"}, parameters.Within)
 	RouteLagging = read[LaggingPage]("/behind", "list zones with lagging secondaries, one row for each secondary, in pages",
 		parameters.Page...)
 

@@ -91,6 +91,13 @@ func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 	return err
 }
 
+// UnconfirmedBackup is like Backup. The node reports it as its last backup only after a call of
+// RouteBackupSaved, unless it runs an older release.
+func (c *Client) UnconfirmedBackup(ctx context.Context, w io.Writer) error {
+	_, err := c.copyBody(ctx, v1Backup, url.Values{"unconfirmed": {"1"}}, "the backup", w)
+	return err
+}
+
 // TemporaryBackup is like Backup, for a caller that only inspects the data. The node does not report
 // it as its last backup, unless it runs an older release.
 func (c *Client) TemporaryBackup(ctx context.Context, w io.Writer) error {

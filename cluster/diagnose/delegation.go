@@ -77,6 +77,13 @@ func findEmptyZone(e *examination) {
 	}
 
 	apex := e.zone.Apex
+	if draft.IsSkipped(e.view, e.zone) {
+		e.report(apex, fmt.Sprintf("a restore has skipped %s, so it returns SERVFAIL; "+
+			"`%s` brings back its keys and settings, and replaces its records",
+			apex, suggest.Command("eider restore --zone=%v FILE", apex)), "")
+		return
+	}
+
 	load := suggest.Command("eider zone replace %v FILE", apex)
 	if !draft.IsPlaceholder(e.view, e.zone) {
 		e.report(apex, "the zone was never transferred, and denies all names except those added since; load its records", load)

@@ -72,9 +72,9 @@ func (l *problemList) addPools(n *NodeStatus) {
 			"restore the quorum; `eider check` shows the state of each address")
 	}
 	for _, a := range n.AliasErrors {
-		effect := "names that use it keep their addresses"
+		effect := "names that use it have the addresses that were last found for it"
 		if !a.Kept {
-			effect = "names that use it have no address"
+			effect = "names that use it get no address from it"
 		}
 		l.add(codeAliasUnresolved, Problem{
 			Subject: a.Target,
@@ -187,7 +187,8 @@ func (l *problemList) addLaggingSecondaries(lagging []notify.LaggingSecondary) {
 			Cause: fmt.Sprintf("secondary %s is behind on %s since %s, %s%s: %s",
 				secondary.Secondary, zones, formatTime(secondary.Since), strings.Join(secondary.First, ", "), others, secondary.Why),
 			Next: fmt.Sprintf("`%s` queries it now and shows details, such as a closed port; then check that server and its log; "+
-				"if it is no longer in use, remove it from the setting notify",
+				"if it is no longer in use, remove it from the setting notify or from the NS records; "+
+				"if it is no secondary, set notify=only:ADDR or notify=off",
 				suggest.Command("eider zone propagation %v", example)),
 		})
 	}
@@ -261,9 +262,11 @@ func (l *problemList) addZoneConditions(n *NodeStatus, now time.Time) {
 		always("restore the transfers; `eider zone list` shows the secondary zones"),
 	}, {
 		codeZoneExpired, "", named.Empty,
-		counted("zones that became primary before their first transfer, and return SERVFAIL", c.EmptyPrimaries),
-		about("zone %s became primary before its first transfer, and returns SERVFAIL"),
-		always("load the records, or delete the zone; `eider zone list` shows it as expired"),
+		counted("zones that became primary before their first transfer or that a restore has skipped, and return SERVFAIL",
+			c.EmptyPrimaries),
+		about("zone %s became primary before its first transfer or was skipped by a restore, and returns SERVFAIL"),
+		always("load the records, or delete the zone; a skipped zone gets its keys and settings only from `eider restore --zone`; " +
+			"`eider zone list` shows it as expired"),
 	}, {
 		codeCatalogBlocked, "", named.Catalogs, counted("catalogs, or changes of their members, that are not applied", c.BlockedCatalogs),
 		about("catalog %s has changes that are not applied"),

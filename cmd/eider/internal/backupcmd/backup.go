@@ -29,6 +29,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/node"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/backup"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/newfile"
 )
 
@@ -70,6 +71,8 @@ type backupSummary struct {
 	backup.Header
 	TSIGKeys int `json:"tsig_keys"`
 	Deleted  int `json:"deleted_zones"` // zones that `restore --zone` can restore
+
+	skipped []string // zones of which it has only a placeholder
 }
 
 func summarizeBackup(f *backup.File) backupSummary {
@@ -77,6 +80,11 @@ func summarizeBackup(f *backup.File) backupSummary {
 	defer view.Close()
 	out := backupSummary{Header: f.Header, TSIGKeys: access.KeyCount(view)}
 	out.SecretIDs = strings.Join(restore.BackupSecretIDs(f.SecretIDs, view), ",")
+	for zone := range view.Zones() {
+		if draft.IsSkipped(view, zone) {
+			out.skipped = append(out.skipped, zone.Apex.String())
+		}
+	}
 	for k := range view.Kept() {
 		if k.Deleted {
 			out.Deleted++
@@ -86,6 +94,11 @@ func summarizeBackup(f *backup.File) backupSummary {
 }
 
 func printBackup(c *cli.Context, b backupSummary) {
+	if len(b.skipped) > 0 {
+		output.Warning(c, "the backup lacks the zones that a restore has skipped (%s), so keep the backup of that restore",
+			output.ListSome(b.skipped))
+	}
+
 	if c.Bool("json") {
 		output.JSON(c, b) //nolint:errcheck // a closed stdout is seen by the next write
 		return
@@ -105,7 +118,7 @@ func createBackup(c *cli.Context) error {
 	isConnected := false
 	err := connect.WithNode(c, func(ctx context.Context, node *client.Client) error {
 		isConnected = true
-		return saveBackup(c, func(w io.Writer) error { return node.Backup(ctx, w) })
+		return fetchAndConfirm(ctx, node, func(write func(io.Writer) error) error { return saveBackup(c, write) })
 	})
 	if isConnected {
 		return err
@@ -169,10 +182,26 @@ func saveBackup(c *cli.Context, write func(io.Writer) error) error {
 	return err
 }
 
+// fetchAndConfirm calls save with a function that writes a backup of a node. The node reports it as its
+// last backup only if save succeeds.
+func fetchAndConfirm(ctx context.Context, node *client.Client, save func(write func(io.Writer) error) error) error {
+	if err := save(func(w io.Writer) error { return node.UnconfirmedBackup(ctx, w) }); err != nil {
+		return err
+	}
+
+	// The backup is complete even if the node does not learn of it.
+	ctx, cancel := context.WithTimeout(ctx, option.DefaultTimeout)
+	defer cancel()
+	_, _ = client.RouteBackupSaved.Call(ctx, node, nil, client.NoBody{})
+	return nil
+}
+
 // Save writes a backup of a node to a file, and verifies it.
 func Save(ctx context.Context, node *client.Client, path string) error {
-	_, err := writeVerified(path, func(w io.Writer) error { return node.Backup(ctx, w) })
-	return err
+	return fetchAndConfirm(ctx, node, func(write func(io.Writer) error) error {
+		_, err := writeVerified(path, write)
+		return err
+	})
 }
 
 func writeVerified(path string, write func(io.Writer) error) (made backupSummary, err error) {

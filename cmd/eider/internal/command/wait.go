@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -30,22 +31,33 @@ func WaitForSecondaries(c *cli.Context, node *client.Client, zones ...output.Zon
 	end := time.Now().Add(c.Duration("wait"))
 	ctx, cancel := context.WithDeadline(c.Context, end.Add(option.DefaultTimeout)) // --timeout was for the change
 	defer cancel()
+
 	var lacking []string
-	for _, z := range zones {
-		q := url.Values{"zone": {z.Zone}, "within": {max(time.Until(end), 0).String()}}
-		if z.Serial != 0 { // 0 stands for the current serial
-			q.Set("serial", strconv.FormatUint(uint64(z.Serial), 10))
-		}
-		done, err := client.RouteAwaitSecondaries.Call(ctx, node, q, client.NoBody{})
+	hadNobody := len(zones) > 0
+	maxZones := len(zones)
+	for len(zones) > 0 {
+		count := countForOneRequest(zones[:min(len(zones), maxZones)])
+		done, err := awaitZones(ctx, node, zones[:count], max(time.Until(end), 0))
+		refusal, isRefused := errors.AsType[*client.RequestError](err)
 		switch {
+		case count > 1 && isRefused && refusal.Status == http.StatusNotFound: // the node may run an older release
+			maxZones = 1
+			continue
 		case err != nil:
 			return fmt.Errorf("the change succeeded, but the state of the secondaries is unknown: %w", err)
 		case done.Error != "":
 			return fmt.Errorf("the change succeeded, but the state of the secondaries is unknown: %s", done.Error)
 		}
+
+		zones = zones[count:]
+		hadNobody = hadNobody && done.NoSecondaries
 		for _, r := range done.Lacking {
 			lacking = append(lacking, fmt.Sprintf("%s at %s (%s)", r.Zone, r.Secondary, r.Why))
 		}
+	}
+
+	if hadNobody {
+		output.Notice(c, "--wait had no secondary to wait for; `eider zone propagation ZONE` lists the servers of a zone")
 	}
 	if lacking == nil {
 		return nil
@@ -55,6 +67,36 @@ func WaitForSecondaries(c *cli.Context, node *client.Client, zones ...output.Zon
 	more := phrase.AndMore(", ", len(lacking)-len(listed))
 	return errors.New("the change succeeded, but some secondaries are still behind after " + c.Duration("wait").String() +
 		": " + strings.Join(listed, ", ") + more + "; `eider zone propagation` lists the secondaries that are behind")
+}
+
+// maxWaitQuery is the approximate size of the parameters of one request, in bytes. Proxies limit it.
+const maxWaitQuery = 6 << 10
+
+// countForOneRequest returns the number of the first zones that fit into one request.
+func countForOneRequest(zones []output.ZoneSerial) (count int) {
+	for size := 0; count < len(zones) && size < maxWaitQuery; count++ {
+		size += len("&zone=%2C4294967295") + len(url.QueryEscape(zones[count].Zone))
+	}
+	return count
+}
+
+// awaitZones sends one request. For a single zone, it uses the route that all releases have.
+func awaitZones(ctx context.Context, node *client.Client, zones []output.ZoneSerial, within time.Duration) (client.SecondaryStatus, error) {
+	q := url.Values{"within": {within.String()}}
+	serials := make([]string, len(zones))
+	for i, z := range zones {
+		q.Add("zone", z.Zone)
+		if z.Serial != 0 { // 0 stands for the current serial
+			serials[i] = strconv.FormatUint(uint64(z.Serial), 10)
+		}
+	}
+
+	if len(zones) == 1 {
+		q.Set("serial", serials[0])
+		return client.RouteAwaitSecondaries.Call(ctx, node, q, client.NoBody{})
+	}
+	q.Set("serials", strings.Join(serials, ","))
+	return client.RouteAwaitZones.Call(ctx, node, q, client.NoBody{})
 }
 
 // maxListedSecondaries is the maximum number of secondaries in an error.

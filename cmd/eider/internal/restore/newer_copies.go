@@ -15,6 +15,8 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -25,7 +27,8 @@ import (
 // For example, the backup has serial 5 of a zone, and a secondary has serial 8. Before the zone is loaded,
 // the restore queries that serial, transfers the *newer copy* to a file, and adds a command that applies it
 // to a script (rescue_directory.go). If the transfer fails, the zone is skipped like one whose load has
-// failed. That also holds its catalog back, so the secondary keeps the zone.
+// failed. That also holds its catalog back, so the secondary keeps the zone. So is a zone whose copy shows a
+// later key rollover: the parent zone may have no DS record for the keys of the backup.
 
 // NewerCopies lists the zones of which secondaries had later versions than the backup.
 type NewerCopies struct {
@@ -47,15 +50,12 @@ type zoneCopy struct {
 
 // saveNewerCopies saves the newer copies of the early zones, or of the others.
 func (r *rescueSteps) saveNewerCopies(ctx context.Context, early bool) error {
+	if r.isSameCluster {
+		return nil
+	}
 	current, err := r.currentState(ctx)
 	if err != nil {
 		return err
-	}
-
-	// A cluster with the configuration of a lost one has its ID, too. A recovery also changes the founding.
-	hasLaterVersions := r.isSameCluster && cluster.MembersIn(current.Setting).Founding == cluster.MembersIn(r.view.Setting).Founding
-	if hasLaterVersions {
-		return nil
 	}
 
 	byZone := r.findCopies(current, early)
@@ -82,10 +82,12 @@ func (r *rescueSteps) saveNewerCopies(ctx context.Context, early bool) error {
 	for _, ofZone := range byZone {
 		newest := r.selectNewest(ofZone)
 		if len(newest) > 0 {
-			newest[0].zone.newerSerial = newest[0].serial
+			zone := newest[0].zone
+			zone.newerSerial = newest[0].serial
+			zone.plan.serial = r.decideSerial(zone)
 		}
 
-		err := r.saveOneOf(ctx, reader, newest)
+		err := r.saveOneOf(ctx, current, reader, newest)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -94,8 +96,33 @@ func (r *rescueSteps) saveNewerCopies(ctx context.Context, early bool) error {
 		}
 	}
 
-	r.zones = slices.DeleteFunc(r.zones, func(zone *savedZone) bool { return r.skippedZones[zone.Apex.Lower()] })
-	return r.finishRescue()
+	if err := r.finishRescue(); err != nil {
+		return err
+	}
+	return r.setSkippedZonesAside(ctx)
+}
+
+// setSkippedZonesAside takes the skipped zones out of the further steps. Those that the cluster lacks get a
+// placeholder, since a restored parent zone would deny their names, and resolvers would not try the secondary.
+func (r *rescueSteps) setSkippedZonesAside(ctx context.Context) error {
+	queue := r.newQueue()
+	for _, zone := range r.zones {
+		if !r.isSkipped(zone) || r.currentZones[zone.Apex.Lower()] != nil {
+			continue
+		}
+
+		if zonecopy.HasViews(r.view, zone.Zone) { // the placeholder must not join a catalog that leaves the zone out
+			delete(r.keptMembers, zone.Apex.Lower())
+		}
+		create := record.CreateZoneOp(zone.Apex, 0, [][]byte{[]byte(record.SkippedSOA), []byte(record.Root)})
+		change := record.Change{Ops: append([]record.Op{create}, r.stayOutOps(zone)...)}
+		if err := queue.add(ctx, "placeholder of zone "+zone.Apex.String(), change); err != nil {
+			return err
+		}
+	}
+
+	r.zones = slices.DeleteFunc(r.zones, r.isSkipped)
+	return queue.flush(ctx)
 }
 
 // findCopies returns the copies that the restore may overwrite, for each zone that has secondaries.
@@ -192,7 +219,7 @@ func (r *rescueSteps) selectNewest(copies []*zoneCopy) (newest []*zoneCopy) {
 // hasCurrentSerial reports whether a copy has the serial of the zone in the cluster.
 func (r *rescueSteps) hasCurrentSerial(c *zoneCopy) bool {
 	here := r.currentZones[c.zone.Apex.Lower()]
-	return here != nil && here.serial == *c.serial
+	return r.hasRecordsHere(c.zone) && here.serial == *c.serial
 }
 
 // isRestoredVersion reports whether a copy is the current version of a zone that was restored before. A
@@ -204,18 +231,65 @@ func (r *rescueSteps) isRestoredVersion(c *zoneCopy) bool {
 }
 
 // saveOneOf saves the first of some equal copies that can be transferred, if there are any.
-func (r *rescueSteps) saveOneOf(ctx context.Context, reader *copyReader, copies []*zoneCopy) (firstErr error) {
+func (r *rescueSteps) saveOneOf(ctx context.Context, current *store.View, reader *copyReader, copies []*zoneCopy) (firstErr error) {
 	for _, c := range copies {
 		content, err := reader.transfer(ctx, c)
 		if err == nil && record.SerialLess(content.Serial(), *c.serial) { // several servers may share an address
 			err = errors.New("the transfer has an earlier serial")
 		}
-		if err == nil {
-			return r.saveCopy(c, content)
+		if err != nil {
+			firstErr = cmp.Or(firstErr, err)
+			continue
 		}
-		firstErr = cmp.Or(firstErr, err)
+
+		if r.skipIfKeysAreLost(current, c, content.AtApex(record.TypeDNSKEY).Data) {
+			return nil
+		}
+		return r.saveCopy(c, content)
+	}
+
+	// A secondary that refuses the transfer still shows its keys.
+	if firstErr != nil {
+		r.skipIfKeysAreLost(current, copies[0], reader.queryKeys(ctx, copies[0]))
 	}
 	return firstErr
+}
+
+// skipIfKeysAreLost reports whether it has skipped a zone because of the DNSKEY records of its newer copy.
+func (r *rescueSteps) skipIfKeysAreLost(current *store.View, c *zoneCopy, dnskeys [][]byte) bool {
+	lost := r.lostKSKs(current, c.zone, dnskeys)
+	if len(lost) == 0 {
+		return false
+	}
+
+	problem := fmt.Sprintf("secondary %s has serial %d of %s, with key-signing keys that the backup lacks (key tags: %s); "+
+		"validating resolvers reject the restored zone if the parent zone has DS records only for these",
+		c.at, *c.serial, c.zone.Apex, formatKeyTags(lost))
+	if r.opts.OverwriteNewer {
+		r.out.Noticef("restore: warning: %s", problem)
+		return false
+	}
+	r.skip(c.zone, problem+"; have those DS records removed, wait for their TTL, and use --overwrite-newer")
+	return true
+}
+
+// lostKSKs returns the key-signing keys of a newer copy that the zone lacks after the restore.
+func (r *rescueSteps) lostKSKs(current *store.View, zone *savedZone, dnskeys [][]byte) (lost [][]byte) {
+	if r.setting(zone, record.ZoneSecondary) != nil && !r.hasOwnSerials(zone) { // it gets them from its primary
+		return nil
+	}
+
+	known := slices.Concat(draft.RRsetIn(r.view, zone.ID, zone.Apex, record.TypeDNSKEY).Data, r.savedKSKs(zone))
+	if existing, ok := current.FindZone(zone.Apex); ok && zone.plan.signing == keepsOwnKeys {
+		known = append(known, draft.RRsetIn(current, existing.ID, zone.Apex, record.TypeDNSKEY).Data...)
+	}
+
+	for _, key := range dnskeys {
+		if dnssec.KeyFlags(key)&dnssec.FlagSEP != 0 && !record.HasRData(record.TypeDNSKEY, known, key) {
+			lost = append(lost, key)
+		}
+	}
+	return lost
 }
 
 // handleUnsaved skips a zone whose newer copy could not be saved, unless that copy is dispensable.
@@ -225,6 +299,8 @@ func (r *rescueSteps) handleUnsaved(c *zoneCopy, cause error) {
 		c.at, *c.serial, apex, c.zone.Serial, cause)
 
 	switch {
+	case r.isSkipped(c.zone): // because of its keys
+		r.out.Noticef("restore: warning: %s", problem)
 	case r.opts.OverwriteNewer:
 		r.out.Noticef("restore: warning: %s; it will be overwritten", problem)
 	case r.setting(c.zone, record.ZoneSecondary) != nil:
@@ -232,10 +308,17 @@ func (r *rescueSteps) handleUnsaved(c *zoneCopy, cause error) {
 	case r.hasCurrentSerial(c):
 		r.out.Noticef("restore: warning: %s; the cluster has the same serial, and keeps its version in the history", problem)
 	default:
-		r.out.Noticef("restore: skipped: %s", problem)
-		r.failures++
-		r.failedZones[apex.Lower()] = true
-		r.skippedZones[apex.Lower()] = true
-		r.newer.Skipped = append(r.newer.Skipped, apex.String())
+		if c.zone.plan.signing == getsSavedKeys { // the load of its parent zone finds no key for the DS record
+			problem += "; keep its DS record, since the secondary still serves the signed zone"
+		}
+		r.skip(c.zone, problem)
 	}
+}
+
+func (r *rescueSteps) skip(zone *savedZone, problem string) {
+	r.out.Noticef("restore: skipped: %s", problem)
+	r.failures++
+	r.failedZones[zone.Apex.Lower()] = true
+	r.skippedZones[zone.Apex.Lower()] = newerCopyIsKept
+	r.newer.Skipped = append(r.newer.Skipped, zone.Apex.String())
 }

@@ -112,7 +112,7 @@ func TestSerialJumpsUnlessTheLatestOneIsKnown(t *testing.T) {
 		r.SelectAll()
 		r.isSameCluster = tt.isSameCluster
 		r.currentZones[apex] = tt.current
-		if got := r.restoredSerial(r.zones[0]); (tt.jumps && got < 100+1<<16) || (!tt.jumps && got != 100) {
+		if got := r.decideSerial(r.zones[0]); (tt.jumps && got < 100+1<<16) || (!tt.jumps && got != 100) {
 			t.Errorf("%s: serial 100 becomes %d", tt.rule, got)
 		}
 	}
@@ -191,5 +191,15 @@ func TestTransferDuringARestoreKeepsItsExpirationTime(t *testing.T) {
 		if _, isRestored := r.settingToRestore(r.zones[0], record.ZoneRefresh); isRestored == isFollowing {
 			t.Errorf("the zone follows its primary since its load: %v; its transfer state is replaced: %v", isFollowing, isRestored)
 		}
+	}
+}
+
+func TestSerialOfAPlaceholderIsNoVersionOfTheZone(t *testing.T) {
+	r := openBackup(t)
+	r.SelectAll()
+	r.currentZones[apex] = &currentZone{serial: 101, isPlaceholder: true}
+
+	if r.hasCurrentSerial(&zoneCopy{zone: r.zones[0], serial: new(uint32(101))}) {
+		t.Error("the copy of the secondary counts as dispensable")
 	}
 }

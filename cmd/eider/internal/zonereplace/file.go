@@ -7,6 +7,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -21,9 +22,10 @@ type Text struct {
 // File is a parsed Text.
 type File struct {
 	Content     *draft.Content
-	Warnings    []string // those that were reported, without their positions
-	lastRecord  int      // line of the last record outside of included files
-	InheritsTTL bool     // a record states no TTL
+	Warnings    []string      // those that were reported, without their positions
+	lastRecord  int           // line of the last record outside of included files
+	marked      []zonefile.RR // those that a dump marks with an owner or a lease
+	InheritsTTL bool          // a record states no TTL
 }
 
 // Read parses a text, and reports its warnings. For acceptsWrongDigest, see zoneload.Reader.
@@ -51,6 +53,10 @@ func (r *Replacer) Read(z Text, acceptsWrongDigest func() bool) (*File, error) {
 		}
 		file.InheritsTTL = file.InheritsTTL || !rr.HasTTL
 
+		if rr.Mark != nil && !rr.IsAutomatic() && record.Claimable(rr.Type, rr.Owner.Equal(z.Apex)) {
+			rr.Data = bytes.Clone(rr.Data)
+			file.marked = append(file.marked, rr)
+		}
 		if rr.IsAutomatic() {
 			file.Content.MarkAutomatic(rr.Owner, rr.Data)
 		}
@@ -74,6 +80,48 @@ func (r *Replacer) Read(z Text, acceptsWrongDigest func() bool) (*File, error) {
 
 	WarnTooMany(r.Warnf, file.Content, file.Warnings)
 	return file, file.Content.Check()
+}
+
+// skipEndedLeases removes the records from a file that it marks with a lease, and that the zone lacks.
+// They would return as permanent records. It only warns of those that the user may have edited, and of
+// those with an owner but no lease.
+func (r *Replacer) skipEndedLeases(file *File, current *draft.Content, generated draft.Generated) {
+	if len(file.marked) == 0 {
+		return
+	}
+
+	existing := map[rrsetKey][][]byte{}
+	for set := range current.RRsets() {
+		existing[rrsetKey{set.Owner.Lower(), zonefile.TypeString(set.Type)}] = set.Data
+	}
+
+	isSealed := file.Content.IsSealed(generated)
+	var ended draft.RecordSet
+	var skipped, unmarked []string
+	for _, rr := range file.marked {
+		key := rrsetKey{rr.Owner.Lower(), zonefile.TypeString(rr.Type)}
+		text := fmt.Sprintf("%s %s in line %d", rr.Owner, key.rrtype, rr.Line)
+		mayBeEdited := rr.Mark.WholeRRset && len(existing[key]) > 0
+		switch {
+		case record.HasRData(rr.Type, existing[key], rr.Data):
+		case rr.Mark.Expires == 0 || isSealed || mayBeEdited:
+			unmarked = append(unmarked, text)
+		default:
+			ended.Add(rr.Owner, rr.Type, rr.Data)
+			skipped = append(skipped, text)
+		}
+	}
+	file.Content.Remove(&ended)
+
+	const maxListed = 5
+	if len(skipped) > 0 {
+		r.Warnf("skipped records that the file marks with a lease, and that the zone lacks: %s; to add one permanently, remove its mark",
+			phrase.ListFirst(skipped, maxListed, ", "))
+	}
+	if len(unmarked) > 0 {
+		r.Warnf("these new records do not get the lease or owner with which the file marks them: %s",
+			phrase.ListFirst(unmarked, maxListed, ", "))
+	}
 }
 
 // WarnTooMany warns of RRsets with more records than BIND accepts, unless the warning is in printed.

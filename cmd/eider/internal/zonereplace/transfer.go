@@ -264,18 +264,7 @@ func checkTransferEnd(text []byte, lastRecord int) (isCertain bool, err error) {
 		"transfer the zone again or, if you have shortened the file yourself, repeat the SOA record at its end", lastRecord)
 }
 
-// apexRRset returns an RRset at the apex of a zone, which is empty if there is none.
-func apexRRset(zone *draft.Content, t record.Type) record.RRset {
-	for set := range zone.RRsets() {
-		if !set.Owner.Equal(zone.Apex()) {
-			break // the apex sorts first
-		}
-		if set.Type == t {
-			return set
-		}
-	}
-	return record.RRset{}
-}
+func apexRRset(zone *draft.Content, t record.Type) record.RRset { return zone.AtApex(t) }
 
 // IsSigned reports whether the SOA record of a zone has signatures.
 func IsSigned(zone *draft.Content) bool { return len(apexRRset(zone, record.TypeSOA).Sigs) > 0 }
