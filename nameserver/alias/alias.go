@@ -289,12 +289,15 @@ func (f *Follower) updateAll(term context.Context, now time.Time, view View) (ch
 		}
 	}
 
-	// Addresses for the clients of a restricted zone take precedence over those for all clients, so
-	// they are deleted as soon as they are unused. A new leader does not know the targets of the
-	// previous one and always checks for unused addresses.
+	// A new ALIAS record gets the stored addresses at once. So those from zones of this cluster are
+	// deleted as soon as they are unused, before they are outdated or their zone is restricted. Those for
+	// the clients of a restricted zone would also take precedence over those for all clients.
+	//
+	// A new leader does not know the targets of the previous one and always checks for unused addresses.
 	sweep := f.nextSweep.IsZero() || now.After(f.nextSweep)
 	maps.DeleteFunc(f.targets, func(s record.Subject, t *target) bool {
-		sweep = sweep || (!used[s] && t.audience.Zone != "")
+		isLocal := t.externalName != t.name || t.audience.Zone != ""
+		sweep = sweep || (!used[s] && isLocal)
 		return !used[s]
 	})
 	if sweep {
@@ -313,6 +316,7 @@ func (f *Follower) updateTarget(
 	t := f.targets[subject]
 	if t == nil {
 		t = &target{name: name, audience: a, addressHistory: addressHistory{addresses: previous.Addresses}}
+		t.isWithdrawn = previous.State == record.Down
 		f.targets[subject] = t
 	}
 
@@ -323,7 +327,7 @@ func (f *Follower) updateTarget(
 		t.revoke(now, l.deniedZone)
 	case l.externalName == "":
 		t.externalName = ""
-		t.setLocal(now, l.addresses)
+		t.setLocal(now, &l)
 	case l.externalName != t.externalName, !t.querying && !now.Before(t.nextQuery):
 		t.externalName = l.externalName
 		t.querying = true
@@ -331,7 +335,7 @@ func (f *Follower) updateTarget(
 	}
 
 	next := record.Observation{Since: now.Unix(), By: record.Author("alias: " + name.String()), Addresses: slices.Clone(t.addresses)}
-	if t.denied || (t.isWithdrawn && len(t.addresses) == 0) {
+	if t.isDown() {
 		next.State = record.Down
 	}
 	hasNoResult := len(t.addresses) == 0 && next.State != record.Down

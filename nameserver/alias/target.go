@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/nameserver/lookup"
 	"github.com/eider-dns/eider/nameserver/resolver"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -26,27 +25,49 @@ type target struct {
 	hasNewResult bool            // a query has ended since the last updateTarget
 	nextQuery    time.Time       // time of the next query
 	isPartial    bool            // the last query has found addresses, even if it has an error
-	isWithdrawn  bool            // its only addresses came from /etc/hosts
+	isWithdrawn  bool            // its last addresses must not be kept, such as those of /etc/hosts
 	err          error           // error of the last query
 	failingSince time.Time       // time of the first failure; zero without one
 }
 
+// isDown reports whether the names with this target lose their addresses, instead of keeping them.
+func (t *target) isDown() bool { return t.denied || (t.isWithdrawn && len(t.addresses) == 0) }
+
+var errLoop = errors.New("its ALIAS records form a loop")
+
 // setLocal sets the addresses from zones of this cluster.
-func (t *target) setLocal(now time.Time, found []netip.Addr) {
-	var err error
-	if len(found) == 0 {
-		err = ErrNoAddress
-	} else {
-		found = sorted(found)
-		t.addresses = found[:min(len(found), record.MaxObserved)]
-	}
+func (t *target) setLocal(now time.Time, l *lookupResult) {
 	t.denied = false
-	t.setError(now, err)
+	switch {
+	case l.isLoop:
+		t.setError(now, errLoop)
+	case len(l.addresses) > 0:
+		t.addresses = withinLimit(sorted(l.addresses))
+		t.setError(now, nil)
+	case l.isEmptied && len(t.addresses) > 0:
+		t.addresses = nil
+		t.isWithdrawn = true
+		t.setError(now, ErrNoAddress)
+	default:
+		t.setError(now, ErrNoAddress)
+	}
+}
+
+// withinLimit returns at most record.MaxObserved addresses. Each family has a right to half of them.
+func withinLimit(addresses []netip.Addr) []netip.Addr {
+	ipv4 := slices.DeleteFunc(slices.Clone(addresses), netip.Addr.Is6)
+	ipv6 := slices.DeleteFunc(slices.Clone(addresses), netip.Addr.Is4)
+
+	reserved := min(len(ipv6), record.MaxObserved/2)
+	ipv4 = ipv4[:min(len(ipv4), record.MaxObserved-reserved)]
+	ipv6 = ipv6[:min(len(ipv6), record.MaxObserved-len(ipv4))]
+	return append(ipv4, ipv6...)
 }
 
 // revoke removes all addresses, since the audience may not query their zone.
 func (t *target) revoke(now time.Time, zone record.Name) {
 	t.denied = true
+	t.isWithdrawn = true
 	t.addresses = nil
 	t.setError(now, fmt.Errorf("%w: %v", ErrAccessDenied, zone))
 }
@@ -62,67 +83,6 @@ func (t *target) setError(now time.Time, err error) {
 
 // addressTypes are the types that an ALIAS provides.
 var addressTypes = [...]record.Type{record.TypeA, record.TypeAAAA}
-
-// lookupResult is the result of resolving a target in the zones of this cluster.
-type lookupResult struct {
-	addresses    []netip.Addr
-	externalName record.Name // the name to resolve outside of the cluster; empty: none
-	deniedZone   record.Name // the zone of the addresses, if the audience may not query it
-}
-
-// nameRecorder collects the names that lookups visit, and their ancestors.
-type nameRecorder struct {
-	lookup.Reader
-	names map[record.Name]bool
-}
-
-// Zone is called for the name in the question, and for each name to which a CNAME or DNAME record leads.
-func (r *nameRecorder) Zone(key []byte) (record.ZoneRef, bool) {
-	if name, err := record.NameFromKey(key); err == nil {
-		for ; !r.names[name]; name = name.Parent() { // the root is its own parent
-			r.names[name] = true
-		}
-	}
-	return r.Reader.Zone(key)
-}
-
-// resolveLocal resolves a target in the zones of this cluster that are visible to its audience.
-func (f *Follower) resolveLocal(view View, name record.Name, a record.Audience) (l lookupResult) {
-	reader := readerFor(view, a)
-	recorder := &nameRecorder{reader, f.lookedUp}
-	for _, t := range addressTypes {
-		q := lookup.Question{Name: []byte(name), Type: t}
-		lookup.Resolve(recorder, &q, &f.answer)
-		if reader.deniedZone != "" {
-			return lookupResult{deniedZone: reader.deniedZone}
-		}
-		switch f.answer.Outcome {
-		case lookup.Refused, lookup.Unavailable, lookup.Referral:
-			return lookupResult{externalName: name}
-		case lookup.Chain:
-			last := &f.answer.Answer[len(f.answer.Answer)-1]
-			next := last.Target
-			if last.Set != nil {
-				data := last.Set.Data()
-				data.Next()
-				next = data.RData()
-			}
-			return lookupResult{externalName: record.Name(next).Lower()}
-		case lookup.Success:
-			for _, e := range f.answer.Answer {
-				if e.Type != t {
-					continue
-				}
-				for data := e.Set.Data(); data.Next(); {
-					if a, ok := netip.AddrFromSlice(data.RData()); ok {
-						l.addresses = append(l.addresses, a)
-					}
-				}
-			}
-		}
-	}
-	return l
-}
 
 // addressReplies is the combined result of the queries for all address types of a name.
 type addressReplies struct {
@@ -214,7 +174,7 @@ func (f *Follower) query(ctx context.Context, t *target, name, externalName reco
 				found = append(found, a)
 			}
 		}
-		t.update(now, found[:min(len(found), record.MaxObserved)])
+		t.update(now, withinLimit(found))
 
 		if err == nil {
 			wait = max(wait, time.Duration(replies.ttl)*time.Second)

@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/resolver"
 	"github.com/eider-dns/eider/nameserver/views"
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -115,6 +116,21 @@ func (v aliasView) SameLookups(earlier alias.View, names map[record.Name]bool) b
 func (v aliasView) Targets() []record.Name { return v.refreshTargets().names }
 
 func (v aliasView) Aliases() []alias.Alias { return v.refreshTargets().aliases }
+
+// TargetAt lets package alias find loops of ALIAS records.
+func (v aliasView) TargetAt(zone uint32, name record.Name, view string) record.Name {
+	for _, data := range draft.RRsetIn(v.View, zone, name, record.TypeView).Data {
+		if own, _ := record.SplitInView(data); own.View == view && own.Type == record.TypeAlias {
+			return record.Name(own.RData)
+		}
+	}
+
+	// A default ALIAS has the addresses of the default target, so no loop of a view passes through it.
+	if set := draft.RRsetIn(v.View, zone, name, record.TypeAlias); view == "" && len(set.Data) > 0 {
+		return record.Name(set.Data[0])
+	}
+	return ""
+}
 
 func (v aliasView) As(view string) lookup.Reader {
 	r := new(views.Reader)
