@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/checks"
@@ -82,14 +84,18 @@ func (s *poolOps) drainedAddressNote(address netip.Addr) string {
 	if !ok {
 		return ""
 	}
-	names := details.KeptBy(address)
-	if len(names) == 0 {
-		return ""
-	}
 
 	const maxNames = 3
-	listed := phrase.ListFirst(names, maxNames, ", ")
-	return fmt.Sprintf("%v remains in the responses for %s until another address is healthy", address, listed)
+	var notes []string
+	served := details.ServedDespiteDrain(address)
+	for _, drained := range slices.SortedFunc(maps.Keys(served), netip.Addr.Compare) {
+		format := "%v remains in the responses for %s until another address is healthy"
+		if drained != address {
+			format = "%v is drained, too, but is in the responses for %s until another address is healthy"
+		}
+		notes = append(notes, fmt.Sprintf(format, drained, phrase.ListFirst(served[drained], maxNames, ", ")))
+	}
+	return phrase.ListFirst(notes, maxNames, "; ")
 }
 
 // Pool is a POOL record.

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/eider-dns/eider/store/addresses"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -175,40 +176,64 @@ type Override struct {
 // ErrNoPool: no pool contains the address.
 var ErrNoPool = fmt.Errorf("no pool contains this address")
 
-// KeptBy returns the names whose responses still contain an address after it is drained, because it
-// is the only healthy address of their pools.
-func (c *Checker) KeptBy(a netip.Addr) (names []string) {
+// KeptBy returns the names whose responses still contain an address after it is drained, because their
+// pools have no better one.
+func (c *Checker) KeptBy(a netip.Addr) (names []string) { return c.ServedDespiteDrain(a)[a] }
+
+// ServedDespiteDrain returns the drained addresses that the pools of an address serve once that is drained,
+// too, each with its sorted names.
+func (c *Checker) ServedDespiteDrain(a netip.Addr) map[netip.Addr][]string {
 	state := c.currentState()
 	if state == nil {
 		return nil
 	}
+
+	served := map[netip.Addr][]string{}
 	for _, name := range state.namesByAddress[a] {
-		if slices.ContainsFunc(state.pools[name], func(p *parsedPool) bool { return state.isKept(p, a) }) {
-			names = append(names, name.owner.String())
+		for _, p := range state.pools[name] {
+			for _, drained := range state.servedDespiteDrain(p, a) {
+				served[drained] = append(served[drained], name.owner.String())
+			}
 		}
 	}
-	slices.Sort(names)
-	return names
+
+	for drained, names := range served {
+		slices.Sort(names)
+		served[drained] = slices.Compact(names)
+	}
+	return served
 }
 
-// isKept reports whether an address is the only healthy one of a pool that is never empty.
-func (state *poolState) isKept(p *parsedPool, a netip.Addr) bool {
-	isOnly := !p.emptyIfUnhealthy && slices.Contains(p.addresses, a)
-	for i, s := range p.subjects {
-		if p.addresses[i] == a {
-			isOnly = isOnly && state.observed[s].State != record.Down
-		} else {
-			isOnly = isOnly && state.state(s) != record.Up
-		}
+// servedDespiteDrain is ServedDespiteDrain for one pool.
+func (state *poolState) servedDespiteDrain(p *parsedPool, a netip.Addr) []netip.Addr {
+	if !slices.Contains(p.addresses, a) {
+		return nil
 	}
-	return isOnly
+
+	afterDrain := func(s record.Subject) (record.Observation, bool) {
+		if s == record.SubjectOf(a, nil) {
+			return record.Observation{State: record.Drained}, true
+		}
+		o, ok := state.observed[s]
+		return o, ok
+	}
+	return slices.DeleteFunc(addresses.OfPool(record.LatestLevel(), &p.source, afterDrain), func(served netip.Addr) bool {
+		override, _ := afterDrain(record.SubjectOf(served, nil))
+		return override.State != record.Drained
+	})
+}
+
+// accepts reports whether an override concerns an address of a pool, or removes one that has outlived its pools.
+func (state *poolState) accepts(override Override) bool {
+	_, exists := state.observed[record.SubjectOf(override.Address, nil)]
+	return len(state.namesByAddress[override.Address]) > 0 || (exists && override.State == 0)
 }
 
 // Changes returns the changes that apply an override: first the state itself, then the affected
 // names. Their By contains the action; the caller adds the author.
 func (c *Checker) Changes(override Override, by string) ([]record.Change, error) {
 	state := c.currentState()
-	if state == nil || len(state.namesByAddress[override.Address]) == 0 {
+	if state == nil || !state.accepts(override) {
 		return nil, fmt.Errorf("%v: %w; `eider check` lists all addresses", override.Address, ErrNoPool)
 	}
 

@@ -74,6 +74,7 @@ type checkTarget struct {
 type poolCache map[string]*parsedPool
 
 type parsedPool struct {
+	source           record.Pool
 	addresses        []netip.Addr
 	subjects         []record.Subject // subject of each address
 	groups           [][]record.Subject
@@ -88,7 +89,7 @@ func parsePool(rdata []byte) (*parsedPool, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &parsedPool{weights: pool.Weights, emptyIfUnhealthy: pool.Nothing}
+	out := &parsedPool{source: pool, weights: pool.Weights, emptyIfUnhealthy: pool.Nothing}
 	for i, group := range pool.Groups {
 		out.groups = append(out.groups, nil)
 		for _, a := range group {

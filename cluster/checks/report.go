@@ -2,6 +2,7 @@ package checks
 
 import (
 	"encoding/binary"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -72,6 +73,8 @@ type UnhealthyPool struct {
 	Name  string    `json:"name"`
 	Since time.Time `json:"since"`
 	Empty bool      `json:"empty,omitempty"` // responses contain no address
+
+	Family string `json:"family,omitempty"` // IPv4 or IPv6, if only that family has no healthy address
 }
 
 // UnhealthyPools returns up to limit pools without a healthy address, and their total number. Only
@@ -90,15 +93,48 @@ func (state *poolState) unhealthyPools() (out []UnhealthyPool) {
 	for name, pools := range state.pools {
 		i := slices.IndexFunc(pools, func(p *parsedPool) bool { return state.activeGroup(p) == noGroup })
 		if i < 0 {
+			i = slices.IndexFunc(pools, func(p *parsedPool) bool { return state.lostFamily(p) != "" })
+		}
+		if i < 0 {
 			continue
 		}
+
 		p := pools[i]
 		since := int64(0)
 		for j, a := range p.addresses {
 			since = max(since, state.observed[p.subjects[j]].Since, state.observed[record.SubjectOf(a, nil)].Since)
 		}
-		out = append(out, UnhealthyPool{name.zone.String(), name.owner.String(), time.Unix(since, 0).UTC(), p.emptyIfUnhealthy})
+
+		family := state.lostFamily(p)
+		out = append(out, UnhealthyPool{
+			Zone: name.zone.String(), Name: name.owner.String(), Since: time.Unix(since, 0).UTC(),
+			Empty: p.emptyIfUnhealthy && family == "", Family: family,
+		})
 	}
 	slices.SortFunc(out, func(a, b UnhealthyPool) int { return strings.Compare(a.Name, b.Name) })
 	return out
+}
+
+// lostFamily returns the address family that a failure has removed from the responses of a pool, or "". As
+// long as the other family is healthy, a pool does not fall back to addresses that are down.
+func (state *poolState) lostFamily(p *parsedPool) string {
+	has := func(isOfFamily func(netip.Addr) bool, wanted record.State) bool {
+		for i, a := range p.addresses {
+			getsClients := p.weights == nil || p.weights[a] > 0
+			if isOfFamily(a) && getsClients && state.state(p.subjects[i]) == wanted {
+				return true
+			}
+		}
+		return false
+	}
+
+	hasIPv4 := has(netip.Addr.Is4, record.Up)
+	hasIPv6 := has(netip.Addr.Is6, record.Up)
+	switch {
+	case hasIPv6 && !hasIPv4 && has(netip.Addr.Is4, record.Down):
+		return "IPv4"
+	case hasIPv4 && !hasIPv6 && has(netip.Addr.Is6, record.Down):
+		return "IPv6"
+	}
+	return ""
 }

@@ -14,7 +14,7 @@ func TestPoolIsUnhealthyWithoutAnyHealthyAddress(t *testing.T) {
 		"192.0.2.2": {State: record.Drained, Since: 10},
 	}
 	unhealthy := func(empty bool) []UnhealthyPool {
-		return []UnhealthyPool{{"z.", "www.z.", time.Unix(20, 0).UTC(), empty}}
+		return []UnhealthyPool{{Zone: "z.", Name: "www.z.", Since: time.Unix(20, 0).UTC(), Empty: empty}}
 	}
 	for _, tt := range []struct {
 		rule  string

@@ -60,9 +60,16 @@ func (l *problemList) addPools(n *NodeStatus) {
 		if p.Empty {
 			effect = "responses contain no address"
 		}
+
+		lacking := "address"
+		if p.Family != "" {
+			lacking = p.Family + " address"
+			effect = "responses contain none of that family"
+		}
+
 		l.add(codePoolDown, Problem{
 			Kind: kindPool, Zone: p.Zone, Subject: p.Name,
-			Cause: fmt.Sprintf("pool %s has no healthy address since %s, and %s", p.Name, formatTime(p.Since), effect),
+			Cause: fmt.Sprintf("pool %s has no healthy %s since %s, and %s", p.Name, lacking, formatTime(p.Since), effect),
 			Next:  "`eider check` shows why; after the repair, an address returns only after several successful probes",
 		})
 	}

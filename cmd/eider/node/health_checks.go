@@ -54,14 +54,22 @@ func (n *Node) newChecker() *checks.Checker {
 	})
 }
 
-// resolveAddresses returns the addresses of a name from the configured resolvers.
-func (n *Node) resolveAddresses(ctx context.Context, name string) (found []netip.Addr, err error) {
+// resolveAddresses returns the addresses of a name from the configured resolvers. One family suffices,
+// since an error makes a probe inconclusive, and so keeps a failed server in its pool.
+func (n *Node) resolveAddresses(ctx context.Context, name string) ([]netip.Addr, error) {
+	var found []netip.Addr
+	var failure error
 	for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA} {
 		reply, err := n.resolvers().Ask(ctx, strings.TrimSuffix(name, ".")+".", uint16(t))
 		if err != nil {
-			return nil, err
+			failure = err
+			continue
 		}
 		found = append(found, resolver.Addresses(reply)...)
+	}
+
+	if len(found) == 0 {
+		return nil, failure
 	}
 	return found, nil
 }
