@@ -43,6 +43,20 @@ func (p *promotion) addMissingZones() {
 	}
 }
 
+// oldPrimaryZones returns the apexes of the primary zones in the old configuration, in lower case.
+func (p *promotion) oldPrimaryZones() map[record.Name]bool {
+	if p.opts.OldConfig == nil {
+		return nil
+	}
+
+	apexes := map[record.Name]bool{}
+	for i := range p.opts.OldConfig.Zones {
+		zone := &p.opts.OldConfig.Zones[i]
+		apexes[zone.Apex.Lower()] = !zone.Secondary()
+	}
+	return apexes
+}
+
 // checkOldServer returns an error if the old server does not respond, before the user is asked to confirm.
 func (p *promotion) checkOldServer(ctx context.Context) error {
 	if zones := p.zones.With(Ready); len(zones) > 0 {

@@ -217,7 +217,7 @@ func (p *promotion) oldSerial(ctx context.Context, z *Zone, status string) (seri
 }
 
 // selectZones fills p.apexes, and adds the zones to promote and the primary zones to compare to p.zones.
-// Zones that fail here are added only if the command line names them.
+// Zones that fail here are added only if the command line or the old configuration names them.
 func (p *promotion) selectZones(ctx context.Context) error {
 	_, err := p.node.WithLevel(client.Level{Consistency: client.Linearizable}).Zones(ctx, func(info client.ZoneInfo) error {
 		apex, err := record.ParseName(info.Zone)
@@ -225,6 +225,7 @@ func (p *promotion) selectZones(ctx context.Context) error {
 		return err
 	})
 
+	oldPrimaries := p.oldPrimaryZones()
 	candidates := p.named
 	if len(candidates) == 0 {
 		candidates = p.apexes
@@ -252,6 +253,9 @@ func (p *promotion) selectZones(ctx context.Context) error {
 			_, _, _ = p.oldSerial(ctx, z, Failed) // checkOldServer reports a silence, once all zones are known
 		}
 
+		if z.Status == Failed && !p.named[apex] && oldPrimaries[apex] {
+			z.Status = Skipped
+		}
 		if z.Status != Failed || p.named[apex] {
 			p.zones = append(p.zones, z)
 		}
@@ -534,6 +538,9 @@ func (p *promotion) comparePrimaries(ctx context.Context) error {
 				z.transferred, serial, cmp.Or(differences[z.apex], "no query shows a difference"))
 		case differences[z.apex] != "":
 			z.set(Differs, "%s", differences[z.apex])
+		case z.Status == Promoted && z.settings["guard"] != "" && !z.isListed:
+			z.Reason = cmp.Or(z.Reason, "its guard prevented a forced last transfer, and this host may not transfer it; "+
+				"names that the old server got without a new serial are missing")
 		case z.Status == Promoted: // it is unchanged since its last transfer
 		case !z.isListed && z.keyError != nil:
 			z.set(Unverified, "new names would be missed, since the transfer failed without a key: %v", z.keyError)
