@@ -116,11 +116,14 @@ func (t *Importer) countZonesByRule(inCluster map[zoneRule]int) map[int]int {
 	for i := range t.tasks {
 		task := &t.tasks[i]
 		apex := task.zone.Apex.Lower()
+		isCounted := map[int]bool{} // a zone may have equivalent rules
 		for j := range task.zone.Rules {
 			rule := &task.zone.Rules[j]
 			id := t.ruleID(rule)
 			_, isInCluster := inCluster[zoneRule{apex, id}]
-			if rule.Allow&access.Query == 0 && (isInCluster || !task.exists) {
+			willHaveRule := isInCluster || !task.exists
+			if rule.Allow&access.Query == 0 && willHaveRule && !isCounted[id] {
+				isCounted[id] = true
 				zones[id]++
 			}
 		}
@@ -182,7 +185,13 @@ func (t *Importer) buildRules(existing []access.Rule, o ruleOptions) (p rulePlan
 				if command := suggest.Command("eider acl add %v", audit.RuleOptions(&r)); !slices.Contains(p.skipped[r.Key], command) {
 					p.skipped[r.Key] = append(p.skipped[r.Key], command)
 				}
-				continue
+				if r.Allow&access.Query == 0 {
+					continue
+				}
+
+				// Without any rule for queries, the zone would be public.
+				r = plan.DenyQueries().WithZones(t.tasks[i].zone.Apex.Lower())
+				id = t.ruleID(&r)
 			}
 
 			add(r, id)
@@ -295,7 +304,9 @@ func covers(a, b *access.Rule) bool {
 	coversTransport := !a.TLS || b.TLS
 	coversCredentials := coversKey && coversPrincipals(a, b) && coversTransport
 	coversOwners := !a.Own || b.Own
-	coversRecords := coversOwners && a.Match == access.MatchAny && len(a.Types) == 0
+	coversView := b.View == "" || a.View == b.View
+	coversNamesAndTypes := a.Match == access.MatchAny && len(a.Types) == 0
+	coversRecords := coversOwners && coversView && coversNamesAndTypes
 	if a.Allow&b.Allow != b.Allow || !coversCredentials || !coversRecords {
 		return false
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -59,6 +60,10 @@ func (t *Importer) compareViews(ctx context.Context) error {
 				for _, p := range v.Prefixes {
 					if slices.Contains(other.Prefixes, p) {
 						t.blocker = viewConflict(p.String(), other.Name, v.Name)
+					} else if slices.ContainsFunc(other.Prefixes, p.Overlaps) && !t.importsView(other.Name) {
+						t.Plan.Difference(plan.Location{File: "the cluster"}, "`eider view set`, to separate the networks",
+							"%v of view %s overlaps the existing view %s; in all zones, a client gets only the view of the longer prefix",
+							p, v.Name, other.Name)
 					}
 				}
 				for _, p := range v.Locations() {
@@ -77,6 +82,10 @@ func (t *Importer) compareViews(ctx context.Context) error {
 		t.views = append(t.views, task)
 	}
 	return nil
+}
+
+func (t *Importer) importsView(name string) bool {
+	return slices.ContainsFunc(t.Plan.Views, func(v record.ClientView) bool { return v.Name == name })
 }
 
 func viewConflict(clients, existing, imported string) error {

@@ -154,6 +154,9 @@ func (r *reader) read(all []statement) error {
 	if err != nil {
 		return err
 	}
+	if view != nil {
+		r.View = view.text(1) // the names of files contain it, also if it is the only view
+	}
 
 	var zones []scopedZone
 	for i := range all {

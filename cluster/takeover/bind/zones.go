@@ -3,6 +3,7 @@ package bind
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
@@ -47,6 +48,10 @@ func (r *reader) addZone(s *statement, parent *scope) error {
 		}
 		if !r.setContent(&z, in) {
 			return nil
+		}
+		if _, isCatalog := r.catalogZones[apex.Lower()]; isCatalog {
+			r.plan.NotImported(s.at, "`eider zone create ZONE primaries=ADDR` for each member",
+				"the members of catalog %s: Eider follows only catalogs that it transfers from a primary", apex)
 		}
 	case "secondary", "slave":
 		if !r.setPrimaries(&z, in) {
@@ -376,6 +381,23 @@ func (r *reader) transferRules(z *plan.Zone, in *scope) []access.Rule {
 // nzdProgram converts BIND's database of added zones to text.
 const nzdProgram = "named-nzd2nzf"
 
+// addedZonesBase returns the path of the file of `rndc addzone`, without its suffix. BIND uses a hash in
+// place of a view's name that has capitals or a slash.
+func (r *reader) addedZonesBase(dir string) string {
+	name := cmp.Or(r.View, "_default")
+	hash := fmt.Sprintf("%x", sha256.Sum256([]byte(name)))
+
+	for _, hashed := range []string{hash, hash[:16]} {
+		base := r.Files.Path(dir, hashed)
+		for _, suffix := range []string{".nzd", ".nzf"} {
+			if _, err := os.Stat(base + suffix); err == nil {
+				return base
+			}
+		}
+	}
+	return r.Files.Path(dir, name)
+}
+
 // addedZones returns the zones created by `rndc addzone`, from the .nzd database or the .nzf file.
 func (r *reader) addedZones(in *scope) (zones []scopedZone, err error) {
 	if v := in.value("allow-new-zones"); v != "yes" && v != "true" && v != "1" {
@@ -386,7 +408,7 @@ func (r *reader) addedZones(in *scope) (zones []scopedZone, err error) {
 	if other := in.find("new-zones-directory"); other != nil {
 		dir = r.Files.Path(r.dir, other.text(1))
 	}
-	base := r.Files.Path(dir, cmp.Or(r.View, "_default"))
+	base := r.addedZonesBase(dir)
 
 	path := base + ".nzf"
 	text, err := r.Files.Read(path)

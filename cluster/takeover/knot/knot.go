@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -46,8 +47,17 @@ func (it *item) all(key string) (out []string) {
 			out = append(out, it.lines[i].values...)
 		}
 	}
+
+	if slices.Contains(enumerations, key) {
+		for i := range out {
+			out[i] = strings.ToLower(out[i])
+		}
+	}
 	return out
 }
+
+// enumerations are the keys whose values Knot DNS compares without regard to case.
+var enumerations = []string{"action", "catalog-role", "serial-policy", "update-owner", "update-owner-match", "zonefile-load"}
 
 func isEmpty(values []string) bool { return len(values) == 0 || (len(values) == 1 && values[0] == "") }
 

@@ -49,15 +49,15 @@ type section struct {
 	attrs []attribute
 }
 
-// first returns the first value of an attribute, or "".
-func (s *section) first(name string) string {
+// value returns the value of an attribute, or "".
+func (s *section) value(name string) string {
 	text, _ := s.lookup(name)
 	return text
 }
 
-// lookup returns the first value of an attribute and whether it is present.
+// lookup returns the value of an attribute and whether it is present. Of a repeated one, NSD uses the last.
 func (s *section) lookup(name string) (value string, ok bool) {
-	for i := range s.attrs {
+	for i := range slices.Backward(s.attrs) {
 		if s.attrs[i].name == name {
 			return s.attrs[i].value(0), true
 		}
@@ -141,17 +141,17 @@ func (r *reader) read(dirs defaultPaths) error {
 			if dir, ok := s.lookup("zonesdir"); ok {
 				dirs.zones = cmp.Or(dir, "/") // the working directory of services
 			}
-			dirs.list = cmp.Or(s.first("zonelistfile"), dirs.list)
+			dirs.list = cmp.Or(s.value("zonelistfile"), dirs.list)
 			r.closed |= r.checkOptions(s.attrs, serverOptions, "server")
 		case "key":
-			r.plan.AddKey(s.at, s.first("name"), cmp.Or(s.first("algorithm"), "hmac-sha256"), s.first("secret"))
+			r.plan.AddKey(s.at, s.value("name"), cmp.Or(s.value("algorithm"), "hmac-sha256"), s.value("secret"))
 		case "pattern":
-			r.patterns[s.first("name")] = s
+			r.patterns[s.value("name")] = s
 		case "tls-auth":
-			r.tls[s.first("name")] = s.first("auth-domain-name")
-			if s.first("client-cert") != "" {
+			r.tls[s.value("name")] = s.value("auth-domain-name")
+			if s.value("client-cert") != "" {
 				r.plan.NotImported(s.at, "a TSIG key instead of the certificate",
-					"tls-auth %q has a client certificate; nodes do not present one to primaries", s.first("name"))
+					"tls-auth %q has a client certificate; nodes do not present one to primaries", s.value("name"))
 			}
 		case "zone":
 		default:
@@ -162,7 +162,7 @@ func (r *reader) read(dirs defaultPaths) error {
 	r.addListeners()
 	for i := range r.sections {
 		if s := &r.sections[i]; s.kind == "zone" {
-			if err := r.addZone(s.at, s.first("name"), s.attrs); err != nil {
+			if err := r.addZone(s.at, s.value("name"), s.attrs); err != nil {
 				return err
 			}
 		}

@@ -96,7 +96,7 @@ func (r *reader) addListeners() {
 		if s.kind != "server" {
 			continue
 		}
-		port = cmp.Or(s.first("port"), port)
+		port = cmp.Or(s.value("port"), port)
 		for _, a := range s.attrs {
 			if a.name == "ip-address" || a.name == "interface" {
 				hosts = append(hosts, a.value(0))

@@ -2,6 +2,7 @@ package nsd
 
 import (
 	"fmt"
+	"net"
 	"net/netip"
 	"os"
 	"slices"
@@ -370,14 +371,9 @@ func parseAddresses(text string) (*netipx.IPSet, bool) {
 		if err != nil || maskErr != nil || a.BitLen() != m.BitLen() {
 			return nil, false
 		}
-		bits := 0
-		for _, b := range m.AsSlice() {
-			for ; b&0x80 != 0; b <<= 1 {
-				bits++
-			}
-			if b != 0 {
-				return nil, false // non-contiguous mask
-			}
+		bits, total := net.IPMask(m.AsSlice()).Size()
+		if total == 0 {
+			return nil, false // non-contiguous mask
 		}
 		p, err := a.Prefix(bits)
 		return plan.Addresses(p), err == nil

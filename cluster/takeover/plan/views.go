@@ -187,6 +187,9 @@ func (m *merger) mergeKeys() {
 	for i := range m.views {
 		for _, k := range m.views[i].Keys {
 			m.p.AddKey(k.At, k.Name.String(), k.Algorithm, k.Secret)
+			if !slices.ContainsFunc(m.p.Keys, func(kept Key) bool { return kept.Name == k.Name && kept.Secret == k.Secret }) {
+				m.views[i].dropRulesOf(k.Name)
+			}
 		}
 	}
 	for i := range m.views {
@@ -195,6 +198,23 @@ func (m *merger) mergeKeys() {
 				m.p.Refused = append(m.p.Refused, key)
 			}
 		}
+	}
+}
+
+// dropRulesOf removes the rules of a key whose name another view has taken for a different secret. They
+// would grant access to the clients of that view.
+func (v *View) dropRulesOf(key record.Name) {
+	for i := range v.Zones {
+		var kept []access.Rule
+		for _, r := range v.Zones[i].Rules {
+			switch {
+			case r.Key != key:
+				kept = append(kept, r)
+			case r.Allow == access.Query: // without any rule for queries, the zone would be public
+				kept = append(kept, DenyQueries())
+			}
+		}
+		v.Zones[i].Rules = kept
 	}
 }
 
@@ -252,6 +272,7 @@ func (m *merger) mergeZone(list []viewZone) Zone {
 				"make the zone primary, then use `eider view set` and records with @"+m.names[other.view]+" in the owner",
 				"secondary zones cannot differ by view: clients of view %q get the data of view %q", name, from)
 		case other.Secondary():
+			z.Converted = "views" // the nodes might transfer the other version
 			m.p.NotImported(other.At, "`eider zone load` into a separate cluster, or records with @"+m.names[other.view],
 				"zones that are secondary in view %q and primary in view %q: clients of both get the primary version", name, from)
 		default:
@@ -263,6 +284,10 @@ func (m *merger) mergeZone(list []viewZone) Zone {
 				}
 			}
 			z.Settings = m.p.mergeNotify(other.At, z.Settings, other.Settings)
+			if other.Keys != nil && z.Keys == nil {
+				m.p.NotImported(other.At, "`--view "+suggest.Word(name)+"` into a separate cluster",
+					"zone %s is signed in view %q, but not in view %q: all clients get it unsigned", z.Apex, name, from)
+			}
 		}
 		if slices.ContainsFunc(other.Rules, func(r access.Rule) bool { return r.Allow&access.Update != 0 }) {
 			m.p.NotImported(other.At, "`"+suggest.Command("eider record set NAME@%v", m.names[other.view])+"`, or the HTTP API",
@@ -371,6 +396,24 @@ func mergePrefixes(rules []access.Rule) (out []access.Rule) {
 	return out
 }
 
+// isPublic reports whether a zone is in the default view, and all clients of that view may query it.
+func (m *merger) isPublic(z viewZone) bool {
+	if z.view != m.defaultView {
+		return false
+	}
+
+	var denied netipx.IPSetBuilder
+	denied.AddSet(m.views[z.view].Clients)
+	for _, r := range z.Rules {
+		if r.Allow == access.Query && r.Key == "" {
+			denied.RemoveSet(sourcesOf(r))
+		}
+	}
+
+	rest, err := denied.IPSet()
+	return err == nil && len(rest.Ranges()) == 0
+}
+
 // queryRules returns rules that allow the clients of any version of a zone to query it, or nil if
 // all clients may.
 func (m *merger) queryRules(list []viewZone) []access.Rule {
@@ -390,7 +433,7 @@ func (m *merger) queryRules(list []viewZone) []access.Rule {
 	}
 
 	for i := range m.views {
-		if !has[i] && has[m.defaultView] && m.views[i].Resolves { // they resolved the zone by recursion
+		if !has[i] && m.views[i].Resolves && m.isPublic(list[0]) { // they resolved the zone by recursion
 			all = append(all, rulesForSet(m.views[i].Clients, "", access.Query)...)
 		}
 	}

@@ -1,0 +1,32 @@
+package nsd
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/cluster/takeover/plan"
+	"github.com/eider-dns/eider/cluster/takeover/plan/plantest"
+)
+
+func TestMaskWithAGapIsInvalid(t *testing.T) {
+	_, isValid := parseAddresses("10.0.5.0&255.0.255.0")
+
+	assert.False(t, isValid)
+}
+
+func TestLastOfRepeatedAttributesWins(t *testing.T) {
+	dir := plantest.Write(t, map[string]string{
+		"nsd.conf": "server:\n zonesdir: DIR/old\n zonesdir: DIR/new\nzone:\n name: z.test\n zonefile: z\n",
+		"old/z":    "",
+		"new/z":    "",
+	})
+
+	p, err := Read(filepath.Join(dir, "nsd.conf"), plan.Options{})
+
+	require.NoError(t, err)
+	require.Len(t, p.Zones, 1)
+	assert.Equal(t, "new", filepath.Base(filepath.Dir(p.Zones[0].File)))
+}
