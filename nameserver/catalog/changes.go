@@ -1,7 +1,9 @@
 package catalog
 
 import (
+	"bytes"
 	"crypto/rand"
+	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/nameserver/secondary"
@@ -19,6 +21,9 @@ func (p *plan) changes() []record.Change {
 	for i := range p.update {
 		out = append(out, p.newChange(&p.update[i], true, p.settingOps(&p.update[i])...))
 	}
+	if !bytes.Equal(p.confirmed, p.nextConfirmed) {
+		out = append(out, p.confirmationChange())
+	}
 	if p.needsConfirmation {
 		return out
 	}
@@ -32,10 +37,19 @@ func (p *plan) changes() []record.Change {
 	return out
 }
 
+// confirmationChange returns the change that updates ZoneConfirmed, unless a user has confirmed in the meantime.
+func (p *plan) confirmationChange() record.Change {
+	pre := append(p.preconditions(), record.ZoneSettingIs(p.apex, record.ZoneConfirmed, p.confirmed))
+	if p.nextConfirmed == nil {
+		return p.authoredChange(pre, record.DeleteZoneSettingOp(p.apex, record.ZoneConfirmed))
+	}
+	return p.authoredChange(pre, record.SetZoneSettingOp(p.apex, record.ZoneConfirmed, p.nextConfirmed))
+}
+
 // createOps returns the ops that create a zone.
 func (p *plan) createOps(s *zoneChange) []record.Op {
 	setOrigin := record.SetZoneSettingOp(s.apex, record.ZoneOrigin, p.origin(s.member))
-	return append(secondary.Create(s.apex, p.memberPrimaries()), setOrigin)
+	return slices.Concat(secondary.Create(s.apex, p.memberPrimaries()), []record.Op{setOrigin}, s.kept)
 }
 
 // settingOps returns the ops that update the settings of a zone.
@@ -56,6 +70,11 @@ func (p *plan) newChange(s *zoneChange, exists bool, ops ...record.Op) record.Ch
 	if s.oldOwner != nil {
 		pre = append(pre, record.Precondition{Kind: record.PreSerialIs, Owner: s.oldOwner.apex, Serial: s.oldOwner.serial})
 	}
+	return p.authoredChange(pre, ops...)
+}
+
+// authoredChange returns a change with the catalog as its author.
+func (p *plan) authoredChange(pre []record.Precondition, ops ...record.Op) record.Change {
 	c := record.Change{By: record.Author("catalog " + strings.TrimSuffix(p.apex.String(), ".")), Pre: pre, Ops: ops}
 	_, _ = rand.Read(c.ID[:]) // never fails
 	return c

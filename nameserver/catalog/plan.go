@@ -17,6 +17,13 @@ import (
 // of the catalog for removals (record.Guard) replaces both limits.
 const MaxRemovals = 10
 
+// confirmationPending is the value of record.ZoneConfirmed while removals are held. They then stay
+// held if their number falls below the limit, for example because a user saves one of the zones.
+const confirmationPending = "pending"
+
+// keptSettings survive the reset of a member, since they are the operator's policy and not the state of the zone.
+var keptSettings = []record.ZoneSetting{record.ZoneValidation, record.ZoneNotify, record.ZoneFeed}
+
 // removalLimit returns the number of zones up to which a catalog needs a confirmation to remove
 // this many of them at once. If it is negative, no confirmation is needed.
 func removalLimit(v View, catalog record.Name, removals int) int {
@@ -53,6 +60,7 @@ type zoneChange struct {
 	primaries []byte        // value of ZoneSecondary
 	oldOwner  *catalogState // the previous catalog that offers the zone; nil without one
 	apex      record.Name   // apex of the zone
+	kept      []record.Op   // for a reset: the ops that restore keptSettings
 }
 
 // catalogState is the state of a catalog when it was read. Changes are refused if it is outdated.
@@ -72,6 +80,8 @@ type plan struct {
 	create, update, reset, remove []zoneChange
 	clashes                       []record.Name // members whose names are used by other zones
 	needsConfirmation             bool          // reset and remove need confirmation
+	postponed                     int           // new members that wait for the confirmation; not in create
+	confirmed, nextConfirmed      []byte        // current and required value of ZoneConfirmed
 }
 
 // isConsumer reports whether the zone with this apex is a catalog that the cluster follows.
@@ -128,16 +138,42 @@ func compare(v View, s *catalogState, others func(apex record.Name) *catalogStat
 		p.remove = append(p.remove, zoneChange{apex: apex, origin: existing[apex]})
 	}
 
-	limit := removalLimit(v, s.apex, len(p.reset)+len(p.remove))
-	if p.zones > limit {
-		return p
+	p.holdRemovals(v)
+	return p
+}
+
+// holdRemovals decides whether the resets and removals need a confirmation.
+func (p *plan) holdRemovals(v View) {
+	p.confirmed = bytes.Clone(v.ZoneSetting(p.apex, record.ZoneConfirmed))
+	removals := len(p.reset) + len(p.remove)
+	if removals == 0 {
+		return // this ends a hold, and also a confirmation, since another version may have the same serial
 	}
 
-	p.needsConfirmation = string(v.ZoneSetting(s.apex, record.ZoneConfirmed)) != strconv.FormatUint(uint64(s.serial), 10)
-	if p.needsConfirmation { // don't add so many zones that the removals no longer need confirmation
-		p.limitAdditions(limit - p.zones)
+	p.nextConfirmed = p.confirmed
+	if string(p.confirmed) == strconv.FormatUint(uint64(p.serial), 10) {
+		return
 	}
-	return p
+
+	limit := removalLimit(v, p.apex, removals)
+	if p.zones > limit {
+		p.needsConfirmation = string(p.confirmed) == confirmationPending
+		return
+	}
+
+	p.needsConfirmation = true
+	if canStoreHold(v) {
+		p.nextConfirmed = []byte(confirmationPending)
+	}
+
+	// Without the stored hold, as after a restore, many new zones would make the confirmation unnecessary.
+	p.limitAdditions(limit - p.zones)
+}
+
+// canStoreHold reports whether all nodes know confirmationPending.
+func canStoreHold(v View) bool {
+	settings, ok := v.(interface{ Setting(record.Setting) []byte })
+	return ok && record.ClusterLevel(settings) >= record.Level13
 }
 
 // limitAdditions drops changes until the catalog gains at most room zones. Zones that it takes
@@ -150,7 +186,10 @@ func (p *plan) limitAdditions(room int) {
 		room--
 		return room < 0
 	})
-	p.create = p.create[:min(len(p.create), max(0, room))]
+
+	allowed := min(len(p.create), max(0, room))
+	p.postponed = len(p.create) - allowed
+	p.create = p.create[:allowed]
 }
 
 // addMember determines the change for a member of the catalog.
@@ -183,10 +222,21 @@ func (p *plan) addMember(v View, m Member, others func(apex record.Name) *catalo
 	case err != nil || (origin.Catalog != p.apex && change.oldOwner == nil):
 		p.clashes = append(p.clashes, m.Zone) // RFC 9432 section 5.2: keep existing zones
 	case origin.ID != m.ID:
+		change.kept = keptSettingOps(v, m.Zone)
 		p.reset = append(p.reset, change) // RFC 9432 section 5.4: reset the zone
 	case !bytes.Equal(change.origin, p.origin(m)) || !bytes.Equal(change.primaries, p.memberPrimaries()):
 		p.update = append(p.update, change)
 	}
+}
+
+// keptSettingOps returns the ops that set the keptSettings of a zone to their current values.
+func keptSettingOps(v View, apex record.Name) (ops []record.Op) {
+	for _, n := range keptSettings {
+		if value := v.ZoneSetting(apex, n); value != nil {
+			ops = append(ops, record.SetZoneSettingOp(apex, n, bytes.Clone(value)))
+		}
+	}
+	return ops
 }
 
 // releasingCatalog returns the current catalog of a zone if it offers the zone to this one (RFC

@@ -34,7 +34,7 @@ func (f *Follower) Status(apex record.Name) (s Status, ok bool) {
 		Serial:  p.serial,
 		Members: len(p.members),
 		Zones:   p.zones,
-		Create:  len(p.create),
+		Create:  len(p.create) + p.postponed,
 		Change:  len(p.update),
 		Reset:   len(p.reset),
 		Remove:  len(p.remove),
