@@ -187,7 +187,7 @@ func (c *Copies) Admit(requester access.Client, zone record.Zone) bool {
 }
 
 // targetsOf returns the targets that may be the sender of a request. A secondary with a key may send
-// from another address than it listens on.
+// from another address than it listens on, and it may request transfers without the key of its NOTIFY messages.
 func targetsOf(requester access.Client, targets []notify.Target) []notify.Target {
 	var withKey, atAddress []notify.Target
 	for _, to := range targets {
@@ -198,6 +198,9 @@ func targetsOf(requester access.Client, targets []notify.Target) []notify.Target
 		if to.Addr.Addr() == requester.From.Unmap() && (hasKey || to.Key == "") {
 			atAddress = append(atAddress, to)
 		}
+	}
+	if len(withKey) == 0 && len(atAddress) == 0 {
+		return slices.DeleteFunc(slices.Clone(targets), func(to notify.Target) bool { return to.Addr.Addr() != requester.From.Unmap() })
 	}
 	if len(withKey) == 1 || len(atAddress) == 0 {
 		return withKey

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/secondary"
@@ -113,6 +115,28 @@ func TestCatalogReplacesOnlyItsOwnVersions(t *testing.T) {
 			t.Errorf("%s: transferred: %v, want %v", tt.rule, got, tt.want)
 		}
 		copies.Close()
+	}
+}
+
+func TestRequestIsAttributedToItsTarget(t *testing.T) {
+	t.Parallel()
+	address := target.Addr.Addr()
+	neighbor := notify.Target{Addr: netip.AddrPortFrom(address, 5353), Key: record.MustName("neighbor.")}
+	both := []notify.Target{target, neighbor}
+
+	for _, tt := range []struct {
+		name      string
+		requester access.Client
+		want      []notify.Target
+	}{
+		{name: "the key of a target", requester: access.Client{From: address, Key: target.Key}, want: []notify.Target{target}},
+		{name: "no key", requester: access.Client{From: address}, want: both},
+		{name: "another key", requester: access.Client{From: address, Key: record.MustName("transfer.")}, want: both},
+		{name: "another address", requester: access.Client{From: address.Next()}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			assert.ElementsMatch(t, tt.want, targetsOf(tt.requester, both))
+		})
 	}
 }
 
