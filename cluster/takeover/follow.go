@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
@@ -99,6 +100,9 @@ func (t *Importer) follow(ctx context.Context) error {
 		change := newChange(ops...)
 		if task.exists && !task.completesSigning { // signing has raised the serial
 			change.Pre = []record.Precondition{{Kind: record.PreSerialIs, Owner: task.zone.Apex, Serial: task.serial}}
+		}
+		if task.keys != nil && (task.isLoaded || task.completesSigning) { // the old server may have newer records under a lower serial
+			change.Ops = append(change.Ops, secondary.OwnSerials(task.zone.Apex))
 		}
 		if t.marksZones {
 			change.Pre = append(change.Pre, neverFollowed(task.zone.Apex))

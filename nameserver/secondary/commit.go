@@ -30,20 +30,28 @@ type zoneState struct {
 	zone          record.Zone
 	setting       []byte // value of record.ZoneSecondary
 	refreshed     Refreshed
-	transferred   bool   // it was transferred from these primaries before
+	transferred   bool   // it was transferred before
+	hasOldSource  bool   // its content is from a server that is no longer one of its primaries
 	wasPrimary    bool   // it was a primary zone and still has that content
 	primarySerial uint32 // the primary's serial of the current content
 	ownSerials    bool   // the zone's own serials differ from the primary's, because the cluster signs or signed it (signed_secondary.go)
 	isSigned      bool   // the cluster signs the zone
 	leavesSigning bool   // signing has ended, and the zone returns to the primary's version and serials
-	isPublished   bool   // secondaries of the cluster have the content that it had as a primary zone
+	isPublished   bool   // secondaries of the cluster have the content that it had before it got these primaries
 	mode          refreshMode
 }
 
 // mustKeepRecords reports whether a transfer with this serial must not change the zone. Its secondaries
 // would not notice that, and would later apply differences to other records than those of the cluster.
+// A zone with its own serials has no such problem, but may lose the changes that it got as a primary zone.
 func (h *zoneState) mustKeepRecords(serial uint32) bool {
-	return h.isPublished && !h.ownSerials && serial == h.primarySerial && h.mode == refreshNormal
+	switch {
+	case h.mode != refreshNormal:
+		return false
+	case h.ownSerials:
+		return h.wasPrimary && h.primarySerial != unknownSerial && record.SerialLess(serial, h.primarySerial)
+	}
+	return h.isPublished && serial == h.primarySerial
 }
 
 // preconditions requires that the zone still has the primary's version with this serial, and the
@@ -211,8 +219,8 @@ func (p *Puller) commitContent(ctx context.Context, memory *reservation, h *zone
 			next.Diff = d
 			next.By = ""
 		case mustKeepRecords && changesData(d):
-			return fmt.Errorf("primary %s: it has other records than the cluster under serial %d; %w",
-				now.Primary, content.Serial(), errStaleSerial)
+			return fmt.Errorf("primary %s: it has other records than the cluster under serial %d, and the local serial is %d; %w",
+				now.Primary, content.Serial(), h.primarySerial, errStaleSerial)
 		case h.ownSerials || record.SerialLess(h.primarySerial, content.Serial()):
 			// A change must increase the serial. Only a load can keep or lower it.
 			next.Diff = d

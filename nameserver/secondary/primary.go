@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -162,13 +163,25 @@ type Refreshed struct {
 	Checked int64  `json:"checked"`
 	Expires int64  `json:"expires"`
 	Primary string `json:"primary"` // the primary that responded
-	// Former is set while no primary has responded since the zone became a secondary zone. The zone
+	// Former is set while no transfer has succeeded since the zone became a secondary zone. The zone
 	// still has its content as a primary zone.
 	Former bool `json:"former,omitempty"`
 }
 
 // author returns the author of transferred changes in the zone's history.
 func (r *Refreshed) author() string { return record.Author("primary " + r.Primary) }
+
+// isFromRemovedPrimary reports whether a value of record.ZoneSecondary lacks the primary that responded.
+// Another key counts as another primary, since it may select another view.
+func (r *Refreshed) isFromRemovedPrimary(setting []byte) bool {
+	source, err := ParsePrimary(r.Primary)
+	if err != nil { // none has responded
+		return false
+	}
+
+	primaries, _ := DecodePrimaries(setting) // a zone with invalid ones is not refreshed
+	return !slices.ContainsFunc(primaries, func(p Primary) bool { return p.Addr == source.Addr && p.Key == source.Key })
+}
 
 func (r *Refreshed) encode() []byte {
 	b, _ := json.Marshal(r) // cannot fail

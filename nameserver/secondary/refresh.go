@@ -252,13 +252,14 @@ func (p *Puller) readZone(z *task) (*zoneState, bool) {
 	var made bool
 	h.refreshed, made = DecodeRefreshed(view.ZoneSetting(z.apex, record.ZoneRefresh))
 	h.transferred = h.refreshed.Checked > 0
-	h.wasPrimary = !made || h.refreshed.Former
+	h.wasPrimary = (!made || h.refreshed.Former) && !draft.IsPlaceholder(view, zone)
+	h.hasOldSource = h.refreshed.isFromRemovedPrimary(z.setting)
 	if serial := primarySerial(view, z.apex); serial != nil {
 		h.primarySerial = *serial
 		h.ownSerials = true
 		h.isSigned = view.ZoneSetting(z.apex, record.ZoneDNSSEC) != nil
 	}
-	if h.wasPrimary && p.options.HasSecondaries != nil {
+	if (h.wasPrimary || h.hasOldSource) && p.options.HasSecondaries != nil {
 		h.isPublished = p.options.HasSecondaries(view, z.apex)
 	}
 	return h, true
@@ -291,9 +292,11 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 	h.leavesSigning = h.ownSerials && !h.isSigned && record.SerialLess(h.zone.Serial, numbers.Serial)
 	h.mode = mode
 
-	// Local changes would be lost, and the zone's secondaries would not follow.
-	ahead := h.wasPrimary && !h.ownSerials && record.SerialLess(numbers.Serial, h.primarySerial)
-	needsFirstTransfer := !h.transferred && !ahead
+	// Local changes would be lost, and the zone's secondaries would not follow. Signing alone raises
+	// the serial of a signed zone, so its records decide (mustKeepRecords).
+	isLower := record.SerialLess(numbers.Serial, h.primarySerial)
+	ahead := h.wasPrimary && !h.ownSerials && isLower
+	needsFirstTransfer := (!h.transferred && !ahead) || (h.hasOldSource && !isLower)
 	whole := mode >= refreshForced || needsFirstTransfer || h.leavesSigning
 
 	// A primary that is about to expire does not revoke the lifetime granted by another one (RFC
@@ -327,10 +330,13 @@ func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refre
 		kind, err = p.transferZone(ctx, c, h, whole || (h.ownSerials && !h.isSigned), now)
 	}
 
-	// The primary responded, so the zone does not expire while the user decides.
-	if (errors.Is(err, errGuard) || errors.Is(err, validation.ErrRefused)) && h.transferred {
+	// The primary responded, so the zone does not expire while the user decides. It is not up to date, though.
+	if (errors.Is(err, errGuard) || errors.Is(err, validation.ErrRefused)) && h.refreshed.Expires > 0 {
+		extended := h.refreshed
+		extended.Expires = now.Expires
+
 		// Earlier steps may have been committed.
-		if recordErr := p.recordCheck(ctx, h, now, expire); recordErr != nil && !errors.Is(recordErr, errChanged) {
+		if recordErr := p.recordCheck(ctx, h, extended, expire); recordErr != nil && !errors.Is(recordErr, errChanged) {
 			err = errors.Join(err, recordErr)
 		}
 	}
@@ -426,7 +432,7 @@ func (p *Puller) currentSOA(h *zoneState) []byte {
 	return nil
 }
 
-// recordCheck records that a primary has no newer version. To limit log entries, it does so only if
+// recordCheck records that a primary has responded. To limit log entries, it does so only if
 // the expiration time changes by the fraction expiryPrecision.
 func (p *Puller) recordCheck(ctx context.Context, h *zoneState, now Refreshed, expire uint32) error {
 	step := min(max(int64(expire)/expiryPrecision, 1), int64(maxExpiryError/time.Second))

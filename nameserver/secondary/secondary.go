@@ -455,6 +455,12 @@ func (p *Puller) startRefresh(ctx context.Context, z *task, addr netip.Addr) {
 		defer p.mu.Unlock()
 		p.slots.release(z.slotAddr)
 		if p.tasks[z.apex] == z {
+			// A first or forced transfer takes any version, so another primary may have a newer one.
+			tookAnyVersion := err == nil && (!z.checked || mode != refreshNormal)
+			if tookAnyVersion && len(z.primaries) > 1 {
+				z.refreshAgain = true
+			}
+
 			p.finishRefresh(z, soa, err)
 			if hasCompared {
 				p.setKeyDifference(z.apex, keys)

@@ -58,9 +58,12 @@ func primarySerial(view View, apex record.Name) *uint32 {
 
 func encodeSerial(serial uint32) []byte { return binary.BigEndian.AppendUint32(nil, serial) }
 
+// unknownSerial is the primary's serial of a zone that accepts any version in its first transfer.
+const unknownSerial = 0
+
 // OwnSerials returns the op with which a new secondary zone continues its own serials.
 func OwnSerials(apex record.Name) record.Op {
-	return record.SetZoneSettingOp(apex, record.ZonePrimarySerial, encodeSerial(0))
+	return record.SetZoneSettingOp(apex, record.ZonePrimarySerial, encodeSerial(unknownSerial))
 }
 
 // serialOps returns the op that stores the primary's serial, if the zone has its own serials.
