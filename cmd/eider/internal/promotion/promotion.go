@@ -539,8 +539,8 @@ func (p *promotion) comparePrimaries(ctx context.Context) error {
 		case differences[z.apex] != "":
 			z.set(Differs, "%s", differences[z.apex])
 		case z.Status == Promoted && z.settings["guard"] != "" && !z.isListed:
-			z.Reason = cmp.Or(z.Reason, "its guard prevented a forced last transfer, and this host may not transfer it; "+
-				"names that the old server got without a new serial are missing")
+			z.set(Unverified, "it was promoted, but its guard prevented a forced last transfer, and this host may not transfer it; "+
+				"names that the old server got without a new serial would be missed")
 		case z.Status == Promoted: // it is unchanged since its last transfer
 		case !z.isListed && z.keyError != nil:
 			z.set(Unverified, "new names would be missed, since the transfer failed without a key: %v", z.keyError)
