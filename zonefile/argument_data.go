@@ -83,7 +83,8 @@ func (p *argParser) chooseRecords(typed, words []string, together argData, errTo
 	t := p.out.Type
 	one := []argData{together}
 	isSingleton := t.IsAddressSource() || t == record.TypeCNAME || t == record.TypeSOA
-	if len(words) < 2 || isSingleton {
+	isRepetition := errTogether != nil && len(slices.CompactFunc(slices.Clone(words), strings.EqualFold)) == 1
+	if len(words) < 2 || (isSingleton && !isRepetition) {
 		return one, errTogether
 	}
 

@@ -43,6 +43,7 @@ func TestArgumentsBecomeCanonicalLines(t *testing.T) {
 		"apex":                {args: "@|MX|1|mail", want: "a.test. MX 1 mail.a.test.", zone: argZone},
 		"names with the zone": {args: "x.a.test|CNAME|y.a.test", want: "x.a.test. CNAME y.a.test.", zone: argZone},
 		"absolute target":     {args: "x.lab|CNAME|y.lab.", want: "x.lab.a.test. CNAME y.lab.", zone: argZone},
+		"a repeated target":   {args: "x.test|CNAME|y.test|y.test", want: "x.test. CNAME y.test.|x.test. CNAME y.test."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			records, err := ParseArgs(splitArgs(tt.args), tt.zone, tt.purpose)

@@ -76,7 +76,7 @@ func parseKeyExport(c *cli.Context) (e keyExport, err error) {
 	}
 	e.format = c.String("format")
 	if e.format != "nsupdate" && e.format != "knot" && e.format != "knsupdate" {
-		return e, cmdline.Errorf(c, "--format: unknown format %q; valid formats: nsupdate, knot, knsupdate", e.format)
+		return e, cmdline.Errorf(c, "--format: unknown format %q; valid formats: nsupdate, knot, knsupdate; BIND reads the first", e.format)
 	}
 	return e, nil
 }

@@ -7,11 +7,14 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/console"
+	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
@@ -38,7 +41,10 @@ func Console() *cli.Command {
 			Usage: "stop after the first line that fails; each line waits for the answer to the previous one",
 		}, option.JSONFlag()),
 		func(c *cli.Context) error {
-			if first := c.Args().First(); first != "" && first != "-" {
+			switch first := c.Args().First(); {
+			case slices.Contains(console.Verbs(), console.LineVerb(first)+":") && !cmdline.FileExists(first):
+				return cmdline.Errorf(c, "the console reads its lines from standard input; for one record, use `eider record`")
+			case first != "" && first != "-":
 				output.Warning(c, "the argument %q is ignored; the console reads its lines from standard input", first)
 			}
 			return connect.WithNode(c, func(ctx context.Context, node *client.Client) error { return runConsole(ctx, c, node) })

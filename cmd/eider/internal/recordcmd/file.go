@@ -110,6 +110,9 @@ func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 		if len(text) > maxInputSize {
 			return nil, fmt.Errorf("%s has more than %d bytes; pass the name of a file to --file", fileName(c), maxInputSize)
 		}
+		if err := checkPasted(c, string(text)); err != nil {
+			return nil, err
+		}
 		src = zoneload.UploadSource(fileName(c), origin, bytes.NewReader(text))
 	}
 
@@ -356,4 +359,18 @@ func withPartialCount(err error, done int) error {
 	}
 	return fmt.Errorf("%w; %s already added, and you can repeat the command",
 		cmp.Or(err, errors.New("failed")), operator.Count(done, "record"))
+}
+
+// checkPasted returns an error if standard input is a terminal, which has cut a line of text.
+func checkPasted(c *cli.Context, text string) error {
+	if !output.IsTerminal(c.App.Reader) {
+		return nil
+	}
+
+	for i, line := range strings.Split(text, "\n") {
+		if err := console.CheckUncut(line); err != nil {
+			return fmt.Errorf("%s:%d: %w; pass the name of a file to --file", fileName(c), i+1, err)
+		}
+	}
+	return nil
 }

@@ -43,26 +43,32 @@ var equivalents = []struct{ guesses, hint string }{
 	{"record-rename record-move", "add the records at the new name, and remove the old ones; or use `eider zone edit ZONE`"},
 	{
 		"record-update record-edit record-modify record-change",
-		"`eider record set NAME TYPE RDATA` replaces all records of the type, and `eider record add` keeps the others",
+		"`eider record set NAME TYPE RDATA` replaces all records of the type, and `eider record add` keeps the others; " +
+			"`eider record ttl` changes only their TTL",
 	},
 	{
-		"zone-import zone-update record-import record-load",
-		"`eider zone load ZONE FILE` replaces all records of a zone, and `eider record add --zone ZONE --file FILE` keeps the others",
+		"zone-import record-import record-load",
+		"`eider zone load ZONE FILE` replaces all records of a zone, and `eider record add --zone ZONE --file FILE` keeps the others; " +
+			"`eider zone create ZONE primaries=ADDRESS` transfers a zone",
 	},
+	{"zone-update", "`eider zone set ZONE KEY=VALUE` changes the settings of a zone, and `eider zone load ZONE FILE` its records"},
+	{"zone-clone zone-copy", "the web interface copies a zone: `eider web`"},
+	{"zone-change-primary change-secondary-zone-primary", "did you mean `eider zone set ZONE primaries=ADDRESS`?"},
+	{"acl-deny", "transfers and updates are denied unless a rule allows them; see `eider acl list` and `eider acl remove`"},
 	{"update nsupdate", "use `eider record add` or `eider record remove`; nsupdate works, too, if " + updateRule},
 	{"zone-transfer zone-axfr", "`eider zone refresh --force ZONE` transfers a secondary zone; secondaries are served if " + transferRule},
 	{"replace-rrset record-upsert", "did you mean `eider record set --zone ZONE NAME TYPE RDATA`?"},
 	{"zone-unset delete-rrset record-unset", "did you mean `eider record remove --zone ZONE NAME TYPE`?"},
 	{"sign zone-sign dnssec-sign dnssec-enable dnssec-init dnssec-keygen", "did you mean `eider zone set ZONE dnssec=on`?"},
 	{"disable-dnssec dnssec-off dnssec-unsign zone-unsign", "did you mean `eider zone set ZONE dnssec=off`?"},
-	{"set-nsec3 zone-set-nsec3 dnssec-nsec3", "the setting dnssec= selects NSEC3; see `eider zone set --help`"},
+	{"set-nsec3 zone-set-nsec3 dnssec-nsec3 dnssec-set-nsec3", "the setting dnssec= selects NSEC3; see `eider zone set --help`"},
 	{
 		"signing list-keys dnssec-keys dnssec-list tsig-list tsigkey-list",
 		"did you mean `eider dnssec status`, or `eider key list` for TSIG keys?",
 	},
 	{"zone-key-rollover dnssec-rollover add-zone-key", "did you mean `eider dnssec roll ZONE`?"},
 	{"zone-ksk-submitted dnssec-checkds", "did you mean `eider dnssec ds-seen ZONE TAG`?"},
-	{"export-zone-dnskey", "did you mean `eider dnssec ds ZONE`?"},
+	{"export-zone-dnskey dnssec-export-ds dnssec-export-dnskey", "did you mean `eider dnssec ds ZONE`?"},
 	{"generate-tsig-key tsig-keygen tsig tsigkey", "did you mean `eider key add NAME`?"},
 	{
 		"key-import import-tsig-key tsig-import tsigkey-import",
@@ -76,7 +82,7 @@ var equivalents = []struct{ guesses, hint string }{
 		"did you mean `eider zone check FILE`, or `eider zone show ZONE` for a loaded zone?",
 	},
 	{"conf-set", "did you mean `eider config set KEY=VALUE`, or `eider zone set ZONE KEY=VALUE`?"},
-	{"activate-tsig-key", "did you mean `eider acl add --zone ZONE --key NAME --allow transfer`?"},
+	{"activate-tsig-key tsigkey-activate key-activate", "did you mean `eider acl add --zone ZONE --key NAME --allow transfer`?"},
 	{"conf-read conf-get config-get config-list", "did you mean `eider config show`?"},
 	{"zone-backup backup-create", "did you mean `eider backup FILE`?"},
 	{"zone-demote", "to follow a primary again, run `eider zone set ZONE primaries=ADDR`"},
@@ -132,6 +138,7 @@ var keyEquivalents = []struct{ prefix, keys, hint string }{
 	{"zone create", "ns nameserver nameservers", "give each name server with --ns NAME"},
 	{"zone create", "email contact", "give the mailbox of the SOA record with --rname"},
 	{"zone", "ttl default-ttl", "each RRset has its own TTL; to change all, run `eider record ttl --zone ZONE --all TTL`"},
+	{"zone", "negative-ttl minimum refresh retry expire", "that is a field of the SOA record, which `eider zone edit ZONE` changes"},
 	{"zone", "name dns-name domain origin", "write the zone as the first argument"},
 	{"zone delete", commonTypes, "did you mean `eider record remove --zone ZONE NAME TYPE`?"},
 	{"zone create", commonTypes, "did you mean `eider record add --zone ZONE NAME TYPE RDATA`?"},
@@ -148,7 +155,11 @@ var keyEquivalents = []struct{ prefix, keys, hint string }{
 	{"record", "ptr set-ptr reverse", "the cluster adds PTR records after `eider zone set NETWORK reverse=auto`"},
 	{"token add", "read-only readonly admin scope", "give the permissions with --role, such as --role read"},
 	{"user add", "read-only readonly admin", "give the permissions with --role, such as --role read"},
-	{"token add", "zone", "give it --role rules, and then run `eider acl add --zone ZONE --token NAME --allow update`"},
+	{
+		"token add", "zone",
+		"--role read lets it read all zones; to let it change one, " +
+			"give it --role rules, and then run `eider acl add --zone ZONE --token NAME --allow update`",
+	},
 	{"query", "server p port", "write the server as @HOST:PORT"},
 }
 
