@@ -341,6 +341,8 @@ type StateLine struct {
 	RRset *WireRRset  `json:"rrset,omitempty"`
 
 	Disabled *WireRRset `json:"disabled,omitempty"` // the disabled records of an RRset
+	// Ignored has records that a file cannot add: the keys of a signed zone, and retired DS records.
+	Ignored *WireRRset `json:"ignored,omitempty"`
 
 	End    bool           `json:"end,omitempty"`    // set in the last line, so that clients detect truncation
 	Caller record.OwnerID `json:"caller,omitempty"` // in the last line: the identity of the caller as an owner

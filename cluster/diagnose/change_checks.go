@@ -282,22 +282,31 @@ func findOldKeys(e *examination) {
 
 // findSingleKey reports that ksk+zsk has no effect, since the zone was already signed with a single key.
 func findSingleKey(e *examination) {
-	apex := e.zone.Apex
-	wasSigned := earlier(e, e.hasSetting(record.ZoneDNSSEC))
-	policy, err := signer.DecodePolicy(e.view.ZoneSetting(apex, record.ZoneDNSSEC))
-	asksForSeparateKeys := err == nil && !policy.Off && policy.Split
-	keys := e.atApex(record.TypeDNSKEY)
-	if !wasSigned || !asksForSeparateKeys || keys == nil {
-		return
-	}
+	e.reportOptions(func(option string) bool { return option == signer.SplitOption })
+}
 
-	for it := keys.Data(); it.Next(); {
-		if dnssec.KeyFlags(it.RData())&dnssec.FlagSEP == 0 {
-			return
+// findIneffectiveOptions reports the other options of the setting dnssec that lack their full effect,
+// and a takeover that reverses the request of the previous signer.
+func findIneffectiveOptions(e *examination) {
+	e.reportOptions(func(option string) bool { return option != signer.SplitOption })
+
+	apex := e.zone.Apex
+	cds := e.atApex(record.TypeCDS)
+	requestsRemoval := cds != nil && slices.Equal(cds.First(), dnssec.DeleteCDS)
+	isSigned := e.hasSetting(record.ZoneDNSSEC)
+	if earlier(e, requestsRemoval && !isSigned) && isSigned {
+		e.report(apex, fmt.Sprintf("the previous signer of %s has requested the removal of its DS, but dnssec=on requests a DS", apex),
+			"check whether the parent zone still has it, or continue the removal with `"+suggest.Command("eider zone set %v dnssec=off", apex)+"`")
+	}
+}
+
+func (e *examination) reportOptions(isSelected func(option string) bool) {
+	apex := e.zone.Apex
+	for _, warning := range signer.JudgeOptions(apex, func(n record.ZoneSetting) []byte { return e.view.ZoneSetting(apex, n) }) {
+		if isSelected(warning.Option) {
+			e.report(apex, warning.Cause, warning.Fix)
 		}
 	}
-	e.report(apex, fmt.Sprintf("%s keeps its single key despite dnssec=%v: ksk+zsk takes effect only when signing starts", apex, policy),
-		"for separate keys, stop signing (see dnssec.md#stop-signing), and then sign the zone again")
 }
 
 // findRemovedView reports the first such record. A refusal would lose the zone, which cannot be edited before it returns.

@@ -64,6 +64,13 @@ func (s site) sign(algorithm int, left time.Duration) []record.Op {
 	return s.add("z.test."+zoneKey, signature)
 }
 
+// signWithSingleKey gives z.test the settings of a zone that the cluster signs with one Ed25519 key.
+func (s site) signWithSingleKey() {
+	const state = `{"roll":{"keys":[{"alg":15,"ksk":true,"zsk":true}],"want":1,"dnskey":[{}],"signing":[{}],"ds":[{}]}}`
+	s.Must(zoneSetting("z.test.", record.ZoneDNSSEC, "{}")...)
+	s.Must(zoneSetting("z.test.", record.ZoneSigning, state)[0].WithFlags(record.OpSigner))
+}
+
 const month = 30 * 24 * time.Hour
 
 func onZone(kind record.OpKind, apex string) []record.Op {
@@ -264,8 +271,12 @@ var signatureCases = []findingCase{
 	}},
 	{"single_key", "keeps its single key", "change", func(s site) []record.Op {
 		s.Must(s.sign(15, month)...)
-		s.Must(zoneSetting("z.test.", record.ZoneDNSSEC, "{}")...)
+		s.signWithSingleKey()
 		return zoneSetting("z.test.", record.ZoneDNSSEC, `{"split":true}`)
+	}},
+	{"dnssec_option", "--algorithm ecdsa", "change", func(s site) []record.Op {
+		s.signWithSingleKey()
+		return zoneSetting("z.test.", record.ZoneDNSSEC, `{"algorithm":13}`)
 	}},
 	{"single_key", "single key", "", func(s site) []record.Op { // the key is that of another signer
 		s.Must(s.sign(15, month)...)

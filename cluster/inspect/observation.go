@@ -39,6 +39,7 @@ func (in *Inspector) conclude(ctx context.Context, c *ChildZone, checks []Delega
 		}
 	}
 	seen.IsWrong = seen.Delegation == StatusError || slices.ContainsFunc(delegations, c.isMisled)
+	seen.SetMatchingDS(c.apex, c.signingKeys, delegations)
 	in.Verified(ctx, c.apex, seen)
 }
 

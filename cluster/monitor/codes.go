@@ -151,6 +151,7 @@ var (
 	codeDNSSECUnverified   = declare("dnssec_unverified", Notice)
 	codeSignaturesExpiring = declare("signatures_expiring", Critical)
 	codeWrongDS            = declare("wrong_ds", Critical)
+	codeDSSeenRevoked      = declare("ds_seen_revoked", Warning)
 	codeRolloverWaiting    = declare("rollover_waiting", Warning)
 
 	codeWriterConflict     = declare("writer_conflict", Warning)

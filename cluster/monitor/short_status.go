@@ -145,6 +145,7 @@ func replicatedLists(n *NodeStatus) []countedList {
 		affected(codeSignaturesExpiring, &c.Affected.Expiring),
 		affected(codeSignaturesExpiring, &c.Affected.Refused),
 		affected(codeRolloverWaiting, &c.Affected.Waiting),
+		affected(codeDSSeenRevoked, &c.Affected.RevokedDS),
 		affected(codeDelegationWrong, &c.Affected.WrongDelegation),
 		withRest(codeRuleUnmatchable, &c.UnmatchableRules, &c.MoreUnmatchableRules, maxListedRules),
 	}

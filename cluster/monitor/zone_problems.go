@@ -288,6 +288,10 @@ func (l *problemList) addZoneConditions(n *NodeStatus, now time.Time) {
 				"; if the domain has moved to another provider, leave the record alone, and set parent=off"
 		},
 	}, {
+		codeDSSeenRevoked, kindDNSSEC, named.RevokedDS, counted("zones whose confirmation of the DS is revoked", named.RevokedDS.Total),
+		about("the parent of zone %s still had only the DS record of a leaving key, so ds-seen is revoked, and that key stays"),
+		signingStatus("what to change at the registrar, and how to confirm it again"),
+	}, {
 		codeDelegationWrong, "", named.WrongDelegation, counted("zones whose delegation has become wrong", named.WrongDelegation.Total),
 		about("the delegation of zone %s was right, but its NS records or glue no longer match, or no name server has an address"),
 		func(zone string) string {

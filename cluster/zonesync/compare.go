@@ -83,8 +83,9 @@ func (c *comparison) compareFile(file *draft.Content) {
 			set.TTL = 0
 			set.Data = record.SortRData(set.Type, record.MergeInViews(nil, set.Data, false, false))
 		}
-		wanted.add(ownedSet{RRset: c.withoutMarked(set)})
+		wanted.add(ownedSet{RRset: c.withoutRetiredDS(c.withoutMarked(set))})
 	}
+	c.noteSkippedKeys(file)
 
 	// Names and RRsets that the file lacks are wanted without data, so that one comparison finds
 	// additions and removals.

@@ -15,6 +15,7 @@ type zoneState struct {
 	ZoneHeader
 	names    nameIndex
 	disabled nameIndex
+	ignored  nameIndex // see StateLine.Ignored
 }
 
 // ownedSet is an RRset with the owners and leases of its records.

@@ -63,6 +63,13 @@ func WriteState(w io.Writer, view operator.Reader, caller operator.Caller, apexe
 			}
 		}
 
+		for _, set := range ignoredSets(view, z) {
+			wire := WireRRset{Name: []byte(set.Owner), Type: uint16(set.Type), Data: set.Data}
+			if err := enc.Encode(StateLine{Ignored: &wire}); err != nil {
+				return err
+			}
+		}
+
 		for set := range view.Notes(apex, "") {
 			if len(set.Note.Disabled) == 0 {
 				continue
@@ -134,19 +141,22 @@ func (s *Syncer) requestZones(ctx context.Context, query string) (zones []*zoneS
 		if err := dec.Decode(&line); err != nil {
 			return nil, "", &operator.OutcomeError{Text: "the node's response was interrupted: " + err.Error(), Kind: operator.ErrNoLeader}
 		}
-		switch set := cmp.Or(line.RRset, line.Disabled); {
+		switch set := cmp.Or(line.RRset, line.Disabled, line.Ignored); {
 		case line.End:
 			return zones, line.Caller, nil
 		case line.Zone != nil:
-			zones = append(zones, &zoneState{*line.Zone, nameIndex{}, nameIndex{}})
+			zones = append(zones, &zoneState{*line.Zone, nameIndex{}, nameIndex{}, nameIndex{}})
 		case set != nil:
 			ownerships, err := record.DecodeClaims(set.Claims)
 			if err != nil || len(zones) == 0 || !record.Name(set.Name).Valid() {
 				return nil, "", errors.New("the node's response contains an invalid RRset")
 			}
 			index := zones[len(zones)-1].names
-			if set == line.Disabled {
+			switch set {
+			case line.Disabled:
 				index = zones[len(zones)-1].disabled
+			case line.Ignored:
+				index = zones[len(zones)-1].ignored
 			}
 			rrset := record.RRset{Owner: record.Name(set.Name), Type: record.Type(set.Type), TTL: set.TTL, Data: set.Data, Sigs: set.Sigs}
 			index.add(ownedSet{rrset, ownerships, set.Generated})

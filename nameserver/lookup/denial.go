@@ -15,6 +15,8 @@ type denial struct {
 	known bool // the other fields are set for Answer.zone
 	kind  denialKind
 	nsec3 nsec3Params
+
+	hasRecords bool // a proof has found a record of the chain
 }
 
 type denialKind uint8
@@ -40,14 +42,24 @@ func (a *Answer) denialKind(r Reader, q *Question) denialKind {
 	apexKey := a.name.ancestorKey(a.apexLabels)
 	params := a.get(r, apexKey, record.TypeNSEC3PARAM)
 	switch {
-	case params != nil && a.denial.nsec3.read(params):
+	case params != nil && a.selectNSEC3(r, params):
 		a.denial.kind = denialNSEC3
-	case params != nil:
-		a.denial.kind = denialTooManyIterations
 	case a.get(r, apexKey, record.TypeNSEC) != nil:
 		a.denial.kind = denialNSEC
+	case params != nil:
+		a.denial.kind = denialTooManyIterations
 	}
 	return a.denial.kind
+}
+
+// fallBackToNSEC selects NSEC after a proof has found no NSEC3 record, and reports whether to repeat
+// the proof. Searching for the chain beforehand would slow down the zones that have it.
+func (a *Answer) fallBackToNSEC(r Reader) bool {
+	if a.denial.hasRecords || a.get(r, a.name.ancestorKey(a.apexLabels), record.TypeNSEC) == nil {
+		return false
+	}
+	a.denial.kind = denialNSEC
+	return true
 }
 
 // proveNXDomain proves that neither the name nor a matching wildcard exists (RFC 4035 section
@@ -58,9 +70,11 @@ func (a *Answer) proveNXDomain(r Reader, q *Question, encloser int) {
 		a.addNSEC(r, a.name.key)
 		a.addNSEC(r, a.wildcardKey(encloser))
 	case denialNSEC3:
-		encloser = a.proveEncloser(r, encloser, false)
-		if encloser >= 0 {
-			a.addWildcardNSEC3(r, encloser)
+		if provable := a.proveEncloser(r, encloser, false); provable >= 0 {
+			a.addWildcardNSEC3(r, provable)
+		}
+		if a.fallBackToNSEC(r) {
+			a.proveNXDomain(r, q, encloser)
 		}
 	case denialTooManyIterations:
 		a.addAnyNSEC3(r)
@@ -83,6 +97,9 @@ func (a *Answer) proveNoData(r Reader, q *Question, labels int) {
 			a.nextCloser.store(owner, set, false)
 			a.proveEncloser(r, labels-1, true)
 		}
+		if a.fallBackToNSEC(r) {
+			a.proveNoData(r, q, labels)
+		}
 	case denialTooManyIterations:
 		a.addAnyNSEC3(r)
 	}
@@ -96,6 +113,9 @@ func (a *Answer) proveWildcard(r Reader, q *Question, encloser int) {
 		a.addNSEC(r, a.name.key)
 	case denialNSEC3:
 		a.addCoveringNSEC3(r, encloser+1)
+		if a.fallBackToNSEC(r) {
+			a.proveWildcard(r, q, encloser)
+		}
 	case denialTooManyIterations:
 		a.addAnyNSEC3(r)
 	}
@@ -111,6 +131,9 @@ func (a *Answer) proveWildcardNoData(r Reader, q *Question, encloser int) {
 	case denialNSEC3:
 		if a.proveEncloser(r, encloser, false) >= 0 {
 			a.addWildcardNSEC3(r, encloser)
+		}
+		if a.fallBackToNSEC(r) {
+			a.proveWildcardNoData(r, q, encloser)
 		}
 	case denialTooManyIterations:
 		a.addAnyNSEC3(r)
@@ -128,6 +151,7 @@ func (a *Answer) addDenial(t record.Type, owner []byte, set record.Set) {
 	if len(set) == 0 || set.Count() == 0 {
 		return
 	}
+	a.denial.hasRecords = true
 
 	// The Reader returns the same memory for the same RRset, so comparing addresses is enough.
 	for i := range a.Authority {

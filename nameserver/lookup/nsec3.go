@@ -36,23 +36,44 @@ type nsec3Params struct {
 	salt       []byte
 }
 
-// read sets p to the first supported parameters in an NSEC3PARAM RRset. It returns false if there
-// are none.
-func (p *nsec3Params) read(set record.Set) bool {
-	it := set.Data()
-	for it.Next() {
-		rdata := it.RData()
-		if len(rdata) < saltAt || len(rdata) != saltAt+int(rdata[saltLenAt]) {
-			continue
-		}
-		if rdata[algorithmAt] != algorithmSHA1 || rdata[flagsAt] != 0 { // RFC 5155 section 4.1.2
-			continue
-		}
+// read sets p from NSEC3PARAM rdata, and reports whether these parameters are supported.
+func (p *nsec3Params) read(rdata []byte) bool {
+	if len(rdata) < saltAt || len(rdata) != saltAt+int(rdata[saltLenAt]) {
+		return false
+	}
+	if rdata[algorithmAt] != algorithmSHA1 || rdata[flagsAt] != 0 { // RFC 5155 section 4.1.2
+		return false
+	}
 
-		p.iterations = binary.BigEndian.Uint16(rdata[iterationsAt:])
-		p.salt = rdata[saltAt:]
-		if p.iterations <= MaxIterations {
+	p.iterations = binary.BigEndian.Uint16(rdata[iterationsAt:])
+	p.salt = rdata[saltAt:]
+	return p.iterations <= MaxIterations
+}
+
+// maxTriedParams limits the NSEC3PARAM records for which a query hashes the apex.
+const maxTriedParams = 8
+
+// selectNSEC3 selects the first supported parameters of an NSEC3PARAM RRset that have a chain, and
+// reports whether there are any. A single record is taken on trust; see fallBackToNSEC.
+func (a *Answer) selectNSEC3(r Reader, params record.Set) bool {
+	if params.Count() == 1 {
+		return a.denial.nsec3.read(params.First())
+	}
+
+	tried := 0
+	for it := params.Data(); it.Next() && tried < maxTriedParams; {
+		if !a.denial.nsec3.read(it.RData()) {
+			continue
+		}
+		tried++
+
+		// A cached record belongs to the chain that an earlier query has selected.
+		_, set, match := a.findAncestorNSEC3(r, a.apexLabels)
+		if match && a.denial.nsec3.matches(set) {
 			return true
+		}
+		if !match {
+			a.apexNSEC3.version = 0 // the result does not apply to other parameters
 		}
 	}
 	return false

@@ -21,6 +21,8 @@ type Delegation struct {
 	// empty if the zone is not delegated.
 	NS map[string][]netip.Addr
 	DS [][]byte // sorted RDATA
+	// DSTTL is the TTL of DS, or of its absence, in seconds; 0 if it is unknown.
+	DSTTL uint32
 	// IsFromChild reports that the server also has the zone itself, and has sent the NS records of that
 	// zone. They do not show what the parent zone has.
 	IsFromChild bool
@@ -70,7 +72,7 @@ func (d *Delegation) query(ctx context.Context, zone record.Name, addrs []netip.
 		if reply, err = resolver.Exchange(ctx, "tcp", newDSQuery(zone), addr); err != nil {
 			continue
 		}
-		if d.DS, _, err = parseDS(reply, zone); err != nil {
+		if d.DS, d.DSTTL, err = parseDS(reply, zone); err != nil {
 			continue
 		}
 

@@ -21,6 +21,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/nameserver/resolver"
+	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -194,8 +195,8 @@ const (
 	KeysUnknown = "unknown"
 )
 
-// Observation is the result of a verification, as stored in record.ZoneDelegation. It is only
-// reported, and never advances a key rollover.
+// Observation is the result of a verification, as stored in record.ZoneDelegation. It can hold
+// back a key rollover, but never advances one.
 type Observation struct {
 	Checked    time.Time `json:"checked"`
 	Delegation string    `json:"delegation"` // of NS records and glue: ok, warning or error; empty if unconfirmed
@@ -217,6 +218,47 @@ type Observation struct {
 	Leads string `json:"leads,omitempty"`
 	// Keys is one of the Keys constants. It is empty if there was no reason to compare the keys.
 	Keys string `json:"keys,omitempty"`
+
+	// These fields are stored from record.DSHistoryLevel on.
+
+	// KeyTags is the encoded result of MatchingTags. As a string, it keeps the type comparable.
+	KeyTags string `json:"key_tags,omitempty"`
+	// DSTTL is the largest TTL of the matching DS records in seconds; 0 if it is unknown.
+	DSTTL uint32 `json:"ds_ttl,omitempty"`
+}
+
+// SetMatchingDS sets KeyTags and DSTTL from the responses of the parent's name servers. dnskeys is the
+// rdata of the keys that sign the DNSKEY RRset of the zone.
+func (o *Observation) SetMatchingDS(zone record.Name, dnskeys [][]byte, responses []Delegation) {
+	var lists [][]uint16
+	for _, d := range responses {
+		var tags []uint16
+		for _, key := range dnskeys {
+			if slices.ContainsFunc(dnssec.UsableDS(d.DS), func(ds []byte) bool { return record.IsDSOf(zone, ds, key) }) {
+				tags = append(tags, record.KeyTag(key))
+			}
+		}
+		if d.Err == nil && len(tags) > 0 {
+			lists = append(lists, tags)
+			o.DSTTL = max(o.DSTTL, d.DSTTL)
+		}
+	}
+	if len(lists) == 0 {
+		return
+	}
+
+	slices.SortFunc(lists, slices.Compare)
+	encoded, _ := json.Marshal(slices.CompactFunc(lists, slices.Equal)) // numbers cannot fail
+	o.KeyTags = string(encoded)
+}
+
+// MatchingTags returns the tags of the keys that have a DS record. There are several lists if the name
+// servers of the parent zone disagree. Results of lower feature levels have only one of the tags.
+func (o *Observation) MatchingTags() (lists [][]uint16) {
+	if json.Unmarshal([]byte(o.KeyTags), &lists) != nil && o.DS == DSMatches {
+		return [][]uint16{{o.KeyTag}}
+	}
+	return lists
 }
 
 // DecodeObservation returns a stored Observation, or the zero value if there is none.

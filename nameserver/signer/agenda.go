@@ -16,11 +16,11 @@ import (
 //
 //	change                                      makes due
 //	a setting of a zone                         that zone
-//	its signing starts or ends                  also its parent
+//	its signing starts or ends                  also its parent and the zones below it
 //	it becomes a secondary or a primary zone    also the zones below it
 //	it is created, deleted or replaced          that zone, its parent and the zones below it
 //	its SOA record, apart from the serial       that zone and the zones below it
-//	its DNSKEY or NSEC3PARAM records            that zone and its parent
+//	its DNSKEY or NSEC3PARAM records            that zone and its parent; the first or last DNSKEY also the zones below it
 //	NS or DS records at a zone cut              that zone, and the zones at and below the cut
 //
 // The changed zone need not be signed itself. Other records make nothing due: the entry that changes
@@ -158,6 +158,7 @@ func (a *agenda[T]) followSettings(view, before *store.View, apex record.Name) (
 	wasSigned := a.zones[apex] != nil
 	if isSigned != wasSigned {
 		a.makeParentDue(apex)
+		a.makeDueBelow(view, apex)
 	}
 
 	switch {
@@ -195,6 +196,9 @@ func (a *agenda[T]) followRecords(view, before *store.View, id uint32, apex reco
 			if !haveSameRecords(change.Old, change.New) {
 				a.makeDue(apex)
 				a.makeParentDue(apex)
+			}
+			if change.Type == record.TypeDNSKEY && (change.Old == nil || change.New == nil) {
+				a.makeDueBelow(view, apex)
 			}
 		case record.TypeNS, record.TypeDS:
 			cut, err := record.NameFromKey(change.Key)

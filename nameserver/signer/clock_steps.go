@@ -146,6 +146,9 @@ func (s *clusterClock) gapsChange() (c record.Change, isDue bool) {
 // rewound returns the state without the times of a clock that was far ahead of now.
 func (s State) rewound(now int64) State {
 	s.Roll = s.Roll.Rewound(now)
+	if rollover.IsFarAhead(s.History.AbsentSince, now) {
+		s.History.AbsentSince = now
+	}
 	if s.Parent != nil && rollover.IsFarAhead(s.Parent.At, now) {
 		seen := *s.Parent
 		seen.At = now

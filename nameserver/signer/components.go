@@ -16,6 +16,7 @@ import (
 type environment struct {
 	options Options
 	ctx     context.Context // ends with Close
+	thefts  *thefts
 }
 
 // signingCounters count the work for entries and loads since the start. Previews do not count.
@@ -154,7 +155,7 @@ type maintainer struct {
 
 // connect returns a Signer whose components have their dependencies. It starts nothing.
 func connect(ctx context.Context, o Options) *Signer {
-	s := &Signer{environment: environment{options: o, ctx: ctx}}
+	s := &Signer{environment: environment{options: o, ctx: ctx, thefts: &thefts{read: o.StolenIn}}}
 	env := &s.environment
 	keys := &keyring{sealer: o.Secret}
 	clock := &s.clusterClock

@@ -3,9 +3,9 @@ package signer
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
+	"github.com/eider-dns/eider/nameserver/parent"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
@@ -39,9 +39,14 @@ func (s *keyEditor) Import(ctx context.Context, apex record.Name, list []dnssec.
 	}
 
 	now := s.clock.now()
-	state = State{Imported: true, Roll: rollover.New(now.Unix())}
+	state = State{Imported: true, Roll: rollover.New(now.Unix()), GeneratedDS: state.GeneratedDS}
 	published := dnskeys(view.Content(zone.ID), apex)
-	list = slices.Clone(list)
+	list = distinctKeys(list)
+	for i := range list {
+		if isRevoked(list[i].DNSKEY) {
+			list[i].Signs = 0
+		}
+	}
 	dnssec.CompleteRoles(list)
 
 	var ops []record.Op
@@ -104,32 +109,79 @@ func dnskeys(c dnssec.Content, apex record.Name) (list [][]byte) {
 	return rdataOf(c.Get(apex.Key(), record.TypeDNSKEY))
 }
 
-// adoptKeys returns the initial state of a zone that the cluster continues to sign with imported
-// keys. It fails if a published key is missing. ZSKs that did not sign the SOA, as in the middle of
-// a rollover, stay published without signing. now is in Unix nanoseconds.
-func adoptKeys(z *store.PreviewedZone, imported *State, published [][]byte, now int64) (State, error) {
-	importedKeys := publicKeys(imported, z.ZoneSetting)
-	_, unknown := imported.identifyKeys(published, z.ZoneSetting)
-	var missing []string
-	for _, d := range unknown {
-		missing = append(missing, fmt.Sprint(dnssec.KeyTag(d)))
+// isRevoked reports whether a key has the flag of RFC 5011 section 2.1. It then gets no DS, and signs
+// only to prove its revocation.
+func isRevoked(dnskey []byte) bool { return dnssec.KeyFlags(dnskey)&dnssec.FlagRevoke != 0 }
+
+// missingImports returns the tags of the published keys that the state lacks.
+func (s *State) missingImports(published [][]byte, setting settingReader) (tags []uint16) {
+	_, unknown := s.identifyKeys(published, setting)
+	for _, dnskey := range unknown {
+		tags = append(tags, dnssec.KeyTag(dnskey))
 	}
-	if len(missing) > 0 {
-		return State{}, refusalf("%v publishes keys that were not imported: %v; pass all keys to one `eider dnssec import`",
-			z.Apex, missing)
+	return tags
+}
+
+// adoptKeys returns the initial state of a zone that the cluster continues to sign with imported
+// keys. Their use counts more than their flags: a KSK that signs the SOA without any ZSK continues with
+// that, and a ZSK that is known to have a DS signs the DNSKEY RRset. ZSKs that did not sign the SOA, as
+// in the middle of a rollover, stay published without signing. now is in Unix nanoseconds.
+func adoptKeys(view *store.View, z *store.PreviewedZone, imported *State, now int64) State {
+	public := publicKeys(imported, z.ZoneSetting)
+	signs := func(k rollover.Key, t record.Type) bool {
+		id := keyID{dnssec.KeyTag(public[k.ID]), k.Algorithm}
+		return !isRevoked(public[k.ID]) && slices.Contains(signersOf(z.Get(z.Apex.Key(), t)), id)
 	}
 
-	var all, activeZSKs rollover.Set
-	signers := signersOf(z.Get(z.Apex.Key(), record.TypeSOA))
+	requestsDS := func(algorithm uint8) bool {
+		return slices.ContainsFunc(imported.Roll.Keys, func(k rollover.Key) bool {
+			return k.KSK && k.Algorithm == algorithm && signs(k, record.TypeDNSKEY) && signs(k, record.TypeCDS)
+		})
+	}
+
+	var keys []rollover.Key
+	var ksks, activeZSKs rollover.Set
 	for _, k := range imported.Roll.Keys {
-		all |= 1 << k.ID
-		if d := importedKeys[k.ID]; k.ZSK && slices.Contains(signers, keyID{dnssec.KeyTag(d), dnssec.KeyAlgorithm(d)}) {
+		hasActiveZSK := slices.ContainsFunc(imported.Roll.Keys, func(other rollover.Key) bool {
+			return other.ZSK && other.Algorithm == k.Algorithm && signs(other, record.TypeSOA)
+		})
+		if signs(k, record.TypeSOA) && (k.ZSK || !hasActiveZSK) {
+			k.ZSK = true
 			activeZSKs |= 1 << k.ID
 		}
+
+		// A signer that publishes CDS records names all keys that it needs. Others are retired or in reserve.
+		isInUse := signs(k, record.TypeDNSKEY)
+		hasDS := isKnownToHaveDS(view, z, public[k.ID])
+		if isInUse && hasDS {
+			k.KSK = true
+		} else if !isInUse && !hasDS && requestsDS(k.Algorithm) {
+			k.KSK = false
+		}
+
+		if k.KSK {
+			ksks |= 1 << k.ID
+		}
+		keys = append(keys, k)
 	}
 
-	roll := rollover.Adopt(now/1e9, imported.Roll.Keys, imported.Roll.KSKs(all))
-	return State{Roll: roll.KeepUnused(now/1e9, activeZSKs)}, nil
+	return State{Roll: rollover.Adopt(now/1e9, keys, ksks).KeepUnused(now/1e9, activeZSKs)}
+}
+
+// isKnownToHaveDS reports whether a verification, a parent zone on this cluster or a CDS record names a key.
+func isKnownToHaveDS(view *store.View, z *store.PreviewedZone, dnskey []byte) bool {
+	verified := parent.DecodeObservation(z.ZoneSetting(record.ZoneDelegation))
+	if slices.Contains(slices.Concat(verified.MatchingTags()...), dnssec.KeyTag(dnskey)) {
+		return true
+	}
+
+	records := slices.Concat(parentDS(view, z.Apex), rdataOf(z.Get(z.Apex.Key(), record.TypeCDS)))
+	return slices.ContainsFunc(records, func(ds []byte) bool { return record.IsDSOf(z.Apex, ds, dnskey) })
+}
+
+// hasSignedApex reports whether a zone has signatures, and not only the DNSKEY records of a signer's input.
+func hasSignedApex(c dnssec.Content, apex record.Name) bool {
+	return len(signersOf(c.Get(apex.Key(), record.TypeSOA))) > 0 || len(signersOf(c.Get(apex.Key(), record.TypeDNSKEY))) > 0
 }
 
 // keptKeys returns the keys that sign nothing and stay published since the import, of the kinds

@@ -23,7 +23,7 @@ import (
 //	Want     the keys that the zone is to end up with; none once signing is disabled
 //	Ask      the keys for which the zone requests a DS, by publishing CDS records (RFC 7344)
 //	AskedAt  since when all nodes serve that request; 0 until then
-//	Asked    earlier requests, on which the parent zone may still act
+//	Asked    other DS RRsets that the parent zone may have, such as earlier requests (possible_ds.go)
 //	DS       the versions of the DS RRset in the parent zone, the latest one last
 //
 // Want and Ask are of type rollover.Set, a bit set: 1<<k.ID stands for the key k.
@@ -60,6 +60,7 @@ func (s *zoneScanner) rolloverFacts(cfg *signingConfig, view *store.View, now ti
 	f := s.clock.timeFacts(cfg.policy, now.Unix())
 	f.KeyTTL = dnskeyTTL(view.Content(cfg.zone.ID), cfg.zone.Apex)
 	f.ZoneTTL = ttl
+	f.Withheld = s.thefts.stolenKeys(view, cfg)
 	return f
 }
 
@@ -72,19 +73,15 @@ func (s *clusterClock) timeFacts(p Policy, now int64) rollover.Facts {
 func nextState(st State, f rollover.Facts) (State, rollover.Move) {
 	st = st.rewound(f.Now).withParentDS(f)
 
-	// A zone must not become unsigned while its parent zone may have a DS, so the only move allowed
-	// is the request to remove it.
-	mayHaveDS := st.Parent == nil || !st.Parent.isEmpty()
-	if st.Roll.Want == 0 && mayHaveDS {
-		if moved, move := st.Roll.Next(f); move == rollover.Ask || move == rollover.None {
-			st.Roll = moved
-			return st, move
-		}
+	moved, move := st.Roll.Next(f)
+	if move != rollover.None && st.awaitsRemovalOfDS() {
 		return st, rollover.None
 	}
 
-	var move rollover.Move
-	st.Roll, move = st.Roll.Next(f)
+	st.Roll = moved
+	if st.Roll.Ask != 0 {
+		st.History.IsBlank = false
+	}
 	if move == rollover.Ask && st.Parent != nil {
 		// An early report counts for the new request only if both are about the removal of the DS.
 		parentDS := *st.Parent
@@ -92,7 +89,7 @@ func nextState(st State, f rollover.Facts) (State, rollover.Move) {
 		parentDS.EndsRollover = false
 		st.Parent = &parentDS
 	}
-	return st, move
+	return st.withObservedDS(), move
 }
 
 // advanceRollover takes the next rollover step of a zone whose signatures all match its state.
@@ -111,7 +108,7 @@ func (s *maintainer) advanceRollover(cfg *signingConfig, view *store.View, p *zo
 
 	isBetweenMoves := move == rollover.None && !st.Roll.Resigning()
 	newChain := false // the zone takes a step toward another type of denial of existence
-	if want, configured := denialsByOption[cfg.policy.Denial]; configured && isBetweenMoves {
+	if want, configured := cfg.policy.denialFor(cfg.zone.Apex); configured && isBetweenMoves {
 		st.Chain, newChain = st.Chain.Next(want, true)
 	}
 
@@ -120,7 +117,8 @@ func (s *maintainer) advanceRollover(cfg *signingConfig, view *store.View, p *zo
 		return false, err
 	}
 
-	if st.equals(cfg.state) {
+	if st.equals(cfg.storedState()) {
+		p.stall.recordRest()
 		checkInterval := min(max(cfg.policy.propagation()/rolloverChecksPerPropagation, tickInterval), time.Minute)
 		p.nextRolloverCheck = time.Now().Add(checkInterval)
 		p.settledUntil = time.Now().Add(s.settledFor(cfg, f, checkInterval))
@@ -152,7 +150,10 @@ func (s *maintainer) advanceRollover(cfg *signingConfig, view *store.View, p *zo
 		err = s.pacer.proposeStep(&step{apex: cfg.zone.Apex}, change) //chaos:move-before
 	}
 	if errors.Is(err, errConcurrentChange) { //chaos:move-after
-		err = nil
+		return true, nil
+	}
+	if err == nil {
+		p.stall.recordStateChange(cfg.policy)
 	}
 	return true, err
 }
@@ -213,8 +214,17 @@ func (s *maintainer) settledFor(cfg *signingConfig, f rollover.Facts, interval t
 
 // hasZSKEnded reports whether a key is a ZSK whose lifetime has ended at a time in Unix seconds.
 func (p Policy) hasZSKEnded(k rollover.Key, now int64) bool {
-	isOnlyZSK := k.ZSK && !k.KSK
-	return p.ZSK != 0 && isOnlyZSK && now >= k.Made+p.ZSK
+	hasLifetime := k.ZSK && !k.KSK && canGenerate(k.Algorithm)
+	return p.ZSK != 0 && hasLifetime && now >= k.Made+p.ZSK
+}
+
+// storedState returns cfg.state without the effect of applyVerification.
+func (cfg *signingConfig) storedState() State {
+	if !cfg.hasVerifiedDS {
+		return cfg.state
+	}
+	stored, _ := decodeState(cfg.setting(record.ZoneSigning)) // readSigningConfig has decoded it
+	return stored
 }
 
 // stateUnchanged returns the precondition that the stored signing state is still the one that was
@@ -272,6 +282,11 @@ func (r *keyring) replaceKeys(
 		st.Roll.Want &^= bit
 
 		next := rollover.Key{Algorithm: cmp.Or(algorithm, k.Algorithm), KSK: k.KSK, ZSK: k.ZSK, Made: now.Unix()}
+		if !canGenerate(next.Algorithm) {
+			return nil, refusalf("the cluster cannot generate keys with the algorithm %s of %v; %s",
+				dnssec.AlgorithmName(next.Algorithm), cfg.zone.Apex, cfg.policy.algorithmAdvice(cfg.zone.Apex))
+		}
+
 		at := slices.IndexFunc(successors, func(other rollover.Key) bool { return sharesRole(next, other) })
 		if at < 0 {
 			successors = append(successors, next)
@@ -382,8 +397,13 @@ func (s *keyEditor) Roll(ctx context.Context, apex record.Name, which RolloverRe
 		if cfg.policy.Off {
 			return nil, refusalf("signing of %v is being disabled, so its keys cannot be replaced", apex)
 		}
+
+		// A rollover to a stolen key never ends, so it can be replaced by another one.
+		view := s.options.View()
+		defer view.Close()
+		cfg.state = cfg.state.withObservedDS()
 		roll := &cfg.state.Roll
-		if roll.Published() != roll.Want {
+		if roll.Published() != roll.Want && roll.Want&s.thefts.stolenKeys(view, cfg) == 0 {
 			return nil, refusalf("a key rollover of %v is already in progress; `%s` shows what it waits for",
 				apex, suggest.Command("eider dnssec status %v", apex))
 		}
@@ -402,7 +422,7 @@ func (s *keyEditor) Roll(ctx context.Context, apex record.Name, which RolloverRe
 }
 
 // SawDS records the DS RRset that a user found in the parent zone: its key tags, or none if there
-// is no DS. ttl is its TTL; 0 keeps the previous one. Tags that match no key are refused.
+// is no DS. ttl is its TTL; 0 means the known one, or else a day. Tags that match no key are refused.
 func (s *keyEditor) SawDS(ctx context.Context, apex record.Name, tags []uint16, ttl time.Duration) error {
 	view := s.options.View()
 	canEndWithoutDS := view.Level() >= record.ParentVerdictLevel
@@ -424,11 +444,7 @@ func (s *keyEditor) SawDS(ctx context.Context, apex record.Name, tags []uint16, 
 			seen.Keys |= keys
 		}
 
-		if seen.isEmpty() && canEndWithoutDS && cfg.state.requestsNextDS() {
-			seen.EndsRollover = true
-			seen.TTL = cmp.Or(seen.TTL, uint32(DSTTL/time.Second)) // a DS may have existed without the cluster's knowledge
-		}
-
+		seen.EndsRollover = seen.isEmpty() && canEndWithoutDS && cfg.state.requestsNextDS()
 		s.clock.recordParentDS(cfg, seen)
 		return nil, nil
 	})

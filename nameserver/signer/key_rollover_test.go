@@ -1,10 +1,10 @@
 package signer_test
 
 import (
-	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store"
@@ -14,41 +14,65 @@ import (
 	"github.com/eider-dns/eider/store/slots"
 )
 
-// Only keys that resolvers may have cached limit the number of rollovers in a row.
+// Unused keys make room, so they do not limit the number of rollovers.
 func TestManyRolloversInARow(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		n := open(t, true, 60)
+	inVirtualTime(t, func(t *testing.T, n *node) {
 		n.do(n.policyOp("on,ksk+zsk,propagation=1s"))
-		roll := func() error {
-			time.Sleep(3 * time.Second)
-			n.verify("before a rollover")
-			return n.signer.Roll(t.Context(), apex, signer.RolloverRequest{ZSK: true})
-		}
-		for i := range rollover.MaxKeys - 2 {
-			if err := roll(); err != nil {
-				t.Fatalf("rollover %d: %v", i+1, err)
-			}
-		}
-		if err := roll(); err == nil || !strings.Contains(err.Error(), rollover.ErrFull.Error()) {
-			t.Fatalf("while all keys are cached: %v", err)
-		}
-		view := n.store.View()
-		defer view.Close()
-		state := view.ZoneSetting(apex, record.ZoneSigning)
-		err := codec.Check(codec.AppendZoneSettingKey(nil, apex.Key(), record.ZoneSigning), state)
-		if err != nil || len(state) <= record.MaxSetting {
-			t.Fatalf("a state of %d bytes: %v", len(state), err)
-		}
-		time.Sleep(time.Minute)
-		if err := roll(); err != nil {
-			t.Fatalf("after the keys have expired from caches: %v", err)
+
+		for range rollover.MaxKeys + 2 {
+			n.roll(signer.RolloverRequest{ZSK: true})
+			time.Sleep(settleTime)
 		}
 
-		time.Sleep(5 * time.Minute)
-		if used := countUsedKeys(n.store.View()); used != 2 {
-			t.Errorf("%d keys count as used after the rollovers, want the KSK and the last ZSK", used)
+		n.verify("after the rollovers")
+		assert.Equal(t, 2, countUsedKeys(n.store.View()), "the KSK and the last ZSK")
+	})
+}
+
+func TestStateMayExceedTheSizeOfOtherSettings(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, n *node) {
+		n.do(n.policyOp("on"))
+
+		for range 30 {
+			n.reportDS(n.status().Keys[0].Tag)
+			n.reportDS()
 		}
+
+		state := n.setting(record.ZoneSigning)
+		assert.Greater(t, len(state), record.MaxSetting)
+		assert.NoError(t, codec.Check(codec.AppendZoneSettingKey(nil, apex.Key(), record.ZoneSigning), state))
+	})
+}
+
+func TestZSKStaysForTheTTLOfAView(t *testing.T) {
+	for name, ttls := range map[string][]uint32{"current": {3600}, "lowered": {3600, 1}} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T, n *node) {
+				n.do(officeView, hostWithTTL("www", 1))
+				n.setPolicyAndSettle("on,ksk+zsk")
+				for _, ttl := range ttls {
+					n.do(hostInView(ttl))
+				}
+
+				n.roll(signer.RolloverRequest{ZSK: true})
+				time.Sleep(settleTime)
+
+				assert.Equal(t, 3, n.keysAfter(55*time.Minute))
+				assert.Equal(t, 2, n.keysAfter(10*time.Minute))
+			})
+		})
+	}
+}
+
+func TestRolloverContinuesAfterOffAndOn(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, n *node) {
+		n.setPolicyAndSettle("on")
+		n.rollUntilParent()
+
+		n.setPolicyAndSettle("off")
+		n.setPolicyAndSettle("on")
+
+		assert.Equal(t, [][]byte{n.status().Keys[1].DS}, n.records(apex, record.TypeCDS))
 	})
 }
 

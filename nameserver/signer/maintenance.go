@@ -45,7 +45,8 @@ const (
 // is due from the signatures.
 type zoneProgress struct {
 	policy, state string // the stored values of ZoneDNSSEC and ZoneSigning
-	appliedIndex  uint64 // a log index at which these values were stored already
+	verification  string // the stored value of ZoneDelegation
+	appliedIndex  uint64 // a log index at which policy and state were stored already
 	zoneID        uint32 // record.Zone.ID; changes when the whole zone is replaced
 
 	// The result of the last pass with this policy that found nothing to sign. It outlasts a change
@@ -62,6 +63,11 @@ type zoneProgress struct {
 	invalid  invalidSets // confirmed RRsets to sign again, until a pass finds nothing; steps share the map
 	repaired int         // number of errors that the passes have repaired since the last report
 
+	unsignedTo  []byte // while signing ends: the cursor up to which the zone has no signatures
+	lastRemoval string // the first ops of the last such step
+
+	stall stall
+
 	nextPass          time.Time     // when to start the next pass
 	retryDelay        time.Duration // after the last failed step
 	nextRolloverCheck time.Time     // when to check for the next rollover step
@@ -74,6 +80,9 @@ const maxDueAge = 50 * time.Minute
 
 // nextVisit returns when the zone needs work if it does not change.
 func (p *zoneProgress) nextVisit() time.Time {
+	if time.Now().Before(p.stall.pausedUntil) {
+		return p.stall.pausedUntil
+	}
 	if !p.fullySigned {
 		return p.nextPass
 	}
@@ -91,6 +100,7 @@ func (p *zoneProgress) nextVisit() time.Time {
 // maintainZones renews signatures and advances key rollovers while this node is the leader.
 func (s *maintainer) maintainZones() {
 	var zones *agenda[zoneProgress] // nil unless this node is the leader
+	stalled := stalledZones{}
 	var nextHandOver, lastStep time.Time
 	ticker := scheduling.NewTicker(tickInterval)
 	defer ticker.Stop()
@@ -106,6 +116,7 @@ func (s *maintainer) maintainZones() {
 		if !s.options.Leading() {
 			zones = nil
 			s.loads.clearLoads()
+			job.Finish(nil)
 			continue
 		}
 
@@ -135,7 +146,13 @@ func (s *maintainer) maintainZones() {
 			more := s.visitZone(z.apex, &z.state)
 			zones.schedule(z, z.state.nextVisit())
 			busy = busy || more
+
+			if z.state.stall.isStalled() && !stalled[z.apex.Lower()] {
+				stalled[z.apex.Lower()] = true
+				s.options.Log.Error("signing made no progress; pausing between attempts", slog.String("zone", z.apex.String()))
+			}
 		}
+		job.Finish(stalled.report(zones))
 	}
 }
 
@@ -174,13 +191,22 @@ func (s *maintainer) maintainZone(apex record.Name, p *zoneProgress) (more bool,
 	switch {
 	case errors.Is(err, errNoKeys) && cfg.policy.Off:
 		return false, s.removePolicy(apex, &cfg, view)
-	case errors.Is(err, errNoKeys), errors.Is(err, ErrNotSigned):
+	case errors.Is(err, errNoKeys): // signing was enabled while the previous signatures were being removed
+		p.stall.recordAttempt(cfg.policy)
+		return false, s.pacer.proposeStep(&step{apex: apex}, record.Change{})
+	case errors.Is(err, ErrNotSigned):
 		return false, nil
 	case err != nil:
 		return false, err
 	case cfg.state.Ending || cfg.state.isFinished():
 		p.signedWith = ""
-		return true, s.proposeEnding(apex)
+		return true, s.advanceEnding(&cfg, view, p)
+	}
+
+	if ops := cfg.mergeDuplicateKeys(); len(ops) > 0 {
+		change := cfg.stateChange(cfg.state)
+		change.Ops = append(change.Ops, ops...)
+		return true, s.pacer.proposeStep(&step{apex: apex}, change)
 	}
 
 	// An overdue pass takes precedence, since rollover checks may always be due.
@@ -209,28 +235,27 @@ func (p *zoneProgress) resetIfChanged(cfg *signingConfig, view *store.View) {
 		*p = zoneProgress{
 			policy: policy, state: state, appliedIndex: view.Index(),
 			zoneID: p.zoneID, signedWith: p.signedWith, signedUntil: p.signedUntil, repaired: p.repaired, invalid: p.invalid,
+			stall: p.stall,
 		}
+	}
+
+	// The finding of a verification has to be stored before the next one replaces it.
+	if verification := string(cfg.setting(record.ZoneDelegation)); verification != p.verification {
+		p.verification = verification
+		p.nextRolloverCheck = time.Time{}
 	}
 
 	// A rollback may bring back signatures that expire before the next regular pass (mayRenewLater).
 	if cfg.zone.ID != p.zoneID {
 		p.zoneID = cfg.zone.ID
+		p.unsignedTo = nil
+		p.stall.recordRest()
 		p.pass = dnssec.Pass{}
 		p.foundDue = false
 		p.fullySigned = false
 		p.signedWith = ""
 		p.nextPass = time.Time{}
 	}
-}
-
-// removePolicy is the last step of disabling signing, after the signatures and keys are removed. It
-// stores the options of the policy for a later dnssec=on (MergePolicy).
-func (s *maintainer) removePolicy(apex record.Name, cfg *signingConfig, view *store.View) error {
-	ops := append(cfg.removeDSOps(view), record.DeleteZoneSettingOp(apex, record.ZoneDNSSEC))
-	if options := cfg.policy.options(); options != (Policy{Needs: options.Needs}) {
-		ops = append(ops, settingOp(apex, record.ZoneSigning, State{Words: &options}.encode()))
-	}
-	return s.propose(s.ctx, record.Change{By: stepAuthor, Ops: ops})
 }
 
 // advancePass searches the next part of a zone for due RRsets, and signs them. It reports whether
@@ -280,22 +305,28 @@ func (s *maintainer) advancePass(
 		return true, nil
 	}
 
-	p.finishPass(&params, at.local.Add(cfg.policy.validity()/scansPerValidity))
+	p.finishPass(&params, cfg.policy, at.local)
 	if p.fullySigned && p.repaired > 0 {
 		return true, s.finishRepair(cfg, p)
 	}
 	return !p.fullySigned, nil
 }
 
-// finishPass records the end of a pass. nextPass applies only if it has found nothing to sign.
-func (p *zoneProgress) finishPass(params *dnssec.Zone, nextPass time.Time) {
+// finishPass records the end of a pass. now is the local time.
+func (p *zoneProgress) finishPass(params *dnssec.Zone, policy Policy, now time.Time) {
 	p.fullySigned = !p.foundDue
 	p.foundDue = false
 	p.foundExpired = false
 	if !p.fullySigned {
+		p.stall.recordAttempt(policy)
+		if p.stall.isStalled() {
+			p.dueAt = time.Time{} // the next pass must find what has become due during the pause
+		}
 		return
 	}
 
+	nextPass := now.Add(policy.validity() / scansPerValidity)
+	p.stall.attempts = 0
 	p.nextPass = nextPass
 	p.dueAt = time.Time{}
 	p.signedWith = signaturesID(params)
@@ -311,12 +342,6 @@ func signaturesID(z *dnssec.Zone) string {
 		id += fmt.Sprintf(" %x/%d", z.Keys[i].DNSKEY, z.Keys[i].Signs&dnssec.SignsZone)
 	}
 	return id
-}
-
-// proposeEnding proposes a step that removes signatures, and yields.
-func (s *maintainer) proposeEnding(apex record.Name) error {
-	defer s.pacer.yield(time.Now())
-	return s.pacer.proposeStep(&step{apex: apex}, record.Change{})
 }
 
 // proposeStep proposes a change that increments the zone's serial, signs what is due and contains

@@ -31,8 +31,7 @@ func (s *entrySigner) joinOtherSigners(
 					z.Apex, algorithm, dnssec.KeyAlgorithm(d))
 		}
 	}
-	if !slices.ContainsFunc(algorithms, func(a algorithmOption) bool { return a.number == algorithm }) ||
-		(p.Algorithm != 0 && p.Algorithm != algorithm) {
+	if !canGenerate(algorithm) || (p.Algorithm != 0 && p.Algorithm != algorithm) {
 		return state, nil, refusalf("the signers of %v use algorithm %d, and this cluster must use the same: "+
 			"ask them to switch to 13 (ecdsa), or ask the parent zone to remove the DS first",
 			z.Apex, algorithm)
@@ -76,6 +75,9 @@ func (s *entrySigner) updateOtherSigners(z *store.PreviewedZone, p Policy, state
 	changed := false
 	switch {
 	case p.Others != "" && !isMultiSigner:
+		if warning, ok := judgeMultiSigner(z.Apex, p, z.ZoneSetting); ok {
+			return nil, refusalf("%s; %s", warning.Cause, warning.Fix)
+		}
 		state.Roll = state.Roll.Join(f.Now, false) // false: the zone is not moving here from the other signers
 		changed = true
 	case p.Others == "" && isMultiSigner:

@@ -44,6 +44,8 @@ const (
 	StepKeys       = "keys"       // the next rollover step
 	StepOthers     = "others"     // about other signers of the zone
 	StepUnsigned   = "unsigned"   // the zone will be unsigned
+	StepRevoked    = "revoked"    // a verification has contradicted the confirmation of the DS
+	StepInsecure   = "insecure"   // a zone above it on this cluster is unsigned
 )
 
 // stepList collects the steps of a zone.
@@ -81,6 +83,10 @@ func (z *Status) Steps(now time.Time) []Step {
 	if z.Withheld != "" && z.State == StateSigned {
 		l.addOperatorStep(StepWithheld, "publish no DS now: %s", z.ExplainWithheld(z.Zone))
 	}
+	if z.Revoked {
+		l.addOperatorStep(StepRevoked, "check the parent zone again (%s): it still had only the DS of a leaving key, "+
+			"so the last ds-seen is revoked, and that key stays", suggest.Command("eider zone delegation %v", z.Zone))
+	}
 	l.addRolloverWait()
 	if text := z.describeNextStep(); text != "" {
 		l.add("then", StepKeys, "%s", text)
@@ -91,6 +97,9 @@ func (z *Status) Steps(now time.Time) []Step {
 	}
 	if z.State == StateLeaving {
 		l.add("then", StepUnsigned, "the zone is unsigned")
+	} else if z.UnsignedParent != "" {
+		l.add("until", StepInsecure, "%s is signed, too, resolvers without a trust anchor for the zone treat it as unsigned",
+			z.UnsignedParent)
 	}
 	return l.steps
 }
@@ -179,6 +188,10 @@ func (l *stepList) addRolloverWait() {
 		l.addWait(StepSigning, "for the whole zone to be signed again")
 	case "parent":
 		l.addParentDSSteps()
+	case "":
+		if l.ParentDS == parent.DSMissing && l.State == StateSigned { // although it was confirmed
+			l.addParentDSSteps()
+		}
 	}
 }
 

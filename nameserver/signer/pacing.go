@@ -58,6 +58,10 @@ type step struct {
 	due     []dnssec.Touched // empty for a rollover step, and while signatures are being removed
 	invalid invalidSets      // RRsets to sign again although their signatures appear to be current
 	workers int              // see pace
+
+	// While signatures are being removed: the content with the ID zoneID has none up to this cursor.
+	unsignedTo []byte
+	zoneID     uint32
 }
 
 // workFor returns the due RRsets and the number of workers for a zone. st may be nil.

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/parent"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -42,17 +44,21 @@ type delegation struct {
 	nsTTL uint32 // TTL of the NS records in seconds
 	hasNS bool   // there are NS records
 	ds    [][]byte
-	dsTTL uint32 // TTL of the DS RRset in seconds, or of its absence (RFC 2308 section 5)
+	dsTTL uint32 // TTL of the DS RRset in seconds, or of its absence (RFC 2308 section 5); never 0, which means unknown
 }
 
 // localDelegation returns the delegation of a zone if the cluster is the primary of its parent
-// zone. ok is false if it is not, or if the user manages the DS.
+// zone. ok is false if it is not, if the user manages the DS, or if another server signs the parent
+// zone: any change would invalidate its signatures.
 func localDelegation(view *store.View, apex record.Name) (d delegation, ok bool) {
 	if setting := view.ZoneSetting(apex, record.ZoneParent); apex == record.Root || (setting != nil && string(setting) != "auto") {
 		return d, false
 	}
 	cut, ok := parent.LocalCut(view, apex)
 	if !ok || view.ZoneSetting(cut.Parent.Apex, record.ZoneSecondary) != nil {
+		return d, false
+	}
+	if cut.IsParentSigned() && view.ZoneSetting(cut.Parent.Apex, record.ZoneDNSSEC) == nil {
 		return d, false
 	}
 
@@ -65,18 +71,58 @@ func localDelegation(view *store.View, apex record.Name) (d delegation, ok bool)
 	}
 
 	if set := content.Get(key, record.TypeDS); set != nil {
-		d.dsTTL = set.TTL()
+		d.dsTTL = max(set.TTL(), 1)
 		d.ds = rdataOf(set)
 		return d, true
 	}
-	d.dsTTL = negativeTTL(content, d.zone.Apex)
+
+	// A DS that was removed before the leader recorded it had the TTL of the NS records.
+	d.dsTTL = max(negativeTTL(content, d.zone.Apex), d.nsTTL, 1)
 	return d, true
+}
+
+// unsignedAncestor returns the closest unsigned zone on this cluster through which a zone is delegated.
+func unsignedAncestor(view *store.View, apex record.Name) (unsigned record.Name, ok bool) {
+	for {
+		servers, _ := ParseParent(string(view.ZoneSetting(apex, record.ZoneParent))) // these have the real parent zone
+		cut, isLocal := parent.LocalCut(view, apex)
+		if !isLocal || !cut.IsDelegated() || len(servers) > 0 {
+			return "", false
+		}
+
+		apex = cut.Parent.Apex
+		if !cut.IsParentSigned() {
+			return apex, true
+		}
+	}
+}
+
+// maxGeneratedDS limits State.GeneratedDS.
+const maxGeneratedDS = 2 * rollover.MaxKeys
+
+// generatedDS returns State.GeneratedDS with the records for the current keys, and whether any is new.
+func (cfg *signingConfig) generatedDS() (list [][]byte, hasNew bool) {
+	list = slices.Clone(cfg.state.GeneratedDS)
+	if !cfg.storesHistory {
+		return list, false
+	}
+
+	public := publicKeys(&cfg.state, cfg.setting)
+	for _, k := range cfg.state.Roll.Keys {
+		isListed := func(ds []byte) bool { return record.IsDSOf(cfg.zone.Apex, ds, public[k.ID]) }
+		isPublished := cfg.state.Roll.Published()&(1<<k.ID) != 0
+		if k.KSK && !k.Other && isPublished {
+			hasNew = hasNew || !slices.ContainsFunc(list, isListed)
+			list = append(slices.DeleteFunc(list, isListed), dnssec.DS(cfg.zone.Apex, public[k.ID], dnssec.DigestSHA256))
+		}
+	}
+	return list[max(0, len(list)-maxGeneratedDS):], hasNew
 }
 
 // dsOps returns the ops that update the DS RRset in the parent zone as the signed zone requests.
 // Records that match no key were added by others and stay. As long as there are any, the matching
 // ones stay, too: with the others alone, resolvers would reject the zone.
-func (cfg *signingConfig) dsOps(d *delegation) (ops []record.Op) {
+func (cfg *signingConfig) dsOps(d *delegation, stolen rollover.Set) (ops []record.Op) {
 	roll := &cfg.state.Roll
 	keys, hasUnknown := cfg.keysOfDS(d.ds)
 	isRequested := roll.AskedAt != 0
@@ -84,7 +130,8 @@ func (cfg *signingConfig) dsOps(d *delegation) (ops []record.Op) {
 		return nil
 	}
 
-	if keys == 0 && cfg.isDelegatedToOtherKeys() {
+	missing := roll.Ask &^ keys
+	if missing&stolen != 0 || (keys == 0 && cfg.isDelegatedToOtherKeys()) {
 		return nil
 	}
 
@@ -102,7 +149,6 @@ func (cfg *signingConfig) dsOps(d *delegation) (ops []record.Op) {
 		ops = append(ops, o)
 	}
 
-	missing := roll.Ask &^ keys
 	for id, dnskey := range publicKeys(&cfg.state, cfg.setting) {
 		if missing&(1<<id) != 0 {
 			op(record.OpAdd, dnssec.DS(cfg.zone.Apex, dnskey, dnssec.DigestSHA256)) //chaos:make-ds
@@ -155,7 +201,7 @@ func (s *delegationKeeper) takeOutdatedDS(zones *agenda[string], now time.Time) 
 
 	zones.update(view)
 	for _, z := range zones.takeDue(now) {
-		if _, _, isOutdated := readOutdatedDS(view, z.apex); isOutdated {
+		if _, _, isOutdated := s.readOutdatedDS(view, z.apex); isOutdated {
 			outdated = append(outdated, z)
 			continue
 		}
@@ -167,7 +213,7 @@ func (s *delegationKeeper) takeOutdatedDS(zones *agenda[string], now time.Time) 
 
 // readOutdatedDS returns a zone and its delegation if the cluster maintains its DS RRset, and that
 // RRset or the record of it in the signing state has to change.
-func readOutdatedDS(view *store.View, apex record.Name) (cfg signingConfig, d delegation, isOutdated bool) {
+func (s *delegationKeeper) readOutdatedDS(view *store.View, apex record.Name) (cfg signingConfig, d delegation, isOutdated bool) {
 	d, isLocal := localDelegation(view, apex)
 	if !isLocal {
 		return cfg, d, false
@@ -176,7 +222,11 @@ func readOutdatedDS(view *store.View, apex record.Name) (cfg signingConfig, d de
 	if err != nil || !cfg.state.publishesKeys() || cfg.state.Ending {
 		return cfg, d, false
 	}
-	if len(cfg.dsOps(&d)) > 0 {
+	if len(cfg.dsOps(&d, s.thefts.stolenKeys(view, &cfg))) > 0 {
+		return cfg, d, true
+	}
+
+	if _, hasNew := cfg.generatedDS(); hasNew {
 		return cfg, d, true
 	}
 
@@ -195,12 +245,12 @@ func readOutdatedDS(view *store.View, apex record.Name) (cfg signingConfig, d de
 func (s *delegationKeeper) updateParentDS(ctx context.Context, apex record.Name) error {
 	view := s.options.View()
 	defer view.Close()
-	cfg, d, isOutdated := readOutdatedDS(view, apex)
+	cfg, d, isOutdated := s.readOutdatedDS(view, apex)
 	if !isOutdated {
 		return nil
 	}
 
-	if ops := cfg.dsOps(&d); len(ops) > 0 {
+	if ops := cfg.dsOps(&d, s.thefts.stolenKeys(view, &cfg)); len(ops) > 0 {
 		if err := s.validateDS(view, apex, &d, ops); err != nil { //chaos:validate-ds
 			return err
 		}
@@ -224,6 +274,7 @@ func (s *delegationKeeper) updateParentDS(ctx context.Context, apex record.Name)
 	seen := ObservedDS{TTL: d.dsTTL, At: max(s.clock.now().Unix(), cfg.state.Roll.AskedAt)}
 	seen.Keys, seen.Strange = cfg.keysOfDS(d.ds)
 	s.clock.recordParentDS(&cfg, seen)
+	cfg.state.GeneratedDS, _ = cfg.generatedDS()
 
 	// No served data changes, so the serial stays.
 	err := s.propose(ctx, cfg.stateChange(cfg.state))

@@ -262,7 +262,7 @@ func (s *delegationKeeper) pollAndLog(ctx context.Context, target pollTarget) (o
 func (cfg *signingConfig) awaitsParent() bool {
 	roll := &cfg.state.Roll
 	becomesUnsigned := roll.Want == 0
-	hasEarlierRequests := len(roll.Asked) > 0
+	hasEarlierRequests := len(roll.Asked) > 0 && cfg.state.isRequestFinal()
 	return becomesUnsigned || hasEarlierRequests || cfg.state.latestDS().Keys != roll.Ask
 }
 
@@ -350,15 +350,8 @@ func (s *delegationKeeper) mergeDS(cfg *signingConfig, seen ObservedDS) dsOutcom
 		return dsConfirmed
 	}
 
-	// Resolvers may still have the replaced RRset in their caches. If its TTL is unknown, assume
-	// the longest usual one.
-	replacesDS := latest.Keys != 0 && latest.Keys != seen.Keys
-	if replacesDS && latest.TTL == 0 {
-		seen.TTL = max(seen.TTL, uint32(DSTTL/time.Second))
-	}
-	s.clock.recordParentDS(cfg, seen)
-
 	stillWithoutDS := previous == nil && seen.isEmpty() && !cfg.state.Roll.HasDS()
+	s.clock.recordParentDS(cfg, seen)
 	if sameKeys || stillWithoutDS {
 		return dsConfirmed
 	}

@@ -1,15 +1,14 @@
 package signer
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/parent"
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
 	"github.com/eider-dns/eider/store/suggest"
 )
 
@@ -22,7 +21,7 @@ import (
 //
 // This file derives one verdict from them, for the status, health, the DS records to publish and the
 // schedule of verifications. The verdict advances no rollover. A verification can only hold back a step
-// that would make the zone bogus.
+// that would make the zone bogus (possible_ds.go).
 
 // ParentVerdict is the conclusion from what was last seen at the parent of a zone.
 type ParentVerdict struct {
@@ -35,6 +34,8 @@ type ParentVerdict struct {
 	LacksKeys bool
 	// IsOff reports that the zone has parent=off.
 	IsOff bool
+	// IsUnverified reports that the DS records were confirmed after the last verification.
+	IsUnverified bool
 
 	// hasLeft reports that the domain has moved on purpose, so that its DS records concern the new
 	// provider. IsOff does not suffice, since it also means that the operator manages them.
@@ -75,9 +76,10 @@ func leadsToOtherKeys(seen parent.Observation) bool {
 // judgeParent returns the verdict for a zone with a signing state.
 func (cfg *signingConfig) judgeParent(view *store.View) ParentVerdict {
 	v := judgeVerification(cfg.setting)
-	verified := parent.DecodeObservation(cfg.setting(record.ZoneDelegation))
+	verified := cfg.verification()
 
 	v.LacksKeys = cfg.isDelegatedToOtherKeys()
+	v.IsUnverified = cfg.state.Parent != nil && !cfg.state.Parent.Queried && cfg.state.Parent.At > verified.Checked.Unix()
 	if v.hasLeft {
 		return v
 	}
@@ -103,25 +105,7 @@ func (cfg *signingConfig) judgeParent(view *store.View) ParentVerdict {
 // isDelegatedToOtherKeys reports whether a DS record for the keys of a zone would make resolvers reject it.
 func (cfg *signingConfig) isDelegatedToOtherKeys() bool {
 	// With other signers, the DS record of this cluster has to precede the change of the delegation.
-	return leadsToOtherKeys(parent.DecodeObservation(cfg.setting(record.ZoneDelegation))) && !cfg.state.Roll.IsMultiSigner()
-}
-
-// revokeRefutedAbsence replaces a user's confirmation that there is no DS record, if a later verification
-// has found that of the old key. The rollover would otherwise remove the key that resolvers need.
-func (cfg *signingConfig) revokeRefutedAbsence() {
-	confirmed := cfg.state.Parent
-	if confirmed == nil || !confirmed.EndsRollover {
-		return
-	}
-	verified := parent.DecodeObservation(cfg.setting(record.ZoneDelegation))
-	if verified.DS != parent.DSMatches || verified.Checked.Unix() < confirmed.At {
-		return
-	}
-
-	keys, _ := cfg.findKSKs(verified.KeyTag)
-	if old := keys &^ cfg.state.Roll.Ask; old != 0 {
-		cfg.state.Parent = &ObservedDS{Keys: old, TTL: confirmed.TTL, At: verified.Checked.Unix()}
-	}
+	return leadsToOtherKeys(cfg.verification()) && !cfg.state.Roll.IsMultiSigner()
 }
 
 // prefersVerification reports whether a verification says more about the DS RRset than the signing state.
@@ -138,6 +122,27 @@ func (cfg *signingConfig) prefersVerification(verified parent.Observation, recor
 		return keys&cfg.state.Roll.Published() != 0 && (isLatest || isOnlyConfirmed)
 	}
 	return false
+}
+
+// keysAtParent returns the keys whose DS the last poll or verification has found on all servers.
+func (cfg *signingConfig) keysAtParent() rollover.Set {
+	verified := cfg.verification()
+	recorded := cmp.Or(cfg.state.Parent, &ObservedDS{})
+	if !cfg.prefersVerification(verified, recorded) {
+		if recorded.Queried {
+			return recorded.Keys
+		}
+		return 0
+	}
+	if verified.DS != parent.DSMatches {
+		return 0
+	}
+
+	keys := cfg.state.Roll.Published()
+	for _, found := range cfg.verifiedKeys(verified) {
+		keys &= found
+	}
+	return keys
 }
 
 // addVerdict sets the fields about the parent zone, and corrects those that rest on the signing state.
@@ -168,18 +173,6 @@ const (
 	WithheldElsewhere = "elsewhere" // the zone is delegated to servers without the keys
 )
 
-// withholdStolenKeys sets Withheld if a thief has a key that the parent zone would be asked to trust.
-func (z *Status) withholdStolenKeys(cfg *signingConfig, isStolen func(slots.Sealed) bool) {
-	keys, _ := z.KeysForParent()
-	for id := range record.ZoneSetting(record.MaxZoneKeys) {
-		dnskey, sealed, _ := record.SplitZoneKey(cfg.setting(record.ZoneKey + id))
-		isForParent := slices.ContainsFunc(keys, func(k Key) bool { return !k.Other && bytes.Equal(k.DNSKEY, dnskey) })
-		if isForParent && isStolen(slots.Sealed{AdditionalData: sealContext(cfg.zone.Apex, dnskey), Ciphertext: sealed}) {
-			z.Withheld = WithheldStolen
-		}
-	}
-}
-
 // ExplainWithheld returns the reason for Withheld and the next step. zone is the argument of the
 // suggested command.
 func (z *Status) ExplainWithheld(zone string) string {
@@ -187,7 +180,7 @@ func (z *Status) ExplainWithheld(zone string) string {
 	case z.Withheld == WithheldElsewhere:
 		return "the zone is delegated to servers without its keys, so a DS record would make resolvers reject it; " +
 			"correct the delegation, and run `" + suggest.Command("eider zone delegation %v", zone) + "`"
-	case z.replacesKSK():
+	case z.replacesKSK() && !z.NeedsNewKeys():
 		return "the key is stolen; wait until the rollover requests the DS record of the new key"
 	}
 	return "the key is stolen; replace it with `" + suggest.Command("eider dnssec roll %v", zone) + "`"

@@ -25,7 +25,7 @@ type Policy struct {
 	Force bool `json:"force,omitempty"`
 	// Split creates separate keys (KSK and ZSK) instead of a combined one.
 	Split bool `json:"split,omitempty"`
-	// Algorithm is the algorithm of new keys (RFC 8624); 0 means defaultAlgorithm.
+	// Algorithm is the algorithm of the first keys (RFC 8624); 0 means defaultAlgorithm.
 	Algorithm uint8 `json:"algorithm,omitempty"`
 	// Denial is the type of denial of existence: a key of denialsByOption. If empty, the zone keeps the
 	// type it was imported with, or uses NSEC.
@@ -103,7 +103,7 @@ func ParsePolicy(text string) (Policy, error) {
 			p.Off = true
 		case key == "force" && !hasValue:
 			p.Force = true
-		case key == "ksk+zsk" && !hasValue:
+		case key == SplitOption && !hasValue:
 			p.Split = true
 		case algorithmErr == nil && !hasValue:
 			if p.Algorithm != 0 && p.Algorithm != algorithm {
@@ -187,13 +187,11 @@ func (p Policy) String() string {
 		options = append(options, "force")
 	}
 
-	for _, a := range algorithms {
-		if a.number == p.Algorithm {
-			options = append(options, a.name)
-		}
+	if option := algorithmOptionOf(p.Algorithm); option != "" {
+		options = append(options, option)
 	}
 	if p.Split {
-		options = append(options, "ksk+zsk")
+		options = append(options, SplitOption)
 	}
 	if p.Denial != "" {
 		options = append(options, p.Denial)
@@ -273,6 +271,7 @@ func MergePolicy(next []byte, setting func(record.ZoneSetting) []byte) []byte {
 
 	merged := previous.options()
 	merged.Needs = p.Needs
+	merged.Others = p.Others
 	noOptions := Policy{Needs: p.Needs}
 	if p.Off {
 		merged.Off = true
@@ -312,7 +311,8 @@ func signingParams(c dnssec.Content, apex record.Name, p Policy, s *State, all *
 
 		signingKey := *key
 		signingKey.Signs = 0
-		if k.KSK && !k.Other && published&bit != 0 {
+		signsKeys := k.KSK || isRevoked(key.DNSKEY)
+		if signsKeys && !k.Other && published&bit != 0 {
 			signingKey.Signs |= dnssec.SignsKeys
 		}
 		if signers&bit != 0 {

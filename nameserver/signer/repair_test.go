@@ -73,8 +73,7 @@ func TestLeaderRepairsDamage(t *testing.T) {
 	}
 }
 
-// Rollovers and new chains are planned work, not repairs. An algorithm rollover also completes before
-// the parent zone can have a DS.
+// Rollovers and new chains are planned work, not repairs.
 func TestPlannedSigningIsNoRepair(t *testing.T) {
 	t.Parallel()
 	for _, policy := range []string{"on", "on,ksk+zsk,nsec3"} {
@@ -82,15 +81,18 @@ func TestPlannedSigningIsNoRepair(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := open(t, true, 60)
 				n.do(add("a.b", 1), add("www", 1))
-				n.do(n.policyOp(policy))
+				n.addParentZone(1)
+				n.do(n.policyOp(policy + ",propagation=1s"))
 				if err := n.signer.Roll(t.Context(), apex, signer.RolloverRequest{Algorithm: 15}); err != nil {
 					t.Fatal(err)
 				}
-				n.waitFor("only the new algorithm is in use", func() bool {
+				for range 30 {
+					time.Sleep(10 * time.Second)
 					n.verify("during the rollover")
-					isOld := func(k signer.Key) bool { return k.Algorithm != 15 && (k.Shown || k.Signs) }
-					return !slices.ContainsFunc(n.status().Keys, isOld)
-				})
+				}
+				if slices.ContainsFunc(n.status().Keys, func(k signer.Key) bool { return k.Algorithm != 15 && (k.Shown || k.Signs) }) {
+					t.Fatalf("the old algorithm is still in use: %+v", n.status())
+				}
 				for _, next := range []string{"on,nsec3-optout", "on,nsec,validity=62d"} {
 					n.do(n.policyOp(next))
 					time.Sleep(time.Minute)

@@ -43,6 +43,7 @@ func (m *settingCache[T]) read(setting []byte, decode func([]byte) (T, error)) (
 // it.
 func decodeSharedState(setting []byte) (State, error) {
 	s, err := decodeState(setting)
+	s.GeneratedDS = slices.Clip(s.GeneratedDS)
 	r := &s.Roll
 	r.Keys = slices.Clip(r.Keys)
 	r.Asked = slices.Clip(r.Asked)

@@ -1,6 +1,7 @@
 package signer
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -240,23 +241,31 @@ func (s *entrySigner) signZone(z *store.PreviewedZone, now int64, limit int, sin
 			"to serve it unsigned, remove its DS record from the parent zone, then load or transfer an unsigned version", z.Apex)
 	}
 
+	if isSignedElsewhere := state.Imported && hasSignedApex(z, z.Apex); isSignedElsewhere && !hadPolicy && !policy.Force {
+		return nil, refusalf("the parent of %v may have a DS for its imported keys: run `%s` first, so that signing can end safely, "+
+			"or use dnssec=off,force", z.Apex, suggest.Command("eider zone set %v dnssec=on", z.Apex))
+	}
+
 	needsNoKeys := !hasKeys || state.Ending || state.isFinished()
 	if needsNoKeys {
-		return s.unsignZone(z, &state, limit)
+		return unsignZone(z, &state, st, limit), nil
 	}
 
 	// This check must come second: publishesKeys panics for a zone without a state.
 	if stopsAtOnce := policy.Off && (policy.Force || !state.publishesKeys()); stopsAtOnce {
-		return s.unsignZone(z, &state, limit)
+		return unsignZone(z, &state, st, limit), nil
 	}
 
 	if err := s.clock.checkTime(time.Unix(0, now)); err != nil {
 		return nil, err
 	}
 
+	if err := s.checkKeyTTLs(z, policy); err != nil {
+		return nil, err
+	}
+
 	if wasOff := state.Roll.Want == 0; policy.Off != wasOff {
-		parentSetting := z.ZoneSetting(record.ZoneParent)
-		state.setEnabled(policy.Off, parentSetting == nil || string(parentSetting) == parentOff, now/1e9)
+		state = s.switchSigning(z, policy, state, now)
 		ops = append(ops, settingOp(z.Apex, record.ZoneSigning, state.encode()))
 	}
 	otherOps, err := s.updateOtherSigners(z, policy, &state, now)
@@ -297,6 +306,50 @@ func (s *entrySigner) signZone(z *store.PreviewedZone, now int64, limit int, sin
 	return append(ops, signingOps...), err
 }
 
+// switchSigning returns the state of a signed zone after its policy has changed between on and off.
+func (s *entrySigner) switchSigning(z *store.PreviewedZone, policy Policy, state State, now int64) State {
+	view := s.options.View()
+	defer view.Close()
+
+	cfg := pendingConfig(view, z.Apex, policy, state, z.ZoneSetting)
+	if policy.Off {
+		cfg.disableSigning(now / 1e9)
+	} else {
+		cfg.state.resumeSigning()
+	}
+	return cfg.state
+}
+
+// checkKeyTTLs refuses to change only the TTL of the DNSKEY, CDS or CDNSKEY records, which signing would
+// revert. With other signers, it is usual to add their records again with their TTL; that gets a warning.
+func (s *entrySigner) checkKeyTTLs(z *store.PreviewedZone, policy Policy) error {
+	if policy.Others != "" || z.Whole {
+		return nil
+	}
+
+	for _, touched := range z.Touched {
+		if touched.Type.IsKey() && bytes.Equal(touched.Key, z.Apex.Key()) && s.changesOnlyTTL(z, touched) {
+			return refusalf("the cluster sets the TTL of the %v records of %v to that of the SOA record, but at most an hour; "+
+				"to lower it: %s", touched.Type, z.Apex, suggest.Command("eider record ttl %v SOA TTL", z.Apex))
+		}
+	}
+	return nil
+}
+
+// changesOnlyTTL reports whether an RRset keeps its records, and gets another TTL than keys have.
+func (s *entrySigner) changesOnlyTTL(z *store.PreviewedZone, touched dnssec.Touched) bool {
+	view := s.options.View()
+	defer view.Close()
+
+	served := view.Content(z.ID).Get(touched.Key, touched.Type)
+	changed := z.Get(touched.Key, touched.Type)
+	if served == nil || changed == nil {
+		return false
+	}
+	hasOtherTTL := changed.TTL() != served.TTL() && changed.TTL() != dnskeyTTL(z, z.Apex)
+	return hasOtherTTL && slices.EqualFunc(rdataOf(served), rdataOf(changed), bytes.Equal)
+}
+
 // mayRenewLater reports whether a zone may return with old signatures, which the leader then renews
 // in steps. Expired ones must not replace a valid version: such a rollback is repeated as a load.
 func (s *entrySigner) mayRenewLater(z *store.PreviewedZone, now int64) bool {
@@ -322,32 +375,6 @@ func signWhole(params dnssec.Zone, z *store.PreviewedZone, now int64, limit int)
 		}
 	}
 	return signWithDigest(params, z, z.Touched, due, now, limit)
-}
-
-// unsignZone removes everything that the signer added to a zone, including keys, or as much as
-// limit allows.
-func (s *entrySigner) unsignZone(z *store.PreviewedZone, state *State, limit int) ([]record.Op, error) {
-	params := dnssec.Zone{Apex: z.Apex.Lower(), Withdrawn: storedDNSKEYs(state, z.ZoneSetting)}
-	ops, next := params.Unsign(z, nil, limit)
-	if !slices.ContainsFunc(ops, func(op record.Op) bool { return op.Kind == record.OpSign }) {
-		// A signing change must contain at least one OpSign.
-		ops = append(ops, record.SignOp(z.Apex, z.Apex, record.TypeSOA))
-	}
-
-	if next != nil { // limit was reached; the leader continues in steps (proposeEnding)
-		state.Ending = true
-		return append(ops, settingOp(z.Apex, record.ZoneSigning, state.encode())), nil
-	}
-
-	if z.ZoneSetting(record.ZoneSigning) != nil && state.Words == nil {
-		ops = append(ops, settingOp(z.Apex, record.ZoneSigning, nil))
-	}
-	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
-		if z.ZoneSetting(n) != nil {
-			ops = append(ops, settingOp(z.Apex, n, nil))
-		}
-	}
-	return ops, nil // the leader removes the policy afterwards
 }
 
 // settingOp returns the op with which the signer sets a setting of a zone, or removes it if value

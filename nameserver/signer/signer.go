@@ -187,12 +187,16 @@ type signingConfig struct {
 	policy  Policy
 	state   State
 	setting settingReader // reads from the view, so it must not be called after that is closed
+
+	storesHistory bool // the cluster has record.DSHistoryLevel
+	hasVerifiedDS bool // the latest observation is a verification that has found a DS; state may differ from the stored one
 }
 
 // readSigningConfig returns errNoKeys if the zone has no keys yet, and ErrNotSigned if it has no
 // policy. After an error, cfg has the fields that were read until then, and always setting.
 func readSigningConfig(view *store.View, apex record.Name) (cfg signingConfig, err error) {
 	cfg.setting = func(n record.ZoneSetting) []byte { return view.ZoneSetting(apex, n) }
+	cfg.storesHistory = view.Level() >= record.DSHistoryLevel
 	zone, ok := view.FindZone(apex)
 	value := cfg.setting(record.ZoneDNSSEC)
 	cfg.zone = zone
@@ -206,6 +210,14 @@ func readSigningConfig(view *store.View, apex record.Name) (cfg signingConfig, e
 		return cfg, err
 	}
 
-	cfg.revokeRefutedAbsence()
+	cfg.applyVerification()
 	return cfg, nil
+}
+
+// pendingConfig is readSigningConfig for a policy and a state that an entry has yet to store.
+func pendingConfig(view *store.View, apex record.Name, policy Policy, state State, setting settingReader) signingConfig {
+	cfg := signingConfig{zone: record.Zone{Apex: apex}, policy: policy, state: state, setting: setting}
+	cfg.storesHistory = view.Level() >= record.DSHistoryLevel
+	cfg.applyVerification()
+	return cfg
 }

@@ -1,278 +1,287 @@
 package signer_test
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/storetest"
 )
 
-// simulation is a zone with randomly acting users, a registry that follows its CDS records, and a
-// resolver that caches every version of each RRset for its TTL. It uses the time of synctest.
+// In the simulation, an operator skips, repeats and hurries the manual steps of DNSSEC, and afterwards
+// follows the advice of the status. A resolver queries the zone after each log entry. Three rules hold:
+//
+//  1. No step of the signer makes the zone or its parent bogus. Only force excuses that, or a false
+//     confirmation that no verification has contradicted. An early DS excuses cached unsigned data.
+//  2. The zone comes to rest, with the chain and the keys that its status names.
+//  3. Following the advice ends every procedure.
+//
+// The seed determines the actions. Keys, and the order of the signer's jobs within a tick, vary.
+
+var (
+	simulations = flag.Uint64("worlds", 24, "number of simulated zones")
+	firstSeed   = flag.Uint64("first-world", 0, "seed of the first simulated zone")
+)
+
+const (
+	carelessActions = 40
+	maxAdviceRounds = 60
+	maxEntries      = 1500 // a loop takes no virtual time, so it has to be counted
+)
+
+type parentKind string
+
+const (
+	remoteParent   parentKind = "on other servers"
+	signedParent   parentKind = "local and signed"
+	unsignedParent parentKind = "local and unsigned"
+	foreignParent  parentKind = "local and signed elsewhere" // the registry stands for its signer
+)
+
+// isManaged reports whether the cluster maintains the DS records.
+func (k parentKind) isManaged() bool { return k == signedParent || k == unsignedParent }
+
+// simulation is one zone with its parent. The operator acts only while the signer waits for a timer.
 type simulation struct {
 	*node
-	r           *rand.Rand
-	ds          [][]byte // in the parent zone
-	dsTTL       uint32   // of ds
-	localParent bool     // the cluster has the parent zone
-	reportedDS  string   // the DS RRset that the user confirmed last
-	history     []string // actions, for failure messages
+	random   *rand.Rand
+	parent   parentKind
+	registry *registry
+	dsTTL    uint32
 
-	cachedDS, cachedKeys, cachedSigners map[string]cachedRRset
+	isPolled         bool
+	hasConfirmedNone bool // a DS that appears now makes that confirmation false
+	history          []string
+
+	entryMu        sync.Mutex // serializes the jobs of the signer for the following fields
+	resolver       *cachingResolver
+	hasRequestedDS bool // since signing has started
+	entries        int
+	failure        error
 }
 
-// cachedRRset is an RRset that the resolver may have cached until that time, in Unix seconds.
-type cachedRRset struct {
-	values  [][]byte // rdata of DS or DNSKEY; for other RRsets the IDs of the keys that signed them
-	signers [][]byte // IDs of the keys that signed a DNSKEY RRset
-	until   int64
-}
-
-// signedBy returns the IDs of the keys that signed an RRset: key tag and algorithm.
-func signedBy(set record.Set) (by [][]byte) {
-	for it := set.Sigs(); it.Next(); {
-		sig := it.RData()
-		by = append(by, []byte{sig[16], sig[17], sig[2]})
+func TestNoActionMakesZoneBogus(t *testing.T) {
+	registry := startRegistry(t)
+	for seed := *firstSeed; seed < *firstSeed+*simulations; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { newSimulation(t, seed, registry).run() })
+		})
 	}
-	return by
 }
 
-func idOf(dnskey []byte) []byte {
-	tag := dnssec.KeyTag(dnskey)
-	return []byte{byte(tag >> 8), byte(tag), dnssec.KeyAlgorithm(dnskey)}
-}
+func newSimulation(t *testing.T, seed uint64, registry *registry) *simulation {
+	w := &simulation{random: rand.New(rand.NewPCG(seed, 2)), registry: registry, resolver: newCachingResolver()}
+	w.parent = pick(w, remoteParent, remoteParent, remoteParent, signedParent, unsignedParent, foreignParent)
+	w.dsTTL = pick[uint32](w, 1, 20, 60)
+	registry.publish(nil, w.dsTTL)
 
-func rdataOf(set record.Set) (list [][]byte) {
-	if set == nil {
-		return nil
+	extraHosts := pick(w, 0, 0, 0, 14)
+	if extraHosts > 0 {
+		signer.Thresholds{WalkedNames: 5, ValidatedNames: 5, Signatures: 32}.Apply(t)
 	}
-	for it := set.Data(); it.Next(); {
-		list = append(list, slices.Clone(it.RData()))
+
+	w.node = openAt(t, pick(w, record.Level12, record.LatestLevel(), record.LatestLevel()), true, 1, func(*signer.Options) {})
+	w.logf("level %d, %d further hosts, parent %s, TTL of the DS %d", w.level, extraHosts, w.parent, w.dsTTL)
+	t.Cleanup(func() {
+		w.signer.Close()
+		if t.Failed() {
+			t.Logf("%s\n%s", strings.Join(w.history, "\n"), w.setting(record.ZoneSigning))
+		}
+	})
+
+	w.do(officeView, hostWithTTL("www", 5))
+	for i := range extraHosts {
+		w.do(hostWithTTL(fmt.Sprint("h", i), 1))
 	}
-	return list
+	w.createParent()
+
+	w.options.Propose = w.proposeAndResolve
+	w.changeLeader(0)
+	return w
 }
 
-func contains(list [][]byte, one []byte) bool {
-	return slices.ContainsFunc(list, func(x []byte) bool { return string(x) == string(one) })
+func (w *simulation) createParent() {
+	if w.parent == remoteParent {
+		return
+	}
+
+	w.addParentZone(w.dsTTL)
+	switch w.parent {
+	case signedParent:
+		w.signParentZone()
+	case foreignParent:
+		w.signElsewhere(parentApex, 1, generateKeys(w.t))
+	}
 }
 
-func addToCache(all map[string]cachedRRset, h cachedRRset, ttl uint32) {
-	name := fmt.Sprintf("%x by %x", h.values, h.signers)
-	h.until = max(all[name].until, time.Now().Unix()+int64(ttl))
-	all[name] = h
+func (w *simulation) run() {
+	parentSerial := w.serialOf(parentApex)
+	pick(w, w.enable, w.enable, w.takeOver)()
+
+	for range carelessActions {
+		w.wait(pick[time.Duration](w, 0, 1, 1, 3, 8, 20) * time.Second)
+		w.actAtRandom()
+	}
+
+	w.wait(time.Second)
+	for round := 0; !w.followAdvice(); round++ {
+		require.Less(w.t, round, maxAdviceRounds, "the advice does not end the procedure")
+		w.wait(2 * time.Second)
+	}
+
+	w.assertAtRest()
+	w.assertAsInStatus()
+	w.assertParentIsValid(parentSerial)
 }
 
-// findBogus caches all current RRsets. It returns a combination of cached RRsets that a validating
-// resolver would reject, or "".
-func (w *simulation) findBogus() (bogus string) {
+// takeOver starts with the keys and signatures of another server, for which the parent zone has a DS.
+func (w *simulation) takeOver() {
+	keys := pick(w, generateKeys, rsaKeys)(w.t)
+	w.signElsewhere(apex, pick[uint32](w, 5, 50), keys)
+	w.resolver = newCachingResolver()
+	w.publishDS([][]byte{dsOf(keys[0].DNSKEY)})
+
+	copies := pick(w, 1, 2)
+	w.logf("import %d copies of keys with the algorithm %d", copies, keys[0].Algorithm())
+	require.NoError(w.t, w.signer.Import(w.t.Context(), apex, slices.Repeat(keys, copies)))
+	w.enable()
+}
+
+func (w *simulation) logf(format string, a ...any) {
+	w.history = append(w.history, fmt.Sprint(time.Now().Unix(), " ")+fmt.Sprintf(format, a...))
+}
+
+// wait lets the signer work, and ends the test if it has broken a rule.
+func (w *simulation) wait(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+	w.resolve()
+	require.NoError(w.t, w.failure)
+}
+
+// changeLeader starts a signer that knows only the replicated state. The time without one costs no CPU.
+func (w *simulation) changeLeader(outage time.Duration) {
+	w.options.Jobs = new(scheduling.Jobs)
+	w.restartAfter(outage)
+	w.wait(0)
+}
+
+func (w *simulation) proposeAndResolve(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	w.entryMu.Lock()
+	w.entries++
+	if w.entries > maxEntries {
+		w.failure = cmp.Or(w.failure, errors.New("the signer loops"))
+	}
+	failure := w.failure
+	w.entryMu.Unlock()
+	if failure != nil {
+		return nil, failure
+	}
+
+	defer w.resolve()
+	return w.propose(ctx, changes)
+}
+
+// resolve lets the resolver query the zone and its parent.
+func (w *simulation) resolve() {
+	w.entryMu.Lock()
+	defer w.entryMu.Unlock()
+
 	view := w.store.View()
 	defer view.Close()
 	zone, _ := view.FindZone(apex)
-	if w.localParent {
-		above, _ := view.FindZone(record.MustName("test."))
-		w.ds = nil
-		w.dsTTL = 1
-		if set := view.Get(above.ID, apex.Key(), record.TypeDS); set != nil {
-			w.ds, w.dsTTL = rdataOf(set), set.TTL()
-		}
-	}
-	addToCache(w.cachedDS, cachedRRset{values: w.ds}, w.dsTTL)
-	keys := view.Get(zone.ID, apex.Key(), record.TypeDNSKEY)
-	soa := view.Get(zone.ID, apex.Key(), record.TypeSOA)
-	if keys == nil {
-		numbers, _ := record.ParseSOA(soa.First())
-		addToCache(w.cachedKeys, cachedRRset{}, min(soa.TTL(), numbers.Minimum))
-	} else {
-		addToCache(w.cachedKeys, cachedRRset{values: rdataOf(keys), signers: signedBy(keys)}, keys.TTL())
-	}
-	view.EachSet(zone.ID, func(_ []byte, t record.Type, set record.Set) bool {
-		if t != record.TypeDNSKEY && t != record.TypeCDS && t != record.TypeCDNSKEY {
-			addToCache(w.cachedSigners, cachedRRset{values: signedBy(set)}, set.TTL())
-		}
-		return true
-	})
-	now := time.Now().Unix()
-	for _, all := range []map[string]cachedRRset{w.cachedDS, w.cachedKeys, w.cachedSigners} {
-		for name, h := range all {
-			if h.until < now {
-				delete(all, name)
-			}
-		}
-	}
-	for _, ds := range w.cachedDS {
-		for _, keys := range w.cachedKeys {
-			for _, signers := range w.cachedSigners {
-				if !validates(ds.values, keys, signers.values) {
-					return fmt.Sprintf("a resolver rejects DS %x with DNSKEY %x signed by %x and data signed by %x",
-						ds.values, keys.values, keys.signers, signers.values)
-				}
-			}
-		}
-	}
-	return ""
+	w.resolver.queryZone(view.Content(zone.ID))
+	w.resolver.ds.serve(cachedRRset{values: w.parentDS(), ttl: w.dsTTL})
+	w.failure = cmp.Or(w.failure, w.resolver.validate())
+
+	cds := w.records(apex, record.TypeCDS)
+	requestsDS := len(cds) > 0 && !contains(cds, dnssec.DeleteCDS)
+	w.hasRequestedDS = (w.hasRequestedDS || requestsDS) && len(w.records(apex, record.TypeDNSKEY)) > 0
 }
 
-// validates implements RFC 4035 sections 5.2 and 5.3: either the DS RRset is empty, or it matches a key that
-// signed the DNSKEY RRset, and a key of that RRset signed the data.
-func validates(ds [][]byte, keys cachedRRset, signers [][]byte) bool {
-	entry := slices.ContainsFunc(keys.values, func(k []byte) bool {
-		return contains(ds, dnssec.DS(apex, k, dnssec.DigestSHA256)) && contains(keys.signers, idOf(k))
-	})
-	return len(ds) == 0 || (entry && slices.ContainsFunc(keys.values, func(k []byte) bool { return contains(signers, idOf(k)) }))
+func (w *simulation) parentDS() [][]byte {
+	if w.parent.isManaged() {
+		return w.records(parentApex, record.TypeDS)
+	}
+	return w.registry.ds.Load().Data
 }
 
-// updateParent is the registry, which applies the CDS records at random times, and a user who
-// confirms that.
-func (w *simulation) updateParent() {
-	if w.localParent {
+func (w *simulation) publishDS(ds [][]byte) {
+	w.logf("  the parent has %.3x", ds)
+	if w.parent.isManaged() {
+		w.try(record.ReplaceOp(parentApex, apex, record.TypeDS, w.dsTTL, ds...))
 		return
 	}
-	view := w.store.View()
-	zone, _ := view.FindZone(apex)
-	cds := rdataOf(view.Get(zone.ID, apex.Key(), record.TypeCDS))
-	view.Close()
-	if len(cds) > 0 && w.r.IntN(10) == 0 {
-		w.ds = cds
-		if contains(cds, dnssec.DeleteCDS) {
-			w.ds = nil
-		}
+
+	if w.hasConfirmedNone && cacheKey(ds) != cacheKey(w.parentDS()) {
+		w.resolver.excused[cacheKey(ds)] = true
 	}
-	if is := fmt.Sprintf("%x", w.ds); w.r.IntN(10) == 0 && (is != w.reportedDS || w.r.IntN(10) == 0) {
-		var tags []uint16
-		for _, ds := range w.ds {
-			tags = append(tags, uint16(ds[0])<<8|uint16(ds[1]))
-		}
-		if err := w.signer.SawDS(w.t.Context(), apex, tags, time.Duration(w.dsTTL)*time.Second); err == nil {
-			w.reportedDS = is
-		}
-	}
+	w.registry.publish(ds, w.dsTTL)
+	w.resolve()
 }
 
-// randomAction changes the zone or its settings.
-func (w *simulation) randomAction() {
-	ttl := []uint32{1, 5, 30, 100}[w.r.IntN(4)]
-	policies := []string{"on,ksk+zsk,propagation=2s", "on,nsec3,propagation=2s", "on,nsec,ksk+zsk,ed25519,propagation=2s"}
-	action := ""
-	refused := error(nil)
-	ask := func(op record.Op) {
-		if res := w.tryChange(op); res.Status == record.Refused {
-			refused = errors.New(res.Reason)
-		}
-	}
-	switch w.r.IntN(8) {
-	case 0:
-		action = fmt.Sprintf("SOA with a TTL of %d", ttl)
-		ask(soaOp(ttl, ttl))
-	case 1, 2:
-		action = fmt.Sprintf("www with a TTL of %d", ttl)
-		ask(hostWithTTL("www", ttl))
-	case 3, 4:
-		which := []signer.RolloverRequest{
-			{ZSK: true},
-			{KSK: true},
-			{KSK: true, ZSK: true},
-			{Algorithm: dnssec.ED25519},
-			{Algorithm: dnssec.ECDSAP256SHA256},
-		}[w.r.IntN(5)]
-		action = fmt.Sprintf("roll %+v", which)
-		refused = w.signer.Roll(w.t.Context(), apex, which)
-	case 5:
-		action = "off"
-		ask(w.policyOp("off,propagation=2s"))
-	case 6:
-		action = policies[w.r.IntN(len(policies))]
-		ask(w.policyOp(action))
-	case 7: // restore from a backup made now
-		view := w.store.View()
-		value := view.ZoneSetting(apex, record.ZoneSigning)
-		view.Close()
-		action = "restore"
-		if value != nil {
-			ask(record.Op{
-				Kind:  record.OpZoneSetting,
-				Flags: record.OpSigner,
-				Owner: apex,
-				Type:  record.ZoneSigning,
-				Data:  [][]byte{signer.RestoredState(value, time.Now().Unix())},
-			})
-		}
-	}
-	w.history = append(w.history, fmt.Sprintf("%s %s (%v)", time.Now().UTC().Format("15:04:05"), action, refused))
+func (w *simulation) assertAtRest() {
+	w.wait(10 * time.Second) // the status does not mention a change of the chain
+	assert.Empty(w.t, w.options.Jobs.Failures())
+	serial := w.serialOf(apex)
+
+	w.changeLeader(10 * time.Minute)
+	w.wait(5 * time.Second)
+	assert.Equal(w.t, serial, w.serialOf(apex), "the serial has risen without a renewal")
+
+	entries := w.entries
+	w.wait(5 * time.Second)
+	assert.Equal(w.t, entries, w.entries, "the signer still proposes changes")
 }
 
-var simulations = flag.Uint64("worlds", 12, "number of simulated zones")
-
-// RFC 7583: no sequence of actions makes the zone bogus for any resolver, and finally the zone
-// reaches the requested state.
-func TestNoActionMakesZoneBogus(t *testing.T) {
-	for seed := range *simulations {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) { simulate(t, seed) })
-		})
+func (w *simulation) assertAsInStatus() {
+	status, isSigned := w.statusIfSigned()
+	if !isSigned {
+		assert.Empty(w.t, w.signedRRsets())
+		return
 	}
+
+	var wanted [][]byte
+	for _, key := range status.Keys {
+		if !key.Leaves {
+			wanted = append(wanted, key.DNSKEY)
+		}
+	}
+	assert.ElementsMatch(w.t, wanted, w.records(apex, record.TypeDNSKEY))
+	assert.Equal(w.t, w.parent != unsignedParent, status.Secure, "secure")
+
+	// Without an option, the zone keeps its chain.
+	options := strings.Split(status.Policy, ",")
+	keepsNSEC3 := !slices.Contains(options, "nsec") && len(w.records(apex, record.TypeNSEC3PARAM)) > 0
+	denial := dnssec.NSEC
+	if keepsNSEC3 || slices.Contains(options, "nsec3") {
+		denial = dnssec.NSEC3
+	}
+	w.verifyAsFromScratch("at rest", denial)
 }
 
-func simulate(t *testing.T, seed uint64) {
-	w := &simulation{
-		node:          open(t, true, 1),
-		r:             rand.New(rand.NewPCG(seed, 2)),
-		cachedDS:      map[string]cachedRRset{},
-		cachedKeys:    map[string]cachedRRset{},
-		cachedSigners: map[string]cachedRRset{},
-	}
-	w.dsTTL = []uint32{1, 20, 60}[w.r.IntN(3)]
-	w.localParent = seed%3 == 0
-	w.do(hostWithTTL("www", 5))
-	if w.localParent {
-		ns := storetest.RData(record.TypeNS, "ns.signed.test.")
-		view := w.store.View()
-		zone, _ := view.FindZone(apex)
-		data := slices.Clone(view.Get(zone.ID, apex.Key(), record.TypeSOA).First())
-		view.Close()
-		w.do(record.Op{Kind: record.OpZoneCreate, Owner: record.MustName("test."), TTL: w.dsTTL, Data: [][]byte{data, ns}})
-		w.do(record.Op{
-			Kind: record.OpAdd, Zone: record.MustName("test."), Owner: apex, Type: record.TypeNS, TTL: w.dsTTL, Data: [][]byte{ns},
-		})
-	}
-	if seed%2 == 0 { // the zone moves here from another server, whose data may be cached
-		ttl := []uint32{50, 200}[w.r.IntN(2)]
-		w.importSignedZone(ttl)
-		view := w.store.View()
-		zone, _ := view.FindZone(apex)
-		set := view.Get(zone.ID, apex.Key(), record.TypeDNSKEY)
-		addToCache(w.cachedKeys, cachedRRset{values: rdataOf(set), signers: signedBy(set)}, ttl)
-		for _, k := range rdataOf(set) {
-			if dnssec.KeyFlags(k)&dnssec.FlagSEP != 0 && !w.localParent {
-				w.ds = append(w.ds, dnssec.DS(apex, k, dnssec.DigestSHA256))
-			}
-		}
-		view.Close()
-	}
-	for second := range 4000 {
-		time.Sleep(time.Second)
-		if bogus := w.findBogus(); bogus != "" {
-			t.Fatalf("second %d: %s\nafter %q", second, bogus, w.history)
-		}
-		w.updateParent()
-		if second < 1500 && w.r.IntN(40) == 0 {
-			w.randomAction()
-		}
-	}
-	list, err := w.signer.Status(apex)
-	if err == nil && (list[0].Waits != "" || !list[0].Secure) {
-		view := w.store.View()
-		defer view.Close()
-		t.Errorf("stuck: %s waits for %q at %d, with DS %x\n%s\nafter %q",
-			list[0].State, list[0].Waits, time.Now().Unix(), w.ds, view.ZoneSetting(apex, record.ZoneSigning), w.history)
+func (w *simulation) assertParentIsValid(firstSerial uint32) {
+	switch w.parent {
+	case foreignParent:
+		assert.Equal(w.t, firstSerial, w.serialOf(parentApex), "a change has invalidated the signatures of the parent zone")
+	case signedParent:
+		report, err := w.signer.Check(parentApex)
+		require.NoError(w.t, err)
+		assert.Empty(w.t, report.Problems)
 	}
 }

@@ -26,21 +26,28 @@ func (s *entrySigner) startSigning(
 		return nil, err
 	}
 
+	view := s.options.View()
+	defer view.Close()
+
 	cached := s.previousTTLs(z, len(published) > 0, now/1e9)
-	adoptsKeys := policy.Others == "" && len(published) > 0 // the zone publishes its imported keys already
+	usesImport := imported.Imported && policy.Others == ""
+	adoptsKeys := usesImport && len(published) > 0 && hasSignedApex(z, z.Apex) // the zone is signed with them already
 
 	var state State
 	switch {
 	case policy.Others != "":
 		state, ops, err = s.joinOtherSigners(z, policy, published, now)
 	case adoptsKeys:
-		state, err = adoptZone(z, imported, published, now)
+		state, err = adoptZone(view, z, imported, now)
 	default:
 		state, ops, err = s.initialState(z, policy, imported, now)
 	}
 	if err != nil {
 		return nil, err
 	}
+
+	state.History.IsBlank = view.Level() >= record.DSHistoryLevel && state.Roll.Ask == 0
+	state.GeneratedDS = imported.GeneratedDS
 
 	keys, err := s.keyring.decryptAll(z.Apex, &state, settingsAfter(z.ZoneSetting, ops))
 	if err != nil {
@@ -52,11 +59,12 @@ func (s *entrySigner) startSigning(
 	if !adoptsKeys {
 		state.Roll, _ = state.Roll.Next(rollover.Facts{Now: now / 1e9, KeyTTL: cached.keys, ZoneTTL: cached.zone})
 	}
-	if imported.Imported {
+	if usesImport {
 		unpublished.Roll = cached.addPreviousServers(unpublished.Roll, now/1e9)
 		state.Roll = cached.addPreviousServers(state.Roll, now/1e9)
 	}
 
+	state = state.withObservedDS()
 	params := signingParams(z, z.Apex, policy, &state, &keys)
 	signingOps, err := signWhole(params, z, now, limit)
 	if errors.Is(err, dnssec.ErrTooMany) {
@@ -79,12 +87,17 @@ func (s *entrySigner) startSigning(
 // checkCanStart returns a refusal if the cluster must not start to sign a zone. published is the
 // DNSKEY RRset that the zone has already.
 func checkCanStart(apex record.Name, setting settingReader, policy Policy, imported *State, published [][]byte) error {
+	missing := imported.missingImports(published, setting)
 	switch {
 	case len(published) > 0 && setting(record.ZoneSecondary) != nil:
 		return refusalf("%v is served as its primary signed it; to sign it here, configure the primary to send it unsigned", apex)
 	case setting(record.ZoneCatalog) != nil:
 		return refusalf("%v is a catalog zone; catalog zones are not signed", apex)
-	case policy.Others != "" && imported.Imported:
+	case policy.Others == "" && imported.Imported && len(missing) > 0:
+		return refusalf("%v publishes keys that were not imported: %v; pass all keys to one `eider dnssec import`, "+
+			"or sign with new keys together with their server (dnssec=on,%s=ADDR); if they are lost, follow dnssec.md#lost-keys",
+			apex, missing, multiSignerOption)
+	case policy.Others != "" && imported.Imported && len(missing) == 0:
 		return refusalf("the keys of %v were imported, so it needs no other signer: run `%s` to continue with them",
 			apex, suggest.Command("eider zone set %v dnssec=%v", apex, withoutMultiSigner(policy.String())))
 	case policy.Others != "" && len(published) == 0:
@@ -108,12 +121,8 @@ func checkCanStart(apex record.Name, setting settingReader, policy Policy, impor
 
 // adoptZone returns the state that continues with the imported keys of a zone, and with its type of
 // denial of existence.
-func adoptZone(z *store.PreviewedZone, imported *State, published [][]byte, now int64) (State, error) {
-	state, err := adoptKeys(z, imported, published, now)
-	if err != nil {
-		return State{}, err
-	}
-
+func adoptZone(view *store.View, z *store.PreviewedZone, imported *State, now int64) (state State, err error) {
+	state = adoptKeys(view, z, imported, now)
 	state.Chain.Shown, state.Chain.Param, err = dnssec.DenialOf(z, z.Apex)
 	if err != nil {
 		return State{}, refusalf("%v", err)
@@ -126,7 +135,7 @@ func adoptZone(z *store.PreviewedZone, imported *State, published [][]byte, now 
 func (s *entrySigner) initialState(z *store.PreviewedZone, policy Policy, imported *State, now int64,
 ) (state State, ops []record.Op, err error) {
 	state.Roll = rollover.New(now / 1e9)
-	state.Chain.Shown = denialsByOption[policy.Denial]
+	state.Chain.Shown = initialDenial(z, policy)
 	if imported.Imported {
 		state.Roll.Keys = imported.Roll.Keys
 		for _, k := range state.Roll.Keys {
@@ -153,6 +162,21 @@ func (s *entrySigner) initialState(z *store.PreviewedZone, policy Policy, import
 
 	state.Roll.Signing = append(state.Roll.Signing, rollover.Version{Keys: state.Roll.ZSKs(state.Roll.Want), Since: now / 1e9})
 	return state, ops, nil
+}
+
+// initialDenial returns the type of denial of existence with which signing starts. Without an option, a
+// zone of another signer keeps NSEC3, since NSEC would reveal its names.
+func initialDenial(z *store.PreviewedZone, policy Policy) dnssec.Denial {
+	hasNSEC3 := z.After(dnssec.OfNSEC3, z.Apex.Key(), nil) != nil
+	if policy.Denial != "" || !hasNSEC3 {
+		return denialsByOption[policy.Denial]
+	}
+
+	denial, _, err := dnssec.DenialOf(z, z.Apex)
+	if err != nil { // the chain gets the default parameters anyway
+		return dnssec.NSEC3
+	}
+	return denial
 }
 
 // settingsAfter returns the settings with the values that ops store. It ignores deletions.

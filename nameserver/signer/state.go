@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
@@ -17,6 +16,13 @@ type State struct {
 	Chain dnssec.Chains  `json:"chain,omitzero"`
 	// Parent is the DS RRset of the parent zone when it was last checked.
 	Parent *ObservedDS `json:"parent,omitempty"`
+	// History is only stored from record.DSHistoryLevel on, like the next two fields.
+	History DSHistory `json:"history,omitzero"`
+	// Interrupted is Roll.Want before signing was disabled, for the case that it is enabled again in time.
+	Interrupted rollover.Set `json:"interrupted,omitempty"`
+	// GeneratedDS is the rdata of the latest DS records for a parent zone on this cluster, oldest first.
+	// It outlasts the keys. The state machine reads it (record.Classifier.RetiredDS).
+	GeneratedDS [][]byte `json:"generated_ds,omitempty"`
 	// Imported reports that the zone has imported keys, but the cluster does not sign it yet.
 	Imported bool `json:"imported,omitempty"`
 	// Ending reports that the keys are removed, and the leader is removing the signatures in steps.
@@ -25,7 +31,7 @@ type State struct {
 	// without this field drop it, which does no harm.
 	Repaired int64 `json:"repaired,omitempty"`
 	// Words are the policy options of a zone that is no longer signed, for the case that signing is
-	// enabled again. All other fields are zero then.
+	// enabled again. All other fields except GeneratedDS are zero then.
 	Words *Policy `json:"words,omitempty"`
 }
 
@@ -44,42 +50,29 @@ type ObservedDS struct {
 	// EndsRollover reports that a user has confirmed the absence of any DS while a rollover requested
 	// that of the new key. The leader never concludes this: a private zone may have trust anchors.
 	EndsRollover bool `json:"ends_rollover,omitempty"`
+	// Revokes reports that a verification has found it, contrary to the confirmation of a user. It is
+	// stored from record.DSHistoryLevel on.
+	Revokes bool `json:"revokes,omitempty"`
+}
+
+// DSHistory is what earlier requests and observations say about the DS RRset in the parent zone.
+type DSHistory struct {
+	// IsBlank reports that the zone has never requested a DS, and that none was ever seen or confirmed.
+	IsBlank bool `json:"blank,omitempty"`
+	// TTL is in seconds, from the last poll or verification that has found a DS; 0 if it is unknown.
+	TTL uint32 `json:"ttl,omitempty"`
+	// AbsentSince is the time of the first of the latest polls that have all found no DS, in Unix seconds.
+	AbsentSince int64 `json:"absent_since,omitempty"`
 }
 
 // isEmpty reports whether the RRset was empty.
 func (s *ObservedDS) isEmpty() bool { return s.Keys == 0 && !s.Strange }
-
-// withParentDS returns the state with Parent applied to Roll.
-func (s State) withParentDS(f rollover.Facts) State {
-	if p := s.Parent; p != nil {
-		at := p.At
-		if p.Early {
-			at = max(at, s.Roll.AskedAt)
-		}
-		s.Roll = s.Roll.ObserveDS(f, at, p.Keys, p.Strange, p.TTL)
-		if p.EndsRollover {
-			s.Roll = s.Roll.EndEarlierRequests(f, at)
-		}
-	}
-	return s
-}
 
 // confirmationWaitsForNodes reports whether a user has confirmed the requested DS RRset, which counts
 // once all nodes serve the request.
 func (s *State) confirmationWaitsForNodes() bool {
 	isConfirmed := s.Parent != nil && s.Parent.Early && (s.Parent.Keys == s.Roll.Ask || s.Parent.EndsRollover)
 	return isConfirmed && s.Roll.AskedAt == 0
-}
-
-// recordParentDS stores the result of a check of the parent zone, after applying the previous one.
-func (s *clusterClock) recordParentDS(cfg *signingConfig, seen ObservedDS) {
-	cfg.state = cfg.state.withParentDS(s.timeFacts(cfg.policy, seen.At))
-
-	// A poll that agrees with the confirmation of a user does not revoke it.
-	if previous := cfg.state.Parent; previous != nil && previous.EndsRollover && seen.isEmpty() {
-		seen.EndsRollover = true
-	}
-	cfg.state.Parent = &seen
 }
 
 // requestsNextDS reports whether a rollover requests the DS of its new KSK, and still publishes the old one.
@@ -123,6 +116,9 @@ func decodeState(b []byte) (s State, err error) {
 	}
 
 	r := &s.Roll
+	if s.Ending && len(r.DS) == 0 { // the zone had signatures, but no keys
+		*r = rollover.New(0)
+	}
 	if len(r.DNSKEY) == 0 || len(r.Signing) == 0 || len(r.DS) == 0 {
 		return s, errors.New("the signing state is incomplete")
 	}
@@ -136,39 +132,6 @@ func (s *State) publishesKeys() bool { return s.Roll.Published() != 0 }
 // isFinished reports whether signing was disabled and no key is needed any more.
 func (s *State) isFinished() bool { return s.Roll.Want == 0 && s.Roll.Signers() == 0 }
 
-// maxNoDSAge is the time in seconds for which a user's report that the parent zone has no DS
-// remains valid, if signing is disabled afterwards.
-const maxNoDSAge = 7 * 86400
-
-// setEnabled enables or disables signing from now on, in Unix seconds. After disabling, the parent
-// zone has to be checked for a DS, which a user may have added. manual reports that users do that
-// rather than the leader: then a recent report of an empty DS RRset is sufficient.
-func (s *State) setEnabled(off, manual bool, now int64) {
-	r := &s.Roll
-	if !off { // signing is enabled again before it ended
-		r.Want = r.Published() &^ r.ExternalKeys() // updateOtherSigners handles keys of others
-		return
-	}
-
-	// Even if no DS has been requested, a user may have added one for the current KSKs. Treat that like
-	// an earlier request.
-	if ksks := r.KSKs(r.Want); r.Ask == 0 && !slices.Contains(r.Asked, ksks) {
-		r.Asked = append(slices.Clone(r.Asked), ksks)
-		r.AskedAt = 0
-	}
-	r.Want = 0
-
-	recentlyHadNoDS := s.Parent != nil && s.Parent.isEmpty() && now-s.Parent.At < maxNoDSAge
-	if manual && recentlyHadNoDS {
-		seen := *s.Parent
-		seen.Early = true
-		seen.EndsRollover = false
-		s.Parent = &seen
-		return
-	}
-	s.Parent = nil
-}
-
 // RestoredState returns the value of record.ZoneSigning for a zone that is restored from a backup.
 // Resolvers may have cached data again that had expired when the backup was made, and the DS in the
 // parent zone has to be checked again if a change was expected. now is in Unix seconds.
@@ -177,7 +140,7 @@ func RestoredState(value []byte, now int64) []byte {
 	if err != nil {
 		return value // maintainZone reports the error
 	}
-	s.Roll = s.Roll.Restored(now)
+	s.Roll = s.withObservedDS().Roll.Restored(now)
 	if len(s.Roll.Asked) > 0 {
 		s.Parent = nil
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
 )
 
 // Values of Status.State.
@@ -82,6 +81,12 @@ type Status struct {
 	Checked time.Time `json:"parent_checked,omitzero"`
 	// Withheld is the reason why the parent zone must not get the DS records: stolen or elsewhere.
 	Withheld string `json:"ds_withheld,omitempty"`
+	// Revoked reports that a verification has found a DS only for a leaving key, contrary to `ds-seen`.
+	Revoked bool `json:"ds_seen_revoked,omitempty"`
+	// UnsignedParent is an unsigned zone of this cluster that interrupts the chain of trust.
+	UnsignedParent string `json:"unsigned_parent,omitempty"`
+	// Options explains the options of Policy that lack their full effect.
+	Options []OptionWarning `json:"option_warnings,omitempty"`
 }
 
 // Key is the public part of a zone's key.
@@ -98,7 +103,10 @@ type Key struct {
 	Kept      bool      `json:"kept,omitempty"`   // it is part of an unfinished rollover of the old server, and stays until the next one
 	Made      time.Time `json:"made,omitzero"`    // zero if unknown
 	DNSKEY    []byte    `json:"dnskey"`           // rdata
-	DS        []byte    `json:"ds,omitempty"`     // rdata with a SHA-256 digest; only for KSKs
+	DS        []byte    `json:"ds,omitempty"`     // rdata with a SHA-256 digest; only for KSKs that are not stolen
+
+	Stolen   bool `json:"stolen,omitempty"`    // a thief has the private key
+	AtParent bool `json:"at_parent,omitempty"` // the last poll or verification has found its DS
 }
 
 // keyHeaderSize is the number of bytes before the public key of a DNSKEY record, and before the digest
@@ -147,34 +155,27 @@ func (s *zoneScanner) Status(apex record.Name) (list []Status, err error) {
 	view := s.options.View()
 	defer view.Close()
 
-	isStolen := func(slots.Sealed) bool { return false }
-	if s.options.StolenIn != nil {
-		isStolen = s.options.StolenIn(view)
-	}
-
 	if apex != "" {
 		cfg, err := readSigningConfig(view, apex)
 		if errors.Is(err, ErrNotSigned) {
 			return nil, explainNotSigned(view, apex)
 		}
-		return []Status{s.status(view, &cfg, err, isStolen)}, nil
+		return []Status{s.status(view, &cfg, err)}, nil
 	}
 
 	for _, zone := range s.zones.listSignedZones(view) {
 		cfg, err := readSigningConfig(view, zone.Apex)
 		if !errors.Is(err, ErrNotSigned) {
-			list = append(list, s.status(view, &cfg, err, isStolen))
+			list = append(list, s.status(view, &cfg, err))
 		}
 	}
 	return list, nil
 }
 
-// status is statusAfterScan with the latest scan of the zone, and with its stolen keys.
-func (s *zoneScanner) status(view *store.View, cfg *signingConfig, err error, isStolen func(slots.Sealed) bool) Status {
+// status is statusAfterScan with the latest scan of the zone.
+func (s *zoneScanner) status(view *store.View, cfg *signingConfig, err error) Status {
 	scan := s.lastScan(cfg.zone.Apex)
-	out := s.statusAfterScan(view, cfg, err, &scan)
-	out.withholdStolenKeys(cfg, isStolen)
-	return out
+	return s.statusAfterScan(view, cfg, err, &scan)
 }
 
 // statusAfterScan returns the status of a zone with the expiration and the TTL that a scan has found.
@@ -196,7 +197,7 @@ func (s *zoneScanner) statusAfterScan(view *store.View, cfg *signingConfig, err 
 		return out
 	}
 
-	out.Keys = keyStatus(cfg)
+	out.Options = judgeOptions(cfg.zone.Apex, cfg.policy, &cfg.state, cfg.setting)
 	out.Above = parentStatus(view, cfg)
 	if at := cfg.state.Repaired; at != 0 {
 		out.Repaired = time.Unix(at, 0).UTC()
@@ -209,11 +210,18 @@ func (s *zoneScanner) statusAfterScan(view *store.View, cfg *signingConfig, err 
 	now := s.clock.nowOrLocal()
 	f := s.rolloverFacts(cfg, view, now)
 	f.ZoneTTL = scan.maxTTL
+	out.Keys = keyStatus(cfg, f.Withheld)
 	state := cfg.stateWithParent(view, f)
 	out.WrongDS = state.wrongDS()
 	out.Elsewhere = cfg.multiSignerStatus(f)
 	out.Secure, out.Bogus = state.securityStatus(now, out.Expires)
 	out.addVerdict(cfg.judgeParent(view))
+	out.withholdStolenKeys()
+	out.Revoked = out.Above == nil && cfg.state.isConfirmationRevoked()
+	if unsigned, ok := unsignedAncestor(view, cfg.zone.Apex); ok {
+		out.UnsignedParent = unsigned.String()
+		out.Secure = false
+	}
 
 	step, reason, until := cfg.state.nextRolloverStep(f)
 	if step != rollover.None {
@@ -284,6 +292,9 @@ func (s State) nextRolloverStep(f rollover.Facts) (next rollover.Move, reason ro
 // nextRolloverStepAt is nextRolloverStep for facts that may be in the future.
 func (s State) nextRolloverStepAt(f rollover.Facts) (next rollover.Move, reason rollover.Reason, until int64) {
 	s = s.withParentDS(f)
+	if s.awaitsRemovalOfDS() {
+		return rollover.None, rollover.Parent, 0
+	}
 	if settled, move := s.Roll.Next(f); move == rollover.None {
 		s.Roll = settled
 	}
@@ -315,9 +326,10 @@ func (s *State) securityStatus(now, expires time.Time) (secure, bogus bool) {
 	return secure, bogus && !s.Roll.IsMultiSigner()
 }
 
-func keyStatus(cfg *signingConfig) (list []Key) {
+func keyStatus(cfg *signingConfig, stolen rollover.Set) (list []Key) {
 	roll := &cfg.state.Roll
 	kept := roll.Kept() | parallelKeys(roll)
+	atParent := cfg.keysAtParent()
 	for id, dnskey := range publicKeys(&cfg.state, cfg.setting) {
 		if dnskey == nil {
 			continue
@@ -328,11 +340,12 @@ func keyStatus(cfg *signingConfig) (list []Key) {
 			Tag: dnssec.KeyTag(dnskey), Algorithm: dnssec.KeyAlgorithm(dnskey), DNSKEY: bytes.Clone(dnskey),
 			KSK: roll.KSKs(bit) != 0, Other: roll.ExternalKeys()&bit != 0, ZSK: roll.ZSKs(bit) != 0,
 			Shown: roll.Published()&bit != 0, Signs: roll.Signers()&bit != 0, Asked: roll.Ask&bit != 0, Leaves: roll.Want&bit == 0,
+			Stolen: stolen&bit != 0, AtParent: atParent&bit != 0,
 		}
 		if i := slices.IndexFunc(roll.Keys, func(item rollover.Key) bool { return int(item.ID) == id }); i >= 0 && roll.Keys[i].Made != 0 {
 			k.Made = time.Unix(roll.Keys[i].Made, 0).UTC()
 		}
-		if k.KSK {
+		if k.KSK && !k.Stolen {
 			k.DS = dnssec.DS(cfg.zone.Apex, dnskey, dnssec.DigestSHA256)
 		}
 		k.Kept = kept&bit != 0
@@ -414,15 +427,27 @@ func (s *Signer) Stats() Stats {
 // ZonesNeedingOperator returns up to limit zones that need an action of the operator, in canonical
 // order. Status.Steps describes the actions. more reports whether there are further zones.
 func (s *zoneScanner) ZonesNeedingOperator(limit int) (zones []record.Name, more bool) {
+	zones = s.zonesWhere(func(z zoneScan) bool { return z.needsOperator })
+	return zones[:min(limit, len(zones))], len(zones) > limit
+}
+
+// RevokedConfirmations returns the zones with Status.Revoked, in canonical order.
+func (s *zoneScanner) RevokedConfirmations() []record.Name {
+	return s.zonesWhere(func(z zoneScan) bool { return z.isRevoked })
+}
+
+// zonesWhere returns the zones whose last scan matches, in canonical order.
+func (s *zoneScanner) zonesWhere(matches func(zoneScan) bool) (zones []record.Name) {
 	s.mu.Lock()
 	for apex, z := range s.zoneScans {
-		if z.needsOperator {
+		if matches(z) {
 			zones = append(zones, apex)
 		}
 	}
 	s.mu.Unlock()
+
 	slices.SortFunc(zones, func(a, b record.Name) int { return bytes.Compare(a.Key(), b.Key()) })
-	return zones[:min(limit, len(zones))], len(zones) > limit
+	return zones
 }
 
 // UndecryptableZones returns the number of signed zones whose keys this node cannot decrypt.

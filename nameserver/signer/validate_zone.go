@@ -129,7 +129,11 @@ func (s *delegationKeeper) Check(apex record.Name) (Report, error) {
 	}
 
 	out := Report{Zone: zone.Apex.String(), Serial: zone.Serial}
-	out.Signatures, out.Problems = validator.Verify(view.Content(zone.ID), zone.Apex, s.clock.now().UnixNano(), maxReportedProblems)
+	verify := validator.Verify
+	if view.ZoneSetting(apex, record.ZoneDNSSEC) == nil {
+		verify = validator.VerifyActiveChain
+	}
+	out.Signatures, out.Problems = verify(view.Content(zone.ID), zone.Apex, s.clock.now().UnixNano(), maxReportedProblems)
 	if _, err := zonemd.Verify(zone.Apex, view.RRsets(zone.ID, "")); err != nil {
 		out.Problems = append(out.Problems, out.Zone+": "+err.Error())
 	}

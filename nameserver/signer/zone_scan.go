@@ -43,6 +43,7 @@ type zoneScan struct {
 	waitReason     rollover.Reason // what the next rollover step waits for; Nothing if there is none
 	waitsSince     int64           // Unix seconds
 	wrongDS        bool
+	isRevoked      bool   // see Status.Revoked
 	parentDS       string // see Status
 	parentChecked  time.Time
 	needsOperator  bool // a step of the status is for the operator
@@ -126,6 +127,7 @@ func (s *zoneScanner) renewScan(view *store.View, apex record.Name, lastStep tim
 
 	scan.validUntil = scan.scannedAt.Add(scan.maxAge(cfg.policy))
 	scan.wrongDS = st.WrongDS
+	scan.isRevoked = st.Revoked
 	scan.parentDS = st.ParentDS
 	scan.parentChecked = st.Checked
 	scan.waitReason = rollover.Nothing
@@ -223,27 +225,35 @@ func (z *zoneScan) maxAge(p Policy) time.Duration {
 	return min(p.validity()/scansPerValidity, overdueScanInterval)
 }
 
-// scanZone returns the period in which all signatures of a zone are valid, and its largest TTL.
+// scanZone returns the period in which all signatures of a zone are valid, and its largest TTL. Both
+// include the RRsets of views.
 func scanZone(view *store.View, zone uint32) zoneScan {
 	out := zoneScan{scannedAt: time.Now(), zoneID: zone}
 	view.EachSet(zone, func(_ []byte, _ record.Type, set record.Set) bool {
-		out.maxTTL = max(out.maxTTL, set.TTL())
-		for it := set.Sigs(); it.Next(); {
-			sig, ok := record.ParseRRSIG(it.RData())
-			if !ok {
-				continue
-			}
-
-			if at := record.SignatureTime(sig.Expiration, out.scannedAt); out.expires.IsZero() || at.Before(out.expires) {
-				out.expires = at
-			}
-			if at := record.SignatureTime(sig.Inception, out.scannedAt); at.After(out.begins) {
-				out.begins = at
-			}
-		}
+		out.addRRset(set)
 		return true
 	})
+	for set := range view.SetsInViews(zone) {
+		out.addRRset(set)
+	}
 	return out
+}
+
+func (z *zoneScan) addRRset(set record.Set) {
+	z.maxTTL = max(z.maxTTL, set.TTL())
+	for it := set.Sigs(); it.Next(); {
+		sig, ok := record.ParseRRSIG(it.RData())
+		if !ok {
+			continue
+		}
+
+		if at := record.SignatureTime(sig.Expiration, z.scannedAt); z.expires.IsZero() || at.Before(z.expires) {
+			z.expires = at
+		}
+		if at := record.SignatureTime(sig.Inception, z.scannedAt); at.After(z.begins) {
+			z.begins = at
+		}
+	}
 }
 
 // hasExpired reports whether a signature of these RRsets has expired.

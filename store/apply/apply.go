@@ -255,6 +255,11 @@ func (b *batchState) applyOp(op *record.Op) error {
 		return refuse(record.ReasonOpWithoutOwner, op.Kind)
 	}
 
+	op, ok := b.automatic.withoutRetiredDS(op)
+	if !ok {
+		return nil
+	}
+
 	if !op.HasFlag(record.OpNoted) || !op.Kind.ChangesRecords() {
 		return b.dispatchOp(op, servedOnly)
 	}
@@ -392,7 +397,7 @@ func (b *batchState) finish() error {
 func (b *batchState) checkZones() error {
 	ch := &b.ch
 
-	// The first three steps write RRsets, and must precede collectTouched.
+	// The first three steps and the last one write RRsets, and must precede collectTouched.
 	for i := range ch.zones {
 		if z := &ch.zones[i]; z.isReplacedByLoad() {
 			if err := b.generator.keepUnresolved(z, z.previous.id); err != nil {
@@ -411,6 +416,7 @@ func (b *batchState) checkZones() error {
 		if err := b.zoneRules.checkSecondary(&ch.zones[i]); err != nil {
 			return err
 		}
+		b.automatic.removeRetiredDS(&ch.zones[i])
 	}
 
 	// From here on, only the net effect counts: an RRset that ops have removed and added again as

@@ -9,6 +9,7 @@ import (
 // from level 7 on.
 func (ar *automaticRecords) classifier(z *zoneState) record.Classifier {
 	c := record.NewClassifier(currentZones{ar.transaction}, z.apex)
+	c.IsSignedElsewhere = ar.level >= foreignParentLevel && ar.isExternallySigned(z)
 	content := &zoneState{id: z.id} // looking up a zone may move z
 	c.HasAddressSource = func(name record.Name) bool { return ar.rrsets.hasSource(content, name.Key()) }
 	return c

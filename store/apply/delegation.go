@@ -47,7 +47,8 @@ func (dk *delegationKeeper) removeParentDS(apex record.Name, apexKey []byte) {
 	var keys ownKeys
 	parentSetting := dk.zoneSettingValue(apexKey, record.ZoneParent)
 	signerManagesDS := parentSetting == nil || string(parentSetting) == "auto"
-	if dk.clusterSigns(apexKey) && signerManagesDS {
+	isForeign := dk.level >= foreignParentLevel && dk.isExternallySigned(&zoneState{id: ref.ID, apexKey: parentKey})
+	if dk.clusterSigns(apexKey) && signerManagesDS && !isForeign {
 		keys = dk.ownKeys(apexKey)
 	}
 

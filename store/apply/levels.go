@@ -48,4 +48,8 @@ const (
 	loadLikeChangeLevel = record.Level12 // a load keeps the addresses of an unresolved ALIAS, and no generated record that ops remove
 	keptOwnersLevel     = record.Level12 // OpReplaceRRset with OpIfAbsent adopts no existing record
 	storedStatesLevel   = record.Level12 // the order of a load does not matter, and lenient ops accept what earlier levels stored
+
+	retiredDSLevel     = record.Level13 // generated DS records of removed keys are skipped
+	foreignParentLevel = record.Level13 // the DS records in a zone of another signer are not the cluster's
+	keyTTLWarningLevel = record.Level13 // a TTL that the signer overrides causes a warning
 )

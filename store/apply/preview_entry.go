@@ -257,10 +257,12 @@ func (m *Machine) isSigned(apexKey []byte) bool {
 	return is
 }
 
-// LongestTTL returns the longest TTL of the zone's data in seconds.
+// LongestTTL returns the longest TTL of the zone's data in seconds, including that of views.
 func (z *PreviewedZone) LongestTTL() (ttl uint32) {
-	for _, set := range scan.SetsIn(z.root, layout.RRset, z.ID) {
-		ttl = max(ttl, set.TTL())
+	for _, space := range [...]byte{layout.RRset, layout.InView} {
+		for _, set := range (scan.Reader{Root: z.root}).Prefix(layout.AppendID(nil, space, z.ID)) {
+			ttl = max(ttl, record.Set(set).TTL())
+		}
 	}
 	return ttl
 }

@@ -111,6 +111,12 @@ func (ro *recordOps) checkSignerRecords(tg *target, op *record.Op) error {
 		return nil
 	}
 
+	set := names.SetIn(ro.tree.Root, tg.z.id, tg.name, tg.t)
+	setsTTL := op.Kind == record.OpAdd && !tg.keepTTL && ro.level >= keyTTLWarningLevel
+	if setsTTL && set != nil && set.TTL() != tg.ttl {
+		ro.ch.warning = record.NewReason(record.ReasonNoteKeyTTL, tg.t, tg.z.apex)
+	}
+
 	if op.Kind == record.OpAdd || op.Kind == record.OpRemove {
 		for _, d := range tg.data {
 			if op.Kind == record.OpRemove && own.matches(tg.t, d) {
@@ -120,7 +126,7 @@ func (ro *recordOps) checkSignerRecords(tg *target, op *record.Op) error {
 		return nil
 	}
 
-	if set := names.SetIn(ro.tree.Root, tg.z.id, tg.name, tg.t); set != nil { // the other records are replaced
+	if set != nil { // the other records are replaced
 		for it := set.Data(); it.Next(); {
 			if own.matches(tg.t, it.RData()) {
 				return refuse(record.ReasonClusterKeys, tg.z.apex, tg.t)

@@ -32,7 +32,7 @@ func (z *Zone) wantedApexSets(c Content, apex []byte) []apexSet {
 	ours := slices.Concat(z.Published, z.Withdrawn)
 	digests := [][]byte{DeleteCDS}
 	for _, k := range ours {
-		digests = append(digests, DS(z.Apex, k, DigestSHA256), DS(z.Apex, k, DigestSHA384))
+		digests = append(digests, DS(z.Apex, k, record.DigestSHA1), DS(z.Apex, k, DigestSHA256), DS(z.Apex, k, DigestSHA384))
 	}
 
 	ttl := cmp.Or(z.KeyTTL, DefaultKeyTTL)
@@ -49,6 +49,9 @@ func (z *Zone) wantedApexSets(c Content, apex []byte) []apexSet {
 		sets[3].data = [][]byte{z.param()}
 	}
 
+	// Without a DNSKEY RRset there is no other signer, so existing requests are for keys that are gone.
+	hasOnlyLeftovers := len(z.Published) > 0 && c.Get(apex, record.TypeDNSKEY) == nil
+
 	for i, ourData := range [][][]byte{ours, digests, append(ours, DeleteCDNSKEY)} {
 		s := &sets[i]
 		if len(s.data) == 1 && (bytes.Equal(s.data[0], DeleteCDS) || bytes.Equal(s.data[0], DeleteCDNSKEY)) {
@@ -56,7 +59,7 @@ func (z *Zone) wantedApexSets(c Content, apex []byte) []apexSet {
 		}
 
 		s.data = slices.Clone(s.data)
-		if existing := c.Get(apex, s.t); existing != nil {
+		if existing := c.Get(apex, s.t); existing != nil && !hasOnlyLeftovers {
 			it := existing.Data()
 			for it.Next() {
 				if !slices.ContainsFunc(ourData, func(d []byte) bool { return bytes.Equal(d, it.RData()) }) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/eider-dns/eider/store/dnssec/validator"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -93,23 +94,18 @@ func CheckNSEC3(apex record.Name, params [][]byte) error {
 }
 
 // DenialOf returns the denial method and NSEC3PARAM rdata of a signed zone, so that an imported
-// zone can keep its chain. The zone must have at most one NSEC3PARAM.
+// zone can keep its chain. The zone must have at most one NSEC3 chain.
 func DenialOf(c Content, apex record.Name) (d Denial, param []byte, err error) {
 	s := signing{names: names{c: c, apex: apex.Key()}, apexName: apex.Lower()}
-	set := c.Get(s.apex, record.TypeNSEC3PARAM)
-	if set == nil {
+	params := validator.ParamsInUse(c, apex)
+	if len(params) == 0 {
 		return NSEC, nil, nil
-	}
-
-	var params [][]byte
-	for it := set.Data(); it.Next(); {
-		params = append(params, it.RData())
 	}
 	if err := CheckNSEC3(apex, params); err != nil {
 		return 0, nil, err
 	}
 
-	s.param = bytes.Clone(set.First())
+	s.param = bytes.Clone(params[0])
 	if s.hasOptOut() {
 		return OptOut, s.param, nil
 	}

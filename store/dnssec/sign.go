@@ -394,10 +394,16 @@ func (s *signing) isCurrent(set record.Set, keys []*Key) bool {
 		}
 
 		matches := func(k *Key) bool { return k.Tag() == sig.KeyTag && k.Algorithm() == sig.Algorithm }
-		if i := slices.IndexFunc(keys, matches); i >= 0 {
-			signedBy |= 1 << i
-		} else if !slices.ContainsFunc(s.zone.Keys, func(k Key) bool { return matches(&k) }) {
+		if !slices.ContainsFunc(s.zone.Keys, func(k Key) bool { return matches(&k) }) {
 			return false
+		}
+
+		// Key tags are not unique, so each signature counts for another key.
+		for i, k := range keys {
+			if signedBy&(1<<i) == 0 && matches(k) {
+				signedBy |= 1 << i
+				break
+			}
 		}
 	}
 	return signedBy == 1<<len(keys)-1

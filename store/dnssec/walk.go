@@ -142,6 +142,8 @@ func (z *Zone) Unsign(c Content, from []byte, limit int) (ops []record.Op, next 
 			case existing == nil:
 			case len(o.data) == 0:
 				s.remove(s.apexName, o.t)
+			case sameData(existing, o.data):
+				s.strip(s.apexName, record.TypeSet{Type: o.t, Set: existing})
 			default: // keep the keys of other signers
 				s.ops = append(s.ops, s.op(record.OpReplaceRRset, s.apexName, o.t, existing.TTL(), o.data))
 				s.strip(s.apexName, record.TypeSet{Type: o.t, Set: existing})

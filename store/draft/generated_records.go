@@ -69,6 +69,7 @@ type sourceView interface {
 func ClassesIn(view View, apex record.Name) *Classes {
 	c := &Classes{record.NewClassifier(view, apex), view}
 	if zone, ok := record.ZoneAt(view, apex); ok {
+		c.IsSignedElsewhere = !c.Signed && len(RRsetIn(view, zone.ID, apex, record.TypeSOA).Sigs) > 0
 		c.HasAddressSource = func(name record.Name) bool {
 			if v, ok := view.(sourceView); ok {
 				return v.HasAddressSource(zone, name)

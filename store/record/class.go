@@ -1,5 +1,10 @@
 package record
 
+import (
+	"encoding/json"
+	"slices"
+)
+
 // Class determines who changes a record. Each record has exactly one.
 type Class uint8
 
@@ -25,6 +30,10 @@ type Classifier struct {
 	Catalog bool // the cluster produces this catalog
 	Reverse bool // the cluster maintains its PTR records
 
+	// IsSignedElsewhere reports that the zone has the signatures of another signer, so that the cluster
+	// cannot change its DS records.
+	IsSignedElsewhere bool
+
 	// HasAddressSource reports whether a name has a POOL or an ALIAS; nil: no name has one.
 	HasAddressSource func(name Name) bool
 
@@ -32,7 +41,7 @@ type Classifier struct {
 }
 
 // NewClassifier returns the Classifier of a zone, which is valid as long as zones is. The caller
-// sets HasAddressSource.
+// sets IsSignedElsewhere and HasAddressSource.
 func NewClassifier(zones ZoneSettings, apex Name) Classifier {
 	has := func(n ZoneSetting) bool { return zones.ZoneSetting(apex, n) != nil }
 	c := Classifier{Apex: apex, Signed: has(ZoneDNSSEC), Digest: has(ZoneZONEMD)}
@@ -83,17 +92,7 @@ func (c *Classifier) isCatalogContent(name Name) bool {
 // maintainsDS reports whether a DS record belongs to a key with which the cluster signs a child
 // zone, unless the user manages the DS records of that zone (ZoneParent).
 func (c *Classifier) maintainsDS(child Name, ds []byte) bool {
-	if c.children == nil || child.Equal(c.Apex) {
-		return false
-	}
-
-	if c.children.ZoneSetting(child, ZoneDNSSEC) == nil {
-		return false
-	}
-	if setting := c.children.ZoneSetting(child, ZoneParent); setting != nil && string(setting) != "auto" {
-		return false
-	}
-	if parent, ok := c.children.ZoneOf(child.Parent()); !ok || !parent.Apex.Equal(c.Apex) {
+	if !c.managesDSOf(child) || c.children.ZoneSetting(child, ZoneDNSSEC) == nil {
 		return false
 	}
 
@@ -104,6 +103,35 @@ func (c *Classifier) maintainsDS(child Name, ds []byte) bool {
 		}
 	}
 	return false
+}
+
+// managesDSOf reports whether a name is that of a child zone whose DS records are left to the cluster.
+func (c *Classifier) managesDSOf(child Name) bool {
+	if c.children == nil || c.IsSignedElsewhere || child.Equal(c.Apex) {
+		return false
+	}
+	if setting := c.children.ZoneSetting(child, ZoneParent); setting != nil && string(setting) != "auto" {
+		return false
+	}
+
+	parent, ok := c.children.ZoneOf(child.Parent())
+	return ok && parent.Apex.Equal(c.Apex)
+}
+
+// RetiredDS returns the DS records that the cluster has generated for former keys of a child zone.
+// They follow their source, so no file brings them back. published is the DNSKEY rdata of the child.
+func (c *Classifier) RetiredDS(child Name, published [][]byte) [][]byte {
+	if !c.managesDSOf(child) {
+		return nil
+	}
+
+	var state struct { // see signer.State
+		GeneratedDS [][]byte `json:"generated_ds"`
+	}
+	if json.Unmarshal(c.children.ZoneSetting(child, ZoneSigning), &state) != nil {
+		return nil
+	}
+	return slices.DeleteFunc(state.GeneratedDS, func(ds []byte) bool { return IsDSOf(child, ds, published...) })
 }
 
 // ReplacesAutomaticPTR reports whether a record of type t that a user writes replaces the automatic

@@ -41,6 +41,8 @@ const (
 	// Level12 (1.4.0) lets a majority set the level of a new cluster, and binds absent nodes to no disk.
 	Level12 = 12
 	// Level13 (1.5.0) extends the signing state with what is known about the DS records at the parent.
+	// Generated DS records of removed keys do not return, and the deletion of a zone leaves a parent
+	// with the signatures of another signer unchanged.
 	Level13 = 13
 
 	latestLevel = Level13
@@ -202,4 +204,11 @@ const (
 	// ParentVerdictLevel is the feature level from which ZoneDelegation says where a delegation leads,
 	// and a key rollover can end without a DS record.
 	ParentVerdictLevel = Level12
+)
+
+// Features of level 13.
+const (
+	// DSHistoryLevel is the feature level from which ZoneSigning has the history of the DS records in
+	// the parent zone, and ZoneDelegation all their key tags and their TTL.
+	DSHistoryLevel = Level13
 )

@@ -315,4 +315,6 @@ const (
 	ReasonFeedTaken
 	ReasonFeedPrivate
 	ReasonNoteLeftOut
+	ReasonNoteRetiredDS
+	ReasonNoteKeyTTL
 )

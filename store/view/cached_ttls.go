@@ -1,6 +1,11 @@
 package view
 
-import "github.com/eider-dns/eider/store/record"
+import (
+	"iter"
+
+	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/record"
+)
 
 // CachedTTLs contains, in seconds, how long resolvers may still cache responses of a zone that are
 // no longer valid: RRsets that were removed, replaced or had another TTL.
@@ -28,12 +33,7 @@ func (v *View) CachedTTLs(apex record.Name, since, now int64) (out CachedTTLs) {
 
 		d, _ := val.Decode()
 		for i := range d.Removed {
-			set := &d.Removed[i]
-			var first []byte
-			if len(set.Data) > 0 {
-				first = set.Data[0]
-			}
-			out.add(set.Type, set.Owner.Equal(apex), set.TTL, first, now-at)
+			out.addRemoved(&d.Removed[i], apex, now-at)
 		}
 	}
 
@@ -47,8 +47,41 @@ func (v *View) CachedTTLs(apex record.Name, since, now int64) (out CachedTTLs) {
 			out.add(t, string(name) == string(key), set.TTL(), set.First(), now-at)
 			return true
 		})
+		for set := range v.SetsInViews(version.ID) {
+			out.add(record.TypeView, false, set.TTL(), nil, now-at)
+		}
 	}
 	return out
+}
+
+// SetsInViews iterates over the RRsets that EachSet omits although some clients receive them: those
+// of all views, and weighted addresses.
+func (v *View) SetsInViews(zone uint32) iter.Seq[record.Set] {
+	return func(yield func(record.Set) bool) {
+		for _, set := range v.data.Prefix(layout.AppendID(nil, layout.InView, zone)) {
+			if !yield(set) {
+				return
+			}
+		}
+	}
+}
+
+// addRemoved adds an RRset of the journal that was removed some seconds ago.
+func (c *CachedTTLs) addRemoved(set *record.RRset, apex record.Name, ago int64) {
+	atApex := set.Owner.Equal(apex)
+	if set.Type == record.TypeView { // each record has its own type and TTL
+		for _, data := range set.Data {
+			inView, _ := record.SplitInView(data)
+			c.add(inView.Type, atApex, inView.TTL, inView.RData, ago)
+		}
+		return
+	}
+
+	var first []byte
+	if len(set.Data) > 0 {
+		first = set.Data[0]
+	}
+	c.add(set.Type, atApex, set.TTL, first, ago)
 }
 
 // add adds an RRset that was removed some seconds ago. first is its first record.

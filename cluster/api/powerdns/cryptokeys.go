@@ -92,7 +92,7 @@ func (b *cryptoKeyBody) dnssecSetting() (string, error) {
 }
 
 // cryptoKeys returns the keys of a zone, or none if the zone is not signed.
-func cryptoKeys(state operator.Reader, z record.Zone) []cryptoKey {
+func cryptoKeys(c *endpoint.Call, state operator.Reader, z record.Zone) []cryptoKey {
 	list := []cryptoKey{}
 	if !isSigned(state, z.Apex) {
 		return list
@@ -124,7 +124,11 @@ func cryptoKeys(state operator.Reader, z record.Zone) []cryptoKey {
 		list = append(list, k)
 	}
 
+	stolen := stolenKeyIDs(c, z.Apex)
 	for i := range list {
+		if slices.Contains(stolen, list[i].ID) { // clients pass these records on to registrars
+			list[i].DS = nil
+		}
 		if hasZSK && list[i].KeyType == "csk" {
 			list[i].KeyType = "ksk"
 		}
@@ -132,15 +136,30 @@ func cryptoKeys(state operator.Reader, z record.Zone) []cryptoKey {
 	return list
 }
 
+// stolenKeyIDs returns the IDs of the keys of a zone that a thief has.
+func stolenKeyIDs(c *endpoint.Call, apex record.Name) (ids []int) {
+	if c.Admin == nil {
+		return nil
+	}
+
+	status, _ := c.Admin.SigningStatus(apex) // an unsigned zone has no keys
+	for _, key := range status.Keys {
+		if key.Stolen {
+			ids = append(ids, int(key.Tag))
+		}
+	}
+	return ids
+}
+
 // getCryptoKeys lists the public keys for every caller that sees the zone. A limited caller does not
 // see the DNSKEY RRset, but would try to enable DNSSEC if the keys appeared to be inactive.
 func getCryptoKeys(c *endpoint.Call, state operator.Reader, z record.Zone) error {
-	return c.WriteJSON(http.StatusOK, cryptoKeys(endpoint.Unrestricted(state), z))
+	return c.WriteJSON(http.StatusOK, cryptoKeys(c, endpoint.Unrestricted(state), z))
 }
 
 // findKey returns the key in the path.
 func findKey(c *endpoint.Call, state operator.Reader, z record.Zone) (cryptoKey, error) {
-	for _, k := range cryptoKeys(state, z) {
+	for _, k := range cryptoKeys(c, state, z) {
 		if strconv.Itoa(k.ID) == c.R.PathValue("id") {
 			return k, nil
 		}
@@ -186,7 +205,7 @@ func postCryptoKey(c *endpoint.Call) error {
 	}
 	defer state.Close()
 
-	keys := cryptoKeys(state, z)
+	keys := cryptoKeys(c, state, z)
 	if len(keys) == 0 {
 		return endpoint.Errorf(http.StatusNotFound, "DNSSEC of %s was disabled again by another client", z.Apex)
 	}

@@ -82,6 +82,10 @@ func (cc *conditionCollector) nameSignedZones(view *store.View, c *monitor.Condi
 		}
 	}
 
+	for _, apex := range cc.signer.RevokedConfirmations() {
+		named.RevokedDS.AddIf(true, affectedZone(apex))
+	}
+
 	// Until here, the count had only the findings of the signer, without those of verifications.
 	c.WrongDS = named.WrongDS.Total
 }

@@ -107,6 +107,9 @@ func (w *delegationWatch) trySave(ctx context.Context, apex record.Name, seen pa
 	view := w.view()
 	previous := bytes.Clone(view.ZoneSetting(apex, record.ZoneDelegation))
 	level := view.Level()
+	if signer.JudgeParent(view, apex).IsUnverified { // an equal result may contradict the confirmation
+		mode = storeAlways
+	}
 	view.Close()
 	if level < record.Level9 {
 		return nil
@@ -115,6 +118,10 @@ func (w *delegationWatch) trySave(ctx context.Context, apex record.Name, seen pa
 	stored := parent.DecodeObservation(previous)
 	seen = keepUnrefuted(seen, stored)
 	seen.WasRight = stored.WasRight || !seen.IsWrong
+	if level < record.DSHistoryLevel {
+		seen.KeyTags = ""
+		seen.DSTTL = 0
+	}
 	if level < record.ParentVerdictLevel {
 		seen.Leads = ""
 		seen.Keys = ""
@@ -202,6 +209,9 @@ func (w *delegationWatch) replaceResult(ctx context.Context, apex record.Name, p
 	}
 	if seen.Leads != "" || seen.Keys != "" {
 		change.Level = record.ParentVerdictLevel
+	}
+	if seen.KeyTags != "" {
+		change.Level = record.DSHistoryLevel
 	}
 
 	results, err := w.propose(ctx, []record.Change{change})

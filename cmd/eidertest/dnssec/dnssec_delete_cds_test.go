@@ -28,7 +28,8 @@ func TestDeleteWhileCDSRequestsDS(t *testing.T) {
 		t.Errorf("without --force: %v %s", err, out)
 	}
 	Run(t, c, "dnssec", "ds-seen", "--ttl", "1s", "asks.test", "none")
-	if out, err := c.Run("zone", "delete", "asks.test", "-c", c.Config); err != nil {
-		t.Errorf("a zone without a DS: %v %s", err, out)
-	}
+	Must(t, eidertest.Until("the zone is deleted after that TTL", func() bool {
+		_, err := c.Run("zone", "delete", "asks.test", "-c", c.Config)
+		return err == nil
+	}))
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -116,6 +117,25 @@ func (c *cluster) waitForLeader() (leader string) {
 		return true
 	}))
 	return leader
+}
+
+// restTime is longer than the pause after which a job of the leader repeats a step that has failed.
+const restTime = 1500 * time.Millisecond
+
+// waitForRest waits until no job proposes changes any more. A job that has given up reports a failure.
+func (c *cluster) waitForRest() {
+	var lastIndex uint64
+	lastWork := time.Now()
+	must(eidertest.Until("all jobs of the leader have come to rest", func() bool {
+		for _, n := range c.Nodes {
+			var s monitor.NodeStatus
+			if n.Get("/v1/status", &s) != nil || s.Applied > lastIndex || len(s.Conditions.FailedJobs) > 0 {
+				lastIndex = max(lastIndex, s.Applied)
+				lastWork = time.Now()
+			}
+		}
+		return time.Since(lastWork) > restTime
+	}))
 }
 
 func (c *cluster) writeFile(content string) string {

@@ -202,6 +202,7 @@ func (e *episode) run(o Options) (end *earlyEnd) {
 	}
 
 	e.undoPeriods()
+	e.waitForRest()
 	return nil
 }
 

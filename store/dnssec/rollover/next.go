@@ -96,7 +96,7 @@ func (s State) move(f Facts) (State, Move) {
 		return s, Resign
 	}
 
-	if ask := s.KSKs(s.Want); ask != s.Ask && s.mayAsk(ask, f) {
+	if ask := s.nextRequest(f); ask != s.Ask {
 		if !slices.Contains(s.Asked, s.Ask) {
 			s.Asked = append(slices.Clone(s.Asked), s.Ask)
 		}
@@ -115,6 +115,18 @@ func (s State) move(f Facts) (State, Move) {
 		}
 	}
 	return s, None
+}
+
+// nextRequest returns the keys for which to request a DS now. The request for a withheld key is
+// withdrawn, unless the parent zone has fulfilled it already.
+func (s *State) nextRequest(f Facts) Set {
+	if ask := s.KSKs(s.Want); ask != s.Ask && ask&f.Withheld == 0 && s.mayAsk(ask, f) {
+		return ask
+	}
+	if s.Ask&f.Withheld&^last(s.DS).Keys != 0 {
+		return 0
+	}
+	return s.Ask
 }
 
 func (s State) publish(keys Set, f Facts) State {

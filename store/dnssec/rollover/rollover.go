@@ -73,6 +73,7 @@ type Facts struct {
 	ZoneTTL     uint32 // the largest TTL in seconds with which other data may be cached
 	Propagation int64  // propagation delay to external secondaries, in seconds
 	Gaps        *Gaps  // periods before Now that have not elapsed
+	Withheld    Set    // keys whose DS must not be requested
 }
 
 // New returns the state of an unsigned zone without a DS.

@@ -48,7 +48,7 @@ func (c *checker) readChain(p []byte) {
 		c.report(c.Apex, record.TypeNSEC3PARAM, " is malformed or uses an unknown hash algorithm")
 		return
 	}
-	if n := int(p[2])<<8 | int(p[3]); n > maxIterations {
+	if n := iterationsOf(p); n > maxIterations {
 		c.skip = true
 		c.report(c.Apex, 0, " uses %d NSEC3 iterations, so resolvers treat it as insecure", n)
 		return
@@ -125,7 +125,7 @@ func (c *checker) nextLink(key []byte) []byte {
 func (c *checker) nsec3Key(key []byte) []byte {
 	salt := c.param[saltAt:]
 	sum := sha1.Sum(append([]byte(c.owner(key).Lower()), salt...))
-	for n := int(c.param[2])<<8 | int(c.param[3]); n > 0; n-- {
+	for n := iterationsOf(c.param); n > 0; n-- {
 		sum = sha1.Sum(append(sum[:], salt...))
 	}
 

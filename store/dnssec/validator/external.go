@@ -66,7 +66,7 @@ func (e *External) Validate(ctx context.Context) (Report, error) {
 
 	c.checkExternalKeys()
 	done := false
-	run.report.Incremental = e.Incremental && c.isUnchanged(record.TypeDNSKEY) && c.isUnchanged(record.TypeNSEC3PARAM)
+	run.report.Incremental = e.Incremental && c.isUnchanged(record.TypeDNSKEY) && c.hasPreviousChain()
 	if run.report.Incremental {
 		done = c.checkTouched()
 	}
@@ -90,12 +90,8 @@ func (e *External) Validate(ctx context.Context) (Report, error) {
 // newChecker returns a checker that sees only the NSEC3 chain in use, or nil for an unsigned zone.
 func (e *External) newChecker(run *externalRun) *checker {
 	z := &Zone{Content: e.Content, Apex: e.Apex, Now: e.Now.UnixNano(), DS: e.DS}
-	state := z.apexState(e.Apex.Key())
-	if state.Param != nil {
-		state.Param = activeParam(e.Get(e.Apex.Key(), record.TypeNSEC3PARAM))
-		z.Content = singleChain{e.Content, state.Param}
-	}
-	z.Next = &state
+	z.selectActiveChain()
+	z.Next = z.served
 
 	c := z.newChecker()
 	if c != nil {
@@ -320,22 +316,68 @@ func (c *checker) isOptedOut(key, hashed []byte) bool {
 	return hasOptOut(c.Get(previousNSEC3(c, hashed), record.TypeNSEC3))
 }
 
-// activeParam returns the NSEC3PARAM rdata that responses use: the first supported one (RFC 5155
-// section 4.1.2). If there is none, it returns rdata that readChain rejects.
-func activeParam(set record.Set) []byte {
-	unusable := []byte{}
-	for it := set.Data(); it.Next(); {
-		p := it.RData()
-		isWellFormed := len(p) >= saltAt && len(p) == saltAt+int(p[4])
-		if !isWellFormed || p[0] != 1 || p[flagsAt] != 0 { // hash algorithm 1 is SHA-1
-			continue
-		}
-		if int(p[2])<<8|int(p[3]) <= maxIterations { // the offsets are listed at flagsAt
-			return p
-		}
-		unusable = p
+// ParamsInUse returns the NSEC3PARAM rdata of a zone without stray records: those that must be ignored
+// (RFC 5155 section 4.1.2), and those without a chain. It is empty for a zone that uses NSEC. If the
+// zone has no chain at all, no record counts as stray.
+func ParamsInUse(content Content, apex record.Name) [][]byte {
+	c := &checker{Zone: &Zone{Content: content, Apex: apex}, apexKey: apex.Key()}
+	set := content.Get(c.apexKey, record.TypeNSEC3PARAM)
+	if set == nil {
+		return nil
 	}
-	return unusable
+
+	var all, withChain [][]byte
+	for it := set.Data(); it.Next(); {
+		c.param = it.RData()
+		all = append(all, c.param)
+
+		isSupported := isValidParam(c.param) && iterationsOf(c.param) <= maxIterations
+		if isSupported && content.Get(c.nsec3Key(c.apexKey), record.TypeNSEC3) != nil {
+			withChain = append(withChain, c.param)
+		}
+	}
+
+	if len(withChain) == 0 && content.Get(c.apexKey, record.TypeNSEC) == nil {
+		return all
+	}
+	return withChain
+}
+
+// isValidParam reports whether NSEC3PARAM rdata is well-formed, uses SHA-1 and has no flags.
+func isValidParam(p []byte) bool {
+	isWellFormed := len(p) >= saltAt && len(p) == saltAt+int(p[4])
+	return isWellFormed && p[0] == 1 && p[flagsAt] == 0
+}
+
+// iterationsOf returns the iterations of well-formed NSEC3PARAM rdata. The offsets are listed at flagsAt.
+func iterationsOf(p []byte) int { return int(p[2])<<8 | int(p[3]) }
+
+// activeParam returns the NSEC3PARAM rdata that responses use, or nil for NSEC. If no record is usable,
+// it returns rdata that readChain rejects.
+func activeParam(content Content, apex record.Name) []byte {
+	params := ParamsInUse(content, apex)
+	if len(params) == 0 {
+		return nil
+	}
+	if i := slices.IndexFunc(params, isValidParam); i >= 0 {
+		return params[i]
+	}
+	return []byte{}
+}
+
+// selectActiveChain hides all NSEC3 chains except the one that responses use.
+func (z *Zone) selectActiveChain() {
+	state := z.apexState(z.Apex.Key())
+	if state.Param != nil {
+		state.Param = activeParam(z.Content, z.Apex)
+		z.Content = singleChain{z.Content, state.Param}
+	}
+	z.served = &state
+}
+
+// hasPreviousChain reports whether responses use the same chain as in the previous version.
+func (c *checker) hasPreviousChain() bool {
+	return c.isUnchanged(record.TypeNSEC3PARAM) && bytes.Equal(c.param, activeParam(c.external.Previous, c.Apex))
 }
 
 // singleChain hides the NSEC3 records with other parameters. Zones have two chains while their

@@ -58,6 +58,8 @@ type Zone struct {
 	// Workers is the number of goroutines that verify signatures; 0 leaves half of the CPUs to
 	// queries.
 	Workers int
+
+	served *ApexState // see selectActiveChain; may be nil
 }
 
 // ApexState holds the records at the apex that determine how a zone is validated.
@@ -153,6 +155,9 @@ func (z *Zone) newChecker() *checker {
 func (z *Zone) apexState(apexKey []byte) (s ApexState) {
 	if z.Next != nil {
 		return *z.Next
+	}
+	if z.served != nil {
+		return *z.served
 	}
 
 	if keys := z.Get(apexKey, record.TypeDNSKEY); keys != nil {

@@ -197,6 +197,19 @@ const namesPerStep = 10_000
 // and keys whose signatures cannot be verified. A final message counts the omitted ones.
 func Verify(c Content, apex record.Name, now int64, limit int) (signatures int, problems []string) {
 	z := &Zone{Content: c, Apex: apex, Now: now}
+	return z.verifyWhole(limit)
+}
+
+// VerifyActiveChain is like Verify, but ignores the NSEC3 chains and NSEC3PARAM records that responses
+// do not use. Other signers have these while they change the parameters.
+func VerifyActiveChain(c Content, apex record.Name, now int64, limit int) (signatures int, problems []string) {
+	z := &Zone{Content: c, Apex: apex, Now: now}
+	z.selectActiveChain()
+	return z.verifyWhole(limit)
+}
+
+func (z *Zone) verifyWhole(limit int) (signatures int, problems []string) {
+	apex := z.Apex
 	var w Walk
 	more := 0
 	for _, dnskey := range z.apexState(apex.Key()).Keys {

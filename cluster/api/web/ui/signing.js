@@ -21,7 +21,7 @@ import { loadStates } from './zone_states.js';
  * boolean, signs?: boolean, asked?: boolean, leaves?: boolean, kept?: boolean, made?: string}} Key
  * @typedef {{zone: string, serial: number, state: string, policy: string, secure?: boolean, bogus?:
  * boolean, keys?: Key[], expires?: string, steps?: Step[], ds?: Forms[], early?: boolean, until?:
- * string, parent_ds?: string, parent_checked?: string, ds_withheld?: string, looks?: boolean,
+ * string, parent_ds?: string, parent_checked?: string, ds_withheld?: string, unsigned_parent?: string, looks?: boolean,
  * above?: {zone: string}}} Signing
  */
 
@@ -384,6 +384,7 @@ function signingSummary(z) {
   if (z.bogus && z.expires && new Date(z.expires) < new Date()) return ['stop', t.isBogus, t.signaturesExpired];
   if (z.state !== 'signed') return ['', t.signingStates[z.state] ?? z.state, ''];
   if (z.parent_ds === 'matches' && z.ds_withheld === 'elsewhere') return ['stop', t.isSigned, t.serversLackKeys];
+  if (z.unsigned_parent) return ['', t.isSigned, t.parentUnsigned];
   if (z.parent_ds === 'matches') return ['good', t.isSigned, t.dsMatches];
   return ['', t.isSigned, z.parent_ds ? t.dsMissing : z.secure ? t.dsConfirmed : t.dsUnchecked];
 }

@@ -30,6 +30,7 @@ func DNSSEC() *cli.Command {
 			command.Help("Some registrars ask for the DS records, others for the DNSKEY records; both are printed in zone file format.\n"+
 				command.ZonesFromInputHelp+"\n"+
 				"--pending prints the records of the zones whose parent lacks one; without ZONE, it considers all zones.\n"+
+				"On standard error, it names the zones whose records were seen there, but that still need `eider dnssec ds-seen`.\n"+
 				"With - or --pending, only records that are safe to publish now are printed, and --json prints one object for each zone.\n"+
 				"They skip stolen keys, and zones that were seen delegated to servers without their keys.",
 				"eider dnssec ds example.com",
@@ -41,7 +42,8 @@ func DNSSEC() *cli.Command {
 			command.Help("TAG is the first field of a DS record. "+
 				"Report what `dig DS ZONE` returns from the parent zone, not what you requested:\nkey rollovers depend on it.\n"+
 				"If a rollover waits for the new DS record, `none` ends it without one: the old key is removed after the TTL.\n"+
-				"Resolvers with a trust anchor for the zone need the new key by then.",
+				"Resolvers with a trust anchor for the zone need the new key by then.\n"+
+				"A later verification of the delegation that finds only the DS record of the old key revokes the report.",
 				"eider dnssec ds-seen example.com 25760",
 				"eider dnssec ds-seen example.com none"),
 			option.ConnectionFlags(&cli.DurationFlag{
@@ -77,7 +79,8 @@ func DNSSEC() *cli.Command {
 			option.RequestFlags(),
 			parseKeyImport, importZoneKeys),
 		command.Client(command.Reads, "export", "export the keys of a zone in BIND format", "ZONE [DIR]",
-			command.Help("These files allow signing for the zone: keep them secret. Existing files are not overwritten.",
+			command.Help("These files allow signing for the zone: keep them secret.\n"+
+				"Existing files are not overwritten, so a repeated export adds only the new keys.",
 				"eider dnssec export example.com keys"),
 			option.ConnectionFlags(option.JSONFlag()),
 			parseKeyExportDir, exportZoneKeys))
@@ -120,6 +123,9 @@ func printZoneSigning(c *cli.Context, z *signer.Status) {
 		output.Line(c, "   repaired at %s: signatures were missing or invalid, or the NSEC chain was wrong", formatTime(z.Repaired))
 	}
 	printKeptKeys(c, z)
+	for _, warning := range z.Options {
+		output.Message(c, "   %s; %s", warning.Cause, warning.Fix)
+	}
 
 	for _, step := range z.Steps(time.Now()) {
 		output.Message(c, "   %-8s %s", step.Who, step.Text)

@@ -151,6 +151,8 @@ func printSafeDS(c *cli.Context, z *signer.Status) error {
 		return errors.New(z.Error)
 	case z.State == signer.StateLeaving, z.State == signer.StateEnding:
 		return command.Skipped("signing is being disabled, so the parent zone should have no DS record")
+	case isEarly && z.Withheld == signer.WithheldStolen:
+		return command.Skipped(z.ExplainWithheld("ZONE"))
 	case z.State == signer.StateSigning, isEarly:
 		return command.Skipped("a DS record is not safe yet; `eider dnssec status` shows when it is")
 	case z.HasExpiredSignature(time.Now()):
@@ -162,12 +164,28 @@ func printSafeDS(c *cli.Context, z *signer.Status) error {
 		return nil
 	case z.Withheld != "":
 		return command.Skipped(z.ExplainWithheld("ZONE"))
+	case c.Bool("pending") && !slices.ContainsFunc(keys, func(k signer.Key) bool { return !k.AtParent }):
+		return explainSeenDS(z)
 	case c.Bool("json"):
 		return output.JSON(c, zoneDS{z.Zone, registrarKeys(z)})
 	}
 
 	printParentRecords(c, z.Zone, keys)
 	return nil
+}
+
+// explainSeenDS returns what remains to be done for a zone whose DS records were seen in the parent zone.
+func explainSeenDS(z *signer.Status) error {
+	hasOldDS := slices.ContainsFunc(z.Keys, func(k signer.Key) bool { return k.AtParent && !k.Asked })
+	switch {
+	case hasOldDS && z.Looks:
+		return command.Skipped("the parent zone has the new DS record; have the old one removed")
+	case hasOldDS:
+		return command.Skipped("the parent zone has the new DS record; have the old one removed, and run `eider dnssec ds-seen ZONE TAG`")
+	case z.Looks:
+		return nil
+	}
+	return command.Skipped("the parent zone has the DS record; confirm it with `eider dnssec ds-seen ZONE TAG`")
 }
 
 // parentLacksDS reports whether the operator still has to hand over the requested DS records of a zone.
@@ -177,7 +195,8 @@ func parentLacksDS(z *signer.Status) bool {
 	}
 
 	isRefuted := z.ParentDS == parent.DSMissing || z.ParentDS == parent.DSWrong
-	return z.Waits == "parent" || !z.Secure || isRefuted
+	isUnconfirmed := !z.Secure && z.UnsignedParent == ""
+	return z.Waits == "parent" || isUnconfirmed || isRefuted
 }
 
 func showDS(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
@@ -209,7 +228,10 @@ func parseDSSeen(c *cli.Context) (p parentDS, err error) {
 	if p.apex, err = cmdline.FirstNameArg(c, "ZONE", 2, -1, "ZONE or TAG"); err != nil {
 		return p, err
 	}
-	p.TTL = uint32(c.Duration("ttl") / time.Second)
+	if ttl := c.Duration("ttl"); ttl < 0 {
+		return p, cmdline.Errorf(c, "--ttl: %v is negative; expected the TTL of the DS records, for example 1h", ttl)
+	}
+	p.TTL = uint32(max(c.Duration("ttl")/time.Second, 1)) // 0 would mean that it is unknown
 	for _, text := range c.Args().Tail() {
 		if strings.EqualFold(text, "none") && c.NArg() == 2 {
 			break
@@ -273,10 +295,10 @@ func rollKeys(ctx context.Context, c *cli.Context, node *client.Client, k keyRol
 	return each.Run(ctx, c, node, k.zones)
 }
 
-// isRolling reports whether a zone is known to be replacing a key.
+// isRolling reports whether a zone is known to be replacing a key, and all that are stolen.
 func isRolling(ctx context.Context, node *client.Client, apex record.Name) bool {
 	list, err := node.DNSSEC(ctx, apex)
-	if err != nil || list[0].State != signer.StateSigned {
+	if err != nil || list[0].State != signer.StateSigned || list[0].NeedsNewKeys() {
 		return false
 	}
 

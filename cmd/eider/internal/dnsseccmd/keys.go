@@ -1,9 +1,12 @@
 package dnsseccmd
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"net/http"
 	"path/filepath"
 	"slices"
 
@@ -14,6 +17,7 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/record"
@@ -21,14 +25,31 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// publishedKeys returns the RDATA of the DNSKEY records of a zone.
-func publishedKeys(ctx context.Context, node *client.Client, apex record.Name) (shown [][]byte, err error) {
-	_, err = node.Records(ctx, client.Filter{Zone: apex, Owner: apex, Type: record.TypeDNSKEY}, func(r history.Record) error {
-		rdata, err := zonefile.ParseRData(record.TypeDNSKEY, r.RData)
-		shown = append(shown, rdata)
+// apexRData returns the RDATA of the records of a type at the apex of a zone.
+func apexRData(ctx context.Context, node *client.Client, apex record.Name, t record.Type) (list [][]byte, err error) {
+	_, err = node.Records(ctx, client.Filter{Zone: apex, Owner: apex, Type: t}, func(r history.Record) error {
+		rdata, err := zonefile.ParseRData(t, r.RData)
+		list = append(list, rdata)
 		return err
 	})
-	return shown, err
+	return list, err
+}
+
+// noteZSKsThatSignKeys names the keys that may have the DS record, although they lack the flag of a KSK.
+func noteZSKsThatSignKeys(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name, keys []client.ZoneKey) {
+	signatures, _ := apexRData(ctx, node, apex, record.TypeRRSIG) // the import has succeeded regardless
+	set := record.RRset{Sigs: slices.DeleteFunc(signatures, func(sig []byte) bool { return record.Covered(sig) != record.TypeDNSKEY })}
+	for _, key := range keys {
+		set.Data = append(set.Data, key.DNSKEY)
+	}
+
+	signing := dnssec.SigningKeys(set)
+	for _, dnskey := range signing {
+		if len(signing) > 1 && dnssec.KeyFlags(dnskey)&dnssec.FlagSEP == 0 {
+			output.Notice(c, "ZSK %d will stop signing the DNSKEY records; if the parent zone has a DS record for it, first run `%s`",
+				dnssec.KeyTag(dnskey), suggest.Command("eider zone delegation %v", apex))
+		}
+	}
 }
 
 func parseKeyImport(c *cli.Context) (record.Name, error) {
@@ -36,7 +57,7 @@ func parseKeyImport(c *cli.Context) (record.Name, error) {
 }
 
 func importZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
-	published, err := publishedKeys(ctx, node, apex)
+	published, err := apexRData(ctx, node, apex, record.TypeDNSKEY)
 	if err != nil {
 		return err
 	}
@@ -44,6 +65,10 @@ func importZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, ap
 	var keys []client.ZoneKey
 	missing := slices.Clone(published)
 	for _, path := range c.Args().Tail() {
+		if filepath.Ext(path) == ".state" { // a pattern such as K* also names these files of BIND
+			continue
+		}
+
 		k, err := plan.ReadZoneKey(path, apex, published)
 		isKey := func(dnskey []byte) bool { return string(dnskey) == string(k.DNSKEY) }
 
@@ -55,6 +80,11 @@ func importZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, ap
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", path, err)
+		}
+
+		// A pattern such as K* names both files of each key.
+		if slices.ContainsFunc(keys, func(other client.ZoneKey) bool { return isKey(other.DNSKEY) }) {
+			continue
 		}
 
 		private, err := k.MarshalPrivate()
@@ -91,8 +121,10 @@ func storeZoneKeys(
 
 	err := output.Outcome(c, outcome, "OK zone=%s keys=%d; to sign the zone with them: `%s`", apex, len(keys),
 		output.WithTarget(c, suggest.Command("eider zone set %v dnssec=on", apex)))
+	noteZSKsThatSignKeys(ctx, c, node, apex, keys)
 	for _, dnskey := range missing {
-		output.Warning(c, "the files do not contain key %d of %s; import it before you set dnssec=on", dnssec.KeyTag(dnskey), apex)
+		output.Warning(c, "the files do not contain key %d of %s; before you set dnssec=on, repeat the import with all keys",
+			dnssec.KeyTag(dnskey), apex)
 	}
 	return err
 }
@@ -114,24 +146,88 @@ func exportZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, ap
 		}
 	}
 
+	uses, err := readKeyUses(ctx, node, apex)
+	if err != nil {
+		return err
+	}
+
+	var failures []error // a file that is in the way must not keep the other keys from being saved
 	for i := range keys {
 		k, err := dnssec.ParsePrivate(keys[i].DNSKEY, keys[i].Private)
 		if err != nil {
 			return err
 		}
-		public, private, err := k.FormatBIND(apex)
-		if err != nil {
-			return err
-		}
 
 		path := filepath.Join(dir, k.BINDName(apex))
-		if err := errors.Join(newfile.Create(path+".key", public, 0o644), newfile.Create(path+".private", private, 0o600)); err != nil {
-			return err
+		if err := writeKeyFiles(path, apex, &k, uses[string(k.DNSKEY)]); err != nil {
+			failures = append(failures, err)
+			continue
 		}
+
 		files := map[string]any{"tag": dnssec.KeyTag(k.DNSKEY), "public_file": path + ".key", "private_file": path + ".private"}
 		if err := output.Outcome(c, files, "%s.private", path); err != nil {
 			return err
 		}
 	}
+	return errors.Join(failures...)
+}
+
+// writeKeyFiles creates the files of a key that do not exist yet. path lacks their extensions.
+func writeKeyFiles(path string, apex record.Name, k *dnssec.Key, use signer.Key) error {
+	public, private, err := k.FormatBIND(apex)
+	if err != nil {
+		return err
+	}
+
+	private = append(private, formatBINDTimes(use)...)
+	for _, err := range []error{newfile.Create(path+".key", public, 0o644), newfile.Create(path+".private", private, 0o600)} {
+		if err != nil && !errors.Is(err, fs.ErrExist) {
+			return err
+		}
+	}
+
+	// Existing files may differ in their comments, or belong to another key with the same tag.
+	if saved, err := plan.ReadZoneKey(path+".private", apex, nil); err != nil || !bytes.Equal(saved.DNSKEY, k.DNSKEY) {
+		return fmt.Errorf("cannot export key %d: %s.private or .key exists with other content; move these files away", k.Tag(), path)
+	}
+
+	// Without this file, BIND's dnssec-policy takes a single key for a KSK, and replaces it.
+	if use.KSK && use.ZSK && use.Shown {
+		state := fmt.Appendf(nil, "Algorithm: %d\nLength: %d\nKSK: yes\nZSK: yes\n", k.Algorithm(), dnssec.KeyBits(k.DNSKEY))
+		if err := newfile.Create(path+".state", state, 0o644); !errors.Is(err, fs.ErrExist) {
+			return err
+		}
+	}
 	return nil
+}
+
+// readKeyUses returns the status of the keys of a zone by their DNSKEY RDATA. Keys that are only imported have none.
+func readKeyUses(ctx context.Context, node *client.Client, apex record.Name) (map[string]signer.Key, error) {
+	uses := map[string]signer.Key{}
+	list, err := node.DNSSEC(ctx, apex)
+	if refusal, ok := errors.AsType[*client.RequestError](err); ok && refusal.Status == http.StatusConflict {
+		return uses, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	for _, key := range list[0].Keys {
+		uses[string(key.DNSKEY)] = key
+	}
+	return uses, nil
+}
+
+// formatBINDTimes returns the lines of a .private file without which BIND does not use a key automatically.
+func formatBINDTimes(use signer.Key) string {
+	if !use.Shown {
+		return ""
+	}
+
+	made := use.Made.UTC().Format("20060102150405")
+	lines := fmt.Sprintf("Created: %s\nPublish: %[1]s\n", made)
+	if use.KSK || use.Signs {
+		lines += fmt.Sprintf("Activate: %s\n", made)
+	}
+	return lines
 }
