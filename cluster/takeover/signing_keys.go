@@ -191,6 +191,7 @@ func (t *Importer) chooseKeys(task *task) error {
 	if task.zone.Unsigned {
 		return nil
 	}
+	task.useUpdateKeys()
 	if task.zone.Keys == nil {
 		task.compareSignatures()
 		return nil
@@ -229,6 +230,20 @@ func (t *Importer) chooseKeys(task *task) error {
 
 	task.keys = imported
 	return nil
+}
+
+// useUpdateKeys lets the cluster sign a signed zone that gets updates, if the files have all its keys.
+func (t *task) useUpdateKeys() {
+	if t.zone.UpdateKeys == nil || !t.Signed || len(t.keyUse.published) == 0 {
+		return
+	}
+
+	if keys, err := t.zone.UpdateKeys(t.keyUse.published); err != nil || t.checkKeys(keys, &t.keyUse) != nil {
+		t.addDifference("it is signed and accepts updates, but the files lack some of its keys, so the first update invalidates it; " +
+			"use `eider dnssec import`, or refuse updates with dnssec-validation=enforce")
+		return
+	}
+	t.zone.Keys = t.zone.UpdateKeys
 }
 
 // compareSignatures notes if the old server has other keys than a zone that the cluster does not sign.

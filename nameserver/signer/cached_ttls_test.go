@@ -130,21 +130,11 @@ func (n *node) roll(which signer.RolloverRequest) {
 
 // importSignedZone imports a signed zone whose DNSKEY RRset has this TTL in seconds; 0 means a
 // zone without that RRset.
-func (n *node) importSignedZone(ttl uint32) {
+func (n *node) importSignedZone(ttl uint32, options ...func(*dnssec.Zone)) {
 	n.t.Helper()
-	shown := record.Op{Kind: record.OpReplaceRRset, Owner: apex, Type: record.TypeDNSKEY, TTL: ttl}
-	var keys []dnssec.Key
-	for _, flags := range []uint16{dnssec.FlagZone | dnssec.FlagSEP, dnssec.FlagZone} {
-		k, err := dnssec.GenerateKey(dnssec.ECDSAP256SHA256, flags, nil)
-		if err != nil {
-			n.t.Fatal(err)
-		}
-		keys = append(keys, k)
-		shown.Data = append(shown.Data, k.DNSKEY)
-	}
-	shown.Data = record.SortRData(record.TypeDNSKEY, shown.Data)
+	keys := generateKeys(n.t)
 	if ttl > 0 {
-		n.do(shown)
+		n.signElsewhere(apex, ttl, keys, options...)
 	}
 	if err := n.signer.Import(n.t.Context(), apex, keys); err != nil {
 		n.t.Fatal(err)

@@ -214,7 +214,7 @@ func (s *maintainer) settledFor(cfg *signingConfig, f rollover.Facts, interval t
 
 // hasZSKEnded reports whether a key is a ZSK whose lifetime has ended at a time in Unix seconds.
 func (p Policy) hasZSKEnded(k rollover.Key, now int64) bool {
-	hasLifetime := k.ZSK && !k.KSK && canGenerate(k.Algorithm)
+	hasLifetime := k.ZSK && !k.KSK && CanGenerate(k.Algorithm)
 	return p.ZSK != 0 && hasLifetime && now >= k.Made+p.ZSK
 }
 
@@ -282,7 +282,7 @@ func (r *keyring) replaceKeys(
 		st.Roll.Want &^= bit
 
 		next := rollover.Key{Algorithm: cmp.Or(algorithm, k.Algorithm), KSK: k.KSK, ZSK: k.ZSK, Made: now.Unix()}
-		if !canGenerate(next.Algorithm) {
+		if !CanGenerate(next.Algorithm) {
 			return nil, refusalf("the cluster cannot generate keys with the algorithm %s of %v; %s",
 				dnssec.AlgorithmName(next.Algorithm), cfg.zone.Apex, cfg.policy.algorithmAdvice(cfg.zone.Apex))
 		}

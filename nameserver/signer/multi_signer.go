@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
+	"github.com/eider-dns/eider/store/dnssec/validator"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -31,10 +32,20 @@ func (s *entrySigner) joinOtherSigners(
 					z.Apex, algorithm, dnssec.KeyAlgorithm(d))
 		}
 	}
-	if !canGenerate(algorithm) || (p.Algorithm != 0 && p.Algorithm != algorithm) {
+	if !CanGenerate(algorithm) || (p.Algorithm != 0 && p.Algorithm != algorithm) {
 		return state, nil, refusalf("the signers of %v use algorithm %d, and this cluster must use the same: "+
 			"ask them to switch to 13 (ecdsa), or ask the parent zone to remove the DS first",
 			z.Apex, algorithm)
+	}
+
+	// A server that has both zones answers for the child, whatever the delegation says.
+	view := s.options.View()
+	defer view.Close()
+	keySet := z.Get(z.Apex.Key(), record.TypeDNSKEY)
+	if validator.MatchesDS(z.Apex, parentDS(view, z.Apex), keySet) {
+		return state, nil, refusalf("this cluster also serves the parent of %v, so resolvers would get its new signatures at once, "+
+			"and reject them: import the keys (`eider dnssec import`), or run `%s` and wait for its TTL first",
+			z.Apex, suggest.Command("eider record remove %v DS", z.Apex))
 	}
 
 	p.Algorithm = algorithm
@@ -43,8 +54,18 @@ func (s *entrySigner) joinOtherSigners(
 	}
 
 	more, _, err := state.addOtherKeys(z.Apex, published, now)
+	ops = append(ops, more...)
+
+	// If no key has the SEP flag, the DS is that of a key that signs the DNSKEY RRset.
+	if state.Roll.KSKs(state.Roll.ExternalKeys()) == 0 {
+		signing, _ := state.identifyKeys(dnssec.SigningKeys(keySet.RRset(z.Apex, record.TypeDNSKEY)), settingsAfter(z.ZoneSetting, ops))
+		for i, k := range state.Roll.Keys {
+			state.Roll.Keys[i].KSK = k.KSK || signing&(1<<k.ID) != 0
+		}
+	}
+
 	state.Roll = state.Roll.Join(now/1e9, true) // true: the parent zone has only the DS of the other signers
-	return state, append(ops, more...), err
+	return state, ops, err
 }
 
 // addOtherKeys adds keys of other signers to the state. now is in Unix nanoseconds.

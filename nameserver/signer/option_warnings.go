@@ -59,7 +59,7 @@ func judgeOptions(apex record.Name, p Policy, state *State, setting settingReade
 		}
 	}
 
-	if k, ok := state.findWanted(func(k rollover.Key) bool { return k.ZSK && !k.KSK && !canGenerate(k.Algorithm) }); ok && p.ZSK != 0 {
+	if k, ok := state.findWanted(func(k rollover.Key) bool { return k.ZSK && !k.KSK && !CanGenerate(k.Algorithm) }); ok && p.ZSK != 0 {
 		warn("zsk", p.algorithmAdvice(apex), "zsk= does not replace the ZSK of %v, since the cluster cannot generate keys with the algorithm %s",
 			apex, dnssec.AlgorithmName(k.Algorithm))
 	}
@@ -110,11 +110,11 @@ func algorithmOptionOf(number uint8) string {
 	return ""
 }
 
-// canGenerate reports whether the cluster can generate keys with an algorithm. It can import further ones.
-func canGenerate(algorithm uint8) bool { return algorithmOptionOf(algorithm) != "" }
+// CanGenerate reports whether the cluster can generate keys with an algorithm. It can import further ones.
+func CanGenerate(algorithm uint8) bool { return algorithmOptionOf(algorithm) != "" }
 
 // algorithmAdvice says how to give a zone the algorithm of its policy.
 func (p Policy) algorithmAdvice(apex record.Name) string {
 	option := algorithmOptionOf(cmp.Or(p.Algorithm, defaultAlgorithm))
-	return "to change the algorithm, which needs a new DS record: " + suggest.Command("eider dnssec roll %v --algorithm %v", apex, option)
+	return "to change the algorithm, which needs a new DS record: " + suggest.Command("eider dnssec roll %v --algorithm=%v", apex, option)
 }

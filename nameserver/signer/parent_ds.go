@@ -250,6 +250,12 @@ func (s *delegationKeeper) updateParentDS(ctx context.Context, apex record.Name)
 		return nil
 	}
 
+	// A record must be listed before it can get into a dump.
+	if generated, hasNew := cfg.generatedDS(); hasNew {
+		cfg.state.GeneratedDS = generated
+		return s.storeState(ctx, &cfg)
+	}
+
 	if ops := cfg.dsOps(&d, s.thefts.stolenKeys(view, &cfg)); len(ops) > 0 {
 		if err := s.validateDS(view, apex, &d, ops); err != nil { //chaos:validate-ds
 			return err
@@ -274,9 +280,11 @@ func (s *delegationKeeper) updateParentDS(ctx context.Context, apex record.Name)
 	seen := ObservedDS{TTL: d.dsTTL, At: max(s.clock.now().Unix(), cfg.state.Roll.AskedAt)}
 	seen.Keys, seen.Strange = cfg.keysOfDS(d.ds)
 	s.clock.recordParentDS(&cfg, seen)
-	cfg.state.GeneratedDS, _ = cfg.generatedDS()
+	return s.storeState(ctx, &cfg)
+}
 
-	// No served data changes, so the serial stays.
+// storeState stores cfg.state, unless another change came first. No served data changes, so the serial stays.
+func (s *delegationKeeper) storeState(ctx context.Context, cfg *signingConfig) error {
 	err := s.propose(ctx, cfg.stateChange(cfg.state))
 	if errors.Is(err, errConcurrentChange) {
 		return nil

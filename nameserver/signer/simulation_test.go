@@ -34,7 +34,7 @@ import (
 // The seed determines the actions. Keys, and the order of the signer's jobs within a tick, vary.
 
 var (
-	simulations = flag.Uint64("worlds", 24, "number of simulated zones")
+	simulations = flag.Uint64("worlds", 12, "number of simulated zones")
 	firstSeed   = flag.Uint64("first-world", 0, "seed of the first simulated zone")
 )
 

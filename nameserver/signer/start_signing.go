@@ -89,8 +89,9 @@ func (s *entrySigner) startSigning(
 func checkCanStart(apex record.Name, setting settingReader, policy Policy, imported *State, published [][]byte) error {
 	missing := imported.missingImports(published, setting)
 	switch {
-	case len(published) > 0 && setting(record.ZoneSecondary) != nil:
-		return refusalf("%v is served as its primary signed it; to sign it here, configure the primary to send it unsigned", apex)
+	case len(missing) > 0 && setting(record.ZoneSecondary) != nil:
+		return refusalf("%v is served as its primary signed it; to sign it here, configure the primary to send it unsigned, "+
+			"or import all its keys (`eider dnssec import`)", apex)
 	case setting(record.ZoneCatalog) != nil:
 		return refusalf("%v is a catalog zone; catalog zones are not signed", apex)
 	case policy.Others == "" && imported.Imported && len(missing) > 0:

@@ -3,7 +3,6 @@ package signer_test
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -91,10 +90,11 @@ func TestPartialImportCanContinueWithAnotherSigner(t *testing.T) {
 
 func TestUnsignedZoneWithDNSKEYRecordsWaitsForCaches(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, n *node) {
-		n.do(hostWithTTL("www", 3600))
+		keys := generateKeys(t)
+		n.do(hostWithTTL("www", 3600), record.ReplaceOp(apex, apex, record.TypeDNSKEY, 1, keys[0].DNSKEY, keys[1].DNSKEY))
+		n.importAsFiles(keys)
 
-		n.importSignedZone(1)
-		time.Sleep(settleTime)
+		n.setPolicyAndSettle("on")
 
 		assert.Empty(t, n.records(apex, record.TypeCDS))
 		assert.False(t, n.status().Secure)
@@ -167,5 +167,45 @@ func TestForceEndsSigningAfterAPartialImport(t *testing.T) {
 		n.setPolicyAndSettle("off,force")
 
 		assert.Empty(t, n.signedRRsets())
+	})
+}
+
+func TestOtherSignerWithoutSEPFlagMayHaveADS(t *testing.T) {
+	address, _ := serveFailures(t)
+	inVirtualTime(t, func(t *testing.T, n *node) {
+		keys := generateKeys(t)[1:]
+		dnssec.CompleteRoles(keys)
+		n.signElsewhere(apex, 1, keys)
+
+		n.setPolicyAndSettle("on,multi-signer=" + address)
+
+		assert.False(t, n.status().Elsewhere.Trusted)
+	})
+}
+
+func TestJoiningBelowALocalDSIsRefusedWithoutAnAlarm(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, n *node) {
+		keys := generateKeys(t)
+		n.signElsewhere(apex, 1, keys)
+		n.addParentZone(1)
+		n.do(record.ReplaceOp(parentApex, apex, record.TypeDS, 1, dsOf(keys[0].DNSKEY)))
+
+		result := n.tryChange(n.policyOp("on,multi-signer=127.0.0.1@1"))
+
+		assert.Contains(t, result.Reason, "also serves the parent")
+		assert.Empty(t, n.signer.Findings())
+	})
+}
+
+func TestSecondaryZoneIsSignedWithTheKeysOfItsPrimary(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, n *node) {
+		keys := generateKeys(t)
+		n.signElsewhere(apex, 1, keys)
+		n.do(record.SetZoneSettingOp(apex, record.ZoneSecondary, []byte("{}")))
+		n.importAsFiles(keys)
+
+		n.setPolicyAndSettle("on")
+
+		n.verify("as a secondary zone")
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -14,8 +15,10 @@ func TestStatusWarnings(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := open(t, true, 60)
-		n.do(record.Op{Kind: record.OpAdd, Owner: apex, Type: record.TypeNSEC3PARAM, TTL: 0, Data: [][]byte{{1, 0, 0, 60, 0}}})
-		n.importSignedZone(60)
+		n.importSignedZone(60, func(z *dnssec.Zone) {
+			z.Denial = dnssec.NSEC3
+			z.Param = []byte{1, 0, 0, 60, 0}
+		})
 		if st := n.status(); st.Iterations != 60 || st.SOAExpire != 0 {
 			t.Errorf("imported zone with 60 iterations: %+v", st)
 		}

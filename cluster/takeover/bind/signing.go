@@ -27,6 +27,19 @@ func (r *reader) signs(in *scope) bool {
 	return policy == "" && isYes(in.value("inline-signing"))
 }
 
+// isDynamic reports whether named accepts updates of the zone. If the zone has signatures, it then
+// maintains them without any further statement.
+func isDynamic(in *scope) bool {
+	if allowed := in.find("allow-update"); allowed != nil {
+		for _, element := range allowed.block() {
+			if element.name() != "none" {
+				return true
+			}
+		}
+	}
+	return definesAny(in, "update-policy")
+}
+
 // dnssecSetting returns the value for `eider zone set ZONE dnssec=`. It omits key lifetimes, since
 // no rollover may start during a migration.
 func (r *reader) dnssecSetting(in *scope) string {

@@ -132,6 +132,9 @@ type Zone struct {
 	// state. DNSSEC is the value of the dnssec setting, such as "on,nsec3"; empty means "on".
 	Keys   func(shown [][]byte) ([]dnssec.Key, error)
 	DNSSEC string
+	// UpdateKeys replaces Keys if the old server signs only the updates of a zone that has signatures.
+	// It may be nil.
+	UpdateKeys func(shown [][]byte) ([]dnssec.Key, error)
 	// Serial returns the serial of a secondary zone that the old server signs, or 0 if unknown. It
 	// differs from the primary's serial, and downstream secondaries depend on it. Serial may be
 	// nil.

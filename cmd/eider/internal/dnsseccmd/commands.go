@@ -172,6 +172,9 @@ func printKeptKeys(c *cli.Context, z *signer.Status) {
 		if keyRole(k) == "ZSK" {
 			until = "`" + suggest.Command("eider dnssec roll --zsk %v", z.Zone) + "`, or set the option zsk="
 		}
+		if !signer.CanGenerate(k.Algorithm) {
+			until = "`" + suggest.Command("eider dnssec roll --algorithm ecdsa %v", z.Zone) + "`"
+		}
 		output.Message(c, "   %s %d stays published, as on the old server, until you run %s", keyRole(k), k.Tag, until)
 	}
 }

@@ -172,6 +172,26 @@ func exportZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, ap
 	return errors.Join(failures...)
 }
 
+// bindTimeLayout is the format of the times in key files, which are in UTC.
+const bindTimeLayout = "20060102150405"
+
+// singleKeyState is the .state file of a key that signs everything, and may have a DS. BIND requires the comment.
+const singleKeyState = `; exported by Eider
+Algorithm: %d
+Length: %d
+Lifetime: 0
+KSK: yes
+ZSK: yes
+Generated: %s
+Published: %[3]s
+Active: %[3]s
+DNSKEYState: omnipresent
+ZRRSIGState: omnipresent
+KRRSIGState: omnipresent
+DSState: omnipresent
+GoalState: omnipresent
+`
+
 // writeKeyFiles creates the files of a key that do not exist yet. path lacks their extensions.
 func writeKeyFiles(path string, apex record.Name, k *dnssec.Key, use signer.Key) error {
 	public, private, err := k.FormatBIND(apex)
@@ -193,7 +213,7 @@ func writeKeyFiles(path string, apex record.Name, k *dnssec.Key, use signer.Key)
 
 	// Without this file, BIND's dnssec-policy takes a single key for a KSK, and replaces it.
 	if use.KSK && use.ZSK && use.Shown {
-		state := fmt.Appendf(nil, "Algorithm: %d\nLength: %d\nKSK: yes\nZSK: yes\n", k.Algorithm(), dnssec.KeyBits(k.DNSKEY))
+		state := fmt.Appendf(nil, singleKeyState, k.Algorithm(), dnssec.KeyBits(k.DNSKEY), use.Made.UTC().Format(bindTimeLayout))
 		if err := newfile.Create(path+".state", state, 0o644); !errors.Is(err, fs.ErrExist) {
 			return err
 		}
@@ -220,12 +240,17 @@ func readKeyUses(ctx context.Context, node *client.Client, apex record.Name) (ma
 
 // formatBINDTimes returns the lines of a .private file without which BIND does not use a key automatically.
 func formatBINDTimes(use signer.Key) string {
-	if !use.Shown {
+	if use.Made.IsZero() {
 		return ""
 	}
 
-	made := use.Made.UTC().Format("20060102150405")
-	lines := fmt.Sprintf("Created: %s\nPublish: %[1]s\n", made)
+	made := use.Made.UTC().Format(bindTimeLayout)
+	lines := fmt.Sprintf("Created: %s\n", made)
+	if !use.Shown {
+		return lines
+	}
+
+	lines += fmt.Sprintf("Publish: %s\n", made)
 	if use.KSK || use.Signs {
 		lines += fmt.Sprintf("Activate: %s\n", made)
 	}
