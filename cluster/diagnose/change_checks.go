@@ -300,6 +300,10 @@ func findIneffectiveOptions(e *examination) {
 	}
 }
 
+func affectsSigningOptions(_ *examination, op *record.Op) (record.Name, bool) {
+	return "", op.IsZoneSetting(record.ZoneDNSSEC) || op.IsZoneSetting(record.ZoneSecondary)
+}
+
 func (e *examination) reportOptions(isSelected func(option string) bool) {
 	apex := e.zone.Apex
 	for _, warning := range signer.JudgeOptions(apex, func(n record.ZoneSetting) []byte { return e.view.ZoneSetting(apex, n) }) {

@@ -106,7 +106,7 @@ var checks = []check{
 	{"delegation_remains", "", asWarning | inParent, findRemainingDelegation, ofKind(record.OpZoneDelete)},
 	{"old_keys", "", asWarning, findOldKeys, ofKind(record.OpZoneUndelete)},
 	{"single_key", "", asWarning, findSingleKey, sets(record.ZoneDNSSEC)},
-	{"dnssec_option", "", asWarning, findIneffectiveOptions, sets(record.ZoneDNSSEC)},
+	{"dnssec_option", "", asWarning, findIneffectiveOptions, affectsSigningOptions},
 	{"signatures_expiring", critical, inZone | inHealth | inFile, findExpiringSignatures, addsSignatures},
 	{"weak_algorithm", "", inZone | inHealth | inFile, findWeakSignatures, addsSignatures},
 	{"weak_algorithm", "", inZone | inHealth | inFile, findWeakDS, addsDS},

@@ -100,3 +100,15 @@ func (p previousTTLs) addPreviousServers(roll rollover.State, now int64) rollove
 	}
 	return roll.Migrated(now, keys, p.zone, p.ns)
 }
+
+// unsignedTTL returns for how many seconds resolvers may cache the data of a zone, if it is served unsigned.
+func (s *entrySigner) unsignedTTL(apex record.Name, now int64) (ttl uint32, isUnsigned bool) {
+	view := s.options.View()
+	defer view.Close()
+
+	zone, exists := view.FindZone(apex)
+	if !exists || hasSignedApex(view.Content(zone.ID), apex) {
+		return 0, false
+	}
+	return max(scanZone(view, zone.ID).maxTTL, removedTTLs(view, apex, now, s.clock.gapsAt(now)).Any), true
+}

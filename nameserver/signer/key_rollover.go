@@ -152,10 +152,17 @@ func (s *maintainer) advanceRollover(cfg *signingConfig, view *store.View, p *zo
 	if errors.Is(err, errConcurrentChange) { //chaos:move-after
 		return true, nil
 	}
-	if err == nil {
-		p.stall.recordStateChange(cfg.policy)
+	if err != nil {
+		return true, err
 	}
-	return true, err
+	p.stall.recordStateChange(cfg.policy)
+
+	// The zone has requested a DS until now, so the parent zone may have added it since a confirmation.
+	reliesOnConfirmation := move == rollover.Ask && st.Roll.Want == 0 && st.isSeenWithoutDS()
+	if reliesOnConfirmation && s.options.VerifyDelegation != nil {
+		s.options.VerifyDelegation(cfg.zone.Apex)
+	}
+	return true, nil
 }
 
 // renewKeys removes unused keys from st and, unless a rollover is in progress, adds successors for
@@ -218,7 +225,7 @@ func (p Policy) hasZSKEnded(k rollover.Key, now int64) bool {
 	return p.ZSK != 0 && hasLifetime && now >= k.Made+p.ZSK
 }
 
-// storedState returns cfg.state without the effect of applyVerification.
+// storedState returns cfg.state without the effects of applyVerification and applyLocalDS.
 func (cfg *signingConfig) storedState() State {
 	if !cfg.hasVerifiedDS {
 		return cfg.state
@@ -445,6 +452,9 @@ func (s *keyEditor) SawDS(ctx context.Context, apex record.Name, tags []uint16, 
 		}
 
 		seen.EndsRollover = seen.isEmpty() && canEndWithoutDS && cfg.state.requestsNextDS()
+		if seen.isEmpty() && cfg.storesHistory {
+			cfg.state.replaceAssumedTTL(seen.TTL)
+		}
 		s.clock.recordParentDS(cfg, seen)
 		return nil, nil
 	})

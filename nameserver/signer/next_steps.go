@@ -83,7 +83,7 @@ func (z *Status) Steps(now time.Time) []Step {
 	if z.Withheld != "" && z.State == StateSigned {
 		l.addOperatorStep(StepWithheld, "publish no DS now: %s", z.ExplainWithheld(z.Zone))
 	}
-	if z.Revoked {
+	if z.Revoked && !z.isRequestFulfilled() {
 		l.addOperatorStep(StepRevoked, "check the parent zone again (%s): it still had only the DS of a leaving key, "+
 			"so the last ds-seen is revoked, and that key stays", suggest.Command("eider zone delegation %v", z.Zone))
 	}
@@ -215,12 +215,20 @@ func (l *stepList) addParentDSSteps() {
 		l.addOperatorStep(StepDS,
 			"ask the parent zone to publish exactly the DS that `%s` lists; the cluster detects this automatically%s",
 			suggest.Command("eider dnssec ds %v", l.Zone), l.bogusNote())
+	case l.isRequestFulfilled():
+		l.addOperatorStep(StepDS, "the parent zone has the requested DS; confirm it: %s",
+			suggest.Command("eider dnssec ds-seen %v %v", l.Zone, strings.Fields(l.requestedTags())))
 	default:
 		l.addOperatorStep(StepDS,
 			"ask the parent zone to publish exactly the DS that `%s` lists, and confirm it: %s%s",
 			suggest.Command("eider dnssec ds %v", l.Zone),
 			suggest.Command("eider dnssec ds-seen %v %v", l.Zone, strings.Fields(l.requestedTags())), l.bogusNote())
 	}
+}
+
+// isRequestFulfilled reports whether the cluster has seen a DS for exactly the requested keys.
+func (z *Status) isRequestFulfilled() bool {
+	return z.requestsOwnDS() && !slices.ContainsFunc(z.Keys, func(k Key) bool { return k.Asked != k.AtParent })
 }
 
 // addStepWithoutDS adds how to end the rollover of a zone that is not known to have a DS.

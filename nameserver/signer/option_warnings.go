@@ -46,8 +46,8 @@ func judgeOptions(apex record.Name, p Policy, state *State, setting settingReade
 
 	if k, ok := state.findWanted(func(k rollover.Key) bool { return p.Algorithm != 0 && k.Algorithm != p.Algorithm }); ok {
 		option := algorithmOptionOf(p.Algorithm)
-		warn(option, p.algorithmAdvice(apex),
-			"%v keeps the algorithm %s despite the option %s, also in rollovers", apex, dnssec.AlgorithmName(k.Algorithm), option)
+		warn(option, "drop that option or, "+p.algorithmAdvice(apex),
+			"new keys of %v have the algorithm %s despite the option %s", apex, dnssec.AlgorithmName(k.Algorithm), option)
 	}
 
 	if _, hasZSK := state.findWanted(func(k rollover.Key) bool { return k.ZSK && !k.KSK }); p.Split && !hasZSK {

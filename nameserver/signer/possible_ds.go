@@ -122,17 +122,38 @@ func (s *State) observedTTL() uint32 {
 
 // removedDSTTL returns for how many seconds resolvers may cache a DS record that Parent lacks.
 func (s *State) removedDSTTL() uint32 {
-	known := s.History.TTL
 	if !s.Parent.Queried && s.Parent.TTL != 0 {
-		return max(known, s.Parent.TTL)
+		return max(s.History.TTL, s.Parent.TTL)
 	}
+	return cmp.Or(s.knownDSTTL(), defaultDSTTL)
+}
 
+// knownDSTTL returns the TTL of the DS records in seconds, or 0.
+func (s *State) knownDSTTL() uint32 {
+	known := s.History.TTL
 	for _, v := range s.Roll.DS {
 		if v.Keys != 0 {
 			known = max(known, v.TTL)
 		}
 	}
-	return cmp.Or(known, defaultDSTTL)
+	return known
+}
+
+// replaceAssumedTTL lets the TTL that a user states replace the day that polls assume at the end of signing.
+func (s *State) replaceAssumedTTL(ttl uint32) {
+	isUnknown := s.knownDSTTL() == 0 || (s.History.IsTTLAssumed && s.History.TTL == 0)
+	if ttl == 0 || s.Roll.Want != 0 || !isUnknown {
+		return
+	}
+
+	if s.History.IsTTLAssumed {
+		s.Roll.DS = slices.Clone(s.Roll.DS)
+		for i := range s.Roll.DS {
+			s.Roll.DS[i].TTL = ttl
+		}
+	}
+	s.History.TTL = ttl
+	s.History.IsTTLAssumed = false
 }
 
 // isSeenWithoutDS reports whether the last observation has found no DS, and followed the latest request.
@@ -178,6 +199,9 @@ func (s *State) historyAfter(seen ObservedDS) DSHistory {
 	history := s.History
 	if !seen.isEmpty() {
 		history.IsBlank = false
+		history.IsTTLAssumed = false
+	} else if seen.Queried && s.Roll.Want == 0 && s.knownDSTTL() == 0 {
+		history.IsTTLAssumed = true
 	}
 	if seen.Queried && seen.Keys != 0 {
 		history.TTL = seen.TTL
@@ -232,18 +256,45 @@ func (cfg *signingConfig) applyVerification() {
 			state.History.TTL = verified.DSTTL
 		}
 
-		areLeaving := keys&state.Roll.Want&^state.Roll.ExternalKeys() == 0
-		switch previous := state.Parent; {
-		case previous == nil:
-		case areLeaving && keys&^previous.Keys != 0 && !previous.Revokes:
-			revokes := cfg.storesHistory && !previous.Queried
-			state.Parent = &ObservedDS{Keys: keys, TTL: verified.DSTTL, At: verified.Checked.Unix(), Revokes: revokes}
-		case previous.isEmpty():
-			state.Parent = nil
-		}
-		if areLeaving {
-			state.assumeDS(keys)
-		}
+		cfg.applyFoundDS(ObservedDS{Keys: keys, TTL: verified.DSTTL, At: verified.Checked.Unix()})
+	}
+}
+
+// applyLocalDS is applyVerification for a parent zone on this cluster in which a user manages the DS.
+// The cluster serves that record, so no confirmation can override it.
+func (cfg *signingConfig) applyLocalDS(view *store.View) {
+	confirmed := cfg.state.Parent
+	leaving := cfg.state.Roll.Published() &^ cfg.state.Roll.Want
+	if confirmed == nil || confirmed.Queried || leaving == 0 {
+		return
+	}
+	if _, isManaged := localDelegation(view, cfg.zone.Apex); isManaged {
+		return
+	}
+
+	keys, _ := cfg.keysOfDS(parentDS(view, cfg.zone.Apex))
+	if keys&leaving != 0 && keys&cfg.state.Roll.Want == 0 {
+		cfg.hasVerifiedDS = true
+		cfg.state = cfg.state.withObservedDS()
+		cfg.applyFoundDS(ObservedDS{Keys: keys & leaving, TTL: confirmed.TTL, At: confirmed.At})
+	}
+}
+
+// applyFoundDS revokes the observation that a DS RRset contradicts. It advances nothing.
+func (cfg *signingConfig) applyFoundDS(found ObservedDS) {
+	state := &cfg.state
+	areLeaving := found.Keys&state.Roll.Want&^state.Roll.ExternalKeys() == 0
+	if areLeaving {
+		state.assumeDS(found.Keys)
+	}
+
+	switch previous := state.Parent; {
+	case previous == nil:
+	case areLeaving && found.Keys&^previous.Keys != 0 && !previous.Revokes:
+		found.Revokes = cfg.storesHistory && !previous.Queried
+		state.Parent = &found
+	case previous.isEmpty():
+		state.Parent = nil
 	}
 }
 
@@ -292,6 +343,21 @@ func (s *State) resumeSigning() {
 		*s = s.withObservedDS()
 		s.Parent = nil
 	}
+}
+
+// afterUnsignedPeriod returns a restored state for a zone that was served unsigned until now, with TTLs
+// of up to ttl seconds. Its DS has probably been removed, and is requested again like a first one.
+func (s State) afterUnsignedPeriod(now int64, ttl uint32) State {
+	s = s.withObservedDS()
+	unsigned := []rollover.Version{{Since: now, Stopped: now, TTL: ttl}}
+	s.Roll.DNSKEY = slices.Concat(unsigned, s.Roll.DNSKEY)
+	s.Roll.Signing = slices.Concat(unsigned, s.Roll.Signing)
+	s.Roll.DS = s.Roll.ObserveDS(rollover.Facts{}, now, 0, false, 0).DS
+
+	s.Roll.Ask = 0
+	s.Roll.AskedAt = 0
+	s.Parent = nil
+	return s.withObservedDS()
 }
 
 // dsOutlook says whether resolvers may have a DS of a zone. With the zero value, they have none.

@@ -189,3 +189,64 @@ func TestHistoryIsNotStoredBelowItsLevel(t *testing.T) {
 		assert.NotRegexp(t, "history|interrupted|generated_ds", string(n.setting(record.ZoneSigning)))
 	})
 }
+
+func TestDSInLocalParentRevokesAConfirmation(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, n *node) {
+		n.addParentZone(1)
+		n.setPolicyAndSettle("on")
+		n.do(setParent("off"))
+		n.setPolicyAndSettle("off")
+
+		n.reportDS()
+
+		assert.Equal(t, 1, n.keysAfter(time.Hour))
+		assert.True(t, n.status().Revoked)
+	})
+}
+
+func TestConfirmationFromBeforeOffIsVerifiedAgain(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, n *node) {
+		requests := make(chan record.Name, 10)
+		n.options.VerifyDelegation = func(apex record.Name) { requests <- apex }
+		n.restartAfter(0)
+		n.setPolicyAndSettle("on")
+		n.reportDS()
+
+		n.setPolicyAndSettle("off")
+
+		assert.Len(t, requests, 1)
+	})
+}
+
+func TestStatedTTLReplacesTheDayThatAPollAssumes(t *testing.T) {
+	registry := startRegistry(t)
+	inVirtualTime(t, func(t *testing.T, n *node) {
+		n.do(setParent(registry.address))
+		n.setPolicyAndSettle("on")
+		n.setPolicyAndSettle("off")
+
+		n.reportDS()
+
+		assert.Equal(t, 0, n.keysAfter(2*time.Minute))
+	})
+}
+
+func TestKeysThatAreRestoredOverAnUnsignedZoneWaitForCaches(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, n *node) {
+		n.setPolicyAndSettle("on")
+		n.reportDS(n.status().Keys[0].Tag)
+		key := setBySigner(record.ZoneKey, n.setting(record.ZoneKey))
+		state := setBySigner(record.ZoneSigning, n.setting(record.ZoneSigning))
+		n.setPolicyAndSettle("off,force")
+		n.do(hostWithTTL("www", 3600))
+
+		n.do(key, state, n.policyOp("on,propagation=1s"))
+		time.Sleep(settleTime)
+		assert.Empty(t, n.records(apex, record.TypeCDS))
+		assert.False(t, n.status().Secure)
+
+		n.restartAfter(time.Hour)
+		time.Sleep(settleTime)
+		assert.Len(t, n.records(apex, record.TypeCDS), 1)
+	})
+}

@@ -268,6 +268,13 @@ func (s *entrySigner) signZone(z *store.PreviewedZone, now int64, limit int, sin
 		state = s.switchSigning(z, policy, state, now)
 		ops = append(ops, settingOp(z.Apex, record.ZoneSigning, state.encode()))
 	}
+	if restoresRequest := !hadPolicy && state.Roll.Ask != 0 && policy.Others == ""; restoresRequest {
+		if ttl, ok := s.unsignedTTL(z.Apex, now/1e9); ok {
+			state = state.afterUnsignedPeriod(now/1e9, ttl)
+			ops = append(ops, settingOp(z.Apex, record.ZoneSigning, state.encode()))
+		}
+	}
+
 	otherOps, err := s.updateOtherSigners(z, policy, &state, now)
 	if err != nil {
 		return nil, err

@@ -77,6 +77,9 @@ type Options struct {
 	// equals a majority. If it is nil, invalid signatures are not replaced.
 	ConfirmData func(ctx context.Context) bool
 
+	// VerifyDelegation, if set, requests a verification of the delegation of a zone. It must not block.
+	VerifyDelegation func(apex record.Name)
+
 	// Plan is the former name of Preview.
 	//
 	// Deprecated: use Preview.
@@ -189,7 +192,7 @@ type signingConfig struct {
 	setting settingReader // reads from the view, so it must not be called after that is closed
 
 	storesHistory bool // the cluster has record.DSHistoryLevel
-	hasVerifiedDS bool // the latest observation is a verification that has found a DS; state may differ from the stored one
+	hasVerifiedDS bool // a DS was found after the last poll or confirmation, so state may differ from the stored one
 }
 
 // readSigningConfig returns errNoKeys if the zone has no keys yet, and ErrNotSigned if it has no
@@ -211,6 +214,7 @@ func readSigningConfig(view *store.View, apex record.Name) (cfg signingConfig, e
 	}
 
 	cfg.applyVerification()
+	cfg.applyLocalDS(view)
 	return cfg, nil
 }
 

@@ -59,8 +59,11 @@ type ObservedDS struct {
 type DSHistory struct {
 	// IsBlank reports that the zone has never requested a DS, and that none was ever seen or confirmed.
 	IsBlank bool `json:"blank,omitempty"`
-	// TTL is in seconds, from the last poll or verification that has found a DS; 0 if it is unknown.
+	// TTL is in seconds, from the last poll or verification that has found a DS, or else from the
+	// confirmation of its removal; 0 if it is unknown.
 	TTL uint32 `json:"ttl,omitempty"`
+	// IsTTLAssumed reports that signing ends only after DSTTL, because no TTL was ever seen or stated.
+	IsTTLAssumed bool `json:"ttl_assumed,omitempty"`
 	// AbsentSince is the time of the first of the latest polls that have all found no DS, in Unix seconds.
 	AbsentSince int64 `json:"absent_since,omitempty"`
 }

@@ -41,7 +41,7 @@ func (s verifyingSigner) SawDS(ctx context.Context, apex record.Name, tags []uin
 	if err := s.Signer.SawDS(ctx, apex, tags, ttl); err != nil {
 		return err
 	}
-	if !s.mayVerify(apex) {
+	if !mayVerify(s.store, s.resolvers(), apex) {
 		return nil
 	}
 
@@ -52,8 +52,8 @@ func (s verifyingSigner) SawDS(ctx context.Context, apex record.Name, tags []uin
 	return nil
 }
 
-func (s verifyingSigner) mayVerify(apex record.Name) bool {
-	view := s.store.View()
+func mayVerify(state *store.Store, resolvers resolver.Servers, apex record.Name) bool {
+	view := state.View()
 	defer view.Close()
 
 	// A leader of an earlier release would not understand the message.
@@ -62,8 +62,15 @@ func (s verifyingSigner) mayVerify(apex record.Name) bool {
 	}
 
 	servers, _ := signer.ParseParent(string(view.ZoneSetting(apex, record.ZoneParent))) // none without addresses
-	usesSystemResolvers := len(servers) == 0 && len(s.resolvers()) == 0
+	usesSystemResolvers := len(servers) == 0 && len(resolvers) == 0
 	return !usesSystemResolvers || os.Getenv(noSystemResolversEnv) == ""
+}
+
+// verifyEarlierConfirmation repeats the verification when the leader starts to rely on a confirmation.
+func (n *Node) verifyEarlierConfirmation(apex record.Name) {
+	if mayVerify(n.store, n.resolvers(), apex) {
+		n.delegations.verifyConfirmed(apex)
+	}
 }
 
 // confirmation is a request to verify a zone whose DS records a user has confirmed.

@@ -51,7 +51,8 @@ func (n *Node) newSigner() *signer.Signer {
 			c := n.raft.get()
 			return c != nil && c.ConfirmData(ctx)
 		},
-		Jobs: n.settings.Jobs,
+		VerifyDelegation: n.verifyEarlierConfirmation,
+		Jobs:             n.settings.Jobs,
 	})
 }
 

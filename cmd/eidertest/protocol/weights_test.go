@@ -209,10 +209,10 @@ func TestSignedWeights(t *testing.T) {
 	set("e", 5, 5, "192.0.2.9*0")
 	wantValidated("e", "a third address with weight 0", same)
 	wantValidated("x.f", "wildcard", same)
-	before := SignatureOver(t, c.Nodes[0], "a.zone.test.", dns.TypeA).KeyTag
-	Run(t, c, "dnssec", "roll", "zone.test") // immediate, since the parent has no DS
+	Run(t, c, "dnssec", "roll", "--algorithm", "ed25519", "zone.test") // a new algorithm signs before it is published
 	Must(t, eidertest.Until("another key signs", func() bool {
-		return SignatureOver(t, c.Nodes[0], "a.zone.test.", dns.TypeA).KeyTag != before
+		r, err := QueryValidated(c.Nodes[0].Query, "a.zone.test.", dns.TypeA)
+		return err == nil && len(r.Answer) == 3 // one address and two signatures
 	}))
 	if out := Run(t, c, "dnssec", "check", "zone.test"); !strings.HasPrefix(out, "OK") {
 		t.Errorf("dnssec check: %s", out)

@@ -4,6 +4,7 @@ package dnsseccmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -193,6 +194,11 @@ func keyRole(k signer.Key) string {
 func hasEarlyDS(z *signer.Status) bool {
 	// With other signers, the DS is theirs, and no resolver queries this cluster yet.
 	if !z.Secure || z.Elsewhere != nil {
+		return false
+	}
+
+	// A request for a stolen key was withdrawn; it is not yet to come.
+	if slices.ContainsFunc(z.Keys, func(k signer.Key) bool { return k.Stolen }) {
 		return false
 	}
 
