@@ -286,7 +286,7 @@ func findSingleKey(e *examination) {
 }
 
 // findIneffectiveOptions reports the other options of the setting dnssec that lack their full effect,
-// and a takeover that reverses the request of the previous signer.
+// and a takeover that drops imported keys, or reverses the request of the previous signer.
 func findIneffectiveOptions(e *examination) {
 	e.reportOptions(func(option string) bool { return option != signer.SplitOption })
 
@@ -294,9 +294,23 @@ func findIneffectiveOptions(e *examination) {
 	cds := e.atApex(record.TypeCDS)
 	requestsRemoval := cds != nil && slices.Equal(cds.First(), dnssec.DeleteCDS)
 	isSigned := e.hasSetting(record.ZoneDNSSEC)
-	if earlier(e, requestsRemoval && !isSigned) && isSigned {
+	hasKeys := e.hasSetting(record.ZoneKey)
+
+	type takeover struct{ requestsRemoval, hasImportedKeys bool }
+	before := earlier(e, takeover{requestsRemoval: requestsRemoval && !isSigned, hasImportedKeys: hasKeys && !isSigned})
+	policy, err := signer.DecodePolicy(e.view.ZoneSetting(apex, record.ZoneDNSSEC))
+	if err != nil || policy.Off {
+		return
+	}
+
+	if before.hasImportedKeys && policy.Others != "" {
+		e.report(apex, fmt.Sprintf("with multi-signer=, %s is signed with new keys instead of the imported ones", apex),
+			"resolvers reject the responses of this cluster until you have followed `"+suggest.Command("eider dnssec status %v", apex)+"`")
+	}
+	if before.requestsRemoval {
 		e.report(apex, fmt.Sprintf("the previous signer of %s has requested the removal of its DS, but dnssec=on requests a DS", apex),
-			"check whether the parent zone still has it, or continue the removal with `"+suggest.Command("eider zone set %v dnssec=off", apex)+"`")
+			"check whether the parent zone still has it, or continue the removal with `"+
+				suggest.Command("eider zone set %v dnssec=off", apex)+"`")
 	}
 }
 

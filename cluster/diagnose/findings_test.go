@@ -274,7 +274,7 @@ var signatureCases = []findingCase{
 		s.signWithSingleKey()
 		return zoneSetting("z.test.", record.ZoneDNSSEC, `{"split":true}`)
 	}},
-	{"dnssec_option", "--algorithm=ecdsa", "change", func(s site) []record.Op {
+	{"dnssec_option", "--algorithm ecdsa", "change", func(s site) []record.Op {
 		s.signWithSingleKey()
 		return zoneSetting("z.test.", record.ZoneDNSSEC, `{"algorithm":13}`)
 	}},

@@ -74,7 +74,7 @@ func (s *State) addOtherKeys(apex record.Name, dnskeys [][]byte, now int64) (ops
 	hasSeparateZSK := slices.ContainsFunc(dnskeys, func(d []byte) bool { return dnssec.KeyFlags(d)&dnssec.FlagSEP == 0 })
 
 	for _, d := range dnskeys {
-		isKSK := dnssec.KeyFlags(d)&dnssec.FlagSEP != 0
+		isKSK := dnssec.KeyFlags(d)&dnssec.FlagSEP != 0 && !isRevoked(d)
 		key := rollover.Key{Algorithm: dnssec.KeyAlgorithm(d), KSK: isKSK, ZSK: !isKSK || !hasSeparateZSK, Made: now / 1e9, Other: true}
 		id, err := s.Roll.Add(key)
 		if err != nil {

@@ -97,6 +97,7 @@ func (z *Status) Steps(now time.Time) []Step {
 	}
 	if z.State == StateLeaving {
 		l.add("then", StepUnsigned, "the zone is unsigned")
+		l.addStepToLeaveOtherSigners()
 	} else if z.UnsignedParent != "" {
 		l.add("until", StepInsecure, "%s is signed, too, resolvers without a trust anchor for the zone treat it as unsigned",
 			z.UnsignedParent)
@@ -279,6 +280,14 @@ func (l *stepList) addMultiSignerSteps() {
 		l.addWait(StepOthers, "until %s before you direct resolvers to this cluster: they would reject its responses", formatTime(e.From))
 	default:
 		l.add("until", StepOthers, "then, do not direct resolvers to this cluster: they would reject its responses")
+	}
+}
+
+// addStepToLeaveOtherSigners adds how to end signing only on this cluster.
+func (l *stepList) addStepToLeaveOtherSigners() {
+	if slices.ContainsFunc(l.Keys, func(k Key) bool { return k.Other && k.Shown }) {
+		l.add("or", StepOthers, "if the other signers are to continue, keep their DS: once no resolver queries this cluster, run: %s",
+			suggest.Command("eider zone set %v dnssec=off,force", l.Zone))
 	}
 }
 

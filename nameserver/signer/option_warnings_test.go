@@ -49,7 +49,7 @@ func TestRSAKeysAreOnlyReplacedWithAnExplicitAlgorithm(t *testing.T) {
 		n.setPolicyAndSettle("on,ed25519,ksk+zsk,zsk=3d")
 
 		assert.Equal(t, 2, n.keysAfter(4*24*time.Hour))
-		assert.ErrorContains(t, n.signer.Roll(t.Context(), apex, signer.RolloverRequest{ZSK: true}), "--algorithm=ed25519")
+		assert.ErrorContains(t, n.signer.Roll(t.Context(), apex, signer.RolloverRequest{ZSK: true}), "--algorithm ed25519")
 	})
 }
 

@@ -1,8 +1,10 @@
 package signer_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -207,5 +209,18 @@ func TestSecondaryZoneIsSignedWithTheKeysOfItsPrimary(t *testing.T) {
 		n.setPolicyAndSettle("on")
 
 		n.verify("as a secondary zone")
+	})
+}
+
+func TestStatusSaysHowToLeaveTheZoneToItsOtherSigner(t *testing.T) {
+	address, _ := serveFailures(t)
+	inVirtualTime(t, func(t *testing.T, n *node) {
+		n.signElsewhere(apex, 1, generateKeys(t))
+		n.setPolicyAndSettle("on,multi-signer=" + address)
+
+		n.setPolicyAndSettle("off")
+
+		status := n.status()
+		assert.Contains(t, fmt.Sprint(status.Steps(time.Now())), "keep their DS")
 	})
 }

@@ -27,9 +27,12 @@ func (r *reader) signs(in *scope) bool {
 	return policy == "" && isYes(in.value("inline-signing"))
 }
 
-// isDynamic reports whether named accepts updates of the zone. If the zone has signatures, it then
-// maintains them without any further statement.
-func isDynamic(in *scope) bool {
+// signsUpdates reports whether named accepts updates of the zone, and keeps it signed if it has signatures.
+func signsUpdates(in *scope) bool {
+	if in.value("dnssec-policy") == "insecure" {
+		return false
+	}
+
 	if allowed := in.find("allow-update"); allowed != nil {
 		for _, element := range allowed.block() {
 			if element.name() != "none" {

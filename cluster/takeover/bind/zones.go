@@ -150,7 +150,7 @@ func (r *reader) setContent(z *plan.Zone, in *scope) bool {
 		if exists(signed) && isInline {
 			jobs = append(r.compileJobs(z, signed, signed+".jnl", "raw"), jobs...)
 		}
-	} else if isDynamic(in) && !r.ZonesOnly && !r.Unsigned {
+	} else if signsUpdates(in) && !r.ZonesOnly && !r.Unsigned {
 		z.UpdateKeys = r.keyDirectory(z.Apex, in).keys
 	}
 	for _, other := range jobs[1:] {

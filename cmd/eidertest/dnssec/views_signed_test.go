@@ -75,10 +75,10 @@ func TestSignedViews(t *testing.T) {
 	t.Logf("%d responses validated by %d resolvers", validated, len(inside)+len(outside))
 
 	// A new key also signs the records of views. The check verifies every signature.
-	before := SignatureOver(t, c.Nodes[0], "www.zone.test.", dns.TypeA).KeyTag
-	Run(t, c, "dnssec", "roll", "zone.test") // immediate, since the parent has no DS
+	Run(t, c, "dnssec", "roll", "--algorithm", "ed25519", "zone.test") // a new algorithm signs before it is published
 	Must(t, eidertest.Until("another key signs", func() bool {
-		return SignatureOver(t, c.Nodes[0], "www.zone.test.", dns.TypeA).KeyTag != before
+		r, err := QueryValidated(c.Nodes[0].Query, "www.zone.test.", dns.TypeA)
+		return err == nil && len(r.Answer) == 3 // one address and two signatures
 	}))
 	if out := Run(t, c, "dnssec", "check", "zone.test"); !strings.HasPrefix(out, "OK") {
 		t.Errorf("dnssec check: %s", out)

@@ -151,6 +151,11 @@ func exportZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, ap
 		return err
 	}
 
+	if isRolling(ctx, node, apex) {
+		output.Warning(c, "a key rollover of %s is in progress, and another server may drop a key that resolvers still need; "+
+			"to move the zone, finish the rollover, and export into a new directory", apex)
+	}
+
 	var failures []error // a file that is in the way must not keep the other keys from being saved
 	for i := range keys {
 		k, err := dnssec.ParsePrivate(keys[i].DNSKEY, keys[i].Private)
