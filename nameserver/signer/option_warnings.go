@@ -60,7 +60,8 @@ func judgeOptions(apex record.Name, p Policy, state *State, setting settingReade
 	}
 
 	if k, ok := state.findWanted(func(k rollover.Key) bool { return k.ZSK && !k.KSK && !CanGenerate(k.Algorithm) }); ok && p.ZSK != 0 {
-		warn("zsk", p.algorithmAdvice(apex), "zsk= does not replace the ZSK of %v, since the cluster cannot generate keys with the algorithm %s",
+		warn("zsk", p.algorithmAdvice(apex),
+			"zsk= does not replace the ZSK of %v, since the cluster cannot generate keys with the algorithm %s",
 			apex, dnssec.AlgorithmName(k.Algorithm))
 	}
 

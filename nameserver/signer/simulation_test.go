@@ -236,7 +236,9 @@ func (w *simulation) publishDS(ds [][]byte) {
 }
 
 func (w *simulation) assertAtRest() {
-	w.wait(10 * time.Second) // the status does not mention a change of the chain
+	// The status does not mention a change of the chain, and a new TTL of the chain waits for the next pass.
+	w.changeLeader(0)
+	w.wait(10 * time.Second)
 	assert.Empty(w.t, w.options.Jobs.Failures())
 	serial := w.serialOf(apex)
 
