@@ -44,6 +44,8 @@ const (
 	StepKeys       = "keys"       // the next rollover step
 	StepOthers     = "others"     // about other signers of the zone
 	StepUnsigned   = "unsigned"   // the zone will be unsigned
+	StepRevoked    = "revoked"    // a verification has contradicted the confirmation of the DS
+	StepInsecure   = "insecure"   // a zone above it on this cluster is unsigned
 )
 
 // stepList collects the steps of a zone.
@@ -81,6 +83,10 @@ func (z *Status) Steps(now time.Time) []Step {
 	if z.Withheld != "" && z.State == StateSigned {
 		l.addOperatorStep(StepWithheld, "publish no DS now: %s", z.ExplainWithheld(z.Zone))
 	}
+	if z.Revoked && !z.isRequestFulfilled() {
+		l.addOperatorStep(StepRevoked, "check the parent zone again (%s): it still had only the DS of a leaving key, "+
+			"so the last ds-seen is revoked, and that key stays", suggest.Command("eider zone delegation %v", z.Zone))
+	}
 	l.addRolloverWait()
 	if text := z.describeNextStep(); text != "" {
 		l.add("then", StepKeys, "%s", text)
@@ -91,6 +97,10 @@ func (z *Status) Steps(now time.Time) []Step {
 	}
 	if z.State == StateLeaving {
 		l.add("then", StepUnsigned, "the zone is unsigned")
+		l.addStepToLeaveOtherSigners()
+	} else if z.UnsignedParent != "" {
+		l.add("until", StepInsecure, "%s is signed, too, resolvers without a trust anchor for the zone treat it as unsigned",
+			z.UnsignedParent)
 	}
 	return l.steps
 }
@@ -179,6 +189,10 @@ func (l *stepList) addRolloverWait() {
 		l.addWait(StepSigning, "for the whole zone to be signed again")
 	case "parent":
 		l.addParentDSSteps()
+	case "":
+		if l.ParentDS == parent.DSMissing && l.State == StateSigned { // although it was confirmed
+			l.addParentDSSteps()
+		}
 	}
 }
 
@@ -202,12 +216,20 @@ func (l *stepList) addParentDSSteps() {
 		l.addOperatorStep(StepDS,
 			"ask the parent zone to publish exactly the DS that `%s` lists; the cluster detects this automatically%s",
 			suggest.Command("eider dnssec ds %v", l.Zone), l.bogusNote())
+	case l.isRequestFulfilled():
+		l.addOperatorStep(StepDS, "the parent zone has the requested DS; confirm it: %s",
+			suggest.Command("eider dnssec ds-seen %v %v", l.Zone, strings.Fields(l.requestedTags())))
 	default:
 		l.addOperatorStep(StepDS,
 			"ask the parent zone to publish exactly the DS that `%s` lists, and confirm it: %s%s",
 			suggest.Command("eider dnssec ds %v", l.Zone),
 			suggest.Command("eider dnssec ds-seen %v %v", l.Zone, strings.Fields(l.requestedTags())), l.bogusNote())
 	}
+}
+
+// isRequestFulfilled reports whether the cluster has seen a DS for exactly the requested keys.
+func (z *Status) isRequestFulfilled() bool {
+	return z.requestsOwnDS() && !slices.ContainsFunc(z.Keys, func(k Key) bool { return k.Asked != k.AtParent })
 }
 
 // addStepWithoutDS adds how to end the rollover of a zone that is not known to have a DS.
@@ -258,6 +280,14 @@ func (l *stepList) addMultiSignerSteps() {
 		l.addWait(StepOthers, "until %s before you direct resolvers to this cluster: they would reject its responses", formatTime(e.From))
 	default:
 		l.add("until", StepOthers, "then, do not direct resolvers to this cluster: they would reject its responses")
+	}
+}
+
+// addStepToLeaveOtherSigners adds how to end signing only on this cluster.
+func (l *stepList) addStepToLeaveOtherSigners() {
+	if slices.ContainsFunc(l.Keys, func(k Key) bool { return k.Other && k.Shown }) {
+		l.add("or", StepOthers, "if the other signers are to continue, keep their DS: once no resolver queries this cluster, run: %s",
+			suggest.Command("eider zone set %v dnssec=off,force", l.Zone))
 	}
 }
 

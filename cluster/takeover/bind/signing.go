@@ -27,6 +27,22 @@ func (r *reader) signs(in *scope) bool {
 	return policy == "" && isYes(in.value("inline-signing"))
 }
 
+// signsUpdates reports whether named accepts updates of the zone, and keeps it signed if it has signatures.
+func signsUpdates(in *scope) bool {
+	if in.value("dnssec-policy") == "insecure" {
+		return false
+	}
+
+	if allowed := in.find("allow-update"); allowed != nil {
+		for _, element := range allowed.block() {
+			if element.name() != "none" {
+				return true
+			}
+		}
+	}
+	return definesAny(in, "update-policy")
+}
+
 // dnssecSetting returns the value for `eider zone set ZONE dnssec=`. It omits key lifetimes, since
 // no rollover may start during a migration.
 func (r *reader) dnssecSetting(in *scope) string {
