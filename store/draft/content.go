@@ -271,11 +271,14 @@ func IsPlaceholder(view contentView, zone record.Zone) bool {
 	return hasSOA
 }
 
+// rrsetView is the part of a view that reads single RRsets.
+type rrsetView interface {
+	Get(uint32, []byte, record.Type) record.Set
+}
+
 // IsSkipped reports whether a zone is the placeholder of one that a restore has skipped. Its lack of
 // records says nothing about the real zone.
-func IsSkipped(view interface {
-	Get(uint32, []byte, record.Type) record.Set
-}, zone record.Zone) bool {
+func IsSkipped(view rrsetView, zone record.Zone) bool {
 	soa := view.Get(zone.ID, zone.Apex.Key(), record.TypeSOA)
 	return soa != nil && record.IsSkippedSOA(soa.First())
 }

@@ -179,7 +179,7 @@ func (r *Replacer) draftReplacement(current, next *draft.Content, generated draf
 		flags = record.OpLenient
 	}
 
-	newKeys := record.WithoutRData(record.TypeDNSKEY, apexRRset(next, record.TypeDNSKEY).Data, apexRRset(current, record.TypeDNSKEY).Data)
+	newKeys := record.WithoutRData(record.TypeDNSKEY, next.AtApex(record.TypeDNSKEY).Data, current.AtApex(record.TypeDNSKEY).Data)
 	if generated.Signatures && len(newKeys) > 0 {
 		r.Warnf("the DNSKEY records of the file are skipped, since the cluster signs %s; "+
 			"add those of another signer with `eider record add`", next.Apex())

@@ -264,10 +264,8 @@ func checkTransferEnd(text []byte, lastRecord int) (isCertain bool, err error) {
 		"transfer the zone again or, if you have shortened the file yourself, repeat the SOA record at its end", lastRecord)
 }
 
-func apexRRset(zone *draft.Content, t record.Type) record.RRset { return zone.AtApex(t) }
-
 // IsSigned reports whether the SOA record of a zone has signatures.
-func IsSigned(zone *draft.Content) bool { return len(apexRRset(zone, record.TypeSOA).Sigs) > 0 }
+func IsSigned(zone *draft.Content) bool { return len(zone.AtApex(record.TypeSOA).Sigs) > 0 }
 
 // adaptSignatures returns a completed transfer without its DNSSEC records if they would be invalid in a
 // zone that is unsigned so far. It warns whenever the zone and the transfer are signed differently.
@@ -298,7 +296,7 @@ func (r *Replacer) adaptSignatures(current, next *draft.Content, generated draft
 			return nil, err
 		}
 	}
-	if !generated.Digest && len(apexRRset(next, record.TypeZONEMD).Data) > 0 {
+	if !generated.Digest && len(next.AtApex(record.TypeZONEMD).Data) > 0 {
 		r.Warnf("the ZONEMD record of the transfer is dropped, since it covers the signatures")
 	}
 	return unsigned, nil
@@ -352,7 +350,7 @@ func signatureObstacle(current, next *draft.Content, generated draft.Generated) 
 func (r *Replacer) warnDroppedKeys(current, transfer *draft.Content) {
 	const t = record.TypeDNSKEY
 	var tags []string
-	for _, key := range record.WithoutRData(t, apexRRset(transfer, t).Data, apexRRset(current, t).Data) {
+	for _, key := range record.WithoutRData(t, transfer.AtApex(t).Data, current.AtApex(t).Data) {
 		tags = append(tags, strconv.Itoa(int(dnssec.KeyTag(key))))
 	}
 	if len(tags) > 0 {
