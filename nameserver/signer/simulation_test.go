@@ -138,6 +138,8 @@ func (w *simulation) run() {
 		w.actAtRandom()
 	}
 
+	// The first poll of a leader corrects a false confirmation, and with it the advice.
+	w.changeLeader(time.Second)
 	w.wait(time.Second)
 	for round := 0; !w.followAdvice(); round++ {
 		require.Less(w.t, round, maxAdviceRounds, "the advice does not end the procedure")

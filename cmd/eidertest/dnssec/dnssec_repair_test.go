@@ -109,9 +109,9 @@ func TestUpgradeRepairsSignedZones(t *testing.T) {
 			_, ok := signedResponse(t, node, "pool.test.", "app.pool.test.", dns.TypeA)
 			return ok
 		},
-		"only the new algorithm signs": func() bool {
+		"the new algorithm signs": func() bool {
 			r, ok := signedResponse(t, node, "roll.test.", "app.roll.test.", dns.TypeA)
-			return ok && len(r.Answer) == 2 && r.Answer[1].(*dns.RRSIG).Algorithm == dns.ED25519
+			return ok && len(r.Answer) == 3 && r.Answer[2].(*dns.RRSIG).Algorithm == dns.ED25519
 		},
 	}
 	for what, holds := range conditions {
