@@ -158,6 +158,9 @@ func printReplaced(c *cli.Context, out zonereplace.Result) error {
 		return output.JSON(c, out)
 	case out.Status == "UNCHANGED":
 		output.Line(c, "UNCHANGED zone=%s serial=%d", out.Zone, out.Serial)
+		if out.Note != "" { // the cluster has skipped the only difference
+			output.Warning(c, "%s", out.Note)
+		}
 	default:
 		how := ""
 		if out.Whole {
