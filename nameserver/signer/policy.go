@@ -295,6 +295,13 @@ func MergePolicy(next []byte, setting func(record.ZoneSetting) []byte) []byte {
 // zoneKeys are the keys of a zone by ID; nil for unused IDs.
 type zoneKeys [rollover.MaxKeys]*dnssec.Key
 
+// publishesDeleteCDS reports whether the zone asks its parent to remove all DS records (RFC 8078
+// section 4). With other signers, only a user may decide that, since they may continue.
+func (s *State) publishesDeleteCDS() bool {
+	isLeaving := s.publishesKeys() && s.Roll.Want == 0 && s.Roll.Ask == 0
+	return isLeaving && s.Roll.Published()&s.Roll.ExternalKeys() == 0
+}
+
 // signingParams returns how a zone is signed in its current state.
 func signingParams(c dnssec.Content, apex record.Name, p Policy, s *State, all *zoneKeys) dnssec.Zone {
 	z := dnssec.Zone{Apex: apex.Lower(), Validity: p.validity(), KeyTTL: dnskeyTTL(c, apex)}
@@ -333,7 +340,7 @@ func signingParams(c dnssec.Content, apex record.Name, p Policy, s *State, all *
 		}
 	}
 
-	if s.publishesKeys() && s.Roll.Want == 0 && s.Roll.Ask == 0 { // RFC 8078 section 4: tells the parent zone to remove the DS
+	if s.publishesDeleteCDS() {
 		z.CDS = [][]byte{dnssec.DeleteCDS}
 		z.CDNSKEY = [][]byte{dnssec.DeleteCDNSKEY}
 	}

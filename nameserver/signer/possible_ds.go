@@ -360,7 +360,7 @@ func (s State) afterUnsignedPeriod(now int64, ttl uint32) State {
 	return s.withObservedDS()
 }
 
-// dsOutlook says whether resolvers may have a DS of a zone. With the zero value, they have none.
+// dsOutlook describes whether resolvers may have a DS of a zone. With the zero value, they have none.
 type dsOutlook struct {
 	exists      bool  // the parent zone is known to have one
 	isUnchecked bool  // it may have one
