@@ -239,7 +239,7 @@ func (t *task) useUpdateKeys() {
 	}
 
 	if keys, err := t.zone.UpdateKeys(t.keyUse.published); err != nil || t.checkKeys(keys, &t.keyUse) != nil {
-		t.addDifference("it is signed and accepts updates, but the files lack some of its keys, so the first update invalidates it; " +
+		t.addDifference("it is signed and accepts updates, but its keys cannot be taken over, so the first update invalidates it; " +
 			"use `eider dnssec import`, or refuse updates with dnssec-validation=enforce")
 		return
 	}

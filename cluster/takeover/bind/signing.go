@@ -3,9 +3,11 @@ package bind
 import (
 	"bytes"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
+	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -29,10 +31,6 @@ func (r *reader) signs(in *scope) bool {
 
 // signsUpdates reports whether named accepts updates of the zone, and keeps it signed if it has signatures.
 func signsUpdates(in *scope) bool {
-	if in.value("dnssec-policy") == "insecure" {
-		return false
-	}
-
 	if allowed := in.find("allow-update"); allowed != nil {
 		for _, element := range allowed.block() {
 			if element.name() != "none" {
@@ -41,6 +39,16 @@ func signsUpdates(in *scope) bool {
 		}
 	}
 	return definesAny(in, "update-policy")
+}
+
+// updateKeys returns plan.Zone.UpdateKeys.
+func (r *reader) updateKeys(apex record.Name, in *scope) func([][]byte) ([]dnssec.Key, error) {
+	if in.value("dnssec-policy") != "insecure" {
+		return r.keyDirectory(apex, in).keys
+	}
+
+	// With these keys, the cluster would request the DS record again.
+	return func([][]byte) ([]dnssec.Key, error) { return nil, errors.New("the zone is becoming unsigned") }
 }
 
 // dnssecSetting returns the value for `eider zone set ZONE dnssec=`. It omits key lifetimes, since

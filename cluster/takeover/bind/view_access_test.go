@@ -62,3 +62,17 @@ func TestMembersOfALocalCatalogAreReported(t *testing.T) {
 
 	assert.Contains(t, text, "the members of catalog catalog.test.")
 }
+
+func TestKeysOfASmallerViewAreReported(t *testing.T) {
+	const conf = `
+		view office { match-clients { 10.0.0.0/8; }; zone "z.test" { type master; file "inner"; dnssec-policy default; }; };
+		view public { zone "z.test" { type master; file "z"; dnssec-policy %s; }; };`
+
+	for publicPolicy, want := range map[string]string{"none": "all clients get it unsigned", "default": `with the keys of view "public"`} {
+		t.Run(publicPolicy, func(t *testing.T) {
+			text := planText(t, fmt.Sprintf(conf, publicPolicy), plan.Options{})
+
+			assert.Contains(t, text, want)
+		})
+	}
+}

@@ -156,7 +156,7 @@ func (r *reader) setContent(z *plan.Zone, in *scope) bool {
 			jobs = append(r.compileJobs(z, signed, signed+".jnl", "raw"), jobs...)
 		}
 	} else if signsUpdates(in) && !r.ZonesOnly && !r.Unsigned {
-		z.UpdateKeys = r.keyDirectory(z.Apex, in).keys
+		z.UpdateKeys = r.updateKeys(z.Apex, in)
 	}
 	for _, other := range jobs[1:] {
 		z.Alternatives = append(z.Alternatives, plan.Version{File: other.plainFile(), Text: other.text})

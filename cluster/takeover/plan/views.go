@@ -284,11 +284,9 @@ func (m *merger) mergeZone(list []viewZone) Zone {
 				}
 			}
 			z.Settings = m.p.mergeNotify(other.At, z.Settings, other.Settings)
-			if other.Keys != nil && z.Keys == nil {
-				m.p.NotImported(other.At, "`--view "+suggest.Word(name)+"` into a separate cluster",
-					"zone %s is signed in view %q, but not in view %q: all clients get it unsigned", z.Apex, name, from)
-			}
+			m.reportLostKeys(list[0], other)
 		}
+
 		if slices.ContainsFunc(other.Rules, func(r access.Rule) bool { return r.Allow&access.Update != 0 }) {
 			m.p.NotImported(other.At, "`"+suggest.Command("eider record set NAME@%v", m.names[other.view])+"`, or the HTTP API",
 				"dynamic updates in view %q: an UPDATE in Eider changes the default records", name)
@@ -301,6 +299,22 @@ func (m *merger) mergeZone(list []viewZone) Zone {
 	}
 	z.Rules = append(rules, m.queryRules(list)...)
 	return z
+}
+
+// reportLostKeys adds a remark if a further version of a zone is signed. A zone has only one set of keys.
+func (m *merger) reportLostKeys(first, other viewZone) {
+	name := m.views[other.view].Name
+	from := m.views[first.view].Name
+	instead := "`--view " + suggest.Word(name) + "` into a separate cluster"
+
+	switch {
+	case other.Keys == nil:
+	case first.Keys == nil:
+		m.p.NotImported(other.At, instead,
+			"zone %s is signed in view %q, but not in view %q: all clients get it unsigned", first.Apex, name, from)
+	default:
+		m.p.Difference(other.At, instead+", if its clients trust other keys", "view %q is signed with the keys of view %q", name, from)
+	}
 }
 
 // reportMissing adds remarks for a zone that exists only in some views, if views match by country.
