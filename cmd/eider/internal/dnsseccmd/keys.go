@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -156,6 +158,7 @@ func exportZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, ap
 			"to move the zone, finish the rollover, and export into a new directory", apex)
 	}
 
+	var exported []string
 	var failures []error // a file that is in the way must not keep the other keys from being saved
 	for i := range keys {
 		k, err := dnssec.ParsePrivate(keys[i].DNSKEY, keys[i].Private)
@@ -163,6 +166,7 @@ func exportZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, ap
 			return err
 		}
 
+		exported = append(exported, k.BINDName(apex))
 		path := filepath.Join(dir, k.BINDName(apex))
 		if err := writeKeyFiles(path, apex, &k, uses[string(k.DNSKEY)]); err != nil {
 			failures = append(failures, err)
@@ -174,7 +178,26 @@ func exportZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, ap
 			return err
 		}
 	}
+
+	if others := otherKeyFiles(dir, apex, exported); len(others) > 0 {
+		output.Warning(c, "the directory also has keys that %s does not use; move their files away before BIND reads it, "+
+			"or it may drop the key that has the DS record: %s", apex, strings.Join(others, " "))
+	}
 	return errors.Join(failures...)
+}
+
+// otherKeyFiles returns the keys of a zone in dir, except for the exported ones. All are named like
+// Kexample.org.+013+12345.
+func otherKeyFiles(dir string, apex record.Name, exported []string) (others []string) {
+	prefix := dnssec.BINDPrefix(apex) + "+"
+	entries, _ := os.ReadDir(filepath.Clean(dir)) // only for a warning
+	for _, entry := range entries {
+		name, isKey := strings.CutSuffix(entry.Name(), ".private")
+		if isKey && strings.HasPrefix(name, prefix) && !slices.Contains(exported, name) {
+			others = append(others, name)
+		}
+	}
+	return others
 }
 
 // bindTimeLayout is the format of the times in key files, which are in UTC.
