@@ -144,7 +144,7 @@ func (m *mixedCluster) run(changes int) {
 			leader := LeaderIndex(m.T, m.c)
 			leaderCounts[filepath.Base(m.c.Nodes[leader].Bin)]++
 			m.c.Bin = Binary
-			m.transferLeadership(m.c.Nodes[(leader+1)%len(m.c.Nodes)])
+			transferLeadership(m.T, m.c, m.c.Nodes[(leader+1)%len(m.c.Nodes)])
 		}
 	}
 	m.Logf("%d changes; terms as leader: %v; outcomes: %v", m.total, leaderCounts, m.outcomes)
@@ -152,11 +152,12 @@ func (m *mixedCluster) run(changes int) {
 }
 
 // transferLeadership repeats the transfer, which Raft abandons after an election timeout.
-func (m *mixedCluster) transferLeadership(to *eidertest.Node) {
-	Must(m.T, eidertest.Until("node "+to.ID+" takes over", func() bool {
-		out, err := m.c.Run("cluster", "transfer", "-c", m.c.Config, to.ID)
+func transferLeadership(t *testing.T, c *eidertest.Cluster, to *eidertest.Node) {
+	t.Helper()
+	Must(t, eidertest.Until("node "+to.ID+" takes over", func() bool {
+		out, err := c.Run("cluster", "transfer", "-c", c.Config, to.ID)
 		if err != nil {
-			m.Log(out)
+			t.Log(out)
 		}
 		return err == nil
 	}))

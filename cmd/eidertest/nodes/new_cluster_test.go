@@ -52,7 +52,7 @@ func TestOlderFounderMakesTheLevelWaitForEveryNode(t *testing.T) {
 	Must(t, c.Nodes[0].Start())
 	Must(t, c.Nodes[1].Start())
 
-	WaitLeader(t, c.Nodes[0])
+	transferLeadership(t, c, c.Nodes[0]) // either founder can win the first election
 	RunEider(t, c, "zone", "create", SocketOption(c.Nodes[0]), "zone.test")
 	WaitOutput(t, "the cluster has no feature level until node 2", func() string {
 		out, _ := c.Run("cluster", "health", SocketOption(c.Nodes[0])) // it fails because of the problems
