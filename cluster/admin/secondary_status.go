@@ -31,13 +31,13 @@ type catalogComparer interface {
 	CompareCatalog(ctx context.Context, zone record.Zone) *client.CatalogCopies
 }
 
-// nameServerTracker is a SecondaryTracker that also knows which name servers are no secondaries.
+// nameServerTracker is a SecondaryTracker that also knows which name servers are not secondaries.
 type nameServerTracker interface {
 	Unproven(ctx context.Context, apex record.Name) []notify.UnprovenServer
 	HasSecondaries(zones []record.ZoneSerial) bool
 }
 
-// LacksSecondaries reports whether WaitForSecondaries has nobody to wait for.
+// LacksSecondaries reports whether WaitForSecondaries has no server to wait for.
 func (s *propagationWatcher) LacksSecondaries(zones []record.ZoneSerial) bool {
 	tracker, ok := s.status.secondaries.(nameServerTracker)
 	return ok && len(zones) > 0 && !tracker.HasSecondaries(zones)

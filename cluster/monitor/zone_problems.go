@@ -195,7 +195,7 @@ func (l *problemList) addLaggingSecondaries(lagging []notify.LaggingSecondary) {
 				secondary.Secondary, zones, formatTime(secondary.Since), strings.Join(secondary.First, ", "), others, secondary.Why),
 			Next: fmt.Sprintf("`%s` queries it now and shows details, such as a closed port; then check that server and its log; "+
 				"if it is no longer in use, remove it from the setting notify or from the NS records; "+
-				"if it is no secondary, set notify=only:ADDR or notify=off",
+				"if it is not a secondary, set notify=only:ADDR or notify=off",
 				suggest.Command("eider zone propagation %v", example)),
 		})
 	}

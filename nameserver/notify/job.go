@@ -27,7 +27,7 @@ type job struct {
 	changedAt   time.Time      // when the leader learned of the last change; zero for the jobs of a scan
 	isBulk      bool           // that change is one of many (bulkDetector)
 	isMember    bool           // a catalog lists the zone, so the secondary may not know it yet
-	isUnproven  bool           // its target may be no secondary (name_servers.go)
+	isUnproven  bool           // its target may not be a secondary (name_servers.go)
 	isAudit     bool           // the audit has created it, and has no result yet
 	held        bool           // waits until all nodes serve the change
 	notifiedAt  time.Time      // time of the last NOTIFY

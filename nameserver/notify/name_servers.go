@@ -21,7 +21,7 @@ import (
 // no caller waits for it, it is not reported as behind, and its jobs end soon. It is *proven* once it has
 // transferred the zone or followed a change of its serial (proofs.go). It then counts like any other target.
 //
-// Whoever edits a zone chooses the names. An address that is not public is therefore neither used nor
+// Any writer of a zone chooses the names. An address that is not public is therefore neither used nor
 // shown, unless the prefix of a rule for transfers covers it.
 
 const (
