@@ -130,6 +130,9 @@ func (r *reader) readAPI(ctx context.Context, at, key string) error {
 	isEider := slices.ContainsFunc(settings, func(s apiSetting) bool { return strings.Contains(s.Name, ".") })
 	if isEider {
 		settings = slices.DeleteFunc(settings, func(s apiSetting) bool { return s.Name != "views" })
+		settings = append(settings, apiSetting{Name: "allow-axfr-ips"}) // the default would allow loopback
+		r.plan.NotImported(plan.Location{File: a.base}, "`eider backup` there, and `eider restore` here",
+			"this API of Eider omits query rules, so every client may query the imported zones")
 	}
 
 	// A setting from pdns.conf takes precedence. The API reports a renamed setting under both names, of

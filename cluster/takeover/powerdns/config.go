@@ -284,6 +284,7 @@ func (r *reader) readBIND(ctx context.Context, path, db string) error {
 			d.keys = b.keys
 		}
 		if z.File != "" {
+			d.soaEdit = r.soaEdit(&d)
 			z.Text = nil // BIND's tools do not support the records of PowerDNS
 			r.convertFile(&d, &z)
 		}

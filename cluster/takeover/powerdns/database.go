@@ -3,6 +3,7 @@ package powerdns
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -100,10 +101,11 @@ type (
 	}
 	keyRow    struct{ Name, Algorithm, Secret string }
 	recordRow struct {
-		Domain              int64
-		Name, Type, Content string
-		TTL, Prio           uint32
-		Disabled            int
+		Domain     int64
+		Name, Type string
+		Content    hexText
+		TTL, Prio  uint32
+		Disabled   int
 	}
 	commentRow struct {
 		Domain                       int64
@@ -111,6 +113,16 @@ type (
 		Time                         uint64
 	}
 )
+
+// hexText is a column that is selected with hex(), since JSON cannot carry bytes that are not UTF-8.
+type hexText string
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (h *hexText) UnmarshalText(digits []byte) error {
+	text, err := hex.AppendDecode(nil, digits)
+	*h = hexText(text)
+	return err
+}
 
 // zoneExtras are the metadata and DNSSEC keys of a zone.
 type zoneExtras struct {
@@ -260,7 +272,7 @@ func (r *reader) readRecordRows(ctx context.Context, path string, all []domain, 
 	if n, err := strconv.ParseUint(r.settings["default-ttl"].value, 10, 31); err == nil {
 		ttl = fmt.Sprint(n)
 	}
-	err := query(ctx, path, "SELECT domain_id AS domain, name, type, coalesce(content, '') AS content, coalesce(ttl, "+ttl+
+	err := query(ctx, path, "SELECT domain_id AS domain, name, type, hex(content) AS content, coalesce(ttl, "+ttl+
 		") AS ttl, coalesce(prio, 0) AS prio, coalesce(disabled, "+
 		"0) AS disabled FROM records WHERE type IS NOT NULL AND type <> '' ORDER BY domain_id, id",
 		func(rr recordRow) error {
@@ -275,10 +287,11 @@ func (r *reader) readRecordRows(ctx context.Context, path string, all []domain, 
 				r.beginZone()
 			}
 
+			content := string(rr.Content)
 			if rr.Type == "MX" || rr.Type == "SRV" {
-				rr.Content = fmt.Sprint(rr.Prio, " ", rr.Content)
+				content = fmt.Sprint(rr.Prio, " ", content)
 			}
-			r.addRecord(&all[i], row{rr.Name, rr.Type, rr.Content, rr.TTL, rr.Disabled != 0})
+			r.addRecord(&all[i], row{rr.Name, rr.Type, content, rr.TTL, rr.Disabled != 0})
 			return nil
 		})
 	end()

@@ -2,14 +2,15 @@ package powerdns
 
 import (
 	"strings"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// convertFile converts the records that only PowerDNS supports in a zone file of the BIND backend.
-// A file without such records is imported as it is.
+// convertFile converts the records that only PowerDNS supports in a zone file of the BIND backend,
+// and applies SOA-EDIT. A file that needs neither is imported as it is.
 func (r *reader) convertFile(d *domain, z *plan.Zone) {
 	o := zonefile.Options{
 		Form:    zonefile.RFC1035,
@@ -18,12 +19,7 @@ func (r *reader) convertFile(d *domain, z *plan.Zone) {
 		Before:  zonefile.Before{TTL: z.FileTTL, Last: z.LastTTL},
 	}
 
-	special := false
-	o.Unread = func(u zonefile.Unread) error {
-		special = special || isPowerDNSOnly(u)
-		return nil
-	}
-	if _, err := zonefile.ReadFile(z.File, o, nil); err != nil || !special { // the import reports the error
+	if !needsConversion(d, z.File, o) {
 		return
 	}
 
@@ -55,6 +51,9 @@ func (r *reader) convertFile(d *domain, z *plan.Zone) {
 		if rr.Type == record.TypeNS {
 			d.addNameServer(record.Name(rr.Data).String())
 		}
+		if soa, ok := record.ParseSOA(rr.Data); rr.Type == record.TypeSOA && ok {
+			rr.Data = record.WithSerial(rr.Data, editedSerial(soa.Serial, d.soaEdit, time.Now()))
+		}
 		r.spool.add("%s", zonefile.FormatRR(rr))
 		return nil
 	}); err != nil {
@@ -65,6 +64,22 @@ func (r *reader) convertFile(d *domain, z *plan.Zone) {
 	z.File = ""
 	z.Include = nil
 	z.Text = r.spool.from(start)
+}
+
+// needsConversion reports whether PowerDNS serves other records than a zone file has for Eider. It
+// is false for a file whose errors the import will report.
+func needsConversion(d *domain, path string, o zonefile.Options) bool {
+	var hasUnread, hasSpecial bool
+	o.Unread = func(u zonefile.Unread) error {
+		hasUnread = true
+		hasSpecial = hasSpecial || isPowerDNSOnly(u)
+		return nil
+	}
+	if _, err := zonefile.ReadFile(path, o, nil); err != nil {
+		return false
+	}
+
+	return hasSpecial || (d.soaEdit != "" && !hasUnread)
 }
 
 // isPowerDNSOnly reports whether only PowerDNS supports a record.

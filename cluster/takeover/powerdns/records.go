@@ -157,7 +157,7 @@ func quoteTXT(content string) string {
 		case c == '"' && bare, c == '\\':
 			b.WriteByte('\\')
 			b.WriteByte(c)
-		case c < ' ':
+		case c < ' ', c > '~':
 			fmt.Fprintf(&b, "\\%03d", c)
 		default:
 			b.WriteByte(c)

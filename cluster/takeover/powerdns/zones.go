@@ -113,6 +113,7 @@ func (r *reader) addZone(d *domain, file *plan.Zone) error {
 	lacksNSEC := file == nil && !d.hasNSEC
 	switch {
 	case file != nil && file.Secondary():
+		addPrimaryKey(&z, r.primaryKey(d))
 	case d.isSecondary():
 		z.Text = nil
 		if !r.setPrimaries(&z, d) {
@@ -180,12 +181,27 @@ func (r *reader) keySuffix(names []string) string {
 	return ""
 }
 
-func (r *reader) setPrimaries(z *plan.Zone, d *domain) bool {
+// primaryKey returns "%KEY" if a secondary zone is transferred with an imported key, or "".
+func (r *reader) primaryKey(d *domain) string {
 	key := r.keySuffix(d.meta["AXFR-MASTER-TSIG"])
 	if key == "" && d.meta.first("AXFR-MASTER-TSIG") != "" {
 		r.plan.NotImported(d.at, "`eider key add KEY --secret SECRET`, then `eider zone set ZONE primaries=ADDR%KEY`",
 			"zone %s is transferred with a key that is not imported", d.name)
 	}
+	return key
+}
+
+// addPrimaryKey adds the result of primaryKey to the primaries from the named.conf of the BIND backend.
+func addPrimaryKey(z *plan.Zone, key string) {
+	for i, setting := range z.Settings {
+		if strings.HasPrefix(setting, "primaries=") {
+			z.Settings[i] = strings.ReplaceAll(setting, ",", key+",") + key
+		}
+	}
+}
+
+func (r *reader) setPrimaries(z *plan.Zone, d *domain) bool {
+	key := r.primaryKey(d)
 	var texts []string
 	for _, m := range d.masters {
 		addr, ok := formatAddress(m)
@@ -380,7 +396,7 @@ func (r *reader) addNotifySetting(z *plan.Zone, d *domain) {
 		setting = "off"
 	case len(only) == 0:
 		setting = "only:" + setting
-	case len(only) > 2:
+	case len(only) > 2, !slices.Contains(only, "0.0.0.0/0"), !slices.Contains(only, "::/0"):
 		r.plan.Difference(r.settings["only-notify"].at, "`eider zone set ZONE notify=only:ADDR`",
 			"`only-notify` is ignored: all name servers of a zone are notified")
 	}
