@@ -353,7 +353,8 @@ view office [10.0.0.0/8]
   @inner a.inner
 view inner []
 !2 no address selects view "inner"; its records are imported, but no client sees them
-!2 ` + "`match-destinations` in view has no equivalent access rule; denied to all clients: update, transfer, notify, query\n",
+!2 ` + "`match-destinations` in view has no equivalent access rule; denied to all clients: update, transfer, notify, query\n" +
+				"!2 view \"inner\" is not selected by client address, so its clients get the zones and records of later views\n",
 		},
 		{
 			"keys do not select views",

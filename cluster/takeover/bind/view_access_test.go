@@ -76,3 +76,13 @@ func TestKeysOfASmallerViewAreReported(t *testing.T) {
 		})
 	}
 }
+
+func TestClientsThatReachALaterViewAreReported(t *testing.T) {
+	const conf = `
+		view public { match-destinations { 192.0.2.1; }; zone "z.test" { type master; file "z"; }; };
+		view office { zone "inner.test" { type master; file "z"; }; };`
+
+	text := planText(t, conf, plan.Options{})
+
+	assert.Contains(t, text, "its clients get the zones and records of later views")
+}

@@ -64,6 +64,8 @@ func (r *reader) readAllViews(all []statement, views []*statement, global *scope
 		}
 		if r.matchesByRequest(v) {
 			parts[i].Clients = plan.UnsignedClients(nil)
+			sub.plan.NotImported(v.at, "`match-clients` in the later views, if these are private",
+				"view %q is not selected by client address, so its clients get the zones and records of later views", o.View)
 		} else {
 			_, parts[i].Places = r.splitRegions(newScope(v.block(), nil).find("match-clients"))
 		}
