@@ -83,7 +83,7 @@ func (z *Status) Steps(now time.Time) []Step {
 	if z.Withheld != "" && z.State == StateSigned {
 		l.addOperatorStep(StepWithheld, "publish no DS now: %s", z.ExplainWithheld(z.Zone))
 	}
-	if z.Revoked && !z.isRequestFulfilled() {
+	if z.Revoked {
 		l.addOperatorStep(StepRevoked, "check the parent zone again (%s): it still had only the DS of a leaving key, "+
 			"so the last ds-seen is revoked, and that key stays", suggest.Command("eider zone delegation %v", z.Zone))
 	}

@@ -82,6 +82,7 @@ type Status struct {
 	// Withheld is the reason why the parent zone must not get the DS records: stolen or elsewhere.
 	Withheld string `json:"ds_withheld,omitempty"`
 	// Revoked reports that a verification has found a DS only for a leaving key, contrary to `ds-seen`.
+	// It is false while the zone still requests that DS, since the operator has nothing to do yet.
 	Revoked bool `json:"ds_seen_revoked,omitempty"`
 	// UnsignedParent is an unsigned zone of this cluster that interrupts the chain of trust.
 	UnsignedParent string `json:"unsigned_parent,omitempty"`
@@ -217,7 +218,7 @@ func (s *zoneScanner) statusAfterScan(view *store.View, cfg *signingConfig, err 
 	out.Secure, out.Bogus = state.securityStatus(now, out.Expires)
 	out.addVerdict(cfg.judgeParent(view))
 	out.withholdStolenKeys()
-	out.Revoked = out.Above == nil && cfg.state.isConfirmationRevoked()
+	out.Revoked = out.Above == nil && cfg.state.isConfirmationRevoked() && !out.isRequestFulfilled()
 	if unsigned, ok := unsignedAncestor(view, cfg.zone.Apex); ok {
 		out.UnsignedParent = unsigned.String()
 		out.Secure = false
