@@ -99,9 +99,12 @@ func TestServersStayBoundThroughChanges(t *testing.T) {
 		waitAddresses(t, c, 0) // they appear without the disks
 		waitBound(c, 0, 1, 2, 3)
 		wantOrderlyChanges(t, c.Node(0))
-		if got := c.Node(0).Addresses()["1"]; got != hostAddress(11) {
-			t.Errorf("the address of node 1 is %q, want %s", got, hostAddress(11))
-		}
+		c.Until("node 0 has the new address of node 1", func() error {
+			if got := c.Node(0).Addresses()["1"]; got != hostAddress(11) {
+				return fmt.Errorf("the address is %q", got)
+			}
+			return nil
+		})
 	})
 }
 
