@@ -148,7 +148,7 @@ func TestSetupFoundsNoClusterNextToSurvivor(t *testing.T) {
 	h.loseQuorum("ns1", "ns2")
 	h.emptyDataDir("ns1")
 	h.waitOutput("ssh ns1 eider cluster health", "no leader to admit")
-	h.wantRefusal("ssh ns1 eider setup --new-cluster", "still has data", "eider cluster recover")
+	h.wantRefusal("ssh ns1 eider setup --new-cluster", "still has data", "#when-the-quorum-is-lost")
 	h.run("ssh ns1 test ! -e /var/lib/eider/new-cluster")
 
 	// After a recovery, an empty node with files joins without its token.
