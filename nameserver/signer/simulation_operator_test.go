@@ -84,9 +84,11 @@ func (w *simulation) disable() {
 		return
 	}
 
-	for _, ds := range w.resolver.bindingDS() {
-		w.resolver.excused[cacheKey(ds)] = true
-	}
+	w.locked(func() {
+		for _, ds := range w.resolver.bindingDS() {
+			w.resolver.excused[cacheKey(ds)] = true
+		}
+	})
 	w.setPolicy("off,force")
 	w.publishDS(nil)
 }
@@ -112,8 +114,10 @@ func (w *simulation) finalDS() (ds [][]byte) {
 // publishEarly does not wait for the request. It omits a DS that would itself break signed data.
 func (w *simulation) publishEarly() {
 	ds := w.finalDS()
-	if len(ds) > 0 && w.resolver.validateWith(ds, time.Now()) == nil {
-		w.resolver.publishedEarly[cacheKey(ds)] = time.Now()
+	var isHarmless bool
+	w.locked(func() { isHarmless = len(ds) > 0 && w.resolver.validateWith(ds, time.Now()) == nil })
+	if isHarmless {
+		w.locked(func() { w.resolver.publishedEarly[cacheKey(ds)] = time.Now() })
 		w.publishDS(ds)
 	}
 }
@@ -144,7 +148,7 @@ func (w *simulation) confirm(ds [][]byte) {
 
 	w.hasConfirmedNone = len(ds) == 0
 	if actual := cacheKey(w.parentDS()); actual != cacheKey(ds) {
-		w.resolver.excused[actual] = true
+		w.locked(func() { w.resolver.excused[actual] = true })
 	}
 }
 
@@ -178,9 +182,11 @@ func (w *simulation) verifyDelegation() {
 	}
 
 	areLeaving := !slices.ContainsFunc(w.finalDS(), func(rdata []byte) bool { return contains(ds, rdata) })
-	if areLeaving && w.resolver.validateWith(ds, time.Time{}) == nil {
-		delete(w.resolver.excused, cacheKey(ds))
-	}
+	w.locked(func() {
+		if areLeaving && w.resolver.validateWith(ds, time.Time{}) == nil {
+			delete(w.resolver.excused, cacheKey(ds))
+		}
+	})
 
 	w.logf("  verified: %v %.3x", result["ds"], matching)
 	w.try(record.SetZoneSettingOp(apex, record.ZoneDelegation, w.encodeJSON(result)))
@@ -214,7 +220,9 @@ func (w *simulation) importAgain() {
 
 func (w *simulation) deleteZone() {
 	// The manual allows the deletion of a zone without a request, in spite of an early DS.
-	if len(w.resolver.publishedEarly) > 0 && !w.hasRequestedDS {
+	var hasUnrequestedDS bool
+	w.locked(func() { hasUnrequestedDS = len(w.resolver.publishedEarly) > 0 && !w.hasRequestedDS })
+	if hasUnrequestedDS {
 		return
 	}
 

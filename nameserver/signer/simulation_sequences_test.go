@@ -35,7 +35,7 @@ func TestUnconfirmedDSDoesNotMakeZoneBogus(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newSimulation(t, seedWithRemoteParent, registry)
 				require.Equal(t, remoteParent, w.parent)
-				w.dsTTL = 60
+				w.locked(func() { w.dsTTL = 60 })
 				w.setPolicy("on")
 				w.wait(time.Second)
 

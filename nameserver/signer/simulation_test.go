@@ -68,7 +68,7 @@ type simulation struct {
 	hasConfirmedNone bool // a DS that appears now makes that confirmation false
 	history          []string
 
-	entryMu        sync.Mutex // serializes the jobs of the signer for the following fields
+	entryMu        sync.Mutex // protects the following fields, which the jobs of the signer also use
 	resolver       *cachingResolver
 	hasRequestedDS bool // since signing has started
 	entries        int
@@ -155,7 +155,7 @@ func (w *simulation) run() {
 func (w *simulation) takeOver() {
 	keys := pick(w, generateKeys, rsaKeys)(w.t)
 	w.signElsewhere(apex, pick[uint32](w, 5, 50), keys)
-	w.resolver = newCachingResolver()
+	w.locked(func() { w.resolver = newCachingResolver() })
 	w.publishDS([][]byte{dsOf(keys[0].DNSKEY)})
 
 	copies := pick(w, 1, 2)
@@ -173,7 +173,14 @@ func (w *simulation) wait(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 	w.resolve()
-	require.NoError(w.t, w.failure)
+	w.locked(func() { require.NoError(w.t, w.failure) })
+}
+
+// locked runs f with entryMu.
+func (w *simulation) locked(f func()) {
+	w.entryMu.Lock()
+	defer w.entryMu.Unlock()
+	f()
 }
 
 // changeLeader starts a signer that knows only the replicated state. The time without one costs no CPU.
@@ -231,7 +238,7 @@ func (w *simulation) publishDS(ds [][]byte) {
 	}
 
 	if w.hasConfirmedNone && cacheKey(ds) != cacheKey(w.parentDS()) {
-		w.resolver.excused[cacheKey(ds)] = true
+		w.locked(func() { w.resolver.excused[cacheKey(ds)] = true })
 	}
 	w.registry.publish(ds, w.dsTTL)
 	w.resolve()
@@ -248,9 +255,11 @@ func (w *simulation) assertAtRest() {
 	w.wait(5 * time.Second)
 	assert.Equal(w.t, serial, w.serialOf(apex), "the serial has risen without a renewal")
 
-	entries := w.entries
+	var before, after int
+	w.locked(func() { before = w.entries })
 	w.wait(5 * time.Second)
-	assert.Equal(w.t, entries, w.entries, "the signer still proposes changes")
+	w.locked(func() { after = w.entries })
+	assert.Equal(w.t, before, after, "the signer still proposes changes")
 }
 
 func (w *simulation) assertAsInStatus() {
