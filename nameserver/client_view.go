@@ -145,6 +145,10 @@ func (r *responder) clientViewName(w *scratch, v View) (name string, alternative
 	if !byClient {
 		return name, nil, true
 	}
+	if name == "" && client.IsPrivate() { // it says nothing about the location (RFC 7871 section 11.3)
+		name = table.Of(w.from)
+		scope = length
+	}
 	w.scope = uint8(min(scope, length)) // the scope must not exceed the length that the resolver sent
 	return name, table.GeoViews(), true
 }

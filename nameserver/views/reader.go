@@ -63,11 +63,19 @@ func (r *Reader) readOwn(zone uint32, key []byte) (mayHaveRecords bool) {
 	return mayHaveRecords
 }
 
-// compareMissing checks whether a name that does not exist here exists in one of the other views.
-func (r *Reader) compareMissing(zone uint32, key []byte) {
+// compareExistence checks whether one of the other views creates or hides a name without records.
+func (r *Reader) compareExistence(zone uint32, key []byte, exists bool) {
 	for _, view := range r.otherViews {
-		r.differs = r.differs || r.BelowInView(zone, key, view)
+		r.differs = r.differs || r.BelowInView(zone, key, view) != exists
 	}
+}
+
+// hides reports whether r.own hides the default records of a type at its name.
+func (r *Reader) hides(zone uint32, key []byte, t record.Type) bool {
+	if t == record.TypeNS && len(r.own) > 0 && r.Source.Get(zone, key, record.TypeSOA) != nil {
+		return record.HiddenAtApex(r.own, t)
+	}
+	return record.HiddenInView(r.own, t)
 }
 
 // Zone returns the zone of a name.
@@ -88,7 +96,7 @@ func (r *Reader) Get(zone uint32, key []byte, t record.Type) record.Set {
 	if i := slices.IndexFunc(r.own, func(s record.TypeSet) bool { return s.Type == t }); i >= 0 {
 		return r.own[i].Set
 	}
-	if record.HiddenInView(r.own, t) {
+	if r.hides(zone, key, t) {
 		return nil
 	}
 	return r.Source.Get(zone, key, t)
@@ -98,15 +106,15 @@ func (r *Reader) Get(zone uint32, key []byte, t record.Type) record.Set {
 func (r *Reader) Node(zone uint32, key []byte, dst []record.TypeSet) (sets []record.TypeSet, exists bool) {
 	start := len(dst)
 	dst, exists = r.Source.Node(zone, key, dst)
-	if !exists {
-		r.compareMissing(zone, key)
+	if len(dst) == start {
+		r.compareExistence(zone, key, exists)
 	}
 	if mayHaveRecords := r.readOwn(zone, key); !mayHaveRecords {
 		return dst, exists
 	}
 	merged := dst[:start]
 	for _, s := range dst[start:] {
-		if !record.HiddenInView(r.own, s.Type) {
+		if !r.hides(zone, key, s.Type) {
 			merged = append(merged, s)
 		}
 	}

@@ -357,8 +357,11 @@ func (rg *rrsetGenerator) generateForView(
 	})
 
 	data := m.RData()
-	put(v, record.TypeA, data[0])
-	put(v, record.TypeAAAA, data[1])
+	keepsDefaults := !known && len(m.Common) == 0 && rg.level >= keptAddressesLevel
+	if !keepsDefaults {
+		put(v, record.TypeA, data[0])
+		put(v, record.TypeAAAA, data[1])
+	}
 	if len(m.Common) == 0 && rg.level >= noAddressLevel {
 		put(v, record.TypeNoAddress, [][]byte{record.NoAddressData})
 	}

@@ -68,6 +68,8 @@ func (so *settingOps) setForZone(op *record.Op) error {
 			return nil
 		}
 		so.setSigning(z, value)
+	case record.ZoneNotify:
+		so.setNotify(z, value)
 	case record.ZoneReverse:
 		z.external.reverseSet = value != nil
 	case record.ZoneGuard:
@@ -136,6 +138,15 @@ func checkZoneSetting(n record.ZoneSetting, value []byte) (err error) {
 		return refuseError(record.CauseRule, err)
 	}
 	return nil
+}
+
+// setNotify applies the zone setting ZoneNotify. An operator releases a catalog after looking at the
+// copies of its secondaries, so the release does not cover the copies of other ones.
+func (so *settingOps) setNotify(z *zoneState, value []byte) {
+	isProducer := string(so.zoneSettingValue(z.apexKey, record.ZoneCatalog)) == record.CatalogProducer
+	if so.level >= boundReleaseLevel && isProducer && !bytes.Equal(value, so.zoneSettingValue(z.apexKey, record.ZoneNotify)) {
+		so.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneConfirmed))
+	}
 }
 
 // setSigning applies the zone setting ZoneDNSSEC. Any new value gives the zone a new serial and new

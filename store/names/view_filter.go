@@ -2,6 +2,7 @@ package names
 
 import (
 	"bytes"
+	"hash/maphash"
 	"math/bits"
 	"sync/atomic"
 
@@ -33,10 +34,15 @@ var subtreeKey = []byte{0}
 type filterKind uint64
 
 const (
-	kindName       filterKind = iota // the name differs in some view
-	kindDescendant                   // a descendant does
-	kindWeighted                     // the name has weighted addresses
+	kindName          filterKind = iota // the name differs in some view
+	kindDescendant                      // a descendant does
+	kindWeighted                        // the name has weighted addresses
+	kindOwnDescendant                   // a descendant differs in the view that zoneInView has mixed into the zone
 )
+
+func zoneInView(zone uint32, view string) uint32 {
+	return zone ^ uint32(maphash.String(nameSeed, view))
+}
 
 func (o *viewFilter) bitPositions(zone uint32, key []byte, kind filterKind) (a, b uint64) {
 	h := hashName(key) + (uint64(zone)<<2|uint64(kind))*0x9e3779b97f4a7c15
@@ -61,7 +67,7 @@ func (o *viewFilter) add(zone uint32, key []byte, kind filterKind) {
 
 // addKey adds the name of a key in layout.InView, and its ancestors.
 func (o *viewFilter) addKey(key []byte) {
-	zone, name, _, t, ok := layout.SplitInView(key)
+	zone, name, view, t, ok := layout.SplitInView(key)
 	if !ok {
 		return
 	}
@@ -77,6 +83,7 @@ func (o *viewFilter) addKey(key []byte) {
 	for len(name) > 0 {
 		name = record.ParentKey(name)
 		o.add(zone, name, kindDescendant)
+		o.add(zoneInView(zone, view), name, kindOwnDescendant)
 	}
 }
 
@@ -88,6 +95,11 @@ func (n *Index) InViews(zone uint32, key []byte) bool {
 // BelowInViews is like InViews for the descendants of a name.
 func (n *Index) BelowInViews(zone uint32, key []byte) bool {
 	return n.viewFilter != nil && n.viewFilter.has(zone, key, kindDescendant)
+}
+
+// BelowInView is like BelowInViews for one view.
+func (n *Index) BelowInView(zone uint32, key []byte, view string) bool {
+	return n.BelowInViews(zone, key) && n.viewFilter.has(zoneInView(zone, view), key, kindOwnDescendant)
 }
 
 // DeepInViews reports whether some view may have a zone cut, a DNAME or a wildcard in a content.

@@ -254,6 +254,15 @@ func (v *InView) selects(viewRecord []byte) bool {
 	return len(v.RData) == 0 || EqualRData(v.Type, other.RData, v.RData)
 }
 
+// HiddenAtApex is HiddenInView for the apex. A zone needs name servers, so only NS records of the view
+// replace them.
+func HiddenAtApex(viewSets []TypeSet, t Type) bool {
+	if t == TypeNS {
+		return slices.ContainsFunc(viewSets, func(s TypeSet) bool { return s.Type == TypeNS })
+	}
+	return HiddenInView(viewSets, t)
+}
+
 // HiddenInView reports whether the RRsets of a view at a name hide the default records of type t.
 func HiddenInView(viewSets []TypeSet, t Type) bool {
 	if sameInAllViews(t) {

@@ -60,7 +60,7 @@ var features = []struct {
 	{Level11, "a name that follows the working nodes (zone mname --follow-nodes)"},
 	{Level11, "views that keep their signatures if one change restores and deletes their zone"},
 	{Level12, "upgrades that do not wait for members that have never started"},
-	{Level13, "remembering the DS records of signed zones, and revoked confirmations (dnssec ds-seen)"},
+	{Level13, "the history of DS records (dnssec ds-seen), name servers that count as secondaries, and lasting holds of catalogs"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

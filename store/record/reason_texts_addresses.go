@@ -112,9 +112,11 @@ var viewTexts = map[ReasonNumber]reasonText{
 		"cannot add records of views to %[1]v: the zone is signed elsewhere, so they would have no signatures; " +
 			"have the cluster sign the zone first: eider zone set %[1]v dnssec=on",
 	},
-	ReasonNoView:        {CauseRule, nil, "unknown view %[1]q; create it first: eider view set %[1]v PREFIX"},
-	ReasonViewCNAME:     {CauseRule, nil, "cannot change %v in view %v: it would have a CNAME and another record there"},
-	ReasonViewAddresses: {CauseRule, nil, "cannot change %v in view %v: it would have a POOL or ALIAS and other addresses there"},
+	ReasonNoView:    {CauseRule, nil, "unknown view %[1]q; create it first: eider view set %[1]v PREFIX"},
+	ReasonViewCNAME: {CauseRule, nil, "cannot change %v in view %v: it would have a CNAME and another record there"},
+	ReasonViewAddresses: {
+		CauseRule, nil, "cannot change %v in view %v: it would have a POOL or ALIAS and other addresses there; remove one of them first",
+	},
 	ReasonNameViews:     {CauseRule, nil, "cannot change %v: it would have records for %v views, at most %v are allowed"},
 	ReasonViewSignature: {CauseFormat, nil, "cannot sign %v in a view: the signatures name no RRset"},
 	ReasonNoViewRRset:   {CauseRule, nil, "cannot sign %v %v in view %v: no such RRset"},

@@ -49,8 +49,9 @@ func RRsetsInView(view string, defaults []RRset, viewRecords [][]byte) []RRset {
 		return defaults
 	}
 
+	keepsServers := indexOfType(defaults, TypeSOA) >= 0 && !slices.Contains(types, TypeNS) // see HiddenAtApex
 	for i := range defaults {
-		if !overridden(types, defaults[i].Type) {
+		if !overridden(types, defaults[i].Type) || (keepsServers && defaults[i].Type == TypeNS) {
 			sets = append(sets, defaults[i])
 		}
 	}

@@ -65,6 +65,13 @@ func (v *View) EachInView(zone uint32, view string, fn func(name []byte, t recor
 		}
 	}
 
+	isHidden := func(t record.Type) bool { // at the current name
+		if v.Get(zone, current, record.TypeSOA) != nil {
+			return record.HiddenAtApex(own, t)
+		}
+		return record.HiddenInView(own, t)
+	}
+
 	v.EachSet(zone, func(name []byte, t record.Type, set record.Set) bool {
 		for len(names) > 0 && bytes.Compare(names[0], name) <= 0 && continues {
 			current = names[0]
@@ -73,7 +80,7 @@ func (v *View) EachInView(zone uint32, view string, fn func(name []byte, t recor
 		}
 		switch {
 		case t == record.TypeZONEMD && set.SigCount() == 0:
-		case current != nil && bytes.Equal(current, name) && record.HiddenInView(own, t):
+		case current != nil && bytes.Equal(current, name) && isHidden(t):
 		default:
 			continues = continues && fn(name, t, set)
 		}
@@ -134,7 +141,7 @@ func (v *View) BelowInView(zone uint32, key []byte, view string) bool {
 	if v.data.File != nil {
 		return v.belowInViewFromFile(zone, key, view)
 	}
-	if v.names.BelowInViews(zone, key) && v.hasOwnBelow(zone, key, view) {
+	if v.names.BelowInView(zone, key, view) && v.hasOwnBelow(zone, key, view) {
 		return true
 	}
 	var start, here [layout.MaxKey]byte

@@ -323,7 +323,8 @@ func (a *attempt) addNotifyTarget(ctx context.Context, view operator.Reader) err
 	var c record.Change
 	replaceSetting(&c, view, apex, record.ZoneNotify, value)
 	if a.isCatalog && view.ZoneSetting(apex, record.ZoneConfirmed) != nil {
-		// The release of the catalog was for the copies of other secondaries.
+		// The release of the catalog was for the copies of other secondaries. From feature level 13 on, the
+		// state machine ends it, too.
 		replaceSetting(&c, view, apex, record.ZoneConfirmed, nil)
 	}
 	return commit(ctx, a.sandbox, c)
