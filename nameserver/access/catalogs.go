@@ -151,3 +151,6 @@ func RefusedRefresh(zone, key record.Name) string {
 	return fmt.Sprintf("the secondary with the key %s has no rule for queries of %s, so Knot DNS stops refreshing the zone; to add one: %s",
 		key, zone, suggest.Command("eider acl add --zone=%v --key=%v --allow query", zone, key))
 }
+
+// AltersTransfers reports whether the rule allows transfers with other records than the default ones.
+func (r *Rule) AltersTransfers() bool { return r.Allow&Transfer != 0 && (r.View != "" || r.Own) }

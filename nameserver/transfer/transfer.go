@@ -103,14 +103,15 @@ type Options struct {
 
 // Server responds to transfer queries. Its methods are safe for concurrent use.
 type Server struct {
-	options    Options
-	ctx        context.Context
-	cancel     context.CancelFunc
-	active     atomic.Int64 // running transfers
-	pacer      pacer
-	pool       sync.Pool // *packer
-	counters   counters
-	refusalLog access.LogLimiter // log lines about refused queries
+	options     Options
+	ctx         context.Context
+	cancel      context.CancelFunc
+	active      atomic.Int64 // running transfers
+	pacer       pacer
+	pool        sync.Pool // *packer
+	counters    counters
+	formerRules formerRules
+	refusalLog  access.LogLimiter // log lines about refused queries
 
 	mu      sync.Mutex
 	slots   chan struct{}      // one per simultaneous transfer
@@ -344,6 +345,9 @@ func (a *session) respond(view store.Reader, zone record.Zone) error {
 		diffs = nil // the journal contains the changes for default clients
 	}
 	if diffs != nil && (precedesRelease(view, zone.Apex, a.req.serial) || precedesDeletion(view, zone.Apex, a.req.serial)) {
+		diffs = nil
+	}
+	if diffs != nil && a.server.formerRules.mayHaveServed(view, rules, zone.Apex, a.req.serial) {
 		diffs = nil
 	}
 
