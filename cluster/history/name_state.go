@@ -37,6 +37,8 @@ type rrsetState struct {
 	records   []recordState // sorted by rdata
 	sigs      [][]byte      // by another server
 	comments  []record.Comment
+
+	fromAlias [][]byte // the addresses that an ALIAS has generated; they are not in records
 }
 
 // recordState is a record with its attributes. The zero value is a record that does not exist.
@@ -262,6 +264,9 @@ func (n nameState) markGenerated(name record.Name, classes record.Classifier) {
 	for id, set := range n {
 		if id.view != "" {
 			continue
+		}
+		if id.t.Address() && n.has(record.TypeAlias) {
+			set.fromAlias = set.served()
 		}
 		if classes.GeneratesRRset(name, id.t) {
 			set.records = slices.DeleteFunc(set.records, recordState.isServed)

@@ -161,6 +161,22 @@ func restoreCommentedPTR(wanted, past, current nameState, comments []record.Comm
 	}
 }
 
+// restoreAliasAddresses adds the addresses that a returning ALIAS had, since it keeps these until its target
+// is resolved. It must be called before write: addresses cannot be added next to an ALIAS.
+func (z *zoneRestore) restoreAliasAddresses(name record.Name, wanted, past, current nameState) {
+	returns := wanted.has(record.TypeAlias) && !current.hasAddressSource()
+	if !returns || z.returnsToVersion() || !z.attributeLevel {
+		return
+	}
+
+	for _, id := range []rrsetID{{t: record.TypeA}, {t: record.TypeAAAA}} {
+		if was := past[id]; len(was.fromAlias) > 0 && len(current[id].records)+len(wanted[id].records) == 0 {
+			add := record.AddOp(z.current.zone.Apex, name, id.t, was.servedTTL, was.fromAlias...)
+			z.written.others = append(z.written.others, add.WithFlags(record.OpLenient))
+		}
+	}
+}
+
 // write adds the operations that give a name the wanted state.
 func (z *zoneRestore) write(name record.Name, wanted, current nameState) error {
 	z.names = append(z.names, restoredName{name, current, wanted})

@@ -118,6 +118,7 @@ func (z *rollback) restoreName(name record.Name) error {
 	}
 	restoreCommentedPTR(wanted, past, current, past[rrsetID{t: record.TypePTR}].comments)
 	z.restoreGeneratedDS(name, wanted, past, current)
+	z.restoreAliasAddresses(name, wanted, past, current)
 	return z.write(name, wanted, current)
 }
 

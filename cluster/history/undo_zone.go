@@ -431,6 +431,7 @@ func (c *contentUndo) undoName(name record.Name) error {
 	c.restoreSharedComments(wanted, before, after, current)
 	if !c.limited {
 		c.restore.restoreGeneratedDS(name, wanted, before, current)
+		c.restore.restoreAliasAddresses(name, wanted, before, current)
 	}
 
 	for _, id := range left {
