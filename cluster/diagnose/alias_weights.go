@@ -37,13 +37,8 @@ func findIgnoredWeights(e *examination) {
 	}
 
 	view := operator.Complete(e.view)
-	sources := view.AddressSourcesOf(e.zone)
-	if e.focus != "" {
-		sources = view.AddressSourcesAt(e.zone, e.focus)
-	}
-
 	count := 0
-	for source := range sources {
+	for source := range e.addressSources() {
 		if source.Type != record.TypeAlias {
 			continue
 		}

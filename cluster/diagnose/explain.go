@@ -180,7 +180,13 @@ func (r guardedReader) Zone(key []byte) (record.ZoneRef, bool) {
 
 // typesOf returns the types that a name has for a reader, or A and AAAA.
 func typesOf(state *store.View, reader lookup.Reader, zone record.Zone, name record.Name) (types []record.Type) {
-	sets, _ := reader.Node(zone.ID, name.Key(), nil)
+	sets, exists := reader.Node(zone.ID, name.Key(), nil)
+	for encloser := name; !exists && len(encloser) > len(zone.Apex); { // a wildcard may match
+		encloser = encloser.Parent()
+		_, exists = reader.Node(zone.ID, encloser.Key(), nil)
+		sets, _ = reader.Node(zone.ID, encloser.Below("*").Key(), nil)
+	}
+
 	for _, s := range sets {
 		if s.Set.Count() > 0 && !s.Type.IsSignerOutput() {
 			types = append(types, s.Type)

@@ -111,6 +111,11 @@ var checks = []check{
 	{"weak_algorithm", "", inZone | inHealth | inFile, findWeakSignatures, addsSignatures},
 	{"weak_algorithm", "", inZone | inHealth | inFile, findWeakDS, addsDS},
 	{"weights_ignored", "", inZone, findIgnoredWeights, addsAliasOrWeights},
+	{"view_gets_defaults", "", inZone, findDefaultsInViews, writesViewsOrSigns},
+	{"view_name_server", "", inZone, findServersInViews, writesViews},
+	{"setting_ignored", "", asWarning, findIgnoredSettings, setsDependentSetting},
+	{"setting_ignored", "", asWarning, findRevertedPrimaries, sets(record.ZoneSecondary)},
+	{"zone_moving", "", inZone, findPendingMove, nil},
 	{"mail_record", "", inZone | inFile, findMailMistakes, addsText},
 	fromContent(zonefile.CodeTargetIsAlias, addsAliasTarget),
 
@@ -129,6 +134,7 @@ var checks = []check{
 	{"too_many_records", "", ofRecords | oncePerRRset, findTooManyRecords, mayExceedRecordLimit},
 	{"addresses_replaced", "", ofRecords | beforeOp, findReplacedAddresses, addsAddressSource},
 	{"pool_ttl", "", asNote, findSlowPools, ofKind(record.OpLoadCommit)},
+	{"pool_ttl", "", asNote, findSlowPoolsInViews, writesViews},
 }
 
 // examination is the input and the output of checks, for one zone.

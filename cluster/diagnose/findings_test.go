@@ -348,6 +348,52 @@ var wholeZoneCases = []findingCase{
 	}},
 }
 
+func addingInView(line string) func(site) []record.Op {
+	return func(s site) []record.Op {
+		s.Must(clusterSetting(record.SettingView, `{"name":"v"}`)...)
+		return s.add(line)
+	}
+}
+
+var viewCases = []findingCase{
+	{"view_name_server", "ns1.z.test. gets its addresses in view v", "change show", addingInView("ns1.z.test.@v 60 POOL 10.0.0.1")},
+	{"pool_ttl", "for 900 seconds", "change", addingInView("mail.z.test.@v 900 POOL 10.0.0.1")},
+	{"view_gets_defaults", "the default AAAA records of mail.z.test.", "change show", func(s site) []record.Op {
+		s.Must(s.add("mail.z.test. 60 AAAA 2001:db8::1")...)
+		s.Must(addingInView("mail.z.test.@v 60 POOL 10.0.0.1")(s)...)
+		return zoneSetting("z.test.", record.ZoneDNSSEC, "{}")
+	}},
+	{"view_gets_defaults", "while their POOL is down", "change show", func(s site) []record.Op {
+		s.Must(addingInView("mail.z.test.@v 60 POOL 10.0.0.1 else nothing")(s)...)
+		return zoneSetting("z.test.", record.ZoneDNSSEC, "{}")
+	}},
+}
+
+var settingCases = []findingCase{
+	{"zone_moving", "still moving from the catalog cat.test.", "show", func(s site) []record.Op {
+		s.addCatalog()
+		s.Must(joinCatalog()...)
+		s.Must(append(s.create("new.test."), zoneSetting("new.test.", record.ZoneCatalog, record.CatalogProducer)...)...)
+		return zoneSetting("z.test.", record.ZoneMember, string(record.Member{Catalog: record.MustName("new.test.")}.Encode()))
+	}},
+	{"setting_ignored", "it needs catalog=consumer", "change", func(site) []record.Op {
+		return zoneSetting("z.test.", record.ZoneTemplate, "192.0.2.1")
+	}},
+	{"setting_ignored", "has the serials of its primary", "change", func(s site) []record.Op {
+		s.Must(zoneSetting("z.test.", record.ZoneSecondary, "192.0.2.1")...)
+		return zoneSetting("z.test.", record.ZoneSerialPolicy, "unixtime")
+	}},
+	{"setting_ignored", "cat.test. reverts the primaries", "change", func(s site) []record.Op {
+		origin := record.Origin{Catalog: record.MustName("cat.test."), ID: "z"}
+		s.Must(s.create("cat.test.")...)
+		s.Must(zoneSetting("cat.test.", record.ZoneSecondary, "192.0.2.1")...)
+		s.Must(zoneSetting("cat.test.", record.ZoneCatalog, record.CatalogConsumer)...)
+		s.Must(zoneSetting("z.test.", record.ZoneSecondary, "192.0.2.1")...)
+		s.Must(zoneSetting("z.test.", record.ZoneOrigin, string(origin.Encode()))...)
+		return zoneSetting("z.test.", record.ZoneSecondary, "192.0.2.2")
+	}},
+}
+
 var recordCases = []findingCase{
 	{"mail_record", "several SPF records", "change show", adding(`z.test. 60 TXT "v=spf1 a -all"`)},
 	{"mail_record", "several DMARC records", "change show", adding(
@@ -507,7 +553,9 @@ func TestEachCheckReportsItsFinding(t *testing.T) {
 	}
 
 	hasReported := map[*check]bool{}
-	for _, cases := range [][]findingCase{delegationCases, childZoneCases, hiddenRecordCases, signatureCases, wholeZoneCases, recordCases} {
+	for _, cases := range [][]findingCase{
+		delegationCases, childZoneCases, hiddenRecordCases, signatureCases, wholeZoneCases, viewCases, settingCases, recordCases,
+	} {
 		for _, tt := range cases {
 			t.Run(tt.code+" "+tt.text, func(t *testing.T) {
 				level := record.LatestLevel()

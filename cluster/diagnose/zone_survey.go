@@ -200,6 +200,13 @@ func findHiddenGuards(e *examination) {
 			e.report(name, fmt.Sprintf("the guard %q of %s has no effect, since %s hides the record", k.Text, e.zone.Apex, hider),
 				"remove that delegation or zone, or change the guard with "+suggest.Command("eider zone set %v guard=GUARDS", e.zone.Apex))
 		}
+
+		// Guards do not stop the updates of generated addresses.
+		isMissingAddress := slices.ContainsFunc(k.Types, record.Type.Address) && !slices.ContainsFunc(k.Types, exists)
+		if isMissingAddress && hasAddressSource(e.view, name) {
+			e.report(name, fmt.Sprintf("the guard %q of %s is not met, since a POOL or ALIAS has removed the record", k.Text, e.zone.Apex),
+				"correct that record, which "+suggest.Command("eider record show %v", name)+" shows")
+		}
 	}
 }
 

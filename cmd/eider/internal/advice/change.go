@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // Concerns reports whether a change can have warnings.
@@ -18,7 +19,8 @@ func Concerns(c *record.Change) bool {
 		case record.OpZoneCreate, record.OpZoneDelete, record.OpZoneUndelete, record.OpZoneSetting:
 			return true
 		default:
-			return isRuleOp(&op) || isIdentityOp(&op) || isConfigOp(&op)
+			changesAccess := isRuleOp(&op) || isIdentityOp(&op)
+			return changesAccess || isConfigOp(&op) || removesView(&op)
 		}
 	})
 }
@@ -31,12 +33,14 @@ func isRuleOp(op *record.Op) bool {
 type Change struct {
 	Proxies Proxies // before the change
 
-	ops        []record.Op
-	rules      []ruleChange
-	identities []identityChange
-	notified   []notifyList
-	members    []membership
-	connected  []notify.Connection // only read if the change can remove their parts
+	ops          []record.Op
+	rules        []ruleChange
+	identities   []identityChange
+	notified     []notifyList
+	members      []membership
+	followed     []membership // of zones that a catalog of another server has created
+	removedViews []string
+	connected    []notify.Connection // only read if the change can remove their parts
 }
 
 // ruleChange is an access rule before and after a change; nil if it does not exist.
@@ -51,6 +55,10 @@ func Before(view *store.View, rules *access.Cache, c *record.Change) *Change {
 			out.identities = append(out.identities, newIdentityChange(view, op))
 		case isRuleOp(op):
 			out.rules = append(out.rules, ruleChange{ruleIn(op.Type, view.Setting(op.Type)), ruleIn(op.Type, slices.Concat(op.Data...))})
+		case removesView(op):
+			if removed, ok := record.DecodeClientView(view.Setting(op.Type)); ok {
+				out.removedViews = append(out.removedViews, removed.Name)
+			}
 		case op.IsZoneSetting(record.ZoneNotify):
 			out.notified = append(out.notified, notifyList{op.Owner, Stored{View: view}.NotifyTargets(op.Owner)})
 		case op.Kind == record.OpZoneDelete, op.IsZoneSetting(record.ZoneMember):
@@ -58,6 +66,7 @@ func Before(view *store.View, rules *access.Cache, c *record.Change) *Change {
 				out.members = append(out.members, membership{op.Owner, member.Catalog})
 			}
 		}
+		out.noteOrigin(view, &c.Ops[i])
 	}
 	if out.mayRemoveParts(view) {
 		out.connected = notify.Connections(view, rules.At(view).Rules())
@@ -87,6 +96,8 @@ func (c *Change) Warn(ctx context.Context, s Stored, status record.Status) {
 	c.warnLostParts(ctx, s)
 	c.warnWithdrawals(ctx, s)
 	c.warnCatalogMembers(ctx, s)
+	c.warnDetachedZones(ctx, s)
+	c.warnLostViews(ctx, s)
 	for _, identity := range c.identities {
 		identity.warn(ctx, s, c.rules)
 	}
@@ -112,8 +123,35 @@ func (r ruleChange) warn(ctx context.Context, s Stored) {
 	if len(zones) > 0 {
 		code("queries_closed").warnf(ctx,
 			"rule %d is the first one for queries, so other clients can no longer query %s", r.is.ID, listSome(zones))
+		warnAliasesInto(ctx, s, zones)
+	}
+
+	isViewOfRule := func(view record.ClientView) bool { return view.Name == r.is.View }
+	if r.is.View != "" && !slices.ContainsFunc(s.View.ClientViews(), isViewOfRule) {
+		code("view_missing").warnf(ctx, "view %s does not exist, so rule %d transfers the default records; to remove the rule: %s",
+			r.is.View, r.is.ID, suggest.Command("eider acl remove %v", r.is.ID))
 	}
 	AddedRule(ctx, s, r.is)
+}
+
+// warnAliasesInto names the ALIAS records of other zones whose targets are in newly restricted zones.
+func warnAliasesInto(ctx context.Context, s Stored, closed []string) {
+	isClosed := func(zone record.Zone) bool { return slices.Contains(closed, zone.Apex.Lower().String()) }
+
+	var names []string
+	for source := range s.View.AddressSources() {
+		if source.Type != record.TypeAlias || isClosed(source.Zone) {
+			continue
+		}
+		if zone, ok := s.View.ZoneOf(record.Name(source.RData)); ok && isClosed(zone) {
+			names = append(names, source.Owner.String())
+		}
+	}
+
+	if len(names) > 0 {
+		code("queries_closed").warnf(ctx,
+			"these ALIAS records lose their addresses unless all their clients may query their targets: %s", listSome(names))
+	}
 }
 
 func (r ruleChange) onlyLosesZones() bool {

@@ -8,6 +8,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // membership is the catalog that listed a zone before a change.
@@ -57,6 +58,62 @@ func (c *Change) warnWithdrawals(ctx context.Context, s Stored) {
 		if losing := notify.Withdrawn(s.View, connections, was.catalog, now.Catalog); len(losing) > 0 {
 			code("leaves_secondaries").in(was.apex).warnf(ctx,
 				"%s leaves the catalog %s, so these secondaries delete it: %s", was.apex, was.catalog, listSome(losing))
+		}
+	}
+}
+
+// noteOrigin remembers the catalog that has created a zone, if an op can detach the zone from it.
+func (c *Change) noteOrigin(before *store.View, op *record.Op) {
+	if op.Kind != record.OpZoneDelete && !op.IsZoneSetting(record.ZoneOrigin) && !op.IsZoneSetting(record.ZoneSecondary) {
+		return
+	}
+	if origin, err := record.DecodeOrigin(before.ZoneSetting(op.Owner, record.ZoneOrigin)); err == nil {
+		c.followed = append(c.followed, membership{op.Owner, origin.Catalog})
+	}
+}
+
+// warnDetachedZones warns about the zones that no longer belong to the catalog of another server.
+func (c *Change) warnDetachedZones(ctx context.Context, s Stored) {
+	for _, was := range slices.Compact(c.followed) {
+		isFollowed := string(s.View.ZoneSetting(was.catalog, record.ZoneCatalog)) == record.CatalogConsumer
+		if !isFollowed || s.View.ZoneSetting(was.apex, record.ZoneOrigin) != nil {
+			continue
+		}
+
+		if !s.HasZone(was.apex) {
+			code("zone_returns").in(was.apex).warnf(ctx,
+				"%s returns within seconds if the catalog %s still lists it; remove it at the primary", was.apex, was.catalog)
+			continue
+		}
+
+		if cutOff := targetsNotIn(s.NotifyTargets(was.catalog), notify.Configured(s.View, was.apex).Targets); len(cutOff) > 0 {
+			code("leaves_secondaries").in(was.apex).warnf(ctx,
+				"%s loses the NOTIFY targets and the access rules of the catalog %s, so these secondaries may keep old records: %s; "+
+					"give the zone its own notify= and rule for transfers", was.apex, was.catalog, listSome(cutOff))
+		}
+	}
+}
+
+func removesView(op *record.Op) bool {
+	isView := op.Type >= record.SettingView && op.Type < record.SettingView+record.MaxViews
+	return op.Kind == record.OpSetting && isView && len(op.Data) == 0
+}
+
+// warnLostViews warns about the secondaries that no longer get the view that they have transferred.
+func (c *Change) warnLostViews(ctx context.Context, s Stored) {
+	for _, name := range c.removedViews {
+		for _, r := range s.Rules() {
+			if r.View == name {
+				code("view_missing").warnf(ctx, "rule %d names the removed view %s, and now transfers the default records; to remove it: %s",
+					r.ID, name, suggest.Command("eider acl remove %v", r.ID))
+			}
+		}
+	}
+
+	for _, r := range c.rules {
+		if r.was != nil && r.was.View != "" && r.is == nil {
+			code("view_remains").hintf(ctx, "secondaries that have used rule %d keep the records of view %s until their next transfer; "+
+				"to force one, use a command such as `rndc retransfer` there", r.was.ID, r.was.View)
 		}
 	}
 }
