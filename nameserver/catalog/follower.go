@@ -75,6 +75,7 @@ type Follower struct {
 	created, reset, removed, failed atomic.Uint64
 	lastStats                       atomic.Pointer[Stats]
 	guarded                         sync.Map // apexes of the members whose creation a guard has refused in this term
+	undeletable                     sync.Map // the reasons of the deletions that were refused in this term, by apex
 
 	// The following fields belong to the goroutine of run.
 	catalogNames    []record.Name // followed catalogs
@@ -141,6 +142,7 @@ func (f *Follower) run(term context.Context) {
 	clear(f.loggedProblems)
 	clear(f.loggedRefusals)
 	f.guarded.Clear()
+	f.undeletable.Clear()
 	f.lastStats.Store(&Stats{})
 }
 
@@ -224,6 +226,10 @@ func (f *Follower) compareAll(term context.Context, now time.Time) {
 				f.nextComparison = now.Add(retryDelay)
 			}
 		}
+
+		if f.refusalIn(p) != "" {
+			sum.Refused++
+		}
 	}
 	f.lastStats.Store(&sum)
 }
@@ -291,11 +297,7 @@ func (f *Follower) propose(term context.Context, changes []record.Change) (refus
 		results, err := f.options.Propose(ctx, batch)
 		cancel()
 		for i, res := range results {
-			if op := &batch[i].Ops[0]; op.Kind == record.OpZoneCreate && res.Cause == record.CauseGuard {
-				f.guarded.Store(op.Owner, true)
-			} else {
-				f.guarded.Delete(op.Owner)
-			}
+			f.rememberRefusal(&batch[i].Ops[0], &res)
 			switch {
 			case res.Status != record.Refused:
 				f.countChange(&batch[i])
@@ -310,6 +312,19 @@ func (f *Follower) propose(term context.Context, changes []record.Change) (refus
 		}
 	}
 	return refusal
+}
+
+// rememberRefusal keeps the result of a change for Status, given its first op.
+func (f *Follower) rememberRefusal(op *record.Op, res *record.Result) {
+	switch {
+	case op.Kind == record.OpZoneCreate && res.Cause == record.CauseGuard:
+		f.guarded.Store(op.Owner, true)
+	case op.Kind == record.OpZoneDelete && (res.Cause == record.CauseGuard || res.Cause == record.CauseRule):
+		f.undeletable.Store(op.Owner, res.Reason)
+	default:
+		f.guarded.Delete(op.Owner)
+		f.undeletable.Delete(op.Owner)
+	}
 }
 
 // awaitTransfer waits briefly for the transfer of a zone that a change has created, since each new zone

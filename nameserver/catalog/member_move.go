@@ -19,6 +19,8 @@ const (
 	// consumerProcessTime is the time allowed for a consumer to process a transferred catalog. BIND
 	// processes at most one version every 5 s.
 	consumerProcessTime = 10 * time.Second
+	// maxRelistDelay is the time for which secondaries that have deleted a zone wait for slower ones.
+	maxRelistDelay = time.Minute
 )
 
 // zoneMove is the move of a zone between two catalogs of this cluster (RFC 9432 section 4.3.1). It
@@ -166,14 +168,20 @@ func listedGroup(view View, catalog record.Name, label string) string {
 // coo: it ignores the new catalog while the old one lists the zone, and deletes the zone when the
 // old one drops it. It adds the zone again when the new catalog lists it with another label.
 func (f *Follower) nextStep(term context.Context, apex record.Name, m *zoneMove, now time.Time) record.Move {
-	_, _, refused := f.options.Secondaries(term, apex, 0)
+	current, outdated, refused := f.options.Secondaries(term, apex, 0)
 	switch m.member.Step {
 	case record.MoveAnnounced, record.MoveListed:
 		m.refused = refused
 	case record.MoveDropped:
-		if refused > m.refused {
+		if refused <= m.refused {
+			break
+		}
+
+		// A secondary that still has the zone from the old catalog would ignore the new label, too.
+		if current+outdated == 0 || f.consumersReady(term, m, now) || now.Sub(m.began) >= maxRelistDelay {
 			return record.MoveRelisted
 		}
+		return 0
 	default: // a step of a later release
 		return 0
 	}

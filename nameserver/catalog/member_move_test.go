@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -38,6 +40,29 @@ func TestMoveWaitsForConsumers(t *testing.T) {
 			if !f.consumersReady(t.Context(), m, start.Add(tt.want)) {
 				t.Errorf("still waiting after %v", tt.want)
 			}
+		})
+	}
+}
+
+func TestNewLabelWaitsForSlowerSecondaries(t *testing.T) {
+	for _, tt := range []struct {
+		name    string
+		slower  int // secondaries that still have the zone and the previous catalog
+		elapsed time.Duration
+		want    record.Move
+	}{
+		{name: "all have deleted the zone", slower: 0, want: record.MoveRelisted},
+		{name: "one is slower", slower: 1, elapsed: maxRelistDelay - time.Second, want: 0},
+		{name: "one is too slow", slower: 1, elapsed: maxRelistDelay, want: record.MoveRelisted},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			oneRefuses := func(context.Context, record.Name, uint32) (int, int, int) { return 0, tt.slower, 1 }
+			follower := &Follower{options: Options{Secondaries: oneRefuses}}
+			move := &zoneMove{member: record.Member{Step: record.MoveDropped}, soa: record.SOA{Expire: 86400}, began: time.Now()}
+
+			step := follower.nextStep(t.Context(), record.MustName("m.test."), move, move.began.Add(tt.elapsed))
+
+			assert.Equal(t, tt.want, step)
 		})
 	}
 }

@@ -22,7 +22,7 @@ const MaxRemovals = 10
 const confirmationPending = "pending"
 
 // keptSettings survive the reset of a member, since they are the operator's policy and not the state of the zone.
-var keptSettings = []record.ZoneSetting{record.ZoneValidation, record.ZoneNotify, record.ZoneFeed}
+var keptSettings = []record.ZoneSetting{record.ZoneValidation, record.ZoneNotify, record.ZoneFeed, record.ZoneJournal}
 
 // removalLimit returns the number of zones up to which a catalog needs a confirmation to remove
 // this many of them at once. If it is negative, no confirmation is needed.
@@ -235,6 +235,12 @@ func keptSettingOps(v View, apex record.Name) (ops []record.Op) {
 		if value := v.ZoneSetting(apex, n); value != nil {
 			ops = append(ops, record.SetZoneSettingOp(apex, n, bytes.Clone(value)))
 		}
+	}
+
+	// Without its label, the zone gets a new one, which passes the reset on to the cluster's secondaries.
+	if member, err := record.DecodeMember(v.ZoneSetting(apex, record.ZoneMember)); err == nil {
+		rejoined := record.Member{Catalog: member.Catalog, Group: member.Group}
+		ops = append(ops, record.SetZoneSettingOp(apex, record.ZoneMember, rejoined.Encode()))
 	}
 	return ops
 }

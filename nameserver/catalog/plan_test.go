@@ -95,3 +95,14 @@ func TestResetKeepsTheOperatorsSettings(t *testing.T) {
 	assert.Equal(t, "m1.test.=cat.new", x.zones())
 	assert.Equal(t, []byte(record.FeedOff), view.ZoneSetting(member, record.ZoneFeed))
 }
+
+func TestStatusNamesTheGuardThatRefusesARemoval(t *testing.T) {
+	x := newFixture(t, "cat.")
+	x.follow(1, 1, 2)
+	x.Must(record.SetZoneSettingOp(record.MustName("m1.test."), record.ZoneGuard, []byte("removals<30%")))
+
+	x.follow(2, 2, 2)
+
+	assert.Regexp(t, `^m1\.test\.: .*guard`, x.status().Refusal)
+	assert.Equal(t, 1, x.follower.Stats().Refused)
+}

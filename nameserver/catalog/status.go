@@ -1,6 +1,11 @@
 package catalog
 
-import "github.com/eider-dns/eider/store/record"
+import (
+	"fmt"
+	"slices"
+
+	"github.com/eider-dns/eider/store/record"
+)
 
 // maxListedZones is the maximum number of zones of each kind in a status.
 const maxListedZones = 10
@@ -20,6 +25,7 @@ type Status struct {
 	Clashes int      `json:"clashes"`           // members ignored because zones with their names exist
 	Clash   []string `json:"clash,omitempty"`   // the first of these members
 	Guarded []string `json:"guarded,omitempty"` // on the leader: members that would hide a guarded record; not in Create
+	Refusal string   `json:"refusal,omitempty"` // on the leader: why a removal or reset is refused
 }
 
 // Status compares the catalog with the zones on this node; ok is false if the cluster doesn't
@@ -54,6 +60,7 @@ func (f *Follower) Status(apex record.Name) (s Status, ok bool) {
 		s.Clash = append(s.Clash, apex.String())
 	}
 
+	s.Refusal = f.refusalIn(p)
 	for i := range p.create {
 		if _, ok := f.guarded.Load(p.create[i].apex); ok {
 			s.Create--
@@ -61,6 +68,16 @@ func (f *Follower) Status(apex record.Name) (s Status, ok bool) {
 		}
 	}
 	return s, true
+}
+
+// refusalIn returns the first pending removal or reset that has been refused, with the reason, or "".
+func (f *Follower) refusalIn(p *plan) string {
+	for _, change := range slices.Concat(p.remove, p.reset) {
+		if reason, ok := f.undeletable.Load(change.apex); ok {
+			return fmt.Sprintf("%v: %s", change.apex, reason)
+		}
+	}
+	return ""
 }
 
 // Stats contains statistics of the leader. On other nodes, only the counters since the start are
@@ -72,6 +89,7 @@ type Stats struct {
 	Zones    int // zones of the catalogs at the last comparison
 	Held     int // resets and removals that need confirmation
 	Clashes  int // ignored members
+	Refused  int // catalogs with a removal or reset that is refused
 
 	Created, Reset, Removed, Failed uint64 // since the start of this node
 }

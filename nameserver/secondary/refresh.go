@@ -165,7 +165,7 @@ func (p *Puller) acceptLowerSerial(ctx context.Context, z *task, index int, memo
 const unreachableTime = time.Minute
 
 // primaryOrder returns the order in which the primaries of a zone are queried: the sender of a
-// NOTIFY (RFC 1996 section 3.11), the others from the last good one on, and recently unreachable ones.
+// NOTIFY (RFC 1996 section 3.11), the others from task.lastGood on, and recently unreachable ones.
 func (p *Puller) primaryOrder(z *task) (list []int) {
 	for i, primary := range z.primaries {
 		if primary.Addr.Addr() == z.notifier {

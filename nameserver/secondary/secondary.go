@@ -17,7 +17,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/netip"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -105,7 +104,7 @@ type task struct {
 	setting   []byte
 	contentID uint32 // ID of the zone's content at the last check
 	primaries []Primary
-	lastGood  int // index of the primary that responded last
+	lastGood  int // index of the primary that a refresh starts with, and then of the one that has responded
 
 	// missed has the errors of the primaries with a newer version that could not be transferred. That
 	// remains true if they stop responding. Only the refresh uses it.
@@ -116,14 +115,15 @@ type task struct {
 	notifiers   []netip.Addr    // primaries that have sent a NOTIFY, and have not been queried since
 	notifier    netip.Addr      // the one of them that the current refresh queries first
 
-	next         time.Time
-	failures     int
-	lastErr      error // of the last refresh
-	checked      bool  // a primary has responded, so the zone has a record.ZoneRefresh while it is secondary
-	refreshing   bool
-	slotAddr     netip.Addr // address of the primary for which it holds a transfer slot
-	refreshAgain bool       // another refresh was requested during the current one
-	mode         refreshMode
+	next          time.Time
+	failures      int
+	lastErr       error // of the last refresh
+	checked       bool  // a primary has responded, so the zone has a record.ZoneRefresh while it is secondary
+	refreshing    bool
+	slotAddr      netip.Addr // address of the primary for which it holds a transfer slot
+	refreshAgain  bool       // another refresh was requested during the current one
+	mode          refreshMode
+	forcedRetries int // of the current forced refresh
 }
 
 // Puller transfers the secondary zones of the cluster while this node is the leader, and determines
@@ -345,7 +345,6 @@ func (p *Puller) syncTask(view View, apex record.Name, now time.Time) {
 	if r, ok := DecodeRefreshed(view.ZoneSetting(apex, record.ZoneRefresh)); ok && r.Checked > 0 {
 		t.checked = true
 		now = now.Add(time.Duration(p.options.Rand() * float64(takeOverTime)))
-		t.lastGood = max(0, slices.IndexFunc(primaries, func(m Primary) bool { return m.String() == r.Primary }))
 	}
 	p.schedule(t, now)
 }
@@ -413,6 +412,7 @@ func (p *Puller) firstAddress(z *task) netip.Addr {
 	if len(z.notifiers) > 0 {
 		z.notifier = z.notifiers[0]
 	}
+	z.lastGood = 0 // the primaries are in order of preference
 	z.lastGood = p.primaryOrder(z)[0]
 	return z.primaries[z.lastGood].Addr.Addr()
 }
@@ -449,6 +449,8 @@ func (p *Puller) startRefresh(ctx context.Context, z *task, addr netip.Addr) {
 		hasCompared := false
 		if err == nil {
 			keys, hasCompared = p.compareWithPrimary(ctx, z)
+		} else if h, ok := p.readZone(z); ok && h.transferred && soa.Retry == 0 {
+			soa, _ = record.ParseSOA(p.currentSOA(h)) // for its RETRY interval
 		}
 
 		p.mu.Lock()
@@ -461,6 +463,7 @@ func (p *Puller) startRefresh(ctx context.Context, z *task, addr netip.Addr) {
 				z.refreshAgain = true
 			}
 
+			z.keepForcedMode(mode, err)
 			p.finishRefresh(z, soa, err)
 			if hasCompared {
 				p.setKeyDifference(z.apex, keys)
@@ -471,6 +474,22 @@ func (p *Puller) startRefresh(ctx context.Context, z *task, addr netip.Addr) {
 		default:
 		}
 	})
+}
+
+// maxForcedRetries limits the repetitions of a forced refresh to about 15 seconds. A much later one
+// could accept a version that the user has never seen.
+const maxForcedRetries = 3
+
+// keepForcedMode makes the next refresh repeat a forced one that has failed.
+func (z *task) keepForcedMode(mode refreshMode, err error) {
+	if err == nil || mode == refreshNormal || z.forcedRetries == maxForcedRetries {
+		z.forcedRetries = 0
+		return
+	}
+
+	z.failures = z.forcedRetries // earlier failures must not delay it
+	z.forcedRetries++
+	z.mode = max(z.mode, mode)
 }
 
 // finishRefresh schedules the next refresh of a zone.

@@ -141,7 +141,7 @@ func (cc *conditionCollector) addExpiringCredentials(c *monitor.Conditions) {
 // addWorkerConditions adds the problems of catalogs, pools and signed zones.
 func (cc *conditionCollector) addWorkerConditions(c *monitor.Conditions) {
 	catalogs := cc.catalogs.Stats()
-	c.BlockedCatalogs = catalogs.Broken + catalogs.Held + catalogs.Clashes
+	c.BlockedCatalogs = catalogs.Broken + catalogs.Held + catalogs.Clashes + catalogs.Refused
 
 	pools := cc.checks.Stats()
 	c.PoolsInLastGroup = pools.Pools["last"] // those that answer with the last of several groups

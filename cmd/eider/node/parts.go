@@ -290,6 +290,7 @@ func (n *Node) constructWorkers() {
 	n.transfersIn = n.newTransfersIn()
 	n.compareSecondaries()
 	n.moves = secondaries.NewMoves(n.store.View, n.notifies.Where)
+	n.moves.Query = n.notifies.Query
 	n.catalogs = n.newCatalogFollower()
 
 	n.appliedSurvey = newAppliedSurvey(n.survey.members)

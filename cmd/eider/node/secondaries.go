@@ -20,6 +20,10 @@ func (n *Node) compareSecondaries() {
 		Transfer: func(ctx context.Context, apex record.Name, to notify.Target) (iter.Seq[record.RRset], error) {
 			return n.transfersIn.ReadZone(ctx, apex, secondary.Primary{Addr: to.Addr, Key: to.Key})
 		},
+		HoldsRemovals: func(apex record.Name) bool {
+			status, _ := n.catalogs.Status(apex)
+			return status.Held
+		},
 	}
 	n.copies = secondaries.NewCopies(options)
 	n.comparer = secondaries.ZoneComparer{Options: options, Access: n.access, Targets: n.notifies.Targets, Propose: n.proposer.Propose}

@@ -187,12 +187,13 @@ func (r refusals) merge(results []record.Result, total int) []record.Result {
 	return merged
 }
 
-// notifyNewSecondaries notifies the secondaries of zones whose notify setting has changed: new
-// secondaries do not have the zone yet, and the zone itself has not changed.
+// notifyNewSecondaries notifies the secondaries of zones whose notify setting has changed, and of
+// catalogs whose hold has ended. They do not have the zone yet, and the zone itself has not changed.
 func (w *writePath) notifyNewSecondaries(ctx context.Context, changes []record.Change, results []record.Result) {
 	for i := range results {
 		for _, op := range changes[i].Ops {
-			if op.IsZoneSetting(record.ZoneNotify) && results[i].Status == record.OK {
+			admitsSecondaries := op.IsZoneSetting(record.ZoneNotify) || op.IsZoneSetting(record.ZoneConfirmed)
+			if admitsSecondaries && results[i].Status == record.OK {
 				_ = w.raft.notifySecondaries(ctx, op.Owner) // they are notified of the next change
 			}
 		}

@@ -42,6 +42,8 @@ func confirmRemovals(ctx context.Context, c *cli.Context, node *client.Client, a
 	case z.Catalog == nil:
 		return fmt.Errorf("%v is not a catalog consumer; to make it one: `%s`",
 			apex, suggest.Command("eider zone set %v catalog=consumer", apex))
+	case !z.Catalog.Held && z.Catalog.Refusal != "":
+		return fmt.Errorf("no removal waits for a confirmation, but one is refused: %s", z.Catalog.Refusal)
 	case !z.Catalog.Held:
 		return output.Outcome(c, refreshOutcome{Status: "UNCHANGED", Zone: apex.String()}, "UNCHANGED zone=%s no pending removals", apex)
 	}
@@ -70,6 +72,9 @@ func printCatalogStatus(c *cli.Context, s *catalog.Status) {
 	}
 	if len(s.Going) > 0 {
 		output.Line(c, "to be removed or reset: %s", joinFirst(s.Going, s.Remove+s.Reset))
+	}
+	if s.Refusal != "" {
+		output.Message(c, "NOT REMOVED: %s", s.Refusal)
 	}
 	if s.Clashes > 0 {
 		output.Line(c, "skipped, since zones of these names already exist: %s", joinFirst(s.Clash, s.Clashes))

@@ -54,7 +54,9 @@ type Options struct {
 	Query func(context.Context, record.Zone, notify.Target) notify.SecondaryStatus
 	// Transfer transfers a zone from a secondary.
 	Transfer func(context.Context, record.Name, notify.Target) (iter.Seq[record.RRset], error)
-	Jobs     *scheduling.Jobs // may be nil
+	// HoldsRemovals reports whether a zone is a consumed catalog whose removals need a confirmation. It may be nil.
+	HoldsRemovals func(record.Name) bool
+	Jobs          *scheduling.Jobs // may be nil
 }
 
 // Copies knows the copies that NOTIFY targets have of the cluster's catalogs. It is safe for concurrent use.
@@ -157,13 +159,19 @@ func (c *Copies) Admit(requester access.Client, zone record.Zone) bool {
 	if isHeld(view, zone.Apex) {
 		return false
 	}
-	if !isProducer(view, zone.Apex) {
+	if view.ZoneSetting(zone.Apex, record.ZoneCatalog) == nil {
 		return true
+	}
+
+	targets := targetsOf(requester, notify.Configured(view, zone.Apex).Targets)
+	if !isProducer(view, zone.Apex) {
+		// A second tier would carry out the removals that the cluster holds.
+		return len(targets) == 0 || c.options.HoldsRemovals == nil || !c.options.HoldsRemovals(zone.Apex)
 	}
 
 	timeout := time.NewTimer(maxAdmitWait)
 	defer timeout.Stop()
-	for _, to := range targetsOf(requester, notify.Configured(view, zone.Apex).Targets) {
+	for _, to := range targets {
 		state, done := c.checkForTransfer(zone, to)
 		if done == nil {
 			continue

@@ -40,6 +40,9 @@ const (
 // Moves counts the secondaries for which moves between catalogs wait, and remembers them for health.
 // It is safe for concurrent use.
 type Moves struct {
+	// Query is Options.Query. Without it, only the NOTIFY targets of a moving zone itself are queried.
+	Query func(context.Context, record.Zone, notify.Target) notify.SecondaryStatus
+
 	view  func() *store.View
 	where func(ctx context.Context, apex record.Name) ([]notify.SecondaryStatus, error)
 
@@ -66,6 +69,7 @@ func (m *Moves) CountSecondaries(ctx context.Context, apex record.Name, serial u
 	view := m.view()
 	defer view.Close()
 	leaving := leavingTargets(view, apex)
+	statuses = m.withSharedTargets(ctx, view, apex, statuses)
 
 	var lacking []string
 	for _, p := range statuses {
@@ -89,6 +93,31 @@ func (m *Moves) CountSecondaries(ctx context.Context, apex record.Name, serial u
 		m.observe(apex.Lower(), len(statuses) > 0, lacking)
 	}
 	return current, outdated, refused
+}
+
+// withSharedTargets completes the statuses of a moving zone with the secondaries that follow both of its
+// catalogs. They may delete the zone, whether or not it notifies them.
+func (m *Moves) withSharedTargets(
+	ctx context.Context, view *store.View, apex record.Name, statuses []notify.SecondaryStatus,
+) []notify.SecondaryStatus {
+	member, err := record.DecodeMember(view.ZoneSetting(apex, record.ZoneMember))
+	if err != nil || member.From == "" || m.Query == nil {
+		return statuses
+	}
+
+	zone, _ := view.FindZone(apex)
+	newTargets := notify.Configured(view, member.Catalog).Targets
+	arriving := notify.TargetsNotIn(newTargets, notify.Configured(view, member.From).Targets)
+	for _, target := range notify.TargetsNotIn(newTargets, arriving) {
+		hasResponded := func(s notify.SecondaryStatus) bool {
+			return s.Secondary == target.String() && s.Cause != notify.CauseNoResponse.String()
+		}
+		if !slices.ContainsFunc(statuses, hasResponded) {
+			// Without the zone, Knot DNS applies the keys of its parent zone to a signed query.
+			statuses = append(statuses, m.Query(ctx, zone, notify.Target{Addr: target.Addr}))
+		}
+	}
+	return statuses
 }
 
 // leavingTargets returns the secondaries that are meant to delete a moving zone. If their refusals were

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store/record"
@@ -170,4 +172,42 @@ func TestMoveDoesNotCountSecondariesThatAreMeantToDeleteTheZone(t *testing.T) {
 			t.Errorf("%s: %d refusals are counted, want %d", tt.rule, refused, tt.want)
 		}
 	}
+}
+
+func TestMoveQueriesSecondariesThatTheZoneDoesNotNotify(t *testing.T) {
+	m := newMoveTest(t, "192.0.2.1,192.0.2.2", "192.0.2.2,192.0.2.3")
+	m.setTargets(t, record.MustName("moving.test."), "off")
+	var queried []string
+	m.moves.Query = func(_ context.Context, _ record.Zone, to notify.Target) notify.SecondaryStatus {
+		queried = append(queried, to.String())
+		return notify.SecondaryStatus{Secondary: to.String(), Cause: notify.CauseRefused.String()}
+	}
+
+	_, _, refused := m.moves.CountSecondaries(t.Context(), record.MustName("moving.test."), 0)
+
+	assert.Equal(t, []string{"192.0.2.2"}, queried)
+	assert.Equal(t, 1, refused)
+}
+
+func TestSecondTierDoesNotGetACatalogWithHeldRemovals(t *testing.T) {
+	m := &moveTest{testStore: newTestStore(t).create("followed.invalid.")}
+	followed := record.Zone{Apex: record.MustName("followed.invalid.")}
+	m.set("followed.invalid.", record.ZoneCatalog, []byte(record.CatalogConsumer))
+	m.setTargets(t, followed.Apex, "192.0.2.1%tier")
+	copies := NewCopies(Options{View: m.View, HoldsRemovals: func(record.Name) bool { return true }})
+	defer copies.Close()
+
+	assert.False(t, copies.Admit(access.Client{Key: record.MustName("tier.")}, followed))
+	assert.True(t, copies.Admit(access.Client{Key: record.MustName("audit.")}, followed))
+}
+
+func TestReleaseOfACatalogDoesNotCoverNewSecondaries(t *testing.T) {
+	m := newMoveTest(t, "192.0.2.1", "")
+	m.set(oldCatalog.String(), record.ZoneConfirmed, []byte("50"))
+
+	m.setTargets(t, oldCatalog, "192.0.2.1,192.0.2.2")
+
+	view := m.View()
+	defer view.Close()
+	assert.Nil(t, view.ZoneSetting(oldCatalog, record.ZoneConfirmed))
 }
