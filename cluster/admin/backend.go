@@ -144,6 +144,7 @@ func (s *backend) waitForConsistency(ctx context.Context, l client.Level) error 
 // interfaces. Without them, the functions that use them return less.
 type (
 	poolDetails interface {
+		EmptiedByDrain(a netip.Addr) []string
 		ServedDespiteDrain(address netip.Addr) map[netip.Addr][]string
 		Outdated(most int) (first []checks.Outdated, all int)
 		UnhealthyPools(most int) (first []checks.UnhealthyPool, all int)

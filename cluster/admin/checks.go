@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/addresses"
 	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -70,7 +71,7 @@ func (s *poolOps) OverrideAddress(ctx context.Context, caller operator.Caller, o
 }
 
 // drainedAddressNote returns a note that lists the names whose responses still contain a drained
-// address, or "" if there are none.
+// address or become empty, or "" if there are none.
 func (s *poolOps) drainedAddressNote(address netip.Addr) string {
 	view := s.reader()
 	if view == nil {
@@ -94,6 +95,9 @@ func (s *poolOps) drainedAddressNote(address netip.Addr) string {
 			format = "%v is drained, too, but is in the responses for %s until another address is healthy"
 		}
 		notes = append(notes, fmt.Sprintf(format, drained, phrase.ListFirst(served[drained], maxNames, ", ")))
+	}
+	if emptied := details.EmptiedByDrain(address); len(emptied) > 0 {
+		notes = append(notes, fmt.Sprintf("no %s record is left for %s", addresses.TypeOf(address), phrase.ListFirst(emptied, maxNames, ", ")))
 	}
 	return phrase.ListFirst(notes, maxNames, "; ")
 }

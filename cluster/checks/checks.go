@@ -92,6 +92,7 @@ type Checker struct {
 	probes  [outcomeCount]atomic.Uint64
 
 	disputed atomic.Pointer[[]record.Subject] // on the leader: subjects for which the nodes have different results
+	unprobed atomic.Pointer[unprobedSubjects] // on the leader
 	updates  updateTracker
 
 	// The fields below are only used by the goroutine of update.
@@ -220,6 +221,7 @@ func (c *Checker) update() {
 		c.updates.clear()
 		c.lastFullScan = time.Time{}
 		c.disputed.Store(nil)
+		c.unprobed.Store(nil)
 		return
 	}
 	if len(state.pools)+len(state.observed) == 0 {
@@ -263,7 +265,7 @@ func (c *Checker) currentState() *poolState {
 	if state := c.state.Load(); state != nil && state.applied == v.Applied() {
 		return state
 	}
-	return &poolState{v.Applied(), poolCache{}.buildIndex(v), readObservations(v)}
+	return &poolState{applied: v.Applied(), poolIndex: poolCache{}.buildIndex(v), observed: readObservations(v)}
 }
 
 // refreshState reads the parts of the store that may have changed, and updates the probes of this
@@ -298,7 +300,7 @@ func (c *Checker) refreshState() *poolState {
 	}
 	c.lastView = v
 
-	next := &poolState{v.Applied(), old.poolIndex, old.observed}
+	next := &poolState{applied: v.Applied(), poolIndex: old.poolIndex, observed: old.observed, observedBefore: old.observedBefore}
 	if !samePools || isReadDue {
 		next.poolIndex = c.cache.buildIndex(v)
 		c.lastRead = now
@@ -306,6 +308,7 @@ func (c *Checker) refreshState() *poolState {
 		c.readDuration = c.o.Now().Sub(now)
 	}
 	if !sameObservations {
+		next.observedBefore = old.observed
 		next.observed = readObservations(v)
 		c.flaps.update(next)
 		next.changedNames(old.observed, func(name poolName) { c.staleNames[name] = true })

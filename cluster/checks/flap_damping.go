@@ -25,6 +25,9 @@ type flapHistory struct {
 
 // recordChange records a decided state change.
 func (s *flapHistory) recordChange(when time.Time) {
+	if when.Sub(s.holdEnd) > maxHold {
+		s.holds = 0 // it was stable since
+	}
 	s.changes = append(s.recentChanges(when), when)
 }
 
@@ -51,11 +54,7 @@ func (s *flapHistory) holdTime(now time.Time) time.Duration {
 		return 0
 	}
 
-	n := s.holds
-	if now.Sub(s.holdEnd) > maxHold {
-		n = 0 // it was stable since
-	}
-	return min(minHold<<min(n, 10), maxHold) // the limit of the shift prevents an overflow
+	return min(minHold<<min(s.holds, 10), maxHold) // the limit of the shift prevents an overflow
 }
 
 // changeBudget limits how often health checks change a zone: maxZoneChanges per minute. The first

@@ -74,7 +74,7 @@ func (p *Prober) resolveRedirect(ctx context.Context, u *url.URL) (netip.Addr, O
 		found = []netip.Addr{a}
 	} else if p.Resolve != nil {
 		if found, err = p.Resolve(ctx, u.Hostname()); err != nil {
-			return netip.Addr{}, localFailure
+			return netip.Addr{}, lookupFailed
 		}
 	}
 	for _, a := range found {
@@ -151,7 +151,8 @@ func readResponse(conn net.Conn, c *record.Check) (out Outcome, location string)
 	in := bufio.NewReader(io.LimitReader(conn, maxResponse))
 	request := &http.Request{Method: http.MethodGet}
 	response, err := http.ReadResponse(in, request)
-	for err == nil && response.StatusCode < 200 { // an interim response (RFC 9110 section 15.2)
+	for err == nil && response.StatusCode < 200 && response.StatusCode != http.StatusSwitchingProtocols {
+		// It was an interim response (RFC 9110 section 15.2).
 		response, err = http.ReadResponse(in, request)
 	}
 	if err != nil {

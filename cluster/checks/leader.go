@@ -174,7 +174,7 @@ type stateChange struct {
 func hasEnoughProbers(probers, voters int) bool { return probers >= min(3, voters/2+1) }
 
 // stateChanges returns the changes that follow from the reports. Unless there are too few probers,
-// it also updates c.disputed.
+// it also updates c.disputed and c.unprobed.
 func (c *Checker) stateChanges(state *poolState) (list []stateChange) {
 	probers, reports := c.reports.proberReports()
 	if !hasEnoughProbers(probers, c.o.Voters()) {
@@ -189,7 +189,11 @@ func (c *Checker) stateChanges(state *poolState) (list []stateChange) {
 	tallies := c.votes.count(probers, reports, decidedState)
 
 	disputed := []record.Subject(nil)
+	unprobed := unprobedSubjects{}
 	for k, t := range tallies {
+		if t.probers == 0 {
+			unprobed[state.targets[k].subject] = t.obstacle
+		}
 		if t.isDisputed() {
 			disputed = append(disputed, state.targets[k].subject)
 		}
@@ -217,6 +221,7 @@ func (c *Checker) stateChanges(state *poolState) (list []stateChange) {
 	}
 
 	c.disputed.Store(&disputed)
+	c.unprobed.Store(&unprobed)
 	return list
 }
 

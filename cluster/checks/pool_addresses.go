@@ -39,6 +39,19 @@ type NodeResult struct {
 	Looks int       `json:"looks"` // number of consecutive probes with this result
 	Since time.Time `json:"since"` // time of the first of them
 	At    time.Time `json:"at"`    // time of the last of them
+
+	IsInconclusive bool `json:"inconclusive,omitempty"` // the node could not probe the address
+}
+
+// State returns "up" or "down", or "unknown" if the node could not probe the address.
+func (r *NodeResult) State() string {
+	switch {
+	case r.Up:
+		return record.Up.String()
+	case r.IsInconclusive:
+		return "unknown"
+	}
+	return record.Down.String()
 }
 
 // Addresses returns all addresses of pools, sorted, with one entry for each health check. It
@@ -131,9 +144,11 @@ func (c *Checker) collectResults(ctx context.Context) map[string][]NodeResult {
 			mu.Lock()
 			defer mu.Unlock()
 			for _, s := range r.AllResults {
-				up, _ := s.Outcome.health()
-				out[s.Subject] = append(out[s.Subject],
-					NodeResult{Node: id, Up: up, Saw: s.Outcome.String(), Looks: s.Runs, Since: s.Since.UTC(), At: s.At.UTC()})
+				up, conclusive := s.Outcome.health()
+				out[s.Subject] = append(out[s.Subject], NodeResult{
+					Node: id, Up: up, IsInconclusive: !conclusive,
+					Saw: s.Outcome.String(), Looks: s.Runs, Since: s.Since.UTC(), At: s.At.UTC(),
+				})
 			}
 		})
 	}
@@ -159,7 +174,7 @@ func (c *Checker) CheckCapacity(p *record.Pool) error {
 		for _, a := range group {
 			if _, known := state.namesBySubject[record.SubjectOf(a, &p.Check)]; !known {
 				return fmt.Errorf("the limit of %d addresses with health checks is reached; let names share addresses and checks",
-					len(state.targets))
+					MaxChecks)
 			}
 		}
 	}
@@ -190,9 +205,9 @@ func (c *Checker) ServedDespiteDrain(a netip.Addr) map[netip.Addr][]string {
 
 	served := map[netip.Addr][]string{}
 	for _, name := range state.namesByAddress[a] {
-		for _, p := range state.pools[name] {
+		for i, p := range state.pools[name] {
 			for _, drained := range state.servedDespiteDrain(p, a) {
-				served[drained] = append(served[drained], name.owner.String())
+				served[drained] = append(served[drained], state.label(name, i))
 			}
 		}
 	}
@@ -210,17 +225,43 @@ func (state *poolState) servedDespiteDrain(p *parsedPool, a netip.Addr) []netip.
 		return nil
 	}
 
-	afterDrain := func(s record.Subject) (record.Observation, bool) {
+	afterDrain := state.afterDrain(a)
+	return slices.DeleteFunc(addresses.OfPool(record.LatestLevel(), &p.source, afterDrain), func(served netip.Addr) bool {
+		override, _ := afterDrain(record.SubjectOf(served, nil))
+		return override.State != record.Drained
+	})
+}
+
+// afterDrain returns the observations as they are once an address is drained.
+func (state *poolState) afterDrain(a netip.Addr) func(record.Subject) (record.Observation, bool) {
+	return func(s record.Subject) (record.Observation, bool) {
 		if s == record.SubjectOf(a, nil) {
 			return record.Observation{State: record.Drained}, true
 		}
 		o, ok := state.observed[s]
 		return o, ok
 	}
-	return slices.DeleteFunc(addresses.OfPool(record.LatestLevel(), &p.source, afterDrain), func(served netip.Addr) bool {
-		override, _ := afterDrain(record.SubjectOf(served, nil))
-		return override.State != record.Drained
-	})
+}
+
+// EmptiedByDrain returns the sorted names whose pools serve no address of its family once an address is drained.
+func (c *Checker) EmptiedByDrain(a netip.Addr) (names []string) {
+	state := c.currentState()
+	if state == nil {
+		return nil
+	}
+
+	isOfFamily := func(other netip.Addr) bool { return other.Is4() == a.Is4() }
+	for _, name := range state.namesByAddress[a] {
+		for i, p := range state.pools[name] {
+			served := addresses.OfPool(record.LatestLevel(), &p.source, state.afterDrain(a))
+			if slices.Contains(p.addresses, a) && !slices.ContainsFunc(served, isOfFamily) {
+				names = append(names, state.label(name, i))
+			}
+		}
+	}
+
+	slices.Sort(names)
+	return names
 }
 
 // accepts reports whether an override concerns an address of a pool, or removes one that has outlived its pools.

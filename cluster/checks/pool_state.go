@@ -40,6 +40,7 @@ type AddressSource struct {
 	Zone, Owner record.Name
 	Type        record.Type
 	RData       []byte // valid until the view is closed
+	View        string // the DNS view that has the record; empty: none
 }
 
 // poolName is a name with a POOL or ALIAS record.
@@ -50,6 +51,8 @@ type poolState struct {
 	applied    uint64
 	*poolIndex // shared by states with the same pools
 	observed   map[record.Subject]record.Observation
+
+	observedBefore map[record.Subject]record.Observation // before the latest change of any observation
 }
 
 // poolIndex maps addresses to the names that use them.
@@ -59,6 +62,21 @@ type poolIndex struct {
 	namesBySubject     map[record.Subject][]poolName // by pool address and check, whether probed or not
 	namesByAliasTarget map[record.Subject][]poolName // by ALIAS target
 	pools              map[poolName][]*parsedPool    // one for all clients, and one for each view; empty with only ALIAS records
+	views              map[poolPosition]string       // of the pools that belong to a DNS view
+}
+
+// poolPosition identifies a pool in poolIndex.pools.
+type poolPosition struct {
+	name  poolName
+	index int
+}
+
+// label returns the name of a pool as users write it, with its view.
+func (x *poolIndex) label(name poolName, index int) string {
+	if view := x.views[poolPosition{name, index}]; view != "" {
+		return name.owner.WithoutDot() + "@" + view
+	}
+	return name.owner.String()
 }
 
 // checkTarget is an address with a health check.
@@ -113,6 +131,7 @@ func (p poolCache) buildIndex(v View) *poolIndex {
 		namesBySubject:     map[record.Subject][]poolName{},
 		namesByAliasTarget: map[record.Subject][]poolName{},
 		pools:              map[poolName][]*parsedPool{},
+		views:              map[poolPosition]string{},
 	}
 
 	for _, pool := range p {
@@ -139,6 +158,9 @@ func (p poolCache) buildIndex(v View) *poolIndex {
 		}
 
 		pool.used = true
+		if m.View != "" {
+			out.views[poolPosition{name, len(out.pools[name])}] = m.View
+		}
 		out.pools[name] = append(out.pools[name], pool)
 		for i, a := range pool.addresses {
 			out.namesByAddress[a] = appendName(out.namesByAddress[a], name)
@@ -210,7 +232,12 @@ func (state *poolState) reason(name poolName) string {
 	out := "check: updated addresses"
 	for _, p := range state.pools[name] {
 		for i, a := range p.addresses {
-			for _, s := range []record.Subject{record.SubjectOf(a, nil), p.subjects[i]} {
+			override := record.SubjectOf(a, nil)
+			if state.observedBefore[override].State != 0 && state.observed[override].State == 0 {
+				return fmt.Sprintf("check: %v controlled by health checks", a)
+			}
+
+			for _, s := range []record.Subject{override, p.subjects[i]} {
 				if o, ok := state.observed[s]; ok && o.Since >= last.Since {
 					last = o
 					out = fmt.Sprintf("check: %v %v, %s", a, o.State, o.By)

@@ -28,7 +28,26 @@ type Dialer func(ctx context.Context, to netip.AddrPort) (net.Conn, error)
 
 // Dial is the default Dialer. It uses neither a resolver nor a proxy.
 func Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", to.String())
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", to.String())
+
+	// The system returns the same errors if this node has no route, and if a router on the way has none.
+	isUnreachable := errors.Is(err, syscall.ENETUNREACH) || errors.Is(err, syscall.EHOSTDOWN)
+	if isUnreachable && hasRoute(to) {
+		return nil, fmt.Errorf("%w: %w", syscall.EHOSTUNREACH, err)
+	}
+	return conn, err
+}
+
+// hasRoute reports whether this node has a route to an address. It sends no packet.
+func hasRoute(to netip.AddrPort) bool {
+	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(to))
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+
+	// A host without IPv6 can still have a default route, with only a link-local source address.
+	return !conn.LocalAddr().(*net.UDPAddr).IP.IsLinkLocalUnicast()
 }
 
 // Prober probes addresses that its Guard allows.
@@ -44,8 +63,8 @@ type Prober struct {
 // Outcome is the result of a probe. No data of the response is kept.
 type Outcome uint8
 
-// Results of a probe. localFailure and forbidden say nothing about the address. Nodes exchange
-// these numbers, so they must not change.
+// Results of a probe. localFailure, forbidden and lookupFailed say nothing about the address. Nodes
+// exchange these numbers, so they must not change.
 const (
 	notProbed    Outcome = iota // no probe yet
 	healthy                     // the address is healthy
@@ -60,6 +79,7 @@ const (
 	localFailure                // this node has no network for the address, or no free sockets
 	forbidden                   // the Guard of this node does not allow the address
 	badRedirect                 // a redirect that cannot be followed; the address is unhealthy
+	lookupFailed                // the resolvers did not answer for the host of a redirect
 	outcomeCount                // number of outcomes
 )
 
@@ -77,6 +97,7 @@ var outcomeTexts = [outcomeCount]string{
 	localFailure: "not probed: this node has no network for the address, or no free sockets",
 	forbidden:    "not probed: check_allow of this node does not allow it",
 	badRedirect:  "redirected to a name without addresses, or to an address that check_allow does not allow",
+	lookupFailed: "not probed: the resolvers of this node failed to look up the host of a redirect",
 }
 
 func (o Outcome) String() string {

@@ -75,6 +75,7 @@ type UnhealthyPool struct {
 	Empty bool      `json:"empty,omitempty"` // responses contain no address
 
 	Family string `json:"family,omitempty"` // IPv4 or IPv6, if only that family has no healthy address
+	View   string `json:"view,omitempty"`   // if the pool belongs to a DNS view
 }
 
 // UnhealthyPools returns up to limit pools without a healthy address, and their total number. Only
@@ -108,7 +109,7 @@ func (state *poolState) unhealthyPools() (out []UnhealthyPool) {
 		family := state.lostFamily(p)
 		out = append(out, UnhealthyPool{
 			Zone: name.zone.String(), Name: name.owner.String(), Since: time.Unix(since, 0).UTC(),
-			Empty: p.emptyIfUnhealthy && family == "", Family: family,
+			Empty: p.emptyIfUnhealthy && family == "", Family: family, View: state.views[poolPosition{name, i}],
 		})
 	}
 	slices.SortFunc(out, func(a, b UnhealthyPool) int { return strings.Compare(a.Name, b.Name) })

@@ -70,3 +70,42 @@ func TestDrainThatHasOutlivedItsPoolCanBeRemoved(t *testing.T) {
 
 	assert.True(t, state.accepts(Override{Address: netip.MustParseAddr("192.0.2.1")}))
 }
+
+func TestOneFamilyOnTheStandbyIsReported(t *testing.T) {
+	for _, tt := range []struct{ name, pool, want string }{
+		{name: "IPv4 has failed over", pool: "192.0.2.1 2001:db8::1 else 192.0.2.2", want: lastGroup},
+		{name: "only the standby has IPv4", pool: "2001:db8::1 else 192.0.2.2", want: firstGroup},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			state, pool := poolWith(t, tt.pool, map[record.Subject]record.State{"192.0.2.1": record.Down})
+
+			assert.Equal(t, tt.want, state.activeGroup(pool))
+		})
+	}
+}
+
+func TestUnprobedAddressesThatPreventFailover(t *testing.T) {
+	for _, tt := range []struct {
+		name     string
+		unprobed unprobedSubjects
+		want     bool
+	}{
+		{name: "an address is forbidden", unprobed: unprobedSubjects{"192.0.2.1": forbidden}, want: true},
+		{name: "the nodes lack IPv6", unprobed: unprobedSubjects{"2001:db8::1": localFailure}, want: false},
+		{name: "the nodes reach none", unprobed: unprobedSubjects{"192.0.2.1": localFailure, "2001:db8::1": localFailure}, want: true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			_, pool := poolWith(t, "192.0.2.1 2001:db8::1", nil)
+
+			assert.Equal(t, tt.want, tt.unprobed.preventsFailover(pool))
+		})
+	}
+}
+
+func TestEndOfADrainIsTheReasonOfItsChange(t *testing.T) {
+	state, pool := poolWith(t, "192.0.2.1 192.0.2.2", map[record.Subject]record.State{"192.0.2.2": record.Drained})
+	state.pools = map[poolName][]*parsedPool{{}: {pool}}
+	state.observedBefore = map[record.Subject]record.Observation{"192.0.2.1": {State: record.Drained}}
+
+	assert.Equal(t, "check: 192.0.2.1 controlled by health checks", state.reason(poolName{}))
+}

@@ -2,6 +2,7 @@ package checks
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
@@ -101,27 +102,83 @@ func (c *Checker) PoolStates() (out []PoolState) {
 	return out
 }
 
-// activeGroup returns which group of a pool is in responses. Addresses with weight 0 are only used
-// if no other address is healthy.
+// UnprobedPools returns the names with a pool that cannot fail over: the nodes cannot probe one of its
+// addresses. Only the leader has any. The states have only Zone and Name.
+func (c *Checker) UnprobedPools() (out []PoolState) {
+	state := c.state.Load()
+	unprobed := c.unprobed.Load()
+	if state == nil || unprobed == nil || len(*unprobed) == 0 {
+		return nil
+	}
+
+	for name, pools := range state.pools {
+		if slices.ContainsFunc(pools, unprobed.preventsFailover) {
+			out = append(out, PoolState{Zone: name.zone, Name: name.owner})
+		}
+	}
+	slices.SortFunc(out, func(a, b PoolState) int { return cmp.Compare(a.Name, b.Name) })
+	return out
+}
+
+// unprobedSubjects has the reason for each subject of which no node has a usable result.
+type unprobedSubjects map[record.Subject]Outcome
+
+// preventsFailover ignores a lack of network for some addresses, as on nodes without IPv6.
+func (u unprobedSubjects) preventsFailover(p *parsedPool) bool {
+	isMisconfigured := func(s record.Subject) bool { return u[s] == forbidden || u[s] == lookupFailed }
+	isUsable := func(s record.Subject) bool { return u[s] != localFailure }
+	return slices.ContainsFunc(p.subjects, isMisconfigured) || !slices.ContainsFunc(p.subjects, isUsable)
+}
+
+// activeGroup returns which group of a pool is in responses. If IPv4 and IPv6 differ, it returns the
+// later one. Addresses with weight 0 are only used if no other address is healthy.
 func (state *poolState) activeGroup(p *parsedPool) string {
 	for _, zeroWeight := range [...]bool{false, true} {
-		index := 0 // index in p.addresses
-		for i, group := range p.groups {
-			for _, s := range group {
-				weight, weighted := p.weights[p.addresses[index]]
-				index++
-				if state.state(s) != record.Up || zeroWeight != (weighted && weight == 0) {
-					continue
-				}
-				switch {
-				case i == 0:
-					return firstGroup
-				case i == len(p.groups)-1:
-					return lastGroup
-				}
-				return laterGroup
+		ipv4 := state.groupOfFamily(p, netip.Addr.Is4, zeroWeight)
+		ipv6 := state.groupOfFamily(p, netip.Addr.Is6, zeroWeight)
+
+		// A family that only the standby has is no sign of a failure.
+		index := max(ipv4.index, ipv6.index)
+		switch {
+		case ipv4.index >= 0 && ipv6.index > ipv4.index && !ipv6.hasFailedOver:
+			index = ipv4.index
+		case ipv6.index >= 0 && ipv4.index > ipv6.index && !ipv4.hasFailedOver:
+			index = ipv6.index
+		}
+
+		switch index {
+		case -1:
+			continue
+		case 0:
+			return firstGroup
+		case len(p.groups) - 1:
+			return lastGroup
+		}
+		return laterGroup
+	}
+	return noGroup
+}
+
+// familyGroup is the first group of a pool with a healthy address of one family.
+type familyGroup struct {
+	index         int  // -1: none
+	hasFailedOver bool // an earlier group has addresses of that family
+}
+
+func (state *poolState) groupOfFamily(p *parsedPool, isOfFamily func(netip.Addr) bool, zeroWeight bool) familyGroup {
+	first := len(p.groups)
+	for i, group := range p.source.Groups {
+		for j, a := range group {
+			weight, weighted := p.weights[a]
+			if !isOfFamily(a) || zeroWeight != (weighted && weight == 0) {
+				continue
+			}
+
+			first = min(first, i)
+			if state.state(p.groups[i][j]) == record.Up {
+				return familyGroup{index: i, hasFailedOver: first < i}
 			}
 		}
 	}
-	return noGroup
+	return familyGroup{index: -1}
 }

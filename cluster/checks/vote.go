@@ -45,6 +45,7 @@ type tally struct {
 	disagreeing int // nodes whose latest result contradicts the state
 	probes      int // number of contradicting probes since a majority disagrees
 	outcome     Outcome
+	obstacle    Outcome          // an unusable result
 	streaks     map[string]uint8 // consecutive probes of each disagreeing node
 }
 
@@ -89,6 +90,7 @@ func (c voteCounter) count(probers int, reports []nodeReport, down func(key uint
 			switch {
 			case !usable:
 				t.probers--
+				t.obstacle = max(t.obstacle, r.outcome)
 			case up == isDown:
 				t.disagreeing++
 				t.outcome = r.outcome

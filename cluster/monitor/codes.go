@@ -117,6 +117,7 @@ var (
 
 	codePoolDown          = declare("pool_down", Critical)
 	codePoolLastGroup     = declare("pool_last_group", Warning)
+	codePoolUnchecked     = declare("pool_unchecked", Warning)
 	codeChecksDisagree    = declare("checks_disagree", Warning)
 	codeChecksPaused      = declare("checks_paused", Critical)
 	codeAddressesOutdated = declare("addresses_outdated", Critical)

@@ -136,6 +136,7 @@ func replicatedLists(n *NodeStatus) []countedList {
 	c := &n.Conditions
 	return []countedList{
 		affected(codePoolLastGroup, &c.Affected.Standby),
+		affected(codePoolUnchecked, &c.Affected.Unprobed),
 		affected(codeChecksDisagree, &c.Affected.Disputed),
 		affected(codeZoneExpired, &c.Affected.Expired),
 		affected(codeZoneExpired, &c.Affected.Empty),

@@ -67,6 +67,10 @@ func (l *problemList) addPools(n *NodeStatus) {
 			effect = "responses contain none of that family"
 		}
 
+		if p.View != "" {
+			lacking += " in view " + p.View
+		}
+
 		l.add(codePoolDown, Problem{
 			Kind: kindPool, Zone: p.Zone, Subject: p.Name,
 			Cause: fmt.Sprintf("pool %s has no healthy %s since %s, and %s", p.Name, lacking, formatTime(p.Since), effect),
@@ -83,11 +87,18 @@ func (l *problemList) addPools(n *NodeStatus) {
 		if !a.Kept {
 			effect = "names that use it get no address from it"
 		}
+
+		target := suggest.Word(cmp.Or(a.Name, a.Target))
+		next := fmt.Sprintf("run `dig -q %s` on the host of node %s, and correct the target or the ALIAS record", target, n.ID)
+		if a.IsLocal {
+			next = fmt.Sprintf("the target is in a zone of this cluster; `%s` shows its records",
+				suggest.Command("eider record show %v", a.Name))
+		}
+
 		l.add(codeAliasUnresolved, Problem{
 			Subject: a.Target,
 			Cause:   fmt.Sprintf("ALIAS target %s cannot be resolved since %s: %s; %s", a.Target, formatTime(a.Since), a.Error, effect),
-			Next: fmt.Sprintf("run `dig -q %s` on the host of node %s, and correct the target or the ALIAS record",
-				suggest.Word(a.Target), n.ID),
+			Next:    next,
 		})
 	}
 	for _, o := range n.Outdated {
@@ -282,7 +293,10 @@ func (l *problemList) addZoneConditions(n *NodeStatus, now time.Time) {
 		},
 	}, {
 		codePoolLastGroup, kindPool, named.Standby, counted("pools with healthy addresses only in their last group", c.PoolsInLastGroup),
-		about("%s is on its standby: only the last group of the pool has healthy addresses"), always("`eider check` shows why"),
+		about("%s is on its standby: clients get addresses of the last group of the pool"), always("`eider check` shows why"),
+	}, {
+		codePoolUnchecked, kindPool, named.Unprobed, counted("pools with addresses that no node can check", named.Unprobed.Total),
+		about("pool %s does not fail over, since it has addresses that no node can check"), always("`eider check` shows why"),
 	}, {
 		codeChecksDisagree, kindPool, named.Disputed, counted("addresses on whose health the nodes disagree", c.DisputedChecks),
 		about("pool %s has an address on whose health the nodes disagree"), always("`eider check` shows the result of each node"),

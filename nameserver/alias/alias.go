@@ -80,6 +80,8 @@ type Target struct {
 	Addresses []netip.Addr    // addresses of the ALIAS records with this target
 	Err       error           // error of the last query; nil if it was successful
 	Since     time.Time       // time of the first failure
+
+	isLocal bool // no resolver is queried
 }
 
 // String returns the name, followed by the view if there is one.
@@ -97,6 +99,9 @@ type UnresolvedTarget struct {
 	Since  time.Time `json:"since"`
 	Error  string    `json:"error"`
 	Kept   bool      `json:"kept"` // names with this target keep their previous addresses; otherwise they have none
+
+	Name    string `json:"name,omitempty"`  // Target without its view
+	IsLocal bool   `json:"local,omitempty"` // it is in a zone of this cluster
 }
 
 // Missing returns the first targets without a current result, and their total number. On other
@@ -105,7 +110,10 @@ func (f *Follower) Missing(limit int) (first []UnresolvedTarget, total int) {
 	failing := f.sortedTargets(func(t *target) bool { return t.err != nil })
 	for _, t := range failing {
 		if len(first) < limit {
-			first = append(first, UnresolvedTarget{t.String(), t.Since.UTC().Truncate(time.Second), t.Err.Error(), len(t.Addresses) > 0})
+			first = append(first, UnresolvedTarget{
+				Target: t.String(), Name: t.Name.String(), IsLocal: t.isLocal,
+				Since: t.Since.UTC().Truncate(time.Second), Error: t.Err.Error(), Kept: len(t.Addresses) > 0,
+			})
 		}
 	}
 	return first, len(failing)
@@ -174,6 +182,7 @@ func (f *Follower) sortedTargets(isWanted func(*target) bool) []Target {
 	for _, t := range f.targets {
 		if isWanted(t) {
 			state := Target{Name: t.name, For: t.audience, Addresses: t.addresses, Err: t.err, Since: t.failingSince}
+			state.isLocal = t.externalName == ""
 			text := state.String()
 			byText[text] = append(byText[text], state)
 		}
@@ -289,15 +298,14 @@ func (f *Follower) updateAll(term context.Context, now time.Time, view View) (ch
 		}
 	}
 
-	// A new ALIAS record gets the stored addresses at once. So those from zones of this cluster are
-	// deleted as soon as they are unused, before they are outdated or their zone is restricted. Those for
-	// the clients of a restricted zone would also take precedence over those for all clients.
+	// A new ALIAS record gets the stored addresses at once. So they are deleted as soon as they are
+	// unused, before they are outdated or their zone is restricted. Those for the clients of a restricted
+	// zone would also take precedence over those for all clients.
 	//
 	// A new leader does not know the targets of the previous one and always checks for unused addresses.
 	sweep := f.nextSweep.IsZero() || now.After(f.nextSweep)
-	maps.DeleteFunc(f.targets, func(s record.Subject, t *target) bool {
-		isLocal := t.externalName != t.name || t.audience.Zone != ""
-		sweep = sweep || (!used[s] && isLocal)
+	maps.DeleteFunc(f.targets, func(s record.Subject, _ *target) bool {
+		sweep = sweep || !used[s]
 		return !used[s]
 	})
 	if sweep {
@@ -318,6 +326,11 @@ func (f *Follower) updateTarget(
 		t = &target{name: name, audience: a, addressHistory: addressHistory{addresses: previous.Addresses}}
 		t.isWithdrawn = previous.State == record.Down
 		f.targets[subject] = t
+	}
+
+	// A local CNAME record that leads elsewhere is no rotation.
+	if l.externalName != t.externalName {
+		t.addressHistory = addressHistory{addresses: t.addresses}
 	}
 
 	t.hasNewResult = false

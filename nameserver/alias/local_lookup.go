@@ -14,9 +14,10 @@ type lookupResult struct {
 	externalName record.Name // the name to resolve outside of the cluster; empty: none
 	deniedZone   record.Name // the zone of the addresses, if the audience may not query it
 	isEmptied    bool        // a POOL or an ALIAS has withdrawn all addresses of the target
+	isEmptyPool  bool        // it was a POOL; an ALIAS may only wait for its first lookup
 	isLoop       bool        // the addresses are only copies of themselves
 
-	source addressSource // only with addresses
+	source addressSource // only with addresses, or with isEmptied
 }
 
 // addressSource is the name in a zone that has the addresses of an answer. It may be a wildcard.
@@ -50,7 +51,7 @@ func (r *nameRecorder) Zone(key []byte) (record.ZoneRef, bool) {
 
 func (r *nameRecorder) Get(zone uint32, key []byte, t record.Type) record.Set {
 	set := r.Reader.Get(zone, key, t)
-	if set != nil && t.Address() {
+	if set != nil && isGeneratedType(t) {
 		r.setSource(zone, key)
 	}
 	return set
@@ -58,11 +59,13 @@ func (r *nameRecorder) Get(zone uint32, key []byte, t record.Type) record.Set {
 
 func (r *nameRecorder) Node(zone uint32, key []byte, dst []record.TypeSet) ([]record.TypeSet, bool) {
 	sets, exists := r.Reader.Node(zone, key, dst)
-	if slices.ContainsFunc(sets, func(s record.TypeSet) bool { return s.Type.Address() }) {
+	if slices.ContainsFunc(sets, func(s record.TypeSet) bool { return isGeneratedType(s.Type) }) {
 		r.setSource(zone, key)
 	}
 	return sets, exists
 }
+
+func isGeneratedType(t record.Type) bool { return t.Address() || t == record.TypeNoAddress }
 
 func (r *nameRecorder) setSource(zone uint32, key []byte) {
 	name, _ := record.NameFromKey(key) // a key with records is valid
@@ -79,6 +82,10 @@ func (f *Follower) resolveLocal(view View, name record.Name, a record.Audience) 
 	finder, ok := view.(aliasFinder)
 	if !ok {
 		return result
+	}
+
+	if at := result.source; result.isEmptied && at.name != "" {
+		result.isEmptyPool = finder.TargetAt(at.zone, at.name, a.View) == "" && finder.TargetAt(at.zone, at.name, "") == ""
 	}
 
 	// The addresses of another ALIAS are copies, which a loop would preserve forever.
@@ -118,6 +125,7 @@ func (f *Follower) lookUp(view View, name record.Name, a record.Audience) (l loo
 	if len(l.addresses) == 0 {
 		lookup.Resolve(recorder, &lookup.Question{Name: []byte(name), Type: record.TypeNoAddress}, &f.answer)
 		l.isEmptied = slices.ContainsFunc(f.answer.Answer, func(e lookup.Entry) bool { return e.Type == record.TypeNoAddress })
+		l.source = recorder.source
 	}
 	return l
 }

@@ -44,7 +44,7 @@ func (t *target) setLocal(now time.Time, l *lookupResult) {
 	case len(l.addresses) > 0:
 		t.addresses = withinLimit(sorted(l.addresses))
 		t.setError(now, nil)
-	case l.isEmptied && len(t.addresses) > 0:
+	case l.isEmptyPool, l.isEmptied && len(t.addresses) > 0:
 		t.addresses = nil
 		t.isWithdrawn = true
 		t.setError(now, ErrNoAddress)

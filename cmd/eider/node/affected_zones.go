@@ -23,6 +23,10 @@ func (cc *conditionCollector) nameAffectedZones(c *monitor.Conditions) {
 		}
 	}
 
+	for _, p := range cc.checks.UnprobedPools() {
+		named.Unprobed.AddIf(true, monitor.Affected{Zone: p.Zone.String(), Name: p.Name.String()})
+	}
+
 	if c.ExpiredZones > 0 {
 		for zone := range view.Zones() {
 			if cc.dns.IsZoneExpired(zone.ID) {
@@ -36,7 +40,8 @@ func (cc *conditionCollector) nameAffectedZones(c *monitor.Conditions) {
 	if c.BlockedCatalogs > 0 {
 		for zone := range view.ZoneSettings(record.ZoneCatalog) {
 			st, _ := cc.catalogs.Status(zone.Apex)
-			named.Catalogs.AddIf(st.Problem != "" || st.Held || st.Clashes > 0, affectedZone(zone.Apex))
+			isPartlyApplied := st.Held || st.Clashes > 0 || st.Refusal != ""
+			named.Catalogs.AddIf(st.Problem != "" || isPartlyApplied, affectedZone(zone.Apex))
 		}
 	}
 

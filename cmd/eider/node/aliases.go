@@ -18,7 +18,9 @@ import (
 func (n *Node) newAliasFollower() *alias.Follower {
 	var known targets // the follower uses one view at a time
 	return alias.New(alias.Options{
-		View:    func() alias.View { return aliasView{n.store.View(), &known} },
+		View: func() alias.View {
+			return aliasView{View: n.store.View(), known: &known, isExpired: n.dns.IsZoneExpired, expiredZones: n.transfersIn.Stats().Expired}
+		},
 		Propose: n.proposer.Propose, Leading: n.leadsOnline, Resolvers: n.resolvers, Log: n.log,
 		Jobs: n.settings.Jobs,
 	})
@@ -37,7 +39,9 @@ type targets struct {
 // aliasView provides a view of the store to package alias.
 type aliasView struct {
 	*store.View
-	known *targets
+	known        *targets
+	isExpired    func(zone uint32) bool
+	expiredZones int // their number when the view was opened
 }
 
 var _ alias.Audiences = aliasView{}
@@ -100,6 +104,10 @@ func (v aliasView) zonesByAliasUse() map[aliasUse][]record.Name {
 
 // SameLookups saves package alias from resolving the targets after changes that cannot affect them.
 func (v aliasView) SameLookups(earlier alias.View, names map[record.Name]bool) bool {
+	if earlier.(aliasView).expiredZones != v.expiredZones {
+		return false
+	}
+
 	before := earlier.(aliasView).View
 	if before == v.View {
 		return true
@@ -132,9 +140,16 @@ func (v aliasView) TargetAt(zone uint32, name record.Name, view string) record.N
 	return ""
 }
 
+// Zone marks expired zones, whose records must not be published under other names either.
+func (v aliasView) Zone(key []byte) (record.ZoneRef, bool) {
+	ref, ok := v.View.Zone(key)
+	ref.Down = ok && v.isExpired(ref.ID)
+	return ref, ok
+}
+
 func (v aliasView) As(view string) lookup.Reader {
 	r := new(views.Reader)
-	r.Reset(v.View, view)
+	r.Reset(v, view)
 	return r
 }
 

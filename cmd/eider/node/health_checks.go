@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/config"
@@ -57,6 +58,13 @@ func (n *Node) newChecker() *checks.Checker {
 // resolveAddresses returns the addresses of a name from the configured resolvers. One family suffices,
 // since an error makes a probe inconclusive, and so keeps a failed server in its pool.
 func (n *Node) resolveAddresses(ctx context.Context, name string) ([]netip.Addr, error) {
+	// A lookup without a response must leave time for the probe.
+	if end, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(end)/2)
+		defer cancel()
+	}
+
 	var found []netip.Addr
 	var failure error
 	for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA} {
@@ -108,7 +116,7 @@ func (p checksView) Made(zone, owner record.Name) bool {
 // Makers iterates over the POOL and ALIAS records.
 func (p checksView) Makers(yield func(checks.AddressSource) bool) {
 	for m := range p.View.AddressSources() {
-		if !yield(checks.AddressSource{Zone: m.Zone.Apex, Owner: m.Owner, Type: m.Type, RData: m.RData}) {
+		if !yield(checks.AddressSource{Zone: m.Zone.Apex, Owner: m.Owner, Type: m.Type, RData: m.RData, View: m.View}) {
 			return
 		}
 	}

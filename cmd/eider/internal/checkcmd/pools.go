@@ -93,7 +93,7 @@ func formatSince(a *checks.Address) string {
 func formatNodeStates(nodes []checks.NodeResult) string {
 	out := make([]string, len(nodes))
 	for i, n := range nodes {
-		out[i] = n.Node + ":" + map[bool]string{true: "up", false: "down"}[n.Up]
+		out[i] = n.Node + ":" + n.State()
 	}
 	return strings.Join(out, " ")
 }
