@@ -179,8 +179,9 @@ pages: $(BIN)/node_modules ## check the types and the layout of the web interfac
 	$(BIN)/node_modules/.bin/tsc -p cluster/api/web
 	$(BIN)/node_modules/.bin/prettier --log-level warn --check 'cluster/api/web/ui/*.{js,css}' 'cmd/eider/internal/manual/*.{js,css}'
 
+# The version of a release has no suffix. Only then are new exported names checked, too.
 apidiff: $(BIN)/apidiff ## fail if an exported Go identifier of a release was removed or changed
-	$(BIN)/apidiff $$(grep -oE '[0-9a-f]{7,}' store/record/releases.go)
+	$(BIN)/apidiff $(if $(findstring -dev,$(SOURCE_VERSION)),,-release) $$(grep -oE '[0-9a-f]{7,}' store/record/releases.go)
 
 cross: ## check the types for systems without a test host; make release links them
 	$(GO) run ./cmd/internal/typecheck ./cmd/eider darwin/arm64 freebsd/amd64 windows/amd64

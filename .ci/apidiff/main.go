@@ -1,6 +1,6 @@
 // Command apidiff reports incompatible changes of the exported Go API between releases and the
-// working tree. It also fails on new names that the next release would freeze although they are not meant
-// for other programs, unless exported.txt lists them. Run it with `make apidiff`.
+// working tree. With -release, it also fails on new names that the release would freeze although they are not
+// meant for other programs, unless exported.txt lists them. Run it with `make apidiff`.
 //
 // It uses golang.org/x/exp/apidiff. The command of that name compares package by package: it reports
 // every type that has moved and left an alias, and does not compare the members of such types. This
@@ -10,6 +10,7 @@ package main
 import (
 	_ "embed"
 	"errors"
+	"flag"
 	"fmt"
 	"go/types"
 	"os"
@@ -51,16 +52,19 @@ func justifiedNames() (names []string) {
 var publicName = regexp.MustCompile(`^\(?\*?(cluster/client|cluster/operator|store/record|zonefile)\.`)
 
 func main() {
-	if err := compare(os.Args[1:]); err != nil {
+	isRelease := flag.Bool("release", false, "also check the new exported names")
+	flag.Parse()
+
+	if err := compare(flag.Args(), *isRelease); err != nil {
 		fmt.Fprintln(os.Stderr, "apidiff:", err)
 		os.Exit(1)
 	}
 }
 
 // compare compares the module in the current directory with each commit. The last one is the newest release.
-func compare(commits []string) error {
+func compare(commits []string, isRelease bool) error {
 	if len(commits) == 0 {
-		return errors.New("no releases; usage: apidiff COMMIT...")
+		return errors.New("no releases; usage: apidiff [-release] COMMIT...")
 	}
 	current, err := loadModule(".")
 	if err != nil {
@@ -85,7 +89,7 @@ func compare(commits []string) error {
 	}
 	justified := justifiedNames()
 	for _, name := range added {
-		if !slices.Contains(justified, name) {
+		if isRelease && !slices.Contains(justified, name) {
 			found = append(found, name+" is new outside the public packages; make it internal, or list it in .ci/apidiff/exported.txt")
 		}
 	}
