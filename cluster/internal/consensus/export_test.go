@@ -135,7 +135,7 @@ func (n *Node) PauseMembers() (resume func()) {
 // WriteFounding writes the first table of members, as a leader of an older release does even without
 // a feature level.
 func (n *Node) WriteFounding(ctx context.Context) error {
-	return n.members.reconcileNode(ctx, n.state.running.Load(), "")
+	return n.members.refreshTable(ctx, n.state.running.Load())
 }
 
 // Server is a server of a configuration.

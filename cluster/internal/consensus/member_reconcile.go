@@ -21,53 +21,79 @@ func (m *memberManager) reconcile(r *raftInstance) {
 	ctx, cancel := context.WithTimeout(r.ctx, changeTimeout)
 	defer cancel()
 
-	if id, reason := m.nextReconciliation(r); reason != "" {
-		m.log.Info("cluster membership updated", slog.String("peer", id), slog.String("why", reason))
-		if err := m.reconcileNode(ctx, r, id); err != nil && !errors.Is(err, errNoTable) {
-			m.log.Warn("failed to update the cluster membership", slog.String("peer", id), slog.Any("err", err))
-		}
+	step := m.nextReconciliation(r)
+	if step.action == noAction {
+		return
+	}
+	m.log.Info("cluster membership updated", slog.String("peer", step.peer), slog.String("why", step.reason))
+
+	var err error
+	if step.action == removePeer {
+		_, err = m.removeMember(ctx, r, step.peer)
+	} else {
+		err = m.refreshTable(ctx, r)
+	}
+	if err != nil && !errors.Is(err, errNoTable) {
+		m.log.Warn("failed to update the cluster membership", slog.String("peer", step.peer), slog.Any("err", err))
 	}
 }
 
-// reconcileNode removes a node. If id is empty, it updates the table of members instead.
-func (m *memberManager) reconcileNode(ctx context.Context, r *raftInstance, id string) (err error) {
-	if id == "" {
-		_, err = m.updateTable(ctx, r, func(t *memberTable) error {
-			for id, e := range t.Nodes {
-				if e.Replaces != "" && findServer(r.raft.GetConfiguration().Configuration(), e.Replaces) == nil {
-					e.Replaces = ""
-					t.Nodes[id] = e
-				}
+// refreshTable updates the table of members, and forgets the replacements that are complete.
+func (m *memberManager) refreshTable(ctx context.Context, r *raftInstance) error {
+	_, err := m.updateTable(ctx, r, func(t *memberTable) error {
+		for id, e := range t.Nodes {
+			if e.Replaces != "" && findServer(r.raft.GetConfiguration().Configuration(), e.Replaces) == nil {
+				e.Replaces = ""
+				t.Nodes[id] = e
 			}
-			return nil
-		})
-		return err
-	}
-
-	_, err = m.removeMember(ctx, r, id)
+		}
+		return nil
+	})
 	return err
 }
 
-// nextReconciliation returns the next step and the reason for it. With an ID, the step is the removal of that
-// node, and without one, an update of the table of members. An empty reason means that nothing is to do.
-func (m *memberManager) nextReconciliation(r *raftInstance) (id, reason string) {
+// reconciliation is a step that completes a change of the members.
+type reconciliation struct {
+	action reconcileAction
+	peer   string // ID of the node to remove
+	reason string
+}
+
+type reconcileAction int
+
+const (
+	noAction reconcileAction = iota
+	refreshMembers
+	removePeer
+)
+
+func tableUpdate(reason string) reconciliation {
+	return reconciliation{action: refreshMembers, reason: reason}
+}
+
+func removal(peer, reason string) reconciliation {
+	return reconciliation{action: removePeer, peer: peer, reason: reason}
+}
+
+// nextReconciliation returns the next step.
+func (m *memberManager) nextReconciliation(r *raftInstance) reconciliation {
 	if _, ok := m.fsm.sm.(settingReader); !ok {
-		return "", ""
+		return reconciliation{}
 	}
 
 	c := r.raft.GetConfiguration().Configuration()
 	t := m.settings.table()
 	if t == nil {
-		return "", "the member list is not initialized yet"
+		return tableUpdate("the member list is not initialized yet")
 	}
 	if len(m.identity.Get().PreRecoveryIDs) > 0 {
-		return "", "the nodes from before the recovery may rejoin"
+		return tableUpdate("the nodes from before the recovery may rejoin")
 	}
 
 	known := m.incarnations()
 	for _, s := range c.Servers {
 		if t.table.fenced(known[string(s.ID)]) && string(s.ID) != m.id {
-			return string(s.ID), "its removal was not completed"
+			return removal(string(s.ID), "its removal was not completed")
 		}
 	}
 
@@ -78,24 +104,24 @@ func (m *memberManager) nextReconciliation(r *raftInstance) (id, reason string) 
 
 		replaced := findServer(c, member.Replaces)
 		if replaced == nil {
-			return "", "a node was replaced"
+			return tableUpdate("a node was replaced")
 		}
 		if m.isReplaceable(c, replaced, id) {
-			return member.Replaces, "node " + id + " replaces it"
+			return removal(member.Replaces, "node "+id+" replaces it")
 		}
 	}
 
 	for _, s := range c.Servers {
 		if _, ok := t.table.Nodes[string(s.ID)]; !ok {
-			return "", "nodes are missing from the member list"
+			return tableUpdate("nodes are missing from the member list")
 		}
 	}
 
-	id, reason = m.expiredMember(c, t.table.Cleanup)
+	id, reason := m.expiredMember(c, t.table.Cleanup)
 	if reason == "" || m.checkFullNodeRemains(c, id) != nil {
-		return "", ""
+		return reconciliation{}
 	}
-	return id, reason
+	return removal(id, reason)
 }
 
 // isReplaceable reports whether a server can be removed because its successor is ready.

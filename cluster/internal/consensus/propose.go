@@ -157,7 +157,7 @@ func (p *proposer) proposeAll(ctx context.Context, changes [][]byte) (results []
 
 // awaitRetry waits after an attempt has failed with err, and reports whether another one may follow.
 func (p *proposer) awaitRetry(ctx context.Context, err error, pause *time.Duration) bool {
-	if ctx.Err() != nil || p.isStopping() || errors.Is(err, batch.ErrRetryTooLate) {
+	if ctx.Err() != nil || p.hasStopped() || errors.Is(err, batch.ErrRetryTooLate) {
 		return false
 	}
 

@@ -56,7 +56,7 @@ func (ir *indexReader) confirmIndex(ctx context.Context) (uint64, error) {
 		switch {
 		case err == nil:
 			return index, nil
-		case ir.isStopping():
+		case ir.hasStopped():
 			return 0, ErrStopped
 		case !isContextError(err):
 			lastErr = err
@@ -250,7 +250,7 @@ func (c *readConfirmer) hasCommitted(term uint64) bool {
 // checkLeading returns an error unless this node leads a term and applies entries.
 func (c *readConfirmer) checkLeading(term uint64) error {
 	switch {
-	case c.ctx.Err() != nil || c.isStopping():
+	case c.ctx.Err() != nil || c.hasStopped():
 		return ErrStopped
 	case c.raft.State() != raft.Leader || c.raft.CurrentTerm() != term:
 		return fmt.Errorf("node %s is not the leader", c.id)

@@ -49,9 +49,9 @@ type resources struct {
 	ctx      context.Context // ends the supervisor and the background work
 }
 
-// isStopping reports whether the shutdown has closed stopped, which is later than setting stopping. ErrStopped
+// hasStopped reports whether the shutdown has closed stopped, which is later than setting stopping. ErrStopped
 // does not show that, since it may also refer to a Raft instance that is being restarted.
-func (res *resources) isStopping() bool {
+func (res *resources) hasStopped() bool {
 	select {
 	case <-res.stopped:
 		return true
