@@ -59,7 +59,44 @@ type writePath struct {
 }
 
 // write is the path of all changes from an interface to Raft, and of their dry runs.
-func (w *writePath) write(ctx context.Context, to destination, changes []record.Change) (results []record.Result, err error) {
+func (w *writePath) write(ctx context.Context, to destination, changes []record.Change) ([]record.Result, error) {
+	addWarnings := w.watchWarnings(ctx, to, changes)
+
+	completed, results, err := w.completeAndApply(ctx, to, changes)
+
+	// These steps also follow an error: the audit log records failed attempts, and the first changes
+	// may have been applied.
+	results = withAllZones(to.view, completed, results)
+	results = addWarnings(operator.CorrectedReasons(results))
+	if to.isDryRun {
+		return results, err
+	}
+
+	w.audit.LogChanges(ctx, completed, results, err)
+	w.notifyNewSecondaries(ctx, completed, results)
+	return results, err
+}
+
+// completeAndApply adds the author and the leases to changes, and applies those that pass the checks.
+func (w *writePath) completeAndApply(
+	ctx context.Context, to destination, changes []record.Change,
+) (completed []record.Change, results []record.Result, err error) {
+	completed, err = operator.Authorize(ctx, operator.WithDefaultAuthor(ctx, changes))
+	if err != nil {
+		return completed, nil, err
+	}
+
+	completed, err = w.startLeases(ctx, completed)
+	if err != nil {
+		return completed, nil, err
+	}
+
+	results, err = to.applyUnlessRefused(ctx, completed, w.findRefusals(to, completed))
+	return completed, results, err
+}
+
+// findRefusals runs the checks that need the configuration or the feature level.
+func (w *writePath) findRefusals(to destination, changes []record.Change) refusals {
 	checkPool := w.pools.poolCheck(to.view)
 	check := func(c *record.Change) error {
 		if err := checkChangedPools(checkPool, c); err != nil {
@@ -71,25 +108,7 @@ func (w *writePath) write(ctx context.Context, to destination, changes []record.
 		return cmp.Or(reverse.CheckChange(to.view, c), zoneconfig.CheckLevel(to.view, c), checkSkippedZones(to.view, c))
 	}
 
-	addWarnings := w.watchWarnings(ctx, to, changes)
-
-	changes, err = operator.Authorize(ctx, operator.WithDefaultAuthor(ctx, changes))
-	if err == nil {
-		changes, err = w.startLeases(ctx, changes)
-	}
-	if err == nil {
-		results, err = to.applyUnlessRefused(ctx, changes, refusalsOf(check, changes))
-	}
-
-	// These steps also follow an error: the audit log records failed attempts, and the first changes
-	// may have been applied.
-	results = withAllZones(to.view, changes, results)
-	results = addWarnings(operator.CorrectedReasons(results))
-	if !to.isDryRun {
-		w.audit.LogChanges(ctx, changes, results, err)
-		w.notifyNewSecondaries(ctx, changes, results)
-	}
-	return results, err
+	return refusalsOf(check, changes)
 }
 
 // watchWarnings is called before changes are applied. The function that it returns reports what they have caused.
@@ -135,11 +154,12 @@ func (d destination) applyUnlessRefused(ctx context.Context, changes []record.Ch
 		return d.validateAndApply(ctx, changes)
 	}
 
-	var results []record.Result
-	var err error
-	if allowed := refused.remove(changes); len(allowed) > 0 {
-		results, err = d.validateAndApply(ctx, allowed)
+	allowed := refused.remove(changes)
+	if len(allowed) == 0 {
+		return refused.merge(nil, len(changes)), nil
 	}
+
+	results, err := d.validateAndApply(ctx, allowed)
 	return refused.merge(results, len(changes)), err
 }
 
