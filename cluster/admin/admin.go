@@ -69,7 +69,7 @@ type Options struct {
 	Backup        func(io.Writer) error                            // writes a backup of this node's data; nil: unavailable
 	BackupSent    func()                                           // is called after a backup that is not temporary; may be nil
 	Access        *access.Editor                                   // TSIG keys and access rules
-	Puller        Puller                                           // transfers secondary zones; nil: disabled
+	Puller        Refresher                                        // transfers secondary zones; nil: disabled
 	Catalogs      Catalogs                                         // catalog consumer; nil: disabled
 	Aliases       Aliases                                          // resolves ALIAS targets; nil: disabled
 	Arrivals      SecondaryTracker                                 // tracks the serials of secondaries; nil: they are not notified

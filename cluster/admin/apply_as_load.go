@@ -59,7 +59,7 @@ func changesOnlyContent(c *record.Change) bool {
 		kind := c.Ops[i].Kind
 		isAnnotation := kind == record.OpNote || kind == record.OpAttributes
 		isContent := kind.ChangesRecords() || kind == record.OpZoneReturn || isAnnotation
-		if !isContent && !kind.Marker() && !history.EndsTrial(&c.Ops[i]) {
+		if !isContent && !kind.Marker() && !history.EndsUnconfirmed(&c.Ops[i]) {
 			return false
 		}
 	}

@@ -89,8 +89,8 @@ func TestApplyAsLoadKeepsConfirmation(t *testing.T) {
 		}
 	}
 	v := d.View()
-	open := history.OpenTrials(v)
-	plan, err := (&history.Restorer{View: v, SettingName: zoneconfig.SettingKey}).UndoTrial(&open[0])
+	open := history.UnconfirmedChanges(v)
+	plan, err := (&history.Restorer{View: v, SettingName: zoneconfig.SettingKey}).UndoUnconfirmed(&open[0])
 	undo := plan.Change
 	v.Close()
 	if err != nil {
@@ -103,7 +103,7 @@ func TestApplyAsLoadKeepsConfirmation(t *testing.T) {
 	v = d.View()
 	defer v.Close()
 	z, _ := v.FindZone(record.MustName("a.test."))
-	if remaining := history.OpenTrials(v); len(remaining) > 0 || v.Get(z.ID, add.Owner.Key(), record.TypeA) != nil {
+	if remaining := history.UnconfirmedChanges(v); len(remaining) > 0 || v.Get(z.ID, add.Owner.Key(), record.TypeA) != nil {
 		t.Errorf("still unconfirmed: %+v, or the record exists", remaining)
 	}
 }

@@ -140,7 +140,7 @@ func (s *backend) waitForConsistency(ctx context.Context, l client.Level) error 
 	return errors.New("this node supports only level local")
 }
 
-// Methods that a Checks, Puller or Signer may lack, since they are not part of the released
+// Methods that a Checks, Refresher or Signer may lack, since they are not part of the released
 // interfaces. Without them, the functions that use them return less.
 type (
 	poolDetails interface {
@@ -161,6 +161,6 @@ type (
 // without an error.
 var (
 	_ poolDetails         = (*checks.Checker)(nil)
-	_ guardOverrider      = (*secondary.Puller)(nil)
+	_ guardOverrider      = (*secondary.Refresher)(nil)
 	_ signingActionLister = (*signer.Signer)(nil)
 )

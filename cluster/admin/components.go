@@ -44,7 +44,7 @@ type statusReporter struct {
 	localStatus func() monitor.NodeStatus
 	leading     func() bool
 	nodes       func(ctx context.Context) []monitor.NodeStatus
-	transfers   Puller
+	transfers   Refresher
 	checks      Checks
 	aliases     Aliases
 	secondaries SecondaryTracker
@@ -96,7 +96,7 @@ type poolOps struct {
 
 // zoneOps describes zones from the view of its caller, and requests transfers. It cannot propose.
 type zoneOps struct {
-	transfers Puller
+	transfers Refresher
 	catalogs  Catalogs
 	collector *monitor.Collector
 	problems  zonefilter.ProblemSource // may be nil

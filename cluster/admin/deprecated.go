@@ -125,7 +125,7 @@ type (
 	Reloaded     = client.Reloaded
 	RequestError = client.RequestError
 	Rotated      = client.Rotated
-	Trial        = client.Trial
+	Trial        = client.UnconfirmedChange
 	WaitFor      = client.WaitFor
 	ZoneDetail   = client.ZoneDetail
 	ZoneInfo     = client.ZoneInfo
@@ -613,9 +613,9 @@ func (s *Server) Signing(apex record.Name) (z SignedZone, err error) {
 // Deprecated: Use Differences.
 func (p *Preview) Different() []history.ChangeEntry { return p.Differences() }
 
-// Deprecated: Use RevertExpiredTrials.
+// Deprecated: Use UndoOverdueChanges.
 func (s *Server) EndTrials(ctx context.Context, now time.Time) (undone []string, err error) {
-	return s.RevertExpiredTrials(ctx, now)
+	return s.UndoOverdueChanges(ctx, now)
 }
 
 // AddressReader is a Reader with pools.
@@ -625,3 +625,55 @@ type AddressReader interface {
 	AddressSourcesOf(zone record.Zone) iter.Seq[store.AddressSource]
 	ServedAddresses(p *record.Pool) []netip.Addr
 }
+
+// Trials is the former name of UnconfirmedChanges.
+//
+// Deprecated: Use UnconfirmedChanges.
+func Trials(view operator.Reader, caller operator.Caller) []client.UnconfirmedChange {
+	return UnconfirmedChanges(view, caller)
+}
+
+// ErrNoTrial is the former name of ErrNotUnconfirmed.
+//
+// Deprecated: Use ErrNotUnconfirmed.
+var ErrNoTrial = ErrNotUnconfirmed
+
+// ConfirmTrial is the former name of ConfirmChange.
+//
+// Deprecated: Use ConfirmChange.
+func (s *undoOps) ConfirmTrial(ctx context.Context, caller operator.Caller, id string) (record.Result, error) {
+	return s.ConfirmChange(ctx, caller, id)
+}
+
+// UndoTrial is the former name of UndoUnconfirmed.
+//
+// Deprecated: Use UndoUnconfirmed.
+func (s *undoOps) UndoTrial(ctx context.Context, caller operator.Caller, id string) (record.Result, error) {
+	return s.UndoUnconfirmed(ctx, caller, id)
+}
+
+// UndoTrial is the former name of UndoUnconfirmed.
+//
+// Deprecated: Use UndoUnconfirmed.
+func (p *Preview) UndoTrial(ctx context.Context, id string) (record.Result, history.Omissions, error) {
+	return p.UndoUnconfirmed(ctx, id)
+}
+
+// UndoTrialWithOmissions is the former name of UndoUnconfirmedWithOmissions.
+//
+// Deprecated: Use UndoUnconfirmedWithOmissions.
+func (s *undoOps) UndoTrialWithOmissions(ctx context.Context, caller operator.Caller, id string) (record.Result, history.Omissions, error) {
+	return s.UndoUnconfirmedWithOmissions(ctx, caller, id)
+}
+
+// RevertExpiredTrials is the former name of UndoOverdueChanges.
+//
+// Deprecated: Use UndoOverdueChanges.
+func (s *undoOps) RevertExpiredTrials(ctx context.Context, now time.Time) (undone []string, err error) {
+	return s.UndoOverdueChanges(ctx, now)
+}
+
+// Puller is the former name of Refresher.
+//
+// Deprecated: Use Refresher.
+type Puller = Refresher

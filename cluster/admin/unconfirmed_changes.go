@@ -15,12 +15,14 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Trials returns the unconfirmed changes, sorted by expiration. Each is reverted unless it
+// UnconfirmedChanges returns the unconfirmed changes, sorted by expiration. Each is reverted unless it
 // is confirmed in time.
-func Trials(view operator.Reader, caller operator.Caller) []client.Trial {
-	out := []client.Trial{}
-	for _, t := range history.OpenTrials(view) {
-		unconfirmed := client.Trial{ID: t.ID, By: t.By, Mine: isAuthor(&t, caller), Until: time.Unix(0, t.Until).UTC(), Index: t.Index}
+func UnconfirmedChanges(view operator.Reader, caller operator.Caller) []client.UnconfirmedChange {
+	out := []client.UnconfirmedChange{}
+	for _, t := range history.UnconfirmedChanges(view) {
+		unconfirmed := client.UnconfirmedChange{
+			ID: t.ID, By: t.By, Mine: isAuthor(&t, caller), Until: time.Unix(0, t.Until).UTC(), Index: t.Index,
+		}
 		for _, z := range t.Zones {
 			unconfirmed.Zones = append(unconfirmed.Zones, z.Zone)
 		}
@@ -30,18 +32,19 @@ func Trials(view operator.Reader, caller operator.Caller) []client.Trial {
 }
 
 // isAuthor reports whether the caller made the change.
-func isAuthor(t *history.OpenTrial, caller operator.Caller) bool {
+func isAuthor(t *history.UnconfirmedChange, caller operator.Caller) bool {
 	return cmp.Or(t.Author, record.ParseAttribution(t.By).Author) == record.Author(caller.Who)
 }
 
-// ErrNoTrial is wrapped by errors about changes that are not waiting for confirmation.
-var ErrNoTrial = errors.New("this change is not waiting for confirmation; `eider changes` shows whether it was confirmed or reverted")
+// ErrNotUnconfirmed is wrapped by errors about changes that are not waiting for confirmation.
+var ErrNotUnconfirmed = errors.New(
+	"this change is not waiting for confirmation; `eider changes` shows whether it was confirmed or reverted")
 
 // findUnconfirmed returns the change with this ID in one of the lists.
-func (s *backend) findUnconfirmed(id string, lists ...func(history.View) []history.OpenTrial) (history.OpenTrial, error) {
+func (s *backend) findUnconfirmed(id string, lists ...func(history.View) []history.UnconfirmedChange) (history.UnconfirmedChange, error) {
 	view, err := s.Now()
 	if err != nil {
-		return history.OpenTrial{}, err
+		return history.UnconfirmedChange{}, err
 	}
 	defer view.Close()
 	for _, list := range lists {
@@ -51,12 +54,12 @@ func (s *backend) findUnconfirmed(id string, lists ...func(history.View) []histo
 			}
 		}
 	}
-	return history.OpenTrial{}, fmt.Errorf("%.20q: %w", id, ErrNoTrial)
+	return history.UnconfirmedChange{}, fmt.Errorf("%.20q: %w", id, ErrNotUnconfirmed)
 }
 
-// ConfirmTrial confirms a change, or what remains of one that was partly undone.
-func (s *undoOps) ConfirmTrial(ctx context.Context, caller operator.Caller, id string) (record.Result, error) {
-	t, err := s.findUnconfirmed(id, history.OpenTrials, history.PartlyUndoneTrials)
+// ConfirmChange confirms a change, or what remains of one that was partly undone.
+func (s *undoOps) ConfirmChange(ctx context.Context, caller operator.Caller, id string) (record.Result, error) {
+	t, err := s.findUnconfirmed(id, history.UnconfirmedChanges, history.PartlyUndoneChanges)
 	if err != nil {
 		return record.Result{}, err
 	}
@@ -64,24 +67,26 @@ func (s *undoOps) ConfirmTrial(ctx context.Context, caller operator.Caller, id s
 	return s.Do(ctx, caller, record.Change{Pre: []record.Precondition{pre}, Ops: []record.Op{op}})
 }
 
-// UndoTrial reverts an unconfirmed change now.
-func (s *undoOps) UndoTrial(ctx context.Context, caller operator.Caller, id string) (record.Result, error) {
-	res, omissions, err := s.UndoTrialWithOmissions(ctx, caller, id)
+// UndoUnconfirmed reverts an unconfirmed change now.
+func (s *undoOps) UndoUnconfirmed(ctx context.Context, caller operator.Caller, id string) (record.Result, error) {
+	res, omissions, err := s.UndoUnconfirmedWithOmissions(ctx, caller, id)
 	return omissions.Annotate(res), err
 }
 
-// UndoTrialWithOmissions is UndoTrial, but returns the omissions separately instead of in a note.
-func (s *undoOps) UndoTrialWithOmissions(ctx context.Context, caller operator.Caller, id string) (record.Result, history.Omissions, error) {
-	t, err := s.findUnconfirmed(id, history.OpenTrials)
+// UndoUnconfirmedWithOmissions is UndoUnconfirmed, but returns the omissions separately instead of in a note.
+func (s *undoOps) UndoUnconfirmedWithOmissions(
+	ctx context.Context, caller operator.Caller, id string,
+) (record.Result, history.Omissions, error) {
+	t, err := s.findUnconfirmed(id, history.UnconfirmedChanges)
 	if err != nil {
 		return record.Result{}, history.Omissions{}, err
 	}
 	return s.undo(ctx, caller, &t)
 }
 
-// UndoTrial returns the expected result of Server.UndoTrialWithOmissions.
-func (p *Preview) UndoTrial(ctx context.Context, id string) (record.Result, history.Omissions, error) {
-	t, err := p.previewer.findUnconfirmed(id, history.OpenTrials)
+// UndoUnconfirmed returns the expected result of Server.UndoUnconfirmedWithOmissions.
+func (p *Preview) UndoUnconfirmed(ctx context.Context, id string) (record.Result, history.Omissions, error) {
+	t, err := p.previewer.findUnconfirmed(id, history.UnconfirmedChanges)
 	if err != nil {
 		return record.Result{}, history.Omissions{}, err
 	}
@@ -99,18 +104,19 @@ func (p *Preview) UndoTrial(ctx context.Context, id string) (record.Result, hist
 		plan.Omissions, nil
 }
 
-// RevertExpiredTrials reverts expired unconfirmed changes. The leader calls it periodically. The
+// UndoOverdueChanges reverts expired unconfirmed changes. The leader calls it periodically. The
 // error names the changes that could not be reverted; the next call tries again.
-func (s *undoOps) RevertExpiredTrials(ctx context.Context, now time.Time) (undone []string, err error) {
+func (s *undoOps) UndoOverdueChanges(ctx context.Context, now time.Time) (undone []string, err error) {
 	view := s.Here()
 	if view == nil {
 		return nil, nil
 	}
-	expired := slices.DeleteFunc(history.OpenTrials(view), func(t history.OpenTrial) bool { return t.Until > now.UnixNano() })
+	hasTimeLeft := func(t history.UnconfirmedChange) bool { return t.Until > now.UnixNano() }
+	expired := slices.DeleteFunc(history.UnconfirmedChanges(view), hasTimeLeft)
 	view.Close()
 
 	// Newest first, since they may depend on older ones.
-	slices.SortFunc(expired, func(a, b history.OpenTrial) int { return cmp.Compare(b.Index, a.Index) })
+	slices.SortFunc(expired, func(a, b history.UnconfirmedChange) int { return cmp.Compare(b.Index, a.Index) })
 
 	var failures []error
 	for i := range expired {
@@ -144,14 +150,14 @@ func (s *undoOps) RevertExpiredTrials(ctx context.Context, now time.Time) (undon
 // stepsBeforeUndelete reports whether the undo of a change waits for a deleted zone, and returns the
 // remaining steps that restore the content of its other zones. It reads only local data: the wait can
 // last for weeks, and each confirmed view adds an entry to the log.
-func (s *undoOps) stepsBeforeUndelete(caller operator.Caller, t *history.OpenTrial) (steps []planner, waits bool) {
+func (s *undoOps) stepsBeforeUndelete(caller operator.Caller, t *history.UnconfirmedChange) (steps []planner, waits bool) {
 	view := s.Here()
 	if view == nil {
 		return nil, false
 	}
 	defer view.Close()
 
-	isMissing := func(z record.TrialZone) bool {
+	isMissing := func(z record.UnconfirmedZone) bool {
 		apex, err := record.ParseName(z.Zone)
 		if err != nil {
 			return false
@@ -180,7 +186,7 @@ func (s *undoOps) stepsBeforeUndelete(caller operator.Caller, t *history.OpenTri
 // endsUnconfirmed reports whether the undo of a change is final, instead of waiting for a deleted
 // zone.
 func endsUnconfirmed(plan *history.Plan) bool {
-	return slices.ContainsFunc(plan.Change.Ops, func(op record.Op) bool { return history.EndsTrial(&op) })
+	return slices.ContainsFunc(plan.Change.Ops, func(op record.Op) bool { return history.EndsUnconfirmed(&op) })
 }
 
 // maxCombinedUndoOps is the maximum number of ops for reverting several zones in one change. For a
@@ -189,7 +195,9 @@ const maxCombinedUndoOps = 1000
 
 // undo reverts an unconfirmed change: in one change, or zone by zone if that would exceed the
 // limits on signatures or size.
-func (s *undoOps) undo(ctx context.Context, caller operator.Caller, t *history.OpenTrial) (record.Result, history.Omissions, error) {
+func (s *undoOps) undo(
+	ctx context.Context, caller operator.Caller, t *history.UnconfirmedChange,
+) (record.Result, history.Omissions, error) {
 	maxOps := record.MaxOps
 	if len(t.Zones) > 1 {
 		maxOps = maxCombinedUndoOps
@@ -227,12 +235,12 @@ func (s *undoOps) undo(ctx context.Context, caller operator.Caller, t *history.O
 
 // unconfirmedPlanner returns the planner for the undo of an unconfirmed change, or of its records in one
 // zone. The undo is made as the owner of that change.
-func (s *previewer) unconfirmedPlanner(caller operator.Caller, t *history.OpenTrial, zone *record.TrialZone) planner {
+func (s *previewer) unconfirmedPlanner(caller operator.Caller, t *history.UnconfirmedChange, zone *record.UnconfirmedZone) planner {
 	return func(view operator.Reader) (plan history.Plan, err error) {
 		if zone == nil {
-			plan, err = s.Restorer(view).UndoTrial(t)
+			plan, err = s.Restorer(view).UndoUnconfirmed(t)
 		} else {
-			plan, err = s.Restorer(view).UndoTrialContent(t, *zone)
+			plan, err = s.Restorer(view).UndoUnconfirmedContent(t, *zone)
 		}
 		mayOverride := caller.Token == "" && caller.Role != tokens.Rules // the previous content may violate guards
 		operator.ChangeOptions{Owner: t.Owner, Force: mayOverride}.AddTo(&plan.Change)

@@ -47,7 +47,7 @@ func checkUndoWithDeletedZone(t *testing.T, records int, isManual bool) {
 	}
 	expire := func(want int) {
 		t.Helper()
-		if undone, err := s.RevertExpiredTrials(t.Context(), time.Now().AddDate(50, 0, 0)); err != nil || len(undone) != want {
+		if undone, err := s.UndoOverdueChanges(t.Context(), time.Now().AddDate(50, 0, 0)); err != nil || len(undone) != want {
 			t.Fatalf("undone: %q, want %d; %v", undone, want, err)
 		}
 	}
@@ -61,7 +61,7 @@ func checkUndoWithDeletedZone(t *testing.T, records int, isManual bool) {
 	if isManual {
 		view := d.View()
 		defer view.Close()
-		res, left, err := s.UndoTrialWithOmissions(t.Context(), operator.Caller{Who: "user ann"}, history.OpenTrials(view)[0].ID)
+		res, left, err := s.UndoUnconfirmedWithOmissions(t.Context(), operator.Caller{Who: "user ann"}, history.UnconfirmedChanges(view)[0].ID)
 		if err != nil || res.Status != record.OK || strings.Join(left.NotUndone, ", ") != "the zone b.test." {
 			t.Fatalf("%+v, %v; left alone: %q", res, err, left.NotUndone)
 		}
@@ -80,7 +80,7 @@ func checkUndoWithDeletedZone(t *testing.T, records int, isManual bool) {
 	expire(1)
 	view := d.View()
 	defer view.Close()
-	if partly := history.PartlyUndoneTrials(view); len(partly) > 0 {
+	if partly := history.PartlyUndoneChanges(view); len(partly) > 0 {
 		t.Errorf("reported as not undone: %s", partly[0].Remains)
 	}
 }

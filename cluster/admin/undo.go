@@ -117,7 +117,7 @@ func (s *backend) confirmedView(ctx context.Context) (operator.Reader, error) {
 
 // PlanUndo returns the undo of a change. The options are not added to its change.
 func (s *undoOps) PlanUndo(view operator.Reader, c *history.Change, options operator.ChangeOptions) (history.Plan, error) {
-	if _, pending := c.Trial(view); pending && options.Confirm != 0 {
+	if _, pending := c.Unconfirmed(view); pending && options.Confirm != 0 {
 		return history.Plan{}, fmt.Errorf("cannot undo change %d with confirmation: it is waiting for confirmation itself", c.Number)
 	}
 	return s.previews.Restorer(view).UndoChange(c)

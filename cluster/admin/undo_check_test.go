@@ -37,11 +37,11 @@ func TestUndoLeavesPoolAloneThatIsNoLongerAllowed(t *testing.T) {
 		}
 	}
 	v := d.View()
-	id := history.OpenTrials(v)[0].ID
+	id := history.UnconfirmedChanges(v)[0].ID
 	v.Close()
-	res, err := s.UndoTrial(t.Context(), operator.Caller{Who: "ann"}, id)
+	res, err := s.UndoUnconfirmed(t.Context(), operator.Caller{Who: "ann"}, id)
 	if err != nil || res.Status != record.OK || !strings.Contains(res.Reason, "pool.a.test POOL; the pool is not allowed") {
-		t.Errorf("UndoTrial = %+v, %v; want OK with a note that the pool is not allowed", res, err)
+		t.Errorf("UndoUnconfirmed = %+v, %v; want OK with a note that the pool is not allowed", res, err)
 	}
 	if content := zoneContent(d, record.MustName("a.test")); strings.Contains(content, "pool.") || strings.Contains(content, "new.") {
 		t.Errorf("after the undo:\n%s", content)

@@ -162,12 +162,12 @@ func (s *undoOps) postEndUnconfirmed(r *request) (any, error) {
 	var err error
 	id := r.query.Get("id")
 	if parameters.IsTrue(r.query.Get("undo")) {
-		res, omissions, err = s.UndoTrialWithOmissions(r.Context(), r.caller(), id)
+		res, omissions, err = s.UndoUnconfirmedWithOmissions(r.Context(), r.caller(), id)
 	} else {
-		res, err = s.ConfirmTrial(r.Context(), r.caller(), id)
+		res, err = s.ConfirmChange(r.Context(), r.caller(), id)
 	}
 
-	if errors.Is(err, ErrNoTrial) {
+	if errors.Is(err, ErrNotUnconfirmed) {
 		return nil, withStatus(http.StatusNotFound, err)
 	}
 	return planResponse(res, &history.Plan{Omissions: omissions}, err)

@@ -77,7 +77,7 @@ func (s *zoneOps) getChanges(r *request, view operator.Reader) (any, error) {
 }
 
 func (s *zoneOps) getUnconfirmed(r *request, view operator.Reader) (any, error) {
-	return Trials(view, r.caller()), nil
+	return UnconfirmedChanges(view, r.caller()), nil
 }
 
 func (s *zoneOps) getZone(r *request, view operator.Reader, zone record.Zone) (any, error) {

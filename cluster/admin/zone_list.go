@@ -13,13 +13,13 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// keyComparer is a Puller that compares the keys of signed zones with those of their primaries.
+// keyComparer is a Refresher that compares the keys of signed zones with those of their primaries.
 type keyComparer interface {
 	KeyDifferences(limit int) (first []secondary.KeyDifference, total int)
 }
 
-// Puller transfers secondary zones, as *secondary.Puller does.
-type Puller interface {
+// Refresher transfers secondary zones, as *secondary.Refresher does.
+type Refresher interface {
 	Refresh(ctx context.Context, apex record.Name, force bool) error
 	Status(apex record.Name) (secondary.Status, bool)
 	// Failing returns some of the zones that cannot be refreshed, and their total number.

@@ -82,7 +82,7 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		endpoint.Handle(client.RouteUndoChanges.Route, postUndoChanges).WithAdmin().AllowRules(),
 		endpoint.NewRoute(get, endpoint.EiderPath+"/trials", readRole,
 			"list changes that are undone unless they are confirmed, earliest deadline first",
-			nil, nil, []client.Trial{}, 200, endpoint.OnView(getUnconfirmed)).AllowRules(),
+			nil, nil, []client.UnconfirmedChange{}, 200, endpoint.OnView(getUnconfirmed)).AllowRules(),
 		endpoint.NewRoute(post, endpoint.EiderPath+"/trials/{id}/confirm", adminRole, "keep an unconfirmed change",
 			nil, nil, endpoint.ChangeResult{}, 200, postConfirm).WithAdmin().AllowRules(),
 		endpoint.NewRoute(post, endpoint.EiderPath+"/trials/{id}/undo", adminRole, "undo an unconfirmed change now",

@@ -19,10 +19,10 @@ func getUnconfirmed(c *endpoint.Call, view operator.Reader) error {
 
 // visibleUnconfirmed returns the unconfirmed changes that the
 // caller may see: with the role rules, only their own.
-func visibleUnconfirmed(c *endpoint.Call, view operator.Reader) []client.Trial {
-	all := admin.Trials(view, c.Caller)
+func visibleUnconfirmed(c *endpoint.Call, view operator.Reader) []client.UnconfirmedChange {
+	all := admin.UnconfirmedChanges(view, c.Caller)
 	if c.IsRestricted() {
-		all = slices.DeleteFunc(all, func(t client.Trial) bool { return !t.Mine })
+		all = slices.DeleteFunc(all, func(t client.UnconfirmedChange) bool { return !t.Mine })
 	}
 	for i := range all {
 		all[i].By = endpoint.VisibilityOf(view).Text(all[i].By)
@@ -45,10 +45,10 @@ func callerForUnconfirmed(c *endpoint.Call, isUndo bool) (operator.Caller, error
 		return c.Caller, nil
 	}
 	id := c.R.PathValue("id")
-	if !slices.ContainsFunc(visibleUnconfirmed(c, view), func(t client.Trial) bool { return t.ID == id }) {
-		return c.Caller, endpoint.NotFoundf("%.20q: %v", id, admin.ErrNoTrial)
+	if !slices.ContainsFunc(visibleUnconfirmed(c, view), func(t client.UnconfirmedChange) bool { return t.ID == id }) {
+		return c.Caller, endpoint.NotFoundf("%.20q: %v", id, admin.ErrNotUnconfirmed)
 	}
-	return c.TrialCaller(endpoint.Unrestricted(view), id, isUndo)
+	return c.CallerForUnconfirmed(endpoint.Unrestricted(view), id, isUndo)
 }
 
 // endUnconfirmed confirms or undoes the pending change in the path.
@@ -67,9 +67,9 @@ func endUnconfirmed(c *endpoint.Call, isUndo bool) error {
 	defer cancel()
 	var res record.Result
 	if isUndo {
-		res, c.Omissions, err = c.Admin.UndoTrialWithOmissions(ctx, caller, c.R.PathValue("id"))
+		res, c.Omissions, err = c.Admin.UndoUnconfirmedWithOmissions(ctx, caller, c.R.PathValue("id"))
 	} else {
-		res, err = c.Admin.ConfirmTrial(ctx, caller, c.R.PathValue("id"))
+		res, err = c.Admin.ConfirmChange(ctx, caller, c.R.PathValue("id"))
 	}
 	if err := unconfirmedError(res, c.VisibleUndoError(err)); err != nil {
 		return err
@@ -86,7 +86,7 @@ func previewUnconfirmedUndo(c *endpoint.Call, caller operator.Caller) error {
 	defer view.Close()
 	c.Caller = caller
 	out, err := c.DryRun(view, nil, func(p *admin.Preview, _ operator.ChangeOptions) (res record.Result, err error) {
-		res, c.Omissions, err = p.UndoTrial(c.R.Context(), c.R.PathValue("id"))
+		res, c.Omissions, err = p.UndoUnconfirmed(c.R.Context(), c.R.PathValue("id"))
 		return res, unconfirmedError(record.Result{}, c.VisibleUndoError(err))
 	})
 	if err != nil {
@@ -98,7 +98,7 @@ func previewUnconfirmedUndo(c *endpoint.Call, caller operator.Caller) error {
 // unconfirmedError returns the HTTP error for the outcome of ending a pending change, or nil.
 func unconfirmedError(res record.Result, err error) error {
 	switch {
-	case errors.Is(err, admin.ErrNoTrial):
+	case errors.Is(err, admin.ErrNotUnconfirmed):
 		return endpoint.NotFoundf("%v", err)
 	case err != nil:
 		return endpoint.ChangeError(err)

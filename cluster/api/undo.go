@@ -77,8 +77,8 @@ func authorizeUndo(c *endpoint.Call, view operator.Reader, change *history.Chang
 		return nil
 	}
 
-	if t, pending := change.Trial(endpoint.Unrestricted(view)); pending {
-		if !slices.ContainsFunc(visibleUnconfirmed(c, view), func(own client.Trial) bool { return own.ID == t.ID }) {
+	if t, pending := change.Unconfirmed(endpoint.Unrestricted(view)); pending {
+		if !slices.ContainsFunc(visibleUnconfirmed(c, view), func(own client.UnconfirmedChange) bool { return own.ID == t.ID }) {
 			return endpoint.Errorf(http.StatusConflict,
 				"change %d is waiting for confirmation, so only its author or an administrator can undo it; %s",
 				change.Number, c.AdminContacts())

@@ -103,7 +103,7 @@ func formatSetting(op *record.Op) string {
 		return "part of the GeoIP database"
 	case record.IsPartlyUndoneSetting(t) && value != nil:
 		return "remainder of an unconfirmed change"
-	case record.IsTrialSetting(t), record.IsPartlyUndoneSetting(t):
+	case record.IsUnconfirmedSetting(t), record.IsPartlyUndoneSetting(t):
 		return "end of an unconfirmed change"
 	}
 	return fmt.Sprintf("%#x", uint16(op.Type))
@@ -122,15 +122,15 @@ func counterName(id record.Setting) string {
 
 // settingNames are the names of the settings that have a single number and belong to no list.
 var settingNames = map[record.Setting]string{
-	record.SettingCluster: "cluster identity",
-	record.SettingCookies: "cookie secrets",
-	record.SettingLevel:   "feature level",
-	record.SettingLeap:    "serial jump",
-	record.SettingKept:    "retention of deleted zones",
-	record.SettingUpgrade: "end of the upgrade",
-	record.SettingGrace:   "grace period for leases",
-	record.SettingMap:     "GeoIP database",
-	record.SettingSecret:  "secret of the cluster",
+	record.SettingCluster:    "cluster identity",
+	record.SettingCookies:    "cookie secrets",
+	record.SettingLevel:      "feature level",
+	record.SettingSerialJump: "serial jump",
+	record.SettingKept:       "retention of deleted zones",
+	record.SettingUpgrade:    "end of the upgrade",
+	record.SettingGrace:      "grace period for leases",
+	record.SettingMap:        "GeoIP database",
+	record.SettingSecret:     "secret of the cluster",
 
 	record.SettingAllZones:  "catalog of all zones",
 	record.SettingClockGaps: "steps of the agreed time",

@@ -75,3 +75,22 @@ type Done = MemberResult
 
 // Deprecated: Use ChangeResult.
 type ChangeDone = ChangeResult
+
+// Trials is the former name of UnconfirmedChanges.
+//
+// Deprecated: Use UnconfirmedChanges.
+func (c *Client) Trials(ctx context.Context) ([]UnconfirmedChange, error) {
+	return c.UnconfirmedChanges(ctx)
+}
+
+// EndTrial is the former name of EndUnconfirmed.
+//
+// Deprecated: Use EndUnconfirmed.
+func (c *Client) EndTrial(ctx context.Context, id string, undo bool) (ChangeResult, error) {
+	return c.EndUnconfirmed(ctx, id, undo)
+}
+
+// Trial is the former name of UnconfirmedChange.
+//
+// Deprecated: Use UnconfirmedChange.
+type Trial = UnconfirmedChange

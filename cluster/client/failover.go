@@ -77,7 +77,7 @@ func (s Selection) catchUp(ctx context.Context) {
 	if KnowsLeader(&s.Status) {
 		ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 		defer cancel()
-		_, _ = s.Node.WithLevel(Level{Consistency: Linearizable, Wait: catchUpTimeout}).Trials(ctx) // any short read
+		_, _ = s.Node.WithLevel(Level{Consistency: Linearizable, Wait: catchUpTimeout}).UnconfirmedChanges(ctx) // any short read
 	}
 }
 

@@ -168,8 +168,8 @@ func (c *Client) RollbackWithOptions(
 	return v1Rollback.call(ctx, c, q, NoBody{})
 }
 
-// Trial is a change that is reverted unless it is confirmed in time.
-type Trial struct {
+// UnconfirmedChange is a change that is reverted unless it is confirmed in time.
+type UnconfirmedChange struct {
 	ID    string    `json:"id"`
 	By    string    `json:"by,omitempty"`
 	Mine  bool      `json:"mine"` // made by the caller
@@ -178,13 +178,13 @@ type Trial struct {
 	Zones []string  `json:"zones"`
 }
 
-// Trials returns the unconfirmed changes.
-func (c *Client) Trials(ctx context.Context) ([]Trial, error) {
+// UnconfirmedChanges returns the unconfirmed changes.
+func (c *Client) UnconfirmedChanges(ctx context.Context) ([]UnconfirmedChange, error) {
 	return v1Unconfirmed.call(ctx, c, nil, NoBody{})
 }
 
-// EndTrial confirms an unconfirmed change, or reverts it if undo is set.
-func (c *Client) EndTrial(ctx context.Context, id string, undo bool) (ChangeResult, error) {
+// EndUnconfirmed confirms an unconfirmed change, or reverts it if undo is set.
+func (c *Client) EndUnconfirmed(ctx context.Context, id string, undo bool) (ChangeResult, error) {
 	q := url.Values{"id": {id}}
 	if undo {
 		q.Set("undo", "1")

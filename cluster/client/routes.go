@@ -90,7 +90,8 @@ var (
 		{"confirm", "revert the undo unless it is confirmed within this time, for example 10m"},
 		timeoutParam,
 	}).oneChange(lostOmissions)
-	v1Unconfirmed    = getJSON[[]Trial]("/v1/trials", readRole, "changes that are reverted unless they are confirmed", consistencyParams)
+	v1Unconfirmed = getJSON[[]UnconfirmedChange]("/v1/trials", readRole,
+		"changes that are reverted unless they are confirmed", consistencyParams)
 	v1EndUnconfirmed = postJSON[NoBody, ChangeResult]("/v1/trials/end", "confirm or revert such a change",
 		query{{"id", "ID of the change"}, {"undo", "1: revert it now"}, timeoutParam}).repeated(confirmationRule)
 	v1Refresh = postJSON[NoBody, struct{}]("/v1/zone/refresh", "check the primaries of a secondary zone for updates now",

@@ -105,7 +105,7 @@ func WatchChanges(ctx context.Context, view *store.View, changes []record.Change
 			}
 
 			isPartOfLoad := op.Kind == record.OpLoadAdd || op.Kind == record.OpLoadSets
-			if isPartOfLoad || op.HasFlag(record.OpPulled) || !op.Owner.Valid() {
+			if isPartOfLoad || op.HasFlag(record.OpTransferred) || !op.Owner.Valid() {
 				continue
 			}
 

@@ -245,11 +245,11 @@ var hiddenRecordCases = []findingCase{
 	}},
 	{"guard_hidden", "since eu.z.test hides the record", "change show", func(s site) []record.Op {
 		s.Must(guardShop()...)
-		return append(s.add("eu.z.test. 60 NS ns.example.net."), record.Overrule())
+		return append(s.add("eu.z.test. 60 NS ns.example.net."), record.OverrideAllOp())
 	}},
 	{"guard_hidden", `the guard "shop.eu A"`, "change show", func(s site) []record.Op {
 		s.Must(guardShop()...)
-		return append(s.create("eu.z.test."), record.Overrule())
+		return append(s.create("eu.z.test."), record.OverrideAllOp())
 	}},
 }
 

@@ -49,13 +49,13 @@ func Lines(view View, zone record.Zone, from, to uint32) ([]DiffLine, error) {
 }
 
 // Deprecated: Use EndOp.
-func (t *OpenTrial) Over() (record.Precondition, record.Op) { return t.EndOp() }
+func (t *UnconfirmedChange) Over() (record.Precondition, record.Op) { return t.EndOp() }
 
-// Deprecated: Use ErrLaterTrial.
-var ErrLater = ErrLaterTrial
+// Deprecated: Use ErrLaterUnconfirmed.
+var ErrLater = ErrLaterUnconfirmed
 
-// Deprecated: Use OverdueTrials.
-func Overdue(view View, now time.Time) (ids []string) { return OverdueTrials(view, now) }
+// Deprecated: Use OverdueChanges.
+func Overdue(view View, now time.Time) (ids []string) { return OverdueChanges(view, now) }
 
 // Deprecated: Use Summarize.
 func (e *ChangeEntry) Count() { e.Summarize() }
@@ -79,17 +79,17 @@ func Rollback(view View, zone record.Zone, serial uint32) (record.Change, error)
 
 // Undo returns the change that undoes an unconfirmed one, and what it leaves alone.
 //
-// Deprecated: use Restorer.UndoTrial.
-func Undo(view View, t *OpenTrial, settings func(record.ZoneSetting) string) (c record.Change, notUndone []string, err error) {
-	plan, err := (&Restorer{View: view, Now: time.Now(), SettingName: settings}).UndoTrial(t)
+// Deprecated: use Restorer.UndoUnconfirmed.
+func Undo(view View, t *UnconfirmedChange, settings func(record.ZoneSetting) string) (c record.Change, notUndone []string, err error) {
+	plan, err := (&Restorer{View: view, Now: time.Now(), SettingName: settings}).UndoUnconfirmed(t)
 	return plan.Change, plan.NotUndone, err
 }
 
 // UndoContent returns the part of Undo that restores the records of a single zone.
 //
-// Deprecated: use Restorer.UndoTrialContent.
-func UndoContent(view View, t *OpenTrial, zone record.TrialZone) (c record.Change, notUndone []string, err error) {
-	plan, err := (&Restorer{View: view, Now: time.Now()}).UndoTrialContent(t, zone)
+// Deprecated: use Restorer.UndoUnconfirmedContent.
+func UndoContent(view View, t *UnconfirmedChange, zone record.UnconfirmedZone) (c record.Change, notUndone []string, err error) {
+	plan, err := (&Restorer{View: view, Now: time.Now()}).UndoUnconfirmedContent(t, zone)
 	return plan.Change, plan.NotUndone, err
 }
 
@@ -97,3 +97,62 @@ func UndoContent(view View, t *OpenTrial, zone record.TrialZone) (c record.Chang
 //
 // Deprecated: No function returns it.
 var ErrNoJournal = errors.New("this node has no journal")
+
+// EndsTrial is the former name of EndsUnconfirmed.
+//
+// Deprecated: Use EndsUnconfirmed.
+func EndsTrial(op *record.Op) bool {
+	return EndsUnconfirmed(op)
+}
+
+// OverdueTrials is the former name of OverdueChanges.
+//
+// Deprecated: Use OverdueChanges.
+func OverdueTrials(view View, now time.Time) (ids []string) {
+	return OverdueChanges(view, now)
+}
+
+// OpenTrial is the former name of UnconfirmedChange.
+//
+// Deprecated: Use UnconfirmedChange.
+type OpenTrial = UnconfirmedChange
+
+// OpenTrials is the former name of UnconfirmedChanges.
+//
+// Deprecated: Use UnconfirmedChanges.
+func OpenTrials(view View) []UnconfirmedChange {
+	return UnconfirmedChanges(view)
+}
+
+// PartlyUndoneTrials is the former name of PartlyUndoneChanges.
+//
+// Deprecated: Use PartlyUndoneChanges.
+func PartlyUndoneTrials(view View) []UnconfirmedChange {
+	return PartlyUndoneChanges(view)
+}
+
+// ErrLaterTrial is the former name of ErrLaterUnconfirmed.
+//
+// Deprecated: Use ErrLaterUnconfirmed.
+var ErrLaterTrial = ErrLaterUnconfirmed
+
+// UndoTrial is the former name of UndoUnconfirmed.
+//
+// Deprecated: Use UndoUnconfirmed.
+func (r *Restorer) UndoTrial(t *UnconfirmedChange) (Plan, error) {
+	return r.UndoUnconfirmed(t)
+}
+
+// UndoTrialContent is the former name of UndoUnconfirmedContent.
+//
+// Deprecated: Use UndoUnconfirmedContent.
+func (r *Restorer) UndoTrialContent(t *UnconfirmedChange, zone record.UnconfirmedZone) (Plan, error) {
+	return r.UndoUnconfirmedContent(t, zone)
+}
+
+// Trial is the former name of Unconfirmed.
+//
+// Deprecated: Use Unconfirmed.
+func (c *Change) Trial(view View) (UnconfirmedChange, bool) {
+	return c.Unconfirmed(view)
+}

@@ -98,7 +98,7 @@ func TestConfirmedLargeRemovalKeepsTheHistory(t *testing.T) {
 	entries := len(z.history())
 	confirm := record.Op{Kind: record.OpConfirm, Owner: record.Root, TTL: 600}
 	res := z.apply(record.Change{ID: record.RequestID{1}, Ops: append(removals, confirm)})
-	z.mustApply(record.Op{Kind: record.OpSetting, Type: record.SettingTrials}) // confirms it
+	z.mustApply(record.Op{Kind: record.OpSetting, Type: record.SettingUnconfirmed}) // confirms it
 	z.run("add zz 60 A 192.0.2.9")
 	if got := len(z.history()); got != entries+2 {
 		t.Fatalf("the history has %d entries, want %d: %+v", got, entries+2, res)

@@ -27,7 +27,7 @@ func (z *sharedZone) loadText(text string) {
 	for _, set := range storetest.RRsets(z.t, "$ORIGIN z.test.\n@"+text) {
 		ops = append(ops, record.Op{Kind: record.OpLoadAdd, Load: id, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data})
 	}
-	z.mustApply(append(ops, record.Op{Kind: record.OpLoadCommit, Owner: z.apex, Load: id}, record.Overrule())...)
+	z.mustApply(append(ops, record.Op{Kind: record.OpLoadCommit, Owner: z.apex, Load: id}, record.OverrideAllOp())...)
 }
 
 // ops parses steps that are separated by "; ". A step is +RECORD, -RECORD, !RECORD for a lenient

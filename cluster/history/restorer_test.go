@@ -49,7 +49,7 @@ func (z *sharedZone) change(text string) (c record.Change) {
 		case "reassign":
 			w.Reassign = true
 		case "force":
-			markers = append(markers, record.Overrule())
+			markers = append(markers, record.OverrideAllOp())
 		case "confirm":
 			markers = append(markers, record.Confirm(time.Minute))
 		case "add":
@@ -288,8 +288,8 @@ func TestUndoKeepsLaterChanges(t *testing.T) {
 		entries := z.history()
 		v := z.View()
 		status := entries[slices.IndexFunc(entries, func(e history.ChangeEntry) bool { return e.Change == number })].Trial
-		if status != want || len(history.PartlyUndoneTrials(v)) != reported || len(history.OpenTrials(v)) > 0 {
-			t.Errorf("%s: the history says %q, and %d changes are reported", tt.rule, status, len(history.PartlyUndoneTrials(v)))
+		if status != want || len(history.PartlyUndoneChanges(v)) != reported || len(history.UnconfirmedChanges(v)) > 0 {
+			t.Errorf("%s: the history says %q, and %d changes are reported", tt.rule, status, len(history.PartlyUndoneChanges(v)))
 		}
 		v.Close()
 	}
@@ -384,7 +384,7 @@ func (z *sharedZone) load(count int) {
 	for _, set := range storetest.RRsets(z.t, text) {
 		c.Ops = append(c.Ops, record.Op{Kind: record.OpLoadAdd, Load: id, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data})
 	}
-	c.Ops = append(c.Ops, record.Op{Kind: record.OpLoadCommit, Owner: z.apex, Load: id}, record.Overrule())
+	c.Ops = append(c.Ops, record.Op{Kind: record.OpLoadCommit, Owner: z.apex, Load: id}, record.OverrideAllOp())
 	if res := z.apply(c); res.Status != record.OK {
 		z.t.Fatalf("the load failed: %s", res.Reason)
 	}

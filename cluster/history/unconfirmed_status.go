@@ -29,10 +29,10 @@ type undoStatus struct {
 
 func newUndoStatus(view View) undoStatus {
 	s := undoStatus{map[string]string{}, map[string]map[record.Name]bool{}}
-	for _, t := range OpenTrials(view) {
+	for _, t := range UnconfirmedChanges(view) {
 		s.unconfirmed[t.ID] = statusPending
 	}
-	for _, t := range PartlyUndoneTrials(view) { // a zone that accepts no change has no entry for the undo
+	for _, t := range PartlyUndoneChanges(view) { // a zone that accepts no change has no entry for the undo
 		s.unconfirmed[t.ID] = statusPartlyUndone
 	}
 	return s
@@ -92,7 +92,7 @@ func (s undoStatus) setStatus(e *ChangeEntry, a *record.Attribution) {
 	}
 }
 
-// undoSince returns the attribution of the UndoTrialContent that has restored a zone after the
+// undoSince returns the attribution of the UndoUnconfirmedContent that has restored a zone after the
 // unconfirmed change with this ID and log index. If the attribution is a text, in which any reason
 // may look like an undo, it relies only on the cluster's own changes.
 func undoSince(view View, apex record.Name, id string, index uint64) (undo record.Attribution, ok bool) {
@@ -107,31 +107,31 @@ func undoSince(view View, apex record.Name, id string, index uint64) (undo recor
 	return undo, false
 }
 
-// EndsTrial reports whether op is one with which an undo or a confirmation ends an unconfirmed
+// EndsUnconfirmed reports whether op is one with which an undo or a confirmation ends an unconfirmed
 // change.
-func EndsTrial(op *record.Op) bool {
+func EndsUnconfirmed(op *record.Op) bool {
 	if op.Kind != record.OpSetting {
 		return false
 	}
 
-	removesEntry := record.IsTrialSetting(op.Type) && op.DeletesSetting()
+	removesEntry := record.IsUnconfirmedSetting(op.Type) && op.DeletesSetting()
 	return removesEntry || record.IsPartlyUndoneSetting(op.Type)
 }
 
-// OverdueTrials returns the IDs of unconfirmed changes that should have been undone some time ago.
-// It omits those that wait for a later one (ErrLaterTrial).
-func OverdueTrials(view View, now time.Time) (ids []string) {
-	list := OpenTrials(view)
+// OverdueChanges returns the IDs of unconfirmed changes that should have been undone some time ago.
+// It omits those that wait for a later one (ErrLaterUnconfirmed).
+func OverdueChanges(view View, now time.Time) (ids []string) {
+	list := UnconfirmedChanges(view)
 	r := Restorer{View: view, Now: now, SettingName: func(record.ZoneSetting) string { return "" }}
 	for i := range list {
 		t := &list[i]
 		if now.UnixNano()-t.Until < int64(undoTimeout) {
 			break
 		}
-		if _, err := r.UndoTrial(t); errors.Is(err, ErrZoneDeleted) {
+		if _, err := r.UndoUnconfirmed(t); errors.Is(err, ErrZoneDeleted) {
 			continue
 		}
-		if !slices.ContainsFunc(list, func(o OpenTrial) bool {
+		if !slices.ContainsFunc(list, func(o UnconfirmedChange) bool {
 			return o.Index > t.Index && now.UnixNano() < o.Until+int64(undoTimeout) && o.sharesZone(t)
 		}) {
 			ids = append(ids, t.ID)
@@ -144,6 +144,6 @@ func OverdueTrials(view View, now time.Time) (ids []string) {
 const undoTimeout = 15 * time.Second
 
 // sharesZone reports whether two changes affect the same zone.
-func (t *OpenTrial) sharesZone(o *OpenTrial) bool {
-	return slices.ContainsFunc(t.Zones, func(z record.TrialZone) bool { return o.affects(z.Zone) })
+func (t *UnconfirmedChange) sharesZone(o *UnconfirmedChange) bool {
+	return slices.ContainsFunc(t.Zones, func(z record.UnconfirmedZone) bool { return o.affects(z.Zone) })
 }

@@ -112,7 +112,7 @@ func restoredEntries(view View, entries []*scannedEntry) map[*scannedEntry]nameS
 		}
 
 		names := changed.names
-		if _, isPending := entry.selected.Trial(view); isPending || len(entry.selected.Parts) > 1 {
+		if _, isPending := entry.selected.Unconfirmed(view); isPending || len(entry.selected.Parts) > 1 {
 			open = slices.AppendSeq(open, maps.Keys(names))
 			continue
 		}

@@ -56,14 +56,14 @@ func UnknownChangeError(number uint64) error {
 	return fmt.Errorf("change %d is not in the history, or only a part of it: %w", number, ErrNoChange)
 }
 
-// Trial returns the change as an unconfirmed change, if it is waiting for confirmation.
-func (c *Change) Trial(view View) (OpenTrial, bool) {
-	for _, t := range OpenTrials(view) {
+// Unconfirmed returns the change as an unconfirmed change, if it is waiting for confirmation.
+func (c *Change) Unconfirmed(view View) (UnconfirmedChange, bool) {
+	for _, t := range UnconfirmedChanges(view) {
 		if t.ID == c.Attribution.Trial && t.Index == c.Parts[0].Index {
 			return t, true
 		}
 	}
-	return OpenTrial{}, false
+	return UnconfirmedChange{}, false
 }
 
 // Entries describes what the change did in each zone, without its records and its status.
@@ -80,7 +80,7 @@ func (c *Change) Entries(view View) (entries []ChangeEntry) {
 }
 
 // effects returns the effects of the change on each zone. The history has no settings.
-func (c *Change) effects(view View) (zones []record.TrialZone) {
+func (c *Change) effects(view View) (zones []record.UnconfirmedZone) {
 	positions := map[record.Name]int{}
 	for _, part := range c.Parts {
 		if i := slices.IndexFunc(c.repetitions, func(e store.JournalEntry) bool { return e.Zone.Equal(part.Zone) }); i >= 0 {
@@ -92,7 +92,7 @@ func (c *Change) effects(view View) (zones []record.TrialZone) {
 		if !isKnown {
 			at = len(zones)
 			positions[part.Zone] = at
-			zones = append(zones, record.TrialZone{Zone: part.Zone.String(), From: d.From, Made: startsZone(view, &part, &d)})
+			zones = append(zones, record.UnconfirmedZone{Zone: part.Zone.String(), From: d.From, Made: startsZone(view, &part, &d)})
 		}
 		zones[at].To = d.To
 		zones[at].Deleted = d.Deleted
@@ -104,12 +104,12 @@ func (c *Change) effects(view View) (zones []record.TrialZone) {
 // conflicts with it. If the change is waiting for confirmation, the plan also ends the wait. The
 // caller adds the owner and the override to the change.
 func (r *Restorer) UndoChange(c *Change) (Plan, error) {
-	if t, pending := c.Trial(r.View); pending {
+	if t, pending := c.Unconfirmed(r.View); pending {
 		if c.isPartial {
 			return Plan{}, fmt.Errorf("change %d is waiting for confirmation, and can only be undone in all its zones: `%s`",
 				c.Number, suggest.Command("eider undo %v", c.Number))
 		}
-		return r.UndoTrial(&t)
+		return r.UndoUnconfirmed(&t)
 	}
 
 	numbers := c.Numbers()

@@ -48,7 +48,7 @@ func TestUndoRestoresComments(t *testing.T) {
 			t.Fatalf("the change returned %v and left %s, want OK and a different state", res, state())
 		}
 		v := s.View()
-		c, stays, err := history.Undo(v, &history.OpenTrials(v)[0], func(record.ZoneSetting) string { return "" })
+		c, stays, err := history.Undo(v, &history.UnconfirmedChanges(v)[0], func(record.ZoneSetting) string { return "" })
 		v.Close()
 		if err != nil || len(stays) > 0 {
 			t.Fatalf("stays: %q, %v", stays, err)

@@ -10,71 +10,73 @@ import (
 )
 
 // A "trial" is a change that is undone unless a user confirms it in time. While it waits, a setting of
-// the cluster holds its effects on each zone (record.Trial). Deleting that setting ends the wait.
+// the cluster holds its effects on each zone (record.Unconfirmed). Deleting that setting ends the wait.
 //
-// UndoTrial normally reverses the effects and deletes the setting in one change. If that change is too
-// large, the caller first restores the records zone by zone (UndoTrialContent), and then undoes the
+// UndoUnconfirmed normally reverses the effects and deletes the setting in one change. If that change is too
+// large, the caller first restores the records zone by zone (UndoUnconfirmedContent), and then undoes the
 // rest (WithoutContent). The plan of each step requires that the setting is unchanged, so that it is
 // refused if a user has confirmed the change in the meantime.
 
-// OpenTrial is an unconfirmed change, which is undone unless it is confirmed in time, and the
+// UnconfirmedChange is an unconfirmed change, which is undone unless it is confirmed in time, and the
 // setting in which it is stored.
-type OpenTrial struct {
-	record.Trial
-	setting record.Setting
-	value   []byte
+type UnconfirmedChange struct {
+	record.Trial //nolint:staticcheck // the former name of the type is that of the field
+	setting      record.Setting
+	value        []byte
 
 	contentDone bool // see WithoutContent
 }
 
-// OpenTrials returns all unconfirmed changes, sorted by the time when they are undone.
-func OpenTrials(view View) []OpenTrial {
-	return unconfirmedIn(view, record.SettingTrials, record.MaxTrials)
+// UnconfirmedChanges returns all unconfirmed changes, sorted by the time when they are undone.
+func UnconfirmedChanges(view View) []UnconfirmedChange {
+	return unconfirmedIn(view, record.SettingUnconfirmed, record.MaxUnconfirmed)
 }
 
-// PartlyUndoneTrials returns the changes that were not confirmed, and of which some effects remain.
+// PartlyUndoneChanges returns the changes that were not confirmed, and of which some effects remain.
 // They are listed until a user confirms these (EndOp).
-func PartlyUndoneTrials(view View) []OpenTrial {
+func PartlyUndoneChanges(view View) []UnconfirmedChange {
 	return unconfirmedIn(view, record.SettingPartlyUndone, record.MaxPartlyUndone)
 }
 
-func unconfirmedIn(view View, first, count record.Setting) (list []OpenTrial) {
+func unconfirmedIn(view View, first, count record.Setting) (list []UnconfirmedChange) {
 	for n := first; n < first+count; n++ {
 		if value := complete(view).Setting(n); value != nil {
-			if t, err := record.DecodeTrial(value); err == nil {
-				list = append(list, OpenTrial{Trial: t, setting: n, value: slices.Clone(value)})
+			if t, err := record.DecodeUnconfirmed(value); err == nil {
+				list = append(list, UnconfirmedChange{Trial: t, setting: n, value: slices.Clone(value)})
 			}
 		}
 	}
-	slices.SortFunc(list, func(a, b OpenTrial) int { return cmp.Or(cmp.Compare(a.Until, b.Until), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(list, func(a, b UnconfirmedChange) int {
+		return cmp.Or(cmp.Compare(a.Until, b.Until), cmp.Compare(a.ID, b.ID))
+	})
 	return list
 }
 
 // affects reports whether the change affected a zone.
-func (t *OpenTrial) affects(zone string) bool {
-	return slices.ContainsFunc(t.Zones, func(z record.TrialZone) bool { return z.Zone == zone })
+func (t *UnconfirmedChange) affects(zone string) bool {
+	return slices.ContainsFunc(t.Zones, func(z record.UnconfirmedZone) bool { return z.Zone == zone })
 }
 
 // EndOp returns the operation that ends the unconfirmed change, and the precondition that it is
 // still open.
-func (t *OpenTrial) EndOp() (record.Precondition, record.Op) {
+func (t *UnconfirmedChange) EndOp() (record.Precondition, record.Op) {
 	return record.SettingIs(t.setting, t.value),
 		record.DeleteSettingOp(t.setting)
 }
 
-// ErrLaterTrial is wrapped by the error of an undo if a later unconfirmed change has modified the same
+// ErrLaterUnconfirmed is wrapped by the error of an undo if a later unconfirmed change has modified the same
 // data. Undoing that one afterwards would restore unconfirmed data.
-var ErrLaterTrial = errors.New("which is unconfirmed as well and must be confirmed or undone first")
+var ErrLaterUnconfirmed = errors.New("which is unconfirmed as well and must be confirmed or undone first")
 
 // ErrZoneDeleted is wrapped by the error of an undo if the zone was deleted after the change.
 // Undeleting the zone would restore the unconfirmed change, so the change stays unconfirmed as long
 // as the zone can be undeleted.
 var ErrZoneDeleted = errors.New("the change is undone once the zone is undeleted")
 
-// UndoTrial returns the plan that undoes an unconfirmed change and ends the wait. RRsets and
+// UndoUnconfirmed returns the plan that undoes an unconfirmed change and ends the wait. RRsets and
 // settings in which a later change conflicts with it stay as they are. If a zone was deleted, the
 // plan only restores the records of the others; once that is done, the error is ErrZoneDeleted.
-func (r *Restorer) UndoTrial(t *OpenTrial) (Plan, error) {
+func (r *Restorer) UndoUnconfirmed(t *UnconfirmedChange) (Plan, error) {
 	plan, err := r.undoUnconfirmedIn(t, t.Zones)
 	if errors.Is(err, ErrZoneDeleted) {
 		if others := r.undoBeforeUndelete(t); others.HasEffect() {
@@ -94,13 +96,13 @@ func (r *Restorer) UndoTrial(t *OpenTrial) (Plan, error) {
 	return plan, nil
 }
 
-// undoBeforeUndelete combines the steps of UndoTrialContent that are possible while a zone is deleted.
-func (r *Restorer) undoBeforeUndelete(t *OpenTrial) Plan {
-	var zones []record.TrialZone
+// undoBeforeUndelete combines the steps of UndoUnconfirmedContent that are possible while a zone is deleted.
+func (r *Restorer) undoBeforeUndelete(t *UnconfirmedChange) Plan {
+	var zones []record.UnconfirmedZone
 	var deleted []omission
 	for _, zone := range t.Zones {
 		zone.Settings = nil
-		switch _, err := r.undoUnconfirmedIn(t, []record.TrialZone{zone}); {
+		switch _, err := r.undoUnconfirmedIn(t, []record.UnconfirmedZone{zone}); {
 		case errors.Is(err, ErrZoneDeleted):
 			reason := zone.Zone + " was deleted, so the rest of the change remains pending"
 			deleted = append(deleted, omission{Zone: zone.Zone, Subject: "the zone " + zone.Zone, refusal: reason})
@@ -117,27 +119,27 @@ func (r *Restorer) undoBeforeUndelete(t *OpenTrial) Plan {
 	return plan
 }
 
-// UndoTrialContent returns the part of UndoTrial that restores the records of a single zone, for
+// UndoUnconfirmedContent returns the part of UndoUnconfirmed that restores the records of a single zone, for
 // changes that are too large to be undone at once. The unconfirmed change remains open, and a later
-// UndoTrial skips the zone.
-func (r *Restorer) UndoTrialContent(t *OpenTrial, zone record.TrialZone) (Plan, error) {
+// UndoUnconfirmed skips the zone.
+func (r *Restorer) UndoUnconfirmedContent(t *UnconfirmedChange, zone record.UnconfirmedZone) (Plan, error) {
 	if !hasOwnStep(&zone) {
 		return Plan{}, nil
 	}
 	zone.Settings = nil
-	plan, err := r.undoUnconfirmedIn(t, []record.TrialZone{zone})
+	plan, err := r.undoUnconfirmedIn(t, []record.UnconfirmedZone{zone})
 	r.finish(&plan)
 	return plan, err
 }
 
-// hasOwnStep reports whether UndoTrialContent restores the records of a zone.
-func hasOwnStep(zone *record.TrialZone) bool {
+// hasOwnStep reports whether UndoUnconfirmedContent restores the records of a zone.
+func hasOwnStep(zone *record.UnconfirmedZone) bool {
 	return !zone.Made && !zone.Deleted && zone.From != zone.To
 }
 
-// WithoutContent returns the part of t that remains to be undone after UndoTrialContent for each
+// WithoutContent returns the part of t that remains to be undone after UndoUnconfirmedContent for each
 // zone.
-func (t *OpenTrial) WithoutContent() *OpenTrial {
+func (t *UnconfirmedChange) WithoutContent() *UnconfirmedChange {
 	rest := *t
 	rest.contentDone = true
 	return &rest
@@ -145,8 +147,8 @@ func (t *OpenTrial) WithoutContent() *OpenTrial {
 
 // undoUnconfirmedIn returns the plan that reverts the effect of an unconfirmed change on the given
 // zones, provided that it is still open.
-func (r *Restorer) undoUnconfirmedIn(t *OpenTrial, zones []record.TrialZone) (Plan, error) {
-	later := slices.DeleteFunc(OpenTrials(r.View), func(o OpenTrial) bool { return o.Index <= t.Index })
+func (r *Restorer) undoUnconfirmedIn(t *UnconfirmedChange, zones []record.UnconfirmedZone) (Plan, error) {
+	later := slices.DeleteFunc(UnconfirmedChanges(r.View), func(o UnconfirmedChange) bool { return o.Index <= t.Index })
 	plan, err := planWithNameServers(func(nameServers nameSet) (Plan, error) {
 		plan := Plan{Omissions: Omissions{owner: t.Owner}}
 		for i := range zones {
@@ -165,7 +167,9 @@ func (r *Restorer) undoUnconfirmedIn(t *OpenTrial, zones []record.TrialZone) (Pl
 	return plan, nil
 }
 
-func (r *Restorer) undoUnconfirmedZone(plan *Plan, t *OpenTrial, effects *record.TrialZone, later []OpenTrial, nameServers nameSet) error {
+func (r *Restorer) undoUnconfirmedZone(
+	plan *Plan, t *UnconfirmedChange, effects *record.UnconfirmedZone, later []UnconfirmedChange, nameServers nameSet,
+) error {
 	apex, err := record.ParseName(effects.Zone)
 	if err != nil {
 		return err
@@ -196,23 +200,23 @@ func (r *Restorer) undoUnconfirmedZone(plan *Plan, t *OpenTrial, effects *record
 	return nil
 }
 
-// maxRemains is the maximum length of record.Trial.Remains in bytes. Escaping may make it six times
+// maxRemains is the maximum length of record.Unconfirmed.Remains in bytes. Escaping may make it six times
 // as long in the setting.
 const maxRemains = 300
 
-// reportPartlyUndone adds the operation that lists an unconfirmed change in PartlyUndoneTrials. If
+// reportPartlyUndone adds the operation that lists an unconfirmed change in PartlyUndoneChanges. If
 // the list is full, it replaces the oldest entry.
-func (r *Restorer) reportPartlyUndone(plan *Plan, t *OpenTrial) {
+func (r *Restorer) reportPartlyUndone(plan *Plan, t *UnconfirmedChange) {
 	slot := record.SettingPartlyUndone
 	for record.IsPartlyUndoneSetting(slot) && complete(r.View).Setting(slot) != nil {
 		slot++
 	}
 	unchanged := record.SettingIs(slot, nil)
-	if listed := PartlyUndoneTrials(r.View); !record.IsPartlyUndoneSetting(slot) && len(listed) > 0 {
+	if listed := PartlyUndoneChanges(r.View); !record.IsPartlyUndoneSetting(slot) && len(listed) > 0 {
 		unchanged, _ = listed[0].EndOp()
 	}
 
-	entry := record.Trial{ID: t.ID, By: t.By, Author: t.Author, Index: t.Index, Until: t.Until}
+	entry := record.Unconfirmed{ID: t.ID, By: t.By, Author: t.Author, Index: t.Index, Until: t.Until}
 	entry.Remains = record.Shorten(plan.listNotUndone(), maxRemains)
 	plan.Change.Pre = append(plan.Change.Pre, unchanged)
 	plan.Change.Ops = append(plan.Change.Ops, record.SetSettingOp(unchanged.Type, entry.Encode()))

@@ -44,17 +44,17 @@ func TestUndoWaitsForLaterUnconfirmedChanges(t *testing.T) {
 		}
 		s.Apply(second)
 		v := s.View()
-		open := history.OpenTrials(v)
+		open := history.UnconfirmedChanges(v)
 		_, _, err := history.Undo(v, &open[0], func(record.ZoneSetting) string { return "serial" })
-		if errors.Is(err, history.ErrLaterTrial) != (tt.waits != "") ||
+		if errors.Is(err, history.ErrLaterUnconfirmed) != (tt.waits != "") ||
 			(err != nil && !strings.HasPrefix(err.Error(), tt.waits+" was changed again by change 02000000")) {
 			t.Errorf("%s: Undo = %v, want it to wait for a later change of %q (empty: not to wait)", tt.rule, err, tt.waits)
 		}
 		due := time.Unix(0, open[0].Until)
-		if late := history.OverdueTrials(v, due.Add(time.Second)); len(late) > 0 {
+		if late := history.OverdueChanges(v, due.Add(time.Second)); len(late) > 0 {
 			t.Errorf("%s: immediately overdue: %q", tt.rule, late)
 		}
-		if late := history.OverdueTrials(v, due.Add(2*time.Hour)); len(late) == 0 {
+		if late := history.OverdueChanges(v, due.Add(2*time.Hour)); len(late) == 0 {
 			t.Errorf("%s: never overdue", tt.rule)
 		}
 		v.Close()

@@ -22,18 +22,18 @@ import (
 type zoneUndo struct {
 	*Restorer
 	plan    *Plan
-	effects *record.TrialZone      // what the change did to this zone
-	owner   record.OwnerID         // the owner on whose behalf the change was made
-	isPart  func(*store.Diff) bool // reports whether a diff belongs to the change
+	effects *record.UnconfirmedZone // what the change did to this zone
+	owner   record.OwnerID          // the owner on whose behalf the change was made
+	isPart  func(*store.Diff) bool  // reports whether a diff belongs to the change
 
-	limited          bool        // the owner is limited to its own records
-	direct           bool        // do not return to a retained version
-	directTooLarge   bool        // a plan without such a return did not fit into a change
-	unconfirmed      bool        // the change waits for confirmation
-	contentDone      bool        // an earlier step has restored the records
-	laterUnconfirmed []OpenTrial // later unconfirmed changes
-	nameServers      nameSet     // see planWithNameServers
-	batchNames       nameSet     // the names of a batch; nil for a single change
+	limited          bool                // the owner is limited to its own records
+	direct           bool                // do not return to a retained version
+	directTooLarge   bool                // a plan without such a return did not fit into a change
+	unconfirmed      bool                // the change waits for confirmation
+	contentDone      bool                // an earlier step has restored the records
+	laterUnconfirmed []UnconfirmedChange // later unconfirmed changes
+	nameServers      nameSet             // see planWithNameServers
+	batchNames       nameSet             // the names of a batch; nil for a single change
 }
 
 // skip records a property of the whole zone that is not undone, since it was changed again.
@@ -44,7 +44,7 @@ func (u *zoneUndo) skip(format string, args ...any) error {
 // leave records an omission that concerns the whole zone. If a later unconfirmed change affects the
 // zone, and so may be the cause, it returns an error instead.
 func (u *zoneUndo) leave(o omission) error {
-	if i := slices.IndexFunc(u.laterUnconfirmed, func(t OpenTrial) bool { return t.affects(u.effects.Zone) }); i >= 0 {
+	if i := slices.IndexFunc(u.laterUnconfirmed, func(t UnconfirmedChange) bool { return t.affects(u.effects.Zone) }); i >= 0 {
 		return u.laterUnconfirmedError(o, u.laterUnconfirmed[i].ID)
 	}
 	u.plan.add(o)
@@ -55,7 +55,7 @@ func (u *zoneUndo) laterUnconfirmedError(o omission, id string) error {
 	conflict := Omissions{owner: u.owner}
 	conflict.add(o)
 	return &conflictError{conflict, func(left *Omissions) error {
-		return fmt.Errorf("%s was changed again by change %s, %w", left.listNotUndone(), id, ErrLaterTrial)
+		return fmt.Errorf("%s was changed again by change %s, %w", left.listNotUndone(), id, ErrLaterUnconfirmed)
 	}}
 }
 
@@ -484,7 +484,7 @@ func (c *contentUndo) undoRRset(name record.Name, id rrsetID, before, after, cur
 // checkLaterUnconfirmed returns an error if an unconfirmed change has modified an RRset since.
 func (c *contentUndo) checkLaterUnconfirmed(name record.Name, id rrsetID) error {
 	for _, a := range c.later.authors[rrsetKey(name, id.storedType())] {
-		if slices.ContainsFunc(c.laterUnconfirmed, func(t OpenTrial) bool { return t.ID == a.Trial }) {
+		if slices.ContainsFunc(c.laterUnconfirmed, func(t UnconfirmedChange) bool { return t.ID == a.Trial }) {
 			return c.laterUnconfirmedError(c.describe("", name, id), a.Trial)
 		}
 	}

@@ -66,7 +66,7 @@ func TestUndoAfterZoneChanges(t *testing.T) {
 			s.Must(ops...)
 		}
 		v := s.View()
-		c, _, err := history.Undo(v, &history.OpenTrials(v)[0], func(record.ZoneSetting) string { return "" })
+		c, _, err := history.Undo(v, &history.UnconfirmedChanges(v)[0], func(record.ZoneSetting) string { return "" })
 		v.Close()
 		if errors.Is(err, history.ErrZoneDeleted) != tt.waits || (err != nil && !tt.waits) {
 			t.Errorf("%s: Undo = %v, want no error other than ErrZoneDeleted, and that one: %t", tt.rule, err, tt.waits)

@@ -96,10 +96,10 @@ func (c *Collector) Fill(st *NodeStatus) {
 
 // fillLeaderFindings adds the findings that only the leader reports.
 func (c *Collector) fillLeaderFindings(st *NodeStatus, view operator.Reader) {
-	st.NotUndone = history.OverdueTrials(view, cmp.Or(st.ClusterClock, time.Now()))
+	st.NotUndone = history.OverdueChanges(view, cmp.Or(st.ClusterClock, time.Now()))
 	fillConflicts(st, view, cmp.Or(st.ClusterClock, time.Now()))
 	st.PartlyUndone = map[string]string{}
-	for _, trial := range history.PartlyUndoneTrials(view) {
+	for _, trial := range history.PartlyUndoneChanges(view) {
 		st.PartlyUndone[trial.ID] = trial.Remains
 	}
 

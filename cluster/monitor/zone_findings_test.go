@@ -141,9 +141,9 @@ func TestEachFindingIsShownWhereItAppliesUntilItIsFixed(t *testing.T) {
 		},
 		{
 			`the guard "shop.eu A" of z.test. has no effect`, "change show health file",
-			guarded, append(add(cut), record.Overrule()), remove(cut),
+			guarded, append(add(cut), record.OverrideAllOp()), remove(cut),
 		},
-		{"eu.z.test@v hides", "change show health file", append(guarded, view), append(add(viewCut), record.Overrule()), remove(viewCut)},
+		{"eu.z.test@v hides", "change show health file", append(guarded, view), append(add(viewCut), record.OverrideAllOp()), remove(viewCut)},
 		{"ns1.z.test has no address", "change show health", nil, remove(address), add(address)},
 		{"ns3.z.test has no address", "change show health", nil, add("z.test. 60 NS ns3.z.test."), add("ns3.z.test. 60 AAAA 2001:db8::1")},
 		{"ns2.any.z.test has no address", "change show health", nil, remove(wildcard), add(wildcard)},

@@ -119,7 +119,7 @@ func CheckGuardPermission(ctx context.Context, changes []record.Change) error {
 	}
 	for i := range changes {
 		c := &changes[i]
-		if c.Marked(record.OpOverrule) {
+		if c.Marked(record.OpOverride) {
 			return fmt.Errorf("overriding the guard of a zone or the owner of a record: %w", reason)
 		}
 		if w, _ := c.Writer(); caller.isOtherIdentity(w.ID) {

@@ -107,7 +107,7 @@ func parseConfirm(text string) (time.Duration, error) {
 
 // CheckConfirm returns an error if the confirmation time is out of range.
 func CheckConfirm(d time.Duration) error {
-	if d < time.Second || d > record.MaxTrial {
+	if d < time.Second || d > record.MaxConfirmTime {
 		return invalidConfirm(d.String())
 	}
 	return nil
@@ -115,7 +115,7 @@ func CheckConfirm(d time.Duration) error {
 
 func invalidConfirm(text string) error {
 	return fmt.Errorf("%s: invalid time %q; it must be from 1s to %.0fh, for example 10m",
-		confirmKey, Truncate(text), record.MaxTrial.Hours())
+		confirmKey, Truncate(text), record.MaxConfirmTime.Hours())
 }
 
 // Words returns the options as they follow BEGIN in the line protocol, such as "force confirm=10m0s".

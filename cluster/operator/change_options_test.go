@@ -41,7 +41,7 @@ func TestTokensCannotOverrideGuards(t *testing.T) {
 		ops   []record.Op
 	}{
 		{"a record", false, []record.Op{add}},
-		{"overriding the guard", true, []record.Op{add, record.Overrule()}},
+		{"overriding the guard", true, []record.Op{add, record.OverrideAllOp()}},
 		{"changing the guard", true, []record.Op{add, {Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneGuard}}},
 	} {
 		changes := []record.Change{{Ops: []record.Op{add}}, {Ops: tt.ops}}

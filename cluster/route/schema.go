@@ -62,6 +62,7 @@ var schemaNames = map[string]string{
 	"client.MemberResult":          "Done",
 	"client.NodeZoneStatus":        "NodePlace",
 	"client.RoleChange":            "roleBody",
+	"client.UnconfirmedChange":     "Trial",
 	"client.SearchPage":            "foundPage",
 	"client.SecondaryStatus":       "arrival",
 	"client.SecondaryZoneStatus":   "SecondaryPlace",

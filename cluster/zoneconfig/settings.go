@@ -132,7 +132,7 @@ var internalSettings = []zoneSetting{
 	{key: "confirmed removal of members", number: record.ZoneConfirmed, restore: notRestored},
 	{key: "hold of the catalog", number: record.ZoneHeld, restore: notRestored, level: record.ConnectionLevel},
 	{key: "pending comparison with secondaries", number: record.ZoneUncompared, restore: notRestored, level: record.UsedSerialLevel},
-	{key: "serial jump", number: record.ZoneLeap, restore: notRestored},
+	{key: "serial jump", number: record.ZoneSerialJump, restore: notRestored},
 	{key: "comments", number: record.ZoneNotes, restore: notRestored},
 	{key: "signing state", number: record.ZoneSigning, restore: withSigning},
 	{key: "serial of the primary", number: record.ZonePrimarySerial, restore: restored},

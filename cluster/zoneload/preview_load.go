@@ -29,7 +29,7 @@ func ExamineFile(ctx context.Context, src Source, lenient bool, g *record.Guard)
 	if len(g.Keeps) > 0 { // GuardViolations reports missing records
 		loader.Settings = func(apex record.Name) []record.Op {
 			set := record.SetZoneSettingOp(apex, record.ZoneGuard, g.Encode())
-			return []record.Op{set, record.Overrule()}
+			return []record.Op{set, record.OverrideAllOp()}
 		}
 	}
 	err = loader.Load(ctx, []Source{src}, func(Loaded) {})

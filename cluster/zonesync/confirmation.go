@@ -24,7 +24,7 @@ func (s *Syncer) checkUndoable(ctx context.Context, updates []*update) error {
 		if level, err = s.Node.FeatureLevel(ctx); err != nil {
 			return err
 		}
-		unconfirmed, err := s.Node.Trials(ctx)
+		unconfirmed, err := s.Node.UnconfirmedChanges(ctx)
 		waiting = len(unconfirmed)
 		return err
 	})
@@ -48,10 +48,10 @@ func undoable(updates []*update, level uint16, waiting int) error {
 		_, _, adoptions := u.contentChange()
 		needed += len(u.adoptionChanges(adoptions))
 	}
-	if waiting+needed > record.MaxTrials {
+	if waiting+needed > record.MaxUnconfirmed {
 		return fmt.Errorf("the plan needs %s, and the cluster has room for %d of at most %d; "+
 			"sync fewer zones or adopt fewer records at a time, confirm other changes (eider confirm --list), or omit --confirm",
-			operator.Count(needed, "unconfirmed change"), record.MaxTrials-waiting, record.MaxTrials)
+			operator.Count(needed, "unconfirmed change"), record.MaxUnconfirmed-waiting, record.MaxUnconfirmed)
 	}
 	return nil
 }
@@ -74,7 +74,7 @@ func (t *unconfirmedTracker) Propose(ctx context.Context, changes []record.Chang
 			continue
 		}
 		apex := cmp.Or(c.Ops[0].Zone, c.Ops[0].Owner).Lower()
-		if id := record.TrialID(c.ID); !slices.Contains(t.ids[apex], id) { // a sender may repeat a change
+		if id := record.UnconfirmedID(c.ID); !slices.Contains(t.ids[apex], id) { // a sender may repeat a change
 			t.ids[apex] = append(t.ids[apex], id)
 		}
 	}

@@ -149,7 +149,7 @@ func (s *Syncer) previewOnOlderNode(ctx context.Context, updates []*update, igno
 			reported = u
 			switch isGuard := res.Cause == record.CauseGuard; {
 			case isGuard && ignoreGuards:
-			case isGuard && s.Options.Force && !batch[i].Marked(record.OpOverrule):
+			case isGuard && s.Options.Force && !batch[i].Marked(record.OpOverride):
 				guarded = append(guarded, u)
 			default:
 				refusals = append(refusals, fmt.Sprintf("%s (%s): %s", u.plan.Apex, u.plan.File, res.Reason))

@@ -12,7 +12,7 @@ func TestAdviceToListPendingChangesConfirmsNone(t *testing.T) {
 	t.Parallel()
 	n := startAdviceNode(t)
 	n.must("eider zone create a.test", "eider record add --confirm 1h www.a.test A 192.0.2.1")
-	n.must(n.suggestion(record.NewReason(record.ReasonTrials, record.MaxTrials).Error(), "eider confirm"))
+	n.must(n.suggestion(record.NewReason(record.ReasonUnconfirmedLimit, record.MaxUnconfirmed).Error(), "eider confirm"))
 	if list := n.must("eider confirm --list"); !strings.Contains(list, "a.test") {
 		t.Errorf("the change is no longer pending: %s", list)
 	}

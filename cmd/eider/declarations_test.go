@@ -68,8 +68,8 @@ func auditLine(t *testing.T, op record.Op) string {
 func TestEverySettingIsDeclared(t *testing.T) {
 	// restoreGeoIP restores the GeoIP database. The others describe the state of one cluster.
 	declared := []record.Setting{
-		record.SettingMap, record.SettingMapParts, record.SettingCluster, record.SettingCookies, record.SettingLevel, record.SettingLeap,
-		record.SettingKept, record.SettingUpgrade, record.SettingGrace, record.SettingMembers, record.SettingTrials,
+		record.SettingMap, record.SettingMapParts, record.SettingCluster, record.SettingCookies, record.SettingLevel, record.SettingSerialJump,
+		record.SettingKept, record.SettingUpgrade, record.SettingGrace, record.SettingMembers, record.SettingUnconfirmed,
 		record.SettingPartlyUndone, record.SettingClockGaps, record.SettingSecret, record.SettingAllZones,
 	}
 	for kind := range slots.Kinds() {

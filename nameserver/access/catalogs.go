@@ -127,7 +127,7 @@ func WithOverride(ctx context.Context) context.Context {
 // propose proposes changes, with the override of ctx.
 func (e *Editor) propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	for i := 0; i < len(changes) && ctx.Value(overrideKey{}) != nil; i++ {
-		changes[i].Ops = append(slices.Clip(changes[i].Ops), record.Overrule())
+		changes[i].Ops = append(slices.Clip(changes[i].Ops), record.OverrideAllOp())
 	}
 	return e.Propose(ctx, changes)
 }

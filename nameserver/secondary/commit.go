@@ -12,7 +12,7 @@ import (
 )
 
 // transferFlags are set on all ops, since the primary decides on the content of its zone.
-const transferFlags = record.OpPulled | record.OpLenient
+const transferFlags = record.OpTransferred | record.OpLenient
 
 // stepsPerProposal is the number of IXFR steps proposed at once.
 const stepsPerProposal = 64
@@ -132,7 +132,7 @@ func newID() (id record.RequestID) {
 
 // commitSteps commits each step of an IXFR as one change. If the error wraps ErrIncrement, the
 // steps do not match the local zone.
-func (p *Puller) commitSteps(ctx context.Context, h *zoneState, steps []Step, now Refreshed) error {
+func (p *Refresher) commitSteps(ctx context.Context, h *zoneState, steps []Step, now Refreshed) error {
 	if pre, validated := p.options.Validator.Precondition(h.zone.Apex); validated && !h.ownSerials {
 		return p.commitValidatedSteps(ctx, h, steps, now, pre, true)
 	}
@@ -186,7 +186,7 @@ func refusalError(res record.Result) error {
 
 // commitContent commits a whole zone: as a difference if the serial is higher and the difference
 // fits into one change, otherwise as a load.
-func (p *Puller) commitContent(ctx context.Context, memory *reservation, h *zoneState, content *draft.Content, now Refreshed) error {
+func (p *Refresher) commitContent(ctx context.Context, memory *reservation, h *zoneState, content *draft.Content, now Refreshed) error {
 	if err := memory.markComplete(); err != nil {
 		return err
 	}
@@ -238,7 +238,7 @@ func (p *Puller) commitContent(ctx context.Context, memory *reservation, h *zone
 		}
 	}
 	if h.mode == refreshOverride {
-		next.More = append(next.More, record.Overrule())
+		next.More = append(next.More, record.OverrideAllOp())
 	}
 	res, _, err := next.Commit(ctx, proposeFunc(p.propose))
 	if err == nil {
@@ -251,7 +251,7 @@ func (p *Puller) commitContent(ctx context.Context, memory *reservation, h *zone
 func changesData(d *draft.Diff) bool { return !slices.EqualFunc(d.Removed, d.Added, record.SameData) }
 
 // diff returns the difference between the local zone and content.
-func (p *Puller) diff(h *zoneState, content *draft.Content) (*draft.Diff, error) {
+func (p *Refresher) diff(h *zoneState, content *draft.Content) (*draft.Diff, error) {
 	view := p.options.View()
 	defer view.Close()
 
@@ -274,14 +274,14 @@ func (f proposeFunc) Propose(ctx context.Context, changes []record.Change) ([]re
 }
 
 // propose proposes changes with proposeTimeout.
-func (p *Puller) propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+func (p *Refresher) propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
 	return p.options.Propose(ctx, changes)
 }
 
 // proposeOne proposes a change, and returns a refusal as an error.
-func (p *Puller) proposeOne(ctx context.Context, c record.Change) error {
+func (p *Refresher) proposeOne(ctx context.Context, c record.Change) error {
 	results, err := p.propose(ctx, []record.Change{c})
 	if err == nil && len(results) == 1 {
 		err = refusalError(results[0])

@@ -6,3 +6,8 @@ import "github.com/eider-dns/eider/nameserver/httpclient"
 //
 // Deprecated: use [httpclient.TrustPublicCAs].
 func TrustPublicCAs() { httpclient.TrustPublicCAs() }
+
+// Puller is the former name of Refresher.
+//
+// Deprecated: Use Refresher.
+type Puller = Refresher

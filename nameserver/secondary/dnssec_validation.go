@@ -13,7 +13,7 @@ import (
 // commitValidatedSteps commits the steps of an IXFR to a zone with record.ZoneValidation. It merges
 // them into one change, since signers may publish broken versions in between. If they exceed
 // record.MaxValidatedChange, each half is committed in this way.
-func (p *Puller) commitValidatedSteps(
+func (p *Refresher) commitValidatedSteps(
 	ctx context.Context, h *zoneState, steps []Step, now Refreshed, pre record.Precondition, isLast bool,
 ) error {
 	step := mergeSteps(steps)
@@ -87,13 +87,13 @@ func mergeSteps(steps []Step) Step {
 
 // storeVerdict stores a verdict without a new version while the zone has this serial of the primary.
 // It returns the error of the verdict.
-func (p *Puller) storeVerdict(ctx context.Context, h *zoneState, serial uint32, verdict *validation.Verdict) error {
+func (p *Refresher) storeVerdict(ctx context.Context, h *zoneState, serial uint32, verdict *validation.Verdict) error {
 	return errors.Join(verdict.Err,
 		p.proposeOne(ctx, record.Change{ID: newID(), Pre: h.preconditions(serial), Ops: []record.Op{verdict.Op()}}))
 }
 
 // validateServed validates the served version if necessary, after a primary has confirmed it.
-func (p *Puller) validateServed(ctx context.Context, h *zoneState, primary string) error {
+func (p *Refresher) validateServed(ctx context.Context, h *zoneState, primary string) error {
 	if h.ownSerials {
 		return nil
 	}

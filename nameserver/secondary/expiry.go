@@ -21,7 +21,7 @@ type lifetime struct {
 	id             uint32
 	isEmptyPrimary bool
 	placeholder    record.Zone           // the version that is known to have no content, if any
-	end            due.Item[record.Name] // in Puller.expirations until the zone expires
+	end            due.Item[record.Name] // in Refresher.expirations until the zone expires
 }
 
 // zoneLister is a View that lists its zones. *store.View implements it.
@@ -46,10 +46,10 @@ type soaChecker interface {
 //
 // If that view was on the file, call it again when the store is loaded, before any entry is applied.
 // That call is cheap, and spares the first change from reading all zones again.
-func (p *Puller) FindExpired() { p.updateExpired() }
+func (p *Refresher) FindExpired() { p.updateExpired() }
 
 // updateExpired follows the changes of zones, and the passing of time.
-func (p *Puller) updateExpired() {
+func (p *Refresher) updateExpired() {
 	now := p.options.AgreedTime().Unix()
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -68,7 +68,7 @@ func (p *Puller) updateExpired() {
 
 // followLifetimes updates the lifetimes of the zones that have changed since the last call, or of all
 // zones. p.mu must be held.
-func (p *Puller) followLifetimes(view View, now int64, all bool) {
+func (p *Refresher) followLifetimes(view View, now int64, all bool) {
 	update := func(apex record.Name) { p.updateLifetime(view, apex, now) }
 	isKnown := p.lifetimeWatcher.Changed(view, update) || (!p.expiryStale && view.Settings() == p.expirySettings)
 	p.expirySettings = view.Settings()
@@ -111,7 +111,7 @@ func findWithoutOwnSOA(view zoneLister, fn func(apex record.Name)) {
 }
 
 // updateLifetime reads the state of a zone, which may have been deleted. p.mu must be held.
-func (p *Puller) updateLifetime(view View, apex record.Name, now int64) {
+func (p *Refresher) updateLifetime(view View, apex record.Name, now int64) {
 	old := p.lifetimes[apex]
 	isSecondary := view.ZoneSetting(apex, record.ZoneSecondary) != nil
 	quick, canCheck := view.(soaChecker)
@@ -164,7 +164,7 @@ func (p *Puller) updateLifetime(view View, apex record.Name, now int64) {
 	}
 }
 
-func (p *Puller) setExpired(id uint32, isExpired bool) {
+func (p *Refresher) setExpired(id uint32, isExpired bool) {
 	if p.expired.Has(id) != isExpired {
 		p.expired = p.expired.With(id, isExpired)
 		p.isUnpublished = true
@@ -172,7 +172,7 @@ func (p *Puller) setExpired(id uint32, isExpired bool) {
 }
 
 // publishExpired passes on the expired zones, and reports whether they have changed. p.mu must be held.
-func (p *Puller) publishExpired() bool {
+func (p *Refresher) publishExpired() bool {
 	if !p.isUnpublished {
 		return false
 	}
@@ -188,7 +188,7 @@ func (p *Puller) publishExpired() bool {
 
 // EmptyPrimaries returns the number of zones that became primary before their first transfer, and
 // still have no records.
-func (p *Puller) EmptyPrimaries() (count int) {
+func (p *Refresher) EmptyPrimaries() (count int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	view := p.options.View()
@@ -201,7 +201,7 @@ func (p *Puller) EmptyPrimaries() (count int) {
 // setFormerExpiry sets the expiration time of a former primary zone if none of its primaries
 // responds: the EXPIRE interval of its SOA after the first attempt (RFC 1035 section 3.3.13).
 // Releases with feature level 5 or lower would treat such a zone as never transferred.
-func (p *Puller) setFormerExpiry(ctx context.Context, z *task) error {
+func (p *Refresher) setFormerExpiry(ctx context.Context, z *task) error {
 	h, ok := p.readZone(z)
 	lacksExpiry := ok && h.wasPrimary && !h.refreshed.Former
 	if !lacksExpiry || ctx.Err() != nil || !p.hasLevel(record.CorrectedLevel) {
@@ -218,7 +218,7 @@ func (p *Puller) setFormerExpiry(ctx context.Context, z *task) error {
 }
 
 // hasLevel reports whether the cluster has a feature level, so that all nodes support its features.
-func (p *Puller) hasLevel(wanted uint16) bool {
+func (p *Refresher) hasLevel(wanted uint16) bool {
 	view := p.options.View()
 	defer view.Close()
 	return record.ClusterLevel(view) >= wanted
@@ -227,7 +227,7 @@ func (p *Puller) hasLevel(wanted uint16) bool {
 // Left returns the remaining lifetime of a secondary zone's content in seconds, accurate to a
 // second. The zone's own secondaries receive it (RFC 7314 section 4). ok is false for other zones
 // and for very recent contents. It uses neither locks nor the clock.
-func (p *Puller) Left(zone uint32) (seconds uint32, ok bool) {
+func (p *Refresher) Left(zone uint32) (seconds uint32, ok bool) {
 	value, _ := p.expiresAt.Load(zone)
 	expires, ok := value.(int64)
 	return uint32(min(max(expires-p.clock.Load(), 0), math.MaxUint32)), ok
@@ -236,7 +236,7 @@ func (p *Puller) Left(zone uint32) (seconds uint32, ok bool) {
 // Changed is called with the zones whose content has changed in the current view, before the change
 // is acknowledged, so that a new and still empty zone is never served. more means that there are
 // other zones.
-func (p *Puller) Changed(zones []record.ZoneSerial, more bool) {
+func (p *Refresher) Changed(zones []record.ZoneSerial, more bool) {
 	now := p.options.AgreedTime().Unix()
 	p.mu.Lock()
 	defer p.mu.Unlock()

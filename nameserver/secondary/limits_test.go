@@ -24,7 +24,7 @@ import (
 	"github.com/eider-dns/eider/store/storetest"
 )
 
-// primaryGroup is a Puller with several primaries and their zones.
+// primaryGroup is a Refresher with several primaries and their zones.
 type primaryGroup struct {
 	*testSecondary
 	primaries map[netip.Addr]*testSource
@@ -99,7 +99,7 @@ func (s *testSource) serve(c net.Conn, done <-chan struct{}) {
 	send(soa)
 }
 
-// newPrimaryGroup starts a Puller for zones, which maps each zone to the address of its source.
+// newPrimaryGroup starts a Refresher for zones, which maps each zone to the address of its source.
 func newPrimaryGroup(t *testing.T, limits Limits, memory int, zones map[string]string, sources map[string]*testSource) *primaryGroup {
 	t.Helper()
 	x := &primaryGroup{testSecondary: &testSecondary{t: t, store: storetest.New(t)}, primaries: map[netip.Addr]*testSource{}}
@@ -385,7 +385,7 @@ func TestRefusedNotifiesAreLogged(t *testing.T) {
 		{"none.test.", netip.MustParseAddr("192.0.2.9"), "not a secondary zone"},
 	} {
 		var lines strings.Builder
-		p := &Puller{options: b.secondary.options}
+		p := &Refresher{options: b.secondary.options}
 		p.options.Log = slog.New(slog.NewTextHandler(&lines, nil))
 		p.options.Now = func() time.Time { return now }
 		packed, err := new(dns.Msg).SetNotify(tt.zone).Pack()

@@ -27,7 +27,7 @@ const (
 // addresses of the zone's primaries, signed with the primary's key if that has one, and from
 // clients with permission by an access rule. The SOA in the message is ignored: an accepted NOTIFY
 // causes one SOA query at most.
-func (p *Puller) Notify(packet []byte, from netip.AddrPort, t access.Transport) []byte {
+func (p *Refresher) Notify(packet []byte, from netip.AddrPort, t access.Transport) []byte {
 	if len(packet) < headerSize || packet[2]&0x80 != 0 || packet[2]>>3&15 != opcodeNotify {
 		return nil
 	}
@@ -122,7 +122,7 @@ func parseNotify(packet []byte) (apex record.Name, end, code int) {
 }
 
 // logRefused logs why a NOTIFY was refused, since the response contains only the rcode.
-func (p *Puller) logRefused(apex record.Name, from netip.AddrPort, signed *tsig.Request, reason string) {
+func (p *Refresher) logRefused(apex record.Name, from netip.AddrPort, signed *tsig.Request, reason string) {
 	if !p.refusedLog.Allow(p.options.Now()) {
 		return
 	}
@@ -140,7 +140,7 @@ func (p *Puller) logRefused(apex record.Name, from netip.AddrPort, signed *tsig.
 // authorize decides whether a NOTIFY is accepted, and otherwise returns the reason. Clients without
 // permission get the same response for all names, so that it does not disclose which zones exist.
 // Clients with permission get NOTAUTH if the zone is not secondary.
-func (p *Puller) authorize(view View, snapshot *access.Snapshot, client access.Client, apex record.Name) (code int, reason string) {
+func (p *Refresher) authorize(view View, snapshot *access.Snapshot, client access.Client, apex record.Name) (code int, reason string) {
 	allowed := snapshot.Allows(client, access.Notify, apex, "", 0)
 	value := view.ZoneSetting(apex, record.ZoneSecondary)
 	switch {

@@ -41,7 +41,7 @@ func Uncomputed(owner record.Name, t record.Type, data []byte) string {
 }
 
 // warnUncomputed logs a warning about the first ALIAS or LUA record from PowerDNS in a transfer.
-func (p *Puller) warnUncomputed(apex record.Name, sets iter.Seq[record.RRset]) {
+func (p *Refresher) warnUncomputed(apex record.Name, sets iter.Seq[record.RRset]) {
 	for set := range sets {
 		if set.Type != TypePowerDNSAlias && set.Type != TypePowerDNSLUA {
 			continue

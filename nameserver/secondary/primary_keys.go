@@ -67,7 +67,7 @@ func (c *Client) publishedKeys(ctx context.Context, apex record.Name) (keys [][]
 
 // ownKeys returns the published keys of a zone that the cluster signs, and the tags of those that have
 // signed its SOA record. It returns none for other zones.
-func (p *Puller) ownKeys(apex record.Name) (published [][]byte, signers []uint16) {
+func (p *Refresher) ownKeys(apex record.Name) (published [][]byte, signers []uint16) {
 	view := p.options.View()
 	defer view.Close()
 
@@ -99,7 +99,7 @@ func (p *Puller) ownKeys(apex record.Name) (published [][]byte, signers []uint16
 
 // compareWithPrimary compares the keys of a zone with those of the primary that has just responded. The
 // result is zero if they match. ok is false if the primary has not revealed its keys.
-func (p *Puller) compareWithPrimary(ctx context.Context, z *task) (difference KeyDifference, ok bool) {
+func (p *Refresher) compareWithPrimary(ctx context.Context, z *task) (difference KeyDifference, ok bool) {
 	ours, signers := p.ownKeys(z.apex)
 	if len(ours) == 0 {
 		return KeyDifference{}, true
@@ -122,7 +122,7 @@ func (p *Puller) compareWithPrimary(ctx context.Context, z *task) (difference Ke
 }
 
 // setKeyDifference stores a result of compareWithPrimary. p.mu must be held.
-func (p *Puller) setKeyDifference(apex record.Name, difference KeyDifference) {
+func (p *Refresher) setKeyDifference(apex record.Name, difference KeyDifference) {
 	if difference == (KeyDifference{}) {
 		delete(p.keyDifferences, apex)
 		return
@@ -136,7 +136,7 @@ func (p *Puller) setKeyDifference(apex record.Name, difference KeyDifference) {
 
 // KeyDifferences returns the total number of zones whose primary had other keys at the last refresh,
 // and the first of them in a stable order, up to limit. Only the leader knows them.
-func (p *Puller) KeyDifferences(limit int) (first []KeyDifference, total int) {
+func (p *Refresher) KeyDifferences(limit int) (first []KeyDifference, total int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 

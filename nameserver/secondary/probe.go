@@ -9,8 +9,8 @@ import (
 )
 
 // EachZone calls fn for each secondary zone while this node is the leader. primaries is equal for
-// zones with the same primaries. fn must not call the Puller.
-func (p *Puller) EachZone(fn func(apex record.Name, primaries string, isFailing bool)) {
+// zones with the same primaries. fn must not call the Refresher.
+func (p *Refresher) EachZone(fn func(apex record.Name, primaries string, isFailing bool)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for apex, z := range p.tasks {
@@ -20,7 +20,7 @@ func (p *Puller) EachZone(fn func(apex record.Name, primaries string, isFailing 
 
 // Probe reports whether any primary of a secondary zone starts a transfer to this node. It works on
 // every node, and changes nothing.
-func (p *Puller) Probe(ctx context.Context, apex record.Name) bool {
+func (p *Refresher) Probe(ctx context.Context, apex record.Name) bool {
 	view := p.options.View()
 	zone, exists := view.FindZone(apex)
 	primaries, err := DecodePrimaries(view.ZoneSetting(apex, record.ZoneSecondary))
@@ -53,7 +53,7 @@ func (p *Puller) Probe(ctx context.Context, apex record.Name) bool {
 
 // startsTransfer reports whether a primary sends the first message of a transfer. It tries IXFR
 // first, which is cheap for the primary.
-func (p *Puller) startsTransfer(ctx context.Context, primary Primary, apex record.Name, current []byte) bool {
+func (p *Refresher) startsTransfer(ctx context.Context, primary Primary, apex record.Name, current []byte) bool {
 	client, err := p.newClient(primary)
 	if err != nil {
 		return false

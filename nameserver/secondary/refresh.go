@@ -28,7 +28,7 @@ const (
 // queried, too, unless they were recently unreachable. The first refresh, and one with force,
 // transfers the whole zone regardless of its serial. So does the refresh of an expired zone if all
 // responding primaries have lower serials. It returns the current SOA.
-func (p *Puller) refreshZone(ctx context.Context, z *task, mode refreshMode) (soa record.SOA, err error) {
+func (p *Refresher) refreshZone(ctx context.Context, z *task, mode refreshMode) (soa record.SOA, err error) {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	memory := p.memory.newReservation(end)
@@ -117,7 +117,7 @@ func (z *task) missedError() error {
 
 // switchPrimary returns a client for the primary with this index, which takes over the memory of
 // the refresh. needsSlot is false if the task already has its transfer slot for that primary.
-func (p *Puller) switchPrimary(z *task, index int, needsSlot bool, memory *reservation) (*Client, error) {
+func (p *Refresher) switchPrimary(z *task, index int, needsSlot bool, memory *reservation) (*Client, error) {
 	if needsSlot {
 		if err := p.moveSlot(z, z.primaries[index]); err != nil {
 			return nil, err
@@ -140,7 +140,9 @@ var errStaleSerial = errors.New("increase it on the primary; " +
 
 // acceptLowerSerial transfers an expired zone from a primary with a lower serial, since the local
 // content is no longer served. errs are the errors of all primaries.
-func (p *Puller) acceptLowerSerial(ctx context.Context, z *task, index int, memory *reservation, errs []error) (soa record.SOA, err error) {
+func (p *Refresher) acceptLowerSerial(
+	ctx context.Context, z *task, index int, memory *reservation, errs []error,
+) (soa record.SOA, err error) {
 	h, ok := p.readZone(z)
 	lacksExpiry := h.wasPrimary && !h.refreshed.Former // see setFormerExpiry
 	if !ok || lacksExpiry || p.options.AgreedTime().Unix() <= h.refreshed.Expires {
@@ -166,7 +168,7 @@ const unreachableTime = time.Minute
 
 // primaryOrder returns the order in which the primaries of a zone are queried: the sender of a
 // NOTIFY (RFC 1996 section 3.11), the others from task.lastGood on, and recently unreachable ones.
-func (p *Puller) primaryOrder(z *task) (list []int) {
+func (p *Refresher) primaryOrder(z *task) (list []int) {
 	for i, primary := range z.primaries {
 		if primary.Addr.Addr() == z.notifier {
 			list = append(list, i)
@@ -188,14 +190,14 @@ func (p *Puller) primaryOrder(z *task) (list []int) {
 }
 
 // isUnreachable reports whether a primary was unreachable during the last unreachableTime.
-func (p *Puller) isUnreachable(primary Primary) bool {
+func (p *Refresher) isUnreachable(primary Primary) bool {
 	since, ok := p.unreachableSince.Load(primary)
 	return ok && time.Since(since.(time.Time)) < unreachableTime
 }
 
 // removeOldUnreachable removes outdated entries, including those of primaries that are no longer in
 // use.
-func (p *Puller) removeOldUnreachable() {
+func (p *Refresher) removeOldUnreachable() {
 	p.unreachableSince.Range(func(primary, since any) bool {
 		if time.Since(since.(time.Time)) >= unreachableTime {
 			p.unreachableSince.CompareAndDelete(primary, since)
@@ -205,7 +207,7 @@ func (p *Puller) removeOldUnreachable() {
 }
 
 // recordReachability records whether a primary could be reached.
-func (p *Puller) recordReachability(primary Primary, err error) {
+func (p *Refresher) recordReachability(primary Primary, err error) {
 	var netErr net.Error
 	isTimeout := errors.As(err, &netErr) && netErr.Timeout()
 	if err != nil && (unreachable(err) || isTimeout) {
@@ -216,7 +218,7 @@ func (p *Puller) recordReachability(primary Primary, err error) {
 }
 
 // newClient returns a client for a primary, with the required TSIG key.
-func (p *Puller) newClient(primary Primary) (*Client, error) {
+func (p *Refresher) newClient(primary Primary) (*Client, error) {
 	c := &Client{Primary: primary, Limits: p.options.Limits, Now: p.options.Now, Roots: p.options.Roots, sources: p.options.Sources}
 	c.Warn = func(apex record.Name, text string) {
 		p.options.Log.LogAttrs(p.ctx, slog.LevelWarn, "skipped records of a transfer",
@@ -240,7 +242,7 @@ func (p *Puller) newClient(primary Primary) (*Client, error) {
 
 // readZone returns the current state of the zone; false if its primaries have changed or it was
 // deleted.
-func (p *Puller) readZone(z *task) (*zoneState, bool) {
+func (p *Refresher) readZone(z *task) (*zoneState, bool) {
 	view := p.options.View()
 	defer view.Close()
 	zone, ok := view.FindZone(z.apex)
@@ -267,7 +269,7 @@ func (p *Puller) readZone(z *task) (*zoneState, bool) {
 
 // refreshFrom updates a zone from one primary. newer reports whether that has a version to
 // transfer, also if the transfer fails.
-func (p *Puller) refreshFrom(ctx context.Context, z *task, c *Client, mode refreshMode) (numbers record.SOA, newer bool, err error) {
+func (p *Refresher) refreshFrom(ctx context.Context, z *task, c *Client, mode refreshMode) (numbers record.SOA, newer bool, err error) {
 	h, ok := p.readZone(z)
 	if !ok {
 		return numbers, false, errChanged
@@ -364,7 +366,7 @@ func checkNewer(c *Client, h *zoneState, content *draft.Content) error {
 
 // transferZone transfers and commits a zone. If an incremental transfer fails, it transfers the
 // whole zone, once.
-func (p *Puller) transferZone(ctx context.Context, c *Client, h *zoneState, whole bool, now Refreshed) (kind string, err error) {
+func (p *Refresher) transferZone(ctx context.Context, c *Client, h *zoneState, whole bool, now Refreshed) (kind string, err error) {
 	if !whole {
 		steps, content, err := c.IXFR(ctx, h.zone.Apex, p.currentSOA(h))
 		switch {
@@ -420,7 +422,7 @@ func (p *Puller) transferZone(ctx context.Context, c *Client, h *zoneState, whol
 
 // currentSOA returns the local SOA rdata with the serial of the primary; nil if the zone was
 // deleted.
-func (p *Puller) currentSOA(h *zoneState) []byte {
+func (p *Refresher) currentSOA(h *zoneState) []byte {
 	view := p.options.View()
 	defer view.Close()
 	for set := range view.RRsets(h.zone.ID, "") {
@@ -434,7 +436,7 @@ func (p *Puller) currentSOA(h *zoneState) []byte {
 
 // recordCheck records that a primary has responded. To limit log entries, it does so only if
 // the expiration time changes by the fraction expiryPrecision.
-func (p *Puller) recordCheck(ctx context.Context, h *zoneState, now Refreshed, expire uint32) error {
+func (p *Refresher) recordCheck(ctx context.Context, h *zoneState, now Refreshed, expire uint32) error {
 	step := min(max(int64(expire)/expiryPrecision, 1), int64(maxExpiryError/time.Second))
 	if gained := now.Expires - h.refreshed.Expires; gained < step && gained > -step {
 		return nil
@@ -444,7 +446,7 @@ func (p *Puller) recordCheck(ctx context.Context, h *zoneState, now Refreshed, e
 
 // Replan refreshes all zones soon, like a new leader. Call it after a step of the agreed time, by
 // which zones may expire long before their next refresh.
-func (p *Puller) Replan() {
+func (p *Refresher) Replan() {
 	now := p.options.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -41,7 +41,7 @@ var ErrNotSecondary = errors.New("not a secondary zone")
 
 // Refresh makes the leader refresh a zone immediately. With force, the whole zone is transferred
 // regardless of its serial. It does not wait for the result.
-func (p *Puller) Refresh(ctx context.Context, apex record.Name, force bool) error {
+func (p *Refresher) Refresh(ctx context.Context, apex record.Name, force bool) error {
 	if force {
 		return p.requestWithMode(ctx, apex, refreshForced)
 	}
@@ -49,11 +49,11 @@ func (p *Puller) Refresh(ctx context.Context, apex record.Name, force bool) erro
 }
 
 // Overrule is Refresh with force that also ignores the zone's guard.
-func (p *Puller) Overrule(ctx context.Context, apex record.Name) error {
+func (p *Refresher) Overrule(ctx context.Context, apex record.Name) error {
 	return p.requestWithMode(ctx, apex, refreshOverride)
 }
 
-func (p *Puller) requestWithMode(ctx context.Context, apex record.Name, mode refreshMode) error {
+func (p *Refresher) requestWithMode(ctx context.Context, apex record.Name, mode refreshMode) error {
 	apex = apex.Lower()
 	view := p.options.View()
 	secondary := view.ZoneSetting(apex, record.ZoneSecondary) != nil
@@ -78,7 +78,7 @@ func (p *Puller) requestWithMode(ctx context.Context, apex record.Name, mode ref
 }
 
 // Told processes a request that another node has passed to Options.Tell.
-func (p *Puller) Told(message []byte) error {
+func (p *Refresher) Told(message []byte) error {
 	if len(message) < 2 {
 		return errors.New("invalid refresh request: no zone")
 	}
@@ -115,7 +115,7 @@ func (p *Puller) Told(message []byte) error {
 
 // scheduleNow schedules an immediate refresh, or another one if one is running. from is the sender of
 // a NOTIFY, or zero.
-func (p *Puller) scheduleNow(apex record.Name, mode refreshMode, from netip.Addr) {
+func (p *Refresher) scheduleNow(apex record.Name, mode refreshMode, from netip.Addr) {
 	now := p.options.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -158,7 +158,7 @@ func (r leaderRequest) isRecent(now time.Time) bool {
 
 // refreshOnNotify requests a refresh after a NOTIFY. Frequent NOTIFYs are combined. It fails if the
 // leader cannot be reached.
-func (p *Puller) refreshOnNotify(apex record.Name, from netip.Addr) error {
+func (p *Refresher) refreshOnNotify(apex record.Name, from netip.Addr) error {
 	n := notification{apex.Lower(), from}
 	if p.options.Leading() {
 		return p.passToLeader(n)
@@ -178,7 +178,7 @@ func (p *Puller) refreshOnNotify(apex record.Name, from netip.Addr) error {
 	return p.passToLeader(n)
 }
 
-func (p *Puller) passToLeader(n notification) error {
+func (p *Refresher) passToLeader(n notification) error {
 	switch {
 	case p.options.Leading():
 		p.scheduleNow(n.apex, refreshNormal, n.from)
@@ -194,7 +194,7 @@ func (p *Puller) passToLeader(n notification) error {
 
 // sendPendingRequests sends requests for NOTIFYs that arrived soon after a previous one: the leader
 // may have queried the SOA before. These NOTIFYs are acknowledged, so a failed request is repeated.
-func (p *Puller) sendPendingRequests() {
+func (p *Refresher) sendPendingRequests() {
 	now := p.options.Now()
 	var list []notification
 	p.mu.Lock()
@@ -244,7 +244,7 @@ type Status struct {
 }
 
 // Status returns the status of a zone. If it is not secondary, ok is false and only Expired is set.
-func (p *Puller) Status(apex record.Name) (s Status, ok bool) {
+func (p *Refresher) Status(apex record.Name) (s Status, ok bool) {
 	apex = apex.Lower()
 	view := p.options.View()
 	defer view.Close()
@@ -295,7 +295,7 @@ type Failure struct {
 
 // Failing returns the total number of zones that could not be refreshed from any primary, and the
 // first of them in a stable order, up to limit.
-func (p *Puller) Failing(limit int) (first []Failure, total int) {
+func (p *Refresher) Failing(limit int) (first []Failure, total int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	view := p.options.View()
@@ -320,7 +320,7 @@ type stats struct {
 	current, axfr, ixfr, fallback, failed, notifies, refused atomic.Uint64
 }
 
-func (p *Puller) count(n *atomic.Uint64) { n.Add(1) }
+func (p *Refresher) count(n *atomic.Uint64) { n.Add(1) }
 
 // Stats are statistics since the start of this node.
 type Stats struct {
@@ -340,7 +340,7 @@ type Stats struct {
 }
 
 // Stats returns the current statistics.
-func (p *Puller) Stats() Stats {
+func (p *Refresher) Stats() Stats {
 	_, failing := p.Failing(0)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -355,7 +355,7 @@ func (p *Puller) Stats() Stats {
 
 // ReadZone transfers a zone from any server, with the keys, limits and source addresses of this node.
 // It stores nothing.
-func (p *Puller) ReadZone(ctx context.Context, apex record.Name, from Primary) (iter.Seq[record.RRset], error) {
+func (p *Refresher) ReadZone(ctx context.Context, apex record.Name, from Primary) (iter.Seq[record.RRset], error) {
 	c, err := p.newClient(from)
 	if err != nil {
 		return nil, err

@@ -35,7 +35,7 @@ func serveVersion(t *testing.T, serial uint32, lines ...string) Primary {
 type manualZone struct {
 	*storetest.Store
 	t              *testing.T
-	puller         *Puller
+	puller         *Refresher
 	now            time.Time
 	hasSecondaries bool
 }

@@ -60,21 +60,21 @@ type View interface {
 	Close()
 }
 
-// Options are the dependencies of a Puller. Tell and the fields after Expired are optional. The
+// Options are the dependencies of a Refresher. Tell and the fields after Expired are optional. The
 // functions are called from several goroutines; View, Leading and Expired must not block.
 type Options struct {
 	View    func() View
 	Access  *access.Cache // TSIG keys, and access rules for NOTIFY
 	Propose func(ctx context.Context, changes []record.Change) ([]record.Result, error)
 	Leading func() bool                                     // reports whether this node is the leader, which transfers the zones
-	Tell    func(ctx context.Context, message []byte) error // passes a request to Puller.Told on the leader; nil if there is no other node
+	Tell    func(ctx context.Context, message []byte) error // calls Refresher.Told on the leader; nil if there is no other node
 	// Receives the IDs of expired zone contents, which must not be served; may be nil or empty.
 	// Each call copies all of them, unlike one of ExpiredSet. Either function may be nil.
 	Expired    func(zones map[uint32]struct{})
 	ExpiredSet func(zones zoneset.Set)
 
 	// SkipsFirstSearch makes Open return without reading the zones. The caller must then call
-	// Puller.FindExpired before it serves any.
+	// Refresher.FindExpired before it serves any.
 	SkipsFirstSearch bool
 
 	// HasSecondaries reports whether other servers are known to transfer a zone from the cluster.
@@ -110,7 +110,7 @@ type task struct {
 	// remains true if they stop responding. Only the refresh uses it.
 	missed map[Primary]error
 
-	timer       due.Item[*task] // in Puller.timers, then in Puller.ready, and in neither during a refresh
+	timer       due.Item[*task] // in Refresher.timers, then in Refresher.ready, and in neither during a refresh
 	isRequested bool            // by a NOTIFY or a user, so that it precedes the refreshes by timers
 	notifiers   []netip.Addr    // primaries that have sent a NOTIFY, and have not been queried since
 	notifier    netip.Addr      // the one of them that the current refresh queries first
@@ -126,9 +126,9 @@ type task struct {
 	forcedRetries int // of the current forced refresh
 }
 
-// Puller transfers the secondary zones of the cluster while this node is the leader, and determines
+// Refresher transfers the secondary zones of the cluster while this node is the leader, and determines
 // on all nodes which of them have expired. It is safe for concurrent use.
-type Puller struct {
+type Refresher struct {
 	options    Options
 	ctx        context.Context
 	cancel     context.CancelFunc
@@ -167,8 +167,8 @@ type Puller struct {
 	clock     atomic.Int64 // Unix seconds at the last poll
 }
 
-// New returns a Puller that does no background work until Start.
-func New(o Options) *Puller {
+// New returns a Refresher that does no background work until Start.
+func New(o Options) *Refresher {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -181,7 +181,7 @@ func New(o Options) *Puller {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	p := &Puller{
+	p := &Refresher{
 		options:         o,
 		leaderRequests:  make(map[notification]leaderRequest),
 		invalidSettings: make(map[record.Name]string),
@@ -198,30 +198,30 @@ func New(o Options) *Puller {
 }
 
 // Start starts refreshing and expiring zones. Call it at most once, before Close.
-func (p *Puller) Start() {
+func (p *Refresher) Start() {
 	if !p.options.SkipsFirstSearch {
 		p.updateExpired()
 	}
 	p.running.Go(p.run)
 }
 
-// Open starts a Puller, which runs until Close.
-func Open(o Options) *Puller {
+// Open starts a Refresher, which runs until Close.
+func Open(o Options) *Refresher {
 	p := New(o)
 	p.Start()
 	return p
 }
 
 // SetMemory changes Options.Memory. It may be called at any time.
-func (p *Puller) SetMemory(octets int) { p.memory.setLimit(octets) }
+func (p *Refresher) SetMemory(octets int) { p.memory.setLimit(octets) }
 
 // Close stops all transfers. A proposed change may still be committed.
-func (p *Puller) Close() {
+func (p *Refresher) Close() {
 	p.cancel()
 	p.running.Wait()
 }
 
-func (p *Puller) run() {
+func (p *Refresher) run() {
 	t := scheduling.NewTicker(pollInterval)
 	defer t.Stop()
 	var leading leadership
@@ -273,7 +273,7 @@ func (l *leadership) stop() {
 }
 
 // clearTasks is called when another node becomes the leader.
-func (p *Puller) clearTasks() {
+func (p *Refresher) clearTasks() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
@@ -287,7 +287,7 @@ func (p *Puller) clearTasks() {
 }
 
 // syncTasks updates the tasks after a change of settings.
-func (p *Puller) syncTasks() {
+func (p *Refresher) syncTasks() {
 	now := p.options.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -308,7 +308,7 @@ func (p *Puller) syncTasks() {
 }
 
 // syncTask adds, replaces or removes the task of a zone.
-func (p *Puller) syncTask(view View, apex record.Name, now time.Time) {
+func (p *Refresher) syncTask(view View, apex record.Name, now time.Time) {
 	t := p.tasks[apex]
 	value := view.ZoneSetting(apex, record.ZoneSecondary)
 	zone, _ := view.FindZone(apex)
@@ -350,7 +350,7 @@ func (p *Puller) syncTask(view View, apex record.Name, now time.Time) {
 }
 
 // schedule sets the time of the next refresh of a zone whose refresh is not running.
-func (p *Puller) schedule(z *task, next time.Time) {
+func (p *Refresher) schedule(z *task, next time.Time) {
 	z.next = next
 	p.timers.Set(&z.timer, next)
 }
@@ -358,7 +358,7 @@ func (p *Puller) schedule(z *task, next time.Time) {
 // wasReset reports whether a zone has to be transferred as if it were new: because it was deleted
 // and created again, or was a primary zone in between, which may have changed it. A zone that was
 // never transferred keeps its retry delay.
-func (p *Puller) wasReset(view View, z *task, zone record.Zone) bool {
+func (p *Refresher) wasReset(view View, z *task, zone record.Zone) bool {
 	value := view.ZoneSetting(zone.Apex, record.ZoneRefresh)
 	if z.contentID != zone.ID {
 		z.contentID = zone.ID
@@ -380,7 +380,7 @@ func (p *Puller) wasReset(view View, z *task, zone record.Zone) bool {
 const takeOverTime = 5 * time.Second
 
 // startRefreshes starts the refreshes that are due, as far as there are free slots.
-func (p *Puller) startRefreshes(ctx context.Context) {
+func (p *Refresher) startRefreshes(ctx context.Context) {
 	now := p.options.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -407,7 +407,7 @@ func (p *Puller) startRefreshes(ctx context.Context) {
 }
 
 // firstAddress selects the primary that the next refresh of a zone queries first, and returns its address.
-func (p *Puller) firstAddress(z *task) netip.Addr {
+func (p *Refresher) firstAddress(z *task) netip.Addr {
 	z.notifier = netip.Addr{}
 	if len(z.notifiers) > 0 {
 		z.notifier = z.notifiers[0]
@@ -421,7 +421,7 @@ func (p *Puller) firstAddress(z *task) netip.Addr {
 const requestLead = maxTimer
 
 // markReady makes a task that is due wait for a slot of an address.
-func (p *Puller) markReady(z *task, addr netip.Addr) {
+func (p *Refresher) markReady(z *task, addr netip.Addr) {
 	if p.ready[addr] == nil {
 		p.ready[addr] = new(due.Queue[*task])
 	}
@@ -433,7 +433,7 @@ func (p *Puller) markReady(z *task, addr netip.Addr) {
 }
 
 // startRefresh starts a refresh that holds a slot of an address.
-func (p *Puller) startRefresh(ctx context.Context, z *task, addr netip.Addr) {
+func (p *Refresher) startRefresh(ctx context.Context, z *task, addr netip.Addr) {
 	z.timer.Remove()
 	z.notifiers = z.notifiers[min(len(z.notifiers), 1):]
 	z.refreshing = true
@@ -493,7 +493,7 @@ func (z *task) keepForcedMode(mode refreshMode, err error) {
 }
 
 // finishRefresh schedules the next refresh of a zone.
-func (p *Puller) finishRefresh(z *task, soa record.SOA, err error) {
+func (p *Refresher) finishRefresh(z *task, soa record.SOA, err error) {
 	z.refreshing = false
 	z.lastErr = err
 	jitter := 1 - p.options.Rand()/10 // up to 10 % earlier, so that zones do not stay synchronized
@@ -550,7 +550,7 @@ const (
 
 var errNoSlot = errors.New("too many concurrent transfers from this address")
 
-// transferSlots counts the running refreshes. Puller.mu guards it.
+// transferSlots counts the running refreshes. Refresher.mu guards it.
 type transferSlots struct {
 	used      int
 	byAddress map[netip.Addr]int
@@ -579,7 +579,7 @@ func (p *transferSlots) release(addr netip.Addr) {
 }
 
 // moveSlot moves the slot of a refresh to the address of another primary.
-func (p *Puller) moveSlot(z *task, to Primary) error {
+func (p *Refresher) moveSlot(z *task, to Primary) error {
 	addr := to.Addr.Addr()
 	p.mu.Lock()
 	defer p.mu.Unlock()

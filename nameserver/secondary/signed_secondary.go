@@ -17,7 +17,7 @@ import (
 
 // checkSignatures refuses a signed zone if its signatures would have to be served, but cannot be.
 // Those of the cluster can replace them if it publishes the same keys, as after an import.
-func (p *Puller) checkSignatures(h *zoneState, content *draft.Content) error {
+func (p *Refresher) checkSignatures(h *zoneState, content *draft.Content) error {
 	if !h.ownSerials || h.leavesSigning {
 		return nil
 	}

@@ -20,13 +20,13 @@ import (
 	"github.com/eider-dns/eider/store/zonemd"
 )
 
-// testSecondary is a Puller with a primary and the store of a single node.
+// testSecondary is a Refresher with a primary and the store of a single node.
 type testSecondary struct {
 	t             *testing.T
 	mu            sync.Mutex
 	store         *storetest.Store
 	primary       *primary
-	secondary     *Puller
+	secondary     *Refresher
 	leading       atomic.Bool
 	leaderRequest atomic.Value // last request to the leader
 	clockOffset   atomic.Int64 // offset of the clock in seconds

@@ -20,7 +20,7 @@ type recordKey struct {
 // verifySteps verifies the ZONEMD record that the zone has after the steps of an IXFR (RFC 8976
 // section 4), before they are committed. It needs the memory of a whole transfer, with the same
 // limits. Its errors wrap ErrIncrement, so that the whole zone is transferred, once.
-func (p *Puller) verifySteps(ctx context.Context, memory *reservation, h *zoneState, steps []Step) error {
+func (p *Refresher) verifySteps(ctx context.Context, memory *reservation, h *zoneState, steps []Step) error {
 	if h.ownSerials { // a local ZONEMD record covers other records
 		return rejectZONEMD(h, steps)
 	}
@@ -86,7 +86,7 @@ func hasZONEMD(view View, h *zoneState, steps []Step) bool {
 }
 
 // contentAfter returns the content of the zone with the changed records and the new SOA.
-func (p *Puller) contentAfter(
+func (p *Refresher) contentAfter(
 	ctx context.Context, memory *reservation, view View, h *zoneState, changed map[recordKey]*rr, soa rr,
 ) (*draft.Content, error) {
 	c := draft.New(h.zone.Apex, p.options.Limits.Bounds)

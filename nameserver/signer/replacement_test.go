@@ -125,7 +125,7 @@ func (z *replacedZone) nextContent() *draft.Content {
 
 func (z *replacedZone) flags() uint8 {
 	if z.isSecondary {
-		return record.OpPulled | record.OpLenient
+		return record.OpTransferred | record.OpLenient
 	}
 	return 0
 }

@@ -44,7 +44,7 @@ func (f *zoneFinder) addChange(c *record.Change) {
 			if !op.DeletesSetting() && slices.ContainsFunc(c.Ops, func(op record.Op) bool { return changesContent(&op) }) {
 				f.addApex(op.Owner)
 			}
-		case f.noPolicies || op.HasFlag(record.OpPulled) || !changesContent(op):
+		case f.noPolicies || op.HasFlag(record.OpTransferred) || !changesContent(op):
 		case op.Kind == record.OpLoadCommit: // the load of a new zone does not change its parent zone
 			if _, exists := f.view.FindZone(op.Owner); exists {
 				f.addName(op.Owner)

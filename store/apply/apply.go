@@ -329,7 +329,7 @@ func (b *batchState) dispatchOp(op *record.Op, scope opScope) error {
 		return b.contexts.store(op)
 	case record.OpReencrypt:
 		return b.ciphertexts.reencrypt(op)
-	case record.OpOverrule, record.OpConfirm, record.OpWriter, record.OpRestoring:
+	case record.OpOverride, record.OpConfirm, record.OpWriter, record.OpRestoring:
 		return b.checkMarker(op)
 	}
 	return refuse(record.ReasonUnknownOp, op.Kind)
@@ -337,8 +337,8 @@ func (b *batchState) dispatchOp(op *record.Op, scope opScope) error {
 
 // checkMarker checks an op that only sets options of the change (Change.Marked).
 func (b *batchState) checkMarker(op *record.Op) error {
-	// OpConfirm has its deadline in the TTL field, and OpOverrule may have a set of protections there.
-	isPartialOverride := b.level >= record.PartialOverrideLevel && op.Kind == record.OpOverrule && op.TTL < uint32(record.OverrideAll)
+	// OpConfirm has its deadline in the TTL field, and OpOverride may have a set of protections there.
+	isPartialOverride := b.level >= record.PartialOverrideLevel && op.Kind == record.OpOverride && op.TTL < uint32(record.OverrideAll)
 	hasValidTTL := (op.TTL != 0) == (op.Kind == record.OpConfirm) || isPartialOverride
 	hasValidData := (len(op.Data) > 0) == (op.Kind == record.OpWriter)
 	namesRRset := op.Zone != "" || op.Owner != record.Root || op.Type != 0

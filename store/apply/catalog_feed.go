@@ -124,7 +124,7 @@ func (cp *catalogProducer) offer(filter record.FeedFilter, apex record.Name, id 
 }
 
 func (cp *catalogProducer) hasViews(id uint32) bool {
-	for key := range (scan.Reader{Root: cp.tree.Root}).Prefix(layout.AppendID(nil, layout.Maker, id)) {
+	for key := range (scan.Reader{Root: cp.tree.Root}).Prefix(layout.AppendID(nil, layout.Source, id)) {
 		if _, _, t, _ := layout.SplitSet(key); t == record.TypeView {
 			return true
 		}

@@ -72,7 +72,7 @@ func TestPublishedZonesAreNotClosed(t *testing.T) {
 	}{
 		{"a rule for queries", []record.Op{closing}, record.Refused, true},
 		{"the role of a catalog", []record.Op{zoneSet("a.test.", record.ZoneCatalog, "producer")}, record.Refused, true},
-		{"a forced rule does not withdraw the zone", []record.Op{closing, record.Overrule()}, record.OK, true},
+		{"a forced rule does not withdraw the zone", []record.Op{closing, record.OverrideAllOp()}, record.OK, true},
 		{"after member=", []record.Op{member("a.test.", "", ""), closing}, record.OK, false},
 		{"a second catalog of all zones", []record.Op{zoneSet("other.test.", record.ZoneFeed, "all-zones")}, record.Refused, true},
 	} {

@@ -39,7 +39,7 @@ type changeOptions struct {
 	ops           []record.Op
 	preconditions []record.Precondition
 	writer        record.Writer
-	// overridden has the protections that do not apply (record.OpOverrule). It is all or nothing for
+	// overridden has the protections that do not apply (record.OpOverride). It is all or nothing for
 	// maintenance, and below record.PartialOverrideLevel.
 	overridden record.Override
 
@@ -120,7 +120,7 @@ func (ch *changeState) readOptions(c *record.Change) error {
 
 	ch.unconfirmed = c.ConfirmWithin() > 0
 	if ch.unconfirmed {
-		ch.by.setUnconfirmed(record.TrialID(c.ID))
+		ch.by.setUnconfirmed(record.UnconfirmedID(c.ID))
 	}
 	return nil
 }
@@ -391,7 +391,7 @@ func (a *attribution) setUnconfirmed(id string) {
 	if a.inFields {
 		a.fields.Trial = id
 	} else {
-		a.text = record.TrialBy(a.text, id)
+		a.text = record.MarkUnconfirmed(a.text, id)
 	}
 }
 

@@ -40,7 +40,7 @@ func (vr *viewRules) checkViews(z *zoneState, writes []undoEntry) error {
 	if vr.level < checkedViewsLevel || isByCluster {
 		return nil
 	}
-	if !z.isLive() || !scan.HasSets(vr.tree.Root, layout.Maker, z.id) {
+	if !z.isLive() || !scan.HasSets(vr.tree.Root, layout.Source, z.id) {
 		return nil
 	}
 
@@ -81,7 +81,7 @@ func (vr *viewRules) checkViews(z *zoneState, writes []undoEntry) error {
 // checkViewsBelow calls checkViewsAt for a name and all names below it.
 func (vr *viewRules) checkViewsBelow(z *zoneState, name []byte) error {
 	var list [][]byte
-	prefix := append(layout.AppendID(nil, layout.Maker, z.id), name...)
+	prefix := append(layout.AppendID(nil, layout.Source, z.id), name...)
 	var c tree.Cursor
 	for ok := c.Seek(vr.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
 		if _, at, t, _ := layout.SplitSet(c.AppendKey(nil)); t == record.TypeView {
@@ -179,7 +179,7 @@ func (vr *viewRules) adaptViews(z *zoneState, writes []undoEntry) error {
 		return nil
 	}
 
-	space := byte(layout.Maker) // includes VIEW records that currently generate nothing
+	space := byte(layout.Source) // includes VIEW records that currently generate nothing
 	if vr.level < checkedViewsLevel {
 		space = layout.InView
 	}
@@ -205,7 +205,7 @@ func (vr *viewRules) adaptAllNames(z *zoneState) error {
 	checks := viewChecks{sources: isChecked && z.signing.started, withheld: isChecked}
 
 	var nameKeys [][]byte
-	for key := range scan.SetsIn(vr.tree.Freeze(), layout.Maker, z.id) {
+	for key := range scan.SetsIn(vr.tree.Freeze(), layout.Source, z.id) {
 		if _, name, t, _ := layout.SplitSet(key); t == record.TypeView {
 			nameKeys = append(nameKeys, bytes.Clone(name))
 		}
@@ -328,7 +328,7 @@ func (vr *viewRules) dependedOnLeases(z *zoneState, name []byte, t record.Type, 
 		id = z.previous.id
 	}
 
-	views, _ := recordsOf(vr.valueBefore(layout.AppendSet(nil, layout.Maker, id, name, record.TypeView)))
+	views, _ := recordsOf(vr.valueBefore(layout.AppendSet(nil, layout.Source, id, name, record.TypeView)))
 	common, _ := recordsOf(vr.valueBefore(layout.AppendSet(nil, layout.Of(t), id, name, t)))
 	ownerships, _ := record.DecodeClaims(vr.valueBefore(layout.AppendSet(nil, layout.Claim, vr.attributes.idOf(z), name, t)))
 

@@ -143,7 +143,7 @@ func (rg *rrsetGenerator) removeAllViewRecords(tg *target) error {
 
 // deleteViewRecords removes all VIEW records of a name and reports whether there were any.
 func (rg *rrsetGenerator) deleteViewRecords(tg target) bool {
-	if !rg.delete(layout.AppendSet(nil, layout.Maker, tg.z.id, tg.name, record.TypeView)) {
+	if !rg.delete(layout.AppendSet(nil, layout.Source, tg.z.id, tg.name, record.TypeView)) {
 		return false
 	}
 	rg.generateInViews(tg.z, tg.owner, tg.name)
@@ -326,7 +326,7 @@ func (rg *rrsetGenerator) markViewsChanged(z *zoneState, name []byte) {
 
 	// In the preview of an entry, the signatures of the views count towards its limit.
 	if rg.signed.scope != nil && rg.clusterSigns(z.apexKey) {
-		rg.signed.scope.zone(z.apexKey).count(rg.signed.scope, layout.AppendSet(nil, layout.Maker, z.id, name, record.TypeView))
+		rg.signed.scope.zone(z.apexKey).count(rg.signed.scope, layout.AppendSet(nil, layout.Source, z.id, name, record.TypeView))
 	}
 }
 

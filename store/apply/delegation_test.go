@@ -34,7 +34,7 @@ func TestWarningAboutDSWithoutKey(t *testing.T) {
 		{"with an algorithm that no resolver supports", ds(record.OpReplaceRRset, "kid.test.", []byte{0, 1, 99, 2, 1}), false},
 		{"for a zone elsewhere", ds(record.OpAdd, "elsewhere.test.", coming), false},
 	} {
-		if res := s.Must(tt.op, record.Overrule()); strings.Contains(res.Reason, "eider record remove kid.test. DS") != tt.warns {
+		if res := s.Must(tt.op, record.OverrideAllOp()); strings.Contains(res.Reason, "eider record remove kid.test. DS") != tt.warns {
 			t.Errorf("%s: got %+v, want a warning about the DS: %t", tt.rule, res, tt.warns)
 		}
 	}

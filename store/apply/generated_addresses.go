@@ -136,15 +136,15 @@ const PoolWarningTTL = 300
 func (rg *rrsetGenerator) checkSource(tg *target) error {
 	z := tg.z
 	if len(tg.data) != 1 {
-		return refuse(record.ReasonOneMaker, tg.owner, len(tg.data), tg.t)
+		return refuse(record.ReasonOneSource, tg.owner, len(tg.data), tg.t)
 	}
 
 	existing, set := rg.rrsets.sourceAt(z, tg.name)
 	switch {
 	case existing != 0 && existing != tg.t:
-		return refuse(record.ReasonOtherMaker, tg.owner, existing)
+		return refuse(record.ReasonOtherSource, tg.owner, existing)
 	case existing != 0 && !tg.replace && string(set.First()) != string(tg.data[0]):
-		return refuse(record.ReasonSecondMaker, tg.owner, existing, sourceText(existing, tg.data[0]))
+		return refuse(record.ReasonSecondSource, tg.owner, existing, sourceText(existing, tg.data[0]))
 	}
 
 	candidate := *tg
@@ -165,7 +165,7 @@ func (rg *rrsetGenerator) checkSource(tg *target) error {
 	// The NS records of a load may follow, so its commit checks them (checkLoadedNameServers).
 	isDeferred := z.isLoad() && rg.level >= storedStatesLevel
 	if !isDeferred && !rg.allowsSourceAnywhere(tg) && slices.ContainsFunc(rg.nameServers(z), tg.owner.Equal) {
-		return refuse(record.ReasonMakerOfNS, tg.owner, z.apex)
+		return refuse(record.ReasonSourceOfNS, tg.owner, z.apex)
 	}
 
 	if z.isLoad() {
@@ -199,7 +199,7 @@ func (rg *rrsetGenerator) checkLoadedNameServers(load, current *zoneState) error
 
 	for _, server := range rg.nameServers(load) {
 		if rg.rrsets.hasSource(load, server.Key()) && !isStored(server) {
-			return refuse(record.ReasonMakerOfNS, server, load.apex)
+			return refuse(record.ReasonSourceOfNS, server, load.apex)
 		}
 	}
 	return nil
@@ -218,7 +218,7 @@ func (rg *rrsetGenerator) checkNotDelegated(tg *target) error {
 	for cut := tg.name; len(cut) > len(tg.z.apexKey); cut = record.ParentKey(cut) {
 		if names.SetIn(rg.tree.Root, tg.z.id, cut, record.TypeNS) != nil {
 			cutName, _ := record.NameFromKey(cut)
-			return refuse(record.ReasonMakerDelegated, cutName, tg.owner, tg.t)
+			return refuse(record.ReasonSourceDelegated, cutName, tg.owner, tg.t)
 		}
 	}
 	return nil
@@ -230,10 +230,10 @@ func (rg *rrsetGenerator) checkSourcesSigned(z *zoneState, soa record.Set) error
 	if soa == nil || !rg.externallySigned(z.apexKey, soa) {
 		return nil
 	}
-	if z.isLoad() && !scan.HasSets(rg.tree.Root, layout.Maker, z.id) {
+	if z.isLoad() && !scan.HasSets(rg.tree.Root, layout.Source, z.id) {
 		return nil
 	}
-	return refuse(record.ReasonMakerUnsigned, z.apex)
+	return refuse(record.ReasonSourceUnsigned, z.apex)
 }
 
 // isGeneratedInLoad reports whether a load adds addresses to a name whose POOL or ALIAS has already
@@ -250,7 +250,7 @@ func (rg *rrsetGenerator) isGeneratedInLoad(z *zoneState, op *record.Op, name []
 	}
 
 	if op.Type == record.TypeCNAME {
-		return false, refuse(record.ReasonMakerAndCNAME, op.Owner, source)
+		return false, refuse(record.ReasonSourceAndCNAME, op.Owner, source)
 	}
 	if op.Type == record.TypeNoAddress {
 		return true, nil
@@ -419,7 +419,7 @@ func (rg *rrsetGenerator) coveredType(signatures [][]byte) record.Type {
 // refreshSources generates the addresses of a retained version from the current observations. It
 // refuses a version with records of a view that was removed since.
 func (rg *rrsetGenerator) refreshSources(apex record.Name, content uint32) error {
-	for key, set := range scan.SetsIn(rg.tree.Freeze(), layout.Maker, content) {
+	for key, set := range scan.SetsIn(rg.tree.Freeze(), layout.Source, content) {
 		_, name, t, _ := layout.SplitSet(key)
 		for it := set.Data(); t == record.TypeView && it.Next(); {
 			if v, _ := record.SplitInView(it.RData()); !rg.hasView(v.View) {

@@ -41,7 +41,7 @@ func TestGuardedRecordsCannotBeHidden(t *testing.T) {
 		return []record.Op{{Kind: record.OpAdd, Owner: name(at + ".z.test."), Type: record.TypeView, Data: [][]byte{r.RDataOf()}}}
 	}
 	const ns, dname, ptr = record.TypeNS, record.TypeDNAME, record.TypePTR
-	force := []record.Op{record.Overrule()}
+	force := []record.Op{record.OverrideAllOp()}
 	const shop = "shop.eu.z.test. 60 A 192.0.2.2"
 	for _, tt := range []struct {
 		rule, guard   string
@@ -88,7 +88,7 @@ func TestGuardedRecordsCannotBeHidden(t *testing.T) {
 			s.LoadText(text)
 			s.Must(guard(apex, 0, tt.guard))
 			for _, op := range tt.before {
-				s.Must(op, record.Overrule())
+				s.Must(op, record.OverrideAllOp())
 			}
 			before := digest(s.Store)
 			res := s.Apply(record.Change{Ops: tt.ops, Each: tt.each})[0]

@@ -50,7 +50,7 @@ func TestZonesKeepTheirRules(t *testing.T) {
 		}
 		return append(ops, record.Op{Kind: record.OpLoadCommit, Owner: name(apex), Load: id})
 	}
-	over := []record.Op{record.Overrule()}
+	over := []record.Op{record.OverrideAllOp()}
 	const a, aaaa = "www.example.org. 300 IN A 192.0.2.10", "www.example.org. 300 IN AAAA 2001:db8::10"
 	www := []record.Op{guard(apex, 0, "www A|AAAA")}
 	most := []record.Op{guard(apex, 30)} // of 11 RRsets
@@ -100,7 +100,7 @@ func TestZonesKeepTheirRules(t *testing.T) {
 		},
 		{rule: "an option op before the others", ops: join(over, add("x.example.org. 60 A 192.0.2.1")), status: record.OK},
 		{
-			rule: "an option op with a name", ops: []record.Op{{Kind: record.OpOverrule, Owner: name(apex)}},
+			rule: "an option op with a name", ops: []record.Op{{Kind: record.OpOverride, Owner: name(apex)}},
 			status: record.Refused, cause: record.CauseFormat,
 		},
 
@@ -220,7 +220,7 @@ func TestGuardOfIndependentOps(t *testing.T) {
 	if done != 299 {
 		t.Errorf("%d went, want 299", done)
 	}
-	if res := s.do(false, append(storetest.Remove(t, host(500)), record.Overrule())...); res.Status != record.OK {
+	if res := s.do(false, append(storetest.Remove(t, host(500)), record.OverrideAllOp())...); res.Status != record.OK {
 		t.Errorf("overridden: %v", res)
 	}
 }

@@ -161,7 +161,7 @@ func (b *batchState) checkIndependentOp(op *record.Op) error {
 	if panicked, bad := b.excluded.panicked[b.at]; bad {
 		return refuse(record.ReasonInternal, panicked)
 	}
-	if !op.Kind.ChangesRecords() || op.HasFlag(record.OpSigner|record.OpPulled|record.OpNoted) || op.Type == record.TypeSOA {
+	if !op.Kind.ChangesRecords() || op.HasFlag(record.OpSigner|record.OpTransferred|record.OpNoted) || op.Type == record.TypeSOA {
 		return refuse(record.ReasonNotIndependent, op.Kind, op.Owner)
 	}
 	return nil

@@ -243,8 +243,8 @@ func (js *journalStore) hasUnconfirmed() bool {
 	}
 	var c tree.Cursor
 	var first, end [codec.SettingKeyLen]byte
-	return c.Seek(js.tree.Root, codec.AppendSettingKey(first[:0], record.SettingTrials)) &&
-		bytes.Compare(c.AppendKey(nil), codec.AppendSettingKey(end[:0], record.SettingTrials+record.MaxTrials)) < 0
+	return c.Seek(js.tree.Root, codec.AppendSettingKey(first[:0], record.SettingUnconfirmed)) &&
+		bytes.Compare(c.AppendKey(nil), codec.AppendSettingKey(end[:0], record.SettingUnconfirmed+record.MaxUnconfirmed)) < 0
 }
 
 // extendIfUnconfirmed returns the current limits of a journal.

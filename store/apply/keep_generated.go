@@ -183,7 +183,7 @@ func (ar *automaticRecords) replaceAutomaticPTRs(op *record.Op) {
 		return
 	}
 
-	isByClient := ar.ch.writer.ID != record.OwnerReverse && !op.HasFlag(record.OpSigner|record.OpPulled)
+	isByClient := ar.ch.writer.ID != record.OwnerReverse && !op.HasFlag(record.OpSigner|record.OpTransferred)
 	if !isByClient || !ar.attributes.mayHaveOwnership(op) {
 		return
 	}

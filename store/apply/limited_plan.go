@@ -197,7 +197,7 @@ func (lw *limitedWriter) holdsRRset(s rrsetRef) bool {
 // foreignSets iterates over the RRsets with records of others at a name, or else below it.
 func (lw *limitedWriter) foreignSets(at rrsetRef, below bool) iter.Seq[foreignSet] {
 	return func(yield func(foreignSet) bool) {
-		for _, space := range [...]byte{layout.RRset, layout.Maker, layout.Note} {
+		for _, space := range [...]byte{layout.RRset, layout.Source, layout.Note} {
 			id := at.z.id
 			if space == layout.Note {
 				id = lw.attributes.idOf(at.z)

@@ -281,7 +281,7 @@ func (lo *loadOps) commit(op *record.Op) error {
 	}
 
 	given, _ := record.ParseSOA(soa.First())
-	arrived := (op.Flags|load.loadInfo.Flags)&(record.OpLenient|record.OpPulled) == 0 // see externalVersion
+	arrived := (op.Flags|load.loadInfo.Flags)&(record.OpLenient|record.OpTransferred) == 0 // see externalVersion
 
 	// The signature of another signer covers the serial, which must therefore stay if possible.
 	mustKeepSerial := lo.level >= externalSignerLevel && arrived && lo.externallySigned(load.apexKey, soa)
@@ -293,7 +293,7 @@ func (lo *loadOps) commit(op *record.Op) error {
 
 	// A serial must not identify two versions. Only a primary may repeat or lower one.
 	serial := given.Serial
-	hasPrimarySerial := op.HasFlag(record.OpPulled) && !lo.serials.hasOwnSerials(load.apexKey)
+	hasPrimarySerial := op.HasFlag(record.OpTransferred) && !lo.serials.hasOwnSerials(load.apexKey)
 	if hasHistory && !isRepeated && !hasPrimarySerial {
 		serial = lo.serials.next(load.apexKey, lastSerial, serial, lo.externallySigned(load.apexKey, soa))
 	}

@@ -18,7 +18,7 @@
 //     A field or parameter "owner" of type record.Name is the domain name of a record instead, and a
 //     "name" of type []byte is the same name encoded as a key.
 //   - An address source is a POOL or an ALIAS record. These and VIEW records are in the key space
-//     layout.Maker, and the state machine generates served RRsets from them.
+//     layout.Source, and the state machine generates served RRsets from them.
 //   - A diff is the effect of a change on one zone. The journal of the zone keeps the diffs for IXFR
 //     and the history. If a zone gets new content without a diff, as by a load, the journal gets a
 //     start instead.
@@ -37,7 +37,7 @@
 // the 0 therefore selects the RRsets of one name. Without the 0, it also selects all names below,
 // which are the keys from the byte 1 on (record.Name.AppendKey).
 //
-// Package record translates the exported names that differ from the manual, such as Trial and Claim.
+// Package record translates the exported names that differ from the manual, such as Claim and Kept.
 package apply
 
 import (

@@ -224,7 +224,7 @@ func FuzzApply(f *testing.F) {
 	catalog.Owner = create.Owner
 	member := set(record.ZoneMember, string(record.Member{Catalog: create.Owner, Group: "g"}.Encode()))
 	pulled := addA("x.a.test.", 3).Ops[0]
-	pulled.Flags = record.OpPulled | record.OpLenient
+	pulled.Flags = record.OpTransferred | record.OpLenient
 	soa := record.Op{Kind: record.OpAdd, Flags: pulled.Flags, Owner: apex, Type: record.TypeSOA, Data: [][]byte{soaOf("a.test.", 77)}}
 	for _, ops := range [][]record.Op{
 		{set(record.ZoneSerialPolicy, string(record.SerialDate)), set(record.ZoneZONEMD, "sha384"), addA("x.a.test.", 4).Ops[0]},
@@ -233,7 +233,7 @@ func FuzzApply(f *testing.F) {
 		{create, catalog, member, {Kind: record.OpZoneDelete, Owner: apex}},
 		{set(record.ZoneCatalog, record.CatalogProducer), member},
 		{set(record.ZoneSecondary, "{}"), pulled, soa},
-		{set(record.ZoneSecondary, "{}"), set(record.ZoneRefresh, "{}"), {Kind: record.OpLoadCommit, Flags: record.OpPulled, Load: load}},
+		{set(record.ZoneSecondary, "{}"), set(record.ZoneRefresh, "{}"), {Kind: record.OpLoadCommit, Flags: record.OpTransferred, Load: load}},
 	} {
 		c := record.Change{
 			By:  "someone",

@@ -203,7 +203,7 @@ func (ar *attributeRules) checkOwnership(s rrsetRef, previous record.Set) error 
 
 // commentsSince returns the comments and disabled records of a zone that have changed since an earlier
 // state. An unconfirmed change stores them at undoneCommentsLevel; later, the journal has them.
-func (cs *confirmationStore) commentsSince(z *zoneState, before *tree.Node) (list []record.TrialNote) {
+func (cs *confirmationStore) commentsSince(z *zoneState, before *tree.Node) (list []record.UnconfirmedNote) {
 	was, _ := before.Get(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes))
 	ids := []uint32{codec.NotesID(was), codec.NotesID(cs.zoneSettingValue(z.apexKey, record.ZoneNotes))}
 	if ids[0] == ids[1] {
@@ -222,7 +222,7 @@ func (cs *confirmationStore) commentsSince(z *zoneState, before *tree.Node) (lis
 			}
 			_, name, t, _ := layout.SplitSet(key)
 			owner, _ := record.NameFromKey(name)
-			list = append(list, record.TrialNote{Owner: owner.String(), Type: t, Was: bytes.Clone(old), Is: bytes.Clone(val)})
+			list = append(list, record.UnconfirmedNote{Owner: owner.String(), Type: t, Was: bytes.Clone(old), Is: bytes.Clone(val)})
 			return nil
 		})
 	}

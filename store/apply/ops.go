@@ -260,7 +260,7 @@ func (ro *recordOps) removeName(op *record.Op) error {
 	if t, _ := ro.rrsets.sourceAt(tg.z, tg.name); t != 0 {
 		found = true
 		ro.ch.removed++
-		ro.delete(layout.AppendSet(ro.key[:0], layout.Maker, tg.z.id, tg.name, t))
+		ro.delete(layout.AppendSet(ro.key[:0], layout.Source, tg.z.id, tg.name, t))
 		ro.generator.generateShares(tg.z, tg.owner, tg.name, 0, nil)
 	}
 
@@ -313,7 +313,7 @@ func (ro *recordOps) resolveTarget(op *record.Op) (target, error) {
 		keepTTL:     op.HasFlag(record.OpKeepTTL),
 		lenient:     op.HasFlag(record.OpLenient),
 		update:      op.HasFlag(record.OpUpdate),
-		transferred: op.HasFlag(record.OpPulled),
+		transferred: op.HasFlag(record.OpTransferred),
 		replaceAll:  op.HasFlag(record.OpWhole),
 	}
 

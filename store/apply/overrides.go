@@ -6,7 +6,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Owners and guards refuse a change unless it overrides them (record.OpOverrule). The state machine
+// Owners and guards refuse a change unless it overrides them (record.OpOverride). The state machine
 // stops at the first one. A preview lists them all, so it also runs the checks that are overridden.
 
 // Violation is an owner or a guard that a change must override.
@@ -89,7 +89,7 @@ func (r *Preview) applyAndList(c record.Change, encoded []byte) record.Result {
 		forced := NewPreview(root, entries, at.Index, at.Level, r.now)
 		forced.m.scratch.ch.violations = &found
 		c.ID = record.RequestID{}
-		c.Ops = append(slices.Clip(c.Ops), record.Overrule())
+		c.Ops = append(slices.Clip(c.Ops), record.OverrideAllOp())
 		if encoded, err := c.AppendProposal(nil); err == nil {
 			forced.applyEncoded(encoded)
 		}

@@ -125,7 +125,7 @@ func (ar *attributeRules) mayAssignOwnership(op *record.Op) bool {
 	if *writer == (record.Writer{}) && !ar.attributes.mayHaveOwnership(op) {
 		return false
 	}
-	return !op.HasFlag(record.OpSigner|record.OpPulled) && len(op.Data) > 0
+	return !op.HasFlag(record.OpSigner|record.OpTransferred) && len(op.Data) > 0
 }
 
 // checkNewLeases checks an op that would give a lease to a permanent record. In a zone with a guard,
@@ -137,7 +137,7 @@ func (ar *attributeRules) checkNewLeases(s rrsetRef, op *record.Op, old record.C
 	switch {
 	case ar.ch.writer.LeaseOf(s.t) == 0 || !slices.ContainsFunc(op.Data, isPermanent): // no permanent record gets a lease
 	case ar.ch.unconfirmed && ar.level < record.AttributesLevel:
-		return refuse(record.ReasonLeaseTrial, op.Owner, s.t)
+		return refuse(record.ReasonLeaseUnconfirmed, op.Owner, s.t)
 	case ar.guards.guardOf(s.z.apexKey) != nil:
 		return ar.guards.violateLeaseGuard(s, op.Owner)
 	}
@@ -292,7 +292,7 @@ func (ar *attributeRules) ownLoaded(z *zoneState) error {
 	}
 
 	count := 0
-	for _, space := range [...]byte{layout.RRset, layout.Maker} {
+	for _, space := range [...]byte{layout.RRset, layout.Source} {
 		for p := range scan.Pairs(root, previousID, root, z.id, space) {
 			_, name, t, _ := layout.SplitSet(p.Key)
 			s := rrsetRef{z, name, t}

@@ -78,7 +78,7 @@ func ownerOps(t *testing.T, text string) (ops []record.Op) {
 	for step := range strings.SplitSeq(text, ";") {
 		f := strings.Fields(step)
 		if f[0] == "force" {
-			ops = append(ops, record.Overrule())
+			ops = append(ops, record.OverrideAllOp())
 			continue
 		}
 		owner := strings.TrimPrefix(f[1]+"."+ownedApex, "@.")

@@ -215,7 +215,7 @@ func (m *Machine) opMayAffectSigned(op *record.Op, index *names.Indexer) bool {
 
 	switch op.Kind {
 	case record.OpSetting, record.OpZoneCreate, record.OpZoneEnsure, record.OpLoadBegin, record.OpLoadAdd, record.OpLoadAbort,
-		record.OpNote, record.OpZoneImport, record.OpLoadSets, record.OpOverrule, record.OpConfirm, record.OpWriter, record.OpObserve:
+		record.OpNote, record.OpZoneImport, record.OpLoadSets, record.OpOverride, record.OpConfirm, record.OpWriter, record.OpObserve:
 		return false
 	case record.OpAttributes, record.OpRestoring, record.OpContext, record.OpReencrypt:
 		return false

@@ -58,12 +58,12 @@ func TestMalformedOpRefusesItsWholeChange(t *testing.T) {
 	var rows []opsRow
 	for rule, ops := range map[string][]record.Op{
 		"a writer before an ordinary op": {record.Writer{ID: "git"}.Op(), add},
-		"a marker with a name":           {{Kind: record.OpOverrule, Owner: add.Owner}},
-		"a marker with a zone":           {{Kind: record.OpOverrule, Owner: root, Zone: name("example.org.")}},
-		"a marker with a type":           {{Kind: record.OpOverrule, Owner: root, Type: record.TypeA}},
-		"a marker with flags":            {{Kind: record.OpOverrule, Owner: root, Flags: record.OpKeepTTL}},
-		"a marker with data":             {{Kind: record.OpOverrule, Owner: root, Data: add.Data}},
-		"an unknown override":            {{Kind: record.OpOverrule, Owner: root, TTL: 255}},
+		"a marker with a name":           {{Kind: record.OpOverride, Owner: add.Owner}},
+		"a marker with a zone":           {{Kind: record.OpOverride, Owner: root, Zone: name("example.org.")}},
+		"a marker with a type":           {{Kind: record.OpOverride, Owner: root, Type: record.TypeA}},
+		"a marker with flags":            {{Kind: record.OpOverride, Owner: root, Flags: record.OpKeepTTL}},
+		"a marker with data":             {{Kind: record.OpOverride, Owner: root, Data: add.Data}},
+		"an unknown override":            {{Kind: record.OpOverride, Owner: root, TTL: 255}},
 		"a confirmation without a time":  {{Kind: record.OpConfirm, Owner: root}},
 		"an observation with a name":     {{Kind: record.OpObserve, Owner: add.Owner, Data: observation}},
 		"an observation with a TTL":      {{Kind: record.OpObserve, Owner: root, TTL: 1, Data: observation}},

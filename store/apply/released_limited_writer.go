@@ -184,7 +184,7 @@ func (lw *releasedLimitedWriter) foreignRecords(s rrsetRef) [][]byte {
 // records count unless it owns a part of their RRset. With below, it includes the names below it.
 // With exceptApex, it ignores the SOA, NS and DNSSEC records of the apex.
 func (lw *releasedLimitedWriter) hasForeignRecords(at rrsetRef, below, exceptApex bool) bool {
-	for _, space := range [...]byte{layout.RRset, layout.Maker, layout.Note} {
+	for _, space := range [...]byte{layout.RRset, layout.Source, layout.Note} {
 		id := at.z.id
 		if space == layout.Note {
 			id = lw.attributes.idOf(at.z)

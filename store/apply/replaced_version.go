@@ -56,7 +56,7 @@ func (db *diffBuilder) retainModified(z *zoneState, writes []undoEntry) {
 	// an automatic undo may depend on it.
 	bounds := db.journals.bounds(z.apexKey)
 	fitsLater := d.Size() <= db.roomIn(bounds)
-	if !isRetained || db.retained.bounds().Age <= uint32(record.MaxTrial.Seconds()) {
+	if !isRetained || db.retained.bounds().Age <= uint32(record.MaxConfirmTime.Seconds()) {
 		bounds = db.journals.extendIfUnconfirmed(bounds)
 	}
 	hasDiff := d.Size() <= db.roomIn(bounds)

@@ -36,7 +36,7 @@ func (ar *automaticRecords) retiredDS(name record.Name) (retired [][]byte, paren
 // withoutRetiredDS returns an op that writes no retired DS record. ok is false if nothing remains of it.
 func (ar *automaticRecords) withoutRetiredDS(op *record.Op) (_ *record.Op, ok bool) {
 	writesDS := op.Type == record.TypeDS && op.WritesRecords()
-	if !writesDS || ar.level < retiredDSLevel || op.HasFlag(record.OpPulled) {
+	if !writesDS || ar.level < retiredDSLevel || op.HasFlag(record.OpTransferred) {
 		return op, true
 	}
 

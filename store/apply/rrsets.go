@@ -128,7 +128,7 @@ func recordsOf(set record.Set) (data [][]byte, ttl uint32) {
 func (rs *rrsetStore) sourceAt(z *zoneState, name []byte) (kind record.Type, set record.Set) {
 	var c tree.Cursor
 	if rs.sources == sourcesUnknown {
-		space := [1]byte{layout.Maker}
+		space := [1]byte{layout.Source}
 		rs.sources = hasSources
 		if !c.Seek(rs.tree.Root, space[:]) || !c.HasPrefix(space[:]) {
 			rs.sources = noSources
@@ -139,7 +139,7 @@ func (rs *rrsetStore) sourceAt(z *zoneState, name []byte) (kind record.Type, set
 		return 0, nil
 	}
 
-	rs.key = append(append(layout.AppendID(rs.key[:0], layout.Maker, z.id), name...), 0)
+	rs.key = append(append(layout.AppendID(rs.key[:0], layout.Source, z.id), name...), 0)
 	if !c.Seek(rs.tree.Root, rs.key) || !c.HasPrefix(rs.key) {
 		return 0, nil
 	}

@@ -10,7 +10,7 @@ import (
 
 func pulled(ops ...record.Op) []record.Op {
 	for i := range ops {
-		ops[i].Flags |= record.OpPulled
+		ops[i].Flags |= record.OpTransferred
 	}
 	return ops
 }

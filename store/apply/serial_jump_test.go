@@ -35,7 +35,7 @@ func TestSerialsJump(t *testing.T) {
 				return s.Must(storetest.Add(t, label+".z.test. 60 A 192.0.2.1")...).Zones[0].Serial
 			}
 			before := add("a")
-			s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLeap, Data: [][]byte{{1}}})
+			s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingSerialJump, Data: [][]byte{{1}}})
 			after := add("b")
 			if by := after - before; by < tt.least || by > tt.most {
 				t.Errorf("from %d to %d", before, after)
@@ -61,7 +61,7 @@ func TestWhereSerialsJump(t *testing.T) {
 	const zone = "$ORIGIN z.test.\n$TTL 300\n@ SOA ns admin 4 2 3 4 5\n@ NS ns\n"
 	const signed = "@ DNSKEY 257 3 13 AAAA\n@ RRSIG SOA 13 2 300 20270101000000 20260101000000 1 z.test. AAAA\n"
 	apex := record.MustName("z.test.")
-	jump := record.Op{Kind: record.OpSetting, Type: record.SettingLeap, Data: [][]byte{{1}}}
+	jump := record.Op{Kind: record.OpSetting, Type: record.SettingSerialJump, Data: [][]byte{{1}}}
 	remove := record.Op{Kind: record.OpZoneDelete, Owner: apex}
 	for _, tt := range []struct {
 		rule string
@@ -93,7 +93,7 @@ func TestWhereSerialsJump(t *testing.T) {
 				storetest.Add(t, "a.z.test. 60 A 192.0.2.1")...)
 			ops[0].Kind = record.OpReplaceRRset
 			for i := range ops {
-				ops[i].Flags |= record.OpPulled
+				ops[i].Flags |= record.OpTransferred
 				ops[i].Zone = apex
 			}
 			s.Must(ops...)
@@ -132,7 +132,7 @@ func TestSerialsJumpOverCurrentDay(t *testing.T) {
 			Type:  record.ZoneSerialPolicy,
 			Data:  [][]byte{[]byte(tt.policy)},
 		})
-		s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLeap, Data: [][]byte{{1}}})
+		s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingSerialJump, Data: [][]byte{{1}}})
 		if got := s.Must(storetest.Add(t, "a.z.test. 60 A 192.0.2.1")...).Zones[0].Serial; got != tt.want {
 			t.Errorf("%s: serial %d, want %d", tt.rule, got, tt.want)
 		}

@@ -32,13 +32,13 @@ func (sa *serialAssigner) next(apexKey []byte, last, given uint32, signed bool) 
 		return policy.Next(last, sa.time)
 	}
 
-	sa.delete(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneLeap))
+	sa.delete(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneSerialJump))
 	if sa.level >= jumpPastDateLevel {
 		last = policy.Next(last, sa.time) // lost changes may have used serials of the current day
 	}
 
 	// The given serial stays if it is beyond the jump, or if it is signed and at least later.
-	jumped := policy.Leap(last, sa.time)
+	jumped := policy.Jump(last, sa.time)
 	mustKeepGiven := signed && later
 	if !record.SerialLess(jumped, given) && !mustKeepGiven {
 		return jumped
@@ -47,9 +47,9 @@ func (sa *serialAssigner) next(apexKey []byte, last, given uint32, signed bool) 
 }
 
 // needsJump reports whether the next serial of a zone must jump ahead, past serials that lost
-// changes may have used (record.ZoneLeap).
+// changes may have used (record.ZoneSerialJump).
 func (sa *serialAssigner) needsJump(apexKey []byte) bool {
-	return sa.level >= serialJumpLevel && sa.zoneSettingValue(apexKey, record.ZoneLeap) != nil && sa.assignsSerials(apexKey)
+	return sa.level >= serialJumpLevel && sa.zoneSettingValue(apexKey, record.ZoneSerialJump) != nil && sa.assignsSerials(apexKey)
 }
 
 // jumpAll makes the next serial of each zone jump, including deleted ones. Secondary zones keep
@@ -67,13 +67,13 @@ func (sa *serialAssigner) jumpAll() {
 		val, _ := sa.tree.Get(key)
 		val = bytes.Clone(val)
 		serial, _ := codec.DecodeTombstone(val)
-		binary.BigEndian.PutUint32(val, record.SerialIncrement.Leap(serial, sa.time)) // a tombstone begins with its serial
+		binary.BigEndian.PutUint32(val, record.SerialIncrement.Jump(serial, sa.time)) // a tombstone begins with its serial
 		sa.put(key, val)
 	}
 
 	for _, key := range keys(layout.Zone) {
 		if apexKey := key[1:]; sa.assignsSerials(apexKey) {
-			sa.put(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneLeap), []byte{1})
+			sa.put(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneSerialJump), []byte{1})
 		}
 	}
 }

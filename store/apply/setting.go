@@ -44,12 +44,12 @@ func (so *settingOps) setForCluster(op *record.Op) error {
 	if err != nil {
 		return err
 	}
-	if value != nil && so.level >= record.ConfirmLevel && record.IsTrialSetting(op.Type) {
-		return refuse(record.ReasonSetTrials)
+	if value != nil && so.level >= record.ConfirmLevel && record.IsUnconfirmedSetting(op.Type) {
+		return refuse(record.ReasonSetUnconfirmed)
 	}
 
 	so.key = codec.AppendSettingKey(so.key[:0], op.Type)
-	if so.ch.setOrDelete(so.key, value) && value != nil && op.Type == record.SettingLeap {
+	if so.ch.setOrDelete(so.key, value) && value != nil && op.Type == record.SettingSerialJump {
 		so.serials.jumpAll()
 	}
 	return nil

@@ -16,11 +16,11 @@ import (
 
 // notUndoable contains the settings of zones that cannot be undone automatically, with the reasons.
 var notUndoable = map[record.ZoneSetting]record.ReasonNumber{
-	record.ZoneDNSSEC:    record.ReasonTrialSigning,
-	record.ZoneSecondary: record.ReasonTrialPrimaries,
-	record.ZoneCatalog:   record.ReasonTrialCatalog,
-	record.ZoneMember:    record.ReasonTrialCatalog,
-	record.ZoneOrigin:    record.ReasonTrialCatalog,
+	record.ZoneDNSSEC:    record.ReasonUnconfirmedSigning,
+	record.ZoneSecondary: record.ReasonUnconfirmedPrimaries,
+	record.ZoneCatalog:   record.ReasonUnconfirmedCatalog,
+	record.ZoneMember:    record.ReasonUnconfirmedCatalog,
+	record.ZoneOrigin:    record.ReasonUnconfirmedCatalog,
 }
 
 // confirmationStore stores the effects of unconfirmed changes, from which the leader can undo them.
@@ -32,7 +32,7 @@ type confirmationStore struct {
 // isInternalSetting reports whether only the cluster writes a setting of a zone.
 func isInternalSetting(n record.ZoneSetting) bool {
 	switch n {
-	case record.ZoneRemovals, record.ZoneLeap, record.ZoneNotes, record.ZoneRefresh, record.ZonePrimarySerial, record.ZoneUncompared:
+	case record.ZoneRemovals, record.ZoneSerialJump, record.ZoneNotes, record.ZoneRefresh, record.ZonePrimarySerial, record.ZoneUncompared:
 		return true
 	}
 	return isSignerSetting(n)
@@ -41,8 +41,8 @@ func isInternalSetting(n record.ZoneSetting) bool {
 // require stores the effects of a change that must be confirmed within that many seconds. before is
 // the state without the change.
 func (cs *confirmationStore) require(c *record.Change, before *tree.Node, within uint32) error {
-	if within > uint32(record.MaxTrial/time.Second) {
-		return refuse(record.ReasonTrialTime, record.MaxTrial)
+	if within > uint32(record.MaxConfirmTime/time.Second) {
+		return refuse(record.ReasonUnconfirmedTime, record.MaxConfirmTime)
 	}
 
 	zones, err := cs.unconfirmedZones(c, before)
@@ -50,11 +50,11 @@ func (cs *confirmationStore) require(c *record.Change, before *tree.Node, within
 		return err
 	}
 	if len(zones) == 0 {
-		return refuse(record.ReasonTrialNoZone)
+		return refuse(record.ReasonUnconfirmedNoZone)
 	}
 
-	unconfirmed := record.Trial{
-		ID:      record.TrialID(c.ID),
+	unconfirmed := record.Unconfirmed{
+		ID:      record.UnconfirmedID(c.ID),
 		By:      c.By,
 		Owner:   cs.ch.writer.ID,
 		Limited: cs.level >= limitedWriterLevel && cs.ch.writer.Limited,
@@ -70,13 +70,13 @@ func (cs *confirmationStore) require(c *record.Change, before *tree.Node, within
 }
 
 // store stores an unconfirmed change in the first free setting, and adds the deadline to the result.
-func (cs *confirmationStore) store(unconfirmed *record.Trial) error {
+func (cs *confirmationStore) store(unconfirmed *record.Unconfirmed) error {
 	value := unconfirmed.Encode()
 	if len(value) > record.MaxSetting {
-		return refuse(record.ReasonTrialSize)
+		return refuse(record.ReasonUnconfirmedSize)
 	}
 
-	for n := record.SettingTrials; n < record.SettingTrials+record.MaxTrials; n++ {
+	for n := record.SettingUnconfirmed; n < record.SettingUnconfirmed+record.MaxUnconfirmed; n++ {
 		cs.key = codec.AppendSettingKey(cs.key[:0], n)
 		if _, taken := cs.tree.Get(cs.key); taken {
 			continue
@@ -84,15 +84,15 @@ func (cs *confirmationStore) store(unconfirmed *record.Trial) error {
 		cs.put(cs.key, value)
 
 		deadline := time.Unix(0, unconfirmed.Until).UTC().Format(time.RFC3339)
-		cs.ch.warning = record.NewReason(record.ReasonNoteTrial, deadline, unconfirmed.ID)
+		cs.ch.warning = record.NewReason(record.ReasonNoteUnconfirmed, deadline, unconfirmed.ID)
 		cs.ch.warnIfIrreversible()
 		return nil
 	}
-	return refuse(record.ReasonTrials, record.MaxTrials)
+	return refuse(record.ReasonUnconfirmedLimit, record.MaxUnconfirmed)
 }
 
 // unconfirmedZones returns the effects of a change on each zone that differs from the state before.
-func (cs *confirmationStore) unconfirmedZones(c *record.Change, before *tree.Node) (zones []record.TrialZone, err error) {
+func (cs *confirmationStore) unconfirmedZones(c *record.Change, before *tree.Node) (zones []record.UnconfirmedZone, err error) {
 	var handled [][]byte // apex keys; several zoneStates may have the same one
 	catalog, _ := cs.allZonesCatalog()
 	if catalog != "" && !slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Owner.Valid() && op.Owner.In(catalog) }) {
@@ -121,16 +121,16 @@ func (cs *confirmationStore) unconfirmedZones(c *record.Change, before *tree.Nod
 // deletes may be a member of the catalog allZones.
 func (cs *confirmationStore) unconfirmedZone(
 	z *zoneState, before *tree.Node, allZones record.Name,
-) (out record.TrialZone, differs bool, err error) {
+) (out record.UnconfirmedZone, differs bool, err error) {
 	previous, had := codec.ReadZone(before, z.apexKey)
 	current, has := codec.ReadZone(cs.tree.Root, z.apexKey)
 	if !had && !has {
 		return out, false, nil
 	}
 
-	out = record.TrialZone{Zone: z.apex.String(), Made: !had, Deleted: !has, From: previous.Serial, To: current.Serial}
+	out = record.UnconfirmedZone{Zone: z.apex.String(), Made: !had, Deleted: !has, From: previous.Serial, To: current.Serial}
 	if cs.ch.contentLost {
-		return out, false, refuse(record.ReasonTrialContent, z.apex)
+		return out, false, refuse(record.ReasonUnconfirmedContent, z.apex)
 	}
 
 	was := userSettings(before, z.apexKey)
@@ -169,18 +169,18 @@ func (cs *confirmationStore) unconfirmedZone(
 }
 
 // changedSettings returns the settings of a zone that differ between two states.
-func changedSettings(z *zoneState, was, is []zoneSettingEntry) (list []record.TrialSetting, err error) {
+func changedSettings(z *zoneState, was, is []zoneSettingEntry) (list []record.UnconfirmedSetting, err error) {
 	for _, s := range was {
 		if i := slices.IndexFunc(is, func(o zoneSettingEntry) bool { return o.n == s.n }); i < 0 {
-			list = append(list, record.TrialSetting{Number: s.n, Was: s.value})
+			list = append(list, record.UnconfirmedSetting{Number: s.n, Was: s.value})
 		} else if !bytes.Equal(is[i].value, s.value) {
-			list = append(list, record.TrialSetting{Number: s.n, Was: s.value, Is: is[i].value})
+			list = append(list, record.UnconfirmedSetting{Number: s.n, Was: s.value, Is: is[i].value})
 		}
 	}
 
 	for _, s := range is {
 		if !slices.ContainsFunc(was, func(o zoneSettingEntry) bool { return o.n == s.n }) {
-			list = append(list, record.TrialSetting{Number: s.n, Is: s.value})
+			list = append(list, record.UnconfirmedSetting{Number: s.n, Is: s.value})
 		}
 	}
 
@@ -202,7 +202,7 @@ func inCatalog(settings []zoneSettingEntry) bool {
 
 // refuseUndo refuses a change because of a setting in notUndoable.
 func refuseUndo(z *zoneState, n record.ZoneSetting) error {
-	return refuse(record.ReasonTrialSetting, z.apex, record.NewReason(notUndoable[n]))
+	return refuse(record.ReasonUnconfirmedSetting, z.apex, record.NewReason(notUndoable[n]))
 }
 
 // userSettings returns the settings of a zone that users set, ordered by number.

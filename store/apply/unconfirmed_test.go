@@ -11,15 +11,15 @@ import (
 )
 
 // unconfirmedIn returns the first unconfirmed change.
-func unconfirmedIn(t *testing.T, s *storetest.Store) (record.Trial, bool) {
+func unconfirmedIn(t *testing.T, s *storetest.Store) (record.Unconfirmed, bool) {
 	t.Helper()
 	v := s.View()
 	defer v.Close()
-	value := v.Setting(record.SettingTrials)
+	value := v.Setting(record.SettingUnconfirmed)
 	if value == nil {
-		return record.Trial{}, false
+		return record.Unconfirmed{}, false
 	}
-	unconfirmed, err := record.DecodeTrial(value)
+	unconfirmed, err := record.DecodeUnconfirmed(value)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,51 +33,51 @@ func TestUnconfirmedChanges(t *testing.T) {
 	for _, tt := range []struct {
 		rule string
 		ops  []record.Op
-		want record.TrialZone // without a zone: it is refused, or needs no confirmation
+		want record.UnconfirmedZone // without a zone: it is refused, or needs no confirmation
 		says string
 	}{
 		{
 			"a record",
 			[]record.Op{add("x.example.org. 60 A 192.0.2.1")},
-			record.TrialZone{Zone: apex, From: 100, To: 101},
+			record.UnconfirmedZone{Zone: apex, From: 100, To: 101},
 			"will be undone at 1970-01-01T00:0",
 		},
 		{
 			"a zone is created",
 			[]record.Op{newZone(t, record.OpZoneCreate, "new.test.", 5)},
-			record.TrialZone{Zone: "new.test.", To: 5, Made: true},
+			record.UnconfirmedZone{Zone: "new.test.", To: 5, Made: true},
 			"eider confirm 01020304",
 		},
 		{
 			"a secondary zone is created",
 			[]record.Op{newZone(t, record.OpZoneCreate, "new.test.", 5), zoneSet("new.test.", record.ZoneSecondary, "{}")},
-			record.TrialZone{},
+			record.UnconfirmedZone{},
 			"transfers from its primaries cannot be undone",
 		},
 		{
 			"a zone goes",
 			[]record.Op{{Kind: record.OpZoneDelete, Owner: name(apex)}},
-			record.TrialZone{Zone: apex, From: 100, Deleted: true},
+			record.UnconfirmedZone{Zone: apex, From: 100, Deleted: true},
 			"",
 		},
 		{
 			"a setting",
 			[]record.Op{zoneSet(apex, record.ZoneSerialPolicy, "unixtime")},
-			record.TrialZone{Zone: apex, From: 100, To: 100},
+			record.UnconfirmedZone{Zone: apex, From: 100, To: 100},
 			"",
 		},
-		{"nothing changes", []record.Op{add("www.example.org. 300 A 192.0.2.10")}, record.TrialZone{}, ""},
-		{"signing", []record.Op{zoneSet(apex, record.ZoneDNSSEC, "on")}, record.TrialZone{}, "signing starts and stops in steps"},
+		{"nothing changes", []record.Op{add("www.example.org. 300 A 192.0.2.10")}, record.UnconfirmedZone{}, ""},
+		{"signing", []record.Op{zoneSet(apex, record.ZoneDNSSEC, "on")}, record.UnconfirmedZone{}, "signing starts and stops in steps"},
 		{
 			"a member of a catalog is deleted",
 			[]record.Op{{Kind: record.OpZoneDelete, Owner: name("member.test.")}},
-			record.TrialZone{},
+			record.UnconfirmedZone{},
 			"follow a catalog immediately",
 		},
 		{
 			"a setting without a zone",
 			[]record.Op{{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{record.KeptBounds{Age: 5}.Append(nil)}}},
-			record.TrialZone{},
+			record.UnconfirmedZone{},
 			"it affects no zone",
 		},
 	} {
@@ -129,7 +129,7 @@ func TestJournalsKeepUnconfirmedChanges(t *testing.T) {
 	if n := kept(); n < 5 {
 		t.Errorf("%d changes are stored, want the 5 since the unconfirmed one", n)
 	}
-	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingTrials})
+	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingUnconfirmed})
 	s.Must(storetest.Add(t, "f.example.org. 60 A 192.0.2.1")...)
 	if n := kept(); n != 2 {
 		t.Errorf("%d changes are stored afterwards, want 2", n)

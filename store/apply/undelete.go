@@ -51,7 +51,7 @@ func (zo *zoneOps) retainDeleted(z *zoneState, last uint32) {
 // jump, which the tombstone contains, and the recent removals.
 func (zo *zoneOps) encodeSettings(apexKey []byte) (out []byte) {
 	for _, s := range settingsOf(zo.tree.Root, apexKey) {
-		if s.n != record.ZoneLeap && s.n != record.ZoneRemovals {
+		if s.n != record.ZoneSerialJump && s.n != record.ZoneRemovals {
 			out = codec.AppendRetainedSetting(out, s.n, s.value)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 // keepUnresolved gives each unresolved ALIAS of an open or committed load the previous addresses of
 // its name, unless the load has brought some.
 func (rg *rrsetGenerator) keepUnresolved(z *zoneState, previousID uint32) error {
-	if rg.level < loadLikeChangeLevel || !scan.HasSets(rg.tree.Root, layout.Maker, z.id) {
+	if rg.level < loadLikeChangeLevel || !scan.HasSets(rg.tree.Root, layout.Source, z.id) {
 		return nil
 	}
 
@@ -26,7 +26,7 @@ func (rg *rrsetGenerator) keepUnresolved(z *zoneState, previousID uint32) error 
 		return nil
 	}
 
-	for key, set := range scan.SetsIn(rg.tree.Freeze(), layout.Maker, z.id) {
+	for key, set := range scan.SetsIn(rg.tree.Freeze(), layout.Source, z.id) {
 		_, name, t, _ := layout.SplitSet(bytes.Clone(key))
 		switch t {
 		case record.TypeAlias:

@@ -122,7 +122,7 @@ func (zo *zoneOps) deleteZone(op *record.Op) error {
 	// A pending jump is a setting, which is deleted with the zone, so the tombstone takes it over.
 	last := z.serial
 	if zo.serials.needsJump(apexKey) {
-		z.serial = record.SerialIncrement.Leap(z.serial, zo.time)
+		z.serial = record.SerialIncrement.Jump(z.serial, zo.time)
 	}
 
 	if zo.signed.scope != nil && !op.HasFlag(record.OpLenient) && zo.clusterSigns(apexKey) {

@@ -184,7 +184,7 @@ func (so *settingOps) setSecondary(z *zoneState, value []byte) error {
 		return refuse(record.ReasonZoneIsProducer, z.apex)
 	}
 	if !so.isSecondary(z.apexKey) {
-		if so.level >= sourcesLevel && scan.HasSets(so.tree.Root, layout.Maker, z.id) {
+		if so.level >= sourcesLevel && scan.HasSets(so.tree.Root, layout.Source, z.id) {
 			return refuse(record.ReasonSecondaryLocal, z.apex)
 		}
 		so.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneRefresh))
@@ -210,7 +210,7 @@ func (so *settingOps) makePrimary(z *zoneState) {
 }
 
 // A secondary zone has the setting record.ZoneSecondary. Its content only comes from its primaries,
-// by changes with record.OpPulled, which use the serials of the primary.
+// by changes with record.OpTransferred, which use the serials of the primary.
 
 // checkSecondary refuses changes of secondary zones that do not come from a primary, and the
 // reverse. It runs at the end of a change, so that a change may convert a zone and fill it.

@@ -180,7 +180,7 @@ func (z *zoneState) isApexSOAOrNS(name []byte, t record.Type) bool {
 
 // recordWrite records whether a change of z comes from its primary or from others.
 func (z *zoneState) recordWrite(flags uint8) {
-	if flags&record.OpPulled != 0 {
+	if flags&record.OpTransferred != 0 {
 		z.writes |= primaryRecords
 	} else {
 		z.writes |= clientRecords

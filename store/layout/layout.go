@@ -28,7 +28,7 @@ const (
 	Meta        = 'm' // the counters
 	Note        = 'n' // attributes ID, owner, 0x00, type -> record.Note (comments.go)
 	Orphan      = 'o' // like RRset: signatures without their RRset (Count()==0)
-	Maker       = 'p' // like RRset: POOL, ALIAS and VIEW, hidden from queries, transfers and signing
+	Source      = 'p' // like RRset: POOL, ALIAS and VIEW, hidden from queries, transfers and signing
 	Request     = 'q' // sequence -> request id, result
 	RRset       = 'r' // zone id, owner, 0x00, type -> record.Set
 	NSEC        = 's' // like RRset: only NSEC, so that one seek finds the predecessor of a name
@@ -47,12 +47,12 @@ const (
 
 // OfContent lists the key spaces whose keys start with a content ID: those of zone data, comments
 // and ownerships.
-var OfContent = [...]byte{AttributeJournal, Journal, Note, Orphan, Maker, RRset, NSEC, NSEC3, InView, Claim, Lease}
+var OfContent = [...]byte{AttributeJournal, Journal, Note, Orphan, Source, RRset, NSEC, NSEC3, InView, Claim, Lease}
 
 // IsContent reports whether space is in OfContent.
 func IsContent(space byte) bool {
 	switch space {
-	case AttributeJournal, Journal, Note, Orphan, Maker, RRset, NSEC, NSEC3, InView, Claim, Lease:
+	case AttributeJournal, Journal, Note, Orphan, Source, RRset, NSEC, NSEC3, InView, Claim, Lease:
 		return true
 	}
 	return false
@@ -61,7 +61,7 @@ func IsContent(space byte) bool {
 // HoldsSet reports whether space holds RRsets that were written to zones.
 func HoldsSet(space byte) bool {
 	switch space {
-	case Orphan, Maker, RRset, NSEC, NSEC3:
+	case Orphan, Source, RRset, NSEC, NSEC3:
 		return true
 	}
 	return false
@@ -75,7 +75,7 @@ func Of(t record.Type) byte {
 	case record.TypeNSEC3:
 		return NSEC3
 	case record.TypePool, record.TypeAlias, record.TypeView:
-		return Maker
+		return Source
 	}
 	return RRset
 }

@@ -24,7 +24,7 @@ type Attribution struct {
 	Reason string  // text from the client, which is only displayed
 	Owner  OwnerID // as which the change was made (Writer)
 	Trial  string  // ID of the change, if it needed confirmation
-	Undoes string  // the change that this one undoes: a TrialID or a ChangeRef
+	Undoes string  // the change that this one undoes: a UnconfirmedID or a ChangeRef
 	Partly bool    // with Undoes: some of its effects remain
 
 	// Details describes an undo, as encoded by cluster/history, from UndoLevel on. It names other changes

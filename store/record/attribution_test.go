@@ -62,13 +62,13 @@ func FuzzReleasedText(f *testing.F) {
 		c := Change{By: "token ci", Reason: reason}
 		want := Attribution{Author: "token ci", FromText: true}
 		if marked {
-			want.Owner, want.Trial = "git", TrialID(c.ID)
+			want.Owner, want.Trial = "git", UnconfirmedID(c.ID)
 			c.Ops = []Op{Confirm(time.Minute), Writer{ID: want.Owner}.Op()}
 		}
 		text := c.ReleasedText()
 		stored := text
 		if marked {
-			stored = TrialBy(OwnerBy(text, want.Owner), want.Trial)
+			stored = MarkUnconfirmed(OwnerBy(text, want.Owner), want.Trial)
 		}
 		got := ParseAttribution(stored)
 		want.Reason = got.Reason

@@ -44,7 +44,7 @@ type Change struct {
 	Each bool // the ops succeed or fail independently (independent_ops.go)
 
 	Reason string // text about the change in UTF-8, for the history
-	Undoes string // the change that this one undoes: a TrialID (UndoReason) or a ChangeRef
+	Undoes string // the change that this one undoes: a UnconfirmedID (UndoReason) or a ChangeRef
 	Partly bool   // with Undoes: some of its effects remain
 
 	Details string // with Undoes: see Attribution; it requires UndoLevel

@@ -71,7 +71,7 @@ func TestChangeVersions(t *testing.T) {
 		{"Each with a reason", Change{Level: 7, Reason: strings.Repeat("x", MaxChangeReason), Each: true, Ops: fullChange.Ops}, 7},
 		{"independent ops with a precondition", Change{Level: 7, Each: true, Pre: fullChange.Pre[2:], Ops: fullChange.Ops}, 7},
 		{"a guard", Change{Ops: []Op{{Kind: OpZoneSetting, Type: ZoneGuard}}}, 5},
-		{"overriding a guard", Change{Ops: []Op{{Kind: OpTouch, Owner: Root}, Overrule()}}, 5},
+		{"overriding a guard", Change{Ops: []Op{{Kind: OpTouch, Owner: Root}, OverrideAllOp()}}, 5},
 		{"a POOL", Change{Ops: []Op{{Kind: OpAdd, Owner: Root, Type: TypePool, Data: [][]byte{[]byte("192.0.2.1")}}}}, 5},
 		{"an ALIAS in independent ops", Change{Each: true, Ops: []Op{{Kind: OpRemoveRRset, Owner: Root, Type: TypeAlias}}}, 5},
 		{"an observation", Change{Ops: []Op{Observe("192.0.2.1", nil, &Observation{State: Down})}}, 5},

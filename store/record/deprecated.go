@@ -37,10 +37,10 @@ type Keep = RequiredRRset
 // Deprecated: Use IsGeoIPSetting.
 func OfMap(t Setting) bool { return IsGeoIPSetting(t) }
 
-// OfTrial is the former name of IsTrialSetting.
+// OfTrial is the former name of IsUnconfirmedSetting.
 //
-// Deprecated: Use IsTrialSetting.
-func OfTrial(n Setting) bool { return IsTrialSetting(n) }
+// Deprecated: Use IsUnconfirmedSetting.
+func OfTrial(n Setting) bool { return IsUnconfirmedSetting(n) }
 
 // MostResult is the former name of MaxResultSize.
 //
@@ -130,3 +130,104 @@ func (v *ClientView) Places() []string { return v.Locations() }
 //
 // Deprecated: Use HasLocations.
 func (v *ClientView) Placed() bool { return v.HasLocations() }
+
+// Former names of constants.
+//
+// Deprecated: Use the names on the right.
+const (
+	OpOverrule           = OpOverride
+	OpPulled             = OpTransferred
+	SettingLeap          = SettingSerialJump
+	ZoneLeap             = ZoneSerialJump
+	SettingTrials        = SettingUnconfirmed
+	MaxTrials            = MaxUnconfirmed
+	MaxTrial             = MaxConfirmTime
+	ReasonOneMaker       = ReasonOneSource
+	ReasonOtherMaker     = ReasonOtherSource
+	ReasonSecondMaker    = ReasonSecondSource
+	ReasonMakerDelegated = ReasonSourceDelegated
+	ReasonMakerOfNS      = ReasonSourceOfNS
+	ReasonMakerUnsigned  = ReasonSourceUnsigned
+	ReasonMakerAndCNAME  = ReasonSourceAndCNAME
+	ReasonSetTrials      = ReasonSetUnconfirmed
+	ReasonTrialTime      = ReasonUnconfirmedTime
+	ReasonTrialNoZone    = ReasonUnconfirmedNoZone
+	ReasonTrialSize      = ReasonUnconfirmedSize
+	ReasonTrialContent   = ReasonUnconfirmedContent
+	ReasonTrialSetting   = ReasonUnconfirmedSetting
+	ReasonTrialSigning   = ReasonUnconfirmedSigning
+	ReasonTrialPrimaries = ReasonUnconfirmedPrimaries
+	ReasonTrialCatalog   = ReasonUnconfirmedCatalog
+	ReasonNoteTrial      = ReasonNoteUnconfirmed
+	ReasonLeaseTrial     = ReasonLeaseUnconfirmed
+	ReasonTrials         = ReasonUnconfirmedLimit
+)
+
+// TrialZone is the former name of UnconfirmedZone.
+//
+// Deprecated: Use UnconfirmedZone.
+type TrialZone = UnconfirmedZone
+
+// TrialNote is the former name of UnconfirmedNote.
+//
+// Deprecated: Use UnconfirmedNote.
+type TrialNote = UnconfirmedNote
+
+// TrialSetting is the former name of UnconfirmedSetting.
+//
+// Deprecated: Use UnconfirmedSetting.
+type TrialSetting = UnconfirmedSetting
+
+// IsTrialSetting is the former name of IsUnconfirmedSetting.
+//
+// Deprecated: Use IsUnconfirmedSetting.
+func IsTrialSetting(n Setting) bool {
+	return IsUnconfirmedSetting(n)
+}
+
+// DecodeTrial is the former name of DecodeUnconfirmed.
+//
+// Deprecated: Use DecodeUnconfirmed.
+func DecodeTrial(value []byte) (t Unconfirmed, err error) {
+	return DecodeUnconfirmed(value)
+}
+
+// TrialID is the former name of UnconfirmedID.
+//
+// Deprecated: Use UnconfirmedID.
+func TrialID(id RequestID) string {
+	return UnconfirmedID(id)
+}
+
+// TrialBy is the former name of MarkUnconfirmed.
+//
+// Deprecated: Use MarkUnconfirmed.
+func TrialBy(by, id string) string {
+	return MarkUnconfirmed(by, id)
+}
+
+// CutTrial is the former name of CutUnconfirmed.
+//
+// Deprecated: Use CutUnconfirmed.
+func CutTrial(by string) (author, id string) {
+	return CutUnconfirmed(by)
+}
+
+// Trial is the former name of Unconfirmed.
+//
+// Deprecated: Use Unconfirmed.
+type Trial = Unconfirmed
+
+// Overrule is the former name of OverrideAllOp.
+//
+// Deprecated: Use OverrideAllOp.
+func Overrule() Op {
+	return OverrideAllOp()
+}
+
+// Leap is the former name of Jump.
+//
+// Deprecated: Use Jump.
+func (p SerialPolicy) Leap(last uint32, now int64) uint32 {
+	return p.Jump(last, now)
+}

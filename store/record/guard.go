@@ -121,8 +121,8 @@ func (c *Change) marker(kind OpKind) *Op {
 	return nil
 }
 
-// Overrule returns the marker that overrides guards and owners.
-func Overrule() Op { return Op{Kind: OpOverrule, Owner: Root} }
+// OverrideAllOp returns the marker that overrides guards and owners.
+func OverrideAllOp() Op { return Op{Kind: OpOverride, Owner: Root} }
 
 // Override is a set of the protections that a change overrides.
 type Override uint8
@@ -137,7 +137,7 @@ const (
 
 // Op returns the marker that overrides these protections.
 func (o Override) Op() Op {
-	op := Overrule()
+	op := OverrideAllOp()
 	if o != OverrideAll {
 		op.TTL = uint32(o)
 	}
@@ -146,12 +146,12 @@ func (o Override) Op() Op {
 
 // isPartialOverride reports whether o is a marker that overrides only owners or only guards.
 func (o *Op) isPartialOverride() bool {
-	return o.Kind == OpOverrule && (o.TTL == uint32(OverrideOwners) || o.TTL == uint32(OverrideGuards))
+	return o.Kind == OpOverride && (o.TTL == uint32(OverrideOwners) || o.TTL == uint32(OverrideGuards))
 }
 
 // Overrides returns the protections that c overrides.
 func (c *Change) Overrides() Override {
-	op := c.marker(OpOverrule)
+	op := c.marker(OpOverride)
 	if op == nil {
 		return 0
 	}

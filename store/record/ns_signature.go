@@ -73,7 +73,7 @@ func appendWithPlaceholder(ops []Op, op Op) []Op {
 	switch {
 	case op.Kind != OpRemove:
 		return append(ops, op, remove)
-	case op.HasFlag(OpPulled): // the records that a transfer removes must exist
+	case op.HasFlag(OpTransferred): // the records that a transfer removes must exist
 		return append(ops, add, op)
 	}
 	return append(ops, op)

@@ -25,10 +25,10 @@ func TestNoProposedOpBeginsWithSignatureCoveringNS(t *testing.T) {
 		want string // kinds of the proposed ops; empty: unchanged
 	}{
 		{"added", op(OpAdd, 0, ns), "ADD REMOVE"},
-		{"added in front of another", op(OpAdd, OpPulled, ns, soa), "ADD REMOVE"},
+		{"added in front of another", op(OpAdd, OpTransferred, ns, soa), "ADD REMOVE"},
 		{"set", op(OpReplaceRRset, 0, ns), "REPLACE REMOVE"},
 		{"removed", op(OpRemove, 0, ns), "REMOVE"},
-		{"removed by the primary", op(OpRemove, OpPulled, ns), "ADD REMOVE"},
+		{"removed by the primary", op(OpRemove, OpTransferred, ns), "ADD REMOVE"},
 		{"after another", op(OpAdd, 0, soa, ns), ""},
 		{"by the signer", op(OpAdd, OpSigner, ns), ""},
 		{"all signatures of a name", op(OpRemoveRRset, 0), ""},

@@ -1,7 +1,9 @@
 package record
 
-// An Op is a wire format: all kinds share the same fields, and some kinds give a field another
-// meaning than its name suggests. Use the constructors and readers below, which say what is meant.
+// Op is one step of a Change.
+//
+// It is a wire format: all kinds share the same fields, and some kinds give a field another
+// meaning than its name suggests. Use the constructors and readers, which say what is meant.
 //
 //	field  usual meaning  other meanings, with their readers
 //	Owner  record name    the apex, in ops on zones, zone settings and whole loads
@@ -12,8 +14,6 @@ package record
 // The constructors do not validate or copy their arguments. An empty zone selects the closest zone
 // that encloses the name. Ops with a payload of their own are built next to its type: NoteOp,
 // Observe, Writer.Op, Confirm, SetAttributes, ImportZone and others.
-
-// Op is one step of a Change.
 type Op struct {
 	Kind  OpKind
 	Flags uint8
@@ -194,7 +194,7 @@ func (o *Op) Serial() uint32 { return o.TTL }
 // Count returns the number of records for OpLoadCommit, or of names whose signatures OpLoadAdd reuses.
 func (o *Op) Count() uint32 { return o.TTL }
 
-// Override returns the protections that an OpOverrule overrides.
+// Override returns the protections that an OpOverride overrides.
 func (o *Op) Override() Override {
 	if o.isPartialOverride() {
 		return Override(o.TTL)

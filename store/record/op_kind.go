@@ -74,12 +74,12 @@ const (
 	// per RRset, but is much cheaper if they are in canonical order. Data holds one ImportedSet per
 	// RRset and may be empty.
 	OpLoadSets
-	// OpOverrule is a marker (OpKind.Marker) that overrides guards (ZoneGuard) and the owners of
+	// OpOverride is a marker (OpKind.Marker) that overrides guards (ZoneGuard) and the owners of
 	// records for the change. Only users may request it; the proposer enforces this. From feature
 	// level 7 on, a nonzero TTL limits it to one Override.
-	OpOverrule
+	OpOverride
 	// OpConfirm is a marker that undoes the change unless it is confirmed in time (Confirm,
-	// Trial).
+	// Unconfirmed).
 	OpConfirm
 	// OpObserve sets the Observation of an address or an ALIAS target (see Observe). It changes no
 	// zone. Data holds the Subject, the expected value and the new value. An empty value means no
@@ -143,7 +143,7 @@ func (k OpKind) NeedsOwner() bool {
 // follow all other ops.
 func (k OpKind) Marker() bool {
 	switch k {
-	case OpOverrule, OpConfirm, OpWriter, OpRestoring:
+	case OpOverride, OpConfirm, OpWriter, OpRestoring:
 		return true
 	}
 	return false
@@ -167,11 +167,11 @@ const (
 	// in these cases: a CNAME with other data, a second CNAME or DNAME, an SOA without a later
 	// serial, and removal of the SOA or the last NS record.
 	OpUpdate
-	// OpPulled marks data that was transferred from the primary of a secondary zone
+	// OpTransferred marks data that was transferred from the primary of a secondary zone
 	// (ZoneSecondary). Secondary zones accept only such ops on their data, and other zones refuse
 	// them. The serial is that of the primary: a change must increase it, a load may have any.
 	// Records removed by OpRemove must exist.
-	OpPulled
+	OpTransferred
 	// OpNoted, on OpAdd, OpRemove, OpRemoveRRset and OpReplaceRRset, extends the op to the Note of
 	// the RRset. The given records are removed from the disabled ones. OpReplaceRRset removes all
 	// disabled records, and OpRemoveRRset also the comments.
@@ -185,5 +185,5 @@ const (
 	// it, only those of the views and types in Data are replaced (MergeInViews).
 	OpWhole
 
-	opFlags = OpKeepTTL | OpLenient | OpIfAbsent | OpUpdate | OpPulled | OpNoted | OpSigner | OpWhole
+	opFlags = OpKeepTTL | OpLenient | OpIfAbsent | OpUpdate | OpTransferred | OpNoted | OpSigner | OpWhole
 )

@@ -15,7 +15,7 @@ func TestWriterSurvivesEncoding(t *testing.T) {
 		{ID: "key:k8s", Limited: true, Lease: 60, KeyLease: 90, Start: 1_800_000_000},
 		{Reassign: true},
 	} {
-		c := record.Change{Ops: []record.Op{record.Overrule()}}
+		c := record.Change{Ops: []record.Op{record.OverrideAllOp()}}
 		c.SetWriter(record.Writer{ID: "replaced"})
 		c.SetWriter(w)
 		encoded, err := c.AppendBinary(nil)
@@ -23,7 +23,7 @@ func TestWriterSurvivesEncoding(t *testing.T) {
 			t.Fatalf("%+v: level %d, %v", w, record.Level(encoded), err)
 		}
 		decoded, _ := record.DecodeChange(encoded)
-		if got, err := decoded.Writer(); got != w || err != nil || len(decoded.Ops) != 2 || !decoded.Marked(record.OpOverrule) {
+		if got, err := decoded.Writer(); got != w || err != nil || len(decoded.Ops) != 2 || !decoded.Marked(record.OpOverride) {
 			t.Errorf("got %+v (%v) in %d ops, want %+v", got, err, len(decoded.Ops), w)
 		}
 	}
@@ -39,8 +39,8 @@ func TestLeaseStartIsRoundedUp(t *testing.T) {
 }
 
 func TestAuthorKeepsOwnerAndUnconfirmedID(t *testing.T) {
-	by := record.TrialBy(record.OwnerBy(strings.Repeat("x", record.MaxBy), "git"), "0123abcd")
-	rest, unconfirmed := record.CutTrial(by)
+	by := record.MarkUnconfirmed(record.OwnerBy(strings.Repeat("x", record.MaxBy), "git"), "0123abcd")
+	rest, unconfirmed := record.CutUnconfirmed(by)
 	if _, owner := record.CutOwner(rest); owner != "git" || unconfirmed != "0123abcd" || len(by) > record.MaxBy {
 		t.Errorf("owner %q and trial %q in %q", owner, unconfirmed, by)
 	}

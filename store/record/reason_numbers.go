@@ -61,14 +61,14 @@ const (
 	ReasonOtherLoad
 	ReasonGenerated
 	ReasonGeneratedNS
-	ReasonOneMaker
-	ReasonOtherMaker
-	ReasonSecondMaker
+	ReasonOneSource
+	ReasonOtherSource
+	ReasonSecondSource
 	ReasonBesideCNAME
-	ReasonMakerDelegated
-	ReasonMakerOfNS
-	ReasonMakerUnsigned
-	ReasonMakerAndCNAME
+	ReasonSourceDelegated
+	ReasonSourceOfNS
+	ReasonSourceUnsigned
+	ReasonSourceAndCNAME
 	ReasonBadRemake
 	ReasonBadNote
 	ReasonBadComments
@@ -122,7 +122,7 @@ const (
 	ReasonSecondaryLocal
 	ReasonBadSetting
 	ReasonSetCluster
-	ReasonSetTrials
+	ReasonSetUnconfirmed
 	ReasonSettingChanged
 	ReasonBadZoneSetting
 	ReasonSetNotes
@@ -144,12 +144,12 @@ const (
 	ReasonNotSigning
 	ReasonSignNoRRset
 	ReasonSigningOtherZone
-	ReasonTrialTime
-	ReasonTrialNoZone
-	ReasonTrialSize
-	ReasonTrials
-	ReasonTrialContent
-	ReasonTrialSetting
+	ReasonUnconfirmedTime
+	ReasonUnconfirmedNoZone
+	ReasonUnconfirmedSize
+	ReasonUnconfirmedLimit
+	ReasonUnconfirmedContent
+	ReasonUnconfirmedSetting
 	ReasonViewApexCNAME
 	ReasonViewBelowNewDNAME
 	ReasonViewBelowDNAME
@@ -169,9 +169,9 @@ const (
 	ReasonImportDNAME
 	ReasonUnsigned
 	ReasonUnsignedFor
-	ReasonTrialSigning
-	ReasonTrialPrimaries
-	ReasonTrialCatalog
+	ReasonUnconfirmedSigning
+	ReasonUnconfirmedPrimaries
+	ReasonUnconfirmedCatalog
 	ReasonCutShort
 	ReasonTrailing
 	ReasonCommentCount
@@ -191,7 +191,7 @@ const (
 	ReasonNotePoolTTL
 	ReasonNoteSerial
 	ReasonNoteMember
-	ReasonNoteTrial
+	ReasonNoteUnconfirmed
 	ReasonNoteSignedDigest
 	ReasonNoteOldDigest
 	ReasonNoteLargeDigest
@@ -292,7 +292,7 @@ const (
 	ReasonNoteSharedTTL
 	ReasonNotValidated
 	ReasonLeasesOnly
-	ReasonLeaseTrial
+	ReasonLeaseUnconfirmed
 	ReasonLimitedDisable
 	ReasonNoteOtherOwner
 	ReasonTypeDenied

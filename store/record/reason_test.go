@@ -18,7 +18,7 @@ func TestReasonRoundTrip(t *testing.T) {
 		{NewReason(ReasonNoZone, zone), ""},
 		{NewReason(ReasonBadMarker, OpConfirm), ""},
 		{NewReason(ReasonSetRecords, zone, TypeHTTPS, 1001, 1000), ""},
-		{NewReason(ReasonTrialTime, 36*time.Hour), ""},
+		{NewReason(ReasonUnconfirmedTime, 36*time.Hour), ""},
 		{NewReason(ReasonNoLoad, LoadID{1, 200}, 64), ""},
 		{NewReason(ReasonBadDisabled, zone, TypeA, CheckRData(TypeA, []byte{1})), ""},
 		{NewReason(ReasonBadDisabled, zone, TypeA, errors.New("text")), "cannot disable records of example.org. A: ..."},

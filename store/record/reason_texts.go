@@ -105,9 +105,9 @@ var warningTexts = map[ReasonNumber]reasonText{
 	ReasonNotePoolTTL: {
 		CauseNone, nil, "clients cache the addresses of %v for %v seconds, even if servers fail; a TTL of 60 shortens that",
 	},
-	ReasonNoteSerial: {CauseNone, nil, "the given serial is not later than that of the zone, which was incremented instead"},
-	ReasonNoteMember: {CauseNone, nil, "the zone was a member of %v, which is no longer a catalog of this cluster"},
-	ReasonNoteTrial:  {CauseNone, nil, "the change will be undone at %v unless you confirm it: eider confirm %[2]v"},
+	ReasonNoteSerial:      {CauseNone, nil, "the given serial is not later than that of the zone, which was incremented instead"},
+	ReasonNoteMember:      {CauseNone, nil, "the zone was a member of %v, which is no longer a catalog of this cluster"},
+	ReasonNoteUnconfirmed: {CauseNone, nil, "the change will be undone at %v unless you confirm it: eider confirm %[2]v"},
 	ReasonNoteSignedDigest: {
 		CauseNone, nil, "no ZONEMD record was generated: the zone is signed elsewhere, and its signer generates one",
 	},

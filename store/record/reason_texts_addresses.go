@@ -10,11 +10,11 @@ var addressTexts = map[ReasonNumber]reasonText{
 	ReasonGeneratedNS: {
 		CauseRule, nil, "cannot use %v as a name server: its %v record generates changing addresses; give it A and AAAA records",
 	},
-	ReasonOneMaker: {CauseRule, nil, "cannot add %[2]v %[3]v records to %[1]v: only one is allowed, and it lists all addresses"},
-	ReasonOtherMaker: {
+	ReasonOneSource: {CauseRule, nil, "cannot add %[2]v %[3]v records to %[1]v: only one is allowed, and it lists all addresses"},
+	ReasonOtherSource: {
 		CauseRule, nil, "cannot change %[1]v: its %[2]v record generates its addresses; remove it first: eider record remove %[1]v %[2]v",
 	},
-	ReasonSecondMaker: {
+	ReasonSecondSource: {
 		CauseRule, nil,
 		"cannot add another %[2]v record to %[1]v: it has one, and only one is allowed; replace it: eider record set %[1]v %[2]v %[3]v",
 	},
@@ -23,17 +23,17 @@ var addressTexts = map[ReasonNumber]reasonText{
 		"cannot add the record to %[1]v: the name has a CNAME record, which excludes all others; " +
 			"remove it first: eider record remove %[1]v CNAME",
 	},
-	ReasonMakerDelegated: {CauseRule, nil, "cannot add the %[3]v record to %[2]v: %[1]v is delegated to other servers"},
-	ReasonMakerOfNS: {
+	ReasonSourceDelegated: {CauseRule, nil, "cannot add the %[3]v record to %[2]v: %[1]v is delegated to other servers"},
+	ReasonSourceOfNS: {
 		CauseRule, nil,
 		"cannot generate the addresses of %v: it is a name server of %v and needs permanent ones; give it A and AAAA records",
 	},
-	ReasonMakerUnsigned: {
+	ReasonSourceUnsigned: {
 		CauseRule, nil,
 		"cannot generate addresses in %[1]v: the zone is signed elsewhere, so they would have no signatures; " +
 			"have the cluster sign the zone first: eider zone set %[1]v dnssec=on",
 	},
-	ReasonMakerAndCNAME:      {CauseRule, nil, "cannot load %v: it has both %v and CNAME records, but a CNAME excludes all others"},
+	ReasonSourceAndCNAME:     {CauseRule, nil, "cannot load %v: it has both %v and CNAME records, but a CNAME excludes all others"},
 	ReasonBadRemake:          {CauseFormat, nil, "cannot apply %v: unexpected fields"},
 	ReasonBadObserve:         {CauseFormat, nil, "cannot apply %v: it needs a subject and two observations, and allows no other fields"},
 	ReasonBadObservation:     {CauseFormat, nil, "cannot store the observation of %q: %v"},

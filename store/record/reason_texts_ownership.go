@@ -47,7 +47,7 @@ var ownershipTexts = map[ReasonNumber]reasonText{
 		"cannot leave %[4]v with leased records only: zone %[1]v has the guard %[2]q, set by %[3]q; " +
 			"keep a permanent record, or override the guard with --force",
 	},
-	ReasonLeaseTrial: {
+	ReasonLeaseUnconfirmed: {
 		CauseRule, nil,
 		"cannot give %v %v a lease in a change with confirmation: the undo would not make the record permanent again; " +
 			"give it the lease in a separate change",
@@ -90,28 +90,28 @@ var guardTexts = map[ReasonNumber]reasonText{
 		CauseGuard, nil,
 		"cannot delete zone %[1]v: it has the guard %[2]q, set by %[3]q; to override the guard: eider zone delete --force %[1]v",
 	},
-	ReasonSetTrials:   {CauseRule, nil, "cannot change the list of unconfirmed changes directly"},
-	ReasonSetRemovals: {CauseRule, nil, "cannot change the list of recent removals of a zone"},
-	ReasonTrialTime:   {CauseFormat, nil, "cannot apply the change with confirmation: the time limit is %v"},
-	ReasonTrialNoZone: {CauseRule, nil, "cannot apply the change with confirmation: it affects no zone"},
-	ReasonTrialSize: {
+	ReasonSetUnconfirmed:    {CauseRule, nil, "cannot change the list of unconfirmed changes directly"},
+	ReasonSetRemovals:       {CauseRule, nil, "cannot change the list of recent removals of a zone"},
+	ReasonUnconfirmedTime:   {CauseFormat, nil, "cannot apply the change with confirmation: the time limit is %v"},
+	ReasonUnconfirmedNoZone: {CauseRule, nil, "cannot apply the change with confirmation: it affects no zone"},
+	ReasonUnconfirmedSize: {
 		CauseRule, nil, "cannot apply the change with confirmation: it affects too many zones or settings; split it",
 	},
-	ReasonTrials: {
+	ReasonUnconfirmedLimit: {
 		CauseRule, nil, "cannot apply the change with confirmation: %v changes are waiting for one; list them: eider confirm --list",
 	},
-	ReasonTrialContent: {
+	ReasonUnconfirmedContent: {
 		CauseRule, nil, "cannot apply the change with confirmation: the old content of %v is too large to be restored",
 	},
-	ReasonTrialSetting:   {CauseRule, nil, "cannot apply the change of %v with confirmation: %v"},
-	ReasonTrialSigning:   {CauseNone, nil, "signing starts and stops in steps, which cannot be undone automatically"},
-	ReasonTrialPrimaries: {CauseNone, nil, "transfers from its primaries cannot be undone automatically"},
-	ReasonTrialCatalog:   {CauseNone, nil, "other servers follow a catalog immediately"},
-	ReasonGuardJSON:      {CauseNone, nil, "cannot decode the guard of a zone"},
-	ReasonGuardEmpty:     {CauseNone, nil, "invalid guard: it has no conditions"},
-	ReasonGuardCount:     {CauseNone, nil, "invalid guard: it has more than %v conditions"},
-	ReasonGuardPercent:   {CauseNone, nil, "invalid guard: the limit of removals is %v %%; valid limits: 1 to 100 %%"},
-	ReasonGuardBy:        {CauseNone, nil, "invalid guard: its author is not printable"},
-	ReasonGuardText:      {CauseNone, nil, "invalid guard %.40q: it is not printable"},
-	ReasonGuardTypes:     {CauseNone, nil, "invalid guard %.40q: it has %v types; valid numbers: 1 to %v"},
+	ReasonUnconfirmedSetting:   {CauseRule, nil, "cannot apply the change of %v with confirmation: %v"},
+	ReasonUnconfirmedSigning:   {CauseNone, nil, "signing starts and stops in steps, which cannot be undone automatically"},
+	ReasonUnconfirmedPrimaries: {CauseNone, nil, "transfers from its primaries cannot be undone automatically"},
+	ReasonUnconfirmedCatalog:   {CauseNone, nil, "other servers follow a catalog immediately"},
+	ReasonGuardJSON:            {CauseNone, nil, "cannot decode the guard of a zone"},
+	ReasonGuardEmpty:           {CauseNone, nil, "invalid guard: it has no conditions"},
+	ReasonGuardCount:           {CauseNone, nil, "invalid guard: it has more than %v conditions"},
+	ReasonGuardPercent:         {CauseNone, nil, "invalid guard: the limit of removals is %v %%; valid limits: 1 to 100 %%"},
+	ReasonGuardBy:              {CauseNone, nil, "invalid guard: its author is not printable"},
+	ReasonGuardText:            {CauseNone, nil, "invalid guard %.40q: it is not printable"},
+	ReasonGuardTypes:           {CauseNone, nil, "invalid guard %.40q: it has %v types; valid numbers: 1 to %v"},
 }

@@ -14,12 +14,7 @@
 //	Claim     the owner and the lease of a record (its ownership)
 //	Note      the comments and disabled records of an RRset; in the name of a reason, a warning
 //	Each      independent ops
-//	Trial     an unconfirmed change
-//	Overrule  an override of owners and guards
-//	Pulled    transferred from a primary
 //	Kept      a retained version of a zone
-//	Leap      a serial jump
-//	Maker     a POOL or an ALIAS record
 //	Sealed    encrypted
 //
 // A field Owner of type Name is the domain name of a record. One of type OwnerID is the writer that

@@ -46,7 +46,7 @@ func ParseAttribution(by string) Attribution {
 	}
 
 	a := Attribution{FromText: true}
-	by, a.Trial = CutTrial(by)
+	by, a.Trial = CutUnconfirmed(by)
 	by, a.Owner = CutOwner(by)
 	a.Author, a.Reason, _ = strings.Cut(by, ": ")
 
@@ -70,9 +70,9 @@ func (c *Change) ReleasedText() string {
 
 	room := MaxBy
 	if w, _ := c.Writer(); w.ID != "" {
-		room -= len(TrialBy(OwnerBy("", w.ID), TrialID(c.ID)))
+		room -= len(MarkUnconfirmed(OwnerBy("", w.ID), UnconfirmedID(c.ID)))
 	} else if c.ConfirmWithin() > 0 {
-		room -= len(TrialBy("", TrialID(c.ID)))
+		room -= len(MarkUnconfirmed("", UnconfirmedID(c.ID)))
 	}
 	return Shorten(text, room)
 }
@@ -108,23 +108,23 @@ func escapeMarks(text string) string {
 	})
 }
 
-// TrialBy appends the ID of an unconfirmed change to the text of its change.
-func TrialBy(by, id string) string {
+// MarkUnconfirmed appends the ID of an unconfirmed change to the text of its change.
+func MarkUnconfirmed(by, id string) string {
 	mark := unconfirmedMark + id + "]"
 	return by[:min(len(by), MaxBy-len(mark))] + mark
 }
 
-// CutTrial is the inverse of TrialBy. id is empty if the change needed no confirmation.
-func CutTrial(by string) (author, id string) { return cutMark(by, unconfirmedMark) }
+// CutUnconfirmed is the inverse of MarkUnconfirmed. id is empty if the change needed no confirmation.
+func CutUnconfirmed(by string) (author, id string) { return cutMark(by, unconfirmedMark) }
 
 // OwnerBy appends an owner to the text of its change. A long owner is truncated.
 func OwnerBy(by string, id OwnerID) string {
 	mark := ownerMark + string(id[:min(len(id), maxReasonText)]) + "]"
-	room := MaxBy - len(mark) - len(TrialBy("", TrialID(RequestID{})))
+	room := MaxBy - len(mark) - len(MarkUnconfirmed("", UnconfirmedID(RequestID{})))
 	return by[:min(len(by), room)] + mark
 }
 
-// CutOwner is the inverse of OwnerBy. Call CutTrial first. id is empty if the change had no owner.
+// CutOwner is the inverse of OwnerBy. Call CutUnconfirmed first. id is empty if the change had no owner.
 func CutOwner(by string) (author string, id OwnerID) {
 	author, value := cutMark(by, ownerMark)
 	return author, OwnerID(value)

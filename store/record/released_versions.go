@@ -112,9 +112,9 @@ func (c *Change) versionAt5() byte {
 func (o *Op) versionAt5() byte {
 	isSetting, isZoneSetting := o.Kind == OpSetting, o.Kind == OpZoneSetting
 	switch {
-	case o.Kind >= OpOverrule, o.hasLocalType(), isZoneSetting && o.Type == ZoneGuard:
+	case o.Kind >= OpOverride, o.hasLocalType(), isZoneSetting && o.Type == ZoneGuard:
 		return Level5
-	case isSetting && (IsTrialSetting(o.Type) || isViewSetting(o.Type) || o.setsRestrictedUser()):
+	case isSetting && (IsUnconfirmedSetting(o.Type) || isViewSetting(o.Type) || o.setsRestrictedUser()):
 		return Level5
 	case o.Kind >= OpZoneUndelete, o.Flags&(OpNoted|OpSigner) != 0:
 		return Level4
@@ -126,13 +126,13 @@ func (o *Op) versionAt5() byte {
 		return Level5
 	case isSetting && o.setsRestrictedToken():
 		return Level4
-	case isSetting && o.Type == SettingLeap:
+	case isSetting && o.Type == SettingSerialJump:
 		return Level3
 	case o.raisedLevel() >= Level3:
 		return byte(min(o.raisedLevel(), Level5))
 	case isZoneSetting && o.setsPrimaryWithTLS():
 		return Level3
-	case o.Kind >= OpZoneSetting, o.Flags&OpPulled != 0:
+	case o.Kind >= OpZoneSetting, o.Flags&OpTransferred != 0:
 		return Level2
 	}
 	return Level1

@@ -42,7 +42,7 @@ const (
 	CauseSetting          // PreSettingIs or PreZoneSettingIs failed
 	CauseSigning          // the zone could not be signed, or not yet; the result is not stored, so the change can be retried
 	CauseSignatures       // the change needs too many signatures; use a load instead
-	CauseGuard            // a guard of the zone (ZoneGuard), or the owner of a record; OpOverrule overrides both
+	CauseGuard            // a guard of the zone (ZoneGuard), or the owner of a record; OpOverride overrides both
 	CauseOwner            // a limited writer (Writer.Limited) addressed records of others; also set if the change was not refused
 	CauseKey              // a signing key in the change cannot be decrypted; only in previews, since the releases cannot decode it
 	causes

@@ -27,10 +27,10 @@ const (
 	// SettingLevel is the feature level that all nodes support, in two bytes. Package cluster
 	// raises it.
 	SettingLevel Setting = 4
-	// SettingLeap is set to any new value after the end of the log was lost. The next serial of
+	// SettingSerialJump is set to any new value after the end of the log was lost. The next serial of
 	// each zone then skips those that may have been served, so that no serial identifies two
 	// versions.
-	SettingLeap Setting = 5
+	SettingSerialJump Setting = 5
 	// SettingKept holds the KeptBounds for deleted and replaced content.
 	SettingKept Setting = 6
 	// SettingUsers is the version counter of users (cluster/tokens).
@@ -75,10 +75,10 @@ const (
 	SettingToken Setting = 0x4000
 	// SettingUser is the first of MaxCredentials settings with one user each.
 	SettingUser Setting = 0x5000
-	// SettingTrials is the first of MaxTrials settings with one Trial each. Only the state machine
+	// SettingUnconfirmed is the first of MaxUnconfirmed settings with one Unconfirmed each. Only the state machine
 	// sets them. Deleting one confirms its change.
-	SettingTrials Setting = 0x6000
-	// SettingPartlyUndone is the first of MaxPartlyUndone settings with one Trial each, which was
+	SettingUnconfirmed Setting = 0x6000
+	// SettingPartlyUndone is the first of MaxPartlyUndone settings with one Unconfirmed each, which was
 	// not confirmed and could not be undone completely. Deleting one confirms the rest.
 	SettingPartlyUndone Setting = 0x6100
 	// SettingTemplate is the first of MaxTemplates settings with one zone template each.

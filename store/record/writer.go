@@ -15,7 +15,7 @@ const MaxLease = 10 * 365 * 24 * time.Hour
 // A record that the change adds gets the owner ID and the lease, also if it exists without an
 // owner. OpAdd without a lease makes a record permanent, unless it completes an OpReplaceRRset. A
 // change that removes a record of another owner, or changes its TTL or lease, is refused with
-// CauseGuard unless it has OpOverrule. A load gives the owner to the records that it adds.
+// CauseGuard unless it has OpOverride. A load gives the owner to the records that it adds.
 type Writer struct {
 	ID OwnerID
 
@@ -29,7 +29,7 @@ type Writer struct {
 	Grants Grants
 
 	// Reassign gives the added records the owner ID even if they have another one, which needs
-	// OpOverrule. They keep their leases, unless Lease is set.
+	// OpOverride. They keep their leases, unless Lease is set.
 	Reassign bool
 
 	Lease    uint32 // seconds; 0: none

@@ -38,9 +38,9 @@ const (
 	// members are confirmed. In a produced catalog, it is the serial that may replace all earlier
 	// copies at secondaries, even those of another cluster.
 	ZoneConfirmed ZoneSetting = 11
-	// ZoneLeap is set while the next serial of the zone must skip ahead (SettingLeap). Only the
+	// ZoneSerialJump is set while the next serial of the zone must skip ahead (SettingSerialJump). Only the
 	// state machine sets it.
-	ZoneLeap ZoneSetting = 12
+	ZoneSerialJump ZoneSetting = 12
 	// ZoneNotes is the content ID of the attributes of the zone. Only the state machine sets
 	// it.
 	ZoneNotes ZoneSetting = 13
@@ -166,9 +166,9 @@ func (p SerialPolicy) Next(last uint32, now int64) uint32 {
 	return nextSerial(last)
 }
 
-// Leap is like Next for a zone whose latest versions may have been served and then lost. It skips
+// Jump is like Next for a zone whose latest versions may have been served and then lost. It skips
 // 65,536 serials, or 1000 (ten days) for date serials.
-func (p SerialPolicy) Leap(last uint32, now int64) uint32 {
+func (p SerialPolicy) Jump(last uint32, now int64) uint32 {
 	if p == SerialDate {
 		return p.Next(last+999, now)
 	}
@@ -185,7 +185,7 @@ const (
 
 // Restored returns the serial for a zone that is restored from a backup, in which it has the serial
 // last. Secondaries may have any serial that was assigned after the backup was created, so Restored
-// skips at least as many as Leap, and more for older backups. Restoring the same backup again later
+// skips at least as many as Jump, and more for older backups. Restoring the same backup again later
 // yields a later serial.
 func (p SerialPolicy) Restored(last uint32, created, now time.Time) uint32 {
 	age := uint32(min(max(0, now.Sub(created)/time.Second), maxRestoredChanges/4))

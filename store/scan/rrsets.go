@@ -59,7 +59,7 @@ func RRsetOf(name []byte, t record.Type, val []byte) record.RRset {
 
 // allRRsetSpaces are the key spaces of all RRsets. Other servers may only see the first
 // servedSpaceCount.
-var allRRsetSpaces = [...]byte{layout.RRset, layout.NSEC, layout.NSEC3, layout.Orphan, layout.Maker}
+var allRRsetSpaces = [...]byte{layout.RRset, layout.NSEC, layout.NSEC3, layout.Orphan, layout.Source}
 
 const servedSpaceCount = 4
 

@@ -26,11 +26,11 @@ type AddressSource struct {
 
 // AddressSources iterates over all POOL and ALIAS records, by zone, with the names in canonical
 // order.
-func (v *View) AddressSources() iter.Seq[AddressSource] { return v.sources([]byte{layout.Maker}) }
+func (v *View) AddressSources() iter.Seq[AddressSource] { return v.sources([]byte{layout.Source}) }
 
 // AddressSourcesOf is AddressSources for one zone.
 func (v *View) AddressSourcesOf(zone record.Zone) iter.Seq[AddressSource] {
-	return v.sources(layout.AppendID(nil, layout.Maker, zone.ID))
+	return v.sources(layout.AppendID(nil, layout.Source, zone.ID))
 }
 
 // sources iterates over the POOL and ALIAS records whose keys have the prefix, including those in
@@ -77,7 +77,7 @@ func (v *View) localSets(prefix []byte) iter.Seq2[record.Zone, record.RRset] {
 // AddressSourcesAt iterates over the sources of a name in a zone: one for all clients, and one for
 // each DNS view.
 func (v *View) AddressSourcesAt(zone record.Zone, owner record.Name) iter.Seq[AddressSource] {
-	return v.sources(append(append(layout.AppendID(nil, layout.Maker, zone.ID), owner.Key()...), 0))
+	return v.sources(append(append(layout.AppendID(nil, layout.Source, zone.ID), owner.Key()...), 0))
 }
 
 // HasCurrentAddresses reports whether the name of a source has the addresses that follow from the
@@ -253,7 +253,7 @@ func (v *View) HasAddressSource(zone record.Zone, name record.Name) bool {
 // records. It returns false while one of them reads from the file. The cost is at most that of all
 // differences between the snapshots, and usually negligible.
 func (v *View) SameAddressSources(other *View) bool {
-	if !v.sameSpace(other, layout.Maker) {
+	if !v.sameSpace(other, layout.Source) {
 		return false
 	}
 	// A load, a deletion or a rollback changes which content is served, and not the keys of its records.
@@ -275,7 +275,7 @@ func (v *View) SameAddressSources(other *View) bool {
 
 // hasLocalSets reports whether the content with an ID has any POOL, ALIAS or VIEW record.
 func (v *View) hasLocalSets(id uint32) bool {
-	for range v.data.Prefix(layout.AppendID(nil, layout.Maker, id)) {
+	for range v.data.Prefix(layout.AppendID(nil, layout.Source, id)) {
 		return true
 	}
 	return false

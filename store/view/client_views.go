@@ -107,11 +107,11 @@ func (v *View) ClientViews() (list []record.ClientView) {
 }
 
 // InViews iterates over the VIEW records of all zones, by zone, with the names in canonical order.
-func (v *View) InViews() iter.Seq2[record.Name, []byte] { return v.inViews([]byte{layout.Maker}) }
+func (v *View) InViews() iter.Seq2[record.Name, []byte] { return v.inViews([]byte{layout.Source}) }
 
 // InViewsOf is InViews for one zone.
 func (v *View) InViewsOf(zone record.Zone) iter.Seq2[record.Name, []byte] {
-	return v.inViews(layout.AppendID(nil, layout.Maker, zone.ID))
+	return v.inViews(layout.AppendID(nil, layout.Source, zone.ID))
 }
 
 // inViews iterates over the VIEW records whose keys have the prefix.

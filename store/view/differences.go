@@ -31,7 +31,7 @@ func (v *View) ChangedSets(before *View, oldID, newID uint32) iter.Seq[SetChange
 			more = bytes.Equal(old, val) || yield(SetChange{name, t, old, val})
 			return more
 		}
-		for _, space := range [...]byte{layout.RRset, layout.Maker} {
+		for _, space := range [...]byte{layout.RRset, layout.Source} {
 			switch {
 			case !more:
 			case oldID == newID:

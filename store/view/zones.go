@@ -95,7 +95,7 @@ func (v *View) CountRRsets(zone uint32) (n int, ok bool) {
 		return 0, false
 	}
 	for _, space := range layout.OfContent {
-		if layout.HoldsSet(space) && space != layout.Orphan && space != layout.Maker {
+		if layout.HoldsSet(space) && space != layout.Orphan && space != layout.Source {
 			n += v.data.Root.Count(layout.AppendID(nil, space, zone), layout.AppendID(nil, space, zone+1))
 		}
 	}

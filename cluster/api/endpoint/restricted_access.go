@@ -208,7 +208,7 @@ func (c *Call) checkPermission(change *record.Change) error {
 
 	for i := range change.Ops {
 		op := &change.Ops[i]
-		if op.Kind.Marker() && op.Kind != record.OpOverrule { // any change may be pending; operator.Authorize checks the owner
+		if op.Kind.Marker() && op.Kind != record.OpOverride { // any change may be pending; operator.Authorize checks the owner
 			continue
 		}
 		if !isRecordOp(op) {

@@ -12,16 +12,16 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// TrialCaller returns the caller as which to confirm or undo a trial: a pending change, which is
+// CallerForUnconfirmed returns the caller as which to confirm or undo a trial: a pending change, which is
 // reverted unless it is confirmed in time. It returns an error unless the current access rules allow
 // the reverse change. The Credential of the result requires that the rules still allow it when a
 // change is applied. view must not be restricted.
-func (c *Call) TrialCaller(view operator.Reader, id string, isUndo bool) (operator.Caller, error) {
+func (c *Call) CallerForUnconfirmed(view operator.Reader, id string, isUndo bool) (operator.Caller, error) {
 	caller := c.Caller
-	unconfirmed := history.OpenTrials(view)
-	i := slices.IndexFunc(unconfirmed, func(t history.OpenTrial) bool { return t.ID == id })
+	unconfirmed := history.UnconfirmedChanges(view)
+	i := slices.IndexFunc(unconfirmed, func(t history.UnconfirmedChange) bool { return t.ID == id })
 	if i < 0 {
-		return caller, NotFoundf("%.20q: %v", id, admin.ErrNoTrial)
+		return caller, NotFoundf("%.20q: %v", id, admin.ErrNotUnconfirmed)
 	}
 
 	sets, err := c.unconfirmedRRsets(view, &unconfirmed[i], isUndo)
@@ -60,7 +60,7 @@ func (c *Call) TrialCaller(view operator.Reader, id string, isUndo bool) (operat
 // checkUnconfirmedZones returns an error unless the caller has an access rule for each zone of a
 // pending change. A rule that limits the caller to its own records covers only changes made as their
 // owner.
-func (c *Call) checkUnconfirmedZones(rules *access.Snapshot, t *history.OpenTrial) error {
+func (c *Call) checkUnconfirmedZones(rules *access.Snapshot, t *history.UnconfirmedChange) error {
 	identity := c.AccessIdentity()
 	for _, z := range t.Zones {
 		apex, err := record.ParseName(z.Zone)
@@ -76,8 +76,8 @@ func (c *Call) checkUnconfirmedZones(rules *access.Snapshot, t *history.OpenTria
 
 // unconfirmedRRsets returns the RRsets that the reverse of a pending change modifies. It returns an
 // error if that has effects which no access rule can allow.
-func (c *Call) unconfirmedRRsets(view operator.Reader, t *history.OpenTrial, isUndo bool) (sets []rrsetRef, err error) {
-	plan, err := (&history.Restorer{View: view, Now: c.AgreedTime(), SettingName: zoneconfig.SettingKey}).UndoTrial(t)
+func (c *Call) unconfirmedRRsets(view operator.Reader, t *history.UnconfirmedChange, isUndo bool) (sets []rrsetRef, err error) {
+	plan, err := (&history.Restorer{View: view, Now: c.AgreedTime(), SettingName: zoneconfig.SettingKey}).UndoUnconfirmed(t)
 	reverse := plan.Change
 	if err != nil {
 		if isUndo {
@@ -91,7 +91,7 @@ func (c *Call) unconfirmedRRsets(view operator.Reader, t *history.OpenTrial, isU
 		op := &reverse.Ops[i]
 		affectsWholeZone := op.Kind == record.OpZoneReturn || (op.Kind == record.OpAttributes && op.Type == 0)
 		switch {
-		case op.Kind.Marker(), op.Kind == record.OpTouch, history.EndsTrial(op):
+		case op.Kind.Marker(), op.Kind == record.OpTouch, history.EndsUnconfirmed(op):
 			// These need no rule for an RRset.
 		case affectsWholeZone && !isUndo:
 			// A large change of a signed zone was applied as a load.

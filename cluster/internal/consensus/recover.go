@@ -198,7 +198,7 @@ func beginEpoch(i *datadir.Identity, servers []raft.Server, point datadir.Recove
 // the feature level, since the operator may want to return to the previous release.
 func serialJumpEntry(id datadir.Identity) ([]byte, error) {
 	mark := datadir.NewToken()
-	c := record.Change{ID: record.RequestID(datadir.NewToken()), Ops: []record.Op{record.SetSettingOp(record.SettingLeap, mark[:])}}
+	c := record.Change{ID: record.RequestID(datadir.NewToken()), Ops: []record.Op{record.SetSettingOp(record.SettingSerialJump, mark[:])}}
 
 	encoded, err := c.AppendBinary(nil)
 	if err != nil {

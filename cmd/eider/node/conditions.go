@@ -69,7 +69,7 @@ type conditionCollector struct {
 	dns         *nameserver.Server
 	taps        *dnstapOutput
 	delegations *delegationWatch
-	transfersIn *secondary.Puller
+	transfersIn *secondary.Refresher
 	copies      *secondaries.Copies
 	moves       *secondaries.Moves
 	catalogs    *catalog.Follower

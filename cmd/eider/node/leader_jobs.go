@@ -102,7 +102,7 @@ func (u *unconfirmedChanges) lead(term context.Context) {
 			continue
 		}
 
-		undone, err := u.admin.RevertExpiredTrials(term, agreed)
+		undone, err := u.admin.UndoOverdueChanges(term, agreed)
 		if len(undone) > 0 {
 			u.log.Info("undid unconfirmed changes", slog.String("ids", strings.Join(undone, " ")))
 		}

@@ -42,7 +42,7 @@ type messageRouter struct {
 	notifies    *notify.Sender
 	inspector   *inspect.Inspector
 	delegations *delegationWatch
-	transfersIn *secondary.Puller
+	transfersIn *secondary.Refresher
 	checks      *checks.Checker
 	handOver    *failover.HandOver
 	reporter    *statusReporter

@@ -216,7 +216,7 @@ func (n *Node) metricsSources() metrics.Sources {
 }
 
 // newTransfersIn returns the component that transfers secondary zones while this node is the leader.
-func (n *Node) newTransfersIn() *secondary.Puller {
+func (n *Node) newTransfersIn() *secondary.Refresher {
 	return secondary.New(secondary.Options{
 		View: func() secondary.View { return n.store.View() }, Access: n.access, Propose: n.proposer.Propose,
 		Leading: n.leadsOnline, ExpiredSet: n.dns.SetExpiredSet, Memory: n.activeConfig().config.Limits.PullMemory,

@@ -107,7 +107,7 @@ type Node struct {
 	// Set by constructWorkers.
 	delegations   *delegationWatch
 	secrets       *secrets.Keeper
-	transfersIn   *secondary.Puller
+	transfersIn   *secondary.Refresher
 	copies        *secondaries.Copies
 	comparer      secondaries.ZoneComparer
 	moves         *secondaries.Moves

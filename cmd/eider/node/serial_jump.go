@@ -11,7 +11,7 @@ import (
 // maxSerialJumps is the maximum number of zones in one proposal, each with its own change.
 const maxSerialJumps = 256
 
-// serialJump increases the serials of zones after the end of the log was lost (record.SettingLeap).
+// serialJump increases the serials of zones after the end of the log was lost (record.SettingSerialJump).
 // Otherwise secondaries would keep the lost changes until the next change of the zone. It is used
 // by one goroutine.
 type serialJump struct {
@@ -56,7 +56,7 @@ func (l *serialJump) nextChanges() (changes []record.Change, value string) {
 	view := l.store.View()
 	defer view.Close()
 
-	value = string(view.Setting(record.SettingLeap))
+	value = string(view.Setting(record.SettingSerialJump))
 	if value == l.done {
 		return nil, value
 	}
@@ -67,7 +67,7 @@ func (l *serialJump) nextChanges() (changes []record.Change, value string) {
 	}
 
 	for zone := range view.ZonesAfter(l.lastZone) {
-		if view.ZoneSetting(zone.Apex, record.ZoneLeap) == nil {
+		if view.ZoneSetting(zone.Apex, record.ZoneSerialJump) == nil {
 			continue
 		}
 

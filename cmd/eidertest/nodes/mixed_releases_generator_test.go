@@ -309,7 +309,7 @@ func (d *changeGenerator) flags() (f uint8) {
 		{record.OpLenient, 8, 0},
 		{record.OpIfAbsent, 3, 0},
 		{record.OpUpdate, 15, 0},
-		{record.OpPulled, 2, 0},
+		{record.OpTransferred, 2, 0},
 		{record.OpNoted, 5, 4},
 	} {
 		if d.level >= option.level && d.chance(option.percent) {
@@ -368,7 +368,7 @@ func (d *changeGenerator) zoneOp() record.Op {
 		setting(record.ZoneMember, string(record.Member{Catalog: record.MustName(pickRandom(d, generatedApexes...))}.Encode()), "wrong"),
 		setting(record.ZoneSecondary, "{}"),
 		{Kind: record.OpSetting, Type: 0x900, Data: [][]byte{make([]byte, pickRandom(d, 1, 9, record.MaxSetting, record.MaxSetting+1))}},
-		{Kind: record.OpSetting, Type: record.SettingLeap, Data: [][]byte{{byte(d.IntN(200))}}},
+		{Kind: record.OpSetting, Type: record.SettingSerialJump, Data: [][]byte{{byte(d.IntN(200))}}},
 	}
 	if d.level >= 4 {
 		owner, t, data := d.rrset()

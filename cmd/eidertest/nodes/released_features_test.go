@@ -69,19 +69,19 @@ func writeLaterFeatures(t *testing.T, c *eidertest.Cluster) bool {
 		t.Fatalf("a disabled record: %d %s", status, text)
 	}
 	WaitData(t, c.Nodes[0], "made.test.", dns.TypeA, "192.0.2.80")
-	writeOwnersAndTrials(t, c)
+	writeOwnersAndUnconfirmed(t, c)
 	return true
 }
 
-// writeOwnersAndTrials adds a record with an owner, a confirmed and an undone change, unless the
+// writeOwnersAndUnconfirmed adds a record with an owner, a confirmed and an undone change, unless the
 // release is older than 0.4.0.
-func writeOwnersAndTrials(t *testing.T, c *eidertest.Cluster) {
+func writeOwnersAndUnconfirmed(t *testing.T, c *eidertest.Cluster) {
 	t.Helper()
 	if _, err := c.Run("record", "add", "synced.made.test", "A", "192.0.2.60", "--owner", "git", "-c", c.Config); err != nil {
 		return
 	}
-	Run(t, c, "confirm", TrialID(t, Run(t, c, "record", "add", "kept.made.test", "A", "192.0.2.61", "--owner", "git", "--confirm", "1h")))
-	Run(t, c, "confirm", "--undo", TrialID(t, Run(t, c, "record", "add", "undone.made.test", "A", "192.0.2.62", "--confirm", "1h")))
+	Run(t, c, "confirm", UnconfirmedID(t, Run(t, c, "record", "add", "kept.made.test", "A", "192.0.2.61", "--owner", "git", "--confirm", "1h")))
+	Run(t, c, "confirm", "--undo", UnconfirmedID(t, Run(t, c, "record", "add", "undone.made.test", "A", "192.0.2.62", "--confirm", "1h")))
 }
 
 // releasedToken returns the token that the release has created, or a new one once that expires.

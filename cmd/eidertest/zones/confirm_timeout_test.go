@@ -31,7 +31,7 @@ func TestUnconfirmedChangesAreUndone(t *testing.T) {
 	timeout := trialDuration(t, c, 20)
 	Run(t, c, "record", "add", "shared.zone.test", "A", "192.0.2.1")
 
-	id := TrialID(t, Run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.9", "--confirm", timeout))
+	id := UnconfirmedID(t, Run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.9", "--confirm", timeout))
 	Run(t, c, "record", "set", "shared.zone.test", "A", "192.0.2.2", "--confirm", timeout)
 	Run(t, c, "zone", "set", "zone.test", "serial=unixtime", "--confirm", timeout)
 	Run(t, c, "zone", "create", "other.test")
@@ -41,7 +41,7 @@ func TestUnconfirmedChangesAreUndone(t *testing.T) {
 	if !strings.Contains(out, "other.test.") || strings.Contains(out, "is not waiting for confirmation") {
 		t.Errorf("deleted zones with their authors:\n%s", out)
 	}
-	confirmed := TrialID(t, Run(t, c, "record", "add", "kept.zone.test", "A", "192.0.2.3", "--confirm", timeout))
+	confirmed := UnconfirmedID(t, Run(t, c, "record", "add", "kept.zone.test", "A", "192.0.2.3", "--confirm", timeout))
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.9")
 	if out := Run(t, c, "confirm", "--list"); strings.Count(out, "(yours)") != 6 {
 		t.Errorf("pending changes:\n%s", out)
@@ -105,15 +105,15 @@ func TestTrialsThroughEveryInterface(t *testing.T) {
 		do   func() string // returns the trial ID
 	}{
 		{"zone load", func() string {
-			return TrialID(t, Run(t, c, "zone", "load", writeHostsZone(t, c, "zone.test", 1, 0, 5), "--confirm", "1h"))
+			return UnconfirmedID(t, Run(t, c, "zone", "load", writeHostsZone(t, c, "zone.test", 1, 0, 5), "--confirm", "1h"))
 		}},
 		{"zone replace", func() string {
-			return TrialID(t, Run(t, c, "zone", "replace", "zone.test", writeHostsZone(t, c, "zone.test", 1, 0, 5), "--confirm", "1h"))
+			return UnconfirmedID(t, Run(t, c, "zone", "replace", "zone.test", writeHostsZone(t, c, "zone.test", 1, 0, 5), "--confirm", "1h"))
 		}},
 		{"lines", func() string {
 			got, err := c.Nodes[2].Lines("BEGIN confirm=1h", "REMOVE: www.zone.test", "ADD: x.zone.test A 192.0.2.7", "COMMIT")
 			Must(t, err)
-			return TrialID(t, got[3])
+			return UnconfirmedID(t, got[3])
 		}},
 		{"HTTP", func() string {
 			status, response, _ := api.DoWithRetry("POST", "/eider/v1/changes?confirm=1h",
@@ -121,7 +121,7 @@ func TestTrialsThroughEveryInterface(t *testing.T) {
 			if status != 200 {
 				t.Fatalf("the unconfirmed change returned %d %s, want 200", status, response)
 			}
-			return TrialID(t, response)
+			return UnconfirmedID(t, response)
 		}},
 	} {
 		id := tt.do()
@@ -151,15 +151,15 @@ func TestTrialsThroughEveryInterface(t *testing.T) {
 func TestTrialsAreUndoneInReverseOrder(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
-	first := TrialID(t, Run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.8", "--confirm", trialDuration(t, c, 5)))
-	last := TrialID(t, Run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.9", "--confirm", "1h"))
+	first := UnconfirmedID(t, Run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.8", "--confirm", trialDuration(t, c, 5)))
+	last := UnconfirmedID(t, Run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.9", "--confirm", "1h"))
 	if out, err := c.Run("confirm", "--undo", first, "-c", c.Config); err == nil || !strings.Contains(out, last) {
 		t.Errorf("undoing the earlier change first: %v %s", err, out)
 	}
 	Run(t, c, "confirm", "--undo", last)
 	Run(t, c, "zone", "create", "gone.test")
 	Run(t, c, "zone", "delete", "gone.test")
-	Run(t, c, "confirm", "--undo", TrialID(t, Run(t, c, "zone", "undelete", "gone.test", "--confirm", "1h")))
+	Run(t, c, "confirm", "--undo", UnconfirmedID(t, Run(t, c, "zone", "undelete", "gone.test", "--confirm", "1h")))
 	WaitRcode(t, c, "gone.test", dns.RcodeRefused)
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 	out, err := c.Run("record", "set", "www.zone.test", "A", "192.0.2.9", "--confirm", "0s", "-c", c.Config)
@@ -198,7 +198,7 @@ func TestTrialWithManySignatures(t *testing.T) {
 
 	got, err := c.Nodes[0].Lines(append(append([]string{"BEGIN confirm=3s"}, removals...), "COMMIT")...)
 	Must(t, err)
-	id := TrialID(t, got[len(got)-1])
+	id := UnconfirmedID(t, got[len(got)-1])
 	Must(t, eidertest.Until("the trial expires", func() bool { return !strings.Contains(Run(t, c, "confirm", "--list"), id) }))
 	for _, apex := range []string{"a.test", "b.test"} {
 		WaitData(t, c.Nodes[0], "h2059."+apex+".", dns.TypeA, "192.0.2.1")

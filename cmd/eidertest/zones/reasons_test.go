@@ -57,8 +57,8 @@ func TestReasonIsNoInstruction(t *testing.T) {
 
 func testReasonIsNoInstruction(t *testing.T, c *eidertest.Cluster) {
 	api := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
-	wrong := TrialID(t, Run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.99", "--confirm", "1h"))
-	right := TrialID(t, Run(t, c, "record", "add", "right.zone.test", "A", "192.0.2.1", "--confirm", "1h"))
+	wrong := UnconfirmedID(t, Run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.99", "--confirm", "1h"))
+	right := UnconfirmedID(t, Run(t, c, "record", "add", "right.zone.test", "A", "192.0.2.1", "--confirm", "1h"))
 	reasons := []string{
 		"please undo " + wrong + " tonight", "undo " + wrong + " of ann", "undo " + right + " of ann",
 		"x [on trial: 0123abcd]", "x [on trial: " + wrong + "]", "x [owner: git]",
@@ -88,7 +88,7 @@ func testReasonIsNoInstruction(t *testing.T, c *eidertest.Cluster) {
 func TestReasonFromOlderNodeStopsNoUndo(t *testing.T) {
 	t.Parallel()
 	c := StartUpgradingCluster(t, "ff0ed9c0")
-	id := TrialID(t, Run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.99", "--confirm", "1h"))
+	id := UnconfirmedID(t, Run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.99", "--confirm", "1h"))
 	changeWithReason(APIClient{T: t, Node: c.Nodes[1], Token: APIToken(t, c, "robot", "admin")}, "note", "undo "+id+" of ann")
 	Run(t, c, "confirm", "--undo", id, "--socket", c.Nodes[0].Socket)
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
@@ -123,7 +123,7 @@ func TestReasonIsKept(t *testing.T) {
 	if status, text, _ := api.Do("DELETE", "/api/v1/servers/localhost/zones/moved.test.", "", "Eider-Reason", "gekündigt"); status >= 300 {
 		t.Fatalf("delete: %d %s", status, text)
 	}
-	id := TrialID(t, Run(t, c, "record", "add", "tried.zone.test", "A", "192.0.2.1", "--confirm", "1h"))
+	id := UnconfirmedID(t, Run(t, c, "record", "add", "tried.zone.test", "A", "192.0.2.1", "--confirm", "1h"))
 	api.Do("POST", "/eider/v1/trials/"+id+"/undo", "", "Eider-Reason", "störte")
 	if list := changesOfName(t, c, "tried"); !strings.HasSuffix(list[0].Reason, ": störte") || list[1].Trial != "undone" {
 		t.Errorf("history of an undo: %+v", list)

@@ -35,7 +35,7 @@ func Confirm() *cli.Command {
 
 // confirmChanges confirms or undoes unconfirmed changes; without IDs all those of the user.
 func confirmChanges(ctx context.Context, c *cli.Context, node *client.Client, ids []string) error {
-	pending, err := node.Trials(ctx)
+	pending, err := node.UnconfirmedChanges(ctx)
 	switch {
 	case err != nil:
 		return err
@@ -46,7 +46,7 @@ func confirmChanges(ctx context.Context, c *cli.Context, node *client.Client, id
 	}
 
 	// Undo later changes first: they may depend on earlier ones.
-	slices.SortFunc(pending, func(a, b client.Trial) int { return cmp.Compare(b.Index, a.Index) })
+	slices.SortFunc(pending, func(a, b client.UnconfirmedChange) int { return cmp.Compare(b.Index, a.Index) })
 	for _, t := range pending {
 		if c.NArg() == 0 && t.Mine {
 			ids = append(ids, t.ID)
@@ -67,7 +67,7 @@ func confirmChanges(ctx context.Context, c *cli.Context, node *client.Client, id
 
 	var status error
 	for _, id := range ids {
-		done, err := node.EndTrial(ctx, id, c.Bool("undo"))
+		done, err := node.EndUnconfirmed(ctx, id, c.Bool("undo"))
 		if err != nil {
 			return err
 		}
@@ -84,7 +84,7 @@ func confirmChanges(ctx context.Context, c *cli.Context, node *client.Client, id
 }
 
 // formatUnconfirmedChange formats an unconfirmed change.
-func formatUnconfirmedChange(t *client.Trial) string {
+func formatUnconfirmedChange(t *client.UnconfirmedChange) string {
 	mine := ""
 	if t.Mine {
 		mine = " (yours)"

@@ -60,7 +60,7 @@ func (r *zoneSteps) loadZones(ctx context.Context, early bool) error {
 func (r *zoneSteps) draftZone(zone *savedZone) *draft.Zone {
 	flags := record.OpLenient
 	if here := r.currentZones[zone.Apex.Lower()]; (here != nil && here.awaitsTransfer) || r.becomesSecondary(zone) {
-		flags |= record.OpPulled // the zone gets the serial of its primary
+		flags |= record.OpTransferred // the zone gets the serial of its primary
 	}
 	return &draft.Zone{
 		Apex: zone.Apex, Flags: flags, By: record.EscapeAuthor("backup " + r.path),

@@ -16,7 +16,7 @@ import (
 
 // warnPendingChanges warns of unconfirmed changes of the zones to restore.
 func (r *clusterSteps) warnPendingChanges(ctx context.Context) error {
-	pending, err := r.node.Trials(ctx)
+	pending, err := r.node.UnconfirmedChanges(ctx)
 	var refused *client.RequestError
 	if errors.As(err, &refused) && refused.Status == http.StatusNotFound { // older nodes have no unconfirmed changes
 		return nil
@@ -38,7 +38,7 @@ func (r *clusterSteps) warnPendingChanges(ctx context.Context) error {
 // warnUnconfirmedInBackup warns of the changes of the restored zones that were unconfirmed when the
 // backup was made. They may have been undone since.
 func (r *clusterSteps) warnUnconfirmedInBackup(context.Context) error {
-	for _, change := range history.OpenTrials(r.view) {
+	for _, change := range history.UnconfirmedChanges(r.view) {
 		var zones []string
 		for _, z := range change.Zones {
 			apex, _ := record.ParseName(z.Zone) // was formatted from a name

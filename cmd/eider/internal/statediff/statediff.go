@@ -231,7 +231,7 @@ func deletedZoneItems(s State) items {
 
 func pendingItems(s State) items {
 	list := items{}
-	for _, change := range slices.Concat(history.OpenTrials(s.View), history.PartlyUndoneTrials(s.View)) {
+	for _, change := range slices.Concat(history.UnconfirmedChanges(s.View), history.PartlyUndoneChanges(s.View)) {
 		list[change.ID] = ""
 	}
 	return list

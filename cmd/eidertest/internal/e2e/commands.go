@@ -76,8 +76,8 @@ func RunEider(t *testing.T, c *eidertest.Cluster, args ...string) string {
 // MaxElectionRetries is the maximum number of attempts of a command that elections interrupt.
 const MaxElectionRetries = 5
 
-// TrialID returns the ID of the pending change in a response.
-func TrialID(t *testing.T, response string) string {
+// UnconfirmedID returns the ID of the pending change in a response.
+func UnconfirmedID(t *testing.T, response string) string {
 	t.Helper()
 	_, id, ok := strings.Cut(response, "eider confirm ")
 	if !ok {

@@ -1,0 +1,6 @@
+package layout
+
+// Maker is the former name of Source.
+//
+// Deprecated: Use Source.
+const Maker = Source
