@@ -102,7 +102,7 @@ type FSM struct {
 	goroutines sync.WaitGroup // runWriter and runVerifier
 	closing    sync.Once
 
-	applying  applyLock                 // held while the state changes; taken before writeMu (store/DESIGN.md, Locks)
+	applying  applyLock                 // held while the state changes; taken before writeMu (store/README.md, Locks)
 	recording atomic.Pointer[recording] // nil unless the nodes are comparing their data (recorded_states.go)
 
 	writeMu   sync.Mutex    // held while writing a checkpoint

@@ -19,7 +19,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/lookup/lookuptest"
 )
 
-var differential = flag.Int("differential", 1000, "number of random queries for the comparison with NSD and Knot DNS (see DESIGN.md)")
+var differential = flag.Int("differential", 1000, "number of random queries for the comparison with NSD and Knot DNS (see README.md)")
 
 // TestDifferential sends random questions about the golden zones to Eider, NSD and Knot, and
 // compares rcode, AA, TC and the sections as sets. Function known names intended differences.

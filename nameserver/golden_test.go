@@ -16,7 +16,7 @@ import (
 
 var update = flag.Bool("update", false, "write the answers into testdata; review them against RFCs and other servers")
 
-// TestGolden checks the answers to the questions in testdata/*.txtar. DESIGN.md describes the
+// TestGolden checks the answers to the questions in testdata/*.txtar. README.md describes the
 // format: files NAME.zone are zones, and the file "queries" contains blocks with a comment (the
 // rule), a question and the expected answer.
 func TestGolden(t *testing.T) {

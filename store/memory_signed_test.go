@@ -107,7 +107,7 @@ func contentMemory(v *View) (data, nsec, index int) {
 	return data, nsec, index
 }
 
-// DESIGN.md and docs/project/performance.md contain the memory size of signed zones.
+// README.md and docs/project/performance.md contain the memory size of signed zones.
 func TestMemoryOfASignedName(t *testing.T) {
 	const names = 20_000
 	s := open(t)

@@ -72,7 +72,7 @@ type Options struct {
 
 // Store is the state of a node. View may be called from any goroutine. Apply, SetConfiguration,
 // Advance, Load and Replace must be called from one goroutine, that of the state machine. Fold,
-// Snapshot and the other methods may run concurrently. DESIGN.md has the order of the locks.
+// Snapshot and the other methods may run concurrently. README.md has the order of the locks.
 type Store struct {
 	path         string
 	options      Options

@@ -23,7 +23,7 @@ import (
 )
 
 // The components of a Server. Each has the options and the components that it needs, which are declared
-// before it and do not change after New, followed by its own state. DESIGN.md has the order of their locks.
+// before it and do not change after New, followed by its own state. README.md has the order of their locks.
 
 // backend reads the state and proposes changes. In a sandbox, it reaches only the private copy.
 type backend struct {

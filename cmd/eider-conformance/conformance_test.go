@@ -61,16 +61,16 @@ func TestMissingPeersAreReported(t *testing.T) {
 	}
 }
 
-// DESIGN.md lists every rule with its justification.
+// README.md lists every rule with its justification.
 func TestRulesAreDocumented(t *testing.T) {
-	b, err := os.ReadFile("DESIGN.md")
+	b, err := os.ReadFile("README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	text := string(b)
 	check := func(name, reason string) {
 		if !strings.Contains(text, "| "+name+" | "+reason+" |") {
-			t.Errorf("DESIGN.md lacks the line\n| %s | %s |", name, reason)
+			t.Errorf("README.md lacks the line\n| %s | %s |", name, reason)
 		}
 	}
 	for _, r := range diff.Rules {

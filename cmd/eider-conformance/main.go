@@ -1,6 +1,6 @@
 // Command eider-conformance sends the same random queries for the same random zones to Eider, NSD,
 // Knot DNS and BIND, and compares the responses. It minimizes and prints every difference that no
-// rule explains (see DESIGN.md).
+// rule explains (see README.md).
 //
 // The exit status is 0 if all differences are explained, 1 if not, and 2 for a usage error or if
 // none of the other servers is installed.

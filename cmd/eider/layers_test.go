@@ -188,7 +188,7 @@ func TestLintLayersKeepPublicPackagesSmall(t *testing.T) {
 	modules := patterns{"*.*"} // the paths of Eider and of the standard library start with no domain
 	allowed := patterns{
 		"github.com/miekg/dns", "golang.org/x", "github.com/cloudflare/circl", "github.com/pquerna/otp",
-		"github.com/boombuler/barcode", "go.etcd.io/bbolt", // cluster/client/DESIGN.md explains bbolt
+		"github.com/boombuler/barcode", "go.etcd.io/bbolt", // cluster/client/README.md explains bbolt
 	}
 
 	public := []string{module + "cluster/client", module + "cluster/operator", module + "store/record", module + "zonefile"}

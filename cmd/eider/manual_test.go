@@ -247,13 +247,13 @@ var (
 	namedDir  = regexp.MustCompile("`([\\w/-]+)/[\\w-]+\\.go`")
 )
 
-// The Go files that the manual and each DESIGN.md mention exist: relative to the root, to the
+// The Go files that the manual and each README.md mention exist: relative to the root, to the
 // page, or to another file in the same line, as in "`store/view/view.go`, `apply.go`".
 func TestLintNamedFiles(t *testing.T) {
 	lintOnly(t)
 	root := os.DirFS("../..")
 	eachSource(t, func(page, text string) {
-		if path.Base(page) != "DESIGN.md" && !isManualPage(page) {
+		if path.Base(page) != "README.md" && !isManualPage(page) {
 			return
 		}
 		for line := range strings.Lines(text) {

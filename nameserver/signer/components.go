@@ -10,7 +10,7 @@ import (
 )
 
 // The components of a Signer. Each has pointers to those that it needs, which are declared before it,
-// followed by its own state. DESIGN.md has the order of their locks.
+// followed by its own state. README.md has the order of their locks.
 
 // environment reads and changes the state of the cluster. Its fields do not change after connect.
 type environment struct {

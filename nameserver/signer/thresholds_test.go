@@ -16,7 +16,7 @@ var maxReusedSets int
 //go:linkname maxWalk github.com/eider-dns/eider/store/dnssec.maxWalk
 var maxWalk int
 
-// Thresholds are sizes that select another code path (DESIGN.md). Zero fields stay as they are.
+// Thresholds are sizes that select another code path (README.md). Zero fields stay as they are.
 type Thresholds struct {
 	ComparedRRsets, ReusedRRsets, WalkedNames, ValidatedNames int
 	Signatures, RRsetsPerLoadStep, NamesPerReuseStep          int

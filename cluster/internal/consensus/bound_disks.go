@@ -27,7 +27,7 @@ import (
 // does not vote for C1, whose log is shorter. A list outside the log could still name C1.
 //
 // This file decides which disks count and which may connect. binding.go has the leader's part,
-// unbound_servers.go the rules of older feature levels, and DESIGN.md the argument for their safety.
+// unbound_servers.go the rules of older feature levels, and README.md the argument for their safety.
 
 // addressOf returns the host and port of a server.
 func addressOf(s raft.Server) string {

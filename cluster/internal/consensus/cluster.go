@@ -45,7 +45,7 @@ import (
 //   - The *epoch* increases whenever an operator recovers a cluster that has lost its majority (recover.go).
 //
 // Start with open.go and supervise.go for the life of a node, and with propose.go for that of a change.
-// node.go lists the parts, and DESIGN.md has the states of a node and the files by topic.
+// node.go lists the parts, and README.md has the states of a node and the files by topic.
 
 // StateMachine applies committed entries. Raft calls it from one goroutine. For a command,
 // ApplyBatch returns a []record.Result with one result for each change of the entry, or an error.

@@ -25,7 +25,7 @@ import (
 //  4. C starts. As for a replaced disk, A removes the vacancy, adds a non-voter and promotes it.
 //
 // Until step 2 is committed, no member changes and no disk is admitted (checkMayChangeServers).
-// DESIGN.md has the argument for the safety.
+// README.md has the argument for the safety.
 
 // olderFounderTimeout is the time for which the first changes wait for the feature level of a
 // cluster that was founded without one. That happens if a node of an older release takes part.

@@ -1,5 +1,5 @@
 // Package diff contains the rules that explain known differences between the responses of two
-// servers. DESIGN.md in the parent directory lists them.
+// servers. README.md in the parent directory lists them.
 //
 // Package nameserver/compare/reply parses and compares the responses.
 package diff

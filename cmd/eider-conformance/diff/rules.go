@@ -8,7 +8,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/compare/reply"
 )
 
-// Rules are tried in order. A test checks that DESIGN.md lists them.
+// Rules are tried in order. A test checks that README.md lists them.
 var Rules = []Rule{
 	{
 		Name: "ANY: different subset of RRsets",

@@ -12,7 +12,7 @@ import (
 )
 
 // By default Go collects garbage when the heap has doubled. A node with a million names uses 200
-// MB, which are cheap to scan (store/DESIGN.md), so it would allow 200 MB of garbage. A node with
+// MB, which are cheap to scan (store/README.md), so it would allow 200 MB of garbage. A node with
 // few names would collect after every few megabytes. Therefore gcHeadroom bytes of garbage are
 // allowed regardless of the live heap, within the limits of minGCPercent and maxGCPercent (GOGC).
 // The lower limit keeps the cost per allocated byte constant for large heaps.

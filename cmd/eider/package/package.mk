@@ -109,7 +109,7 @@ $(DIST)/share: $(NATIVE) $(DIST)/THIRD-PARTY
 
 # The manual and every file that it links to. The tests of cmd/eider/internal/manual read this list.
 ARCHIVED := LICENSE README.md CHANGELOG.md cluster-config.json docs examples
-ARCHIVED += cmd/eider/DESIGN.md cmd/eider/node/DESIGN.md cmd/eider-bench/DESIGN.md
+ARCHIVED += cmd/eider/README.md cmd/eider/node/README.md cmd/eider-bench/README.md
 
 # The trial and the examples call bin/eider.
 archives: $(SYSTEMS:%=$(DIST)/%) $(DIST)/share ## build the archives of all systems into dist/

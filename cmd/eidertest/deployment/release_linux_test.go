@@ -50,7 +50,7 @@ func TestLongReleaseIsReproducible(t *testing.T) {
 		binary.Close()
 
 		trial := exec.Command("sh", "-ec", "tar xf eider-1.2.3-linux-*.tar.gz; cd eider-1.2.3-linux-*/; bin/eider version; "+
-			"ls docs/README.md cmd/eider/DESIGN.md; ! find . -name '*.go' | grep .")
+			"ls docs/README.md cmd/eider/README.md; ! find . -name '*.go' | grep .")
 		trial.Dir = filepath.Join(tree, "dist")
 		if out, err := trial.CombinedOutput(); err != nil {
 			t.Errorf("the archive must have bin/eider, the manual and no Go files: %v\n%s", err, out)

@@ -1,4 +1,4 @@
-// Package alerts reports the problems of a cluster to webhooks, and calls heartbeats. DESIGN.md
+// Package alerts reports the problems of a cluster to webhooks, and calls heartbeats. README.md
 // explains which node sends what.
 package alerts
 

@@ -195,7 +195,7 @@ func TestMarkdownIsAdaptedToTheWebInterface(t *testing.T) {
 		{"blocks have no marked flags", "```\na\n--force\n```", "a\n--force\n"},
 		{"attributes have no marked flags", "## With `--own`", `id="with---own"`},
 		{"examples are served", "[a](../../examples/a.yml)", `href="./../examples/a.yml"`},
-		{"other files are named", "[the `a`](../../a/DESIGN.md).", "<p>the <code>a</code> (a/DESIGN.md in the release archive).</p>"},
+		{"other files are named", "[the `a`](../../a/README.md).", "<p>the <code>a</code> (a/README.md in the release archive).</p>"},
 		{"packages have the changelog", "[a](../../CHANGELOG.md)", "/usr/share/doc/eider/changelog.gz"},
 		{"other sites stay linked", "[a](https://example.org/#a)", `href="https://example.org/#a"`},
 	} {
