@@ -8,6 +8,7 @@ linters:
     - lll
     - misspell
     - sloglint
+    - testifylint
     - unconvert
   disable:
     - govet # make vet runs it
@@ -22,6 +23,10 @@ linters:
       forbidden-keys: [level, msg, time] # each line has them already
       static-msg: true
       msg-style: lowercased
+    testifylint:
+      disable:
+        - require-error # a test goes on if it can
+        - float-compare # counters and JSON numbers are exact
     staticcheck:
       checks: ["all", "-ST1000", "-ST1003", "-ST1016", "-ST1020", "-ST1021", "-ST1022", "-QF1001", "-QF1008"]
       dot-import-whitelist: [github.com/eider-dns/eider/cmd/eidertest/internal/e2e]

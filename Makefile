@@ -95,8 +95,8 @@ cluster: run ## the same as run
 demo: build ## show in 30 s what happens when nodes fail
 	@sh examples/demo.sh $(BIN)/eider
 
-docs: ## regenerate the command and metric reference in docs/ from the program
-	$(GO) test -run TestCommandsPage ./cmd/eider -update
+docs: ## regenerate the reference of commands, jobs and metrics in docs/ from the program
+	$(GO) test -run 'Test(Commands|Jobs)Page' ./cmd/eider -update
 	$(GO) test -run TestMetricsPage ./cluster/admin/metrics -update
 
 test: build ## the core: unit tests, golden zones and end-to-end tests; two to five minutes

@@ -32,8 +32,8 @@ func (f *FSM) runVerifier() {
 
 	tick := time.NewTicker(f.options.VerifyEvery)
 	defer tick.Stop()
-	var retry <-chan time.Time // fires after a failed rewrite
-	job := f.options.Jobs.Add("verifying the store")
+	var retry <-chan time.Time                       // fires after a failed rewrite
+	job := f.options.Jobs.Add("verifying the store") // works on each node
 
 	for {
 		wasReported := false
@@ -105,7 +105,7 @@ func (f *FSM) rewrite(reason error) bool {
 	f.writeMu.Lock()
 	defer f.writeMu.Unlock()
 
-	job := f.options.Jobs.Add("rewriting the store")
+	job := f.options.Jobs.Add("rewriting the store") // works on each node
 	job.StepIO(f.store.KeyCount())
 	defer job.End()
 

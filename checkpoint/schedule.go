@@ -119,7 +119,7 @@ func (f *FSM) writeCheckpoint(reached store.LogPosition) error {
 	f.writeMu.Lock()
 	defer f.writeMu.Unlock()
 
-	job := f.options.Jobs.Add("writing a checkpoint")
+	job := f.options.Jobs.Add("writing a checkpoint") // works on each node
 	// StepIO marks the job as busy, with a time limit that grows with the number of keys.
 	job.StepIO(max(f.store.KeyCount(), f.store.Durable().Entries))
 	defer job.End() // Stats reports errors

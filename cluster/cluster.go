@@ -1,15 +1,7 @@
 // Package cluster is the entry to this node's part of the Raft cluster. The code is in internal/consensus,
 // and `go doc ./cluster/internal/consensus Node` shows the methods of [Node].
 //
-// The directories, including those in internal, form five groups:
-//
-//   - Consensus: consensus, batch, replication, port, raftlog, segments, datadir, config, clusterconfig, pki, invitation,
-//     secrets, leases; its parts addressbook, clusterinfo, comparison, invitation, nodecerts, progress and raftconfig; and for tests,
-//     clustertest, simulation, memnet and virtual.
-//   - Interfaces: console (input lines), admin (the socket), api (HTTP), client, operator, route, parameters, fairshare.
-//   - Zones: zoneconfig, zoneload, zonesync, takeover, history, timeline, effects, diagnose, checks, zonefilter, zonetest.
-//   - Accounts: accounts, tokens, oidc, audit.
-//   - Monitoring: monitor, nodestatus, statistics, inspect, tail.
+// README.md has a map of the directories.
 package cluster
 
 import (

@@ -77,7 +77,7 @@ func Open(node, path string, log *slog.Logger) (*Log, error) {
 func (l *Log) ReportTo(jobs *scheduling.Jobs) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.job = jobs.Add("writing audit_file")
+	l.job = jobs.Add("writing audit_file") // works on each node
 }
 
 // PrepareSwitch opens the file at a new path; calling activate switches to it. An empty path means

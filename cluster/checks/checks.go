@@ -172,7 +172,7 @@ func (c *Checker) runProbes() {
 	slow := scheduling.NewTicker(leaderTick)
 	defer fast.Stop()
 	defer slow.Stop()
-	job := c.o.Jobs.Add("starting health checks")
+	job := c.o.Jobs.Add("starting health checks") // works on each node
 	defer job.End()
 	for {
 		job.Step()
@@ -194,7 +194,7 @@ func (c *Checker) runProbes() {
 func (c *Checker) runUpdates() {
 	common := scheduling.NewTicker(leaderTick)
 	defer common.Stop()
-	job := c.o.Jobs.Add("updating pools")
+	job := c.o.Jobs.Add("updating pools") // works on the leader
 	defer job.End()
 	for {
 		job.Step()

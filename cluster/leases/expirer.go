@@ -100,7 +100,7 @@ func (e *Expirer) Close() {
 func (e *Expirer) run(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	job := e.options.Jobs.Add("ending leases")
+	job := e.options.Jobs.Add("ending leases") // works on the leader
 	defer job.End()
 
 	for {

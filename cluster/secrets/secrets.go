@@ -135,7 +135,7 @@ func (k *Keeper) Close() {
 func (k *Keeper) run() {
 	t := scheduling.NewTicker(pollInterval)
 	defer t.Stop()
-	job := k.o.Jobs.Add("rotating cookie secrets")
+	job := k.o.Jobs.Add("rotating cookie secrets") // works on the leader, and partly each node
 	defer job.End()
 	for t.Wait(k.ctx) {
 		job.Step()

@@ -98,7 +98,7 @@ func (r *Recorder) run() {
 	lastSave := time.Now()
 	savedTotal := uint64(0)
 	hasFailed := false
-	job := r.jobs.Add("writing query statistics")
+	job := r.jobs.Add("writing query statistics") // works on each node
 	for isRunning := true; isRunning; {
 		select {
 		case <-r.stop:

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
@@ -172,50 +174,49 @@ func escapeCell(text string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(escapeMarkdown(strings.TrimSpace(text)), `\|`, "|"), "|", `\|`)
 }
 
-// docs/project/architecture.md states the responsibility of each package, except for subpackages of those.
-func TestLintArchitectureListsEveryPackage(t *testing.T) {
+// The page of a top-level directory states the responsibility of each package in it, except for subpackages of those.
+func TestLintDirectoryPagesListEveryPackage(t *testing.T) {
 	lintOnly(t)
-	const name = "../../docs/project/architecture.md"
-	page, err := os.ReadFile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, table, _ := strings.Cut(string(page), "\n## Packages\n")
-	table, _, _ = strings.Cut(table, "\n## ")
-	for owner := range allPackages(t) {
-		if strings.Count(owner, "/") < 2 && !strings.Contains(table, "`"+owner+"`") {
-			t.Errorf("%s does not list the package %s", name, owner)
+
+	for name := range allPackages(t) {
+		if strings.Count(name, "/") != 1 {
+			continue
 		}
+
+		page, err := os.ReadFile(path.Join("../..", path.Dir(name), "README.md"))
+		require.NoError(t, err)
+		isListed := strings.Contains(string(page), "`"+path.Base(name)+"`")
+		assert.True(t, isListed, "%s/README.md must list %s", path.Dir(name), name)
 	}
 }
 
-// The table of background jobs has each job that a node reports, with its file.
-func TestLintArchitectureListsEveryJob(t *testing.T) {
-	lintOnly(t)
-	page, err := os.ReadFile("../../docs/project/architecture.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addsJob := regexp.MustCompile(`\b[jJ]obs\.Add\("([^"]+)"`)
-	found := 0
-	for dir := range allPackages(t) {
-		files, _ := fs.Glob(os.DirFS("../.."), dir+"/*.go")
-		for _, file := range slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {
-			code, err := os.ReadFile("../../" + file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, m := range addsJob.FindAllSubmatch(code, -1) {
-				found++
-				if !regexp.MustCompile(`\*` + regexp.QuoteMeta(string(m[1])) + `\*.*` + file).Match(page) {
-					t.Errorf("docs/project/architecture.md does not list the job %q of %s", m[1], file)
-				}
-			}
+var jobDeclaration = regexp.MustCompile(`(?:\b[jJ]obs\.Add\(|const \w+Job = )"([^"]+)"\)?(?: +// works on (.+))?`)
+
+// The reference has each job that a node reports. `make docs` updates it.
+func TestJobsPage(t *testing.T) {
+	const name = "../../docs/reference/jobs.md"
+	page, err := os.ReadFile(name)
+	require.NoError(t, err)
+	head, _, _ := strings.Cut(string(page), generatedMarker)
+
+	var rows []string
+	eachSource(t, func(file, code string) {
+		if path.Ext(file) != ".go" || strings.HasSuffix(file, "_test.go") {
+			return
 		}
+		for _, match := range jobDeclaration.FindAllStringSubmatch(code, -1) {
+			assert.NotEmpty(t, match[2], "the job %q in %s needs a comment such as // works on the leader", match[1], file)
+			rows = append(rows, fmt.Sprintf("| *%s* | %s | `%s` |\n", match[1], match[2], file))
+		}
+	})
+	slices.Sort(rows)
+	want := head + generatedMarker + "\n| job | works on | source |\n|---|---|---|\n" + strings.Join(rows, "")
+
+	if *updatePage {
+		require.NoError(t, os.WriteFile(name, []byte(want), 0o644))
+		return
 	}
-	if found < 20 {
-		t.Errorf("found %d jobs in the source, want more", found)
-	}
+	assert.Equal(t, want, string(page), "run `make docs`, and commit the page")
 }
 
 var flowStep = regexp.MustCompile("(?m)^\\| `([\\w./-]+\\.go)` \\| `(\\w+)` \\|")

@@ -198,7 +198,7 @@ func (f *Follower) sortedTargets(isWanted func(*target) bool) []Target {
 // run keeps the addresses up to date for one term.
 func (f *Follower) run(term context.Context) {
 	var pausedUntil time.Time
-	job := f.options.Jobs.Add("resolving ALIAS targets")
+	job := f.options.Jobs.Add("resolving ALIAS targets") // works on the leader
 	defer job.End()
 	for now := range scheduling.Ticks(term, pollInterval) {
 		job.Step()

@@ -125,7 +125,7 @@ func (f *Follower) Close() {
 // run follows the catalogs for one term.
 func (f *Follower) run(term context.Context) {
 	var pausedUntil time.Time
-	job := f.options.Jobs.Add("following catalogs")
+	job := f.options.Jobs.Add("following catalogs") // works on the leader
 	defer job.End()
 	f.step = job.Step
 	for start := range scheduling.Ticks(term, pollInterval) {

@@ -39,7 +39,7 @@ type zoneMove struct {
 func (f *Follower) runMoves(term context.Context) {
 	var watcher store.ZoneWatcher
 	zones := make(map[record.Name]*zoneMove)
-	job := f.options.Jobs.Add("moving zones between catalogs")
+	job := f.options.Jobs.Add("moving zones between catalogs") // works on the leader
 	defer job.End()
 	for now := range scheduling.Ticks(term, moveCheckInterval) {
 		job.Step()

@@ -98,7 +98,7 @@ func (s *Sender) Stats() Stats { return Stats{Connected: s.connected.Load(), Sen
 
 // run connects to the receiver and reconnects after errors.
 func (s *Sender) run(ctx context.Context) {
-	job := s.options.Jobs.Add("sending dnstap messages")
+	job := s.options.Jobs.Add("sending dnstap messages") // works on each node
 	defer job.Finish(nil)
 	for logged := false; ctx.Err() == nil; {
 		err := s.connect(ctx)

@@ -111,7 +111,7 @@ func (s *Sender) run(ctx context.Context) {
 	defer pollTicker.Stop()
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
-	job := s.options.Jobs.Add("notifying secondaries")
+	job := s.options.Jobs.Add("notifying secondaries") // works on the leader
 	defer job.End()
 	for {
 		job.Step()

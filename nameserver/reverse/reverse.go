@@ -107,7 +107,7 @@ func (m *Maintainer) Stats() (s Stats) {
 
 // run maintains the records for one term.
 func (m *Maintainer) run(term context.Context) {
-	job := m.options.Jobs.Add("updating PTR records")
+	job := m.options.Jobs.Add("updating PTR records") // works on the leader
 	defer job.End()
 	for range scheduling.Ticks(term, pollInterval) {
 		job.Step()

@@ -226,7 +226,7 @@ func (p *Refresher) run() {
 	defer t.Stop()
 	var leading leadership
 	defer leading.stop()
-	job := p.options.Jobs.Add("refreshing secondary zones")
+	job := p.options.Jobs.Add("refreshing secondary zones") // works on the leader, and partly each node
 	defer job.End()
 	for {
 		job.Step()

@@ -104,7 +104,7 @@ func storedGaps(view *store.View) (list []rollover.Gap) {
 
 // storeGaps replicates the gaps that this leader has noticed, so that they outlast restarts.
 func (s *clusterClock) storeGaps(ctx context.Context) {
-	job := s.options.Jobs.Add("recording clock steps")
+	job := s.options.Jobs.Add("recording clock steps") // works on the leader
 	defer job.End()
 
 	for range scheduling.Ticks(ctx, time.Second) {

@@ -104,7 +104,7 @@ func (s *maintainer) maintainZones() {
 	var nextHandOver, lastStep time.Time
 	ticker := scheduling.NewTicker(tickInterval)
 	defer ticker.Stop()
-	job := s.options.Jobs.Add("signing zones")
+	job := s.options.Jobs.Add("signing zones") // works on the leader
 	defer job.End()
 
 	for busy := false; busy || ticker.Wait(s.ctx); {

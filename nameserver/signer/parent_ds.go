@@ -168,8 +168,8 @@ const dsAuditInterval = day
 // syncParentDS updates the DS RRsets in the parent zones of this cluster, until ctx is cancelled at
 // the end of this node's leadership.
 func (s *delegationKeeper) syncParentDS(ctx context.Context) {
-	zones := newAgenda[string](&s.options) // the state of a zone is the last error that was logged for it
-	job := s.options.Jobs.Add("updating DS records")
+	zones := newAgenda[string](&s.options)           // the state of a zone is the last error that was logged for it
+	job := s.options.Jobs.Add("updating DS records") // works on the leader
 	defer job.End()
 
 	for now := range scheduling.Ticks(ctx, tickInterval) {

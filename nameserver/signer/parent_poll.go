@@ -180,7 +180,7 @@ func (p *zonePolls) advance(view *store.View, apex record.Name, now time.Time) (
 // their DNSKEY RRset, until ctx is cancelled at the end of this node's leadership.
 func (s *delegationKeeper) pollServers(ctx context.Context) {
 	zones := newAgenda[zonePolls](&s.options)
-	job := s.options.Jobs.Add("querying parent zones")
+	job := s.options.Jobs.Add("querying parent zones") // works on the leader
 	defer job.End()
 
 	for now := range scheduling.Ticks(ctx, tickInterval) {

@@ -55,7 +55,7 @@ type revalidation struct {
 func (s *revalidator) revalidateZones() {
 	allZones := revalidation{}
 	invalidZones := revalidation{invalidOnly: true}
-	job := s.options.Jobs.Add("validating signatures")
+	job := s.options.Jobs.Add("validating signatures") // works on each node
 
 	for wait := time.Second; sleep.For(s.ctx, scheduling.UntilNextTick(wait)); {
 		job.Step()

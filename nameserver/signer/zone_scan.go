@@ -55,7 +55,7 @@ func (s *zoneScanner) scanZones() {
 	zones := newAgenda[struct{}](&s.options)
 	var lastStep time.Time
 	loggedErr := ""
-	job := s.options.Jobs.Add("checking signature expirations")
+	job := s.options.Jobs.Add("checking signature expirations") // works on each node
 	defer job.End()
 
 	for elapsed := time.Duration(0); sleep.For(s.ctx, scheduling.UntilNextTick(scanPause(elapsed))); {

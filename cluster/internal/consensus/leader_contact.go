@@ -47,7 +47,7 @@ type contactSaver struct {
 // saveContactTimes updates the file periodically, and when r is closed.
 func (r *raftInstance) saveContactTimes() {
 	s := contactSaver{r: r, asOf: r.started}
-	job := r.jobs.Add("writing leader-contact")
+	job := r.jobs.Add("writing leader-contact") // works on each node
 
 	for now := range r.activity.Ticks(r.ctx, contactCheckInterval) {
 		if s.isDue(now) {

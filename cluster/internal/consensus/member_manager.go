@@ -130,7 +130,7 @@ type leaderUpdate struct {
 func (m *memberManager) run(r *raftInstance) {
 	tick := time.NewTimer(min(firstLevelPoll, m.tuning.Poll)) // the leader of a new cluster is elected quickly
 	defer tick.Stop()
-	job := m.jobs.Add("managing members")
+	job := m.jobs.Add("managing members") // works on the leader, and partly each node
 	defer job.End()
 
 	for {

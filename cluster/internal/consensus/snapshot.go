@@ -34,7 +34,7 @@ func (r *raftInstance) runSnapshots() {
 
 	tick := r.activity.NewTicker(min(snapshotCheckInterval, r.tuning.Poll))
 	defer tick.Stop()
-	job := r.jobs.Add("compacting the log")
+	job := r.jobs.Add("compacting the log") // works on each node
 	defer job.End()
 
 	for tick.Wait(r.ctx) {

@@ -146,7 +146,7 @@ func (bw *backupWriter) scheduleBackups(to config.Backup) {
 
 	ctx, cancel := context.WithCancel(context.Background())
 	b := &backupSchedule{writer: bw, config: to, stopped: make(chan struct{}), wake: make(chan struct{}, 1), cancel: cancel}
-	b.pruning = bw.settings.Jobs.Add("deleting old backups")
+	b.pruning = bw.settings.Jobs.Add("deleting old backups") // works on each node
 	if previous != nil {
 		b.previousFailures = previous.failures()
 	}

@@ -35,7 +35,7 @@ const (
 )
 
 // conditionsJob names the collection of the conditions among the jobs.
-const conditionsJob = "checking disks, certificate files and zones"
+const conditionsJob = "checking disks, certificate files and zones" // works on each node
 
 // conditionsMaxWait is the time for which the status of the cluster waits for the conditions of a
 // node, and conditionsRetry the interval between its requests.

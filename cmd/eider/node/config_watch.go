@@ -38,7 +38,7 @@ func (w *configWatch) run(ctx context.Context) {
 		active   *activeConfig // stored settings decide whether a change of the file has an effect
 	}
 
-	job := w.settings.Jobs.Add("reading the configuration file")
+	job := w.settings.Jobs.Add("reading the configuration file") // works on each node
 	var seen stamp
 	for range scheduling.Ticks(ctx, configCheckInterval) {
 		job.StepIO(0)

@@ -35,7 +35,7 @@ type deletedZoneKeeper struct {
 // loop continues pending serial jumps.
 func (k *deletedZoneKeeper) lead(term context.Context) {
 	jump := serialJump{log: k.log, store: k.store, proposer: k.proposer}
-	job := k.settings.Jobs.Add("expiring deleted zones")
+	job := k.settings.Jobs.Add("expiring deleted zones") // works on the leader
 	defer job.End()
 
 	for {
@@ -87,7 +87,7 @@ type unconfirmedChanges struct {
 
 // lead undoes unconfirmed changes after their time has expired, for one term.
 func (u *unconfirmedChanges) lead(term context.Context) {
-	job := u.settings.Jobs.Add("undoing unconfirmed changes")
+	job := u.settings.Jobs.Add("undoing unconfirmed changes") // works on the leader
 	defer job.End()
 
 	var pausedUntil time.Time

@@ -35,7 +35,7 @@ type reencryption struct {
 
 // lead runs for one term. It stores no progress: the values show what remains.
 func (r reencryption) lead(term context.Context) {
-	job := r.jobs.Add("re-encrypting keys")
+	job := r.jobs.Add("re-encrypting keys") // works on the leader
 	defer job.End()
 
 	for term.Err() == nil {

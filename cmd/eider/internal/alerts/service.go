@@ -83,7 +83,7 @@ func (s *Service) Run(ctx context.Context) {
 	defer s.startSaving(&w.tracker)()
 	defer w.requests.Wait()
 
-	job := s.options.Jobs.Add("sending alerts")
+	job := s.options.Jobs.Add("sending alerts") // works on the leader, or each node if there is none
 	for now := range scheduling.Ticks(ctx, pollInterval) {
 		job.Step()
 		s.poll(ctx, &w, now)

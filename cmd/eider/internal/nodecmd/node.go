@@ -253,7 +253,7 @@ func settingsFromFlags(c *cli.Context, queue *logqueue.Queue) (s node.Settings, 
 		return s, cmdline.NewError("node", err)
 	}
 
-	queue.Job = s.Jobs.Add("writing to standard error")
+	queue.Job = s.Jobs.Add("writing to standard error") // works on each node
 	queue.Resumed = func(dropped uint64) {
 		s.Log.Error("log lines dropped: standard error was not read", slog.Uint64("lines", dropped))
 	}

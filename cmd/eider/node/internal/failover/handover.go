@@ -144,7 +144,7 @@ func (h *HandOver) probeAll(ctx context.Context, tasks []Task) []bool {
 // Lead runs for one term of the leader. ctx lasts until the node stops: a hand-over ends the term
 // before it is complete.
 func (h *HandOver) Lead(ctx, term context.Context) {
-	job := h.Jobs.Add("comparing transfers and lookups with other voters")
+	job := h.Jobs.Add("comparing transfers and lookups with other voters") // works on the leader
 	defer job.End()
 
 	var schedule comparisonSchedule

@@ -60,7 +60,7 @@ type keeperState struct {
 
 // Lead runs for one term of the leader.
 func (k *NameKeeper) Lead(term context.Context) {
-	job := k.Jobs.Add("updating the addresses of the nodes")
+	job := k.Jobs.Add("updating the addresses of the nodes") // works on the leader
 	defer job.End()
 
 	state := k.newState()

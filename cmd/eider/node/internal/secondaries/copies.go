@@ -299,7 +299,7 @@ func (c *Copies) CompareCatalog(ctx context.Context, zone record.Zone) *client.C
 
 // Run checks the copies of all catalogs, for one term of the leader.
 func (c *Copies) Run(term context.Context) {
-	job := c.options.Jobs.Add("comparing catalogs")
+	job := c.options.Jobs.Add("comparing catalogs") // works on the leader, and partly each node
 	defer job.End()
 	for now := range scheduling.Ticks(term, checkInterval) {
 		job.Step()

@@ -73,7 +73,7 @@ type attempt struct {
 
 // Run compares zones during one term as the leader, one transfer at a time.
 func (c ZoneComparer) Run(term context.Context) {
-	job := c.Jobs.Add("comparing zones with secondaries")
+	job := c.Jobs.Add("comparing zones with secondaries") // works on the leader
 	defer job.End()
 
 	var used, uncompared zoneindex.Index[record.Zone]
