@@ -70,6 +70,9 @@ func (l *problemList) addPools(n *NodeStatus) {
 		if p.View != "" {
 			lacking += " in view " + p.View
 		}
+		if p.View != "" && (p.Empty || p.Family != "") {
+			effect += "; in a signed zone, they have the default addresses instead"
+		}
 
 		l.add(codePoolDown, Problem{
 			Kind: kindPool, Zone: p.Zone, Subject: p.Name,

@@ -93,11 +93,11 @@ func TestAliasThatAnswersForItsOwnTargetIsReported(t *testing.T) {
 func TestLocalCNAMEThatLeadsElsewhereIsNoRotation(t *testing.T) {
 	f, w := followLocalTarget(t, "lb CNAME blue.elsewhere.test.\n")
 	target := f.targets[record.SubjectOfTarget(record.MustName(localTarget))]
-	target.update(time.Now(), addrs("192.0.2.1"))
-	target.update(time.Now(), addrs("192.0.2.2"))
+	target.update(time.Now(), addrs("1"))
+	target.update(time.Now(), addrs("2"))
 
 	w.Must(storetest.Op(t, record.OpReplaceRRset, localTarget+" 60 CNAME green.elsewhere.test."))
 	f.step(t, time.Now())
 
-	assert.Equal(t, addrs("192.0.2.3"), target.update(time.Now(), addrs("192.0.2.3")))
+	assert.Equal(t, addrs("3"), target.update(time.Now(), addrs("3")))
 }

@@ -99,7 +99,7 @@ func TestResetKeepsTheOperatorsSettings(t *testing.T) {
 func TestStatusNamesTheGuardThatRefusesARemoval(t *testing.T) {
 	x := newFixture(t, "cat.")
 	x.follow(1, 1, 2)
-	x.Must(record.SetZoneSettingOp(record.MustName("m1.test."), record.ZoneGuard, []byte("removals<30%")))
+	x.Must(record.SetZoneSettingOp(record.MustName("m1.test."), record.ZoneGuard, (&record.Guard{Removals: 30}).Encode()))
 
 	x.follow(2, 2, 2)
 

@@ -28,6 +28,8 @@ func TestNotifyFromReturnedPrimary(t *testing.T) {
 	}}})
 	must(t, err)
 	b.waitFor("the first primary has failed", func() bool { return b.secondary.isUnreachable(returned) })
+	// A NOTIFY during a refresh is followed after a pause, which never ends with the frozen clock.
+	b.waitFor("the refresh has ended", func() bool { return b.secondary.Stats().Pulling == 0 })
 	l, err = net.Listen("tcp", returned.Addr.String())
 	must(t, err)
 	servePrimary(t, l, func(q *dns.Msg) []*dns.Msg {
