@@ -33,7 +33,7 @@ func findIgnoredSettings(e *examination) {
 	role := string(e.view.ZoneSetting(apex, record.ZoneCatalog))
 	feed := record.Feed(e.view.ZoneSetting(apex, record.ZoneFeed))
 	reportIf(e.hasSetting(record.ZoneTemplate) && role != record.CatalogConsumer, "template", "it needs catalog=consumer")
-	reportIf(feed.Notifies() && role == "", "feed", "it needs catalog=producer")
+	reportIf(feed.Notifies() && role == "", "feed", "the zone is no catalog")
 
 	if member, err := record.DecodeMember(e.view.ZoneSetting(apex, record.ZoneMember)); err == nil {
 		listsAllZones := record.Feed(e.view.ZoneSetting(member.Catalog, record.ZoneFeed)) == record.FeedAllZones

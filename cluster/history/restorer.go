@@ -164,13 +164,19 @@ func restoreCommentedPTR(wanted, past, current nameState, comments []record.Comm
 // restoreAliasAddresses adds the addresses that a returning ALIAS had, since it keeps these until its target
 // is resolved. It must be called before write: addresses cannot be added next to an ALIAS.
 func (z *zoneRestore) restoreAliasAddresses(name record.Name, wanted, past, current nameState) {
-	returns := wanted.has(record.TypeAlias) && !current.hasAddressSource()
+	wantedAlias := wanted[rrsetID{t: record.TypeAlias}]
+	currentAlias := current[rrsetID{t: record.TypeAlias}]
+	returns := wantedAlias.servesOtherThan(record.TypeAlias, &currentAlias)
 	if !returns || z.returnsToVersion() || !z.attributeLevel {
 		return
 	}
 
+	if current.has(record.TypeAlias) {
+		remove := record.RemoveRRsetOp(z.current.zone.Apex, name, record.TypeAlias)
+		z.written.removals = append(z.written.removals, remove.WithFlags(record.OpLenient))
+	}
 	for _, id := range []rrsetID{{t: record.TypeA}, {t: record.TypeAAAA}} {
-		if was := past[id]; len(was.fromAlias) > 0 && len(current[id].records)+len(wanted[id].records) == 0 {
+		if was := past[id]; len(was.fromAlias) > 0 && len(wanted[id].records) == 0 {
 			add := record.AddOp(z.current.zone.Apex, name, id.t, was.servedTTL, was.fromAlias...)
 			z.written.others = append(z.written.others, add.WithFlags(record.OpLenient))
 		}

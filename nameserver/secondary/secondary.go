@@ -17,6 +17,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -345,6 +346,7 @@ func (p *Refresher) syncTask(view View, apex record.Name, now time.Time) {
 	if r, ok := DecodeRefreshed(view.ZoneSetting(apex, record.ZoneRefresh)); ok && r.Checked > 0 {
 		t.checked = true
 		now = now.Add(time.Duration(p.options.Rand() * float64(takeOverTime)))
+		t.lastGood = max(0, slices.IndexFunc(primaries, func(m Primary) bool { return m.String() == r.Primary }))
 	}
 	p.schedule(t, now)
 }
@@ -412,7 +414,12 @@ func (p *Refresher) firstAddress(z *task) netip.Addr {
 	if len(z.notifiers) > 0 {
 		z.notifier = z.notifiers[0]
 	}
-	z.lastGood = 0 // the primaries are in order of preference
+
+	// The primaries are in order of preference. A forced refresh accepts any serial, though, so it stays
+	// with the last one: a preferred one may lag.
+	if z.mode == refreshNormal {
+		z.lastGood = 0
+	}
 	z.lastGood = p.primaryOrder(z)[0]
 	return z.primaries[z.lastGood].Addr.Addr()
 }
@@ -480,7 +487,8 @@ func (p *Refresher) startRefresh(ctx context.Context, z *task, addr netip.Addr) 
 // could accept a version that the user has never seen.
 const maxForcedRetries = 3
 
-// keepForcedMode makes the next refresh repeat a forced one that has failed.
+// keepForcedMode makes the next refresh repeat a forced one that has failed. It overrides no guard, since
+// the primary may have another version by then.
 func (z *task) keepForcedMode(mode refreshMode, err error) {
 	if err == nil || mode == refreshNormal || z.forcedRetries == maxForcedRetries {
 		z.forcedRetries = 0
@@ -489,7 +497,7 @@ func (z *task) keepForcedMode(mode refreshMode, err error) {
 
 	z.failures = z.forcedRetries // earlier failures must not delay it
 	z.forcedRetries++
-	z.mode = max(z.mode, mode)
+	z.mode = max(z.mode, refreshForced)
 }
 
 // finishRefresh schedules the next refresh of a zone.

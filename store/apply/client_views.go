@@ -357,11 +357,8 @@ func (rg *rrsetGenerator) generateForView(
 	})
 
 	data := m.RData()
-	keepsDefaults := !known && len(m.Common) == 0 && rg.level >= keptAddressesLevel
-	if !keepsDefaults {
-		put(v, record.TypeA, data[0])
-		put(v, record.TypeAAAA, data[1])
-	}
+	put(v, record.TypeA, data[0])
+	put(v, record.TypeAAAA, data[1])
 	if len(m.Common) == 0 && rg.level >= noAddressLevel {
 		put(v, record.TypeNoAddress, [][]byte{record.NoAddressData})
 	}

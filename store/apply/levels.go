@@ -52,6 +52,5 @@ const (
 	retiredDSLevel     = record.Level13 // generated DS records of removed keys are skipped
 	foreignParentLevel = record.Level13 // the DS records in a zone of another signer are not the cluster's
 	keyTTLWarningLevel = record.Level13 // a TTL that the signer overrides causes a warning
-	keptAddressesLevel = record.Level13 // an ALIAS of a view hides no default address before its target is resolved
 	boundReleaseLevel  = record.Level13 // the release of a catalog ends when its NOTIFY targets change
 )

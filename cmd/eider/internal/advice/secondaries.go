@@ -86,7 +86,11 @@ func (c *Change) warnDetachedZones(ctx context.Context, s Stored) {
 			continue
 		}
 
-		if cutOff := targetsNotIn(s.NotifyTargets(was.catalog), notify.Configured(s.View, was.apex).Targets); len(cutOff) > 0 {
+		var supplied []notify.Target
+		if len(s.Access.At(s.View).TransferRules(s.View, was.apex)) > 0 {
+			supplied = notify.Configured(s.View, was.apex).Targets
+		}
+		if cutOff := targetsNotIn(s.NotifyTargets(was.catalog), supplied); len(cutOff) > 0 {
 			code("leaves_secondaries").in(was.apex).warnf(ctx,
 				"%s loses the NOTIFY targets and the access rules of the catalog %s, so these secondaries may keep old records: %s; "+
 					"give the zone its own notify= and rule for transfers", was.apex, was.catalog, listSome(cutOff))

@@ -59,7 +59,7 @@ func confirmRemovals(ctx context.Context, c *cli.Context, node *client.Client, a
 }
 
 // printCatalogStatus prints the state of a catalog consumer.
-func printCatalogStatus(c *cli.Context, s *catalog.Status) {
+func printCatalogStatus(c *cli.Context, zone string, s *catalog.Status) {
 	if s.Problem != "" {
 		output.Message(c, "NOT APPLIED, %s unchanged: %s", operator.Count(s.Zones, "zone"), s.Problem)
 		return
@@ -67,8 +67,9 @@ func printCatalogStatus(c *cli.Context, s *catalog.Status) {
 	output.Line(c, "catalog consumer: %s, %s created from it; pending: create %d, change %d, reset %d, remove %d",
 		operator.Count(s.Members, "member"), operator.Count(s.Zones, "zone"), s.Create, s.Change, s.Reset, s.Remove)
 	if s.Held {
-		output.Message(c, "HELD: %s and %s wait for `eider zone refresh --confirm-removals`",
-			operator.Count(s.Remove, "removal"), operator.Count(s.Reset, "reset"))
+		output.Message(c, "HELD: %s and %s wait for `%s`",
+			operator.Count(s.Remove, "removal"), operator.Count(s.Reset, "reset"),
+			suggest.Command("eider zone refresh --confirm-removals %v", zone))
 	}
 	if len(s.Going) > 0 {
 		output.Line(c, "to be removed or reset: %s", joinFirst(s.Going, s.Remove+s.Reset))
@@ -78,6 +79,7 @@ func printCatalogStatus(c *cli.Context, s *catalog.Status) {
 	}
 	if s.Clashes > 0 {
 		output.Line(c, "skipped, since zones of these names already exist: %s", joinFirst(s.Clash, s.Clashes))
+		output.Message(c, "remove them from the catalog at its primary, or delete them here to let the catalog create them")
 	}
 	if n := len(s.Guarded); n > 0 {
 		output.Line(c, "skipped, since they would hide a guarded record of the parent zone: %s", joinFirst(s.Guarded[:min(n, 10)], n))

@@ -155,7 +155,7 @@ func showZone(ctx context.Context, c *cli.Context, node *client.Client, apex rec
 		printTransferStatus(c, z.Secondary)
 	}
 	if z.Catalog != nil {
-		printCatalogStatus(c, z.Catalog)
+		printCatalogStatus(c, z.Zone, z.Catalog)
 	}
 	return nil
 }
