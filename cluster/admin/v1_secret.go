@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -124,15 +125,19 @@ func (s *accessOps) switchSecret(r *request) (any, error) {
 // secretsOfTheft reports whether the rekey after a theft is unfinished, and returns the unused secrets
 // that the thief may have.
 func secretsOfTheft(nodes []monitor.NodeStatus) (superseded []string, isAfterTheft bool) {
-	if len(nodes) == 0 {
-		return nil, false
-	}
-
-	rekey := slices.MaxFunc(nodes, func(a, b monitor.NodeStatus) int { return cmp.Compare(a.Applied, b.Applied) }).Rekey
+	rekey := latestRekey(nodes)
 	if rekey.MustStartOver() || (rekey.IsUnfinished() && len(rekey.Stolen) > 0) {
 		return rekey.Superseded, true
 	}
 	return nil, false
+}
+
+// latestRekey returns the state of a rekey at the most current node, or nil.
+func latestRekey(nodes []monitor.NodeStatus) *client.Rekey {
+	if len(nodes) == 0 {
+		return nil
+	}
+	return slices.MaxFunc(nodes, func(a, b monitor.NodeStatus) int { return cmp.Compare(a.Applied, b.Applied) }).Rekey
 }
 
 // StolenKeys lists the keys of a stolen host that the cluster still uses.
@@ -162,6 +167,11 @@ func (s *accessOps) retireSecrets(r *request) (any, error) {
 func checkMaySwitch(nodes []monitor.NodeStatus, id string) error {
 	if monitor.IsSecretSuperseded(nodes, id) {
 		return fmt.Errorf("a rekey has superseded the secret %s, which may be stolen; move its files away on all hosts", id)
+	}
+
+	// Keys under the new secret count as safe, but the thief can read them as any operator.
+	if rekey := latestRekey(nodes); rekey.TrustsOldCAs() && len(rekey.Stolen) > 0 {
+		return errors.New("the nodes still trust the stolen CA; `eider cluster rekey finish` ends that, and then switches the secret")
 	}
 
 	var lacking []string

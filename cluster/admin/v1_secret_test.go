@@ -12,6 +12,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/nameserver/access"
 )
@@ -86,5 +87,27 @@ func TestSupersededSecretIsRefused(t *testing.T) {
 	nodes := []monitor.NodeStatus{{SecretFiles: files}, {SecretFiles: files, Rekey: &cluster.Rekey{Superseded: files[:1]}}}
 	if stolen, next := checkMaySwitch(nodes, "stolen"), checkMaySwitch(nodes, "new"); stolen == nil || next != nil {
 		t.Errorf("the superseded secret: %v; the new one: %v", stolen, next)
+	}
+}
+
+func TestSecretIsNotSwitchedWhileTheThiefIsTrusted(t *testing.T) {
+	for _, tt := range []struct {
+		name      string
+		rekey     client.Rekey
+		maySwitch bool
+	}{
+		{name: "a planned rekey", maySwitch: true},
+		{name: "the stolen CA is trusted", rekey: client.Rekey{Stolen: []string{"ns2"}}},
+		{name: "the trust has ended", rekey: client.Rekey{Stolen: []string{"ns2"}, TrustEnded: true}, maySwitch: true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			nodes := []monitor.NodeStatus{{ID: "ns1", SecretFiles: []string{"new"}, Rekey: &tt.rekey}}
+
+			err := checkMaySwitch(nodes, "new")
+
+			if (err == nil) != tt.maySwitch {
+				t.Errorf("the error is %v, want success: %t", err, tt.maySwitch)
+			}
+		})
 	}
 }
