@@ -18,6 +18,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/store/newfile"
@@ -46,6 +47,11 @@ type CA struct {
 
 // caNamePrefix starts the common name of each CA of NewCA.
 const caNamePrefix = "Eider cluster "
+
+// WasCreatedFor reports whether NewCA has created a CA for a cluster with this name.
+func (ca *CA) WasCreatedFor(cluster string) bool {
+	return strings.HasPrefix(ca.Cert.Subject.CommonName, caNamePrefix+cluster+",")
+}
 
 // NewCA creates a CA that is valid for the given time.
 func NewCA(cluster string, now time.Time, lifetime time.Duration) (*CA, error) {

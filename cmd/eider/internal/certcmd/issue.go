@@ -136,7 +136,7 @@ func rotateCA(c *cli.Context, s *Store, validity time.Duration) error {
 		return err
 	}
 
-	_, err = s.loadCA()
+	current, err := s.loadCA()
 	switch isLost := c.Bool("lost-key"); {
 	case err != nil && (!isLost || errors.Is(err, fs.ErrPermission)):
 		return err
@@ -144,6 +144,15 @@ func rotateCA(c *cli.Context, s *Store, validity time.Duration) error {
 		return fmt.Errorf("%s.old exists: a CA rotation is in progress; finish it with retire-ca", s.CAKey)
 	case len(old) == pki.MaxBundle:
 		return fmt.Errorf("%s already has %d certificates; remove those that are no longer needed", s.CAFile, len(old))
+	}
+
+	if s.hasForeignKey(current) {
+		if cmdline.FileExists(s.defaultKey()) {
+			return fmt.Errorf("%s is not the key of a CA that Eider created for this cluster, and %s exists; "+
+				"omit --ca-key, or move that file away", s.CAKey, s.defaultKey())
+		}
+		output.Notice(c, "%s stays as it is; the key of the new CA is %s, so omit --ca-key from now on", s.CAKey, s.defaultKey())
+		s.CAKey = s.defaultKey()
 	}
 
 	ca, err := pki.NewCA(s.Config.Cluster, time.Now(), validity)
@@ -172,6 +181,21 @@ func rotateCA(c *cli.Context, s *Store, validity time.Duration) error {
 	return nil
 }
 
+// hasForeignKey reports whether --ca-key names a file that a rotation must neither replace nor delete,
+// such as the key of a company's CA. current is the CA of that key, or nil.
+func (f *Store) hasForeignKey(current *pki.CA) bool {
+	isOwn := current != nil && current.WasCreatedFor(f.Config.Cluster)
+	return !isOwn && cmdline.FileExists(f.CAKey) && !nodefiles.SameFile(f.CAKey, f.defaultKey())
+}
+
+// defaultKey returns the path of the CA key without --ca-key.
+func (f *Store) defaultKey() string {
+	if key, isOfSetup := nodefiles.CAKeyFile(filepath.Dir(f.ConfigPath), f.Config.CAFile); isOfSetup {
+		return key
+	}
+	return filepath.Join(filepath.Dir(f.CAFile), config.CAKeyName)
+}
+
 func retireCA(c *cli.Context, s *Store, _ time.Duration) error {
 	if s.isSetupHost {
 		return s.retireOnHost(c)
@@ -190,7 +214,8 @@ func retireCA(c *cli.Context, s *Store, _ time.Duration) error {
 	if warning != "" {
 		output.Warning(c, "%s", warning)
 	}
-	output.Written(c, s.CAFile, "ca", "", "%s contains only the newest CA: copy it to every node, operator and program", s.CAFile)
+	output.Written(c, s.CAFile, "ca", "", "%s contains only the CA of %s; copy %[1]s to every node, operator and program",
+		s.CAFile, s.CAKey)
 	s.nameRecipients(c)
 	return nil
 }

@@ -63,6 +63,11 @@ func initCluster(c *cli.Context) error {
 		if err := access.CheckSecret(n.oldSecretFile); err != nil {
 			return fmt.Errorf("--secret: %w", err)
 		}
+
+		id, _ := access.SecretIDOf(n.oldSecretFile) // checked above
+		if err := nodefiles.CheckNotRetired(id, access.ReadSecretRecord(n.oldSecretFile)); err != nil {
+			return err
+		}
 	}
 
 	if err := n.openCA(c.String("ca")); err != nil {

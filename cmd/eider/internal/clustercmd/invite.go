@@ -62,8 +62,9 @@ func inviteCommand() *cli.Command {
 func parseInvite(c *cli.Context) (*nodefiles.Issuer, error) {
 	modes := []string{"non-voter", option.Witness, "replace", "list", "cancel"}
 	modes = slices.DeleteFunc(modes, func(flag string) bool { return !c.IsSet(flag) })
+	replacesWithWitness := slices.Equal(modes, []string{option.Witness, "replace"}) // the role of a dead witness may be unknown
 	switch {
-	case len(modes) > 1:
+	case len(modes) > 1 && !replacesWithWitness:
 		return nil, cmdline.Errorf(c, "--%s cannot be combined with --%s", modes[0], modes[1])
 	case c.Bool("list"):
 		return nil, cmdline.CheckArgs(c, 0, 0, "no argument with --list")
@@ -122,6 +123,7 @@ func invite(ctx context.Context, c *cli.Context, node *client.Client, issuer *no
 			return err
 		}
 		token.Bind(receipt)
+		plan.warnAboutCAKey(guest)
 
 		line := "sudo " + suggest.Command("eider setup --join=%v", token.Encode())
 		host := hostOf(guest.Address)

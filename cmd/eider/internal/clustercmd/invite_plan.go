@@ -221,7 +221,7 @@ func (p *invitationPlan) parseInvitee(arg string) (in invitee, err error) {
 
 	in.votes = role != invitation.NonVoter
 	in.Terms = invitation.Terms{ID: id, Address: in.node.RaftLoc, Role: role, Replaces: p.c.String("replace")}
-	in.NoCAKey = slices.ContainsFunc(p.expected, func(m cluster.Member) bool { return m.ID == id && m.NoCAKey })
+	in.NoCAKey = p.isDeniedCAKey(id) || p.isDeniedCAKey(in.Replaces)
 	if p.c.IsSet("no-ca-key") || in.node.Witness { // the status of a dead witness may not show its role
 		in.NoCAKey = p.c.Bool("no-ca-key") || in.node.Witness
 	}
@@ -238,6 +238,24 @@ func (p *invitationPlan) parseInvitee(arg string) (in invitee, err error) {
 			"or `eider cluster files` and later invitations use the old ones", id, listed.RaftLoc)
 	}
 	return in, nil
+}
+
+// isDeniedCAKey reports whether an earlier invitation has withheld the CA key from a node.
+func (p *invitationPlan) isDeniedCAKey(id string) bool {
+	return slices.ContainsFunc(p.expected, func(m cluster.Member) bool { return m.ID == id && m.NoCAKey })
+}
+
+// warnAboutCAKey says what --no-ca-key cannot do for a member that was invited without it.
+func (p *invitationPlan) warnAboutCAKey(in invitee) {
+	isNewRestriction := p.c.Bool("no-ca-key") && in.Role == invitation.Member && !p.isDeniedCAKey(in.ID)
+	if !isNewRestriction {
+		return
+	}
+
+	output.Warning(p.c, "if the host of node %s already has the CA key, it can use it until you run `eider cluster rekey`", in.ID)
+	if p.status.Leader() == "" {
+		output.Warning(p.c, "without a quorum, the cluster cannot store --no-ca-key; repeat it in the next invitation of node %s", in.ID)
+	}
 }
 
 // knownPorts returns the ports of a member that follow its cluster port in ID=ADDRESS, if it reports them.

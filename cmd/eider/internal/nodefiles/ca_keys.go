@@ -1,8 +1,6 @@
 package nodefiles
 
 import (
-	"bytes"
-	"crypto/sha256"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -23,13 +21,11 @@ func installCAKey(dir string, key []byte) error {
 		return err
 	}
 
-	if old, err := readFile(filepath.Join(dir, config.CAKeyName)); err == nil && !bytes.Equal(old, key) {
-		kept := file{fmt.Sprintf("replaced-%.4x.key", sha256.Sum256(old)), old, privateMode}
-		if err := kept.write(dir); err != nil {
-			return err
-		}
+	next := file{config.CAKeyName, key, privateMode}
+	if err := next.keepReplaced(dir); err != nil {
+		return err
 	}
-	return file{config.CAKeyName, key, privateMode}.write(dir)
+	return next.write(dir)
 }
 
 // RemoveRetiredKeys deletes the keys that `eider setup` keeps for the configuration in dir, if they belong to

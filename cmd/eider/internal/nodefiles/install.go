@@ -2,6 +2,7 @@ package nodefiles
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/hex"
@@ -44,12 +45,18 @@ func (f *Files) writesTo(dir string) []file {
 	return slices.Concat([]file{bothKeys}, writes[:at], writes[at+1:], []file{key})
 }
 
-// Export writes the files to dir, and replaces those that exist.
+// Export writes the files to dir, and replaces those that exist. It keeps a copy of a different secret.
 func (f *Files) Export(dir string) error {
 	for _, e := range f.writesTo(dir) {
 		if err := CheckWritable(dir, Resolve(dir, e.path)); err != nil {
 			return err
 		}
+		if f.isSecret(e) {
+			if err := e.keepReplaced(dir); err != nil {
+				return err
+			}
+		}
+
 		if err := e.write(dir); err != nil {
 			return err
 		}
@@ -58,6 +65,15 @@ func (f *Files) Export(dir string) error {
 		}
 	}
 	return nil
+}
+
+// keepReplaced copies the private file that e would replace to another name, since it may be the last copy.
+func (e file) keepReplaced(dir string) error {
+	old, _ := readFile(Resolve(dir, e.path)) // usually, there is none
+	if len(old) == 0 || bytes.Equal(old, e.text) {
+		return nil
+	}
+	return file{fmt.Sprintf("replaced-%.4x.key", sha256.Sum256(old)), old, privateMode}.write(dir)
 }
 
 // write replaces the file atomically. A new file gets the owner of its directory.

@@ -81,6 +81,17 @@ func (f *Files) AddSecrets(source string) error {
 	return nil
 }
 
+// CheckNotRetired returns an error if a record lists the secret of --secret as retired.
+func CheckNotRetired(id string, records ...access.SecretChoice) error {
+	for _, recorded := range records {
+		if slices.Contains(recorded.Retired, id) {
+			return fmt.Errorf("--secret: the secret %s is retired, and may be stolen; name the file of its successor %s, "+
+				"or create one with `eider key new-secret`; older backups can still be restored", id, recorded.Current)
+		}
+	}
+	return nil
+}
+
 // Issuer makes files with new certificates from a directory that has the CA key.
 type Issuer struct {
 	ConfigText []byte

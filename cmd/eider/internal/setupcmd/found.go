@@ -171,6 +171,10 @@ func (h *host) checkRepetition(f *nodefiles.Files, source *takeover) error {
 			old.Node.ID, old.Config.Cluster, h.dir)
 	}
 
+	if source != nil && !nodefiles.SameFile(source.dir, h.dataDir(f)) {
+		output.Warning(h.c, "this host keeps the copy from its first set-up; if the original has run since, its later changes are missing")
+	}
+
 	if secret := h.c.String("secret"); secret != "" { // install refuses another one
 		if err := f.AddSecrets(secret); err != nil {
 			return fmt.Errorf("--secret: %w", err)

@@ -52,7 +52,7 @@ func chooseOwnSecret(path, named string) (choice access.SecretChoice, err error)
 	if err != nil {
 		return choice, fmt.Errorf("--secret: %w", err)
 	}
-	if err := checkNotRetired(choice.Current, recorded, access.ReadSecretRecord(named)); err != nil {
+	if err := nodefiles.CheckNotRetired(choice.Current, recorded, access.ReadSecretRecord(named)); err != nil {
 		return choice, err
 	}
 
@@ -62,17 +62,6 @@ func chooseOwnSecret(path, named string) (choice access.SecretChoice, err error)
 		return access.SecretChoice{}, nil // it is the only secret of the host
 	}
 	return choice, nil
-}
-
-// checkNotRetired returns an error if a record lists the secret of --secret as retired.
-func checkNotRetired(id string, records ...access.SecretChoice) error {
-	for _, recorded := range records {
-		if slices.Contains(recorded.Retired, id) {
-			return fmt.Errorf("--secret: the secret %s is retired, and may be stolen; name the file of its successor %s, "+
-				"or create one with `eider key new-secret`; older backups can still be restored", id, recorded.Current)
-		}
-	}
-	return nil
 }
 
 // chooseFirstSecret is chooseOwnSecret for a host without a configuration, which copies the secret_file
@@ -91,7 +80,7 @@ func chooseFirstSecret(path, named string) (access.SecretChoice, error) {
 	if err != nil { // the file may be gone, while further secrets remain next to it
 		return access.SecretChoice{}, nil
 	}
-	return access.SecretChoice{}, checkNotRetired(id, recorded)
+	return access.SecretChoice{}, nodefiles.CheckNotRetired(id, recorded)
 }
 
 // warnAboutFurtherSecrets warns if the secret_file named becomes current although further secrets are next to it.

@@ -32,6 +32,7 @@ type takeover struct {
 	dir        string
 	identity   datadir.Identity
 	secretFile string
+	hasConfig  bool // its configuration was found
 }
 
 // findTakeover accepts a data directory, or the directory in which the node ran. If secretFile is empty, it
@@ -45,6 +46,7 @@ func findTakeover(dir, secretFile string) (*takeover, error) {
 	inner := filepath.Join(dir, config.DataDirParent)
 	candidates := []string{dir, inner, dir + retiredSuffix, inner + retiredSuffix}
 	configured := "" // the secret_file of the configuration, if one is found
+	hasConfig := false
 
 	for _, home := range []string{dir, filepath.Dir(dir), filepath.Dir(filepath.Dir(dir))} { // the default is eider-data/ID
 		conf, err := config.Load(filepath.Join(home, config.FileName))
@@ -54,6 +56,7 @@ func findTakeover(dir, secretFile string) (*takeover, error) {
 		if data := nodefiles.Resolve(home, conf.Nodes[0].DataDir); dir == home || dir == data || dir == filepath.Dir(data) {
 			candidates = append(candidates, data)
 			configured = nodefiles.Resolve(home, conf.SecretFile)
+			hasConfig = true
 			break
 		}
 	}
@@ -68,12 +71,12 @@ func findTakeover(dir, secretFile string) (*takeover, error) {
 		case identity.RaftDir != "":
 			return nil, fmt.Errorf("the log is in %s; move it to %s, and run the node once without raft_dir", identity.RaftDir, candidate)
 		case secretFile != "":
-			return &takeover{candidate, identity, secretFile}, nil
+			return &takeover{candidate, identity, secretFile, hasConfig}, nil
 		}
 
 		for _, path := range []string{filepath.Join(candidate, config.SecretFileName), configured} {
 			if cmdline.IsFile(access.SecretFiles(path)[0]) {
-				return &takeover{candidate, identity, path}, nil
+				return &takeover{candidate, identity, path, hasConfig}, nil
 			}
 		}
 		return nil, fmt.Errorf("%s has no %s; name the secret_file of the node with --secret; "+
@@ -164,7 +167,7 @@ func (t *takeover) retire(h *host) {
 	if nodefiles.SameFile(t.dir, h.dataDir(h.current)) {
 		return
 	}
-	if filepath.Dir(t.secretFile) != t.dir {
+	if t.hasConfig || filepath.Dir(t.secretFile) != t.dir { // only a configuration can put the secret elsewhere
 		output.Warning(h.c, "the configuration of the old node was not copied; set keys such as query_acl again with `eider config set`")
 	}
 	if h.service != nil && filepath.Base(t.dir) == config.DataDirParent && os.Rename(t.dir, t.dir+retiredSuffix) == nil {
