@@ -274,7 +274,8 @@ func (c *Content) matches(served *servedZone) bool {
 // compareSerial notes if no local version of a primary zone has the serial of the old server.
 func (t *task) compareSerial() {
 	// A merged zone has the serial of any view.
-	if t.served == nil || t.served.serial == t.Serial || t.merged != nil {
+	hasOwnSerial := t.err == nil && t.merged == nil
+	if !hasOwnSerial || t.served == nil || t.served.serial == t.Serial {
 		return
 	}
 

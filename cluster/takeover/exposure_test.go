@@ -2,12 +2,14 @@ package takeover
 
 import (
 	"fmt"
+	"net/netip"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/takeover/plan"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -49,4 +51,75 @@ func TestTransferOfDefaultRecordsDoesNotCoverThatOfAView(t *testing.T) {
 	ofView := access.Rule{Key: clientKey, Allow: access.Transfer, View: "office"}
 
 	assert.False(t, covers(&ofDefault, &ofView))
+}
+
+func prefixList(text string) []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix(text)} }
+
+func TestTwoRulesCoverOneWithBothOperations(t *testing.T) {
+	office := prefixList("10.0.0.0/8")
+	importer := importerOf([]access.Rule{{Prefixes: office, Allow: access.Transfer}, {Prefixes: office, Allow: access.Update}})
+
+	importer.checkExposure([]access.Rule{{Zone: access.EveryZone, Prefixes: office, Allow: access.Transfer | access.Update}})
+
+	assert.NoError(t, importer.tasks[0].err)
+}
+
+func TestRuleWhoseKeySelectsAViewIsAddedFirst(t *testing.T) {
+	importer := importerOf([]access.Rule{
+		{Prefixes: prefixList("10.0.0.0/8"), View: "office", Allow: access.Transfer},
+		{Key: clientKey, View: "public", Allow: access.Transfer},
+	})
+
+	require.NoError(t, importer.planRules(nil))
+
+	require.Len(t, importer.rules, 2)
+	assert.Equal(t, "public", importer.rules[0].View)
+}
+
+func TestRuleThatAnExistingZoneLacksIsReported(t *testing.T) {
+	update := access.Rule{Key: clientKey, Allow: access.Update}
+	importer := importerOf([]access.Rule{update, {Key: clientKey, Allow: access.Transfer}})
+	importer.tasks[0].exists = true
+
+	require.NoError(t, importer.planRules([]access.Rule{update.WithZones(access.EveryZone)}))
+
+	assert.Empty(t, importer.rules)
+	require.Len(t, importer.Plan.Remarks, 1)
+	assert.Contains(t, importer.Plan.Remarks[0].Instead, "eider acl add --zone z0.test. --key client. --allow transfer")
+}
+
+func TestNewViewTakesNoRecordsFromClients(t *testing.T) {
+	tests := []struct {
+		name, prefix string
+		names        int
+		isRefused    bool
+	}{
+		{name: "another network", prefix: "10.2.0.0/16", names: 1},
+		{name: "inside a view without records", prefix: "10.1.1.0/24"},
+		{name: "inside a view with records", prefix: "10.1.1.0/24", names: 1, isRefused: true},
+		{name: "around a view", prefix: "10.0.0.0/8", isRefused: true},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			office := record.ClientView{Name: "office", Prefixes: prefixList("10.1.0.0/16")}
+			lab := record.ClientView{Name: "lab", Prefixes: prefixList(tt.prefix)}
+			importer := importerOf(nil)
+			importer.tasks[0].zone.InViews = []plan.InView{{View: "lab"}}
+
+			err := importer.checkSeparate(lab, zoneconfig.CountedView{ClientView: office, Names: tt.names})
+
+			assert.Equal(t, tt.isRefused, err != nil, "error: %v", err)
+		})
+	}
+}
+
+func TestChangedViewBlocksOnlyZonesWithRecordsForIt(t *testing.T) {
+	planned := record.ClientView{Name: "lab", Prefixes: prefixList("10.1.0.0/16")}
+	widened := record.ClientView{Name: "lab", Prefixes: prefixList("10.0.0.0/8")}
+	importer := importerOf(nil)
+	require.NoError(t, importer.checkSameClients(planned, widened))
+
+	importer.tasks[0].zone.InViews = []plan.InView{{View: "lab"}}
+
+	assert.ErrorContains(t, importer.checkSameClients(planned, widened), "different clients")
 }

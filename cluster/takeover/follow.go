@@ -6,12 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
+	"net/netip"
 	"slices"
 
+	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
@@ -25,12 +29,19 @@ func (t *Importer) planFollowing(ctx context.Context) {
 			t.blocker = fmt.Errorf("cannot follow with key %v, which is not imported: %w; add it with `eider key add`", key, err)
 		}
 	}
+
+	var members cluster.Members
+	if t.Node != nil {
+		members, _ = t.Node.Members(ctx) // without them, the zones follow, and health reports failed transfers
+	}
+
 	promoted := t.findPromoted(ctx)
 	for i := range t.tasks {
 		task := &t.tasks[i]
 		isPrimaryOnBoth := task.exists && !task.isSecondary && !task.zone.Secondary()
 		if isPrimaryOnBoth && !task.completesSigning && !promoted[task] {
 			t.chooseContent(ctx, task)
+			task.compareSerial()
 		}
 		switch {
 		case promoted[task]:
@@ -48,6 +59,8 @@ func (t *Importer) planFollowing(ctx context.Context) {
 			task.staysBecause = "a transfer would bring its signatures back; make changes on both servers"
 		case slices.Contains(task.zone.Settings, "catalog="+record.CatalogProducer):
 			task.staysBecause = "the cluster produces this catalog"
+		case task.served == nil && isHiddenFrom(members.Nodes, key, task.zone):
+			task.staysBecause = "the nodes are in no view that has it; make changes on both servers"
 		case task.exists && !t.hasSameRecords(ctx, task):
 			task.staysBecause = "it has other records in the cluster; to discard them: " +
 				suggest.Command("eider zone set %v primaries=%v", task.zone.Apex, t.Follow)
@@ -57,31 +70,70 @@ func (t *Importer) planFollowing(ctx context.Context) {
 	}
 }
 
+// isHiddenFrom reports whether a zone exists only in some views, and none of its rules admits a node. key
+// is that of the nodes, and may be empty.
+func isHiddenFrom(nodes []cluster.Member, key record.Name, zone *plan.Zone) bool {
+	if len(nodes) == 0 || !slices.ContainsFunc(zone.Rules, func(r access.Rule) bool { return r.Hidden }) {
+		return false
+	}
+
+	for _, node := range nodes {
+		address, err := netip.ParseAddrPort(node.Address)
+		admits := func(r access.Rule) bool {
+			hasAddress := len(r.Prefixes) == 0 || plan.Addresses(r.Prefixes...).Contains(address.Addr())
+			return hasAddress && (r.Key == "" || r.Key.Equal(key))
+		}
+		if err != nil || slices.ContainsFunc(zone.Rules, admits) { // a host name may have any address
+			return false
+		}
+	}
+	return true
+}
+
 // hasSameRecords reports whether a transfer would keep the records of an existing zone. It must not discard
 // changes that were made in the cluster.
 func (t *Importer) hasSameRecords(ctx context.Context, existing *task) bool {
 	var dump bytes.Buffer
 	_, dumpErr := t.Node.Dump(ctx, existing.zone.Apex, &dump)
-	here, hereErr := sumRecords(zoneload.TextSource("the cluster", existing.zone.Apex, bytes.NewReader(dump.Bytes())))
-	src, err := existing.source(ctx, t.Lenient)
-	there, thereErr := sumRecords(src)
-	return errors.Join(dumpErr, hereErr, err, thereErr) == nil && here == there
+	here, hereErr := readUnsigned(zoneload.TextSource("the cluster", existing.zone.Apex, bytes.NewReader(dump.Bytes())))
+	src, srcErr := existing.source(ctx, t.Lenient)
+	there, thereErr := readUnsigned(src)
+	if errors.Join(dumpErr, hereErr, srcErr, thereErr) != nil {
+		return false
+	}
+
+	generated, err := t.Node.GeneratedContent(ctx, here)
+	return err == nil && sumRecords(here, generated.Records) == sumRecords(there, generated.Records)
+}
+
+// readUnsigned returns a zone as a load would store it, without its serial and the results of signing.
+func readUnsigned(src zoneload.Source) (*draft.Content, error) {
+	content := draft.New(src.Zone, draft.Bounds{})
+	err := zoneload.EachRecord(src, func(apex record.Name, rr zonefile.RR) error {
+		if record.MadeBySigning(rr.Type, rr.Owner.Equal(apex)) || rr.Type == record.TypeBINDSigning || rr.Type == record.TypeZONEMD {
+			return nil
+		}
+		if rr.Type == record.TypeSOA {
+			rr.Data = record.WithSerial(rr.Data, 0)
+		}
+		return content.Add(rr.Owner, rr.Type, rr.TTL, rr.Data)
+	})
+	return content, err
 }
 
 var sumSeed = maphash.MakeSeed()
 
-// sumRecords returns a checksum of a zone that ignores the order, the serial and the results of signing.
-func sumRecords(src zoneload.Source) (sum uint64, err error) {
-	err = zoneload.EachRecord(src, func(apex record.Name, rr zonefile.RR) error {
-		if rr.Type == record.TypeSOA {
-			rr.Data = record.WithSerial(rr.Data, 0)
+// sumRecords returns a checksum of a zone without its generated DS records, which the import of a signed
+// child zone adds.
+func sumRecords(content *draft.Content, generated draft.GeneratedRecords) (sum uint64) {
+	for set := range content.RRsets() {
+		for _, data := range set.Data {
+			if set.Type != record.TypeDS || !record.HasRData(set.Type, generated.GeneratedOf(&set), data) {
+				sum += maphash.Bytes(sumSeed, fmt.Appendf(nil, "%v %d %d %x", set.Owner.Lower(), set.Type, set.TTL, data))
+			}
 		}
-		if !record.MadeBySigning(rr.Type, rr.Owner.Equal(apex)) && rr.Type != record.TypeBINDSigning && rr.Type != record.TypeZONEMD {
-			sum += maphash.Bytes(sumSeed, fmt.Appendf(nil, "%v %d %d %x", rr.Owner.Lower(), rr.Type, rr.TTL, rr.Data))
-		}
-		return nil
-	})
-	return sum, err
+	}
+	return sum
 }
 
 // follow makes zones secondary. It comes last, since signing can only adopt the keys of a primary zone.

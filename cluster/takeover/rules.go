@@ -27,6 +27,7 @@ const maxZonesPerRule = record.MaxSetting / len(`"a.",`)
 // that share them. Existing zones get no rules, since an operator may have removed them.
 func (t *Importer) planRules(existing []access.Rule) error {
 	t.checkExposure(existing)
+	t.reportMissingRules(existing)
 
 	consumer := slices.ContainsFunc(t.tasks, func(task task) bool {
 		return slices.Contains(task.zone.Settings, "catalog="+record.CatalogConsumer)
@@ -56,12 +57,42 @@ func (t *Importer) planRules(existing []access.Rule) error {
 			"after the import, %d of at most %d access rules are in use", n, limit)
 	}
 
-	t.rules = p.rules
+	// The first rule with a view decides a transfer, and a key takes precedence over an address.
+	byKey := slices.DeleteFunc(slices.Clone(p.rules), func(r access.Rule) bool { return !selectsViewByKey(r) })
+	t.rules = append(byKey, slices.DeleteFunc(p.rules, selectsViewByKey)...)
 	t.existingRules = p.existing
 	for i := range t.keys {
 		t.keys[i].skippedRules = p.skipped[t.keys[i].key.Name]
 	}
 	return err
+}
+
+func selectsViewByKey(r access.Rule) bool { return r.Key != "" && r.View != "" }
+
+// reportMissingRules names the rules of the old server that existing zones lack. They may be new, an earlier
+// run may have skipped them because of a conflicting key, or an operator may have removed them.
+func (t *Importer) reportMissingRules(existing []access.Rule) {
+	inCluster := t.indexRules(existing)
+	for i := range t.tasks {
+		task := &t.tasks[i]
+		if !task.exists {
+			continue
+		}
+
+		for _, r := range task.zone.Rules {
+			id := t.ruleID(&r)
+			_, isForZone := inCluster[zoneRule{task.zone.Apex.Lower(), id}]
+			_, isForAll := inCluster[zoneRule{access.EveryZone, id}]
+			isSkipped := r.Allow&t.Without != 0 || t.conflictingKey(r.Key) != nil
+			if isForZone || isForAll || isSkipped {
+				continue
+			}
+
+			r = r.WithZones(task.zone.Apex)
+			t.Plan.NotImported(task.zone.At, "`"+suggest.Command("eider acl add %v", audit.RuleOptions(&r))+"`, unless you have removed it",
+				"the existing zone %s lacks an access rule of the old server", task.zone.Apex)
+		}
+	}
 }
 
 func (t *Importer) mergeAdvice() string {
@@ -174,7 +205,8 @@ func (t *Importer) buildRules(existing []access.Rule, o ruleOptions) (p rulePlan
 			r.Zone = t.tasks[i].zone.Apex.Lower()
 			_, coversEveryZone := inCluster[zoneRule{access.EveryZone, id}]
 			isSharedByAll := zoneCount[id] == len(t.tasks)+len(t.otherZones) && len(t.tasks) > 1
-			if coversEveryZone || (isSharedByAll && o.everyZone) {
+			mayBeShared := o.everyZone && !selectsViewByKey(r) // the rules of a zone would take precedence
+			if coversEveryZone || (isSharedByAll && mayBeShared) {
 				r.Zone = access.EveryZone
 			}
 
@@ -255,7 +287,12 @@ func (t *Importer) checkExposure(existing []access.Rule) {
 		}
 
 		for _, r := range slices.Concat(byZone[access.EveryZone], byZone[task.zone.Apex.Lower()]) {
-			if covered(task.zone.Rules, &r) {
+			isWider := func(op access.Operation) bool {
+				part := r
+				part.Allow &= op
+				return part.Allow != 0 && !covered(task.zone.Rules, &part)
+			}
+			if !slices.ContainsFunc([]access.Operation{access.Query, access.Transfer, access.Update, access.Notify}, isWider) {
 				continue
 			}
 

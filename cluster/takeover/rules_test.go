@@ -43,7 +43,7 @@ func TestSharedRules(t *testing.T) {
 		},
 		{rule: "the cluster has a zone with it", other: "other.", existing: []access.Rule{of("other.")}, rules: 1},
 		{rule: "an existing rule that also applies is no omission", existing: []access.Rule{updates}, rules: 1},
-		{rule: "an existing zone of the plan lacks it", other: "z0.test.", rules: 4, zones: zones - 1},
+		{rule: "an existing zone of the plan lacks it", other: "z0.test.", rules: 4, zones: zones - 1, lost: 1},
 		{rule: "an existing zone of the plan has it", other: "z0.test.", existing: []access.Rule{of("z0.test.")}, rules: 1},
 		{rule: "a catalog adds zones later", settings: []string{"catalog=consumer"}, rules: 4, zones: zones},
 	} {

@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/zonefile"
 )
 
 // findUnsigned returns the existing zones that the old server signs, but the cluster does not.
@@ -117,6 +118,9 @@ func (t *Importer) enableSigning(ctx context.Context, task *task) error {
 func (t *Importer) finishSignedZone(ctx context.Context, task *task) error {
 	var deferred []record.Op
 	if task.merged != nil {
+		if err := t.raiseSerial(ctx, task.merged.latestSOA); err != nil {
+			return err
+		}
 		deferred = task.merged.deferred
 	}
 
@@ -133,6 +137,20 @@ func (t *Importer) finishSignedZone(ctx context.Context, task *task) error {
 		return nil
 	}
 	return cmp.Or(t.propose(ctx, record.RemoveRRsetOp("", task.zone.Apex, record.TypeBINDSigning)))
+}
+
+// raiseSerial gives a zone a later serial than that of an SOA record, unless the record is zero.
+func (t *Importer) raiseSerial(ctx context.Context, soa zonefile.RR) error {
+	latest, ok := record.ParseSOA(soa.Data)
+	if !ok {
+		return nil
+	}
+
+	zone, err := t.Node.Zone(ctx, soa.Owner)
+	if err != nil || int32(zone.Serial-latest.Serial) > 0 { // RFC 1982
+		return err
+	}
+	return cmp.Or(t.propose(ctx, record.ReplaceOp(soa.Owner, soa.Owner, soa.Type, soa.TTL, record.WithSerial(soa.Data, latest.Serial+1))))
 }
 
 // withdraw reports a zone that the cluster has refused to sign, and deletes it if this run has created

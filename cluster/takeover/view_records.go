@@ -15,22 +15,24 @@ import (
 
 // viewDiff describes how a zone in one view differs from the default.
 type viewDiff struct {
-	view        string
-	records     int  // number of view records, including NOTHING
-	soaDiffers  bool // the SOA differs in more than the serial
-	unsupported int  // number of records whose type cannot differ by view
-	typesDiffer int  // number of names in a signed zone that are skipped because their types differ
-	presigned   bool // the zone is presigned, so all view records are skipped
+	view            string
+	records         int  // number of view records, including NOTHING
+	soaDiffers      bool // the SOA differs in more than the serial
+	unsupported     int  // number of records whose type cannot differ by view
+	typesDiffer     int  // number of names in a signed zone that are skipped because their types differ
+	losesSignatures bool // only the version of the view is presigned
+	presigned       bool // the zone is presigned, so all view records are skipped
 }
 
 // mergedZone is a zone that consists of the default records and the records of its views.
 type mergedZone struct {
 	plan.Zone
-	original *plan.Zone
-	lenient  bool
-	diffs    []viewDiff  // set by Text
-	serials  int         // number of distinct serials
-	deferred []record.Op // view records to add after the cluster has signed the zone
+	original  *plan.Zone
+	lenient   bool
+	diffs     []viewDiff  // set by Text
+	serials   int         // number of distinct serials
+	latestSOA zonefile.RR // the default SOA record with the highest serial; zero unless a view has that
+	deferred  []record.Op // view records to add after the cluster has signed the zone
 }
 
 // mergeViews returns a zone whose Text includes the records of z.InViews.
@@ -65,8 +67,7 @@ func (v *mergedZone) text(ctx context.Context) ([]byte, error) {
 	}
 
 	signed := v.Keys != nil && !v.Unsigned
-	hasSignatures := slices.ContainsFunc(base.records, func(rr zonefile.RR) bool { return rr.Type == record.TypeRRSIG })
-	presigned := hasSignatures && !v.Unsigned && !signed
+	presigned := base.hasSignatures && !v.Unsigned && !signed
 
 	var viewText []byte
 	serial := base.serial
@@ -78,6 +79,7 @@ func (v *mergedZone) text(ctx context.Context) ([]byte, error) {
 		}
 
 		d := viewDiff{view: in.View, presigned: presigned, soaDiffers: !bytes.Equal(record.WithSerial(other.soa, base.serial), base.soa)}
+		d.losesSignatures = other.hasSignatures && !in.Zone.Unsigned && !base.hasSignatures
 		serials[other.serial] = true
 		if int32(other.serial-serial) > 0 { // keep the highest (RFC 1982), so that the secondaries of all views follow
 			serial = other.serial
@@ -96,14 +98,15 @@ func (v *mergedZone) text(ctx context.Context) ([]byte, error) {
 	}
 
 	v.serials = len(serials)
-	if presigned || signed { // the signature covers the serial
-		v.serials = 1
-	}
 
 	var b []byte
 	for _, rr := range base.records {
-		if rr.Type == record.TypeSOA && !presigned && !signed {
-			rr.Data = record.WithSerial(rr.Data, serial)
+		if rr.Type == record.TypeSOA && serial != base.serial {
+			v.latestSOA = rr
+			v.latestSOA.Data = record.WithSerial(rr.Data, serial)
+			if !presigned && !signed { // a signature covers the serial
+				rr = v.latestSOA
+			}
 		}
 		b = append(zonefile.AppendRR(b, rr), '\n')
 	}
@@ -116,6 +119,8 @@ type zoneData struct {
 	soa     []byte
 	serial  uint32
 	names   map[record.Name][]record.RRset // by lower-case owner, sorted by type; without SOA and DNSSEC records
+
+	hasSignatures bool
 }
 
 // loadZoneData parses a zone from the same source as readContent.
@@ -141,6 +146,7 @@ func parseZoneData(z *plan.Zone, path string, text []byte, lenient bool) (*zoneD
 	}
 	_, err := zonefile.ReadFile(path, o, func(rr zonefile.RR) error {
 		c.records = append(c.records, rr)
+		c.hasSignatures = c.hasSignatures || rr.Type == record.TypeRRSIG
 		if soa, ok := record.ParseSOA(rr.Data); ok && rr.Type == record.TypeSOA {
 			c.soa = rr.Data
 			c.serial = soa.Serial
@@ -219,11 +225,19 @@ func (t *Importer) reportViews(task *task) {
 		case d.unsupported > 0:
 			t.Plan.NotImported(at, "", "some types, such as DS, cannot differ by view: clients of view %s get the default records", d.view)
 		}
+		if d.losesSignatures {
+			t.Plan.NotImported(at, "`--view NAME` into a separate cluster", "the signatures of zone %s in view %s", task.zone.Apex, d.view)
+		}
 		if d.soaDiffers {
 			t.Plan.Difference(at, "", "the SOA record cannot differ by view: clients of view %s get the default one", d.view)
 		}
 	}
-	if task.merged.serials > 1 {
+
+	isPresigned := slices.ContainsFunc(task.merged.diffs, func(d viewDiff) bool { return d.presigned })
+	if isPresigned && task.merged.latestSOA.Data != nil {
+		t.Plan.NotImported(task.zone.At, "force a transfer on the secondaries of that view",
+			"the later serial of a view: the signatures of zone %s cover the default one", task.zone.Apex)
+	} else if task.merged.serials > 1 {
 		t.Plan.Difference(task.zone.At, "",
 			"the serial cannot differ by view: the highest is used, so that the secondaries of all views keep updating")
 	}

@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -32,8 +33,8 @@ func (v *viewTask) String() string {
 	return strings.Join(words, " ")
 }
 
-// compareViews compares the views of the plan with those of the cluster. An existing view of the
-// same name with other clients blocks the import, since it would expose records to them.
+// compareViews compares the views of the plan with those of the cluster, and blocks the import if clients
+// would get the wrong records.
 func (t *Importer) compareViews(ctx context.Context) error {
 	if len(t.Plan.Views) == 0 {
 		return nil
@@ -52,34 +53,71 @@ func (t *Importer) compareViews(ctx context.Context) error {
 			return err
 		}
 	}
+
 	for _, v := range t.Plan.Views {
-		task := viewTask{ClientView: v}
+		at := slices.IndexFunc(existing, func(other zoneconfig.CountedView) bool { return other.Name == v.Name })
+		t.views = append(t.views, viewTask{ClientView: v, exists: at >= 0})
+		if at >= 0 {
+			t.blocker = cmp.Or(t.blocker, t.checkSameClients(v, existing[at].ClientView))
+			continue
+		}
+
 		for _, other := range existing {
-			switch {
-			case other.Name != v.Name:
-				for _, p := range v.Prefixes {
-					if slices.Contains(other.Prefixes, p) {
-						t.blocker = viewConflict(p.String(), other.Name, v.Name)
-					} else if slices.ContainsFunc(other.Prefixes, p.Overlaps) && !t.importsView(other.Name) {
-						t.Plan.Difference(plan.Location{File: "the cluster"}, "`eider view set`, to separate the networks",
-							"%v of view %s overlaps the existing view %s; in all zones, a client gets only the view of the longer prefix",
-							p, v.Name, other.Name)
-					}
-				}
-				for _, p := range v.Locations() {
-					if slices.Contains(other.Locations(), p) {
-						t.blocker = viewConflict(p, other.Name, v.Name)
-					}
-				}
-			case slices.Equal(sortedPrefixes(other.Prefixes), sortedPrefixes(v.Prefixes)) &&
-				slices.Equal(slices.Sorted(slices.Values(other.Locations())), slices.Sorted(slices.Values(v.Locations()))):
-				task.exists = true
-			default:
-				t.blocker = fmt.Errorf("view %s exists in the cluster with different clients; "+
-					"run `%s` first, or rename the view in the configuration", v.Name, suggest.Command("eider view remove %v", v.Name))
+			t.blocker = cmp.Or(t.blocker, t.checkSeparate(v, other))
+		}
+	}
+	return nil
+}
+
+// checkSameClients returns an error if a new zone has records for a view that has other clients in the cluster.
+func (t *Importer) checkSameClients(v, existing record.ClientView) error {
+	isSame := slices.Equal(sortedPrefixes(existing.Prefixes), sortedPrefixes(v.Prefixes)) &&
+		slices.Equal(slices.Sorted(slices.Values(existing.Locations())), slices.Sorted(slices.Values(v.Locations())))
+	if isSame || !t.addsRecordsTo(v.Name) {
+		return nil
+	}
+
+	return fmt.Errorf("view %s exists in the cluster with different clients, and new zones have records for it; "+
+		"give it the same clients with `eider view set` or in the configuration, or rename it there", v.Name)
+}
+
+// addsRecordsTo reports whether a new zone has a version of its own in a view.
+func (t *Importer) addsRecordsTo(view string) bool {
+	return slices.ContainsFunc(t.tasks, func(task task) bool {
+		isCreated := (!task.exists || task.completesSigning) && task.err == nil
+		return isCreated && slices.ContainsFunc(task.zone.InViews, func(in plan.InView) bool { return in.View == view })
+	})
+}
+
+// checkSeparate returns an error if a new view and an existing one compete for clients. A client is in
+// one view for all zones, so it would lose the records of the view with the shorter prefix.
+func (t *Importer) checkSeparate(v record.ClientView, existing zoneconfig.CountedView) error {
+	for _, location := range v.Locations() {
+		if slices.Contains(existing.Locations(), location) {
+			return viewConflict(location, existing.Name, v.Name)
+		}
+	}
+
+	for _, added := range v.Prefixes {
+		for _, present := range existing.Prefixes {
+			if added == present {
+				return viewConflict(added.String(), existing.Name, v.Name)
+			}
+			if !added.Overlaps(present) || t.importsView(existing.Name) {
+				continue
+			}
+
+			losesRecords := existing.Names > 0
+			if added.Bits() < present.Bits() {
+				losesRecords = t.addsRecordsTo(v.Name)
+			}
+			if losesRecords {
+				arguments := strings.Fields((&viewTask{ClientView: v}).String())
+				return fmt.Errorf("%v of view %s overlaps %v of the existing view %s, and in all zones a client gets only the view of "+
+					"the longer prefix; separate the networks, or accept that with `%s`, and repeat the import",
+					added, v.Name, present, existing.Name, suggest.Command("eider view set %v", arguments))
 			}
 		}
-		t.views = append(t.views, task)
 	}
 	return nil
 }

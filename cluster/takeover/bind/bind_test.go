@@ -348,13 +348,13 @@ view office [10.0.0.0/8]
 `,
 		},
 		{
-			"match-destinations", options + view("inner", "match-destinations { 10.0.0.1; };", "a") + view("world", "", "a"),
+			"match-recursive-only", options + view("inner", "match-recursive-only yes;", "a") + view("world", "", "a"),
 			`a. a.world
   @inner a.inner
 view inner []
 !2 no address selects view "inner"; its records are imported, but no client sees them
-!2 ` + "`match-destinations` in view has no equivalent access rule; denied to all clients: update, transfer, notify, query\n" +
-				"!2 view \"inner\" is not selected by client address, so its clients get the zones and records of later views\n",
+!2 ` + "`match-recursive-only` in view has no equivalent access rule; denied to all clients: update, transfer, notify, query\n" +
+				"!2 view \"inner\" is selected by the RD flag, so its clients get the zones and records of later views\n",
 		},
 		{
 			"keys do not select views",

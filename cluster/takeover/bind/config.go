@@ -55,6 +55,7 @@ type reader struct {
 	plan *plan.Plan
 	dir  string // base of relative paths
 
+	global       *scope // the options statement
 	acls         map[string]*statement
 	lists        map[string]*statement // primaries and remote-servers statements
 	tls          map[string][]statement
@@ -146,6 +147,7 @@ func (r *reader) read(all []statement) error {
 		}
 	}
 
+	r.global = global
 	r.dir = cmp.Or(r.dir, r.Files.Path("", defaultDir))
 	if len(views) > 1 && r.View == "" {
 		return r.readAllViews(all, views, global)

@@ -15,7 +15,8 @@ import (
 func (r *reader) hasCatchAll(views []*statement) bool {
 	return slices.ContainsFunc(views, func(v *statement) bool {
 		clients := newScope(v.block(), nil).find("match-clients")
-		return (clients == nil || r.isAny(clients)) && !r.matchesByRequest(v)
+		matchesByRequest := r.dependsOn(v, "match-destinations") || r.dependsOn(v, "match-recursive-only")
+		return (clients == nil || r.isAny(clients)) && !matchesByRequest
 	})
 }
 

@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -271,7 +272,7 @@ func (r *reader) remotes(s *statement, depth int) (out []remote) {
 		}
 	}
 	port := argumentOf(s.words, "port")
-	if s.block() == nil { // primaries NAME;
+	if !s.hasBlock() { // primaries NAME;
 		return r.expandRemote(s.at, s.words[1:], port, depth)
 	}
 	for i := range s.block() {
@@ -324,9 +325,13 @@ func (r *reader) expandRemote(at plan.Location, words []word, port string, depth
 
 	m := remote{addr: addr.String(), key: key, tls: tls}
 	defaultPort := "53"
+	option := "port"
 	if tls != "" {
 		defaultPort = "853"
+		option = "tls-port"
 	}
+
+	port = cmp.Or(port, r.global.value(option))
 	if port != "" && port != defaultPort {
 		m.addr += "@" + port
 	}

@@ -150,14 +150,19 @@ func (r *reader) convertSigners(p *policyRule) (rules []access.Rule, err error) 
 	if len(keys) == 0 && !p.isDeny {
 		return nil, errors.New("the identity matches no imported TSIG key")
 	}
+
+	var invalid error
 	for _, key := range keys {
 		rule, err := p.complete(access.Rule{Key: key}, p.ownerText(key))
-		switch {
-		case err == nil:
-			rules = append(rules, rule)
-		case !p.isDeny: // an invalid deny does not apply to this zone
-			return nil, err
+		if err != nil { // for example, selfsub with a key whose name is outside the zone
+			invalid = err
+			continue
 		}
+		rules = append(rules, rule)
+	}
+
+	if len(rules) == 0 && !p.isDeny { // an invalid deny does not apply to this zone
+		return nil, invalid
 	}
 	return rules, nil
 }

@@ -68,7 +68,7 @@ func TestKeysOfASmallerViewAreReported(t *testing.T) {
 		view office { match-clients { 10.0.0.0/8; }; zone "z.test" { type master; file "inner"; dnssec-policy default; }; };
 		view public { zone "z.test" { type master; file "z"; dnssec-policy %s; }; };`
 
-	for publicPolicy, want := range map[string]string{"none": "all clients get it unsigned", "default": `with the keys of view "public"`} {
+	for publicPolicy, want := range map[string]string{"none": "zone z.test.: it is signed", "default": `with the keys of view "public"`} {
 		t.Run(publicPolicy, func(t *testing.T) {
 			text := planText(t, fmt.Sprintf(conf, publicPolicy), plan.Options{})
 
@@ -77,12 +77,51 @@ func TestKeysOfASmallerViewAreReported(t *testing.T) {
 	}
 }
 
-func TestClientsThatReachALaterViewAreReported(t *testing.T) {
+func TestViewByDestinationClosesLaterViews(t *testing.T) {
 	const conf = `
 		view public { match-destinations { 192.0.2.1; }; zone "z.test" { type master; file "z"; }; };
 		view office { zone "inner.test" { type master; file "z"; }; };`
 
 	text := planText(t, conf, plan.Options{})
 
-	assert.Contains(t, text, "its clients get the zones and records of later views")
+	assert.Contains(t, text, "inner.test. z\n  --prefix 255.255.255.255/32 --allow query\n")
+}
+
+func TestKeySelectsTheDefaultRecordsFromAnAddressInAView(t *testing.T) {
+	const conf = keys + `options { allow-transfer { 10.0.0.7; }; };
+		view office { match-clients { !key a; 10/8; }; zone "z.test" { type master; file "inner"; }; };
+		view public { match-clients { key a; any; }; zone "z.test" { type master; file "z"; }; };`
+
+	text := planText(t, conf, plan.Options{})
+
+	assert.Contains(t, text, "  --key a. --prefix 10.0.0.7/32 --view public --allow transfer\n")
+	assert.Contains(t, text, "  --prefix 10.0.0.7/32 --view office --allow transfer\n")
+	assert.Contains(t, text, "view public []\n")
+}
+
+func TestPrivateDefaultRecordsStayHiddenFromOtherViews(t *testing.T) {
+	const office = `view office { match-clients { 10/8; }; zone "z.test" { type master; file "z"; }; };`
+	tests := []struct{ name, view string }{
+		{
+			name: "a secondary copy",
+			view: `view dmz { match-clients { 192.0.2/24; }; zone "z.test" { type slave; masters { 192.0.2.1; }; }; };`,
+		},
+		{name: "a view by key", view: `view partner { match-clients { key a; }; zone "z.test" { type master; file "other"; }; };`},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			text := planText(t, keys+office+tt.view, plan.Options{})
+
+			assert.Contains(t, text, "  --prefix 10.0.0.0/8 --allow query\n")
+			assert.Equal(t, 1, strings.Count(text, "--allow query"), text)
+		})
+	}
+}
+
+func TestViewsThatShareAFileKeepTheirNotifyTargets(t *testing.T) {
+	const conf = `
+		view office { match-clients { 10/8; }; zone "z.test" { type master; file "z"; also-notify { 10.0.0.7; }; }; };
+		view public { zone "z.test" { type master; file "z"; also-notify { 192.0.2.7; }; }; };`
+
+	assert.Contains(t, planText(t, conf, plan.Options{}), "notify=192.0.2.7,10.0.0.7\n")
 }

@@ -62,11 +62,16 @@ func (r *reader) readAllViews(all []statement, views []*statement, global *scope
 			Clients:  plan.UnsignedClients(sub.viewClients.list),
 			Resolves: allowsRecursion(newScope(v.block(), global)),
 		}
-		if r.matchesByRequest(v) {
+		switch {
+		case r.dependsOn(v, "match-destinations"):
 			parts[i].Clients = plan.UnsignedClients(nil)
-			sub.plan.NotImported(v.at, "`match-clients` in the later views, if these are private",
-				"view %q is not selected by client address, so its clients get the zones and records of later views", o.View)
-		} else {
+			sub.plan.NotImported(v.at, hintSeparateViews,
+				"view %q is selected by the server's address, so its clients are also denied access to later views", o.View)
+		case r.dependsOn(v, "match-recursive-only"):
+			parts[i].Clients = plan.UnsignedClients(nil)
+			sub.plan.NotImported(v.at, hintSeparateViews,
+				"view %q is selected by the RD flag, so its clients get the zones and records of later views", o.View)
+		default:
 			_, parts[i].Places = r.splitRegions(newScope(v.block(), nil).find("match-clients"))
 		}
 		for _, key := range plan.KeysThatExtendAccess(sub.viewClients.list) {
@@ -83,18 +88,13 @@ func allowsRecursion(in *scope) bool {
 	return !slices.Contains([]string{"no", "false", "0"}, in.value("recursion")) && (allow == nil || !isOnly(allow.block(), "none"))
 }
 
-// matchesByRequest reports whether a view depends on more than the client address. Its clients can
-// then also reach later views, through another server address or with another RD flag.
-func (r *reader) matchesByRequest(view *statement) bool {
-	for i := range view.block() {
-		s := &view.block()[i]
-		name := s.name()
-		isUnsupported := name == "match-destinations" || name == "match-recursive-only"
-		if isUnsupported && r.hasEffect(s) && !slices.Contains(r.Ignore, name) {
-			return true
-		}
-	}
-	return false
+const hintSeparateViews = "separate the views by `match-clients` in a copy of the configuration; or import one with `--view NAME`, " +
+	"and `--ignore match-destinations` or `--ignore match-recursive-only`"
+
+// dependsOn reports whether an option selects a view, and is not listed in --ignore.
+func (r *reader) dependsOn(view *statement, option string) bool {
+	s := newScope(view.block(), nil).find(option)
+	return s != nil && r.hasEffect(s) && !slices.Contains(r.Ignore, option)
 }
 
 // isClassIN reports whether a view or zone has class IN.
@@ -119,7 +119,8 @@ func (r *reader) computeViewClients(global *scope, views []*statement, view *sta
 		clients, _ := r.splitRegions(in.find("match-clients"))
 		var fallsThrough bool
 		if r.merged {
-			fallsThrough = r.matchesByRequest(v)
+			// Any client can clear the RD flag, but it may be unable to reach another address of the server.
+			fallsThrough = r.dependsOn(v, "match-recursive-only")
 		} else {
 			fallsThrough = r.ignored(in, "match-destinations", "match-recursive-only")
 		}
@@ -136,8 +137,7 @@ func (r *reader) computeViewClients(global *scope, views []*statement, view *sta
 			if r.merged {
 				r.viewClients = r.viewClients.and("nobody", nil)
 			}
-			r.closed |= r.plan.CloseZones(v.at, plan.AllOperations,
-				"`--ignore match-destinations` or `--ignore match-recursive-only`, if that option separates the views",
+			r.closed |= r.plan.CloseZones(v.at, plan.AllOperations, hintSeparateViews,
 				"view %q matches all clients and precedes view %q", v.text(1), r.viewName(view))
 		case clients != nil:
 			r.viewClients = r.viewClients.and(statementText(clients), r.elements(clients))

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/eider-dns/eider/cluster/takeover/internal/hint"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/secondary"
@@ -50,8 +51,7 @@ func (r *reader) addZone(s *statement, parent *scope) error {
 			return nil
 		}
 		if _, isCatalog := r.catalogZones[apex.Lower()]; isCatalog {
-			r.plan.NotImported(s.at, "`eider zone create ZONE primaries=ADDR` for each member",
-				"the members of catalog %s: Eider follows only catalogs that it transfers from a primary", apex)
+			r.plan.NotImported(s.at, hint.LocalCatalogInstead, hint.LocalCatalog, apex)
 		}
 	case "secondary", "slave":
 		if !r.setPrimaries(&z, in) {
@@ -280,6 +280,10 @@ func (r *reader) setPrimaries(z *plan.Zone, in *scope) bool {
 	}
 	if ok {
 		z.Settings = append(z.Settings, "catalog="+record.CatalogConsumer)
+		if hasSecondaries(in.parent) {
+			r.plan.NotImported(z.At, hint.MemberSettingsInstead, hint.MemberSettings, z.Apex)
+		}
+
 		for i := range c.words {
 			if w := strings.ToLower(c.words[i].text); w == "default-primaries" || w == "default-masters" {
 				from := statement{at: c.at, words: c.words[i:]}
@@ -290,6 +294,14 @@ func (r *reader) setPrimaries(z *plan.Zone, in *scope) bool {
 		}
 	}
 	return true
+}
+
+// hasSecondaries reports whether the zones of a scope may be transferred, or have NOTIFY targets.
+func hasSecondaries(in *scope) bool {
+	return slices.ContainsFunc([]string{"allow-transfer", "also-notify"}, func(name string) bool {
+		s := in.find(name)
+		return s != nil && len(s.block()) > 0 && !isOnly(s.block(), "none")
+	})
 }
 
 // formatPrimaries formats primaries for the primaries setting.
@@ -324,26 +336,38 @@ func (r *reader) formatPrimaries(at plan.Location, list []remote) (texts []strin
 
 // addSettings converts the NOTIFY targets and the serial policy.
 func (r *reader) addSettings(z *plan.Zone, in *scope) {
-	also := in.find("also-notify")
-	switch mode := cmp.Or(in.value("notify"), "yes"); {
-	case mode == "no", mode == "false", mode == "0", (mode == "primary-only" || mode == "master-only") && z.Secondary():
-		z.Settings = append(z.Settings, "notify=off")
-	case also != nil:
-		if text := r.notifyTargets(also); text != "" {
-			if mode == "explicit" {
-				text = "only:" + text
-			}
-			z.Settings = append(z.Settings, "notify="+text)
-		}
-	case mode == "explicit":
-		z.Settings = append(z.Settings, "notify=off")
+	if targets := r.notifySetting(z, in); targets != "" {
+		z.Settings = append(z.Settings, "notify="+targets)
 	}
+
 	switch in.value("serial-update-method") {
 	case "unixtime":
 		z.Settings = append(z.Settings, "serial=unixtime")
 	case "date":
 		z.Settings = append(z.Settings, "serial=dateserial")
 	}
+}
+
+// notifySetting returns the value of the setting notify, or "" for the default.
+func (r *reader) notifySetting(z *plan.Zone, in *scope) string {
+	mode := in.value("notify")
+	isPrimaryOnly := mode == "primary-only" || mode == "master-only"
+	if slices.Contains([]string{"no", "false", "0"}, mode) || (isPrimaryOnly && z.Secondary()) {
+		return "off"
+	}
+
+	targets := ""
+	if also := in.find("also-notify"); also != nil {
+		targets = r.notifyTargets(also)
+	}
+
+	switch {
+	case mode != "explicit":
+		return targets
+	case targets == "":
+		return "off"
+	}
+	return "only:" + targets
 }
 
 func (r *reader) notifyTargets(also *statement) string {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/eider-dns/eider/cluster/takeover/internal/hint"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -37,9 +38,7 @@ func (r *reader) setConsumer(z *plan.Zone, in zoneItem) bool {
 			z.Settings = append(z.Settings, "template="+strings.Join(template, ","))
 		}
 		if len(t.all("acl"))+len(t.all("notify")) > 0 || len(list) > 1 {
-			r.plan.NotImported(z.At, "`eider acl add --zone MEMBER --prefix PREFIX --allow transfer` "+
-				"and `eider zone set MEMBER notify=ADDR`",
-				"catalog %s: transfer ACLs and NOTIFY targets of its member zones", z.Apex)
+			r.plan.NotImported(z.At, hint.MemberSettingsInstead, hint.MemberSettings, z.Apex)
 		}
 	}
 	return true
@@ -102,7 +101,7 @@ func readCatalog(z *plan.Zone) (members []zonefile.RR, groups map[string]string,
 		return nil
 	}
 
-	options := zonefile.Options{Name: z.Source(), Form: zonefile.RFC1035, Origin: z.Apex, Content: content}
+	options := zonefile.Options{Name: z.Source(), Form: zonefile.RFC1035, Origin: z.Apex, Content: content, Include: z.Include}
 	_, err = zonefile.ReadFile(z.File, options, collect)
 	return members, groups, err
 }

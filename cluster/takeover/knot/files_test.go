@@ -6,8 +6,12 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/plan/plantest"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // Names of zone files contain the zone name in lower case, with "_" instead of "/".
@@ -44,4 +48,25 @@ func TestClear(t *testing.T) {
 			t.Errorf("clear: %s\ngot\n%s\nwant\n%s", tt.pattern, got, tt.want)
 		}
 	}
+}
+
+func TestOptOutAloneDoesNotEnableNSEC3(t *testing.T) {
+	const conf = "policy:\n  - id: p\n    nsec3-opt-out: on\nzone:\n  - domain: z.test\n    dnssec-signing: on\n    dnssec-policy: p\n"
+	dir := plantest.Write(t, map[string]string{"knot.conf": conf})
+
+	p, err := Read(dir+"/knot.conf", plan.Options{})
+
+	require.NoError(t, err)
+	require.Len(t, p.Zones, 1)
+	assert.Empty(t, p.Zones[0].DNSSEC)
+}
+
+func TestJournalResolvesIncludesLikeItsZone(t *testing.T) {
+	dir := plantest.Write(t, map[string]string{"z": "@ 60 SOA ns h 1 2 3 4 5\n$INCLUDE /etc/part\n", "etc/part": "www 60 A 192.0.2.1\n"})
+	belowRoot := func(name string) string { return dir + name }
+	changes := journal{apex: record.MustName("z.test"), file: dir + "/z", include: belowRoot, index: map[string]int{}}
+
+	require.NoError(t, changes.read())
+
+	assert.Len(t, changes.records, 2)
 }

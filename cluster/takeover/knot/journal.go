@@ -48,7 +48,7 @@ func (r *reader) useJournal(z *plan.Zone, sync string, journalOnly bool) bool {
 		return true
 	}
 
-	j := journal{apex: z.Apex, file: z.File, ttl: z.FileTTL, dir: dir}
+	j := journal{apex: z.Apex, file: z.File, ttl: z.FileTTL, dir: dir, include: z.Include}
 	if journalOnly {
 		j.file = ""
 	} else {
@@ -82,6 +82,7 @@ type journal struct {
 	apex      record.Name
 	file, dir string // file is empty if the zone is only in the journal
 	ttl       uint32
+	include   func(name string) string // see plan.Zone
 
 	serial      uint32         // of the SOA record that was added last
 	records     []string       // in zone file format; empty if removed
@@ -119,7 +120,7 @@ func (j *journal) read() error {
 		return nil
 	}
 	_, err := zonefile.ReadFile(j.file,
-		zonefile.Options{Form: zonefile.RFC1035, Origin: j.apex, Before: zonefile.Before{TTL: j.ttl}}, j.add)
+		zonefile.Options{Form: zonefile.RFC1035, Origin: j.apex, Before: zonefile.Before{TTL: j.ttl}, Include: j.include}, j.add)
 	return err
 }
 

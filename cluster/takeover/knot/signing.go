@@ -35,7 +35,7 @@ func (r *reader) setSigning(z *plan.Zone, in zoneItem) {
 	case r.Unsigned:
 		z.Unsigned = true
 		return
-	case isOn(policy.last("nsec3-opt-out")):
+	case isOn(policy.last("nsec3")) && isOn(policy.last("nsec3-opt-out")):
 		z.DNSSEC = "on,nsec3-optout"
 	case isOn(policy.last("nsec3")):
 		z.DNSSEC = "on,nsec3"

@@ -134,7 +134,7 @@ func (r *reader) setContent(z *plan.Zone, in zoneItem) bool {
 			return false
 		}
 	} else { // Knot DNS may be unable to write the file
-		changes := journal{apex: z.Apex, file: z.File, ttl: z.FileTTL, dir: r.databasePath("journal-db", "journal")}
+		changes := journal{apex: z.Apex, file: z.File, ttl: z.FileTTL, dir: r.databasePath("journal-db", "journal"), include: z.Include}
 		z.Alternatives = append(z.Alternatives, plan.Version{Text: changes.text})
 	}
 

@@ -11,6 +11,7 @@ import (
 
 	"go4.org/netipx"
 
+	"github.com/eider-dns/eider/cluster/takeover/internal/hint"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
@@ -132,6 +133,9 @@ func (r *reader) addZone(at plan.Location, name string, attrs []attribute) error
 		z.FileTTL = fileTTL
 		z.File = r.zoneFile(file[len(file)-1].value(0), name, apex)
 		z.Include = func(name string) string { return r.Files.Path(r.dir, name) } // NSD's working directory
+		if role == "consumer" {
+			r.plan.NotImported(at, hint.LocalCatalogInstead, hint.LocalCatalog, apex)
+		}
 	}
 	z.Rules = append(z.Rules, r.allow(byName["provide-xfr"], access.Transfer)...)
 	if q := byName["allow-query"]; len(q) > 0 {
@@ -166,6 +170,11 @@ func (r *reader) setConsumer(z *plan.Zone, pattern []attribute) {
 			from = append(from, a)
 		}
 	}
+
+	if slices.ContainsFunc(attrs, func(a attribute) bool { return a.name == "provide-xfr" || a.name == "notify" }) {
+		r.plan.NotImported(z.At, hint.MemberSettingsInstead, hint.MemberSettings, z.Apex)
+	}
+
 	z.Settings = append(z.Settings, "catalog="+record.CatalogConsumer)
 	if len(from) > 0 && r.setPrimaries(&members, from) {
 		z.Settings = append(z.Settings, "template="+strings.TrimPrefix(members.Settings[0], "primaries="))

@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -85,7 +86,14 @@ func (p *Plan) Merge(views []View) error {
 	p.Listens = views[0].Listens
 	p.AcceptsKerberos = views[0].AcceptsKerberos // global, so equal in all views
 	p.Keytab = views[0].Keytab
-	return m.mergeZones()
+	if err := m.mergeZones(); err != nil {
+		return err
+	}
+
+	if n := len(p.Views); n > record.MaxViews {
+		return fmt.Errorf("found %d views, but the limit is %d; import some into separate clusters with --view NAME", n, record.MaxViews)
+	}
+	return nil
 }
 
 // RefusedKeyRemark returns the remark for a key removed by RefuseKey.
@@ -100,7 +108,7 @@ func RefusedKeyRemark(key record.Name) Remark {
 type merger struct {
 	p              *Plan
 	views          []View
-	names          []string // view names in the cluster; empty for the default view
+	names          []string // view names in the cluster; empty for the default view, unless it needs one
 	defaultView    int      // index of the view with the most clients
 	queryRuleCache map[string][]access.Rule
 	reported       map[int]bool // views for which reportMissing has added a remark
@@ -149,15 +157,11 @@ func (m *merger) assignClients() error {
 			m.p.Difference(v.At, "",
 				"clients of view %q inside networks of other views are assigned to the empty view %s and get the default records",
 				v.Name, name)
-			continue
 		case len(prefixes) == 0 && !view.HasLocations():
 			m.p.NotImported(v.At, "`"+suggest.Command("eider view set %v PREFIX", name)+"`, to add clients",
 				"no address selects view %q; its records are imported, but no client sees them", v.Name)
 		}
 		m.names[viewOf[k]] = name
-	}
-	if n := len(m.p.Views); n > record.MaxViews {
-		return fmt.Errorf("found %d views, but the limit is %d; import some into separate clusters with --view NAME", n, record.MaxViews)
 	}
 	return nil
 }
@@ -246,6 +250,9 @@ func (m *merger) mergeZones() error {
 		}
 	}
 	for _, apex := range names {
+		if m.skipIfSigningIsLost(all[apex]) {
+			continue
+		}
 		if err := m.p.Add(m.mergeZone(all[apex])); err != nil {
 			return err
 		}
@@ -253,28 +260,38 @@ func (m *merger) mergeZones() error {
 	return nil
 }
 
+// skipIfSigningIsLost skips a zone that is signed in some view, but not in the one that provides the
+// default records, and reports whether it did. Validating clients would reject the merged zone.
+func (m *merger) skipIfSigningIsLost(list []viewZone) bool {
+	at := slices.IndexFunc(list, func(z viewZone) bool { return z.Keys != nil })
+	if at <= 0 {
+		return false
+	}
+
+	signed := list[at]
+	name := m.views[signed.view].Name
+	m.p.SkipZone(signed.At, signed.Apex.String(),
+		"repeat the import with --unsigned, if no client validates it; or `--view "+suggest.Word(name)+"` into a separate cluster",
+		"it is signed in view %q, but not in view %q, so all clients would get it unsigned", name, m.views[list[0].view].Name)
+	return true
+}
+
 // mergeZone merges the versions of a zone. The first provides the default records.
 func (m *merger) mergeZone(list []viewZone) Zone {
-	z := *list[0].Zone
+	first := list[0]
+	z := *first.Zone
 	rules := slices.Clone(z.Rules)
+
 	for _, other := range list[1:] {
 		z.Closed &= other.Closed // the rules of each version already exclude its closed operations
-	}
-	for _, other := range list[1:] {
-		name := m.views[other.view].Name
-		from := m.views[list[0].view].Name
 		switch {
-		case sameContent(&z, other.Zone):
+		case sameContent(first.Zone, other.Zone):
 			rules = append(rules, other.Rules...)
+			z.Settings = m.p.mergeNotify(other.At, z.Settings, other.Settings)
 			continue
-		case z.Secondary():
-			m.p.NotImported(other.At,
-				"make the zone primary, then use `eider view set` and records with @"+m.names[other.view]+" in the owner",
-				"secondary zones cannot differ by view: clients of view %q get the data of view %q", name, from)
-		case other.Secondary():
+		case z.Secondary() || other.Secondary():
 			z.Converted = "views" // the nodes might transfer the other version
-			m.p.NotImported(other.At, "`eider zone load` into a separate cluster, or records with @"+m.names[other.view],
-				"zones that are secondary in view %q and primary in view %q: clients of both get the primary version", name, from)
+			m.reportLostVersion(first, other)
 		default:
 			z.InViews = append(z.InViews, InView{m.names[other.view], other.Zone})
 			for _, r := range other.Rules {
@@ -284,37 +301,73 @@ func (m *merger) mergeZone(list []viewZone) Zone {
 				}
 			}
 			z.Settings = m.p.mergeNotify(other.At, z.Settings, other.Settings)
-			m.reportLostKeys(list[0], other)
+			m.reportLostKeys(first, other)
 		}
 
 		if slices.ContainsFunc(other.Rules, func(r access.Rule) bool { return r.Allow&access.Update != 0 }) {
 			m.p.NotImported(other.At, "`"+suggest.Command("eider record set NAME@%v", m.names[other.view])+"`, or the HTTP API",
-				"dynamic updates in view %q: an UPDATE in Eider changes the default records", name)
+				"dynamic updates in view %q: an UPDATE in Eider changes the default records", m.views[other.view].Name)
 		}
 	}
 	m.reportMissing(list)
+
 	rules = slices.DeleteFunc(rules, func(r access.Rule) bool { return r.Allow == access.Query })
 	if len(list) > 1 {
 		rules = mergePrefixes(rules)
+		m.selectDefaultByKey(first.view, rules)
 	}
 	z.Rules = append(rules, m.queryRules(list)...)
 	return z
 }
 
+// selectDefaultByKey adds a view to the rules whose key transfers the default records from an address in
+// another view. Otherwise the rule for that address would decide, since it has a view.
+func (m *merger) selectDefaultByKey(view int, rules []access.Rule) {
+	var b netipx.IPSetBuilder
+	for _, r := range rules {
+		if r.View != "" && r.Key == "" {
+			b.AddSet(sourcesOf(r))
+		}
+	}
+	inOtherViews := buildSet(&b)
+
+	for i, r := range rules {
+		transfersDefault := r.Allow == access.Transfer && r.View == ""
+		if !transfersDefault || r.Key == "" || !inOtherViews.Overlaps(sourcesOf(r)) {
+			continue
+		}
+
+		if m.names[view] == "" {
+			m.names[view] = viewName(m.views[view].Name, m.names)
+			m.p.Views = append(m.p.Views, record.ClientView{Name: m.names[view]})
+			m.p.Difference(m.views[view].At, "", "the empty view %s lets a key transfer the default records", m.names[view])
+		}
+		rules[i].View = m.names[view]
+	}
+}
+
+// reportLostVersion adds a remark for a version that cannot be merged, since it or the first is secondary.
+func (m *merger) reportLostVersion(first, other viewZone) {
+	outcome := "are denied"
+	if m.isOnInternet(first) {
+		outcome = "get"
+	}
+
+	m.p.NotImported(other.At, "`--view "+suggest.Word(m.views[other.view].Name)+"` into a separate cluster, "+
+		"or a primary zone with records for @"+m.names[other.view]+"; `eider acl add` grants access, also to secondaries",
+		"secondary zones cannot differ by view: clients of view %q %s the data of view %q",
+		m.views[other.view].Name, outcome, m.views[first.view].Name)
+}
+
 // reportLostKeys adds a remark if a further version of a zone is signed. A zone has only one set of keys.
 func (m *merger) reportLostKeys(first, other viewZone) {
-	name := m.views[other.view].Name
-	from := m.views[first.view].Name
-	instead := "`--view " + suggest.Word(name) + "` into a separate cluster"
-
-	switch {
-	case other.Keys == nil:
-	case first.Keys == nil:
-		m.p.NotImported(other.At, instead,
-			"zone %s is signed in view %q, but not in view %q: all clients get it unsigned", first.Apex, name, from)
-	default:
-		m.p.Difference(other.At, instead+", if its clients trust other keys", "view %q is signed with the keys of view %q", name, from)
+	if other.Keys == nil {
+		return
 	}
+
+	name := m.views[other.view].Name
+	m.p.Difference(other.At, "`--view "+suggest.Word(name)+"` into a separate cluster, if its clients trust other keys",
+		"view %q is signed with the keys of view %q", name, m.views[first.view].Name)
 }
 
 // reportMissing adds remarks for a zone that exists only in some views, if views match by country.
@@ -428,6 +481,26 @@ func (m *merger) isPublic(z viewZone) bool {
 	return err == nil && len(rest.Ranges()) == 0
 }
 
+// isOnInternet reports whether a zone is public in a view that has most of all addresses. Its records are
+// then no secret to the clients of other views.
+func (m *merger) isOnInternet(z viewZone) bool {
+	half := Addresses(netip.MustParsePrefix("0.0.0.0/1"))
+	return m.isPublic(z) && compareSize(m.views[z.view].Clients, half) > 0
+}
+
+// withoutExposure limits a query rule of a version, so that its clients get no private records of the first one.
+func (m *merger) withoutExposure(r access.Rule, first, z viewZone) []access.Rule {
+	switch {
+	case deniesQueries(r), sameContent(first.Zone, z.Zone), m.isOnInternet(first):
+		return []access.Rule{r}
+	case first.Secondary() || z.Secondary():
+		return nil
+	}
+
+	// A key does not select the view of a query.
+	return withPrefixes(r, Intersect(sourcesOf(r), m.views[z.view].Clients))
+}
+
 // queryRules returns rules that allow the clients of any version of a zone to query it, or nil if
 // all clients may.
 func (m *merger) queryRules(list []viewZone) []access.Rule {
@@ -435,13 +508,14 @@ func (m *merger) queryRules(list []viewZone) []access.Rule {
 	has := make([]bool, len(m.views))
 	for _, z := range list {
 		has[z.view] = true
-		n := len(all)
+		isRestricted := false
 		for _, r := range z.Rules {
 			if r.Allow == access.Query {
-				all = append(all, r)
+				isRestricted = true
+				all = append(all, m.withoutExposure(r, list[0], z)...)
 			}
 		}
-		if len(all) == n {
+		if !isRestricted {
 			return nil
 		}
 	}

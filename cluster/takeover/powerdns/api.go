@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/takeover/plan"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/httpclient"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -84,13 +85,13 @@ type (
 		PrivateKey string
 	}
 	apiZone struct {
-		Name, Kind, URL string
-		Account         string
-		Masters         []string
-		DNSSEC          bool
-		Presigned       bool
-		SOAEditAPI      string `json:"soa_edit_api"`
-		RRsets          []struct {
+		Name, Kind, URL  string
+		Account, Catalog string
+		Masters          []string
+		DNSSEC           bool
+		Presigned        bool
+		SOAEditAPI       string `json:"soa_edit_api"`
+		RRsets           []struct {
 			Name, Type string
 			TTL        uint32
 			Records    []struct {
@@ -126,13 +127,12 @@ func (r *reader) readAPI(ctx context.Context, at, key string) error {
 	}
 
 	// An Eider node is recognized by the dots in the names of its settings; those of PowerDNS have none.
-	// Its settings do not restrict access, so only "views" is kept.
+	// Of its settings, only "views" has a meaning in PowerDNS.
 	isEider := slices.ContainsFunc(settings, func(s apiSetting) bool { return strings.Contains(s.Name, ".") })
 	if isEider {
+		r.readQueryRules(ctx, a)
 		settings = slices.DeleteFunc(settings, func(s apiSetting) bool { return s.Name != "views" })
 		settings = append(settings, apiSetting{Name: "allow-axfr-ips"}) // the default would allow loopback
-		r.plan.NotImported(plan.Location{File: a.base}, "`eider backup` there, and `eider restore` here",
-			"this API of Eider omits query rules, so every client may query the imported zones")
 	}
 
 	// A setting from pdns.conf takes precedence. The API reports a renamed setting under both names, of
@@ -189,6 +189,31 @@ func (r *reader) readAPI(ctx context.Context, at, key string) error {
 	return nil
 }
 
+// readQueryRules reads the restrictions of queries from an Eider node, whose PowerDNS API omits them.
+func (r *reader) readQueryRules(ctx context.Context, a *apiClient) {
+	const instead = "`eider backup` there, and `eider restore` here"
+	at := plan.Location{File: a.base}
+	r.plan.NotImported(at, instead, "the settings of Eider that PowerDNS lacks, such as `query_acl`, and its access rules for updates")
+
+	var rules []access.Rule
+	if err := a.get(ctx, "/eider/v1/rules", &rules); err != nil {
+		r.closed |= r.plan.CloseZones(at, access.Query, instead, "cannot read the access rules: %v", err)
+		return
+	}
+
+	r.queryRules = make(map[record.Name][]access.Rule)
+	for _, rule := range rules {
+		if rule.Allow&access.Query == 0 {
+			continue
+		}
+
+		forQueries := access.Rule{Key: rule.Key, Prefixes: rule.Prefixes, TLS: rule.TLS, Hidden: rule.Hidden, Allow: access.Query}
+		for _, apex := range rule.Apexes() {
+			r.queryRules[apex.Lower()] = append(r.queryRules[apex.Lower()], forQueries)
+		}
+	}
+}
+
 // readAPIKeys adds the TSIG keys to the plan. Each takes a request, since the list omits secrets.
 func (r *reader) readAPIKeys(ctx context.Context, a *apiClient, server string) error {
 	var keys []apiKey
@@ -223,6 +248,7 @@ func (r *reader) fetchZone(ctx context.Context, a *apiClient, path string) (d do
 
 	d = domain{at: plan.Location{File: a.base + path}, name: z.Name, kind: strings.ToUpper(z.Kind), masters: z.Masters, meta: metadata{}}
 	d.account = z.Account
+	d.catalog = z.Catalog
 	for _, m := range metas {
 		d.meta[strings.ToUpper(m.Kind)] = m.Metadata
 	}

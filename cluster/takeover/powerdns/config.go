@@ -31,8 +31,9 @@ type setting struct {
 type reader struct {
 	plan.Options
 	plan            *plan.Plan
-	settings        map[string]setting // by name as of PowerDNS 4.5
-	knowsDefaults   bool               // missing settings have their default values
+	settings        map[string]setting            // by name as of PowerDNS 4.5
+	queryRules      map[record.Name][]access.Rule // of an Eider node, by apex in lower case
+	knowsDefaults   bool                          // missing settings have their default values
 	spool           *spool
 	bindExtras      map[record.Name]*zoneExtras // from bind-dnssec-db
 	closed          access.Operation            // operations denied to all clients in all zones

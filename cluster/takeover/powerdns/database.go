@@ -92,7 +92,7 @@ type (
 		Type   string
 		Master string
 
-		Account string // the column is optional
+		Account, Catalog string // the columns are optional
 	}
 	metaRow struct {
 		Domain  string // an ID, or a name in bind-dnssec-db
@@ -217,7 +217,7 @@ func (r *reader) readDomains(ctx context.Context, path string, known map[string]
 			index[row.ID] = len(all)
 			d := domain{
 				at: plan.Location{File: path}, name: row.Name, kind: cmp.Or(strings.ToUpper(row.Type), "NATIVE"),
-				masters: fields(row.Master), account: row.Account,
+				masters: fields(row.Master), account: row.Account, catalog: row.Catalog,
 			}
 			if b := known[fmt.Sprint(row.ID)]; b != nil {
 				d.meta = b.meta

@@ -19,6 +19,8 @@ type luaRecord struct {
 // convertLUA converts a LUA record and reports whether Eider has an equivalent. The result is
 // written at the end of the zone, since a name may have a LUA record for each address type.
 func (r *reader) convertLUA(d *domain, row row) bool {
+	d.noteConversion(row)
+
 	kind, c, err := parseLUA(row.content)
 	if err == nil && row.disabled {
 		err = errDisabled

@@ -53,6 +53,13 @@ func (r *reader) addRecord(d *domain, row row) {
 			r.addAlias(d, row)
 			return
 		}
+	case "DNAME":
+		if !row.disabled && !r.mayServe("dname-processing") {
+			r.plan.NotImported(d.at, "`dname-processing=yes` before the import, if secondaries serve it",
+				"the DNAME record of %s in zone %s is disabled, since `dname-processing` is off", row.name, d.name)
+			d.noteConversion(row)
+			row.disabled = true
+		}
 	case "SVCB", "HTTPS":
 		if hasAutoHint(row.kind, row.content) && !row.disabled {
 			d.autoHintRecords = append(d.autoHintRecords, autoHintRecord{row: row})
@@ -68,6 +75,13 @@ func (r *reader) addRecord(d *domain, row row) {
 		d.addNameServer(row.content)
 	}
 	r.writeRecord(d, row)
+}
+
+// noteConversion marks a zone whose transfers contain a record that is not imported as it is.
+func (d *domain) noteConversion(row row) {
+	if !row.disabled {
+		d.converted = row.kind + " records"
+	}
 }
 
 // addAlias adds an ALIAS record. If a name has several, PowerDNS uses the last, and so does the
@@ -124,6 +138,7 @@ func (r *reader) reportInvalid(d *domain, name string, err error) {
 // reportDisabled adds a remark about a record that PowerDNS does not serve because a setting is
 // off.
 func (r *reader) reportDisabled(d *domain, row row, setting string) {
+	d.noteConversion(row)
 	r.plan.NotImported(d.at, "`eider record set` with a POOL or an ALIAS, to serve it",
 		"%s record of %s in zone %s: PowerDNS does not serve it because `%s` is off", row.kind, row.name, d.name, setting)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"strings"
 	"testing"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/plan/plantest"
+	"github.com/eider-dns/eider/nameserver/access"
 )
 
 const primaryFromFile = `type master; file "DIR/z";`
@@ -62,10 +64,13 @@ func TestBytesOfADatabaseNeedNotBeUTF8(t *testing.T) {
 	assert.Contains(t, zoneTexts(t, p), `"M\252ller"`)
 }
 
-func TestImportFromEiderInventsNoRuleAndReportsMissingOnes(t *testing.T) {
+// rulesFromEider returns the imported rules of z.test, given the response of the node for its own rules.
+func rulesFromEider(t *testing.T, response string) []access.Rule {
+	t.Helper()
 	const base = "/api/v1/servers/localhost"
 	answers := map[string]string{
 		base + "/config":           `[{"name":"timeouts.propose","value":"5s"}]`,
+		"/eider/v1/rules":          response,
 		base + "/tsigkeys":         `[]`,
 		base + "/zones":            `[{"name":"z.test.","url":"` + base + `/zones/z"}]`,
 		base + "/zones/z":          `{"name":"z.test.","kind":"Slave","masters":["192.0.2.1"]}`,
@@ -80,6 +85,55 @@ func TestImportFromEiderInventsNoRuleAndReportsMissingOnes(t *testing.T) {
 
 	require.NoError(t, err)
 	require.Len(t, p.Zones, 1)
-	assert.Empty(t, p.Zones[0].Rules)
-	assert.Contains(t, fmt.Sprint(p.Remarks), "omits query rules")
+	return p.Zones[0].Rules
+}
+
+func TestImportFromEiderKeepsRestrictionsOfQueries(t *testing.T) {
+	office := access.Rule{Prefixes: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}, Allow: access.Query}
+	tests := []struct {
+		name, response string
+		want           []access.Rule
+	}{
+		{name: "a public zone", response: `[]`},
+		{name: "a private zone", response: `[{"zone":"z.test.","prefixes":["10.0.0.0/8"],"allow":["query"]}]`, want: []access.Rule{office}},
+		{name: "unreadable rules", want: []access.Rule{plan.DenyQueries()}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			assert.Equal(t, tt.want, rulesFromEider(t, tt.response))
+		})
+	}
+}
+
+func TestSkippedRecordKeepsAZoneFromFollowing(t *testing.T) {
+	tests := []struct{ name, content string }{
+		{name: "LUA", content: `TXT "secret()"`},
+		{name: "ALIAS", content: "other.test"},
+		{name: "DNAME", content: "other.test"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			dir := plantest.Write(t, map[string]string{"pdns.conf": "launch=gsqlite3\ngsqlite3-database=DIR/db\nenable-lua-records=yes\n"})
+			createDatabase(t, dir+"/db", tables+`INSERT INTO domains VALUES (1, 'z.test', 'NATIVE', '');
+				INSERT INTO records (domain_id, name, type, content) VALUES (1, 'x.z.test', '`+tt.name+`', '`+tt.content+`');`)
+
+			p, err := Read(dir+"/pdns.conf", plan.Options{})
+
+			require.NoError(t, err)
+			require.Len(t, p.Zones, 1)
+			assert.Equal(t, tt.name+" records", p.Zones[0].Converted)
+			assert.NotContains(t, zoneTexts(t, p), "x.z.test")
+		})
+	}
+}
+
+func TestMembersOfAConsumerAreReported(t *testing.T) {
+	path := t.TempDir() + "/db"
+	createDatabase(t, path, tables+`ALTER TABLE domains ADD catalog;
+		INSERT INTO domains VALUES (1, 'z.test', 'SLAVE', '192.0.2.1', 'catalog.test');`)
+
+	p, err := Read(path, plan.Options{})
+
+	require.NoError(t, err)
+	assert.Contains(t, fmt.Sprint(p.Remarks), "the members of catalog catalog.test become independent")
 }

@@ -34,6 +34,8 @@ type domain struct {
 	kind        string // NATIVE, MASTER, SLAVE, PRODUCER, CONSUMER
 	masters     []string
 	account     string // of the customer
+	catalog     string // of which it is a member
+	converted   string // see plan.Zone
 	meta        metadata
 	keys        []signingKey
 	hasNSEC     bool   // the records include NSEC or NSEC3
@@ -119,9 +121,6 @@ func (r *reader) addZone(d *domain, file *plan.Zone) error {
 		if !r.setPrimaries(&z, d) {
 			return nil
 		}
-		if d.kind == "CONSUMER" {
-			z.Settings = append(z.Settings, "catalog="+record.CatalogConsumer)
-		}
 	case z.Secondary():
 		r.plan.SkipZone(d.at, apex.String(), "", "the zone has no records")
 		return nil
@@ -136,9 +135,7 @@ func (r *reader) addZone(d *domain, file *plan.Zone) error {
 
 	r.setSigning(&z, d)
 	r.setClientData(&z, d)
-	if len(d.luaRecords) > 0 {
-		z.Converted = "LUA records"
-	}
+	z.Converted = d.converted
 	if !z.Secondary() {
 		z.Unpromotable = d.unpromotable()
 	}
@@ -151,9 +148,25 @@ func (r *reader) addZone(d *domain, file *plan.Zone) error {
 			"the script %s modifies incoming transfers, which Eider stores unmodified", script)
 	}
 
+	r.convertCatalog(&z, d)
 	r.addRules(&z, d)
 	r.addSettings(&z, d)
 	return r.plan.Add(z)
+}
+
+// convertCatalog converts a consumer, and reports the membership of a zone. It needs z.Closed.
+func (r *reader) convertCatalog(z *plan.Zone, d *domain) {
+	switch {
+	case d.kind == "CONSUMER" && z.Closed&access.Query != 0:
+		r.plan.RestrictedMembers(d.at, z.Apex)
+	case d.kind == "CONSUMER":
+		z.Settings = append(z.Settings, "catalog="+record.CatalogConsumer)
+	case d.catalog != "" && z.Secondary():
+		r.plan.NotImported(d.at, "`eider zone delete MEMBER`, so that the catalog creates it",
+			"the members of catalog %s become independent secondary zones, which the catalog does not remove", d.catalog)
+	case d.catalog != "":
+		r.plan.NotImported(d.at, "`eider zone set ZONE member=CATALOG`", "membership in catalog %s", d.catalog)
+	}
 }
 
 // formatAddress converts ADDR or ADDR:PORT to ADDR[@PORT].
@@ -245,12 +258,13 @@ func (r *reader) matches(d *domain, what string, op access.Operation, prefixes [
 // defaultClients is the default of allow-axfr-ips and allow-dnsupdate-from.
 var defaultClients = []string{"127.0.0.0/8", "::1"}
 
-// addRules adds the transfer and update rules of a zone.
+// addRules adds the access rules of a zone.
 func (r *reader) addRules(z *plan.Zone, d *domain) {
 	if !r.isRestrictionOn("disable-axfr") {
 		r.addTransferRules(z, d)
 	}
 	r.addUpdateRules(z, d)
+	z.Rules = append(z.Rules, r.queryRules[z.Apex.Lower()]...)
 }
 
 func (r *reader) addTransferRules(z *plan.Zone, d *domain) {

@@ -7,7 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/cluster/takeover/plan"
+	"github.com/eider-dns/eider/cluster/takeover/plan/plantest"
 )
 
 // The listen addresses of the old server are read, so that its responses can be compared with the
@@ -48,4 +51,13 @@ func TestListens(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", tt.rule, got, tt.want)
 		}
 	}
+}
+
+func TestNameOfAServerIsNotTakenForADirectory(t *testing.T) {
+	root := plantest.Write(t, map[string]string{"etc/bind/named.conf": ""})
+	t.Chdir(root + "/etc")
+
+	_, err := Read("bind", "bind", plan.Options{Files: plan.Files{Root: root}})
+
+	assert.NoError(t, err)
 }

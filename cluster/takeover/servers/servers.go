@@ -67,8 +67,8 @@ func Read(path, from string, o plan.Options) (*plan.Plan, error) {
 	}
 	path = o.Files.Path("", path)
 
-	if i := slices.IndexFunc(all, func(s server) bool { return s.name == path }); i >= 0 && from == "" {
-		if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
+	if i := slices.IndexFunc(all, func(s server) bool { return s.name == path }); i >= 0 && (from == "" || from == path) {
+		if info, err := os.Stat(path); errors.Is(err, os.ErrNotExist) || (err == nil && info.IsDir()) {
 			s := all[i]
 			for _, p := range s.paths {
 				if at := o.Files.Path("", p); exists(at) {
@@ -89,7 +89,7 @@ func Read(path, from string, o plan.Options) (*plan.Plan, error) {
 		}
 	}
 	if from != "" {
-		return nil, fmt.Errorf("--from: unknown server %q; supported servers: %s", from, strings.Join(Names(), ", "))
+		return nil, fmt.Errorf("unknown server %q; supported servers: %s", from, strings.Join(Names(), ", "))
 	}
 
 	switch {
@@ -103,7 +103,8 @@ func Read(path, from string, o plan.Options) (*plan.Plan, error) {
 			fmt.Errorf("%s is a directory; specify the configuration file of a nameserver, or load zone files with `%s`",
 				path, suggest.Command("eider zone load %v", path))
 	}
-	return nil, fmt.Errorf("%s: cannot detect the server from the file name; use --from %s", path, strings.Join(Names(), "|"))
+	return nil, fmt.Errorf("%s: cannot detect the server from the file name; use --from %s (in a promotion: --old-software)",
+		path, strings.Join(Names(), "|"))
 }
 
 func exists(path string) bool {

@@ -369,6 +369,9 @@ func TestImportSignedViews(t *testing.T) {
 		}
 	}
 	node := c.Nodes[0]
+	if serial := ZoneDetails(t, c, node, "example.org").Serial; serial <= 5000 {
+		t.Errorf("the serial %d is not later than that of the view", serial)
+	}
 	for _, tt := range []struct{ name, inside, outside string }{
 		{"www.example.org.", "10.0.0.80 10.0.0.81", "192.0.2.80"},
 		{"mail.example.org.", "192.0.2.25", "192.0.2.25"},

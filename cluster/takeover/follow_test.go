@@ -1,0 +1,41 @@
+package takeover
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/takeover/plan"
+	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+)
+
+func TestZoneOfAViewIsHiddenFromNodesOutside(t *testing.T) {
+	zone := &plan.Zone{Rules: []access.Rule{{Prefixes: prefixList("10.0.0.0/8"), Allow: access.Query, Hidden: true}}}
+
+	assert.True(t, isHiddenFrom([]cluster.Member{{Address: "192.0.2.1:4321"}}, "", zone))
+	assert.False(t, isHiddenFrom([]cluster.Member{{Address: "10.0.0.1:4321"}}, "", zone))
+	assert.False(t, isHiddenFrom([]cluster.Member{{Address: "ns1.test:4321"}}, "", zone))
+}
+
+func TestOnlyChangesOfUsersKeepAZoneFromFollowing(t *testing.T) {
+	generated := new(draft.RecordSet)
+	generated.Add(record.MustName("child.z.test"), record.TypeDS, []byte{0, 1, 13, 99, 0xAB})
+	sumWith := func(line string) uint64 {
+		text := "@ 60 SOA ns h 1 2 3 4 5\nchild 60 NS ns\n" + line + "\n"
+		content, err := readUnsigned(zoneload.TextSource("z", record.MustName("z.test"), strings.NewReader(text)))
+		require.NoError(t, err)
+		return sumRecords(content, generated)
+	}
+
+	unchanged := sumWith("")
+
+	assert.Equal(t, unchanged, sumWith("child 60 NS ns"), "a duplicate")
+	assert.Equal(t, unchanged, sumWith("child 60 DS 1 13 99 AB"), "a generated record")
+	assert.NotEqual(t, unchanged, sumWith("child 60 DS 2 13 99 AB"), "a record of a user")
+}
