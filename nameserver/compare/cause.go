@@ -80,7 +80,7 @@ var Meanings = []Meaning{
 	{AliasFollowed, false, "one server follows an alias into another of its zones; resolvers do the same"},
 	{Loop, false, "an alias loop is followed a different number of times"},
 	{PartialAny, false, "ANY may be answered partially (RFC 8482)"},
-	{NoZone, false, "neither server has the zone, but they reply differently"},
+	{NoZone, false, "NOT compared, since neither server serves the zone to this address"},
 	{Unanswered, false, "neither server replies, even over TCP"},
 	{OmittedGlue, false, "one server omits addresses that do not fit over UDP; the replies over TCP are the same"},
 	{NegativeTTL, false, "different TTLs of the SOA record in a negative answer"},

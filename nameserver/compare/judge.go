@@ -23,9 +23,13 @@ func Judge(q Question, old, new *reply.Reply) Cause { return judge(&q, old, new,
 // judge compares the replies of the old and the new server. It returns the first cause that counts,
 // or else the first one that does not.
 func judge(q *Question, a, b *reply.Reply, now time.Time) result {
+	if !hasZone(a) && !hasZone(b) { // equal refusals say nothing about the records
+		return result{cause: NoZone}
+	}
 	if len(reply.DifferingParts(a, b)) == 0 {
 		return result{}
 	}
+
 	j := replyPair{q: q, a: a, b: b, now: now}
 	for _, check := range []func() result{j.equivalent, j.rcode, j.referral, j.answer, j.denial, j.signatures} {
 		v := check()
@@ -81,11 +85,9 @@ func (p *replyPair) equivalent() result {
 	bothAnswerANY := bothAnswer && p.q.Type == dns.TypeANY
 
 	switch {
-	case !hasZone(a) && !hasZone(b):
-		return p.final(NoZone)
 	case (a.Loop() || b.Loop()) && sameAliases(a, b):
 		return p.final(Loop)
-	case sameAliases(a, b) && p.stopAtDifferentAliases():
+	case bothAnswer && sameAliases(a, b) && p.stopAtDifferentAliases():
 		return p.final(AliasFollowed)
 	case bothAnswerANY && a.Rcode == b.Rcode && sameSets(a, b):
 		return p.final(PartialAny)
@@ -236,7 +238,11 @@ func (p *replyPair) answer() result {
 			return result{cause: OwnSignatures}
 		}
 	case dns.TypeSOA:
-		if v := compareSerials(a, b); v.cause != "" {
+		v := compareSerials(a, b)
+		if v.cause == SerialAhead && findSOA(a)[0].TTL != findSOA(b)[0].TTL {
+			return result{cause: TTL}
+		}
+		if v.cause != "" {
 			return v
 		}
 	}

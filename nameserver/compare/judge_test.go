@@ -101,6 +101,11 @@ func TestJudge(t *testing.T) {
 		{"the zone is missing in one", 1, www, "REFUSED", Zone},
 		{"the zone is missing in both: REFUSED and SERVFAIL", 1, "REFUSED", "SERVFAIL", NoZone},
 		{"the zone is missing in both: a referral to the root", 1, "NOERROR\n--\n. 60 NS a.root-servers.net.", "REFUSED", NoZone},
+		{"both refuse the zone", 1, "REFUSED", "REFUSED", NoZone},
+		{"an alias in a zone that fails in one", 1, "NOERROR aa\nwww.example. 60 CNAME a.test.", "SERVFAIL", Zone},
+		{"a higher serial and another TTL", dns.TypeSOA, atApex + "60 SOA . . 7 1 1 1 1", atApex + "90 SOA . . 8 1 1 1 1", TTL},
+		{"the case of a NAPTR string", dns.TypeNAPTR, atApex + `60 NAPTR 1 1 "" "" "B" .`, atApex + `60 NAPTR 1 1 "" "" "b" .`, Answer},
+		{"the case of a NAPTR name", dns.TypeNAPTR, atApex + `60 NAPTR 1 1 "" "" "" B.`, atApex + `60 NAPTR 1 1 "" "" "" b.`, ""},
 		{"OLD is also a resolver", 1, "NOERROR ra\nwww.example. 60 A 192.0.2.1", "REFUSED", Recursion},
 
 		{"RFC 2308 section 3: a lower TTL of the SOA", 1, nothing, strings.Replace(nothing, " 60 SOA", " 30 SOA", 1), NegativeTTL},

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"syscall"
 	"time"
 
@@ -90,6 +91,9 @@ type Client struct {
 	memory  *reservation // nil disables the shared memory limit
 	spare   *spareConn   // nil: each query has its own connection
 }
+
+// SetSource sets the local address of connections. With the zero Addr, the system selects it.
+func (c *Client) SetSource(address netip.Addr) { c.sources = outgoing.Sources{address} }
 
 // spareConn keeps the connection of an SOA query for the transfer that follows (RFC 5936 section
 // 4.1.1). A Client with one belongs to a single refresh, and is not safe for concurrent use.

@@ -104,10 +104,24 @@ func Read(r io.Reader, skipped *Skipped, put Put) error {
 // even during a read. Otherwise the caller must close r.
 func Source(r io.ReadCloser, name string, skipped *Skipped) compare.Source {
 	return func(ctx context.Context, put func(compare.Question) error) error {
+		// The reader may outlive this call, after which put must not be used.
+		var putting sync.Mutex
+		putUntilDone := func(q compare.Question) error {
+			putting.Lock()
+			defer putting.Unlock()
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			return put(q)
+		}
+
 		done := make(chan error, 1)
-		go func() { done <- Read(r, skipped, put) }()
+		go func() { done <- Read(r, skipped, putUntilDone) }()
+
 		select {
 		case <-ctx.Done():
+			putting.Lock()
+			defer putting.Unlock()
 			_ = r.Close() // a read from a terminal continues regardless
 			return nil
 		case err := <-done:

@@ -1,8 +1,14 @@
 package questions
 
 import (
+	"context"
+	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/compare"
 )
@@ -39,4 +45,26 @@ func TestInvalidLines(t *testing.T) {
 			t.Errorf("%s: asked %d, left out %v, %v", tt.rule, count, skipped.Counts(), err)
 		}
 	}
+}
+
+func TestSourcePassesNoQuestionAfterItsEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		input, terminal := io.Pipe()
+		defer terminal.Close()
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+
+		passed := 0
+		count := func(compare.Question) error {
+			passed++
+			return nil
+		}
+		require.NoError(t, Source(io.NopCloser(input), "a terminal", new(Skipped))(ctx, count))
+
+		_, err := io.WriteString(terminal, "late.example A\n")
+		synctest.Wait()
+
+		require.NoError(t, err)
+		assert.Zero(t, passed)
+	})
 }

@@ -134,12 +134,15 @@ var layout = map[uint16]struct{ before, names int }{
 
 func data(p []byte, t uint16, at, end int) (string, error) {
 	l, ok := layout[t]
+	if t == dns.TypeNAPTR {
+		l.before = naptrNameOffset(p[at:end])
+		l.names = 1
+		ok = true
+	}
 	if !ok || at+l.before > end {
-		if t == dns.TypeNAPTR {
-			return lower(p[at:end]), nil // the rdata ends with a name, and its strings can also be compared in lower case
-		}
 		return string(p[at:end]), nil
 	}
+
 	out := string(p[at : at+l.before])
 	at += l.before
 	for range l.names {
@@ -212,13 +215,14 @@ func (r *Reply) Show() string {
 	return fmt.Sprintf("; %d bytes\n%s", r.Size, m.String())
 }
 
-func lower(b []byte) string {
-	out := make([]byte, len(b))
-	for i, c := range b {
-		if c >= 'A' && c <= 'Z' {
-			c += 'a' - 'A'
+// naptrNameOffset returns the offset of the name in NAPTR rdata, after two numbers and three strings.
+func naptrNameOffset(rdata []byte) int {
+	offset := 4
+	for range 3 {
+		if offset < len(rdata) {
+			offset += int(rdata[offset])
 		}
-		out[i] = c
+		offset++
 	}
-	return string(out)
+	return offset
 }

@@ -3,10 +3,13 @@ package crosscheck
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/miekg/dns"
@@ -59,6 +62,42 @@ func NodeAddress(ctx context.Context, node *client.Client) (string, error) {
 	return "", errors.New("the node does not answer queries")
 }
 
+// IsNode reports whether a node of the cluster is known to answer the queries that this host sends to an address.
+func IsNode(ctx context.Context, node *client.Client, address string) bool {
+	target, err := netip.ParseAddrPort(address)
+	if err != nil {
+		return false
+	}
+	if own, _ := NodeAddress(ctx, node); own == address { // a witness has none
+		return true
+	}
+
+	status, _ := node.Cluster(ctx) // without it, nothing is known
+	network, _ := client.SplitAddr(node.Addr())
+	for i := range status.Nodes {
+		n := &status.Nodes[i]
+		isOnThisHost := network == "unix" && n.ID == status.Asked
+		if slices.ContainsFunc(n.QueryAddrs, func(listener string) bool { return receives(listener, target, isOnThisHost) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// receives reports whether a listener is known to get the packets that this host sends to target.
+func receives(listener string, target netip.AddrPort, isOnThisHost bool) bool {
+	at, err := netip.ParseAddrPort(listener)
+	switch {
+	case err != nil || at.Port() != target.Port():
+		return false
+	case !isOnThisHost:
+		return at == target && !target.Addr().IsLoopback()
+	case !at.Addr().IsUnspecified() || (at.Addr().Is4() && target.Addr().Is6()):
+		return at == target
+	}
+	return target.Addr().IsLoopback() || CommonSourceAddress(target.String()) == target.Addr()
+}
+
 // CommonSourceAddress returns a local address from which both servers can be queried, so that both
 // apply the same view. It returns the zero Addr if there is none.
 func CommonSourceAddress(servers ...string) (from netip.Addr) {
@@ -89,6 +128,22 @@ func ExchangeUDPThenTCP(ctx context.Context, m *dns.Msg, addr string, timeout ti
 	return r, err
 }
 
+// QueryType returns the type of the records that clients get from a stored one, for questions.Zone.
+func QueryType(t record.Type, data []byte) uint16 {
+	switch {
+	case t == secondary.TypePowerDNSAlias:
+		return uint16(record.TypeAlias)
+	case t == secondary.TypePowerDNSLUA && len(data) >= 2:
+		return binary.BigEndian.Uint16(data)
+	case t == record.TypeView:
+		inner, ok := record.SplitInView(data)
+		if ok && (!inner.Type.Meta() || inner.Type.IsAddressSource()) {
+			return uint16(inner.Type)
+		}
+	}
+	return uint16(t)
+}
+
 // ClusterQuestions generates queries from the given zones of the cluster, or from all.
 func ClusterQuestions(node *client.Client, zones []record.Name) compare.Source {
 	return func(ctx context.Context, put func(compare.Question) error) error {
@@ -106,12 +161,7 @@ func ClusterQuestions(node *client.Client, zones []record.Name) compare.Source {
 		zone := questions.Zone{Put: put}
 		for _, apex := range zones {
 			_, err := node.Records(ctx, client.Filter{Zone: apex}, func(r history.Record) error {
-				owner, err := record.ParseName(r.Owner)
-				if err != nil {
-					return err
-				}
-				t, _ := zonefile.ParseType(r.Type)
-				return zone.Record(apex, owner, uint16(t))
+				return putListed(&zone, apex, r)
 			})
 			if err != nil {
 				return err
@@ -119,6 +169,25 @@ func ClusterQuestions(node *client.Client, zones []record.Name) compare.Source {
 		}
 		return nil
 	}
+}
+
+// putListed generates the queries for a record that a node has listed.
+func putListed(zone *questions.Zone, apex record.Name, r history.Record) error {
+	withoutView := r.Owner[:strings.LastIndexByte(r.Owner, '.')+1] // as in www.example.org.@office
+	owner, err := record.ParseName(withoutView)
+	if err != nil {
+		return err
+	}
+
+	t, _ := zonefile.ParseType(r.Type)
+	var data []byte
+	switch {
+	case r.Type == record.NothingText:
+		t = record.TypeView
+	case t == secondary.TypePowerDNSLUA:
+		data, _ = zonefile.ParseRData(t, r.RData) // the node has formatted it
+	}
+	return zone.Record(apex, owner, QueryType(t, data))
 }
 
 // TransferQuestions generates queries from a zone that the old server transfers.
@@ -131,8 +200,10 @@ func TransferQuestions(old *secondary.Client, apex record.Name) compare.Source {
 
 		zone := questions.Zone{Put: put}
 		for set := range content.RRsets() {
-			if err := zone.Record(apex, set.Owner, uint16(set.Type)); err != nil {
-				return err
+			for _, data := range set.Data {
+				if err := zone.Record(apex, set.Owner, QueryType(set.Type, data)); err != nil {
+					return err
+				}
 			}
 		}
 		return nil

@@ -72,20 +72,17 @@ func compareServers(c *cli.Context) error {
 		return err
 	}
 
-	ctx := c.Context
-	if d := c.Duration("for"); d > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, d)
-		defer cancel()
-	}
-
 	left := new(questions.Skipped)
-	source, done, err := compareSources(c, o.Old, left)
+	source, done, err := compareSources(c, o, left)
 	if err != nil {
 		return err
 	}
 	defer done()
-	return runCompare(ctx, c, o, source, left)
+
+	if limit := c.Duration("for"); limit > 0 {
+		source = limitDuration(source, limit)
+	}
+	return runCompare(c.Context, c, o, source, left)
 }
 
 // compareOptions parses the flags and the first two arguments.
@@ -133,6 +130,11 @@ func runCompare(ctx context.Context, c *cli.Context, o compare.Options, source c
 	stop := compareProgress(c, run)
 	sum, err := run.Run(ctx, source)
 	stop()
+
+	isLive := c.IsSet("dnstap") || slices.Contains(c.Args().Slice(), "-") // an interruption is its usual end
+	if err == nil && ctx.Err() != nil && !isLive {
+		err = errors.New("the comparison was interrupted, and is incomplete")
+	}
 	if err != nil && sum.Questions == 0 {
 		return err
 	}

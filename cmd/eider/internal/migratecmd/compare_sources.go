@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"os"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -22,9 +24,9 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// compareSources returns one source with the queries of all files and flags, one after the other. old is
-// the address for --transfer. Call done after using the source, to close the connection to the cluster.
-func compareSources(c *cli.Context, old string, left *questions.Skipped) (source compare.Source, done func(), err error) {
+// compareSources returns one source with the queries of all files and flags, one after the other.
+// Call done after using the source, to close the connection to the cluster.
+func compareSources(c *cli.Context, o compare.Options, left *questions.Skipped) (source compare.Source, done func(), err error) {
 	var all []compare.Source
 	done = func() {}
 	for _, path := range c.Args().Slice()[2:] { // after @OLD and @NEW
@@ -47,11 +49,11 @@ func compareSources(c *cli.Context, old string, left *questions.Skipped) (source
 		if err != nil {
 			return nil, done, cmdline.Errorf(c, "--transfer: %w", err)
 		}
-		primary, err := secondary.ParsePrimary(old)
+		old, err := transferClient(o)
 		if err != nil {
 			return nil, done, fmt.Errorf("--transfer: %w", err)
 		}
-		all = append(all, crosscheck.TransferQuestions(&secondary.Client{Primary: primary}, apex))
+		all = append(all, crosscheck.TransferQuestions(old, apex))
 	}
 
 	if path := c.String("dnstap"); path != "" {
@@ -86,6 +88,41 @@ func compareSources(c *cli.Context, old string, left *questions.Skipped) (source
 	}, done, nil
 }
 
+// transferClient returns a client that transfers zones from the view of OLD that the comparison queries.
+func transferClient(o compare.Options) (*secondary.Client, error) {
+	address, err := net.ResolveTCPAddr("tcp", o.Old)
+	if err != nil {
+		return nil, err
+	}
+	primary, err := secondary.ParsePrimary(address.String())
+	if err != nil {
+		return nil, err
+	}
+
+	old := &secondary.Client{Primary: primary}
+	old.SetSource(o.From)
+	return old, nil
+}
+
+// limitDuration returns a source that ends without an error after a duration.
+func limitDuration(source compare.Source, limit time.Duration) compare.Source {
+	return func(ctx context.Context, put func(compare.Question) error) error {
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+
+		err := source(ctx, func(q compare.Question) error {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			return put(q)
+		})
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			return nil
+		}
+		return err
+	}
+}
+
 // fileQuestions reads queries from a file or standard input.
 func fileQuestions(c *cli.Context, path string, left *questions.Skipped) compare.Source {
 	return func(ctx context.Context, put func(compare.Question) error) error {
@@ -109,7 +146,7 @@ func zoneFileQuestions(src zoneload.Source) compare.Source {
 	return func(_ context.Context, put func(compare.Question) error) error {
 		zone := questions.Zone{Put: put}
 		return zoneload.EachRecord(src, func(apex record.Name, rr zonefile.RR) error {
-			return zone.Record(apex, rr.Owner, uint16(rr.Type))
+			return zone.Record(apex, rr.Owner, crosscheck.QueryType(rr.Type, rr.Data))
 		})
 	}
 }
