@@ -119,16 +119,23 @@ func printPromotion(c *cli.Context, result promotion.Result) {
 		"Primary zones that DIFFER; unless you made the change here, copy it from the old server")
 	printZones(c, zones.With(promotion.Missing), "MISSING in the cluster; repeat `eider import` with --follow, and then this command")
 
-	if n := len(zones.With(promotion.Promoted, promotion.Primary)); n > 0 {
-		printText(c, fmt.Sprintf("\nPromoted: %d; primary before: %d.\nIn %s, no later change has arrived at the old server.",
-			len(zones.With(promotion.Promoted)), len(zones.With(promotion.Primary)), operator.Count(n, "zone")))
+	unchanged := len(zones.With(promotion.Promoted, promotion.Primary))
+	if unchanged+result.Promoted > 0 {
+		printText(c, fmt.Sprintf("\nPromoted: %d; primary before: %d.", result.Promoted, len(zones.With(promotion.Primary))))
+	}
+	if unchanged > 0 {
+		printText(c, fmt.Sprintf("In %s, no later change has arrived at the old server.", operator.Count(unchanged, "zone")))
+	}
+	if n := len(result.Unserved); n > 0 {
+		printText(c, fmt.Sprintf("\nNot compared: %s that the old server does not serve to this host, such as %s",
+			operator.Count(n, "primary zone"), result.Unserved[0]))
 	}
 
 	if !c.IsSet("old-config") {
 		printText(c, "\nThis command cannot know whether the old server has got new zones since the import.\n"+
 			"To list them, repeat it with --old-config CONFIG.")
 	}
-	if len(zones.With(promotion.Promoted)) > 0 {
+	if result.Promoted > 0 {
 		printText(c, fmt.Sprintf("\nWhat remains:\n1. Point update clients and secondaries at the nodes.\n"+
 			"2. To keep the old server as a secondary, remove its statements for these zones,\n"+
 			"   and add the output of this command (or with knot, nsd):\n      %s\n"+

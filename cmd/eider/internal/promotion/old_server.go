@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cmd/eider/internal/crosscheck"
 	"github.com/eider-dns/eider/nameserver/parent"
 	"github.com/eider-dns/eider/nameserver/secondary"
@@ -43,24 +45,35 @@ func (p *promotion) addMissingZones() {
 	}
 }
 
-// oldPrimaryZones returns the apexes of the primary zones in the old configuration, in lower case.
-func (p *promotion) oldPrimaryZones() map[record.Name]bool {
+// oldZones returns the zones of the old configuration, by their apex in lower case.
+func (p *promotion) oldZones() map[record.Name]*plan.Zone {
 	if p.opts.OldConfig == nil {
 		return nil
 	}
 
-	apexes := map[record.Name]bool{}
+	zones := map[record.Name]*plan.Zone{}
 	for i := range p.opts.OldConfig.Zones {
 		zone := &p.opts.OldConfig.Zones[i]
-		apexes[zone.Apex.Lower()] = !zone.Secondary()
+		zones[zone.Apex.Lower()] = zone
 	}
-	return apexes
+	return zones
 }
 
-// checkOldServer returns an error if the old server does not respond, before the user is asked to confirm.
+// hasOldViews reports whether the old configuration has several versions of a zone.
+func (z *Zone) hasOldViews() bool {
+	return z.old != nil && (len(z.old.InViews) > 0 || z.old.Converted == "views")
+}
+
+// checkOldServer returns an error if the old server is a node or does not respond, before the user is
+// asked to confirm.
 func (p *promotion) checkOldServer(ctx context.Context) error {
-	if zones := p.zones.With(Ready); len(zones) > 0 {
-		probe := *zones[0] // a refusal must not change the status of the zone yet
+	if old := crosscheck.PrimaryAddress(p.from); crosscheck.IsNode(ctx, p.node, old) {
+		return fmt.Errorf("%v is the node itself, or another one; specify the old server with --from, "+
+			"or promote without a comparison: eider zone set ZONE primaries=", old)
+	}
+
+	if at := slices.IndexFunc(p.zones, func(z *Zone) bool { return z.follows }); at >= 0 {
+		probe := *p.zones[at] // a refusal must not change the status of the zone yet
 		_, _, _ = p.oldSerial(ctx, &probe, Failed)
 	}
 
@@ -72,11 +85,15 @@ func (p *promotion) checkOldServer(ctx context.Context) error {
 
 // explainSilence returns the error for an old server that does not respond, with the way to go on without it.
 func (p *promotion) explainSilence() error {
-	var following, empty []string
-	for _, z := range p.zones.With(Ready) {
-		if z.transfers.Expired && z.transfers.Checked == 0 && !z.transfers.Former {
+	var following, empty, doubtful []string
+	for _, z := range p.zones {
+		switch {
+		case !z.follows:
+		case z.transfers.Expired && z.transfers.Checked == 0 && !z.transfers.Former:
 			empty = append(empty, z.Name)
-		} else {
+		case z.Status != Ready:
+			doubtful = append(doubtful, z.Name+": "+z.Reason)
+		default:
 			following = append(following, z.Name)
 		}
 	}
@@ -84,9 +101,9 @@ func (p *promotion) explainSilence() error {
 	var advice strings.Builder
 	advice.WriteString("If it is running, let this host query it.")
 
-	if len(following) == 0 {
+	if len(following)+len(doubtful) == 0 {
 		advice.WriteString(" If it is dead, there is nothing left to promote or to compare.")
-	} else {
+	} else if len(following) > 0 {
 		command := suggest.Command("eider zone set %v primaries=", following[0])
 		if len(following) > 1 {
 			command = `printf '%s\n' ` + strings.Join(quoteWords(following), " ") + " | eider zone set - primaries="
@@ -95,6 +112,10 @@ func (p *promotion) explainSilence() error {
 			"Changes since the last transfer are then lost:\n   %s", operator.Count(len(following), "zone"), command)
 	}
 
+	if len(doubtful) > 0 {
+		fmt.Fprintf(&advice, "\nThese zones expire without it, unless you run `eider zone set ZONE primaries=` despite the obstacle:\n   %s",
+			strings.Join(doubtful, "\n   "))
+	}
 	if len(empty) > 0 {
 		fmt.Fprintf(&advice, "\nThese zones were never transferred, so load them from files: %s", strings.Join(empty, " "))
 	}

@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -59,6 +60,8 @@ type Output struct {
 type Result struct {
 	Zones     Zones
 	OldServer secondary.Primary // with the TSIG key of the first promoted zone
+	Promoted  int               // the number of promoted zones, whatever their final status
+	Unserved  []string          // primary zones that the old server does not serve, and that Zones omits
 }
 
 // promotion is one run of `zone promote`. It stores nothing, so a repetition continues it.
@@ -70,6 +73,9 @@ type promotion struct {
 	named  map[record.Name]bool // in lower case
 	apexes map[record.Name]bool // all zones of the cluster, in lower case
 	zones  Zones
+
+	promoted Zones    // by this run
+	unserved []string // see Result
 
 	silence    error // of the first query that the old server has not answered
 	marksZones bool  // the cluster has reached record.MigratedLevel
@@ -84,6 +90,8 @@ type Zone struct {
 	Reason string `json:"reason,omitempty"`
 
 	apex        record.Name // lower case
+	old         *plan.Zone  // in the old configuration, or nil
+	follows     bool        // it is still a secondary of the old server
 	key         record.Name // for transfers from the old server
 	serial      uint32      // in the cluster
 	transferred uint32      // the serial that this content had at the old server
@@ -142,9 +150,9 @@ func Run(ctx context.Context, node *client.Client, opts Options, out Output) (Re
 		}
 	}
 
-	result := Result{Zones: p.zones, OldServer: p.from}
-	if zones := p.zones.With(Promoted); len(zones) > 0 {
-		result.OldServer = p.primaryOf(zones[0])
+	result := Result{Zones: p.zones, OldServer: p.from, Promoted: len(p.promoted), Unserved: p.unserved}
+	if len(p.promoted) > 0 {
+		result.OldServer = p.primaryOf(p.promoted[0])
 	}
 	return result, nil
 }
@@ -217,7 +225,6 @@ func (p *promotion) oldSerial(ctx context.Context, z *Zone, status string) (seri
 }
 
 // selectZones fills p.apexes, and adds the zones to promote and the primary zones to compare to p.zones.
-// Zones that fail here are added only if the command line or the old configuration names them.
 func (p *promotion) selectZones(ctx context.Context) error {
 	_, err := p.node.WithLevel(client.Level{Consistency: client.Linearizable}).Zones(ctx, func(info client.ZoneInfo) error {
 		apex, err := record.ParseName(info.Zone)
@@ -225,13 +232,13 @@ func (p *promotion) selectZones(ctx context.Context) error {
 		return err
 	})
 
-	oldPrimaries := p.oldPrimaryZones()
+	oldZones := p.oldZones()
 	candidates := p.named
 	if len(candidates) == 0 {
 		candidates = p.apexes
 	}
 	for _, apex := range slices.SortedFunc(maps.Keys(candidates), func(a, b record.Name) int { return bytes.Compare(a.Key(), b.Key()) }) {
-		z := &Zone{Name: apex.String(), Status: Ready, apex: apex}
+		z := &Zone{Name: apex.String(), Status: Ready, apex: apex, old: oldZones[apex]}
 		if err = cmp.Or(err, p.read(ctx, z)); err != nil {
 			return err
 		}
@@ -241,7 +248,8 @@ func (p *promotion) selectZones(ctx context.Context) error {
 			p.from = primaries[0]
 		}
 		switch at := slices.IndexFunc(primaries, func(m secondary.Primary) bool { return m.Addr == p.from.Addr }); {
-		case at >= 0: // it follows the old server
+		case at >= 0:
+			z.follows = true
 			z.key = primaries[at].Key
 			err = p.skipUnlessNamed(ctx, z)
 		case len(primaries) > 0:
@@ -253,12 +261,7 @@ func (p *promotion) selectZones(ctx context.Context) error {
 			_, _, _ = p.oldSerial(ctx, z, Failed) // checkOldServer reports a silence, once all zones are known
 		}
 
-		if z.Status == Failed && !p.named[apex] && oldPrimaries[apex] {
-			z.Status = Skipped
-		}
-		if z.Status != Failed || p.named[apex] {
-			p.zones = append(p.zones, z)
-		}
+		p.addZone(z)
 	}
 
 	if err == nil && len(p.zones) == 0 && p.opts.OldConfig == nil {
@@ -267,9 +270,34 @@ func (p *promotion) selectZones(ctx context.Context) error {
 	return err
 }
 
+// addZone adds a selected zone. One that has failed belongs to the migration only if it follows the old
+// server, or if the command line or the old configuration names it.
+func (p *promotion) addZone(z *Zone) {
+	isPrimary := z.settings["primaries"] == ""
+	isOldPrimary := z.old != nil && !z.old.Secondary()
+
+	switch {
+	case z.Status != Failed || z.follows || p.named[z.apex]:
+	case isOldPrimary && isPrimary:
+		z.Status = Skipped
+	case isPrimary:
+		p.unserved = append(p.unserved, z.Name)
+		return
+	case !isOldPrimary:
+		return
+	}
+	p.zones = append(p.zones, z)
+}
+
 // skipUnlessNamed skips a zone that would stop working as a primary zone. A named one gets a warning.
 func (p *promotion) skipUnlessNamed(ctx context.Context, z *Zone) (err error) {
 	switch {
+	case z.hasOldViews() && !p.named[z.apex]:
+		z.set(Failed, "the old server has several views of it, and a transfer brings only one; "+
+			"delete and import it again, or add --view if you have imported one view")
+		return nil
+	case z.old != nil && z.old.Secondary():
+		z.Reason = "the old server is only its secondary"
 	case z.settings["catalog"] != "" || z.settings["from"] != "":
 		z.Reason = "it is a catalog, or a member of one"
 	case z.settings["dnssec"] == "":
@@ -347,7 +375,7 @@ func (p *promotion) awaitRefreshes(ctx context.Context, pending []pendingRefresh
 			case hasWantedSerial && !awaitsForcedTransfer:
 				err = p.skipUnlessNamed(ctx, r.Zone) // the transfer may have brought signatures
 			case current.Error != "" && current.Failures != r.before.Failures:
-				r.set(Failed, "the refresh failed: %s", current.Error)
+				p.failRefresh(r.Zone, current.Error)
 			default:
 				waiting = append(waiting, r)
 				hasEnded = false
@@ -379,11 +407,19 @@ func (p *promotion) awaitRefreshes(ctx context.Context, pending []pendingRefresh
 		r.set(Failed, "the refresh has not succeeded in time; see `eider cluster health`, or raise --retry-for")
 		for i := range status.Nodes {
 			if at := slices.IndexFunc(status.Nodes[i].PullErrors, func(f secondary.Failure) bool { return f.Zone == r.Name }); at >= 0 {
-				r.set(Failed, "the refresh failed: %s", status.Nodes[i].PullErrors[at].Error)
+				p.failRefresh(r.Zone, status.Nodes[i].PullErrors[at].Error)
 			}
 		}
 	}
 	return nil
+}
+
+// failRefresh marks a zone whose transfer has failed. The nodes use the key in its settings, not that of --from.
+func (p *promotion) failRefresh(z *Zone, cause string) {
+	z.set(Failed, "the refresh failed: %s", cause)
+	if p.from.Key != "" && !p.from.Key.Equal(z.key) {
+		z.Reason += "; to let the nodes use the key: " + suggest.Command("eider zone set %v primaries=%v", z.apex, p.from)
+	}
 }
 
 // compare returns a difference between the old server and a node for each zone that has one, and sets
@@ -397,13 +433,12 @@ func (p *promotion) compare(ctx context.Context, zones []*Zone) (map[record.Name
 	if err != nil || len(zones) == 0 {
 		return nil, err
 	}
-	if old == to {
-		return nil, fmt.Errorf("%v is the node itself; specify the old server with --from", old)
-	}
 
 	o := compare.Options{
 		Old: old, New: to, From: crosscheck.CommonSourceAddress(old, to), Rate: crosscheck.DefaultRate, Timeout: time.Second,
 	}
+	first := map[record.Name]compare.Difference{}
+	counts := map[record.Name]int{}
 	var otherKeys []record.Name // zones with different DNSKEY records
 	o.Each = func(d compare.Difference) error {
 		// Find the zone of the name. The DS records of an apex belong to the parent zone.
@@ -416,14 +451,17 @@ func (p *promotion) compare(ctx context.Context, zones []*Zone) (map[record.Name
 			otherKeys = append(otherKeys, apex)
 			return nil
 		}
-		differences[apex] = cmp.Or(differences[apex], fmt.Sprintf("%s differs (%s); for details: `%s`",
-			d.Question, d.Cause.Label(), suggest.Command("eider compare @%v @%v --zone=%v", old, to, apex)))
+
+		counts[apex]++
+		if counts[apex] == 1 {
+			first[apex] = d
+		}
 		return nil
 	}
 
 	_, err = compare.New(o).Run(ctx, func(ctx context.Context, put func(compare.Question) error) error {
 		for i, z := range zones {
-			p.listOldNames(ctx, z, put)
+			p.listOldNames(ctx, z, o.From, put)
 			if err := crosscheck.ClusterQuestions(p.node, []record.Name{z.apex})(ctx, put); err != nil {
 				return err
 			}
@@ -432,17 +470,47 @@ func (p *promotion) compare(ctx context.Context, zones []*Zone) (map[record.Name
 		return nil
 	})
 
+	for _, z := range zones {
+		if count := counts[z.apex]; count > 0 {
+			differences[z.apex] = p.describeDifferences(z, o, first[z.apex], count)
+		}
+	}
 	for _, apex := range otherKeys {
 		differences[apex] = cmp.Or(p.compareKeys(ctx, apex), differences[apex])
 	}
 	return differences, cmp.Or(err, ctx.Err()) // Run returns no error if it is interrupted
 }
 
+// describeDifferences names the first of the differences in a zone, and the command that shows all.
+func (p *promotion) describeDifferences(z *Zone, o compare.Options, first compare.Difference, count int) string {
+	text := fmt.Sprintf("%s differs (%s)", first.Question, first.Cause.Label())
+	if count > 1 {
+		text += fmt.Sprintf(", and %d more", count-1)
+	}
+
+	switch {
+	case z.follows && p.opts.DryRun:
+		text += "; a real run first transfers the zone, which may remove the difference"
+	case z.old != nil && z.old.Converted != "":
+		text += "; the conversion of its " + z.old.Converted + " may be the cause"
+	case !z.follows && first.Question.Type == dns.TypeDS:
+		text += "; the cluster adds the DS records of its signed child zones"
+	}
+
+	command := suggest.Command("eider compare @%v @%v --zone=%v", o.Old, o.New, z.apex)
+	if z.isListed && p.primaryOf(z).Key == "" { // for names that only the old server has
+		command += " " + suggest.Command("--transfer=%v", z.apex)
+	}
+	return text + "; for details: `" + command + "`"
+}
+
 // listOldNames generates queries from a transfer of a zone at the old server, and sets isListed and
 // keyError. If the TSIG key cannot be read, it tries without it, since the old server may allow this
 // host by its address.
-func (p *promotion) listOldNames(ctx context.Context, z *Zone, put func(compare.Question) error) {
+func (p *promotion) listOldNames(ctx context.Context, z *Zone, from netip.Addr, put func(compare.Question) error) {
 	source := secondary.Client{Primary: p.primaryOf(z)}
+	source.SetSource(from)
+
 	keyName := source.Primary.Key
 	z.keyError = nil
 	if keyName != "" {
@@ -474,6 +542,10 @@ func (p *promotion) promote(ctx context.Context) error {
 		serial, ok, err := p.oldSerial(ctx, z, Failed)
 		switch {
 		case !ok: // oldSerial has marked the zone as failed, or returned an error
+		case record.SerialLess(serial, z.transferred) && z.key != "":
+			z.set(Failed, "this host gets serial %d, but the nodes have transferred %d; if their key selects a view, "+
+				"run the command on a host in that view; otherwise, to get the earlier version: `%s`",
+				serial, z.transferred, suggest.Command("eider zone refresh --force %v", z.apex))
 		case record.SerialLess(serial, z.transferred):
 			z.set(Failed, "the old server has the earlier serial %d; to replace the zone with that version: `%s`",
 				serial, suggest.Command("eider zone refresh --force %v", z.apex))
@@ -493,7 +565,7 @@ func (p *promotion) promote(ctx context.Context) error {
 }
 
 // makePrimary removes the primaries of a zone, unless they or the serial have changed since the last
-// call of read. It sets the status of the zone, which is meaningless if it returns an error.
+// call of read. It sets the status of the zone, unless it returns an error.
 func (p *promotion) makePrimary(ctx context.Context, z *Zone) error {
 	primaries, _ := secondary.ParsePrimaries(z.settings["primaries"]) // the node has formatted them
 	value, _ := secondary.EncodePrimaries(primaries)
@@ -512,13 +584,21 @@ func (p *promotion) makePrimary(ctx context.Context, z *Zone) error {
 		},
 		Ops: ops,
 	}})
+	if err != nil {
+		return err
+	}
+	if results[0].Status == record.Refused {
+		z.set(Failed, "refused: %s", results[0].Reason)
+		return nil
+	}
 
 	z.Status = Promoted
-	if err == nil && results[0].Status == record.Refused {
-		z.set(Failed, "refused: %s", results[0].Reason)
-	}
-	return err
+	z.follows = false
+	p.promoted = append(p.promoted, z)
+	return nil
 }
+
+const onlyOneView = "only the view of this host was compared; run `eider compare` with --zone and --transfer from a host of each view"
 
 // comparePrimaries looks for changes at the old server that no transfer will bring: those of zones that
 // cannot follow, and those after a promotion by this run or an earlier one.
@@ -541,6 +621,8 @@ func (p *promotion) comparePrimaries(ctx context.Context) error {
 		case z.Status == Promoted && z.settings["guard"] != "" && !z.isListed:
 			z.set(Unverified, "it was promoted, but its guard prevented a forced last transfer, and this host may not transfer it; "+
 				"names that the old server got without a new serial would be missed")
+		case z.hasOldViews():
+			z.set(Unverified, onlyOneView)
 		case z.Status == Promoted: // it is unchanged since its last transfer
 		case !z.isListed && z.keyError != nil:
 			z.set(Unverified, "new names would be missed, since the transfer failed without a key: %v", z.keyError)
@@ -548,7 +630,7 @@ func (p *promotion) comparePrimaries(ctx context.Context) error {
 			z.set(Unverified, "new names would be missed, since this host may not transfer it; allow that, or use --from ADDR%%KEY")
 		default:
 			_, err = p.node.Records(ctx, client.Filter{Zone: z.apex, Type: record.TypeView}, func(history.Record) error {
-				z.set(Unverified, "only the view of this host was compared; run `eider compare` from a host of each view")
+				z.set(Unverified, onlyOneView)
 				return nil
 			})
 			if err != nil {
