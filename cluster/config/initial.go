@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -164,7 +165,7 @@ func (n *Node) ListenOn(address string) error {
 		return fmt.Errorf("invalid IP address %q; for example 10.0.0.5, or 0.0.0.0 for all addresses", address)
 	}
 	n.RaftListen = net.JoinHostPort(ip.String(), portOf(n.RaftLoc))
-	if !n.Witness {
+	if len(n.QueryLoc) > 0 {
 		n.QueryLoc = []string{net.JoinHostPort(ip.String(), portOf(n.QueryLoc[0]))}
 	}
 	return nil
@@ -177,13 +178,24 @@ func (n Node) initialText() string {
 	if n.RaftListen != "" {
 		add("raft_listen", n.RaftListen)
 	}
-	if n.Witness {
+
+	switch {
+	case n.Witness:
 		add("witness", true)
-	} else {
+	case len(n.QueryLoc) == 1:
 		add("query_loc", n.QueryLoc[0])
+	default:
+		add("query_loc", append([]string{}, n.QueryLoc...))
 	}
 	add("operator_loc", n.OperatorLoc)
 	add("http_loc", n.HTTPLoc)
+
+	if n.DataDir != "" && n.DataDir != filepath.Join(DataDirParent, n.ID) {
+		add("data_dir", n.DataDir)
+	}
+	if n.RaftDir != "" {
+		add("raft_dir", n.RaftDir)
+	}
 	return text + "}"
 }
 

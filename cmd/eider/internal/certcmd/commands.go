@@ -254,7 +254,7 @@ func withCertificates(
 		if err != nil {
 			return err
 		}
-		if err := s.CheckWritable(); err != nil {
+		if err := errors.Join(s.checkUnambiguous(), s.CheckWritable()); err != nil {
 			return err
 		}
 		return run(c, s, validity)

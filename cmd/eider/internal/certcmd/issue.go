@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -74,10 +75,7 @@ func issueNodeCertificates(c *cli.Context, s *Store, validity time.Duration) err
 
 // selectNodes returns the nodes that the arguments name, or all nodes with --all.
 func selectNodes(c *cli.Context, s *Store) ([]config.Node, error) {
-	if c.Bool("all") {
-		return s.Config.Nodes, nil
-	}
-	if c.NArg() == 0 {
+	if c.NArg() == 0 && !c.Bool("all") {
 		return nil, cmdline.Errorf(c, "node ID is missing; use --all for all nodes")
 	}
 
@@ -91,6 +89,10 @@ func selectNodes(c *cli.Context, s *Store) ([]config.Node, error) {
 			return nil, err
 		}
 		nodes = append(nodes, n)
+	}
+
+	if c.Bool("all") {
+		return s.Config.Nodes, nil
 	}
 	return nodes, nil
 }
@@ -184,7 +186,11 @@ func rotateCA(c *cli.Context, s *Store, validity time.Duration) error {
 // hasForeignKey reports whether --ca-key names a file that a rotation must neither replace nor delete,
 // such as the key of a company's CA. current is the CA of that key, or nil.
 func (f *Store) hasForeignKey(current *pki.CA) bool {
-	isOwn := current != nil && current.WasCreatedFor(f.Config.Cluster)
+	// Two clusters may have the same name. Each has its key one directory below its configuration.
+	home := filepath.Dir(filepath.Dir(f.CAKey))
+	isOfOtherCluster := cmdline.FileExists(filepath.Join(home, config.FileName)) && !nodefiles.SameFile(home, filepath.Dir(f.ConfigPath))
+
+	isOwn := current != nil && current.WasCreatedFor(f.Config.Cluster) && !isOfOtherCluster
 	return !isOwn && cmdline.FileExists(f.CAKey) && !nodefiles.SameFile(f.CAKey, f.defaultKey())
 }
 
@@ -206,6 +212,10 @@ func retireCA(c *cli.Context, s *Store, _ time.Duration) error {
 		return err
 	}
 
+	if err := s.checkIsNewest(ca); err != nil && !c.Bool("force") {
+		return err
+	}
+
 	warning := s.deliveryWarning(c, usesOtherCA) // while the context still trusts the old CA
 	if err := s.trustOnly(ca.Cert, c.Bool("force")); err != nil {
 		return err
@@ -217,6 +227,38 @@ func retireCA(c *cli.Context, s *Store, _ time.Duration) error {
 	output.Written(c, s.CAFile, "ca", "", "%s contains only the CA of %s; copy %[1]s to every node, operator and program",
 		s.CAFile, s.CAKey)
 	s.nameRecipients(c)
+	return nil
+}
+
+// checkIsNewest returns an error if --ca-key names the key from before a rotation, whose CA is ca.
+func (f *Store) checkIsNewest(ca *pki.CA) error {
+	cas, err := f.readCAs()
+	if err != nil || cas[0].Equal(ca.Cert) {
+		return err
+	}
+
+	for _, key := range []string{strings.TrimSuffix(f.CAKey, ".old"), f.defaultKey()} {
+		if other, err := pki.LoadCA(f.CAFile, key); err == nil && cas[0].Equal(other.Cert) {
+			return fmt.Errorf("%s is the key of an old CA, so this would remove the newest one; "+
+				"name %s with --ca-key, or abandon the rotation with --force", f.CAKey, key)
+		}
+	}
+	return nil
+}
+
+// checkUnambiguous returns an error if --config names another cluster than that of the working directory,
+// whose CA the command would use.
+func (f *Store) checkUnambiguous() error {
+	dir := filepath.Dir(f.ConfigPath)
+	here, _ := pki.ReadCertificates(f.CAFile) // either may be missing
+	there, _ := pki.ReadCertificates(nodefiles.Resolve(dir, f.Config.CAFile))
+
+	isShared := func(ca *x509.Certificate) bool { return slices.ContainsFunc(there, ca.Equal) }
+	haveOtherCAs := len(here) > 0 && len(there) > 0 && !slices.ContainsFunc(here, isShared)
+	if haveOtherCAs && cmdline.FileExists(config.FileName) {
+		return fmt.Errorf("%s belongs to the cluster of the working directory, but %s has another CA; run the command in %s",
+			f.CAFile, f.ConfigPath, dir)
+	}
 	return nil
 }
 
@@ -277,6 +319,7 @@ func (f *Store) checkReissued(ca *x509.Certificate) error {
 	if len(holders) == 0 {
 		return nil
 	}
-	return fmt.Errorf("certificates of an old CA, which nodes would no longer accept: %s; issue new ones first:\n%s",
-		strings.Join(holders, ", "), strings.Join(commands, "\n"))
+	return fmt.Errorf("certificates of an old CA, which nodes would no longer accept: %s; "+
+		"delete the files of former and revoked operators in %s, and for the others issue new ones first:\n%s",
+		strings.Join(holders, ", "), dir, strings.Join(commands, "\n"))
 }

@@ -52,6 +52,7 @@ func revokedCommand() *cli.Command {
 type revocation struct {
 	operator client.CertificateSelection
 	node     *client.NodeCertificateSelection // nil for an operator
+	cluster  string                           // in the certificate of an operator, with --file
 }
 
 func parseRevocation(c *cli.Context) (r revocation, err error) {
@@ -92,6 +93,7 @@ func revocationOfFile(file string) (r revocation, err error) {
 	case name.Role == pki.RoleNode:
 		r.node = &client.NodeCertificateSelection{Certificate: certs[0].Raw}
 	default:
+		r.cluster = name.Cluster
 		r.operator = client.CertificateSelection{Operator: name.ID, Serial: tokens.CertificateOf(name.ID, certs[0]).Serial}
 	}
 	return r, nil
@@ -106,6 +108,17 @@ func looksLikeCertificateFile(name string) bool {
 func revokeCertificates(ctx context.Context, c *cli.Context, node *client.Client, selected revocation) error {
 	if selected.node != nil {
 		return revokeNodeCertificates(ctx, c, node, *selected.node)
+	}
+
+	if selected.cluster != "" {
+		members, err := node.Members(ctx)
+		if err != nil {
+			return err
+		}
+		if members.Cluster != selected.cluster {
+			return fmt.Errorf("the certificate belongs to cluster %q, but this is %q; connect to that cluster",
+				selected.cluster, members.Cluster)
+		}
 	}
 
 	r := selected.operator
@@ -123,6 +136,9 @@ func revokeCertificates(ctx context.Context, c *cli.Context, node *client.Client
 			output.Warning(c, "NAME means an operator, so the certificates of node %s are unchanged; to revoke them: %s",
 				r.Operator, suggest.Command("eider certificate revoke --node-id=%v", r.Operator))
 		}
+	} else {
+		output.Notice(c, "other certificates of %s stay valid, including those from before a renewal; to revoke all: %s",
+			r.Operator, suggest.Command("eider certificate revoke %v", r.Operator))
 	}
 	return nil
 }

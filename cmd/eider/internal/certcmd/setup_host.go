@@ -51,7 +51,8 @@ func (f *Store) locateHostFiles() {
 		return
 	}
 
-	isInstalled := ofSetup || nodefiles.SameFile(dir, installed.ConfigDir())
+	hasKeyDir := filepath.Dir(key) != filepath.Dir(caFile)
+	isInstalled := ofSetup || hasKeyDir || nodefiles.SameFile(dir, installed.ConfigDir())
 	if !isInstalled {
 		return
 	}
@@ -65,7 +66,7 @@ func (f *Store) locateHostFiles() {
 		n.CertFile = nodefiles.Resolve(dir, n.CertFile)
 		n.KeyFile = nodefiles.Resolve(dir, n.KeyFile)
 	}
-	if f.CAKey == "" {
+	if f.CAKey == "" || nodefiles.SameFile(f.CAKey, key) {
 		f.CAKey = key
 		f.isSetupHost = ofSetup
 	}

@@ -68,6 +68,10 @@ func initCluster(c *cli.Context) error {
 		if err := nodefiles.CheckNotRetired(id, access.ReadSecretRecord(n.oldSecretFile)); err != nil {
 			return err
 		}
+		if len(access.SecretFiles(n.oldSecretFile)) > 1 {
+			output.Warning(c, "a new cluster uses the secret in %s, although further secrets are next to it; "+
+				"if it is retired or stolen, run `eider key switch-secret` before the restore", n.oldSecretFile)
+		}
 	}
 
 	if err := n.openCA(c.String("ca")); err != nil {
@@ -203,7 +207,19 @@ func (n *newCluster) openCA(own string) (err error) {
 		return err
 	}
 	n.trustedCAs, err = pki.ReadCertificates(own[:at])
-	return err
+	if err != nil {
+		return err
+	}
+
+	name := pki.Name{Cluster: n.Config.Cluster, Role: pki.RoleNode, ID: n.Config.Nodes[0].ID}
+	sample, _, err := nodefiles.Issue(n.ca, name, nil, time.Hour)
+	if err != nil {
+		return fmt.Errorf("--ca: %w", err)
+	}
+	if err := nodefiles.VerifyChain([]*x509.Certificate{sample}, n.trustedCAs); err != nil {
+		return fmt.Errorf("--ca: nodes cannot use its certificates, which must be valid for TLS servers and clients: %w", err)
+	}
+	return nil
 }
 
 // writeFiles writes the files. The configuration comes last, so that it exists only if all others do.

@@ -114,16 +114,13 @@ func invite(ctx context.Context, c *cli.Context, node *client.Client, issuer *no
 
 	for _, guest := range plan.invitees {
 		token := invitation.NewToken()
-		offer, err := plan.offer(guest, token)
-		if err != nil {
-			return err
-		}
-		receipt, err := node.Invite(ctx, offer)
+		receipt, err := plan.open(ctx, node, guest, token)
 		if err != nil {
 			return err
 		}
 		token.Bind(receipt)
 		plan.warnAboutCAKey(guest)
+		plan.warnAboutWitness(guest)
 
 		line := "sudo " + suggest.Command("eider setup --join=%v", token.Encode())
 		host := hostOf(guest.Address)
@@ -189,6 +186,9 @@ func cancelInvitations(ctx context.Context, c *cli.Context, node *client.Client)
 			if s.State == invitation.Claimed {
 				output.Warning(c, "the host at %s may already have the files of node %s; if it is not yours, treat it as stolen",
 					s.ClaimedFrom, id)
+			}
+			if s.State == invitation.Claimed && s.Role != invitation.Member {
+				output.Warning(c, "node %s may still join; to prevent that, run `%s`", id, suggest.Command("eider cluster remove %v", id))
 			}
 		}
 	}

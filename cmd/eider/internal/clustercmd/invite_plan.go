@@ -23,6 +23,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/suggest"
 )
 
@@ -71,6 +72,9 @@ func planInvitations(
 	if secret.Unusable > 0 {
 		output.Warning(c, "the secret_file of node %s does not decrypt all keys; see `eider cluster health`", self.ID)
 	}
+	if err := p.checkSecret(&status); err != nil {
+		return nil, err
+	}
 	if !status.Rekey.TrustsOldCAs() {
 		issuer.Bundle.Transitional = nil
 	}
@@ -94,6 +98,20 @@ func planInvitations(
 		}
 	}
 	return p, p.checkAccepted(ctx, node)
+}
+
+// checkSecret returns an error if the files would lack the secret of the connected node, unless that
+// node has a wrong one, which an invitation may repair.
+func (p *invitationPlan) checkSecret(connected *monitor.NodeStatus) error {
+	id := connected.SecretID
+	isWrong := connected.Conditions.Secret.Remembered > 0 || connected.Conditions.Secret.Unusable > 0
+	isUnknown := id == "" || id == access.NoSecret
+	if isWrong || isUnknown || !p.issuer.LacksSecret(id) {
+		return nil
+	}
+
+	return fmt.Errorf("node %s uses the secret %s, which the files here lack; connect to the cluster of these files or, "+
+		"if its secret was replaced, copy %s.%[2]s from a host", connected.ID, id, p.issuer.Config.SecretFile)
 }
 
 // checkAccepted returns an error if members lack the CA of a new voter, which would count for the
@@ -157,6 +175,20 @@ func hostOf(address string) string {
 	return host
 }
 
+// findExpected returns a node that the cluster has admitted, even if it has not joined, or else the zero value.
+func (p *invitationPlan) findExpected(id string) cluster.Member {
+	if i := slices.IndexFunc(p.expected, func(m cluster.Member) bool { return m.ID == id }); i >= 0 {
+		return p.expected[i]
+	}
+	return cluster.Member{}
+}
+
+// replacedBy returns the ID of the member that a new node replaces, according to --replace or an earlier invitation.
+func (p *invitationPlan) replacedBy(id string) string {
+	earlier, _ := p.find(p.findExpected(id).Replaces)
+	return cmp.Or(p.c.String("replace"), earlier.ID)
+}
+
 // roleOf returns the role of a member.
 func (p *invitationPlan) roleOf(id string) invitation.Role {
 	switch member, status := p.find(id); {
@@ -183,8 +215,10 @@ func (p *invitationPlan) chooseRole(id string) (invitation.Role, error) {
 		return invitation.Witness, nil
 	case member.In:
 		return p.roleOf(id), nil
-	case replaced != "": // the node refuses an unknown one
-		return p.roleOf(replaced), nil
+	case p.replacedBy(id) != "": // the node refuses an unknown one
+		return p.roleOf(p.replacedBy(id)), nil
+	case p.findExpected(id).Vote == "no":
+		return invitation.NonVoter, nil
 	}
 	return invitation.Voter, nil
 }
@@ -204,6 +238,8 @@ func (p *invitationPlan) parseInvitee(arg string) (in invitee, err error) {
 	}
 
 	listed, unlisted := p.issuer.Config.Node(id) // unlisted is an error: nil if the configuration has the node
+	remembered, isRemembered := p.issuer.Remembered(id)
+	keepsRole := remembered.Witness || role != invitation.Witness
 	switch {
 	case hasAddress:
 		in.node, err = parse(arg)
@@ -212,6 +248,8 @@ func (p *invitationPlan) parseInvitee(arg string) (in invitee, err error) {
 	case unlisted == nil && !p.issuer.Config.NoBootstrap:
 		in.node = listed
 		in.isListed = true
+	case isRemembered && keepsRole && remembered.RaftLoc == member.Address:
+		in.node = remembered
 	default:
 		in.node, err = parse(id + "=" + member.Address + knownPorts(&status, role))
 	}
@@ -220,7 +258,7 @@ func (p *invitationPlan) parseInvitee(arg string) (in invitee, err error) {
 	}
 
 	in.votes = role != invitation.NonVoter
-	in.Terms = invitation.Terms{ID: id, Address: in.node.RaftLoc, Role: role, Replaces: p.c.String("replace")}
+	in.Terms = invitation.Terms{ID: id, Address: in.node.RaftLoc, Role: role, Replaces: p.replacedBy(id)}
 	in.NoCAKey = p.isDeniedCAKey(id) || p.isDeniedCAKey(in.Replaces)
 	if p.c.IsSet("no-ca-key") || in.node.Witness { // the status of a dead witness may not show its role
 		in.NoCAKey = p.c.Bool("no-ca-key") || in.node.Witness
@@ -242,20 +280,36 @@ func (p *invitationPlan) parseInvitee(arg string) (in invitee, err error) {
 
 // isDeniedCAKey reports whether an earlier invitation has withheld the CA key from a node.
 func (p *invitationPlan) isDeniedCAKey(id string) bool {
-	return slices.ContainsFunc(p.expected, func(m cluster.Member) bool { return m.ID == id && m.NoCAKey })
+	return p.findExpected(id).NoCAKey
 }
 
-// warnAboutCAKey says what --no-ca-key cannot do for a member that was invited without it.
+// warnAboutWitness warns if an invitee may not get the role that the user expects.
+func (p *invitationPlan) warnAboutWitness(in invitee) {
+	member, status := p.find(in.ID)
+	isRunningFullNode := member.In && status.Role != monitor.RoleUnreachable && !status.Witness
+	if isRunningFullNode && in.node.Witness {
+		output.Warning(p.c, "node %s stays a full node unless you add --replace-config on its host; "+
+			"either way, it gets no CA key until an invitation has --no-ca-key=false", in.ID)
+	}
+
+	// All witnesses are denied the CA key, and only a running one reports its role.
+	_, replaced := p.find(in.Replaces)
+	if in.Role == invitation.Voter && replaced.Role == monitor.RoleUnreachable && p.isDeniedCAKey(in.Replaces) {
+		output.Warning(p.c, "node %s will answer queries; if node %s was a witness, repeat the command with --witness", in.ID, in.Replaces)
+	}
+}
+
+// warnAboutCAKey says what the first --no-ca-key for a node cannot do.
 func (p *invitationPlan) warnAboutCAKey(in invitee) {
-	isNewRestriction := p.c.Bool("no-ca-key") && in.Role == invitation.Member && !p.isDeniedCAKey(in.ID)
-	if !isNewRestriction {
+	if !p.c.Bool("no-ca-key") || p.isDeniedCAKey(in.ID) {
 		return
 	}
 
-	output.Warning(p.c, "if the host of node %s already has the CA key, it can use it until you run `eider cluster rekey`", in.ID)
-	if p.status.Leader() == "" {
-		output.Warning(p.c, "without a quorum, the cluster cannot store --no-ca-key; repeat it in the next invitation of node %s", in.ID)
+	if in.Role == invitation.Member {
+		output.Warning(p.c, "if the host of node %s already has the CA key, it can use it until you run `eider cluster rekey`", in.ID)
 	}
+	output.Notice(p.c, "the cluster stores --no-ca-key only if the token is used while it has a quorum; "+
+		"otherwise repeat the option in the next invitation of node %s", in.ID)
 }
 
 // knownPorts returns the ports of a member that follow its cluster port in ID=ADDRESS, if it reports them.
@@ -297,19 +351,19 @@ func (p *invitationPlan) configure(in invitee) (*nodefiles.Files, error) {
 	return nodefiles.Configured(wanted)
 }
 
-// offer returns the invitation with the encrypted files.
-func (p *invitationPlan) offer(in invitee, token invitation.Token) (invitation.Offer, error) {
+// open makes the files of an invitee, and hands them to the node, encrypted for a token.
+func (p *invitationPlan) open(ctx context.Context, node *client.Client, in invitee, token invitation.Token) (invitation.Receipt, error) {
 	files, err := p.configure(in)
 	if err != nil {
-		return invitation.Offer{}, err
+		return invitation.Receipt{}, err
 	}
 	if err := p.issuer.Complete(files, in.votes && !in.NoCAKey); err != nil {
-		return invitation.Offer{}, err
+		return invitation.Receipt{}, err
 	}
 
 	var archive bytes.Buffer
 	if err := files.WriteArchive(&archive); err != nil {
-		return invitation.Offer{}, err
+		return invitation.Receipt{}, err
 	}
 
 	offer := token.Offer(in.Terms, archive.Bytes())
@@ -321,7 +375,12 @@ func (p *invitationPlan) offer(in invitee, token invitation.Token) (invitation.O
 	for _, ca := range p.issuer.Bundle.All() {
 		offer.CAs = append(offer.CAs, pki.CAID(ca))
 	}
-	return offer, nil
+
+	receipt, err := node.Invite(ctx, offer)
+	if err != nil {
+		return receipt, err
+	}
+	return receipt, p.issuer.Remember(files) // a refused invitation must not replace the files of a member
 }
 
 // countVoters returns the number of voters after all invited nodes have joined. If there are already more

@@ -2,6 +2,8 @@ package clustercmd
 
 import (
 	"flag"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -10,7 +12,10 @@ import (
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/invitation"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
+	"github.com/eider-dns/eider/nameserver/access"
 )
 
 func TestReplacementInheritsTheRestrictionOfTheCAKey(t *testing.T) {
@@ -32,4 +37,61 @@ func TestReplacementInheritsTheRestrictionOfTheCAKey(t *testing.T) {
 			assert.Equal(t, isRestricted, replacement.NoCAKey)
 		})
 	}
+}
+
+// planIn returns a plan without flags for the member ns1, whose files are in dir.
+func planIn(dir string) *invitationPlan {
+	members := []cluster.Member{{ID: "ns1", Address: "192.0.2.1:4321", In: true, Voter: true}}
+	conf := &config.Config{CAFile: filepath.Join(dir, "ca.pem"), SecretFile: filepath.Join(dir, "secret.key")}
+	return &invitationPlan{
+		c:        cli.NewContext(cli.NewApp(), new(flag.FlagSet), nil),
+		issuer:   &nodefiles.Issuer{Config: conf},
+		members:  members,
+		expected: members,
+	}
+}
+
+func TestAdmittedNodeKeepsItsTermsInAnotherInvitation(t *testing.T) {
+	tests := []struct {
+		name     string
+		admitted cluster.Member
+		want     invitation.Role
+	}{
+		{name: "a non-voter", admitted: cluster.Member{ID: "ns2", Vote: "no"}, want: invitation.NonVoter},
+		{name: "a replacement", admitted: cluster.Member{ID: "ns2", Vote: "yes", Replaces: "ns1"}, want: invitation.Voter},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			plan := planIn(t.TempDir())
+			plan.expected = append(plan.expected, tt.admitted)
+
+			guest, err := plan.parseInvitee("ns2=192.0.2.2")
+
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, guest.Role)
+			assert.Equal(t, tt.admitted.Replaces, guest.Replaces)
+		})
+	}
+}
+
+func TestStoppedMemberKeepsItsRememberedPorts(t *testing.T) {
+	const remembered = `{"nodes": {"ns1": {"raft_loc": "192.0.2.1:4321", "query_loc": "192.0.2.1:5353"}}}`
+	dir := t.TempDir()
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "invited"), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "invited", "node-ns1.json"), []byte(remembered), 0o600))
+
+	guest, err := planIn(dir).parseInvitee("ns1")
+
+	require.NoError(t, err)
+	assert.Equal(t, []string{"192.0.2.1:5353"}, guest.node.QueryLoc)
+}
+
+func TestInvitationNeedsTheSecretOfTheCluster(t *testing.T) {
+	plan := planIn(t.TempDir())
+	require.NoError(t, access.Init(plan.issuer.Config.SecretFile))
+	own, err := access.SecretIDOf(plan.issuer.Config.SecretFile)
+	require.NoError(t, err)
+
+	assert.NoError(t, plan.checkSecret(&monitor.NodeStatus{SecretID: own}))
+	assert.ErrorContains(t, plan.checkSecret(&monitor.NodeStatus{SecretID: "0123456789abcdef"}), "which the files here lack")
 }

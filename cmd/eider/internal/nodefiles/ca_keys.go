@@ -37,7 +37,7 @@ func RemoveRetiredKeys(dir, caFile string, next pki.Bundle) (err error) {
 		if !strings.HasPrefix(entry.Name(), config.CAKeyName) && !strings.HasPrefix(entry.Name(), "replaced-") {
 			continue
 		}
-		if ca, loadErr := pki.LoadCA(caFile, path); loadErr == nil && !slices.ContainsFunc(next.CAs, ca.Cert.Equal) {
+		if ca, loadErr := pki.LoadCA(caFile, path); loadErr == nil && !isExternal(ca.Cert) && !slices.ContainsFunc(next.CAs, ca.Cert.Equal) {
 			err = errors.Join(err, os.Remove(path))
 		}
 	}
@@ -101,7 +101,10 @@ func compareAge(a, b *x509.Certificate) int { return a.NotBefore.Compare(b.NotBe
 // the cluster began to use it.
 func generatedCAs(bundle []byte) []*x509.Certificate {
 	parsed, _ := pki.ParseBundle(bundle) // a host may have none
-	return slices.DeleteFunc(parsed.CAs, func(ca *x509.Certificate) bool {
-		return !strings.HasPrefix(ca.Subject.CommonName, "Eider cluster ")
-	})
+	return slices.DeleteFunc(parsed.CAs, isExternal)
+}
+
+// isExternal reports whether a CA is not one of pki.NewCA.
+func isExternal(ca *x509.Certificate) bool {
+	return !strings.HasPrefix(ca.Subject.CommonName, "Eider cluster ")
 }

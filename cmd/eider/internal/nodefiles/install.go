@@ -2,6 +2,7 @@ package nodefiles
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -20,6 +21,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/installed"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/newfile"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // inOrder returns the configuration last, so that it exists only if all other files do.
@@ -47,6 +49,10 @@ func (f *Files) writesTo(dir string) []file {
 
 // Export writes the files to dir, and replaces those that exist. It keeps a copy of a different secret.
 func (f *Files) Export(dir string) error {
+	if err := f.checkCertificate(); err != nil {
+		return err
+	}
+
 	for _, e := range f.writesTo(dir) {
 		if err := CheckWritable(dir, Resolve(dir, e.path)); err != nil {
 			return err
@@ -107,7 +113,10 @@ func (f *Files) Install(dir string) error {
 	if err := installCAKey(caKeyDir(dir), f.caKey); err != nil {
 		return err
 	}
-	if next, err := pki.ParseBundle(f.text(f.Config.CAFile)); err == nil {
+
+	// Files with only unknown CAs may be those of another cluster, and the old key the last one of this cluster.
+	isSuccessor := f.caKey != nil || f.sharesCA(dir)
+	if next, err := pki.ParseBundle(f.text(f.Config.CAFile)); err == nil && isSuccessor {
 		if err := RemoveRetiredKeys(dir, Resolve(dir, f.Config.CAFile), next); err != nil {
 			return err
 		}
@@ -181,10 +190,8 @@ func (f *Files) KeepConfig(dir string, host *Files) error {
 
 // Check returns an error if the files are unusable, or if dir has those of another cluster.
 func (f *Files) Check(dir string) error {
-	if cert := f.text(f.Node.CertFile); cert != nil {
-		if _, err := tls.X509KeyPair(cert, f.text(f.Node.KeyFile)); err != nil {
-			return fmt.Errorf("the new %s: %w", f.Node.CertFile, err)
-		}
+	if err := f.checkCertificate(); err != nil {
+		return err
 	}
 
 	for _, e := range f.inOrder() { // root must not follow a link that the user of the service may have made
@@ -199,7 +206,73 @@ func (f *Files) Check(dir string) error {
 	return checkCAs(Resolve(dir, f.Config.CAFile), f.text(f.Config.CAFile))
 }
 
-// checkSecrets returns an error if a new secret is invalid or differs from the file with its name in dir.
+// checkCertificate returns an error if the node would not start with its new certificate.
+func (f *Files) checkCertificate() error {
+	text := f.text(f.Node.CertFile)
+	if text == nil {
+		return nil
+	}
+
+	_, pairErr := tls.X509KeyPair(text, f.text(f.Node.KeyFile))
+	chain, chainErr := pki.ParseBundle(text)
+	trusted, trustedErr := pki.ParseBundle(f.text(f.Config.CAFile))
+	if err := cmp.Or(pairErr, chainErr, trustedErr); err != nil {
+		return fmt.Errorf("the new %s: %w", f.Node.CertFile, err)
+	}
+
+	if err := VerifyChain(chain.CAs, trusted.All()); err != nil {
+		return fmt.Errorf("the new %s is unusable with the new %s: %w; where the CA is, run `%s`, and get the files again",
+			f.Node.CertFile, f.Config.CAFile, err, suggest.Command("eider certificate node %v --force", f.Node.ID))
+	}
+	return nil
+}
+
+// VerifyChain returns an error unless the CAs vouch for a node as both server and client. It accepts
+// expired certificates, with which a node starts.
+func VerifyChain(chain, cas []*x509.Certificate) error {
+	options := x509.VerifyOptions{Roots: x509.NewCertPool(), Intermediates: x509.NewCertPool()}
+	for _, ca := range cas {
+		options.Roots.AddCert(ca)
+	}
+	for _, intermediate := range chain[1:] {
+		options.Intermediates.AddCert(intermediate)
+	}
+
+	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
+		options.KeyUsages = []x509.ExtKeyUsage{usage}
+		_, err := chain[0].Verify(options)
+
+		var invalid x509.CertificateInvalidError
+		isExpired := errors.As(err, &invalid) && invalid.Reason == x509.Expired
+		if err != nil && !isExpired {
+			return err
+		}
+	}
+	return nil
+}
+
+// OwnFilesOf returns the paths of the files in dir that the host may maintain itself, and that the new ones differ from.
+func (f *Files) OwnFilesOf(dir string) (paths []string) {
+	for _, e := range f.others {
+		isRequired := slices.ContainsFunc(f.references(), func(r reference) bool { return r.isRequired && r.covers(e) })
+		if !isRequired && exists(Resolve(dir, e.path)) && !f.isInstalled(dir, e) {
+			paths = append(paths, e.path)
+		}
+	}
+	return paths
+}
+
+// Omit removes a file, so that the host keeps its own.
+func (f *Files) Omit(path string) {
+	f.others = slices.DeleteFunc(f.others, reference{path: path}.covers)
+}
+
+// ReplacesAllCAs reports whether dir has CAs, and the new files have only others.
+func (f *Files) ReplacesAllCAs(dir string) bool {
+	return f.text(f.Config.CAFile) != nil && exists(Resolve(dir, f.Config.CAFile)) && !f.sharesCA(dir)
+}
+
+// checkSecrets returns an error if a new secret is invalid, or unknown in dir although a file there has its name.
 // If dir has a secret, it must also share a secret or a CA with new files that contain secrets.
 func (f *Files) checkSecrets(dir string) error {
 	sharesSecret := false
@@ -213,11 +286,11 @@ func (f *Files) checkSecrets(dir string) error {
 			return fmt.Errorf("the new %s does not contain %d hexadecimal digits", e.path, 2*secretSize)
 		}
 
-		switch old, err := readFile(Resolve(dir, e.path)); {
+		switch _, err := readFile(Resolve(dir, e.path)); {
 		case errors.Is(err, fs.ErrNotExist): // it is new to this host
 		case err != nil:
 			return err
-		case !bytes.EqualFold(bytes.TrimSpace(old), text):
+		case !hasSecret(Resolve(dir, f.Config.SecretFile), text):
 			return otherSecretError(Resolve(dir, e.path))
 		default:
 			sharesSecret = true
@@ -231,6 +304,14 @@ func (f *Files) checkSecrets(dir string) error {
 		return otherSecretError(own)
 	}
 	return nil
+}
+
+// hasSecret reports whether the secret_file at path, or a further one next to it, has these digits.
+func hasSecret(path string, digits []byte) bool {
+	return slices.ContainsFunc(access.SecretFiles(path), func(file string) bool {
+		text, err := readFile(file)
+		return err == nil && bytes.EqualFold(bytes.TrimSpace(text), digits)
+	})
 }
 
 // sharesCA reports whether the new files contain a CA that dir already trusts.

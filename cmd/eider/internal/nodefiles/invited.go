@@ -1,8 +1,11 @@
 package nodefiles
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"path/filepath"
+	"reflect"
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/config"
@@ -17,9 +20,9 @@ func invitedFiles(shared *config.Config, id string) (configFile, certFile, keyFi
 	return filepath.Join(dir, "node-"+id+".json"), certFile, keyFile
 }
 
-// remember keeps the files of a node that the shared configuration lacks, so that renewals cover it.
+// Remember keeps the files of a node that the shared configuration lacks, so that renewals cover it.
 // That configuration stays unchanged: it may be written by hand, and its nodes found the cluster.
-func (s *Issuer) remember(f *Files) error {
+func (s *Issuer) Remember(f *Files) error {
 	isHost := s.mayPassKey || s.Config.NoBootstrap // it asks the cluster for the members
 	if isHost || slices.Contains(s.Config.IDs(), f.Node.ID) {
 		return nil
@@ -41,6 +44,45 @@ func (s *Issuer) remember(f *Files) error {
 	return nil
 }
 
+// Remembered returns a node as it was last invited, and reports whether Remember has kept it.
+func (s *Issuer) Remembered(id string) (config.Node, bool) {
+	configFile, _, _ := invitedFiles(s.Config, id)
+	conf, err := config.Load(Resolve(s.dir, configFile))
+	if err != nil {
+		return config.Node{}, false
+	}
+
+	node, err := conf.Node(id)
+	return node, err == nil
+}
+
+// withSharedKeys returns the remembered configuration of an invited node with the keys of the shared one,
+// which may have changed since. Only the entry of the node and "join" stay.
+func withSharedKeys(remembered *Files, sharedText []byte) (*Files, error) {
+	wanted := config.HostFile{Base: sharedText, Cluster: remembered.Config.Cluster, Node: remembered.Node, Join: remembered.Config.Join}
+	generated, err := Configured(wanted)
+	if err != nil {
+		return nil, err
+	}
+	if reflect.DeepEqual(generated.Node, remembered.Node) {
+		return generated, nil
+	}
+
+	// The entry was edited, and has keys that a generated one lacks.
+	var keys, own map[string]json.RawMessage
+	ownText, err := json.Marshal(remembered.Config)
+	if err := errors.Join(err, json.Unmarshal(ownText, &own), json.Unmarshal(generated.ConfigText, &keys)); err != nil {
+		return nil, err
+	}
+	keys["nodes"] = own["nodes"]
+
+	text, err := json.MarshalIndent(keys, "", "  ")
+	if err != nil {
+		return nil, err
+	}
+	return Parse(append(text, '\n'), config.FileName, remembered.Node.ID)
+}
+
 // parseMember is Parse, but also finds the nodes that the directory of the configuration remembers.
 func parseMember(text []byte, configPath, id string) (*Files, error) {
 	shared, err := config.Parse(text, configPath)
@@ -55,10 +97,16 @@ func parseMember(text []byte, configPath, id string) (*Files, error) {
 		return Parse(text, configPath, id)
 	}
 
-	if text, _, err = readConfigured(dir, configFile); err != nil {
+	ownText, _, err := readConfigured(dir, configFile)
+	if err != nil {
 		return nil, err
 	}
-	f, err := Parse(text, configFile, id)
+	remembered, err := Parse(ownText, configFile, id)
+	if err != nil {
+		return nil, err
+	}
+
+	f, err := withSharedKeys(remembered, text)
 	if err != nil {
 		return nil, err
 	}

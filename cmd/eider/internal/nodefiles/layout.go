@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cmd/eider/internal/installed"
 )
 
@@ -21,13 +22,16 @@ func caKeyDir(dir string) string {
 }
 
 // CAKeyFile returns the place of the CA key for the configuration in dir, whose tls.ca_file is caFile.
-// ofSetup is false for the key of `eider cluster init`, which must not be passed on.
+// ofSetup is false for the key of `eider cluster init` or of an external CA, which must not be passed on.
 func CAKeyFile(dir, caFile string) (path string, ofSetup bool) {
 	path = filepath.Join(filepath.Dir(Resolve(dir, caFile)), config.CAKeyName)
 	if _, err := os.Stat(path); err == nil || !exists(caKeyDir(dir)) {
 		return path, false
 	}
-	return filepath.Join(caKeyDir(dir), config.CAKeyName), true
+
+	path = filepath.Join(caKeyDir(dir), config.CAKeyName)
+	ca, err := pki.LoadCA(Resolve(dir, caFile), path) // many hosts have no key
+	return path, err != nil || !isExternal(ca.Cert)
 }
 
 // SameFile reports whether two paths lead to the same existing file or directory.

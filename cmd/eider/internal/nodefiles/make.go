@@ -85,8 +85,9 @@ func (f *Files) AddSecrets(source string) error {
 func CheckNotRetired(id string, records ...access.SecretChoice) error {
 	for _, recorded := range records {
 		if slices.Contains(recorded.Retired, id) {
-			return fmt.Errorf("--secret: the secret %s is retired, and may be stolen; name the file of its successor %s, "+
-				"or create one with `eider key new-secret`; older backups can still be restored", id, recorded.Current)
+			return fmt.Errorf("--secret: the secret %s is retired, and may be stolen; name the file of the secret that "+
+				"`eider backup verify FILE` names for your latest backup, or create one with `eider key new-secret`; "+
+				"older backups can still be restored", id)
 		}
 	}
 	return nil
@@ -136,9 +137,19 @@ func OpenIssuer(configPath, keyFile string) (_ *Issuer, err error) {
 // CA returns the CA that signs new certificates.
 func (s *Issuer) CA() *x509.Certificate { return s.ca.Cert }
 
+// LacksSecret reports whether the directory has secrets, but not the one with this ID.
+func (s *Issuer) LacksSecret(id string) bool {
+	var ids []string
+	for _, file := range access.SecretFiles(Resolve(s.dir, s.Config.SecretFile)) {
+		if own, err := access.SecretIDOf(file); err == nil { // Complete reports the error
+			ids = append(ids, own)
+		}
+	}
+	return len(ids) > 0 && !slices.Contains(ids, id)
+}
+
 // Complete adds a new certificate and the shared files to f, which has a configuration. With withCAKey, it
-// also adds the CA key, if that is the key of `eider setup`. In the directory of `eider cluster init`,
-// it writes a copy of the files of a new node; see remember.
+// also adds the CA key, if that is the key of `eider setup`.
 func (s *Issuer) Complete(f *Files, withCAKey bool) error {
 	if err := f.addFrom(f.Config.CAFile, s.dir, Resolve(s.dir, s.Config.CAFile)); err != nil {
 		return err
@@ -160,7 +171,7 @@ func (s *Issuer) Complete(f *Files, withCAKey bool) error {
 			return fmt.Errorf("%s contains the CA key, which no node may read; correct the file", Resolve(s.dir, e.path))
 		}
 	}
-	return s.remember(f)
+	return nil
 }
 
 // Found adds a CA, a certificate and a secret to the configuration of a first node. It keeps the secret

@@ -1,11 +1,18 @@
 package nodefiles
 
 import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/pki"
 )
@@ -39,4 +46,25 @@ func TestFilesNeverUndoCARotation(t *testing.T) {
 			t.Errorf("%s: %v, want the advice %q", tt.rule, err, tt.advice)
 		}
 	}
+}
+
+func TestKeyOfAnExternalCAIsNeitherPassedOnNorRemoved(t *testing.T) {
+	public, private, err := ed25519.GenerateKey(nil)
+	require.NoError(t, err)
+	company := &x509.Certificate{Subject: pkix.Name{CommonName: "Company"}, IsCA: true, BasicConstraintsValid: true}
+	company.Raw, err = x509.CreateCertificate(rand.Reader, company, company, public, private)
+	require.NoError(t, err)
+	keyText, err := pki.EncodeKey(private)
+	require.NoError(t, err)
+
+	dir := t.TempDir()
+	caFile := filepath.Join(dir, "ca.pem")
+	require.NoError(t, os.WriteFile(caFile, encodeCertificate(company), 0o600))
+	require.NoError(t, installCAKey(caKeyDir(dir), keyText))
+
+	keyFile, mayPassOn := CAKeyFile(dir, caFile)
+	require.NoError(t, RemoveRetiredKeys(dir, caFile, pki.Bundle{}))
+
+	assert.False(t, mayPassOn)
+	assert.FileExists(t, keyFile)
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -65,10 +66,20 @@ func Finish(ctx context.Context, host Host, opts Options, out Output) (Finished,
 
 	var replacedSince time.Time
 	if wasFinished {
-		replacedSince = state.Started
+		replacedSince = r.safeSince()
 	}
 	review, reviewErr := r.review(ctx, replacedSince)
 	return Finished{Review: review}, errors.Join(reviewErr, err)
+}
+
+// safeSince returns a time at which a thief could no longer act as an operator, or zero if none is known.
+// The CA file loses its transitional CAs only after the end of the trust.
+func (r *rekey) safeSince() time.Time {
+	info, err := os.Stat(r.host.CAFile)
+	if err != nil || r.bundle.Transitional != nil || pki.CAID(r.bundle.CAs[0]) != r.self.Rekey.CA {
+		return time.Time{}
+	}
+	return info.ModTime()
 }
 
 // checkFirstHost returns an error if the end of the trust would lock out the running node that has

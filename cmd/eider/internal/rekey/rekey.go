@@ -132,10 +132,20 @@ func (r *rekey) checkHost(nodeErr error, isFinish bool) error {
 	if err := errors.Join(r.host.CheckWritable(), nodefiles.CheckWritable(r.dir, r.secretFile)); err != nil {
 		return err
 	}
+	if !isFinish && !r.canInvite() {
+		return r.singleSteps("invitations need relative paths in secret_file and tls.ca_file; change them on all hosts")
+	}
 	if r.self.ClusterLevel < record.RekeyLevel {
 		return r.singleSteps("a rekey needs a finished upgrade; see `eider cluster upgrade`")
 	}
 	return nil
+}
+
+// canInvite reports whether invitations can carry the files, or no remaining member needs one.
+func (r *rekey) canInvite() bool {
+	isGuest := func(m cluster.Member) bool { return m.In && m.ID != r.self.ID && !slices.Contains(r.opts.Stolen, m.ID) }
+	arePathsLocal := filepath.IsLocal(r.host.Config.SecretFile) && filepath.IsLocal(r.host.Config.CAFile)
+	return arePathsLocal || !slices.ContainsFunc(r.members, isGuest)
 }
 
 // singleSteps returns an error that lists the commands which replace a rekey where it is unavailable.

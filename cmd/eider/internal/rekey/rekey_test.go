@@ -1,12 +1,20 @@
 package rekey
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/pki"
 )
 
 // rekeyAmong returns a rekey on the host of ns1, whose other members respond without its files.
@@ -52,4 +60,41 @@ func TestFinishDoesNotLockOutRunningFirstHost(t *testing.T) {
 			t.Errorf("%s: got %v, want a refusal: %t", tt.rule, err, tt.isRefused)
 		}
 	}
+}
+
+func TestTokensAreSafeOnlyAfterTheEndOfTheTrust(t *testing.T) {
+	ca, err := pki.NewCA("eider", time.Now(), time.Hour)
+	require.NoError(t, err)
+	r := rekeyAmong()
+	r.self.Rekey = &client.Rekey{CA: pki.CAID(ca.Cert)}
+	r.bundle.CAs = append(r.bundle.CAs, ca.Cert)
+
+	finished := time.Unix(1_800_000_000, 0)
+	r.host.CAFile = filepath.Join(t.TempDir(), "ca.pem")
+	require.NoError(t, pki.WriteBundle(r.host.CAFile, r.bundle.CAs))
+	require.NoError(t, os.Chtimes(r.host.CAFile, finished, finished))
+	assert.WithinDuration(t, finished, r.safeSince(), 0)
+
+	r.bundle.Transitional = r.bundle.CAs
+	assert.Zero(t, r.safeSince(), "a file from before the end of the trust")
+}
+
+func TestNodeThatHasNotJoinedIsNamed(t *testing.T) {
+	r := rekeyAmong()
+	r.members = []cluster.Member{{ID: "ns1", In: true}, {ID: "pending"}, {ID: "stolen"}}
+	var named []any
+	r.out.Warnf = func(_ string, ids ...any) { named = append(named, ids...) }
+
+	r.warnAboutExpectedNodes([]string{"stolen"})
+
+	assert.Equal(t, []any{"pending"}, named)
+}
+
+func TestAbsolutePathsStopOnlyARekeyWithGuests(t *testing.T) {
+	r := rekeyAmong(cluster.Member{ID: "ns2", In: true})
+	r.host.Config = &config.Config{SecretFile: "/etc/eider/secret.key", CAFile: "tls/ca.pem"}
+	assert.False(t, r.canInvite())
+
+	r.opts.Stolen = []string{"ns2"}
+	assert.True(t, r.canInvite())
 }

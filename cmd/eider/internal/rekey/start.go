@@ -53,6 +53,7 @@ func Start(ctx context.Context, host Host, opts Options, out Output) (Started, e
 		return Started{}, err
 	}
 	r.warnOperators()
+	r.warnAboutExpectedNodes(stolen)
 	if isResumed {
 		return r.prepareInvitations(ctx, state, stolen)
 	}
@@ -194,8 +195,18 @@ func (r *rekey) warnOperators() {
 	if len(names) > 0 {
 		known = "known here: " + strings.Join(slices.Compact(names), ", ")
 	}
-	r.out.Sayf("all operator certificates of the old CA stop working at `eider cluster rekey finish` (%s);\n"+
+	r.out.Sayf("all operator certificates of the old CA stop working at `eider cluster rekey finish` (%s),\n"+
+		"and contexts may fail from now on, so work on the hosts;\n"+
 		"then run `eider certificate operator NAME --force`, and give %s to all operators and programs", known, r.host.CAFile)
+}
+
+// warnAboutExpectedNodes names the admitted nodes that have not joined, and thus get no new files.
+func (r *rekey) warnAboutExpectedNodes(stolen []string) {
+	for _, m := range r.members {
+		if !m.In && !slices.Contains(stolen, m.ID) {
+			r.out.Warnf("node %s has not joined yet, and the files on its host stop working; invite it again after the rekey", m.ID)
+		}
+	}
 }
 
 func (r *rekey) cancelInvitations(ctx context.Context) error {

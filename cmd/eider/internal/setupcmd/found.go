@@ -13,6 +13,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/invitation"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
@@ -52,6 +53,7 @@ func found(c *cli.Context) error {
 	if err != nil {
 		return cmdline.Errorf(c, "%w", err)
 	}
+	h.keepRole(f, invitation.Member)
 
 	if err := checkOwnClock(c); err != nil {
 		return err

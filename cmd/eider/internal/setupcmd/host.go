@@ -18,6 +18,7 @@ import (
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/invitation"
+	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/raftlog"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/installed"
@@ -183,18 +184,21 @@ func (h *host) otherConfigError() error {
 		h.configPath(), h.current.Node.ID, h.current.Config.Cluster, h.current.Node.RaftLoc)
 }
 
-// reportDifferences names the keys in which the configuration that the host keeps differs from the new one.
-func (h *host) reportDifferences(f *nodefiles.Files) {
-	kept := h.effective(f).Config
+// differingKeys returns the keys in which the configuration of f differs from another one.
+func differingKeys(other *config.Config, f *nodefiles.Files) []string {
 	var keys []string
-	for _, d := range config.Differences(kept, f.Config, f.Node.ID) {
+	for _, d := range config.Differences(other, f.Config, f.Node.ID) {
 		keys = append(keys, d.Key)
 	}
-	if !slices.EqualFunc(kept.Nodes, f.Config.Nodes, func(a, b config.Node) bool { return a.ID == b.ID && a.RaftLoc == b.RaftLoc }) {
+	if !slices.EqualFunc(other.Nodes, f.Config.Nodes, func(a, b config.Node) bool { return a.ID == b.ID && a.RaftLoc == b.RaftLoc }) {
 		keys = append(keys, "nodes")
 	}
+	return keys
+}
 
-	if keys != nil {
+// reportDifferences names the keys in which the configuration that the host keeps differs from the new one.
+func (h *host) reportDifferences(f *nodefiles.Files) {
+	if keys := differingKeys(h.effective(f).Config, f); keys != nil {
 		output.Notice(h.c, "kept %s, which differs from the new configuration in %s; --replace-config replaces it",
 			h.configPath(), strings.Join(keys, ", "))
 	}
@@ -241,13 +245,67 @@ func (h *host) install(f *nodefiles.Files) error {
 		}
 		output.Notice(h.c, "the previous configuration is in %s.old", h.configPath())
 	}
-	if h.current != nil && h.current.Config.Backup.Dir != "" && next.Config.Backup.Dir == "" {
-		output.Warning(h.c, "the new configuration turns backups off; to keep them, copy \"backup\" from the previous one, "+
-			"and run `%s`", h.command("eider config reload"))
+	if h.current != nil {
+		h.reportChanges(next)
+		h.warnAboutLostAddresses(f, next.Node)
+	}
+	if err := h.saveReplacedFiles(f); err != nil {
+		return err
 	}
 
 	h.current = next
 	return f.Install(h.dir)
+}
+
+// saveReplacedFiles keeps copies of the files that f replaces, and that its source may not have.
+func (h *host) saveReplacedFiles(f *nodefiles.Files) error {
+	paths := f.OwnFilesOf(h.dir)
+	if f.ReplacesAllCAs(h.dir) {
+		output.Warning(h.c, "the new files share no CA with this host; members without the new CA will reject the node")
+		paths = append(paths, f.Config.CAFile)
+	}
+
+	for _, path := range paths {
+		old, err := os.ReadFile(h.resolve(path))
+		if err != nil {
+			return err
+		}
+		if err := replaceFile(h.resolve(path)+".old", old); err != nil {
+			return err
+		}
+		output.Notice(h.c, "replaced %s; the previous file is in %[1]s.old", h.resolve(path))
+	}
+	return nil
+}
+
+// warnAboutLostAddresses warns if the certificate after the installation of f lacks an address of the node
+// that the current one has, or that is new. An inviting host knows only the address of the cluster port.
+func (h *host) warnAboutLostAddresses(f *nodefiles.Files, next config.Node) {
+	current, err := pki.ReadCertificates(h.resolve(h.current.Node.CertFile))
+	if err != nil {
+		return
+	}
+
+	for _, address := range nodefiles.CertificateHosts(next) {
+		hasMoved := next.RaftLoc != h.current.Node.RaftLoc
+		isNeeded := hasMoved || current[0].VerifyHostname(address) == nil
+		if isNeeded && cmp.Or(f.Certificate(), current[0]).VerifyHostname(address) != nil {
+			output.Warning(h.c, "the certificate of the node lacks %s, so clients that verify this address reject it; "+
+				"if this host has the CA key, run `%s`", address, h.command(suggest.Command("eider certificate node %v --force", next.ID)))
+		}
+	}
+}
+
+// reportChanges names the keys of the current configuration that the next one changes.
+func (h *host) reportChanges(next *nodefiles.Files) {
+	if keys := differingKeys(h.current.Config, next); keys != nil && h.current.Node.ID == next.Node.ID {
+		output.Notice(h.c, "the new configuration changes or removes %s", strings.Join(keys, ", "))
+	}
+
+	if h.current.Config.Backup.Dir != "" && next.Config.Backup.Dir == "" {
+		output.Warning(h.c, "the new configuration turns backups off; to keep them, copy \"backup\" from the previous one, "+
+			"and run `%s`", h.command("eider config reload"))
+	}
 }
 
 // command returns a command line for the node of this host.

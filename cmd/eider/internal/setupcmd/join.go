@@ -19,6 +19,7 @@ import (
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/invitation"
+	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
@@ -147,6 +148,13 @@ func (h *host) fetchFiles(inviter invitation.Client, p *progress) error {
 	f.ConfigText = adapted.ConfigText
 	f.Config = adapted.Config
 	f.Node = adapted.Node
+	if h.keepsConfig() {
+		for _, path := range f.OwnFilesOf(h.dir) {
+			f.Omit(path)
+			output.Notice(h.c, "kept %s, which differs from that of the inviting host", h.resolve(path))
+		}
+	}
+
 	if err := h.installAsMember(f); err != nil {
 		return err
 	}
@@ -316,6 +324,7 @@ func installArchive(c *cli.Context) error {
 	}
 
 	h.reportDifferences(f)
+	h.warnAboutOlderCertificate(f)
 	if err := h.installAsMember(f); err != nil {
 		return err
 	}
@@ -323,6 +332,16 @@ func installArchive(c *cli.Context) error {
 	voters, err := h.start(false)
 	h.adviseAfterJoin(voters)
 	return err
+}
+
+// warnAboutOlderCertificate warns if f undoes a renewal, after which the older certificate may have been revoked.
+func (h *host) warnAboutOlderCertificate(f *nodefiles.Files) {
+	offered := f.Certificate()
+	current, err := pki.ReadCertificates(h.resolve(f.Node.CertFile))
+	if err == nil && offered != nil && offered.NotBefore.Before(current[0].NotBefore) {
+		output.Warning(h.c, "the archive has an older certificate than this host; if `eider certificate list` shows it as revoked, "+
+			"the other nodes reject it: install a new archive from `%s`", suggest.Command("eider cluster files %v", f.Node.ID))
+	}
 }
 
 func readArchive(name string, stdin io.Reader) (*nodefiles.Files, error) {

@@ -36,9 +36,15 @@ func (h *host) adapt(f *nodefiles.Files) error {
 	}
 	n.HTTPLoc = h.httpAddress(n.HTTPLoc)
 
-	wanted := config.HostFile{Base: f.ConfigText, Cluster: f.Config.Cluster, Node: n, Join: f.Config.Join, BackupDir: h.backupDir}
+	if h.current != nil && h.current.Node.ID == n.ID { // otherwise the node would start without its data
+		n.DataDir = h.current.Node.DataDir
+		n.RaftDir = h.current.Node.RaftDir
+	}
+
+	wanted := config.HostFile{Base: f.ConfigText, Cluster: f.Config.Cluster, Node: n, Join: f.Config.Join}
+	wanted.BackupDir = cmp.Or(f.Config.Backup.Dir, h.backupDir)
 	if h.current != nil {
-		wanted.BackupDir = cmp.Or(h.current.Config.Backup.Dir, h.backupDir)
+		wanted.BackupDir = cmp.Or(h.current.Config.Backup.Dir, wanted.BackupDir)
 	}
 	if err := f.Configure(wanted); err != nil {
 		return err

@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/nameserver/access"
 )
 
@@ -66,4 +69,15 @@ func TestNewClusterNeverGuessesItsSecret(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTakeoverRefusesAnotherSecret(t *testing.T) {
+	own := filepath.Join(t.TempDir(), "secret.key")
+	other := filepath.Join(t.TempDir(), "secret.key")
+	require.NoError(t, access.Init(own))
+	require.NoError(t, access.Init(other))
+
+	assert.ErrorContains(t, checkSameSecret(other, []string{own}), "differs from the secret of the node")
+	assert.NoError(t, checkSameSecret(own, []string{other, own}))
+	assert.NoError(t, checkSameSecret(other, nil))
 }

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/config"
@@ -36,7 +37,7 @@ type takeover struct {
 }
 
 // findTakeover accepts a data directory, or the directory in which the node ran. If secretFile is empty, it
-// looks for the secret in the data directory, and then where the configuration of the node names it.
+// looks for the secret where the configuration of the node names it, and then in the data directory.
 func findTakeover(dir, secretFile string) (*takeover, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -70,19 +71,37 @@ func findTakeover(dir, secretFile string) (*takeover, error) {
 			return nil, fmt.Errorf("%s: %w", candidate, err)
 		case identity.RaftDir != "":
 			return nil, fmt.Errorf("the log is in %s; move it to %s, and run the node once without raft_dir", identity.RaftDir, candidate)
-		case secretFile != "":
-			return &takeover{candidate, identity, secretFile, hasConfig}, nil
 		}
 
-		for _, path := range []string{filepath.Join(candidate, config.SecretFileName), configured} {
-			if cmdline.IsFile(access.SecretFiles(path)[0]) {
-				return &takeover{candidate, identity, path, hasConfig}, nil
-			}
+		own := slices.DeleteFunc([]string{configured, filepath.Join(candidate, config.SecretFileName)}, func(path string) bool {
+			return !cmdline.IsFile(access.SecretFiles(path)[0])
+		})
+		switch {
+		case secretFile != "":
+			return &takeover{candidate, identity, secretFile, hasConfig}, checkSameSecret(secretFile, own)
+		case len(own) > 0:
+			return &takeover{candidate, identity, own[0], hasConfig}, nil
 		}
 		return nil, fmt.Errorf("%s has no %s; name the secret_file of the node with --secret; "+
 			"only if it never had one, create one with `eider key init-secret`", candidate, config.SecretFileName)
 	}
 	return nil, fmt.Errorf("%s is not the data directory of a node: it has no %s", dir, datadir.IdentityFile)
+}
+
+// checkSameSecret returns an error if the node has secret files, and the named one shares no secret with them.
+func checkSameSecret(named string, own []string) error {
+	var ownIDs []string
+	for _, path := range own {
+		ownIDs = append(ownIDs, secretIDs(path)...)
+	}
+
+	namedIDs := secretIDs(named)
+	isOwn := func(id string) bool { return slices.Contains(ownIDs, id) }
+	if len(ownIDs) == 0 || len(namedIDs) == 0 || slices.ContainsFunc(namedIDs, isOwn) {
+		return nil
+	}
+	return fmt.Errorf("%s differs from the secret of the node in %s, so its keys would be unusable; "+
+		"omit --secret or, if the node did not use that file, move it away", named, own[0])
 }
 
 // isCopiedTo reports whether dir has a copy of this node's data, even if that has changed since.
