@@ -237,6 +237,7 @@ func (m *merger) mergeZones() error {
 		}
 	}
 	slices.SortStableFunc(order[1:], func(a, b int) int { return compareSize(m.views[b].Clients, m.views[a].Clients) })
+
 	all := make(map[record.Name][]viewZone)
 	var names []record.Name
 	for _, i := range order {
@@ -249,6 +250,7 @@ func (m *merger) mergeZones() error {
 			all[apex] = append(all[apex], viewZone{i, z})
 		}
 	}
+
 	for _, apex := range names {
 		if m.skipIfSigningIsLost(all[apex]) {
 			continue

@@ -37,7 +37,9 @@ func RemoveRetiredKeys(dir, caFile string, next pki.Bundle) (err error) {
 		if !strings.HasPrefix(entry.Name(), config.CAKeyName) && !strings.HasPrefix(entry.Name(), "replaced-") {
 			continue
 		}
-		if ca, loadErr := pki.LoadCA(caFile, path); loadErr == nil && !isExternal(ca.Cert) && !slices.ContainsFunc(next.CAs, ca.Cert.Equal) {
+
+		ca, loadErr := pki.LoadCA(caFile, path)
+		if loadErr == nil && !isExternal(ca.Cert) && !slices.ContainsFunc(next.CAs, ca.Cert.Equal) {
 			err = errors.Join(err, os.Remove(path))
 		}
 	}

@@ -113,7 +113,8 @@ func (p *promotion) explainSilence() error {
 	}
 
 	if len(doubtful) > 0 {
-		fmt.Fprintf(&advice, "\nThese zones expire without it, unless you run `eider zone set ZONE primaries=` despite the obstacle:\n   %s",
+		fmt.Fprintf(&advice,
+			"\nThese zones expire without it, unless you run `eider zone set ZONE primaries=` despite the obstacle:\n   %s",
 			strings.Join(doubtful, "\n   "))
 	}
 	if len(empty) > 0 {
