@@ -4,7 +4,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/netip"
+	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -15,15 +19,16 @@ import (
 // that list the zones, or below their feature level one rule per zone.
 func TestSharedRules(t *testing.T) {
 	const zones = 1000
-	list := access.Rule{Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")}, Allow: access.Transfer}
-	of := func(zone string) access.Rule {
-		r := list
+	shared := access.Rule{Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")}, Allow: access.Transfer}
+	sharedIn := func(zone string) access.Rule {
+		r := shared
 		r.Zone = record.MustName(zone)
 		return r
 	}
-	updates := access.Rule{Zone: access.EveryZone, Prefixes: list.Prefixes, Allow: access.Update}
-	for _, tt := range []struct {
-		rule         string
+
+	updates := access.Rule{Zone: access.EveryZone, Prefixes: shared.Prefixes, Allow: access.Update}
+	tests := []struct {
+		name         string
 		skipped      bool   // a zone of the plan is skipped
 		other        string // a zone of the cluster
 		existing     []access.Rule
@@ -33,66 +38,65 @@ func TestSharedRules(t *testing.T) {
 		zones        int // that the rules name
 		isBelowLevel bool
 	}{
-		{rule: "all zones share it", rules: 1},
-		{rule: "a zone is skipped", skipped: true, rules: 1, lost: 1},
-		{rule: "the cluster has a zone without it", other: "other.", rules: 4, zones: zones},
-		{rule: "during an upgrade", other: "other.", isBelowLevel: true, rules: zones, zones: zones},
+		{name: "all zones share it", rules: 1},
+		{name: "a zone is skipped", skipped: true, rules: 1, lost: 1},
+		{name: "the cluster has a zone without it", other: "other.", rules: 4, zones: zones},
+		{name: "during an upgrade", other: "other.", isBelowLevel: true, rules: zones, zones: zones},
 		{
-			rule: "an interrupted import continues", other: "other.",
-			existing: []access.Rule{list.WithZones(of("z1.test.").Zone, of("z2.test.").Zone)}, rules: 4, zones: zones - 2,
+			name: "an interrupted import continues", other: "other.",
+			existing: []access.Rule{shared.WithZones(sharedIn("z1.test.").Zone, sharedIn("z2.test.").Zone)}, rules: 4, zones: zones - 2,
 		},
-		{rule: "the cluster has a zone with it", other: "other.", existing: []access.Rule{of("other.")}, rules: 1},
-		{rule: "an existing rule that also applies is no omission", existing: []access.Rule{updates}, rules: 1},
-		{rule: "an existing zone of the plan lacks it", other: "z0.test.", rules: 4, zones: zones - 1, lost: 1},
-		{rule: "an existing zone of the plan has it", other: "z0.test.", existing: []access.Rule{of("z0.test.")}, rules: 1},
-		{rule: "a catalog adds zones later", settings: []string{"catalog=consumer"}, rules: 4, zones: zones},
-	} {
-		p := plan.New("x", plan.Options{})
-		for i := range zones {
-			z := plan.Zone{Apex: record.MustName(fmt.Sprintf("z%d.test.", i)), Rules: []access.Rule{list}}
-			if i == 0 {
-				z.Settings = tt.settings
+		{name: "the cluster has a zone with it", other: "other.", existing: []access.Rule{sharedIn("other.")}, rules: 1},
+		{name: "an existing rule that also applies is no omission", existing: []access.Rule{updates}, rules: 1},
+		{name: "an existing zone of the plan lacks it", other: "z0.test.", rules: 4, zones: zones - 1, lost: 1},
+		{name: "an existing zone of the plan has it", other: "z0.test.", existing: []access.Rule{sharedIn("z0.test.")}, rules: 1},
+		{name: "a catalog adds zones later", settings: []string{"catalog=consumer"}, rules: 4, zones: zones},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			p := plan.New("x", plan.Options{})
+			for i := range zones {
+				z := plan.Zone{Apex: record.MustName(fmt.Sprintf("z%d.test.", i)), Rules: []access.Rule{shared}}
+				if i == 0 {
+					z.Settings = tt.settings
+				}
+				require.NoError(t, p.Add(z))
 			}
-			if err := p.Add(z); err != nil {
-				t.Fatal(err)
+
+			if tt.skipped {
+				p.SkipZone(plan.Location{}, "left.", "", "unsupported")
+				p.Remarks[0].Lost = false
 			}
-		}
-		if tt.skipped {
-			p.SkipZone(plan.Location{}, "left.", "", "unsupported")
-			p.Remarks[0].Lost = false
-		}
-		importer := Importer{Plan: p, otherZones: map[record.Name]bool{}, Open: true, isBelowLevel: tt.isBelowLevel}
-		for i := range p.Zones {
-			importer.tasks = append(importer.tasks, task{zone: &p.Zones[i], exists: p.Zones[i].Apex.String() == tt.other})
-		}
-		if tt.other == "other." {
-			importer.otherZones[record.MustName(tt.other)] = true
-		}
-		err := importer.planRules(tt.existing)
-		named := map[record.Name]bool{}
-		for _, r := range importer.rules {
-			if text, _ := json.Marshal(r); len(text) > record.MaxSetting || r.Check() != nil {
-				t.Errorf("%s: invalid rule of %d bytes: %v", tt.rule, len(text), r.Check())
+
+			importer := Importer{Plan: p, otherZones: map[record.Name]bool{}, Open: true, isBelowLevel: tt.isBelowLevel}
+			for i := range p.Zones {
+				importer.tasks = append(importer.tasks, task{zone: &p.Zones[i], exists: p.Zones[i].Apex.String() == tt.other})
 			}
-			for _, zone := range r.Apexes() {
-				named[zone] = true
+
+			if tt.other == "other." {
+				importer.otherZones[record.MustName(tt.other)] = true
 			}
-		}
-		if len(named) != max(tt.zones, 1) {
-			t.Errorf("%s: the rules name %d zones", tt.rule, len(named))
-		}
-		lost := 0
-		for _, r := range p.Remarks {
-			if r.Lost {
-				lost++
+
+			require.NoError(t, importer.planRules(tt.existing))
+
+			assert.Len(t, importer.rules, tt.rules)
+			assert.LessOrEqual(t, len(importer.ruleKeys), 2, "the list is processed once, not for each zone")
+
+			named := map[record.Name]bool{}
+			for _, r := range importer.rules {
+				text, _ := json.Marshal(r)
+				assert.LessOrEqual(t, len(text), record.MaxSetting)
+				assert.NoError(t, r.Check())
+				for _, zone := range r.Apexes() {
+					named[zone] = true
+				}
 			}
-		}
-		if len(importer.ruleKeys) > 2 { // the list is processed once, not for each zone
-			t.Errorf("%s: the text of the shared list was generated %d times", tt.rule, len(importer.ruleKeys))
-		}
-		if err != nil || len(importer.rules) != tt.rules || lost != tt.lost {
-			t.Errorf("%s: %d rules, %d remarks, %v", tt.rule, len(importer.rules), lost, err)
-		}
+			assert.Len(t, named, max(tt.zones, 1))
+
+			omissions := slices.DeleteFunc(p.Remarks, func(r plan.Remark) bool { return !r.Lost })
+			assert.Len(t, omissions, tt.lost)
+		})
 	}
 }
 

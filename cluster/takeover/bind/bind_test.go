@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/plan/plantest"
 )
@@ -249,8 +251,9 @@ view in { match-clients { inner; }; zone "in." { type master; file "z"; allow-up
   zone "open." { type master; file "z"; allow-query { any; }; allow-transfer { 10.1/16; 192.0.2.1; }; }; };
 view out { match-clients { !key b; 192.0.2.0/24; 10.1/16; }; zone "out." { type master; file "z"; }; zone "in." { in-view in; }; };
 view rest { zone "rest." { type master; file "z"; }; };`
-	for _, tt := range []struct{ view, want string }{
-		{"in", `in. z
+
+	tests := []struct{ view, want string }{
+		{view: "in", want: `in. z
   --prefix 10.0.0.0/8 --allow update
   --key a. --prefix 10.0.0.0/8 --allow transfer
   --prefix 10.0.0.0/8 --allow query
@@ -258,7 +261,7 @@ open. z
   --prefix 10.1.0.0/16 --allow transfer
   --prefix 10.0.0.0/8 --allow query
 `},
-		{"out", `out. z
+		{view: "out", want: `out. z
   --key a. --prefix 192.0.2.0/24 --allow transfer
   --prefix 192.0.2.0/24 --allow query
 in. z
@@ -268,16 +271,20 @@ in. z
 ~0 key b. grants no access and is not created; requests signed with it are still refused
 ~6 clients of view "in" are denied access to the later view "out"
 `},
-		{"none", `ERROR unknown view "none"; defined views: in, out, rest`},
-	} {
-		if got := planText(t, text, plan.Options{View: tt.view}); got != tt.want {
-			t.Errorf("view %q: got\n%s\nwant\n%s", tt.view, got, tt.want)
-		}
+		{view: "none", want: `ERROR unknown view "none"; defined views: in, out, rest`},
 	}
-	one := keys + "view _default { match-clients { 10/8; }; zone a { type master; file \"z\"; allow-transfer { none; }; }; };"
-	if got, want := planText(t, one, plan.Options{}), "a. z\n  --prefix 10.0.0.0/8 --allow query\n"; got != want {
-		t.Errorf("the only view: got\n%s\nwant\n%s", got, want)
+
+	for _, tt := range tests {
+		t.Run(tt.view, func(t *testing.T) {
+			assert.Equal(t, tt.want, planText(t, text, plan.Options{View: tt.view}))
+		})
 	}
+}
+
+func TestOnlyViewNeedsNoName(t *testing.T) {
+	const conf = keys + `view _default { match-clients { 10/8; }; zone a { type master; file "z"; allow-transfer { none; }; }; };`
+
+	assert.Equal(t, "a. z\n  --prefix 10.0.0.0/8 --allow query\n", planText(t, conf, plan.Options{}))
 }
 
 // All views are merged into one plan: default zones, their versions in views, and the clients of
@@ -407,27 +414,37 @@ func TestViewsByCountry(t *testing.T) {
 		return `options { allow-transfer { none; }; }; view de { match-clients { ` + clients +
 			` }; zone a { type primary; file "de"; }; }; view world { zone a { type primary; file "world"; }; };`
 	}
+
 	const note = "~1 view \"de\" matches clients by country, so the cluster needs a GeoIP database\n"
+	tests := []struct{ name, clients, want string }{
+		{
+			name:    "only locations",
+			clients: `geoip country DE; geoip db "x" country "at"; geoip continent AF;`,
+			want:    "a. world\n  @de de\nview de [] country=DE country=AT continent=AF\n" + note,
+		},
+		{
+			name:    "an address and a country",
+			clients: `10/8; geoip country DE;`,
+			want:    "a. world\n  @de de\nview de [10.0.0.0/8] country=DE\n" + note,
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			assert.Equal(t, tt.want, planText(t, text(tt.clients), plan.Options{}))
+		})
+	}
+}
+
+func TestZoneOfOnlySomeCountriesIsClosed(t *testing.T) {
 	const alone = `view de { match-clients { geoip country DE; }; zone a { type primary; file "de"; }; }; ` +
 		`view world { zone b { type primary; file "world"; }; };`
+
 	got := planText(t, alone, plan.Options{})
-	want := "!1 a zone that was visible only in some countries is denied to all clients\n"
-	if !strings.Contains(got, want) ||
-		!strings.Contains(got, "~1 clients of view \"de\" also see zones of the default view that their view did not have\n") ||
-		!strings.Contains(got, "a. de\n  --prefix 255.255.255.255/32 --allow query --hidden") {
-		t.Errorf("got\n%s", got)
-	}
-	for _, tt := range []struct{ clients, want string }{
-		{
-			`geoip country DE; geoip db "x" country "at"; geoip continent AF;`,
-			"a. world\n  @de de\nview de [] country=DE country=AT continent=AF\n" + note,
-		},
-		{`10/8; geoip country DE;`, "a. world\n  @de de\nview de [10.0.0.0/8] country=DE\n" + note},
-	} {
-		if got := planText(t, text(tt.clients), plan.Options{}); got != tt.want {
-			t.Errorf("%s: got\n%s\nwant\n%s", tt.clients, got, tt.want)
-		}
-	}
+
+	assert.Contains(t, got, "!1 a zone that was visible only in some countries is denied to all clients\n")
+	assert.Contains(t, got, "~1 clients of view \"de\" also see zones of the default view that their view did not have\n")
+	assert.Contains(t, got, "a. de\n  --prefix 255.255.255.255/32 --allow query --hidden")
 }
 
 // An unsupported criterion, such as the AS number, denies all clients. With --ignore, the view
@@ -471,9 +488,9 @@ func TestMissingSemicolon(t *testing.T) {
 		"view v { zone a { type primary; } zone b { type primary; }; };":            "1:35: missing \";\" before \"zone\"",
 		"key a { algorithm hmac-sha256; secret \"c2VjcmV0\"; } options { };":        "1:53: missing \";\" before \"options\"",
 	} {
-		if got, want := planText(t, text, plan.Options{}), "ERROR DIR/named.conf:"+at; got != want {
-			t.Errorf("%s: got %s, want %s", text, got, want)
-		}
+		t.Run(at, func(t *testing.T) {
+			assert.Equal(t, "ERROR DIR/named.conf:"+at, planText(t, text, plan.Options{}))
+		})
 	}
 }
 
@@ -494,10 +511,10 @@ func TestAddedZones(t *testing.T) {
 		"named.conf":   `options { directory "DIR"; allow-new-zones yes; allow-transfer { none; }; }; zone a { type master; file "a"; };`,
 		"_default.nzf": `zone "b" { type master; file "b"; };`,
 	})
+
 	p, err := Read(filepath.Join(dir, "named.conf"), plan.Options{})
-	if got, want := plantest.Text(p, err, dir), "b. b\na. a\n"; got != want {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
-	}
+
+	assert.Equal(t, "b. b\na. a\n", plantest.Text(p, err, dir))
 }
 
 // No input causes a panic, excessive run time or an invalid plan.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 	"github.com/jcmturner/gokrb5/v8/keytab"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/plan/plantest"
@@ -49,56 +50,75 @@ func TestKerberosGrants(t *testing.T) {
 		overlap          = "overlaps an earlier `deny`"
 		unsupportedRHS   = "only supported for PTR records in a whole reverse zone"
 	)
-	for _, tt := range []struct{ zone, policy, rule, remark string }{
-		{forward, "grant R ms-self * A AAAA", machines + "--owner self --type A --type AAAA", ""},
-		{forward, "grant R. krb5-self . ANY", hosts + "--owner self", ""},
-		{forward, "grant r ms-self . A", "'*$@r' --allow update --owner self --type A", ""},
-		{forward, "grant * ms-self . A", "", "invalid principal"},
-		{forward, "grant X@R krb5-self . A", "", "invalid principal"},
-		{forward, "grant R ms-selfsub . A", machines + "--owner self --type A", "names below the name of a machine"},
-		{reverse, "grant R ms-self . PTR", "", "grants nothing for reverse names"},
-		{reverse, "grant R krb5-selfsub . ANY", "", "grants nothing for reverse names"},
-		{"arpa", "grant R krb5-self . ANY", "", "grants nothing for reverse names"},
-		{forward, "grant R ms-subdomain dyn.z.test A", machines + "--owner subtree:dyn.z.test. --type A", ""},
-		{reverse, "grant R krb5-subdomain in-addr.arpa PTR", hosts + "--type PTR", ""},
-		{reverse, "grant R ms-subdomain-self-rhs . PTR", machines + "--owner self --type PTR", ""},
-		{reverse, "grant R krb5-subdomain-self-rhs " + reverse, hosts + "--owner self --type PTR", "SRV and other types"},
-		{reverse, "grant R ms-subdomain-self-rhs 1." + reverse + " PTR", "", unsupportedRHS},
-		{reverse, "grant R ms-subdomain-self-rhs . SRV", "", unsupportedRHS},
-		{forward, "grant R ms-subdomain-self-rhs . PTR SRV", "", unsupportedRHS},
 
-		{forward, "grant dc1$@samdom.test wildcard * A", "'DC1$@SAMDOM.TEST' --allow update --type A", ""},
-		{forward, "grant dc1$@mixed.test zonesub A", "'DC1$@Mixed.Test' --allow update --type A", ""},
-		{forward, "grant Admin@R wildcard *.z.test A", "Admin@R --allow update --owner wildcard:*.z.test. --type A", ""},
-		{forward, `grant DNS\047ipa.z.test@R zonesub A`, "DNS/ipa.z.test@R --allow update --type A", ""},
-		{forward, `grant "DNS\047ipa.z.test@R" zonesub A`, "DNS/ipa.z.test@R --allow update --type A", ""},
-		{forward, "grant *$@R zonesub A", "", "literal character"},
-		{forward, "grant pc$@R self . A", "", "unsupported rule type"},
+	tests := []struct{ zone, policy, rule, remark string }{
+		{zone: forward, policy: "grant R ms-self * A AAAA", rule: machines + "--owner self --type A --type AAAA"},
+		{zone: forward, policy: "grant R. krb5-self . ANY", rule: hosts + "--owner self"},
+		{zone: forward, policy: "grant r ms-self . A", rule: "'*$@r' --allow update --owner self --type A"},
+		{zone: forward, policy: "grant * ms-self . A", remark: "invalid principal"},
+		{zone: forward, policy: "grant X@R krb5-self . A", remark: "invalid principal"},
+		{
+			zone:   forward,
+			policy: "grant R ms-selfsub . A",
+			rule:   machines + "--owner self --type A",
+			remark: "names below the name of a machine",
+		},
+		{zone: reverse, policy: "grant R ms-self . PTR", remark: "grants nothing for reverse names"},
+		{zone: reverse, policy: "grant R krb5-selfsub . ANY", remark: "grants nothing for reverse names"},
+		{zone: "arpa", policy: "grant R krb5-self . ANY", remark: "grants nothing for reverse names"},
+		{zone: forward, policy: "grant R ms-subdomain dyn.z.test A", rule: machines + "--owner subtree:dyn.z.test. --type A"},
+		{zone: reverse, policy: "grant R krb5-subdomain in-addr.arpa PTR", rule: hosts + "--type PTR"},
+		{zone: reverse, policy: "grant R ms-subdomain-self-rhs . PTR", rule: machines + "--owner self --type PTR"},
+		{
+			zone:   reverse,
+			policy: "grant R krb5-subdomain-self-rhs " + reverse,
+			rule:   hosts + "--owner self --type PTR",
+			remark: "SRV and other types",
+		},
+		{zone: reverse, policy: "grant R ms-subdomain-self-rhs 1." + reverse + " PTR", remark: unsupportedRHS},
+		{zone: reverse, policy: "grant R ms-subdomain-self-rhs . SRV", remark: unsupportedRHS},
+		{zone: forward, policy: "grant R ms-subdomain-self-rhs . PTR SRV", remark: unsupportedRHS},
 
-		{forward, "deny R ms-self . A; grant R ms-subdomain z.test A", "", overlap},
-		{forward, "deny R ms-self . TXT; grant R ms-self . A", machines + "--owner self --type A", ""},
-		{forward, "deny R ms-subdomain a.z.test; grant R ms-subdomain b.z.test A", machines + "--owner subtree:b.z.test. --type A", ""},
-		{forward, "deny * name www.z.test; grant R ms-self . A", "", overlap},
-		{forward, "deny *.test wildcard *; grant u@R.TEST zonesub A", "", overlap},
-		{forward, "deny pc$@r zonesub; grant R ms-self . A", "", overlap},
-		{forward, `deny "host\047pc@R" zonesub; grant R krb5-self . A`, "", overlap},
-		{forward, "deny U@r zonesub; grant u@R zonesub A", "", overlap},
-		{forward, "deny guest@R zonesub; grant R ms-self . A", machines + "--owner self --type A", ""},
-		{forward, "deny key zonesub; grant R ms-self . A", machines + "--owner self --type A", ""},
-		{forward, `deny "local:/socket" external . A; grant R ms-self . A`, "", "the rest of `update-policy` is skipped"},
-		{reverse, "deny * name 1." + reverse + " PTR; grant R ms-subdomain-self-rhs . PTR", "", overlap},
-	} {
+		{zone: forward, policy: "grant dc1$@samdom.test wildcard * A", rule: "'DC1$@SAMDOM.TEST' --allow update --type A"},
+		{zone: forward, policy: "grant dc1$@mixed.test zonesub A", rule: "'DC1$@Mixed.Test' --allow update --type A"},
+		{zone: forward, policy: "grant Admin@R wildcard *.z.test A", rule: "Admin@R --allow update --owner wildcard:*.z.test. --type A"},
+		{zone: forward, policy: `grant DNS\047ipa.z.test@R zonesub A`, rule: "DNS/ipa.z.test@R --allow update --type A"},
+		{zone: forward, policy: `grant "DNS\047ipa.z.test@R" zonesub A`, rule: "DNS/ipa.z.test@R --allow update --type A"},
+		{zone: forward, policy: "grant *$@R zonesub A", remark: "literal character"},
+		{zone: forward, policy: "grant pc$@R self . A", remark: "unsupported rule type"},
+
+		{zone: forward, policy: "deny R ms-self . A; grant R ms-subdomain z.test A", remark: overlap},
+		{zone: forward, policy: "deny R ms-self . TXT; grant R ms-self . A", rule: machines + "--owner self --type A"},
+		{
+			zone:   forward,
+			policy: "deny R ms-subdomain a.z.test; grant R ms-subdomain b.z.test A",
+			rule:   machines + "--owner subtree:b.z.test. --type A",
+		},
+		{zone: forward, policy: "deny * name www.z.test; grant R ms-self . A", remark: overlap},
+		{zone: forward, policy: "deny *.test wildcard *; grant u@R.TEST zonesub A", remark: overlap},
+		{zone: forward, policy: "deny pc$@r zonesub; grant R ms-self . A", remark: overlap},
+		{zone: forward, policy: `deny "host\047pc@R" zonesub; grant R krb5-self . A`, remark: overlap},
+		{zone: forward, policy: "deny U@r zonesub; grant u@R zonesub A", remark: overlap},
+		{zone: forward, policy: "deny guest@R zonesub; grant R ms-self . A", rule: machines + "--owner self --type A"},
+		{zone: forward, policy: "deny key zonesub; grant R ms-self . A", rule: machines + "--owner self --type A"},
+		{zone: forward, policy: `deny "local:/socket" external . A; grant R ms-self . A`, remark: "the rest of `update-policy` is skipped"},
+		{zone: reverse, policy: "deny * name 1." + reverse + " PTR; grant R ms-subdomain-self-rhs . PTR", remark: overlap},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.policy, func(t *testing.T) {
 			statement := "zone " + tt.zone + ` { type primary; file "z"; update-policy { ` + tt.policy + "; }; };"
-			p, got := readWithKeytab(t, keytabOption, statement, plan.Options{})
 			want := tt.zone + ". z\n"
 			if tt.rule != "" {
 				want += "  --principal " + tt.rule + "\n"
 			}
+
+			p, got := readWithKeytab(t, keytabOption, statement, plan.Options{})
+
 			rules, remark, _ := strings.Cut(got, "!1 ")
-			if rules != want || !strings.Contains(remark, tt.remark) || len(p.Remarks) != min(len(tt.remark), 1) {
-				t.Errorf("got\n%s\nwant\n%s%s", got, want, tt.remark)
-			}
+			assert.Equal(t, want, rules)
+			assert.Contains(t, remark, tt.remark)
+			assert.Len(t, p.Remarks, min(len(tt.remark), 1))
 		})
 	}
 }
@@ -109,7 +129,8 @@ func TestKeytab(t *testing.T) {
 		rule       = "  --principal '*$@R' --allow update --owner self --type A\n"
 		views      = "view a { match-clients { 10/8; }; " + policyZone + " }; view b { " + policyZone + " };"
 	)
-	for _, tt := range []struct {
+
+	tests := []struct {
 		name, options, rest, want string
 		zonesOnly, hasKeytab      bool
 		level                     uint16
@@ -125,12 +146,15 @@ func TestKeytab(t *testing.T) {
 			name: "principal in an address match list", options: keytabOption + ` allow-query { !key "pc$@R"; any; };`, rest: policyZone,
 			want: "z.test. z\n  --prefix 255.255.255.255/32 --allow query\n", hasKeytab: true, level: record.KerberosLevel,
 		},
-	} {
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			p, got := readWithKeytab(t, tt.options, tt.rest, plan.Options{ZonesOnly: tt.zonesOnly})
-			if !strings.Contains(got, tt.want) || (p.Keytab != nil) != tt.hasKeytab || p.Level != tt.level {
-				t.Errorf("keytab %v, level %d, plan\n%s\nwant\n%s", p.Keytab != nil, p.Level, got, tt.want)
-			}
+
+			assert.Contains(t, got, tt.want)
+			assert.Equal(t, tt.hasKeytab, p.Keytab != nil)
+			assert.Equal(t, tt.level, p.Level)
 		})
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 // All statements in the manual of the installed BIND are known. An unknown one might deny access.
@@ -15,31 +17,33 @@ func TestAllDocumentedOptionsAreKnown(t *testing.T) {
 	if err != nil {
 		t.Skipf("man named.conf: %v (Debian: man-db, bind9)", err)
 	}
+
 	overstrike := regexp.MustCompile(".\x08")
-	word := regexp.MustCompile(`^( {10}| {15})([a-z][a-z0-9-]+) .*[;{]`)
+	statement := regexp.MustCompile(`^( {10}| {15})([a-z][a-z0-9-]+) .*[;{]`)
 	block := ""
-	n := 0
+	checked := 0
+
 	for line := range strings.Lines(overstrike.ReplaceAllString(string(text), "")) {
-		m := word.FindStringSubmatch(line)
+		match := statement.FindStringSubmatch(line)
 		switch {
-		case m == nil:
+		case match == nil:
 			continue
-		case len(m[1]) == 10:
-			block = m[2]
-			_, known := topLevelOptions[block]
-			if _, ofZones := blockOptions[block]; !known && !ofZones && block != "dnssec-policy" {
-				t.Errorf("unknown top-level statement %s", block)
-			}
+		case len(match[1]) == 10:
+			block = match[2]
+			_, isTopLevel := topLevelOptions[block]
+			_, isOfBlocks := blockOptions[block]
+			isKnown := isTopLevel || isOfBlocks || block == "dnssec-policy"
+			assert.True(t, isKnown, "the statement %s is unknown", block)
+
 		case block == "options", block == "view", block == "zone":
-			if _, known := blockOptions[m[2]]; !known {
-				t.Errorf("%s in %s", m[2], block)
-			}
+			_, known := blockOptions[match[2]]
+			assert.True(t, known, "%s in %s is unknown", match[2], block)
 		default:
 			continue
 		}
-		n++
+
+		checked++
 	}
-	if n < 200 {
-		t.Errorf("found only %d statements in the manual", n)
-	}
+
+	assert.GreaterOrEqual(t, checked, 200)
 }

@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/takeover/internal/hint"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/plan/plantest"
@@ -17,12 +20,16 @@ func TestZoneSourcesCloseNoZone(t *testing.T) {
 		`dlz "AD DNS Zone" { database "dlopen /usr/lib/samba/bind9/dlz_bind9_18.so"; };`,
 		`dyndb "ipa" "/usr/lib64/bind/ldap.so" { uri "ldapi://%2fvar%2frun%2fslapd.socket"; base "cn=dns,dc=test"; auth_method "sasl"; };`,
 	} {
-		for _, rest := range []string{source + zone, `view "v" { ` + source + zone + " };"} {
-			p, text := readWithKeytab(t, "", rest, plan.Options{})
-			remark := "!1 the zones that `" + strings.Fields(source)[0] + "`"
-			if len(p.Zones) != 1 || p.Zones[0].Closed != 0 || len(p.Zones[0].Rules) != 0 || strings.Count(text, remark) != 1 {
-				t.Errorf("%s: want one open zone without rules, and one remark about the source; got:\n%s", rest, text)
-			}
+		keyword := strings.Fields(source)[0]
+		for place, conf := range map[string]string{"at the top": source + zone, "in a view": `view "v" { ` + source + zone + " };"} {
+			t.Run(keyword+" "+place, func(t *testing.T) {
+				p, text := readWithKeytab(t, "", conf, plan.Options{})
+
+				require.Len(t, p.Zones, 1)
+				assert.Zero(t, p.Zones[0].Closed)
+				assert.Empty(t, p.Zones[0].Rules)
+				assert.Equal(t, 1, strings.Count(text, "!1 the zones that `"+keyword+"`"), text)
+			})
 		}
 	}
 }

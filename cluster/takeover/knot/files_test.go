@@ -16,20 +16,26 @@ import (
 
 // Names of zone files contain the zone name in lower case, with "_" instead of "/".
 func TestFileNames(t *testing.T) {
-	for _, tt := range []struct{ zone, pattern, want string }{
-		{"0/25.2.0.192.in-addr.arpa", "%s.zone", "0_25.2.0.192.in-addr.arpa.zone"},
-		{"0/25.2.0.192.in-addr.arpa", "%l[5].zone", "0_25.zone"},
-		{"0/25.2.0.192.in-addr.arpa", "%c[0-3].zone", "0_25.zone"},
-		{"Example.ORG", "%s", "example.org"},
-		{"example.org", "%c[0-" + strconv.Itoa(math.MaxInt) + "]zone", "example.org.zone"},
-	} {
-		dir := plantest.Write(t, map[string]string{
-			"knot.conf": "template:\n  - id: default\n    file: \"" + tt.pattern + "\"\nzone:\n  - domain: " + tt.zone + "\n",
+	tests := []struct{ zone, pattern, want string }{
+		{zone: "0/25.2.0.192.in-addr.arpa", pattern: "%s.zone", want: "0_25.2.0.192.in-addr.arpa.zone"},
+		{zone: "0/25.2.0.192.in-addr.arpa", pattern: "%l[5].zone", want: "0_25.zone"},
+		{zone: "0/25.2.0.192.in-addr.arpa", pattern: "%c[0-3].zone", want: "0_25.zone"},
+		{zone: "Example.ORG", pattern: "%s", want: "example.org"},
+		{zone: "example.org", pattern: "%c[0-" + strconv.Itoa(math.MaxInt) + "]zone", want: "example.org.zone"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.pattern, func(t *testing.T) {
+			dir := plantest.Write(t, map[string]string{
+				"knot.conf": "template:\n  - id: default\n    file: \"" + tt.pattern + "\"\nzone:\n  - domain: " + tt.zone + "\n",
+			})
+
+			p, err := Read(filepath.Join(dir, "knot.conf"), plan.Options{})
+
+			require.NoError(t, err)
+			require.Len(t, p.Zones, 1)
+			assert.Equal(t, "/var/lib/knot/"+tt.want, p.Zones[0].File)
 		})
-		p, err := Read(filepath.Join(dir, "knot.conf"), plan.Options{})
-		if err != nil || len(p.Zones) != 1 || p.Zones[0].File != "/var/lib/knot/"+tt.want {
-			t.Errorf("%s in %q: %+v, %v", tt.zone, tt.pattern, p, err)
-		}
 	}
 }
 

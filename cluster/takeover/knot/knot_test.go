@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/plan/plantest"
 	"github.com/eider-dns/eider/store/record"
@@ -200,26 +203,27 @@ a.z. 60 A 192.0.2.1
 z. 300 SOA ns.z. h.z. 3 1 1 1 1
 b.z. 60 A 192.0.2.2
 `
-	for _, tt := range []struct {
-		rule, file string
-		want       int // number of records; 0 means an error
-	}{
-		{"without a file", "", 3},
-		{"file with the first serial", "@ 300 SOA ns h 1 1 1 1 1\n@ 300 NS ns\n", 3},
-		{"file with the last serial", "@ 300 SOA ns h 3 1 1 1 1\n@ 300 NS ns\nb 60 A 192.0.2.2\n", 3},
-		{"a whole zone in the journal overrides the file", "@ 300 SOA ns h 9 1 1 1 1\n@ 300 NS ns\n", 3},
-	} {
-		j := journal{apex: record.MustName("z."), index: map[string]int{}}
-		if tt.file != "" {
-			j.file = filepath.Join(plantest.Write(t, map[string]string{"z": tt.file}), "z")
-			if err := j.read(); err != nil {
-				t.Fatal(err)
+
+	tests := []struct{ name, file string }{
+		{name: "without a file", file: ""},
+		{name: "file with the first serial", file: "@ 300 SOA ns h 1 1 1 1 1\n@ 300 NS ns\n"},
+		{name: "file with the last serial", file: "@ 300 SOA ns h 3 1 1 1 1\n@ 300 NS ns\nb 60 A 192.0.2.2\n"},
+		{name: "a whole zone in the journal overrides the file", file: "@ 300 SOA ns h 9 1 1 1 1\n@ 300 NS ns\n"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			j := journal{apex: record.MustName("z."), index: map[string]int{}}
+			if tt.file != "" {
+				j.file = filepath.Join(plantest.Write(t, map[string]string{"z": tt.file}), "z")
+				require.NoError(t, j.read())
 			}
-		}
-		err := j.apply([]byte(printed))
-		if (err == nil) != (tt.want > 0) || (err == nil && (len(j.index) != tt.want || j.serial != 3)) {
-			t.Errorf("%s: %v, serial %d, %q", tt.rule, err, j.serial, j.records)
-		}
+
+			require.NoError(t, j.apply([]byte(printed)))
+
+			assert.Len(t, j.index, 3)
+			assert.EqualValues(t, 3, j.serial)
+		})
 	}
 }
 

@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/plan/plantest"
 )
@@ -120,11 +123,15 @@ func TestDefaultDirectories(t *testing.T) {
 		"/var/nsd/etc/nsd.conf":       "/var/nsd/zones/z",
 		"/usr/local/etc/nsd/nsd.conf": "/usr/local/etc/nsd/z",
 	} {
-		dir := plantest.Write(t, map[string]string{conf: "zone: name: z zonefile: z"})
-		p, err := Read(dir+conf, plan.Options{Files: plan.Files{Root: dir}})
-		if err != nil || len(p.Zones) != 1 || p.Zones[0].File != dir+want {
-			t.Errorf("%s: Read = %v, %v; want one zone with the file %s", conf, p, err, dir+want)
-		}
+		t.Run(conf, func(t *testing.T) {
+			dir := plantest.Write(t, map[string]string{conf: "zone: name: z zonefile: z"})
+
+			p, err := Read(dir+conf, plan.Options{Files: plan.Files{Root: dir}})
+
+			require.NoError(t, err)
+			require.Len(t, p.Zones, 1)
+			assert.Equal(t, dir+want, p.Zones[0].File)
+		})
 	}
 }
 

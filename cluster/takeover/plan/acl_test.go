@@ -9,6 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -41,6 +44,7 @@ func TestRulesAllowSameClientsAsList(t *testing.T) {
 	keys := []record.Name{"", record.MustName("a."), record.MustName("b.")}
 	hasUnknown := false
 	var build func(depth int) []Match
+
 	build = func(depth int) []Match {
 		list := []Match{}
 		for range random.IntN(4) {
@@ -51,6 +55,7 @@ func TestRulesAllowSameClientsAsList(t *testing.T) {
 				hasUnknown = true
 			case depth < 2 && random.IntN(4) == 0:
 				m.List = build(depth + 1)
+
 			default:
 				m.Key = keys[random.IntN(3)]
 				if random.IntN(4) > 0 {
@@ -58,36 +63,44 @@ func TestRulesAllowSameClientsAsList(t *testing.T) {
 						28+random.IntN(5)).Masked())
 				}
 			}
+
 			list = append(list, m)
 		}
+
 		return list
 	}
-	exact := 0
+
+	exactLists := 0
 	for range 3000 {
 		hasUnknown = false
 		list := build(0)
 		rules, everyone, err := Rules(list, access.Transfer)
-		same := err == nil && !hasUnknown
-		if same {
-			exact++
+		isExact := err == nil && !hasUnknown
+		if isExact {
+			exactLists++
 		}
+
 		for i := range 17 {
 			from := netip.AddrFrom4([4]byte{10, 0, 0, byte(i)})
 			for _, key := range keys {
 				want := referenceAllows(list, from, key, func(*Match) bool { return random.IntN(2) == 0 })
 				got := slices.ContainsFunc(rules, func(r access.Rule) bool {
-					return (r.Key == "" || r.Key == key) &&
+					matchesKey := r.Key == "" || r.Key == key
+					return matchesKey &&
 						(len(r.Prefixes) == 0 || slices.ContainsFunc(r.Prefixes, func(p netip.Prefix) bool { return p.Contains(from) }))
 				})
-				if (got != want && (same || got)) || (everyone && !want) {
-					t.Fatalf("%v with key %q: list allows: %v, rules allow: %v (%v)\n%s", from, key, want, got, err, fmt.Sprint(list))
+
+				if got || everyone {
+					require.True(t, want, "the rules allow %v with key %q, which the list %+v denies", from, key, list)
+				}
+				if isExact && want {
+					require.True(t, got, "the rules deny %v with key %q, which the list %+v allows", from, key, list)
 				}
 			}
 		}
 	}
-	if exact < 500 {
-		t.Errorf("only %d lists were converted exactly", exact)
-	}
+
+	assert.GreaterOrEqual(t, exactLists, 500)
 }
 
 // A query list that allows no client gives DenyQueries; one that allows all gives no rule.
@@ -153,35 +166,51 @@ func TestCheckOption(t *testing.T) {
 }
 
 func TestParsePrefix(t *testing.T) {
-	for text, want := range map[string]string{
-		"10/8": "10.0.0.0/8", "192.168.7.1/16": "192.168.0.0/16", "::1": "::1/128",
-		"::ffff:192.0.2.1": "192.0.2.1/32", "x/8": "", "1.2.3.4.5/8": "", "10/40": "",
-	} {
-		p, ok := ParsePrefix(text)
-		if ok != (want != "") || (ok && p.String() != want) {
-			t.Errorf("ParsePrefix(%q) = %v, %v; want %q", text, p, ok, want)
-		}
+	tests := []struct{ name, text, want string }{
+		{name: "abbreviated", text: "10/8", want: "10.0.0.0/8"},
+		{name: "with host bits", text: "192.168.7.1/16", want: "192.168.0.0/16"},
+		{name: "an address", text: "::1", want: "::1/128"},
+		{name: "IPv4 in IPv6", text: "::ffff:192.0.2.1", want: "192.0.2.1/32"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			prefix, isValid := ParsePrefix(tt.text)
+
+			require.True(t, isValid)
+			assert.Equal(t, tt.want, prefix.String())
+		})
 	}
 }
 
-// Absolute paths are resolved below Root, and recursive includes fail.
-func TestFiles(t *testing.T) {
+func TestInvalidPrefixIsRejected(t *testing.T) {
+	for _, text := range []string{"x/8", "1.2.3.4.5/8", "10/40"} {
+		_, isValid := ParsePrefix(text)
+
+		assert.False(t, isValid, text)
+	}
+}
+
+func TestAbsolutePathsAreResolvedBelowTheRoot(t *testing.T) {
 	dir := t.TempDir()
 	f := Files{Root: dir}
-	if got := f.Path("/x", "/etc/named.conf"); got != dir+"/etc/named.conf" {
-		t.Errorf("Path of an absolute name = %s, want it below the root", got)
-	}
-	if got := f.Path("/x", dir+"/etc/named.conf"); got != dir+"/etc/named.conf" {
-		t.Errorf("Path of a name below the root = %s, want it unchanged", got)
-	}
-	f.Root = ""
-	n := 0
+
+	assert.Equal(t, dir+"/etc/named.conf", f.Path("/x", "/etc/named.conf"))
+	assert.Equal(t, dir+"/etc/named.conf", f.Path("/x", dir+"/etc/named.conf"))
+}
+
+func TestRecursiveIncludeFails(t *testing.T) {
+	var f Files
+	reads := 0
 	var include func(path string, content []byte, depth int) error
+
 	include = func(_ string, _ []byte, depth int) error {
-		n++
+		reads++
 		return f.Include(Location{File: "a", Line: 3}, ".", "files.go", depth, include)
 	}
-	if err := include("", nil, 0); err == nil || err.Error() != "a:3: includes are nested more than 16 deep" || n != MaxInclude+1 {
-		t.Errorf("after %d files: %v", n, err)
-	}
+
+	err := include("", nil, 0)
+
+	assert.EqualError(t, err, "a:3: includes are nested more than 16 deep")
+	assert.Equal(t, MaxInclude+1, reads)
 }

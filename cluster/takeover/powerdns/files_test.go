@@ -4,6 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/plan/plantest"
 )
@@ -11,45 +14,62 @@ import (
 // Records that only PowerDNS supports are converted to their equivalents.
 func TestBINDBackendFiles(t *testing.T) {
 	const zone = "$TTL 3600\n@ SOA ns1.example.net. h.example.net. 7 3600 900 604800 300\n@ NS ns1\nns1 A 192.0.2.1\nns1 AAAA 2001:db8::1\n"
-	for _, tt := range []struct{ rule, settings, records, want string }{
-		{"ifportup", "", `www 60 IN LUA A "ifportup(443, {'192.0.2.10'})"`, "www.z.test. 60 IN POOL 192.0.2.10 check=tcp:443"},
+	tests := []struct{ name, settings, records, want string }{
 		{
-			"an address of the other family next to it", "",
-			`www AAAA 2001:db8::7` + "\n" + `www 60 IN LUA A "ifportup(443, {'192.0.2.10'})"`,
-			"www.z.test. 60 IN POOL 192.0.2.10 2001:db8::7 check=tcp:443",
+			name:     "ifportup",
+			settings: "",
+			records:  `www 60 IN LUA A "ifportup(443, {'192.0.2.10'})"`,
+			want:     "www.z.test. 60 IN POOL 192.0.2.10 check=tcp:443",
 		},
 		{
-			"a name server keeps static addresses", "",
-			`ns2 60 LUA A "ifportup(53, {'192.0.2.10'})"` + "\n@ NS ns2", "ns2.z.test. 60 IN A 192.0.2.10",
+			name: "an address of the other family next to it", settings: "",
+			records: `www AAAA 2001:db8::7` + "\n" + `www 60 IN LUA A "ifportup(443, {'192.0.2.10'})"`,
+			want:    "www.z.test. 60 IN POOL 192.0.2.10 2001:db8::7 check=tcp:443",
 		},
 		{
-			"hints of the name itself", "svc-autohints=yes", "ns1 HTTPS 1 . alpn=h2 ipv4hint=auto ipv6hint=auto",
-			"ns1.z.test.\t3600\tIN\tHTTPS\t1 . alpn=\"h2\" ipv4hint=\"192.0.2.1\" ipv6hint=\"2001:db8::1\"",
+			name: "a name server keeps static addresses", settings: "",
+			records: `ns2 60 LUA A "ifportup(53, {'192.0.2.10'})"` + "\n@ NS ns2", want: "ns2.z.test. 60 IN A 192.0.2.10",
 		},
 		{
-			"hints of a relative target, without addresses of one family", "svc-autohints",
-			"x A 192.0.2.7\n_dns SVCB 1 x ipv4hint=auto ipv6hint=auto", "_dns.z.test.\t3600\tIN\tSVCB\t1 x.z.test. ipv4hint=\"192.0.2.7\"",
+			name: "hints of the name itself", settings: "svc-autohints=yes", records: "ns1 HTTPS 1 . alpn=h2 ipv4hint=auto ipv6hint=auto",
+			want: "ns1.z.test.\t3600\tIN\tHTTPS\t1 . alpn=\"h2\" ipv4hint=\"192.0.2.1\" ipv6hint=\"2001:db8::1\"",
 		},
-		{"svc-autohints is off", "", "ns1 HTTPS 1 . alpn=h2 ipv4hint=auto", "ns1.z.test.\t3600\tIN\tHTTPS\t1 . alpn=\"h2\""},
 		{
-			"owner inherited from a LUA record", "", "x 60 LUA A \"ifportup(443, {'192.0.2.10'})\"\n  A 192.0.2.11",
-			"x.z.test. 60 IN POOL 192.0.2.10 192.0.2.11 check=tcp:443",
+			name:     "hints of a relative target, without addresses of one family",
+			settings: "svc-autohints",
+			records:  "x A 192.0.2.7\n_dns SVCB 1 x ipv4hint=auto ipv6hint=auto",
+			want:     "_dns.z.test.\t3600\tIN\tSVCB\t1 x.z.test. ipv4hint=\"192.0.2.7\"",
 		},
-	} {
-		t.Run(tt.rule, func(t *testing.T) {
+		{
+			name:     "svc-autohints is off",
+			settings: "",
+			records:  "ns1 HTTPS 1 . alpn=h2 ipv4hint=auto",
+			want:     "ns1.z.test.\t3600\tIN\tHTTPS\t1 . alpn=\"h2\"",
+		},
+		{
+			name:     "owner inherited from a LUA record",
+			settings: "",
+			records:  "x 60 LUA A \"ifportup(443, {'192.0.2.10'})\"\n  A 192.0.2.11",
+			want:     "x.z.test. 60 IN POOL 192.0.2.10 192.0.2.11 check=tcp:443",
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
 			dir := plantest.Write(t, map[string]string{
 				"pdns.conf":  "launch=bind\nbind-config=DIR/named.conf\n" + tt.settings + "\n",
 				"named.conf": "options { directory \"DIR\"; };\nzone \"z.test\" { file \"z\"; };\n",
 				"z":          zone + tt.records + "\n",
 			})
+
 			p, err := Read(dir+"/pdns.conf", plan.Options{})
-			if err != nil || len(p.Zones) != 1 || p.Zones[0].Text == nil {
-				t.Fatalf("Read = %+v, %v; want one zone with text", p, err)
-			}
+			require.NoError(t, err)
+			require.Len(t, p.Zones, 1)
+			require.NotNil(t, p.Zones[0].Text)
+
 			text, err := p.Zones[0].Text(t.Context())
-			if err != nil || !strings.Contains("\n"+string(text), "\n"+tt.want+"\n") {
-				t.Errorf("no %q in\n%s%v", tt.want, text, err)
-			}
+			require.NoError(t, err)
+			assert.Contains(t, "\n"+string(text), "\n"+tt.want+"\n")
 		})
 	}
 }

@@ -3,40 +3,70 @@ package powerdns
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
 // Options of a LUA record are converted or reported. A program that only assigns the arguments of
 // one call is converted like the call.
 func TestLUAOptions(t *testing.T) {
-	for _, tt := range []struct{ content, want, loses string }{
-		{`A "ifportup(443, {'192.0.2.1'}, {backupSelector='empty'})"`, "192.0.2.1 else nothing check=tcp:443", ""},
-		{`A "ifportup(443, {{'192.0.2.1'}, {'192.0.2.2'}}, {backupSelector='all'})"`, "192.0.2.1 else 192.0.2.2 check=tcp:443", ""},
-		{`A "ifportup(443, {'192.0.2.1'}, {backupSelector='pickclosest'})"`, "192.0.2.1 check=tcp:443", "the client's location is ignored"},
+	tests := []struct{ name, content, want, warnings string }{
 		{
-			`A "ifurlup('http://a.test/', {'192.0.2.1'}, ` +
+			name:    "an empty backup",
+			content: `A "ifportup(443, {'192.0.2.1'}, {backupSelector='empty'})"`,
+			want:    "192.0.2.1 else nothing check=tcp:443",
+		},
+		{
+			name:    "a backup group",
+			content: `A "ifportup(443, {{'192.0.2.1'}, {'192.0.2.2'}}, {backupSelector='all'})"`,
+			want:    "192.0.2.1 else 192.0.2.2 check=tcp:443",
+		},
+		{
+			name:     "a backup by location",
+			content:  `A "ifportup(443, {'192.0.2.1'}, {backupSelector='pickclosest'})"`,
+			want:     "192.0.2.1 check=tcp:443",
+			warnings: "the client's location is ignored",
+		},
+		{
+			name: "options without an equivalent",
+			content: `A "ifurlup('http://a.test/', {'192.0.2.1'}, ` +
 				`{headers={['X-Probe']='1'}, minimumFailures=3, failOnIncompleteCheck='true', timeout=2})"`,
-			"192.0.2.1 check=http:/ name=a.test status=200 redirects=10",
-			"option headers is ignored; option minimumFailures is ignored; option failOnIncompleteCheck is ignored",
+			want:     "192.0.2.1 check=http:/ name=a.test status=200 redirects=10",
+			warnings: "option headers is ignored; option minimumFailures is ignored; option failOnIncompleteCheck is ignored",
 		},
-		{`A ";return ifportup(443, {'192.0.2.1'})"`, "192.0.2.1 check=tcp:443", ""},
+		{name: "a program with one call", content: `A ";return ifportup(443, {'192.0.2.1'})"`, want: "192.0.2.1 check=tcp:443"},
 		{
-			`A ";local servers = {'192.0.2.1', '192.0.2.2'} local port = 25 return ifportup(port, servers)"`,
-			"192.0.2.1 192.0.2.2 check=tcp:25", "",
+			name:    "local variables",
+			content: `A ";local servers = {'192.0.2.1', '192.0.2.2'} local port = 25 return ifportup(port, servers)"`,
+			want:    "192.0.2.1 192.0.2.2 check=tcp:25",
 		},
-		{`A ";local a = {'192.0.2.1'} if country('CA') then a = {'192.0.2.2'} end return ifportup(443, a)"`, "", ""},
-		{`A ";a = {'192.0.2.1'} return ifportup(443, a)"`, "", ""},
-	} {
-		_, c, err := parseLUA(tt.content)
-		if tt.want == "" {
-			if err == nil {
-				t.Errorf("%s: accepted as %+v", tt.content, c)
-			}
-			continue
-		}
-		pool := record.Pool{Groups: c.groups, Weights: c.weights, Nothing: c.emptyIfDown, Check: c.check}
-		if got := pool.String(); err != nil || got != tt.want || c.warnings != tt.loses {
-			t.Errorf("%s:\ngot  %q, %q, %v\nwant %q, %q", tt.content, got, c.warnings, err, tt.want, tt.loses)
-		}
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			_, answer, err := parseLUA(tt.content)
+
+			require.NoError(t, err)
+			pool := record.Pool{Groups: answer.groups, Weights: answer.weights, Nothing: answer.emptyIfDown, Check: answer.check}
+			assert.Equal(t, tt.want, pool.String())
+			assert.Equal(t, tt.warnings, answer.warnings)
+		})
+	}
+}
+
+func TestOtherLUAProgramsAreNotConverted(t *testing.T) {
+	tests := []struct{ name, content string }{
+		{name: "a condition", content: `A ";local a = {'192.0.2.1'} if country('CA') then a = {'192.0.2.2'} end return ifportup(443, a)"`},
+		{name: "a global variable", content: `A ";a = {'192.0.2.1'} return ifportup(443, a)"`},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			_, _, err := parseLUA(tt.content)
+
+			assert.Error(t, err)
+		})
 	}
 }

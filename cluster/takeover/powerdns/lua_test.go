@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -71,13 +73,16 @@ func FuzzLUA(f *testing.F) {
 	f.Add(`A "ifportup(443, {'192.0.2.1'})"`)
 	f.Add(`A "pickwhashed({{15, '192.0.2.1'}, {9999999999, '192.0.2.2'}})"`)
 	f.Add(`A "ifurlup('http://a/', {{'192.0.2.1'}}, {a=b})"`)
+
 	f.Fuzz(func(t *testing.T, content string) {
-		if _, c, err := parseLUA(content); err == nil && len(c.groups) > 0 {
-			pool := record.Pool{Groups: c.groups, Weights: c.weights, Check: c.check}
-			_, err := record.ParsePool(pool.String())
-			if err != nil && !strings.Contains(err.Error(), "POOL") && !strings.Contains(err.Error(), "address") {
-				t.Errorf("%q became %q: %v", content, pool.String(), err)
-			}
+		_, answer, err := parseLUA(content)
+		if err != nil || len(answer.groups) == 0 {
+			return
+		}
+
+		pool := record.Pool{Groups: answer.groups, Weights: answer.weights, Check: answer.check}
+		if _, err := record.ParsePool(pool.String()); err != nil {
+			assert.Regexp(t, "POOL|address", err.Error())
 		}
 	})
 }

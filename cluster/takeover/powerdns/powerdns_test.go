@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/plan/plantest"
 	"github.com/eider-dns/eider/store/record"
@@ -83,12 +86,17 @@ INSERT INTO cryptokeys VALUES (3, 257, 1, 'Private-key-format: v1.2
 Algorithm: 15 (ED25519)
 PrivateKey: ODIyNjAzODQ2MjgwODAxMjI2NDUxOTAyMDQxNDIyNjI=
 ');`)
+
 	conf := filepath.Join(plantest.Write(t, map[string]string{
 		"pdns.conf": "launch=gsqlite3:one\ngsqlite3-one-database=" + dir +
 			"/db\ngsqlite3-one-dnssec=yes\ndnsupdate # on\nslave=yes\nlocal-port=5300\nenable-lua-records=shared\nexpand-alias\n",
 	}), "pdns.conf")
+
 	p, err := Read(conf, plan.Options{})
-	want := `b.test. . primaries=192.0.2.1%k,192.0.2.2@5353%k
+	require.NoError(t, err)
+
+	t.Run("settings, rules and remarks", func(t *testing.T) {
+		want := `b.test. . primaries=192.0.2.1%k,192.0.2.2@5353%k
   --prefix 127.0.0.0/8 --prefix ::1/128 --allow transfer
 c.test. . dnssec=on
   --prefix 127.0.0.0/8 --prefix ::1/128 --allow transfer
@@ -105,19 +113,27 @@ a.test. . notify=192.0.2.9@5300%k serial=unixtime
 !0 zone signed.test.: the zone is presigned, and PowerDNS does not store the NSEC records that its signatures cover
 !0 zone a.test: ALLOW-AXFR-FROM: unsupported address "AUTO-NS"
 `
-	if got := plantest.Text(p, err, dir); got != want {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
-	}
-	if got, want := zoneTexts(t, p), "$ORIGIN .\nc.test.\t60\tIN\tSOA\tns. h. 1 2 3 4 5\n$ORIGIN .\n"+
-		"a.test.\t60\tIN\tSOA\tns.a.test. h.a.test. 7 10800 3600 604800 3600\na.test.\t60\tIN\tMX\t5 mail.a.test.\n"+
-		"y.a.test.\t60\tIN\tALIAS\tz.\na.test.\t60\tIN\tNS\tns.a.test.\nany.a.test. 60 IN POOL 192.0.2.5*1 192.0.2.6*9 2001:db8::5*1\n"+
-		"lua.a.test. 60 IN POOL 192.0.2.1 192.0.2.2 2001:db8::1 check=tcp:443\n"+
-		"ns.a.test. 60 IN A 192.0.2.7\nns.a.test. 60 IN A 192.0.2.8\n"; got != want {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
-	}
-	if keys, err := p.Zones[1].Keys(nil); err != nil || len(keys) != 1 || keys[0].Tag() != 3613 {
-		t.Errorf("the keys of c.test: %v, %v", keys, err)
-	}
+		assert.Equal(t, want, plantest.Text(p, err, dir))
+	})
+
+	t.Run("records", func(t *testing.T) {
+		got := zoneTexts(t, p)
+		want := "$ORIGIN .\nc.test.\t60\tIN\tSOA\tns. h. 1 2 3 4 5\n$ORIGIN .\n" +
+			"a.test.\t60\tIN\tSOA\tns.a.test. h.a.test. 7 10800 3600 604800 3600\na.test.\t60\tIN\tMX\t5 mail.a.test.\n" +
+			"y.a.test.\t60\tIN\tALIAS\tz.\na.test.\t60\tIN\tNS\tns.a.test.\n" +
+			"any.a.test. 60 IN POOL 192.0.2.5*1 192.0.2.6*9 2001:db8::5*1\n" +
+			"lua.a.test. 60 IN POOL 192.0.2.1 192.0.2.2 2001:db8::1 check=tcp:443\n" +
+			"ns.a.test. 60 IN A 192.0.2.7\nns.a.test. 60 IN A 192.0.2.8\n"
+		assert.Equal(t, want, got)
+	})
+
+	t.Run("signing keys", func(t *testing.T) {
+		keys, err := p.Zones[1].Keys(nil)
+
+		require.NoError(t, err)
+		require.Len(t, keys, 1, "the keys of c.test")
+		assert.EqualValues(t, 3613, keys[0].Tag())
+	})
 }
 
 // The BIND backend reads zones from named.conf, ignores its access lists, and reads metadata from a
@@ -237,6 +253,7 @@ func TestAPI(t *testing.T) {
 			`{"content":"5 m.","disabled":true}],"comments":[{"content":"x","account":"","modified_at":7}]}]}`,
 		base + "/zones/a.test./metadata": `[{"kind":"TSIG-ALLOW-AXFR","metadata":["k."]}]`,
 	}
+
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		text, ok := answers[r.URL.Path]
 		switch {
@@ -253,24 +270,34 @@ func TestAPI(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	_, port, _ := strings.Cut(strings.TrimPrefix(server.URL, "http://"), ":")
-	dir := plantest.Write(t, map[string]string{"pdns.conf": "launch=gmysql\napi=yes\napi-key=secret\nwebserver-port=" + port + "\n"})
-	p, err := Read(dir+"/pdns.conf", plan.Options{})
-	got := plantest.Text(p, err, dir)
-	want := "a.test. .\n  note m.a.test. MX \"x\" by \"\" at 7 disabled 60 5 m.\n" +
-		"  --prefix 127.0.0.0/8 --prefix ::1/128 --allow transfer\n  --key k. --allow transfer\n~2 `api` in pdns.conf is ignored\n" +
-		"!0 zone bad.test.: invalid API response for /api/v1/servers/localhost/zones/bad.test.: 500 Internal Server Error\n"
-	if got != want {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
-	}
-	_, err = Read(server.URL, plan.Options{APIKey: "wrong"})
-	if err == nil || !strings.Contains(err.Error(), "--api-key-file") || strings.Contains(err.Error(), "wrong") {
-		t.Errorf("with another key: %v", err)
-	}
-	answers[base+"/zones"] = "elsewhere"
-	if _, err := Read(server.URL, plan.Options{APIKey: "secret"}); err == nil || !strings.Contains(err.Error(), "redirect refused") {
-		t.Errorf("redirect: %v", err)
-	}
+
+	t.Run("pdns.conf leads to the API", func(t *testing.T) {
+		_, port, _ := strings.Cut(strings.TrimPrefix(server.URL, "http://"), ":")
+		dir := plantest.Write(t, map[string]string{"pdns.conf": "launch=gmysql\napi=yes\napi-key=secret\nwebserver-port=" + port + "\n"})
+
+		p, err := Read(dir+"/pdns.conf", plan.Options{})
+
+		got := plantest.Text(p, err, dir)
+		want := "a.test. .\n  note m.a.test. MX \"x\" by \"\" at 7 disabled 60 5 m.\n" +
+			"  --prefix 127.0.0.0/8 --prefix ::1/128 --allow transfer\n  --key k. --allow transfer\n~2 `api` in pdns.conf is ignored\n" +
+			"!0 zone bad.test.: invalid API response for /api/v1/servers/localhost/zones/bad.test.: 500 Internal Server Error\n"
+		assert.Equal(t, want, got)
+	})
+
+	t.Run("a rejected key is not shown", func(t *testing.T) {
+		_, err := Read(server.URL, plan.Options{APIKey: "wrong"})
+
+		require.ErrorContains(t, err, "--api-key-file")
+		assert.NotContains(t, err.Error(), "wrong")
+	})
+
+	t.Run("a redirect is refused", func(t *testing.T) {
+		answers[base+"/zones"] = "elsewhere"
+
+		_, err := Read(server.URL, plan.Options{APIKey: "secret"})
+
+		assert.ErrorContains(t, err, "redirect refused")
+	})
 }
 
 // Zone variants of PowerDNS 5 become views. The responses follow its documentation, since Debian's
@@ -288,6 +315,7 @@ func TestVariants(t *testing.T) {
 			`{"network":"10.9.0.0/16","view":"lab"},{"network":"10.9.9.0/24","view":"empty"}]}`,
 		base + "/zones/metadata": `[]`,
 	}
+
 	var zones []string
 	for _, name := range []string{"a.test.", "a.test..inner", "a.test..lab", "b.test.", "only.test..x", "b.test..unused"} {
 		zones = append(zones, fmt.Sprintf(`{"name":%q,"url":"%s/zones/%s"}`, name, base, name))
@@ -297,6 +325,7 @@ func TestVariants(t *testing.T) {
 			name, apex)
 		answers[base+"/zones/"+name+"/metadata"] = `[]`
 	}
+
 	answers[base+"/zones"] = "[" + strings.Join(zones, ",") + "]"
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if text, ok := answers[r.URL.Path]; ok {
@@ -306,8 +335,10 @@ func TestVariants(t *testing.T) {
 		http.NotFound(w, r)
 	}))
 	defer server.Close()
+
 	dir := t.TempDir()
 	p, err := Read(server.URL, plan.Options{})
+
 	const want = `a.test. .
   @inner .
   @lab .
@@ -330,9 +361,7 @@ view lab [10.9.0.0/16]
 ~0 views are selected by the source address, not by EDNS Client Subnet, which clients can forge
 ~0 clients of view "everybody" inside networks of other views are assigned to the empty view everybody and get the default records
 `
-	if got := plantest.Text(p, err, dir); got != want {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
-	}
+	assert.Equal(t, want, plantest.Text(p, err, dir))
 }
 
 // No configuration causes a panic. The backends are not read, so no database or server is
