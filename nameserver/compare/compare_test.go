@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
@@ -27,9 +29,7 @@ const longTimeout = 20 * time.Second
 func nameserver(t *testing.T, reply func(tcp bool, q *dns.Msg) *dns.Msg) (addr string) {
 	t.Helper()
 	tcp, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	addr = tcp.Addr().String()
 	udp, err := net.ListenPacket("udp", addr)
 	if err != nil {
@@ -45,6 +45,7 @@ func nameserver(t *testing.T, reply func(tcp bool, q *dns.Msg) *dns.Msg) (addr s
 		})
 		resolvertest.Start(t, s)
 	}
+
 	return addr
 }
 
@@ -72,10 +73,114 @@ func names(n int) Source {
 
 func good(_ bool, q *dns.Msg) *dns.Msg { return address(q, 1) }
 
-func TestRun(t *testing.T) {
+// retryTimeout is for tests that lose packets, so that their retries do not take long.
+const retryTimeout = 500 * time.Millisecond
+
+// compareHundredNames compares two servers that send the results of these functions.
+func compareHundredNames(t *testing.T, timeout time.Duration, old, new func(tcp bool, q *dns.Msg) *dns.Msg) Summary {
+	t.Helper()
+	options := Options{Old: nameserver(t, old), New: nameserver(t, new), Timeout: timeout, Settle: longTimeout}
+
+	summary, err := New(options).Run(t.Context(), names(100))
+	require.NoError(t, err)
+	return summary
+}
+
+func TestEqualServersHaveNoDifferences(t *testing.T) {
+	t.Parallel()
+
+	summary := compareHundredNames(t, longTimeout, good, good)
+
+	assert.EqualValues(t, 100, summary.Questions)
+	assert.Zero(t, summary.Differences)
+}
+
+func TestDifferencesAreGroupedWithSomeExamples(t *testing.T) {
+	t.Parallel()
+	differsAtSevens := func(_ bool, q *dns.Msg) *dns.Msg {
+		if strings.Contains(q.Question[0].Name, "7") {
+			return address(q, 2)
+		}
+		return address(q, 1)
+	}
+
+	summary := compareHundredNames(t, longTimeout, good, differsAtSevens)
+
+	require.EqualValues(t, 19, summary.Differences)
+	assert.Equal(t, Answer, summary.Groups[0].Cause)
+	assert.EqualValues(t, 19, summary.Groups[0].Count)
+	assert.Len(t, summary.Groups[0].Examples, MaxExamples)
+}
+
+func TestLostPacketIsNoDifference(t *testing.T) {
 	t.Parallel()
 	var first sync.Map
-	var serial, asked atomic.Uint32
+	losesFirstAttempts := func(tcp bool, q *dns.Msg) *dns.Msg {
+		if _, again := first.LoadOrStore(q.Question[0].Name, true); !again && !tcp && q.Question[0].Name != "." {
+			return nil
+		}
+		return address(q, 1)
+	}
+
+	summary := compareHundredNames(t, retryTimeout, good, losesFirstAttempts)
+
+	assert.Zero(t, summary.Differences)
+	assert.Positive(t, summary.New.Repeated)
+	assert.Zero(t, summary.New.Silent)
+}
+
+func TestServerThatLimitsItsResponsesIsQueriedOverTCP(t *testing.T) {
+	t.Parallel()
+	limited := func(tcp bool, q *dns.Msg) *dns.Msg {
+		if !tcp && q.Question[0].Name != "." && len(q.Question[0].Name)%2 == 0 {
+			return nil
+		}
+		return address(q, 1)
+	}
+
+	summary := compareHundredNames(t, retryTimeout, good, limited)
+
+	assert.Zero(t, summary.Differences)
+	assert.Positive(t, summary.New.TCP)
+	assert.Zero(t, summary.New.Silent)
+}
+
+func TestTruncatedRepliesAreComparedOverTCP(t *testing.T) {
+	t.Parallel()
+	truncates := func(tcp bool, q *dns.Msg) *dns.Msg {
+		r := new(dns.Msg).SetReply(q)
+		if !tcp {
+			r.Truncated = true
+			return r
+		}
+		return address(q, 1)
+	}
+
+	summary := compareHundredNames(t, longTimeout, good, truncates)
+
+	assert.Zero(t, summary.Differences)
+	assert.GreaterOrEqual(t, summary.New.TCP, uint64(100))
+	assert.Equal(t, summary.New.TCP, summary.Old.TCP)
+}
+
+func TestMissingReplyIsADifference(t *testing.T) {
+	t.Parallel()
+	ignoresOneName := func(_ bool, q *dns.Msg) *dns.Msg {
+		if q.Question[0].Name == "n5.example." {
+			return nil
+		}
+		return address(q, 1)
+	}
+
+	summary := compareHundredNames(t, retryTimeout, good, ignoresOneName)
+
+	require.EqualValues(t, 1, summary.Differences)
+	assert.Equal(t, NoReply, summary.Groups[0].Cause)
+	assert.Positive(t, summary.New.Silent)
+}
+
+func TestZoneWithAnotherSerialIsCheckedAgain(t *testing.T) {
+	t.Parallel()
 	soaOf := func(q *dns.Msg, serial uint32) *dns.Msg {
 		r := new(dns.Msg).SetReply(q)
 		r.Ns = []dns.RR{&dns.SOA{
@@ -86,104 +191,45 @@ func TestRun(t *testing.T) {
 		}}
 		return r
 	}
-	for _, tt := range []struct {
-		rule     string
-		old, new func(tcp bool, q *dns.Msg) *dns.Msg
-		want     map[Cause]uint64
-		check    func(s Summary) bool
-	}{
-		{"alike", good, good, nil, func(s Summary) bool { return s.Questions == 100 && s.Differences == 0 }},
-		{
-			"different answers for all names with a 7", good, func(_ bool, q *dns.Msg) *dns.Msg {
-				if strings.Contains(q.Question[0].Name, "7") {
-					return address(q, 2)
-				}
-				return address(q, 1)
-			},
-			map[Cause]uint64{Answer: 19},
-			func(s Summary) bool { return s.Differences == 19 && len(s.Groups[0].Examples) == MaxExamples },
-		},
-		{"a lost packet is not a difference", good, func(tcp bool, q *dns.Msg) *dns.Msg {
-			if _, again := first.LoadOrStore(q.Question[0].Name, true); !again && !tcp && q.Question[0].Name != "." {
-				return nil
-			}
-			return address(q, 1)
-		}, nil, func(s Summary) bool { return s.New.Repeated > 0 && s.New.Silent == 0 }},
-		{"a server that limits its responses is queried over TCP", good, func(tcp bool, q *dns.Msg) *dns.Msg {
-			if !tcp && q.Question[0].Name != "." && len(q.Question[0].Name)%2 == 0 {
-				return nil
-			}
-			return address(q, 1)
-		}, nil, func(s Summary) bool { return s.New.TCP > 0 && s.New.Silent == 0 }},
-		{"truncated replies are compared over TCP", good, func(tcp bool, q *dns.Msg) *dns.Msg {
-			r := new(dns.Msg).SetReply(q)
-			if !tcp {
-				r.Truncated = true
-				return r
-			}
-			return address(q, 1)
-		}, nil, func(s Summary) bool { return s.New.TCP >= 100 && s.Old.TCP == s.New.TCP }},
-		{"only one replies", good, func(_ bool, q *dns.Msg) *dns.Msg {
-			if q.Question[0].Name == "n5.example." {
-				return nil
-			}
-			return address(q, 1)
-		}, map[Cause]uint64{NoReply: 1}, func(s Summary) bool { return s.New.Silent > 0 }},
-		{"a zone that changes meanwhile is checked again", good, func(_ bool, q *dns.Msg) *dns.Msg {
-			switch {
-			case q.Question[0].Qtype == dns.TypeSOA:
-				return soaOf(q, serial.Load())
-			case q.Question[0].Name == "n5.example." && asked.Add(1) < 3:
-				return address(q, 2)
-			}
-			return address(q, 1)
-		}, nil, func(s Summary) bool { return s.Moved == 1 }},
-	} {
-		t.Run(tt.rule, func(t *testing.T) {
-			t.Parallel()
-			serial.Store(2)
-			old := tt.old
-			if strings.Contains(tt.rule, "meanwhile") {
-				old = func(tcp bool, q *dns.Msg) *dns.Msg {
-					if q.Question[0].Qtype == dns.TypeSOA {
-						return soaOf(q, 1)
-					}
-					return good(tcp, q)
-				}
-			}
-			o := Options{Old: nameserver(t, old), New: nameserver(t, tt.new), Timeout: longTimeout, Settle: longTimeout}
-			if strings.Contains(tt.rule, "lost") || strings.Contains(tt.rule, "limits") || strings.Contains(tt.rule, "only one") {
-				o.Timeout = 500 * time.Millisecond // so that retries do not take long
-			}
-			s, err := New(o).Run(t.Context(), names(100))
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, g := range s.Groups {
-				if g.Counts && tt.want[g.Cause] != g.Count {
-					t.Errorf("%d for %q: %v", g.Count, g.Cause, g.Examples[0].Lines())
-				}
-			}
-			if !tt.check(s) {
-				t.Errorf("got %+v", s)
-			}
-		})
+
+	old := func(tcp bool, q *dns.Msg) *dns.Msg {
+		if q.Question[0].Qtype == dns.TypeSOA {
+			return soaOf(q, 1)
+		}
+		return good(tcp, q)
 	}
+
+	var asked atomic.Uint32
+	differsTwice := func(_ bool, q *dns.Msg) *dns.Msg {
+		switch {
+		case q.Question[0].Qtype == dns.TypeSOA:
+			return soaOf(q, 2)
+		case q.Question[0].Name == "n5.example." && asked.Add(1) < 3:
+			return address(q, 2)
+		}
+		return address(q, 1)
+	}
+
+	summary := compareHundredNames(t, longTimeout, old, differsTwice)
+
+	assert.Zero(t, summary.Differences)
+	assert.EqualValues(t, 1, summary.Moved)
 }
 
-func TestRunEnds(t *testing.T) {
+func TestUnavailableServerIsNamed(t *testing.T) {
 	t.Parallel()
-	here := nameserver(t, good)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = l.Close()
-	_, err = New(Options{Old: here, New: l.Addr().String(), Timeout: 100 * time.Millisecond}).Run(t.Context(), names(1))
-	if err == nil || !strings.Contains(err.Error(), "NEW") {
-		t.Errorf("an unavailable server: %v", err)
-	}
+	old := nameserver(t, good)
+	closed, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	require.NoError(t, closed.Close())
 
+	_, err = New(Options{Old: old, New: closed.Addr().String(), Timeout: 100 * time.Millisecond}).Run(t.Context(), names(1))
+
+	assert.ErrorContains(t, err, "NEW")
+}
+
+func TestServerThatStopsReplyingEndsTheRun(t *testing.T) {
+	t.Parallel()
 	var n atomic.Int64
 	dies := nameserver(t, func(_ bool, q *dns.Msg) *dns.Msg {
 		if n.Add(1) > 1000 {
@@ -191,29 +237,41 @@ func TestRunEnds(t *testing.T) {
 		}
 		return address(q, 1)
 	})
-	s, err := New(Options{Old: dies, New: here, Timeout: 100 * time.Millisecond}).Run(t.Context(), names(100_000))
-	if err == nil || !strings.Contains(err.Error(), "OLD") || s.Questions == 0 {
-		t.Errorf("a server that stops replying: %v after %d questions", err, s.Questions)
-	}
+	options := Options{Old: dies, New: nameserver(t, good), Timeout: 100 * time.Millisecond}
 
+	summary, err := New(options).Run(t.Context(), names(100_000))
+
+	assert.ErrorContains(t, err, "OLD")
+	assert.NotZero(t, summary.Questions)
+}
+
+func TestErrorOfTheSourceEndsTheRun(t *testing.T) {
+	t.Parallel()
+	server := nameserver(t, good)
 	broken := errors.New("broken")
-	if _, err := New(Options{Old: here, New: here, Timeout: longTimeout}).Run(t.Context(),
-		func(context.Context, func(Question) error) error { return broken }); !errors.Is(err, broken) {
-		t.Errorf("a source with an error: %v", err)
-	}
+	source := func(context.Context, func(Question) error) error { return broken }
 
+	_, err := New(Options{Old: server, New: server, Timeout: longTimeout}).Run(t.Context(), source)
+
+	assert.ErrorIs(t, err, broken)
+}
+
+func TestCancellationIsNeitherAnErrorNorADifference(t *testing.T) {
+	t.Parallel()
+	options := Options{Old: nameserver(t, good), New: nameserver(t, good), Timeout: longTimeout}
 	ctx, cancel := context.WithCancel(t.Context())
-	s, err = New(Options{
-		Old: here, New: nameserver(t, good), Timeout: longTimeout,
-	}).Run(ctx, func(ctx context.Context, put func(Question) error) error {
+	defer cancel()
+	source := func(ctx context.Context, put func(Question) error) error {
 		err := names(500)(ctx, put)
 		cancel()
 		<-ctx.Done()
 		return err
-	})
-	if err != nil || s.Differences > 0 {
-		t.Errorf("canceled by the caller: %v, %+v", err, s)
 	}
+
+	summary, err := New(options).Run(ctx, source)
+
+	require.NoError(t, err)
+	assert.Zero(t, summary.Differences)
 }
 
 // A question is a duplicate regardless of case, but not with other flags.
@@ -224,37 +282,37 @@ func TestQuestionCache(t *testing.T) {
 	plain := q
 	upper.Name = record.MustName("WWW.example.")
 	plain.DO = false
-	for _, tt := range []struct {
-		q    Question
-		want bool
-	}{{q, false}, {q, true}, {upper, true}, {plain, false}, {DNSSECQuestion(q.Name, dns.TypeMX), false}} {
-		if got := known.contains(&tt.q); got != tt.want {
-			t.Errorf("%s: %v, want %v", tt.q, got, tt.want)
-		}
-	}
+	otherType := DNSSECQuestion(q.Name, dns.TypeMX)
+
+	assert.False(t, known.contains(&q), "the first time")
+	assert.True(t, known.contains(&q), "the second time")
+	assert.True(t, known.contains(&upper), "in another case")
+	assert.False(t, known.contains(&plain), "without DO")
+	assert.False(t, known.contains(&otherType), "with another type")
 }
 
 // The rate limit applies to all callers together.
 func TestRateLimiter(t *testing.T) {
-	p := rateLimiter{rate: 1000}
+	limiter := rateLimiter{rate: 1000}
 	begin := time.Now()
 	var all sync.WaitGroup
+
 	for range 4 {
 		all.Go(func() {
 			for range 10 {
-				if err := p.wait(t.Context(), 5); err != nil {
-					t.Error(err)
-				}
+				assert.NoError(t, limiter.wait(t.Context(), 5))
 			}
 		})
 	}
+
 	all.Wait()
-	if took := time.Since(begin); took < 190*time.Millisecond { // the last five questions may be sent after 195 ms
-		t.Errorf("200 questions were sent in %v", took)
-	}
+
+	assert.GreaterOrEqual(t, time.Since(begin), 190*time.Millisecond, "the last five questions may be sent after 195 ms")
+}
+
+func TestRateLimiterReportsACancellation(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := (&rateLimiter{}).wait(ctx, 1); err == nil {
-		t.Error("no error after cancellation")
-	}
+
+	assert.ErrorIs(t, new(rateLimiter).wait(ctx, 1), context.Canceled)
 }

@@ -1,11 +1,14 @@
 package compare
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/compare/reply"
 	"github.com/eider-dns/eider/store/record"
@@ -19,6 +22,7 @@ func parseReply(t *testing.T, text string) *reply.Reply {
 	m.Response = true
 	m.Compress = true
 	lines := strings.Split(text, "\n")
+
 	for _, word := range strings.Fields(lines[0]) {
 		switch word {
 		case "aa":
@@ -31,6 +35,7 @@ func parseReply(t *testing.T, text string) *reply.Reply {
 			m.Rcode = dns.StringToRcode[word]
 		}
 	}
+
 	sections := []*[]dns.RR{&m.Answer, &m.Ns, &m.Extra}
 	at := 0
 	for _, l := range lines[1:] {
@@ -40,19 +45,15 @@ func parseReply(t *testing.T, text string) *reply.Reply {
 			continue
 		}
 		rr, err := dns.NewRR(l)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+
 		*sections[at] = append(*sections[at], rr)
 	}
+
 	p, err := m.Pack()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r, err := reply.Parse(p)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return r
 }
 
@@ -60,175 +61,363 @@ func parseReply(t *testing.T, text string) *reply.Reply {
 var now = time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
 
 const (
-	rrsig   = "RRSIG A 13 2 60 20270101000000 20260101000000 %TAG% example. AAAA"
-	nothing = "NXDOMAIN aa\n--\nexample. 60 SOA ns. host. 7 1 1 1 60"
-	cut     = "NOERROR\n--\nsub.example. 60 NS ns.sub.example.\n--\n"
+	www      = "NOERROR aa\nwww.example. 60 A 192.0.2.1"
+	atApex   = "NOERROR aa do\nexample. "
+	rrsig    = "RRSIG A 13 2 60 20270101000000 20260101000000 %TAG% example. AAAA"
+	nxdomain = "NXDOMAIN aa\n--\nexample. 60 SOA ns. host. 7 1 1 1 60"
+	referral = "NOERROR\n--\nsub.example. 60 NS ns.sub.example.\n--\n"
 )
 
 func signed(by string) string {
 	return "NOERROR aa do\nwww.example. 60 A 192.0.2.1\nwww.example. 60 " + strings.ReplaceAll(rrsig, "%TAG%", by)
 }
 
-func TestJudge(t *testing.T) {
-	const www = "NOERROR aa\nwww.example. 60 A 192.0.2.1"
-	const atApex, nsec3 = "NOERROR aa do\nexample. ", "NSEC3 1 0 0 - AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA "
+// verdict is the expected cause for two replies in the notation of parseReply.
+type verdict struct {
+	name     string
+	qtype    uint16
+	old, new string
+	want     Cause
+}
+
+func checkVerdicts(t *testing.T, tests []verdict) {
+	t.Helper()
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			q := DNSSECQuestion(record.MustName("www.example."), tt.qtype)
+
+			got := judge(&q, parseReply(t, tt.old), parseReply(t, tt.new), now)
+
+			assert.Equal(t, tt.want, got.cause)
+		})
+	}
+}
+
+func TestJudgeAnswers(t *testing.T) {
+	checkVerdicts(t, []verdict{
+		{name: "the same", qtype: dns.TypeA, old: www, new: www, want: ""},
+		{
+			name: "order and case", qtype: dns.TypeA, old: www + "\nwww.example. 60 A 192.0.2.2",
+			new: "NOERROR aa\nWWW.Example. 60 A 192.0.2.2\nwww.example. 60 A 192.0.2.1", want: "",
+		},
+		{name: "additional records", qtype: dns.TypeA, old: www + "\n--\n--\nns.example. 60 A 192.0.2.3", new: www, want: ""},
+		{
+			name:  "minimal responses: NS records in one reply only",
+			qtype: dns.TypeA,
+			old:   www + "\n--\nexample. 60 NS ns.example.",
+			new:   www,
+			want:  OptionalRecords,
+		},
+		{name: "RA depends on the server", qtype: dns.TypeA, old: strings.Replace(www, "aa", "aa ra", 1), new: www, want: Header},
+		{name: "another address", qtype: dns.TypeA, old: www, new: "NOERROR aa\nwww.example. 60 A 192.0.2.9", want: Answer},
+		{name: "a record is missing", qtype: dns.TypeA, old: www + "\nwww.example. 60 A 192.0.2.2", new: www, want: Answer},
+		{name: "data and no data", qtype: dns.TypeA, old: www, new: "NOERROR aa\n--\nexample. 60 SOA ns. host. 7 1 1 1 60", want: Answer},
+		{name: "another TTL", qtype: dns.TypeA, old: www, new: "NOERROR aa\nwww.example. 61 A 192.0.2.1", want: TTL},
+		{name: "data and NXDOMAIN", qtype: dns.TypeA, old: www, new: nxdomain, want: Rcode},
+		{name: "without AA", qtype: dns.TypeA, old: www, new: strings.Replace(www, "aa", "", 1), want: Authority},
+		{name: "the zone is missing in one", qtype: dns.TypeA, old: www, new: "REFUSED", want: Zone},
+		{name: "the zone is missing in both: REFUSED and SERVFAIL", qtype: dns.TypeA, old: "REFUSED", new: "SERVFAIL", want: NoZone},
+		{
+			name:  "the zone is missing in both: a referral to the root",
+			qtype: dns.TypeA,
+			old:   "NOERROR\n--\n. 60 NS a.root-servers.net.",
+			new:   "REFUSED",
+			want:  NoZone,
+		},
+		{name: "both refuse the zone", qtype: dns.TypeA, old: "REFUSED", new: "REFUSED", want: NoZone},
+		{
+			name:  "an alias in a zone that fails in one",
+			qtype: dns.TypeA,
+			old:   "NOERROR aa\nwww.example. 60 CNAME a.test.",
+			new:   "SERVFAIL",
+			want:  Zone,
+		},
+		{
+			name:  "a higher serial and another TTL",
+			qtype: dns.TypeSOA,
+			old:   atApex + "60 SOA . . 7 1 1 1 1",
+			new:   atApex + "90 SOA . . 8 1 1 1 1",
+			want:  TTL,
+		},
+		{
+			name:  "the case of a NAPTR string",
+			qtype: dns.TypeNAPTR,
+			old:   atApex + `60 NAPTR 1 1 "" "" "B" .`,
+			new:   atApex + `60 NAPTR 1 1 "" "" "b" .`,
+			want:  Answer,
+		},
+		{
+			name:  "the case of a NAPTR name",
+			qtype: dns.TypeNAPTR,
+			old:   atApex + `60 NAPTR 1 1 "" "" "" B.`,
+			new:   atApex + `60 NAPTR 1 1 "" "" "" b.`,
+			want:  "",
+		},
+		{name: "OLD is also a resolver", qtype: dns.TypeA, old: "NOERROR ra\nwww.example. 60 A 192.0.2.1", new: "REFUSED", want: Recursion},
+	})
+}
+
+func TestJudgeSOARecords(t *testing.T) {
+	checkVerdicts(t, []verdict{
+		{
+			name:  "RFC 2308 section 3: a lower TTL of the SOA",
+			qtype: dns.TypeA,
+			old:   nxdomain,
+			new:   strings.Replace(nxdomain, " 60 SOA", " 30 SOA", 1),
+			want:  NegativeTTL,
+		},
+		{name: "another SOA", qtype: dns.TypeA, old: nxdomain, new: strings.Replace(nxdomain, "host.", "other.", 1), want: Denial},
+		{
+			name:  "the SOA of another zone",
+			qtype: dns.TypeA,
+			old:   nxdomain,
+			new:   strings.Replace(nxdomain, "example.", ".", 1),
+			want:  Denial,
+		},
+		{
+			name:  "NEW has a higher serial",
+			qtype: dns.TypeA,
+			old:   nxdomain,
+			new:   strings.Replace(nxdomain, " 7 ", " 8 ", 1),
+			want:  SerialAhead,
+		},
+		{
+			name:  "RFC 1982: serials wrap around",
+			qtype: dns.TypeA,
+			old:   strings.Replace(nxdomain, " 7 ", " 4294967295 ", 1),
+			new:   nxdomain,
+			want:  SerialAhead,
+		},
+		{name: "NEW has a lower serial", qtype: dns.TypeA, old: nxdomain, new: strings.Replace(nxdomain, " 7 ", " 6 ", 1), want: Serial},
+		{
+			name: "NEW has a lower serial in the answer", qtype: dns.TypeSOA, old: "NOERROR aa\nexample. 60 SOA ns. host. 7 1 1 1 60",
+			new: "NOERROR aa\nexample. 60 SOA ns. host. 6 1 1 1 60", want: Serial,
+		},
+	})
+}
+
+func TestJudgeAliases(t *testing.T) {
+	checkVerdicts(t, []verdict{
+		{
+			name:  "an alias that only one follows into another zone",
+			qtype: dns.TypeA,
+			old:   "NOERROR aa\nwww.example. 60 CNAME a.test.\na.test. 60 A 192.0.2.1",
+			new:   "NOERROR aa\nwww.example. 60 CNAME a.test.",
+			want:  AliasFollowed,
+		},
+		{
+			name:  "an alias to a missing name in a zone that only one has",
+			qtype: dns.TypeA,
+			old:   "NOERROR aa\nwww.example. 60 CNAME a.test.",
+			new:   "NXDOMAIN aa\nwww.example. 60 CNAME a.test.\n--\ntest. 60 SOA ns. host. 7 1 1 1 60",
+			want:  AliasFollowed,
+		},
+		{
+			name: "an alias into a zone for which one has a delegation", qtype: dns.TypeA,
+			old: "NOERROR aa\nwww.example. 60 CNAME a.sub.example.\n--\nsub.example. 60 NS ns.test.",
+			new: "NOERROR aa\nwww.example. 60 CNAME a.sub.example.\na.sub.example. 60 A 192.0.2.1", want: AliasFollowed,
+		},
+		{
+			name: "one follows more aliases", qtype: dns.TypeA, old: "NOERROR aa\nwww.example. 60 CNAME a.example.",
+			new: "NOERROR aa\nwww.example. 60 CNAME a.example.\na.example. 60 CNAME b.example.", want: AliasFollowed,
+		},
+		{
+			name:  "an alias to a name that is missing in one",
+			qtype: dns.TypeA,
+			old:   "NOERROR aa\nwww.example. 60 CNAME a.example.\na.example. 60 A 192.0.2.1",
+			new:   "NXDOMAIN aa\nwww.example. 60 CNAME a.example.\n--\nexample. 60 SOA ns. host. 7 1 1 1 60",
+			want:  Rcode,
+		},
+		{
+			name: "an alias to a requested DNAME", qtype: dns.TypeDNAME, old: "NOERROR aa\nwww.example. 60 CNAME a.test.",
+			new: "NOERROR aa\nwww.example. 60 CNAME a.test.\na.test. 60 DNAME b.test.", want: AliasFollowed,
+		},
+		{
+			name: "an alias loop", qtype: dns.TypeA, old: "NOERROR aa\nwww.example. 60 CNAME a.example.\na.example. 60 CNAME www.example.",
+			new: "SERVFAIL aa\nwww.example. 60 CNAME a.example.\na.example. 60 CNAME www.example.", want: Loop,
+		},
+		{name: "an alias is missing", qtype: dns.TypeA, old: "NOERROR aa\nwww.example. 60 CNAME a.test.", new: nxdomain, want: Rcode},
+	})
+}
+
+func TestJudgeANY(t *testing.T) {
+	checkVerdicts(t, []verdict{
+		{name: "RFC 8482: partial ANY", qtype: dns.TypeANY, old: www + "\nwww.example. 60 TXT x", new: www, want: PartialAny},
+		{
+			name:  "RFC 8482: ANY with different RRsets",
+			qtype: dns.TypeANY,
+			old:   www,
+			new:   "NOERROR aa\nwww.example. 60 TXT x",
+			want:  PartialAny,
+		},
+		{
+			name:  "ANY at an apex with different serials",
+			qtype: dns.TypeANY,
+			old:   "NOERROR aa\nexample. 60 SOA ns. host. 7 1 1 1 60\nexample. 60 TXT x",
+			new:   "NOERROR aa\nexample. 60 SOA ns. host. 8 1 1 1 60",
+			want:  PartialAny,
+		},
+		{name: "ANY with different data", qtype: dns.TypeANY, old: www, new: "NOERROR aa\nwww.example. 60 A 192.0.2.9", want: Answer},
+	})
+}
+
+func TestJudgeReferrals(t *testing.T) {
+	checkVerdicts(t, []verdict{
+		{
+			name: "another delegation", qtype: dns.TypeA, old: referral + "ns.sub.example. 60 A 192.0.2.1",
+			new: strings.ReplaceAll(referral, "ns.sub", "ns2.sub") + "ns2.sub.example. 60 A 192.0.2.1", want: Referral,
+		},
+		{
+			name:  "RFC 9471: missing glue",
+			qtype: dns.TypeA,
+			old:   referral + "ns.sub.example. 60 A 192.0.2.1",
+			new:   strings.TrimSuffix(referral, "\n--\n"),
+			want:  Glue,
+		},
+		{
+			name: "a delegation instead of an answer", qtype: dns.TypeA, old: "NOERROR aa\nwww.sub.example. 60 A 192.0.2.1",
+			new: referral + "ns.sub.example. 60 A 192.0.2.1", want: Referral,
+		},
+	})
+}
+
+func TestJudgeDNSSEC(t *testing.T) {
+	const nsec3 = "NSEC3 1 0 0 - AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA "
 	optOut := strings.Replace(nsec3, "1 0", "1 1", 1)
-	apexDenial := func(denial string) string { return nothingSigned("1", "example. 60 "+denial) }
+	apexDenial := func(denial string) string { return signedDenial("1", "example. 60 "+denial) }
 	signedDigest := func(rdata string) string {
 		return atApex + "60 ZONEMD " + rdata + "\nexample. 60 RRSIG ZONEMD 13 1 60 20370101000000 20000101000000 1 example. AAAA"
 	}
 	noData := strings.Replace(apexDenial("NSEC z. SOA"), "NXDOMAIN", "NOERROR", 1)
-	for _, tt := range []struct {
-		rule     string
-		qtype    uint16
-		old, new string
-		want     Cause
-	}{
-		{"the same", 1, www, www, ""},
-		{
-			"order and case", 1, www + "\nwww.example. 60 A 192.0.2.2",
-			"NOERROR aa\nWWW.Example. 60 A 192.0.2.2\nwww.example. 60 A 192.0.2.1", "",
-		},
-		{"additional records", 1, www + "\n--\n--\nns.example. 60 A 192.0.2.3", www, ""},
-		{"minimal responses: NS records in one reply only", 1, www + "\n--\nexample. 60 NS ns.example.", www, OptionalRecords},
-		{"RA depends on the server", 1, strings.Replace(www, "aa", "aa ra", 1), www, Header},
-		{"another address", 1, www, "NOERROR aa\nwww.example. 60 A 192.0.2.9", Answer},
-		{"a record is missing", 1, www + "\nwww.example. 60 A 192.0.2.2", www, Answer},
-		{"data and no data", 1, www, "NOERROR aa\n--\nexample. 60 SOA ns. host. 7 1 1 1 60", Answer},
-		{"another TTL", 1, www, "NOERROR aa\nwww.example. 61 A 192.0.2.1", TTL},
-		{"data and NXDOMAIN", 1, www, nothing, Rcode},
-		{"without AA", 1, www, strings.Replace(www, "aa", "", 1), Authority},
-		{"the zone is missing in one", 1, www, "REFUSED", Zone},
-		{"the zone is missing in both: REFUSED and SERVFAIL", 1, "REFUSED", "SERVFAIL", NoZone},
-		{"the zone is missing in both: a referral to the root", 1, "NOERROR\n--\n. 60 NS a.root-servers.net.", "REFUSED", NoZone},
-		{"both refuse the zone", 1, "REFUSED", "REFUSED", NoZone},
-		{"an alias in a zone that fails in one", 1, "NOERROR aa\nwww.example. 60 CNAME a.test.", "SERVFAIL", Zone},
-		{"a higher serial and another TTL", dns.TypeSOA, atApex + "60 SOA . . 7 1 1 1 1", atApex + "90 SOA . . 8 1 1 1 1", TTL},
-		{"the case of a NAPTR string", dns.TypeNAPTR, atApex + `60 NAPTR 1 1 "" "" "B" .`, atApex + `60 NAPTR 1 1 "" "" "b" .`, Answer},
-		{"the case of a NAPTR name", dns.TypeNAPTR, atApex + `60 NAPTR 1 1 "" "" "" B.`, atApex + `60 NAPTR 1 1 "" "" "" b.`, ""},
-		{"OLD is also a resolver", 1, "NOERROR ra\nwww.example. 60 A 192.0.2.1", "REFUSED", Recursion},
 
-		{"RFC 2308 section 3: a lower TTL of the SOA", 1, nothing, strings.Replace(nothing, " 60 SOA", " 30 SOA", 1), NegativeTTL},
-		{"another SOA", 1, nothing, strings.Replace(nothing, "host.", "other.", 1), Denial},
-		{"the SOA of another zone", 1, nothing, strings.Replace(nothing, "example.", ".", 1), Denial},
-		{"NEW has a higher serial", 1, nothing, strings.Replace(nothing, " 7 ", " 8 ", 1), SerialAhead},
-		{"RFC 1982: serials wrap around", 1, strings.Replace(nothing, " 7 ", " 4294967295 ", 1), nothing, SerialAhead},
-		{"NEW has a lower serial", 1, nothing, strings.Replace(nothing, " 7 ", " 6 ", 1), Serial},
+	checkVerdicts(t, []verdict{
+		{name: "each server signs for itself", qtype: dns.TypeA, old: signed("1"), new: signed("2"), want: OwnSignatures},
+		{name: "only OLD signs", qtype: dns.TypeA, old: signed("1"), new: strings.Replace(www, "aa", "aa do", 1), want: Signatures},
 		{
-			"NEW has a lower serial in the answer", dns.TypeSOA, "NOERROR aa\nexample. 60 SOA ns. host. 7 1 1 1 60",
-			"NOERROR aa\nexample. 60 SOA ns. host. 6 1 1 1 60", Serial,
-		},
-
-		{
-			"an alias that only one follows into another zone", 1, "NOERROR aa\nwww.example. 60 CNAME a.test.\na.test. 60 A 192.0.2.1",
-			"NOERROR aa\nwww.example. 60 CNAME a.test.", AliasFollowed,
+			name:  "signatures of NEW have expired",
+			qtype: dns.TypeA,
+			old:   signed("1"),
+			new:   strings.Replace(signed("1"), "2027", "2026", 1),
+			want:  Signatures,
 		},
 		{
-			"an alias to a missing name in a zone that only one has", 1, "NOERROR aa\nwww.example. 60 CNAME a.test.",
-			"NXDOMAIN aa\nwww.example. 60 CNAME a.test.\n--\ntest. 60 SOA ns. host. 7 1 1 1 60", AliasFollowed,
+			name: "other keys", qtype: dns.TypeDNSKEY, old: "NOERROR aa do\nexample. 60 DNSKEY 257 3 13 AAAA",
+			new: "NOERROR aa do\nexample. 60 DNSKEY 257 3 13 BBBB", want: Keys,
 		},
 		{
-			"an alias into a zone for which one has a delegation", 1,
-			"NOERROR aa\nwww.example. 60 CNAME a.sub.example.\n--\nsub.example. 60 NS ns.test.",
-			"NOERROR aa\nwww.example. 60 CNAME a.sub.example.\na.sub.example. 60 A 192.0.2.1", AliasFollowed,
+			name:  "NSEC instead of NSEC3, with different keys",
+			qtype: dns.TypeA,
+			old:   signedDenial("1", "x.example. 60 NSEC3 1 0 0 - AAAA A"),
+			new:   signedDenial("2", "a.example. 60 NSEC z.example. A"),
+			want:  OwnSignatures,
 		},
 		{
-			"one follows more aliases", 1, "NOERROR aa\nwww.example. 60 CNAME a.example.",
-			"NOERROR aa\nwww.example. 60 CNAME a.example.\na.example. 60 CNAME b.example.", AliasFollowed,
+			name: "the same keys with different NSEC records", qtype: dns.TypeA, old: signedDenial("1", "b.example. 60 NSEC z.example. A"),
+			new: signedDenial("1", "a.example. 60 NSEC z.example. A"), want: DenialRecords,
 		},
 		{
-			"an alias to a name that is missing in one", 1, "NOERROR aa\nwww.example. 60 CNAME a.example.\na.example. 60 A 192.0.2.1",
-			"NXDOMAIN aa\nwww.example. 60 CNAME a.example.\n--\nexample. 60 SOA ns. host. 7 1 1 1 60", Rcode,
+			name:  "optional types in the NSEC of the apex",
+			qtype: dns.TypeA,
+			old:   apexDenial("NSEC z. SOA TYPE65534"),
+			new:   apexDenial("NSEC z. SOA CDS"),
+			want:  OwnSignatures,
 		},
 		{
-			"an alias to a requested DNAME", dns.TypeDNAME, "NOERROR aa\nwww.example. 60 CNAME a.test.",
-			"NOERROR aa\nwww.example. 60 CNAME a.test.\na.test. 60 DNAME b.test.", AliasFollowed,
+			name:  "other types in the NSEC of the apex",
+			qtype: dns.TypeA,
+			old:   apexDenial("NSEC z. SOA MX"),
+			new:   apexDenial("NSEC z. SOA CDS"),
+			want:  DenialRecords,
 		},
 		{
-			"an alias loop", 1, "NOERROR aa\nwww.example. 60 CNAME a.example.\na.example. 60 CNAME www.example.",
-			"SERVFAIL aa\nwww.example. 60 CNAME a.example.\na.example. 60 CNAME www.example.", Loop,
-		},
-		{"an alias is missing", 1, "NOERROR aa\nwww.example. 60 CNAME a.test.", nothing, Rcode},
-		{"RFC 8482: partial ANY", dns.TypeANY, www + "\nwww.example. 60 TXT x", www, PartialAny},
-		{"RFC 8482: ANY with different RRsets", dns.TypeANY, www, "NOERROR aa\nwww.example. 60 TXT x", PartialAny},
-		{
-			"ANY at an apex with different serials", dns.TypeANY, "NOERROR aa\nexample. 60 SOA ns. host. 7 1 1 1 60\nexample. 60 TXT x",
-			"NOERROR aa\nexample. 60 SOA ns. host. 8 1 1 1 60", PartialAny,
-		},
-		{"ANY with different data", dns.TypeANY, www, "NOERROR aa\nwww.example. 60 A 192.0.2.9", Answer},
-
-		{
-			"another delegation", 1, cut + "ns.sub.example. 60 A 192.0.2.1",
-			strings.ReplaceAll(cut, "ns.sub", "ns2.sub") + "ns2.sub.example. 60 A 192.0.2.1", Referral,
-		},
-		{"RFC 9471: missing glue", 1, cut + "ns.sub.example. 60 A 192.0.2.1", strings.TrimSuffix(cut, "\n--\n"), Glue},
-		{
-			"a delegation instead of an answer", 1, "NOERROR aa\nwww.sub.example. 60 A 192.0.2.1",
-			cut + "ns.sub.example. 60 A 192.0.2.1", Referral,
-		},
-
-		{"each server signs for itself", 1, signed("1"), signed("2"), OwnSignatures},
-		{"only OLD signs", 1, signed("1"), strings.Replace(www, "aa", "aa do", 1), Signatures},
-		{"signatures of NEW have expired", 1, signed("1"), strings.Replace(signed("1"), "2027", "2026", 1), Signatures},
-		{
-			"other keys", dns.TypeDNSKEY, "NOERROR aa do\nexample. 60 DNSKEY 257 3 13 AAAA",
-			"NOERROR aa do\nexample. 60 DNSKEY 257 3 13 BBBB", Keys,
+			name:  "optional types in NSEC3",
+			qtype: dns.TypeA,
+			old:   apexDenial(nsec3 + "SOA TYPE65534"),
+			new:   apexDenial(nsec3 + "SOA"),
+			want:  OwnSignatures,
 		},
 		{
-			"NSEC instead of NSEC3, with different keys", 1, nothingSigned("1", "x.example. 60 NSEC3 1 0 0 - AAAA A"),
-			nothingSigned("2", "a.example. 60 NSEC z.example. A"), OwnSignatures,
+			name:  "such types below the apex",
+			qtype: dns.TypeA,
+			old:   apexDenial(nsec3 + "A TYPE65534"),
+			new:   apexDenial(nsec3 + "A"),
+			want:  DenialRecords,
 		},
 		{
-			"the same keys with different NSEC records", 1, nothingSigned("1", "b.example. 60 NSEC z.example. A"),
-			nothingSigned("1", "a.example. 60 NSEC z.example. A"), DenialRecords,
+			name:  "another salt",
+			qtype: dns.TypeA,
+			old:   apexDenial(strings.Replace(nsec3, "-", "AB", 1) + "A"),
+			new:   apexDenial(nsec3 + "MX"),
+			want:  OwnSignatures,
 		},
-		{"optional types in the NSEC of the apex", 1, apexDenial("NSEC z. SOA TYPE65534"), apexDenial("NSEC z. SOA CDS"), OwnSignatures},
-		{"other types in the NSEC of the apex", 1, apexDenial("NSEC z. SOA MX"), apexDenial("NSEC z. SOA CDS"), DenialRecords},
-		{"optional types in NSEC3", 1, apexDenial(nsec3 + "SOA TYPE65534"), apexDenial(nsec3 + "SOA"), OwnSignatures},
-		{"such types below the apex", 1, apexDenial(nsec3 + "A TYPE65534"), apexDenial(nsec3 + "A"), DenialRecords},
-		{"another salt", 1, apexDenial(strings.Replace(nsec3, "-", "AB", 1) + "A"), apexDenial(nsec3 + "MX"), OwnSignatures},
-		{"opt-out", 1, apexDenial(optOut + "A"), apexDenial(strings.Replace(optOut, "A", "B", 1) + "A"), OwnSignatures},
-		{"only NEW has a CDS", dns.TypeCDS, noData, atApex + "60 CDS 1 13 2 AB", OwnSignatures},
-		{"RFC 8078: only NEW deletes the DS", dns.TypeCDS, noData, atApex + "60 CDS 0 0 0 00", Answer},
-		{"RFC 8078: likewise with CDNSKEY", dns.TypeCDNSKEY, noData, atApex + "60 CDNSKEY 0 3 0 AA==", Answer},
-		{"another digest type", dns.TypeCDS, atApex + "60 CDS 1 13 4 CD", atApex + "60 CDS 1 13 2 AB", OwnSignatures},
 		{
-			"NEW requests a DS for both keys of a rollover", dns.TypeCDS, atApex + "60 CDS 1 13 2 AB",
-			atApex + "60 CDS 1 13 2 AB\nexample. 60 CDS 2 13 2 CD", OwnSignatures,
+			name:  "opt-out",
+			qtype: dns.TypeA,
+			old:   apexDenial(optOut + "A"),
+			new:   apexDenial(strings.Replace(optOut, "A", "B", 1) + "A"),
+			want:  OwnSignatures,
 		},
-		{"another digest", dns.TypeCDS, atApex + "60 CDS 1 13 2 CD", atApex + "60 CDS 1 13 2 AB", Keys},
-		{"RFC 8976: each signer has its digest", dns.TypeZONEMD, signedDigest("1 1 1 AB"), signedDigest("2 1 1 CD"), OwnSignatures},
-		{"another hash algorithm", dns.TypeZONEMD, signedDigest("1 1 1 AB"), signedDigest("1 1 2 CD"), Answer},
-		{"digests of unsigned zones", dns.TypeZONEMD, atApex + "60 ZONEMD 1 1 1 AB", atApex + "60 ZONEMD 1 1 1 CD", Answer},
-		{"the signing state of BIND", 65534, atApex + `0 TYPE65534 \# 1 00`, noData, OwnSignatures},
-		{"another TTL of keys", dns.TypeDNSKEY, atApex + "60 DNSKEY 257 3 13 AAAA", atApex + "9 DNSKEY 257 3 13 AAAA", OwnSignatures},
-	} {
-		q := DNSSECQuestion(record.MustName("www.example."), tt.qtype)
-		if got := judge(&q, parseReply(t, tt.old), parseReply(t, tt.new), now); got.cause != tt.want {
-			t.Errorf("%s: got %q, want %q", tt.rule, got.cause, tt.want)
-		}
-	}
+		{name: "only NEW has a CDS", qtype: dns.TypeCDS, old: noData, new: atApex + "60 CDS 1 13 2 AB", want: OwnSignatures},
+		{name: "RFC 8078: only NEW deletes the DS", qtype: dns.TypeCDS, old: noData, new: atApex + "60 CDS 0 0 0 00", want: Answer},
+		{name: "RFC 8078: likewise with CDNSKEY", qtype: dns.TypeCDNSKEY, old: noData, new: atApex + "60 CDNSKEY 0 3 0 AA==", want: Answer},
+		{
+			name:  "another digest type",
+			qtype: dns.TypeCDS,
+			old:   atApex + "60 CDS 1 13 4 CD",
+			new:   atApex + "60 CDS 1 13 2 AB",
+			want:  OwnSignatures,
+		},
+		{
+			name: "NEW requests a DS for both keys of a rollover", qtype: dns.TypeCDS, old: atApex + "60 CDS 1 13 2 AB",
+			new: atApex + "60 CDS 1 13 2 AB\nexample. 60 CDS 2 13 2 CD", want: OwnSignatures,
+		},
+		{name: "another digest", qtype: dns.TypeCDS, old: atApex + "60 CDS 1 13 2 CD", new: atApex + "60 CDS 1 13 2 AB", want: Keys},
+		{
+			name:  "RFC 8976: each signer has its digest",
+			qtype: dns.TypeZONEMD,
+			old:   signedDigest("1 1 1 AB"),
+			new:   signedDigest("2 1 1 CD"),
+			want:  OwnSignatures,
+		},
+		{name: "another hash algorithm", qtype: dns.TypeZONEMD, old: signedDigest("1 1 1 AB"), new: signedDigest("1 1 2 CD"), want: Answer},
+		{
+			name:  "digests of unsigned zones",
+			qtype: dns.TypeZONEMD,
+			old:   atApex + "60 ZONEMD 1 1 1 AB",
+			new:   atApex + "60 ZONEMD 1 1 1 CD",
+			want:  Answer,
+		},
+		{name: "the signing state of BIND", qtype: 65534, old: atApex + `0 TYPE65534 \# 1 00`, new: noData, want: OwnSignatures},
+		{
+			name:  "another TTL of keys",
+			qtype: dns.TypeDNSKEY,
+			old:   atApex + "60 DNSKEY 257 3 13 AAAA",
+			new:   atApex + "9 DNSKEY 257 3 13 AAAA",
+			want:  OwnSignatures,
+		},
+	})
 }
 
-func nothingSigned(by, proof string) string {
+func signedDenial(by, proof string) string {
 	owner, _, _ := strings.Cut(proof, " ")
 	kind := strings.Fields(proof)[2]
-	return strings.Replace(nothing, "aa", "aa do", 1) + "\n" + proof + "\n" +
+	return strings.Replace(nxdomain, "aa", "aa do", 1) + "\n" + proof + "\n" +
 		owner + " 60 " + strings.NewReplacer("%TAG%", by, "RRSIG A", "RRSIG "+kind).Replace(rrsig)
 }
 
-// Each cause has a description, and those that count come first.
-func TestMeanings(t *testing.T) {
+func TestEachCauseHasOneDescription(t *testing.T) {
 	seen := map[Cause]bool{}
-	counts := true
 	for _, m := range Meanings {
-		if m.Text == "" || seen[m.Cause] {
-			t.Errorf("%q is a duplicate or has no description", m.Cause)
-		}
+		assert.NotEmpty(t, m.Text, "the description of %q", m.Cause)
+		assert.NotContains(t, seen, m.Cause)
 		seen[m.Cause] = true
-		if m.Counts && !counts {
-			t.Errorf("%q counts, but comes after one that does not", m.Cause)
-		}
-		counts = m.Counts
+	}
+}
+
+func TestCausesThatCountComeFirst(t *testing.T) {
+	firstIgnored := slices.IndexFunc(Meanings, func(m Meaning) bool { return !m.Counts })
+
+	for _, m := range Meanings[firstIgnored:] {
+		assert.False(t, m.Counts, m.Cause)
 	}
 }

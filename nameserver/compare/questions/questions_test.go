@@ -5,15 +5,15 @@ import (
 	"compress/gzip"
 	"encoding/binary"
 	"fmt"
-	"maps"
 	"net/netip"
-	"slices"
 	"strings"
 	"testing"
 
 	dnstap "github.com/dnstap/golang-dnstap"
 	framestream "github.com/farsightsec/golang-framestream"
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/eider-dns/eider/nameserver/compare"
@@ -30,9 +30,8 @@ func query(t testing.TB, name string, change func(*dns.Msg)) []byte {
 		change(m)
 	}
 	p, err := m.Pack()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	return p
 }
 
@@ -73,6 +72,7 @@ func pcap(order binary.ByteOrder, link uint32, packets ...[]byte) []byte {
 	b := new(bytes.Buffer)
 	write := func(v any) { _ = binary.Write(b, order, v) }
 	write([]uint32{magicMicro, 4<<16 | 2, 0, 0, 262144, link})
+
 	for _, p := range packets {
 		write([]uint32{1, 2, uint32(len(p)), uint32(len(p))})
 		b.Write(p)
@@ -90,6 +90,7 @@ func pcapng(order binary.ByteOrder, link uint16, packets ...[]byte) []byte {
 		b.Write(make([]byte, int(size)-12-len(body)))
 		_ = binary.Write(b, order, size)
 	}
+
 	u32 := func(list ...uint32) (out []byte) {
 		for _, n := range list {
 			out = append(out, 0, 0, 0, 0)
@@ -97,6 +98,7 @@ func pcapng(order binary.ByteOrder, link uint16, packets ...[]byte) []byte {
 		}
 		return out
 	}
+
 	block(blockSection, u32(byteOrderMagic, 1, 0xffffffff, 0xffffffff))
 	face := make([]byte, 8)
 	order.PutUint16(face, link)
@@ -105,6 +107,7 @@ func pcapng(order binary.ByteOrder, link uint16, packets ...[]byte) []byte {
 	for _, p := range packets {
 		block(blockEnhanced, append(u32(0, 0, 0, uint32(len(p)), uint32(len(p))), p...))
 	}
+
 	return b.Bytes()
 }
 
@@ -112,21 +115,15 @@ func dnstapFile(t testing.TB, messages ...*dnstap.Message) []byte {
 	t.Helper()
 	b := new(bytes.Buffer)
 	w, err := framestream.NewWriter(b, &framestream.WriterOptions{ContentTypes: [][]byte{dnstap.FSContentType}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	for _, m := range messages {
 		p, err := proto.Marshal(&dnstap.Dnstap{Type: dnstap.Dnstap_MESSAGE.Enum(), Message: m})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := w.WriteFrame(p); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+		_, err = w.WriteFrame(p)
+		require.NoError(t, err)
 	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, w.Close())
 	return b.Bytes()
 }
 
@@ -139,143 +136,164 @@ func zipped(p []byte) []byte {
 }
 
 func TestRead(t *testing.T) {
-	one := query(t, "Www.example.org.", nil)
-	plain := query(t, "b.example.org.", func(m *dns.Msg) { m.Extra, m.RecursionDesired, m.CheckingDisabled = nil, false, true })
+	withEDNS := query(t, "Www.example.org.", nil)
+	plain := query(t, "b.example.org.", func(m *dns.Msg) {
+		m.Extra = nil
+		m.RecursionDesired = false
+		m.CheckingDisabled = true
+	})
+
 	answer := query(t, "www.example.org.", func(m *dns.Msg) { m.Response = true })
-	const said, saidPlain = "Www.example.org. MX +rd +dnssec 4000", "b.example.org. MX +cd"
-	for _, tt := range []struct {
-		rule    string
-		in      []byte
+	const wantEDNS, wantPlain = "Www.example.org. MX +rd +dnssec 4000", "b.example.org. MX +cd"
+	tests := []struct {
+		name    string
+		input   []byte
 		want    []string
 		skipped map[string]uint64
 	}{
 		{
-			"Ethernet, IPv4 and UDP; replies are ignored",
-			pcap(binary.LittleEndian, linkEthernet, ethernet(etherIPv4, ipv4(protoUDP, udp(one, 53))),
+			name: "Ethernet, IPv4 and UDP; replies are ignored",
+			input: pcap(binary.LittleEndian, linkEthernet, ethernet(etherIPv4, ipv4(protoUDP, udp(withEDNS, 53))),
 				ethernet(0x0806, make([]byte, 28)), ethernet(etherIPv4, ipv4(protoUDP, udp(answer, 53)))),
-			[]string{said},
-			nil,
+			want:    []string{wantEDNS},
+			skipped: nil,
 		},
-		{"the other byte order", pcap(binary.BigEndian, linkRaw, ipv4(protoUDP, udp(one, 53))), []string{said}, nil},
+		{name: "the other byte order", input: pcap(binary.BigEndian, linkRaw, ipv4(protoUDP, udp(withEDNS, 53))), want: []string{wantEDNS}},
 		{
-			"another port; multicast DNS is ignored",
-			pcap(binary.LittleEndian, linkRaw, ipv4(protoUDP, udp(one, 5300)), ipv4(protoUDP, udp(plain, 5353))),
-			[]string{said},
-			nil,
-		},
-		{
-			"VLAN, IPv6 with options, and TCP with two questions",
-			pcap(binary.LittleEndian, linkEthernet,
-				ethernet(etherVLAN, append([]byte{0, 7, 0x86, 0xdd}, ipv6(protoTCP, tcp(53, one, plain))...))),
-			[]string{said, saidPlain},
-			nil,
+			name:    "another port; multicast DNS is ignored",
+			input:   pcap(binary.LittleEndian, linkRaw, ipv4(protoUDP, udp(withEDNS, 5300)), ipv4(protoUDP, udp(plain, 5353))),
+			want:    []string{wantEDNS},
+			skipped: nil,
 		},
 		{
-			"tcpdump -i any", pcap(binary.LittleEndian, linkCooked, append([]byte{15: 0, 14: 8}, ipv4(protoUDP, udp(one, 53))...)),
-			[]string{said},
-			nil,
+			name: "VLAN, IPv6 with options, and TCP with two questions",
+			input: pcap(binary.LittleEndian, linkEthernet,
+				ethernet(etherVLAN, append([]byte{0, 7, 0x86, 0xdd}, ipv6(protoTCP, tcp(53, withEDNS, plain))...))),
+			want:    []string{wantEDNS, wantPlain},
+			skipped: nil,
 		},
 		{
-			"tcpdump -i any, version 2",
-			pcap(binary.LittleEndian, linkCooked2, append([]byte{0: 8, 19: 0}, ipv4(protoUDP, udp(one, 53))...)),
-			[]string{said},
-			nil,
+			name:    "tcpdump -i any",
+			input:   pcap(binary.LittleEndian, linkCooked, append([]byte{15: 0, 14: 8}, ipv4(protoUDP, udp(withEDNS, 53))...)),
+			want:    []string{wantEDNS},
+			skipped: nil,
 		},
 		{
-			"an incomplete capture",
-			pcap(binary.LittleEndian, linkRaw, ipv4(protoUDP, udp(one, 53)),
-				ipv4(protoUDP, udp(one, 53)))[:24+16+len(ipv4(protoUDP, udp(one, 53)))+30],
-			[]string{said},
-			map[string]uint64{skipIncomplete: 1},
-		},
-		{"pcapng", pcapng(binary.LittleEndian, linkEthernet, ethernet(etherIPv4, ipv4(protoUDP, udp(one, 53)))), []string{said}, nil},
-		{
-			"compressed pcapng in the other byte order",
-			zipped(pcapng(binary.BigEndian, linkEthernet, ethernet(etherIPv4, ipv4(protoUDP, udp(one, 53))))),
-			[]string{said},
-			nil,
+			name:    "tcpdump -i any, version 2",
+			input:   pcap(binary.LittleEndian, linkCooked2, append([]byte{0: 8, 19: 0}, ipv4(protoUDP, udp(withEDNS, 53))...)),
+			want:    []string{wantEDNS},
+			skipped: nil,
 		},
 		{
-			"UPDATE, CH and transfers",
-			pcap(binary.LittleEndian, linkRaw,
+			name: "an incomplete capture",
+			input: pcap(binary.LittleEndian, linkRaw, ipv4(protoUDP, udp(withEDNS, 53)),
+				ipv4(protoUDP, udp(withEDNS, 53)))[:24+16+len(ipv4(protoUDP, udp(withEDNS, 53)))+30],
+			want:    []string{wantEDNS},
+			skipped: map[string]uint64{skipIncomplete: 1},
+		},
+		{
+			name:  "pcapng",
+			input: pcapng(binary.LittleEndian, linkEthernet, ethernet(etherIPv4, ipv4(protoUDP, udp(withEDNS, 53)))),
+			want:  []string{wantEDNS},
+		},
+		{
+			name:    "compressed pcapng in the other byte order",
+			input:   zipped(pcapng(binary.BigEndian, linkEthernet, ethernet(etherIPv4, ipv4(protoUDP, udp(withEDNS, 53))))),
+			want:    []string{wantEDNS},
+			skipped: nil,
+		},
+		{
+			name: "UPDATE, CH and transfers",
+			input: pcap(binary.LittleEndian, linkRaw,
 				ipv4(protoUDP, udp(query(t, "example.org.", func(m *dns.Msg) { m.Opcode = dns.OpcodeUpdate }), 53)),
 				ipv4(protoUDP, udp(query(t, "version.bind.", func(m *dns.Msg) { m.Question[0].Qclass = dns.ClassCHAOS }), 53)),
 				ipv4(protoUDP, udp(query(t, "example.org.", func(m *dns.Msg) { m.Question[0].Qtype = dns.TypeIXFR }), 53))),
-			nil,
-			map[string]uint64{skipNotQuery: 1, skipOtherClass: 1, skipTransfer: 1},
+			want:    nil,
+			skipped: map[string]uint64{skipNotQuery: 1, skipOtherClass: 1, skipTransfer: 1},
 		},
 		{
-			"dnstap: queries of clients, and a response without its query",
-			dnstapFile(t,
-				&dnstap.Message{Type: dnstap.Message_AUTH_QUERY.Enum(), QueryMessage: one},
-				&dnstap.Message{Type: dnstap.Message_RESOLVER_QUERY.Enum(), QueryMessage: one},
+			name: "dnstap: queries of clients, and a response without its query",
+			input: dnstapFile(t,
+				&dnstap.Message{Type: dnstap.Message_AUTH_QUERY.Enum(), QueryMessage: withEDNS},
+				&dnstap.Message{Type: dnstap.Message_RESOLVER_QUERY.Enum(), QueryMessage: withEDNS},
 				&dnstap.Message{
 					Type:            dnstap.Message_AUTH_RESPONSE.Enum(),
 					ResponseMessage: query(t, "c.example.org.", func(m *dns.Msg) { m.Response = true }),
 				}),
-			[]string{said, "c.example.org. MX +rd +dnssec 4000"},
-			nil,
+			want:    []string{wantEDNS, "c.example.org. MX +rd +dnssec 4000"},
+			skipped: nil,
 		},
 		{
-			"dnsperf", []byte("\ufeff; a comment\r\nwww.example.org A\r\n\n\\000\\.x.example.org. TYPE65280\nexample.org ANY"),
-			[]string{"www.example.org. A +dnssec 1232", `\000\.x.example.org. TYPE65280 +dnssec 1232`, "example.org. ANY +dnssec 1232"},
-			nil,
+			name: "dnsperf", input: []byte("\ufeff; a comment\r\nwww.example.org A\r\n\n\\000\\.x.example.org. TYPE65280\nexample.org ANY"),
+			want: []string{
+				"www.example.org. A +dnssec 1232", `\000\.x.example.org. TYPE65280 +dnssec 1232`, "example.org. ANY +dnssec 1232",
+			},
+			skipped: nil,
 		},
 		{
-			"eider tail",
-			[]byte("15:04:05.000  192.0.2.100  udp    www.example.org.             A       NOERROR      92\n" +
+			name: "eider tail",
+			input: []byte("15:04:05.000  192.0.2.100  udp    www.example.org.             A       NOERROR      92\n" +
 				"15:04:05.000  192.0.2.100  udp    id.server.             CH TXT       NOERROR      92\n" +
 				"15:04:05.000  192.0.2.100  tcp    example.org.             UPDATE       NOERROR      92  3ms\n" +
 				"; 3 queries, 0 of them not shown\n"),
-			[]string{"www.example.org. A +dnssec 1232"},
-			map[string]uint64{skipOtherClass: 1, skipNotQuery: 1},
+			want:    []string{"www.example.org. A +dnssec 1232"},
+			skipped: map[string]uint64{skipOtherClass: 1, skipNotQuery: 1},
 		},
 		{
-			"eider tail --json",
-			[]byte(`{"time":"2026-01-01T00:00:00Z","client":"192.0.2.1","transport":"udp",` +
+			name: "eider tail --json",
+			input: []byte(`{"time":"2026-01-01T00:00:00Z","client":"192.0.2.1","transport":"udp",` +
 				`"name":"a\\032b.example.org.","type":"AAAA","rcode":"NOERROR","size":1}` +
 				"\n" + `{"summary":{"end":true}}`),
-			[]string{`a\032b.example.org. AAAA +dnssec 1232`},
-			map[string]uint64{skipNoQuestion: 1},
+			want:    []string{`a\032b.example.org. AAAA +dnssec 1232`},
+			skipped: map[string]uint64{skipNoQuestion: 1},
 		},
 		{
-			"a query log of BIND",
-			[]byte("01-Jan-2026 00:00:00.000 queries: info: client @0x7f 192.0.2.1#5353 (www.example.org): " +
+			name: "a query log of BIND",
+			input: []byte("01-Jan-2026 00:00:00.000 queries: info: client @0x7f 192.0.2.1#5353 (www.example.org): " +
 				"query: www.example.org IN TXT +E(0)DC (192.0.2.2)\n" +
 				"01-Jan-2026 client @0x7f 192.0.2.1#5353 (x): query: x IN A - (192.0.2.2)\n"),
-			[]string{"www.example.org. TXT +rd +cd +dnssec 1232", "x. A"},
-			nil,
+			want:    []string{"www.example.org. TXT +rd +cd +dnssec 1232", "x. A"},
+			skipped: nil,
 		},
-	} {
-		var got []string
-		skipped := new(Skipped)
-		err := Read(bytes.NewReader(tt.in), skipped, func(q compare.Question) error {
-			text := q.String()
-			if q.EDNS {
-				text += fmt.Sprint(" ", q.Size)
-			}
-			got = append(got, text)
-			return nil
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			var got []string
+			skipped := new(Skipped)
+
+			err := Read(bytes.NewReader(tt.input), skipped, func(q compare.Question) error {
+				text := q.String()
+				if q.EDNS {
+					text += fmt.Sprint(" ", q.Size)
+				}
+				got = append(got, text)
+				return nil
+			})
+
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, got)
+			assert.Equal(t, tt.skipped, skipped.Counts())
 		})
-		if err != nil || !slices.Equal(got, tt.want) || !maps.Equal(skipped.Counts(), tt.skipped) {
-			t.Errorf("%s: got %q, left out %v, %v; want %q and %v", tt.rule, got, skipped.Counts(), err, tt.want, tt.skipped)
-		}
 	}
 }
 
 func TestReadErrors(t *testing.T) {
-	for _, tt := range []struct{ rule, in, want string }{
-		{"an empty file", "", "empty"},
-		{"a missing type", "www.example.org A\nwww.example.org", "line 2"},
-		{"an invalid type", "www.example.org QUATSCH", `unknown type "QUATSCH"`},
-		{"an invalid name", "a..b A", "line 1"},
-		{"a zone file", "$TTL 300\n@ IN SOA a b 1 2 3 4 5", "--zone-file"},
-		{"an unsupported link type", string(pcap(binary.LittleEndian, 127)), "link type 127"},
-	} {
-		err := Read(strings.NewReader(tt.in), new(Skipped), func(compare.Question) error { return nil })
-		if err == nil || !strings.Contains(err.Error(), tt.want) {
-			t.Errorf("%s: got %v, want %q in it", tt.rule, err, tt.want)
-		}
+	tests := []struct{ name, input, want string }{
+		{name: "an empty file", input: "", want: "empty"},
+		{name: "a missing type", input: "www.example.org A\nwww.example.org", want: "line 2"},
+		{name: "an invalid type", input: "www.example.org QUATSCH", want: `unknown type "QUATSCH"`},
+		{name: "an invalid name", input: "a..b A", want: "line 1"},
+		{name: "a zone file", input: "$TTL 300\n@ IN SOA a b 1 2 3 4 5", want: "--zone-file"},
+		{name: "an unsupported link type", input: string(pcap(binary.LittleEndian, 127)), want: "link type 127"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			err := Read(strings.NewReader(tt.input), new(Skipped), func(compare.Question) error { return nil })
+
+			assert.ErrorContains(t, err, tt.want)
+		})
 	}
 }
 
@@ -286,27 +304,23 @@ func TestZone(t *testing.T) {
 		got[q.Name.String()+" "+compare.TypeName(q.Type)] = true
 		return nil
 	}}
+
 	apex := record.MustName("example.org.")
-	for _, rr := range []struct {
-		owner string
-		t     uint16
-	}{{"example.org.", 6}, {"example.org.", 46}, {"*.w.example.org.", 16}, {"a.b.c.example.org.", 1}} {
-		if err := z.Record(apex, record.MustName(rr.owner), rr.t); err != nil {
-			t.Fatal(err)
-		}
-	}
+	require.NoError(t, z.Record(apex, apex, dns.TypeSOA))
+	require.NoError(t, z.Record(apex, apex, dns.TypeRRSIG))
+	require.NoError(t, z.Record(apex, record.MustName("*.w.example.org."), dns.TypeTXT))
+	require.NoError(t, z.Record(apex, record.MustName("a.b.c.example.org."), dns.TypeA))
+
 	for _, want := range []string{
 		"example.org. SOA", "example.org. LOC", "eider-compare.example.org. A",
 		"*.w.example.org. TXT", "eider-compare.w.example.org. TXT", "w.example.org. A",
 		"a.b.c.example.org. A", "a.b.c.example.org. LOC", "b.c.example.org. A", "c.example.org. A", "eider-compare.c.example.org. A",
 	} {
-		if !got[want] {
-			t.Errorf("missing question %s; got %v", want, slices.Sorted(maps.Keys(got)))
-		}
+		assert.Contains(t, got, want)
 	}
-	if got["example.org. RRSIG"] || got["org. A"] {
-		t.Errorf("unexpected questions: %v", slices.Sorted(maps.Keys(got)))
-	}
+
+	assert.NotContains(t, got, "example.org. RRSIG")
+	assert.NotContains(t, got, "org. A")
 }
 
 // Reading arbitrary input terminates and only returns valid questions.
@@ -316,11 +330,10 @@ func FuzzRead(f *testing.F) {
 	f.Add(pcapng(binary.BigEndian, linkRaw, ipv6(protoTCP, tcp(53, one))))
 	f.Add(dnstapFile(f, &dnstap.Message{Type: dnstap.Message_AUTH_QUERY.Enum(), QueryMessage: one}))
 	f.Add([]byte("www.example.org A\n{\"name\":\"x\"}\n"))
+
 	f.Fuzz(func(t *testing.T, data []byte) {
 		_ = Read(bytes.NewReader(data), new(Skipped), func(q compare.Question) error {
-			if !q.Name.Valid() {
-				t.Fatalf("invalid name %x", string(q.Name))
-			}
+			require.True(t, q.Name.Valid(), "invalid name %x", string(q.Name))
 			return nil
 		})
 	})

@@ -19,31 +19,41 @@ func TestInvalidLines(t *testing.T) {
 	const (
 		start = "01-Jan-2026 00:00:00.000 general: info: managed-keys-zone: loaded serial 0\n" +
 			"01-Jan-2026 00:00:00.001 general: notice: running\n"
-		a = "01-Jan-2026 00:00:01.000 queries: info: client @0x7f 192.0.2.1#5353 (a.example): query: " +
+		validQuery = "01-Jan-2026 00:00:01.000 queries: info: client @0x7f 192.0.2.1#5353 (a.example): query: " +
 			"a.example IN A +E(0)K (192.0.2.2)\n"
-		xfer = "01-Jan-2026 00:00:02.000 xfer-out: info: client @0x7f 192.0.2.3#5353 (b.example): " +
+		transfer = "01-Jan-2026 00:00:02.000 xfer-out: info: client @0x7f 192.0.2.3#5353 (b.example): " +
 			"transfer of 'b.example/IN': AXFR started\n"
-		odd = "01-Jan-2026 00:00:03.000 queries: info: client @0x7f 192.0.2.1#5353 (a..b): query: a..b IN A + (192.0.2.2)\n"
+		invalidName = "01-Jan-2026 00:00:03.000 queries: info: client @0x7f 192.0.2.1#5353 (a..b): query: a..b IN A + (192.0.2.2)\n"
 	)
-	for _, tt := range []struct {
-		rule, text string
+
+	tests := []struct {
+		name, text string
 		count      int
 		skipped    uint64
 		err        string
 	}{
-		{"before the first query", start + a, 1, 2, ""},
-		{"between queries, and invalid names", a + xfer + odd + a, 2, 2, ""},
-		{"in a list", "a.example A\nwhat is this\nb.example A\n", 1, 0, "line 2: "},
-		{"at the start of a list", "what is this\na.example A\n", 0, 0, "line 1: "},
-		{"in a file without any query", "what is this\nand that, please\n", 0, 0, "line 1: "},
-	} {
-		var skipped Skipped
-		count := 0
-		err := Read(strings.NewReader(tt.text), &skipped, func(compare.Question) error { count++; return nil })
-		if count != tt.count || skipped.Counts()[skipNoQuestion] != tt.skipped || (err == nil) != (tt.err == "") ||
-			(err != nil && !strings.Contains(err.Error(), tt.err)) {
-			t.Errorf("%s: asked %d, left out %v, %v", tt.rule, count, skipped.Counts(), err)
-		}
+		{name: "before the first query", text: start + validQuery, count: 1, skipped: 2},
+		{name: "between queries, and invalid names", text: validQuery + transfer + invalidName + validQuery, count: 2, skipped: 2},
+		{name: "in a list", text: "a.example A\nwhat is this\nb.example A\n", count: 1, skipped: 0, err: "line 2: "},
+		{name: "at the start of a list", text: "what is this\na.example A\n", count: 0, skipped: 0, err: "line 1: "},
+		{name: "in a file without any query", text: "what is this\nand that, please\n", count: 0, skipped: 0, err: "line 1: "},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			var skipped Skipped
+			count := 0
+
+			err := Read(strings.NewReader(tt.text), &skipped, func(compare.Question) error { count++; return nil })
+
+			assert.Equal(t, tt.count, count)
+			assert.Equal(t, tt.skipped, skipped.Counts()[skipNoQuestion])
+			if tt.err == "" {
+				assert.NoError(t, err)
+			} else {
+				assert.ErrorContains(t, err, tt.err)
+			}
+		})
 	}
 }
 
