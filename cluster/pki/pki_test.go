@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"log/slog"
-	"net"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -14,33 +13,42 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestParseName(t *testing.T) {
-	for _, tt := range []struct {
-		rule, text string
-		ok         bool
-	}{
-		{"a node", "eider://prod/node/ns1", true},
-		{"an operator", "eider://prod/operator/alice", true},
-		{"unknown role", "eider://prod/root/alice", false},
-		{"missing ID", "eider://prod/node/", false},
-		{"additional path segment", "eider://prod/node/ns1/x", false},
-		{"escaped slash", "eider://prod/node/a%2Fb", false},
-		{"query string", "eider://prod/node/ns1?x", false},
-		{"user name", "eider://me@prod/node/ns1", false},
-		{"wrong scheme", "https://prod/node/ns1", false},
-		{"role in upper case", "eider://prod/Node/ns1", false},
-		{"cluster name with an empty label", "eider://a..b/node/1", false},
-		{"too long", "eider://prod/node/" + strings.Repeat("x", 64), false},
-	} {
-		n, err := ParseName(tt.text)
-		if (err == nil) != tt.ok || (tt.ok && n.String() != tt.text) {
-			t.Errorf("%s: ParseName(%q) = %v, %v; want it accepted unchanged: %t", tt.rule, tt.text, n, err, tt.ok)
-		}
+	for _, text := range []string{"eider://prod/node/ns1", "eider://prod/operator/alice"} {
+		name, err := ParseName(text)
+
+		require.NoError(t, err)
+		assert.Equal(t, text, name.String())
+	}
+}
+
+func TestInvalidNameIsRejected(t *testing.T) {
+	tests := []struct{ name, text string }{
+		{name: "unknown role", text: "eider://prod/root/alice"},
+		{name: "missing ID", text: "eider://prod/node/"},
+		{name: "additional path segment", text: "eider://prod/node/ns1/x"},
+		{name: "escaped slash", text: "eider://prod/node/a%2Fb"},
+		{name: "query string", text: "eider://prod/node/ns1?x"},
+		{name: "user name", text: "eider://me@prod/node/ns1"},
+		{name: "wrong scheme", text: "https://prod/node/ns1"},
+		{name: "role in upper case", text: "eider://prod/Node/ns1"},
+		{name: "cluster name with an empty label", text: "eider://a..b/node/1"},
+		{name: "too long", text: "eider://prod/node/" + strings.Repeat("x", 64)},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			_, err := ParseName(tt.text)
+
+			assert.Error(t, err)
+		})
 	}
 }
 
@@ -54,7 +62,7 @@ func TestNameOf(t *testing.T) {
 		return u
 	}
 	for _, tt := range []struct {
-		rule string
+		name string
 		uris []*url.URL
 		ok   bool
 	}{
@@ -66,7 +74,7 @@ func TestNameOf(t *testing.T) {
 		{"with a fragment", []*url.URL{uri("eider://a/node/1#x")}, false},
 	} {
 		if n, err := NameOf(&x509.Certificate{URIs: tt.uris}); (err == nil) != tt.ok {
-			t.Errorf("%s: NameOf = %v, %v; want success: %t", tt.rule, n, err, tt.ok)
+			t.Errorf("%s: NameOf = %v, %v; want success: %t", tt.name, n, err, tt.ok)
 		}
 	}
 }
@@ -92,19 +100,21 @@ func FuzzParseName(f *testing.F) {
 // Certificates come from files and from the network. Invalid data must only result in an error.
 func FuzzParseCertificates(f *testing.F) {
 	ca, err := NewCA("eider", time.Now(), time.Hour)
-	if err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, err)
 	f.Add(encodeCertificates([]*x509.Certificate{ca.Cert, ca.Cert}))
 	f.Add([]byte("-----BEGIN CERTIFICATE-----\n-----END CERTIFICATE-----\n"))
+
 	f.Fuzz(func(t *testing.T, data []byte) {
 		certs, err := parseCertificates(data)
-		if err == nil && (len(certs) == 0 || len(certs) > MaxBundle) {
-			t.Fatalf("%d certificates", len(certs))
+		if err == nil {
+			require.NotEmpty(t, certs)
+			require.LessOrEqual(t, len(certs), MaxBundle)
 		}
+
 		for _, c := range certs {
-			if n, err := NameOf(c); err == nil && n.Check() != nil {
-				t.Fatalf("NameOf accepted the invalid name %v", n)
+			n, err := NameOf(c)
+			if err == nil {
+				require.NoError(t, n.Check())
 			}
 		}
 	})
@@ -175,86 +185,118 @@ func (f *testFiles) open() (*Keeper, error) {
 	return k, err
 }
 
-func TestFiles(t *testing.T) {
+func TestKeyOfANodeIsPrivate(t *testing.T) {
+	f := newTestFiles(t)
+
+	f.issue(f.ca(), self, time.Hour)
+
+	info, err := os.Stat(f.files.Key)
+	f.must(err)
+	assert.EqualValues(t, 0o600, info.Mode().Perm())
+}
+
+func TestCertificateNamesTheHostsOfItsNode(t *testing.T) {
+	f := newTestFiles(t)
+
+	f.issue(f.ca(), self, time.Hour)
+
+	certs, err := ReadCertificates(f.files.Cert)
+	f.must(err)
+	assert.Equal(t, "127.0.0.1", certs[0].IPAddresses[0].String())
+	assert.Equal(t, "ns1.example", certs[0].DNSNames[0])
+}
+
+func TestExistingFilesAreNotOverwritten(t *testing.T) {
 	f := newTestFiles(t)
 	ca := f.ca()
 	f.issue(ca, self, time.Hour)
-	info, err := os.Stat(f.files.Key)
-	f.must(err)
-	if info.Mode().Perm() != 0o600 {
-		t.Errorf("the key has permissions %v", info.Mode())
-	}
-	certs, err := ReadCertificates(f.files.Cert)
-	f.must(err)
-	if c := certs[0]; !c.IPAddresses[0].Equal(net.IPv4(127, 0, 0, 1)) || c.DNSNames[0] != "ns1.example" {
-		t.Errorf("hosts %v %v", c.IPAddresses, c.DNSNames)
-	}
-	if err := WritePair(f.files.Cert, f.files.Key, certs, ca.key, false); err == nil {
-		t.Error("a certificate was overwritten")
-	}
 	keyFile := filepath.Join(t.TempDir(), "ca.key")
 	f.must(ca.WriteKey(keyFile))
-	if err := ca.WriteKey(keyFile); err == nil {
-		t.Error("the key of a CA was overwritten")
-	}
+
+	assert.Error(t, WritePair(f.files.Cert, f.files.Key, []*x509.Certificate{ca.Cert}, ca.key, false), "the files of a node")
+	assert.Error(t, ca.WriteKey(keyFile), "the key of a CA")
+}
+
+func TestKeyLoadsOnlyItsOwnCA(t *testing.T) {
+	f := newTestFiles(t)
+	ca := f.ca()
+	keyFile := filepath.Join(t.TempDir(), "ca.key")
+	f.must(ca.WriteKey(keyFile))
+
 	again, err := LoadCA(f.files.CA, keyFile)
-	if err != nil || !again.Cert.Equal(ca.Cert) {
-		t.Errorf("reload: %v", err)
-	}
-	f.ca()
-	if _, err := LoadCA(f.files.CA, keyFile); err == nil {
-		t.Error("the key of another CA was accepted")
-	}
+	require.NoError(t, err)
+	assert.True(t, again.Cert.Equal(ca.Cert))
+
+	f.ca() // replaces the certificate
+	_, err = LoadCA(f.files.CA, keyFile)
+	assert.ErrorContains(t, err, "no CA certificate for the key")
 }
 
 func TestOpenRejectsInvalidFiles(t *testing.T) {
-	for _, tt := range []struct {
-		rule string
-		do   func(f *testFiles)
-		want string // expected error; "" if the files are accepted
+	tests := []struct {
+		name    string
+		prepare func(f *testFiles)
+		want    string // expected error; "" if the files are accepted
 	}{
-		{"matching files", func(f *testFiles) { f.issue(f.ca(), self, time.Hour) }, ""},
-		{"an expired certificate is used, and logged as an error", func(f *testFiles) { f.issue(f.ca(), self, -time.Minute) }, ""},
-		{"missing files", func(f *testFiles) {}, "eider certificate init"},
+		{name: "matching files", prepare: func(f *testFiles) { f.issue(f.ca(), self, time.Hour) }, want: ""},
 		{
-			"the certificate of another node",
-			func(f *testFiles) { f.issue(f.ca(), Name{"eider", RoleNode, "1"}, time.Hour) }, "eider://eider/node/1",
+			name:    "an expired certificate is used, and logged as an error",
+			prepare: func(f *testFiles) { f.issue(f.ca(), self, -time.Minute) },
+			want:    "",
+		},
+		{name: "missing files", prepare: func(f *testFiles) {}, want: "eider certificate init"},
+		{
+			name:    "the certificate of another node",
+			prepare: func(f *testFiles) { f.issue(f.ca(), Name{Cluster: "eider", Role: RoleNode, ID: "1"}, time.Hour) },
+			want:    "eider://eider/node/1",
 		},
 		{
-			"certificate of another cluster",
-			func(f *testFiles) { f.issue(f.ca(), Name{"other", RoleNode, "0"}, time.Hour) }, "eider://other/node/0",
+			name:    "certificate of another cluster",
+			prepare: func(f *testFiles) { f.issue(f.ca(), Name{Cluster: "other", Role: RoleNode, ID: "0"}, time.Hour) },
+			want:    "eider://other/node/0",
 		},
-		{"certificate of an operator", func(f *testFiles) { f.issue(f.ca(), Name{"eider", RoleOperator, "0"}, time.Hour) }, "usage"},
-		{"unknown CA", func(f *testFiles) { f.issue(f.ca(), self, time.Hour); f.ca() }, "unknown authority"},
-		{"key of another certificate", func(f *testFiles) {
+		{
+			name:    "certificate of an operator",
+			prepare: func(f *testFiles) { f.issue(f.ca(), Name{Cluster: "eider", Role: RoleOperator, ID: "0"}, time.Hour) },
+			want:    "usage",
+		},
+		{name: "unknown CA", prepare: func(f *testFiles) { f.issue(f.ca(), self, time.Hour); f.ca() }, want: "unknown authority"},
+		{name: "key of another certificate", prepare: func(f *testFiles) {
 			ca := f.ca()
 			f.issue(ca, self, time.Hour)
 			key, err := os.ReadFile(f.files.Key)
 			f.must(err)
 			f.issue(ca, self, time.Hour)
 			f.must(os.WriteFile(f.files.Key, key, 0o600))
-		}, "does not match"},
+		}, want: "does not match"},
 		{
-			"key that is readable by everyone",
-			func(f *testFiles) { f.issue(f.ca(), self, time.Hour); f.must(os.Chmod(f.files.Key, 0o644)) }, "readable by everyone",
+			name:    "key that is readable by everyone",
+			prepare: func(f *testFiles) { f.issue(f.ca(), self, time.Hour); f.must(os.Chmod(f.files.Key, 0o644)) },
+			want:    "readable by everyone",
 		},
-		{"node certificate instead of a CA certificate", func(f *testFiles) {
+		{name: "node certificate instead of a CA certificate", prepare: func(f *testFiles) {
 			f.issue(f.ca(), self, time.Hour)
 			data, err := os.ReadFile(f.files.Cert)
 			f.must(err)
 			f.must(os.WriteFile(f.files.CA, data, 0o600))
-		}, "not a CA certificate"},
-		{"rubbish", func(f *testFiles) {
+		}, want: "not a CA certificate"},
+		{name: "rubbish", prepare: func(f *testFiles) {
 			f.issue(f.ca(), self, time.Hour)
 			f.must(os.WriteFile(f.files.CA, []byte("x"), 0o600))
-		}, "no certificate found"},
-	} {
-		t.Run(tt.rule, func(t *testing.T) {
+		}, want: "no certificate found"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
 			f := newTestFiles(t)
-			tt.do(f)
+			tt.prepare(f)
+
 			_, err := f.open()
-			if (tt.want == "" && err != nil) || (tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want))) {
-				t.Errorf("got %v, want %q", err, tt.want)
+
+			if tt.want == "" {
+				assert.NoError(t, err)
+			} else {
+				assert.ErrorContains(t, err, tt.want)
 			}
 		})
 	}
@@ -266,51 +308,69 @@ func TestReload(t *testing.T) {
 	f.issue(ca, self, time.Hour)
 	k, err := f.open()
 	f.must(err)
+
 	changes := 0
 	k.OnChange(func() { changes++ })
-	f.must(k.Reload())
-	if changes != 0 {
-		t.Error("OnChange was called without a change")
-	}
 	before, _ := k.Expiry()
-	f.must(os.WriteFile(f.files.Cert, []byte("half a certif"), 0o600))
-	for range 3 {
-		if k.Reload() == nil {
-			t.Error("a partial file was accepted")
+
+	t.Run("unchanged files are no change", func(t *testing.T) {
+		require.NoError(t, k.Reload())
+
+		assert.Zero(t, changes)
+	})
+
+	t.Run("a partial file is rejected, and logged once", func(t *testing.T) {
+		require.NoError(t, os.WriteFile(f.files.Cert, []byte("half a certif"), 0o600))
+
+		for range 3 {
+			assert.Error(t, k.Reload(), "a partial file was accepted")
 		}
-	}
-	if now, _ := k.Expiry(); now != before || k.FailedReloads() != 1 || strings.Count(f.log.String(), "not reloaded") != 1 {
-		t.Errorf("expires %v, before %v; %d failures; log %s", now, before, k.FailedReloads(), f.log)
-	}
+
+		now, _ := k.Expiry()
+		assert.Equal(t, before, now)
+		assert.EqualValues(t, 1, k.FailedReloads())
+		assert.Equal(t, 1, strings.Count(f.log.String(), "not reloaded"))
+	})
+
 	f.issue(ca, self, 40*24*time.Hour)
-	f.must(k.Reload())
-	if now, _ := k.Expiry(); changes != 1 || !now.After(before) {
-		t.Errorf("%d changes, expires %v", changes, now)
-	}
+
+	t.Run("a new certificate is used", func(t *testing.T) {
+		require.NoError(t, k.Reload())
+
+		now, _ := k.Expiry()
+		assert.Equal(t, 1, changes)
+		assert.True(t, now.After(before))
+	})
 }
 
 func TestExpiryIsLogged(t *testing.T) {
-	for _, tt := range []struct {
-		rule, want string
+	tests := []struct {
+		name, want string
 		life       time.Duration
 	}{
-		{"far away", "", 60 * 24 * time.Hour},
-		{"near", "level=WARN msg=\"certificate expires soon\"", 15 * time.Minute}, // valid since an hour ago
-		{"short, but new", "", 20 * 24 * time.Hour},
-		{"over", "level=ERROR msg=\"certificate expired", -time.Minute},
-	} {
-		t.Run(tt.rule, func(t *testing.T) {
+		{name: "far away", want: "", life: 60 * 24 * time.Hour},
+		{name: "near", want: "level=WARN msg=\"certificate expires soon\"", life: 15 * time.Minute}, // valid since an hour ago
+		{name: "short, but new", want: "", life: 20 * 24 * time.Hour},
+		{name: "over", want: "level=ERROR msg=\"certificate expired", life: -time.Minute},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
 			f := newTestFiles(t)
 			f.issue(f.ca(), self, tt.life)
 			k, err := f.open()
 			f.must(err)
+
 			k.poll()
 			k.poll()
-			got := f.log.String()
-			if (tt.want == "" && got != "") || strings.Count(got, "msg=\"certificate expire") != min(len(tt.want), 1) ||
-				!strings.Contains(got, tt.want) {
-				t.Errorf("got %q", got)
+
+			logged := f.log.String()
+			if tt.want == "" {
+				assert.Empty(t, logged)
+				return
 			}
+			assert.Contains(t, logged, tt.want)
+			assert.Equal(t, 1, strings.Count(logged, `msg="certificate expire`))
 		})
 	}
 }
@@ -339,32 +399,39 @@ func TestTransitionalCAIsTrustedOnlyOnRequestOrAsIssuer(t *testing.T) {
 	f := newTestFiles(t)
 	old := f.ca()
 	next := f.ca()
-	f.must(os.WriteFile(f.files.CA, Bundle{[]*x509.Certificate{next.Cert}, []*x509.Certificate{old.Cert}, "3fa1"}.Encode(), 0o600))
-	if b, err := ReadBundle(f.files.CA); err != nil || len(b.CAs) != 1 || len(b.Transitional) != 1 || b.NextSecret != "3fa1" {
-		t.Fatalf("ReadBundle = %+v, %v; want one CA, one transitional CA and the next secret 3fa1", b, err)
-	}
-	peer, _, err := old.Issue(Name{"eider", RoleOperator, "thief"}, nil, time.Now(), time.Hour)
+	f.must(os.WriteFile(f.files.CA,
+		Bundle{CAs: []*x509.Certificate{next.Cert}, Transitional: []*x509.Certificate{old.Cert}, NextSecret: "3fa1"}.Encode(), 0o600))
+
+	b, err := ReadBundle(f.files.CA)
+	require.NoError(t, err)
+	require.Len(t, b.CAs, 1)
+	require.Len(t, b.Transitional, 1)
+	require.Equal(t, "3fa1", b.NextSecret)
+
+	peer, _, err := old.Issue(Name{Cluster: "eider", Role: RoleOperator, ID: "thief"}, nil, time.Now(), time.Hour)
 	f.must(err)
-	for _, tt := range []struct {
-		rule      string
+
+	tests := []struct {
+		name      string
 		issuer    *CA
 		allowed   *CA
 		isTrusted bool
 	}{
-		{"not by default", next, nil, false},
-		{"on request", next, old, true},
-		{"not on the request for another CA", next, next, false},
-		{"as the issuer of the node", old, next, true},
-	} {
+		{name: "not by default", issuer: next},
+		{name: "on request", issuer: next, allowed: old, isTrusted: true},
+		{name: "not on the request for another CA", issuer: next, allowed: next},
+		{name: "as the issuer of the node", issuer: old, allowed: next, isTrusted: true},
+	}
+
+	for _, tt := range tests {
 		f.issue(tt.issuer, self, time.Hour)
 		k, err := f.open()
 		f.must(err)
 		if tt.allowed != nil {
 			k.AllowTransitional(func(id string) bool { return id == CAID(tt.allowed.Cert) })
 		}
-		if k.Trusts(tls.ConnectionState{PeerCertificates: []*x509.Certificate{peer}}, RoleOperator) != tt.isTrusted {
-			t.Errorf("%s: want %v", tt.rule, tt.isTrusted)
-		}
+
+		assert.Equal(t, tt.isTrusted, k.Trusts(tls.ConnectionState{PeerCertificates: []*x509.Certificate{peer}}, RoleOperator), tt.name)
 	}
 }
 

@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func (f *testFiles) openPublic(look time.Duration) (*PublicCertificate, error) {
@@ -31,37 +34,47 @@ func (f *testFiles) waitUntil(failure string, condition func() bool) {
 
 // Certificates of any CA are accepted. Each problem has its own error message.
 func TestOpenPublicRejectsInvalidFiles(t *testing.T) {
-	for _, tt := range []struct {
-		rule string
-		do   func(f *testFiles)
-		want string // expected error; "" if the files are accepted
+	tests := []struct {
+		name    string
+		prepare func(f *testFiles)
+		want    string // expected error; "" if the files are accepted
 	}{
-		{"unknown CA", func(f *testFiles) { f.issue(f.ca(), self, time.Hour); f.must(os.Remove(f.files.CA)) }, ""},
-		{"an expired certificate is used, and logged as an error", func(f *testFiles) { f.issue(f.ca(), self, -time.Minute) }, ""},
-		{"missing files", func(f *testFiles) {}, "fullchain.pem and privkey.pem"},
-		{"key of another certificate", func(f *testFiles) {
+		{name: "unknown CA", prepare: func(f *testFiles) { f.issue(f.ca(), self, time.Hour); f.must(os.Remove(f.files.CA)) }, want: ""},
+		{
+			name:    "an expired certificate is used, and logged as an error",
+			prepare: func(f *testFiles) { f.issue(f.ca(), self, -time.Minute) },
+			want:    "",
+		},
+		{name: "missing files", prepare: func(f *testFiles) {}, want: "fullchain.pem and privkey.pem"},
+		{name: "key of another certificate", prepare: func(f *testFiles) {
 			f.issue(f.ca(), self, time.Hour)
 			other := newTestFiles(t)
 			other.issue(other.ca(), self, time.Hour)
 			f.must(os.Rename(other.files.Key, f.files.Key))
-		}, "does not match the certificate"},
-		{"CA certificate first", func(f *testFiles) {
+		}, want: "does not match the certificate"},
+		{name: "CA certificate first", prepare: func(f *testFiles) {
 			ca := f.ca()
 			f.issue(ca, self, time.Hour)
 			own, err := ReadCertificates(f.files.Cert)
 			f.must(err)
 			f.must(WriteBundle(f.files.Cert, []*x509.Certificate{ca.Cert, own[0]}))
-		}, "must come first"},
-		{"certificate of an operator, which is for clients", func(f *testFiles) {
+		}, want: "must come first"},
+		{name: "certificate of an operator, which is for clients", prepare: func(f *testFiles) {
 			f.issue(f.ca(), Name{Cluster: self.Cluster, Role: RoleOperator, ID: "alice"}, time.Hour)
-		}, "not a server certificate"},
-	} {
-		t.Run(tt.rule, func(t *testing.T) {
+		}, want: "not a server certificate"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
 			f := newTestFiles(t)
-			tt.do(f)
+			tt.prepare(f)
+
 			_, err := f.openPublic(-1)
-			if (tt.want == "" && err != nil) || (tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want))) {
-				t.Errorf("got %v, want %q", err, tt.want)
+
+			if tt.want == "" {
+				assert.NoError(t, err)
+			} else {
+				assert.ErrorContains(t, err, tt.want)
 			}
 		})
 	}
@@ -70,13 +83,16 @@ func TestOpenPublicRejectsInvalidFiles(t *testing.T) {
 // A node starts without its certificate, and uses it once it exists.
 func TestPublicCertificateAddedAfterStart(t *testing.T) {
 	f := newTestFiles(t)
+
 	p, err := f.openPublic(time.Millisecond)
-	if err == nil || p.FailedReloads() != 1 || !p.Expiry().IsZero() || !p.RenewalDue().IsZero() {
-		t.Errorf("without files: %v, %d failures, expires %v", err, p.FailedReloads(), p.Expiry())
-	}
-	if _, err := p.Get(nil); err == nil {
-		t.Error("Get returned a certificate without files")
-	}
+	require.Error(t, err, "without files")
+	assert.EqualValues(t, 1, p.FailedReloads())
+	assert.Zero(t, p.Expiry())
+	assert.Zero(t, p.RenewalDue())
+
+	_, err = p.Get(nil)
+	assert.Error(t, err, "Get returned a certificate without files")
+
 	f.issue(f.ca(), self, time.Hour)
 	f.waitUntil("certificate not loaded", func() bool { _, err := p.Get(nil); return err == nil })
 }
@@ -111,24 +127,21 @@ func TestPublicSwitchesToOtherFiles(t *testing.T) {
 	f.issue(ca, self, time.Hour)
 	p, err := f.openPublic(-1)
 	f.must(err)
+
 	before := p.Expiry()
-	if _, err := p.PrepareSwitch(other.files.Cert, other.files.Key); err == nil {
-		t.Error("missing files were accepted")
-	}
+	_, err = p.PrepareSwitch(other.files.Cert, other.files.Key)
+	assert.Error(t, err, "missing files were accepted")
+
 	other.issue(ca, self, 2*time.Hour)
 	activate, err := p.PrepareSwitch(other.files.Cert, other.files.Key)
 	f.must(err)
-	if !p.Expiry().Equal(before) {
-		t.Error("the new files are used too early")
-	}
+	assert.Equal(t, before, p.Expiry(), "the new files are used too early")
+
 	activate()
-	if !p.Expiry().After(before) {
-		t.Error("the new files are not used")
-	}
+	assert.True(t, p.Expiry().After(before), "the new files are not used")
+
 	other.issue(ca, self, 3*time.Hour)
 	before = p.Expiry()
 	f.must(p.Reload())
-	if !p.Expiry().After(before) {
-		t.Error("changes of the new files are ignored")
-	}
+	assert.True(t, p.Expiry().After(before), "changes of the new files are ignored")
 }

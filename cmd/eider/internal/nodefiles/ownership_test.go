@@ -10,6 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/pki"
 )
 
@@ -52,22 +55,18 @@ func TestOnlyKeysOfRetiredCAsAreRemoved(t *testing.T) {
 	cas := map[string]*x509.Certificate{}
 	for _, name := range []string{"ca.key", "replaced-old.key", "replaced-unknown.key"} {
 		ca, err := pki.NewCA("eider", time.Now(), time.Hour)
-		if err == nil {
-			cas[name], err = ca.Cert, ca.WriteKey(filepath.Join(caKeyDir(dir), name))
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+		require.NoError(t, ca.WriteKey(filepath.Join(caKeyDir(dir), name)))
+		cas[name] = ca.Cert
 	}
+
 	caFile := filepath.Join(dir, "ca.pem")
 	both := []*x509.Certificate{cas["ca.key"], cas["replaced-old.key"]}
-	err := errors.Join(pki.WriteBundle(caFile, both), RemoveRetiredKeys(dir, caFile, pki.Bundle{CAs: both[:1], Transitional: both[1:]}))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name := range cas {
-		if isKept := exists(filepath.Join(caKeyDir(dir), name)); isKept == (name == "replaced-old.key") {
-			t.Errorf("%s is kept: %v", name, isKept)
-		}
-	}
+	require.NoError(t, pki.WriteBundle(caFile, both))
+
+	require.NoError(t, RemoveRetiredKeys(dir, caFile, pki.Bundle{CAs: both[:1], Transitional: both[1:]}))
+
+	assert.NoFileExists(t, filepath.Join(caKeyDir(dir), "replaced-old.key"))
+	assert.FileExists(t, filepath.Join(caKeyDir(dir), "replaced-unknown.key"))
+	assert.FileExists(t, filepath.Join(caKeyDir(dir), "ca.key"))
 }

@@ -7,7 +7,6 @@ import (
 	"crypto/x509/pkix"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -20,31 +19,36 @@ import (
 func TestFilesNeverUndoCARotation(t *testing.T) {
 	newCA := func(age time.Duration) string {
 		ca, err := pki.NewCA("eider", time.Now().Add(-age), 24*time.Hour)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return string(encodeCertificate(ca.Cert))
 	}
+
 	old := newCA(time.Hour)
 	next := newCA(0)
 	path := filepath.Join(t.TempDir(), "ca.pem")
-	for _, tt := range []struct{ rule, installed, offered, advice string }{
-		{"new host", "", next + old, ""},
-		{"rotation", old, next + old, ""},
-		{"renewal during a rotation", next + old, next + old, ""},
-		{"retirement", next + old, next, ""},
-		{"host has missed the rotation", old, next, ""},
-		{"source has missed the rotation", next + old, old, "rotate-ca"},
-		{"old archive", next, old, "rotate-ca"},
-		{"source has missed the retirement", next, next + old, "retire-ca"},
-	} {
-		if err := os.WriteFile(path, []byte(tt.installed), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		err := checkCAs(path, []byte(tt.offered))
-		if (err == nil) != (tt.advice == "") || (err != nil && !strings.Contains(err.Error(), tt.advice)) {
-			t.Errorf("%s: %v, want the advice %q", tt.rule, err, tt.advice)
-		}
+	tests := []struct{ name, installed, offered, advice string }{
+		{name: "new host", installed: "", offered: next + old},
+		{name: "rotation", installed: old, offered: next + old},
+		{name: "renewal during a rotation", installed: next + old, offered: next + old},
+		{name: "retirement", installed: next + old, offered: next},
+		{name: "host has missed the rotation", installed: old, offered: next},
+		{name: "source has missed the rotation", installed: next + old, offered: old, advice: "rotate-ca"},
+		{name: "old archive", installed: next, offered: old, advice: "rotate-ca"},
+		{name: "source has missed the retirement", installed: next, offered: next + old, advice: "retire-ca"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			require.NoError(t, os.WriteFile(path, []byte(tt.installed), 0o600))
+
+			err := checkCAs(path, []byte(tt.offered))
+
+			if tt.advice == "" {
+				assert.NoError(t, err)
+			} else {
+				assert.ErrorContains(t, err, tt.advice)
+			}
+		})
 	}
 }
 

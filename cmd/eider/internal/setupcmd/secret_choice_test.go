@@ -1,10 +1,8 @@
 package setupcmd
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -14,8 +12,8 @@ import (
 )
 
 func TestNewClusterNeverGuessesItsSecret(t *testing.T) {
-	for _, tt := range []struct {
-		rule     string
+	tests := []struct {
+		name     string
 		secrets  int
 		isRecord bool // the host has recorded that the second secret has retired the first
 		isCopy   bool // the secrets are a copy for a host without a configuration
@@ -23,50 +21,52 @@ func TestNewClusterNeverGuessesItsSecret(t *testing.T) {
 		want     int  // number of the current secret; 0: no record is needed
 		refusal  string
 	}{
-		{rule: "one secret needs no choice", secrets: 1},
-		{rule: "several secrets need --secret", secrets: 2, refusal: "add --secret"},
-		{rule: "--secret chooses", secrets: 2, named: 2, want: 2},
-		{rule: "a record chooses", secrets: 2, isRecord: true, want: 2},
-		{rule: "a later secret makes the record uncertain", secrets: 3, isRecord: true, refusal: "add --secret"},
-		{rule: "--secret overrides the record", secrets: 3, isRecord: true, named: 3, want: 3},
-		{rule: "a retired secret cannot be named", secrets: 2, isRecord: true, named: 1, refusal: "is retired"},
-		{rule: "a retired secret is not used as the only one", secrets: 1, isRecord: true, refusal: "add --secret"},
-		{rule: "a copy follows its record", isCopy: true, secrets: 2, isRecord: true, named: 1, want: 2},
-		{rule: "a copy without a record uses the named secret", isCopy: true, secrets: 2, named: 1},
-		{rule: "a copy may name the successor", isCopy: true, secrets: 3, isRecord: true, named: 3},
-		{rule: "a copy of only a retired secret is refused", isCopy: true, secrets: 1, isRecord: true, named: 1, refusal: "is retired"},
-		{rule: "an uncertain record still retires", isCopy: true, secrets: 3, isRecord: true, named: 1, refusal: "is retired"},
-	} {
-		t.Run(tt.rule, func(t *testing.T) {
+		{name: "one secret needs no choice", secrets: 1},
+		{name: "several secrets need --secret", secrets: 2, refusal: "add --secret"},
+		{name: "--secret chooses", secrets: 2, named: 2, want: 2},
+		{name: "a record chooses", secrets: 2, isRecord: true, want: 2},
+		{name: "a later secret makes the record uncertain", secrets: 3, isRecord: true, refusal: "add --secret"},
+		{name: "--secret overrides the record", secrets: 3, isRecord: true, named: 3, want: 3},
+		{name: "a retired secret cannot be named", secrets: 2, isRecord: true, named: 1, refusal: "is retired"},
+		{name: "a retired secret is not used as the only one", secrets: 1, isRecord: true, refusal: "add --secret"},
+		{name: "a copy follows its record", isCopy: true, secrets: 2, isRecord: true, named: 1, want: 2},
+		{name: "a copy without a record uses the named secret", isCopy: true, secrets: 2, named: 1},
+		{name: "a copy may name the successor", isCopy: true, secrets: 3, isRecord: true, named: 3},
+		{name: "a copy of only a retired secret is refused", isCopy: true, secrets: 1, isRecord: true, named: 1, refusal: "is retired"},
+		{name: "an uncertain record still retires", isCopy: true, secrets: 3, isRecord: true, named: 1, refusal: "is retired"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "secret.key")
-			initErr := access.Init(path)
-			first, firstErr := access.SecretIDOf(path)
-			secondFile, second, secondErr := access.AddSecretFile(path, "")
-			thirdFile, third, thirdErr := access.AddSecretFile(path, "")
+			require.NoError(t, access.Init(path))
+			first, err := access.SecretIDOf(path)
+			require.NoError(t, err)
+			secondFile, second, err := access.AddSecretFile(path, "")
+			require.NoError(t, err)
+			thirdFile, third, err := access.AddSecretFile(path, "")
+			require.NoError(t, err)
+
 			files := []string{"", path, secondFile, thirdFile}
 			ids := []string{"", first, second, third}
-
-			err := errors.Join(initErr, firstErr, secondErr, thirdErr)
 			for _, file := range files[1+tt.secrets:] {
-				err = errors.Join(err, os.Remove(file))
+				require.NoError(t, os.Remove(file))
 			}
 			if tt.isRecord {
-				err = errors.Join(err, access.WriteSecretRecord(path, access.SecretChoice{Current: second, Retired: []string{first}}))
-			}
-			if err != nil {
-				t.Fatal(err)
+				require.NoError(t, access.WriteSecretRecord(path, access.SecretChoice{Current: second, Retired: []string{first}}))
 			}
 
 			choice, err := chooseOwnSecret(path, files[tt.named])
 			if tt.isCopy {
 				choice, err = chooseFirstSecret(filepath.Join(t.TempDir(), "secret.key"), files[tt.named])
 			}
-			if (err != nil) != (tt.refusal != "") || (err != nil && !strings.Contains(err.Error(), tt.refusal)) {
-				t.Fatalf("got the error %v, want %q", err, tt.refusal)
+
+			if tt.refusal != "" {
+				assert.ErrorContains(t, err, tt.refusal)
+				return
 			}
-			if err == nil && choice.Current != ids[tt.want] {
-				t.Errorf("got %+v, want the current secret %q", choice, ids[tt.want])
-			}
+			require.NoError(t, err)
+			assert.Equal(t, ids[tt.want], choice.Current)
 		})
 	}
 }
