@@ -6,12 +6,13 @@ import (
 	"errors"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -47,24 +48,24 @@ func TestCompare(t *testing.T) {
 	c := StartCluster(t, 1, nil)
 	Run(t, c, "zone", "load", ExampleZone(t))
 	addr := "@" + c.Nodes[0].Query
+
 	t.Run("no differences", func(t *testing.T) {
 		for _, m := range []*others.Make{others.NSD, others.Knot, others.BIND, others.PowerDNS} {
 			t.Run(m.Name, func(t *testing.T) {
 				t.Parallel()
 				old := startReferenceServer(t, c, m)
+
 				out := Run(t, c, "compare", "@"+old.Addr, addr, "--zone", "example.org", "--rate", "0")
-				if !regexp.MustCompile(`^\d\d\d queries, 0 differences`).MatchString(out) {
-					t.Errorf("got\n%s", out)
-				}
+				assert.Regexp(t, `^\d\d\d queries, 0 differences`, out)
 				if m != others.NSD {
 					return
 				}
-				if all := RunEider(t, c, "compare", "@"+old.Addr, addr, "--transfer", "example.org"); firstWord(all) != firstWord(out) {
-					t.Errorf("with --transfer: got\n%s\nwant\n%s", all, out)
-				}
-				if all := RunEider(t, c, "compare", old.Addr, addr, "--zone-file", ExampleZone(t)); firstWord(all) != firstWord(out) {
-					t.Errorf("with --zone-file: got\n%s\nwant\n%s", all, out)
-				}
+
+				all := RunEider(t, c, "compare", "@"+old.Addr, addr, "--transfer", "example.org")
+				assert.Equal(t, firstWord(out), firstWord(all), "with --transfer")
+
+				all = RunEider(t, c, "compare", old.Addr, addr, "--zone-file", ExampleZone(t))
+				assert.Equal(t, firstWord(out), firstWord(all), "with --zone-file")
 			})
 		}
 	})
@@ -74,28 +75,37 @@ func TestCompare(t *testing.T) {
 	Run(t, c, "record", "set", "mail.example.org", "3600", "A", "192.0.2.26")
 	list := filepath.Join(t.TempDir(), "list")
 	WriteFile(t, list, "www.example.org A\nwww.example.org A\nweb.example.org A\nmail.example.org A\nwww.example.net A\n")
-	out, err := c.Run("compare", "@"+old.Addr, addr, list, "--settle", "0s")
-	for _, want := range []string{
-		"4 queries, 2 differences", "1  rcode (OLD NOERROR, NEW NXDOMAIN)", "- web.example.org. 3600 IN CNAME www.example.org.",
-		"1  answer:", "- mail.example.org. 3600 IN A 192.0.2.25", "+ mail.example.org. 3600 IN A 192.0.2.26",
-	} {
-		if !strings.Contains(out, want) {
-			t.Errorf("%q is not in\n%s", want, out)
+
+	t.Run("differences by cause", func(t *testing.T) {
+		out, err := c.Run("compare", "@"+old.Addr, addr, list, "--settle", "0s")
+
+		for _, want := range []string{
+			"4 queries, 2 differences", "1  rcode (OLD NOERROR, NEW NXDOMAIN)", "- web.example.org. 3600 IN CNAME www.example.org.",
+			"1  answer:", "- mail.example.org. 3600 IN A 192.0.2.25", "+ mail.example.org. 3600 IN A 192.0.2.26",
+		} {
+			assert.Contains(t, out, want)
 		}
-	}
-	if code := exitCode(err); code != 1 {
-		t.Errorf("exit status with differences is %d, want 1", code)
-	}
-	out, err = c.Run("compare", "@"+old.Addr, addr, list, "--settle", "0s", "--json")
-	lines := strings.Split(strings.TrimSpace(out), "\n")
-	var difference struct{ Name, Cause string }
-	var summary struct {
-		Summary struct{ Questions, Differences int }
-	}
-	if len(lines) != 3 || json.Unmarshal([]byte(lines[0]), &difference) != nil || difference.Name == "" || difference.Cause == "" ||
-		json.Unmarshal([]byte(lines[2]), &summary) != nil || summary.Summary.Differences != 2 || exitCode(err) != 1 {
-		t.Errorf("with --json: %v\n%s", err, out)
-	}
+		assert.Equal(t, 1, exitCode(err))
+	})
+
+	t.Run("differences as JSON", func(t *testing.T) {
+		out, err := c.Run("compare", "@"+old.Addr, addr, list, "--settle", "0s", "--json")
+
+		assert.Equal(t, 1, exitCode(err))
+		lines := strings.Split(strings.TrimSpace(out), "\n")
+		require.Len(t, lines, 3)
+
+		var difference struct{ Name, Cause string }
+		require.NoError(t, json.Unmarshal([]byte(lines[0]), &difference))
+		assert.NotEmpty(t, difference.Name)
+		assert.NotEmpty(t, difference.Cause)
+
+		var summary struct {
+			Summary struct{ Questions, Differences int }
+		}
+		require.NoError(t, json.Unmarshal([]byte(lines[2]), &summary))
+		assert.Equal(t, 2, summary.Summary.Differences)
+	})
 }
 
 func firstWord(s string) string {
@@ -115,12 +125,14 @@ func exitCode(err error) int {
 func TestCompareShadow(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "the other server does not sign")
+
 	socket := filepath.Join(t.TempDir(), "dnstap.sock")
 	c := NewCluster(t, 1, map[string]any{})
 	SetNodeConfig(t, c, c.Nodes[0].ID, map[string]any{"dnstap": map[string]any{"to": socket}})
 	Must(t, c.StartAll("-z", ExampleZone(t)))
 	WaitData(t, c.Nodes[0], "sip1.example.org.", dns.TypeA, "192.0.2.31")
 	other := startReferenceServer(t, c, others.Knot)
+
 	cmd := exec.Command(Binary, "compare", "@"+c.Nodes[0].Query, "@"+other.Addr, "--dnstap", socket)
 	var out bytes.Buffer
 	cmd.Stdout = &out
@@ -129,15 +141,17 @@ func TestCompareShadow(t *testing.T) {
 	Must(t, eidertest.Until("the node is connected to dnstap", func() bool {
 		return MetricValue(t, c.Nodes[0], "eider_dnstap_connected") == 1
 	}))
+
 	for _, name := range []string{"www.example.org.", "sip1.example.org.", "nothing.example.org."} {
 		_, err := c.Nodes[0].Ask("udp", name, dns.TypeA)
 		Must(t, err)
 	}
+
 	// `eider compare` queries the node too, so each query is logged twice. It skips the duplicates.
 	Must(t, eidertest.Until("the queries were logged", func() bool { return MetricValue(t, c.Nodes[0], "eider_dnstap_sent_total") >= 6 }))
 	Must(t, cmd.Process.Signal(syscall.SIGINT))
-	err := cmd.Wait()
-	if err != nil || !strings.Contains(out.String(), " queries, 0 differences") || strings.HasPrefix(out.String(), "0 ") {
-		t.Errorf("compare returned %v, want some queries and 0 differences:\n%s", err, out.String())
-	}
+
+	require.NoError(t, cmd.Wait(), "output: %s", &out)
+	assert.Contains(t, out.String(), " queries, 0 differences")
+	assert.NotRegexp(t, "^0 ", out.String())
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -51,40 +53,48 @@ func (a accessAttempt) String() string {
 	return fmt.Sprintf("%s of %s in %s from %s with key %q", a.operation, a.owner, a.zone, a.from, a.key)
 }
 
-// send sends the request and returns whether it was allowed, and the answer section. An update
-// deletes a nonexistent record, so it changes nothing.
-func (a accessAttempt) send(server string, timeout time.Duration) (allowed bool, answer string, err error) {
-	m := new(dns.Msg)
+// request returns the message of the attempt. An update deletes a nonexistent record, so it changes nothing.
+func (a accessAttempt) request() (*dns.Msg, error) {
 	owner := a.owner + "." + a.zone + "."
 	if a.owner == "@" {
 		owner = a.zone + "."
 	}
-	network := "udp"
-	qtype, isQuery := strings.CutPrefix(a.operation, "query ")
-	switch {
-	case isQuery:
-		m.SetQuestion(owner, dns.StringToType[qtype])
-	case a.operation == "transfer":
-		m.SetAxfr(a.zone + ".")
-		network = "tcp"
-	default:
-		m.SetUpdate(a.zone + ".")
-		rdata := map[string]string{"A": "192.0.2.99", "TXT": "absent", "NS": "absent.example."}[a.operation]
-		rr, err := dns.NewRR(owner + " 0 " + a.operation + " " + rdata)
-		if err != nil {
-			return false, "", err
-		}
-		m.Remove([]dns.RR{rr})
+
+	if qtype, isQuery := strings.CutPrefix(a.operation, "query "); isQuery {
+		return new(dns.Msg).SetQuestion(owner, dns.StringToType[qtype]), nil
 	}
-	c := dns.Client{Net: network, Timeout: timeout, Dialer: &net.Dialer{Timeout: timeout}}
+	if a.operation == "transfer" {
+		return new(dns.Msg).SetAxfr(a.zone + "."), nil
+	}
+
+	rdata := map[string]string{"A": "192.0.2.99", "TXT": "absent", "NS": "absent.example."}[a.operation]
+	rr, err := dns.NewRR(owner + " 0 " + a.operation + " " + rdata)
+	if err != nil {
+		return nil, err
+	}
+	update := new(dns.Msg).SetUpdate(a.zone + ".")
+	update.Remove([]dns.RR{rr})
+	return update, nil
+}
+
+// send sends the request and returns whether it was allowed, and the answer section.
+func (a accessAttempt) send(server string, timeout time.Duration) (allowed bool, answer string, err error) {
+	m, err := a.request()
+	if err != nil {
+		return false, "", err
+	}
+
+	c := dns.Client{Net: "udp", Timeout: timeout, Dialer: &net.Dialer{Timeout: timeout}}
 	c.Dialer.LocalAddr = &net.UDPAddr{IP: net.ParseIP(a.from)}
-	if network == "tcp" {
+	if a.operation == "transfer" {
+		c.Net = "tcp"
 		c.Dialer.LocalAddr = &net.TCPAddr{IP: net.ParseIP(a.from)}
 	}
 	if a.key != "" {
 		c.TsigSecret = map[string]string{a.key + ".": UpdateSecret}
 		m.SetTsig(a.key+".", dns.HmacSHA256, 300, time.Now().Unix())
 	}
+
 	r, _, err := c.Exchange(m, server)
 	if r == nil {
 		return false, "", cmp.Or(err, errors.New("no response"))
@@ -92,16 +102,20 @@ func (a accessAttempt) send(server string, timeout time.Duration) (allowed bool,
 	if r.Rcode == dns.RcodeServerFailure { // not a denial: Knot returns it for an unfinished update
 		return false, "", errors.New("server failure")
 	}
+
+	isQuery := strings.HasPrefix(a.operation, "query ")
 	allowed = r.Rcode == dns.RcodeSuccess || (isQuery && r.Rcode == dns.RcodeNameError)
 	if a.operation == "transfer" {
 		return allowed && len(r.Answer) > 0, "", nil
 	}
+
 	var texts []string
 	for _, rr := range r.Answer {
 		if t := rr.Header().Rrtype; t != dns.TypeRRSIG && t != dns.TypeNSEC {
 			texts = append(texts, strings.ToLower(rr.String()))
 		}
 	}
+
 	slices.Sort(texts)
 	return allowed, strings.Join(texts, "\n"), nil
 }
@@ -149,51 +163,67 @@ func (o *importCase) test(t *testing.T, c *eidertest.Cluster) {
 	dir := t.TempDir()
 	replacer := strings.NewReplacer("DIR", dir, "PORT", strconv.Itoa(ports[0]), "SECRET", UpdateSecret)
 	conf := ""
+
 	for name, content := range o.files {
 		path := WriteFile(t, dir+"/"+name, replacer.Replace(content))
 		if slices.Contains(mainConfigNames, name) {
 			conf = path
 		}
 	}
+
 	old := o.make.StartForTest(t, others.Setup{Dir: dir, Port: ports[0], Own: conf})
 	if o.signed {
 		Must(t, eidertest.Until("all zones are signed", func() bool {
 			return !slices.ContainsFunc(o.zones, func(zone string) bool { return !servesDenialOfExistence(old.Addr, zone) })
 		}))
 	}
+
 	out := runImport(t, c, false, append(o.flags, "--yes", conf)...)
 	WantTexts(t, out, o.wantOutput...)
+
 	if o.signed {
 		for _, zone := range o.zones {
 			WantTexts(t, Run(t, c, "dnssec", "check", zone), "OK zone="+zone)
 			before := publicKeysOfZone(t, old.Addr, zone)
 			after := publicKeysOfZone(t, c.Nodes[0].Query, zone)
-			if before != after || before == "" {
-				t.Errorf("the keys of %s changed from\n%s\nto\n%s", zone, before, after)
-			}
+			assert.Equal(t, before, after, "the keys of %s", zone)
+			assert.NotEmpty(t, before, "the keys of %s", zone)
 		}
 	}
-	node := c.Nodes[0].Query
+
+	o.compareAccess(t, old.Addr, c.Nodes[0].Query)
+	if t.Failed() {
+		t.Logf("import output:\n%s", out)
+	}
+}
+
+// compareAccess sends all attempts to both servers. The node may be stricter only if the case gives a reason.
+func (o *importCase) compareAccess(t *testing.T, old, node string) {
 	allowedByBoth := 0
 	allowedOnlyBefore := 0
 	compared := make(map[string]bool)
+
 	for _, a := range o.attempts() {
 		allowedNow, answer, err := a.send(node, eidertest.Patience)
 		Must(t, err)
+
 		timeout := 50 * time.Millisecond // some denied requests get no response
 		if allowedNow {
 			timeout = eidertest.Patience
 		}
-		allowedBefore, want, err := a.send(old.Addr, timeout)
-		if err != nil && allowedNow {
-			t.Errorf("%v is allowed now, but asking the old server failed: %v", a, err)
+		allowedBefore, want, err := a.send(old, timeout)
+		if err != nil {
+			assert.False(t, allowedNow, "%v is allowed now, but asking the old server failed: %v", a, err)
 		}
+
 		// NOKEY matches unsigned requests, and any client can omit its key.
-		if allowedNow && !allowedBefore && a.key != "" && o.make == others.NSD {
+		isNewAccess := allowedNow && !allowedBefore
+		if isNewAccess && a.key != "" && o.make == others.NSD {
 			a.key = ""
-			allowedBefore, want, err = a.send(old.Addr, timeout)
+			allowedBefore, want, err = a.send(old, timeout)
 			Must(t, err)
 		}
+
 		switch {
 		case allowedNow && !allowedBefore:
 			t.Errorf("%v is allowed by Eider, but not by %s", a, o.make.Name)
@@ -201,34 +231,29 @@ func (o *importCase) test(t *testing.T, c *eidertest.Cluster) {
 			t.Errorf("%v: Eider answers\n%s\nthe old server\n%s", a, answer, want)
 		case allowedBefore && !allowedNow:
 			allowedOnlyBefore++
-			if o.stricterReason == "" {
-				t.Errorf("%v is allowed by %s, but not by Eider", a, o.make.Name)
-			}
+			assert.NotEmpty(t, o.stricterReason, "%v is allowed only by %s", a, o.make.Name)
+
 		case allowedNow:
 			allowedByBoth++
 			if a.operation == "transfer" && !compared[a.zone] {
 				compared[a.zone] = true
-				if before, after := o.records(t, old.Addr, a), o.records(t, node, a); before != after {
-					t.Errorf("the records of %s changed from\n%s\nto\n%s", a.zone, before, after)
-				}
+				assert.Equal(t, o.records(t, old, a), o.records(t, node, a), "the records of %s", a.zone)
 			}
 		}
 	}
+
 	t.Logf("%d allowed by both, %d only by %s (%s)", allowedByBoth, allowedOnlyBefore, o.make.Name, o.stricterReason)
-	if allowedByBoth == 0 {
-		t.Error("no request was allowed, so nothing was compared")
-	}
-	if t.Failed() {
-		t.Logf("import output:\n%s", out)
-	}
+	assert.NotZero(t, allowedByBoth, "no request was allowed, so nothing was compared")
 }
 
 // records transfers a zone as the client of a, and omits the records that a signer generates.
 func (o *importCase) records(t *testing.T, server string, a accessAttempt) string {
 	t.Helper()
-	return strings.Join(slices.DeleteFunc(transferWithDig(t, server, a.from, a.key, a.zone+"."), func(rr string) bool {
-		return o.signed && (strings.Contains(rr, "\tSOA\t") || strings.Contains(rr, "\tDNSKEY\t") || strings.Contains(rr, "\tTYPE65534\t"))
-	}), "\n")
+	records := transferWithDig(t, server, a.from, a.key, a.zone+".")
+	if o.signed {
+		records = slices.DeleteFunc(records, regexp.MustCompile(`\t(SOA|DNSKEY|TYPE65534)\t`).MatchString)
+	}
+	return strings.Join(records, "\n")
 }
 
 // servesDenialOfExistence reports whether a server returns NSEC or NSEC3 records, which shows that

@@ -3,11 +3,12 @@ package migration_test
 import (
 	"encoding/json"
 	"fmt"
-	"reflect"
 	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -66,13 +67,14 @@ func TestImportMatchesDryRun(t *testing.T) {
 	for i := range 1001 {
 		fmt.Fprintf(&many, "many A 10.0.%d.%d\n", i/250, i%250)
 	}
-	for _, tt := range []struct {
-		name, config string
-		files        map[string]string
-		sql          string
-		made         map[string]int
-		lost         []string
-		answers      map[string]string // address by name
+
+	tests := []struct {
+		name, config  string
+		files         map[string]string
+		sql           string
+		recordsByZone map[string]int
+		lost          []string
+		answers       map[string]string // address by name
 	}{
 		{
 			name: "PowerDNS with files", config: "pdns.conf",
@@ -91,8 +93,10 @@ zone "auto.test" { type native; file "auto"; }; zone "untyped.test" { file "plai
 				"auto": head + "@ A 127.0.0.5\n@ HTTPS 1 . alpn=h2 ipv4hint=auto ipv6hint=auto\nwww HTTPS 1 mail ipv4hint=auto\n",
 				"odd":  head + "bad A 192.0.2.300\nwww A 192.0.2.2\nwww CNAME mail\nx MOON full\n",
 			},
-			made: map[string]int{"pool.test.": 4, "program.test.": 4, "auto.test.": 6, "untyped.test.": 3, "odd.test.": 4},
-			lost: []string{"zone geo.test: the GeoIP backend", "program.test. for A", "bad.odd.test.", "www.odd.test. CNAME", "MOON"},
+			recordsByZone: map[string]int{"pool.test.": 4, "program.test.": 4, "auto.test.": 6, "untyped.test.": 3, "odd.test.": 4},
+			lost: []string{
+				"zone geo.test: the GeoIP backend", "program.test. for A", "bad.odd.test.", "www.odd.test. CNAME", "MOON",
+			},
 			answers: map[string]string{
 				"mail.pool.test":    "192.0.2.25",
 				"www.program.test":  "192.0.2.2",
@@ -118,7 +122,7 @@ INSERT INTO records (domain_id, name, type, content, ttl)
  (2, 'b.test', 'ALIAS', 'ns1.a.test', 60), (2, 'b.test', 'ALIAS', 'four.a.test', 60),
  (2, 'www.b.test', 'ALIAS', 'four.a.test', 60), (2, 'www.b.test', 'AAAA', '2001:db8::7', 60),
  (2, 'x.b.test', 'CNAME', 'four.a.test', 60), (2, 'x.b.test', 'TXT', 'beside', 60), (2, 'mail.b.test', 'A', '192.0.2.25', 60);`,
-			made: map[string]int{"a.test.": 4, "b.test.": 6},
+			recordsByZone: map[string]int{"a.test.": 4, "b.test.": 6},
 			lost: []string{
 				"to ns1.a.test: a name can have only one, and PowerDNS uses the last", "www.b.test. AAAA: ", "x.b.test. TXT: ",
 			},
@@ -137,44 +141,50 @@ INSERT INTO records (domain_id, name, type, content, ttl)
 					many.String(),
 				"zones/0_25.2.0.192.in-addr.arpa": head + "@ ZONEMD 7 1 1 " + strings.Repeat("ab", 48) + "\nbad A 1.2.3\n",
 			},
-			made:    map[string]int{"absolute.test.": 1003, "beside.test.": 3, "0/25.2.0.192.in-addr.arpa.": 3},
-			lost:    []string{"0/25.2.0.192.in-addr.arpa. ZONEMD: ", "out.example", "many.absolute.test. A: "},
-			answers: map[string]string{"mail.beside.test": "192.0.2.25", "mail.absolute.test": "192.0.2.25"},
+			recordsByZone: map[string]int{"absolute.test.": 1003, "beside.test.": 3, "0/25.2.0.192.in-addr.arpa.": 3},
+			lost:          []string{"0/25.2.0.192.in-addr.arpa. ZONEMD: ", "out.example", "many.absolute.test. A: "},
+			answers:       map[string]string{"mail.beside.test": "192.0.2.25", "mail.absolute.test": "192.0.2.25"},
 		},
-	} {
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			c := NewCluster(t, 1, nil)
 			Must(t, c.StartAll())
 			WaitLeaderKnown(t, c)
+
 			dir := t.TempDir()
 			for name, text := range tt.files {
 				WriteFile(t, dir+"/"+name, strings.ReplaceAll(text, "DIR", dir))
 			}
+
 			if tt.sql != "" {
-				if out, err := RunProgram(t, nil, tt.sql, RequireProgram(t, "sqlite3", "Debian: sqlite3"), dir+"/db"); err != nil {
-					t.Fatalf("sqlite3 failed: %v: %s", err, out)
-				}
+				out, err := RunProgram(t, nil, tt.sql, RequireProgram(t, "sqlite3", "Debian: sqlite3"), dir+"/db")
+				require.NoError(t, err, out)
 			}
+
 			planned := readImportReport(t, Run(t, c, "import", "--json", "--dry-run", dir+"/"+tt.config))
-			if !reflect.DeepEqual(planned.Made, tt.made) || len(planned.Bad) > 0 {
-				t.Errorf("the dry run reports %v, want %v; skipped: %v", planned.Made, tt.made, planned.Bad)
-			}
+			assert.Equal(t, tt.recordsByZone, planned.Made)
+			assert.Empty(t, planned.Bad)
 			WantTexts(t, strings.Join(planned.Remarks, "\n"), tt.lost...)
+
 			done := readImportReport(t, Run(t, c, "import", "--json", "--yes", "--no-compare", dir+"/"+tt.config))
 			records := 0
 			for _, n := range planned.Made {
 				records += n
 			}
-			if !reflect.DeepEqual(done.Made, planned.Made) || !reflect.DeepEqual(done.Remarks, planned.Remarks) ||
-				done.Done.Zones != len(planned.Made) || done.Done.Records != records || len(done.Done.Failures) > 0 {
-				t.Errorf("the dry run reported %+v, the import %+v", planned, done)
-			}
+			assert.Equal(t, planned.Made, done.Made)
+			assert.Equal(t, planned.Remarks, done.Remarks)
+			assert.Len(t, planned.Made, done.Done.Zones)
+			assert.Equal(t, records, done.Done.Records)
+			assert.Empty(t, done.Done.Failures)
+
 			for name, want := range tt.answers {
 				WaitData(t, c.Nodes[0], name, dns.TypeA, want)
 			}
 			Must(t, eidertest.Until("all zones are listed", func() bool {
-				return strings.Count(Run(t, c, "zone", "list"), "\n") >= len(tt.made)
+				return strings.Count(Run(t, c, "zone", "list"), "\n") >= len(tt.recordsByZone)
 			}))
 		})
 	}

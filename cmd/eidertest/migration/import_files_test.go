@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -28,6 +30,16 @@ func runImport(t *testing.T, c *eidertest.Cluster, wantError bool, args ...strin
 	return out
 }
 
+// startNodeWithSecret starts a cluster of one node without zones, which can store keys.
+func startNodeWithSecret(t *testing.T) *eidertest.Cluster {
+	t.Helper()
+	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	Run(t, c, "key", "init-secret")
+	Must(t, c.StartAll())
+	WaitLeaderKnown(t, c)
+	return c
+}
+
 // The import reads BIND's raw files and includes relative to named's directory. A broken file does
 // not block the other zones, and is imported once it is fixed.
 func TestImportBINDZoneFiles(t *testing.T) {
@@ -37,15 +49,17 @@ func TestImportBINDZoneFiles(t *testing.T) {
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Must(t, c.StartAll())
 	WaitLeaderKnown(t, c)
+
 	dir := t.TempDir()
 	WriteFile(t, dir+"/z", oldZone(7))
-	if out, err := exec.Command(compiler, "-i", "none", "-F", "raw", "-o", dir+"/raw", "raw.test", dir+"/z").CombinedOutput(); err != nil {
-		t.Fatalf("compiling the raw zone file failed: %v: %s", err, out)
-	}
+	compilerOutput, err := exec.Command(compiler, "-i", "none", "-F", "raw", "-o", dir+"/raw", "raw.test", dir+"/z").CombinedOutput()
+	require.NoError(t, err, "%s", compilerOutput)
+
 	WriteFile(t, dir+"/sub/including", oldZone(8)+"$INCLUDE more/part\n")
 	WriteFile(t, dir+"/more/part", "part 60 A 192.0.2.3\n")
 	WriteFile(t, dir+"/told", oldZone(6))
 	WriteFile(t, dir+"/broken", oldZone(9)+"oops 60 A 192.0.2.300\n")
+
 	conf := WriteFile(t, dir+"/named.conf", fmt.Sprintf(`options { directory %q; allow-transfer { none; }; };
 key mine { algorithm hmac-sha256; secret %q; };
 zone raw.test { type primary; file "raw"; masterfile-format raw; allow-transfer { key mine; }; };
@@ -55,46 +69,64 @@ zone signed.test { type primary; file "z"; dnssec-policy default; };
 zone told.test { type primary; file "told"; also-notify { 127.0.0.99 key mine; }; };
 view-less-thing { };
 `, dir, UpdateSecret))
+
 	Run(t, c, "key", "init-secret")
 	Run(t, c, "key", "add", "mine") // with a different secret
-
-	WantTexts(t, runImport(t, c, true, conf), "`view-less-thing` in the configuration is unknown; denied to all clients:",
-		"raw.test. serial 2024010107, 5 records from "+dir+"/named.conf:3; denied to all clients: update, transfer, notify, query")
 	const ignoreFlag = "--ignore=view-less-thing"
-	out := runImport(t, c, true, ignoreFlag, conf) // no terminal for the confirmation
-	WantTexts(t, out, "key mine. has a different secret in the cluster", "Zones to create: 3",
-		"raw.test. serial 2024010107, 5 records", "including.test. serial 2024010108, 6 records", "broken.test.: "+dir+"/broken:7:11",
-		"signed.test.: cannot read the DNSSEC keys of the zone: no file Ksigned.test.+*.private",
-		"`view-less-thing` in the configuration is ignored because of --ignore", "use --yes",
-		"with a different secret (unchanged; their access rules are skipped): 1")
-	if r, err := c.Nodes[0].Ask("udp", "raw.test", dns.TypeSOA); err != nil || r.Rcode != dns.RcodeRefused {
-		t.Errorf("the zone was imported without confirmation: %v, %v", r, err)
-	}
 	atTerminal := fmt.Sprintf("%s import -c %s %s %s", c.Bin, c.Config, ignoreFlag, conf)
-	for answer, want := range map[string]string{"no\n": "nothing was imported", "": "use --yes"} {
-		out, err := RunProgram(t, nil, answer, RequireProgram(t, "script", "Debian: bsdutils"), "-qec", atTerminal, "/dev/null")
-		if err == nil || !strings.Contains(out, want) {
-			t.Errorf("answered %q at a terminal: %v\n%s", answer, err, out)
-		}
-	}
-	out, err := RunProgram(t, nil, "y\n", RequireProgram(t, "script", "Debian: bsdutils"), "-qec", atTerminal, "/dev/null")
-	if err == nil {
-		t.Error("exit status 0 despite the broken zone")
-	}
-	WantTexts(t, out, "broken.test",
-		"after replacing it, add its 1 access rule: eider acl add --zone raw.test. --key mine. --allow transfer",
-		"Imported 0 keys, 0 access rules and 3 zones with 16 records.")
-	WaitData(t, c.Nodes[0], "part.including.test", dns.TypeA, "192.0.2.3")
 
-	WriteFile(t, dir+"/broken", oldZone(9))
-	Run(t, c, "record", "add", "mine.raw.test", "60", "A", "192.0.2.4")
-	Run(t, c, "zone", "set", "told.test", "notify=off")
-	Run(t, c, "key", "remove", "mine")
-	WantTexts(t, runImport(t, c, false, ignoreFlag, conf, "--yes", "--unsigned"),
-		"Imported 1 key, 0 access rules and 2 zones with 10 records; skipped 3 existing zones")
-	WaitData(t, c.Nodes[0], "www.broken.test", dns.TypeA, "10.0.0.9")
-	WaitData(t, c.Nodes[0], "www.signed.test", dns.TypeA, "10.0.0.7")
-	WaitData(t, c.Nodes[0], "mine.raw.test", dns.TypeA, "192.0.2.4")
+	t.Run("an unknown option closes the zones", func(t *testing.T) {
+		WantTexts(t, runImport(t, c, true, conf), "`view-less-thing` in the configuration is unknown; denied to all clients:",
+			"raw.test. serial 2024010107, 5 records from "+dir+"/named.conf:3; denied to all clients: update, transfer, notify, query")
+	})
+
+	t.Run("without a terminal, only the plan is shown", func(t *testing.T) {
+		out := runImport(t, c, true, ignoreFlag, conf) // no terminal for the confirmation
+
+		WantTexts(t, out, "key mine. has a different secret in the cluster", "Zones to create: 3",
+			"raw.test. serial 2024010107, 5 records", "including.test. serial 2024010108, 6 records", "broken.test.: "+dir+"/broken:7:11",
+			"signed.test.: cannot read the DNSSEC keys of the zone: no file Ksigned.test.+*.private",
+			"`view-less-thing` in the configuration is ignored because of --ignore", "use --yes",
+			"with a different secret (unchanged; their access rules are skipped): 1")
+
+		r, err := c.Nodes[0].Ask("udp", "raw.test", dns.TypeSOA)
+		require.NoError(t, err)
+		assert.Equal(t, dns.RcodeRefused, r.Rcode, "the zone was imported without confirmation")
+	})
+
+	script := RequireProgram(t, "script", "Debian: bsdutils")
+
+	t.Run("nothing is imported without consent", func(t *testing.T) {
+		for answer, want := range map[string]string{"no\n": "nothing was imported", "": "use --yes"} {
+			out, err := RunProgram(t, nil, answer, script, "-qec", atTerminal, "/dev/null")
+			require.Error(t, err, "answered %q at a terminal", answer)
+			assert.Contains(t, out, want, "answered %q at a terminal", answer)
+		}
+	})
+
+	t.Run("a broken zone does not block the others", func(t *testing.T) {
+		out, err := RunProgram(t, nil, "y\n", script, "-qec", atTerminal, "/dev/null")
+		assert.Error(t, err, "exit status 0 despite the broken zone")
+
+		WantTexts(t, out, "broken.test",
+			"after replacing it, add its 1 access rule: eider acl add --zone raw.test. --key mine. --allow transfer",
+			"Imported 0 keys, 0 access rules and 3 zones with 16 records.")
+		WaitData(t, c.Nodes[0], "part.including.test", dns.TypeA, "192.0.2.3")
+	})
+
+	t.Run("a repetition imports only the repaired zones", func(t *testing.T) {
+		WriteFile(t, dir+"/broken", oldZone(9))
+		Run(t, c, "record", "add", "mine.raw.test", "60", "A", "192.0.2.4")
+		Run(t, c, "zone", "set", "told.test", "notify=off")
+		Run(t, c, "key", "remove", "mine")
+
+		WantTexts(t, runImport(t, c, false, ignoreFlag, conf, "--yes", "--unsigned"),
+			"Imported 1 key, 0 access rules and 2 zones with 10 records; skipped 3 existing zones")
+
+		WaitData(t, c.Nodes[0], "www.broken.test", dns.TypeA, "10.0.0.9")
+		WaitData(t, c.Nodes[0], "www.signed.test", dns.TypeA, "10.0.0.7")
+		WaitData(t, c.Nodes[0], "mine.raw.test", dns.TypeA, "192.0.2.4")
+	})
 }
 
 // If the node dies during an import, each zone is complete with its settings or absent. Repeating
@@ -102,21 +134,21 @@ view-less-thing { };
 func TestImportResumesAfterCrash(t *testing.T) {
 	SkipIfShort(t)
 	t.Parallel()
-	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
-	Run(t, c, "key", "init-secret")
-	Must(t, c.StartAll())
-	WaitLeaderKnown(t, c)
+	c := startNodeWithSecret(t)
+
 	const zones = 5000
 	dir := t.TempDir()
 	WriteFile(t, dir+"/z", oldZone(7))
 	text := fmt.Sprintf("options { directory %q; allow-transfer { key k; }; also-notify { 127.0.0.3 key k; }; };\n"+
 		"key k { algorithm hmac-sha256; secret %q; };\n",
 		dir, UpdateSecret)
+
 	for i := range zones {
 		text += fmt.Sprintf("zone z%d.test { type primary; file \"z\"; };\n", i)
 	}
 	conf := WriteFile(t, dir+"/named.conf", text)
 	result := make(chan string, 1)
+
 	go func() {
 		out, err := c.Run("import", "-c", c.Config, conf, "--yes", "--patience", "5s")
 		if err == nil {
@@ -124,20 +156,25 @@ func TestImportResumesAfterCrash(t *testing.T) {
 		}
 		result <- out
 	}()
+
 	Must(t, eidertest.Until("some zones are imported or the import has exited", func() bool {
 		return len(result) > 0 || len(c.Nodes[0].Data("z100.test", dns.TypeSOA)) == 1
 	}))
+
 	c.Nodes[0].Kill()
 	out := <-result
 	if out == "it did not fail" {
 		t.Skip("the import finished before the node was killed")
 	}
+
 	WantTexts(t, out, " remaining; repeat the command to continue")
+
 	Must(t, c.StartAll())
 	WaitLeaderKnown(t, c)
 	start := time.Now()
 	WantTexts(t, runImport(t, c, false, conf, "--yes"), "Imported 0 keys, 0 access rules and ")
 	t.Logf("the rest took %v", time.Since(start))
+
 	WantTexts(t, runImport(t, c, false, conf, "--yes"), "Nothing to import")
 	for _, i := range []int{0, 100, zones - 1} {
 		WantTexts(t, Run(t, c, "zone", "show", fmt.Sprintf("z%d.test", i)), "notify     127.0.0.3%k", "serial=2024010107")
@@ -152,31 +189,33 @@ func TestImportSignedSecondaryZone(t *testing.T) {
 	t.Parallel()
 	RequireServers(t, others.BIND)
 	RequireProgram(t, "named-compilezone", "Debian: bind9-utils")
-	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
-	Run(t, c, "key", "init-secret")
-	Must(t, c.StartAll())
-	WaitLeaderKnown(t, c)
+	c := startNodeWithSecret(t)
+
 	hidden := others.BIND.StartForTest(t, others.Setup{
 		Dir:     t.TempDir(),
 		Options: "  allow-transfer { any; };\n",
 		Zones:   []others.Zone{{Apex: "pulled.test", File: WriteFile(t, t.TempDir()+"/z", oldZone(7))}},
 	})
+
 	host, port, err := net.SplitHostPort(hidden.Addr)
 	Must(t, err)
 	dir := t.TempDir()
 	free, err := eidertest.FreePorts(1)
 	Must(t, err)
+
 	conf := WriteFile(t, dir+"/named.conf", strings.NewReplacer("DIR", dir, "PORT",
 		strconv.Itoa(free[0])).Replace("controls { };\noptions {"+bindLoopbackOptions+" allow-transfer { none; }; notify no; };\n")+
 		fmt.Sprintf("zone pulled.test { type secondary; primaries { %s port %s; }; file \"z\"; "+
 			"dnssec-policy default; inline-signing yes; };\n",
 			host, port))
+
 	old := others.BIND.StartForTest(t, others.Setup{Dir: dir, Port: free[0], Own: conf})
 	Must(t, eidertest.Until("the old server has signed the zone", func() bool { return servesDenialOfExistence(old.Addr, "pulled.test") }))
 	Must(t, eidertest.Until("the old server has saved the signed zone", func() bool {
 		_, err := os.Stat(dir + "/z.signed")
 		return err == nil
 	}))
+
 	oldSerial := requireSerialAt(t, old.Addr, "pulled.test") // BIND may still be signing, in several steps
 	// The transfer comes before the import of the keys, as it does for most of many zones.
 	socket, stop := ProxySocket(t, c.Nodes[0], func(r *http.Request) bool {
@@ -186,6 +225,7 @@ func TestImportSignedSecondaryZone(t *testing.T) {
 		}) == nil
 	})
 	defer stop()
+
 	WantTexts(t, Run(t, c, "import", "--socket", socket, "--yes", conf), "pulled.test. secondary primaries="+host+"@"+port,
 		"signed with 1 existing key", " 1 zone with ")
 	Must(t, eidertest.Until("the zone is transferred and signed", func() bool {
@@ -193,14 +233,12 @@ func TestImportSignedSecondaryZone(t *testing.T) {
 	}))
 	WaitData(t, c.Nodes[0], "www.pulled.test", dns.TypeA, "10.0.0.7")
 	WantTexts(t, Run(t, c, "dnssec", "check", "pulled.test"), "OK zone=pulled.test.")
+
 	before := publicKeysOfZone(t, old.Addr, "pulled.test")
 	after := publicKeysOfZone(t, c.Nodes[0].Query, "pulled.test")
-	if before != after || before == "" {
-		t.Errorf("keys changed from %s to %s", before, after)
-	}
-	if serial := requireSerialAt(t, c.Nodes[0].Query, "pulled.test"); int32(serial-oldSerial) <= 0 {
-		t.Errorf("serial was %d and is %d, want an increase", oldSerial, serial)
-	}
+	assert.Equal(t, before, after)
+	assert.NotEmpty(t, before)
+	assert.Positive(t, int32(requireSerialAt(t, c.Nodes[0].Query, "pulled.test")-oldSerial), "the lead over the old serial")
 }
 
 // requireSerialAt returns the serial of a zone on a server, or fails the test.

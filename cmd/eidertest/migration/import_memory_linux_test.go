@@ -8,6 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -15,31 +18,33 @@ import (
 func TestImportMemory(t *testing.T) {
 	SkipIfShort(t)
 	t.Parallel()
+
 	const size = 24 << 20
 	var text strings.Builder
 	text.WriteString("$TTL 60\n@ SOA ns.example. h.example. 1 2 3 4 5\n@ NS ns.example.\n")
 	for i := 0; text.Len() < size; i++ {
 		fmt.Fprintf(&text, "%x A 10.0.0.1\n", i)
 	}
+
 	for _, mode := range []string{"replace", "merge"} {
 		t.Run(mode, func(t *testing.T) {
 			c := NewCluster(t, 1, nil)
 			Must(t, c.StartAll())
 			WaitLeaderKnown(t, c)
 			Run(t, c, "zone", "create", "large.test")
+
 			out, err := RunProgram(t, nil, text.String(), c.Bin, "api", "POST",
 				"/eider/v1/zones/large.test/import?dry_run=1&mode="+mode, "-", "-c", c.Config, "--timeout=5m")
-			if err != nil || !strings.Contains(out, `"dry_run":true`) {
-				t.Fatalf("the import returned %v, want a dry run: %.300s", err, out)
-			}
+			require.NoError(t, err, out)
+			require.Contains(t, out, `"dry_run":true`)
+
 			status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.Nodes[0].Pid()))
 			Must(t, err)
-			peak, err := strconv.Atoi(regexp.MustCompile(`VmHWM:\s+(\d+) kB`).FindStringSubmatch(string(status))[1])
+			peakKB, err := strconv.Atoi(regexp.MustCompile(`VmHWM:\s+(\d+) kB`).FindStringSubmatch(string(status))[1])
 			Must(t, err)
-			t.Logf("%d MB for a file of %d MB", peak>>10, size>>20)
-			if peak<<10 > 10*size {
-				t.Errorf("the node used %d MB for a file of %d MB", peak>>10, size>>20)
-			}
+
+			t.Logf("%d MB for a file of %d MB", peakKB>>10, size>>20)
+			assert.LessOrEqual(t, peakKB<<10, 10*size)
 		})
 	}
 }

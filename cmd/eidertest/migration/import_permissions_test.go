@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -58,22 +59,28 @@ func probePermissions(t *testing.T, server, apex string, withRecords bool) (perm
 			allowedUnsigned := false
 			for _, key := range []string{"", "k1", "k2"} {
 				a := accessAttempt{zone: apex, owner: op[0], operation: op[1], from: from, key: key}
-				if !allowedUnsigned {
-					var err error
-					allowed := false
-					Must(t, eidertest.Until(server+" answers "+a.String(), func() bool {
-						allowed, _, err = a.send(server, eidertest.Patience)
-						return err == nil
-					}))
-					permissions[a.String()], allowedUnsigned = allowed, allowed && key == ""
-					if withRecords && allowed && op[1] == "transfer" && records == nil {
-						records = transferWithDig(t, server, from, key, apex)
-					}
+				if allowedUnsigned {
+					permissions[a.String()] = true
+					continue
 				}
-				permissions[a.String()] = permissions[a.String()] || allowedUnsigned
+
+				var err error
+				allowed := false
+				Must(t, eidertest.Until(server+" answers "+a.String(), func() bool {
+					allowed, _, err = a.send(server, eidertest.Patience)
+					return err == nil
+				}))
+
+				permissions[a.String()] = allowed
+				allowedUnsigned = allowed && key == ""
+				mayTransfer := allowed && a.operation == "transfer"
+				if withRecords && mayTransfer && records == nil {
+					records = transferWithDig(t, server, from, key, apex)
+				}
 			}
 		}
 	}
+
 	return permissions, records
 }
 
@@ -126,12 +133,14 @@ func (o *multiZoneImportCase) test(t *testing.T, c *eidertest.Cluster, dir strin
 	Must(t, err)
 	replacer := strings.NewReplacer("DIR", dir, "PORT", strconv.Itoa(free[0]), "WEB", strconv.Itoa(free[1]), "SECRET", UpdateSecret)
 	conf := ""
+
 	for name, text := range o.files {
 		path := WriteFile(t, dir+"/"+name, replacer.Replace(text))
 		if slices.Contains(mainConfigNames, name) && (conf == "" || name != "named.conf") {
 			conf = path
 		}
 	}
+
 	if o.prepare != nil {
 		o.prepare(t, dir)
 	}
@@ -139,16 +148,19 @@ func (o *multiZoneImportCase) test(t *testing.T, c *eidertest.Cluster, dir strin
 	if o.after != nil {
 		o.after(t, dir, strconv.Itoa(free[0]))
 	}
+
 	args := []string{conf}
 	if o.args != nil {
 		args = strings.Split(replacer.Replace(strings.Join(o.args, "\n")), "\n")
 	}
+
 	out := runImport(t, c, false, append(args, "--yes")...)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(out)
 		}
 	})
+
 	for _, z := range o.zones {
 		t.Run(z.apex, func(t *testing.T) {
 			t.Parallel()
@@ -160,14 +172,14 @@ func (o *multiZoneImportCase) test(t *testing.T, c *eidertest.Cluster, dir strin
 // compare checks that the report mentions every difference between the two servers.
 func (z *importedZone) compare(t *testing.T, old, node, report string) {
 	if z.skipped {
-		if !strings.Contains(report, "zone "+z.apex+".:") {
-			t.Error("the report does not mention the skipped zone")
-		}
+		assert.Contains(t, report, "zone "+z.apex+".:", "the report does not mention the skipped zone")
 		return
 	}
+
 	before, records := probePermissions(t, old, z.apex, !z.recordsDiffer)
 	after, imported := probePermissions(t, node, z.apex, !z.recordsDiffer)
 	var gained, lost []string
+
 	for op, allowed := range after {
 		if allowed && !before[op] {
 			gained = append(gained, op)
@@ -176,23 +188,24 @@ func (z *importedZone) compare(t *testing.T, old, node, report string) {
 			lost = append(lost, op)
 		}
 	}
+
 	slices.Sort(gained)
-	if len(gained) > 0 {
-		t.Errorf("allowed only by Eider:\n%s", strings.Join(gained, "\n"))
-	}
+	assert.Empty(t, gained, "allowed only by Eider")
+
 	slices.Sort(lost)
-	if len(lost) > 0 && z.wantRemark == "" {
-		t.Errorf("allowed only by the old server:\n%s", strings.Join(lost, "\n"))
+	if z.wantRemark == "" {
+		assert.Empty(t, lost, "allowed only by the old server")
+	} else {
+		assert.Contains(t, report, z.wantRemark)
+		assert.True(t, len(lost) > 0 || z.recordsDiffer, "the remark is about no difference")
 	}
-	if z.wantRemark != "" && ((len(lost) == 0 && !z.recordsDiffer) || !strings.Contains(report, z.wantRemark)) {
-		t.Errorf("lost permissions: %q; want them reported as %q", lost, z.wantRemark)
-	}
+
 	isSOA := func(rr string) bool { return strings.Contains(rr, "\tSOA\t") }
 	if z.signed {
 		records = slices.DeleteFunc(records, isSOA)
 		imported = slices.DeleteFunc(imported, isSOA)
 	}
-	if records != nil && imported != nil && !slices.Equal(records, imported) {
-		t.Errorf("records of the old server:\n%s\nof Eider:\n%s", strings.Join(records, "\n"), strings.Join(imported, "\n"))
+	if records != nil && imported != nil {
+		assert.Equal(t, records, imported)
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -258,20 +260,17 @@ func waitSignedWith(t *testing.T, old *others.Server, zones map[string][]oldKey)
 func wantInterchangeable(t *testing.T, old, node, apex string) {
 	t.Helper()
 
-	if there, here := publishedTags(old, apex, 0), publishedTags(node, apex, 0); len(here) == 0 || !slices.Equal(there, here) {
-		t.Errorf("%s: the cluster publishes the keys %v, want %v", apex, here, there)
-		return
-	}
+	published := publishedTags(node, apex, 0)
+	require.NotEmpty(t, published, "the keys of %s", apex)
+	require.Equal(t, publishedTags(old, apex, 0), published, "the keys of %s", apex)
 
 	oldKeys := querySigned(old, apex, dns.TypeDNSKEY)
 	newKeys := querySigned(node, apex, dns.TypeDNSKEY)
 	for name, qtype := range map[string]uint16{apex: dns.TypeSOA, "www." + apex: dns.TypeA} {
-		there := querySigned(old, name, qtype).validSigners(newKeys)
-		here := querySigned(node, name, qtype).validSigners(oldKeys)
-		if len(there) == 0 || !slices.Equal(there, here) {
-			t.Errorf("%s: with the other server's keys, the signatures %v of the old server validate, and %v of the cluster; want the same",
-				name, there, here)
-		}
+		oldSigners := querySigned(old, name, qtype).validSigners(newKeys)
+		newSigners := querySigned(node, name, qtype).validSigners(oldKeys)
+		assert.NotEmpty(t, oldSigners, "the signers of %s", name)
+		assert.Equal(t, oldSigners, newSigners, "the signers of %s", name)
 	}
 
 	// The parent zone may have a DS for any KSK with which the old server signs.
@@ -279,8 +278,8 @@ func wantInterchangeable(t *testing.T, old, node, apex string) {
 	signers := newKeys.validSigners(oldKeys)
 	for _, tag := range oldKeys.validSigners(newKeys) {
 		isKSK := len(ksks) == 0 || slices.Contains(ksks, tag)
-		if isKSK && !slices.Contains(signers, tag) {
-			t.Errorf("%s: the cluster signs its DNSKEY records with %v, want also KSK %d", apex, signers, tag)
+		if isKSK {
+			assert.Contains(t, signers, tag, "the signers of the keys of %s", apex)
 		}
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -115,22 +117,26 @@ func importServer(t *testing.T, old oldServer) {
 	RequireServers(t, old.Make)
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
+
 	ports, err := eidertest.FreePorts(4)
 	Must(t, err)
 	oldPort := ports[0]
 	port := strconv.Itoa(ports[0])
 	ports = ports[1:]
+
 	config, err := os.ReadFile(c.Config)
 	Must(t, err)
 	own := strconv.Quote(c.Nodes[0].Query)
 	WriteFile(t, c.Config, strings.Replace(string(config), own, "["+own+", "+strconv.Quote(net.JoinHostPort(newServerAddr, port))+"]", 1))
 	Must(t, c.StartAll())
 	WaitLeaderKnown(t, c)
+
 	dir := t.TempDir()
 	own, conf := old.write(t, dir, port, ports)
 	before := old.StartForTest(t, others.Setup{Dir: dir, Addr: oldServerAddr, Port: oldPort, Own: own})
 	oldAt := before.Addr
 	Must(t, eidertest.Until("the old server answers", func() bool { return FirstAnswer(oldAt, "www.z39.test", dns.TypeA) == "10.0.0.39" }))
+
 	start := secondaryStarter(t, port, ports, old.notifyKey)
 	start(oldServerAddr)
 	if old.supportsUpdate {
@@ -142,6 +148,7 @@ func importServer(t *testing.T, old oldServer) {
 			return err == nil
 		}))
 	}
+
 	waitSecondaries := func(what, name, want string) {
 		t.Helper()
 		for i, p := range ports {
@@ -151,50 +158,61 @@ func importServer(t *testing.T, old oldServer) {
 			}))
 		}
 	}
+
 	waitSecondaries("has the zone of the old server", "www.z0.test", "10.0.0.0")
 
 	serial := FirstAnswer(oldAt, "z0.test", dns.TypeSOA)
-	out := Run(t, c, append([]string{"import", "--dry-run"}, conf...)...)
-	if !strings.Contains(out, "Zones to create: 40") || strings.Contains(out, UpdateSecret) || strings.Contains(out, "NOT imported") {
-		t.Fatalf("the plan is\n%s", out)
-	}
-	out = Run(t, c, append([]string{"import", "--yes"}, conf...)...)
-	if !strings.Contains(out, "Imported 5 keys, ") || !strings.Contains(out, " 40 zones with ") {
-		t.Fatalf("import output:\n%s", out)
-	}
-	wantComparison := " queries, 0 differences"
-	switch {
-	case old.Make == others.PowerDNS && !strings.HasPrefix(conf[0], "http"):
-		// The database lacks empty non-terminals until `pdnsutil rectify-all-zones`.
-		wantComparison = "40  rcode (OLD NXDOMAIN, NEW NOERROR)"
-	case strings.HasPrefix(conf[0], "http"):
-		wantComparison = "its address is unknown; to compare later: eider compare @ADDR @" + c.Nodes[0].Query
-	}
-	if !strings.Contains(out, wantComparison) {
-		t.Errorf("the import does not end with %q:\n%s", wantComparison, out)
-	}
-	if old.Make == others.PowerDNS && !strings.Contains(out, ", 2 RRsets with comments or disabled records") {
-		t.Errorf("comments and disabled records are not in the plan:\n%s", out)
-	}
-	if out := Run(t, c, append([]string{"import", "--yes"}, conf...)...); !strings.Contains(out, "Nothing to import") {
-		t.Fatalf("output of a second import:\n%s", out)
-	}
-	WaitData(t, c.Nodes[0], "z0.test", dns.TypeSOA, serial)
-	WaitData(t, c.Nodes[0], "www.z39.test", dns.TypeA, "10.0.0.39")
 
+	t.Run("the dry run loses nothing, and shows no secret", func(t *testing.T) {
+		out := Run(t, c, append([]string{"import", "--dry-run"}, conf...)...)
+		require.Contains(t, out, "Zones to create: 40")
+		require.NotContains(t, out, UpdateSecret)
+		require.NotContains(t, out, "NOT imported")
+	})
+
+	t.Run("the import compares both servers", func(t *testing.T) {
+		out := Run(t, c, append([]string{"import", "--yes"}, conf...)...)
+		require.Contains(t, out, "Imported 5 keys, ", "import output")
+		require.Contains(t, out, " 40 zones with ")
+
+		wantComparison := " queries, 0 differences"
+		switch {
+		case old.Make == others.PowerDNS && !strings.HasPrefix(conf[0], "http"):
+			// The database lacks empty non-terminals until `pdnsutil rectify-all-zones`.
+			wantComparison = "40  rcode (OLD NXDOMAIN, NEW NOERROR)"
+		case strings.HasPrefix(conf[0], "http"):
+			wantComparison = "its address is unknown; to compare later: eider compare @ADDR @" + c.Nodes[0].Query
+		}
+
+		assert.Contains(t, out, wantComparison)
+		if old.Make == others.PowerDNS {
+			assert.Contains(t, out, ", 2 RRsets with comments or disabled records", "comments and disabled records are not in the plan")
+		}
+	})
+
+	t.Run("a repetition changes nothing", func(t *testing.T) {
+		assert.Contains(t, Run(t, c, append([]string{"import", "--yes"}, conf...)...), "Nothing to import")
+		WaitData(t, c.Nodes[0], "z0.test", dns.TypeSOA, serial)
+		WaitData(t, c.Nodes[0], "www.z39.test", dns.TypeA, "10.0.0.39")
+	})
+
+	// The secondaries and update clients move to the node.
 	before.Stop()
 	start(newServerAddr)
+
 	line := "update add after.dyn.z0.test 60 A 192.0.2.8"
 	if old.supportsUpdate {
 		WaitData(t, c.Nodes[0], "before.dyn.z0.test", dns.TypeA, "192.0.2.7")
-		if err := nsupdateAt(t, newServerAddr, port, "acme", line); err == nil && !old.wholeZoneUpdates {
-			t.Error("a key restricted to other names may update this one")
+		err := nsupdateAt(t, newServerAddr, port, "acme", line)
+		if err == nil {
+			assert.True(t, old.wholeZoneUpdates, "a key restricted to other names may update this one")
 		}
 		Must(t, nsupdateAt(t, newServerAddr, port, "acme", "update add _acme-challenge.www.z0.test 60 TXT token"))
 		Must(t, nsupdateAt(t, newServerAddr, port, "ddns", line))
 	} else {
 		Run(t, c, "record", "add", "after.dyn.z0.test", "60", "A", "192.0.2.8")
 	}
+
 	waitSecondaries("has the cluster's change", "after.dyn.z0.test", "192.0.2.8")
 }
 
@@ -324,6 +342,49 @@ key:
 	},
 }
 
+// oldPowerDNSRows returns the SQL statements that insert the keys and zones of the old server.
+func oldPowerDNSRows() string {
+	sql := "BEGIN;\n"
+
+	for _, key := range oldServerKeys {
+		sql += fmt.Sprintf("INSERT INTO tsigkeys (name, algorithm, secret) VALUES ('%s', 'hmac-sha256', '%s');\n",
+			key, UpdateSecret)
+	}
+
+	for i := range oldServerZones {
+		zone := fmt.Sprintf("z%d.test", i)
+		sql += fmt.Sprintf("INSERT INTO domains (id, name, type) VALUES (%d, '%s', 'MASTER');\n"+
+			"INSERT INTO domainmetadata (domain_id, kind, content) VALUES (%d, 'TSIG-ALLOW-AXFR', '%s');\n",
+			i+1, zone, i+1, oldServerKeys[0])
+
+		for _, r := range [][3]string{
+			{zone, "SOA", fmt.Sprintf("ns1.%s hostmaster.%s %d 3600 1 1209600 60", zone, zone, 2024010100+i)},
+			{zone, "NS", "ns1." + zone},
+			{"ns1." + zone, "A", "192.0.2.1"},
+			{"www." + zone, "A", fmt.Sprintf("10.0.0.%d", i)},
+			{"*.wild." + zone, "TXT", `"any thing"`},
+		} {
+			sql += fmt.Sprintf("INSERT INTO records (domain_id, name, type, content, ttl, "+
+				"auth) VALUES (%d, '%s', '%s', '%s', 300, 1);\n",
+				i+1, r[0], r[1], r[2])
+		}
+
+		sql += fmt.Sprintf("INSERT INTO records (domain_id, name, type, content, ttl, prio, "+
+			"auth) VALUES (%d, '%s', 'MX', 'mail.%s', 300, 10, 1);\n",
+			i+1, zone, zone)
+	}
+
+	for _, key := range oldServerKeys[3:] {
+		sql += fmt.Sprintf("INSERT INTO domainmetadata (domain_id, kind, content) VALUES (1, 'TSIG-ALLOW-DNSUPDATE', '%s');\n", key)
+	}
+
+	sql += `INSERT INTO records (domain_id, name, type, content, ttl, disabled, auth)
+			VALUES (1, 'off.z0.test', 'CNAME', 'www.z0.test', 300, 1, 1);
+INSERT INTO comments (domain_id, name, type, modified_at, account, comment) VALUES (1, 'www.z0.test', 'A', 1700000000, 'ann', 'CHG-7');
+`
+	return sql + "COMMIT;\n"
+}
+
 // oldPowerDNS uses a SQLite database. If api is set, the import reads the HTTP API instead.
 func oldPowerDNS(api bool) oldServer {
 	return oldServer{
@@ -333,45 +394,13 @@ func oldPowerDNS(api bool) oldServer {
 			if err != nil {
 				t.Skipf("%v (Debian: pdns-backend-sqlite3)", err)
 			}
-			sql := "BEGIN;\n"
-			for _, key := range oldServerKeys {
-				sql += fmt.Sprintf("INSERT INTO tsigkeys (name, algorithm, secret) VALUES ('%s', 'hmac-sha256', '%s');\n",
-					key, UpdateSecret)
-			}
-			for i := range oldServerZones {
-				zone := fmt.Sprintf("z%d.test", i)
-				sql += fmt.Sprintf("INSERT INTO domains (id, name, type) VALUES (%d, '%s', 'MASTER');\n"+
-					"INSERT INTO domainmetadata (domain_id, kind, content) VALUES (%d, 'TSIG-ALLOW-AXFR', '%s');\n",
-					i+1, zone, i+1, oldServerKeys[0])
-				for _, r := range [][3]string{
-					{zone, "SOA", fmt.Sprintf("ns1.%s hostmaster.%s %d 3600 1 1209600 60", zone, zone, 2024010100+i)},
-					{zone, "NS", "ns1." + zone},
-					{"ns1." + zone, "A", "192.0.2.1"},
-					{"www." + zone, "A", fmt.Sprintf("10.0.0.%d", i)},
-					{"*.wild." + zone, "TXT", `"any thing"`},
-				} {
-					sql += fmt.Sprintf("INSERT INTO records (domain_id, name, type, content, ttl, "+
-						"auth) VALUES (%d, '%s', '%s', '%s', 300, 1);\n",
-						i+1, r[0], r[1], r[2])
-				}
-				sql += fmt.Sprintf("INSERT INTO records (domain_id, name, type, content, ttl, prio, "+
-					"auth) VALUES (%d, '%s', 'MX', 'mail.%s', 300, 10, 1);\n",
-					i+1, zone, zone)
-			}
-			for _, key := range oldServerKeys[3:] {
-				sql += fmt.Sprintf("INSERT INTO domainmetadata (domain_id, kind, content) VALUES (1, 'TSIG-ALLOW-DNSUPDATE', '%s');\n", key)
-			}
-			sql += `INSERT INTO records (domain_id, name, type, content, ttl, disabled, auth)
-			VALUES (1, 'off.z0.test', 'CNAME', 'www.z0.test', 300, 1, 1);
-INSERT INTO comments (domain_id, name, type, modified_at, account, comment) VALUES (1, 'www.z0.test', 'A', 1700000000, 'ann', 'CHG-7');
-`
+
 			db := dir + "/pdns.sqlite3"
-			out, err := RunProgram(t, nil, string(schema)+sql+"COMMIT;\n", RequireProgram(t, "sqlite3", "Debian: sqlite3"), "-batch", db)
-			if err != nil {
-				t.Fatalf("sqlite3 failed: %v: %s", err, out)
-			}
+			out, err := RunProgram(t, nil, string(schema)+oldPowerDNSRows(), RequireProgram(t, "sqlite3", "Debian: sqlite3"), "-batch", db)
+			require.NoError(t, err, out)
 			web, err := eidertest.FreePorts(1)
 			Must(t, err)
+
 			conf := WriteFile(t, dir+"/pdns.conf",
 				strings.NewReplacer("DIR", dir, "OWN", port, "ADDR", oldServerAddr, "WEB", strconv.Itoa(web[0]), "TOLD",
 					fmt.Sprintf("127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d",
@@ -394,6 +423,7 @@ cache-ttl=0
 query-cache-ttl=0
 negquery-cache-ttl=0
 `))
+
 			if api {
 				return conf, []string{
 					fmt.Sprintf("http://127.0.0.1:%d", web[0]),

@@ -17,6 +17,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/rogpeppe/go-internal/txtar"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -72,16 +73,19 @@ func randomSplitHorizon(t *testing.T, seed uint64) splitHorizon {
 	t.Helper()
 	free, err := eidertest.FreePorts(1)
 	Must(t, err)
+
 	h := splitHorizon{
 		name:    fmt.Sprintf("random-%d", seed),
 		dir:     t.TempDir(),
 		port:    free[0],
 		clients: []string{"127.70.0.1", "127.71.0.1", "127.0.0.1"},
 	}
+
 	r := rand.New(rand.NewPCG(seed, 2))
 	defaultNames := randomZoneNames(r, 60)
 	conf := strings.NewReplacer("DIR", h.dir, "PORT",
 		strconv.Itoa(h.port)).Replace("options {" + bindLoopbackOptions + "allow-transfer { any; }; };\ncontrols { };\n")
+
 	for i, clients := range []string{"127.70/16", "127.71/16", "any"} {
 		viewNames := maps.Clone(defaultNames)
 		if i < 2 {
@@ -92,6 +96,7 @@ func randomSplitHorizon(t *testing.T, seed uint64) splitHorizon {
 			}
 			maps.Copy(viewNames, randomZoneNames(r, 20))
 		}
+
 		file := fmt.Sprintf("zone%d", i)
 		WriteFile(t, filepath.Join(h.dir, file), zoneTextFromNames(viewNames))
 		child := fmt.Sprintf("child%d", i)
@@ -100,6 +105,7 @@ func randomSplitHorizon(t *testing.T, seed uint64) splitHorizon {
 			" zone %c.example.org { type primary; file %q; };\n};\n",
 			i, clients, file, 'a'+rune(i), child)
 	}
+
 	WriteFile(t, filepath.Join(h.dir, "named.conf"), conf)
 	return h
 }
@@ -269,31 +275,25 @@ func importViews(t *testing.T, all []splitHorizon, queries int) {
 			h.loadNames(t)
 			conf := filepath.Join(h.dir, "named.conf")
 			old := others.BIND.StartForTest(t, others.Setup{Dir: h.dir, Port: h.port, Own: conf})
-			c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
-			Run(t, c, "key", "init-secret")
-			Must(t, c.StartAll())
-			WaitLeaderKnown(t, c)
+			c := startNodeWithSecret(t)
+
 			out := Run(t, c, "import", "--yes", conf)
-			if !strings.Contains(out, "as a client at 127.0.0.1;") || !strings.Contains(out, " queries, 0 differences") {
-				t.Errorf("import output:\n%s", out)
-			}
-			if out := Run(t, c, "import", "--yes", conf); !strings.Contains(out, "Nothing to import") {
-				t.Errorf("output of a second import:\n%s", out)
-			}
+			assert.Contains(t, out, "as a client at 127.0.0.1;", "import output")
+			assert.Contains(t, out, " queries, 0 differences")
+			assert.Contains(t, Run(t, c, "import", "--yes", conf), "Nothing to import", "output of a second import")
+
 			sent := 0
 			for _, from := range h.clients {
 				for _, apex := range h.apexes {
 					before := transferFromAddress(from, old.Addr, apex)
 					after := transferFromAddress(from, c.Nodes[0].Query, apex)
-					if !slices.Equal(before, after) {
-						t.Errorf("transfer of %s to %s:\n%s\nwant\n%s", apex, from, strings.Join(after, "\n"), strings.Join(before, "\n"))
-					} else {
-						sent += len(after)
-					}
+					assert.Equal(t, before, after, "the transfer of %s to %s", apex, from)
+					sent += len(after)
 				}
 			}
-			if strings.HasPrefix(h.name, "random") && sent < 100 {
-				t.Errorf("only %d records were transferred", sent)
+
+			if strings.HasPrefix(h.name, "random") {
+				assert.GreaterOrEqual(t, sent, 100)
 			}
 			h.compareResponses(t, c, old, queries)
 		})
@@ -346,38 +346,35 @@ func TestImportSignedViews(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "it imports the zone's keys")
 	RequireProgram(t, "named-compilezone", "Debian: bind9-utils")
+
 	h := loadSplitHorizon(t, "testdata/viewssigned/signed.txtar")
 	conf := filepath.Join(h.dir, "named.conf")
 	old := others.BIND.StartForTest(t, others.Setup{Dir: h.dir, Port: h.port, Own: conf})
 	Must(t, eidertest.Until("BIND has signed the zone", func() bool { return FirstAnswer(old.Addr, "example.org", dns.TypeDNSKEY) != "" }))
+
 	Must(t, eidertest.Until("BIND has written its signatures", func() bool {
 		_, err := os.Stat(filepath.Join(h.dir, "outside.signed"))
 		return err == nil
 	}))
-	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
-	Run(t, c, "key", "init-secret")
-	Must(t, c.StartAll())
-	WaitLeaderKnown(t, c)
+
+	c := startNodeWithSecret(t)
 	out := Run(t, c, "import", "--yes", "--no-compare", conf)
-	for _, want := range []string{
-		"signed with 1 existing key",
-		"including 2 for view inside",
-		"clients of view inside get the default records for 2 names",
-	} {
-		if !strings.Contains(out, want) {
-			t.Errorf("the plan lacks %q:\n%s", want, out)
-		}
-	}
+
+	assert.Contains(t, out, "signed with 1 existing key")
+	assert.Contains(t, out, "including 2 for view inside")
+	assert.Contains(t, out, "clients of view inside get the default records for 2 names")
+
 	node := c.Nodes[0]
-	if serial := ZoneDetails(t, c, node, "example.org").Serial; serial <= 5000 {
-		t.Errorf("the serial %d is not later than that of the view", serial)
+	assert.Greater(t, ZoneDetails(t, c, node, "example.org").Serial, uint32(5000), "the serial must exceed that of the inner view")
+
+	tests := []struct{ name, inside, outside string }{
+		{name: "www.example.org.", inside: "10.0.0.80 10.0.0.81", outside: "192.0.2.80"},
+		{name: "mail.example.org.", inside: "192.0.2.25", outside: "192.0.2.25"},
+		{name: "intranet.example.org.", inside: "", outside: ""},
+		{name: "shop.example.org.", inside: "192.0.2.81", outside: "192.0.2.81"},
 	}
-	for _, tt := range []struct{ name, inside, outside string }{
-		{"www.example.org.", "10.0.0.80 10.0.0.81", "192.0.2.80"},
-		{"mail.example.org.", "192.0.2.25", "192.0.2.25"},
-		{"intranet.example.org.", "", ""},
-		{"shop.example.org.", "192.0.2.81", "192.0.2.81"},
-	} {
+
+	for _, tt := range tests {
 		for from, want := range map[string]string{h.clients[0]: tt.inside, h.clients[1]: tt.outside} {
 			Must(t, eidertest.Until(fmt.Sprintf("%s from %s is %q", tt.name, from, want), func() bool {
 				_, data := QueryFromClient(t, node, from, tt.name, dns.TypeA)
@@ -385,10 +382,9 @@ func TestImportSignedViews(t *testing.T) {
 			}))
 		}
 	}
+
 	WaitData(t, node, "example.org.", dns.TypeDNSKEY, FirstAnswer(old.Addr, "example.org", dns.TypeDNSKEY))
-	if out := Run(t, c, "dnssec", "check", "example.org"); !strings.Contains(out, "example.org") {
-		t.Errorf("dnssec check printed\n%s", out)
-	}
+	assert.Contains(t, Run(t, c, "dnssec", "check", "example.org"), "example.org")
 }
 
 // startVariantsAPI starts a mock of the documented PowerDNS 5 API, with a zone and one variant.
@@ -401,11 +397,13 @@ func startVariantsAPI(t *testing.T) string {
 		}
 		return fmt.Sprintf(`{"name":%q,"type":%q,"ttl":60,"records":[%s]}`, name, kind, strings.Join(data, ","))
 	}
+
 	zone := func(name string, sets ...string) string {
 		sets = append(sets, set("example.org.", "SOA", "ns.example.org. h.example.org. 1 2 3 4 5"),
 			set("example.org.", "NS", "ns.example.org."), set("ns.example.org.", "A", "192.0.2.53"))
 		return fmt.Sprintf(`{"name":%q,"url":"%s/zones/%s","kind":"Native","rrsets":[%s]}`, name, base, name, strings.Join(sets, ","))
 	}
+
 	defaultNames := zone("example.org.", set("www.example.org.", "A", "192.0.2.80"), set("shop.example.org.", "A", "192.0.2.81"))
 	office := zone("example.org..office", set("www.example.org.", "A", "10.0.0.80"), set("wiki.example.org.", "CNAME", "www.example.org."))
 	responses := map[string]string{
@@ -420,6 +418,7 @@ func startVariantsAPI(t *testing.T) string {
 		"/zones/example.org./metadata":        `[]`,
 		"/zones/example.org..office/metadata": `[]`,
 	}
+
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		text, ok := responses[strings.TrimPrefix(r.URL.Path, base)]
 		if !ok {
@@ -459,21 +458,19 @@ func TestImportZoneVariants(t *testing.T) {
 func TestImportViewsFromEider(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "a signed zone has the same names in all views")
+
 	from := StartCluster(t, 1, nil)
 	token := APIToken(t, from, "robot", "admin")
 	Run(t, from, "view", "set", "office", OfficeIP)
 	Run(t, from, "record", "set", "www.zone.test@office", "60", "A", "10.0.0.10")
 	Run(t, from, "record", "set", "gone.zone.test@office", "0", "NOTHING")
-	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
-	Run(t, c, "key", "init-secret")
-	Must(t, c.StartAll())
-	WaitLeaderKnown(t, c)
+	c := startNodeWithSecret(t)
+
 	Run(t, c, "import", "--yes", "--no-compare",
 		"--api-key-file", WriteFile(t, filepath.Join(t.TempDir(), "key"), token), "http://"+from.Nodes[0].HTTP)
+
 	WaitAddressesFrom(t, c, OfficeIP, "www.zone.test.", "10.0.0.10")
 	WaitAddressesFrom(t, c, OfficeIP, "gone.zone.test.")
 	WaitAddressesFrom(t, c, OutsideIP, "www.zone.test.", "192.0.2.80")
-	if before, after := Run(t, from, "zone", "dump", "zone.test"), Run(t, c, "zone", "dump", "zone.test"); before != after {
-		t.Errorf("imported zone:\n%s\nwant\n%s", after, before)
-	}
+	assert.Equal(t, Run(t, from, "zone", "dump", "zone.test"), Run(t, c, "zone", "dump", "zone.test"))
 }

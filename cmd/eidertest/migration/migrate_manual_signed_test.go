@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -25,15 +27,18 @@ func TestManualMigrationOfSignedZone(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "BIND signs the zone")
 	unbound := RequireProgram(t, "unbound", "Debian: unbound")
+
 	m := startManualMigration(t)
 	c := m.cluster
 	node := m.cluster.Nodes[0]
 	m.old = startSigningBIND(t, m.dir)
+
 	key := exampleDNSKEYs(m.old.Addr)[0]
 	servers := startDNSBalancer(t, m.old.Addr)
 	stop := MonitorValidation(t,
 		StartResolver(t, unbound, strings.ReplaceAll(key.String(), "\t", " "), [2]string{"example.org", servers.addr}))
 	defer stop()
+
 	verify := func(stage string) {
 		t.Helper()
 		var out string
@@ -42,29 +47,27 @@ func TestManualMigrationOfSignedZone(t *testing.T) {
 			out, _ = c.Run("compare", "@"+m.old.Addr, "@"+node.Query, "--zone", "example.org", "-c", c.Config)
 			return strings.Contains(out, " queries, 0 differences")
 		})
-		if err != nil {
-			t.Fatalf("want a comparison with 0 differences: %v\n%s", err, out)
-		}
+		require.NoError(t, err, out)
+
 		for _, addr := range []string{m.old.Addr, node.Query} {
 			servers.setServers(addr)
 			before := servers.answeredBy(addr)
 			Must(t, eidertest.Until("the resolver queries "+addr, func() bool { return servers.answeredBy(addr) > before+8 }))
 		}
+
 		WaitData(t, node, "example.org.", dns.TypeCDS, strings.SplitN(key.ToDS(dns.SHA256).String(), "\tDS\t", 2)[1])
 		VerifyZone(t, c, stage)
 	}
 
 	Must(t, os.WriteFile(filepath.Join(m.dir, "queries.pcap"), pcapOfQueries(t, "www.example.org.", "a.example.org."), 0o644))
 	steps := ManualBlocks(t, "moving:")
-	if out := m.run(steps[:2]...); strings.Count(out, " queries, 0 differences") != 2 {
-		t.Fatalf("want two comparisons without differences:\n%s", out)
-	}
+	out := m.run(steps[:2]...)
+	require.Equal(t, 2, strings.Count(out, " queries, 0 differences"), out)
+
 	m.updateBIND("first.example.org. 1 A 192.0.2.7")
 	m.updateBIND("second.example.org. 1 A 192.0.2.8", "example.org. 1 SOA ns1.example.org. h.example.org. 2026010100 3600 600 86400 1")
 	verify("as a secondary")
-	if dump := Run(t, c, "zone", "dump", "example.org"); strings.Contains(dump, "TYPE65534") {
-		t.Errorf("the zone has the signing state of BIND:\n%s", dump)
-	}
+	assert.NotContains(t, Run(t, c, "zone", "dump", "example.org"), "TYPE65534", "the zone has the signing state of BIND")
 
 	m.run(steps[2])
 	m.makeBINDSecondary()

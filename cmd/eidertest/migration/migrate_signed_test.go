@@ -2,7 +2,6 @@ package migration_test
 
 import (
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -128,45 +128,51 @@ func TestMigrateSignedZoneWithKeys(t *testing.T) {
 	t.Parallel()
 	SkipIfShort(t)
 	unbound := RequireProgram(t, "unbound", "Debian: unbound")
-	for _, s := range signingServers {
-		t.Run(s.make.Name, func(t *testing.T) {
+	for _, server := range signingServers {
+		t.Run(server.make.Name, func(t *testing.T) {
 			t.Parallel()
-			setup := s.setup
+			setup := server.setup
 			setup.Dir = t.TempDir()
 			for _, apex := range []string{"example.org", "other.test"} {
 				file := WriteFile(t, filepath.Join(setup.Dir, apex), strings.ReplaceAll(migrationZone, "example.org", apex))
-				setup.Zones = append(setup.Zones, others.Zone{Apex: apex, File: file, More: s.more})
+				setup.Zones = append(setup.Zones, others.Zone{Apex: apex, File: file, More: server.more})
 			}
-			old := s.make.StartForTest(t, setup)
+
+			old := server.make.StartForTest(t, setup)
 			Must(t, eidertest.Until("the old server has signed the zone", func() bool { return exampleDNSKEYs(old.Addr) != nil }))
 			before := exampleDNSKEYs(old.Addr)
 			anchor := before[slices.IndexFunc(before, func(k *dns.DNSKEY) bool { return k.Flags&dns.SEP != 0 })]
-			f := startDNSBalancer(t, old.Addr)
+
+			balancer := startDNSBalancer(t, old.Addr)
 			stop := MonitorValidation(t,
-				StartResolver(t, unbound, strings.ReplaceAll(anchor.String(), "\t", " "), [2]string{"example.org", f.addr}))
+				StartResolver(t, unbound, strings.ReplaceAll(anchor.String(), "\t", " "), [2]string{"example.org", balancer.addr}))
 
 			c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 			Run(t, c, "key", "init-secret")
-			for _, command := range manualCommands(t, s.make.Name+" with keys:", "192.0.2.1",
-				strings.Replace(old.Addr, ":", "@", 1), s.dir, setup.Dir) {
+			for _, command := range manualCommands(t, server.make.Name+" with keys:", "192.0.2.1",
+				strings.Replace(old.Addr, ":", "@", 1), server.dir, setup.Dir) {
 				Run(t, c, command...)
 			}
+
 			VerifyZone(t, c, "moved")
-			f.setServers(old.Addr, c.Nodes[0].Query, c.Nodes[1].Query, c.Nodes[2].Query)
-			Must(t, eidertest.Until("old and new servers receive queries", func() bool { return f.answeredBy(c.Nodes[2].Query) > 20 }))
-			f.setServers(c.Nodes[0].Query, c.Nodes[1].Query, c.Nodes[2].Query)
+			balancer.setServers(old.Addr, c.Nodes[0].Query, c.Nodes[1].Query, c.Nodes[2].Query)
+			Must(t, eidertest.Until("old and new servers receive queries",
+				func() bool { return balancer.answeredBy(c.Nodes[2].Query) > 20 }))
+
+			balancer.setServers(c.Nodes[0].Query, c.Nodes[1].Query, c.Nodes[2].Query)
 			old.Stop()
 			WantLine(t, c.Nodes[0], "ADD: new.example.org 1 A 192.0.2.9", "OK")
-			if s.make == others.BIND { // remove BIND's signing state records
+			if server.make == others.BIND { // remove BIND's signing state records
 				Run(t, c, "record", "remove", "example.org", "TYPE65534")
 			}
+
 			VerifyZone(t, c, "moved and changed")
-			baseline := f.answeredBy(c.Nodes[0].Query)
-			Must(t, eidertest.Until("more queries reach the cluster", func() bool { return f.answeredBy(c.Nodes[0].Query) > baseline+20 }))
+			baseline := balancer.answeredBy(c.Nodes[0].Query)
+			Must(t, eidertest.Until("more queries reach the cluster",
+				func() bool { return balancer.answeredBy(c.Nodes[0].Query) > baseline+20 }))
 			t.Logf("%d responses validated", stop())
-			if oldTags, newTags := keyTagSet(before), keyTagSet(exampleDNSKEYs(c.Nodes[0].Query)); !maps.Equal(oldTags, newTags) {
-				t.Errorf("key tags changed from %v to %v", oldTags, newTags)
-			}
+
+			assert.Equal(t, keyTagSet(before), keyTagSet(exampleDNSKEYs(c.Nodes[0].Query)))
 		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -76,30 +77,36 @@ func migrateWithoutKeys(t *testing.T, kind signingProviderKind) {
 	provider := startSigningProvider(t, kind)
 	parent := startParentRegistry(t)
 	var ds []string
+
 	for _, k := range exampleDNSKEYs(provider.Addr) {
 		if k.Flags&dns.SEP != 0 {
 			d := k.ToDS(dns.SHA256)
 			ds = append(ds, fmt.Sprintf("%d %d %d %s", d.KeyTag, d.Algorithm, d.DigestType, strings.ToUpper(d.Digest)))
 		}
 	}
+
 	parent.setDS(ds)
 	_, anchor := TrustAnchor(t, parent.Cluster, "org")
-	f := startDNSBalancer(t, provider.Addr)
+	balancer := startDNSBalancer(t, provider.Addr)
 	stop := MonitorValidation(t,
-		StartResolver(t, unbound, anchor, [2]string{"example.org", f.addr}, [2]string{"org", parent.Nodes[0].Query}))
+		StartResolver(t, unbound, anchor, [2]string{"example.org", balancer.addr}, [2]string{"org", parent.Nodes[0].Query}))
 
 	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
-	all := []string{c.Nodes[0].Query, c.Nodes[1].Query, c.Nodes[2].Query}
+	nodes := []string{c.Nodes[0].Query, c.Nodes[1].Query, c.Nodes[2].Query}
+
 	at := func(addr string) string { return strings.Replace(addr, ":", "@", 1) }
 	withShortPropagation := func(policy string) string { return strings.Replace(policy, "dnssec=on", "dnssec=on,propagation=1s", 1) }
 	commands := manualCommands(t, "without keys:", "192.0.2.1", at(provider.Addr), "parent=auto", "parent="+at(parent.Nodes[0].Query))
+
 	for _, command := range commands {
 		command[len(command)-1] = withShortPropagation(command[len(command)-1])
 		Run(t, c, command...)
 	}
+
 	Run(t, c, "dnssec", "check", "example.org") // kzonecheck rejects CNAMEs if a DNSKEY does not sign, whichever the signer
-	var st multiSignerStatus
+
+	var status multiSignerStatus
 	until := func(what string, cond func() bool) {
 		t.Helper()
 		Must(t, eidertest.Until(what, func() bool {
@@ -108,45 +115,44 @@ func migrateWithoutKeys(t *testing.T, kind signingProviderKind) {
 			if c.Nodes[0].Get("/v1/dnssec?zone=example.org", &list) != nil {
 				return false
 			}
-			st = list[0]
+			status = list[0]
 			return cond()
 		}))
 	}
+
 	until("the status lists missing keys", func() bool {
-		return st.Elsewhere != nil && len(st.Elsewhere.Missing) > 0 && st.Waits == "others"
+		return status.Elsewhere != nil && len(status.Elsewhere.Missing) > 0 && status.Waits == "others"
 	})
 	out := Run(t, c, "dnssec", "status", "example.org")
-	if !strings.Contains(out, "ask the other signers to publish the keys") || !strings.Contains(out, "do not direct resolvers") {
-		t.Errorf("unexpected instructions for the first step:\n%s", out)
-	}
+	assert.Contains(t, out, "ask the other signers to publish the keys")
+	assert.Contains(t, out, "do not direct resolvers")
+
 	provider.publishKeys(t, Run(t, c, "dnssec", "ds", "example.org"))
-	until("the cluster's keys are trusted", func() bool { return st.Elsewhere.Trusted })
-	if len(parent.ds()) != 2 {
-		t.Errorf("the parent has %q", parent.ds())
-	}
-	f.setServers(append(all, provider.Addr)...)
+	until("the cluster's keys are trusted", func() bool { return status.Elsewhere.Trusted })
+	assert.Len(t, parent.ds(), 2)
+
+	balancer.setServers(append(nodes, provider.Addr)...)
 	Must(t, eidertest.Until("both signers receive queries", func() bool {
-		return f.answeredBy(all[2]) > 40 && f.answeredBy(provider.Addr) > 40
+		return balancer.answeredBy(nodes[2]) > 40 && balancer.answeredBy(provider.Addr) > 40
 	}))
 
-	f.setServers(all...)
+	balancer.setServers(nodes...)
 	Run(t, c, "zone", "set", "example.org", withShortPropagation("dnssec=on"))
 	provider.Stop()
+
 	until("the provider's keys are gone", func() bool {
-		return st.Elsewhere == nil && st.Waits == "" && !slices.ContainsFunc(st.Keys, func(k struct {
-			Other bool `json:"other"`
-			Shown bool `json:"shown"`
-		},
-		) bool {
-			return k.Other && k.Shown
-		})
+		for _, key := range status.Keys {
+			if key.Other && key.Shown {
+				return false
+			}
+		}
+		return status.Elsewhere == nil && status.Waits == ""
 	})
-	if ds := parent.ds(); len(ds) != 1 {
-		t.Errorf("the parent has %q", ds)
-	}
+	assert.Len(t, parent.ds(), 1)
+
 	VerifyZone(t, c, "moved")
-	baseline := f.answeredBy(all[0])
-	Must(t, eidertest.Until("more queries reach the cluster", func() bool { return f.answeredBy(all[0]) > baseline+20 }))
+	baseline := balancer.answeredBy(nodes[0])
+	Must(t, eidertest.Until("more queries reach the cluster", func() bool { return balancer.answeredBy(nodes[0]) > baseline+20 }))
 	t.Logf("%d responses validated", stop())
 }
 

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -51,6 +52,7 @@ func TestPromotionLosesNoChange(t *testing.T) {
 	RequireServers(t, others.BIND)
 	c := StartCluster(t, 1, nil)
 	setup := others.Setup{Dir: t.TempDir(), Options: "notify no;\n"}
+
 	for _, name := range []string{"plain", "before", "during", "raced", "late", "edited", "foreign", "denied", "pool"} {
 		text := oldZone(1)
 		access := "allow-update { 127.0.0.1; }; allow-transfer { 127.0.0.1; }; "
@@ -60,26 +62,32 @@ func TestPromotionLosesNoChange(t *testing.T) {
 		case "foreign":
 			text += "@ DNSKEY 257 3 15 l02Woi0iS8Aa25FQkUd9RMzZHJpBoRQwAQEX1SxZJA4=\n"
 		}
+
 		setup.Zones = append(setup.Zones, others.Zone{Apex: name + ".test", File: WriteFile(t, setup.Dir+"/"+name, text), More: access})
 	}
+
 	old := others.BIND.StartForTest(t, setup)
 	waitServed := func() {
 		for _, z := range setup.Zones {
 			Must(t, eidertest.Until("BIND serves "+z.Apex, func() bool { return FirstAnswer(old.Addr, "www."+z.Apex, dns.TypeA) != "" }))
 		}
 	}
+
 	waitServed()
 
-	// An interrupted import leaves primary zones. Only those without changes in the cluster then follow.
-	Run(t, c, "import", old.Config, "--yes", "--no-compare")
-	Run(t, c, "record", "set", "lb.pool.test", "POOL", "192.0.2.8")
-	WantTexts(t, Run(t, c, "import", old.Config, "--yes", "--follow", old.Addr),
-		"pool.test.: it has other records in the cluster", ": 8. What remains", "eider zone promote --from")
-	for _, z := range setup.Zones[:7] {
-		Must(t, eidertest.Until("the transfer of "+z.Apex, func() bool {
-			return ZoneDetails(t, c, c.Nodes[0], z.Apex).Secondary.Checked > 0
-		}))
-	}
+	t.Run("after an interrupted import, only zones without changes in the cluster follow", func(t *testing.T) {
+		Run(t, c, "import", old.Config, "--yes", "--no-compare")
+		Run(t, c, "record", "set", "lb.pool.test", "POOL", "192.0.2.8")
+		WantTexts(t, Run(t, c, "import", old.Config, "--yes", "--follow", old.Addr),
+			"pool.test.: it has other records in the cluster", ": 8. What remains", "eider zone promote --from")
+
+		for _, z := range setup.Zones[:7] {
+			Must(t, eidertest.Until("the transfer of "+z.Apex, func() bool {
+				return ZoneDetails(t, c, c.Nodes[0], z.Apex).Secondary.Checked > 0
+			}))
+		}
+	})
+
 	old.Stop()
 	WriteFile(t, setup.Dir+"/edited", oldZone(1)+"new A 192.0.2.7\n") // with the same serial
 	Must(t, old.Restart())
@@ -93,11 +101,13 @@ func TestPromotionLosesNoChange(t *testing.T) {
 		if r.URL.Path != "/v1/propose" {
 			return true
 		}
+
 		switch proposals.Add(1) {
 		case 1:
 			addAtOldServer(t, old.Addr, "during.test")
 		case 4:
 			addAtOldServer(t, old.Addr, "late.test")
+
 		case 5:
 			addAtOldServer(t, old.Addr, "raced.test")
 			_ = eidertest.Until("the transfer of raced.test", func() bool {
@@ -105,51 +115,78 @@ func TestPromotionLosesNoChange(t *testing.T) {
 				return FirstAnswer(c.Nodes[0].Query, "new.raced.test", dns.TypeA) != ""
 			})
 		}
+
 		return true
 	})
 	defer stop()
-	promote := func(more ...string) string {
+
+	promote := func(t *testing.T, more ...string) string {
 		out, err := c.Run(append([]string{"zone", "promote", "--from", old.Addr, "--json", "--socket", socket}, more...)...)
-		if err == nil {
-			t.Errorf("exit status 0:\n%s", out)
-		}
+		assert.Error(t, err, out)
 		return out
 	}
-	wantStatuses(t, promote("--dry-run"), map[string]string{
-		"before.test": "skipped later serial", "edited.test": "failed differs", "denied.test": "failed",
-	})
-	wantStatuses(t, promote("--yes"), map[string]string{
-		"plain.test": "promoted", "before.test": "promoted", "edited.test": "promoted", "foreign.test": "skipped bogus",
-		"during.test": "failed changed at the old server", "raced.test": "failed refused", "denied.test": "failed REFUSED",
-		"late.test": "differs was promoted", "pool.test": "differs",
-	})
-	Run(t, c, "record", "add", "here.edited.test", "A", "192.0.2.9")
-	wantStatuses(t, promote("--yes"), map[string]string{
-		"edited.test": "differs", "plain.test": "primary", "during.test": "promoted", "raced.test": "promoted", "late.test": "differs",
-	})
-	for _, name := range []string{"before", "during", "raced", "edited"} {
-		WaitData(t, c.Nodes[0], "new."+name+".test.", dns.TypeA, "192.0.2.7")
-	}
-	Run(t, c, "zone", "set", "denied.test", "primaries=")
-	out, _ := c.Run("zone", "promote", "denied.test", "--from", old.Addr, "--json", "-c", c.Config)
-	wantStatuses(t, out, map[string]string{"denied.test": "unverified may not transfer"})
 
-	// A key that cannot be read is named as the cause, unless the transfer succeeds without it.
-	out, _ = c.Run("zone", "promote", "denied.test", "plain.test", "--from", old.Addr+"%absent", "--json", "-c", c.Config)
-	wantStatuses(t, out, map[string]string{"denied.test": "unverified cannot read the TSIG key absent.", "plain.test": "primary"})
-	WantTexts(t, out, "warning: cannot read the TSIG key absent.")
+	t.Run("a dry run transfers nothing", func(t *testing.T) {
+		wantStatuses(t, promote(t, "--dry-run"), map[string]string{
+			"before.test": "skipped later serial", "edited.test": "failed differs", "denied.test": "failed",
+		})
+	})
 
-	Run(t, c, "view", "set", "office", "10.0.0.0/8")
-	Run(t, c, "record", "add", "www.plain.test", "VIEW", "office", "A", "10.0.0.3")
-	out, _ = c.Run("zone", "promote", "plain.test", "--from", old.Addr, "--json", "-c", c.Config)
-	wantStatuses(t, out, map[string]string{"plain.test": "unverified only the view"})
-	MustFail(t, c, "the node itself", "zone", "promote", "plain.test", "--from", c.Nodes[0].Query, "-c", c.Config)
-	Run(t, c, "zone", "set", "foreign.test", "catalog=consumer")
-	WantTexts(t, Run(t, c, "zone", "promote", "foreign.test", "--yes"),
-		"Promoted: 1;", "no later change", "eider connect bind --all-zones --address 127.0.0.1", "To go back")
-	if out := Run(t, c, "zone", "show", "foreign.test"); strings.Contains(out, "* catalog") {
-		t.Errorf("a promoted catalog is still followed:\n%s", out)
-	}
+	t.Run("a change during the run is reported", func(t *testing.T) {
+		wantStatuses(t, promote(t, "--yes"), map[string]string{
+			"plain.test": "promoted", "before.test": "promoted", "edited.test": "promoted", "foreign.test": "skipped bogus",
+			"during.test": "failed changed at the old server", "raced.test": "failed refused", "denied.test": "failed REFUSED",
+			"late.test": "differs was promoted", "pool.test": "differs",
+		})
+	})
+
+	t.Run("a repetition promotes the rest, and compares primary zones", func(t *testing.T) {
+		Run(t, c, "record", "add", "here.edited.test", "A", "192.0.2.9")
+
+		wantStatuses(t, promote(t, "--yes"), map[string]string{
+			"edited.test": "differs", "plain.test": "primary", "during.test": "promoted", "raced.test": "promoted", "late.test": "differs",
+		})
+
+		for _, name := range []string{"before", "during", "raced", "edited"} {
+			WaitData(t, c.Nodes[0], "new."+name+".test.", dns.TypeA, "192.0.2.7")
+		}
+	})
+
+	t.Run("a zone that this host may not transfer is unverified", func(t *testing.T) {
+		Run(t, c, "zone", "set", "denied.test", "primaries=")
+
+		out, _ := c.Run("zone", "promote", "denied.test", "--from", old.Addr, "--json", "-c", c.Config)
+
+		wantStatuses(t, out, map[string]string{"denied.test": "unverified may not transfer"})
+	})
+
+	t.Run("an unreadable key is named, unless the transfer succeeds without it", func(t *testing.T) {
+		out, _ := c.Run("zone", "promote", "denied.test", "plain.test", "--from", old.Addr+"%absent", "--json", "-c", c.Config)
+
+		wantStatuses(t, out, map[string]string{"denied.test": "unverified cannot read the TSIG key absent.", "plain.test": "primary"})
+		WantTexts(t, out, "warning: cannot read the TSIG key absent.")
+	})
+
+	t.Run("a zone with views is unverified", func(t *testing.T) {
+		Run(t, c, "view", "set", "office", "10.0.0.0/8")
+		Run(t, c, "record", "add", "www.plain.test", "VIEW", "office", "A", "10.0.0.3")
+
+		out, _ := c.Run("zone", "promote", "plain.test", "--from", old.Addr, "--json", "-c", c.Config)
+
+		wantStatuses(t, out, map[string]string{"plain.test": "unverified only the view"})
+	})
+
+	t.Run("a node is no old server", func(t *testing.T) {
+		MustFail(t, c, "the node itself", "zone", "promote", "plain.test", "--from", c.Nodes[0].Query, "-c", c.Config)
+	})
+
+	t.Run("a named catalog is promoted", func(t *testing.T) {
+		Run(t, c, "zone", "set", "foreign.test", "catalog=consumer")
+
+		WantTexts(t, Run(t, c, "zone", "promote", "foreign.test", "--yes"),
+			"Promoted: 1;", "no later change", "eider connect bind --all-zones --address 127.0.0.1", "To go back")
+		assert.NotContains(t, Run(t, c, "zone", "show", "foreign.test"), "* catalog", "a promoted catalog is still followed")
+	})
 }
 
 // Under sudo, a command uses the caller's context if root has none.
