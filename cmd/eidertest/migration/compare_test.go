@@ -88,6 +88,17 @@ func TestCompare(t *testing.T) {
 		assert.Equal(t, 1, exitCode(err))
 	})
 
+	t.Run("the end of --for is an error only before the end of a list", func(t *testing.T) {
+		args := []string{"compare", "@" + old.Addr, addr, "--for", "300ms", "--rate", "1"}
+
+		ofList, err := c.Run(append(args, "--zone-file", ExampleZone(t))...)
+		ofLiveQueries, _ := c.Run(append(args, "--dnstap", filepath.Join(c.Dir, "tap"))...)
+
+		assert.Equal(t, 1, exitCode(err))
+		assert.Contains(t, ofList, "is incomplete")
+		assert.Contains(t, ofLiveQueries, "no queries to compare")
+	})
+
 	t.Run("differences as JSON", func(t *testing.T) {
 		out, err := c.Run("compare", "@"+old.Addr, addr, list, "--settle", "0s", "--json")
 

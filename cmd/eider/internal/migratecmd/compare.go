@@ -79,10 +79,13 @@ func compareServers(c *cli.Context) error {
 	}
 	defer done()
 
+	// The end of --for is like an interruption. A deadline would be an error also for live queries.
+	ctx, cancel := context.WithCancel(c.Context)
+	defer cancel()
 	if limit := c.Duration("for"); limit > 0 {
-		source = limitDuration(source, limit)
+		defer time.AfterFunc(limit, cancel).Stop()
 	}
-	return runCompare(c.Context, c, o, source, left)
+	return runCompare(ctx, c, o, source, left)
 }
 
 // compareOptions parses the flags and the first two arguments.
@@ -133,7 +136,7 @@ func runCompare(ctx context.Context, c *cli.Context, o compare.Options, source c
 
 	isLive := c.IsSet("dnstap") || slices.Contains(c.Args().Slice(), "-") // an interruption is its usual end
 	if err == nil && ctx.Err() != nil && !isLive {
-		err = errors.New("the comparison was interrupted, and is incomplete")
+		err = errors.New("the comparison was stopped before the last query, and is incomplete")
 	}
 	if err != nil && sum.Questions == 0 {
 		return err

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -102,25 +101,6 @@ func transferClient(o compare.Options) (*secondary.Client, error) {
 	old := &secondary.Client{Primary: primary}
 	old.SetSource(o.From)
 	return old, nil
-}
-
-// limitDuration returns a source that ends without an error after a duration.
-func limitDuration(source compare.Source, limit time.Duration) compare.Source {
-	return func(ctx context.Context, put func(compare.Question) error) error {
-		ctx, cancel := context.WithTimeout(ctx, limit)
-		defer cancel()
-
-		err := source(ctx, func(q compare.Question) error {
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			return put(q)
-		})
-		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			return nil
-		}
-		return err
-	}
 }
 
 // fileQuestions reads queries from a file or standard input.

@@ -1,11 +1,8 @@
 package migratecmd
 
 import (
-	"context"
 	"net/netip"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -13,17 +10,6 @@ import (
 	"github.com/eider-dns/eider/nameserver/compare"
 	"github.com/eider-dns/eider/nameserver/secondary"
 )
-
-func TestEndOfTheDurationIsNoError(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		endless := func(ctx context.Context, _ func(compare.Question) error) error {
-			<-ctx.Done()
-			return ctx.Err()
-		}
-
-		assert.NoError(t, limitDuration(endless, time.Hour)(t.Context(), nil))
-	})
-}
 
 func TestTransferUsesTheSourceOfTheQueries(t *testing.T) {
 	from := netip.MustParseAddr("10.0.0.5")

@@ -294,7 +294,7 @@ func (p *promotion) skipUnlessNamed(ctx context.Context, z *Zone) (err error) {
 	switch {
 	case z.hasOldViews() && !p.named[z.apex]:
 		z.set(Failed, "the old server has several views of it, and a transfer brings only one; "+
-			"delete and import it again, or add --view if you have imported one view")
+			"add --view if you have imported one view; otherwise delete it, and import it again")
 		return nil
 	case z.old != nil && z.old.Secondary():
 		z.Reason = "the old server is only its secondary"
