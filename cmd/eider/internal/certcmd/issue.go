@@ -62,6 +62,10 @@ func issueNodeCertificates(c *cli.Context, s *Store, validity time.Duration) err
 	if err != nil {
 		return err
 	}
+	if err := s.checkIsNewest(ca); err != nil {
+		output.Warning(c, "%v", err)
+	}
+
 	if s.isSetupHost {
 		if err := s.checkTrusted(c, ca.Cert); err != nil {
 			return err
@@ -117,6 +121,9 @@ func issueOperatorCertificate(c *cli.Context, s *Store, validity time.Duration) 
 	ca, err := s.loadCA()
 	if err != nil {
 		return err
+	}
+	if err := s.checkIsNewest(ca); err != nil {
+		output.Warning(c, "%v", err)
 	}
 
 	certFile, keyFile := config.OperatorFiles(filepath.Dir(s.CAFile), name.ID)
@@ -212,8 +219,8 @@ func retireCA(c *cli.Context, s *Store, _ time.Duration) error {
 		return err
 	}
 
-	if err := s.checkIsNewest(ca); err != nil && !c.Bool("force") {
-		return err
+	if err := s.checkIsNewest(ca); err != nil {
+		return fmt.Errorf("this would remove the newest CA: %w", err)
 	}
 
 	warning := s.deliveryWarning(c, usesOtherCA) // while the context still trusts the old CA
@@ -239,8 +246,7 @@ func (f *Store) checkIsNewest(ca *pki.CA) error {
 
 	for _, key := range []string{strings.TrimSuffix(f.CAKey, ".old"), f.defaultKey()} {
 		if other, err := pki.LoadCA(f.CAFile, key); err == nil && cas[0].Equal(other.Cert) {
-			return fmt.Errorf("%s is the key of an old CA, so this would remove the newest one; "+
-				"name %s with --ca-key, or abandon the rotation with --force", f.CAKey, key)
+			return fmt.Errorf("%s is the key of an old CA; name %s with --ca-key", f.CAKey, key)
 		}
 	}
 	return nil

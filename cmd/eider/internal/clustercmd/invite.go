@@ -121,6 +121,7 @@ func invite(ctx context.Context, c *cli.Context, node *client.Client, issuer *no
 		token.Bind(receipt)
 		plan.warnAboutCAKey(guest)
 		plan.warnAboutWitness(guest)
+		plan.warnAboutEarlierTerms(guest)
 
 		line := "sudo " + suggest.Command("eider setup --join=%v", token.Encode())
 		host := hostOf(guest.Address)
@@ -187,9 +188,13 @@ func cancelInvitations(ctx context.Context, c *cli.Context, node *client.Client)
 				output.Warning(c, "the host at %s may already have the files of node %s; if it is not yours, treat it as stolen",
 					s.ClaimedFrom, id)
 			}
-			if s.State == invitation.Claimed && s.Role != invitation.Member {
-				output.Warning(c, "node %s may still join; to prevent that, run `%s`", id, suggest.Command("eider cluster remove %v", id))
-			}
+		}
+	}
+
+	members, _ := node.Members(ctx) // only for a warning
+	for _, m := range members.Nodes {
+		if !m.In && slices.Contains(c.Args().Slice(), m.ID) {
+			output.Warning(c, "node %s may still join; to prevent that, run `%s`", m.ID, suggest.Command("eider cluster remove %v", m.ID))
 		}
 	}
 

@@ -183,12 +183,6 @@ func (p *invitationPlan) findExpected(id string) cluster.Member {
 	return cluster.Member{}
 }
 
-// replacedBy returns the ID of the member that a new node replaces, according to --replace or an earlier invitation.
-func (p *invitationPlan) replacedBy(id string) string {
-	earlier, _ := p.find(p.findExpected(id).Replaces)
-	return cmp.Or(p.c.String("replace"), earlier.ID)
-}
-
 // roleOf returns the role of a member.
 func (p *invitationPlan) roleOf(id string) invitation.Role {
 	switch member, status := p.find(id); {
@@ -215,9 +209,9 @@ func (p *invitationPlan) chooseRole(id string) (invitation.Role, error) {
 		return invitation.Witness, nil
 	case member.In:
 		return p.roleOf(id), nil
-	case p.replacedBy(id) != "": // the node refuses an unknown one
-		return p.roleOf(p.replacedBy(id)), nil
-	case p.findExpected(id).Vote == "no":
+	case replaced != "": // the node refuses an unknown one
+		return p.roleOf(replaced), nil
+	case p.findExpected(id).Vote == "no" && !p.c.IsSet("non-voter"):
 		return invitation.NonVoter, nil
 	}
 	return invitation.Voter, nil
@@ -258,7 +252,7 @@ func (p *invitationPlan) parseInvitee(arg string) (in invitee, err error) {
 	}
 
 	in.votes = role != invitation.NonVoter
-	in.Terms = invitation.Terms{ID: id, Address: in.node.RaftLoc, Role: role, Replaces: p.replacedBy(id)}
+	in.Terms = invitation.Terms{ID: id, Address: in.node.RaftLoc, Role: role, Replaces: p.c.String("replace")}
 	in.NoCAKey = p.isDeniedCAKey(id) || p.isDeniedCAKey(in.Replaces)
 	if p.c.IsSet("no-ca-key") || in.node.Witness { // the status of a dead witness may not show its role
 		in.NoCAKey = p.c.Bool("no-ca-key") || in.node.Witness
@@ -281,6 +275,21 @@ func (p *invitationPlan) parseInvitee(arg string) (in invitee, err error) {
 // isDeniedCAKey reports whether an earlier invitation has withheld the CA key from a node.
 func (p *invitationPlan) isDeniedCAKey(id string) bool {
 	return p.findExpected(id).NoCAKey
+}
+
+// warnAboutEarlierTerms says what becomes of the terms under which a new node was admitted before.
+func (p *invitationPlan) warnAboutEarlierTerms(in invitee) {
+	earlier := p.findExpected(in.ID)
+	if in.Role == invitation.Member || in.Replaces != "" {
+		return
+	}
+
+	if earlier.Replaces != "" {
+		output.Warning(p.c, "with this token, node %s no longer replaces node %s; to keep that, add --replace", in.ID, earlier.Replaces)
+	}
+	if in.Role == invitation.NonVoter && !p.c.IsSet("non-voter") {
+		output.Notice(p.c, "node %s stays a non-voter; for a voter, add --non-voter=false", in.ID)
+	}
 }
 
 // warnAboutWitness warns if an invitee may not get the role that the user expects.

@@ -51,7 +51,7 @@ func planIn(dir string) *invitationPlan {
 	}
 }
 
-func TestAdmittedNodeKeepsItsTermsInAnotherInvitation(t *testing.T) {
+func TestAdmittedNodeKeepsOnlyItsRoleInAnotherInvitation(t *testing.T) {
 	tests := []struct {
 		name     string
 		admitted cluster.Member
@@ -69,7 +69,7 @@ func TestAdmittedNodeKeepsItsTermsInAnotherInvitation(t *testing.T) {
 
 			require.NoError(t, err)
 			assert.Equal(t, tt.want, guest.Role)
-			assert.Equal(t, tt.admitted.Replaces, guest.Replaces)
+			assert.Empty(t, guest.Replaces, "only --replace may remove a member")
 		})
 	}
 }
