@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -61,6 +62,10 @@ func issueNodeCertificates(c *cli.Context, s *Store, validity time.Duration) err
 	if err != nil {
 		return err
 	}
+	if err := s.checkIsNewest(ca); err != nil {
+		output.Warning(c, "%v", err)
+	}
+
 	if s.isSetupHost {
 		if err := s.checkTrusted(c, ca.Cert); err != nil {
 			return err
@@ -74,10 +79,7 @@ func issueNodeCertificates(c *cli.Context, s *Store, validity time.Duration) err
 
 // selectNodes returns the nodes that the arguments name, or all nodes with --all.
 func selectNodes(c *cli.Context, s *Store) ([]config.Node, error) {
-	if c.Bool("all") {
-		return s.Config.Nodes, nil
-	}
-	if c.NArg() == 0 {
+	if c.NArg() == 0 && !c.Bool("all") {
 		return nil, cmdline.Errorf(c, "node ID is missing; use --all for all nodes")
 	}
 
@@ -91,6 +93,10 @@ func selectNodes(c *cli.Context, s *Store) ([]config.Node, error) {
 			return nil, err
 		}
 		nodes = append(nodes, n)
+	}
+
+	if c.Bool("all") {
+		return s.Config.Nodes, nil
 	}
 	return nodes, nil
 }
@@ -116,6 +122,9 @@ func issueOperatorCertificate(c *cli.Context, s *Store, validity time.Duration) 
 	if err != nil {
 		return err
 	}
+	if err := s.checkIsNewest(ca); err != nil {
+		output.Warning(c, "%v", err)
+	}
 
 	certFile, keyFile := config.OperatorFiles(filepath.Dir(s.CAFile), name.ID)
 	if err := Issue(ca, name, nil, certFile, keyFile, validity, c.Bool("force")); err != nil {
@@ -136,7 +145,7 @@ func rotateCA(c *cli.Context, s *Store, validity time.Duration) error {
 		return err
 	}
 
-	_, err = s.loadCA()
+	current, err := s.loadCA()
 	switch isLost := c.Bool("lost-key"); {
 	case err != nil && (!isLost || errors.Is(err, fs.ErrPermission)):
 		return err
@@ -144,6 +153,15 @@ func rotateCA(c *cli.Context, s *Store, validity time.Duration) error {
 		return fmt.Errorf("%s.old exists: a CA rotation is in progress; finish it with retire-ca", s.CAKey)
 	case len(old) == pki.MaxBundle:
 		return fmt.Errorf("%s already has %d certificates; remove those that are no longer needed", s.CAFile, len(old))
+	}
+
+	if s.hasForeignKey(current) {
+		if cmdline.FileExists(s.defaultKey()) {
+			return fmt.Errorf("%s is not the key of a CA that Eider created for this cluster, and %s exists; "+
+				"omit --ca-key, or move that file away", s.CAKey, s.defaultKey())
+		}
+		output.Notice(c, "%s stays as it is; the key of the new CA is %s, so omit --ca-key from now on", s.CAKey, s.defaultKey())
+		s.CAKey = s.defaultKey()
 	}
 
 	ca, err := pki.NewCA(s.Config.Cluster, time.Now(), validity)
@@ -172,6 +190,25 @@ func rotateCA(c *cli.Context, s *Store, validity time.Duration) error {
 	return nil
 }
 
+// hasForeignKey reports whether --ca-key names a file that a rotation must neither replace nor delete,
+// such as the key of a company's CA. current is the CA of that key, or nil.
+func (f *Store) hasForeignKey(current *pki.CA) bool {
+	// Two clusters may have the same name. Each has its key one directory below its configuration.
+	home := filepath.Dir(filepath.Dir(f.CAKey))
+	isOfOtherCluster := cmdline.FileExists(filepath.Join(home, config.FileName)) && !nodefiles.SameFile(home, filepath.Dir(f.ConfigPath))
+
+	isOwn := current != nil && current.WasCreatedFor(f.Config.Cluster) && !isOfOtherCluster
+	return !isOwn && cmdline.FileExists(f.CAKey) && !nodefiles.SameFile(f.CAKey, f.defaultKey())
+}
+
+// defaultKey returns the path of the CA key without --ca-key.
+func (f *Store) defaultKey() string {
+	if key, isOfSetup := nodefiles.CAKeyFile(filepath.Dir(f.ConfigPath), f.Config.CAFile); isOfSetup {
+		return key
+	}
+	return filepath.Join(filepath.Dir(f.CAFile), config.CAKeyName)
+}
+
 func retireCA(c *cli.Context, s *Store, _ time.Duration) error {
 	if s.isSetupHost {
 		return s.retireOnHost(c)
@@ -182,6 +219,10 @@ func retireCA(c *cli.Context, s *Store, _ time.Duration) error {
 		return err
 	}
 
+	if err := s.checkIsNewest(ca); err != nil {
+		return fmt.Errorf("this would remove the newest CA: %w", err)
+	}
+
 	warning := s.deliveryWarning(c, usesOtherCA) // while the context still trusts the old CA
 	if err := s.trustOnly(ca.Cert, c.Bool("force")); err != nil {
 		return err
@@ -190,8 +231,40 @@ func retireCA(c *cli.Context, s *Store, _ time.Duration) error {
 	if warning != "" {
 		output.Warning(c, "%s", warning)
 	}
-	output.Written(c, s.CAFile, "ca", "", "%s contains only the newest CA: copy it to every node, operator and program", s.CAFile)
+	output.Written(c, s.CAFile, "ca", "", "%s contains only the CA of %s; copy %[1]s to every node, operator and program",
+		s.CAFile, s.CAKey)
 	s.nameRecipients(c)
+	return nil
+}
+
+// checkIsNewest returns an error if --ca-key names the key from before a rotation, whose CA is ca.
+func (f *Store) checkIsNewest(ca *pki.CA) error {
+	cas, err := f.readCAs()
+	if err != nil || cas[0].Equal(ca.Cert) {
+		return err
+	}
+
+	for _, key := range []string{strings.TrimSuffix(f.CAKey, ".old"), f.defaultKey()} {
+		if other, err := pki.LoadCA(f.CAFile, key); err == nil && cas[0].Equal(other.Cert) {
+			return fmt.Errorf("%s is the key of an old CA; name %s with --ca-key", f.CAKey, key)
+		}
+	}
+	return nil
+}
+
+// checkUnambiguous returns an error if --config names another cluster than that of the working directory,
+// whose CA the command would use.
+func (f *Store) checkUnambiguous() error {
+	dir := filepath.Dir(f.ConfigPath)
+	here, _ := pki.ReadCertificates(f.CAFile) // either may be missing
+	there, _ := pki.ReadCertificates(nodefiles.Resolve(dir, f.Config.CAFile))
+
+	isShared := func(ca *x509.Certificate) bool { return slices.ContainsFunc(there, ca.Equal) }
+	haveOtherCAs := len(here) > 0 && len(there) > 0 && !slices.ContainsFunc(here, isShared)
+	if haveOtherCAs && cmdline.FileExists(config.FileName) {
+		return fmt.Errorf("%s belongs to the cluster of the working directory, but %s has another CA; run the command in %s",
+			f.CAFile, f.ConfigPath, dir)
+	}
 	return nil
 }
 
@@ -252,6 +325,7 @@ func (f *Store) checkReissued(ca *x509.Certificate) error {
 	if len(holders) == 0 {
 		return nil
 	}
-	return fmt.Errorf("certificates of an old CA, which nodes would no longer accept: %s; issue new ones first:\n%s",
-		strings.Join(holders, ", "), strings.Join(commands, "\n"))
+	return fmt.Errorf("certificates of an old CA, which nodes would no longer accept: %s; "+
+		"delete the files of former and revoked operators in %s, and for the others issue new ones first:\n%s",
+		strings.Join(holders, ", "), dir, strings.Join(commands, "\n"))
 }

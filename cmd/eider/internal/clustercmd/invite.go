@@ -62,8 +62,9 @@ func inviteCommand() *cli.Command {
 func parseInvite(c *cli.Context) (*nodefiles.Issuer, error) {
 	modes := []string{"non-voter", option.Witness, "replace", "list", "cancel"}
 	modes = slices.DeleteFunc(modes, func(flag string) bool { return !c.IsSet(flag) })
+	replacesWithWitness := slices.Equal(modes, []string{option.Witness, "replace"}) // the role of a dead witness may be unknown
 	switch {
-	case len(modes) > 1:
+	case len(modes) > 1 && !replacesWithWitness:
 		return nil, cmdline.Errorf(c, "--%s cannot be combined with --%s", modes[0], modes[1])
 	case c.Bool("list"):
 		return nil, cmdline.CheckArgs(c, 0, 0, "no argument with --list")
@@ -113,15 +114,14 @@ func invite(ctx context.Context, c *cli.Context, node *client.Client, issuer *no
 
 	for _, guest := range plan.invitees {
 		token := invitation.NewToken()
-		offer, err := plan.offer(guest, token)
-		if err != nil {
-			return err
-		}
-		receipt, err := node.Invite(ctx, offer)
+		receipt, err := plan.open(ctx, node, guest, token)
 		if err != nil {
 			return err
 		}
 		token.Bind(receipt)
+		plan.warnAboutCAKey(guest)
+		plan.warnAboutWitness(guest)
+		plan.warnAboutEarlierTerms(guest)
 
 		line := "sudo " + suggest.Command("eider setup --join=%v", token.Encode())
 		host := hostOf(guest.Address)
@@ -188,6 +188,13 @@ func cancelInvitations(ctx context.Context, c *cli.Context, node *client.Client)
 				output.Warning(c, "the host at %s may already have the files of node %s; if it is not yours, treat it as stolen",
 					s.ClaimedFrom, id)
 			}
+		}
+	}
+
+	members, _ := node.Members(ctx) // only for a warning
+	for _, m := range members.Nodes {
+		if !m.In && slices.Contains(c.Args().Slice(), m.ID) {
+			output.Warning(c, "node %s may still join; to prevent that, run `%s`", m.ID, suggest.Command("eider cluster remove %v", m.ID))
 		}
 	}
 

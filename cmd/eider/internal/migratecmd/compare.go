@@ -72,19 +72,19 @@ func compareServers(c *cli.Context) error {
 		return err
 	}
 
-	ctx := c.Context
-	if d := c.Duration("for"); d > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, d)
-		defer cancel()
-	}
-
 	left := new(questions.Skipped)
-	source, done, err := compareSources(c, o.Old, left)
+	source, done, err := compareSources(c, o, left)
 	if err != nil {
 		return err
 	}
 	defer done()
+
+	// The end of --for is like an interruption. A deadline would be an error also for live queries.
+	ctx, cancel := context.WithCancel(c.Context)
+	defer cancel()
+	if limit := c.Duration("for"); limit > 0 {
+		defer time.AfterFunc(limit, cancel).Stop()
+	}
 	return runCompare(ctx, c, o, source, left)
 }
 
@@ -133,6 +133,11 @@ func runCompare(ctx context.Context, c *cli.Context, o compare.Options, source c
 	stop := compareProgress(c, run)
 	sum, err := run.Run(ctx, source)
 	stop()
+
+	isLive := c.IsSet("dnstap") || slices.Contains(c.Args().Slice(), "-") // an interruption is its usual end
+	if err == nil && ctx.Err() != nil && !isLive {
+		err = errors.New("the comparison was stopped before the last query, and is incomplete")
+	}
 	if err != nil && sum.Questions == 0 {
 		return err
 	}

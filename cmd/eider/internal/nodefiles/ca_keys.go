@@ -1,8 +1,6 @@
 package nodefiles
 
 import (
-	"bytes"
-	"crypto/sha256"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -23,13 +21,11 @@ func installCAKey(dir string, key []byte) error {
 		return err
 	}
 
-	if old, err := readFile(filepath.Join(dir, config.CAKeyName)); err == nil && !bytes.Equal(old, key) {
-		kept := file{fmt.Sprintf("replaced-%.4x.key", sha256.Sum256(old)), old, privateMode}
-		if err := kept.write(dir); err != nil {
-			return err
-		}
+	next := file{config.CAKeyName, key, privateMode}
+	if err := next.keepReplaced(dir); err != nil {
+		return err
 	}
-	return file{config.CAKeyName, key, privateMode}.write(dir)
+	return next.write(dir)
 }
 
 // RemoveRetiredKeys deletes the keys that `eider setup` keeps for the configuration in dir, if they belong to
@@ -41,7 +37,9 @@ func RemoveRetiredKeys(dir, caFile string, next pki.Bundle) (err error) {
 		if !strings.HasPrefix(entry.Name(), config.CAKeyName) && !strings.HasPrefix(entry.Name(), "replaced-") {
 			continue
 		}
-		if ca, loadErr := pki.LoadCA(caFile, path); loadErr == nil && !slices.ContainsFunc(next.CAs, ca.Cert.Equal) {
+
+		ca, loadErr := pki.LoadCA(caFile, path)
+		if loadErr == nil && !isExternal(ca.Cert) && !slices.ContainsFunc(next.CAs, ca.Cert.Equal) {
 			err = errors.Join(err, os.Remove(path))
 		}
 	}
@@ -105,7 +103,10 @@ func compareAge(a, b *x509.Certificate) int { return a.NotBefore.Compare(b.NotBe
 // the cluster began to use it.
 func generatedCAs(bundle []byte) []*x509.Certificate {
 	parsed, _ := pki.ParseBundle(bundle) // a host may have none
-	return slices.DeleteFunc(parsed.CAs, func(ca *x509.Certificate) bool {
-		return !strings.HasPrefix(ca.Subject.CommonName, "Eider cluster ")
-	})
+	return slices.DeleteFunc(parsed.CAs, isExternal)
+}
+
+// isExternal reports whether a CA is not one of pki.NewCA.
+func isExternal(ca *x509.Certificate) bool {
+	return !strings.HasPrefix(ca.Subject.CommonName, "Eider cluster ")
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/invitation"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
@@ -52,6 +53,7 @@ func found(c *cli.Context) error {
 	if err != nil {
 		return cmdline.Errorf(c, "%w", err)
 	}
+	h.keepRole(f, invitation.Member)
 
 	if err := checkOwnClock(c); err != nil {
 		return err
@@ -169,6 +171,10 @@ func (h *host) checkRepetition(f *nodefiles.Files, source *takeover) error {
 	if !isSameNode || (source != nil && !source.isCopiedTo(h.dataDir(f))) {
 		return fmt.Errorf("this host is already set up as node %s of cluster %q; to start over, stop it, and move %s and its data away",
 			old.Node.ID, old.Config.Cluster, h.dir)
+	}
+
+	if source != nil && !nodefiles.SameFile(source.dir, h.dataDir(f)) {
+		output.Warning(h.c, "this host keeps the copy from its first set-up; if the original has run since, its later changes are missing")
 	}
 
 	if secret := h.c.String("secret"); secret != "" { // install refuses another one
