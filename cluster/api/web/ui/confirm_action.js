@@ -16,7 +16,7 @@ import { warningLine } from './warnings.js';
 
 /**
  * @typedef {import('./change_lines.js').ZoneDiff} ZoneDiff
- * @typedef {{title: string, text: string, button: string, danger?: boolean, method: string, path:
+ * @typedef {{title: string, text: string | ((preview: any) => string), button: string, danger?: boolean, method: string, path:
  * string, body?: unknown, headers?: Record<string, string>, about?: string[], back?: () => void, command?: string[],
  *   createPath?: string, preview?: boolean, restores?: boolean, anySerial?: boolean, brief?: boolean,
  *   fixes?: import('./warnings.js').Fixes, controls?: () => import('./dom.js').Kid, onField?: (e: Failure) => void,
@@ -226,6 +226,9 @@ async function submit(event) {
 /** The effect on one zone in a few words; empty if only attributes change. @param {ZoneDiff} d */
 const describeDiff = (d) => (d.deleted ? t.zoneWillBeDeleted(displayName(d.zone)) : d.added + d.removed > 0 ? t.counts(d) : '');
 
+/** @param {Action} act @param {any} got the response to its dry run */
+const textOf = ({ text }, got) => (typeof text === 'string' ? text : text(got));
+
 function actionDialog() {
   if (!current) return dialog('', {});
 
@@ -241,7 +244,7 @@ function actionDialog() {
   return dialog(
     act.title,
     { key: `act ${act.title}`, oncancel: askBeforeClosing(dialogHasInput) },
-    !(listsRecords && why) && h('p', null, act.text),
+    !(listsRecords && why) && h('p', null, textOf(act, outcome)),
     act.controls?.(),
     act.about && affectedNames(act.about),
     current.warnings.length > 0 && warningsNotice(current.warnings, act.fixes),

@@ -16,6 +16,7 @@ export function consequencesOf(got) {
     (effects ?? []).flatMap((e) => (e.kind === 'generated' ? [] : identify(e, e.record))).sort(),
     (warnings ?? []).map((w) => identify(w, w.text)).sort(),
     overridesOf(got.overrides),
+    got.retained_seconds,
   ]);
 }
 

@@ -1,5 +1,5 @@
 // Forms that create tokens, users, TSIG keys and access rules. Secrets are shown once.
-import { anyClient, load, rulePath, ruleSubjects, subjectField, subjectOf } from './access_lists.js';
+import { anyClient, lists, load, rulePath, ruleSubjects, subjectField, subjectOf } from './access_lists.js';
 import { get } from './api.js';
 import { zoneChoices, zoneField } from './choices.js';
 import { submitAction } from './confirm_action.js';
@@ -9,7 +9,7 @@ import { formField, formFooter, dialog, formSelect, withCode } from './component
 import { copyButton, formatAmount, parseDuration, switchControl } from './controls.js';
 import { zonesOf } from './rights.js';
 import { redraw, announce, showDialog } from './state.js';
-import { formatTime, t } from './text.js';
+import { formatTime, sentence, t } from './text.js';
 import { parseSeconds } from './typed.js';
 
 /** @typedef {import('./access_lists.js').Kind | 'reset' | 'rotate'} Kind */
@@ -23,7 +23,7 @@ const created = { title: '', how: '', secret: '', notes: /** @type {string[]} */
 /** @type {Record<Kind, Record<string, string>>} */
 const defaults = {
   tokens: { name: '', role: 'rules', life: '2160h' },
-  people: { name: '', role: 'rules' },
+  people: { name: '', role: 'rules', names: '' },
   reset: { name: '' },
   rotate: { name: '', keep: '24h' },
   keys: { name: '', algorithm: 'hmac-sha256', secret: '' },
@@ -77,11 +77,24 @@ function ruleNames() {
   return `${scope}:${scope === 'wildcard' ? owner.trim().replace(/^(\*\.)?/, '*.') : owner.trim()}`;
 }
 
+/** The request that adds a user and, in the same change, the access rules for the zones. @returns {[string, unknown]} */
+function userRequest() {
+  const { role } = form.fields;
+  const name = form.fields.name.trim();
+  const names = role === 'rules' ? splitList(form.fields.names) : [];
+
+  // Connecting would give the zones to an existing user with this name, whereas adding reports the conflict.
+  const exists = lists.people.some((user) => user.name === name);
+  if (exists || !names.length) return ['/eider/v1/people', { name, role }];
+  return ['/eider/v1/connect', { client: 'colleague', credential: name, names }];
+}
+
 /** The path and body of the create request. @returns {Promise<[string, unknown]>} */
 async function buildRequest() {
   const f = form.fields;
   if (form.kind === 'reset') return [`/eider/v1/people/${encodeURIComponent(f.name)}/reset`, {}];
   if (form.kind === 'rotate') return [`/eider/v1/tokens/${encodeURIComponent(f.name)}/rotate`, { keep: f.keep }];
+  if (form.kind === 'people') return userRequest();
   if (form.kind !== 'rules') return [`/eider/v1/${form.kind}`, { ...f, at: undefined, why: undefined }];
   const zones = f.everyZone ? ['*'] : splitList(f.zone);
   const { tls, hidden, view, replace_ptr, narrow, members } = form.edited ?? {}; // the form has no fields for these
@@ -112,6 +125,7 @@ function showCreated(got) {
   load();
   const previous = got.previous_expires ? ` ${t.previousSecret(formatTime(got.previous_expires))}` : '';
   if (got.link) showInvitation(got);
+  else if (got.credential) showSecret(t.inviteLink(got.credential), sentence(got.usage), reachable(got.text));
   else if (got.token && got.name) showSecret(t.newToken(got.name), t.newTokenHelp + previous, got.token);
   else if (got.secret) showSecret(t.keySecret(withoutDot(got.name)), t.keySecretHelp(got.algorithm), got.secret);
   else announce(t.done);
@@ -205,6 +219,9 @@ const fields = {
     formField(form.fields, 'name', t.nameOrEmail, t.userNameHint, { required: true }),
     selectField('role', t.role, roleOptions(['rules', 'read', 'admin'])),
     h('p.muted', null, t.rolesHow[form.fields.role]),
+    form.fields.role === 'rules' &&
+      formField(form.fields, 'names', t.zones, t.userZonesHow, { placeholder: 'example.org, example.net', ...zoneField }),
+    zoneChoices(form.fields.names),
   ],
   reset: () => [h('p', null, t.resetHow(form.fields.name))],
   rotate: () => [h('p', null, t.rotateHow(form.fields.name)), selectField('keep', t.keepSecret, Object.entries(t.keepOptions))],

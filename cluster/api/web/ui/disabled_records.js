@@ -18,10 +18,14 @@ const title = (row, action) => `${t[action]} ${toUnicode(row.name)} ${row.type} 
  * @param {Row} row
  * @param {'disable' | 'enable' | 'delete'} action
  * @param {() => void} [then]
+ * @param {string[] | null} [comments] replace those of the RRset
  */
-function change(row, action, then) {
+function change(row, action, then, comments) {
   const { apex } = zone;
   const { name, type } = row.set;
+  const target = { zone: apex, name, type };
+  const op = { ...target, do: action === 'delete' ? 'remove-disabled' : action, records: [row.key] };
+
   confirmAction({
     title: title(row, action),
     text: t.disabledHelp[action],
@@ -29,7 +33,7 @@ function change(row, action, then) {
     danger: action === 'delete',
     method: 'POST',
     path: '/eider/v1/changes',
-    body: { ops: [{ do: action === 'delete' ? 'remove-disabled' : action, zone: apex, name, type, records: [row.key] }] },
+    body: { ops: comments ? [op, { ...target, do: 'comment', comments }] : [op] },
     preview: true,
     anySerial: true,
     done: () => {
@@ -43,8 +47,8 @@ function change(row, action, then) {
 /** @param {Row} row */
 export const canDisable = ({ set }) => !['SOA', 'POOL', VIEW].includes(set.type) && !staged.entryOf(zone.apex, set);
 
-/** @param {Row} row @param {() => void} then */
-export const disableRecord = (row, then) => change(row, 'disable', then);
+/** @param {Row} row @param {string[] | null} comments null keeps them @param {() => void} then */
+export const disableRecord = (row, comments, then) => change(row, 'disable', then, comments);
 
 /** The buttons of a disabled record. @param {Row} row */
 export const disabledActions = (row) => [

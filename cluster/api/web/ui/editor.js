@@ -1,5 +1,6 @@
 // The edit of one record: its input, what the server makes of it, and its staging. editor_form.js
 // shows it.
+import { disableRecord } from './disabled_records.js';
 import { relativeName, shortTTL } from './dns.js';
 import { askToDiscard } from './drafts.js';
 import * as fields from './fields.js';
@@ -143,6 +144,22 @@ export function shownComments(one) {
   return one.says ?? [...existing, ...moved].join('\n');
 }
 
+/** @param {string} text one comment per line */
+const splitComments = (text) =>
+  text
+    .split('\n')
+    .map((line) => line.trim())
+    .filter(Boolean);
+
+/** Disables the edited record, with the comments in the form. It asks before it discards other input. */
+export function disableEdited() {
+  if (!editing?.row) return;
+
+  const { row, says } = editing;
+  const hasOtherInput = inputOf({ ...editing, says: null }) !== initialInput;
+  askToDiscard(hasOtherInput, () => disableRecord(row, says === null ? null : splitComments(says), () => finishEdit()));
+}
+
 /** Asks the server what the input means, unless that is known. @param {Editing} one */
 async function parseInput(one) {
   const request = () => {
@@ -279,10 +296,7 @@ async function stageInput(mine) {
 
   if (row && !replaces) stageRemoval(row);
   const key = stageParsed({ ...one, ttl }, had, replaces ? row.key : null, mine.expires.trim());
-  if (says !== null) {
-    const comments = says.split('\n').map((text) => text.trim());
-    staged.stageComments(zone.apex, set, had, comments.filter(Boolean));
-  }
+  if (says !== null) staged.stageComments(zone.apex, set, had, splitComments(says));
 
   finishEdit(rowID(set, replaces && row.was !== null ? row.key : key));
   return true;

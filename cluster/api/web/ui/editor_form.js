@@ -1,17 +1,16 @@
 // The form that edits a record in its table row.
 import { ctrlKey, viewLabel } from './components.js';
-import { canDisable, disableRecord } from './disabled_records.js';
+import { canDisable } from './disabled_records.js';
 import { types, withoutDot } from './dns.js';
 import { h } from './dom.js';
-import { askToDiscard } from './drafts.js';
 import {
   cancelEdit,
   changeInput,
   changeType,
+  disableEdited,
   editing,
   fillFromPaste,
   finishEdit,
-  hasInput,
   shownComments,
   shownTTL,
   stageEdit,
@@ -291,13 +290,7 @@ const buttons = ({ row, type, data, parts }, fixed) =>
         },
         t.removeButton,
       ),
-    row &&
-      canDisable(row) &&
-      h(
-        'button.quiet',
-        { key: 'disable', type: 'button', onclick: () => askToDiscard(hasInput(), () => disableRecord(row, () => finishEdit())) },
-        t.disable,
-      ),
+    row && canDisable(row) && h('button.quiet', { key: 'disable', type: 'button', onclick: disableEdited }, t.disable),
     row && !fixed && isAdmin() && h('button.quiet', { type: 'button', onclick: () => openRuleForm(zone.apex, row.set) }, t.grantAccess),
   );
 

@@ -9,6 +9,7 @@ import { askBeforeClosing, keepInput } from './drafts.js';
 import { toASCII } from './idna.js';
 import { zoneLink } from './links.js';
 import { loadServersInUse, serversField, splitServers } from './name_servers.js';
+import { autoPTRField, wantsAutoPTR } from './reverse_zone.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { t } from './text.js';
 import { parseZoneName, zoneOfFile } from './typed.js';
@@ -17,7 +18,7 @@ import { list } from './zone_list.js';
 
 const maxEditable = 256_000; // bytes; larger files are not shown
 
-const emptyForm = { text: '', mode: 'replace', replacesServers: true, servers: '', proposed: '', at: '', why: '' };
+const emptyForm = { text: '', mode: 'replace', replacesServers: true, servers: '', proposed: '', autoPTR: false, at: '', why: '' };
 /** `file` is sent as it is, until the user edits its text. */
 const form = { ...emptyForm, name: '', file: /** @type {File | null} */ (null) };
 
@@ -47,6 +48,7 @@ async function submitPreview(event) {
  * @param {string} conversion the parameter that converts an export of Cloudflare
  */
 function preview(name, servers, conversion = '') {
+  const options = servers + conversion + (isNewZone() && wantsAutoPTR(form) ? '&auto_ptr=1' : '');
   const convert = { label: t.convertCloudflare, run: () => preview(name, servers, '&cloudflare=1') };
   let needsConversion = false; // the file is refused without it, so there are no warnings with a button
 
@@ -55,8 +57,8 @@ function preview(name, servers, conversion = '') {
     text: form.mode === 'merge' ? t.importMerge : t.importReplace,
     button: t.importDo,
     method: 'POST',
-    path: `${zonePath(name)}/import?mode=${form.mode}${servers}${conversion}`,
-    createPath: `${zonePath(name)}/import?mode=create${servers}${conversion}`,
+    path: `${zonePath(name)}/import?mode=${form.mode}${options}`,
+    createPath: `${zonePath(name)}/import?mode=create${options}`,
     body: form.file ?? form.text,
     preview: true,
     back: () => showDialog(importDialog),
@@ -150,7 +152,7 @@ const importDialog = () =>
         ),
       formField(form, 'name', t.zone, '', { required: true, placeholder: 'example.com' }),
       isNewZone()
-        ? [switchControl(form, 'replacesServers', t.replaceServers), form.replacesServers && serversField(form)]
+        ? [switchControl(form, 'replacesServers', t.replaceServers), form.replacesServers && serversField(form), autoPTRField(form)]
         : radioControl(form, 'mode', t.importTitle, { replace: t.modeReplace, merge: t.modeMerge }),
       h('footer', null, h('p', null, t.importHow), h('button.primary', { disabled: !form.file && !form.text.trim() }, t.importPreview)),
     ),

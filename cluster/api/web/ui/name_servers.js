@@ -16,7 +16,7 @@ let inUse = [];
 let areVerified = false;
 
 export async function loadServersInUse() {
-  const primaries = list.zones.filter((z) => !z.secondary);
+  const primaries = list.zones.filter((z) => !z.secondary && !z.catalog);
   const other = primaries.find((z) => z.states?.delegation?.state === 'ok') ?? primaries[0];
   const got = other && (await get(`${zonePath(other.name)}/rrsets?type=NS&limit=1`).catch(() => null));
   inUse = got?.rrsets[0]?.records.map(withoutDot) ?? [];

@@ -10,12 +10,24 @@ import { keepInput } from './drafts.js';
 import { openImport } from './import.js';
 import { zoneLink } from './links.js';
 import { loadServersInUse, serversField, splitServers } from './name_servers.js';
+import { autoPTRField, wantsAutoPTR } from './reverse_zone.js';
 import { formatServers, parseServer } from './setting_forms.js';
 import { redraw, showDialog } from './state.js';
 import * as templates from './templates.js';
 import { t } from './text.js';
 
-const emptyForm = { source: 'empty', name: '', servers: '', proposed: '', primaries: '', key: '', at: '', why: '', busy: false };
+const emptyForm = {
+  source: 'empty',
+  name: '',
+  servers: '',
+  proposed: '',
+  primaries: '',
+  key: '',
+  autoPTR: false,
+  at: '',
+  why: '',
+  busy: false,
+};
 const form = { ...emptyForm, template: '' };
 
 export function openNewZone() {
@@ -29,7 +41,8 @@ export function openNewZone() {
 /** @param {Event} event */
 async function createZone(event) {
   event.preventDefault();
-  if (form.source === 'import') return openImport('', { name: form.name, servers: form.servers, proposed: form.proposed });
+  if (form.source === 'import')
+    return openImport('', { name: form.name, servers: form.servers, proposed: form.proposed, autoPTR: form.autoPTR });
 
   Object.assign(form, { busy: true, why: '', at: '' });
   redraw();
@@ -41,7 +54,9 @@ async function createZone(event) {
       .map((server) => ({ ...server, key: server.key || form.key })),
   );
   const source =
-    form.source === 'secondary' ? { settings: { primaries } } : { servers: splitServers(form.servers), template: form.template };
+    form.source === 'secondary'
+      ? { settings: { primaries } }
+      : { servers: splitServers(form.servers), template: form.template, settings: wantsAutoPTR(form) ? { reverse: 'auto' } : undefined };
 
   try {
     await submitAction({
@@ -95,7 +110,11 @@ const newZoneDialog = () =>
       { onsubmit: createZone },
       formField(form, 'name', t.colName, t.newZoneName, { placeholder: 'example.com', required: form.source !== 'import' }),
       radioControl(form, 'source', t.records, t.zoneSources),
-      form.source === 'empty' && [templates.templates.length > 0 && templateField(), serversField(form, Boolean(form.template))],
+      form.source === 'empty' && [
+        templates.templates.length > 0 && templateField(),
+        serversField(form, Boolean(form.template)),
+        autoPTRField(form),
+      ],
       form.source === 'secondary' && [
         formField(form, 'primaries', t.newZonePrimaries, t.newZonePrimariesHow, {
           placeholder: '192.0.2.1',

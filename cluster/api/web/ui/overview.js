@@ -10,7 +10,7 @@ import { commitSentence, foldAutomatic, foldSentence, keyOf, loadPage, minCommit
 import { leader, statusHistory, isUnreachable } from './cluster_status.js';
 import { loadError, timeAgo, row, table, pageHeader } from './components.js';
 import { zoneLink } from './links.js';
-import { problemsOf, problemsSection } from './problems.js';
+import { hintsSection, problemsOf, problemsSection } from './problems.js';
 import { isAdmin, isRestricted } from './rights.js';
 import { describeStep } from './signing.js';
 import { redraw, state } from './state.js';
@@ -219,6 +219,7 @@ export function overviewPage() {
     loadError(latest.why),
     isRestricted() ? rightsSection() : [hasNoZones && firstSteps(), signingSection(), charts(), nodesTable()],
     changesSection(),
+    hintsSection(),
     h('p.me', null, userName(state.session?.who ?? ''), h('a.button', { href: '#/account' }, t.account)),
   );
 }

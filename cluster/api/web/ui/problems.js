@@ -57,7 +57,7 @@ function placeLink({ code, kind = '', zone, subject = '' }) {
   return link(zoneLink(zone) + (place === 'records' ? '' : `/${place}`));
 }
 
-const problems = () => state.cluster?.problems ?? [];
+const problems = () => state.cluster?.problems?.filter((p) => !p.hint) ?? [];
 
 /** @param {string} apex */
 export const problemsOf = (apex) => problems().filter((p) => p.zone?.toLowerCase() === apex.toLowerCase());
@@ -94,7 +94,7 @@ function problemRow(group) {
     h(
       'details',
       null,
-      h('summary', null, severityBadge(p), h('span', null, headline(p))),
+      h('summary', null, !p.hint && severityBadge(p), h('span', null, headline(p))),
       group.map((one) => h('p', null, problemText(one))),
     ),
     placeLink(p),
@@ -104,6 +104,12 @@ function problemRow(group) {
 
 export const problemsSection = () =>
   problems().length > 0 && h('section.problems', { key: 'problems' }, h('h2', null, t.problems), h('ul', null, causes().map(problemRow)));
+
+/** What could be improved, but needs no attention. */
+export function hintsSection() {
+  const rows = (state.cluster?.problems ?? []).filter((p) => p.hint).map((p) => problemRow([p]));
+  return rows.length > 0 && h('section.problems.hints', { key: 'hints' }, h('h2', null, t.hints), h('ul', null, rows));
+}
 
 /** A single line for all problems. */
 export function problemsLine() {

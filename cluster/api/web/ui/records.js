@@ -361,7 +361,7 @@ function dataCell(row) {
     row.type === NOTHING && row.how !== 'removed' ? h('i', null, t.noRecordsInView) : longText(unescapeBytes(row.now ?? ''), row.id),
     row.isDisabled && badge(t.disabledMark, 'off'),
     viewLabel(row.view),
-    row.how && h('em', null, t[row.how]),
+    row.how && h('em', null, t.stagedMarks[row.how]),
     row.says.map((text, i) => h('small.said', { key: `said ${i}` }, text)),
     row.set.answered && !row.how && h('small.said', { key: 'answered' }, t.answeredNow(row.set.answered)),
   );

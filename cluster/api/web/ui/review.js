@@ -283,9 +283,20 @@ function addToPreview(preview, got) {
   preview.overrides.push(...(got.overrides ?? []));
 }
 
+/**
+ * Whether a warning says that the cluster chooses the serial, although the user has typed none.
+ * @param {Preview['warnings'][number]} warning
+ */
+function isAboutUntouchedSerial({ type, zone }) {
+  if (type !== 'SOA' || zone) return false;
+
+  const serialOf = (/** @type {string | null | undefined} */ soa) => soa?.split(' ').at(-5);
+  return staged.all().every((e) => e.type !== 'SOA' || serialOf(e.had?.records[0]) === serialOf(e.now[0]));
+}
+
 /** The warnings of the dry run, and those about the typed text, which the dry run does not have. */
 function warnings() {
-  const checked = [...new Set(commit.preview?.warnings.map((w) => w.text))];
+  const checked = [...new Set(commit.preview?.warnings.filter((w) => !isAboutUntouchedSerial(w)).map((w) => w.text))];
   const typed = [...new Set(staged.all().flatMap(staged.typedWarnings))];
   return [...typed.filter((text) => !checked.some((other) => other.includes(text))), ...checked];
 }

@@ -1,6 +1,6 @@
 // The settings page of a zone.
 import { loadKeys } from './access_lists.js';
-import { confirmAction, submitAction } from './confirm_action.js';
+import { submitAction } from './confirm_action.js';
 import { get, zonePath } from './api.js';
 import { withoutDot, displayName } from './dns.js';
 import { h } from './dom.js';
@@ -12,10 +12,11 @@ import { zoneLink } from './links.js';
 import { isAdmin, isUser } from './rights.js';
 import { isReverse } from './search_text.js';
 import { formOf, isOnlyRemovable, settingForms } from './setting_forms.js';
-import { redraw, announce } from './state.js';
+import { redraw } from './state.js';
 import { templateFromZone } from './templates.js';
 import { t } from './text.js';
 import { zone, loadZone } from './zone.js';
+import { deleteZone } from './zone_actions.js';
 
 /** @typedef {{key: string, value: string, set?: boolean, help?: string}} Setting */
 
@@ -109,23 +110,6 @@ async function save(event) {
   redraw();
 }
 
-const deleteZone = () =>
-  confirmAction({
-    title: t.deleteZone(displayName(view.zone)),
-    text: t.deleteText,
-    button: t.delete,
-    danger: true,
-    method: 'POST',
-    path: '/eider/v1/changes',
-    body: { ops: [{ do: 'delete-zone', name: view.zone }] },
-    preview: true,
-    brief: true,
-    done: (_, stayed) => {
-      announce(t.deleted(displayName(view.zone)));
-      if (stayed) location.hash = '#/zones';
-    },
-  });
-
 /** Whether a setting applies to the zone. @param {Field} field */
 function isRelevant({ key, set }) {
   if (key === 'template') return set || view.fields.some((f) => f.key === 'catalog' && f.draft.value === 'consumer');
@@ -198,6 +182,6 @@ export const settingsPage = () =>
         'div.acts.end',
         { key: 'zone' },
         zone.done && zone.sets.length < 100 && h('button', { key: 'template', type: 'button', onclick: templateFromZone }, t.templateOf),
-        h('button.danger', { type: 'button', onclick: deleteZone }, t.deleteZone('')),
+        h('button.danger', { type: 'button', onclick: () => deleteZone(view.zone) }, t.deleteZone('')),
       ),
   );

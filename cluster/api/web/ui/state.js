@@ -14,7 +14,7 @@
  *   web?: string, labels?: Record<string, string>, raft_addr?: string, troubles?: string[], witness?: boolean}}
  * NodeStatus
  * @typedef {{code: string, severity: string, text: string, cause: string, kind?: string, node?: string,
- *   zone?: string, change?: string, subject?: string, group?: string}} Problem
+ *   zone?: string, change?: string, subject?: string, group?: string, hint?: boolean}} Problem
  * @typedef {{asked: string, nodes: NodeStatus[], problems?: Problem[]}} Cluster
  */
 

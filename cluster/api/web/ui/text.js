@@ -193,8 +193,8 @@ export const t = {
   addRecord: 'Add record',
   asText: 'Edit as text',
   added: 'added',
-  edited: 'edited',
   removed: 'removed',
+  stagedMarks: { added: 'to add', edited: 'to change', removed: 'to remove' },
   nothingFound: 'No matching records',
   nothingFoundHow: 'The search covers names, data, comments and owners.',
   clearSearch: 'Show all records',
@@ -617,11 +617,17 @@ export const t = {
   saved: 'Saved.',
   delete: 'Delete',
   deleteZone: (/** @type {string} */ zone) => `Delete ${zone || 'this zone'}`,
-  deleteText: 'All nodes stop serving the zone. You can restore it from the list of zones for 30 days.',
+  deleteText: (/** @type {number} */ n) => `All nodes stop serving the ${n === 1 ? 'zone' : 'zones'}.`,
+  restorableFor: (/** @type {number} */ n, /** @type {number} */ seconds) =>
+    `You can restore ${n === 1 ? 'it' : 'them'} from the list of zones for ${longDuration(seconds)}.`,
+  notRestorable: (/** @type {string} */ zones) => `The cluster keeps no copy of ${zones}, so the deletion cannot be undone.`,
+  deleteThisZone: 'Delete zone',
   deleted: (/** @type {string} */ zone) => `${zone} was deleted.`,
 
   newZone: 'New zone',
   newZoneName: 'A domain, or for a reverse zone a network such as 192.0.2.0/24',
+  autoPTR: 'Create PTR records automatically',
+  autoPTRHow: 'They follow the A and AAAA records of all zones. PTR records that you add or import take precedence.',
   newZoneServers: 'Nameservers',
   newZoneServersHow: 'One for each node, as you will enter them at your registrar. A name in the zone needs its address: NAME=ADDRESS',
   zoneSources: {
@@ -880,6 +886,7 @@ export const t = {
   anyone: 'Any client with these addresses, without a key',
   from: 'From',
   fromHow: 'Addresses or networks. With a key or token, both must match',
+  userZonesHow: 'The user can see these zones and change their records. Without any, add an access rule later.',
   ruleZone: 'One or several',
   ruleForAllZones: 'All zones, including new ones',
   chooseSubject: 'Choose…',
@@ -965,6 +972,7 @@ export const t = {
   leaderIs: (/** @type {string} */ id) => `${nodeName(id)} is the leader`,
   needsAttention: 'Needs attention:',
   problems: 'Needs attention',
+  hints: 'Hints',
   allProblems: (/** @type {number} */ n) => `Show ${n > 1 ? `all ${number(n)}` : 'details'}`,
   howToFix: 'How to fix',
   /** What follows the subject of a problem, by its code. Others show the first clause of their cause. @type {Record<string, string>} */
@@ -1002,7 +1010,7 @@ export const t = {
     ptr_outdated: 'has outdated PTR records',
     former_name_server: 'lists a removed node as its nameserver',
     moved_name_server: 'lists the old address of a node',
-    mname_outdated: 'has an outdated primary in its SOA record',
+    mname_outdated: 'has a primary in its SOA record that differs from the nodes',
   },
   /** @type {Record<string, string>} */
   openPlace: {
@@ -1126,7 +1134,7 @@ export const t = {
   /** @type {Record<string, string>} */
   rolesHow: {
     admin: 'Can see and change everything.',
-    read: 'Can see everything except secrets and client addresses.',
+    read: 'Can see zones and nodes, but no secrets, tokens, users, alert targets or client addresses.',
     rules: 'Can see and change what access rules allow.',
   },
   roleAppliesNow: 'The role also applies to current sessions.',
@@ -1313,7 +1321,7 @@ export const t = {
     delegation: { ok: 'Matches', warning: 'Incomplete', error: 'Not working' },
     dnssec: { matches: 'DS matches', missing: 'No DS yet', wrong: 'Wrong DS', invalid: 'Invalid', failed: 'Signing failed' },
     secondaries: { current: 'Up to date', behind: 'Out of date' },
-    pools: { preferred: 'On preferred', standby: 'On standby', down: 'All down' },
+    pools: { preferred: 'On preferred', degraded: 'Address down', standby: 'On standby', down: 'All down' },
   },
   secondaries: 'Secondaries',
   addSecondary: 'Add secondary',

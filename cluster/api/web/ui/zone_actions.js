@@ -1,13 +1,45 @@
 // The actions on a whole zone, in the header of its pages.
 import { openClone } from './clone_zone.js';
+import { confirmAction } from './confirm_action.js';
 import { openConnect } from './connect.js';
-import { withoutDot } from './dns.js';
+import { displayName, withoutDot } from './dns.js';
 import { h } from './dom.js';
 import { openImport } from './import.js';
 import { menu } from './menu.js';
 import { isAdmin, isRestricted } from './rights.js';
+import { announce } from './state.js';
 import { t } from './text.js';
 import { zone } from './zone.js';
+
+/** Says for how long deleted zones can be restored. @param {Record<string, number>} retained the seconds by zone */
+function retentionText(retained) {
+  const zones = Object.keys(retained);
+  const lost = zones.filter((apex) => !retained[apex]);
+  if (lost.length) return t.notRestorable(lost.length === 1 ? displayName(lost[0]) : t.zonesCount(lost.length));
+
+  return zones.length ? t.restorableFor(zones.length, retained[zones[0]]) : '';
+}
+
+/** The text of the dialog that deletes zones. @param {number} count @returns {import('./confirm_action.js').Action['text']} */
+export const deletionText = (count) => (preview) => `${t.deleteText(count)} ${retentionText(preview.retained_seconds ?? {})}`;
+
+/** @param {string} apex */
+export const deleteZone = (apex) =>
+  confirmAction({
+    title: t.deleteZone(displayName(apex)),
+    text: deletionText(1),
+    button: t.delete,
+    danger: true,
+    method: 'POST',
+    path: '/eider/v1/changes',
+    body: { ops: [{ do: 'delete-zone', name: apex }] },
+    preview: true,
+    brief: true,
+    done: (_, stayed) => {
+      announce(t.deleted(displayName(apex)));
+      if (stayed) location.hash = '#/zones';
+    },
+  });
 
 export function zoneActions() {
   if (isRestricted() || zone.why) return null;
@@ -25,6 +57,7 @@ export function zoneActions() {
       !zone.secondary && h('button', { key: 'import', type: 'button', onclick: () => openImport(apex) }, t.importTitle),
       exportLink,
       h('button', { key: 'clone', type: 'button', disabled: !zone.done || !zone.sets.length, onclick: openClone }, t.cloneZone),
+      h('button.danger', { key: 'delete', type: 'button', onclick: () => deleteZone(apex) }, t.deleteThisZone),
     ),
   );
 }

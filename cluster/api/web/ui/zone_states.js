@@ -18,9 +18,16 @@ const stateTabs = /** @type {const} */ (['delegation', 'dnssec', 'secondaries', 
 
 const tones = Object.entries({
   good: ['ok', 'matches', 'current', 'preferred'],
-  warm: ['warning', 'missing', 'behind', 'standby'],
+  warm: ['warning', 'missing', 'behind', 'degraded', 'standby'],
   stop: ['error', 'wrong', 'invalid', 'failed', 'down'],
 });
+
+/** The state for a tab. @param {States | null | undefined} states @param {string} tab @returns {Observed | undefined} */
+function stateOf(states, tab) {
+  const name = stateTabs.find((known) => known === tab);
+  const observed = name && states?.[name];
+  return observed?.state === 'preferred' && states?.unhealthy_address ? { state: 'degraded' } : observed;
+}
 
 /** Empty if nothing was observed, or a step is under way. @param {Observed} [observed] */
 const toneOf = (observed) => tones.find(([, states]) => states.includes(observed?.state ?? ''))?.[0] ?? '';
@@ -32,7 +39,8 @@ export function zoneStatus(z) {
   const link = (/** @type {string} */ href, /** @type {string} */ tone, /** @type {string} */ text) =>
     h('a.state', { key: href, href, class: tone, title }, text);
   const findings = stateTabs.flatMap((tab) => {
-    const [observed, tone] = [z.states?.[tab], toneOf(z.states?.[tab])];
+    const observed = stateOf(z.states, tab);
+    const tone = toneOf(observed);
     return observed && tone && tone !== 'good'
       ? link(`${zoneLink(z.name)}/${tab}`, tone, `${t[tab]}: ${t.zoneStates[tab][observed.state]}`)
       : [];
@@ -60,7 +68,7 @@ export async function loadStates() {
 /** The mark on a tab of the open zone. @param {string} tab @param {States} newer the results of queries of the open tab */
 export function tabState(tab, newer) {
   if (header.zone !== zone.apex || Date.now() - header.read > reloadInterval) loadStates();
-  const observed = newer[tab] ?? header.states?.[tab];
+  const observed = stateOf(newer, tab) ?? stateOf(header.states, tab);
   const tone = toneOf(observed);
   if (!observed || !tone) return null;
   const text = t.zoneStates[tab][observed.state];

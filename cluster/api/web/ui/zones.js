@@ -23,6 +23,7 @@ import { searchable } from './search_text.js';
 import { formOf, isOnlyRemovable, settingForms } from './setting_forms.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { number, relativeTime, t } from './text.js';
+import { deletionText } from './zone_actions.js';
 import { filterControls, filtered, loadFiltered, wantsDeleted } from './zone_filter.js';
 import { list, loadZones } from './zone_list.js';
 import { zoneStatus } from './zone_states.js';
@@ -65,7 +66,7 @@ const selectZones = (names, on) =>
 /**
  * A change of all selected zones, with a preview.
  * @param {Zone[]} some
- * @param {{title: string, text: string, button: string, danger?: boolean, controls?: () => import('./dom.js').Kid}} words
+ * @param {Pick<import('./confirm_action.js').Action, 'title' | 'text' | 'button' | 'danger' | 'controls'>} words
  * @param {(z: Zone) => object} step
  * @param {() => void} [back]
  */
@@ -106,10 +107,11 @@ function bulkActions(some) {
   const addRecord = () => addRecordToZones(primaries(), () => picked.clear());
   const exportZones = () => download('/eider/v1/export', { zones: names() }, 'zones.zip').catch((e) => announce(e.message));
   const deleteZones = () =>
-    changeZones(some, { title: t.deleteZone(t.zonesCount(some.length)), text: t.deleteText, button: t.delete, danger: true }, (z) => ({
-      do: 'delete-zone',
-      name: z.name,
-    }));
+    changeZones(
+      some,
+      { title: t.deleteZone(t.zonesCount(some.length)), text: deletionText(some.length), button: t.delete, danger: true },
+      (z) => ({ do: 'delete-zone', name: z.name }),
+    );
 
   return h(
     'div.tools.chosen',
