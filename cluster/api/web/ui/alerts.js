@@ -44,6 +44,10 @@ async function loadTargets() {
   redraw();
 }
 
+export function reloadIfDue() {
+  if (isAdmin() && Date.now() > view.reloadAt) loadTargets();
+}
+
 function finishChange() {
   announce(t.done);
   load();
@@ -160,7 +164,6 @@ function targetList(targets) {
 export function alertsPage() {
   const overview = h('a', { href: '#/overview' }, t.overview);
   if (!isAdmin()) return h('div', { key: 'alerts' }, pageHeader(overview, t.alerts), h('p', null, words.onlyAdmins));
-  if (Date.now() > view.reloadAt) loadTargets();
 
   return h(
     'div',

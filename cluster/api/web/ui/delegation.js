@@ -75,6 +75,10 @@ export async function load(apex) {
   redraw();
 }
 
+export function reloadIfDue() {
+  if (view.zone && Date.now() - view.read > reloadInterval) load(view.zone);
+}
+
 /** The committed records of an RRset. @param {string} name @param {string} type */
 function recordsOf(name, type) {
   const at = findPosition(zone.sets, { name, type });
@@ -112,8 +116,6 @@ function dsStep(z) {
 }
 
 export function delegationPage() {
-  if (view.zone && Date.now() - view.read > reloadInterval) load(view.zone);
-
   const why = loadError(zone.why || view.why);
   if (why || !zone.done || !zone.sets.length) {
     return h('div', { key: 'delegation' }, why || (!zone.why && h('p.muted', null, zone.done ? t.delegationAfterTransfer : t.loading)));

@@ -21,7 +21,7 @@ import { subscribe, onChange, replayAfter } from './cluster_status.js';
 import { LongTable } from './long_table.js';
 import { lookupPage } from './lookup.js';
 import * as members from './nodes.js';
-import { loadLatest, overviewPage } from './overview.js';
+import { loadLatest, overviewPage, reloadStepsIfDue } from './overview.js';
 import { nodeDots, clusterNotices, dialog, pageHeader, notice } from './components.js';
 import * as pools from './pools.js';
 import * as records from './records.js';
@@ -32,16 +32,16 @@ import { load as loadSessions } from './sessions.js';
 import * as secondaries from './secondaries.js';
 import * as settings from './settings.js';
 import * as signing from './signing.js';
-import { signOut, signInPage, loadSession } from './signin.js';
+import { loadProvider, loadSession, signInPage, signOut } from './signin.js';
 import { redrawNow, setRenderer, redraw, showDialog, state } from './state.js';
 import { afterPending } from './staged.js';
 import * as statistics from './statistics.js';
 import { t, userName } from './text.js';
 import { loadZone, loadedIndex, reloadRRsets, zone } from './zone.js';
-import { unconfirmedNotices } from './pending_changes.js';
+import { load as loadUnconfirmed, unconfirmedNotices } from './pending_changes.js';
 import * as views from './views.js';
 import { zoneActions } from './zone_actions.js';
-import { tabState } from './zone_states.js';
+import { reloadStatesIfDue, tabState } from './zone_states.js';
 import * as zones from './zones.js';
 
 const pages = [
@@ -104,13 +104,14 @@ async function loadRoute() {
   state.dialog = state.typedIn = null;
   if (name !== before.zone || state.route.page !== before.page) clearResult(); // its Undo would refer to another page
   subscribe();
-  if (!state.session) return;
+  if (!state.session) return reloadDueData();
   if (state.session.role === 'unready') return redraw();
   if (name && (name !== before.zone || !zone.apex || zone.missing)) {
     records.reset(tab ? '' : decodeURIComponent(find));
     loadZone(name);
   }
   loadPage(find);
+  reloadDueData();
   redrawNow();
   scrollTo(0, 0);
   // Later, it would steal the focus from keyboard users.
@@ -143,6 +144,43 @@ function loadPage(find = '') {
     if (find) zones.searchZones(decodeURIComponent(find));
   }
 }
+
+/** The function that keeps the data of each page current, and that of each tab of a zone. */
+const reloaders = new Map([
+  ['overview', reloadStepsIfDue],
+  ['zones', zones.reloadIfDue],
+  ['statistics', statistics.reloadIfDue],
+  ['nodes', members.reloadIfDue],
+  ['alerts', alerts.reloadIfDue],
+  ['zone/', records.reloadIfDue],
+  ['zone/pools', pools.reloadIfDue],
+  ['zone/dnssec', signing.reloadIfDue],
+  ['zone/delegation', delegation.reloadIfDue],
+  ['zone/secondaries', secondaries.reloadIfDue],
+]);
+
+/** Whether the node has failed to respond since the page loaded its data. */
+let wasDown = false;
+
+/** Requests the data that changes without an event. Each module has its own interval. */
+function reloadDueData() {
+  if (state.session === null) loadProvider();
+
+  const isReady = state.session && state.session.role !== 'unready';
+  if (!isReady || state.nodeDown || document.hidden) return;
+
+  if (wasDown) loadPage();
+  wasDown = false;
+  loadUnconfirmed();
+
+  const { page, zone: apex, tab } = state.route;
+  if (apex && (zone.missing || !zone.apex)) return;
+  if (apex && !isRestricted()) reloadStatesIfDue();
+  reloaders.get(apex ? `zone/${tab}` : page)?.();
+}
+
+const dueCheckInterval = 250; // ms
+setInterval(reloadDueData, dueCheckInterval);
 
 /** Whether a phone shows the serial, the actions and the filters of a zone. Larger screens always do. */
 let showsMore = false;
@@ -300,8 +338,6 @@ function navigationRail(session) {
   );
 }
 
-let wasDown = false;
-
 /** Other bars stick below the banner. */
 function measureBanner() {
   const banner = /** @type {HTMLElement | null} */ (document.querySelector('.banner'));
@@ -309,8 +345,7 @@ function measureBanner() {
 }
 
 function paintAll() {
-  if (wasDown && !state.nodeDown && state.session) loadPage();
-  wasDown = state.nodeDown;
+  wasDown ||= state.nodeDown;
   paint(document.body, renderFrame());
   measureBanner();
   records.measureTable();

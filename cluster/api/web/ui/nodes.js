@@ -36,6 +36,10 @@ export async function load() {
   redraw();
 }
 
+export function reloadIfDue() {
+  if (Date.now() - view.read > reloadInterval) load();
+}
+
 /**
  * @param {string} act
  * @param {string} id
@@ -193,8 +197,6 @@ function joinSteps(id, vote, replaces) {
 }
 
 export function nodesPage() {
-  if (Date.now() - view.read > reloadInterval) load();
-
   const m = view.members;
   return h(
     'div',

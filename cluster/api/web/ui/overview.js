@@ -24,7 +24,7 @@ let lastRead = 0;
 const every = 10_000; // ms
 
 /** Loads the pending DNSSEC steps regularly while the page is shown. */
-async function load() {
+export async function reloadStepsIfDue() {
   if (isRestricted() || Date.now() - lastRead < every) return;
   lastRead = Date.now();
   signingSteps = await get('/eider/v1/dnssec').catch(() => signingSteps);
@@ -208,7 +208,6 @@ function figures(nodes) {
 export function overviewPage() {
   const { cluster } = state;
   if (!cluster) return h('div', { key: 'overview' }, pageHeader('', t.overview));
-  load();
   const hasNoZones = Boolean(leader()) && cluster.nodes.every((n) => !n.zones);
   return h(
     'div',

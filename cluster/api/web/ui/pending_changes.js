@@ -44,7 +44,6 @@ function timeLeft(unconfirmed) {
 
 /** The pending changes of the signed-in user. */
 export function unconfirmedNotices() {
-  load();
   return list
     .filter((one) => one.mine)
     .map((one) =>

@@ -38,6 +38,10 @@ export async function load(apex) {
   redraw();
 }
 
+export function reloadIfDue() {
+  if (view.zone && (Date.now() - view.read > reloadInterval || view.version !== zone.version)) load(view.zone);
+}
+
 /** Returns the names whose pools contain an address, in all zones. @param {string} address */
 async function namesWith(address) {
   const members = /** @type {Member[]} */ (await get('/eider/v1/checks'));
@@ -135,7 +139,6 @@ const mayEdit = () => isAdmin() && !zone.secondary;
 
 export function poolsPage() {
   const { pools } = view;
-  if (view.zone && (Date.now() - view.read > reloadInterval || view.version !== zone.version)) load(view.zone);
 
   const add =
     mayEdit() &&

@@ -176,22 +176,28 @@ async function replaceInHits(picked) {
 /** The records and zones that the replacement would change, for the text and the records in `key`. */
 const matches = { key: '', records: 0, zones: 0, isCounting: false };
 
-/** Returns the matches among the selected records, or null while the server counts them. @param {Hit[]} picked */
-function countMatches(picked) {
+/** The count that the form lacks. @type {{key: string, old: string, fields: import('./typed.js').Fields[]} | null} */
+let missingCount = null;
+
+/** Returns the matches among the selected records, or null until the server has counted them. @param {Hit[]} picked */
+function knownMatches(picked) {
   const fields = fieldsOf(picked);
   const key = JSON.stringify([edit.from, fields]);
-  if (key === matches.key) return matches;
-  if (matches.isCounting) return null; // the redraw after that request starts the next one
+  missingCount = key === matches.key ? null : { key, old: edit.from, fields };
+  return missingCount ? null : matches;
+}
 
+export async function countMatchesIfDue() {
+  if (!missingCount || matches.isCounting) return;
+
+  const { key, old, fields } = missingCount;
   matches.isCounting = true;
-  parseFields(fields, { old: edit.from, new: edit.from })
-    .catch(() => []) // submitting the form shows the error
-    .then((parsed) => {
-      const zones = parsed.filter((one) => one.replaced).map((one) => one.zone);
-      Object.assign(matches, { key, records: zones.length, zones: new Set(zones).size, isCounting: false });
-      redraw();
-    });
-  return null;
+  const parsed = await parseFields(fields, { old, new: old }).catch(() => []); // submitting the form shows the error
+
+  const zones = parsed.filter((one) => one.replaced).map((one) => one.zone);
+  Object.assign(matches, { key, records: zones.length, zones: new Set(zones).size, isCounting: false });
+  missingCount = null;
+  redraw();
 }
 
 /**
@@ -234,7 +240,7 @@ function actionForm(run, ...controls) {
 /** @param {Hit[]} picked */
 function bulkForm(picked) {
   const isComplete = Boolean(edit.from.trim() && edit.to.trim()) && edit.to !== edit.from;
-  const counted = isComplete ? countMatches(picked) : null;
+  const counted = isComplete ? knownMatches(picked) : null;
   return h(
     'div.everywhere',
     { key: 'bulk' },

@@ -68,6 +68,14 @@ setRevealRow((id) => {
 
 const currentRows = () => findRows(applied);
 
+export function reloadIfDue() {
+  if (!hasOwnership) return;
+
+  const rows = currentRows();
+  const { from, to } = longTable.visibleRange(rows.length);
+  reloadIfExpired(rows.slice(from, to));
+}
+
 /** Resets the page. @param {string} find search text */
 export function reset(find) {
   discardEdit();
@@ -412,7 +420,6 @@ function table(rows) {
   const form = editorPosition(rows);
   for (let i = from; i < to; i++) shown.push(form.replaces === i ? editorRow(i) : recordRow(rows[i], i));
   if (form.before >= 0) shown.splice(Math.max(form.before - from, 0), 0, editorRow());
-  if (hasOwnership) reloadIfExpired(rows.slice(from, to));
 
   return h(
     'table.records',

@@ -33,6 +33,10 @@ export async function load(apex) {
   redraw();
 }
 
+export function reloadIfDue() {
+  if (view.zone && !view.busy && Date.now() - view.read > reloadInterval) load(view.zone);
+}
+
 /** The result of the last queries, for the tab's mark. @returns {import('./zone_states.js').States} */
 export function observed() {
   const all = view.is?.secondaries ?? [];
@@ -72,7 +76,6 @@ function secondaryRow(s) {
 
 export function secondariesPage() {
   const { is, zone } = view;
-  if (zone && !view.busy && Date.now() - view.read > reloadInterval) load(zone);
 
   const connect = () => openConnect({ client: 'bind', name: withoutDot(zone) });
   const add = isAdmin() && h('button.primary', { key: 'add', type: 'button', id: 'add', onclick: connect }, icon('add'), t.addSecondary);

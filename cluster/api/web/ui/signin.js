@@ -24,7 +24,7 @@ const form = {
 let provider;
 
 /** Loads the OpenID provider. */
-async function loadProvider() {
+export async function loadProvider() {
   if (provider !== undefined) return;
   provider = '';
   provider = (await get('/eider/v1/signin').catch(() => ({}))).openid ?? '';
@@ -240,7 +240,6 @@ const signInReason = () =>
 
 export function signInPage() {
   const { invite } = form;
-  loadProvider();
 
   return h(
     'main.signin',

@@ -55,6 +55,10 @@ export async function load(apex) {
   redraw();
 }
 
+export function reloadIfDue() {
+  if (view.is && Date.now() - view.read > every) load(view.zone);
+}
+
 async function check() {
   const { zone } = view;
   Object.assign(view, { checking: true, report: null, why: '' });
@@ -434,7 +438,6 @@ const signingActions = (z) =>
 
 export function signingPage() {
   const z = view.is;
-  if (z && Date.now() - view.read > every) load(view.zone);
 
   const why = loadError(view.why);
   if (!z || z.state === 'unsigned') {

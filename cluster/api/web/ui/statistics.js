@@ -7,7 +7,7 @@ import { h } from './dom.js';
 import { manualLink } from './help.js';
 import { zoneLink } from './links.js';
 import { isAdmin } from './rights.js';
-import { redraw, state } from './state.js';
+import { redraw } from './state.js';
 import { capitalizeNode, formatTime, nodeName, number, t } from './text.js';
 
 /**
@@ -51,6 +51,10 @@ export async function load() {
   };
   if (mine === currentLoad) Object.assign(view, result, { read: Date.now(), isLoading: false });
   redraw();
+}
+
+export function reloadIfDue() {
+  if (Date.now() - view.read > reloadInterval) load();
 }
 
 /** @param {string} period */
@@ -189,7 +193,6 @@ function content(all) {
 }
 
 export function statisticsPage() {
-  if (Date.now() - view.read > reloadInterval && !state.nodeDown) load();
   const { all } = view;
   return h(
     'div',

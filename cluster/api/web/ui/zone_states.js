@@ -65,9 +65,14 @@ export async function loadStates() {
   redraw();
 }
 
+export function reloadStatesIfDue() {
+  if (header.zone !== zone.apex || Date.now() - header.read > reloadInterval) loadStates();
+}
+
 /** The mark on a tab of the open zone. @param {string} tab @param {States} newer the results of queries of the open tab */
 export function tabState(tab, newer) {
-  if (header.zone !== zone.apex || Date.now() - header.read > reloadInterval) loadStates();
+  if (header.zone !== zone.apex) return null;
+
   const observed = stateOf(newer, tab) ?? stateOf(header.states, tab);
   const tone = toneOf(observed);
   if (!observed || !tone) return null;

@@ -279,9 +279,12 @@ function reloadIfProblemsDiffer() {
   knownProblems = current;
 }
 
-export function zonesPage() {
+export function reloadIfDue() {
   reloadIfProblemsDiffer();
+  everywhere.countMatchesIfDue();
+}
 
+export function zonesPage() {
   const q = list.find.trim().toLowerCase().replace(/\.$/, '');
   const { names } = filtered;
   const hasText = (/** @type {string} */ name) => !q || searchable(name).includes(q);
