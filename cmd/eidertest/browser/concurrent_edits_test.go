@@ -178,9 +178,9 @@ func TestLongConflictsCoverAttributes(t *testing.T) {
 	p.step("Keep theirs keeps their TTL and comment", home, func() {
 		p.click("Edit www A")
 		p.typeInto("[name=ttl]", "2h")
-		p.typeInto("[name=says]", "mine")
+		p.typeInto("[name=comments]", "mine")
 		otherSets("ttl", "1m")
-		otherSets("says", "theirs")
+		otherSets("comments", "theirs")
 		p.click("Save")
 		p.waitForText("Someone else changed the same records")
 		p.waitForText("1m 192.0.2.80")
@@ -193,7 +193,7 @@ func TestLongConflictsCoverAttributes(t *testing.T) {
 	p.step("Use yours keeps a comment that only they changed", home, func() {
 		p.click("Edit www A")
 		p.typeInto("[name=data]", "192.0.2.81")
-		otherSets("says", "second")
+		otherSets("comments", "second")
 		p.click("Save")
 		p.click("Use yours")
 		p.waitForText("committed to")

@@ -120,7 +120,7 @@ func TestLongEdits(t *testing.T) {
 	t.Run("a comment is staged, searchable and stored", func(t *testing.T) {
 		p.T = t
 		p.click("Edit www A")
-		p.typeInto("[name=says]", "requested by <b>Ann</b>\n")
+		p.typeInto("[name=comments]", "requested by <b>Ann</b>\n")
 		p.waitForText("1 change staged")
 		p.click("Review")
 		p.waitForText("; requested by <b>Ann</b>")

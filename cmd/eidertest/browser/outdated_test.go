@@ -160,9 +160,9 @@ func TestLongFormsAskBeforeDiscarding(t *testing.T) {
 	})
 	p.step("a comment", home, func() {
 		p.click("Edit www A")
-		p.typeInto("[name=says]", "rack 7")
+		p.typeInto("[name=comments]", "rack 7")
 		p.click("Disable")
-		keep("[name=says]", "rack 7")
+		keep("[name=comments]", "rack 7")
 	})
 	runEider(t, c, "record", "set", "gap.zone.test", "TXT", `"two  spaces"`)
 	p.step("a note in the text editor, on a phone", home, func() {

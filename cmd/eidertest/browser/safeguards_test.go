@@ -116,7 +116,7 @@ func checkEditor(p *tab, c *eidertest.Cluster) {
 	})
 	p.step("a renamed record keeps its comment", home, func() {
 		p.click("Edit www A")
-		p.typeInto("[name=says]", "front door")
+		p.typeInto("[name=comments]", "front door")
 		p.save()
 		p.click("Edit www A")
 		p.typeInto(".fields [name=name]", "web")

@@ -234,7 +234,7 @@ func TestLongReview(t *testing.T) {
 		p.click("Edit h1 A")
 		p.typeInto("[name=ttl]", "1h")
 		p.typeInto("[name=expires]", "8h")
-		p.typeInto("[name=says]", "for the fair\n")
+		p.typeInto("[name=comments]", "for the fair\n")
 		p.click("Review")
 		p.waitForText("ready to commit")
 		p.wait(`document.querySelector('.rrset .same').innerText.includes('192.0.2.12') && document.querySelector('.effect')`)

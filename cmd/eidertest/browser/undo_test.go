@@ -77,7 +77,7 @@ func TestLongUndoAndRestore(t *testing.T) {
 	})
 	p.step("a saved comment is undone", home, func() {
 		p.click("Edit www A")
-		p.typeInto("[name=says]", "front door")
+		p.typeInto("[name=comments]", "front door")
 		p.click("Save")
 		p.waitForText("1 change committed")
 		p.click("Undo")

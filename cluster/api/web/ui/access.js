@@ -97,7 +97,7 @@ const tokenValidity = (x) => (!x.expires ? t.noExpiry : new Date(x.expires) < ne
 
 /** @param {Token} x */
 const previousSecret = ({ previous_expires: end }) =>
-  end && new Date(end) > new Date() && h('small.said', null, t.previousSecret(formatTime(end)));
+  end && new Date(end) > new Date() && h('small.annotation', null, t.previousSecret(formatTime(end)));
 
 /** An item of the menu of a row. @param {string} text @param {string} title also names the row @param {() => void} onclick */
 const menuItem = (text, title, onclick) => h('button', { key: text, type: 'button', title, onclick }, text);
@@ -248,20 +248,20 @@ function section(kind, groups) {
 const permissionQuery = {
   name: '',
   type: 'A',
-  why: '',
+  error: '',
   answer: /** @type {{zone: string, rules: {rule: Rule}[], tokens: Token[], people: User[]} | null} */ (null),
 };
 
 /** @param {Event} event */
 async function queryPermissions(event) {
   event.preventDefault();
-  Object.assign(permissionQuery, { why: '', answer: null });
+  Object.assign(permissionQuery, { error: '', answer: null });
   try {
     permissionQuery.answer = await get(
       `/eider/v1/may?name=${encodeURIComponent(absoluteName(permissionQuery.name, '.'))}&type=${permissionQuery.type}`,
     );
   } catch (e) {
-    permissionQuery.why = /** @type {Error} */ (e).message;
+    permissionQuery.error = /** @type {Error} */ (e).message;
   }
   redraw();
 }
@@ -280,7 +280,7 @@ function permissionForm() {
     h(
       'div.answer',
       { role: 'status' },
-      permissionQuery.why && h('p.bad', null, permissionQuery.why),
+      permissionQuery.error && h('p.bad', null, permissionQuery.error),
       answer && h('p', null, t.administrators, ' ', h('b', null, all.join(', ') || t.nobody)),
       answer && h('p', null, t.byAccessRule, ' ', h('b', null, answer.rules.map(({ rule }) => ruleSubject(rule)).join('; ') || t.nobody)),
     ),
@@ -335,7 +335,7 @@ export function accessPage() {
         }),
       h('button.primary', { key: 'connect', type: 'button', onclick: () => openConnect() }, t.connectClient),
     ),
-    loadError(lists.why),
+    loadError(lists.error),
     permissionForm(),
     lists.done && kinds.map((kind) => section(kind, groups)),
     sessions(true),

@@ -10,7 +10,7 @@ export const lists = {
   keys: /** @type {import('./access.js').Key[]} */ ([]),
   rules: /** @type {import('./access.js').Rule[]} */ ([]),
   done: false,
-  why: '',
+  error: '',
 };
 /** @typedef {'tokens' | 'people' | 'keys' | 'rules'} Kind */
 export const kinds = /** @type {Kind[]} */ (['tokens', 'people', 'keys', 'rules']);
@@ -26,9 +26,9 @@ async function loadKinds(some) {
   try {
     const got = await Promise.all(some.map((kind) => get(`/eider/v1/${kind}`)));
     some.forEach((kind, i) => Object.assign(lists, { [kind]: got[i] ?? [] }));
-    if (some === kinds) Object.assign(lists, { done: true, why: '' });
+    if (some === kinds) Object.assign(lists, { done: true, error: '' });
   } catch (e) {
-    lists.why = /** @type {Error} */ (e).message;
+    lists.error = /** @type {Error} */ (e).message;
   }
   redraw();
 }

@@ -13,12 +13,12 @@ import { loadRRset } from './zone.js';
 
 const batchSize = 50; // zones that are checked in one request
 const maxSaved = 20; // zones; a record for more zones is always reviewed
-const form = { zones: /** @type {string[]} */ ([]), text: '', why: '', done: -1 };
+const form = { zones: /** @type {string[]} */ ([]), text: '', error: '', done: -1 };
 let onStaged = () => {};
 
 /** @param {string[]} zones @param {() => void} then called once the record is staged */
 export function addRecordToZones(zones, then) {
-  Object.assign(form, { zones, text: '', why: '', done: -1 });
+  Object.assign(form, { zones, text: '', error: '', done: -1 });
   onStaged = then;
   showDialog(addRecordDialog);
 }
@@ -51,9 +51,9 @@ async function stageRecord(event, save) {
   if (save) await saveNow();
 }
 
-/** @param {string} why */
-function showError(why) {
-  Object.assign(form, { why, done: -1 });
+/** @param {string} error */
+function showError(error) {
+  Object.assign(form, { error, done: -1 });
   redraw();
 }
 
@@ -77,17 +77,17 @@ const addRecordDialog = () =>
           placeholder: '@ 1h MX 10 mail.example.net.',
           autocomplete: 'off',
           spellcheck: 'false',
-          'aria-invalid': form.why ? 'true' : null,
+          'aria-invalid': form.error ? 'true' : null,
           oninput: (/** @type {any} */ e) => {
-            Object.assign(form, { text: e.target.value, why: '' });
+            Object.assign(form, { text: e.target.value, error: '' });
             redraw();
           },
         }),
       ),
       h(
         'p',
-        { class: form.why ? 'bad' : 'checked', role: 'status' },
-        form.why || (form.done >= 0 && t.doneOf(form.done, form.zones.length)),
+        { class: form.error ? 'bad' : 'checked', role: 'status' },
+        form.error || (form.done >= 0 && t.doneOf(form.done, form.zones.length)),
       ),
       h(
         'footer',

@@ -20,12 +20,12 @@ const reloadInterval = 2000; // ms; the event stream only reports changes of zon
 
 const view = {
   targets: /** @type {Target[] | null} */ (null),
-  why: '',
+  error: '',
   warning: '',
   reloadAt: 0,
   tests: /** @type {Map<string, Test>} */ (new Map()),
 };
-const form = { url: '', format: 'json', why: '', busy: false };
+const form = { url: '', format: 'json', error: '', busy: false };
 
 export function load() {
   view.tests.clear();
@@ -36,9 +36,9 @@ export function load() {
 async function loadTargets() {
   view.reloadAt = Infinity; // slow requests must not pile up
   try {
-    Object.assign(view, { targets: (await get(path)) ?? [], why: '' });
+    Object.assign(view, { targets: (await get(path)) ?? [], error: '' });
   } catch (e) {
-    view.why = /** @type {Error} */ (e).message;
+    view.error = /** @type {Error} */ (e).message;
   }
   view.reloadAt = Date.now() + reloadInterval;
   redraw();
@@ -56,7 +56,7 @@ function finishChange() {
 /** @param {Event} event */
 async function add(event) {
   event.preventDefault();
-  Object.assign(form, { busy: true, why: '' });
+  Object.assign(form, { busy: true, error: '' });
   redraw();
 
   try {
@@ -67,7 +67,7 @@ async function add(event) {
     finishChange();
     view.warning = warning;
   } catch (e) {
-    form.why = /** @type {Error} */ (e).message;
+    form.error = /** @type {Error} */ (e).message;
   }
 
   form.busy = false;
@@ -88,7 +88,7 @@ const addDialog = () =>
   );
 
 function openAddDialog() {
-  Object.assign(form, { url: '', format: 'json', why: '', busy: false });
+  Object.assign(form, { url: '', format: 'json', error: '', busy: false });
   showDialog(addDialog);
 }
 
@@ -169,7 +169,7 @@ export function alertsPage() {
     'div',
     { key: 'alerts' },
     pageHeader(overview, t.alerts, h('button.primary', { type: 'button', id: 'add', onclick: openAddDialog }, icon('add'), words.add)),
-    loadError(view.why),
+    loadError(view.error),
     view.warning && h('p.notice', { key: 'warning', role: 'alert' }, sentence(view.warning)),
     view.targets && targetList(view.targets),
   );

@@ -14,10 +14,10 @@ import { zone } from './zone.js';
 /** Types whose data is only valid for the original zone. */
 const boundToZone = ['RRSIG', 'NSEC', 'NSEC3', 'NSEC3PARAM', 'DNSKEY', 'CDS', 'CDNSKEY', 'DS', 'ZONEMD'];
 
-const form = { name: '', rename: true, at: '', why: '' };
+const form = { name: '', rename: true, at: '', error: '' };
 
 export function openClone() {
-  Object.assign(form, { name: '', rename: true, at: '', why: '' });
+  Object.assign(form, { name: '', rename: true, at: '', error: '' });
   showDialog(cloneDialog);
 }
 
@@ -40,7 +40,7 @@ function zoneFile(apex) {
 /** @param {Event} event */
 async function previewClone(event) {
   event.preventDefault();
-  const apex = await parseZoneName(form.name).catch((e) => void Object.assign(form, { at: 'name', why: e.message }));
+  const apex = await parseZoneName(form.name).catch((e) => void Object.assign(form, { at: 'name', error: e.message }));
   if (!apex || state.dialog !== cloneDialog) return redraw();
   confirmAction({
     title: t.cloneAs(displayName(apex)),
@@ -69,6 +69,6 @@ const cloneDialog = () =>
         h('input', { type: 'checkbox', checked: form.rename, onchange: (/** @type {any} */ e) => (form.rename = e.target.checked) }),
         t.cloneRename(displayName(zone.apex)),
       ),
-      formFooter({ why: '', busy: false }, t.importPreview),
+      formFooter({ error: '', busy: false }, t.importPreview),
     ),
   );

@@ -11,13 +11,13 @@ import { nodeName, t } from './text.js';
 
 /** @typedef {{key: string, value: string, origin: string, files?: Record<string, string>, ignored?: Record<string, string>}} Setting */
 
-const view = { settings: /** @type {Setting[]} */ ([]), unknown: /** @type {string[]} */ ([]), why: '', showsDefaults: false };
+const view = { settings: /** @type {Setting[]} */ ([]), unknown: /** @type {string[]} */ ([]), error: '', showsDefaults: false };
 
 export async function loadClusterSettings() {
   try {
-    Object.assign(view, { unknown: [], why: '' }, await get('/eider/v1/config'));
+    Object.assign(view, { unknown: [], error: '' }, await get('/eider/v1/config'));
   } catch (e) {
-    view.why = /** @type {Error} */ (e).message;
+    view.error = /** @type {Error} */ (e).message;
   }
   redraw();
 }
@@ -57,7 +57,7 @@ function settingRows(s) {
   return [
     { origin: s.origin === 'cluster' ? words.cluster : words.byDefault, shown: value(s.value) },
     ...Object.entries(s.files ?? {}).map(([id, text]) => ({ origin: words.file(nodeName(id)), shown: value(text) })),
-    ...Object.entries(s.ignored ?? {}).map(([id, why]) => ({ origin: words.ignored(nodeName(id)), shown: why })),
+    ...Object.entries(s.ignored ?? {}).map(([id, error]) => ({ origin: words.ignored(nodeName(id)), shown: error })),
   ].map(({ origin, shown }, i) => row({ key: s.key + origin }, h('span.mono', null, s.key), shown, origin, i === 0 && change));
 }
 
@@ -74,7 +74,7 @@ export function clusterSettings() {
     { key: 'cluster-settings' },
     h('h2', null, words.title),
     h('p.muted', null, withCode(words.how), view.unknown.length > 0 && ` ${words.unknown(view.unknown.map(nodeName).join(', '))}`),
-    loadError(view.why),
+    loadError(view.error),
     rows.length > 0
       ? table('cluster-settings', words.title, words.columns, rows)
       : view.settings.length > 0 && h('p', null, words.allDefault),

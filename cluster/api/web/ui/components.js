@@ -108,7 +108,7 @@ export const dialog = (title, props, ...kids) =>
 
 /**
  * A field of a form in a dialog. With `rows` it is a textarea.
- * @param {any} form holds the values by field name; if `at` is the name of the field, `why` is its
+ * @param {any} form holds the values by field name; if `at` is the name of the field, `error` is its
  * error
  * @param {string} name
  * @param {string} label
@@ -131,11 +131,11 @@ export const formField = (form, name, label, how, props) =>
       ...props,
       oninput: (/** @type {any} */ e) => {
         form[name] = e.target.value;
-        if (form.at === name) Object.assign(form, { at: '', why: '' });
+        if (form.at === name) Object.assign(form, { at: '', error: '' });
         redraw();
       },
     }),
-    form.at === name && h('small.bad', { role: 'alert' }, form.why),
+    form.at === name && h('small.bad', { role: 'alert' }, form.error),
   );
 
 /**
@@ -168,14 +168,14 @@ export const formSelect = (form, name, label, options, props) =>
 
 /**
  * The end of a form in a dialog: its error and the submit button.
- * @param {{why: string, busy: boolean, at?: string}} form
+ * @param {{error: string, busy: boolean, at?: string}} form
  * @param {string} button
  * @param {{danger?: boolean, beside?: Kid}} [more]
  */
 export const formFooter = (form, button, { danger, beside } = {}) => [
-  form.why &&
+  form.error &&
     !form.at &&
-    h('div', { key: 'refusal', mounted: (/** @type {HTMLElement} */ el) => el.scrollIntoView({ block: 'nearest' }) }, refusal(form.why)),
+    h('div', { key: 'refusal', mounted: (/** @type {HTMLElement} */ el) => el.scrollIntoView({ block: 'nearest' }) }, refusal(form.error)),
   !canCommit() && offlineNotice(),
   h(
     'footer',
@@ -188,18 +188,18 @@ export const formFooter = (form, button, { danger, beside } = {}) => [
 /** A message of the server, with its commands as code. @param {string} text */
 export const withCode = (text) => text.split('`').map((part, i) => (i % 2 ? h('code', null, part) : part));
 
-/** The heading for the error of a change. @param {string} why */
-export const failureTitle = (why) => (why === t.outcomeUnknown ? t.notConfirmed : t.refused);
+/** The heading for the error of a change. @param {string} error */
+export const failureTitle = (error) => (error === t.outcomeUnknown ? t.notConfirmed : t.refused);
 
-/** Explains why a change was rejected. @param {string} why */
-export const refusal = (why) => notice('stop', failureTitle(why), ...withCode(sentence(why)));
+/** Explains why a change was rejected. @param {string} error */
+export const refusal = (error) => notice('stop', failureTitle(error), ...withCode(sentence(error)));
 
-/** Explains why data is missing or old. @param {string} why @param {(e: Event) => unknown} [retry] default: load the page again */
-export const loadError = (why, retry = () => dispatchEvent(new Event('reloadpage'))) =>
-  Boolean(why) &&
+/** Explains why data is missing or old. @param {string} error @param {(e: Event) => unknown} [retry] default: load the page again */
+export const loadError = (error, retry = () => dispatchEvent(new Event('reloadpage'))) =>
+  Boolean(error) &&
   (state.nodeDown
     ? h('p.muted.offline', { key: 'offline' }, t.loadsLater)
-    : notice('stop', t.loadFailed, sentence(why), h('button', { type: 'button', onclick: retry }, t.tryAgain)));
+    : notice('stop', t.loadFailed, sentence(error), h('button', { type: 'button', onclick: retry }, t.tryAgain)));
 
 /** Explains why changes are not possible now. */
 export const offlineNotice = () =>
@@ -281,13 +281,13 @@ export const nodeDots = (index) =>
     servingNodes().map((n) => {
       const known = n.applied >= index ? 'has' : 'late';
       const how = isUnreachable(n) ? 'down' : state.nodeDown ? 'unknown' : known;
-      const said = { unknown: t.statusUnknown, down: t.unreachable, has: t.serves, late: t.behind }[how];
+      const status = { unknown: t.statusUnknown, down: t.unreachable, has: t.serves, late: t.behind }[how];
       return h(
         'li',
-        { key: n.id, class: how, title: `${capitalizeNode(nodeName(n.id))} ${said}` },
+        { key: n.id, class: how, title: `${capitalizeNode(nodeName(n.id))} ${status}` },
         h('i'),
         n.id,
-        h('span.sr', null, ` ${said}`),
+        h('span.sr', null, ` ${status}`),
       );
     }),
   );

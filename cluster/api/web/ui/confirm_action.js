@@ -27,7 +27,7 @@ import { warningLine } from './warnings.js';
  * restores: an undo or a rollback; anySerial: the action keeps the changes made after its preview;
  * controls: options that do not affect the preview; onField: marks the invalid field in the previous form;
  * command: the arguments of the equivalent command; stayed: the user is still on the same page
- * @typedef {{act: Action, busy: boolean, ready: boolean, why: string, overrides: import('./overrides.js').Override[],
+ * @typedef {{act: Action, busy: boolean, ready: boolean, error: string, overrides: import('./overrides.js').Override[],
  *   forced: string[], outdated: boolean, unknownKey?: string, diff: ZoneDiff[],
  *   outcome: import('./omissions.js').Outcome, warnings: import('./warnings.js').Warning[], key: string}} Confirmation
  * outdated: the zone changed, and the preview was replaced; outcome: the response to the dry run;
@@ -46,7 +46,7 @@ export async function confirmAction(act) {
     act,
     busy: false,
     ready: !act.preview,
-    why: '',
+    error: '',
     overrides: [],
     forced: [],
     outdated: false,
@@ -109,13 +109,13 @@ function showPreview(mine, got) {
 /** @param {Confirmation} mine @param {unknown} e */
 function showFailure(mine, e) {
   mine.overrides = requiredOverrides(/** @type {Failure} */ (e));
-  mine.why = /** @type {Failure} */ (e).message;
+  mine.error = /** @type {Failure} */ (e).message;
 }
 
 /** Repeats the action with overrides. @param {string[]} forced their kinds @param {boolean} [isComplete] no other kind is required */
 function override(forced, isComplete = true) {
   if (!current || current.busy) return;
-  Object.assign(current, { forced, outdated: false, key: crypto.randomUUID(), why: isComplete ? '' : current.why });
+  Object.assign(current, { forced, outdated: false, key: crypto.randomUUID(), error: isComplete ? '' : current.error });
   if (isComplete && current.act.preview) preview(current);
   else redraw();
 }
@@ -204,7 +204,7 @@ async function submit(event) {
   event.preventDefault();
   const mine = current;
   if (!mine || mine.busy) return;
-  Object.assign(mine, { busy: true, why: '', outdated: false });
+  Object.assign(mine, { busy: true, error: '', outdated: false });
   redraw();
   const stayed = () => state.dialog === actionDialog && current === mine;
   try {
@@ -218,7 +218,7 @@ async function submit(event) {
   } catch (e) {
     showFailure(mine, e);
   }
-  if ((mine.why || mine.outdated) && !stayed()) announce(`${mine.act.title}: ${mine.why || t.previewOutdated}`);
+  if ((mine.error || mine.outdated) && !stayed()) announce(`${mine.act.title}: ${mine.error || t.previewOutdated}`);
   mine.busy = false;
   redraw();
 }
@@ -232,7 +232,7 @@ const textOf = ({ text }, got) => (typeof text === 'string' ? text : text(got));
 function actionDialog() {
   if (!current) return dialog('', {});
 
-  const { act, busy, ready, why, diff, outcome, overrides, forced } = current;
+  const { act, busy, ready, error, diff, outcome, overrides, forced } = current;
   const includeOthers = mayOverride() && !forced.includes('owner') && (() => override([...forced, 'owner']));
   const needsOverride = overrides.some((rule) => !forced.includes(rule.kind));
 
@@ -244,11 +244,11 @@ function actionDialog() {
   return dialog(
     act.title,
     { key: `act ${act.title}`, oncancel: askBeforeClosing(dialogHasInput) },
-    !(listsRecords && why) && h('p', null, textOf(act, outcome)),
+    !(listsRecords && error) && h('p', null, textOf(act, outcome)),
     act.controls?.(),
     act.about && affectedNames(act.about),
     current.warnings.length > 0 && warningsNotice(current.warnings, act.fixes),
-    act.preview && !ready && !why && h('p.checked', { role: 'status' }, t.checking),
+    act.preview && !ready && !error && h('p.checked', { role: 'status' }, t.checking),
     counts && h('p.muted', null, counts),
     diff.some((d) => d.partial) && h('p.notice', { key: 'partial' }, t.partialPreview),
     h(
@@ -260,7 +260,7 @@ function actionDialog() {
     act.restores && ready && omissionsNotice(outcome, includeOthers),
     overridesNotice(overrides, forced, override),
     current.outdated && h('p.bad', { key: 'outdated', role: 'alert' }, t.previewOutdated),
-    why && !needsOverride && refusal(why),
+    error && !needsOverride && refusal(error),
     act.command && equivalentCommand(act.command),
     actionButtons(act, busy || !ready || hasNoEffect, diff),
   );
@@ -294,5 +294,5 @@ function actionButtons(act, isDisabled, diff) {
   const beside = h('button', { type: 'button', onclick: leave }, back ? t.backToPassword : t.cancel);
   const danger = act.danger || diff.some((d) => d.deleted || d.removed > 0);
 
-  return h('form.commit', { id: 'commit', onsubmit: submit }, formFooter({ why: '', busy: isDisabled }, act.button, { danger, beside }));
+  return h('form.commit', { id: 'commit', onsubmit: submit }, formFooter({ error: '', busy: isDisabled }, act.button, { danger, beside }));
 }

@@ -9,7 +9,7 @@ import { relativeTime, t, userName } from './text.js';
 import { VIEW, parseRecord, typeName, zoneFileLine } from './view_records.js';
 
 /**
- * @typedef {{entry: staged.Entry, is: import('./state.js').RRset & {by?: string, time?: string}}} Conflict
+ * @typedef {{entry: staged.Entry, current: import('./state.js').RRset & {by?: string, time?: string}}} Conflict
  * @typedef {{ttl: number, records: string[], comments: string[]}} Version
  */
 
@@ -18,9 +18,9 @@ const singleTypes = ['ALIAS', 'CNAME', 'DNAME', 'POOL', 'SOA'];
 
 /** The conflicts in an error response. @param {any} body @returns {Conflict[]} */
 export const conflictsOf = (body) =>
-  (body?.now?.rrsets ?? []).flatMap((/** @type {any} */ is) => {
-    const entry = staged.entryOf(is.zone, is);
-    return entry ? [{ entry, is: { ...is, records: is.records ?? [] } }] : [];
+  (body?.now?.rrsets ?? []).flatMap((/** @type {any} */ current) => {
+    const entry = staged.entryOf(current.zone, current);
+    return entry ? [{ entry, current: { ...current, records: current.records ?? [] } }] : [];
   });
 
 /**
@@ -34,13 +34,13 @@ const merge = (before, a, b) => [...new Set([...a, ...b])].filter((x) => !before
  * one if the user has not changed them.
  * @param {Conflict} c
  */
-function versionsOf({ entry, is }) {
-  const theirs = { ttl: is.ttl, records: is.records, comments: staged.commentTexts(is) };
+function versionsOf({ entry, current }) {
+  const theirs = { ttl: current.ttl, records: current.records, comments: staged.commentTexts(current) };
   const [before, records] = [entry.had?.records ?? [], staged.remainingRecords(entry)];
-  const keepsRecords = is.records.length > 0 && records.length === before.length && records.every((r) => before.includes(r));
-  const ttl = is.records.length && entry.ttl === entry.had?.ttl ? is.ttl : entry.ttl;
-  const mine = { ttl, records: keepsRecords ? is.records : records, comments: entry.says ?? theirs.comments };
-  const comments = entry.says ? merge(entry.said ?? [], theirs.comments, entry.says) : theirs.comments;
+  const keepsRecords = current.records.length > 0 && records.length === before.length && records.every((r) => before.includes(r));
+  const ttl = current.records.length && entry.ttl === entry.had?.ttl ? current.ttl : entry.ttl;
+  const mine = { ttl, records: keepsRecords ? current.records : records, comments: entry.comments ?? theirs.comments };
+  const comments = entry.comments ? merge(entry.oldComments ?? [], theirs.comments, entry.comments) : theirs.comments;
   return { theirs, mine, both: { ttl, records: merge(before, theirs.records, records), comments } };
 }
 
@@ -55,13 +55,13 @@ function canCoexist(entry, v) {
 
 /** @param {Conflict} c @param {(version: Version | null) => void} choose null keeps the version of the other user */
 export function conflictSection(c, choose) {
-  const { entry, is } = c;
+  const { entry, current } = c;
   const { theirs, mine, both } = versionsOf(c);
 
   const line = (/** @type {Version} */ v, /** @type {string} */ record) => {
-    const owner = ownerName(ownershipOf(is, record));
+    const owner = ownerName(ownershipOf(current, record));
     const text = entry.type === VIEW ? zoneFileLine('@', entry, record) : `${shortTTL(v.ttl)} ${record}`;
-    return h('p.mono', null, unescapeBytes(text), owner && h('small.said', null, t.ownerMark(owner)));
+    return h('p.mono', null, unescapeBytes(text), owner && h('small.annotation', null, t.ownerMark(owner)));
   };
 
   const column = (/** @type {string} */ head, /** @type {Version} */ v) =>
@@ -70,7 +70,7 @@ export function conflictSection(c, choose) {
       { key: head },
       h('h4', null, head),
       v.records.length ? v.records.map((record) => line(v, record)) : h('p', null, t.noRecords),
-      v.records.length > 0 && v.comments.map((text) => h('p.said', null, text)),
+      v.records.length > 0 && v.comments.map((text) => h('p.annotation', null, text)),
     );
 
   const canKeepBoth = canCoexist(entry, both) && ![theirs, mine].map(recordsOf).includes(recordsOf(both));
@@ -81,7 +81,7 @@ export function conflictSection(c, choose) {
       'h3',
       null,
       `${displayName(entry.name)} ${typeName(entry.type)}`,
-      is.by && is.time && `, ${t.changedBy(userName(is.by), relativeTime(is.time))}`,
+      current.by && current.time && `, ${t.changedBy(userName(current.by), relativeTime(current.time))}`,
     ),
     h('div.versions', null, column(t.theirs, theirs), column(t.mine, mine)),
     h(

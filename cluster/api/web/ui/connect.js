@@ -12,7 +12,7 @@ import { sentence, t } from './text.js';
 
 /** @type {{id: string, title: string, purpose: keyof typeof t.connectPurposes}[]} */
 let clients = [];
-const empty = { client: '', zone: '', names: '', address: '', credential: '', life: '', why: '', at: '', busy: false };
+const empty = { client: '', zone: '', names: '', address: '', credential: '', life: '', error: '', at: '', busy: false };
 const form = { ...empty, allZones: false, force: false, mayForce: false };
 
 const purpose = () => clients.find((c) => c.id === form.client)?.purpose ?? 'certificates';
@@ -31,7 +31,7 @@ export async function openConnect({ client = 'certbot', name = '' } = {}) {
   try {
     if (!clients.length) clients = await get('/eider/v1/connect');
   } catch (e) {
-    form.why = /** @type {Error} */ (e).message;
+    form.error = /** @type {Error} */ (e).message;
   }
   showDialog(connectDialog);
 }
@@ -51,9 +51,9 @@ async function addAllZones(got, body) {
   const reasons = Map.groupBy(/** @type {{zone: string, reason: string}[]} */ (leftOut), (z) => z.reason);
   return [
     t.addedToCatalog(added, withoutDot(got.catalog)),
-    ...[...reasons].map(([why, all]) =>
+    ...[...reasons].map(([reason, all]) =>
       t.leftOut(
-        why,
+        reason,
         all.map((z) => withoutDot(z.zone)),
       ),
     ),
@@ -73,7 +73,7 @@ async function showText(got, body) {
 async function submit(event) {
   event.preventDefault();
   if (form.busy) return;
-  Object.assign(form, { busy: true, why: '', at: '' });
+  Object.assign(form, { busy: true, error: '', at: '' });
   redraw();
   const body = {
     client: form.client,
@@ -88,9 +88,9 @@ async function submit(event) {
     await submitAction({ title: t.connectClient, button: t.connect, method: 'POST', path: '/eider/v1/connect', body, done });
   } catch (e) {
     const { message, field } = /** @type {import('./api.js').Failure} */ (e);
-    const why = message.replace(' (--credential)', '');
+    const error = message.replace(' (--credential)', '');
     form.mayForce ||= field === 'force';
-    Object.assign(form, { why, at: document.querySelector(`dialog input.mono[name="${CSS.escape(field)}"]`) ? field : '' });
+    Object.assign(form, { error, at: document.querySelector(`dialog input.mono[name="${CSS.escape(field)}"]`) ? field : '' });
   }
   form.busy = false;
   redraw();

@@ -14,8 +14,8 @@ import { parseSeconds } from './typed.js';
 
 /** @typedef {import('./access_lists.js').Kind | 'reset' | 'rotate'} Kind */
 
-/** @type {{kind: Kind, fields: Record<string, string>, why: string, busy: boolean, edited?: import('./access.js').Rule}} */
-const form = { kind: 'tokens', fields: {}, why: '', busy: false };
+/** @type {{kind: Kind, fields: Record<string, string>, error: string, busy: boolean, edited?: import('./access.js').Rule}} */
+const form = { kind: 'tokens', fields: {}, error: '', busy: false };
 
 /** The result of the last form, shown in its own dialog. */
 const created = { title: '', how: '', secret: '', notes: /** @type {string[]} */ ([]) };
@@ -35,7 +35,7 @@ export const openCreate = (kind, name = '') => openForm(kind, name ? { name } : 
 
 /** @param {Kind} kind @param {Record<string, string>} known prefilled fields @param {import('./access.js').Rule} [edited] */
 export function openForm(kind, known, edited) {
-  Object.assign(form, { kind, fields: { ...defaults[kind], ...known }, why: '', busy: false, edited });
+  Object.assign(form, { kind, fields: { ...defaults[kind], ...known }, error: '', busy: false, edited });
   showDialog(createDialog);
 }
 
@@ -95,7 +95,7 @@ async function buildRequest() {
   if (form.kind === 'reset') return [`/eider/v1/people/${encodeURIComponent(f.name)}/reset`, {}];
   if (form.kind === 'rotate') return [`/eider/v1/tokens/${encodeURIComponent(f.name)}/rotate`, { keep: f.keep }];
   if (form.kind === 'people') return userRequest();
-  if (form.kind !== 'rules') return [`/eider/v1/${form.kind}`, { ...f, at: undefined, why: undefined }];
+  if (form.kind !== 'rules') return [`/eider/v1/${form.kind}`, { ...f, at: undefined, error: undefined }];
   const zones = f.everyZone ? ['*'] : splitList(f.zone);
   const { tls, hidden, view, replace_ptr, narrow, members } = form.edited ?? {}; // the form has no fields for these
   return [
@@ -137,7 +137,7 @@ const formButton = () => (form.edited ? t.saveRule : t.addKind[form.kind]);
 /** @param {Event} event */
 async function submit(event) {
   event.preventDefault();
-  Object.assign(form, { busy: true, why: '' });
+  Object.assign(form, { busy: true, error: '' });
   form.fields.at = '';
   redraw();
   try {
@@ -147,8 +147,8 @@ async function submit(event) {
   } catch (e) {
     const { message, field } = /** @type {import('./api.js').Failure} */ (e);
     if (field && document.querySelector(`dialog input.mono[name="${CSS.escape(field)}"]`))
-      Object.assign(form.fields, { at: field, why: message });
-    else form.why = message;
+      Object.assign(form.fields, { at: field, error: message });
+    else form.error = message;
     if (form.edited) load(); // replaces a stale row
   }
   form.busy = false;

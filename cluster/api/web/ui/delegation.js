@@ -13,23 +13,23 @@ import { loadStates } from './zone_states.js';
 
 const reloadInterval = 10_000; // ms; the DS record becomes ready without an event
 
-const view = { zone: '', read: 0, signing: /** @type {import('./signing.js').Signing | null} */ (null), why: '' };
+const view = { zone: '', read: 0, signing: /** @type {import('./signing.js').Signing | null} */ (null), error: '' };
 
 /**
  * @typedef {{status: string, checks: {subject: string, status: string, text: string}[], servers: {name: string, error?: string}[]}} Report
  */
 
-const verification = { zone: '', busy: false, time: 0, why: '', report: /** @type {Report | null} */ (null) };
+const verification = { zone: '', busy: false, time: 0, error: '', report: /** @type {Report | null} */ (null) };
 
 /** Compares the zone with its parent zone. It runs only on request, since it queries other servers. */
 async function verify() {
   const { apex } = zone;
   if (verification.busy && verification.zone === apex) return;
-  Object.assign(verification, { zone: apex, busy: true, why: '', report: null });
+  Object.assign(verification, { zone: apex, busy: true, error: '', report: null });
   redraw();
   const result = await get(`${zonePath(apex)}/delegation`).then(
     (report) => ({ report }),
-    (e) => ({ why: e.message }),
+    (e) => ({ error: e.message }),
   );
   if (verification.zone === apex) Object.assign(verification, result, { busy: false, time: Date.now() });
   loadStates();
@@ -38,9 +38,9 @@ async function verify() {
 }
 
 function verificationResult() {
-  const { report, busy, why } = verification;
+  const { report, busy, error } = verification;
   if (verification.zone !== zone.apex) return [];
-  if (!report) return [busy ? h('p.muted', null, t.verifying) : loadError(why, verify)];
+  if (!report) return [busy ? h('p.muted', null, t.verifying) : loadError(error, verify)];
   return [
     notice(
       { ok: 'good', error: 'stop' }[report.status] ?? '',
@@ -65,11 +65,11 @@ function verificationResult() {
 
 /** @param {string} apex */
 export async function load(apex) {
-  if (view.zone !== apex) Object.assign(view, { zone: apex, signing: null, why: '' });
+  if (view.zone !== apex) Object.assign(view, { zone: apex, signing: null, error: '' });
   view.read = Date.now();
   const result = await get(`${zonePath(apex)}/dnssec`).then(
-    (signing) => ({ signing, why: '' }),
-    (e) => ({ why: e.message }),
+    (signing) => ({ signing, error: '' }),
+    (e) => ({ error: e.message }),
   );
   if (view.zone === apex) Object.assign(view, result);
   redraw();
@@ -116,9 +116,9 @@ function dsStep(z) {
 }
 
 export function delegationPage() {
-  const why = loadError(zone.why || view.why);
-  if (why || !zone.done || !zone.sets.length) {
-    return h('div', { key: 'delegation' }, why || (!zone.why && h('p.muted', null, zone.done ? t.delegationAfterTransfer : t.loading)));
+  const error = loadError(zone.error || view.error);
+  if (error || !zone.done || !zone.sets.length) {
+    return h('div', { key: 'delegation' }, error || (!zone.error && h('p.muted', null, zone.done ? t.delegationAfterTransfer : t.loading)));
   }
 
   const servers = recordsOf(zone.apex, 'NS');

@@ -29,11 +29,11 @@ import { zone } from './zone.js';
  * @property {string | null} ttl null while the user has not entered one
  * @property {string} data
  * @property {string[] | null} parts the values of the separate data fields; null in text mode
- * @property {string | null} says the comments of the RRset, one per line; null while they are unchanged
+ * @property {string | null} comments those of the RRset, one per line; null while they are unchanged
  * @property {string} expires the lease; empty if it does not change
  * @property {Parsed | null} parsed the result of the server for the input `parsedInput`
  * @property {string} parsedInput
- * @property {string} why the error of the field `at`
+ * @property {string} error the error of the field `at`
  * @property {string} at
  * @property {boolean} busy the form waits for the server to stage it
  * @property {boolean} save the edit is then committed
@@ -53,7 +53,7 @@ const prefersParts = (/** @type {string} */ type) => Boolean(fields.layout(type)
 const hasData = (one) => (one.parts ? one.parts.some((part, i) => part && !fields.choices(one.type, i)) : one.data !== '');
 /** @param {Editing} one */
 const inputOf = (one) =>
-  JSON.stringify([one.name, hasData(one) && (one.parts ?? one.data), one.ttl, one.says, one.expires, one.row && [one.type, one.view]]);
+  JSON.stringify([one.name, hasData(one) && (one.parts ?? one.data), one.ttl, one.comments, one.expires, one.row && [one.type, one.view]]);
 export const hasInput = () => editing !== null && inputOf(editing) !== initialInput;
 
 /** Opens the form. @param {Row | null} row */
@@ -78,11 +78,11 @@ async function openForm(row) {
     ttl: null,
     data: row ? editableData(row.set, formatRecord({ ...row, data: row.now ?? '' }).record) : '',
     parts: null,
-    says: null,
+    comments: null,
     expires: row ? staged.leaseOf(apex, row.set, row.key) : '',
     parsed: null,
     parsedInput: '',
-    why: '',
+    error: '',
     at: '',
     busy: false,
     save: false,
@@ -138,10 +138,10 @@ export const shownTTL = (one) => one.ttl ?? shortTTL(one.row?.ttl ?? usualTTL(ta
 /** The comments in the form, one per line. A record takes its comments along to another name or type. @param {Editing} one */
 export function shownComments(one) {
   const commentsOf = (/** @type {{name: string, type: string}} */ set) =>
-    staged.entryOf(zone.apex, set)?.says ?? staged.commentTexts(currentRRset(set));
+    staged.entryOf(zone.apex, set)?.comments ?? staged.commentTexts(currentRRset(set));
   const existing = commentsOf(targetRRset(one));
   const moved = one.row ? commentsOf(one.row.set).filter((text) => !existing.includes(text)) : [];
-  return one.says ?? [...existing, ...moved].join('\n');
+  return one.comments ?? [...existing, ...moved].join('\n');
 }
 
 /** @param {string} text one comment per line */
@@ -155,9 +155,9 @@ const splitComments = (text) =>
 export function disableEdited() {
   if (!editing?.row) return;
 
-  const { row, says } = editing;
-  const hasOtherInput = inputOf({ ...editing, says: null }) !== initialInput;
-  askToDiscard(hasOtherInput, () => disableRecord(row, says === null ? null : splitComments(says), () => finishEdit()));
+  const { row, comments } = editing;
+  const hasOtherInput = inputOf({ ...editing, comments: null }) !== initialInput;
+  askToDiscard(hasOtherInput, () => disableRecord(row, comments === null ? null : splitComments(comments), () => finishEdit()));
 }
 
 /** Asks the server what the input means, unless that is known. @param {Editing} one */
@@ -182,8 +182,8 @@ const typingPause = 200; // ms
 export function changeInput(input) {
   const mine = editing;
   if (!mine) return;
-  if (mine.says === null) mine.seen = zone.sets;
-  Object.assign(mine, input, { why: '', at: '' });
+  if (mine.comments === null) mine.seen = zone.sets;
+  Object.assign(mine, input, { error: '', at: '' });
   clearTimeout(timer);
   timer = setTimeout(() => editing === mine && parseInput(mine).catch(() => undefined), typingPause); // staging reports a failure
   redraw();
@@ -253,9 +253,9 @@ export async function fillFromPaste(text, inName) {
   if (one && !one.error && editing === mine && inputOf(mine) === before) changeInput(dataOf(one));
 }
 
-/** @param {string} at name of the field @param {string} why */
-function showError(at, why) {
-  if (editing) Object.assign(editing, { at, why, busy: false });
+/** @param {string} at name of the field @param {string} error */
+function showError(at, error) {
+  if (editing) Object.assign(editing, { at, error, busy: false });
   redrawNow();
   /** @type {HTMLElement | null} */ (document.querySelector(`.fields [name=${at}]`))?.focus();
   return false;
@@ -290,13 +290,13 @@ async function stageInput(mine) {
   const isDuplicate = siblingRecords(one).some((other) => other.data === one.data) && !(replaces && row.now === one.data);
   if (isDuplicate) return showError(dataField(), t.recordExists);
 
-  const had = inSameRRset ? row.set : currentRRset(set, mine.says === null ? zone.sets : mine.seen);
+  const had = inSameRRset ? row.set : currentRRset(set, mine.comments === null ? zone.sets : mine.seen);
   const ttl = one.ttl ?? (replaces || siblingRecords(one).length ? undefined : row?.ttl);
-  const says = row && !inSameRRset ? shownComments(mine) : mine.says;
+  const comments = row && !inSameRRset ? shownComments(mine) : mine.comments;
 
   if (row && !replaces) stageRemoval(row);
   const key = stageParsed({ ...one, ttl }, had, replaces ? row.key : null, mine.expires.trim());
-  if (says !== null) staged.stageComments(zone.apex, set, had, splitComments(says));
+  if (comments !== null) staged.stageComments(zone.apex, set, had, splitComments(comments));
 
   finishEdit(rowID(set, replaces && row.was !== null ? row.key : key));
   return true;

@@ -187,7 +187,7 @@ function typeField(one, fixed) {
 
 /** The view, the comments and the lease. @param {Editing} one @param {boolean} fixed */
 function attributeFields(one, fixed) {
-  const says = shownComments(one);
+  const comments = shownComments(one);
   return h(
     'div.parts.attributes',
     { key: 'attributes' },
@@ -196,7 +196,7 @@ function attributeFields(one, fixed) {
       'label.note',
       { key: 'note' },
       h('span', null, t.comment),
-      h('textarea', { ...fieldProps('says'), value: says, rows: says.split('\n').length, onkeydown: submitOnEnter }),
+      h('textarea', { ...fieldProps('comments'), value: comments, rows: comments.split('\n').length, onkeydown: submitOnEnter }),
     ),
     !fixed && leaseField(one),
   );

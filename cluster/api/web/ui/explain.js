@@ -15,17 +15,17 @@ import { t } from './text.js';
  *   answers: {type: string, outcome: string, records: AnswerRecord[]}[]}} Explanation
  */
 
-const query = { name: '', from: '', at: '', why: '', answer: /** @type {Explanation | null} */ (null) };
+const query = { name: '', from: '', at: '', error: '', answer: /** @type {Explanation | null} */ (null) };
 
 /** @param {Event} event */
 async function submit(event) {
   event.preventDefault();
-  Object.assign(query, { at: '', why: '', answer: null });
+  Object.assign(query, { at: '', error: '', answer: null });
   try {
     query.answer = await get(`/eider/v1/explain?${new URLSearchParams({ name: query.name.trim(), from: query.from.trim() })}`);
   } catch (e) {
     const { field, message } = /** @type {import('./api.js').Failure} */ (e);
-    Object.assign(query, { at: field || 'name', why: message });
+    Object.assign(query, { at: field || 'name', error: message });
   }
   redraw();
 }
@@ -68,7 +68,7 @@ const rows = (e) =>
   );
 
 export function explainForm() {
-  const { answer: e, why } = query;
+  const { answer: e, error } = query;
   return h(
     'form.may.client',
     { key: 'explain', onsubmit: submit },
@@ -78,7 +78,7 @@ export function explainForm() {
     h(
       'div.answer',
       { id: 'explained', role: 'status' },
-      why && h('p.bad', null, why),
+      error && h('p.bad', null, error),
       e && h('p', null, e.view ? t.matchesView(e.from, e.view, withPlaceNames(e.because)) : t.matchesNoView(e.from)),
       e?.refusal && refusingRules(e.refusal),
       e && table('explained', t.answersOf(displayName(e.name)), [t.colName, t.colType, t.colTTL, t.colData, t.explanation], rows(e)),

@@ -21,10 +21,10 @@ export async function load() {
   }
 }
 
-const form = { file: /** @type {File | null} */ (null), at: '', why: '', busy: false };
+const form = { file: /** @type {File | null} */ (null), at: '', error: '', busy: false };
 
 function openUpload() {
-  Object.assign(form, { file: null, at: '', why: '', busy: false });
+  Object.assign(form, { file: null, at: '', error: '', busy: false });
   showDialog(uploadDialog);
 }
 
@@ -32,7 +32,7 @@ function openUpload() {
 async function upload(event) {
   event.preventDefault();
   if (form.busy) return;
-  Object.assign(form, { at: '', why: '', busy: true });
+  Object.assign(form, { at: '', error: '', busy: true });
   redraw();
   try {
     geoip.now = await requestJSON('PUT', '/eider/v1/countries', form.file);
@@ -40,7 +40,7 @@ async function upload(event) {
     announce(t.geoipInstalled);
   } catch (e) {
     const { status, message } = /** @type {Failure} */ (e);
-    Object.assign(form, { at: status === 422 || status === 413 ? 'file' : '', why: capitalize(message) });
+    Object.assign(form, { at: status === 422 || status === 413 ? 'file' : '', error: capitalize(message) });
   }
   form.busy = false;
   redraw();
@@ -65,11 +65,11 @@ const uploadDialog = () =>
           required: true,
           'aria-invalid': form.at ? 'true' : null,
           onchange: (/** @type {any} */ e) => {
-            Object.assign(form, { file: e.target.files[0] ?? null, at: '', why: '' });
+            Object.assign(form, { file: e.target.files[0] ?? null, at: '', error: '' });
             redraw();
           },
         }),
-        form.at && h('small.bad', { role: 'alert' }, form.why),
+        form.at && h('small.bad', { role: 'alert' }, form.error),
       ),
       form.busy && h('p.checked', { key: 'busy', role: 'status' }, t.geoipCopying),
       formFooter(form, t.upload),

@@ -12,13 +12,13 @@ import { typeName } from './view_records.js';
 /** The value of `who` for a user who is invited. It is the default, so that no existing one gets access by accident. */
 const newUser = '';
 
-const form = { zone: '', owner: '', type: '', who: newUser, name: '', scope: 'exact', types: '', why: '', busy: false };
+const form = { zone: '', owner: '', type: '', who: newUser, name: '', scope: 'exact', types: '', error: '', busy: false };
 /** The invitation is shown once the rule exists. @type {Parameters<typeof showInvitation>[0] | null} */
 let invited = null;
 
 /** @param {string} zone @param {{name: string, type: string}} set */
 export function openRuleForm(zone, { name: owner, type }) {
-  Object.assign(form, { zone, owner, type, who: newUser, name: '', scope: 'exact', types: type, why: '', busy: false });
+  Object.assign(form, { zone, owner, type, who: newUser, name: '', scope: 'exact', types: type, error: '', busy: false });
   invited = null;
   showDialog(grantDialog);
   load();
@@ -61,12 +61,12 @@ function addRule() {
 /** @param {Event} [event] */
 async function submit(event) {
   event?.preventDefault();
-  Object.assign(form, { busy: true, why: '' });
+  Object.assign(form, { busy: true, error: '' });
   redraw();
   try {
     await (form.who === newUser ? inviteUser() : addRule());
   } catch (e) {
-    form.why = /** @type {Error} */ (e).message;
+    form.error = /** @type {Error} */ (e).message;
   }
   form.busy = false;
   redraw();

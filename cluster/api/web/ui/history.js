@@ -19,7 +19,7 @@ import { loadZone as openZone } from './zone.js';
  * @typedef {import('./history_text.js').Commit} Commit
  */
 
-const list = { of: '', entries: /** @type {Entry[]} */ ([]), next: 0, done: false, why: '', isPaged: false };
+const list = { of: '', entries: /** @type {Entry[]} */ ([]), next: 0, done: false, error: '', isPaged: false };
 /** The opened entries with their lines, or an error. @type {Map<string, Entry | string>} */
 const opened = new Map();
 /** The rows that are open, by the keys of their commits. They stay open if they move into a fold. */
@@ -99,10 +99,10 @@ function update(read) {
     try {
       const url = currentURL();
       const result = await read((before, limit) => loadPage(`${url}&limit=${limit || pageSize}`, before));
-      if (url === currentURL()) Object.assign(list, result, { done: true, why: '' });
+      if (url === currentURL()) Object.assign(list, result, { done: true, error: '' });
     } catch (e) {
       isReloadQueued = false;
-      list.why = /** @type {Error} */ (e).message;
+      list.error = /** @type {Error} */ (e).message;
     }
     redraw();
   }));
@@ -308,7 +308,7 @@ export const historyPage = () =>
     'section.history',
     { key: `history ${list.of}` },
     filter(),
-    loadError(list.why),
+    loadError(list.error),
     days(),
     list.done &&
       !list.next &&

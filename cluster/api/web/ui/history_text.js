@@ -93,18 +93,20 @@ export function commitSentence(commit, namesZone) {
   const who = (!automatic && userName(reason ? by.slice(0, -`: ${reason}`.length) : by)) || t.name;
   const parts = [...new Set(commit.map((e) => describe(e, namesZone)).filter(Boolean))];
   const status = t.changeStatuses[first.undone ?? first.trial ?? ''];
-  const why = automatic ? by : reason;
+  const cause = automatic ? by : reason;
   return [
     h('b', null, who),
     ` ${firstParts(parts)}`,
     first.owned_by && !automatic && ownerName(first) !== who && t.asOwner(ownerName(first)),
     ...(status ? badge(status, first.undone === 'partly undone' ? 'stop' : '') : []),
-    why && h('span.why', null, ` (${why})`),
+    cause && h('span.cause', null, ` (${cause})`),
   ];
 }
 
 /** @param {Commit[]} commits automatic ones @param {boolean} namesZone */
 export function foldSentence(commits, namesZone) {
   const text = t.automaticChanges(commits.length);
-  return [h('span.why', null, namesZone ? t.inZone(text, firstParts([...new Set(commits.flat().map((e) => displayName(e.zone)))])) : text)];
+  return [
+    h('span.cause', null, namesZone ? t.inZone(text, firstParts([...new Set(commits.flat().map((e) => displayName(e.zone)))])) : text),
+  ];
 }

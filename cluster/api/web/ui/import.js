@@ -18,7 +18,7 @@ import { list } from './zone_list.js';
 
 const maxEditable = 256_000; // bytes; larger files are not shown
 
-const emptyForm = { text: '', mode: 'replace', replacesServers: true, servers: '', proposed: '', autoPTR: false, at: '', why: '' };
+const emptyForm = { text: '', mode: 'replace', replacesServers: true, servers: '', proposed: '', autoPTR: false, at: '', error: '' };
 /** `file` is sent as it is, until the user edits its text. */
 const form = { ...emptyForm, name: '', file: /** @type {File | null} */ (null) };
 
@@ -37,7 +37,7 @@ function isNewZone() {
 /** @param {Event} event */
 async function submitPreview(event) {
   event.preventDefault();
-  const name = await parseZoneName(form.name).catch((e) => void Object.assign(form, { at: 'name', why: e.message }));
+  const name = await parseZoneName(form.name).catch((e) => void Object.assign(form, { at: 'name', error: e.message }));
   if (!name || state.dialog !== importDialog) return redraw();
   preview(name, isNewZone() && form.replacesServers ? `&ns=${encodeURIComponent(splitServers(form.servers).join(' '))}` : '');
 }
@@ -71,7 +71,7 @@ function preview(name, servers, conversion = '') {
     onField: (e) => {
       needsConversion = e.field === 'cloudflare';
       if (e.field !== 'ns') return;
-      Object.assign(form, { at: 'servers', why: e.message });
+      Object.assign(form, { at: 'servers', error: e.message });
       keepInput(() => showDialog(importDialog));
     },
 

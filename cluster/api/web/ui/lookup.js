@@ -20,13 +20,13 @@ const commonTypes = 'A AAAA CAA CNAME DNSKEY DS HTTPS MX NS PTR SOA SRV SSHFP SV
 
 const query = { name: '', type: '', node: '', from: '', dnssec: false };
 /** at: the field that the error refers to; who: the user who may see the result */
-const view = { busy: false, at: '', why: '', who: '', result: /** @type {Result | null} */ (null) };
+const view = { busy: false, at: '', error: '', who: '', result: /** @type {Result | null} */ (null) };
 
 /** @param {Event} event */
 async function submit(event) {
   event.preventDefault();
   if (view.busy) return;
-  Object.assign(view, { busy: true, at: '', why: '', who: state.session?.who, result: null });
+  Object.assign(view, { busy: true, at: '', error: '', who: state.session?.who, result: null });
   redraw();
   try {
     const name = query.name.trim();
@@ -35,7 +35,7 @@ async function submit(event) {
     );
   } catch (e) {
     const { field, message } = /** @type {import('./api.js').Failure} */ (e);
-    Object.assign(view, { at: field, why: message });
+    Object.assign(view, { at: field, error: message });
   }
   view.busy = false;
   redraw();
@@ -125,7 +125,7 @@ function resultSections({ name, type, nodes, refusal }) {
 }
 
 export function lookupPage() {
-  if (view.who !== state.session?.who) Object.assign(view, { at: '', why: '', result: null });
+  if (view.who !== state.session?.who) Object.assign(view, { at: '', error: '', result: null });
 
   return h('div.signing', { key: 'lookup' }, pageHeader('', t.lookup), lookupForm(), h('div', { role: 'status' }, lookupOutcome()));
 }
@@ -172,6 +172,6 @@ function lookupForm() {
 function lookupOutcome() {
   if (view.busy) return h('p.muted', null, t.loading);
   if (view.result) return resultSections(view.result);
-  if (view.at) return h('p.bad', { id: 'lookup-error' }, capitalize(view.why));
-  return loadError(view.why, submit) || emptyState(t.lookupEmpty, t.lookupHow);
+  if (view.at) return h('p.bad', { id: 'lookup-error' }, capitalize(view.error));
+  return loadError(view.error, submit) || emptyState(t.lookupEmpty, t.lookupHow);
 }

@@ -122,7 +122,7 @@ async function loadRoute() {
 function loadPage(find = '') {
   const { zone: name, tab } = state.route;
   if (isRestricted()) reloadRights();
-  if (name && zone.why) loadZone(name);
+  if (name && zone.error) loadZone(name);
   if (tab === 'settings') settings.load(name);
   else if (tab === 'dnssec') signing.load(name);
   else if (tab === 'delegation') delegation.load(name);
@@ -214,7 +214,7 @@ function zoneHeader() {
     h('span', null, h('a', { href: '#/zones' }, t.zones), asciiIfDifferent(zone.apex) && h('span.mono', null, ` ${withoutDot(zone.apex)}`)),
     displayName(zone.apex),
     h('button.more', { type: 'button', 'aria-expanded': String(showsMore), onclick: toggleMore }, t.more),
-    !zone.why &&
+    !zone.error &&
       h(
         'dl',
         null,
@@ -283,7 +283,7 @@ function renderFrame() {
     ),
     changeTray(),
     state.dialog?.(),
-    h('p.sr', { key: 'said', 'aria-live': 'polite' }, state.announcement),
+    h('p.sr', { key: 'announcement', 'aria-live': 'polite' }, state.announcement),
   ];
 }
 

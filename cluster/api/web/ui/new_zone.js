@@ -25,7 +25,7 @@ const emptyForm = {
   key: '',
   autoPTR: false,
   at: '',
-  why: '',
+  error: '',
   busy: false,
 };
 const form = { ...emptyForm, template: '' };
@@ -44,7 +44,7 @@ async function createZone(event) {
   if (form.source === 'import')
     return openImport('', { name: form.name, servers: form.servers, proposed: form.proposed, autoPTR: form.autoPTR });
 
-  Object.assign(form, { busy: true, why: '', at: '' });
+  Object.assign(form, { busy: true, error: '', at: '' });
   redraw();
 
   const name = form.name.trim();
@@ -73,7 +73,7 @@ async function createZone(event) {
     });
   } catch (e) {
     const { message, field } = /** @type {import('./api.js').Failure} */ (e);
-    Object.assign(form, { why: message, at: { name: 'name', servers: 'servers', settings: 'primaries' }[field] ?? '' });
+    Object.assign(form, { error: message, at: { name: 'name', servers: 'servers', settings: 'primaries' }[field] ?? '' });
   }
 
   form.busy = false;

@@ -21,17 +21,17 @@ import { nodeName, number, t, capitalizeNode } from './text.js';
 /** Reload interval in ms while the page is shown, to notice nodes that want to join. */
 const reloadInterval = 5000;
 
-/** @type {{members: Members | null, why: string, read: number}} */
-const view = { members: null, why: '', read: 0 };
+/** @type {{members: Members | null, error: string, read: number}} */
+const view = { members: null, error: '', read: 0 };
 const newMember = { id: '', address: '', vote: true, replaces: '' };
 
 export async function load() {
   view.read = Date.now();
   loadClusterSettings();
   try {
-    Object.assign(view, { members: await get('/eider/v1/members'), why: '' });
+    Object.assign(view, { members: await get('/eider/v1/members'), error: '' });
   } catch (e) {
-    view.why = /** @type {Error} */ (e).message;
+    view.error = /** @type {Error} */ (e).message;
   }
   redraw();
 }
@@ -206,7 +206,7 @@ export function nodesPage() {
       t.nodes,
       state.session?.role === 'admin' && h('button', { type: 'button', onclick: openNewNode }, icon('add'), t.addNode),
     ),
-    loadError(view.why),
+    loadError(view.error),
     (m?.asking ?? []).map(admissionNotice),
     m && table('members', t.nodes, [t.node, t.status, t.address, t.colActions], m.nodes.map(memberRow)),
     m && clusterSettings(),

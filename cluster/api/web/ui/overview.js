@@ -130,14 +130,14 @@ const nodesTable = () =>
 /** The addresses at which a node answers queries. @param {NodeStatus} [n] */
 export const nodeAddresses = (n) => (n?.witness ? t.witness : h('span.mono', null, (n?.public_addrs ?? n?.query_addrs ?? []).join(' ')));
 
-const latest = { who: '', entries: /** @type {import('./history_text.js').Entry[]} */ ([]), why: '' };
+const latest = { who: '', entries: /** @type {import('./history_text.js').Entry[]} */ ([]), error: '' };
 
 export async function loadLatest() {
   const who = state.session?.who;
   if (latest.who !== who) Object.assign(latest, { who, entries: [] });
   const result = await loadPage('/eider/v1/changes?all=1&brief=1&limit=50', 0).then(
-    ({ entries }) => ({ entries, why: '' }),
-    (e) => ({ why: e.message }),
+    ({ entries }) => ({ entries, error: '' }),
+    (e) => ({ error: e.message }),
   );
   if (latest.who === who) Object.assign(latest, result);
   redraw();
@@ -215,7 +215,7 @@ export function overviewPage() {
     pageHeader('', t.overview),
     !isRestricted() && figures(cluster.nodes),
     problemsSection(),
-    loadError(latest.why),
+    loadError(latest.error),
     isRestricted() ? rightsSection() : [hasNoZones && firstSteps(), signingSection(), charts(), nodesTable()],
     changesSection(),
     hintsSection(),

@@ -46,7 +46,7 @@ const form = {
   had: /** @type {import('./state.js').RRset | null} */ (null),
   target: { name: '', view: '', type: 'POOL' },
   nameHint: '',
-  why: '',
+  error: '',
   busy: false,
 };
 
@@ -89,7 +89,7 @@ export async function openPoolForm(pool) {
     name: pool ? editableName(pool.name, zone.apex) : '',
     nameHint: '',
     ttl: shortTTL(shown?.ttl ?? defaultTTL('POOL')),
-    why: '',
+    error: '',
     busy: false,
   });
   if (!pool) form.members = [{ ...newMember }, { ...newMember }];
@@ -135,9 +135,9 @@ function viewControl() {
 async function savePool(event) {
   event.preventDefault();
   if (form.busy) return;
-  Object.assign(form, { busy: true, why: '' });
+  Object.assign(form, { busy: true, error: '' });
   redraw();
-  const one = await parseForm().catch((e) => void (form.why = e.message));
+  const one = await parseForm().catch((e) => void (form.error = e.message));
   form.busy = false;
   if (!one || state.dialog !== poolDialog) return redraw();
   const isOnlyEdit = canSave();
@@ -148,7 +148,7 @@ async function savePool(event) {
 
 /** @param {any} event */
 function onInput(event) {
-  form.why = '';
+  form.error = '';
   if (['name', 'view'].includes(event.target.name)) resolveName();
 }
 
@@ -208,6 +208,6 @@ const poolDialog = () =>
         'POOL',
         ...dataWords(),
       ]),
-      formFooter({ why: form.why, busy: form.busy || saving }, canSave() ? t.saveNow : t.stageEdit),
+      formFooter({ error: form.error, busy: form.busy || saving }, canSave() ? t.saveNow : t.stageEdit),
     ),
   );

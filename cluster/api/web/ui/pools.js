@@ -23,17 +23,17 @@ import { zone } from './zone.js';
 const reloadInterval = 5000; // ms; the results of single nodes change without an event
 const pageSize = 50; // pools
 
-const view = { zone: '', pools: /** @type {Pool[] | null} */ (null), why: '', read: 0, version: 0, shown: pageSize };
+const view = { zone: '', pools: /** @type {Pool[] | null} */ (null), error: '', read: 0, version: 0, shown: pageSize };
 
 /** @param {string} apex */
 export async function load(apex) {
-  if (view.zone !== apex) Object.assign(view, { zone: apex, pools: null, why: '', shown: pageSize });
+  if (view.zone !== apex) Object.assign(view, { zone: apex, pools: null, error: '', shown: pageSize });
   Object.assign(view, { read: Date.now(), version: zone.version });
   try {
     const pools = await get(`${zonePath(apex)}/pools?brief=1`);
-    if (view.zone === apex) Object.assign(view, { pools, why: '' });
+    if (view.zone === apex) Object.assign(view, { pools, error: '' });
   } catch (e) {
-    if (view.zone === apex) view.why = /** @type {Error} */ (e).message;
+    if (view.zone === apex) view.error = /** @type {Error} */ (e).message;
   }
   redraw();
 }
@@ -54,7 +54,7 @@ async function toggleDrain(m) {
   try {
     names = await namesWith(m.address);
   } catch (e) {
-    view.why = /** @type {Error} */ (e).message;
+    view.error = /** @type {Error} */ (e).message;
     redraw();
     return;
   }
@@ -147,7 +147,7 @@ export function poolsPage() {
   return h(
     'section.pools',
     { key: `pools ${view.zone}` },
-    loadError(view.why),
+    loadError(view.error),
     pools &&
       (pools.length
         ? [

@@ -11,13 +11,13 @@ import { nodeName, number, t } from './text.js';
 const interval = 2; // seconds
 const maxValues = 150; // values in the chart
 
-const counts = { zone: '', past: /** @type {number[]} */ ([]), sum: 0, names: /** @type {Map<string, number>} */ (new Map()), why: '' };
+const counts = { zone: '', past: /** @type {number[]} */ ([]), sum: 0, names: /** @type {Map<string, number>} */ (new Map()), error: '' };
 let currentLoad = 0;
 
 /** Counts queries until another page is opened. @param {string} apex */
 export async function load(apex) {
   const mine = ++currentLoad;
-  if (counts.zone !== apex) Object.assign(counts, { zone: apex, past: [], sum: 0, names: new Map(), why: '' });
+  if (counts.zone !== apex) Object.assign(counts, { zone: apex, past: [], sum: 0, names: new Map(), error: '' });
   const here = () => mine === currentLoad && state.session && state.route.zone === apex && state.route.tab === 'queries';
   while (here()) {
     try {
@@ -28,9 +28,9 @@ export async function load(apex) {
       if (counts.past.length > maxValues) counts.past.shift();
       counts.sum += got.queries;
       for (const { of, queries } of got.names) counts.names.set(of, (counts.names.get(of) ?? 0) + queries);
-      counts.why = '';
+      counts.error = '';
     } catch (e) {
-      counts.why = /** @type {Error} */ (e).message;
+      counts.error = /** @type {Error} */ (e).message;
       await new Promise((done) => setTimeout(done, interval * 1000));
     }
     redraw();
@@ -41,7 +41,7 @@ export function queriesPage() {
   return h(
     'section',
     { key: 'asked' },
-    loadError(counts.why),
+    loadError(counts.error),
     h(
       'div.charts',
       null,

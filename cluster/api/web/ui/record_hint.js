@@ -45,7 +45,7 @@ function warningOf({ row, parsed }, target) {
  */
 export function recordHint(one, target) {
   const { row, parts, parsed } = one;
-  if (one.why) return { severity: 'bad', text: one.why, at: one.at };
+  if (one.error) return { severity: 'bad', text: one.error, at: one.at };
   const error = parsed?.error;
   const isFinished = error?.field === 'name' || (error?.part !== undefined && Boolean(parts?.[error.part]));
   if (error && isFinished) return { severity: 'bad', text: sentence(error.text), at: `${error.field}${error.part ?? ''}` };

@@ -12,10 +12,10 @@ import { findPosition, zone } from './zone.js';
  * @typedef {import('./state.js').RRset} RRset
  * @typedef {{id: string, set: RRset, key: string, name: string, view: string, type: string,
  *   was: string | null, now: string | null, ttl: number, hadTTL: number,
- *   how: '' | 'added' | 'edited' | 'removed', first: boolean, last: boolean, says: string[], isDisabled?: boolean,
+ *   how: '' | 'added' | 'edited' | 'removed', first: boolean, last: boolean, comments: string[], isDisabled?: boolean,
  * ownership?: import('./owners.js').Ownership, dataKey?: string}} Row
  * key identifies the record in its RRset, and id in the zone. view, type, was, now and the TTLs are display values
- * (see view_records.js). says are the comments
+ * (see view_records.js). comments are those
  * of the RRset, set for its first record only.
  * @typedef {'name' | 'type' | 'ttl' | 'data'} Column
  * @typedef {{find: string, type: string, whom: string, onlyOwn: boolean, sort: Column, descending: boolean}} Filter
@@ -66,7 +66,7 @@ function cachedRows(set) {
       const row = newRow(set, name, data, data, set.ttl, set.ttl, '');
       m.rows.push({ ...row, id: `${row.id} disabled`, isDisabled: true });
     }
-    if (set.comments && m.rows.length) m.rows[0].says = staged.commentTexts(set);
+    if (set.comments && m.rows.length) m.rows[0].comments = staged.commentTexts(set);
     cache.set(set, m);
   }
   return m;
@@ -98,7 +98,7 @@ function newRow(set, name, was, now, ttl, hadTTL, how) {
     how,
     first: false,
     last: false,
-    says: [],
+    comments: [],
     ownership: ownershipOf(set, was),
   };
   if (set.type !== VIEW) return one;
@@ -205,7 +205,7 @@ function relativeNeedle(needle) {
 }
 
 /** @param {Row} one */
-const rowText = (one) => searchable([one.now, one.view, ownerName(one.ownership), ...one.says].join('\n'));
+const rowText = (one) => searchable([one.now, one.view, ownerName(one.ownership), ...one.comments].join('\n'));
 
 /** @param {Row} one */
 const dataKey = (one) => (one.dataKey ??= numericKey(one.now ?? one.was ?? ''));
@@ -254,7 +254,7 @@ function stagedRows(set, e) {
     const how = was === null ? 'added' : now === null ? 'removed' : isEdited ? 'edited' : '';
     return newRow(set, name, was, now, e.ttl, hadTTL, how);
   });
-  if (rows.length) rows[0].says = e.says ?? staged.commentTexts(set);
-  if (e.says && rows.length) rows[0].how ||= 'edited';
+  if (rows.length) rows[0].comments = e.comments ?? staged.commentTexts(set);
+  if (e.comments && rows.length) rows[0].how ||= 'edited';
   return rows;
 }

@@ -33,9 +33,9 @@ export const results = {
   /** @type {Hit[]} */
   hits: [],
   done: true,
-  why: '',
+  error: '',
 };
-const edit = { picked: /** @type {Set<string>} */ (new Set()), from: '', to: '', ttl: '', at: '', why: '' };
+const edit = { picked: /** @type {Set<string>} */ (new Set()), from: '', to: '', ttl: '', at: '', error: '' };
 const longTable = new LongTable(redraw);
 addEventListener('scroll', () => longTable.onScroll(), { passive: true });
 export const measureTable = () => longTable.measureRows();
@@ -48,8 +48,8 @@ let outdated = false;
 export async function searchRecords(text) {
   const q = text.trim();
   const view = /^@([\w-]+)$/.exec(q)?.[1].toLowerCase() ?? '';
-  Object.assign(results, { q, view, hits: [], done: q.length < 2, why: '' });
-  Object.assign(edit, { from: view ? '' : q, to: '', ttl: '', why: '' });
+  Object.assign(results, { q, view, hits: [], done: q.length < 2, error: '' });
+  Object.assign(edit, { from: view ? '' : q, to: '', ttl: '', error: '' });
   edit.picked.clear();
   longTable.heights = [];
   redraw();
@@ -80,13 +80,13 @@ async function loadResults() {
       hits = hits.concat(got.rrsets.filter((/** @type {FoundRRset} */ set) => !(set.secondary && isPlaceholder(set))).flatMap(hitsOf));
       after = got.next ?? '';
       loading = Boolean(after);
-      if (!isRefresh || !loading) Object.assign(results, { hits, done: !loading, why: '' });
+      if (!isRefresh || !loading) Object.assign(results, { hits, done: !loading, error: '' });
       redraw();
     }
   } catch (e) {
     if (mine !== reading) return;
     loading = false;
-    Object.assign(results, { done: true, why: /** @type {Error} */ (e).message });
+    Object.assign(results, { done: true, error: /** @type {Error} */ (e).message });
     redraw();
   }
 
@@ -146,7 +146,7 @@ const setTTL = (hits) => stageAndReview(() => parseSeconds(edit.ttl).then((secon
 
 /** @param {string} at name of the field */
 const showError = (at) => (/** @type {Error} */ e) => {
-  Object.assign(edit, { at, why: e.message });
+  Object.assign(edit, { at, error: e.message });
   redraw();
 };
 
@@ -215,10 +215,10 @@ const field = (name, label, props) =>
       value: edit[name],
       autocomplete: 'off',
       spellcheck: 'false',
-      'aria-invalid': edit.why && edit.at === name ? 'true' : null,
+      'aria-invalid': edit.error && edit.at === name ? 'true' : null,
       ...props,
       oninput: (/** @type {any} */ e) => {
-        Object.assign(edit, { [name]: e.target.value, why: '' });
+        Object.assign(edit, { [name]: e.target.value, error: '' });
         redraw();
       },
     }),
@@ -253,7 +253,7 @@ function bulkForm(picked) {
     ),
     actionForm(() => setTTL(picked), field('ttl', t.colTTL, { placeholder: '5m' }), h('button', { disabled: !edit.ttl.trim() }, t.setTTL)),
     h('button.danger', { key: 'gone', type: 'button', onclick: () => stageAndReview(() => changeHits(picked, null)) }, t.removeButton),
-    edit.why && h('p.bad', { key: 'why', role: 'alert' }, edit.why),
+    edit.error && h('p.bad', { key: 'error', role: 'alert' }, edit.error),
   );
 }
 
@@ -281,7 +281,7 @@ function hitRow(hit, at) {
       viewLabel(one.view),
       h('span.ownership', null, ownershipCell(ownershipOf(set, hit.isDisabled ? one.data : set.records[i]))),
       !hit.isDisabled && staged.entryOf(set.zone, set) && h('em', null, t.isStaged),
-      i === 0 && staged.commentTexts(set).map((text, n) => h('small.said', { key: `said ${n}` }, text)),
+      i === 0 && staged.commentTexts(set).map((text, n) => h('small.annotation', { key: `comment ${n}` }, text)),
     ),
   );
 }
@@ -302,8 +302,8 @@ function hitCheckbox({ id, one }, name) {
 
 /** The search results and the form for bulk changes. */
 export function resultsSection() {
-  const { hits, done, why } = results;
-  if (!hits.length && (done || results.q.length < 2) && !why) return null;
+  const { hits, done, error } = results;
+  if (!hits.length && (done || results.q.length < 2) && !error) return null;
 
   const editable = hits.filter(isEditable);
   const picked = editable.filter((hit) => edit.picked.has(hit.id));
@@ -314,7 +314,7 @@ export function resultsSection() {
     { key: 'found' },
     h('h2', null, t.recordsFound),
     h('p.muted', { role: 'status' }, t.foundIn(number(hits.length), new Set(hits.map((hit) => hit.set.zone)).size, !done)),
-    loadError(why),
+    loadError(error),
     picked.length > 0 && bulkForm(picked),
     hits.length > 0 &&
       h(

@@ -370,8 +370,8 @@ function dataCell(row) {
     row.isDisabled && badge(t.disabledMark, 'off'),
     viewLabel(row.view),
     row.how && h('em', null, t.stagedMarks[row.how]),
-    row.says.map((text, i) => h('small.said', { key: `said ${i}` }, text)),
-    row.set.answered && !row.how && h('small.said', { key: 'answered' }, t.answeredNow(row.set.answered)),
+    row.comments.map((text, i) => h('small.annotation', { key: `comment ${i}` }, text)),
+    row.set.answered && !row.how && h('small.annotation', { key: 'answered' }, t.answeredNow(row.set.answered)),
   );
 }
 
@@ -492,7 +492,7 @@ const list = (rows) =>
 
 export function recordsPage() {
   const rows = currentRows();
-  if (zone.why && !zone.sets.length) return loadError(zone.why);
+  if (zone.error && !zone.sets.length) return loadError(zone.error);
 
   const bareZone =
     zone.done &&
@@ -505,7 +505,7 @@ export function recordsPage() {
   return h(
     'section',
     { key: `records ${zone.apex}` },
-    loadError(zone.why),
+    loadError(zone.error),
     zone.secondary && secondaryNotice(),
     ...(zone.done && !zone.sets.length ? [] : [toolbar(rows), list(rows)]),
     bareZone && isAdmin() && mayEdit() && bareZoneHint(),

@@ -28,14 +28,14 @@ const commit = {
   /** The current step: '' | check | send | retry. */
   step: '',
   ok: false,
-  why: '',
+  error: '',
   /** The owners and guards that the change must override. @type {import('./overrides.js').Override[]} */
   overrides: [],
   /** The kinds of them that the user has overridden. @type {string[]} */
   forced: [],
   /** Undo the change unless it is confirmed. */
   needsConfirmation: false,
-  /** The errors of each RRset, if the server returned several. @type {{what: string, why: string}[]} */
+  /** The errors of each RRset, if the server returned several. @type {{what: string, error: string}[]} */
   rrsetErrors: [],
   /** The transactions that passed the dry run. There are several if one would be too large. @type {Entry[][]} */
   parts: [],
@@ -238,7 +238,7 @@ async function checkChange() {
   const all = staged.all();
 
   commit.outdated = false;
-  Object.assign(commit, { step: 'check', ok: false, why: '', overrides: [], rrsetErrors: [], preview: null, parts: [], progress: '' });
+  Object.assign(commit, { step: 'check', ok: false, error: '', overrides: [], rrsetErrors: [], preview: null, parts: [], progress: '' });
   redraw();
   if (all.length > maxRRsets) await sleep(100); // the dialog appears first
 
@@ -367,7 +367,7 @@ async function commitChange() {
   let got;
   const changes = [];
   for (const [i, part] of parts.entries()) {
-    Object.assign(commit, { step: 'send', why: '', outdated: false, progress: parts.length > 1 ? t.doneOf(i + 1, parts.length) : '' });
+    Object.assign(commit, { step: 'send', error: '', outdated: false, progress: parts.length > 1 ? t.doneOf(i + 1, parts.length) : '' });
     redraw();
 
     try {
@@ -428,7 +428,7 @@ function errorsByRRset(problems, part) {
   const { ops } = staged.buildRequest(part);
   return problems.map(({ op = -1, text }) => ({
     what: ops[op] ? `${displayName(ops[op].name)} ${typeName(ops[op].type)}` : '',
-    why: text,
+    error: text,
   }));
 }
 
@@ -439,7 +439,7 @@ function showFailure(e, part) {
     step: '',
     ok: e.unknown, // the same key makes another attempt safe
     progress: '',
-    why: e.message,
+    error: e.message,
     overrides: requiredOverrides(e),
     rrsetErrors: errorsByRRset(e.body?.problems ?? [], part),
     conflicts: conflictsOf(e.body),
@@ -448,7 +448,7 @@ function showFailure(e, part) {
 
 /** @param {Conflict} c @param {import('./conflicts.js').Version | null} chosen null keeps the current RRset */
 async function resolveConflict(c, chosen) {
-  if (chosen) staged.rebase(c.entry, c.is, chosen);
+  if (chosen) staged.rebase(c.entry, c.current, chosen);
   else staged.discard([c.entry]);
   commit.conflicts = commit.conflicts.filter((other) => other !== c);
   reloadRRsets(c.entry.zone, [c.entry]).catch(() => undefined);
@@ -477,11 +477,11 @@ function checkStatus() {
       'div.notice.stop',
       { role: 'alert' },
       h('b', null, t.refused),
-      commit.rrsetErrors.map((f, i) => h('p', { key: `${i}` }, f.what && h('b.mono', null, f.what), ` ${f.why}`)),
+      commit.rrsetErrors.map((f, i) => h('p', { key: `${i}` }, f.what && h('b.mono', null, f.what), ` ${f.error}`)),
     );
   }
 
-  if (commit.why) return [refusal(commit.why), state.nodeDown && offlineNotice()];
+  if (commit.error) return [refusal(commit.error), state.nodeDown && offlineNotice()];
   if (!canCommit()) return offlineNotice();
 
   return (

@@ -57,10 +57,13 @@ function recordLines(e, after) {
 }
 
 /** @param {staged.Entry} e */
-function commentLines({ said = [], says }) {
+function commentLines({ oldComments = [], comments }) {
   const missing = (/** @type {string[]} */ from, /** @type {string[]} */ list) => list.filter((text) => !from.includes(text));
-  if (!says) return [];
-  return [...missing(says, said).map((text) => line('\u2212', `; ${text}`)), ...missing(said, says).map((text) => line('+', `; ${text}`))];
+  if (!comments) return [];
+  return [
+    ...missing(comments, oldComments).map((text) => line('\u2212', `; ${text}`)),
+    ...missing(oldComments, comments).map((text) => line('+', `; ${text}`)),
+  ];
 }
 
 /** @param {Remark} effect */

@@ -8,7 +8,7 @@ import { t } from './text.js';
 
 /** @typedef {{secret: string, url: string, qr: string[]}} Offer */
 
-const form = { password: '', code: '', why: '', busy: false, offer: /** @type {Offer | null} */ (null) };
+const form = { password: '', code: '', error: '', busy: false, offer: /** @type {Offer | null} */ (null) };
 /** New recovery codes. They are shown once. @type {string[]} */
 let recoveryCodes = [];
 
@@ -20,12 +20,12 @@ async function reloadSession() {
 
 /** @param {string} path @param {Record<string, string>} [more] @returns {Promise<any>} the response, or null after an error */
 async function send(path, more) {
-  Object.assign(form, { busy: true, why: '' });
+  Object.assign(form, { busy: true, error: '' });
   redraw();
   try {
     return (await requestJSON('POST', path, { password: form.password, code: form.code.trim(), ...more })) || {};
   } catch (e) {
-    form.why = e instanceof Failure && e.body?.code ? t.wrongCode : /** @type {Error} */ (e).message;
+    form.error = e instanceof Failure && e.body?.code ? t.wrongCode : /** @type {Error} */ (e).message;
     return null;
   } finally {
     form.busy = false;
@@ -81,7 +81,7 @@ const setUpDialog = () =>
 
 /** Shows a new secret and asks for a code to confirm it. */
 export async function setUp() {
-  Object.assign(form, { password: '', code: '', why: '', busy: false, offer: null });
+  Object.assign(form, { password: '', code: '', error: '', busy: false, offer: null });
   try {
     form.offer = await get('/eider/v1/account/factor');
     showDialog(setUpDialog);
@@ -127,7 +127,7 @@ const removeDialog = () =>
   );
 
 function remove() {
-  Object.assign(form, { password: '', code: '', why: '', busy: false });
+  Object.assign(form, { password: '', code: '', error: '', busy: false });
   showDialog(removeDialog);
 }
 

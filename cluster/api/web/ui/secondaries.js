@@ -19,15 +19,15 @@ import { formatTime, sentence, t } from './text.js';
 
 const reloadInterval = 10_000; // ms
 
-const view = { zone: '', is: /** @type {Propagation | null} */ (null), busy: false, read: 0, why: '' };
+const view = { zone: '', data: /** @type {Propagation | null} */ (null), busy: false, read: 0, error: '' };
 
 /** Has the node query all secondaries. @param {string} apex */
 export async function load(apex) {
-  Object.assign(view, { zone: apex, busy: true, is: view.zone === apex ? view.is : null });
+  Object.assign(view, { zone: apex, busy: true, data: view.zone === apex ? view.data : null });
   redraw();
   const result = await get(`${zonePath(apex)}/where`).then(
-    (is) => ({ is, why: '' }),
-    (e) => ({ is: null, why: e.message }),
+    (data) => ({ data, error: '' }),
+    (e) => ({ data: null, error: e.message }),
   );
   if (view.zone === apex) Object.assign(view, result, { busy: false, read: Date.now() });
   redraw();
@@ -39,7 +39,7 @@ export function reloadIfDue() {
 
 /** The result of the last queries, for the tab's mark. @returns {import('./zone_states.js').States} */
 export function observed() {
-  const all = view.is?.secondaries ?? [];
+  const all = view.data?.secondaries ?? [];
   return all.length
     ? { secondaries: { state: all.every((s) => s.has) ? 'current' : 'behind', checked: new Date(view.read).toJSON() } }
     : {};
@@ -75,24 +75,24 @@ function secondaryRow(s) {
 }
 
 export function secondariesPage() {
-  const { is, zone } = view;
+  const { data, zone } = view;
 
   const connect = () => openConnect({ client: 'bind', name: withoutDot(zone) });
   const add = isAdmin() && h('button.primary', { key: 'add', type: 'button', id: 'add', onclick: connect }, icon('add'), t.addSecondary);
-  const rows = [...(is?.secondaries ?? []).map(secondaryRow), ...(is?.unproven ?? []).map(unprovenRow)];
+  const rows = [...(data?.secondaries ?? []).map(secondaryRow), ...(data?.unproven ?? []).map(unprovenRow)];
 
   return h(
     'section.secondaries',
     { key: `secondaries ${zone}` },
-    loadError(view.why),
-    !is && !view.why && h('p.muted', null, t.queryingSecondaries),
-    is &&
+    loadError(view.error),
+    !data && !view.error && h('p.muted', null, t.queryingSecondaries),
+    data &&
       (rows.length
         ? [
             h(
               'div.tools',
               { key: 'tools' },
-              h('p.count', null, t.currentSerial(is.serial), t.verifiedAt(formatTime(view.read))),
+              h('p.count', null, t.currentSerial(data.serial), t.verifiedAt(formatTime(view.read))),
               h('button', { key: 'check', type: 'button', onclick: () => view.busy || load(zone) }, t.checkNow),
               isAdmin() && h('a.button', { href: `${zoneLink(zone)}/settings` }, t.edit('')),
               add,

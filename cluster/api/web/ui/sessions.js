@@ -8,13 +8,13 @@ import { t, userName } from './text.js';
 
 /** @typedef {{id: string, who: string, begun: string, until: string, from?: string, browser?: string, current?: boolean}} Session */
 
-const view = { list: /** @type {Session[]} */ ([]), why: '' };
+const view = { list: /** @type {Session[]} */ ([]), error: '' };
 
 export async function load() {
   try {
-    Object.assign(view, { list: await get('/eider/v1/sessions'), why: '' });
+    Object.assign(view, { list: await get('/eider/v1/sessions'), error: '' });
   } catch (e) {
-    view.why = /** @type {Error} */ (e).message;
+    view.error = /** @type {Error} */ (e).message;
   }
   redraw();
 }
@@ -70,7 +70,7 @@ export function sessions(everyone) {
     'section',
     { key: 'sessions', class: everyone ? 'access' : 'mine access' },
     h('h2', null, t.sessions),
-    loadError(view.why),
+    loadError(view.error),
     list.length > 0 &&
       table(
         '',

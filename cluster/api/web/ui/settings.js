@@ -25,7 +25,7 @@ import { deleteZone } from './zone_actions.js';
  * @typedef {Setting & {draft: any, saved: string, isChangedByOther?: boolean}} Field
  */
 
-const view = { zone: '', fields: /** @type {Field[]} */ ([]), loadWhy: '', why: '', busy: false, isSaved: false };
+const view = { zone: '', fields: /** @type {Field[]} */ ([]), loadError: '', error: '', busy: false, isSaved: false };
 
 /** @param {Setting} s */
 const storedText = (s) => (s.set ? s.value : '');
@@ -58,7 +58,7 @@ export const hasEdits = () => edits().length > 0;
 /** @param {string} apex */
 export async function load(apex) {
   if (view.zone !== apex) Object.assign(view, { zone: apex, fields: [] });
-  Object.assign(view, { why: '', loadWhy: '', isSaved: false });
+  Object.assign(view, { error: '', loadError: '', isSaved: false });
   loadKeys();
   try {
     const got = await get(`${zonePath(apex)}/settings`);
@@ -71,7 +71,7 @@ export async function load(apex) {
     });
     view.fields.sort((a, b) => order.indexOf(a.key) - order.indexOf(b.key));
   } catch (e) {
-    view.loadWhy = /** @type {Error} */ (e).message;
+    view.loadError = /** @type {Error} */ (e).message;
   }
   redraw();
 }
@@ -79,7 +79,7 @@ export async function load(apex) {
 /** @param {Event} event */
 async function save(event) {
   event.preventDefault();
-  Object.assign(view, { busy: true, why: '' });
+  Object.assign(view, { busy: true, error: '' });
   redraw();
 
   const apex = view.zone;
@@ -103,7 +103,7 @@ async function save(event) {
     });
   } catch (e) {
     if (isOutdated(e)) await load(view.zone);
-    view.why = isOutdated(e) ? t.settingsOutdated : /** @type {Error} */ (e).message;
+    view.error = isOutdated(e) ? t.settingsOutdated : /** @type {Error} */ (e).message;
   }
 
   view.busy = false;
@@ -150,7 +150,7 @@ function saveBar() {
   return h(
     'div.save-bar',
     { key: 'save', class: changed.length || view.isSaved ? 'pending' : '' },
-    view.why && refusal(view.why),
+    view.error && refusal(view.error),
     isAdmin() &&
       view.fields.length > 0 &&
       h(
@@ -165,7 +165,7 @@ function saveBar() {
 }
 
 function discardEdits() {
-  Object.assign(view, { fields: view.fields.map(newField), why: '' });
+  Object.assign(view, { fields: view.fields.map(newField), error: '' });
   redraw();
 }
 
@@ -173,7 +173,7 @@ export const settingsPage = () =>
   h(
     'form.settings',
     { key: `settings ${view.zone}`, onsubmit: save },
-    loadError(view.loadWhy),
+    loadError(view.loadError),
     h('div.rows', null, view.fields.filter(isRelevant).map(settingRow)),
     saveBar(),
     isAdmin() &&

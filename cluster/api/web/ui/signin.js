@@ -14,7 +14,7 @@ const form = {
   again: '',
   token: '',
   invite: '',
-  why: '',
+  error: '',
   busy: false,
   code: '',
   /** Ask for the second factor. */ second: false,
@@ -69,7 +69,7 @@ export async function loadSession() {
 
   if (refused) {
     localStorage.removeItem(signedInKey);
-    form.why = t.openIDErrors[refused] ?? t.openIDErrors.wrong;
+    form.error = t.openIDErrors[refused] ?? t.openIDErrors.wrong;
   }
 
   if (brought) arrive(brought);
@@ -101,7 +101,7 @@ const errorText = (e) => (e instanceof Failure && e.body?.code ? t.wrongCode : c
 
 /** @param {Record<string, string>} shown */
 async function signIn(shown) {
-  Object.assign(form, { busy: true, why: '' });
+  Object.assign(form, { busy: true, error: '' });
   redraw();
   try {
     startSession(await requestJSON('POST', '/eider/v1/session', shown));
@@ -109,7 +109,7 @@ async function signIn(shown) {
   } catch (e) {
     state.session = null;
     const asked = e instanceof Failure && e.body?.code; // the password is correct
-    form.why = asked && !form.second ? '' : errorText(e);
+    form.error = asked && !form.second ? '' : errorText(e);
     if (asked) form.second = true;
   }
   form.busy = false;
@@ -123,7 +123,7 @@ async function submit(event) {
   /** @type {Record<string, string>} */
   const code = form.second ? { code: form.code.trim() } : {};
   if (invite && password !== again) {
-    form.why = t.passwordsDiffer;
+    form.error = t.passwordsDiffer;
     redraw();
     return;
   }
@@ -132,22 +132,22 @@ async function submit(event) {
 }
 
 /** The form that changes the password. */
-const passwordForm = { old: '', fresh: '', again: '', code: '', why: '', busy: false };
+const passwordForm = { old: '', fresh: '', again: '', code: '', error: '', busy: false };
 
 /** Whether the user signed in with a password. */
 export const hasPassword = () => Boolean(state.session?.password);
 
 /** Opens the form that changes the password. */
 export function changePassword() {
-  Object.assign(passwordForm, { old: '', fresh: '', again: '', code: '', why: '', busy: false });
+  Object.assign(passwordForm, { old: '', fresh: '', again: '', code: '', error: '', busy: false });
   showDialog(passwordDialog);
 }
 
 /** @param {Event} event */
 async function submitPassword(event) {
   event.preventDefault();
-  Object.assign(passwordForm, { why: passwordForm.fresh === passwordForm.again ? '' : t.passwordsDiffer });
-  if (!passwordForm.why) {
+  Object.assign(passwordForm, { error: passwordForm.fresh === passwordForm.again ? '' : t.passwordsDiffer });
+  if (!passwordForm.error) {
     passwordForm.busy = true;
     redraw();
     try {
@@ -160,7 +160,7 @@ async function submitPassword(event) {
       showDialog(null);
       announce(t.passwordChanged);
     } catch (e) {
-      passwordForm.why = errorText(e);
+      passwordForm.error = errorText(e);
     }
     passwordForm.busy = false;
   }
@@ -208,7 +208,7 @@ const signInField = (field, label, props) =>
       name: field,
       type: 'password',
       value: form[field],
-      'aria-describedby': 'signin-why',
+      'aria-describedby': 'signin-error',
       oninput: (/** @type {any} */ e) => (form[field] = e.target.value),
       ...props,
     }),
@@ -253,7 +253,7 @@ export function signInPage() {
       !invite && signInReason(),
       !invite && !form.second && providerButton(),
       form.second ? codeStep() : credentialFields(invite),
-      h('p.bad', { key: 'why', id: 'signin-why', role: 'alert' }, form.why),
+      h('p.bad', { key: 'error', id: 'signin-error', role: 'alert' }, form.error),
       h('button.primary', { disabled: form.busy }, invite ? t.setPassword : t.signIn),
       form.second && h('button.quiet', { key: 'back', type: 'button', onclick: leaveCodeStep }, t.backToPassword),
       !invite && !form.second && h('p.muted', { key: 'how' }, t.noAccount),
@@ -279,6 +279,6 @@ function credentialFields(invite) {
 }
 
 function leaveCodeStep() {
-  Object.assign(form, { second: false, code: '', why: '' });
+  Object.assign(form, { second: false, code: '', error: '' });
   redraw();
 }

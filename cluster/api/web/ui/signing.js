@@ -31,9 +31,9 @@ const every = 10_000;
 const view = {
   zone: '',
   /** @type {Signing | null} */
-  is: null,
+  data: null,
   read: 0,
-  why: '',
+  error: '',
   form: 'ds',
   checking: false,
   /** The progress or the result of the last check of the DS record. */
@@ -44,30 +44,30 @@ const view = {
 
 /** @param {string} apex */
 export async function load(apex) {
-  if (view.zone !== apex) Object.assign(view, { zone: apex, is: null, report: null, dsCheck: '' });
+  if (view.zone !== apex) Object.assign(view, { zone: apex, data: null, report: null, dsCheck: '' });
   view.read = Date.now();
   try {
     const got = await get(`${zonePath(apex)}/dnssec`);
-    if (view.zone === apex) Object.assign(view, { is: got, why: '' });
+    if (view.zone === apex) Object.assign(view, { data: got, error: '' });
   } catch (e) {
-    if (view.zone === apex) view.why = /** @type {Error} */ (e).message;
+    if (view.zone === apex) view.error = /** @type {Error} */ (e).message;
   }
   redraw();
 }
 
 export function reloadIfDue() {
-  if (view.is && Date.now() - view.read > every) load(view.zone);
+  if (view.data && Date.now() - view.read > every) load(view.zone);
 }
 
 async function check() {
   const { zone } = view;
-  Object.assign(view, { checking: true, report: null, why: '' });
+  Object.assign(view, { checking: true, report: null, error: '' });
   redraw();
   try {
     const got = await get(`${zonePath(zone)}/dnssec/check`);
     if (view.zone === zone) view.report = got;
   } catch (e) {
-    view.why = /** @type {Error} */ (e).message;
+    view.error = /** @type {Error} */ (e).message;
   }
   view.checking = false;
   redraw();
@@ -156,7 +156,7 @@ const durationUnits = { zsk: 'd', validity: 'd', propagation: 'h' };
 const signerOption = 'multi-signer=';
 
 function openOptions() {
-  const words = (view.is?.policy ?? 'on').split(',').filter((w) => w !== 'on' && w !== 'off' && w !== 'ecdsa' && w !== 'nsec');
+  const words = (view.data?.policy ?? 'on').split(',').filter((w) => w !== 'on' && w !== 'off' && w !== 'ecdsa' && w !== 'nsec');
   const has = (/** @type {string[]} */ of) => of.find((w) => w && words.includes(w)) ?? '';
   Object.assign(form, { algorithm: has(choices.algorithm), keys: has(choices.keys), denial: has(choices.denial) });
   for (const [name, unit] of Object.entries(durationUnits))
@@ -202,7 +202,7 @@ const durationField = (name) =>
 
 /** The value of the dnssec setting. */
 function policy() {
-  const denial = form.denial || (view.is?.policy?.includes('nsec') ? 'nsec' : '');
+  const denial = form.denial || (view.data?.policy?.includes('nsec') ? 'nsec' : '');
   const durations = durationNames()
     .filter((name) => formatAmount(form.durations[name]))
     .map((name) => `${name}=${formatAmount(form.durations[name])}`);
@@ -217,7 +217,7 @@ function policy() {
 function submitOptions(event) {
   event.preventDefault();
   const back = () => showDialog(optionsDialog);
-  if (view.is?.state === 'unsigned') enableDNSSEC(policy(), back);
+  if (view.data?.state === 'unsigned') enableDNSSEC(policy(), back);
   else setDNSSEC(policy(), { title: t.signingChangeTitle(displayName(view.zone)), text: t.signingChange, button: t.save }, back);
 }
 
@@ -240,7 +240,7 @@ const optionsDialog = () =>
       ),
       form.rest.length > 0 && h('p.muted', { key: 'rest' }, t.signingRest(form.rest.join(', '))),
       equivalentCommand(['zone', 'set', withoutDot(view.zone), `dnssec=${policy()}`]),
-      formFooter({ why: '', busy: false }, t.next),
+      formFooter({ error: '', busy: false }, t.next),
     ),
   );
 
@@ -437,14 +437,14 @@ const signingActions = (z) =>
   );
 
 export function signingPage() {
-  const z = view.is;
+  const z = view.data;
 
-  const why = loadError(view.why);
+  const error = loadError(view.error);
   if (!z || z.state === 'unsigned') {
     return h(
       'div.signing',
       { key: `signing ${view.zone}` },
-      why,
+      error,
       z && problemsOf(view.zone).some((p) => p.code === 'wrong_ds') && h('p.bad', { key: 'wrong' }, t.leftoverDS, ' ', checkButton()),
       dsCheckResult(),
       z &&
@@ -461,7 +461,7 @@ export function signingPage() {
   return h(
     'div.signing',
     { key: `signing ${view.zone}` },
-    why,
+    error,
     notice(kindOf, title, more, z.parent_checked && ` ${t.verifiedAt(formatTime(z.parent_checked))}`, !z.above && checkButton()),
     dsCheckResult(),
     steps(z),

@@ -11,10 +11,21 @@ import { t } from './text.js';
  * @typedef {import('./state.js').RRset} RRset
  * @typedef {{expires: string, warnings: string[]}} Note the lease that a record gets, and the warnings of its parser
  * @typedef {{zone: string, name: string, type: string, version: string, had: {ttl: number, records: string[]} | null,
- *   ttl: number, now: (string | null)[], said?: string[], says?: string[], notes?: Record<string, Note>}} Entry
+ *   ttl: number, now: (string | null)[], oldComments?: string[], comments?: string[], notes?: Record<string, Note>}} Entry
  * now[i] is the new value of had.records[i], or null if it is removed. Further elements are new
- * records. said are the old comments and says the new ones, if they change. notes has the keys of new values.
+ * records. oldComments and comments are set if the comments change. notes has the keys of new values.
  */
+
+/**
+ * An entry in sessionStorage or in a link. Its keys must stay: during an upgrade, the page of another release reads it.
+ * @typedef {Omit<Entry, 'oldComments' | 'comments'> & {said?: string[], says?: string[]}} StoredEntry
+ */
+
+/** @param {Entry} entry @returns {StoredEntry} */
+const toStored = ({ oldComments, comments, ...rest }) => ({ ...rest, said: oldComments, says: comments });
+
+/** @param {StoredEntry} stored @returns {Entry} */
+const fromStored = ({ said, says, ...rest }) => ({ ...rest, oldComments: said, comments: says });
 
 const storageKey = 'eider.staged';
 
@@ -27,7 +38,9 @@ export let id = sessionStorage.getItem(`${storageKey}.id`) ?? crypto.randomUUID(
 /** @returns {[string, Entry][]} */
 function loadStored() {
   try {
-    return JSON.parse(sessionStorage.getItem(storageKey) ?? '[]');
+    /** @type {[string, StoredEntry][]} */
+    const stored = JSON.parse(sessionStorage.getItem(storageKey) ?? '[]');
+    return stored.map(([key, e]) => [key, fromStored(e)]);
   } catch {
     return [];
   }
@@ -54,7 +67,7 @@ function changed() {
 function save() {
   saving = false;
   try {
-    sessionStorage.setItem(storageKey, JSON.stringify([...entries]));
+    sessionStorage.setItem(storageKey, JSON.stringify([...entries].map(([key, e]) => [key, toStored(e)])));
     sessionStorage.setItem(`${storageKey}.id`, id);
   } catch {
     sessionStorage.removeItem(storageKey); // the browser's storage is full, and an older version would be incomplete
@@ -136,7 +149,7 @@ const isUnchanged = (e) =>
 /** @param {Entry} e */
 function saveEntry(e) {
   const key = keyOf(e.zone, e);
-  if (isUnchanged(e) && !e.says && !leaseOps(e).length) entries.delete(key);
+  if (isUnchanged(e) && !e.comments && !leaseOps(e).length) entries.delete(key);
   else entries.set(key, e);
   id = crypto.randomUUID();
   changed();
@@ -245,12 +258,12 @@ export const commentTexts = (set) => (set?.comments ?? []).map((c) => c.text);
  * @param {string} zone
  * @param {{name: string, type: string}} set
  * @param {RRset | null} had
- * @param {string[]} says
+ * @param {string[]} comments
  */
-export function stageComments(zone, set, had, says) {
+export function stageComments(zone, set, had, comments) {
   const e = openEntry(zone, set, had, 0);
-  e.said ??= commentTexts(had);
-  e.says = says.join('\n') === e.said.join('\n') ? undefined : says;
+  e.oldComments ??= commentTexts(had);
+  e.comments = comments.join('\n') === e.oldComments.join('\n') ? undefined : comments;
   saveEntry(e);
 }
 
@@ -282,7 +295,7 @@ export function unstage(e, key) {
   if (at < 0) return;
   const old = e.had?.records[at] ?? null;
   delete e.notes?.[recordKey(e, e.now[at] ?? '')];
-  if (e.now[at] === old) Object.assign(e, { ttl: e.had?.ttl ?? e.ttl, says: undefined });
+  if (e.now[at] === old) Object.assign(e, { ttl: e.had?.ttl ?? e.ttl, comments: undefined });
   else putRecord(e, at, old);
   if (old !== null) unifyTTL(e, old);
   if (e.had && e.now.every((r, n) => r === e.had?.records[n])) e.ttl = e.had.ttl;
@@ -298,7 +311,7 @@ export function unstage(e, key) {
 export function rebase(e, had, { ttl, records, comments }) {
   entries.delete(keyOf(e.zone, e));
   stageSet(e.zone, { name: e.name, type: e.type, ttl, records }, had);
-  if (e.says && records.length) stageComments(e.zone, e, had, comments);
+  if (e.comments && records.length) stageComments(e.zone, e, had, comments);
   for (const record of records) {
     const note = e.notes?.[recordKey(e, record)];
     if (note) annotate(e.zone, e, had, record, note);
@@ -336,8 +349,8 @@ export function buildRequest(some) {
   const ops = some.flatMap((e) => {
     const records = remainingRecords(e);
     const op = records.length ? { do: 'replace', ttl: e.ttl, records } : { do: 'delete' };
-    const comments = e.says && records.length ? [{ do: 'comment', comments: e.says }] : [];
-    return [...(isUnchanged(e) ? [] : [op]), ...leaseOps(e), ...comments].map((one) => ({
+    const commentOps = e.comments && records.length ? [{ do: 'comment', comments: e.comments }] : [];
+    return [...(isUnchanged(e) ? [] : [op]), ...leaseOps(e), ...commentOps].map((one) => ({
       ...one,
       zone: e.zone,
       name: e.name,
@@ -349,7 +362,7 @@ export function buildRequest(some) {
 }
 
 /** Serializes the staged changes for a link to another node. */
-export const serialize = () => JSON.stringify({ id, entries: [...entries.values()] });
+export const serialize = () => JSON.stringify({ id, entries: [...entries.values()].map(toStored) });
 
 /** @param {any} list */
 const areStrings = (list) => Array.isArray(list) && list.every((text) => typeof text === 'string');
@@ -361,8 +374,8 @@ const isValidEntry = (e) =>
   Number.isInteger(e.ttl) &&
   Array.isArray(e.now) &&
   areStrings(e.now.filter((/** @type {any} */ r) => r !== null)) &&
-  areStrings(e.said ?? []) &&
-  areStrings(e.says ?? []) &&
+  areStrings(e.oldComments ?? []) &&
+  areStrings(e.comments ?? []) &&
   (e.had === null || (Number.isInteger(e.had?.ttl) && areStrings(e.had.records)));
 
 /**
@@ -372,7 +385,7 @@ const isValidEntry = (e) =>
 export function deserialize(text) {
   try {
     const got = JSON.parse(text);
-    const all = got.entries.filter(isValidEntry);
+    const all = got.entries.filter(Boolean).map(fromStored).filter(isValidEntry);
     if (!all.length) return;
     id = String(got.id);
     for (const e of all) entries.set(keyOf(e.zone, e), e);

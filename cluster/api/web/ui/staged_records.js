@@ -24,8 +24,8 @@ export function currentRRset(set, sets = zone.sets) {
  */
 export function siblingRecords(one, apex = zone.apex, had = currentRRset(rrsetOf(one.name, one.type, one.view))) {
   const entry = staged.entryOf(apex, rrsetOf(one.name, one.type, one.view));
-  const is = entry ? { ...entry, records: staged.remainingRecords(entry) } : had;
-  return is ? is.records.map((r) => parseRecord(is, r)).filter((other) => haveSameTTL(other, one)) : [];
+  const current = entry ? { ...entry, records: staged.remainingRecords(entry) } : had;
+  return current ? current.records.map((r) => parseRecord(current, r)).filter((other) => haveSameTTL(other, one)) : [];
 }
 
 /** The TTL of a record for which the user has entered none. @param {Parameters<typeof siblingRecords>} of */

@@ -29,11 +29,11 @@ const view = {
   period: 'day',
   read: 0,
   isLoading: false,
-  why: '',
+  error: '',
   all: /** @type {Statistics | null} */ (null),
   top: /** @type {Top | null} */ (null),
   /** Unlike the counts, the names and clients need a quorum. */
-  topWhy: '',
+  topError: '',
 };
 let currentLoad = 0;
 
@@ -46,8 +46,8 @@ export async function load() {
     isAdmin() ? get(`/eider/v1/statistics/top${query}`) : null,
   ]);
   const result = {
-    ...(all.status === 'fulfilled' ? { all: all.value, why: '' } : { all: null, why: all.reason.message }),
-    ...(top.status === 'fulfilled' ? { top: top.value, topWhy: '' } : { top: null, topWhy: top.reason.message }),
+    ...(all.status === 'fulfilled' ? { all: all.value, error: '' } : { all: null, error: all.reason.message }),
+    ...(top.status === 'fulfilled' ? { top: top.value, topError: '' } : { top: null, topError: top.reason.message }),
   };
   if (mine === currentLoad) Object.assign(view, result, { read: Date.now(), isLoading: false });
   redraw();
@@ -188,7 +188,7 @@ function content(all) {
         ]
       : [emptyState(t.noQueriesInPeriod, t.statisticsHow)]),
     isAdmin() && view.top && topSection(view.top),
-    view.topWhy && h('section.most', null, h('h2', null, t.topQueries), loadError(view.topWhy)),
+    view.topError && h('section.most', null, h('h2', null, t.topQueries), loadError(view.topError)),
   ];
 }
 
@@ -208,9 +208,9 @@ export function statisticsPage() {
           text,
         ),
       ),
-      h('p.count', null, view.isLoading || !(all || view.why) ? t.loading : all && t.queryTotal(all.queries)),
+      h('p.count', null, view.isLoading || !(all || view.error) ? t.loading : all && t.queryTotal(all.queries)),
     ),
-    loadError(view.why),
+    loadError(view.error),
     all && content(all),
   );
 }

@@ -21,7 +21,7 @@ export async function load() {
   redraw();
 }
 
-const form = { name: '', records: '', settings: '', why: '', busy: false };
+const form = { name: '', records: '', settings: '', error: '', busy: false };
 
 /** Opens the form for a template. @param {Template} one @param {() => void} [then] called after it is saved */
 export function openTemplate(one, then = () => showDialog(null)) {
@@ -30,7 +30,7 @@ export function openTemplate(one, then = () => showDialog(null)) {
     settings: Object.entries(one.settings ?? {})
       .map((pair) => pair.join('='))
       .join(' '),
-    why: '',
+    error: '',
     busy: false,
   });
   onSaved = then;
@@ -51,7 +51,7 @@ export function templateFromZone() {
 
 /** @param {string} method @param {string} at @param {unknown} [body] */
 async function send(method, at, body) {
-  Object.assign(form, { busy: true, why: '' });
+  Object.assign(form, { busy: true, error: '' });
   redraw();
   try {
     await requestJSON(method, at, body);
@@ -59,7 +59,7 @@ async function send(method, at, body) {
     await load();
     onSaved();
   } catch (e) {
-    form.why = /** @type {Error} */ (e).message;
+    form.error = /** @type {Error} */ (e).message;
   }
   form.busy = false;
   redraw();

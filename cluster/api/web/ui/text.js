@@ -262,8 +262,8 @@ export const t = {
   saveView: 'Save view',
   explanation: 'Reason',
   matchesNoView: (/** @type {string} */ from) => `${from} matches no view.`,
-  matchesView: (/** @type {string} */ from, /** @type {string} */ view, /** @type {string} */ why) =>
-    `${from} matches view ${view} (${why}).`,
+  matchesView: (/** @type {string} */ from, /** @type {string} */ view, /** @type {string} */ reason) =>
+    `${from} matches view ${view} (${reason}).`,
   /** @type {Record<string, string>} */
   outcomes: { NODATA: 'no such record', NXDOMAIN: 'no such name', REFUSED: 'refused: the client is not allowed to query' },
 
@@ -342,7 +342,7 @@ export const t = {
   textMany: (/** @type {number} */ most) => `Search first: at most ${number(most)} records can be edited as text.`,
   textStageAnyway: 'To continue anyway, stage the changes again.',
   textStage: 'Stage changes',
-  line: (/** @type {number} */ n, /** @type {string} */ why) => `Line ${n}: ${why}`,
+  line: (/** @type {number} */ n, /** @type {string} */ reason) => `Line ${n}: ${reason}`,
   noRecordTyped: 'Enter a name, a type and data, such as www A 192.0.2.10',
 
   staged: (/** @type {number} */ n) => countOf(n, 'change'),
@@ -808,8 +808,8 @@ export const t = {
   addedToCatalog: (/** @type {number} */ n, /** @type {string} */ catalog) =>
     `Added ${countOf(n, 'zone')} to the catalog ${catalog}, which new zones join, too.`,
   catalogIncomplete: (/** @type {number} */ n) => `Stopped after adding ${countOf(n, 'zone')}. Connect again to add the others.`,
-  leftOut: (/** @type {string} */ why, /** @type {string[]} */ zones) =>
-    `Left out (${why}): ${zones.slice(0, 20).join(', ')}${zones.length > 20 ? ` and ${number(zones.length - 20)} more` : ''}.`,
+  leftOut: (/** @type {string} */ reason, /** @type {string[]} */ zones) =>
+    `Left out (${reason}): ${zones.slice(0, 20).join(', ')}${zones.length > 20 ? ` and ${number(zones.length - 20)} more` : ''}.`,
   addressOfSecondary: 'Address of the secondary',
   credentialName: 'Name of the key or token',
   loopbackLink: 'This link works only on the node, or through an SSH tunnel. For a public address, see `eider https enable --help`.',
@@ -952,8 +952,8 @@ export const t = {
     testing: 'Sending\u2026',
     messageSent: (/** @type {string} */ node) => `Message sent by ${node}.`,
     heartbeatSent: (/** @type {string} */ node) => `Heartbeat sent by ${node}. Check at the monitor that it has arrived.`,
-    failed: (/** @type {string} */ node, /** @type {string} */ why) => `Test failed from ${node}: ${why}.`,
-    undelivered: (/** @type {string} */ node, /** @type {string} */ why) => `Does not receive alerts from ${node}: ${why}.`,
+    failed: (/** @type {string} */ node, /** @type {string} */ reason) => `Test failed from ${node}: ${reason}.`,
+    undelivered: (/** @type {string} */ node, /** @type {string} */ reason) => `Does not receive alerts from ${node}: ${reason}.`,
     remove: 'Remove',
     removeHow: 'The cluster stops sending to this target. To add it again, you need its URL.',
     resume: 'Resume',
@@ -1091,7 +1091,7 @@ export const t = {
   allNodes: 'All nodes',
   queriesByNode: 'Queries per second by node',
   missingNode: (/** @type {string} */ node) => `${node} is not included:`,
-  missingNodeWhy: (/** @type {string} */ why) => `${why}.`,
+  missingNodeWhy: (/** @type {string} */ reason) => `${reason}.`,
   rcode: 'Response code',
   queryType: 'Query type',
   transport: 'Transport',
@@ -1156,7 +1156,7 @@ export const t = {
   /** @type {Record<string, string>} */
   delegationStatuses: { ok: 'OK', warning: 'Warning', error: 'Error', unknown: 'Unknown' },
   verifiedAt: (/** @type {string} */ time) => `Checked ${time}.`,
-  parentServerFailed: (/** @type {string} */ name, /** @type {string} */ why) => `No result from ${name}: ${why}`,
+  parentServerFailed: (/** @type {string} */ name, /** @type {string} */ reason) => `No result from ${name}: ${reason}`,
   address: 'DNS address',
   clusterPort: (/** @type {string} */ address) => `cluster port ${address}`,
   noBefore: 'No earlier version to compare with.',

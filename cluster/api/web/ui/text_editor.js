@@ -22,7 +22,7 @@ const maxRows = 5000;
 const editor = {
   value: '',
   initial: '',
-  why: '',
+  error: '',
   busy: false,
   part: false,
   many: false,
@@ -42,7 +42,7 @@ export function openTextEditor(shown, part) {
   const value = rows
     .map((r, i) => `${names[i].padEnd(width)} ${shortTTL(r.ttl).padEnd(3)} ${r.type.padEnd(5)} ${editableData(r.set, recordOf(r))}\n`)
     .join('');
-  Object.assign(editor, { value, initial: value, why: '', busy: false, part, many, rows, seen: zone.sets });
+  Object.assign(editor, { value, initial: value, error: '', busy: false, part, many, rows, seen: zone.sets });
   showDialog(textDialog);
 }
 
@@ -89,8 +89,8 @@ async function stageText() {
     const records = await parseText([zone.apex], value);
     if (state.dialog !== textDialog || editor.value !== value) return;
     const warnings = unstagedWarnings(records).slice(0, 3);
-    const why = warnings.length ? [...warnings, t.textStageAnyway].join('\n') : '';
-    if (why && why !== editor.why) return void (editor.why = why);
+    const error = warnings.length ? [...warnings, t.textStageAnyway].join('\n') : '';
+    if (error && error !== editor.error) return void (editor.error = error);
     const setOf = (/** @type {Parsed} */ one) => rrsetOf(one.name, one.type, one.view);
     const before = Map.groupBy(editor.rows, (row) => staged.keyOf('', row.set));
     const after = Map.groupBy(records, (one) => staged.keyOf('', setOf(one)));
@@ -100,7 +100,7 @@ async function stageText() {
     }
     showDialog(null);
   } catch (e) {
-    editor.why = /** @type {Error} */ (e).message;
+    editor.error = /** @type {Error} */ (e).message;
   } finally {
     editor.busy = false;
     redraw();
@@ -115,21 +115,21 @@ const textDialog = () =>
     !editor.many &&
       h('textarea.mono', {
         'aria-label': t.records,
-        'aria-describedby': 'text-why',
+        'aria-describedby': 'text-error',
         value: editor.value,
         spellcheck: 'false',
         autocapitalize: 'off',
         placeholder: 'www 5m A 192.0.2.10',
         oninput: (/** @type {any} */ e) => {
           editor.value = e.target.value;
-          if (editor.why) redraw();
-          editor.why = '';
+          if (editor.error) redraw();
+          editor.error = '';
         },
       }),
     h(
       'footer',
       null,
-      h('p.bad', { id: 'text-why', role: 'alert' }, editor.why),
+      h('p.bad', { id: 'text-error', role: 'alert' }, editor.error),
       !editor.many && h('button.primary', { type: 'button', disabled: editor.busy, onclick: stageText }, t.textStage),
     ),
   );

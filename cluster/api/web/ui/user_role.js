@@ -7,18 +7,18 @@ import { reloadRole } from './rights.js';
 import { announce, redraw, showDialog, state } from './state.js';
 import { t } from './text.js';
 
-const form = { name: '', before: '', role: '', why: '', busy: false, done: () => {} };
+const form = { name: '', before: '', role: '', error: '', busy: false, done: () => {} };
 
 /** @param {import('./access.js').User} user @param {() => void} done */
 export function openRoleForm({ name, role }, done) {
-  Object.assign(form, { name, before: role, role, why: '', busy: false, done });
+  Object.assign(form, { name, before: role, role, error: '', busy: false, done });
   showDialog(roleDialog);
 }
 
 /** @param {Event} event */
 async function submit(event) {
   event.preventDefault();
-  Object.assign(form, { busy: true, why: '' });
+  Object.assign(form, { busy: true, error: '' });
   redraw();
   try {
     await submitAction({
@@ -34,7 +34,7 @@ async function submit(event) {
       },
     });
   } catch (e) {
-    form.why = /** @type {Error} */ (e).message;
+    form.error = /** @type {Error} */ (e).message;
   }
   form.busy = false;
   redraw();
@@ -67,6 +67,6 @@ const roleDialog = () =>
       h('p.muted', null, t.rolesHow[form.role], ' ', t.roleAppliesNow),
       form.role !== 'admin' && state.session?.who === `person ${form.name}` && notice('', t.ownRole, t.ownRoleHow),
       equivalentCommand(['user', 'set-role', form.name, form.role]),
-      formFooter({ why: form.why, busy: form.busy || form.role === form.before }, t.changeRole),
+      formFooter({ error: form.error, busy: form.busy || form.role === form.before }, t.changeRole),
     ),
   );

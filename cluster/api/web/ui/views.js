@@ -17,16 +17,16 @@ import { t } from './text.js';
  * @typedef {{name: string, prefixes?: string[], countries?: string[], continents?: string[], names: number}} View
  */
 
-export const list = { views: /** @type {View[]} */ ([]), done: false, why: '' };
+export const list = { views: /** @type {View[]} */ ([]), done: false, error: '' };
 
 export async function load() {
   if (isRestricted()) return; // restricted users cannot list views
   try {
     // Only this page needs the GeoIP database.
     const [views] = await Promise.all([get('/eider/v1/views'), state.route.page === 'views' && countrymap.load()]);
-    Object.assign(list, { views, done: true, why: '' });
+    Object.assign(list, { views, done: true, error: '' });
   } catch (e) {
-    list.why = /** @type {Error} */ (e).message;
+    list.error = /** @type {Error} */ (e).message;
   }
   redraw();
 }
@@ -38,7 +38,7 @@ const form = {
   countries: '',
   continents: /** @type {string[]} */ ([]),
   at: '',
-  why: '',
+  error: '',
   busy: false,
 };
 
@@ -53,15 +53,15 @@ async function openForm(name) {
     countries: places.formatCountries(was?.countries ?? []),
     continents: was?.continents ?? [],
     at: '',
-    why: '',
+    error: '',
     busy: false,
   });
   showDialog(viewDialog);
 }
 
-/** @param {string} at name of the field; empty for a general error @param {string} why */
-function showError(at, why) {
-  Object.assign(form, { busy: false, at, why });
+/** @param {string} at name of the field; empty for a general error @param {string} error */
+function showError(at, error) {
+  Object.assign(form, { busy: false, at, error });
   redraw();
   /** @type {HTMLElement | null} */ (document.querySelector(`dialog [name="${at}"]`))?.focus();
 }
@@ -80,7 +80,7 @@ async function save(event) {
   const countries = places.parseCountries(form.countries, form.was?.countries);
   if (countries.none) return showError('countries', t.noCountry(countries.none));
 
-  Object.assign(form, { busy: true, at: '', why: '' });
+  Object.assign(form, { busy: true, at: '', error: '' });
   redraw();
   try {
     await requestJSON('POST', '/eider/v1/views', {
@@ -115,7 +115,7 @@ const placeFields = () => [
     { key: 'continents' },
     h('legend', null, h('b', null, t.continents), h('small', null, t.continentsHow)),
     Object.keys(t.continentNames).map(continentCheckbox),
-    form.at === 'continents' && h('small.bad', { key: 'bad', role: 'alert' }, form.why),
+    form.at === 'continents' && h('small.bad', { key: 'bad', role: 'alert' }, form.error),
   ),
   countrymap.geoip.now === null &&
     (form.countries.trim() || form.continents.length > 0) &&
@@ -126,7 +126,7 @@ const placeFields = () => [
 function continentCheckbox(code) {
   const onchange = (/** @type {any} */ e) => {
     form.continents = e.target.checked ? [...form.continents, code] : form.continents.filter((one) => one !== code);
-    if (form.at === 'continents') Object.assign(form, { at: '', why: '' });
+    if (form.at === 'continents') Object.assign(form, { at: '', error: '' });
     redraw();
   };
 
@@ -214,7 +214,7 @@ export function viewsPage() {
     'div',
     { key: 'views' },
     pageHeader('', t.views, list.views.length > 0 && add),
-    loadError(list.why),
+    loadError(list.error),
     countrymap.missingNotice(placed),
     explainForm(),
     list.views.length > 0 &&

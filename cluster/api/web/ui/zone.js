@@ -16,7 +16,7 @@ export const zone = {
   missing: false,
   /** Whether the zone is transferred from other servers. */
   secondary: false,
-  why: '',
+  error: '',
   /** Incremented when records are loaded. */
   version: 0,
 };
@@ -37,7 +37,7 @@ async function loadPages(apex) {
   if (zone.apex !== apex) {
     Object.assign(zone, { apex, serial: 0, index: 0, sets: [], missing: false, secondary: false, version: zone.version + 1 });
   }
-  Object.assign(zone, { done: false, why: '' });
+  Object.assign(zone, { done: false, error: '' });
   const mine = ++reading;
 
   get(zonePath(apex)).then(
@@ -67,7 +67,7 @@ async function loadPages(apex) {
   } catch (e) {
     if (mine !== reading) return;
     const missing = e instanceof Failure && e.status === 404;
-    Object.assign(zone, { done: true, missing, why: missing ? '' : String(/** @type {Error} */ (e).message) });
+    Object.assign(zone, { done: true, missing, error: missing ? '' : String(/** @type {Error} */ (e).message) });
     redraw();
   }
 }

@@ -42,7 +42,7 @@ export const deleteZone = (apex) =>
   });
 
 export function zoneActions() {
-  if (isRestricted() || zone.why) return null;
+  if (isRestricted() || zone.error) return null;
   const { apex } = zone;
   const href = `/api/v1/servers/localhost/zones/${encodeURIComponent(apex)}/export`;
   const exportLink = h('a.button', { href, download: `${withoutDot(apex)}.zone` }, t.export);

@@ -12,7 +12,7 @@ export const filtered = {
   /** The names of the zones that pass the filters; null if there is no filter. */
   names: /** @type {Set<string> | null} */ (null),
   isLoading: false,
-  why: '',
+  error: '',
 };
 
 export const wantsDeleted = () => chosen.role === 'deleted';
@@ -24,12 +24,12 @@ export async function loadFiltered() {
   const mine = ++reading;
   const query = new URLSearchParams(Object.entries(chosen).filter(([, value]) => value));
   if (!query.size || wantsDeleted()) {
-    Object.assign(filtered, { names: wantsDeleted() ? new Set() : null, isLoading: false, why: '' });
+    Object.assign(filtered, { names: wantsDeleted() ? new Set() : null, isLoading: false, error: '' });
     return redraw();
   }
 
   const names = new Set();
-  let why = '';
+  let error = '';
   try {
     let after = '';
     do {
@@ -39,10 +39,10 @@ export async function loadFiltered() {
     } while (after && mine === reading);
   } catch (e) {
     names.clear();
-    why = /** @type {Error} */ (e).message;
+    error = /** @type {Error} */ (e).message;
   }
 
-  if (mine === reading) Object.assign(filtered, { names, isLoading: false, why });
+  if (mine === reading) Object.assign(filtered, { names, isLoading: false, error });
   redraw();
 }
 

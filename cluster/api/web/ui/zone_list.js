@@ -15,7 +15,7 @@ export const list = {
   deleted: [],
   zones: /** @type {Zone[]} */ ([]),
   done: false,
-  why: '',
+  error: '',
   find: '',
 };
 
@@ -24,7 +24,7 @@ export async function loadZones() {
   /** @type {Zone[]} */
   const zones = [];
   const mine = ++reading;
-  list.why = '';
+  list.error = '';
 
   if (!isRestricted()) {
     get('/eider/v1/deleted').then(
@@ -48,7 +48,7 @@ export async function loadZones() {
       if (!after) return;
     }
   } catch (e) {
-    list.why = /** @type {Error} */ (e).message;
+    list.error = /** @type {Error} */ (e).message;
     redraw();
   }
 }

@@ -161,7 +161,7 @@ async function openSettingForm(some) {
             formOf(field.key).controls(field.draft, t.settingValue),
           ),
         h('p.muted', { key: 'replaces' }, t.replacesSetting),
-        formFooter({ why: '', busy: !field }, t.next),
+        formFooter({ error: '', busy: !field }, t.next),
       ),
     );
   };
@@ -292,8 +292,8 @@ export function zonesPage() {
   const deleted = !names || wantsDeleted() ? list.deleted.filter((z) => hasText(z.zone)) : [];
 
   const isComplete = list.done && !filtered.isLoading;
-  const hasOtherResults = everywhere.results.hits.length > 0 || Boolean(q && everywhere.results.why);
-  const nothing = isComplete && !some.length && !hasOtherResults && !filtered.why;
+  const hasOtherResults = everywhere.results.hits.length > 0 || Boolean(q && everywhere.results.error);
+  const nothing = isComplete && !some.length && !hasOtherResults && !filtered.error;
   const isNarrowed = Boolean(q || names);
   const hasNoMatch = nothing && isNarrowed && !deleted.length;
 
@@ -302,7 +302,7 @@ export function zonesPage() {
     'div',
     { key: 'zones' },
     pageHeader('', t.zones),
-    loadError(list.why || filtered.why),
+    loadError(list.error || filtered.error),
     problemsLine(),
     (list.zones.length > 0 || list.deleted.length > 0 || isNarrowed || !list.done) &&
       h(
