@@ -2,6 +2,7 @@ package web
 
 import (
 	"maps"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,7 +11,7 @@ import (
 
 // importRegexp matches the modules that a module loads. Comments, with their imports of types, are
 // not served.
-var importRegexp = regexp.MustCompile(`(?:from |import ?\(?)'\./([\w.]+)'`)
+var importRegexp = regexp.MustCompile(`(?:from |import ?\(?)'(\.[\w./]+)'`)
 
 // The modules form layers: none imports a module that depends on it.
 func TestModulesHaveNoImportCycle(t *testing.T) {
@@ -26,7 +27,7 @@ func TestModulesHaveNoImportCycle(t *testing.T) {
 		}
 		checked[name] = true
 		for _, match := range importRegexp.FindAllStringSubmatch(string(files()[name].data), -1) {
-			visit(match[1], append(importers, name))
+			visit(path.Join(path.Dir(name), match[1]), append(importers, name))
 		}
 	}
 	visit("main.js", nil)

@@ -67,14 +67,37 @@ func removeComments(text []byte) []byte {
 	return commentRegexp.ReplaceAllFunc(text, func(c []byte) []byte { return bytes.Repeat([]byte{'\n'}, bytes.Count(c, []byte{'\n'})) })
 }
 
+// stylesheet is the only style sheet that is served. It imports all others.
+const stylesheet = "ui/ui.css"
+
+var styleImportRegexp = regexp.MustCompile(`(?m)^@import '(.+)';$`)
+
+// readStyles returns the style sheets in the order of their imports. A browser would delay the first
+// view until it has requested each of them.
+func readStyles(imports []byte) (all []byte, err error) {
+	for _, match := range styleImportRegexp.FindAllSubmatch(imports, -1) {
+		styles, err := source.ReadFile("ui/" + string(match[1]))
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, styles...)
+	}
+	return all, nil
+}
+
 // files returns all files by their path relative to Root.
 var files = sync.OnceValue(func() map[string]file {
 	out := map[string]file{}
 	err := fs.WalkDir(source, "ui", func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
+		isImported := path.Ext(name) == ".css" && name != stylesheet
+		if err != nil || d.IsDir() || isImported {
 			return err
 		}
+
 		b, err := source.ReadFile(name)
+		if err == nil && name == stylesheet {
+			b, err = readStyles(b)
+		}
 		if err != nil {
 			return err
 		}

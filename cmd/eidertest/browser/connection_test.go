@@ -208,8 +208,8 @@ func TestLongContinueElsewhere(t *testing.T) {
 		p.waitForText("1 change staged")
 	})
 	p.step("not at an address that all nodes have", home, func() {
-		const links = `import('./state.js').then(async ({ state }) => {
-			const { otherNodeLinks } = await import('./other_nodes.js');
+		const links = `import('./shared/state.js').then(async ({ state }) => {
+			const { otherNodeLinks } = await import('./shared/other_nodes.js');
 			const cluster = state.cluster;
 			state.cluster = { nodes: ['0', '1', '2'].map((id) => ({ id, role: 'follower', web: %s })) };
 			const offered = Boolean(otherNodeLinks());

@@ -106,7 +106,7 @@ func (c *coverage) add(p *tab) {
 	p.check(err)
 	for _, script := range got.Result {
 		_, name, ok := strings.Cut(script.URL, "/ui/")
-		if !ok || slices.Contains(inspectedElsewhere, name) {
+		if !ok || slices.Contains(inspectedElsewhere, filepath.Base(name)) {
 			continue
 		}
 		text, ok := c.sources[name]

@@ -1,48 +1,48 @@
 // The page frame: navigation, routing, keyboard shortcuts and announcements.
-import { accessPage } from './access.js';
-import { load as loadAccess } from './access_lists.js';
-import { zoneLink } from './links.js';
-import { movedNotice } from './other_nodes.js';
-import * as queryCounts from './query_counts.js';
-import { accountPage } from './account.js';
-import * as alerts from './alerts.js';
-import { backupsPage } from './backups.js';
-import * as delegation from './delegation.js';
-import { withoutDot, displayName } from './dns.js';
-import { h, paint } from './dom.js';
-import { askToDiscard, dialogHasInput } from './drafts.js';
-import { discardEdit, editing, hasInput } from './editor.js';
-import { helpLink } from './help.js';
-import * as history from './history.js';
-import { icon } from './icons.js';
-import { parseRRsetName } from './view_records.js';
-import { toASCII, asciiIfDifferent } from './idna.js';
-import { subscribe, onChange, replayAfter } from './cluster_status.js';
-import { LongTable } from './long_table.js';
-import { lookupPage } from './lookup.js';
-import * as members from './nodes.js';
-import { loadLatest, overviewPage, reloadStepsIfDue } from './overview.js';
-import { nodeDots, clusterNotices, dialog, pageHeader, notice } from './components.js';
-import * as pools from './pools.js';
-import * as records from './records.js';
-import { clearResult } from './last_commit.js';
-import { confirmDiscard, openReview, changeTray } from './review.js';
-import { isAdmin, isRestricted, reloadRights } from './rights.js';
-import { load as loadSessions } from './sessions.js';
-import * as secondaries from './secondaries.js';
-import * as settings from './settings.js';
-import * as signing from './signing.js';
-import { loadProvider, loadSession, signInPage, signOut } from './signin.js';
-import { redrawNow, setRenderer, redraw, showDialog, state } from './state.js';
-import { afterPending } from './staged.js';
-import * as statistics from './statistics.js';
-import { t, userName } from './text.js';
-import { loadZone, loadedIndex, reloadRRsets, zone } from './zone.js';
-import { load as loadUnconfirmed, unconfirmedNotices } from './pending_changes.js';
-import * as views from './views.js';
-import { zoneActions } from './zone_actions.js';
-import { reloadStatesIfDue, tabState } from './zone_states.js';
-import * as zones from './zones.js';
+import { accessPage } from './access/access.js';
+import { accountPage } from './account/account.js';
+import { load as loadSessions } from './account/sessions.js';
+import { loadProvider, loadSession, signInPage, signOut } from './account/signin.js';
+import * as alerts from './alerts/alerts.js';
+import { backupsPage } from './backups/backups.js';
+import * as delegation from './delegation/delegation.js';
+import * as signing from './dnssec/signing.js';
+import * as history from './history/history.js';
+import { load as loadUnconfirmed, unconfirmedNotices } from './history/pending_changes.js';
+import { lookupPage } from './lookup/lookup.js';
+import * as members from './nodes/nodes.js';
+import { loadLatest, overviewPage, reloadStepsIfDue } from './overview/overview.js';
+import * as pools from './pools/pools.js';
+import { discardEdit, editing, hasInput } from './records/editor.js';
+import * as records from './records/records.js';
+import { confirmDiscard, openReview, changeTray } from './review/review.js';
+import * as secondaries from './secondaries/secondaries.js';
+import * as settings from './settings/settings.js';
+import { load as loadAccess } from './shared/access_lists.js';
+import { subscribe, onChange, replayAfter } from './shared/cluster_status.js';
+import { nodeDots, clusterNotices, dialog, pageHeader, notice } from './shared/components.js';
+import { withoutDot, displayName } from './shared/dns.js';
+import { h, paint } from './shared/dom.js';
+import { askToDiscard, dialogHasInput } from './shared/drafts.js';
+import { helpLink } from './shared/help.js';
+import { icon } from './shared/icons.js';
+import { toASCII, asciiIfDifferent } from './shared/idna.js';
+import { clearResult } from './shared/last_commit.js';
+import { zoneLink } from './shared/links.js';
+import { LongTable } from './shared/long_table.js';
+import { movedNotice } from './shared/other_nodes.js';
+import { isAdmin, isRestricted, reloadRights } from './shared/rights.js';
+import { afterPending } from './shared/staged.js';
+import { redrawNow, setRenderer, redraw, showDialog, state } from './shared/state.js';
+import { t, userName } from './shared/text.js';
+import { parseRRsetName } from './shared/view_records.js';
+import { loadZone, loadedIndex, reloadRRsets, zone } from './shared/zone.js';
+import * as queryCounts from './statistics/query_counts.js';
+import * as statistics from './statistics/statistics.js';
+import * as views from './views/views.js';
+import { zoneActions } from './zones/zone_actions.js';
+import { reloadStatesIfDue, tabState } from './zones/zone_states.js';
+import * as zones from './zones/zones.js';
 
 const pages = [
   ['overview', t.overview],
@@ -434,7 +434,7 @@ let remoteChanges = [];
 /** The log index of the latest of these changes. */
 let newestIndex = 0;
 
-/** @param {import('./cluster_status.js').Change} [change] */
+/** @param {import('./shared/cluster_status.js').Change} [change] */
 function onRemoteChange(change) {
   const sets = change?.start || change?.deleted || change?.more ? null : (change?.rrsets ?? null);
   if (!sets) remoteChanges = null;

@@ -1,0 +1,343 @@
+// The Access page: tokens, users, TSIG keys, access rules and sessions.
+import { sessions } from '../account/sessions.js';
+import { kinds, lists, load, rulePath, subjectOf } from '../shared/access_lists.js';
+import { get } from '../shared/api.js';
+import { emptyState, row, table, pageHeader, loadError, searchField } from '../shared/components.js';
+import { confirmAction } from '../shared/confirm_action.js';
+import { absoluteName, withoutDot, displayName, types } from '../shared/dns.js';
+import { h } from '../shared/dom.js';
+import { icon } from '../shared/icons.js';
+import { menu } from '../shared/menu.js';
+import { describeRule, zonesOf } from '../shared/rights.js';
+import { searchable } from '../shared/search_text.js';
+import { redraw, announce, state } from '../shared/state.js';
+import { capitalize, formatDate, t, formatTime } from '../shared/text.js';
+import { VIEW, typeName } from '../shared/view_records.js';
+import { list as zoneList, loadZones } from '../shared/zone_list.js';
+import { confirmDisconnect, openConnect } from './connect.js';
+import { openCreate, openEditRule, openForm, showKey } from './create_access.js';
+import { openRoleForm } from './user_role.js';
+
+/**
+ * @typedef {{name: string, role: string, made: string, expires?: string, previous_expires?: string}} Token
+ * @typedef {{name: string, role: string, made: string, invited?: string, password: boolean, factor?:
+ * boolean}} User
+ * @typedef {{name: string, algorithm: string, settings?: number}} Key
+ * @typedef {{id?: number, zone?: string, zones?: string[], key?: string, token?: string, person?: string, group?: string,
+ * principal?: string, realm?: string, replace_ptr?: boolean, prefixes?: string[], tls?: boolean, hidden?: boolean, view?: string,
+ * allow: string[], owner: string, types?: string[], own?: boolean, shared?: boolean, narrow?: boolean, expires?: number,
+ * members?: boolean}} Rule
+ * @typedef {import('../shared/dom.js').Kid} Kid
+ */
+
+/** @typedef {import('../shared/access_lists.js').Kind} Kind */
+
+/** @param {string} title @param {string} text @param {string} path */
+const confirmRemoval = (title, text, path) =>
+  confirmAction({
+    title,
+    text,
+    button: t.removeButton,
+    danger: true,
+    method: 'DELETE',
+    path,
+    preview: true,
+    brief: true,
+    done: () => {
+      announce(t.done);
+      load();
+    },
+  });
+
+/** @param {Kind} kind @param {string | number} id @param {string} name @param {any} entry as its row shows it */
+function remove(kind, id, name, entry) {
+  if (kind === 'rules') load(); // replaces a stale row
+  confirmRemoval(t.removeOne(name), t.removeText[kind], kind === 'rules' ? rulePath(entry) : `/eider/v1/${kind}/${encodeURIComponent(id)}`);
+}
+
+/** @param {string} name */
+const removeFactor = (name) =>
+  confirmRemoval(t.forgetFactor(name), t.forgetFactorHow, `/eider/v1/people/${encodeURIComponent(name)}/factor`);
+
+/** The identity and the addresses of a rule as text. @param {Rule} r */
+const ruleSubject = (r) =>
+  [
+    r.token && (r.token === '*' ? t.anyToken : `${t.token} ${r.token}`),
+    r.person,
+    r.group && `${t.group} ${r.group}`,
+    r.key && `${t.key} ${withoutDot(r.key)}`,
+    r.principal && `${t.principal} ${r.principal}`,
+    r.realm && `${t.realm} ${r.realm}`,
+    r.prefixes?.join(', '),
+    r.tls && t.overTLS,
+  ]
+    .filter(Boolean)
+    .join(', ');
+/** The permissions of a rule as text. @param {Rule} r */
+const rulePermission = (r) =>
+  r.allow.map((a) => t.operations[a] ?? a).join(', ') + (r.owner === 'any' && !r.types?.length && !r.own ? '' : `: ${describeRule(r)}`);
+/** @param {Rule} r */
+const searchText = (r) => searchable(`${ruleSubject(r)} ${r.owner} ${zonesOf(r).join(' ')} ${t.ruleNumber(r.id ?? 0).toLowerCase()}`);
+
+const maxRows = 100; // of each list; the search finds the others
+const maxZones = 3; // of a rule
+let search = '';
+
+/** The zones of a rule as text, starting with those that match the search. @param {Rule} r */
+function ruleZone(r) {
+  const zones = zonesOf(r).toSorted((a, b) => Number(b.includes(search.toLowerCase())) - Number(a.includes(search.toLowerCase())));
+  const name = (/** @type {string} */ zone) => (r.members ? t.withMembers(displayName(zone)) : displayName(zone));
+  const text = (/** @type {string[]} */ list) => list.map((zone) => (/^\*\.?$/.test(zone) ? t.everyZone : name(zone))).join(', ');
+  if (zones.length <= maxZones) return text(zones);
+  return h('details', null, h('summary', null, text(zones.slice(0, 1)), t.otherZonesOfRule(zones.length - 1)), text(zones.slice(1)));
+}
+
+/** @param {Token} x */
+const tokenValidity = (x) => (!x.expires ? t.noExpiry : new Date(x.expires) < new Date() ? t.isExpired : t.until(formatDate(x.expires)));
+
+/** @param {Token} x */
+const previousSecret = ({ previous_expires: end }) =>
+  end && new Date(end) > new Date() && h('small.annotation', null, t.previousSecret(formatTime(end)));
+
+/** An item of the menu of a row. @param {string} text @param {string} title also names the row @param {() => void} onclick */
+const menuItem = (text, title, onclick) => h('button', { key: text, type: 'button', title, onclick }, text);
+
+/**
+ * The columns of each list between the permissions and the actions, with their cells and the actions that only this list has.
+ * @type {Record<Kind, {columns: string[], row: (x: any) => {cells: (Kid | Kid[])[], more?: Kid | Kid[]}}>}
+ */
+const listColumns = {
+  tokens: {
+    columns: [t.valid],
+    row: (x) => ({
+      cells: [[tokenValidity(x), previousSecret(x)]],
+      more: menuItem(t.addKind.rotate, t.rotateToken(x.name), () => openCreate('rotate', x.name)),
+    }),
+  },
+  people: {
+    columns: [t.password],
+    row: (x) => ({
+      cells: [[x.password ? t.isSet : x.invited ? t.invited(formatDate(x.invited)) : t.notSet, x.factor && t.withFactor]],
+      more: [
+        menuItem(t.addKind.reset, t.reset(x.name), () => openCreate('reset', x.name)),
+        menuItem(t.changeRole, t.changeRoleOf(x.name), () => openRoleForm(x, load)),
+        x.factor && menuItem(t.menuItems.forgetFactor, t.forgetFactor(x.name), () => removeFactor(x.name)),
+      ],
+    }),
+  },
+  keys: {
+    columns: [],
+    row: (x) => ({ cells: [], more: menuItem(t.menuItems.showSecret, t.showSecret(withoutDot(x.name)), () => showKey(x.name)) }),
+  },
+  rules: { columns: [], row: () => ({ cells: [] }) },
+};
+
+/** The subject that the rules of a credential have. @param {Kind} kind @param {{name: string}} x */
+const subjectFor = (kind, x) => `${{ tokens: 'token', people: 'person', keys: 'key', rules: '' }[kind]} ${x.name}`;
+
+/** The rules of each credential by its subject, and the other rules under "". */
+function groupRules() {
+  /** @type {Map<string, Rule[]>} */
+  const groups = new Map([['', []]]);
+  for (const kind of /** @type {const} */ (['tokens', 'people', 'keys'])) for (const x of lists[kind]) groups.set(subjectFor(kind, x), []);
+  for (const r of lists.rules) (groups.get(subjectOf(r)) ?? groups.get(''))?.push(r);
+  return groups;
+}
+
+/** @param {{role?: string}} x a credential */
+const dependsOnRules = (x) => !x.role || x.role === 'rules';
+
+/** A rule in the row of its client, with the number by which the menu names it. @param {Rule} r @param {Kid[]} conditions */
+function ruleLine(r, conditions) {
+  const details = [...conditions, r.view && t.inView(r.view), r.hidden && t.hidesZone].filter(Boolean).join(', ');
+  return h(
+    'div.rule',
+    { key: r.id },
+    h('div', null, t.mayIn(rulePermission(r)), ruleZone(r), details && h('span.muted', null, ` (${details})`)),
+    h('small.muted', null, t.ruleNumber(r.id ?? 0)),
+  );
+}
+
+/** The menu items for the rules of a row. @param {Rule[]} rules @param {string} client */
+const ruleItems = (rules, client) =>
+  rules.flatMap((r) => {
+    const id = r.id ?? 0;
+    const name = t.ruleOf(id, client);
+    return [
+      menuItem(t.editRule(id), t.editRule(id), () => openEditRule(r)),
+      menuItem(t.removeRuleNumber(id), t.remove(name), () => remove('rules', '', name, r)),
+    ];
+  });
+
+/** The only control of a row. @param {Kind} kind @param {string} name @param {...(Kid | Kid[])} items */
+const rowMenu = (kind, name, ...items) =>
+  h('div.row-menu', null, menu(`menu-${kind}-${encodeURIComponent(name)}`, { class: 'quiet', 'aria-label': t.actionsFor(name) }, ...items));
+
+/** @param {Kind} kind @param {any} x a credential @param {Rule[]} rules those to show @param {boolean} isUseless */
+function credentialRow(kind, x, rules, isUseless) {
+  const name = kind === 'keys' ? withoutDot(x.name) : x.name;
+  const { cells, more } = listColumns[kind].row(x);
+  const canDisconnect = kind !== 'rules' && dependsOnRules(x) && rules.length > 0;
+  const permissions = [
+    isUseless ? h('span.badge.off', null, t.noPermissions) : !dependsOnRules(x) && capitalize(t.roles[x.role] ?? x.role),
+    ...rules.map((r) => ruleLine(r, [r.prefixes?.join(', '), r.tls && t.overTLS, !dependsOnRules(x) && t.ruleHasNoEffect])),
+    x.settings > 0 && h('div', null, t.usedBySettings(x.settings)),
+  ];
+  const actions = rowMenu(
+    kind,
+    name,
+    more,
+    dependsOnRules(x) && menuItem(t.menuItems.addRule, t.addRuleFor(name), () => openForm('rules', { who: subjectFor(kind, x) })),
+    ruleItems(rules, name),
+    canDisconnect && menuItem(t.disconnect, t.disconnectOne(name), () => confirmDisconnect(kind, name, load)),
+    menuItem(t.removeButton, t.remove(name), () => remove(kind, x.name, name, x)),
+  );
+  return row({ key: x.name }, name, permissions, ...cells, actions);
+}
+
+/** @param {Kind} kind @param {Map<string, Rule[]>} groups */
+function section(kind, groups) {
+  const text = search.trim().toLowerCase();
+  const findsZone = text && zoneList.zones.some((z) => searchable(z.name).includes(text));
+  const matches = (/** @type {Rule} */ r) => !text || searchText(r).includes(text) || (findsZone && (r.zone === '*.' || r.members));
+
+  const others = groups.get('') ?? [];
+  /** @type {any[]} */
+  const all = kind === 'rules' ? [...Map.groupBy(others, ruleSubject)].map(([name, rules]) => ({ name, rules })) : lists[kind];
+  /** @returns {Rule[]} */
+  const rulesOf = (/** @type {any} */ x) => (x.rules ?? groups.get(subjectFor(kind, x)) ?? []).filter(matches);
+
+  const hasRuleForHosts = kind === 'tokens' && others.some((r) => r.token === '*');
+  const isUseless = (/** @type {any} */ x) =>
+    dependsOnRules(x) && !x.settings && groups.get(subjectFor(kind, x))?.length === 0 && !(hasRuleForHosts && x.name.includes('.'));
+
+  const found = text ? all.filter((x) => searchable(x.name).includes(text) || rulesOf(x).length) : all;
+  const shown = found.slice(0, maxRows);
+
+  const columns = kind === 'rules' ? [t.appliesTo, t.may, t.colActions] : [t.colName, t.may, ...listColumns[kind].columns, t.colActions];
+  const rowOf = (/** @type {any} */ x) =>
+    kind === 'rules'
+      ? row(
+          { key: x.name },
+          x.name,
+          rulesOf(x).map((r) => ruleLine(r, [r.token && r.token !== '*' && t.tokenMissing])),
+          rowMenu(kind, x.name, ruleItems(rulesOf(x), x.name)),
+        )
+      : credentialRow(kind, x, rulesOf(x), isUseless(x));
+
+  return h(
+    'section.access.credentials',
+    { key: kind },
+    h(
+      'div.tools',
+      null,
+      h('h2', null, t.kinds[kind]),
+      h(
+        'p.count',
+        null,
+        t.kindsHow[kind],
+        !all.length && `; ${t.noneYet}`,
+        shown.length < all.length && t.partOfList(shown.length, all.length),
+      ),
+      h('button', { type: 'button', onclick: () => openCreate(kind) }, icon('add'), t.addKind[kind]),
+    ),
+    shown.length > 0 && table('', t.kinds[kind], columns, shown.map(rowOf)),
+  );
+}
+
+const permissionQuery = {
+  name: '',
+  type: 'A',
+  error: '',
+  answer: /** @type {{zone: string, rules: {rule: Rule}[], tokens: Token[], people: User[]} | null} */ (null),
+};
+
+/** @param {Event} event */
+async function queryPermissions(event) {
+  event.preventDefault();
+  Object.assign(permissionQuery, { error: '', answer: null });
+  try {
+    permissionQuery.answer = await get(
+      `/eider/v1/may?name=${encodeURIComponent(absoluteName(permissionQuery.name, '.'))}&type=${permissionQuery.type}`,
+    );
+  } catch (e) {
+    permissionQuery.error = /** @type {Error} */ (e).message;
+  }
+  redraw();
+}
+
+/** "Who may change this name?" */
+function permissionForm() {
+  const { answer } = permissionQuery;
+  const all = answer ? [...answer.people.map((p) => p.name), ...answer.tokens.map((x) => `${t.token} ${x.name}`)] : [];
+
+  return h(
+    'form.may',
+    { key: 'may', onsubmit: queryPermissions },
+    permissionNameField(),
+    permissionTypeField(),
+    h('button', null, t.show),
+    h(
+      'div.answer',
+      { role: 'status' },
+      permissionQuery.error && h('p.bad', null, permissionQuery.error),
+      answer && h('p', null, t.administrators, ' ', h('b', null, all.join(', ') || t.nobody)),
+      answer && h('p', null, t.byAccessRule, ' ', h('b', null, answer.rules.map(({ rule }) => ruleSubject(rule)).join('; ') || t.nobody)),
+    ),
+  );
+}
+
+function permissionNameField() {
+  return h(
+    'label',
+    null,
+    h('span', null, t.whoCanChange),
+    h('input.mono', {
+      value: permissionQuery.name,
+      required: true,
+      placeholder: 'www.example.org',
+      autocomplete: 'off',
+      spellcheck: 'false',
+      autocapitalize: 'off',
+      oninput: (/** @type {any} */ e) => (permissionQuery.name = e.target.value),
+    }),
+  );
+}
+
+function permissionTypeField() {
+  return h(
+    'label',
+    null,
+    h('span', null, t.colType),
+    h(
+      'select.mono',
+      { value: permissionQuery.type, onchange: (/** @type {any} */ e) => (permissionQuery.type = e.target.value) },
+      [...types, VIEW].map((type) => h('option', { value: type }, typeName(type))),
+    ),
+  );
+}
+
+export function accessPage() {
+  if (state.session?.role !== 'admin')
+    return h('div', { key: 'access' }, pageHeader('', t.access), emptyState(t.administratorsOnly, t.administratorsOnlyHelp));
+  const groups = groupRules();
+  return h(
+    'div',
+    { key: 'access' },
+    pageHeader(
+      '',
+      t.access,
+      (search || kinds.some((kind) => lists[kind].length > 10)) &&
+        searchField(t.searchAccess, search, (text) => {
+          if (!search) loadZones();
+          search = text;
+          redraw();
+        }),
+      h('button.primary', { key: 'connect', type: 'button', onclick: () => openConnect() }, t.connectClient),
+    ),
+    loadError(lists.error),
+    permissionForm(),
+    lists.done && kinds.map((kind) => section(kind, groups)),
+    sessions(true),
+  );
+}

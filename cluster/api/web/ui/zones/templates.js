@@ -1,0 +1,116 @@
+// Templates for new zones. They are created from a zone and edited as text.
+import { requestJSON, get } from '../shared/api.js';
+import { canCommit } from '../shared/cluster_status.js';
+import { formField, formFooter, dialog } from '../shared/components.js';
+import { withoutDot, relativeName } from '../shared/dns.js';
+import { h } from '../shared/dom.js';
+import { redraw, announce, showDialog } from '../shared/state.js';
+import { t } from '../shared/text.js';
+import { zoneFileLine } from '../shared/view_records.js';
+import { zone } from '../shared/zone.js';
+
+/** @typedef {{name: string, records: string, settings?: Record<string, string>}} Template */
+
+const path = '/eider/v1/templates';
+/** @type {Template[]} */
+export let templates = [];
+
+/** Loads the templates. */
+export async function load() {
+  templates = await get(path).catch(() => []);
+  redraw();
+}
+
+const form = { name: '', records: '', settings: '', error: '', busy: false };
+
+/** Opens the form for a template. @param {Template} one @param {() => void} [then] called after it is saved */
+export function openTemplate(one, then = () => showDialog(null)) {
+  Object.assign(form, {
+    ...one,
+    settings: Object.entries(one.settings ?? {})
+      .map((pair) => pair.join('='))
+      .join(' '),
+    error: '',
+    busy: false,
+  });
+  onSaved = then;
+  showDialog(templateDialog);
+}
+let onSaved = () => {};
+
+/** Creates a template from the records of the open zone. {zone} replaces its name. */
+export function templateFromZone() {
+  const apex = withoutDot(zone.apex);
+  const lines = zone.sets
+    .filter((set) => set.type !== 'SOA')
+    .flatMap((set) =>
+      set.records.map((record) => `${zoneFileLine(relativeName(set.name, zone.apex), set, record.replaceAll(apex, '{zone}'))}\n`),
+    );
+  openTemplate({ name: apex, records: lines.join('') });
+}
+
+/** @param {string} method @param {string} at @param {unknown} [body] */
+async function send(method, at, body) {
+  Object.assign(form, { busy: true, error: '' });
+  redraw();
+  try {
+    await requestJSON(method, at, body);
+    announce(t.saved);
+    await load();
+    onSaved();
+  } catch (e) {
+    form.error = /** @type {Error} */ (e).message;
+  }
+  form.busy = false;
+  redraw();
+}
+
+/** @param {Event} event */
+function saveTemplate(event) {
+  event.preventDefault();
+  const settings = Object.fromEntries(
+    form.settings
+      .split(/\s+/)
+      .filter(Boolean)
+      .map((word) => [word.split('=')[0], word.slice(word.indexOf('=') + 1)]),
+  );
+  send('POST', path, { name: form.name.trim(), records: form.records, settings });
+}
+
+const templateDialog = () =>
+  dialog(
+    t.template,
+    { key: 'template', class: 'wide', focus: 'input' },
+    h(
+      'form.form',
+      { onsubmit: saveTemplate },
+      formField(form, 'name', t.colName, '', { required: true }),
+      h(
+        'label.grow',
+        null,
+        h('b', null, t.records),
+        h('small', null, t.templateHow),
+        h('textarea.mono', {
+          name: 'records',
+          value: form.records,
+          spellcheck: 'false',
+          placeholder: '@ NS ns1.example.net.\n@ MX 10 mail.example.net.',
+          oninput: (/** @type {any} */ e) => (form.records = e.target.value),
+        }),
+      ),
+      formField(form, 'settings', t.settings, '', { placeholder: 'dnssec=on' }),
+      formFooter(form, t.templateKeep, {
+        beside:
+          templates.some((one) => one.name === form.name) &&
+          h(
+            'button.danger',
+            {
+              type: 'button',
+              disabled: form.busy || !canCommit(),
+              onclick: () => send('DELETE', `${path}/${encodeURIComponent(form.name)}`),
+            },
+            t.removeButton,
+          ),
+      }),
+    ),
+  );
