@@ -37,24 +37,22 @@ func TestZoneVersion(t *testing.T) {
 			qname  string
 			qtype  uint16
 			class  uint16
-			data   []byte
 			labels int // -1: no option
 			serial uint32
 		}{
-			{"an answer", "ns.example.", dns.TypeA, dns.ClassINET, nil, 1, 1},
-			{"in another case", "NS.Example.", dns.TypeA, dns.ClassINET, nil, 1, 1},
-			{"at the apex", "child.example.", dns.TypeSOA, dns.ClassINET, nil, 2, 5},
-			{"3.2: the content of the query's option is ignored", "ns.example.", dns.TypeA, dns.ClassINET, []byte{1, 2, 3}, 1, 1},
-			{"NXDOMAIN", "nothere.example.", dns.TypeA, dns.ClassINET, nil, 1, 1},
-			{"NODATA", "ns.example.", dns.TypeMX, dns.ClassINET, nil, 1, 1},
-			{"a referral", "x.plain.example.", dns.TypeA, dns.ClassINET, nil, 1, 1},
-			{"a DS comes from the parent", "child.example.", dns.TypeDS, dns.ClassINET, nil, 1, 1},
-			{"an alias into another zone: the zone of the question", "toother.example.", dns.TypeA, dns.ClassINET, nil, 1, 1},
-			{"an alias to a missing name in another zone", "tomissing.example.", dns.TypeA, dns.ClassINET, nil, 1, 1},
-			{"an alias in the other direction", "www.other.test.", dns.TypeA, dns.ClassINET, nil, 2, 9},
-			{"refused: in no local zone", "www.example.net.", dns.TypeA, dns.ClassINET, nil, -1, 0},
-			{"class CH", "id.server.", dns.TypeTXT, dns.ClassCHAOS, nil, -1, 0},
-			{"class ANY", "ns.example.", dns.TypeA, dns.ClassANY, nil, -1, 0},
+			{"an answer", "ns.example.", dns.TypeA, dns.ClassINET, 1, 1},
+			{"in another case", "NS.Example.", dns.TypeA, dns.ClassINET, 1, 1},
+			{"at the apex", "child.example.", dns.TypeSOA, dns.ClassINET, 2, 5},
+			{"NXDOMAIN", "nothere.example.", dns.TypeA, dns.ClassINET, 1, 1},
+			{"NODATA", "ns.example.", dns.TypeMX, dns.ClassINET, 1, 1},
+			{"a referral", "x.plain.example.", dns.TypeA, dns.ClassINET, 1, 1},
+			{"a DS comes from the parent", "child.example.", dns.TypeDS, dns.ClassINET, 1, 1},
+			{"an alias into another zone: the zone of the question", "toother.example.", dns.TypeA, dns.ClassINET, 1, 1},
+			{"an alias to a missing name in another zone", "tomissing.example.", dns.TypeA, dns.ClassINET, 1, 1},
+			{"an alias in the other direction", "www.other.test.", dns.TypeA, dns.ClassINET, 2, 9},
+			{"refused: in no local zone", "www.example.net.", dns.TypeA, dns.ClassINET, -1, 0},
+			{"class CH", "id.server.", dns.TypeTXT, dns.ClassCHAOS, -1, 0},
+			{"class ANY", "ns.example.", dns.TypeA, dns.ClassANY, -1, 0},
 		} {
 			for _, requested := range []bool{true, false} {
 				m := new(dns.Msg)
@@ -62,7 +60,7 @@ func TestZoneVersion(t *testing.T) {
 				m.Question[0].Qclass = tt.class
 				m.SetEdns0(1232, true)
 				if requested {
-					m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_LOCAL{Code: message.OptionVersion, Data: tt.data})
+					m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_LOCAL{Code: message.OptionVersion})
 				}
 				p, err := m.Pack()
 				if err != nil {

@@ -222,7 +222,10 @@ func (m *Query) ParseOptions(b []byte) bool {
 		case OptionNSID:
 			m.NSID = true
 		case OptionVersion:
-			m.ZoneVersion = true // regardless of its content (RFC 9660 section 3.2)
+			if n > optionHeaderSize || m.ZoneVersion {
+				return false // a query has at most one, which is empty (RFC 9660 section 3.2.1)
+			}
+			m.ZoneVersion = true
 		case OptionSubnet:
 			if m.Subnet == nil {
 				m.Subnet = b[optionHeaderSize:n]
