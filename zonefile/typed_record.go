@@ -9,6 +9,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/miekg/dns"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -203,6 +205,7 @@ func (p *TypedParser) parseDataField(rr *Typed, f *Fields) {
 	}
 
 	if err == nil {
+		convertMailbox(rr.Type, tokens)
 		err = p.parseData(rr, token{line: 1, column: 1}, tokens)
 	}
 	if err == nil {
@@ -430,4 +433,34 @@ func (p *TypedParser) problemAt(line, column int, text string) Problem {
 		column = utf8.RuneCountInString(before[:min(column-1, len(before))]) + 1
 	}
 	return Problem{Field: p.field, Line: line, Column: column, Text: text}
+}
+
+// mailboxPositions has the index of the mailbox among the fields of a type.
+var mailboxPositions = map[record.Type]int{record.TypeSOA: 1, record.Type(dns.TypeRP): 0}
+
+// convertMailbox replaces an e-mail address in the data of a form by its domain name.
+func convertMailbox(t record.Type, tokens []token) {
+	i, ok := mailboxPositions[t]
+	if ok && i < len(tokens) && !tokens[i].is("@") {
+		tokens[i].text = []byte(MailboxName(string(tokens[i].text)))
+	}
+}
+
+// MailboxName converts an e-mail address to a name whose first label is the local part (RFC 1035
+// section 8). Text without an unescaped @ is a name already.
+func MailboxName(text string) string {
+	var local strings.Builder
+	escaped := false
+	for i := range len(text) {
+		switch {
+		case escaped:
+		case text[i] == '@':
+			return local.String() + "." + text[i+1:]
+		case text[i] == '.':
+			local.WriteByte('\\')
+		}
+		local.WriteByte(text[i])
+		escaped = !escaped && text[i] == '\\'
+	}
+	return text
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -88,28 +87,9 @@ func parseNewZone(c *cli.Context, apex record.Name) (z newZone, err error) {
 	}
 
 	if text := c.String("rname"); text != "" {
-		z.rname, err = cmdline.ParseName(c, "--rname", mailboxName(text))
+		z.rname, err = cmdline.ParseName(c, "--rname", zonefile.MailboxName(text))
 	}
 	return z, err
-}
-
-// mailboxName converts an e-mail address to a name whose first label is the local part (RFC 1035
-// section 8). Text without an unescaped @ is a name already.
-func mailboxName(text string) string {
-	var local strings.Builder
-	escaped := false
-	for i := range len(text) {
-		switch {
-		case escaped:
-		case text[i] == '@':
-			return local.String() + "." + text[i+1:]
-		case text[i] == '.':
-			local.WriteByte('\\')
-		}
-		local.WriteByte(text[i])
-		escaped = !escaped && text[i] == '\\'
-	}
-	return text
 }
 
 // ops returns the operations that create the zone and its reverse zones.
