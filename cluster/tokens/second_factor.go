@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/base32"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/url"
@@ -305,7 +306,7 @@ func (s *UserStore) changeFactor(ctx context.Context, user User, f *secondFactor
 		case f == nil && u.Factor == nil:
 			return errNoFactor
 		}
-		u.Factor = f
+		s.replaceFactor(u, f)
 		user = u.user()
 		return nil
 	})
@@ -317,7 +318,7 @@ func (s *UserStore) RemoveLostFactor(ctx context.Context, name string) (record.R
 	missing := false
 	res, err := s.update(ctx, &NoUserError{name}, userFilter{name: name}, func(u *storedUser) error {
 		missing = u.Factor == nil
-		u.Factor = nil
+		s.replaceFactor(u, nil)
 		return nil
 	})
 	if err == nil && missing {
@@ -326,16 +327,38 @@ func (s *UserStore) RemoveLostFactor(ctx context.Context, name string) (record.R
 	return res, err
 }
 
+// replaceFactor sets or removes the second factor. A removal is counted: otherwise the user would
+// have the same Mark as before the factor, and the sessions of that time would be valid again.
+func (s *UserStore) replaceFactor(u *storedUser, f *secondFactor) {
+	view, _ := slots.OrEmpty(s.store.View())
+	defer view.Close()
+
+	// Nodes of earlier releases ignore the count, and would reject the new sessions.
+	if u.Factor != nil && f == nil && record.ClusterLevel(view) >= record.Level13 {
+		u.FactorRemovals++
+	}
+	u.Factor = f
+}
+
 // computeMark returns a value that changes with the password and second factor of a user. A session
 // stores it, and is invalid once it differs. It is zero for a user without a password.
 func computeMark(u *storedUser) (m Mark) {
 	if u.PasswordHash == nil {
 		return m
 	}
-	copy(m[:], u.PasswordHash.Salt)
-	if u.Factor != nil {
-		sum := sha256.Sum256(bytes.Join([][]byte{u.PasswordHash.Salt, u.Factor.Sealed}, nil))
-		copy(m[:], sum[:])
+
+	var factorState []byte
+	switch {
+	case u.Factor != nil:
+		factorState = u.Factor.Sealed
+	case u.FactorRemovals > 0:
+		factorState = binary.BigEndian.AppendUint32(nil, u.FactorRemovals)
+	default:
+		copy(m[:], u.PasswordHash.Salt)
+		return m
 	}
+
+	sum := sha256.Sum256(bytes.Join([][]byte{u.PasswordHash.Salt, factorState}, nil))
+	copy(m[:], sum[:])
 	return m
 }

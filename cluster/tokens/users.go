@@ -64,6 +64,9 @@ type storedUser struct {
 	Invite        []byte        `json:"invite,omitempty"`
 	PasswordHash  *passwordHash `json:"secret,omitempty"`
 	Factor        *secondFactor `json:"factor,omitempty"` // requires its own feature level
+
+	// FactorRemovals is the number of second factors that were removed, from record.Level13 on.
+	FactorRemovals uint32 `json:"factor_removals,omitempty"`
 }
 
 var userList = slots.Declare(slots.List[storedUser]{
