@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -189,10 +190,7 @@ func (m *Manager) CheckRuleSubject(ctx context.Context, rule access.Rule) error 
 		}
 		switch {
 		case !ok:
-			return &access.NotFoundError{
-				What: fmt.Sprintf("token %s; create it first: %s",
-					rule.Token, suggest.Command("eider token add %v --role rules", rule.Token)),
-			}
+			return m.missingTokenError(rule.Token)
 		case t.Role != tokens.Rules:
 			return fmt.Errorf("token %s has the role %s; access rules apply only to the role %s", t.Name, t.Role, tokens.Rules)
 		}
@@ -270,4 +268,25 @@ func (m *Manager) operatorCaller(cert tokens.Certificate) (operator.Caller, erro
 // empty. This also ends the web sessions that were started with them.
 func (m *Manager) RevokeCertificates(ctx context.Context, name, serial string) (record.Result, error) {
 	return m.opts.Tokens.Revoke(ctx, tokens.Revocation{Operator: name, Serial: serial, By: operator.CallerOf(ctx).Who})
+}
+
+// missingTokenError explains why there is no valid token with a name.
+func (m *Manager) missingTokenError(name string) error {
+	all, err := m.opts.Tokens.List()
+	if err == nil && slices.ContainsFunc(all, func(t tokens.Token) bool { return t.Name == name }) {
+		return fmt.Errorf("token %s has expired; renew it first: %s", name, suggest.Command("eider token rotate %v", name))
+	}
+
+	create := suggest.Command("eider token add %v --role rules", name)
+	return &access.NotFoundError{What: fmt.Sprintf("token %s; create it first: %s", name, create)}
+}
+
+// CutBearer returns the value of an Authorization header without the scheme Bearer (RFC 6750 section
+// 2.1), and reports whether it has that scheme, in any case (RFC 9110 section 11.1).
+func CutBearer(header string) (token string, found bool) {
+	scheme, token, found := strings.Cut(header, " ")
+	if !found || !strings.EqualFold(scheme, "Bearer") {
+		return header, false
+	}
+	return strings.TrimLeft(token, " "), true
 }

@@ -36,7 +36,7 @@ func (s *authenticator) authenticate(r *http.Request) (operator.Caller, error) {
 		return c, nil
 	}
 
-	text, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ") // RFC 6750 section 2.1
+	text, ok := accounts.CutBearer(r.Header.Get("Authorization"))
 	if !ok {
 		return c, accounts.ErrNoCredentials
 	}

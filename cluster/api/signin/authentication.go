@@ -77,7 +77,7 @@ func acceptsPlainHTTP(env *endpoint.Env, r *http.Request) bool {
 func checkCredentials(env *endpoint.Env, r *http.Request) (operator.Caller, error) {
 	key := strings.TrimSpace(r.Header.Get("X-API-Key"))
 	if key == "" {
-		key, _ = strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
+		key, _ = accounts.CutBearer(r.Header.Get("Authorization"))
 	}
 	if key == "" {
 		session, err := browserSession(env, r)
