@@ -32,7 +32,7 @@ type Role string
 // The roles.
 const (
 	Admin   Role = "admin"   // all operations
-	Read    Role = "read"    // reads everything except secrets
+	Read    Role = "read"    // reads zones and the state of the cluster
 	Metrics Role = "metrics" // only reads metrics
 	Rules   Role = "rules"   // only operations that access rules allow
 

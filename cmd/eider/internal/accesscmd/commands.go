@@ -15,6 +15,9 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 )
 
+// readRoleHelp describes the role read in a list of roles.
+const readRoleHelp = "read can read zones and the state of the cluster, but no secrets, tokens, users, alert targets or queries,\n"
+
 // The commands for keys, access rules, tokens, users and sessions. The arguments of command.Client
 // are: name, summary, arguments, help, flags, the function that parses the command line, and the
 // one that sends the requests.
@@ -183,7 +186,7 @@ func Token() *cli.Command {
 		command.Client(command.ChangesAccess, "add", "create a token for a program that uses the API", "NAME",
 			command.Help("The token is printed once; the cluster stores only a hash. It is valid at the http_loc of every node.\n"+
 				"Except with the role rules, it is also valid at operator_loc, which commands use.\n"+
-				"Roles: admin has full access, read can read everything except secrets, metrics can read only metrics,\n"+
+				"Roles: admin has full access, metrics can read only metrics,\n"+readRoleHelp+
 				"rules has the permissions of its access rules (eider acl add --token). NAME appears in the audit log.",
 				"eider token add external-dns > token",
 				"eider token add acme --role rules --wait all       # an ACME client that needs no propagation delay",
@@ -213,7 +216,7 @@ func User() *cli.Command {
 	return command.Group("user", "manage the users of the web interface",
 		command.Client(command.ChangesAccess, "add", "add a user of the web interface", "NAME",
 			command.Help("It prints a link with which the user can set a password, once, within 3 days.\n"+
-				"Roles: admin has full access, read can read everything except secrets, "+
+				"Roles: admin has full access,\n"+readRoleHelp+
 				"rules sees the zones that access rules grant (eider acl add --user)\n"+
 				"and can make the changes they allow. NAME appears in the history of zones and in the audit log.",
 				"eider user add alice",
