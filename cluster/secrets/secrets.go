@@ -225,7 +225,7 @@ func randomKey() (k Key) {
 }
 
 // Rotate rotates the keys now, on any node. When it returns, this node uses the new keys. Others
-// follow within a second and accept both in the meantime. To revoke a leaked key, rotate twice.
+// follow within a second and accept both in the meantime. Three rotations replace all Keys.
 func (k *Keeper) Rotate(ctx context.Context) (record.Result, error) {
 	res, err := record.Retry(record.BasisSettings, func() (record.Result, error) { return k.propose(ctx, k.publish()) })
 	switch {

@@ -256,7 +256,7 @@ Make sure that the lost nodes are off: changes that they still commit would be l
 func rotateCookiesCommand() *cli.Command {
 	return command.Client(command.Changes, "rotate-cookies", "rotate the DNS Cookie secrets now", "",
 		command.Help("The leader rotates them every 24 hours automatically. All nodes share the secrets, and cookies remain valid\n"+
-			"for one rotation. If a secret has leaked, rotate twice:\n"+
+			"for one rotation. If the secrets have leaked, rotate three times, since the next one is stored in advance:\n"+
 			"clients receive new cookies with their next responses, and no query fails.",
 			"eider cluster rotate-cookies",
 			"eider cluster rotate-cookies -c cluster-config.json -n 1"),
