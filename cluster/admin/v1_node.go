@@ -131,7 +131,11 @@ func (s *nodeOps) postReload(r *request) (any, error) {
 	if s.reload == nil {
 		return nil, &StatusError{http.StatusNotFound, "this node has no configuration to reload"}
 	}
+
 	result, err := s.reload()
+	for _, text := range result.Warnings {
+		operator.Warn(r.Context(), text)
+	}
 	if s.audit != nil {
 		s.audit.LogAction(r.Context(), "config reload", 0, err)
 	}

@@ -128,6 +128,9 @@ type Reloaded struct {
 	File    string      `json:"file"`
 	Changed []KeyChange `json:"changed"` // in effect now
 	Waits   []KeyChange `json:"waits"`   // in effect after a restart
+
+	// Warnings describes the files that could not be read again. Clients get them in the header.
+	Warnings []string `json:"-"`
 }
 
 // KeyChange is a configuration key whose value changed.

@@ -46,7 +46,7 @@ type reloader struct {
 
 // Reload reloads the configuration and certificates, and reopens the audit log. If the
 // configuration is invalid, nothing changes and Reload returns an error. If a certificate at an
-// unchanged path cannot be read, the old one stays in use and the error is logged.
+// unchanged path cannot be read, the old one stays in use and the result has a warning.
 func (n *Node) Reload() (done client.Reloaded, err error) { return n.reloader.reload() }
 
 func (r *reloader) reload() (done client.Reloaded, err error) {
@@ -56,7 +56,7 @@ func (r *reloader) reload() (done client.Reloaded, err error) {
 
 	done = client.Reloaded{File: r.settings.File, Changed: []client.KeyChange{}, Waits: []client.KeyChange{}}
 	if r.settings.Again == nil {
-		r.reloadFiles()
+		done.Warnings = r.reloadFiles()
 		return done, errNoConfig
 	}
 
@@ -70,7 +70,7 @@ func (r *reloader) reload() (done client.Reloaded, err error) {
 
 	// This follows the switch, since the files at the old paths may be gone. It also follows an
 	// error, so that an invalid configuration does not prevent the rotation of the audit log.
-	r.reloadFiles()
+	done.Warnings = r.reloadFiles()
 	if err != nil {
 		r.log.Error("failed to reload the configuration, the old one stays in use", slog.Any("err", err))
 		return done, err
@@ -158,20 +158,29 @@ func (r *reloader) openChangedFiles(next *activeConfig) (switches []func(), err 
 }
 
 // reloadFiles reloads files whose content may have changed, or that were moved (log rotation).
-func (r *reloader) reloadFiles() {
+// It logs each failure, and returns a warning for it.
+func (r *reloader) reloadFiles() (warnings []string) {
+	warn := func(key string, err error) {
+		if err != nil {
+			warnings = append(warnings, fmt.Sprintf("cannot reload %s, so the previous one stays in use: %v", key, err))
+		}
+	}
+
 	if r.certs.keys != nil {
-		_ = r.certs.keys.Reload() // logs its errors
+		warn("cert_file", r.certs.keys.Reload())
 	}
 	if r.certs.httpCert != nil {
-		_ = r.certs.httpCert.Reload()
+		warn("http_cert_file", r.certs.httpCert.Reload())
 	}
 	if r.certs.queryCert != nil {
-		_ = r.certs.queryCert.Reload()
+		warn("query_cert_file", r.certs.queryCert.Reload())
 	}
 
 	if err := r.audit.Reopen(); err != nil {
 		r.log.Error("failed to reopen the audit file, the old one stays in use", slog.Any("err", err))
+		warn("audit_file", err)
 	}
+	return warnings
 }
 
 // applyConfig activates next in all components. Only the settingsFollower calls it.

@@ -79,4 +79,7 @@ func TestHTTPCertificate(t *testing.T) {
 	Must(t, eidertest.Until("the node presents the renewed certificate", func() bool {
 		return request("GET", "/health", "").cert.NotAfter.Equal(expires)
 	}))
+
+	Must(t, os.WriteFile(cert.Cert, []byte("broken"), 0o600))
+	WantTexts(t, Run(t, c, "config", "reload", "-n", node.ID), "cannot reload http_cert_file")
 }
