@@ -48,6 +48,12 @@ func Tail() *cli.Command {
 }
 
 func tailQueries(ctx context.Context, c *cli.Context, node *client.Client, t tail.Filter) error {
+	status, err := node.Status(ctx)
+	if err != nil {
+		return err
+	}
+	output.Notice(c, "watching only the queries to node %s", status.ID)
+
 	show := func(q tail.Query) error { return output.JSON(c, q) }
 	if !c.Bool("json") {
 		show = (&tailColumns{out: c.App.Writer}).printQuery
