@@ -119,7 +119,8 @@ type lookupResult struct {
 }
 
 // getLookup responds with the responses of nodes to a query. Callers of role rules can only look up
-// names in their zones, and get no records of other zones, to which a CNAME may lead.
+// names in their zones, and get no records of other zones, to which a CNAME may lead. Limited
+// callers get only their own records.
 func getLookup(c *endpoint.Call, view operator.Reader) error {
 	q, err := parseLookup(c)
 	if err != nil {
@@ -129,6 +130,9 @@ func getLookup(c *endpoint.Call, view operator.Reader) error {
 	if c.IsRestricted() {
 		if err := checkRestrictedLookup(c, view, &q); err != nil {
 			return err
+		}
+		q.IsDataVisible = func(owner record.Name, t record.Type, data []byte) bool {
+			return !endpoint.IsAnswerOfOthers(view, owner, t, data)
 		}
 	}
 	q.IsVisible = func(owner record.Name, t record.Type) bool {

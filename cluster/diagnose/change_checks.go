@@ -138,16 +138,42 @@ func (e *examination) cutAboveAddition(op *record.Op) record.Name {
 	}
 
 	cut := e.cutAboveOwner(op)
-	if cut == "" || e.get(op.Owner, op.Type) != nil {
-		return ""
-	}
-
-	isDelegation := (op.Type == record.TypeNS || op.Type == record.TypeDS) && len(cut) == len(op.Owner)
-	isGlue := isAddress(op.Type) && slices.ContainsFunc(e.servers(cut), op.Owner.Equal)
-	if isDelegation || isGlue {
+	if cut == "" || e.get(op.Owner, op.Type) != nil || e.belongsToCut(op, cut) {
 		return ""
 	}
 	return cut
+}
+
+// belongsToCut reports whether an op concerns the delegation at a cut, or its glue.
+func (e *examination) belongsToCut(op *record.Op, cut record.Name) bool {
+	isDelegation := (op.Type == record.TypeNS || op.Type == record.TypeDS) && len(cut) == len(op.Owner)
+	isGlue := isAddress(op.Type) && slices.ContainsFunc(e.servers(cut), op.Owner.Equal)
+	return isDelegation || isGlue
+}
+
+// writesBehindCut takes the place of changesBehindCut for a restricted caller, whose records go to
+// the parent zone if it has no access rule for the child zone.
+func writesBehindCut(e *examination, op *record.Op) (record.Name, bool) {
+	if !e.isRestricted || !op.WritesRecords() || !e.start(e.opZone, "") {
+		return "", false
+	}
+
+	cut := e.cutAboveOwner(op)
+	return op.Owner, cut != "" && !e.belongsToCut(op, cut)
+}
+
+// findHiddenWrite names only what the caller has written, since it may not read the rest of the zone.
+func findHiddenWrite(e *examination) {
+	if !e.isApplied {
+		return
+	}
+
+	op := e.probe.source
+	if cut := e.cutAbove(op.Owner); cut != "" && !e.belongsToCut(op, cut) {
+		cause := fmt.Sprintf("%s %s is stored in the zone %s, but hidden by a delegation, a child zone or a DNAME record",
+			op.Owner, zonefile.TypeString(op.Type), e.zone.Apex)
+		e.report(op.Owner, cause, "to change the response, you need access to the zone that serves the name")
+	}
 }
 
 // cutsOfDroppedGlue returns the cuts above the name servers that an op removes from NS records.

@@ -24,6 +24,8 @@ type Query struct {
 	Node   string     // ID of a member; empty: all members
 	// IsVisible reports whether the result may contain a record.
 	IsVisible func(owner record.Name, t record.Type) bool
+	// IsDataVisible is a further condition, on the data of a record in wire format. It may be nil.
+	IsDataVisible func(owner record.Name, t record.Type, data []byte) bool
 }
 
 // LookupResult contains the responses of nodes to a query.
@@ -82,7 +84,7 @@ func (in *Inspector) Lookup(ctx context.Context, q Query) (LookupResult, error) 
 	for _, r := range in.requestAll(ctx, ids, request{Query: packet, From: q.From}) {
 		node := NodeResponse{Node: r.node, Records: []ResponseRecord{}}
 		if r.err == nil {
-			r.err = node.parse(r.Message, q.IsVisible)
+			r.err = node.parse(r.Message, q.mayShow)
 		}
 		node.Error = r.errorText()
 		out.Nodes = append(out.Nodes, node)
@@ -94,8 +96,29 @@ func (in *Inspector) Lookup(ctx context.Context, q Query) (LookupResult, error) 
 	return out, nil
 }
 
+// mayShow reports whether the result may contain a record.
+func (q *Query) mayShow(rr dns.RR) bool {
+	h := rr.Header()
+	covered := record.Type(h.Rrtype)
+	if sig, ok := rr.(*dns.RRSIG); ok {
+		covered = record.Type(sig.TypeCovered)
+	}
+
+	owner, err := record.ParseName(h.Name)
+	if err != nil || !q.IsVisible(owner, covered) {
+		return false
+	}
+	if q.IsDataVisible == nil {
+		return true
+	}
+
+	wire := make([]byte, dns.Len(rr)+1)
+	end, err := dns.PackRR(rr, wire, 0, nil, false) // sets h.Rdlength
+	return err == nil && q.IsDataVisible(owner, record.Type(h.Rrtype), wire[end-int(h.Rdlength):end])
+}
+
 // parse fills in the content of a DNS message.
-func (r *NodeResponse) parse(packet []byte, isVisible func(record.Name, record.Type) bool) error {
+func (r *NodeResponse) parse(packet []byte, isVisible func(dns.RR) bool) error {
 	var m dns.Msg
 	if err := m.Unpack(packet); err != nil {
 		return fmt.Errorf("cannot display the response: %w", err)
@@ -114,16 +137,12 @@ func (r *NodeResponse) parse(packet []byte, isVisible func(record.Name, record.T
 				continue
 			}
 
-			h := rr.Header()
-			t := record.Type(h.Rrtype)
-			if sig, ok := rr.(*dns.RRSIG); ok {
-				t = record.Type(sig.TypeCovered)
-			}
-			if owner, err := record.ParseName(h.Name); err != nil || !isVisible(owner, t) {
+			if !isVisible(rr) {
 				r.Hidden++
 				continue
 			}
 
+			h := rr.Header()
 			fields := strings.SplitN(rr.String(), "\t", 5) // owner, TTL, class, type, data
 			r.Records = append(r.Records,
 				ResponseRecord{section.name, h.Name, h.Ttl, zonefile.TypeString(record.Type(h.Rrtype)), fields[len(fields)-1]})

@@ -56,6 +56,27 @@ func isZoneData(apex, name record.Name, t record.Type) bool {
 	return (t == record.TypeSOA || t == record.TypeNS) && name.Equal(apex)
 }
 
+// IsAnswerOfOthers reports whether the caller is limited in the zone of a record in a DNS response,
+// and owns neither that record nor a wildcard with its data.
+func IsAnswerOfOthers(view operator.Reader, name record.Name, t record.Type, data []byte) bool {
+	zone, ok := record.ZoneFor(view, name, t)
+	if !ok || !IsLimited(view, zone.Apex) || isZoneData(zone.Apex, name, t) {
+		return false
+	}
+
+	isOwnAt := func(at record.Name) bool { return record.HasRData(t, draft.RRsetIn(view, zone.ID, at, t).Data, data) }
+	if len(draft.RRsetIn(Unrestricted(view), zone.ID, name, t).Data) > 0 {
+		return !isOwnAt(name)
+	}
+
+	for at := name; !at.Equal(zone.Apex); at = at.Parent() {
+		if isOwnAt(at.Parent().Below("*")) {
+			return false
+		}
+	}
+	return true
+}
+
 // AtName returns a view for reading one name. Its iterators may end after that name: those of a
 // limited caller would otherwise skip the records of others up to the end of the zone. The result
 // shares its data with view, so closing one closes both.
