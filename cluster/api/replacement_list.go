@@ -278,6 +278,7 @@ func (l *replacementList) withSteps(entry client.Replacement, set *operator.Stor
 	}
 
 	entry.Diff = slices.Concat(diffLinesOf("-", set.RRset, removed), diffLinesOf("+", set.RRset, added))
+	entry.Warnings = diagnose.StalePTRWarnings(l.view, record.RRset{Owner: set.Owner, Type: set.Type, Data: removed})
 	return entry
 }
 

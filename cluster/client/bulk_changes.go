@@ -103,6 +103,8 @@ type Replacement struct {
 	Records []string `json:"records,omitempty"`
 	// LostOwners lists the owners from which force takes records.
 	LostOwners []record.OwnerID `json:"lost_owners,omitempty"`
+	// Warnings describes the PTR records that stay at the old addresses.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Replace applies replacements in one transaction, if their RRsets have not changed since they were listed.

@@ -127,10 +127,18 @@ func (c *comparison) compareOwnership(was, is record.Claim) {
 	}
 }
 
-// findWarnings checks the new records, in the context of the resulting zone.
+// findWarnings checks the new records and those that they replace, in the context of the resulting zone.
 func (c *comparison) findWarnings() {
 	is := record.RRset{Owner: c.is.Owner, Type: c.is.Type, Data: c.is.Data}
 	for _, text := range diagnose.RRsetWarnings(c.After, is, c.was.Data) {
+		c.warn(c.subject, text)
+	}
+
+	if len(record.WithoutRDataFold(is.Type, is.Data, c.was.Data)) == 0 {
+		return
+	}
+	replaced := record.RRset{Owner: is.Owner, Type: is.Type, Data: record.WithoutRDataFold(is.Type, c.was.Data, is.Data)}
+	for _, text := range diagnose.StalePTRWarnings(c.After, replaced) {
 		c.warn(c.subject, text)
 	}
 }

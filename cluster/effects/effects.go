@@ -7,6 +7,7 @@ package effects
 import (
 	"regexp"
 	"slices"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/history"
@@ -24,6 +25,9 @@ type Report struct {
 	Warnings  []Warning        `json:"warnings,omitempty"`
 	Overrides []Override       `json:"overrides,omitempty"`
 	Events    []history.Event  `json:"events,omitempty"` // changes outside of zones, such as access rules and views
+
+	// RetainedSeconds has the time for which each deleted zone can be restored, or 0 if it cannot.
+	RetainedSeconds map[string]int64 `json:"retained_seconds,omitempty"`
 }
 
 // ResultingRRset is a changed RRset as it will be. It has no records if it is removed.
@@ -111,6 +115,9 @@ func (d *DryRun) Report() Report {
 	}
 
 	for i := range d.Entries {
+		if d.Entries[i].Deleted {
+			r.describeRetention(&d.Entries[i])
+		}
 		for _, text := range d.Entries[i].Warnings {
 			if !slices.Contains(d.Entries[i].Repeated, text) {
 				r.warn(Subject{Zone: d.Entries[i].Zone}, text)
@@ -118,7 +125,11 @@ func (d *DryRun) Report() Report {
 		}
 	}
 	for _, text := range d.Notes {
-		r.warn(Subject{}, r.withoutWarnings(text))
+		var subject Subject
+		if (record.Result{Reason: text}).HasSerialNote() { // lets clients that expect this note recognize it
+			subject.Type = zonefile.TypeString(record.TypeSOA)
+		}
+		r.warn(subject, r.withoutWarnings(text))
 	}
 
 	for _, v := range d.Violations {
@@ -209,6 +220,22 @@ func (r *reporter) describeRRset(zone record.Zone, name record.Name, t record.Ty
 		c.describeUnlistedAttributes()
 	}
 	c.findWarnings()
+}
+
+// describeRetention adds the time for which the zone of a deletion can be restored.
+func (r *reporter) describeRetention(deletion *history.ChangeEntry) {
+	var retention time.Duration
+	apex, _ := record.ParseName(deletion.Zone)
+	for _, version := range r.After.KeptOf(apex) {
+		if version.Deleted && version.Index > r.Before.Index() {
+			retention = r.After.KeptUntil(&version).Sub(time.Unix(0, version.Time))
+		}
+	}
+
+	if r.out.RetainedSeconds == nil {
+		r.out.RetainedSeconds = map[string]int64{}
+	}
+	r.out.RetainedSeconds[deletion.Zone] = int64(retention / time.Second)
 }
 
 // describeAutomaticPTR adds the effect of an op, if the views contain its zone and its hosts.

@@ -210,6 +210,17 @@ func (run *replaceRun) show(planned, skipped []client.Replacement) {
 		output.Notice(c, "skipped (%s): %s", reason, output.ListSome(byReason[reason]))
 	}
 	warnAboutLostOwners(c, planned)
+	if output.DryRunOf(c) == nil { // the result of a dry run has the same warnings
+		warnAboutPTRs(c, planned)
+	}
+}
+
+func warnAboutPTRs(c *cli.Context, planned []client.Replacement) {
+	for i := range planned {
+		for _, text := range planned[i].Warnings {
+			output.Warning(c, "%s", text)
+		}
+	}
 }
 
 func warnAboutLostOwners(c *cli.Context, planned []client.Replacement) {
