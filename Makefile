@@ -175,9 +175,11 @@ lint: $(BIN)/golangci-lint pages ## golangci-lint, pinned; the tests of layout a
 	$(BIN)/golangci-lint run ./...
 	$(TEST) $(call tests,Lint)
 
-pages: $(BIN)/node_modules ## check the types and the layout of the web interface's files (needs npm)
+pages: $(BIN)/node_modules $(BIN)/openapi-typescript/node_modules ## check the types and the layout of the web interface's files (needs npm)
+	$(GO) run ./cmd/internal/openapi > $(BIN)/openapi.json
+	$(BIN)/openapi-typescript/node_modules/.bin/openapi-typescript $(BIN)/openapi.json -o $(BIN)/openapi.d.ts
 	$(BIN)/node_modules/.bin/tsc -p cluster/api/web
-	$(BIN)/node_modules/.bin/prettier --log-level warn --check 'cluster/api/web/ui/**/*.{js,css}' 'cmd/eider/internal/manual/*.{js,css}'
+	$(BIN)/node_modules/.bin/prettier --log-level warn --check 'cluster/api/web/**/*.{js,ts,css}' 'cmd/eider/internal/manual/*.{js,css}'
 
 apidiff: $(BIN)/apidiff ## fail if an exported Go identifier of a release was removed or changed
 	$(BIN)/apidiff $$(grep -oE '[0-9a-f]{7,}' store/record/releases.go)

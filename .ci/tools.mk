@@ -24,6 +24,11 @@ $(BIN)/node_modules:
 	@mkdir -p $(BIN)
 	npm install --no-audit --no-fund --silent --prefix $(BIN) typescript@7.1.2 prettier@3.10.3 axe-core@4.14.1
 
+# The generator of the API's types needs the library of TypeScript 5, so it has its own directory.
+$(BIN)/openapi-typescript/node_modules:
+	@mkdir -p $(@D)
+	npm install --no-audit --no-fund --silent --prefix $(@D) openapi-typescript@7.13.0 typescript@5.9.3
+
 $(BIN)/golangci-lint:
 	$(call install,$(LINT))
 

@@ -199,3 +199,6 @@ func (s *Server) getOpenAPI(c *endpoint.Call) error {
 	_, _ = c.W.Write(s.openAPI()) // ignore clients that have disconnected
 	return nil
 }
+
+// OpenAPI returns the OpenAPI document of all routes, without the version of a node.
+func OpenAPI() []byte { return New(Options{}).openAPI() }

@@ -7,6 +7,7 @@ import (
 	"path"
 	"reflect"
 	"strings"
+	"time"
 	"unicode"
 )
 
@@ -25,6 +26,11 @@ type SchemaProvider interface {
 	Form(direction Direction) Object
 }
 
+// encodedAsOther is implemented by types whose method MarshalJSON encodes a value of another type.
+type encodedAsOther interface {
+	JSONType() reflect.Type
+}
+
 // schemas contains the JSON Schemas of named structs. If two packages have a type with the same
 // name, the second schema also contains the package name.
 type schemas struct {
@@ -37,6 +43,7 @@ type schemas struct {
 // renamed. Keys are written like "tokens.Token", or like "TokensToken" for the name that a type
 // gets if another one has the same name.
 var schemaNames = map[string]string{
+	"access.ruleJSON":              "AccessRule",
 	"alias.UnresolvedTarget":       "Missing",
 	"notify.LaggingSecondary":      "Late",
 	"notify.SecondaryStatus":       "Place",
@@ -101,8 +108,18 @@ var (
 
 // schema returns the schema of a type as encoding/json encodes it.
 func (s schemas) schema(t reflect.Type, direction Direction) Object {
+	if t.Kind() == reflect.Pointer {
+		return s.schema(t.Elem(), direction)
+	}
+
 	if custom, ok := reflect.Zero(t).Interface().(SchemaProvider); ok {
 		return custom.Form(direction)
+	}
+	if t == reflect.TypeFor[time.Time]() && direction == Responses {
+		return Object{"type": "string", "format": "date-time"}
+	}
+	if custom, ok := reflect.Zero(t).Interface().(encodedAsOther); ok && direction == Responses {
+		return s.schema(custom.JSONType(), direction)
 	}
 	if t.Implements(marshalerType) {
 		return Object{} // unknown encoding
@@ -117,8 +134,6 @@ func (s schemas) schema(t reflect.Type, direction Direction) Object {
 		return typed("string")
 	}
 	switch t.Kind() {
-	case reflect.Pointer:
-		return s.schema(t.Elem(), direction)
 	case reflect.Slice:
 		if t.Elem().Kind() == reflect.Uint8 {
 			return Object{"type": []string{"string", "null"}} // in base64

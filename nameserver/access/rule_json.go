@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"reflect"
 	"slices"
 	"time"
 
@@ -39,6 +40,9 @@ type ruleJSON struct {
 	Narrow  bool `json:"narrow,omitempty"`  // needs record.NarrowReadLevel
 	Members bool `json:"members,omitempty"` // needs record.CatalogFeedLevel
 }
+
+// JSONType returns the type that MarshalJSON encodes, for the OpenAPI document.
+func (Rule) JSONType() reflect.Type { return reflect.TypeFor[ruleJSON]() }
 
 // MarshalJSON returns the format that UnmarshalJSON parses.
 func (r Rule) MarshalJSON() ([]byte, error) {

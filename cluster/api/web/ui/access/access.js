@@ -19,14 +19,10 @@ import { openCreate, openEditRule, openForm, showKey } from './create_access.js'
 import { openRoleForm } from './user_role.js';
 
 /**
- * @typedef {{name: string, role: string, made: string, expires?: string, previous_expires?: string}} Token
- * @typedef {{name: string, role: string, made: string, invited?: string, password: boolean, factor?:
- * boolean}} User
- * @typedef {{name: string, algorithm: string, settings?: number}} Key
- * @typedef {{id?: number, zone?: string, zones?: string[], key?: string, token?: string, person?: string, group?: string,
- * principal?: string, realm?: string, replace_ptr?: boolean, prefixes?: string[], tls?: boolean, hidden?: boolean, view?: string,
- * allow: string[], owner: string, types?: string[], own?: boolean, shared?: boolean, narrow?: boolean, expires?: number,
- * members?: boolean}} Rule
+ * @typedef {API['Token']} Token
+ * @typedef {API['Person']} User
+ * @typedef {API['KeyInfo']} Key
+ * @typedef {API['AccessRule']} Rule
  * @typedef {import('../shared/dom.js').Kid} Kid
  */
 
@@ -109,14 +105,14 @@ const menuItem = (text, title, onclick) => h('button', { key: text, type: 'butto
 const listColumns = {
   tokens: {
     columns: [t.valid],
-    row: (x) => ({
+    row: (/** @type {Token} */ x) => ({
       cells: [[tokenValidity(x), previousSecret(x)]],
       more: menuItem(t.addKind.rotate, t.rotateToken(x.name), () => openCreate('rotate', x.name)),
     }),
   },
   people: {
     columns: [t.password],
-    row: (x) => ({
+    row: (/** @type {User} */ x) => ({
       cells: [[x.password ? t.isSet : x.invited ? t.invited(formatDate(x.invited)) : t.notSet, x.factor && t.withFactor]],
       more: [
         menuItem(t.addKind.reset, t.reset(x.name), () => openCreate('reset', x.name)),
@@ -127,7 +123,10 @@ const listColumns = {
   },
   keys: {
     columns: [],
-    row: (x) => ({ cells: [], more: menuItem(t.menuItems.showSecret, t.showSecret(withoutDot(x.name)), () => showKey(x.name)) }),
+    row: (/** @type {Key} */ x) => ({
+      cells: [],
+      more: menuItem(t.menuItems.showSecret, t.showSecret(withoutDot(x.name)), () => showKey(x.name)),
+    }),
   },
   rules: { columns: [], row: () => ({ cells: [] }) },
 };
@@ -173,15 +172,15 @@ const ruleItems = (rules, client) =>
 const rowMenu = (kind, name, ...items) =>
   h('div.row-menu', null, menu(`menu-${kind}-${encodeURIComponent(name)}`, { class: 'quiet', 'aria-label': t.actionsFor(name) }, ...items));
 
-/** @param {Kind} kind @param {any} x a credential @param {Rule[]} rules those to show @param {boolean} isUseless */
+/** @param {Kind} kind @param {{name: string} & Partial<Token & User & Key>} x a credential @param {Rule[]} rules those to show @param {boolean} isUseless */
 function credentialRow(kind, x, rules, isUseless) {
   const name = kind === 'keys' ? withoutDot(x.name) : x.name;
   const { cells, more } = listColumns[kind].row(x);
   const canDisconnect = kind !== 'rules' && dependsOnRules(x) && rules.length > 0;
   const permissions = [
-    isUseless ? h('span.badge.off', null, t.noPermissions) : !dependsOnRules(x) && capitalize(t.roles[x.role] ?? x.role),
+    isUseless ? h('span.badge.off', null, t.noPermissions) : x.role && !dependsOnRules(x) && capitalize(t.roles[x.role] ?? x.role),
     ...rules.map((r) => ruleLine(r, [r.prefixes?.join(', '), r.tls && t.overTLS, !dependsOnRules(x) && t.ruleHasNoEffect])),
-    x.settings > 0 && h('div', null, t.usedBySettings(x.settings)),
+    x.settings ? h('div', null, t.usedBySettings(x.settings)) : null,
   ];
   const actions = rowMenu(
     kind,
@@ -245,12 +244,7 @@ function section(kind, groups) {
   );
 }
 
-const permissionQuery = {
-  name: '',
-  type: 'A',
-  error: '',
-  answer: /** @type {{zone: string, rules: {rule: Rule}[], tokens: Token[], people: User[]} | null} */ (null),
-};
+const permissionQuery = { name: '', type: 'A', error: '', answer: /** @type {API['mayBody'] | null} */ (null) };
 
 /** @param {Event} event */
 async function queryPermissions(event) {

@@ -10,7 +10,7 @@ import { announce, redraw, showDialog } from '../shared/state.js';
 import { sentence, t } from '../shared/text.js';
 import { lifetimes, reachable, showSecret } from './create_access.js';
 
-/** @type {{id: string, title: string, purpose: keyof typeof t.connectPurposes}[]} */
+/** @type {API['Client'][]} */
 let clients = [];
 const empty = { client: '', zone: '', names: '', address: '', credential: '', life: '', error: '', at: '', busy: false };
 const form = { ...empty, allZones: false, force: false, mayForce: false };
@@ -36,21 +36,21 @@ export async function openConnect({ client = 'certbot', name = '' } = {}) {
   showDialog(connectDialog);
 }
 
-/** Adds the remaining batches of zones to the catalog, and describes the result. @param {any} got @param {object} body */
+/** Adds the remaining batches of zones to the catalog, and describes the result. @param {API['Connection']} got @param {object} body */
 async function addAllZones(got, body) {
   let { added = 0, left_out: leftOut = [] } = got;
   try {
     for (let batch = got; batch.next;) {
       showSecret(t.connectClient, t.addingZones(added), '');
-      batch = await requestJSON('POST', '/eider/v1/connect', { ...body, after: batch.next });
+      batch = /** @type {API['Connection']} */ (await requestJSON('POST', '/eider/v1/connect', { ...body, after: batch.next }));
       [added, leftOut] = [added + (batch.added ?? 0), leftOut.concat(batch.left_out ?? [])];
     }
   } catch (e) {
     return [t.catalogIncomplete(added), sentence(/** @type {Error} */ (e).message)];
   }
-  const reasons = Map.groupBy(/** @type {{zone: string, reason: string}[]} */ (leftOut), (z) => z.reason);
+  const reasons = Map.groupBy(leftOut, (z) => z.reason);
   return [
-    t.addedToCatalog(added, withoutDot(got.catalog)),
+    t.addedToCatalog(added, withoutDot(got.catalog ?? '')),
     ...[...reasons].map(([reason, all]) =>
       t.leftOut(
         reason,
@@ -60,7 +60,7 @@ async function addAllZones(got, body) {
   ];
 }
 
-/** @param {{text: string, usage: string, kind: string, credential: string, existed: boolean, catalog?: string}} got @param {object} body */
+/** @param {API['Connection']} got @param {object} body */
 async function showText(got, body) {
   const userTitle = got.existed ? t.connectClient : t.inviteLink(got.credential);
   const title = got.kind === 'user' ? userTitle : t.textFor(clients.find((c) => c.id === form.client)?.title ?? '');
@@ -83,7 +83,7 @@ async function submit(event) {
     life: purpose() === 'address' ? form.life : '',
     ...(isForAllZones() && { names: [], all_zones: true, force: form.force }),
   };
-  const done = (/** @type {any} */ got) => showText(got, body);
+  const done = (/** @type {API['Connection']} */ got) => showText(got, body);
   try {
     await submitAction({ title: t.connectClient, button: t.connect, method: 'POST', path: '/eider/v1/connect', body, done });
   } catch (e) {

@@ -120,14 +120,15 @@ const loopbackOrigin = /^https?:\/\/(localhost|127[\d.]+|\[::1\])(:\d+)?(?=\/)/;
 /** Replaces a loopback address in a link by the address of this page, so that other users can open it. @param {string} link */
 export const reachable = (link) => link.replace(loopbackOrigin, location.origin);
 
-/** @param {any} got the response to the form */
+/** @param {Partial<API['NewPerson'] & API['NewToken'] & API['AdminKey'] & API['Connection']>} got the response to the form */
 function showCreated(got) {
+  const { name = '', usage = '', text = '', algorithm = '' } = got;
   load();
   const previous = got.previous_expires ? ` ${t.previousSecret(formatTime(got.previous_expires))}` : '';
   if (got.link) showInvitation(got);
-  else if (got.credential) showSecret(t.inviteLink(got.credential), sentence(got.usage), reachable(got.text));
-  else if (got.token && got.name) showSecret(t.newToken(got.name), t.newTokenHelp + previous, got.token);
-  else if (got.secret) showSecret(t.keySecret(withoutDot(got.name)), t.keySecretHelp(got.algorithm), got.secret);
+  else if (got.credential) showSecret(t.inviteLink(got.credential), sentence(usage), reachable(text));
+  else if (got.token && name) showSecret(t.newToken(name), t.newTokenHelp + previous, got.token);
+  else if (got.secret) showSecret(t.keySecret(withoutDot(name)), t.keySecretHelp(algorithm), got.secret);
   else announce(t.done);
 }
 
@@ -155,8 +156,8 @@ async function submit(event) {
   redraw();
 }
 
-/** @param {{name: string, link: string, until: string}} user */
-export const showInvitation = ({ name, link, until }) =>
+/** @param {Partial<API['NewPerson']>} user */
+export const showInvitation = ({ name = '', link = '', until = '' }) =>
   showSecret(t.inviteLink(name), t.inviteLinkHelp(formatTime(until)), reachable(link));
 
 /** @param {string} name of the key */

@@ -13,7 +13,7 @@ import { openForm, showInvitation } from './create_access.js';
 const newUser = '';
 
 const form = { zone: '', owner: '', type: '', who: newUser, name: '', scope: 'exact', types: '', error: '', busy: false };
-/** The invitation is shown once the rule exists. @type {Parameters<typeof showInvitation>[0] | null} */
+/** The invitation is shown once the rule exists. @type {API['NewPerson'] | null} */
 let invited = null;
 
 /** @param {string} zone @param {{name: string, type: string}} set */
@@ -32,7 +32,7 @@ const inviteUser = () =>
     method: 'POST',
     path: '/eider/v1/people',
     body: { name: form.name.trim(), role: 'rules' },
-    done: async (user) => {
+    done: async (/** @type {API['NewPerson']} */ user) => {
       invited = user;
       form.busy = true;
       showDialog(grantDialog);

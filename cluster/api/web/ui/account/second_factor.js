@@ -6,7 +6,7 @@ import { h } from '../shared/dom.js';
 import { redraw, announce, showDialog, state } from '../shared/state.js';
 import { t } from '../shared/text.js';
 
-/** @typedef {{secret: string, url: string, qr: string[]}} Offer */
+/** @typedef {API['factorOffer']} Offer */
 
 const form = { password: '', code: '', error: '', busy: false, offer: /** @type {Offer | null} */ (null) };
 /** New recovery codes. They are shown once. @type {string[]} */
@@ -18,12 +18,17 @@ async function reloadSession() {
   redraw();
 }
 
-/** @param {string} path @param {Record<string, string>} [more] @returns {Promise<any>} the response, or null after an error */
+/**
+ * Returns the response, or null after an error.
+ * @template {string} Path
+ * @param {Path} path
+ * @param {Record<string, string>} [more]
+ */
 async function send(path, more) {
   Object.assign(form, { busy: true, error: '' });
   redraw();
   try {
-    return (await requestJSON('POST', path, { password: form.password, code: form.code.trim(), ...more })) || {};
+    return await requestJSON('POST', path, { password: form.password, code: form.code.trim(), ...more });
   } catch (e) {
     form.error = e instanceof Failure && e.body?.code ? t.wrongCode : /** @type {Error} */ (e).message;
     return null;
@@ -113,7 +118,7 @@ const removeDialog = () =>
       {
         onsubmit: async (/** @type {Event} */ e) => {
           e.preventDefault();
-          if (!(await send('/eider/v1/account/factor/remove'))) return;
+          if ((await send('/eider/v1/account/factor/remove')) === null) return;
           showDialog(null);
           announce(t.done);
           await reloadSession();

@@ -6,7 +6,7 @@ import { h } from '../shared/dom.js';
 import { redraw, announce, state } from '../shared/state.js';
 import { t, userName } from '../shared/text.js';
 
-/** @typedef {{id: string, who: string, begun: string, until: string, from?: string, browser?: string, current?: boolean}} Session */
+/** @typedef {API['BrowserSession']} Session */
 
 const view = { list: /** @type {Session[]} */ ([]), error: '' };
 

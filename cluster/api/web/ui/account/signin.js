@@ -27,7 +27,7 @@ let provider;
 export async function loadProvider() {
   if (provider !== undefined) return;
   provider = '';
-  provider = (await get('/eider/v1/signin').catch(() => ({}))).openid ?? '';
+  provider = (await get('/eider/v1/signin').catch(() => null))?.openid ?? '';
   redraw();
 }
 

@@ -22,7 +22,7 @@ import { announce, redraw, showDialog, state } from '../shared/state.js';
 import { nodeName, sentence, t } from '../shared/text.js';
 
 /**
- * @typedef {{id: string, host: string, format: string, paused: boolean}} Target
+ * @typedef {API['AlertTarget']} Target
  * @typedef {{text: string, failed?: boolean, running?: boolean}} Test
  */
 

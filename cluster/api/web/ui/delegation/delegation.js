@@ -16,7 +16,7 @@ const reloadInterval = 10_000; // ms; the DS record becomes ready without an eve
 const view = { zone: '', read: 0, signing: /** @type {import('../dnssec/signing.js').Signing | null} */ (null), error: '' };
 
 /**
- * @typedef {{status: string, checks: {subject: string, status: string, text: string}[], servers: {name: string, error?: string}[]}} Report
+ * @typedef {API['DelegationReport']} Report
  */
 
 const verification = { zone: '', busy: false, time: 0, error: '', report: /** @type {Report | null} */ (null) };

@@ -14,15 +14,10 @@ import { formatTime, number, sentence, t } from '../shared/text.js';
 import { loadStates } from '../zones/zone_states.js';
 
 /**
- * @typedef {{who: string, what: string, text: string, until?: string}} Step
- * @typedef {{tag: number, algorithm: number, algorithm_name: string, ds: string, digest: string,
- * ds_sha384: string, dnskey: string, flags: number, public_key: string}} Forms
- * @typedef {{tag: number, algorithm: number, ksk?: boolean, zsk?: boolean, other?: boolean, shown?:
- * boolean, signs?: boolean, asked?: boolean, leaves?: boolean, kept?: boolean, made?: string}} Key
- * @typedef {{zone: string, serial: number, state: string, policy: string, secure?: boolean, bogus?:
- * boolean, keys?: Key[], expires?: string, steps?: Step[], ds?: Forms[], early?: boolean, until?:
- * string, parent_ds?: string, parent_checked?: string, ds_withheld?: string, unsigned_parent?: string, looks?: boolean,
- * above?: {zone: string}}} Signing
+ * @typedef {API['Step']} Step
+ * @typedef {API['DSForms']} Forms
+ * @typedef {API['Key']} Key
+ * @typedef {API['SignedZone']} Signing
  */
 
 /** Reload interval in ms while the page is shown; keys also change over time. */
@@ -38,7 +33,7 @@ const view = {
   checking: false,
   /** The progress or the result of the last check of the DS record. */
   dsCheck: '',
-  /** @type {{signatures: number, problems?: string[]} | null} */
+  /** @type {API['Report'] | null} */
   report: null,
 };
 
@@ -79,7 +74,7 @@ async function checkDS() {
   view.dsCheck = t.verifying;
   redraw();
   const text = await get(`${zonePath(zone)}/delegation`).then(
-    (report) => report.checks.at(-1).text,
+    (report) => report.checks.at(-1)?.text ?? '',
     (e) => e.message,
   );
   if (view.zone !== zone) return;
@@ -130,7 +125,7 @@ async function enableDNSSEC(dnssec, back) {
   const { route } = state;
   const got = await get(`${zonePath(view.zone)}/settings`).catch(() => null);
   if (state.route !== route) return;
-  const isOffered = got?.settings.some((/** @type {import('../settings/settings.js').Setting} */ s) => s.key === 'parent' && !s.set);
+  const isOffered = got?.settings.some((s) => s.key === 'parent' && !s.set);
   const choice = { parent: isOffered };
   const words = {
     title: t.signTitle(displayName(view.zone)),

@@ -119,7 +119,6 @@ async function loadLines(e) {
   const key = keyOf(e);
   if (typeof opened.get(key) === 'object' || e.start || e.deleted || e.event) return;
   try {
-    /** @type {{changes: Entry[]}} */
     const got = await get(`${zonePath(e.zone)}/history?diff=1&limit=1&before=${e.index + 1}`); // all changes of the log entry
     const found = got.changes.find((one) => keyOf(one) === key);
     opened.set(key, found ? { ...found, read_only: isRestricted() && (await hasReadOnlyRRset(e)) } : t.leftHistory);
@@ -139,7 +138,7 @@ function reload() {
 const kindsWithValues = ['setting', 'config', 'dnssec', 'view', 'template'];
 
 /** @param {import('./history_text.js').Event} event */
-function eventDetails({ kind, text, before = '', after = '' }) {
+function eventDetails({ kind, text = '', before = '', after = '' }) {
   const lines = [
     { sign: '-', data: before },
     { sign: '+', data: after },

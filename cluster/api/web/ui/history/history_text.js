@@ -10,12 +10,9 @@ import { t, userName } from '../shared/text.js';
 import { relativeOwner } from '../shared/view_records.js';
 
 /**
- * @typedef {import('../shared/change_lines.js').ZoneDiff & import('./undo.js').ChangeRef & {time: string, by?: string,
- *   reason?: string, owned_by?: string, to: number, automatic?: boolean,
- *   again?: boolean, recreated?: boolean, annotated?: number, undone?: string, rrsets?: string[], more?: number,
- *   read_only?: boolean, event?: Event}} Entry
+ * @typedef {API['ChangeEntry'] & {read_only?: boolean}} Entry
  * A change of something other than records. Its entry may have no zone.
- * @typedef {{kind: string, name?: string, action: string, text: string, before?: string, after?: string}} Event
+ * @typedef {API['Event']} Event
  * The entries of one commit, oldest first.
  * @typedef {Entry[]} Commit
  */
@@ -44,7 +41,7 @@ const maxRequests = 10;
 export async function loadPage(url, before) {
   const page = { entries: /** @type {Entry[]} */ ([]), next: before };
   for (let i = 0; i === 0 || (i < maxRequests && page.next && toCommits(page.entries).length < minCommits); i++) {
-    const got = await get(url + (page.next ? `&before=${page.next}` : ''));
+    const got = /** @type {API['changesPage']} */ (await get(url + (page.next ? `&before=${page.next}` : '')));
     Object.assign(page, { entries: page.entries.concat(got.changes), next: got.next ?? 0 });
   }
   return page;
@@ -74,7 +71,7 @@ function describeRecords(e) {
 
 /** @param {Entry} e @param {boolean} namesZone */
 function describe(e, namesZone) {
-  if (e.event) return shorten(e.event.text, maxEventText);
+  if (e.event) return shorten(e.event.text ?? '', maxEventText);
   const zone = namesZone ? displayName(e.zone) : t.theZone;
   if (e.deleted || e.start) return `${e.deleted ? t.wasDeleted : t.wasCreated} ${zone}`;
   if (e.again) return `${e.recreated || e.added || e.removed ? t.wasCreatedAgain : t.wasRestored} ${zone}`;

@@ -7,9 +7,9 @@ import { state } from '../shared/state.js';
 import { t } from '../shared/text.js';
 
 /**
- * @typedef {{id: string, mine: boolean, until: string, index: number, zones: string[]}} UnconfirmedChange
+ * @typedef {API['Trial']} UnconfirmedChange
  * A change in the history, or in the response to a commit.
- * @typedef {{zone: string, index: number, change?: number, trial?: string}} ChangeRef
+ * @typedef {API['ChangeEntry']} ChangeRef
  */
 
 /** @param {string} title @param {string} path @param {() => void} then is called after the undo */

@@ -10,10 +10,8 @@ import { redraw, state } from '../shared/state.js';
 import { capitalize, capitalizeNode, nodeName, t, sentence } from '../shared/text.js';
 
 /**
- * @typedef {{section: string, owner: string, ttl: number, type: string, rdata: string}} ResponseRecord
- * @typedef {{node: string, error?: string, rcode?: string, authoritative: boolean, extended_error?: string,
- *   records: ResponseRecord[], hidden?: number}} NodeResponse
- * @typedef {{name: string, type: string, nodes: NodeResponse[], refusal?: {text: string}}} Result
+ * @typedef {API['NodeResponse']} NodeResponse
+ * @typedef {API['LookupResult']} Result
  */
 
 const commonTypes = 'A AAAA CAA CNAME DNSKEY DS HTTPS MX NS PTR SOA SRV SSHFP SVCB TLSA TXT ANY'.split(' ');

@@ -9,13 +9,14 @@ import { manualLink } from '../shared/help.js';
 import { redraw, showDialog } from '../shared/state.js';
 import { nodeName, t } from '../shared/text.js';
 
-/** @typedef {{key: string, value: string, origin: string, files?: Record<string, string>, ignored?: Record<string, string>}} Setting */
+/** @typedef {API['ConfigSetting']} Setting */
 
 const view = { settings: /** @type {Setting[]} */ ([]), unknown: /** @type {string[]} */ ([]), error: '', showsDefaults: false };
 
 export async function loadClusterSettings() {
   try {
-    Object.assign(view, { unknown: [], error: '' }, await get('/eider/v1/config'));
+    const { settings, unknown = [] } = await get('/eider/v1/config');
+    Object.assign(view, { settings, unknown, error: '' });
   } catch (e) {
     view.error = /** @type {Error} */ (e).message;
   }

@@ -13,9 +13,8 @@ import { nodeName, number, t, capitalizeNode } from '../shared/text.js';
 import { clusterSettings, loadClusterSettings } from './cluster_settings.js';
 
 /**
- * @typedef {{id: string, address?: string, in: boolean, voter: boolean, vote?: string, replaces?:
- * string}} Member
- * @typedef {{cluster: string, nodes: Member[], asking?: {id: string, address: string}[]}} Members
+ * @typedef {API['Member']} Member
+ * @typedef {API['Members']} Members
  */
 
 /** Reload interval in ms while the page is shown, to notice nodes that want to join. */

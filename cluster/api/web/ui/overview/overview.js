@@ -18,7 +18,7 @@ import { hintsSection, problemsOf, problemsSection } from './problems.js';
 
 /** @typedef {import('../shared/state.js').NodeStatus} NodeStatus */
 
-/** @type {{zones: {zone: string, steps: import('../dnssec/signing.js').Step[]}[], more?: boolean}} */
+/** @type {API['SigningNeeds']} */
 let signingSteps = { zones: [] };
 let lastRead = 0;
 const every = 10_000; // ms

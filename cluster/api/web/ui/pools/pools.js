@@ -15,9 +15,8 @@ import { zone } from '../shared/zone.js';
 import { openPoolForm, parsePool } from './pool_form.js';
 
 /**
- * @typedef {{address: string, check?: string, state: string, since?: string, until?: string, by?: string, names: string[],
- * nodes?: {node: string, up: boolean, saw: string}[], error?: string, note?: string}} Member
- * @typedef {{name: string, view?: string, ttl: number, pool: string, answers: string[], members: Member[]}} Pool
+ * @typedef {API['Address']} Member
+ * @typedef {API['poolLine']} Pool
  */
 
 const reloadInterval = 5000; // ms; the results of single nodes change without an event
@@ -44,7 +43,7 @@ export function reloadIfDue() {
 
 /** Returns the names whose pools contain an address, in all zones. @param {string} address */
 async function namesWith(address) {
-  const members = /** @type {Member[]} */ (await get('/eider/v1/checks'));
+  const members = await get('/eider/v1/checks');
   return [...new Set(members.filter((m) => m.address === address).flatMap((m) => m.names))];
 }
 

@@ -6,7 +6,7 @@ import { capitalize, t } from '../shared/text.js';
 
 /**
  * The parts of a type and the words of an example.
- * @typedef {{parts: {what: string, optional?: boolean}[], example: string[]}} Layout
+ * @typedef {{parts: API['Part'][], example: string[]}} Layout
  */
 /** @type {Map<string, Layout>} */
 const layouts = new Map();

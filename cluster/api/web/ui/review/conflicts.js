@@ -9,17 +9,17 @@ import { relativeTime, t, userName } from '../shared/text.js';
 import { VIEW, parseRecord, typeName, zoneFileLine } from '../shared/view_records.js';
 
 /**
- * @typedef {{entry: staged.Entry, current: import('../shared/state.js').RRset & {by?: string, time?: string}}} Conflict
+ * @typedef {{entry: staged.Entry, current: API['rrsetNow']}} Conflict
  * @typedef {{ttl: number, records: string[], comments: string[]}} Version
  */
 
 /** The types of which a name has one record in each view. */
 const singleTypes = ['ALIAS', 'CNAME', 'DNAME', 'POOL', 'SOA'];
 
-/** The conflicts in an error response. @param {any} body @returns {Conflict[]} */
+/** The conflicts in an error response. @param {API['errorBody']} [body] @returns {Conflict[]} */
 export const conflictsOf = (body) =>
-  (body?.now?.rrsets ?? []).flatMap((/** @type {any} */ current) => {
-    const entry = staged.entryOf(current.zone, current);
+  (body?.now?.rrsets ?? []).flatMap((current) => {
+    const entry = staged.entryOf(current.zone ?? '', current);
     return entry ? [{ entry, current: { ...current, records: current.records ?? [] } }] : [];
   });
 

@@ -57,9 +57,9 @@ const commit = {
  */
 const reviewed = new WeakMap();
 
-/** @param {any} got the result of the dry run of one part */
+/** @param {API['changesDone']} got the result of the dry run of one part */
 function summarize(got) {
-  const expect = /** @type {any[]} */ (got.rrsets ?? [])
+  const expect = (got.rrsets ?? [])
     .filter((set) => !staged.entryOf(set.zone, set))
     .map(({ zone, name, type, previous_version }) => ({ zone, name, type, version: previous_version }));
   return { expect, consequences: JSON.stringify(expect.map((one) => JSON.stringify(one)).sort()) + consequencesOf(got) };
@@ -258,10 +258,10 @@ async function checkChange() {
       continue;
     }
 
-    if (got instanceof Failure && !got.body?.preview) return showFailure(got, parts[i]);
+    const result = got instanceof Failure ? got.body?.preview : got;
+    if (!result) return showFailure(/** @type {Failure} */ (got), parts[i]);
     isRefused ||= got instanceof Failure;
 
-    const result = got instanceof Failure ? got.body.preview : got;
     addToPreview(preview, result);
     reviewed.set(parts[i], summarize(result));
 
@@ -274,7 +274,7 @@ async function checkChange() {
   redraw();
 }
 
-/** @param {Preview} preview @param {any} got the result of the dry run of one part */
+/** @param {Preview} preview @param {API['changesDone']} got the result of the dry run of one part */
 function addToPreview(preview, got) {
   for (const { serial } of got.zones) preview.serials.push(serial);
   for (const set of got.rrsets ?? []) preview.rrsets.set(staged.keyOf(set.zone, set), set);
@@ -313,7 +313,7 @@ const postChange = (part, query, headers, conditions = []) =>
   });
 
 /** Whether a failed change can succeed if it is repeated. @param {Failure} e */
-const isTemporary = (e) => e.status === 0 || e.unknown || ['unavailable', 'rate_limited'].includes(e.body?.error_code);
+const isTemporary = (e) => e.status === 0 || e.unknown || ['unavailable', 'rate_limited'].includes(e.body?.error_code ?? '');
 
 /** Repeats the dry run of a part, and reports whether its result differs from the review. @param {Entry[]} part */
 async function differsFromReview(part) {
@@ -385,11 +385,13 @@ async function commitChange() {
     if (i < parts.length - 1) staged.discard(part);
   }
 
+  if (!got) return; // there were no parts
+
   await showCommitted(
     {
       n,
       index: got.index,
-      serials: zones.length > 1 && parts.length > 1 ? '' : serials(got.zones.map((/** @type {{serial: number}} */ z) => z.serial)),
+      serials: zones.length > 1 && parts.length > 1 ? '' : serials(got.zones.map((z) => z.serial)),
       zones,
       entries: all,
       changes: changes.every((one) => one?.change) ? changes : [],
@@ -423,7 +425,7 @@ async function showCommitted(done, lastPart) {
   followResult(done);
 }
 
-/** The errors of a change by RRset. @param {{op?: number, text: string}[]} problems @param {Entry[]} part */
+/** The errors of a change by RRset. @param {API['Problem'][]} problems @param {Entry[]} part */
 function errorsByRRset(problems, part) {
   const { ops } = staged.buildRequest(part);
   return problems.map(({ op = -1, text }) => ({

@@ -10,7 +10,7 @@ import { VIEW, parseRecord, recordKey, typeName } from '../shared/view_records.j
 
 /**
  * @typedef {import('../shared/state.js').RRset} RRset
- * @typedef {{kind?: string, zone?: string, name?: string, type?: string, text: string}} Remark a side effect or a warning
+ * @typedef {API['Warning'] & Partial<API['SideEffect']>} Remark a side effect or a warning
  * The results of the dry runs. `rrsets` has the changed RRsets by `staged.keyOf`.
  * @typedef {{serials: number[], rrsets: Map<string, RRset & {zone: string}>, effects: Remark[], warnings: Remark[],
  *   overrides: import('../shared/overrides.js').Override[]}} Preview

@@ -12,9 +12,9 @@ import { redraw } from '../shared/state.js';
 import { formatTime, sentence, t } from '../shared/text.js';
 
 /**
- * @typedef {{secondary: string, has: boolean, serial?: number, since?: string, why?: string, changes?: number}} Secondary
- * @typedef {{name: string, address?: string, serial?: number, why: string}} Unproven
- * @typedef {{serial: number, secondaries: Secondary[], unproven?: Unproven[]}} Propagation
+ * @typedef {API['SecondaryPlace']} Secondary
+ * @typedef {API['UnprovenServer']} Unproven
+ * @typedef {API['ZoneWhere']} Propagation
  */
 
 const reloadInterval = 10_000; // ms

@@ -18,7 +18,7 @@ import { templateFromZone } from '../zones/templates.js';
 import { deleteZone } from '../zones/zone_actions.js';
 import { formOf, isOnlyRemovable, settingForms } from './setting_forms.js';
 
-/** @typedef {{key: string, value: string, set?: boolean, help?: string}} Setting */
+/** @typedef {API['ZoneSettingInfo']} Setting */
 
 /**
  * A setting with its form. `saved` is the draft's text before any edit.
@@ -65,7 +65,7 @@ export async function load(apex) {
     if (view.zone !== apex) return;
     const edited = new Map(edits().map(([key]) => [key, view.fields.find((f) => f.key === key)]));
     const order = Object.keys(settingForms);
-    view.fields = got.settings.map((/** @type {Setting} */ s) => {
+    view.fields = got.settings.map((s) => {
       const field = edited.get(s.key);
       return field ? rebaseField(field, s) : newField(s);
     });

@@ -5,7 +5,7 @@ import { t } from './text.js';
 
 /** The error of a request. Its status is 0 if the node did not respond. */
 export class Failure extends Error {
-  /** @param {number} status @param {string} text @param {any} [body] @param {boolean} [unknown] */
+  /** @param {number} status @param {string} text @param {API['errorBody']} [body] @param {boolean} [unknown] */
   constructor(status, text, body, unknown = false) {
     super(text);
     this.status = status;
@@ -67,33 +67,40 @@ async function send(method, path, { onWarning, ...init }, timeout = isChange(met
   throw new Failure(answer.status, isUnknown ? t.outcomeUnknown : errorText(out) || answer.statusText, out, isUnknown);
 }
 
-/** @param {any} body of an error response */
+/** @param {API['errorBody']} body of an error response */
 function errorText(body) {
-  const problems = /** @type {{text: string, line?: number}[]} */ (body.problems ?? []).slice(0, maxErrors);
+  const problems = (body.problems ?? []).slice(0, maxErrors);
   return problems.map(({ text, line }) => (line ? t.line(line, text) : text)).join('\n') || (body.message ?? body.error ?? String(body));
 }
 
 /**
  * Sends a request and returns the body of the response: parsed if it is JSON, else as text.
- * @param {string} method
- * @param {string} path
+ * @template {string} Method
+ * @template {string} Path
+ * @param {Method} method
+ * @param {Path} path
  * @param {unknown} [body]
  * @param {Record<string, string>} [headers]
  * @param {(text: string) => void} [onWarning] for a change that has no dry run to show its warnings
- * @returns {Promise<any>}
+ * @returns {Promise<ResponseTo<Method, Path>>}
  */
 export function requestJSON(method, path, body, headers = {}, onWarning) {
   const sent = body === undefined || typeof body === 'string' || body instanceof Blob ? body : JSON.stringify(body);
   return send(method, path, { headers, body: sent, onWarning });
 }
 
-/** @param {string} path @param {number} [timeout] in ms @returns {Promise<any>} */
+/**
+ * @template {string} Path
+ * @param {Path} path
+ * @param {number} [timeout] in ms
+ * @returns {Promise<ResponseTo<'GET', Path>>}
+ */
 export const get = (path, timeout) => send('GET', path, {}, timeout);
 
 /** Saves a ZIP archive as a file. @param {string} path @param {unknown} body @param {string} name */
 export async function download(path, body, name) {
   const link = Object.assign(document.createElement('a'), {
-    href: URL.createObjectURL(await requestJSON('POST', path, body)),
+    href: URL.createObjectURL(/** @type {Blob} */ (await requestJSON('POST', path, body))),
     download: name,
   });
   link.click();
@@ -107,5 +114,5 @@ function setReachable(answered) {
   redraw();
 }
 
-/** The URL path of a zone. @param {string} apex */
+/** The URL path of a zone. @param {string} apex @returns {`/eider/v1/zones/${string}`} */
 export const zonePath = (apex) => `/eider/v1/zones/${encodeURIComponent(apex)}`;

@@ -9,10 +9,8 @@ import { relativeOwner } from './view_records.js';
 
 /**
  * A served record, or without a TTL: the attributes of a record, or a comment.
- * @typedef {{sign: string, owner: string, ttl?: number, type: string, rdata?: string, owned_by?: string,
- *   expires?: string, disabled?: boolean, comment?: string}} Line
- * @typedef {{zone: string, from: number, removed: number, added: number, start?: boolean, deleted?: boolean,
- *   new_ttls?: number, partial?: boolean, changes?: Line[], attributes?: Line[], warnings?: string[]}} ZoneDiff
+ * @typedef {API['AttributeLine']} Line
+ * @typedef {API['ChangeEntry']} ZoneDiff
  */
 
 const maxLines = 300;

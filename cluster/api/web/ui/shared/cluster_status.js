@@ -52,8 +52,7 @@ export async function loadStatus() {
 let source = null;
 let timer = 0;
 /**
- * @typedef {{zone: string, index: number, start?: boolean, deleted?: boolean, rrsets?: string[],
- * more?: number}} Change
+ * @typedef {API['ChangeEntry']} Change
  */
 /**
  * Called for each change of a zone. Without an argument, changes may have been missed.

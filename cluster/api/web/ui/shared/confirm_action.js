@@ -16,20 +16,28 @@ import { warningLine } from './warnings.js';
 
 /**
  * @typedef {import('./change_lines.js').ZoneDiff} ZoneDiff
- * @typedef {{title: string, text: string | ((preview: any) => string), button: string, danger?: boolean, method: string, path:
+ * @typedef {import('./omissions.js').Outcome} Outcome
+ */
+
+/**
+ * @template [Response=Outcome]
+ * @typedef {{title: string, text: string | ((preview: Outcome) => string), button: string, danger?: boolean, method: string, path:
  * string, body?: unknown, headers?: Record<string, string>, about?: string[], back?: () => void, command?: string[],
  *   createPath?: string, preview?: boolean, restores?: boolean, anySerial?: boolean, brief?: boolean,
  *   fixes?: import('./warnings.js').Fixes, controls?: () => import('./dom.js').Kid, onField?: (e: Failure) => void,
- *   done: (got: any, stayed: boolean) => void}} Action
+ *   done: (got: Response, stayed: boolean) => void}} Action
  * about: the affected zones; back: opens the previous form; preview: the server supports a dry run;
  * brief: the preview has warnings and overrides, but no records;
  * createPath: replaces path if the preview creates the zone, and fails if it exists;
  * restores: an undo or a rollback; anySerial: the action keeps the changes made after its preview;
  * controls: options that do not affect the preview; onField: marks the invalid field in the previous form;
  * command: the arguments of the equivalent command; stayed: the user is still on the same page
- * @typedef {{act: Action, busy: boolean, ready: boolean, error: string, overrides: import('./overrides.js').Override[],
+ */
+
+/**
+ * @typedef {{act: Action<any>, busy: boolean, ready: boolean, error: string, overrides: import('./overrides.js').Override[],
  *   forced: string[], outdated: boolean, unknownKey?: string, diff: ZoneDiff[],
- *   outcome: import('./omissions.js').Outcome, warnings: import('./warnings.js').Warning[], key: string}} Confirmation
+ *   outcome: Outcome, warnings: import('./warnings.js').Warning[], key: string}} Confirmation
  * outdated: the zone changed, and the preview was replaced; outcome: the response to the dry run;
  * unknownKey: the key of a request with an unknown outcome
  */
@@ -40,7 +48,7 @@ const maxListed = 300; // zones or warnings
 const maxOpen = 5; // warnings that are shown without a click
 const maxAttempts = 5;
 
-/** @param {Action} act */
+/** @template [Response=Outcome] @param {Action<Response>} act */
 export async function confirmAction(act) {
   current = {
     act,
@@ -63,21 +71,23 @@ export async function confirmAction(act) {
 /**
  * Applies the action of a form after a dry run, like Save in the editor: the dialog opens only if there
  * is something to read or to override. Other errors are thrown, for the form to show.
- * @param {Omit<Action, 'text'>} act
+ * @template [Response=Outcome]
+ * @param {Omit<Action<Response>, 'text'>} act
  */
 export async function submitAction(act) {
   const { dialog: form, route } = state;
   const stayed = () => state.dialog === form && state.route === route;
   let needsReview = true;
   try {
-    needsReview =
-      (await requestJSON(act.method, `${act.path}${act.path.includes('?') ? '&' : '?'}dry_run=1`, act.body)).warnings?.length > 0;
+    const path = `${act.path}${act.path.includes('?') ? '&' : '?'}dry_run=1`;
+    const { warnings } = /** @type {Outcome} */ (await requestJSON(act.method, path, act.body));
+    needsReview = Boolean(warnings?.length);
   } catch (e) {
     if (!requiredOverrides(/** @type {Failure} */ (e)).length) throw e;
   }
   if (form && !stayed()) return; // canceled
   if (needsReview) return confirmAction({ text: t.readWarnings, preview: true, brief: true, back: () => showDialog(form), ...act });
-  const got = await requestJSON(act.method, act.path, act.body);
+  const got = /** @type {Response} */ (await requestJSON(act.method, act.path, act.body));
   const there = stayed();
   if (there) showDialog(null);
   await act.done(got, there);
@@ -98,7 +108,7 @@ async function preview(mine) {
   redraw();
 }
 
-/** @param {Confirmation} mine @param {any} got the response to a dry run */
+/** @param {Confirmation} mine @param {Outcome} got the response to a dry run */
 function showPreview(mine, got) {
   /** @type {Confirmation['warnings']} */
   const all = got.warnings ?? [];
@@ -138,19 +148,20 @@ async function send(mine, dry) {
   const got = await sendForced(forced, (force) => {
     const query = String(new URLSearchParams({ ...force, ...(dry && { dry_run: '1' }) }));
     const url = path + (query && `${path.includes('?') ? '&' : '?'}${query}`);
-    return requestJSON(act.method, url, act.body, { 'Idempotency-Key': key, ...headers, ...act.headers });
+    const allHeaders = { 'Idempotency-Key': key, ...headers, ...act.headers };
+    return /** @type {Promise<Outcome>} */ (requestJSON(act.method, url, act.body, allHeaders));
   });
   return dry && act.brief ? { ...got, diff: [] } : got;
 }
 
-/** What the dialog shows of a dry run. @param {any} got */
+/** What the dialog shows of a dry run. @param {Outcome} got */
 function summarize(got) {
-  const diff = /** @type {ZoneDiff[]} */ (got.diff ?? []).map((d) => [
+  const diff = (got.diff ?? []).map((d) => [
     d.zone,
     d.start && d.from,
     significantLines(d).map((line) => ({ ...line, expires: Boolean(line.expires) })),
   ]);
-  const warnings = got.warnings?.filter((/** @type {{text: string}} */ w) => w.text !== got.note); // it names what stays as it is
+  const warnings = got.warnings?.filter((w) => w.text !== got.note); // it names what stays as it is
   return JSON.stringify(diff) + consequencesOf({ ...got, warnings });
 }
 
@@ -226,7 +237,7 @@ async function submit(event) {
 /** The effect on one zone in a few words; empty if only attributes change. @param {ZoneDiff} d */
 const describeDiff = (d) => (d.deleted ? t.zoneWillBeDeleted(displayName(d.zone)) : d.added + d.removed > 0 ? t.counts(d) : '');
 
-/** @param {Action} act @param {any} got the response to its dry run */
+/** @param {Action} act @param {Outcome} got the response to its dry run */
 const textOf = ({ text }, got) => (typeof text === 'string' ? text : text(got));
 
 function actionDialog() {

@@ -2,15 +2,14 @@
 // Serials, the ends of leases and generated records are omitted: they vary while nobody changes anything.
 import { Failure } from './api.js';
 
-/** @param {any} item a side effect, a warning or an override @param {unknown[]} more */
+/** @param {API['Warning'] & {kind?: string}} item a side effect, a warning or an override @param {unknown[]} more */
 const identify = ({ kind, zone, name, type }, ...more) => JSON.stringify([kind, zone, name, type, ...more]);
 
 /** The owners and guards that a change overrides. @param {import('./overrides.js').Override[]} [rules] */
 export const overridesOf = (rules = []) => JSON.stringify(rules.map((rule) => identify(rule, rule.owner, rule.guard)).sort());
 
-/** The side effects, warnings and overrides of a change. @param {any} got the response to a dry run */
+/** The side effects, warnings and overrides of a change. @param {Partial<API['changesDone']>} got the response to a dry run */
 export function consequencesOf(got) {
-  /** @type {{effects?: any[], warnings?: any[]}} */
   const { effects, warnings } = got;
   return JSON.stringify([
     (effects ?? []).flatMap((e) => (e.kind === 'generated' ? [] : identify(e, e.record))).sort(),
@@ -21,4 +20,4 @@ export function consequencesOf(got) {
 }
 
 /** Whether a request failed because of a change of another user. @param {unknown} e */
-export const isOutdated = (e) => e instanceof Failure && ['precondition_failed', 'exists'].includes(e.body?.error_code);
+export const isOutdated = (e) => e instanceof Failure && ['precondition_failed', 'exists'].includes(e.body?.error_code ?? '');

@@ -6,9 +6,8 @@ import { sentence, t } from './text.js';
 
 /**
  * The response to an undo or a rollback, or to its dry run.
- * @typedef {{status?: string, note?: string, remark?: string, conflict?: boolean, not_undone?: string[], other_owners?: number,
- *   ended_leases?: number, incomplete?: boolean, refused?: Refused[]}} Outcome
- * @typedef {{item: string, reason: string}} Refused an item of not_undone that the cluster would refuse to restore
+ * @typedef {Partial<API['changesDone']>} Outcome
+ * @typedef {API['refusedItem']} Refused an item of not_undone that the cluster would refuse to restore
  */
 
 const maxNamed = 20; // RRsets

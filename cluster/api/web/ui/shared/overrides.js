@@ -4,7 +4,7 @@ import { h } from './dom.js';
 import { isAdmin, isUser } from './rights.js';
 import { sentence, t } from './text.js';
 
-/** @typedef {{kind: string, zone: string, name?: string, type?: string, owner?: string, guard?: string, text: string}} Override */
+/** @typedef {API['Override']} Override */
 
 const maxListed = 20; // of each kind
 
@@ -31,7 +31,7 @@ export async function sendForced(kinds, send) {
 }
 
 /** A rule that no longer refuses the change. @param {Override} rule */
-const describe = ({ zone, name, type, owner, guard }) =>
+const describe = ({ zone = '', name, type, owner, guard }) =>
   t.overriddenRule([displayName(name ?? zone), type].filter(Boolean).join(' '), owner ?? guard ?? '');
 
 /**

@@ -4,7 +4,7 @@ import { state } from './state.js';
 import { formatTime, relativeTime, t } from './text.js';
 import { reloadRRsets, zone } from './zone.js';
 
-/** The owner and the lease of a record. @typedef {{record: string, owned_by?: string, expires?: string}} Ownership */
+/** The owner and the lease of a record. @typedef {API['Claim']} Ownership */
 
 /** The owner of the PTR records that the cluster maintains. */
 const reverseOwner = 'auto:reverse';

@@ -1,29 +1,18 @@
 // The shared state of the page, and its rendering.
 
 /**
- * @typedef {{name: string, type: string, ttl: number, records: string[], comments?: {text: string,
- * by?: string, time?: string}[], answered?: string[], claims?: import('./owners.js').Ownership[],
- * version?: string, readable_records?: string[], disabled?: string[], read_only?: boolean}} RRset
+ * @typedef {API['ownRRset']} RRset
  * answered: the current addresses of a POOL or ALIAS. records is empty if all are disabled.
- * @typedef {{id: string, release?: string, role: string, leader: string, voter: boolean, term:
- * number, applied: number, lag: number,
- *   staleness_seconds: number, queries_per_second: number, latency_p99_seconds?: number, rcodes?:
- * Record<string, number>, zones: number, query_addrs?: string[], error?: string,
- *   to_vote?: boolean, certificate_expires?: string, public_addrs?: string[], last_backup?: string,
- *   alerts?: {targets?: number, heartbeats?: number, paused?: number, failures?: {id: string, error: string}[]},
- *   web?: string, labels?: Record<string, string>, raft_addr?: string, troubles?: string[], witness?: boolean}}
- * NodeStatus
- * @typedef {{code: string, severity: string, text: string, cause: string, kind?: string, node?: string,
- *   zone?: string, change?: string, subject?: string, group?: string, hint?: boolean}} Problem
- * @typedef {{asked: string, nodes: NodeStatus[], problems?: Problem[]}} Cluster
+ * @typedef {API['NodeStatus']} NodeStatus
+ * @typedef {API['MonitorProblem']} Problem
+ * @typedef {API['clusterBody']} Cluster
  */
 
 export const state = {
   route: { page: '', zone: '', tab: '' },
   /**
    * The signed-in user; undefined before the session is loaded, null if signed out.
-   * @type {{who: string, role: string, node: string, password?: boolean, factor?: boolean, paper_codes?: number,
-   *   groups?: string[], may?: import('../access/access.js').Rule[], views?: string[], ask?: string} | null | undefined}
+   * @type {API['sessionBody'] | null | undefined}
    */
   session: undefined,
   /** The session expired or was ended elsewhere. */

@@ -73,7 +73,7 @@ export const userName = (who) => who.replace(/^person /, '');
 /** Capitalizes "node" at the start of a sentence, but not the names of nodes. @param {string} text */
 export const capitalizeNode = (text) => text.replace(/^node /, 'Node ');
 
-/** @typedef {{added: number, removed: number, new_ttls?: number}} RecordCounts a record with a new TTL is in all three */
+/** @typedef {Pick<API['ChangeEntry'], 'added' | 'removed' | 'new_ttls'>} RecordCounts a record with a new TTL is in all three */
 
 export const t = {
   name: 'Eider',
@@ -671,7 +671,7 @@ export const t = {
   importContents: 'Contents',
   modeReplace: 'Replace all records of the zone',
   modeMerge: 'Add the records to the zone',
-  importHow: 'You can review the changes before anything is committed.',
+  importHow: 'Comments in the file are not kept. You can review the changes before anything is committed.',
   importPreview: 'Preview',
   importInto: (/** @type {string} */ zone) => `Import into ${zone}`,
   importReplace: 'The file replaces all records of the zone. Changes:',
@@ -796,6 +796,7 @@ export const t = {
   withMembers: (/** @type {string} */ catalog) => `${catalog} and its members`,
   whatToConnect: 'Client',
   /** For each purpose: its name, and the label, hint and example of the field for names. */
+  /** @type {Record<string, string[]>} */
   connectPurposes: {
     certificates: ['Certificates', 'Names of the certificate', 'The client can only write their ACME challenges', 'www.example.org'],
     services: ['Kubernetes', 'Domain', 'The client manages its own addresses and aliases at and below this name', 'k8s.example.org'],

@@ -10,11 +10,10 @@ import { parseRecord } from './view_records.js';
  * @typedef {{zone: string, name: string, view?: string, type?: string, ttl?: string, data?: string, parts?: string[]}} Fields
  * An address or a word, and the text that takes its place.
  * @typedef {{old: string, new: string}} Replacement
- * @typedef {{record?: number, field?: string, part?: number, line?: number, text: string}} Problem
+ * @typedef {API['inputProblem']} Problem
  * A record in canonical form. `ttl` is missing if none was typed; `explicit` is set if its line has a TTL or a class.
- * @typedef {{zone: string, name: string, readable_name: string, view: string, type: string, ttl?: number, data: string,
- *   readable_data: string, parts?: string[], target?: string, meaning?: string, line?: number, explicit?: boolean,
- *   read_only?: boolean, replaced?: boolean, error?: Problem, warnings: string[]}} Parsed
+ * @typedef {API['parsedRecord'] & Required<Pick<API['parsedRecord'], 'name' | 'readable_name' | 'view' | 'type'>> &
+ *   {error?: Problem, warnings: string[]}} Parsed
  */
 
 const batchSize = 2000; // records in one request
@@ -26,7 +25,7 @@ const maxFileHead = 16_000; // characters in which the SOA record is expected
  */
 async function parse(body) {
   const got = await requestJSON('POST', '/eider/v1/parse', body);
-  return { ...got, records: got.records.map((/** @type {object} */ one) => ({ view: '', warnings: [], ...one })) };
+  return { ...got, records: got.records.map((one) => /** @type {Parsed} */ ({ view: '', warnings: [], ...one })) };
 }
 
 /**

@@ -5,7 +5,7 @@ import { zoneLink } from './links.js';
 import { sentence, t } from './text.js';
 
 /**
- * @typedef {{text: string, message?: string, code?: string, zone?: string, line?: number, column?: number}} Warning
+ * @typedef {API['Warning'] & Partial<API['importFinding']>} Warning
  * The actions that a form offers, by the code of a warning.
  * @typedef {Record<string, {label: string, run: () => void}>} Fixes
  */

@@ -5,9 +5,8 @@ import { sortedBy, zoneKey } from './search_text.js';
 import { redraw } from './state.js';
 
 /**
- * @typedef {{name: string, serial: number, secondary?: boolean, catalog?: boolean, expired?: boolean,
- * signed?: boolean, records?: number, parent?: string, states?: import('../zones/zone_states.js').States, changed?: string}} Zone
- * @typedef {{zone: string, serial: number, deleted: string, until: string}} DeletedZone
+ * @typedef {API['ZoneLine']} Zone
+ * @typedef {API['DeletedZone']} DeletedZone
  */
 
 export const list = {

@@ -12,13 +12,11 @@ import { capitalizeNode, formatTime, nodeName, number, t } from '../shared/text.
 
 /**
  * @typedef {Record<string, number>} Counts
- * @typedef {{start: string, seconds: number, queries: number, rcodes?: Counts, latency_p99_seconds?: number}} Interval
- * @typedef {{node: string, error?: string, queries: number, intervals: Interval[]}} NodeStatistics
- * @typedef {{start: string, step_seconds: number, steps: number, queries: number, rcodes?: Counts, types?: Counts,
- *   transports?: Counts, nodes: NodeStatistics[]}} Statistics
- * @typedef {{of: string, queries: number}} TopEntry
- * @typedef {{since?: string, queries: number, names: TopEntry[], clients: TopEntry[], zones: TopEntry[],
- *   nodes: {node: string, enabled: boolean, error?: string}[]}} Top
+ * @typedef {API['QueryInterval']} Interval
+ * @typedef {API['NodeStatistics']} NodeStatistics
+ * @typedef {API['QueryStatistics']} Statistics
+ * @typedef {API['TopOne']} TopEntry
+ * @typedef {API['TopQueries']} Top
  */
 
 const reloadInterval = 15_000; // ms
@@ -40,10 +38,9 @@ let currentLoad = 0;
 export async function load() {
   const mine = ++currentLoad;
   view.read = Infinity; // no reload until this one has ended
-  const query = `?period=${view.period}`;
   const [all, top] = await Promise.allSettled([
-    get(`/eider/v1/statistics${query}`),
-    isAdmin() ? get(`/eider/v1/statistics/top${query}`) : null,
+    get(`/eider/v1/statistics?period=${view.period}`),
+    isAdmin() ? get(`/eider/v1/statistics/top?period=${view.period}`) : null,
   ]);
   const result = {
     ...(all.status === 'fulfilled' ? { all: all.value, error: '' } : { all: null, error: all.reason.message }),

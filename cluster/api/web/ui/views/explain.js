@@ -10,9 +10,7 @@ import { t } from '../shared/text.js';
 import { withPlaceNames } from './countries.js';
 
 /**
- * @typedef {{owner: string, ttl: number, type: string, rdata: string, why: string}} AnswerRecord
- * @typedef {{name: string, from: string, view: string, because: string, refusal?: {text: string},
- *   answers: {type: string, outcome: string, records: AnswerRecord[]}[]}} Explanation
+ * @typedef {API['Explained']} Explanation
  */
 
 const query = { name: '', from: '', at: '', error: '', answer: /** @type {Explanation | null} */ (null) };

@@ -7,7 +7,7 @@ import { isAdmin } from '../shared/rights.js';
 import { redraw, announce, showDialog, state } from '../shared/state.js';
 import { formatDate, capitalize, t } from '../shared/text.js';
 
-/** @typedef {{kind: string, built: string, networks: number, countries: string[]}} CountryMap */
+/** @typedef {API['Summary']} CountryMap */
 
 /** The installed database; null if none is installed, undefined before it is loaded. */
 export const geoip = { now: /** @type {CountryMap | null | undefined} */ (undefined) };

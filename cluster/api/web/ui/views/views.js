@@ -14,7 +14,7 @@ import * as countrymap from './geoip.js';
 
 /**
  * A view from the server. It may have fields that this page does not know.
- * @typedef {{name: string, prefixes?: string[], countries?: string[], continents?: string[], names: number}} View
+ * @typedef {API['CountedView']} View
  */
 
 export const list = { views: /** @type {View[]} */ ([]), done: false, error: '' };

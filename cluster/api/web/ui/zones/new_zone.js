@@ -67,7 +67,7 @@ async function createZone(event) {
       body: { ops: [{ do: 'create-zone', name, ...source }] },
       fixes: { zone_incomplete: { label: t.editServers, run: () => keepInput(() => showDialog(newZoneDialog)) } },
       done: (got, stayed) => {
-        const created = /** @type {import('../shared/change_lines.js').ZoneDiff[]} */ (got.diff ?? []).filter((d) => d.start);
+        const created = (got.diff ?? []).filter((d) => d.start);
         if (stayed) location.hash = created.length === 1 ? zoneLink(created[0].zone) : '#/zones'; // a network can need several
       },
     });

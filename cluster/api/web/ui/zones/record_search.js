@@ -22,7 +22,7 @@ import { VIEW, parseRecord, formatRecord, recordKey } from '../shared/view_recor
 import { isPlaceholder } from '../shared/zone.js';
 
 /**
- * @typedef {import('../shared/state.js').RRset & {zone: string, secondary?: boolean}} FoundRRset
+ * @typedef {API['foundRRset']} FoundRRset
  * @typedef {{set: FoundRRset, i: number, isDisabled: boolean, id: string, one: import('../shared/view_records.js').DisplayRecord}} Hit
  */
 
@@ -77,7 +77,7 @@ async function loadResults() {
       );
       if (mine !== reading) return;
 
-      hits = hits.concat(got.rrsets.filter((/** @type {FoundRRset} */ set) => !(set.secondary && isPlaceholder(set))).flatMap(hitsOf));
+      hits = hits.concat(got.rrsets.filter((set) => !(set.secondary && isPlaceholder(set))).flatMap(hitsOf));
       after = got.next ?? '';
       loading = Boolean(after);
       if (!isRefresh || !loading) Object.assign(results, { hits, done: !loading, error: '' });

@@ -9,7 +9,7 @@ import { t } from '../shared/text.js';
 import { zoneFileLine } from '../shared/view_records.js';
 import { zone } from '../shared/zone.js';
 
-/** @typedef {{name: string, records: string, settings?: Record<string, string>}} Template */
+/** @typedef {API['Template']} Template */
 
 const path = '/eider/v1/templates';
 /** @type {Template[]} */

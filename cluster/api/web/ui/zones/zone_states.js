@@ -9,9 +9,9 @@ import { formatTime, sentence, t, withLocalTimes } from '../shared/text.js';
 import { zone } from '../shared/zone.js';
 
 /**
- * @typedef {{state: string, checked?: string}} Observed
+ * @typedef {API['ObservedState']} Observed
  * By the name of the tab that has the details. A zone without the feature has no entry.
- * @typedef {Record<string, Observed | undefined>} States
+ * @typedef {API['ZoneStates']} States
  */
 
 const stateTabs = /** @type {const} */ (['delegation', 'dnssec', 'secondaries', 'pools']);

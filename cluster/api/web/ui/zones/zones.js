@@ -172,7 +172,7 @@ async function openSettingForm(some) {
 /** An empty draft and the texts of each setting, or none if they cannot be loaded. @param {string} apex */
 async function loadSettingFields(apex) {
   const got = await get(`${zonePath(apex)}/settings`).catch(() => ({ settings: [] }));
-  return /** @type {import('../settings/settings.js').Setting[]} */ (got.settings)
+  return got.settings
     .filter((s) => !isOnlyRemovable(s.key))
     .map(({ key, help }) => ({
       key,
