@@ -38,6 +38,7 @@ type ZoneLine struct {
 	Secondary bool      `json:"secondary,omitempty"` // transferred from primaries
 	Expired   bool      `json:"expired,omitempty"`   // the primaries were unreachable for the expiration time, or ever
 	Signed    bool      `json:"signed,omitempty"`    // by this cluster, or scheduled
+	Catalog   bool      `json:"catalog,omitempty"`   // a catalog zone, as producer or consumer
 	RRsets    int       `json:"rrsets"`              // 0 while the node is starting
 	Changed   time.Time `json:"changed,omitzero"`    // time of the last change; zero if the journal does not contain it
 	By        string    `json:"by,omitempty"`
@@ -64,6 +65,8 @@ func (s *zoneOps) ZoneLine(view operator.Reader, z record.Zone) ZoneLine {
 	line := ZoneLine{Name: info.Zone, Serial: info.Serial, Secondary: info.Secondary, Expired: info.Expired}
 	policy, signed := zoneconfig.PolicyOf(view, z.Apex)
 	line.Signed = signed && !policy.Off
+	line.Catalog = view.ZoneSetting(z.Apex, record.ZoneCatalog) != nil
+
 	v := operator.Complete(view)
 	line.RRsets, _ = v.CountRRsets(z.ID)
 	if entry, ok := v.LastDiff(z); ok {

@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/effects"
 	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -35,6 +36,7 @@ var importParameters = append([]endpoint.Parameter{
 	},
 	{"lenient", "1: accept invalid record data, and texts that a semicolon cuts off, with a warning"},
 	{"cloudflare", "1: convert an export of Cloudflare: the automatic TTL 1 becomes 300, and a CNAME at the apex an ALIAS record"},
+	{"auto_ptr", "1: also set reverse=auto, so that the cluster maintains the PTR records of this reverse zone"},
 	{"keep_ns", "1: keep the name servers of the zone and their addresses, in place of those in the file"},
 	{"ns", "name servers in place of those in the file: NAME[=ADDRESS,...], separated by spaces"},
 }, endpoint.ChangeParameters...)
@@ -167,6 +169,14 @@ func applyImport(c *endpoint.Call, file *importFile, serial uint32, hasSerial bo
 	change, err := file.change(view, options)
 	if err != nil {
 		return err
+	}
+
+	if endpoint.IsSet(c.R, "auto_ptr") {
+		ops, err := zoneconfig.SettingOps(file.apex, map[string]string{"reverse": record.ReverseAuto})
+		if err != nil {
+			return endpoint.InvalidInput(err)
+		}
+		change.More = append(change.More, ops...)
 	}
 
 	if hasSerial {

@@ -74,6 +74,7 @@ type PoolState struct {
 	IsOnStandby   bool // responses contain another group than the first
 	IsInLastGroup bool
 	IsDisputed    bool // on the leader: the nodes have different results for an address
+	HasUnhealthy  bool // at least one address fails its health check
 }
 
 // PoolStates returns the state of each name with a pool, sorted by name. It sends no probes.
@@ -94,11 +95,20 @@ func (c *Checker) PoolStates() (out []PoolState) {
 		}
 		if len(pools) > 0 {
 			isLast := uses(lastGroup)
-			out = append(out, PoolState{name.zone, name.owner, uses(noGroup), isLast || uses(laterGroup), isLast, disputed[name]})
+			out = append(out, PoolState{
+				Zone: name.zone, Name: name.owner, IsDown: uses(noGroup), IsOnStandby: isLast || uses(laterGroup), IsInLastGroup: isLast,
+				IsDisputed: disputed[name], HasUnhealthy: slices.ContainsFunc(pools, state.hasUnhealthy),
+			})
 		}
 	}
 	slices.SortFunc(out, func(a, b PoolState) int { return cmp.Compare(a.Name, b.Name) })
 	return out
+}
+
+// hasUnhealthy reports whether an address of a pool is down. A drained one is not.
+func (state *poolState) hasUnhealthy(p *parsedPool) bool {
+	isDown := func(s record.Subject) bool { return state.state(s) == record.Down }
+	return slices.ContainsFunc(p.groups, func(group []record.Subject) bool { return slices.ContainsFunc(group, isDown) })
 }
 
 // activeGroup returns which group of a pool is in responses. Addresses with weight 0 are only used

@@ -37,9 +37,10 @@ func (l *problemList) addOutdatedMNAMEs(n *NodeStatus) {
 			defect = fmt.Sprintf("lacks the addresses of the nodes %s, %s", m.Node, m.OtherNodes)
 		}
 		l.add(codeMNAMEOutdated, Problem{
-			Zone:  m.Zone,
-			Cause: fmt.Sprintf("zone %s accepts DNS updates, but its MNAME %s %s", m.Zone, m.MNAME, defect),
-			Next:  fmt.Sprintf("if clients such as nsupdate look up their server, run `%s`", m.Command),
+			Zone:   m.Zone,
+			IsHint: !m.Left,
+			Cause:  fmt.Sprintf("zone %s accepts DNS updates, but its MNAME %s %s", m.Zone, m.MNAME, defect),
+			Next:   fmt.Sprintf("if clients such as nsupdate look up their server, run `%s`", m.Command),
 		})
 	}
 }

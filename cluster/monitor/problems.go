@@ -24,6 +24,9 @@ type Problem struct {
 	Subject string `json:"subject,omitempty"` // the pool, zone, node or other object; empty: the cluster
 	Group   string `json:"group,omitempty"`   // equal for problems with one cause; the first of them stands for the others
 
+	// IsHint marks a notice about an ordinary set-up that could be improved, but needs no attention.
+	IsHint bool `json:"hint,omitempty"`
+
 	// Omitted is positive in an entry that only counts the problems with its code that the list lacks.
 	Omitted int `json:"-"`
 }

@@ -283,6 +283,7 @@ func (l *problemList) addOmitted(omitted map[string]int) {
 		for i := range *l {
 			if (*l)[i].Code == name {
 				at = i + 1
+				p.IsHint = (*l)[i].IsHint
 			}
 		}
 		*l = slices.Insert(*l, at, p.withCode(c))

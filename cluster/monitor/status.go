@@ -109,6 +109,8 @@ type ZoneStates struct {
 	DNSSEC      ObservedState `json:"dnssec,omitzero"`      // of the DS: matches, missing, wrong; else invalid, or the signing state
 	Secondaries ObservedState `json:"secondaries,omitzero"` // current, pending or behind
 	Pools       ObservedState `json:"pools,omitzero"`       // preferred, standby or down
+
+	HasUnhealthyAddress bool `json:"unhealthy_address,omitempty"` // in any group of any pool
 }
 
 // ObservedState is one part of ZoneStates.

@@ -25,8 +25,12 @@ func (sr *statusReporter) zoneStates(ctx context.Context, view operator.Reader, 
 
 	// A zone has the worst state of its pools.
 	pools := map[record.Name]string{}
+	hasUnhealthy := map[record.Name]bool{}
 	for _, p := range sr.checks.PoolStates() {
-		switch apex := p.Zone.Lower(); {
+		apex := p.Zone.Lower()
+		hasUnhealthy[apex] = hasUnhealthy[apex] || p.HasUnhealthy
+
+		switch {
 		case p.IsDown || pools[apex] == "down":
 			pools[apex] = "down"
 		case p.IsOnStandby:
@@ -50,6 +54,8 @@ func (sr *statusReporter) zoneStates(ctx context.Context, view operator.Reader, 
 			DNSSEC:      sr.dnssecState(view, z, seen),
 			Secondaries: monitor.ObservedState(secondaries[z.Apex.String()]),
 			Pools:       monitor.ObservedState{State: pools[z.Apex.Lower()]},
+
+			HasUnhealthyAddress: hasUnhealthy[z.Apex.Lower()],
 		}
 	}
 	return out

@@ -1,0 +1,179 @@
+package browser_test
+
+import (
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
+)
+
+// Ordinary tasks end in the form in which they start.
+func TestLongEverydayTasks(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+
+	b := startBrowser(t)
+	c, token := startCluster(t)
+	runEider(t, c, "zone", "create", "a-catalog.test", "--ns", "invalid.", "catalog=producer")
+	p := openSignedIn(t, b, c.Nodes[0], token)
+	const home = "#/zones/zone.test."
+
+	p.step("a new reverse zone gets automatic PTR records, and no name server of a catalog", "#/zones", func() {
+		p.waitForText("a-catalog.test")
+		p.click("New zone")
+		p.typeInto("dialog [name=name]", "192.0.2.0/24")
+		p.waitForValue("dialog [name=servers]", "ns1.zone.test")
+		p.clickSelector("dialog [name=autoPTR]")
+		p.inspect("everyday-reverse-zone")
+
+		p.typeInto("dialog [name=servers]", "ns1.zone.test ns.other.test")
+		p.click("Create zone")
+		p.waitForText("www.zone.test.")
+	})
+
+	p.step("an imported reverse zone gets them too", "#/zones", func() {
+		runEider(p.T, c, "record", "add", "mail.zone.test", "A", "198.51.100.25")
+		runEider(p.T, c, "record", "add", "shop.zone.test", "A", "198.51.100.80")
+
+		p.importFromZones()
+		p.typeInto("dialog [name=name]", "100.51.198.in-addr.arpa")
+		p.typeInto("dialog .grow textarea", "@ 60 SOA ns1.zone.test. h 1 4h 900 2w 300\n@ NS ns1.zone.test.\n25 PTR mail.zone.test.\n")
+		p.clickSelector("dialog [name=autoPTR]")
+		p.inspect("everyday-reverse-import")
+
+		p.click("Preview")
+		p.click("Commit")
+		p.waitForText("shop.zone.test.")
+	})
+
+	p.step("the review names only a manual PTR record that stays behind", home, func() {
+		p.click("Edit mail A")
+		p.typeInto("[name=data]", "198.51.100.26\n")
+		p.click("Edit shop A")
+		p.typeInto("[name=data]", "198.51.100.81\n")
+		p.stageAddress("new", "203.0.113.1")
+		p.waitForText("to add")
+		p.inspect("everyday-staged")
+
+		p.click("Review")
+		p.waitForText("PTR record of the old address 198.51.100.25")
+		p.wantNoText("old address 198.51.100.80")
+		p.inspect("everyday-stale-ptr")
+	})
+
+	p.step("Disable keeps a typed comment", home, func() {
+		p.click("Edit shop A")
+		p.typeInto("[name=comments]", "closed until May")
+		p.click("Disable")
+		p.waitForText("; closed until May")
+		p.inspect("everyday-disable")
+
+		p.submitDialog()
+		p.wait(`document.querySelector('tr.disabled').innerText.includes('closed until May')`)
+		p.waitServed(c.Nodes, "shop.zone.test.")
+	})
+
+	p.step("an email address is saved as the mailbox, without a review", home, func() {
+		p.click("Edit @ SOA")
+		p.typeInto("[name=data1]", "j.doe@example.org")
+		p.waitForText(`j\.doe.example.org.`)
+		p.inspect("everyday-mailbox")
+
+		p.save()
+		p.wantOutput(c, "record show zone.test SOA", `j\.doe.example.org.`, true)
+	})
+
+	p.step("a lowered serial has a warning", home, func() {
+		p.click("Edit @ SOA")
+		p.typeInto("[name=data2]", "1\n")
+		p.click("Review")
+		p.waitForText("serial is not later")
+	})
+
+	p.step("a customer is added with a zone", "#/access", func() {
+		p.click("Add user")
+		p.typeInto("dialog [name=name]", "carol+dns@example.org")
+		p.typeInto("dialog [name=names]", "typo.test\n")
+		p.wait(`document.querySelector('dialog [name=names][aria-invalid]')`)
+		p.wantOutput(c, "user list", "carol", false)
+		p.wantNoErrors(noGeoIP, "422")
+
+		p.typeInto("dialog [name=names]", "zone.test")
+		p.inspect("everyday-add-user")
+		p.submitDialog()
+		p.waitForText("#invite=")
+		p.inspect("everyday-invitation")
+		p.wantOutput(c, "acl list", "carol+dns@example.org", true)
+	})
+
+	p.step("Delete zone shows the retention", home, func() {
+		p.click("Actions")
+		p.inspect("everyday-actions")
+		p.click("Delete zone")
+		p.waitForText("from the list of zones for 30 days")
+		p.inspect("everyday-delete")
+	})
+
+	p.wantNoErrors(noGeoIP)
+}
+
+// The pages show no state as better or worse than it is.
+func TestLongStatesAreNotOverstated(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+
+	resolver := resolvertest.Serve(t, func(q dns.Question, m *dns.Msg) {
+		if q.Name == "ns1.provider.test." && q.Qtype == dns.TypeA {
+			m.Answer = []dns.RR{resolvertest.RR("ns1.provider.test. A 127.0.0.77")}
+		}
+	})
+	b := startBrowser(t)
+	port := startWebServers(t)
+	c, token := startClusterWith(t, map[string]any{
+		"secret_file": "secret.key", "check_allow": []string{"127.0.0.0/30"}, "resolvers": []string{resolver.String()},
+		"limits": map[string]any{"deleted_for": "0s"},
+	})
+	p := openSignedIn(t, b, c.Nodes[0], token)
+	const home = "#/zones/zone.test."
+
+	p.step("a pool with an unhealthy address has no tick", home, func() {
+		runEider(p.T, c, "record", "set", "app.zone.test", "POOL", "127.0.0.1 127.0.0.2 check=http:"+port+"/ every=2s")
+
+		p.waitForState("pools", "Address down")
+	})
+
+	p.step("name servers that do not count have a reason", home, func() {
+		runEider(p.T, c, "acl", "add", "--zone", "zone.test", "--allow", "transfer", "--prefix", "127.0.0.77/32")
+		runEider(p.T, c, "record", "add", "zone.test", "NS", "ns1.provider.test.", "ns2.provider.test.")
+
+		p.navigate(home + "/secondaries")
+		p.waitForText("127.0.0.77")
+		p.waitForText("Not counted")
+		p.inspect("everyday-not-counted")
+	})
+
+	p.step("a deletion without retention is final", home, func() {
+		p.click("Delete zone")
+		p.waitForText("keeps no copy of zone.test")
+		p.inspect("everyday-delete-final")
+	})
+
+	// Nodes on loopback cannot be the MNAME of a zone, so the status gets the hint in the browser.
+	p.step("a hint needs no attention", "#/", func() {
+		p.waitForText("Latest changes")
+		eval[any](p, `import('./shared/state.js').then(({ state, redraw }) => {
+			const hint = { code: 'mname_outdated', severity: 'notice', zone: 'zone.test.', subject: 'zone.test.', text: '', hint: true };
+			const cluster = { ...state.cluster, problems: [hint] };
+			Object.defineProperty(state, 'cluster', { get: () => cluster, set() {} });
+			redraw();
+		})`)
+
+		p.waitForText("Hints")
+		p.wantNoText("Needs attention")
+		p.inspect("everyday-hint")
+	})
+
+	p.wantNoErrors(noGeoIP)
+}
