@@ -226,7 +226,7 @@ func (out *parseResult) addZone(zone string, body *parseBody) {
 
 // newParser returns the parser for a typed zone name, or adds an error.
 func (out *parseResult) newParser(zone string, index *int) (parser zonefile.TypedParser, ok bool) {
-	apex, err := zonefile.ParseName(strings.TrimSpace(zone))
+	apex, err := parseTypedZone(strings.TrimSpace(zone))
 	switch {
 	case strings.TrimSpace(zone) == "":
 		out.Errors = append(out.Errors, inputProblem{Record: index, Field: "zone", Text: "expected the name of a zone"})
@@ -236,6 +236,15 @@ func (out *parseResult) newParser(zone string, index *int) (parser zonefile.Type
 		return zonefile.TypedParser{Zone: apex.Lower(), ZoneOf: out.zoneOf}, true
 	}
 	return parser, false
+}
+
+// parseTypedZone parses the name of a zone. A network stands for its reverse zone.
+func parseTypedZone(text string) (record.Name, error) {
+	name, err := zoneload.ZoneText(text)
+	if err != nil {
+		return "", err
+	}
+	return zonefile.ParseName(name)
 }
 
 func (out *parseResult) addProblems(parser *zonefile.TypedParser, index *int) {

@@ -27,8 +27,8 @@ func StalePTRWarnings(view operator.Reader, replaced record.RRset) (warnings []s
 		names := pointerNames(view, addr)
 		i := slices.IndexFunc(names, func(name record.Name) bool { return hasManualPTR(view, name, host) })
 		if i >= 0 {
-			warnings = append(warnings, fmt.Sprintf("the PTR record of the old address %s still points to %s; "+
-				"it is not automatic, so move it from %s to the new address", addr, host.WithoutDot(), names[i].WithoutDot()))
+			warnings = append(warnings, fmt.Sprintf("the old address %s keeps its manual PTR record for %s; move or remove it at %s",
+				addr, host.WithoutDot(), names[i].WithoutDot()))
 		}
 	}
 	return warnings

@@ -38,7 +38,7 @@ func TestLongEverydayTasks(t *testing.T) {
 		runEider(p.T, c, "record", "add", "shop.zone.test", "A", "198.51.100.80")
 
 		p.importFromZones()
-		p.typeInto("dialog [name=name]", "100.51.198.in-addr.arpa")
+		p.typeInto("dialog [name=name]", "198.51.100.0/24")
 		p.typeInto("dialog .grow textarea", "@ 60 SOA ns1.zone.test. h 1 4h 900 2w 300\n@ NS ns1.zone.test.\n25 PTR mail.zone.test.\n")
 		p.clickSelector("dialog [name=autoPTR]")
 		p.inspect("everyday-reverse-import")
@@ -53,12 +53,12 @@ func TestLongEverydayTasks(t *testing.T) {
 		p.typeInto("[name=data]", "198.51.100.26\n")
 		p.click("Edit shop A")
 		p.typeInto("[name=data]", "198.51.100.81\n")
-		p.stageAddress("new", "203.0.113.1")
+		p.addRecord("new", "A", "203.0.113.1\n")
 		p.waitForText("to add")
 		p.inspect("everyday-staged")
 
 		p.click("Review")
-		p.waitForText("PTR record of the old address 198.51.100.25")
+		p.waitForText("198.51.100.25 keeps its manual PTR record")
 		p.wantNoText("old address 198.51.100.80")
 		p.inspect("everyday-stale-ptr")
 	})
@@ -87,6 +87,7 @@ func TestLongEverydayTasks(t *testing.T) {
 
 	p.step("a lowered serial has a warning", home, func() {
 		p.click("Edit @ SOA")
+		p.typeInto("[name=data3]", "2h")
 		p.typeInto("[name=data2]", "1\n")
 		p.click("Review")
 		p.waitForText("serial is not later")

@@ -126,7 +126,7 @@ function showCreated(got) {
   load();
   const previous = got.previous_expires ? ` ${t.previousSecret(formatTime(got.previous_expires))}` : '';
   if (got.link) showInvitation(got);
-  else if (got.credential) showSecret(t.inviteLink(got.credential), sentence(usage), reachable(text));
+  else if (got.credential) showSecret(t.inviteLink(got.credential), `${sentence(usage)}.`, reachable(text));
   else if (got.token && name) showSecret(t.newToken(name), t.newTokenHelp + previous, got.token);
   else if (got.secret) showSecret(t.keySecret(withoutDot(name)), t.keySecretHelp(algorithm), got.secret);
   else announce(t.done);

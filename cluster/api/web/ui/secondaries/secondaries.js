@@ -9,7 +9,7 @@ import { icon } from '../shared/icons.js';
 import { zoneLink } from '../shared/links.js';
 import { isAdmin } from '../shared/rights.js';
 import { redraw } from '../shared/state.js';
-import { formatTime, sentence, t } from '../shared/text.js';
+import { capitalize, formatTime, sentence, t } from '../shared/text.js';
 
 /**
  * @typedef {API['SecondaryPlace']} Secondary
@@ -97,7 +97,7 @@ export function secondariesPage() {
               isAdmin() && h('a.button', { href: `${zoneLink(zone)}/settings` }, t.edit('')),
               add,
             ),
-            table('', t.secondaries, [t.ipAddress, t.serial, t.status, t.since], rows),
+            table('', t.secondaries, [capitalize(t.server), t.serial, t.status, t.since], rows),
           ]
         : emptyState(t.noSecondaries, t.noSecondariesHow, add)),
   );

@@ -39,6 +39,8 @@ async function submitPreview(event) {
   event.preventDefault();
   const name = await parseZoneName(form.name).catch((e) => void Object.assign(form, { at: 'name', error: e.message }));
   if (!name || state.dialog !== importDialog) return redraw();
+
+  form.name = displayName(name); // a network may stand for an existing zone
   preview(name, isNewZone() && form.replacesServers ? `&ns=${encodeURIComponent(splitServers(form.servers).join(' '))}` : '');
 }
 
