@@ -19,7 +19,7 @@ func TestOneFileHasAllStyles(t *testing.T) {
 		}
 
 		styles, err := source.ReadFile(name)
-		assert.Contains(t, served, string(removeComments(styles)), "ui.css must import %s", name)
+		assert.Contains(t, served, string(minify(styles)), "ui.css must import %s", name)
 		return err
 	})
 	require.NoError(t, err)

@@ -67,6 +67,13 @@ func removeComments(text []byte) []byte {
 	return commentRegexp.ReplaceAllFunc(text, func(c []byte) []byte { return bytes.Repeat([]byte{'\n'}, bytes.Count(c, []byte{'\n'})) })
 }
 
+var indentationRegexp = regexp.MustCompile(`(?m)^ +`)
+
+// minify removes comments and indentation. No file has a string of several lines, which this would alter.
+func minify(text []byte) []byte {
+	return indentationRegexp.ReplaceAll(removeComments(text), nil)
+}
+
 // stylesheet is the only style sheet that is served. It imports all others.
 const stylesheet = "ui/ui.css"
 
@@ -101,7 +108,7 @@ var files = sync.OnceValue(func() map[string]file {
 		if err != nil {
 			return err
 		}
-		out[strings.TrimPrefix(name, "ui/")] = newFile(name, removeComments(b))
+		out[strings.TrimPrefix(name, "ui/")] = newFile(name, minify(b))
 		return nil
 	})
 	if err != nil {

@@ -24,11 +24,10 @@ import { nodeDots, clusterNotices, dialog, pageHeader, notice } from './shared/c
 import { withoutDot, displayName } from './shared/dns.js';
 import { h, paint } from './shared/dom.js';
 import { askToDiscard, dialogHasInput } from './shared/drafts.js';
-import { helpLink } from './shared/help.js';
 import { icon } from './shared/icons.js';
 import { toASCII, asciiIfDifferent } from './shared/idna.js';
 import { clearResult } from './shared/last_commit.js';
-import { zoneLink } from './shared/links.js';
+import { helpLink, zoneLink } from './shared/links.js';
 import { LongTable } from './shared/long_table.js';
 import { movedNotice } from './shared/other_nodes.js';
 import { isAdmin, isRestricted, reloadRights } from './shared/rights.js';

@@ -3,7 +3,7 @@ import { servingNodes } from '../shared/cluster_status.js';
 import { pageHeader, row, table, timeAgo } from '../shared/components.js';
 import { copyLine } from '../shared/controls.js';
 import { h } from '../shared/dom.js';
-import { manualLink } from '../shared/help.js';
+import { manualLink } from '../shared/links.js';
 import { isRestricted } from '../shared/rights.js';
 import { t } from '../shared/text.js';
 

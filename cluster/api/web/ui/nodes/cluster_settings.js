@@ -5,7 +5,7 @@ import { dialog, formField, iconButton, loadError, row, table, withCode } from '
 import { copyLine, shellWord } from '../shared/controls.js';
 import { h } from '../shared/dom.js';
 import { disposableInput } from '../shared/drafts.js';
-import { manualLink } from '../shared/help.js';
+import { manualLink } from '../shared/links.js';
 import { redraw, showDialog } from '../shared/state.js';
 import { nodeName, t } from '../shared/text.js';
 

@@ -1,7 +1,7 @@
 // The first steps in a cluster without zones.
 import { dialog, emptyState } from '../shared/components.js';
 import { h } from '../shared/dom.js';
-import { manualLink } from '../shared/help.js';
+import { manualLink } from '../shared/links.js';
 import { showDialog, state } from '../shared/state.js';
 import { t } from '../shared/text.js';
 import { openImport } from '../zones/import.js';

@@ -8,8 +8,7 @@ import { leader, statusHistory, isUnreachable } from '../shared/cluster_status.j
 import { loadError, timeAgo, row, table, pageHeader } from '../shared/components.js';
 import { displayName } from '../shared/dns.js';
 import { h } from '../shared/dom.js';
-import { manualLink } from '../shared/help.js';
-import { zoneLink } from '../shared/links.js';
+import { manualLink, zoneLink } from '../shared/links.js';
 import { isAdmin, isRestricted } from '../shared/rights.js';
 import { redraw, state } from '../shared/state.js';
 import { nodeName, number, t, capitalizeNode, userName } from '../shared/text.js';
