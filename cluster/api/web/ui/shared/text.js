@@ -982,6 +982,7 @@ export const t = {
     node_stale: 'serves outdated data',
     pool_down: 'has no healthy address',
     pool_last_group: 'is on its standby',
+    pool_unchecked: 'does not fail over, since no node can check an address',
     checks_disagree: 'is healthy for only some nodes',
     addresses_outdated: 'keeps outdated addresses',
     alias_unresolved: 'cannot be resolved for an ALIAS record',
