@@ -12,6 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/monitor"
@@ -68,26 +71,24 @@ func (electionBackend) Status() monitor.NodeStatus { return monitor.NodeStatus{}
 // During an election, a change of a zone that another node has just created must not fail with "not
 // found": the client would create the zone again.
 func TestMissingZoneDuringElection(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, method string
 		elected      bool
 		status       int
 	}{
-		{"a read shows the data of this node", "GET", false, http.StatusNotFound},
-		{"a change fails without a leader", "PATCH", false, http.StatusServiceUnavailable},
-		{"a change waits for the leader", "PATCH", true, http.StatusNoContent},
-	} {
-		s := New(Options{Door: electionBackend{&storeBackend{store: storetest.New(t)}, tt.elected}})
-		r := httptest.NewRequest(tt.method, "http://127.0.0.1/api/v1/servers/localhost/zones/example.org.",
-			strings.NewReader(`{"rrsets":[{"name":"a.example.org.","type":"A","ttl":60,"changetype":"REPLACE","records":[`+
-				`{"content":"192.0.2.1"}]}]}`))
-		r.Header.Set("X-API-Key", "key")
-		r.RemoteAddr = "127.0.0.1:1"
-		w := httptest.NewRecorder()
-		s.ServeHTTP(w, r)
-		if w.Code != tt.status {
-			t.Errorf("%s: %d %s, want %d", tt.rule, w.Code, w.Body, tt.status)
-		}
+		{rule: "a read shows the data of this node", method: "GET", status: http.StatusNotFound},
+		{rule: "a change fails without a leader", method: "PATCH", status: http.StatusServiceUnavailable},
+		{rule: "a change waits for the leader", method: "PATCH", elected: true, status: http.StatusNoContent},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			s := New(Options{Door: electionBackend{storeBackend: &storeBackend{store: storetest.New(t)}, elected: tt.elected}})
+			w := serveRequest(s, tt.method, powerDNSZone,
+				`{"rrsets":[{"name":"a.example.org.","type":"A","ttl":60,"changetype":"REPLACE","records":[{"content":"192.0.2.1"}]}]}`)
+
+			assert.Equal(t, tt.status, w.Code)
+		})
 	}
 }
 
@@ -143,6 +144,7 @@ func FuzzBodies(f *testing.F) {
 	} {
 		f.Add(true, []byte(body))
 	}
+
 	for _, body := range []string{
 		`{"ops":[{"do":"replace","name":"www.example.org.","type":"CAA","ttl":300,"records":["0 issue \"a\""]}],` +
 			`"expect":[{"zone":"example.org.","serial":1}]}`,
@@ -152,103 +154,103 @@ func FuzzBodies(f *testing.F) {
 	} {
 		f.Add(false, []byte(body))
 	}
+
 	backend := &storeBackend{}
 	s := New(Options{Door: backend})
-	send := func(method, path, body string) (int, string, http.Header) {
-		r := httptest.NewRequest(method, "http://127.0.0.1"+path, strings.NewReader(body))
-		r.Header.Set("X-API-Key", "key")
-		r.RemoteAddr = "127.0.0.1:1"
-		w := httptest.NewRecorder()
-		s.ServeHTTP(w, r)
-		return w.Code, w.Body.String(), w.Header()
-	}
-	const zones = "/api/v1/servers/localhost/zones"
-	const path = zones + "/example.org."
+
 	f.Fuzz(func(t *testing.T, patch bool, body []byte) {
 		backend.store = storetest.New(t)
-		if status, text, _ := send("POST", zones, `{"name":"example.org.","nameservers":["ns."],"rrsets":[`+
-			`{"name":"old.example.org.","type":"A","ttl":60,"records":[{"content":"192.0.2.7"}]}]}`); status != http.StatusCreated {
-			t.Fatalf("create the zone: %d %s", status, text)
-		}
-		var status int
-		var text string
+		created := serveRequest(s, "POST", powerDNSZones, `{"name":"example.org.","nameservers":["ns."],"rrsets":[`+
+			`{"name":"old.example.org.","type":"A","ttl":60,"records":[{"content":"192.0.2.7"}]}]}`)
+		require.Equal(t, http.StatusCreated, created.Code, created.Body.String())
+
+		var response *httptest.ResponseRecorder
 		if patch {
-			status, text, _ = send("PATCH", path, string(body))
+			response = serveRequest(s, "PATCH", powerDNSZone, string(body))
 		} else {
-			status, text, _ = send("POST", "/eider/v1/changes", string(body))
+			response = serveRequest(s, "POST", "/eider/v1/changes", string(body))
 		}
-		if status >= http.StatusInternalServerError {
-			t.Fatalf("posting the changes: got %d %s, want no server error", status, text)
-		}
-		accepted := status < 300
-		status, text, _ = send("GET", path, "")
-		if status == http.StatusNotFound {
+		require.Less(t, response.Code, http.StatusInternalServerError, response.Body.String())
+
+		zone := serveRequest(s, "GET", powerDNSZone, "")
+		if zone.Code == http.StatusNotFound {
 			return
 		}
+		require.Equal(t, http.StatusOK, zone.Code)
 		var read patchBody
-		if err := json.Unmarshal([]byte(text), &read); status != http.StatusOK || err != nil {
-			t.Fatalf("reading back: status %d, error %v; want 200 with JSON: %s", status, err, text)
-		}
-		if patch && accepted {
+		require.NoError(t, json.Unmarshal(zone.Body.Bytes(), &read))
+
+		if patch && response.Code < http.StatusMultipleChoices {
 			checkReplaced(t, body, read.RRsets)
 		}
-		read.RRsets = slices.DeleteFunc(read.RRsets, func(set rrset) bool { return set.Type == "SOA" })
-		for i := range read.RRsets {
-			read.RRsets[i].ChangeType = "REPLACE"
-		}
-		resent, err := json.Marshal(read)
-		if err != nil {
-			t.Fatal(err)
-		}
-		status, message, head := send("PATCH", path, string(resent))
-		if status != http.StatusNoContent || head.Get("X-PDNS-Old-Serial") != head.Get("X-PDNS-New-Serial") {
-			t.Fatalf("sending the zone back changed the serial from %s to %s: %d %s\n%s",
-				head.Get("X-PDNS-Old-Serial"), head.Get("X-PDNS-New-Serial"), status, message, resent)
-		}
-		if _, after, _ := send("GET", path, ""); after != text {
-			t.Fatalf("before sending the zone back:\n%s\nafter:\n%s", text, after)
-		}
+		checkResendingKeepsSerial(t, s, read)
+		assert.Equal(t, zone.Body.String(), serveRequest(s, "GET", powerDNSZone, "").Body.String())
 	})
+}
+
+const (
+	powerDNSZones = "/api/v1/servers/localhost/zones"
+	powerDNSZone  = powerDNSZones + "/example.org."
+)
+
+// serveRequest returns the response to a request of an administrator.
+func serveRequest(s *Server, method, path, body string) *httptest.ResponseRecorder {
+	w := httptest.NewRecorder()
+	s.ServeHTTP(w, newRequest(method, path, body))
+	return w
+}
+
+// checkResendingKeepsSerial replaces the RRsets of the zone by what a client has read.
+func checkResendingKeepsSerial(t *testing.T, s *Server, read patchBody) {
+	t.Helper()
+
+	read.RRsets = slices.DeleteFunc(read.RRsets, func(set rrset) bool { return set.Type == "SOA" })
+	for i := range read.RRsets {
+		read.RRsets[i].ChangeType = "REPLACE"
+	}
+	resent, err := json.Marshal(read)
+	require.NoError(t, err)
+
+	response := serveRequest(s, "PATCH", powerDNSZone, string(resent))
+
+	require.Equal(t, http.StatusNoContent, response.Code, response.Body.String())
+	assert.Equal(t, response.Header().Get("X-PDNS-Old-Serial"), response.Header().Get("X-PDNS-New-Serial"))
+}
+
+func (set *rrset) hasSameNameAndType(other rrset) bool {
+	ownType, _ := zonefile.ParseType(set.Type)
+	otherType, _ := zonefile.ParseType(other.Type)
+	ownName, _ := record.ParseName(set.Name)
+	otherName, _ := record.ParseName(other.Name)
+	return ownType == otherType && ownName.Equal(otherName)
 }
 
 // checkReplaced compares the RRsets that a PATCH has replaced with the current ones.
 func checkReplaced(t *testing.T, body []byte, now []rrset) {
 	t.Helper()
 	var sent patchBody
-	if err := json.NewDecoder(bytes.NewReader(body)).Decode(&sent); err != nil {
-		t.Fatalf("an accepted body is invalid: %v", err)
-	}
-	same := func(a, b *rrset) bool {
-		ta, _ := zonefile.ParseType(a.Type)
-		tb, _ := zonefile.ParseType(b.Type)
-		na, _ := record.ParseName(a.Name)
-		nb, _ := record.ParseName(b.Name)
-		return ta == tb && na.Equal(nb)
-	}
-	for i := range sent.RRsets {
-		want := &sent.RRsets[i]
-		times := 0
-		for k := range sent.RRsets {
-			if same(want, &sent.RRsets[k]) {
-				times++
-			}
-		}
+	require.NoError(t, json.NewDecoder(bytes.NewReader(body)).Decode(&sent), "an accepted body is invalid")
+
+	for i, want := range sent.RRsets {
 		typ, _ := zonefile.ParseType(want.Type)
-		if times > 1 || !strings.EqualFold(want.ChangeType, "REPLACE") || len(want.Records) == 0 || typ == record.TypeSOA {
+		replacesRecords := strings.EqualFold(want.ChangeType, "REPLACE") && len(want.Records) > 0
+		isRepeated := slices.ContainsFunc(slices.Concat(sent.RRsets[:i], sent.RRsets[i+1:]), want.hasSameNameAndType)
+		if !replacesRecords || isRepeated || typ == record.TypeSOA {
 			continue
 		}
-		at := slices.IndexFunc(now, func(set rrset) bool { return same(want, &set) })
-		if at < 0 || now[at].TTL != want.TTL || len(now[at].Records) != len(want.Records) {
-			t.Fatalf("%+v was accepted, but the zone has %+v", *want, now)
-		}
+
+		at := slices.IndexFunc(now, want.hasSameNameAndType)
+		require.NotEqual(t, -1, at, "%+v is missing in %+v", want, now)
+		require.Equal(t, want.TTL, now[at].TTL, "%+v", now)
+		require.Len(t, now[at].Records, len(want.Records), "%+v", now)
+
 		for _, rec := range want.Records {
 			data, _ := zonefile.ParseRData(typ, rec.Content)
-			if !slices.ContainsFunc(now[at].Records, func(existing dnsData) bool {
+			isStored := func(existing dnsData) bool {
 				d, err := zonefile.ParseRData(typ, existing.Content)
 				return err == nil && existing.Disabled == rec.Disabled && record.EqualRData(typ, d, data)
-			}) {
-				t.Fatalf("%+v was accepted, but the zone has %+v", rec, now[at])
 			}
+			assert.True(t, slices.ContainsFunc(now[at].Records, isStored), "%+v is missing in %+v", rec, now[at])
 		}
 	}
 }

@@ -2,7 +2,6 @@ package api
 
 import (
 	"crypto/tls"
-	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -14,6 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/cluster/internal/fairshare"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -21,7 +22,7 @@ import (
 )
 
 func TestOnlyListedProxiesNameTheirClient(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, from, forwarded, external string
 		isPlaintext                     bool
 		want                            string // empty: not limited as a network
@@ -34,18 +35,21 @@ func TestOnlyListedProxiesNameTheirClient(t *testing.T) {
 		{rule: "an unlisted proxy with the header", from: "127.0.0.1:1", forwarded: "10.0.0.1"},
 		{rule: "an unlisted proxy on another host", from: "10.0.0.9:1", isPlaintext: true},
 		{rule: "a client on this host", from: "127.0.0.1:1", want: "127.0.0.1/32"},
-	} {
-		s := New(Options{
-			Plaintext: tt.isPlaintext, External: func() string { return tt.external },
-			Proxies: func() []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix("127.0.0.2/32")} },
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			s := New(Options{
+				Plaintext: tt.isPlaintext, External: func() string { return tt.external },
+				Proxies: func() []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix("127.0.0.2/32")} },
+			})
+
+			r := &http.Request{RemoteAddr: tt.from, Header: http.Header{"X-Forwarded-For": {tt.forwarded}}}
+			if strings.HasPrefix(tt.from, "192.") {
+				r.TLS = new(tls.ConnectionState)
+			}
+			assert.Equal(t, tt.want, s.senderOf(r).origin.Network())
 		})
-		r := &http.Request{RemoteAddr: tt.from, Header: http.Header{"X-Forwarded-For": {tt.forwarded}}}
-		if strings.HasPrefix(tt.from, "192.") {
-			r.TLS = new(tls.ConnectionState)
-		}
-		if got := s.senderOf(r).origin.Network(); got != tt.want {
-			t.Errorf("%s: network %q, want %q", tt.rule, got, tt.want)
-		}
 	}
 }
 
@@ -58,6 +62,7 @@ func TestStalledUploadsBlockNoOtherRequest(t *testing.T) {
 			_, err := s.admit(r.WithContext(ctx), operator.Caller{Who: token, Token: token, Role: tokens.Rules})
 			return err
 		}
+
 		stalled, end := io.Pipe()
 		defer end.CloseWithError(io.ErrUnexpectedEOF)
 		long := strings.Repeat(" ", bodyStep)
@@ -65,17 +70,17 @@ func TestStalledUploadsBlockNoOtherRequest(t *testing.T) {
 			go admit(strings.Repeat("x", i+1), "{", stalled)
 			go admit("router", long, stalled)
 		}
+
 		synctest.Wait()
-		if err := errors.Join(admit("other", "{}", http.NoBody), admit("other", long, http.NoBody)); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, admit("other", "{}", http.NoBody), "a short request")
+		assert.NoError(t, admit("other", long, http.NoBody), "an upload, while those of one token stall")
+
 		for i := range maxUploads {
 			go admit(strings.Repeat("y", i+1), long, stalled)
 		}
 		synctest.Wait()
-		if err := errors.Join(admit("other", "{}", http.NoBody), admit("", long, http.NoBody)); err != nil {
-			t.Errorf("a short request and an operator, while all uploads stall: %v", err)
-		}
+		assert.NoError(t, admit("other", "{}", http.NoBody), "a short request, while all uploads stall")
+		assert.NoError(t, admit("", long, http.NoBody), "the upload of an operator, while all others stall")
 	})
 }
 
@@ -87,25 +92,40 @@ type connWriter struct {
 func (w connWriter) SetReadDeadline(at time.Time) error { return w.conn.SetReadDeadline(at) }
 
 func TestBodyMustMakeProgress(t *testing.T) {
-	for size, isCut := range map[int]bool{0: true, 1: true, bodyStep / 2: false} {
-		synctest.Test(t, func(t *testing.T) {
-			client, server := net.Pipe()
-			go func() {
-				defer client.Close()
-				for range 10 {
-					time.Sleep(bodyTimeout / 3) // virtual time
-					if _, err := client.Write(make([]byte, size)); err != nil {
-						return
+	tests := []struct {
+		name string
+		size int // of each write
+		want error
+	}{
+		{name: "silence", size: 0, want: os.ErrDeadlineExceeded},
+		{name: "single bytes", size: 1, want: os.ErrDeadlineExceeded},
+		{name: "slow progress", size: bodyStep / 2, want: nil},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				client, server := net.Pipe()
+				go func() {
+					defer client.Close()
+					for range 10 {
+						time.Sleep(bodyTimeout / 3) // virtual time
+						if _, err := client.Write(make([]byte, tt.size)); err != nil {
+							return
+						}
 					}
+				}()
+
+				start := time.Now()
+				_, err := io.ReadAll(&pacedBody{ReadCloser: server, control: http.NewResponseController(connWriter{conn: server})})
+				assert.ErrorIs(t, err, tt.want)
+				if tt.want != nil {
+					assert.Equal(t, bodyTimeout, time.Since(start))
 				}
-			}()
-			start := time.Now()
-			_, err := io.ReadAll(&pacedBody{ReadCloser: server, control: http.NewResponseController(connWriter{conn: server})})
-			if errors.Is(err, os.ErrDeadlineExceeded) != isCut || (isCut && time.Since(start) != bodyTimeout) {
-				t.Errorf("%d bytes at a time: %v after %v", size, err, time.Since(start))
-			}
-			server.Close()
-			time.Sleep(bodyTimeout)
+
+				server.Close()
+				time.Sleep(bodyTimeout)
+			})
 		})
 	}
 }

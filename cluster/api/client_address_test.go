@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/store/storetest"
 )
 
@@ -36,54 +38,154 @@ func TestRequestHasOneClientAddress(t *testing.T) {
 	const none = "invalid IP"
 	s := serverBehindProxies(t, "https://dns.test")
 
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, peer, host, header string
 		logged, matched          string
-		isPublic                 bool
+		isForwarded              bool
 	}{
-		{"a proxy for HTTP", "127.0.0.1", "a", "192.0.2.7", "192.0.2.7:0", "192.0.2.7", true},
-		{"entries of the client do not count", "127.0.0.1", "a", "10.9.9.9, 192.0.2.7", "192.0.2.7:0", "192.0.2.7", true},
-		{"a chain through both lists", "127.0.0.1", "a", "192.0.2.7, 127.0.0.2, 10.0.0.1", "192.0.2.7:0", "192.0.2.7", true},
-		{"an outer proxy without the header", "127.0.0.1", "a", "10.0.0.1", "10.0.0.1:0", none, true},
-		{"an invalid header", "127.0.0.1", "a", "192.0.2.7, unknown", "127.0.0.1:1", none, true},
-		{"no header", "127.0.0.1", "dns.test", "", "127.0.0.1:1", none, true},
-		{"a program on the host of the proxy", "127.0.0.1", "localhost", "", "127.0.0.1:1", none, false},
-		{"proxy_from alone", "127.0.0.2", "a", "192.0.2.7", "192.0.2.7:0", "127.0.0.2", true},
-		{"an unlisted sender", "127.0.0.3", "dns.test", "192.0.2.7", "127.0.0.3:1", "127.0.0.3", false},
-	} {
-		r := forwardedRequest(tt.peer, tt.host, tt.header)
-		from := s.senderOf(r)
+		{
+			rule:        "a proxy for HTTP",
+			peer:        "127.0.0.1",
+			host:        "a",
+			header:      "192.0.2.7",
+			logged:      "192.0.2.7:0",
+			matched:     "192.0.2.7",
+			isForwarded: true,
+		},
+		{
+			rule:        "entries of the client do not count",
+			peer:        "127.0.0.1",
+			host:        "a",
+			header:      "10.9.9.9, 192.0.2.7",
+			logged:      "192.0.2.7:0",
+			matched:     "192.0.2.7",
+			isForwarded: true,
+		},
+		{
+			rule:        "a chain through both lists",
+			peer:        "127.0.0.1",
+			host:        "a",
+			header:      "192.0.2.7, 127.0.0.2, 10.0.0.1",
+			logged:      "192.0.2.7:0",
+			matched:     "192.0.2.7",
+			isForwarded: true,
+		},
+		{
+			rule:        "an outer proxy without the header",
+			peer:        "127.0.0.1",
+			host:        "a",
+			header:      "10.0.0.1",
+			logged:      "10.0.0.1:0",
+			matched:     none,
+			isForwarded: true,
+		},
+		{
+			rule:        "an invalid header",
+			peer:        "127.0.0.1",
+			host:        "a",
+			header:      "192.0.2.7, unknown",
+			logged:      "127.0.0.1:1",
+			matched:     none,
+			isForwarded: true,
+		},
+		{rule: "no header", peer: "127.0.0.1", host: "dns.test", logged: "127.0.0.1:1", matched: none, isForwarded: true},
+		{rule: "a program on the host of the proxy", peer: "127.0.0.1", host: "localhost", logged: "127.0.0.1:1", matched: none},
+		{
+			rule:        "proxy_from alone",
+			peer:        "127.0.0.2",
+			host:        "a",
+			header:      "192.0.2.7",
+			logged:      "192.0.2.7:0",
+			matched:     "127.0.0.2",
+			isForwarded: true,
+		},
+		{rule: "an unlisted sender", peer: "127.0.0.3", host: "dns.test", header: "192.0.2.7", logged: "127.0.0.3:1", matched: "127.0.0.3"},
+	}
 
-		logged := from.attachTo(r).RemoteAddr
-		matched := from.origin.RuleAddr.String()
-		if logged != tt.logged || matched != tt.matched || from.isForwarded != tt.isPublic {
-			t.Errorf("%s: logs see %s, rules see %s, public %t; want %s, %s, %t",
-				tt.rule, logged, matched, from.isForwarded, tt.logged, tt.matched, tt.isPublic)
-		}
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			r := forwardedRequest(tt.peer, tt.host, tt.header)
+			from := s.senderOf(r)
+
+			assert.Equal(t, tt.logged, from.attachTo(r).RemoteAddr)
+			assert.Equal(t, tt.matched, from.origin.RuleAddr.String())
+			assert.Equal(t, tt.isForwarded, from.isForwarded)
+		})
 	}
 }
 
 func TestPlaintextDependsOnConnectionAndHost(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, external, peer, host, header string
 		want                               int
 	}{
-		{"a local proxy", "https://dns.test", "127.0.0.1", "DNS.test", "192.0.2.7", 200},
-		{"a remote proxy that names a local client", "https://dns.test", "10.0.0.1", "dns.test", "127.0.0.9", 403},
-		{"the same, for a local host name", "", "10.0.0.1", "localhost", "127.0.0.9", 403},
-		{"the proxy keeps the port", "https://dns.test:8443", "127.0.0.1", "dns.test:8443", "192.0.2.7", 200},
-		{"the proxy removes the port", "https://dns.test:8443", "127.0.0.1", "dns.test", "192.0.2.7", 200},
-		{"the default port in the URL", "https://dns.test:443", "127.0.0.1", "dns.test", "192.0.2.7", 200},
-		{"the default port in the request", "https://dns.test", "127.0.0.1", "dns.test:443", "192.0.2.7", 200},
-		{"an address", "https://[2001:db8::1]:8443", "127.0.0.1", "[2001:db8::1]", "192.0.2.7", 200},
-		{"another port", "https://dns.test:8443", "127.0.0.1", "dns.test:8080", "192.0.2.7", 403},
-		{"another name", "https://dns.test:8443", "127.0.0.1", "other.test:8443", "192.0.2.7", 403},
-	} {
-		w := httptest.NewRecorder()
-		serverBehindProxies(t, tt.external).ServeHTTP(w, forwardedRequest(tt.peer, tt.host, tt.header))
-		if w.Code != tt.want {
-			t.Errorf("%s: status %d, want %d: %s", tt.rule, w.Code, tt.want, w.Body)
-		}
+		{rule: "a local proxy", external: "https://dns.test", peer: "127.0.0.1", host: "DNS.test", header: "192.0.2.7", want: 200},
+		{
+			rule:     "a remote proxy that names a local client",
+			external: "https://dns.test",
+			peer:     "10.0.0.1",
+			host:     "dns.test",
+			header:   "127.0.0.9",
+			want:     403,
+		},
+		{rule: "the same, for a local host name", external: "", peer: "10.0.0.1", host: "localhost", header: "127.0.0.9", want: 403},
+		{
+			rule:     "the proxy keeps the port",
+			external: "https://dns.test:8443",
+			peer:     "127.0.0.1",
+			host:     "dns.test:8443",
+			header:   "192.0.2.7",
+			want:     200,
+		},
+		{
+			rule:     "the proxy removes the port",
+			external: "https://dns.test:8443",
+			peer:     "127.0.0.1",
+			host:     "dns.test",
+			header:   "192.0.2.7",
+			want:     200,
+		},
+		{
+			rule:     "the default port in the URL",
+			external: "https://dns.test:443",
+			peer:     "127.0.0.1",
+			host:     "dns.test",
+			header:   "192.0.2.7",
+			want:     200,
+		},
+		{
+			rule:     "the default port in the request",
+			external: "https://dns.test",
+			peer:     "127.0.0.1",
+			host:     "dns.test:443",
+			header:   "192.0.2.7",
+			want:     200,
+		},
+		{
+			rule:     "an address",
+			external: "https://[2001:db8::1]:8443",
+			peer:     "127.0.0.1",
+			host:     "[2001:db8::1]",
+			header:   "192.0.2.7",
+			want:     200,
+		},
+		{rule: "another port", external: "https://dns.test:8443", peer: "127.0.0.1", host: "dns.test:8080", header: "192.0.2.7", want: 403},
+		{
+			rule:     "another name",
+			external: "https://dns.test:8443",
+			peer:     "127.0.0.1",
+			host:     "other.test:8443",
+			header:   "192.0.2.7",
+			want:     403,
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			w := httptest.NewRecorder()
+			serverBehindProxies(t, tt.external).ServeHTTP(w, forwardedRequest(tt.peer, tt.host, tt.header))
+			assert.Equal(t, tt.want, w.Code)
+		})
 	}
 }
 
@@ -97,8 +199,6 @@ func TestExternalURLIsTheSameOrigin(t *testing.T) {
 
 		w := httptest.NewRecorder()
 		s.ServeHTTP(w, r)
-		if strings.Contains(w.Body.String(), "another origin") != isRefused {
-			t.Errorf("%s: got %d %s; want a refusal: %t", origin, w.Code, w.Body, isRefused)
-		}
+		assert.Equal(t, isRefused, strings.Contains(w.Body.String(), "another origin"), origin)
 	}
 }

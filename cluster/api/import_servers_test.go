@@ -2,64 +2,97 @@ package api
 
 import (
 	"encoding/json"
-	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/storetest"
 )
 
 func responseTo(s *Server, method, path, body string) string {
-	w := httptest.NewRecorder()
-	s.ServeHTTP(w, newRequest(method, "/eider/v1/"+path, body))
-	return w.Body.String()
+	return serveRequest(s, method, "/eider/v1/"+path, body).Body.String()
 }
 
 func TestImportWarnsOrKeepsNameServers(t *testing.T) {
 	const file = "@ SOA x.provider.test. h 9 2 3 4 5\n@ NS x.provider.test.\nns1 A 192.0.2.99\nsub NS y.elsewhere.test.\n"
 	const warning, signature = `"code":"name_servers_replaced"`, "@ RRSIG NS 13 2 60 20300101000000 20200101000000 1 a.test. AAAA\n"
-	for _, tt := range []struct{ name, query, more, response, has, lacks string }{
-		{"all are replaced", "", "", warning, "provider", "192.0.2.1"},
-		{"one stays", "", "@ NS NS1\n", `"OK"`, "provider", "192.0.2.1"},
-		{"a merge replaces none", "mode=merge", "", `"OK"`, "provider 192.0.2.1", ""},
-		{"kept with their addresses", "keep_ns=1", "", `"OK"`, "192.0.2.1 elsewhere", "provider 192.0.2.99"},
-		{"kept in a merge", "keep_ns=1&mode=merge", "", `"OK"`, "192.0.2.1 elsewhere", "provider 192.0.2.99"},
-		{"listed", "ns=ns1.a.test=192.0.2.7+ns.own.test", "", `"OK"`, "192.0.2.7 ns.own.test", "provider 192.0.2.99"},
-		{"invalid list", "ns=192.0.2.7", "", `"field":"ns"`, "192.0.2.1", "elsewhere"},
-		{"signatures would break", "keep_ns=1", signature, "signatures", "192.0.2.1", "elsewhere"},
-	} {
-		st := storetest.New(t)
-		st.LoadText("$ORIGIN a.test.\n@ 60 SOA ns1 h 1 2 3 4 5\n@ 60 NS ns1\nns1 60 A 192.0.2.1\n")
-		s := New(Options{Door: &concurrentBackend{storeBackend: &storeBackend{store: st}}})
-		got := responseTo(s, "POST", "zones/a.test./import?"+tt.query, file+tt.more)
-		if !strings.Contains(got, tt.response) || strings.Contains(got, warning) != (tt.response == warning) {
-			t.Errorf("%s: got %s, want %s", tt.name, got, tt.response)
-		}
-		got = responseTo(s, "GET", "rrsets", "")
-		for _, word := range strings.Fields(tt.has + " " + tt.lacks) {
-			if want := strings.Contains(tt.has, word); strings.Contains(got, word) != want {
-				t.Errorf("%s: want %s to be present: %v, got %s", tt.name, word, want, got)
+	tests := []struct{ name, query, more, response, has, lacks string }{
+		{name: "all are replaced", query: "", response: warning, has: "provider", lacks: "192.0.2.1"},
+		{name: "one stays", query: "", more: "@ NS NS1\n", response: `"OK"`, has: "provider", lacks: "192.0.2.1"},
+		{name: "a merge replaces none", query: "mode=merge", response: `"OK"`, has: "provider 192.0.2.1"},
+		{name: "kept with their addresses", query: "keep_ns=1", response: `"OK"`, has: "192.0.2.1 elsewhere", lacks: "provider 192.0.2.99"},
+		{
+			name:     "kept in a merge",
+			query:    "keep_ns=1&mode=merge",
+			response: `"OK"`,
+			has:      "192.0.2.1 elsewhere",
+			lacks:    "provider 192.0.2.99",
+		},
+		{
+			name:     "listed",
+			query:    "ns=ns1.a.test=192.0.2.7+ns.own.test",
+			response: `"OK"`,
+			has:      "192.0.2.7 ns.own.test",
+			lacks:    "provider 192.0.2.99",
+		},
+		{name: "invalid list", query: "ns=192.0.2.7", response: `"field":"ns"`, has: "192.0.2.1", lacks: "elsewhere"},
+		{name: "signatures would break", query: "keep_ns=1", more: signature, response: "signatures", has: "192.0.2.1", lacks: "elsewhere"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			st := storetest.New(t)
+			st.LoadText("$ORIGIN a.test.\n@ 60 SOA ns1 h 1 2 3 4 5\n@ 60 NS ns1\nns1 60 A 192.0.2.1\n")
+			s := New(Options{Door: &concurrentBackend{storeBackend: &storeBackend{store: st}}})
+
+			got := responseTo(s, "POST", "zones/a.test./import?"+tt.query, file+tt.more)
+			assert.Contains(t, got, tt.response)
+			assert.Equal(t, tt.response == warning, strings.Contains(got, warning))
+
+			got = responseTo(s, "GET", "rrsets", "")
+			for word := range strings.FieldsSeq(tt.has) {
+				assert.Contains(t, got, word)
 			}
-		}
+			for word := range strings.FieldsSeq(tt.lacks) {
+				assert.NotContains(t, got, word)
+			}
+		})
 	}
 }
 
 func TestInvalidValuesNameTheirField(t *testing.T) {
 	s := New(Options{Door: &storeBackend{store: storetest.New(t)}})
 	const rule = `{"zone":"a.test","key":"k","allow":["update"],`
-	for _, tt := range []struct{ path, body, field string }{
-		{"rules", rule + `"owner":"exact:_acme-challenge"}`, "owner"},
-		{"rules", rule + `"types":["TEXT"]}`, "types"},
-		{"rules", rule + `"prefixes":["192.0.2"]}`, "prefixes"},
-		{"rules", `{"zone":"a..test"}`, "zone"},
-		{"rules", `{"zone":"a.test","key":"k"}`, "allow"},
-		{"changes", `{"ops":[{"do":"create-zone","name":"a.test","servers":["192.0.2.1"]}]}`, "servers"},
-		{"rules", rule, ""},
-	} {
-		var got struct{ Error, Field string }
-		err := json.Unmarshal([]byte(responseTo(s, "POST", tt.path, tt.body)), &got)
-		if err != nil || got.Field != tt.field || strings.Contains(got.Error, "JSON") != (tt.field == "") {
-			t.Errorf("%s: got %+v, %v; want the field %q", tt.body, got, err, tt.field)
-		}
+	tests := []struct{ path, body, field string }{
+		{path: "rules", body: rule + `"owner":"exact:_acme-challenge"}`, field: "owner"},
+		{path: "rules", body: rule + `"types":["TEXT"]}`, field: "types"},
+		{path: "rules", body: rule + `"prefixes":["192.0.2"]}`, field: "prefixes"},
+		{path: "rules", body: `{"zone":"a..test"}`, field: "zone"},
+		{path: "rules", body: `{"zone":"a.test","key":"k"}`, field: "allow"},
+		{path: "changes", body: `{"ops":[{"do":"create-zone","name":"a.test","servers":["192.0.2.1"]}]}`, field: "servers"},
 	}
+
+	for _, tt := range tests {
+		t.Run(tt.field, func(t *testing.T) {
+			var got struct{ Error, Field string }
+			err := json.Unmarshal([]byte(responseTo(s, "POST", tt.path, tt.body)), &got)
+
+			require.NoError(t, err)
+			assert.Equal(t, tt.field, got.Field)
+			assert.NotContains(t, got.Error, "JSON")
+		})
+	}
+}
+
+func TestTruncatedJSONNamesNoField(t *testing.T) {
+	s := New(Options{Door: &storeBackend{store: storetest.New(t)}})
+
+	var got struct{ Error, Field string }
+	err := json.Unmarshal([]byte(responseTo(s, "POST", "rules", `{"zone":"a.test",`)), &got)
+
+	require.NoError(t, err)
+	assert.Empty(t, got.Field)
+	assert.Contains(t, got.Error, "JSON")
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -20,19 +22,20 @@ func TestReassignmentContinuesAtItsPosition(t *testing.T) {
 		}
 		s.LoadText(text.String())
 	}
+
 	view := s.View()
 	defer view.Close()
 	r := reassignment{to: "git"}
 	total := 0
+
 	for range 10 { // the changes are not applied, so only the position ends this
 		_, out := r.change(view, view.Zones())
 		total += out.Records
 		if !out.More {
 			break
 		}
-		r.startZone, r.startName = record.MustName(out.Next.Zone), record.MustName(out.Next.Name)
+		r.startZone = record.MustName(out.Next.Zone)
+		r.startName = record.MustName(out.Next.Name)
 	}
-	if total != 2*hosts {
-		t.Errorf("selected %d records, want %d", total, 2*hosts)
-	}
+	assert.Equal(t, 2*hosts, total)
 }

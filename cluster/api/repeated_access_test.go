@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -28,13 +31,36 @@ func (n *laggingNode) sendLocal(key, line string, want int) string {
 	r := newRequest(words[0], EiderPrefix+words[1], words[2])
 	r.Header.Set("Idempotency-Key", key)
 	n.api.ServeHTTP(w, r.WithContext(operator.WithCaller(r.Context(), operator.Caller{Who: "root", Role: tokens.Admin})))
-	if w.Code != want {
-		n.t.Fatalf("%s: %d %s, want %d", line, w.Code, w.Body, want)
-	}
+	require.Equal(n.t, want, w.Code, line)
 	return w.Body.String()
 }
 
 func TestRepeatedAccessChangeIsAppliedOnce(t *testing.T) {
+	steps := []struct {
+		request         string
+		first, repeated int
+		between         string // a request of another client
+		betweenStatus   int
+	}{
+		{request: "POST rules " + transferRule, first: 201, repeated: 201, between: "POST rules " + queryRule, betweenStatus: 201},
+		{request: "DELETE rules/1", first: 204, repeated: 204, between: "POST rules " + queryRule, betweenStatus: 201},
+		{request: "DELETE rules/2", first: 204, repeated: 204, betweenStatus: 0},
+		{request: `POST tokens {"name":"a","role":"read"}`, first: 201, repeated: 409, betweenStatus: 0},
+		{request: `POST tokens {"name":"b","role":"read"}`, first: 201, repeated: 409, between: "DELETE tokens/b", betweenStatus: 204},
+		{request: `POST tokens/a/rotate {"keep":"0"}`, first: 200, repeated: 409, betweenStatus: 0},
+		{request: "DELETE tokens/a", first: 204, repeated: 204, between: `POST tokens {"name":"a","role":"read"}`, betweenStatus: 201},
+		{request: `POST people {"name":"eve","role":"read"}`, first: 201, repeated: 409, betweenStatus: 0},
+		{
+			request:       `POST people/eve/role {"role":"admin"}`,
+			first:         200,
+			repeated:      200,
+			between:       `POST people/eve/role {"role":"read"}`,
+			betweenStatus: 200,
+		},
+		{request: "POST people/eve/reset", first: 200, repeated: 409, betweenStatus: 0},
+		{request: `POST templates {"name":"t"}`, first: 200, repeated: 200, between: "DELETE templates/t", betweenStatus: 204},
+	}
+
 	for _, lags := range []bool{false, true} {
 		n := newLaggingNode(t)
 		lists := func() (all string) {
@@ -43,40 +69,24 @@ func TestRepeatedAccessChangeIsAppliedOnce(t *testing.T) {
 			}
 			return all
 		}
-		for _, tt := range []struct {
-			request         string
-			first, repeated int
-			between         string // a request of another client
-			betweenStatus   int
-		}{
-			{"POST rules " + transferRule, 201, 201, "POST rules " + queryRule, 201},
-			{"DELETE rules/1", 204, 204, "POST rules " + queryRule, 201},
-			{"DELETE rules/2", 204, 204, "", 0},
-			{`POST tokens {"name":"a","role":"read"}`, 201, 409, "", 0},
-			{`POST tokens {"name":"b","role":"read"}`, 201, 409, "DELETE tokens/b", 204},
-			{`POST tokens/a/rotate {"keep":"0"}`, 200, 409, "", 0},
-			{"DELETE tokens/a", 204, 204, `POST tokens {"name":"a","role":"read"}`, 201},
-			{`POST people {"name":"eve","role":"read"}`, 201, 409, "", 0},
-			{`POST people/eve/role {"role":"admin"}`, 200, 200, `POST people/eve/role {"role":"read"}`, 200},
-			{"POST people/eve/reset", 200, 409, "", 0},
-			{`POST templates {"name":"t"}`, 200, 200, "DELETE templates/t", 204},
-		} {
+
+		for _, step := range steps {
 			before := n.snapshot()
-			first := n.sendLocal("key", tt.request, tt.first)
-			if tt.between != "" {
-				n.sendLocal("", tt.between, tt.betweenStatus)
+			first := n.sendLocal("key", step.request, step.first)
+			if step.between != "" {
+				n.sendLocal("", step.between, step.betweenStatus)
 			}
+
 			want := lists()
 			if lags {
 				n.fallBack(before)
 			}
-			repeated := n.sendLocal("key", tt.request, tt.repeated)
-			if repeated != first && !strings.Contains(repeated, `"already_applied"`) {
-				t.Errorf("%s: %s, then %s", tt.request, first, repeated)
+
+			repeated := n.sendLocal("key", step.request, step.repeated)
+			if repeated != first {
+				assert.Contains(t, repeated, `"already_applied"`, step.request)
 			}
-			if got := lists(); got != want {
-				t.Errorf("%s was applied again:\n%s\n%s", tt.request, want, got)
-			}
+			assert.Equal(t, want, lists(), "%s was applied again", step.request)
 		}
 	}
 }
@@ -87,9 +97,7 @@ func TestRepetitionFindsItsResultAfterALostRace(t *testing.T) {
 	n.sendLocal("", "POST rules "+queryRule, 201)
 	n.fallBack(before)
 	for range 2 {
-		if got := n.sendLocal("key", "POST rules "+transferRule, 201); !strings.Contains(got, `"id":2`) {
-			t.Errorf("the repetition returned %s, want the rule with the ID 2", got)
-		}
+		assert.Contains(t, n.sendLocal("key", "POST rules "+transferRule, 201), `"id":2`)
 	}
 }
 
@@ -109,9 +117,7 @@ func TestRepeatedVariantCreationGetsTheFirstStatus(t *testing.T) {
 		r := newRequest("POST", "/api/v1/servers/localhost/zones", body)
 		r.Header.Set("Idempotency-Key", key)
 		n.api.ServeHTTP(w, r.WithContext(operator.WithCaller(r.Context(), operator.Caller{Who: "root", Role: tokens.Admin})))
-		if w.Code != want {
-			t.Errorf("%s: got %d %s, want %d", rule, w.Code, w.Body, want)
-		}
+		assert.Equal(t, want, w.Code, rule)
 	}
 
 	n.store.Must(storetest.Op(t, record.OpReplaceRRset, "example.org. 60 SOA "+soa))
@@ -146,6 +152,7 @@ func TestRemovalChecksTheExpectedRule(t *testing.T) {
 	n.sendLocal("", "DELETE rules/1"+expect, 204)
 	n.sendLocal("", "DELETE rules/1"+expect, 404)
 	n.sendLocal("", "POST rules "+queryRule, 201)
+
 	for _, path := range []string{"rules/1", "rules/1/zones/example.org"} {
 		n.fallBack(before)
 		n.sendLocal("", "DELETE "+path+expect, 412)
@@ -160,30 +167,32 @@ func TestUnknownCredentialIsRefusedOnlyWithCurrentData(t *testing.T) {
 	unrotated := n.snapshot()
 	rotated, err := n.admin.RotateToken(t.Context(), "robot", accounts.TokenRotation{Keep: "0"})
 	noError(t, err)
-	for _, tt := range []struct {
+
+	tests := []struct {
 		name       string
 		data       *store.View
 		credential string
 		withQuorum int
 	}{
-		{"no data", empty, rotated.Token, 200},
-		{"behind a rotation", unrotated, rotated.Token, 200},
-		{"an invalid token", empty, old, 401},
-		{"a session", empty, session.Text, 200},
-	} {
+		{name: "no data", data: empty, credential: rotated.Token, withQuorum: 200},
+		{name: "behind a rotation", data: unrotated, credential: rotated.Token, withQuorum: 200},
+		{name: "an invalid token", data: empty, credential: old, withQuorum: 401},
+		{name: "a session", data: empty, credential: session.Text, withQuorum: 200},
+	}
+
+	for _, tt := range tests {
 		for _, want := range []int{http.StatusServiceUnavailable, tt.withQuorum} {
 			n.fallBack(tt.data)
 			n.noQuorum = want != tt.withQuorum
-			if status, body := n.send(tt.credential, "GET", EiderPrefix+"types", ""); status != want {
-				t.Errorf("%s: %d %s, want %d", tt.name, status, body, want)
-			}
+			status, _ := n.send(tt.credential, "GET", EiderPrefix+"types", "")
+			assert.Equal(t, want, status, tt.name)
 		}
 	}
+
 	n.fallBack(empty)
 	n.noQuorum = true
 	for _, in := range []string{`{"token":"` + old + `"}`, `{"invite":"` + old + `"}`, `{"name":"alice","password":"any"}`} {
-		if status, body := n.send("", "POST", EiderPrefix+"session", in); status != http.StatusServiceUnavailable {
-			t.Errorf("sign-in with %s: %d %s", in, status, body)
-		}
+		status, _ := n.send("", "POST", EiderPrefix+"session", in)
+		assert.Equal(t, http.StatusServiceUnavailable, status, "sign-in with %s", in)
 	}
 }

@@ -16,6 +16,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/client"
@@ -55,9 +58,7 @@ func (sharedView) Close() {}
 
 func noError(t *testing.T, err error) {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 }
 
 func newLaggingNode(t *testing.T) *laggingNode {
@@ -67,6 +68,7 @@ func newLaggingNode(t *testing.T) *laggingNode {
 		return operator.ProposeAsCaller(ctx, operator.WithRequestIDs(n), operator.WithDefaultAuthor(ctx, changes))
 	})
 	var err error
+
 	n.admin, err = admin.New(admin.Options{
 		Proposer: proposer, Reader: n.view, ReadIndex: n.readIndex, WebURL: "http://localhost",
 		Local: func() monitor.NodeStatus { return monitor.NodeStatus{Leader: *n.leader.Load()} },
@@ -79,15 +81,14 @@ func newLaggingNode(t *testing.T) *laggingNode {
 		Elsewhere: func([]string) (tokens.Role, []string, time.Duration) { return tokens.Admin, nil, time.Hour },
 		Backup:    func(io.Writer) error { return nil },
 	})
+
 	noError(t, err)
 	t.Cleanup(func() { n.admin.Close() })
 	n.api = New(Options{Door: n.admin})
 	w := httptest.NewRecorder()
 	r := newRequest("POST", "/eider/v1/changes", `{"ops":[{"do":"create-zone","name":"example.org."}]}`)
 	n.api.ServeHTTP(w, r.WithContext(operator.WithCaller(r.Context(), operator.Caller{Role: tokens.Admin})))
-	if w.Code != http.StatusOK {
-		t.Fatalf("creating the zone: got %d %s, want 200", w.Code, w.Body)
-	}
+	require.Equal(t, http.StatusOK, w.Code, "creating the zone")
 	return n
 }
 
@@ -135,6 +136,7 @@ func (n *laggingNode) Propose(_ context.Context, changes []record.Change) ([]rec
 			n.commits++
 		}
 	}
+
 	n.stale = nil
 	return results, nil
 }
@@ -184,6 +186,7 @@ func (n *laggingNode) send(credential, method, path, body string) (int, string) 
 		r.Header.Del("X-API-Key")
 		r.AddCookie(&http.Cookie{Name: "eider", Value: credential})
 	}
+
 	r.Header.Set("Idempotency-Key", "key")
 	n.api.ServeHTTP(w, r)
 	return w.Code, w.Body.String()
@@ -191,19 +194,24 @@ func (n *laggingNode) send(credential, method, path, body string) (int, string) 
 
 // remoteClient returns a client of operator_loc.
 func (n *laggingNode) remoteClient(token string) *client.Client {
-	t, dir, self := n.t, n.t.TempDir(), pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "0"}
+	t := n.t
+	dir := t.TempDir()
+	self := pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "0"}
 	files := pki.Files{CA: filepath.Join(dir, "ca.pem"), Cert: filepath.Join(dir, "0.pem"), Key: filepath.Join(dir, "0.key")}
+
 	ca, err := pki.NewCA("eider", time.Now(), time.Hour)
 	noError(t, err)
 	cert, key, err := ca.Issue(self, nil, time.Now(), time.Hour)
 	noError(t, err)
 	noError(t, pki.WriteBundle(files.CA, []*x509.Certificate{ca.Cert}))
 	noError(t, pki.WritePair(files.Cert, files.Key, []*x509.Certificate{cert}, key, true))
+
 	keys, err := pki.Open(pki.Options{Self: self, Look: -1, Files: files})
 	noError(t, err)
 	t.Cleanup(keys.Close)
 	addr, err := n.admin.ListenRemote("127.0.0.1:0", keys)
 	noError(t, err)
+
 	options := pki.Client{CA: files.CA, Cluster: "eider"}
 	conf, err := options.Config()
 	noError(t, err)
@@ -256,49 +264,57 @@ func TestRoutesRefuseRevokedCallers(t *testing.T) {
 	removeToken := func(n *laggingNode) func() error {
 		return func() error { _, err := n.admin.RemoveToken(t.Context(), "robot"); return err }
 	}
-	for name, tt := range map[string]struct {
+
+	tests := map[string]struct {
 		want  int
 		setUp func(n *laggingNode) (credential string, revoke func() error)
 	}{
-		"removed token": {401, func(n *laggingNode) (string, func() error) { return n.addToken(), removeToken(n) }},
-		"session of a removed token": {401, func(n *laggingNode) (string, func() error) {
+		"removed token": {want: 401, setUp: func(n *laggingNode) (string, func() error) { return n.addToken(), removeToken(n) }},
+		"session of a removed token": {want: 401, setUp: func(n *laggingNode) (string, func() error) {
 			session, err := n.admin.SignIn(t.Context(), accounts.SignIn{Token: n.addToken()}, "")
 			noError(n.t, err)
 			return session.Text, removeToken(n)
 		}},
-		"removed user": {401, func(n *laggingNode) (string, func() error) {
+		"removed user": {want: 401, setUp: func(n *laggingNode) (string, func() error) {
 			return n.addUser().Text, func() error { _, err := n.admin.RemovePerson(t.Context(), "alice"); return err }
 		}},
-		"reset password": {401, func(n *laggingNode) (string, func() error) {
+		"reset password": {want: 401, setUp: func(n *laggingNode) (string, func() error) {
 			return n.addUser().Text, func() error { _, err := n.admin.ResetPerson(t.Context(), "alice"); return err }
 		}},
-		"demoted user": {403, func(n *laggingNode) (string, func() error) {
+		"demoted user": {want: 403, setUp: func(n *laggingNode) (string, func() error) {
 			return n.addUser().Text, func() error { _, err := n.admin.SetUserRole(t.Context(), "alice", tokens.Read); return err }
 		}},
-		"ended session": {401, func(n *laggingNode) (string, func() error) {
+		"ended session": {want: 401, setUp: func(n *laggingNode) (string, func() error) {
 			session := n.addUser()
 			noError(n.t, n.sessions().Add(t.Context(), tokens.ListedSession{ID: tokens.SessionID(session.Text), Until: session.Until}))
 			return endSession(n, session)
 		}},
-		"ended OpenID session that is not listed": {401, func(n *laggingNode) (string, func() error) {
+		"ended OpenID session that is not listed": {want: 401, setUp: func(n *laggingNode) (string, func() error) {
 			session, err := n.admin.SignInWithSSO("bob", nil, "")
 			noError(n.t, err)
 			return endSession(n, session)
 		}},
-	} {
+	}
+
+	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			n := newLaggingNode(t)
 			credential, revoke := tt.setUp(n)
 			before := n.snapshot()
 			noError(t, revoke())
+
 			for _, r := range n.api.routes {
 				if !isProtected(&r.Route) {
 					continue
 				}
+
 				n.fallBack(before)
-				status, text := n.send(credential, r.Method, examplePath(&r.Route), cmp.Or(validBodies[r.Pattern()], "{}"))
-				if n.commits > 0 || (status != tt.want && (r.Role == tokens.Admin || status < 400)) {
-					t.Errorf("%s: %d changes, status %d, want %d: %.200s", r.Pattern(), n.commits, status, tt.want, text)
+				status, _ := n.send(credential, r.Method, examplePath(&r.Route), cmp.Or(validBodies[r.Pattern()], "{}"))
+				assert.Zero(t, n.commits, r.Pattern())
+				if r.Role == tokens.Admin {
+					assert.Equal(t, tt.want, status, r.Pattern())
+				} else {
+					assert.GreaterOrEqual(t, status, http.StatusBadRequest, r.Pattern())
 				}
 			}
 		})
@@ -313,11 +329,13 @@ func TestOperatorRoutesRefuseRemovedToken(t *testing.T) {
 	_, err := n.admin.RemoveToken(t.Context(), "robot")
 	noError(t, err)
 	changes := []record.Change{{Ops: []record.Op{{Kind: record.OpRemoveName, Owner: record.MustName("www.example.org.")}}}}
+
 	for _, r := range client.Routes() {
 		if !isProtected(r) {
 			continue
 		}
 		n.fallBack(before)
+
 		switch r.Path {
 		case "/v1/propose":
 			_, err = c.Propose(t.Context(), changes)
@@ -326,10 +344,11 @@ func TestOperatorRoutesRefuseRemovedToken(t *testing.T) {
 		default:
 			_, err = client.Call[any](t.Context(), c, r.Method, examplePath(r), nil)
 		}
+
 		var refused *client.RequestError
-		if n.commits > 0 || !errors.As(err, &refused) || refused.Status != http.StatusUnauthorized {
-			t.Errorf("%s: %d changes, error %v", r.Pattern(), n.commits, err)
-		}
+		assert.Zero(t, n.commits, r.Pattern())
+		require.ErrorAs(t, err, &refused, r.Pattern())
+		assert.Equal(t, http.StatusUnauthorized, refused.Status, r.Pattern())
 	}
 }
 
@@ -339,22 +358,28 @@ func TestLeaderCheckWithoutQuorum(t *testing.T) {
 	c := n.remoteClient(n.addToken())
 	n.noQuorum = true
 	noError(t, c.Backup(t.Context(), io.Discard))
-	for _, tt := range []struct {
+
+	tests := []struct {
 		method, path, leader string
 		want                 int
 	}{
-		{"GET", "/v1/keys/export", "", http.StatusServiceUnavailable},
-		{"GET", "/v1/dnssec/keys/export", "", http.StatusServiceUnavailable},
-		{"POST", "/v1/members/leave", "", http.StatusServiceUnavailable},
-		{"POST", "/v1/members/recover", "", http.StatusNotFound},  // from the handler, since the node has no members
-		{"GET", "/v1/backup", "1", http.StatusServiceUnavailable}, // the node is far behind its leader
-	} {
+		{method: "GET", path: "/v1/keys/export", want: http.StatusServiceUnavailable},
+		{method: "GET", path: "/v1/dnssec/keys/export", want: http.StatusServiceUnavailable},
+		{method: "POST", path: "/v1/members/leave", want: http.StatusServiceUnavailable},
+		{
+			method: "POST",
+			path:   "/v1/members/recover",
+			want:   http.StatusNotFound,
+		}, // from the handler, since the node has no members
+		{method: "GET", path: "/v1/backup", leader: "1", want: http.StatusServiceUnavailable}, // the node is far behind its leader
+	}
+
+	for _, tt := range tests {
 		n.leader.Store(&tt.leader)
 		_, err := client.Call[any](t.Context(), c, tt.method, tt.path, nil)
 		var refused *client.RequestError
-		if !errors.As(err, &refused) || refused.Status != tt.want {
-			t.Errorf("%s: %v, want status %d", tt.path, err, tt.want)
-		}
+		require.ErrorAs(t, err, &refused, tt.path)
+		assert.Equal(t, tt.want, refused.Status, tt.path)
 	}
 }
 
@@ -369,10 +394,8 @@ func TestHarmlessChangesOfCredential(t *testing.T) {
 	noError(t, n.sessions().Add(t.Context(), tokens.ListedSession{ID: "other", Until: session.Until}))
 	n.fallBack(before)
 	status, first := n.send(session.Text, "POST", "/eider/v1/changes", addRecordBody)
-	if status != http.StatusOK {
-		t.Fatalf("adding the record: got %d %s, want 200", status, first)
-	}
-	if status, repeated := n.send(session.Text, "POST", "/eider/v1/changes", addRecordBody); repeated != first {
-		t.Errorf("repeated request: %d %s, want %s", status, repeated, first)
-	}
+	require.Equal(t, http.StatusOK, status, "adding the record")
+
+	_, repeated := n.send(session.Text, "POST", "/eider/v1/changes", addRecordBody)
+	assert.Equal(t, first, repeated, "repeated request")
 }

@@ -4,8 +4,9 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
@@ -38,6 +39,7 @@ func (d *signingLimitBackend) DoWhole(
 		d.remaining--
 		d.store.Must(record.Op{Kind: record.OpTouch, Owner: apex})
 	}
+
 	d.signed[c.ID] = true
 	c.Pre = append(c.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: zone.Serial})
 	return d.storeBackend.Do(ctx, caller, c)
@@ -46,32 +48,46 @@ func (d *signingLimitBackend) DoWhole(
 // A change that requires signing the whole zone is repeated after concurrent changes, and applied
 // only once if the client sends it again.
 func TestWholeZoneSigningDuringConcurrentChanges(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule   string
 		others int
 		match  string
 		status []int // for repetitions of the same request
 	}{
-		{"no concurrent change", 0, "", []int{200, 200}},
-		{"two concurrent changes", 2, "", []int{200, 200}},
-		{"continuous concurrent changes", 6, "", []int{503, 200, 200}}, // a request makes five attempts
-		{"If-Match", 1, `"1"`, []int{412, 412}},
-	} {
-		st := storetest.New(t)
-		st.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
-		s := New(Options{Door: &signingLimitBackend{&storeBackend{store: st}, tt.others, map[record.RequestID]bool{}}})
-		for i, status := range tt.status {
-			r := newRequest("POST", "/eider/v1/changes",
-				`{"ops":[{"do":"add","name":"a.example.org.","type":"A","ttl":60,"records":["192.0.2.1"]}]}`)
-			r.Header.Set("Idempotency-Key", "once")
-			if tt.match != "" {
-				r.Header.Set("If-Match", tt.match)
+		{rule: "no concurrent change", others: 0, status: []int{200, 200}},
+		{rule: "two concurrent changes", others: 2, status: []int{200, 200}},
+		{rule: "continuous concurrent changes", others: 6, status: []int{503, 200, 200}}, // a request makes five attempts
+		{rule: "If-Match", others: 1, match: `"1"`, status: []int{412, 412}},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			st := storetest.New(t)
+			st.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
+			s := New(Options{
+				Door: &signingLimitBackend{
+					storeBackend: &storeBackend{store: st},
+					remaining:    tt.others,
+					signed:       map[record.RequestID]bool{},
+				},
+			})
+
+			for i, status := range tt.status {
+				r := newRequest("POST", "/eider/v1/changes",
+					`{"ops":[{"do":"add","name":"a.example.org.","type":"A","ttl":60,"records":["192.0.2.1"]}]}`)
+				r.Header.Set("Idempotency-Key", "once")
+				if tt.match != "" {
+					r.Header.Set("If-Match", tt.match)
+				}
+
+				w := httptest.NewRecorder()
+				s.ServeHTTP(w, r)
+
+				assert.Equal(t, status, w.Code, "request %d", i+1)
+				if status == http.StatusOK {
+					assert.Contains(t, w.Body.String(), `"OK"`, "request %d", i+1)
+				}
 			}
-			w := httptest.NewRecorder()
-			s.ServeHTTP(w, r)
-			if w.Code != status || (status == http.StatusOK && !strings.Contains(w.Body.String(), `"OK"`)) {
-				t.Errorf("%s: request %d: %d %s, want %d", tt.rule, i+1, w.Code, w.Body, status)
-			}
-		}
+		})
 	}
 }

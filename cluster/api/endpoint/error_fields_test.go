@@ -9,37 +9,88 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
 func TestMessageOmitsLabelsAndCommands(t *testing.T) {
 	wrong := errors.New("wrong")
-	for _, tt := range []struct {
+	tests := []struct {
+		name                string
 		err                 error
 		text, code, message string
 	}{
-		{wrong, "wrong", "internal", ""},
-		{Invalidf("wrong; see: eider status"), "wrong; see: eider status", "invalid", "wrong"},
-		{Invalidf("no secret; run `eider key init-secret`"), "no secret; run `eider key init-secret`", "invalid", ""},
-		{NotFoundf("no zone"), "Not Found: no zone", "not_found", "no zone"},
-		{LabeledErrorf(http.StatusUnauthorized, "no; use `eider web`"), "Unauthorized: no; use `eider web`", "unauthorized", "no"},
-		{InvalidField("ttl", "wrong"), "ttl: wrong", "invalid", "wrong"},
-		{InvalidInput(operator.InField("ttl", wrong)), "wrong", "invalid", ""},
-		{InvalidInput(operator.InLabeledField("ttl", wrong)), "ttl: wrong", "invalid", "wrong"},
-		{RefusalError(record.Result{Status: record.Refused, Cause: record.CauseExists, Reason: "a."}), "Conflict: a.", "exists", "a."},
-		{ChangeError(fmt.Errorf("%w: late", operator.ErrNoLeader)), "not done, may be repeated: late", "unavailable", ""},
-		{ChangeError(fmt.Errorf("%w: late", operator.ErrUnknown)), "outcome unknown, check before repeating: late", "outcome_unknown", ""},
-		{ChangeError(context.Canceled), "outcome unknown, check before repeating: context canceled", "outcome_unknown", ""},
-	} {
-		w := httptest.NewRecorder()
-		WriteError(w, tt.err)
-		var got ErrorBody
-		if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil {
-			t.Fatal(err)
-		}
-		if got.Error != tt.text || got.ErrorCode != tt.code || got.Message != tt.message {
-			t.Errorf("got %s, want %q, %q and %q", w.Body, tt.text, tt.code, tt.message)
-		}
+		{name: "a plain error", err: wrong, text: "wrong", code: "internal"},
+		{
+			name:    "a command as a reference",
+			err:     Invalidf("wrong; see: eider status"),
+			text:    "wrong; see: eider status",
+			code:    "invalid",
+			message: "wrong",
+		},
+		{
+			name: "a command as the only remedy",
+			err:  Invalidf("no secret; run `eider key init-secret`"),
+			text: "no secret; run `eider key init-secret`",
+			code: "invalid",
+		},
+		{name: "a status as label", err: NotFoundf("no zone"), text: "Not Found: no zone", code: "not_found", message: "no zone"},
+		{
+			name:    "a label and a command",
+			err:     LabeledErrorf(http.StatusUnauthorized, "no; use `eider web`"),
+			text:    "Unauthorized: no; use `eider web`",
+			code:    "unauthorized",
+			message: "no",
+		},
+		{name: "a field as label", err: InvalidField("ttl", "wrong"), text: "ttl: wrong", code: "invalid", message: "wrong"},
+		{name: "input without a label", err: InvalidInput(operator.InField("ttl", wrong)), text: "wrong", code: "invalid"},
+		{
+			name:    "input with a label",
+			err:     InvalidInput(operator.InLabeledField("ttl", wrong)),
+			text:    "ttl: wrong",
+			code:    "invalid",
+			message: "wrong",
+		},
+		{
+			name:    "a refusal",
+			err:     RefusalError(record.Result{Status: record.Refused, Cause: record.CauseExists, Reason: "a."}),
+			text:    "Conflict: a.",
+			code:    "exists",
+			message: "a.",
+		},
+		{
+			name: "no leader",
+			err:  ChangeError(fmt.Errorf("%w: late", operator.ErrNoLeader)),
+			text: "not done, may be repeated: late",
+			code: "unavailable",
+		},
+		{
+			name: "an unknown outcome",
+			err:  ChangeError(fmt.Errorf("%w: late", operator.ErrUnknown)),
+			text: "outcome unknown, check before repeating: late",
+			code: "outcome_unknown",
+		},
+		{
+			name: "a canceled change",
+			err:  ChangeError(context.Canceled),
+			text: "outcome unknown, check before repeating: context canceled",
+			code: "outcome_unknown",
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			w := httptest.NewRecorder()
+			WriteError(w, tt.err)
+
+			var got ErrorBody
+			require.NoError(t, json.Unmarshal(w.Body.Bytes(), &got))
+			assert.Equal(t, tt.text, got.Error)
+			assert.Equal(t, tt.code, got.ErrorCode)
+			assert.Equal(t, tt.message, got.Message)
+		})
 	}
 }

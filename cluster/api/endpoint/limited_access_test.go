@@ -4,6 +4,9 @@ import (
 	"iter"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -34,13 +37,18 @@ func TestLimitedLookupReadsOnlyItsName(t *testing.T) {
 		text += string(label) + ".z.test. 60 A 192.0.2.1\n"
 	}
 	s.LoadText(text)
+
 	all := &countingReader{Reader: s.View()}
 	defer all.Close()
+
 	view := &restrictedView{
 		all: all, isVisible: func(record.Name) bool { return true },
 		writerIn: func(record.Name) record.Writer { return record.Writer{ID: "token:a", Limited: true} },
 	}
-	if set, _, ok := operator.LookupRRset(view, record.MustName("b.z.test."), record.TypeA); !ok || len(set.Data) > 0 || all.count > 3 {
-		t.Errorf("got %v after reading %d RRsets", set, all.count)
-	}
+
+	set, _, ok := operator.LookupRRset(view, record.MustName("b.z.test."), record.TypeA)
+
+	require.True(t, ok)
+	assert.Empty(t, set.Data)
+	assert.LessOrEqual(t, all.count, 3)
 }

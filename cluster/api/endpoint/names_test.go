@@ -1,17 +1,30 @@
 package endpoint
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
 
 func TestParseAbsoluteName(t *testing.T) {
-	for _, tt := range []struct{ rule, text, want string }{
-		{"absolute name", "www.example.org.", "www.example.org."},
-		{"IDNA 2008: an internationalized name becomes its A-label", "büro.example.org.", "xn--bro-hoa.example.org."},
-		{"escaped bytes are kept", `b\195\188ro.example.org.`, `b\195\188ro.example.org.`},
-		{"missing final dot", "www.example.org", ""},
-	} {
-		name, err := ParseAbsoluteName("name", tt.text)
-		if got := name.String(); (err == nil && got != tt.want) || (err != nil && tt.want != "") {
-			t.Errorf("%s: got %q, %v; want %q", tt.rule, got, err, tt.want)
-		}
+	tests := []struct{ rule, text, want string }{
+		{rule: "absolute name", text: "www.example.org.", want: "www.example.org."},
+		{rule: "IDNA 2008: an internationalized name becomes its A-label", text: "büro.example.org.", want: "xn--bro-hoa.example.org."},
+		{rule: "escaped bytes are kept", text: `b\195\188ro.example.org.`, want: `b\195\188ro.example.org.`},
 	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			name, err := ParseAbsoluteName("name", tt.text)
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, name.String())
+		})
+	}
+}
+
+func TestAbsoluteNameNeedsFinalDot(t *testing.T) {
+	_, err := ParseAbsoluteName("name", "www.example.org")
+
+	assert.ErrorContains(t, err, "www.example.org")
 }

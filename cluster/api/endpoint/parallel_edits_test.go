@@ -2,7 +2,6 @@ package endpoint
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -10,39 +9,58 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
-func TestParallelEditsSucceedOrMayBeRepeated(t *testing.T) {
+func TestParallelEditsSucceed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var queue record.EditQueue
 		var version atomic.Int64
-		edit := func(isAlwaysLate bool) error {
+		edit := func() error {
 			var seen int64
-			_, err := queue.Edit(t.Context(), "rules", func(context.Context, []record.Change) ([]record.Result, error) {
+			build := func() (record.Change, error) {
+				seen = version.Load()
+				return record.Change{}, nil
+			}
+			propose := func(context.Context, []record.Change) ([]record.Result, error) {
 				time.Sleep(time.Millisecond)
-				if isAlwaysLate || !version.CompareAndSwap(seen, seen+1) {
+				if !version.CompareAndSwap(seen, seen+1) {
 					return []record.Result{{Status: record.Refused, Cause: record.CauseSetting}}, nil
 				}
 				return []record.Result{{Status: record.OK}}, nil
-			}, nil, func() (record.Change, error) {
-				seen = version.Load()
-				return record.Change{}, nil
-			})
+			}
+
+			_, err := queue.Edit(t.Context(), "rules", propose, nil, build)
 			return err
 		}
+
 		var clients sync.WaitGroup
 		for range 5 * record.MaxAttempts {
 			clients.Go(func() {
-				if err := edit(false); err != nil {
-					t.Error(err)
-				}
+				assert.NoError(t, edit())
 			})
 		}
+
 		clients.Wait()
-		var e *Error
-		if err := AccessError(edit(true)); !errors.As(err, &e) || e.Status != http.StatusServiceUnavailable {
-			t.Errorf("an edit that always loses: %#v", err)
+	})
+}
+
+func TestEditThatAlwaysLosesMayBeRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var queue record.EditQueue
+		build := func() (record.Change, error) { return record.Change{}, nil }
+		lose := func(context.Context, []record.Change) ([]record.Result, error) {
+			time.Sleep(time.Millisecond)
+			return []record.Result{{Status: record.Refused, Cause: record.CauseSetting}}, nil
 		}
+
+		_, err := queue.Edit(t.Context(), "rules", lose, nil, build)
+
+		var refusal *Error
+		require.ErrorAs(t, AccessError(err), &refusal)
+		assert.Equal(t, http.StatusServiceUnavailable, refusal.Status)
 	})
 }

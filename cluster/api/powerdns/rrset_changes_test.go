@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -29,11 +32,13 @@ func parseRRsets(text string) (sets []rrset) {
 				set.Records = append(set.Records, recordContent{Content: content, Disabled: disabled})
 			}
 		}
+
 		if hasComment {
 			set.Comments = []comment{{Content: commentText}}
 		}
 		sets = append(sets, set)
 	}
+
 	return sets
 }
 
@@ -50,6 +55,7 @@ func describeRRsets(sets iter.Seq[annotatedRRset]) string {
 			}
 			contents = append(contents, rec.Content)
 		}
+
 		entry := fmt.Sprintf("%s %d %s %s", strings.TrimSuffix(set.Name, ".z.test."), set.TTL.n, set.Type, strings.Join(contents, ","))
 		for _, c := range set.Comments {
 			entry += " #" + c.Content
@@ -58,57 +64,82 @@ func describeRRsets(sets iter.Seq[annotatedRRset]) string {
 			entries = append(entries, entry)
 		}
 	}
+
 	return strings.Join(entries, "; ")
 }
 
 func TestClientsReadWhatTheyHavePatched(t *testing.T) {
 	const escaped, plain = `a 60 TXT "\120"`, `a 60 TXT "x"`
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, records string
 		requests      string // separated by " | "
 		want          string
 	}{
-		{"REPLACE", one, "replace " + two, two},
-		{"REPLACE keeps comments", one + " +comment=x", "REPLACE " + two, two + " #x"},
-		{"REPLACE drops disabled records", one + " +disabled", "REPLACE " + two, two},
-		{"REPLACE of comments keeps records", one + " +comment=x", "REPLACE a - A #y", one + " #y"},
-		{"REPLACE disables", one, "REPLACE a 30 A !192.0.2.1", "a 30 A !192.0.2.1"},
-		{"DELETE drops annotations", one + " +comment=x; " + two + " +disabled", "DELETE a - A", ""},
-		{"DELETE ignores the SOA", one, "DELETE @ - SOA; DELETE a - A", ""},
-		{"the placeholder NS is hidden", "", "DELETE @ - NS", ""},
-		{"deletions come first", one, "REPLACE a 60 CNAME b.test.; DELETE a - A", "a 60 CNAME b.test."},
-		{"steps of one RRset keep their order", one, "REPLACE " + two + "; DELETE a - A", ""},
-		{"PRUNE finds a pool by its text", "", "EXTEND a - POOL 192.0.2.1 check=https:/ | PRUNE a - POOL 192.0.2.1 check=https:/", ""},
-		{"EXTEND keeps the TTL", one, "EXTEND a - A 192.0.2.2", one + ",192.0.2.2"},
-		{"EXTEND sets the TTL", one, "EXTEND a 30 A 192.0.2.2", "a 30 A 192.0.2.1,192.0.2.2"},
-		{"EXTEND has a default TTL", "", "EXTEND a - A 192.0.2.1", "a 3600 A 192.0.2.1"},
-		{"EXTEND disables", one, "EXTEND a - A !192.0.2.1", "a 60 A !192.0.2.1"},
-		{"EXTEND enables", one + " +disabled", "EXTEND a - A 192.0.2.1", one},
-		{"PRUNE", one + "; " + two, "PRUNE " + one, two},
-		{"PRUNE of a disabled record", one + " +disabled; " + two, "PRUNE " + one, two},
-		{"disabled RRsets are in order", "b 60 A 192.0.2.2", "REPLACE a 60 A !192.0.2.1", "a 60 A !192.0.2.1; b 60 A 192.0.2.2"},
-		{"generated addresses are hidden", "", "REPLACE a 60 POOL 192.0.2.1", "a 60 POOL 192.0.2.1"},
-		{"the text of the client", "", "REPLACE " + escaped, escaped},
-		{"its latest text", "", "REPLACE " + escaped + " | REPLACE " + plain, plain},
-		{"its text after a comment", "", "REPLACE " + escaped + " | REPLACE a - TXT #x", escaped + " #x"},
-		{"its text after EXTEND", "", "REPLACE " + escaped + ` | EXTEND a - TXT "\121"`, escaped + `,"\121"`},
-		{"its texts of one request", "", "EXTEND " + escaped + `; EXTEND a - TXT "\121"`, escaped + `,"\121"`},
-		{"its text restores no deleted comment", plain + " +comment=x", "DELETE a - TXT; REPLACE " + escaped, escaped},
-		{"its text drops no new comment", plain, "REPLACE a - TXT #x; EXTEND " + escaped, escaped + " #x"},
-	} {
+		{rule: "REPLACE", records: one, requests: "replace " + two, want: two},
+		{rule: "REPLACE keeps comments", records: one + " +comment=x", requests: "REPLACE " + two, want: two + " #x"},
+		{rule: "REPLACE drops disabled records", records: one + " +disabled", requests: "REPLACE " + two, want: two},
+		{rule: "REPLACE of comments keeps records", records: one + " +comment=x", requests: "REPLACE a - A #y", want: one + " #y"},
+		{rule: "REPLACE disables", records: one, requests: "REPLACE a 30 A !192.0.2.1", want: "a 30 A !192.0.2.1"},
+		{rule: "DELETE drops annotations", records: one + " +comment=x; " + two + " +disabled", requests: "DELETE a - A", want: ""},
+		{rule: "DELETE ignores the SOA", records: one, requests: "DELETE @ - SOA; DELETE a - A", want: ""},
+		{rule: "the placeholder NS is hidden", records: "", requests: "DELETE @ - NS", want: ""},
+		{rule: "deletions come first", records: one, requests: "REPLACE a 60 CNAME b.test.; DELETE a - A", want: "a 60 CNAME b.test."},
+		{rule: "steps of one RRset keep their order", records: one, requests: "REPLACE " + two + "; DELETE a - A", want: ""},
+		{
+			rule:     "PRUNE finds a pool by its text",
+			records:  "",
+			requests: "EXTEND a - POOL 192.0.2.1 check=https:/ | PRUNE a - POOL 192.0.2.1 check=https:/",
+			want:     "",
+		},
+		{rule: "EXTEND keeps the TTL", records: one, requests: "EXTEND a - A 192.0.2.2", want: one + ",192.0.2.2"},
+		{rule: "EXTEND sets the TTL", records: one, requests: "EXTEND a 30 A 192.0.2.2", want: "a 30 A 192.0.2.1,192.0.2.2"},
+		{rule: "EXTEND has a default TTL", records: "", requests: "EXTEND a - A 192.0.2.1", want: "a 3600 A 192.0.2.1"},
+		{rule: "EXTEND disables", records: one, requests: "EXTEND a - A !192.0.2.1", want: "a 60 A !192.0.2.1"},
+		{rule: "EXTEND enables", records: one + " +disabled", requests: "EXTEND a - A 192.0.2.1", want: one},
+		{rule: "PRUNE", records: one + "; " + two, requests: "PRUNE " + one, want: two},
+		{rule: "PRUNE of a disabled record", records: one + " +disabled; " + two, requests: "PRUNE " + one, want: two},
+		{
+			rule:     "disabled RRsets are in order",
+			records:  "b 60 A 192.0.2.2",
+			requests: "REPLACE a 60 A !192.0.2.1",
+			want:     "a 60 A !192.0.2.1; b 60 A 192.0.2.2",
+		},
+		{rule: "generated addresses are hidden", records: "", requests: "REPLACE a 60 POOL 192.0.2.1", want: "a 60 POOL 192.0.2.1"},
+		{rule: "the text of the client", records: "", requests: "REPLACE " + escaped, want: escaped},
+		{rule: "its latest text", records: "", requests: "REPLACE " + escaped + " | REPLACE " + plain, want: plain},
+		{rule: "its text after a comment", records: "", requests: "REPLACE " + escaped + " | REPLACE a - TXT #x", want: escaped + " #x"},
+		{
+			rule:     "its text after EXTEND",
+			records:  "",
+			requests: "REPLACE " + escaped + ` | EXTEND a - TXT "\121"`,
+			want:     escaped + `,"\121"`,
+		},
+		{
+			rule:     "its texts of one request",
+			records:  "",
+			requests: "EXTEND " + escaped + `; EXTEND a - TXT "\121"`,
+			want:     escaped + `,"\121"`,
+		},
+		{
+			rule:     "its text restores no deleted comment",
+			records:  plain + " +comment=x",
+			requests: "DELETE a - TXT; REPLACE " + escaped,
+			want:     escaped,
+		},
+		{rule: "its text drops no new comment", records: plain, requests: "REPLACE a - TXT #x; EXTEND " + escaped, want: escaped + " #x"},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			st := zonetest.New(t, tt.records)
 			for request := range strings.SplitSeq(tt.requests, " | ") {
 				ops, err := rrsetOps(zonetest.Apex, parseRRsets(request), newAnnotationReader(st.State(), zonetest.Apex))
-				if err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, err)
 				st.Commit(record.Change{Ops: ops})
 			}
+
 			zone, _ := st.State().FindZone(zonetest.Apex)
-			if got := describeRRsets(annotatedRRsets(st.State(), zone, "")); got != tt.want {
-				t.Errorf("got %s, want %s", got, tt.want)
-			}
+			assert.Equal(t, tt.want, describeRRsets(annotatedRRsets(st.State(), zone, "")))
 		})
 	}
 }
@@ -118,15 +149,11 @@ func TestDisabledDelegationKeepsItsTTLBesideTheChildZone(t *testing.T) {
 	st.LoadText("sub.z.test. 60 SOA ns.test. host.test. 1 60 60 60 60\nsub.z.test. 60 NS ns.test.\n")
 
 	ops, err := rrsetOps(zonetest.Apex, parseRRsets("EXTEND sub - NS !ns.test."), newAnnotationReader(st.State(), zonetest.Apex))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	st.Commit(record.Change{Ops: ops})
 
 	zone, _ := st.State().FindZone(zonetest.Apex)
-	if got, want := describeRRsets(annotatedRRsets(st.State(), zone, "")), "sub 100 NS !ns.test."; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
+	assert.Equal(t, "sub 100 NS !ns.test.", describeRRsets(annotatedRRsets(st.State(), zone, "")))
 }
 
 func TestInvalidPatchesAreRejected(t *testing.T) {
@@ -142,9 +169,8 @@ func TestInvalidPatchesAreRejected(t *testing.T) {
 		"EXTEND " + one + ",192.0.2.2":     "exactly one record",
 		"PRUNE a 60 A":                     "exactly one record",
 	} {
-		if _, err := rrsetOps(zonetest.Apex, parseRRsets(request), nil); !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("%s: got %v, want %q", request, err, want)
-		}
+		_, err := rrsetOps(zonetest.Apex, parseRRsets(request), nil)
+		assert.Contains(t, fmt.Sprint(err), want, request)
 	}
 }
 
@@ -156,8 +182,8 @@ func TestManyEntriesForOneRRsetFitIntoAChange(t *testing.T) {
 	}
 	ops, err := rrsetOps(zonetest.Apex, sets, newAnnotationReader(st.State(), zonetest.Apex))
 	change := record.Change{Ops: ops}
-	if err != nil || change.Fits() != nil {
-		t.Fatalf("rrsetOps: %v, Fits: %v; want no errors", err, change.Fits())
-	}
+	require.NoError(t, err)
+	require.NoError(t, change.Fits())
+
 	st.Commit(change)
 }

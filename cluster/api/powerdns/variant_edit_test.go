@@ -1,9 +1,10 @@
 package powerdns
 
 import (
-	"fmt"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/store/record"
@@ -14,51 +15,81 @@ func TestVariantEditChangesOnlyItsView(t *testing.T) {
 	const pool = "a 60 POOL 192.0.2.5"
 	patch := (*variantEdit).patch
 	replace := (*variantEdit).replace
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule, records          string
 		edit                   func(*variantEdit, []rrset) ([]record.Op, error)
 		request, want, refusal string
 	}{
-		{"a new name", "", patch, "REPLACE " + one, one, ""},
-		{"other data", one + "; " + text, patch, "REPLACE " + two, two + "; " + text, ""},
-		{"EXTEND starts with the default", one, patch, "EXTEND a - A 192.0.2.2", one + ",192.0.2.2", ""},
-		{"PRUNE starts with the default", one + "; " + two, patch, "PRUNE " + one, two, ""},
-		{"a hidden name", one, patch, "DELETE a - A", "", ""},
-		{"a hidden type", one + "; " + text, patch, "DELETE a - A", text, ""},
-		{"a replacement hides other names", "b 60 TXT t", replace, "REPLACE " + one, one, ""},
-		{"a lease is not copied", one + "; " + text + " +lease", patch, "DELETE a - A", "", "permanent copy"},
-		{"the addresses of a pool are not deleted", pool, patch, "DELETE a - A", "", "would still get"},
-		{"an override does not uncover a pool", pool + "; a@office 60 A 192.0.2.1", patch, "DELETE a - A", "", "would still get"},
-		{"a pool is hidden with its addresses", pool, patch, "DELETE a - A; DELETE a - POOL", "", ""},
-		{"comments", one, patch, "REPLACE a - A #x", "", "cannot have comments"},
-		{"another SOA", "", patch, "REPLACE @ 60 SOA a. b. 1 2 3 4 5", "", "the same in all views"},
-	} {
+		{rule: "a new name", records: "", edit: patch, request: "REPLACE " + one, want: one},
+		{rule: "other data", records: one + "; " + text, edit: patch, request: "REPLACE " + two, want: two + "; " + text},
+		{rule: "EXTEND starts with the default", records: one, edit: patch, request: "EXTEND a - A 192.0.2.2", want: one + ",192.0.2.2"},
+		{rule: "PRUNE starts with the default", records: one + "; " + two, edit: patch, request: "PRUNE " + one, want: two},
+		{rule: "a hidden name", records: one, edit: patch, request: "DELETE a - A", want: ""},
+		{rule: "a hidden type", records: one + "; " + text, edit: patch, request: "DELETE a - A", want: text},
+		{rule: "a replacement hides other names", records: "b 60 TXT t", edit: replace, request: "REPLACE " + one, want: one},
+		{
+			rule:    "a lease is not copied",
+			records: one + "; " + text + " +lease",
+			edit:    patch,
+			request: "DELETE a - A",
+			want:    "",
+			refusal: "permanent copy",
+		},
+		{
+			rule:    "the addresses of a pool are not deleted",
+			records: pool,
+			edit:    patch,
+			request: "DELETE a - A",
+			want:    "",
+			refusal: "would still get",
+		},
+		{
+			rule:    "an override does not uncover a pool",
+			records: pool + "; a@office 60 A 192.0.2.1",
+			edit:    patch,
+			request: "DELETE a - A",
+			want:    "",
+			refusal: "would still get",
+		},
+		{rule: "a pool is hidden with its addresses", records: pool, edit: patch, request: "DELETE a - A; DELETE a - POOL", want: ""},
+		{rule: "comments", records: one, edit: patch, request: "REPLACE a - A #x", want: "", refusal: "cannot have comments"},
+		{
+			rule:    "another SOA",
+			records: "",
+			edit:    patch,
+			request: "REPLACE @ 60 SOA a. b. 1 2 3 4 5",
+			want:    "",
+			refusal: "the same in all views",
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			st := zonetest.New(t, tt.records)
 			st.Must(record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"office"}`)}})
 			zone, _ := st.State().FindZone(zonetest.Apex)
 			inView := func(name string) string { return describeRRsets(rrsetsInView(st.State(), zone, "", name)) }
 			before := inView("other")
+
 			e := &variantEdit{state: st.State(), zone: zone, viewName: "office"}
 			ops, err := tt.edit(e, parseRRsets(tt.request))
-			if (err == nil) != (tt.refusal == "") || !strings.Contains(fmt.Sprint(err), tt.refusal) {
-				t.Fatalf("got %v, want the refusal %q", err, tt.refusal)
-			}
-			if err != nil {
+			if tt.refusal != "" {
+				assert.ErrorContains(t, err, tt.refusal)
 				return
 			}
+			require.NoError(t, err)
+
 			change := record.Change{Pre: e.pre, Ops: ops}
 			st.Commit(change)
-			if got, other := inView("office"), inView("other"); got != tt.want || other != before {
-				t.Errorf("got %q, want %q; in other views %q", got, tt.want, other)
-			}
-			if st.Try(change).Status != record.Refused {
-				t.Error("the change does not require the previous VIEW records")
-			}
+			assert.Equal(t, tt.want, inView("office"))
+			assert.Equal(t, before, inView("other"))
+			assert.Equal(t, record.Refused, st.Try(change).Status, "the change must require the previous VIEW records")
+
 			e.state = st.State()
-			if ops, err := tt.edit(e, parseRRsets(tt.request)); len(ops) > 0 || err != nil {
-				t.Errorf("a repeated request has ops %v, %v", ops, err)
-			}
+			ops, err = tt.edit(e, parseRRsets(tt.request))
+			require.NoError(t, err)
+			assert.Empty(t, ops, "a repeated edit")
 		})
 	}
 }

@@ -4,6 +4,9 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -18,23 +21,21 @@ func TestInvisibleCatalogIsOmitted(t *testing.T) {
 	st := storetest.New(t)
 	st.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n",
 		"$ORIGIN catalog.test.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
-	for _, set := range []struct {
-		apex    record.Name
-		setting string
-	}{{record.MustName("catalog.test."), "catalog=producer"}, {record.MustName("example.org."), "member=catalog.test"}} {
-		ops, err := zoneconfig.ParseSettings(set.apex, []string{set.setting})
-		if err != nil {
-			t.Fatal(err)
-		}
+
+	configure := func(apex, setting string) {
+		ops, err := zoneconfig.ParseSettings(record.MustName(apex), []string{setting})
+		require.NoError(t, err)
 		st.Must(ops...)
 	}
+	configure("catalog.test.", "catalog=producer")
+	configure("example.org.", "member=catalog.test")
+
 	state := st.View()
 	defer state.Close()
 	z, _ := state.ZoneOf(record.MustName("example.org."))
 	env := endpoint.NewEnv(&endpoint.Options{Rules: access.NewCache(access.NewSecret("")).At})
 	c := endpoint.Call{Env: env, R: httptest.NewRequest("GET", "/", nil), Caller: operator.Caller{Role: tokens.Rules}}
-	part := c.Restrict(state)
-	if all, seen := newZoneInfo(state, z).Catalog, newZoneInfo(part, z).Catalog; all != "catalog.test." || seen != "" {
-		t.Errorf("catalog %q, with access rules %q", all, seen)
-	}
+
+	assert.Equal(t, "catalog.test.", newZoneInfo(state, z).Catalog)
+	assert.Empty(t, newZoneInfo(c.Restrict(state), z).Catalog)
 }

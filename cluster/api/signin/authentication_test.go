@@ -6,6 +6,9 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -32,32 +35,65 @@ func TestAuthorize(t *testing.T) {
 	const local, remote = "127.0.0.1:1", "192.0.2.1:1"
 	type headers = map[string]string
 	env := endpoint.NewEnv(&endpoint.Options{Door: roleBackend{}})
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, url, from string
 		headers         headers
 		status          int // 0: authorized
 	}{
-		{"token", "http://localhost", local, headers{"X-API-Key": "admin"}, 0},
-		{"bearer token", "http://[::1]:8053", local, headers{"Authorization": "Bearer admin"}, 0},
-		{"no credentials", "http://localhost", local, nil, 401},
-		{"insufficient role", "http://localhost", local, headers{"X-API-Key": "read"}, 403},
-		{"plain HTTP from another host", "http://localhost", remote, headers{"X-API-Key": "admin"}, 403},
-		{"plain HTTP to another host name", "http://example.org", local, headers{"X-API-Key": "admin"}, 403},
-		{"session", "http://localhost", local, headers{"Cookie": "eider=admin"}, 0},
-		{"a token takes precedence", "http://localhost", local, headers{"Cookie": "eider=admin", "X-API-Key": "wrong"}, 401},
-		{"session from another origin", "http://localhost", local, headers{"Cookie": "eider=admin", "Sec-Fetch-Site": "cross-site"}, 403},
-		{"secure cookie over TLS", "https://example.org", remote, headers{"Cookie": "__Host-eider=admin"}, 0},
-		{"plain cookie over TLS", "https://example.org", remote, headers{"Cookie": "eider=admin"}, 401},
-	} {
-		r := httptest.NewRequest(http.MethodPost, tt.url, nil)
-		r.RemoteAddr = tt.from
-		for name, value := range tt.headers {
-			r.Header.Set(name, value)
-		}
-		_, err := Authorize(env, r, &route.Route{Role: tokens.Admin})
-		var refused *endpoint.Error
-		if (err == nil) != (tt.status == 0) || (err != nil && (!errors.As(err, &refused) || refused.Status != tt.status)) {
-			t.Errorf("%s: %v, want status %d", tt.rule, err, tt.status)
-		}
+		{rule: "token", url: "http://localhost", from: local, headers: headers{"X-API-Key": "admin"}, status: 0},
+		{rule: "bearer token", url: "http://[::1]:8053", from: local, headers: headers{"Authorization": "Bearer admin"}, status: 0},
+		{rule: "no credentials", url: "http://localhost", from: local, status: 401},
+		{rule: "insufficient role", url: "http://localhost", from: local, headers: headers{"X-API-Key": "read"}, status: 403},
+		{rule: "plain HTTP from another host", url: "http://localhost", from: remote, headers: headers{"X-API-Key": "admin"}, status: 403},
+		{
+			rule:    "plain HTTP to another host name",
+			url:     "http://example.org",
+			from:    local,
+			headers: headers{"X-API-Key": "admin"},
+			status:  403,
+		},
+		{rule: "session", url: "http://localhost", from: local, headers: headers{"Cookie": "eider=admin"}, status: 0},
+		{
+			rule:    "a token takes precedence",
+			url:     "http://localhost",
+			from:    local,
+			headers: headers{"Cookie": "eider=admin", "X-API-Key": "wrong"},
+			status:  401,
+		},
+		{
+			rule:    "session from another origin",
+			url:     "http://localhost",
+			from:    local,
+			headers: headers{"Cookie": "eider=admin", "Sec-Fetch-Site": "cross-site"},
+			status:  403,
+		},
+		{
+			rule:    "secure cookie over TLS",
+			url:     "https://example.org",
+			from:    remote,
+			headers: headers{"Cookie": "__Host-eider=admin"},
+			status:  0,
+		},
+		{rule: "plain cookie over TLS", url: "https://example.org", from: remote, headers: headers{"Cookie": "eider=admin"}, status: 401},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			r := httptest.NewRequest(http.MethodPost, tt.url, nil)
+			r.RemoteAddr = tt.from
+			for name, value := range tt.headers {
+				r.Header.Set(name, value)
+			}
+
+			_, err := Authorize(env, r, &route.Route{Role: tokens.Admin})
+			if tt.status == 0 {
+				assert.NoError(t, err)
+				return
+			}
+
+			var refused *endpoint.Error
+			require.ErrorAs(t, err, &refused)
+			assert.Equal(t, tt.status, refused.Status)
+		})
 	}
 }
