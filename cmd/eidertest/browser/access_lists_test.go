@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -20,44 +22,42 @@ var accessEntries = flag.Int("access-entries", 150, "number of tokens, users, ke
 func TestLongManyAccessEntries(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
-	c, err := eidertest.New(eider, t.TempDir(), 1, map[string]any{"secret_file": "secret.key"})
-	must(t, err)
-	t.Cleanup(c.StopAll)
-	runEider(t, c, "key", "init-secret")
-	must(t, c.StartAll())
-	runEider(t, c, "cluster", "wait", "--timeout", "60s")
+	c := startSingleNode(t)
 	node := client.New(c.Nodes[0].Socket)
 	defer node.Close()
+
 	token, err := node.AddToken(t.Context(), "alice", tokens.Admin, 0)
 	must(t, err)
 	for i := range *accessEntries - 1 { // one more token exists, and one more rule follows
 		name := fmt.Sprintf("h%04d.zone.test", i)
-		_, errToken := node.AddToken(t.Context(), name, tokens.Rules, 0)
-		_, errUser := node.AddUser(t.Context(), name, tokens.Rules)
-		_, errKey := node.AddKey(t.Context(), client.Key{Name: name, Algorithm: "hmac-sha256", Secret: strings.Repeat("A", 44)})
-		_, errRule := node.AddRule(t.Context(), access.Rule{Zone: record.MustName("zone.test."), Token: name, Allow: access.Update})
-		if errToken != nil || errUser != nil || errKey != nil || errRule != nil {
-			t.Fatalf("adding the token: %v, the user: %v, the key: %v, the rule: %v; want no errors", errToken, errUser, errKey, errRule)
-		}
+		_, err = node.AddToken(t.Context(), name, tokens.Rules, 0)
+		require.NoError(t, err)
+		_, err = node.AddUser(t.Context(), name, tokens.Rules)
+		require.NoError(t, err)
+		_, err = node.AddKey(t.Context(), client.Key{Name: name, Algorithm: "hmac-sha256", Secret: strings.Repeat("A", 44)})
+		require.NoError(t, err)
+		_, err = node.AddRule(t.Context(), access.Rule{Zone: record.MustName("zone.test."), Token: name, Allow: access.Update})
+		require.NoError(t, err)
 	}
+
 	admin := openSignedIn(t, b, c.Nodes[0], token.Token)
-	timed := func(what string, f func()) {
-		start := time.Now()
-		f()
-		t.Logf("%s: %v", what, time.Since(start).Round(time.Millisecond))
-	}
-	timed("open the page", func() {
+
+	admin.then("the page shows the start of each list", func() {
 		admin.navigate("#/access")
 		admin.waitForText("100 of ")
 	})
+
 	last := fmt.Sprintf("h%04d", *accessEntries-2)
-	admin.wantNoText(last)
-	timed("search", func() {
+
+	admin.then("the search finds the rest", func() {
+		admin.wantNoText(last)
 		admin.typeInto(".search input", last)
 		admin.waitForText(last + ".zone.test")
 	})
-	timed("add a rule", func() {
+
+	admin.then("a rule for many zones names the searched one first", func() {
 		admin.click("Add rule")
 		admin.selectOption("dialog [name=who]", "token *")
 		admin.selectOption("dialog [name=scope]", "self")
@@ -65,9 +65,10 @@ func TestLongManyAccessEntries(t *testing.T) {
 		admin.confirmWarning("a.test")
 		admin.waitForText(last + ".test and 3 other zones")
 	})
+
 	admin.inspect("many-access-entries")
-	if out := runEider(t, c, "acl", "list"); !strings.Contains(out, "--zone a.test.,b.test.,c.test.,"+last+".test. --token '*'") {
-		t.Errorf("the rule is missing: %s", out)
-	}
+	out := runEider(t, c, "acl", "list")
+	assert.Contains(t, out, "--zone a.test.,b.test.,c.test.,"+last+".test. --token '*'", "the rule is missing")
+
 	admin.wantNoErrors()
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -15,20 +17,21 @@ import (
 func TestLongAddNodeRecipe(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	dir := t.TempDir()
 	ports, err := eidertest.FreePorts(8)
 	must(t, err)
+
 	command := func(id, line string) *exec.Cmd {
 		cmd := exec.Command(eider, strings.Fields(line)...)
 		cmd.Dir = filepath.Join(dir, id)
 		return cmd
 	}
+
 	run := func(id, line string) string {
 		out, err := command(id, line).CombinedOutput()
-		if err != nil {
-			t.Fatalf("%s failed: %v\n%s", line, err, out)
-		}
+		require.NoError(t, err, "eider %s: %s", line, out)
 		return string(out)
 	}
 	start := func(id string) {
@@ -37,6 +40,7 @@ func TestLongAddNodeRecipe(t *testing.T) {
 		t.Cleanup(func() { node.Process.Kill(); node.Wait() })
 		run(id, "cluster wait -c cluster-config.json --timeout 2m")
 	}
+
 	run("", fmt.Sprintf("setup --dir a a=127.0.0.1:%d:%d:%d --http-port %d", ports[0], ports[1], ports[2], ports[3]))
 	start("a")
 	token := regexp.MustCompile(`eider_\S+`).FindString(run("a", "token add alice --role admin --timeout 1m"))
@@ -49,9 +53,11 @@ func TestLongAddNodeRecipe(t *testing.T) {
 	p.typeInto("dialog input[name=address]", address)
 	p.waitForText("b=" + address)
 	p.inspect("invite-node")
+
 	invited := run("a", strings.TrimPrefix(eval[string](p, `document.querySelector('dialog pre').textContent`), "sudo eider"))
 	run("", fmt.Sprintf("%s --http-port %d", regexp.MustCompile(`setup --join .*`).FindString(invited), ports[7]))
 	p.waitForText("The node is admitted")
+
 	start("b")
 	p.waitForText("is a member and up to date")
 }

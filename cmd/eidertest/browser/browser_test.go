@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -17,6 +18,8 @@ import (
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -35,34 +38,37 @@ func TestMain(m *testing.M) {
 			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}
+
 		return m.Run()
 	}())
 }
 
 func must(t *testing.T, err error) {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 }
 
 // startBrowser starts a browser, or skips the test if none is installed.
 func startBrowser(t *testing.T) context.Context {
 	t.Helper()
 	path := ""
+
 	// The headless shell needs less CPU time, since it has no windows.
 	for _, name := range []string{"chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"} {
 		if found, err := exec.LookPath(name); err == nil && path == "" {
 			path = found
 		}
 	}
+
 	if path == "" {
 		t.Skip("chromium is not installed; on Debian: apt-get install chromium")
 	}
+
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.WSURLReadTimeout(eidertest.Patience))
 	if os.Getuid() == 0 {
 		options = append(options, chromedp.NoSandbox)
 	}
+
 	allocator, cancel := chromedp.NewExecAllocator(context.Background(), options...) // canceled after the tabs are cleaned up
 	t.Cleanup(cancel)
 	ctx, cancel := chromedp.NewContext(allocator)
@@ -96,6 +102,7 @@ func openTab(t *testing.T, browser context.Context, node *eidertest.Node, pageUR
 	t.Cleanup(cancel)
 	p := &tab{T: t, ctx: ctx}
 	must(t, chromedp.Do(ctx))
+
 	must(t, chromedp.Listen(ctx, func(event any) {
 		switch e := event.(type) {
 		case *runtime.EventExceptionThrown:
@@ -105,20 +112,31 @@ func openTab(t *testing.T, browser context.Context, node *eidertest.Node, pageUR
 			if e.Entry.Level == cdplog.EntryLevelError && !strings.HasSuffix(e.Entry.URL, "?states=1") {
 				p.recordError(fmt.Sprintf("%s: %s %s", e.Entry.Source, e.Entry.Text, e.Entry.URL))
 			}
+
 		case *page.EventJavascriptDialogOpening: // before a reload discards input
 			go func() {
 				_, _ = chromedp.Call(ctx, page.HandleJavaScriptDialog, page.HandleJavaScriptDialogParams{Accept: true})
 			}()
+
 		case *network.EventRequestWillBeSent:
-			if u, err := url.Parse(e.Request.URL); err == nil && u.Scheme != "data" && u.Scheme != "blob" && u.Host != node.HTTP {
+			if isOtherHost(e.Request.URL, node.HTTP) {
 				p.recordError("request to another host: " + e.Request.URL)
 			}
 		}
 	}))
+
 	_, err := chromedp.Call(ctx, network.Enable, network.EnableParams{})
 	must(t, err)
 	p.run(chromedp.EmulateViewport(1280, 1200), chromedp.Navigate(pageURL))
 	return p
+}
+
+func isOtherHost(requestURL, ownHost string) bool {
+	u, err := url.Parse(requestURL)
+	if err != nil || u.Scheme == "data" || u.Scheme == "blob" {
+		return false
+	}
+	return u.Host != ownHost
 }
 
 func (p *tab) recordError(text string) {
@@ -133,15 +151,12 @@ func (p *tab) wantNoErrors(expected ...string) {
 	p.Helper()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-next:
-	for _, f := range p.errors {
-		for _, m := range expected {
-			if strings.Contains(f, m) {
-				continue next
-			}
-		}
-		p.Errorf("page error: %s", f)
+
+	for _, text := range p.errors {
+		isExpected := slices.ContainsFunc(expected, func(part string) bool { return strings.Contains(text, part) })
+		assert.True(p, isExpected, "page error: %s", text)
 	}
+
 	p.errors = nil
 }
 
@@ -210,6 +225,22 @@ func (p *tab) typeInto(selector, text string) {
 	p.wait(fmt.Sprintf(`!document.querySelector('form[aria-busy]') && ((e) => (e.focus(), e.select?.(), e))(document.querySelector(%q))`,
 		selector))
 	p.run(chromedp.KeyEvent(text))
+}
+
+// selectAllRows ticks the checkbox in the head of a table, and waits for the actions for a selection.
+func (p *tab) selectAllRows(table string) {
+	p.Helper()
+	p.wait(fmt.Sprintf(`(document.querySelector('%s thead input:not(:checked)')?.click(), `+
+		`document.querySelector('.everywhere, .chosen, .bulk'))`, table))
+}
+
+// discardStaged discards all staged changes.
+func (p *tab) discardStaged() {
+	p.Helper()
+	p.click("Discard")
+	p.waitForText("The staged changes are lost")
+	p.click("Discard")
+	p.wait(`!document.querySelector('.tray, dialog')`)
 }
 
 // importFromZones opens the import on the Zones page. The file keeps its name servers.

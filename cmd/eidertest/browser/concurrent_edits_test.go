@@ -35,6 +35,7 @@ func (p *tab) waitForNoText(text string) {
 func TestLongRowsKeepTheirRecords(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	c, token := startCluster(t)
 	p := openSignedIn(t, b, c.Nodes[0], token)
@@ -55,22 +56,27 @@ func TestLongRowsKeepTheirRecords(t *testing.T) {
 		p.commit()
 		p.waitServed(c.Nodes, "ticked.zone.test.", "192.0.2.13")
 	})
+
 	reset("open")
 	p.step("the form stays open", home, func() {
 		other.T = p.T
 		p.click("Edit open A 192.0.2.13")
 		p.typeInto("[name=data]", "192.0.2.14")
+
 		other.removeRecord("open A 192.0.2.11")
 		p.waitForNoText("192.0.2.11")
 		p.waitForText("192.0.2.12")
+
 		other.removeRecord("open A 192.0.2.13")
 		p.waitForText("Someone else has changed or removed this record")
 		p.waitForValue("[name=data]", "192.0.2.14")
 		p.wait(`document.activeElement.name === 'data'`)
+
 		p.click("Save")
 		p.click("Keep both")
 		p.waitServed(c.Nodes, "open.zone.test.", "192.0.2.12", "192.0.2.14")
 	})
+
 	p.wantNoErrors("412")
 }
 
@@ -78,6 +84,7 @@ func TestLongRowsKeepTheirRecords(t *testing.T) {
 func TestLongInputIsKept(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	c, token := startCluster(t)
 	p := openSignedIn(t, b, c.Nodes[0], token)
@@ -97,29 +104,35 @@ func TestLongInputIsKept(t *testing.T) {
 				p.click("Close")
 			}
 		}
+
 		p.waitForText("3 changes staged")
 		p.click("Review")
 		p.waitForText("v=spf1 ip4:198.51.100.11 ip4:198.51.100.12 -all")
 		p.commit()
 		p.waitServed(c.Nodes, "two.zone.test.", "198.51.100.11", "198.51.100.12")
 	})
+
 	p.step("Esc and another row ask before they discard input", home, func() {
 		p.click("Edit www A")
 		p.run(chromedp.KeyEvent(kb.Escape))
 		p.wait(`!document.querySelector('.fields, dialog')`)
+
 		p.click("Edit www A")
 		p.typeInto("[name=data]", "192.0.2.81"+kb.Escape)
 		p.waitForText("Discard what you typed?")
 		p.inspect("discard-input")
 		p.click("Keep editing")
+
 		p.click("Edit ns1 A")
 		p.click("Keep editing")
 		p.waitForValue("[name=data]", "192.0.2.81")
+
 		p.click("Edit ns1 A")
 		p.click("Discard")
 		p.waitForValue("[name=data]", "192.0.2.1")
 		p.wait(`document.activeElement.name === 'data'`)
 	})
+
 	p.step("Esc asks before it closes the text editor", home, func() {
 		p.waitForText("192.0.2.80")
 		p.click("Edit as text")
@@ -128,33 +141,40 @@ func TestLongInputIsKept(t *testing.T) {
 		p.click("Keep editing")
 		p.waitForValue("dialog textarea", "new A 192.0.2.5")
 		p.inspect("text-editor")
+
 		p.click("Close")
 		p.click("Discard")
-		p.wait(`!document.querySelector('dialog')`)
+		p.wait(noDialog)
 	})
+
 	p.step("a link and Back ask before they discard input", "#/zones", func() {
 		p.click("zone.test")
 		p.click("Edit www A")
 		p.typeInto("[name=data]", "192.0.2.81")
+
 		for _, leave := range []string{"history.back()", `document.querySelector('.rail [href="#/lookup"]').click()`} {
 			eval[any](p, "void "+leave)
 			p.click("Keep editing")
 			p.waitForValue("[name=data]", "192.0.2.81")
 			p.wait(`location.hash.includes('zone.test')`)
 		}
+
 		p.navigate("#/zones")
 		p.click("Discard")
 		p.importFromZones()
 		p.typeInto("dialog textarea", "$ORIGIN new.test.\n"+smallZone)
 		p.waitForValue("dialog [name=name]", "new.test")
+
 		p.navigate("#/lookup")
 		p.click("Keep editing")
 		p.waitForValue("dialog [name=name]", "new.test")
 		p.inspect("import")
+
 		p.navigate("#/lookup")
 		p.click("Discard")
 		p.wait(`document.querySelector('h1').innerText === 'Lookup' && !document.querySelector('dialog')`)
 	})
+
 	p.wantNoErrors()
 }
 
@@ -162,11 +182,13 @@ func TestLongInputIsKept(t *testing.T) {
 func TestLongConflictsCoverAttributes(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	c, token := startCluster(t)
 	p := openSignedIn(t, b, c.Nodes[0], token)
 	other := openSignedIn(t, b, c.Nodes[1], token)
 	const home = "#/zones/zone.test."
+
 	otherSets := func(field, text string) {
 		other.T = p.T
 		other.open(home)
@@ -181,15 +203,18 @@ func TestLongConflictsCoverAttributes(t *testing.T) {
 		p.typeInto("[name=comments]", "mine")
 		otherSets("ttl", "1m")
 		otherSets("comments", "theirs")
+
 		p.click("Save")
 		p.waitForText("Someone else changed the same records")
 		p.waitForText("1m 192.0.2.80")
 		p.waitForText("2h 192.0.2.80")
 		p.inspect("conflict-attributes")
+
 		p.click("Keep theirs")
 		p.wait(`!document.querySelector('dialog, .tray')`)
 		p.wantShown(c, "www.zone.test", "; theirs", "60 IN A 192.0.2.80")
 	})
+
 	p.step("Use yours keeps a comment that only they changed", home, func() {
 		p.click("Edit www A")
 		p.typeInto("[name=data]", "192.0.2.81")
@@ -199,17 +224,20 @@ func TestLongConflictsCoverAttributes(t *testing.T) {
 		p.waitForText("committed to")
 		p.wantShown(c, "www.zone.test", "; second", "60 IN A 192.0.2.81")
 	})
+
 	p.step("the text editor does not overwrite their TTL", home, func() {
 		p.waitForText("192.0.2.81")
 		p.click("Edit as text")
 		otherSets("ttl", "7m")
 		p.waitForText("7m")
 		p.typeInto("dialog textarea", strings.Replace(eval[string](p, `document.querySelector('dialog textarea').value`), ".81", ".82", 1))
+
 		p.click("Stage changes")
 		p.click("Review")
 		p.click("Use yours")
 		p.commit()
 		p.wantShown(c, "www.zone.test", "420 IN A 192.0.2.82")
 	})
+
 	p.wantNoErrors("412")
 }

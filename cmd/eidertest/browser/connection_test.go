@@ -7,6 +7,7 @@ import (
 
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -40,16 +41,19 @@ func freeze(t *testing.T, n *eidertest.Node) (resume func()) {
 func TestLongHiddenTabCatchesUp(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	c, token := startCluster(t)
 	alice := openSignedIn(t, b, c.Nodes[0], token)
 	bob := openSignedIn(t, b, c.Nodes[1], token)
 	const home = "#/zones/zone.test."
+
 	for i, hiddenAfter := range []string{".nodes li", "h1"} { // with and without an event before
 		alice.step("hidden after "+hiddenAfter, home, func() {
 			alice.wait(fmt.Sprintf("document.querySelector(%q)", hiddenAfter))
 			alice.setVisibility("hidden")
 			alice.waitForText("192.0.2.80")
+
 			name := fmt.Sprint("new", i)
 			address := fmt.Sprint("198.51.100.", i)
 			bob.open(home)
@@ -58,26 +62,31 @@ func TestLongHiddenTabCatchesUp(t *testing.T) {
 			bob.commit()
 			alice.waitServed(c.Nodes, name+".zone.test.", address)
 			alice.wantNoText(address)
+
 			alice.setVisibility("visible")
 			alice.waitForText(address)
 		})
 	}
+
 	alice.step("a comment changes no serial", home, func() {
 		alice.wait(`document.querySelector('.nodes li')`)
 		alice.setVisibility("hidden")
-		runEider(t, c, "record", "comment", "www.zone.test", "A", "while hidden")
+		runEider(alice.T, c, "record", "comment", "www.zone.test", "A", "while hidden")
 		alice.setVisibility("visible")
 		alice.waitForText("while hidden")
 	})
+
 	_, err := chromedp.Call(alice.ctx, page.AddScriptToEvaluateOnNewDocument,
 		page.AddScriptToEvaluateOnNewDocumentParams{Source: delayFirstStream})
 	alice.check(err)
+
 	alice.step("a change before the event stream opens", home, func() {
 		alice.waitForText("while hidden")
-		runEider(t, c, "record", "comment", "www.zone.test", "A", "before the stream")
+		runEider(alice.T, c, "record", "comment", "www.zone.test", "A", "before the stream")
 		eval[any](alice, `void openStream()`)
 		alice.waitForText("before the stream")
 	})
+
 	alice.wantNoErrors()
 }
 
@@ -100,6 +109,7 @@ const delayFirstStream = `{
 func TestLongHangingNode(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	c, token := startCluster(t)
 	loadZone(t, c, "many.test", hostsZone(100))
@@ -115,15 +125,19 @@ func TestLongHangingNode(t *testing.T) {
 		for _, selector := range []string{".banner a", ".search input", ".sort"} {
 			p.waitUncovered(selector)
 		}
+
 		p.screenshot("hanging-scrolled")
 		p.inspect("hanging")
+
 		resume()
 		p.wait(`!document.querySelector('.banner') && document.querySelectorAll('.nodes .has').length === 3`)
 	})
+
 	p.step("a commit without a response is repeated with the same key", "#/zones/zone.test.", func() {
 		p.stageAddress("once", "192.0.2.90")
 		p.click("Review")
 		p.waitForText("ready to commit")
+
 		eval[any](p, `{
 			const realFetch = window.fetch;
 			window.keys = [];
@@ -133,24 +147,26 @@ func TestLongHangingNode(t *testing.T) {
 				return realFetch(path, init);
 			};
 		} null`)
+
 		p.click("Commit to")
 		p.wait(`window.sendCommit`) // after the last dry run
 		resume := freeze(p.T, c.Nodes[0])
 		eval[any](p, `void sendCommit()`)
 		p.wait(`window.keys.length > 1`)
 		p.waitForText("Retrying")
+
 		resume()
 		p.waitForText("1 change committed")
 		p.wait(`new Set(window.keys).size === 1`)
 		p.waitServed(c.Nodes, "once.zone.test.", "192.0.2.90")
-		if n := timesChanged(p.T, c.Nodes[1], token, "once.zone.test. A"); n != 1 {
-			p.Errorf("the change is in the history %d times", n)
-		}
+		assert.Equal(p, 1, timesChanged(p.T, c.Nodes[1], token, "once.zone.test. A"))
 	})
+
 	p.step("a commit whose responses are all lost has an unknown outcome", "#/zones/zone.test.", func() {
 		p.stageAddress("lost", "192.0.2.93")
 		p.click("Review")
 		p.waitForText("ready to commit")
+
 		eval[any](p, `{
 			window.realFetch = window.fetch;
 			window.fetch = async (path, init) => {
@@ -158,14 +174,15 @@ func TestLongHangingNode(t *testing.T) {
 				return init.headers?.['Idempotency-Key'] ? new Response('Bad Gateway', { status: 502 }) : response;
 			};
 		} null`)
+
 		p.click("Commit to")
 		p.waitForText("Outcome unknown")
+
 		eval[any](p, `void (window.fetch = realFetch)`)
 		p.commit()
-		if n := timesChanged(p.T, c.Nodes[0], token, "lost.zone.test. A"); n != 1 {
-			p.Errorf("the change is in the history %d times", n)
-		}
+		assert.Equal(p, 1, timesChanged(p.T, c.Nodes[0], token, "lost.zone.test. A"))
 	})
+
 	p.step("a form says that its outcome is unknown", "#/views", func() {
 		p.click("Add view")
 		p.typeInto("dialog [name=prefixes]", "10.0.0.0/8")
@@ -181,6 +198,7 @@ func TestLongHangingNode(t *testing.T) {
 func TestLongContinueElsewhere(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	c, _ := startCluster(t)
 	p := openTab(t, b, c.Nodes[0], invite(t, c, "bob", "admin"))
@@ -194,6 +212,7 @@ func TestLongContinueElsewhere(t *testing.T) {
 		p.clickSelector(".banner a")
 		p.waitAfterRedirects(fmt.Sprintf(`location.host === %q && document.querySelector('tr.added')`, c.Nodes[1].HTTP))
 		resume()
+
 		p.run(chromedp.Reload())
 		p.click("Review")
 		p.commit()
@@ -207,6 +226,7 @@ func TestLongContinueElsewhere(t *testing.T) {
 		p.click("Stage here again")
 		p.waitForText("1 change staged")
 	})
+
 	p.step("not at an address that all nodes have", home, func() {
 		const links = `import('./shared/state.js').then(async ({ state }) => {
 			const { otherNodeLinks } = await import('./shared/other_nodes.js');
@@ -216,15 +236,15 @@ func TestLongContinueElsewhere(t *testing.T) {
 			state.cluster = cluster;
 			return offered;
 		})`
-		for web, want := range map[string]bool{
-			`'http://127.0.0.1:808' + id`: true, `'http://127.0.0.1:8080'`: false, `'https://dns.zone.test'`: false,
-			`id === '1' ? location.origin : ''`: false,
-		} {
-			if got := eval[bool](p, fmt.Sprintf(links, web)); got != want {
-				p.Errorf("%s: links are offered: %v, want %v", web, got, want)
-			}
-		}
+
+		offersLinks := func(urlOfNode string) bool { return eval[bool](p, fmt.Sprintf(links, urlOfNode)) }
+
+		assert.True(p, offersLinks(`'http://127.0.0.1:808' + id`), "distinct addresses")
+		assert.False(p, offersLinks(`'http://127.0.0.1:8080'`), "one loopback address")
+		assert.False(p, offersLinks(`'https://dns.zone.test'`), "one name")
+		assert.False(p, offersLinks(`id === '1' ? location.origin : ''`), "the address of this page")
 	})
+
 	p.step("after the session has ended", home, func() {
 		p.stageAddress("kept", "192.0.2.92")
 		runEider(p.T, c, "session", "end", eval[string](p, `fetch('/eider/v1/sessions').then((r) => r.json()).then((all) => all[0].id)`))
@@ -232,6 +252,7 @@ func TestLongContinueElsewhere(t *testing.T) {
 		p.run(chromedp.Reload())
 		p.waitForText("Your session has ended. This tab keeps your 1 staged change")
 		p.inspect("session-ended")
+
 		p.typeInto("[name=name]", "bob")
 		p.typeInto("[name=password]", password+"\n")
 		p.wait(`document.querySelector('tr.added')?.innerText.includes('192.0.2.92')`)

@@ -2,10 +2,10 @@ package browser_test
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -44,53 +44,43 @@ func (p *tab) selectOption(selector, option string) {
 func TestLongEdits(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	c, token := startCluster(t)
-	run := func(args ...string) {
-		t.Helper()
-		out, err := c.Run(append(args, "-c", c.Config)...)
-		if err != nil {
-			t.Fatalf("eider %s: %v\n%s", strings.Join(args, " "), err, out)
-		}
-	}
+
 	many := strings.Builder{}
 	many.WriteString("$TTL 300\n@ SOA ns1 host 1 3600 900 1209600 300\n@ NS ns1\nns1 A 192.0.2.1\n@ A 192.0.2.7\n")
 	for i := range 4298 {
 		fmt.Fprintf(&many, "n%d A 192.0.2.9\n", i)
 	}
-	file := filepath.Join(c.Dir, "many.zone")
-	must(t, os.WriteFile(file, []byte(many.String()), 0o644))
-	run("zone", "load", "many.test="+file)
+	loadZone(t, c, "many.test", many.String())
 	p := openSignedIn(t, b, c.Nodes[0], token)
-	discard := func() {
-		p.click("Discard")
-		p.waitForText("The staged changes are lost")
-		p.click("Discard")
-		p.wait(`!document.querySelector('.tray')`)
-	}
 
-	t.Run("pasted text is parsed as a zone file", func(t *testing.T) {
-		p.T = t
+	p.then("pasted text is parsed as a zone file", func() {
 		p.navigate("#/zones/zone.test.")
 		p.click("Add record")
 		p.paste("[name=data]", "default._domainkey\tIN\tTXT\t( \"v=DKIM1; k=rsa; \"\n\t  \"p=MIIB\" )  ; ----- DKIM key\n")
 		p.waitForValue("[name=name]", "default._domainkey")
 		p.waitForValue("[name=type]", "TXT")
 		p.waitForValue("[name=data]", `"v=DKIM1; k=rsa; " "p=MIIB"`)
+
 		p.paste("[name=data]", "( \"v=DKIM1; k=rsa; \"\n \"p=MIIC\" )")
 		p.click("Stage")
 		p.waitForText(`"v=DKIM1; k=rsa; " "p=MIIC"`)
 		p.waitForText("1 change staged")
-		discard()
+		p.discardStaged()
 	})
-	t.Run("each RDATA field has its own input", func(t *testing.T) {
-		p.T = t
+
+	p.then("each RDATA field has its own input", func() {
 		p.click("Add record")
 		p.selectOption("[name=type]", "SRV")
 		p.typeInto("[name=data0]", "10 60 99999 ") // a space moves to the next field
 		p.waitForText("Expected a port from 0 to 65535")
 		p.wait(`document.querySelector('[name=data2]').getAttribute('aria-invalid')`)
 		p.screenshot("fields-wrong")
+	})
+
+	p.then("the data survives a switch between fields and text", func() {
 		p.typeInto("[name=data2]", "5060 ns1")
 		p.click("Switch to text")
 		p.waitForValue("[name=data]", "10 60 5060 ns1.zone.test.")
@@ -99,6 +89,9 @@ func TestLongEdits(t *testing.T) {
 		p.waitForValue("[name=data2]", "5061")
 		p.typeInto("[name=data3]", "ns1")
 		p.waitForText("Will be saved as 10 60 5061 ns1.zone.test.")
+	})
+
+	p.then("pasted data fills all fields", func() {
 		p.selectOption("[name=type]", "CAA")
 		p.paste("[name=data2]", `0 issuewild "letsencrypt.org"`)
 		p.waitForValue("[name=data1]", "issuewild")
@@ -106,38 +99,42 @@ func TestLongEdits(t *testing.T) {
 		p.typeInto("[name=name]", "@\n")
 		p.waitForText(`0 issuewild "letsencrypt.org"`)
 		p.waitForText("1 change staged")
+	})
+
+	p.then("a field of the SOA record takes units", func() {
 		p.click("Edit @ SOA")
 		p.typeInto("[name=data6]", "x\n")
 		p.waitForText("Expected the negative TTL in seconds")
 		p.typeInto("[name=data6]", "10m\n")
 		p.waitForText("2 changes staged")
+
 		p.click("Review")
 		p.waitForText("ready to commit")
 		p.click("Close")
-		discard()
+		p.discardStaged()
 		p.wantNoErrors("422")
 	})
-	t.Run("a comment is staged, searchable and stored", func(t *testing.T) {
-		p.T = t
+
+	p.then("a comment is staged, searchable and stored", func() {
 		p.click("Edit www A")
 		p.typeInto("[name=comments]", "requested by <b>Ann</b>\n")
 		p.waitForText("1 change staged")
+
 		p.click("Review")
 		p.waitForText("; requested by <b>Ann</b>")
 		p.waitForText("ready to commit")
 		p.commit()
+
 		p.typeInto(".search input", "ANN")
 		p.wait(`document.querySelectorAll('.records tbody tr[data-row]').length === 1`)
 		p.typeInto(".search input", "\b")
-		out, err := c.Run("record", "show", "www.zone.test", "-c", c.Config)
-		if err != nil || !strings.HasPrefix(out, "; requested by <b>Ann</b>\n") {
-			t.Errorf("eider record show: %v\n%s", err, out)
-		}
+		assert.Regexp(p, "^; requested by <b>Ann</b>\n", runEider(p.T, c, "record", "show", "www.zone.test"))
 	})
-	t.Run("zone check warnings appear at the field", func(t *testing.T) {
-		p.T = t
+
+	p.then("zone check warnings appear at the field", func() {
 		p.click("Add record")
 		p.selectOption("[name=type]", "MX")
+
 		for data, warning := range map[string]string{
 			"10 192.0.2.5":                "a name, not an address",
 			"10 https://www.example.org/": "looks like a URL",
@@ -146,22 +143,24 @@ func TestLongEdits(t *testing.T) {
 			p.typeInto("[name=data0]", data)
 			p.waitForText(warning)
 		}
+
 		p.click("Cancel")
 	})
-	t.Run("an open edit does not overwrite a concurrent change", func(t *testing.T) {
-		p.T = t
+
+	p.then("an open edit does not overwrite a concurrent change", func() {
 		p.click("Edit www A")
-		run("record", "set", "www.zone.test", "A", "192.0.2.83")
+		runEider(p.T, c, "record", "set", "www.zone.test", "A", "192.0.2.83")
 		p.wait(`[...document.querySelectorAll('dd.mono')].some((e) => e.textContent === '2')`) // the page has the new serial
 		p.typeInto("[name=data]", "192.0.2.84\n")
+
 		p.click("Review")
 		p.waitForText("Someone else changed the same records")
 		p.click("Keep theirs")
 		p.wait(`!document.querySelector('.tray')`)
 		p.wantNoErrors("412")
 	})
-	t.Run("a search result at the apex opens the apex", func(t *testing.T) {
-		p.T = t
+
+	p.then("a search result at the apex opens the apex", func() {
 		p.navigate("#/zones")
 		p.typeInto(".search input", "192.0.2.7")
 		p.wait(`[...document.querySelectorAll('.found a')].find((a) => a.textContent === 'many.test')?.click() ` +
@@ -169,12 +168,11 @@ func TestLongEdits(t *testing.T) {
 		p.waitForText("192.0.2.7")
 		p.wait(`[...document.querySelectorAll('.records tbody th')].every((e) => e.textContent === '@')`)
 	})
-	t.Run("set the TTL of 4,298 records", func(t *testing.T) {
-		p.T = t
+
+	p.then("set the TTL of 4,298 records", func() {
 		p.typeInto(".search input", "192.0.2.9")
 		p.waitForText("4,298")
-		p.wait(`(() => { const e = document.querySelector('thead input[type=checkbox]'); ` +
-			`if (!e.checked) e.click(); return document.querySelector('.bulk'); })()`)
+		p.selectAllRows(".records")
 		p.typeInto(".bulk input", "10m")
 		p.wait(`[...document.querySelectorAll('.bulk button')].find((b) => b.textContent === 'Set TTL' && !b.disabled)`)
 		took := eval[float64](p, `(() => { const start = performance.now(); [...document.querySelectorAll('.bulk `+
@@ -182,10 +180,10 @@ func TestLongEdits(t *testing.T) {
 		p.waitForText("Review 4,298 changes")
 		p.click("Close")
 		t.Logf("4,298 TTLs staged in %.0f ms", took)
-		discard()
+		p.discardStaged()
 	})
-	t.Run("internationalized domain name", func(t *testing.T) {
-		p.T = t
+
+	p.then("internationalized domain name", func() {
 		p.navigate("#/zones")
 		p.click("New zone")
 		p.typeInto("dialog input", "münchen-süd.example")
@@ -194,14 +192,16 @@ func TestLongEdits(t *testing.T) {
 		p.wait(`document.querySelector('h1')?.textContent === 'münchen-süd.example'`)
 		p.waitForText("xn--mnchen-sd-q9ah.example")
 	})
-	t.Run("signing out discards staged changes", func(t *testing.T) {
-		p.T = t
+
+	p.then("signing out discards staged changes", func() {
 		p.navigate("#/zones/zone.test.")
 		p.click("Remove www A")
 		p.waitForText("1 change staged")
+
 		p.click("Sign out")
 		p.waitForText("The staged changes are lost")
 		p.untilReloaded("[name=token]", func() { p.click("Discard") })
+
 		p.typeInto("input[name=token]", token+"\n")
 		p.wait(`document.querySelector('nav.rail') && !document.querySelector('.tray')`)
 		p.wantNoErrors("401", "422") // the review splits the large change after a refused dry run

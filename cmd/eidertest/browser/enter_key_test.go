@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -23,42 +26,46 @@ func (p *tab) enterSubmits(at int, isHeld bool) bool {
 		document.activeElement.dispatchEvent(Object.defineProperty(event, 'timeStamp', { value: %d }));
 		return true;
 	})()`, isHeld, at))
+
 	return eval[bool](p, `window.submitted`)
 }
 
 func TestLongEnterRunsOnlyTheIntendedAction(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	c, token := startCluster(t)
 	loadZone(t, c, "enter.test", "@ 60 SOA ns h 1 2 3 4 5\n@ 60 NS ns.example.\nwww 60 A 192.0.2.231\n")
 	p := openSignedIn(t, startBrowser(t), c.Nodes[0], token)
-	p.navigate("#/zones")
-	p.typeInto(".search input", "192.0.2.231")
-	p.waitForText("1 in 1 zone")
-	p.clickSelector(".found thead input")
-	p.typeInto("[name=to]", "192.0.2.232")
-	p.inspect("bulk-forms")
-	p.typeInto("[name=ttl]", "5m\n")
 
-	if p.enterSubmits(0, false) || p.enterSubmits(later, true) || p.enterSubmits(later+100, false) {
-		t.Fatal("an early, held or repeated Enter has committed the review")
-	}
-	if !p.enterSubmits(later+1000, false) {
-		t.Fatal("Enter after a pause has not committed the review")
-	}
-	p.wait(noDialog)
-	p.wait(`/5m\s+192.0.2.231/.test(document.querySelector('.found').innerText)`)
+	p.then("Enter in the TTL field sets only the TTL, and commits only after a pause", func() {
+		p.navigate("#/zones")
+		p.typeInto(".search input", "192.0.2.231")
+		p.waitForText("1 in 1 zone")
+		p.clickSelector(".found thead input")
+		p.typeInto("[name=to]", "192.0.2.232")
+		p.inspect("bulk-forms")
+		p.typeInto("[name=ttl]", "5m\n")
 
-	p.clickSelector(".found thead input")
-	p.clickSelector(".everywhere .danger")
-	if p.enterSubmits(later, false) {
-		t.Fatal("Enter has committed a removal")
-	}
-	p.inspect("review-removal")
+		require.False(p, p.enterSubmits(0, false), "an early key")
+		require.False(p, p.enterSubmits(later, true), "a held key")
+		require.False(p, p.enterSubmits(later+100, false), "a repeated key")
+		require.True(p, p.enterSubmits(later+1000, false), "a key after a pause")
 
-	p.navigate("#/nodes")
-	p.click("Make leader")
-	if !p.enterSubmits(later, false) {
-		t.Error("Enter has not confirmed the new leader")
-	}
+		p.wait(noDialog)
+		p.wait(`/5m\s+192.0.2.231/.test(document.querySelector('.found').innerText)`)
+	})
+
+	p.then("Enter does not commit a removal", func() {
+		p.clickSelector(".found thead input")
+		p.clickSelector(".everywhere .danger")
+		require.False(p, p.enterSubmits(later, false))
+		p.inspect("review-removal")
+	})
+
+	p.then("Enter confirms a harmless action", func() {
+		p.navigate("#/nodes")
+		p.click("Make leader")
+		assert.True(p, p.enterSubmits(later, false))
+	})
 }

@@ -1,7 +1,6 @@
 package browser_test
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -11,9 +10,11 @@ import (
 func TestLongInviteAndGrantAccess(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	c, token := startCluster(t)
 	admin := openSignedIn(t, b, c.Nodes[0], token)
+
 	acceptLink := func(name string) *tab {
 		admin.waitForText("Link for " + name)
 		user := openTab(admin.T, b, c.Nodes[0], eval[string](admin, `document.querySelector('dialog pre').innerText`))
@@ -25,25 +26,28 @@ func TestLongInviteAndGrantAccess(t *testing.T) {
 		admin.click("Add user")
 		admin.inspect("add-user")
 		admin.typeInto("dialog input", "bob+dns@example.org\n")
+
 		bob := acceptLink("bob+dns@example.org")
 		bob.waitForText("You have no access to any zone yet")
+
 		bob.signOut()
 		bob.typeInto("[name=password]", password)
 		bob.wantNoText("Your session has ended")
 		bob.typeInto("[name=name]", "bob+dns@example.org\n")
 		bob.waitForText("You have no access to any zone yet")
 	})
+
 	admin.step("Grant access invites a user", "#/zones/zone.test.", func() {
 		admin.click("Edit www A")
 		admin.click("Grant access")
 		admin.typeInto("dialog [name=name]", "bob+dns@example.org\n")
 		admin.waitForText("already exists")
-		if out := runEider(t, c, "acl", "list"); strings.Contains(out, "bob") {
-			admin.Errorf("an invitation gave access to an existing user: %s", out)
-		}
+		admin.wantOutput(c, "acl list", "bob", false) // the existing user gets no access
+
 		admin.selectOption("dialog [name=scope]", "subtree")
 		admin.inspect("grant-access")
 		admin.typeInto("dialog [name=name]", "carol@example.org\n")
+
 		carol := acceptLink("carol@example.org")
 		carol.waitForText("www.zone.test and all names below it (A)")
 		carol.navigate("#/zones/zone.test.")
@@ -53,5 +57,6 @@ func TestLongInviteAndGrantAccess(t *testing.T) {
 		carol.waitServed(c.Nodes, "a.www.zone.test.", "192.0.2.7")
 		carol.wantNoErrors()
 	})
+
 	admin.wantNoErrors("409", "422")
 }

@@ -2,8 +2,9 @@ package browser_test
 
 import (
 	"os/user"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -12,61 +13,66 @@ import (
 func TestLongRecordHistory(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	c, token := startCluster(t)
-	for _, args := range [][]string{
-		{"record", "set", "www.zone.test", "A", "192.0.2.81"},
-		{"record", "add", "other.zone.test", "A", "192.0.2.9"},
-		{"record", "add", "www.zone.test", "TXT", "mine"},
-	} {
-		if out, err := c.Run(append(args, "-c", c.Config)...); err != nil {
-			t.Fatalf("eider %s: %v\n%s", strings.Join(args, " "), err, out)
-		}
-	}
-	p := openSignedIn(t, b, c.Nodes[0], token)
-	p.navigate("#/zones/zone.test.")
-	p.click("Who changed www A")
-	p.wait(`document.querySelectorAll('.history .entry').length === 2`) // the change and the initial load
-	me, err := user.Current()
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.waitForText("user " + me.Username)
-	p.screenshot("record-history")
-	p.click("changed www A")
-	p.click("Undo this change")
-	p.waitForText("1 record added, 1 removed")
-	p.click("Close")
-	p.typeInto(".narrow input", "other")
-	p.wait(`document.querySelector('.history').innerText.includes('other') && document.querySelectorAll('.history .entry').length === 2`)
-	p.navigate("#/zones/zone.test.")
 
-	// Granting access to one name takes three clicks from its record.
-	if out, err := c.Run("token", "add", "cert", "--role", "rules", "-c", c.Config); err != nil {
-		t.Fatalf("token add failed: %v\n%s", err, out)
-	}
-	p.click("Edit other A")
-	p.click("Grant access")
-	p.wait(`document.querySelector('dialog select')?.options.length > 1`)
-	p.selectOption("dialog [name=who]", "token cert")
-	p.click("Grant access")
-	p.wait(`!document.querySelector('dialog')`)
-	if out, err := c.Run("acl", "list", "-c", c.Config); err != nil || !strings.Contains(out, "other.zone.test") {
-		t.Errorf("no rule for the name: %v\n%s", err, out)
-	}
-	p.click("Grant access")
-	p.selectOption("dialog [name=who]", "token cert")
-	p.click("More options")
-	p.waitForText("All zones, including new ones")
-	p.selectOption("dialog [name=scope]", "wildcard")
-	p.click("Add rule")
-	p.wait(`!document.querySelector('dialog')`)
-	if out := runEider(t, c, "acl", "list"); !strings.Contains(out, "*.other.zone.test") {
-		t.Errorf("no rule for the names below: %s", out)
-	}
-	p.navigate("#/history")
-	p.wait(`document.querySelectorAll('.history .entry').length > 3`)
-	p.typeInto(".narrow label:nth-child(3) input", "nomatch")
-	p.waitForText("No matching changes")
+	runEider(t, c, "record", "set", "www.zone.test", "A", "192.0.2.81")
+	runEider(t, c, "record", "add", "other.zone.test", "A", "192.0.2.9")
+	runEider(t, c, "record", "add", "www.zone.test", "TXT", "mine")
+	me, err := user.Current()
+	require.NoError(t, err)
+
+	p := openSignedIn(t, b, c.Nodes[0], token)
+
+	p.then("a row leads to its history, which offers an undo", func() {
+		p.navigate("#/zones/zone.test.")
+		p.click("Who changed www A")
+		p.wait(`document.querySelectorAll('.history .entry').length === 2`) // the change and the initial load
+		p.waitForText("user " + me.Username)
+		p.screenshot("record-history")
+
+		p.click("changed www A")
+		p.click("Undo this change")
+		p.waitForText("1 record added, 1 removed")
+		p.click("Close")
+	})
+
+	p.then("the history is filtered by name", func() {
+		p.typeInto(".narrow input", "other")
+		p.wait(`document.querySelector('.history').innerText.includes('other') && document.querySelectorAll('.history .entry').length === 2`)
+	})
+
+	p.then("access to one name takes three clicks from its record", func() {
+		p.navigate("#/zones/zone.test.")
+		runEider(p.T, c, "token", "add", "cert", "--role", "rules")
+
+		p.click("Edit other A")
+		p.click("Grant access")
+		p.wait(`document.querySelector('dialog select')?.options.length > 1`)
+		p.selectOption("dialog [name=who]", "token cert")
+		p.click("Grant access")
+		p.wait(noDialog)
+		p.wantOutput(c, "acl list", "other.zone.test", true)
+	})
+
+	p.then("More options continues with that name", func() {
+		p.click("Grant access")
+		p.selectOption("dialog [name=who]", "token cert")
+		p.click("More options")
+		p.waitForText("All zones, including new ones")
+		p.selectOption("dialog [name=scope]", "wildcard")
+		p.click("Add rule")
+		p.wait(noDialog)
+		p.wantOutput(c, "acl list", "*.other.zone.test", true)
+	})
+
+	p.then("the history of all zones is filtered by author", func() {
+		p.navigate("#/history")
+		p.wait(`document.querySelectorAll('.history .entry').length > 3`)
+		p.typeInto(".narrow label:nth-child(3) input", "nomatch")
+		p.waitForText("No matching changes")
+	})
+
 	p.wantNoErrors()
 }

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/performance"
 	"github.com/chromedp/chromedp"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -21,11 +21,13 @@ func (p *tab) cpuTime() float64 {
 	p.Helper()
 	got, err := chromedp.Call(p.ctx, performance.GetMetrics, cdp.Empty{})
 	p.check(err)
+
 	for _, m := range got.Metrics {
 		if m.Name == "TaskDuration" {
 			return m.Value * 1000
 		}
 	}
+
 	p.Fatal("the browser reports no TaskDuration metric")
 	return 0
 }
@@ -54,17 +56,19 @@ func TestMeasureManyRecordsAndZones(t *testing.T) {
 	for i := range 100_000 {
 		fmt.Fprintf(&text, "host-%06d A 10.%d.%d.%d\n", i, i>>16, i>>8&255, i&255)
 	}
+
 	many := filepath.Join(c.Dir, "many")
 	must(t, os.Mkdir(many, 0o755))
 	must(t, os.WriteFile(filepath.Join(many, "large.test.zone"), []byte(text.String()), 0o644))
+
 	for i := range zones {
 		must(t, os.WriteFile(filepath.Join(many, fmt.Sprintf("z%05d.test.zone", i)),
 			fmt.Appendf(nil, "$ORIGIN z%05d.test.\n@ 300 SOA ns1.zone.test. host 1 3600 900 1209600 300\n@ 300 NS ns1.zone.test.\n", i),
 			0o644))
 	}
-	if out, err := c.Run("zone", "load", many, "-c", c.Config); err != nil {
-		t.Fatalf("zone load failed: %v\n%.1000s", err, out)
-	}
+
+	runEider(t, c, "zone", "load", many)
+
 	p := openSignedIn(t, b, c.Nodes[0], token)
 	_, err := chromedp.Call(p.ctx, performance.Enable, performance.EnableParams{TimeDomain: performance.EnableTimeDomainThreadTicks})
 	must(t, err)
@@ -74,37 +78,49 @@ func TestMeasureManyRecordsAndZones(t *testing.T) {
 			`=> !e.disabled && (e.textContent.includes(%[1]q) || e.title.startsWith(%[1]q))).click()`,
 			text)
 	}
+
 	put := func(selector, text string) string {
 		return fmt.Sprintf(`{ const e = document.querySelector(%q); e.value = %q; `+
 			`e.dispatchEvent(new Event('input', { bubbles: true })); }`,
 			selector, text)
 	}
+
 	has := func(text string) string { return fmt.Sprintf(`document.body.innerText.includes(%q)`, text) }
 	const progress = `document.querySelector('[data-busy]')`
-	for _, tt := range []struct{ action, script, done string }{
-		{"open the list of zones", `location.hash = '#/zones'`, `document.querySelector('table.zones')`},
-		{"", ``, has("20,002 zones")}, // the count grows as pages are loaded
-		{"find a zone", put(".search input", "z19999"), has("1 zone")},
-		{"show all zones", put(".search input", ""), has("20,002 zones")},
-		{"select all zones", `document.querySelector('.zones thead input').click()`, `document.querySelector('.chosen')`},
-		{"go to the last zone", `scrollTo(0, 1e9)`, has("z19999")},
-		{"open a zone", `location.hash = '#/zones/large.test.'`, has("host-000000")},
-		{"", ``, has("100,003 records")},
-		{"find a record", put(".search input", "10.1.134.159"), has("host-099999")},
-		{"show all records", put(".search input", ""), has("host-000000")},
-		{"sort by data", press("Sort by Data"), `document.querySelector('[aria-sort]').textContent === 'Data'`},
-		{"sort by name", press("Sort by Name"), `document.querySelector('[aria-sort]').textContent === 'Name'`},
-		{"go to the last record", `scrollTo(0, 1e9)`, has("host-099999")},
-		{"edit a record", press("Edit host-09999"), `document.querySelector('[name=data]')`},
-		{"type", put("[name=data]", "10.9.9.9"), `true`},
-		{"cancel the edit", press("Cancel"), `!document.querySelector('[name=data]')`},
-		{"select all records", `document.querySelector('.records thead input').click()`, `document.querySelector('.bulk')`},
-		{"type a TTL", put(".bulk input", "10m"), `true`},
-		{"set the TTL of all", press("Set TTL"), has(" of 100,0")}, // progress
-		{"", ``, `document.querySelector('dialog')`},
-		{"close the review", press("Close"), `!document.querySelector('dialog')`},
-		{"open the review", press("Review"), `document.querySelector('dialog')`},
-	} {
+	tests := []struct{ action, script, done string }{
+		{action: "open the list of zones", script: `location.hash = '#/zones'`, done: `document.querySelector('table.zones')`},
+		{action: "", script: ``, done: has("20,002 zones")}, // the count grows as pages are loaded
+		{action: "find a zone", script: put(".search input", "z19999"), done: has("1 zone")},
+		{action: "show all zones", script: put(".search input", ""), done: has("20,002 zones")},
+		{
+			action: "select all zones",
+			script: `document.querySelector('.zones thead input').click()`,
+			done:   `document.querySelector('.chosen')`,
+		},
+		{action: "go to the last zone", script: `scrollTo(0, 1e9)`, done: has("z19999")},
+		{action: "open a zone", script: `location.hash = '#/zones/large.test.'`, done: has("host-000000")},
+		{action: "", script: ``, done: has("100,003 records")},
+		{action: "find a record", script: put(".search input", "10.1.134.159"), done: has("host-099999")},
+		{action: "show all records", script: put(".search input", ""), done: has("host-000000")},
+		{action: "sort by data", script: press("Sort by Data"), done: `document.querySelector('[aria-sort]').textContent === 'Data'`},
+		{action: "sort by name", script: press("Sort by Name"), done: `document.querySelector('[aria-sort]').textContent === 'Name'`},
+		{action: "go to the last record", script: `scrollTo(0, 1e9)`, done: has("host-099999")},
+		{action: "edit a record", script: press("Edit host-09999"), done: `document.querySelector('[name=data]')`},
+		{action: "type", script: put("[name=data]", "10.9.9.9"), done: `true`},
+		{action: "cancel the edit", script: press("Cancel"), done: `!document.querySelector('[name=data]')`},
+		{
+			action: "select all records",
+			script: `document.querySelector('.records thead input').click()`,
+			done:   `document.querySelector('.bulk')`,
+		},
+		{action: "type a TTL", script: put(".bulk input", "10m"), done: `true`},
+		{action: "set the TTL of all", script: press("Set TTL"), done: has(" of 100,0")}, // progress
+		{action: "", script: ``, done: `document.querySelector('dialog')`},
+		{action: "close the review", script: press("Close"), done: `!document.querySelector('dialog')`},
+		{action: "open the review", script: press("Review"), done: `document.querySelector('dialog')`},
+	}
+
+	for _, tt := range tests {
 		p.wait("!" + progress)
 		before := p.cpuTime()
 		first := eval[frame](p, fmt.Sprintf(`(async () => {
@@ -115,15 +131,18 @@ func TestMeasureManyRecordsAndZones(t *testing.T) {
 			while (!(%[2]s)) await new Promise(requestAnimationFrame);
 			return first;
 		})()`, tt.script, tt.done, progress))
+
 		took := p.cpuTime() - before
 		if tt.action == "" {
 			continue
 		}
 		t.Logf("%-22s first frame after %3.0f ms, progress bar: %-5v, result after %3.0f ms of CPU time",
 			tt.action, first.Time, first.HasProgress, took)
-		if !first.HasProgress && (took > maxCPU || slices.Contains(slowActions, tt.action)) {
-			t.Errorf("%s took %.0f ms of CPU time without a progress bar", tt.action, took)
+		if !first.HasProgress {
+			assert.LessOrEqual(t, took, float64(maxCPU), "%s has no progress bar", tt.action)
+			assert.NotContains(t, slowActions, tt.action, "a slow action needs a progress bar")
 		}
 	}
+
 	p.wantNoErrors("413", "422")
 }

@@ -24,6 +24,7 @@ func (p *tab) waitForOwner(name, want string) {
 func TestLongOwners(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	c, _ := startCluster(t)
 	p := openTab(t, b, c.Nodes[0], invite(t, c, "bob", "admin")) // tokens cannot override owners
@@ -33,29 +34,40 @@ func TestLongOwners(t *testing.T) {
 	p.step("a zone without owners has no column", home, func() {
 		p.waitForText("192.0.2.80")
 		p.wait(`!document.querySelector('.records .owner')`)
-		runEider(t, c, "record", "add", "--owner", "git", "app.zone.test", "A", "192.0.2.20")
-		runEider(t, c, "record", "add", "--owner", "dhcp", "--expires", "150m", "laptop.zone.test", "A", "192.0.2.30")
+	})
+
+	p.then("the column shows owners and leases", func() {
+		runEider(p.T, c, "record", "add", "--owner", "git", "app.zone.test", "A", "192.0.2.20")
+		runEider(p.T, c, "record", "add", "--owner", "dhcp", "--expires", "150m", "laptop.zone.test", "A", "192.0.2.30")
 		p.waitForOwner("app", "git")
 		p.waitForOwner("laptop", "dhcp expires in 2 hr.")
 		p.waitForOwner("www", "")
 		p.inspect("owners")
+	})
+
+	p.then("the searches and the history show them too", func() {
 		p.typeInto(".search input", "dhcp")
 		p.wait(`document.querySelector('.count').textContent === '1 record'`)
+
 		p.navigate(home + "/history")
 		p.waitForText("as owner dhcp")
 		p.inspect("owners-history")
+
 		p.navigate("#/zones?laptop")
 		p.waitForText("expires in 2 hr.")
 	})
+
 	p.step("an owner is overridden", home, func() {
 		p.click("Edit app A")
 		p.waitForText("This record belongs to git")
 		p.typeInto("[name=data]", "192.0.2.21")
 		p.inspect("owners-edit")
+
 		p.click("Save")
 		p.waitForText("Not committed.")
 		p.inspect("owners-refused")
 		p.waitServed(c.Nodes, "app.zone.test.", "192.0.2.20")
+
 		p.click("Override the owner")
 		p.commit()
 		p.waitServed(c.Nodes, "app.zone.test.", "192.0.2.21")
@@ -72,6 +84,7 @@ func TestLongOwners(t *testing.T) {
 		p.click("Add rule")
 		p.waitForText("own records only")
 	})
+
 	carol := openTab(t, b, c.Nodes[0], link)
 	carol.acceptInvite()
 	carol.step("a limited user edits own records", home, func() {
@@ -80,18 +93,19 @@ func TestLongOwners(t *testing.T) {
 			carol.typeInto("[name=name]", name)
 			carol.typeInto("[name=data]", address)
 		}
+
 		add("mine", "192.0.2.40")
 		carol.click("Save")
 		carol.waitForOwner("mine", "carol")
 		carol.waitForText("1 change committed")
+
 		carol.click("Edit mine A")
 		carol.typeInto("[name=data]", "192.0.2.41")
 		carol.click("Save")
 		carol.waitServed(c.Nodes, "mine.zone.test.", "192.0.2.41")
 		carol.waitForText("1 change committed")
-		if strings.Contains(eval[string](carol, `document.body.innerText`), "192.0.2.80") {
-			carol.Error("the page shows the records of others")
-		}
+		carol.wantNoText("192.0.2.80") // a record of others
+
 		carol.wait(`document.querySelectorAll('[data-edit]').length === 1`) // not the SOA and NS records
 		add("www", "192.0.2.42")
 		carol.click("Save")
@@ -109,12 +123,15 @@ func TestLongOwners(t *testing.T) {
 		p.check(eidertest.Until("the PTR record", func() bool {
 			return len(c.Nodes[0].Data("80.2.0.192.in-addr.arpa.", dns.TypePTR)) == 1
 		}))
+
 		p.click("Records")
 		p.waitForOwner("80", "automatic")
 		p.inspect("owners-reverse")
+
 		p.navigate(home + "/settings")
 		p.wait(`document.querySelector('[data-setting=serial]') && !document.querySelector('[data-setting=reverse]')`)
 	})
+
 	p.wantNoErrors("409")
 	if os.Getenv("PICTURES") != "" {
 		p.screenshotForManual(c)
@@ -134,6 +151,7 @@ func (p *tab) screenshotForManual(c *eidertest.Cluster) {
 	} {
 		runEider(p.T, c, strings.Fields("record add "+args)...)
 	}
+
 	p.emulate("light", 1280, 640)
 	p.navigate("#/zones/example.com.")
 	p.run(chromedp.Reload()) // removes the messages of earlier steps

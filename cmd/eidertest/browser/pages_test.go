@@ -12,6 +12,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
@@ -58,6 +59,19 @@ func startEmptyCluster(t *testing.T, config map[string]any) *eidertest.Cluster {
 	return c
 }
 
+// startSingleNode starts a cluster of one node, without zones.
+func startSingleNode(t *testing.T) *eidertest.Cluster {
+	t.Helper()
+	c, err := eidertest.New(eider, t.TempDir(), 1, map[string]any{"secret_file": "secret.key"})
+	must(t, err)
+	t.Cleanup(c.StopAll)
+
+	runEider(t, c, "key", "init-secret")
+	must(t, c.StartAll())
+	runEider(t, c, "cluster", "wait", "--timeout", "60s")
+	return c
+}
+
 // loadZone loads a zone from the text of a zone file.
 func loadZone(t *testing.T, c *eidertest.Cluster, zone, text string) {
 	t.Helper()
@@ -80,12 +94,14 @@ func (p *tab) waitServed(nodes []*eidertest.Node, name string, want ...string) {
 func TestLongWebInterface(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	c, token := startCluster(t)
 	leaderID, err := c.Run("cluster", "status", "--leader", "-c", c.Config)
 	must(t, err)
 	var others []*eidertest.Node
 	var leader *eidertest.Node
+
 	for _, n := range c.Nodes {
 		if n.ID == strings.TrimSpace(leaderID) {
 			leader = n
@@ -93,10 +109,10 @@ func TestLongWebInterface(t *testing.T) {
 			others = append(others, n)
 		}
 	}
+
 	p := openSignedIn(t, b, others[0], token)
 
-	t.Run("record data is not interpreted as HTML", func(t *testing.T) {
-		p.T = t
+	p.then("record data is not interpreted as HTML", func() {
 		p.click("Zones")
 		p.wait(`document.title.startsWith('Zones')`)
 		p.click("zone.test")
@@ -104,8 +120,8 @@ func TestLongWebInterface(t *testing.T) {
 		p.wait(`document.title.startsWith('zone.test') && !document.querySelector('main img, main script')`)
 		p.wantNoErrors()
 	})
-	t.Run("edit, review, commit, undo", func(t *testing.T) {
-		p.T = t
+
+	p.then("a valid edit is staged, and survives a reload", func() {
 		p.click("Edit www A")
 		p.typeInto("[name=data]", "192.0.2.300\n")
 		p.waitForText("Expected an IPv4 address")
@@ -113,62 +129,71 @@ func TestLongWebInterface(t *testing.T) {
 		p.waitForText("1 change staged")
 		p.run(chromedp.Reload())
 		p.waitForText("1 change staged")
+	})
+
+	p.then("it is served only after its commit", func() {
 		p.click("Review")
 		p.waitForText("ready to commit")
 		p.waitServed(c.Nodes, "www.zone.test.", "192.0.2.80")
+
 		p.typeInto(".reason input", "CHG-1")
 		p.commit()
 		p.waitServed(c.Nodes, "www.zone.test.", "192.0.2.81")
 		p.waitForText("served by every node")
+	})
+
+	p.then("Undo restores the record", func() {
 		p.click("Undo")
 		p.undo()
 		p.waitServed(c.Nodes, "www.zone.test.", "192.0.2.80")
 		p.wantNoErrors()
 	})
-	t.Run("two users change the same records", func(t *testing.T) {
-		p.T = t
+
+	p.then("two users change the same records", func() {
 		p.click("Edit www A")
 		p.typeInto("[name=data]", "192.0.2.82\n")
-		_, err := c.Run("record", "add", "www.zone.test", "A", "192.0.2.83", "-c", c.Config)
-		must(t, err)
+		runEider(p.T, c, "record", "add", "www.zone.test", "A", "192.0.2.83")
+
 		p.click("Review")
 		p.waitForText("Someone else changed the same records")
 		p.waitForText("192.0.2.83")
+
 		p.click("Use yours")
 		p.commit()
 		p.waitServed(c.Nodes, "www.zone.test.", "192.0.2.82")
 		p.wantNoErrors("412")
 	})
-	t.Run("a zone file is previewed and imported", func(t *testing.T) {
-		p.T = t
+
+	p.then("a zone file is previewed and imported", func() {
 		p.navigate("#/zones")
 		p.importFromZones()
 		p.typeInto("dialog textarea", "$TTL 60\n@ SOA ns1 host 1 2 3 4 5\n@ NS ns1\nns1 A 192.0.2.1\nwww A 192.0.2.70\n")
 		p.typeInto("dialog label:not(.grow) input.mono", "import.test")
 		p.click("Preview")
 		p.waitForText("3 records added, 0 removed")
+
 		p.click("Commit")
 		p.waitServed(c.Nodes, "www.import.test.", "192.0.2.70")
 		p.wait(`!document.querySelector('dialog') && document.title.startsWith('import.test')`)
 		p.waitForText("192.0.2.70")
+
 		p.navigate("#/zones/zone.test.")
 		p.waitForText("192.0.2.82")
 		p.wantNoErrors("404") // the zone did not exist yet
 	})
-	t.Run("the leader fails between review and commit", func(t *testing.T) {
-		p.T = t
+
+	p.then("the leader fails between review and commit", func() {
 		p.click("Add record")
 		p.typeInto("[name=name]", "once")
 		p.typeInto("[name=data]", "192.0.2.90\n")
 		p.click("Review")
 		p.waitForText("ready to commit")
+
 		leader.Kill()
 		p.commit()
 		p.waitServed(others, "once.zone.test.", "192.0.2.90")
 		p.waitForText("Node " + leader.ID + " is not responding")
-		if n := timesChanged(t, others[1], token, "once.zone.test. A"); n != 1 {
-			t.Errorf("the change is in the history %d times", n)
-		}
+		assert.Equal(p, 1, timesChanged(p.T, others[1], token, "once.zone.test. A"))
 		p.wantNoErrors("503", "504")
 	})
 }
@@ -182,6 +207,7 @@ func timesChanged(t *testing.T, node *eidertest.Node, token, rrset string) (n in
 	res, err := (&http.Client{Timeout: eidertest.Patience}).Do(req)
 	must(t, err)
 	defer res.Body.Close()
+
 	var page struct{ Changes []struct{ RRsets []string } }
 	must(t, json.NewDecoder(res.Body).Decode(&page))
 	for _, change := range page.Changes {
@@ -191,6 +217,7 @@ func timesChanged(t *testing.T, node *eidertest.Node, token, rrset string) (n in
 			}
 		}
 	}
+
 	return n
 }
 
@@ -217,29 +244,31 @@ var pages = map[string]string{
 func TestLongAccessible(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	axe, err := os.ReadFile("../../../bin/node_modules/axe-core/axe.min.js")
 	if err != nil {
 		t.Skip("axe-core is not installed; run make bin/node_modules")
 	}
+
 	b := startBrowser(t)
 	c, token := startCluster(t)
 	p := openSignedIn(t, b, c.Nodes[0], token)
 	eval[any](p, string(axe)+"; null")
-	for _, mode := range []struct {
+
+	modes := []struct {
 		scheme        string
 		width, height int64
-	}{{"light", 1280, 860}, {"dark", 1280, 860}, {"light", 390, 844}} {
+	}{{scheme: "light", width: 1280, height: 860}, {scheme: "dark", width: 1280, height: 860}, {scheme: "light", width: 390, height: 844}}
+
+	for _, mode := range modes {
 		p.emulate(mode.scheme, mode.width, mode.height)
 		for _, hash := range slices.Sorted(maps.Keys(pages)) {
 			p.navigate(hash)
 			p.waitForText(pages[hash])
-			if found := p.violations(); len(found) > 0 {
-				t.Errorf("%s, %s, %d px: %s", hash, mode.scheme, mode.width, strings.Join(found, "\n"))
-			}
-			if eval[bool](p, `document.documentElement.scrollWidth > innerWidth`) {
-				t.Errorf("%s is wider than %d px", hash, mode.width)
-			}
+			assert.Empty(t, p.violations(), "%s, %s, %d px", hash, mode.scheme, mode.width)
+			assert.False(t, eval[bool](p, `document.documentElement.scrollWidth > innerWidth`), "%s is wider than %d px", hash, mode.width)
 		}
 	}
+
 	p.wantNoErrors(noGeoIP)
 }

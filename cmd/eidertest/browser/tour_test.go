@@ -17,6 +17,7 @@ import (
 	"github.com/chromedp/cdproto/profiler"
 	"github.com/chromedp/chromedp"
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -54,6 +55,7 @@ func (p *tab) tour(state string, stops []stop) {
 					p.wait(`!document.querySelector('[aria-current][href="#/account"]')`)
 				}
 			}
+
 			if s.action != nil {
 				s.action()
 			}
@@ -61,6 +63,7 @@ func (p *tab) tour(state string, stops []stop) {
 			p.inspect(state + "-" + s.name)
 		})
 	}
+
 	p.T = t
 }
 
@@ -104,6 +107,7 @@ func (c *coverage) add(p *tab) {
 	p.Helper()
 	got, err := chromedp.Call(p.ctx, profiler.TakePreciseCoverage, cdp.Empty{})
 	p.check(err)
+
 	for _, script := range got.Result {
 		_, name, ok := strings.Cut(script.URL, "/ui/")
 		if !ok || slices.Contains(inspectedElsewhere, filepath.Base(name)) {
@@ -114,6 +118,7 @@ func (c *coverage) add(p *tab) {
 			text = eval[string](p, fmt.Sprintf("fetch(%q).then((r) => r.text())", script.URL))
 			c.sources[name] = text
 		}
+
 		for _, at := range componentRegexp.FindAllStringIndex(text, -1) {
 			if strings.HasSuffix(text[:at[0]], "function ") {
 				continue
@@ -137,92 +142,14 @@ func hasRun(functions []*profiler.FunctionCoverage, at int64) bool {
 			}
 		}
 	}
+
 	return count > 0
 }
 
-// The tour inspects every page and dialog: empty, with data, with invalid input, without a quorum,
-// and as a user who may change one name. With PICTURES set, it saves a screenshot of each. The test
-// fails if no stop shows a page, dialog or notice.
-func TestLongTour(t *testing.T) {
-	eidertest.Long(t)
-	t.Parallel()
-	b := startBrowser(t)
-	c := startEmptyCluster(t, map[string]any{"secret_file": "secret.key", "second_factor": "admins"})
+// fillClusterForTour adds zones, views and credentials of each kind that the pages show.
+func fillClusterForTour(t *testing.T, c *eidertest.Cluster) {
+	t.Helper()
 	run := func(args ...string) { t.Helper(); runEider(t, c, args...) }
-	covered := coverage{sources: map[string]string{}, ran: map[string]bool{}}
-	p := openWithCoverage(t, b, c.Nodes[0], "http://"+c.Nodes[0].HTTP+"/")
-
-	click := func(texts ...string) func() {
-		return func() {
-			p.Helper()
-			for _, text := range texts {
-				p.click(text)
-			}
-		}
-	}
-	// fill types into fields; the arguments are pairs of selector and text.
-	fill := func(fields ...string) func() {
-		return func() {
-			p.Helper()
-			for i := 0; i < len(fields); i += 2 {
-				p.typeInto(fields[i], fields[i+1])
-			}
-		}
-	}
-
-	p.waitForText("Or use a token")
-	p.inspect("signin")
-	p.typeInto("input[name=name]", "alice")
-	p.typeInto("input[name=password]", "wrong password\n")
-	p.wait(`document.querySelector('.bad')?.textContent`)
-	p.inspect("signin-wrong")
-	p.run(chromedp.Navigate("about:blank"), chromedp.Navigate(invite(t, c, "alice", "admin")))
-	p.waitForText("Set password")
-	p.inspect("signin-invited")
-	p.acceptInvite()
-	p.tour("factor", []stop{
-		{name: "required", want: "Set up a second factor first."},
-		{name: "setup", action: click("Set up a second factor"), want: "Scan this"},
-		{name: "recovery-codes", action: func() {
-			secret := eval[string](p, `document.querySelector('dialog code').textContent`)
-			p.typeInto("dialog [name=password]", password)
-			p.typeInto("dialog [name=code]", nextCode(t, secret, "")+"\n")
-		}, want: "Save your recovery codes"},
-	})
-	p.click("I have saved my codes")
-
-	p.tour("empty", []stop{
-		{name: "overview", hash: "#/", want: "Queries per second"},
-		{name: "zones", hash: "#/zones", want: "No zones yet"},
-		{name: "migrate", action: click("Migrate from another server"), want: "eider import /etc/bind/named.conf --dry-run"},
-		{name: "views", hash: "#/views", want: "No views yet"},
-		{name: "history", hash: "#/history", want: "invited alice (administrator)"},
-		{name: "access", hash: "#/access", want: "for API clients"},
-		{name: "nodes", hash: "#/nodes", want: "voter"},
-	})
-	p.wait(`/, v\d+\.\d+\.\d+/.test(document.querySelector('.members').innerText)`) // the version of a node
-	covered.add(p)
-	reader := openWithCoverage(t, b, c.Nodes[0], invite(t, c, "erin", "read"))
-	reader.acceptInvite()
-	reader.tour("read-only-empty", []stop{
-		{name: "alerts", hash: "#/alerts", want: "Only administrators can see and change alerts"},
-		{name: "zones", hash: "#/zones", want: "An administrator can create or import zones"},
-	})
-	reader.wait(`document.querySelector('.rail [href="#/nodes"]') && !document.querySelector('[href="#/access"]')`)
-	run("user", "remove", "erin")
-	reader.tour("session", []stop{{name: "ended", want: "Your session has ended"}})
-	covered.add(reader)
-	_, err := chromedp.Call(reader.ctx, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{
-		Source: `{
-			const realFetch = window.fetch;
-			window.fetch = (path, init) => (path === '/eider/v1/session' ? Promise.reject(new Error()) : realFetch(path, init));
-		}`,
-	})
-	must(t, err)
-	reader.run(chromedp.Reload())
-	reader.tour("session", []stop{{name: "no-response", want: "This node is not responding"}})
-	covered.add(reader)
-	reader.run(chromedp.Navigate("about:blank"))
 
 	loadZone(t, c, "zone.test", zone+strings.Join([]string{
 		`@ MX 10 mail`,
@@ -237,6 +164,7 @@ func TestLongTour(t *testing.T) {
 		`shop CNAME www`,
 		"",
 	}, "\n"))
+
 	loadZone(t, c, "xn--mnchen-sd-q9ah.example",
 		"$TTL 1h\n@ SOA ns1.zone.test. host.zone.test. 1 3600 900 1209600 300\n@ NS ns1.zone.test.\n")
 	loadZone(t, c, "a-customer-with-a-very-long-name.and-a-branch-office.example",
@@ -244,17 +172,20 @@ func TestLongTour(t *testing.T) {
 	for _, name := range []string{"old.test", "signed.test", "failed.test"} {
 		loadZone(t, c, name, "$TTL 1\n@ SOA ns1.zone.test. host.zone.test. 1 3600 900 1209600 1\n@ NS ns1.zone.test.\nwww A 192.0.2.80\n")
 	}
+
 	run("zone", "set", "signed.test", "dnssec=on,propagation=1s")
 	run("zone", "delete", "old.test")
 	run("zone", "create", "secondary.test", "primaries=127.0.0.1@1")
 	run("zone", "set", "failed.test", "guard=www A")
 	run("record", "set", "www.zone.test", "A", "192.0.2.80", "192.0.2.81")
 	run("record", "set", "pool.zone.test", "POOL", "192.0.2.10 192.0.2.11 else 198.51.100.7")
+
 	run("view", "set", "office", "10.0.0.0/8", "2001:db8:5::/48")
 	run("view", "set", "europe", "continent=EU", "198.51.100.0/24")
 	run("record", "set", "www.zone.test@office", "A", "10.0.0.10", "10.0.0.11")
 	run("record", "set", "www.zone.test@europe", "POOL", "192.0.2.10 192.0.2.11 else 198.51.100.7")
 	run("record", "set", "shop.zone.test@office", "NOTHING")
+
 	run("template", "set", "web", writeFile(t, c, "web.template", "@ NS ns1.zone.test.\nwww A 192.0.2.80\n"))
 	run("token", "add", "acme", "--role", "rules")
 	run("key", "add", "ddns-key")
@@ -262,13 +193,114 @@ func TestLongTour(t *testing.T) {
 		"--owner", "subtree:dyn.zone.test", "--type", "A,AAAA")
 	run("acl", "add", "--zone", "zone.test", "--token", "acme", "--allow", "update",
 		"--owner", "subtree:_acme-challenge.zone.test", "--type", "TXT")
+}
+
+// The tour inspects every page and dialog: empty, with data, with invalid input, without a quorum,
+// and as a user who may change one name. With PICTURES set, it saves a screenshot of each. The test
+// fails if no stop shows a page, dialog or notice.
+func TestLongTour(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+
+	b := startBrowser(t)
+	c := startEmptyCluster(t, map[string]any{"secret_file": "secret.key", "second_factor": "admins"})
+	run := func(args ...string) { t.Helper(); runEider(t, c, args...) }
+	covered := coverage{sources: map[string]string{}, ran: map[string]bool{}}
+	p := openWithCoverage(t, b, c.Nodes[0], "http://"+c.Nodes[0].HTTP+"/")
+
+	click := func(texts ...string) func() {
+		return func() {
+			p.Helper()
+			for _, text := range texts {
+				p.click(text)
+			}
+		}
+	}
+
+	// fill types into fields; the arguments are pairs of selector and text.
+	fill := func(fields ...string) func() {
+		return func() {
+			p.Helper()
+			for i := 0; i < len(fields); i += 2 {
+				p.typeInto(fields[i], fields[i+1])
+			}
+		}
+	}
+
+	p.waitForText("Or use a token")
+	p.inspect("signin")
+
+	p.typeInto("input[name=name]", "alice")
+	p.typeInto("input[name=password]", "wrong password\n")
+	p.wait(`document.querySelector('.bad')?.textContent`)
+	p.inspect("signin-wrong")
+
+	p.run(chromedp.Navigate("about:blank"), chromedp.Navigate(invite(t, c, "alice", "admin")))
+	p.waitForText("Set password")
+	p.inspect("signin-invited")
+	p.acceptInvite()
+
+	p.tour("factor", []stop{
+		{name: "required", want: "Set up a second factor first."},
+		{name: "setup", action: click("Set up a second factor"), want: "Scan this"},
+		{name: "recovery-codes", action: func() {
+			secret := eval[string](p, `document.querySelector('dialog code').textContent`)
+			p.typeInto("dialog [name=password]", password)
+			p.typeInto("dialog [name=code]", nextCode(t, secret, "")+"\n")
+		}, want: "Save your recovery codes"},
+	})
+
+	p.click("I have saved my codes")
+
+	p.tour("empty", []stop{
+		{name: "overview", hash: "#/", want: "Queries per second"},
+		{name: "zones", hash: "#/zones", want: "No zones yet"},
+		{name: "migrate", action: click("Migrate from another server"), want: "eider import /etc/bind/named.conf --dry-run"},
+		{name: "views", hash: "#/views", want: "No views yet"},
+		{name: "history", hash: "#/history", want: "invited alice (administrator)"},
+		{name: "access", hash: "#/access", want: "for API clients"},
+		{name: "nodes", hash: "#/nodes", want: "voter"},
+	})
+
+	p.wait(`/, v\d+\.\d+\.\d+/.test(document.querySelector('.members').innerText)`) // the version of a node
+	covered.add(p)
+
+	reader := openWithCoverage(t, b, c.Nodes[0], invite(t, c, "erin", "read"))
+	reader.acceptInvite()
+
+	reader.tour("read-only-empty", []stop{
+		{name: "alerts", hash: "#/alerts", want: "Only administrators can see and change alerts"},
+		{name: "zones", hash: "#/zones", want: "An administrator can create or import zones"},
+	})
+
+	reader.wait(`document.querySelector('.rail [href="#/nodes"]') && !document.querySelector('[href="#/access"]')`)
+	run("user", "remove", "erin")
+	reader.tour("session", []stop{{name: "ended", want: "Your session has ended"}})
+	covered.add(reader)
+
+	_, err := chromedp.Call(reader.ctx, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{
+		Source: `{
+			const realFetch = window.fetch;
+			window.fetch = (path, init) => (path === '/eider/v1/session' ? Promise.reject(new Error()) : realFetch(path, init));
+		}`,
+	})
+
+	must(t, err)
+	reader.run(chromedp.Reload())
+	reader.tour("session", []stop{{name: "no-response", want: "This node is not responding"}})
+	covered.add(reader)
+	reader.run(chromedp.Navigate("about:blank"))
+
+	fillClusterForTour(t, c)
 	carol := openWithCoverage(t, b, c.Nodes[0], invite(t, c, "carol", "rules"))
 	carol.acceptInvite()
+
 	carol.tour("no-access", []stop{
 		{name: "overview", hash: "#/", want: "You have no access to any zone yet"},
 		{name: "zones", hash: "#/zones", want: "You have no access to any zone yet"},
 		{name: "history", hash: "#/history", want: "No changes yet"},
 	})
+
 	run("acl", "add", "--zone", "zone.test", "--user", "carol", "--allow", "update", "--owner", "www.zone.test", "--type", "A,AAAA")
 
 	const home = "#/zones/zone.test."
@@ -295,13 +327,9 @@ func TestLongTour(t *testing.T) {
 		{name: "lookup", hash: "#/lookup", action: fill("[name=name]", "www.zone.test\n"), want: "NOERROR"},
 		{name: "account", hash: "#/account", want: "Change password"},
 	}
+
 	p.tour("full", pages)
-	discard := func() {
-		p.click("Discard")
-		p.waitForText("The staged changes are lost")
-		p.click("Discard")
-		p.wait(`!document.querySelector('.tray') && !document.querySelector('dialog')`)
-	}
+
 	p.tour("zone", []stop{
 		{name: "no-matches", hash: home, action: fill(".search input", "nomatch"), want: "No matching records"},
 		{name: "menu", hash: home, action: click("Actions"), want: "Clone zone"},
@@ -320,6 +348,9 @@ func TestLongTour(t *testing.T) {
 			want: "All other clients lose this record",
 		},
 		{name: "view-filter", hash: home, action: func() { p.selectOption(".filter + .filter select", "office") }, want: "3 records"},
+	})
+
+	p.tour("zone", []stop{
 		{name: "selected", hash: home, action: func() {
 			p.clickSelector(".records tbody input")
 		}, want: "1 selected"},
@@ -337,6 +368,9 @@ func TestLongTour(t *testing.T) {
 			want: "2001:db8::25",
 		},
 		{name: "grant-access", hash: home, action: click("Edit www A", "Grant access"), want: "Which names"},
+	})
+
+	p.tour("zone", []stop{
 		{name: "staged", hash: home, action: func() {
 			p.click("Remove shop CNAME")
 			p.click("Edit www A 192.0.2.80")
@@ -363,28 +397,20 @@ func TestLongTour(t *testing.T) {
 			p.click("Review")
 		}, want: "1 warning"},
 	})
+
 	p.click("Close")
-	discard()
+	p.discardStaged()
 	p.tour("zone", []stop{
 		{name: "address-as-host", hash: home, action: func() {
-			p.typeInto(".search input", "nomatch")
-			p.waitForText("0 records")
-			p.click("Edit as text")
-			p.typeInto("dialog textarea", "x CNAME 192.0.2.7")
-			p.click("Stage changes")
+			p.stageText("x CNAME 192.0.2.7")
 			p.click("Review")
 		}, want: "not an address"},
 	})
+
 	p.click("Close")
-	discard()
+	p.discardStaged()
 	p.tour("zone", []stop{
-		{name: "invalid-rdata", hash: home, action: func() {
-			p.typeInto(".search input", "nomatch")
-			p.waitForText("0 records")
-			p.click("Edit as text")
-			p.typeInto("dialog textarea", "x TLSA nonsense\ny SSHFP nonsense")
-			p.click("Stage changes")
-		}, want: "Line 2:"},
+		{name: "invalid-rdata", hash: home, action: func() { p.stageText("x TLSA nonsense\ny SSHFP nonsense") }, want: "Line 2:"},
 		{name: "discard-input", action: click("Close"), want: "Discard what you typed?"},
 		{name: "refused", hash: home, action: func() {
 			p.click("Add record")
@@ -394,16 +420,18 @@ func TestLongTour(t *testing.T) {
 			p.click("Review")
 		}, want: "Not committed."},
 	})
+
 	p.click("Close")
-	discard()
+	p.discardStaged()
 	p.tour("zone", []stop{
 		{
 			name: "guarded", hash: "#/zones/failed.test.",
 			action: func() { p.click("Remove www A"); p.click("Review") }, want: "Override the guard",
 		},
 	})
+
 	p.click("Close")
-	discard()
+	p.discardStaged()
 	p.tour("zone", []stop{
 		{name: "pending", hash: home, action: func() {
 			p.click("Edit mail A 192")
@@ -420,6 +448,7 @@ func TestLongTour(t *testing.T) {
 			}))
 		}, want: "www.zone.test"},
 	})
+
 	p.click("Confirm")
 	p.tour("history", []stop{
 		{name: "opened", hash: home + "/history", action: func() {
@@ -433,20 +462,20 @@ func TestLongTour(t *testing.T) {
 			p.wait(`document.querySelector('.what .plus')`)
 		}, want: "Undo this change"},
 	})
-	pickZones := func() {
-		p.wait(`(() => { const e = document.querySelector('.zones thead input'); ` +
-			`if (e && !e.checked) e.click(); return document.querySelector('.chosen'); })()`)
-	}
+
 	p.tour("zones", []stop{
 		{name: "search", hash: "#/zones", action: fill(".search input", "192.0.2"), want: "signed.test"},
 		{name: "search-selected", action: func() {
-			p.wait(`(() => { const e = document.querySelector('.found thead input'); ` +
-				`if (e && !e.checked) e.click(); return document.querySelector('.everywhere'); })()`)
+			p.selectAllRows(".found")
 			p.typeInto("[name=from]", "192.0.2.80")
 			p.typeInto("[name=to]", "198.51.100.7")
 		}, want: "4 zones"},
 		{name: "search-none", action: fill(".search input", "nomatch"), want: "No matching zones or records"},
-		{name: "selected", action: func() { p.typeInto(".search input", "\b"); p.waitForText("6 zones"); pickZones() }, want: "6 selected"},
+		{
+			name:   "selected",
+			action: func() { p.typeInto(".search input", "\b"); p.waitForText("6 zones"); p.selectAllRows(".zones") },
+			want:   "6 selected",
+		},
 		{name: "sign", action: func() { p.clickSelector(".chosen button") }, want: "Eider creates keys"},
 		{name: "add-record", action: func() { p.click("Cancel"); p.click("Add record") }, want: "Zone file format"},
 		{name: "add-record-invalid", action: fill("[name=record]", "www\n"), want: "Expected a type"},
@@ -461,6 +490,9 @@ func TestLongTour(t *testing.T) {
 			p.wait(`(` + discardInput + `, ` + noDialog + `)`)
 			p.click("Delete")
 		}, want: "All nodes stop serving"},
+	})
+
+	p.tour("zones", []stop{
 		{name: "new", hash: "#/zones", action: click("Clear selection", "New zone"), want: "Nameservers"},
 		{name: "new-refused", action: fill("dialog input", "zone.test\n"), want: "Not committed."},
 		{name: "template", action: func() { p.selectOption("dialog select", "web"); p.click("Edit") }, want: "Save template"},
@@ -483,6 +515,7 @@ func TestLongTour(t *testing.T) {
 		{name: "deleted", hash: "#/zones", action: click("1 deleted zone"), want: "restorable until"},
 		{name: "undelete", action: click("Restore"), want: "All nodes serve it again"},
 	})
+
 	p.tour("dnssec", []stop{
 		{name: "sign", hash: home + "/dnssec", action: click("Enable DNSSEC"), want: "Eider creates keys"},
 		{name: "options", hash: home + "/dnssec", action: click("Signing options"), want: "Denial of existence"},
@@ -494,6 +527,7 @@ func TestLongTour(t *testing.T) {
 			want: "Older keys are then removed from the zone",
 		},
 	})
+
 	p.tour("views", []stop{
 		{
 			name: "explained", hash: "#/views",
@@ -515,6 +549,9 @@ func TestLongTour(t *testing.T) {
 			want:   "No GeoIP database is installed",
 		},
 		{name: "country-invalid", action: func() { p.click("Save view") }, want: "ja is not a country"},
+	})
+
+	p.tour("views", []stop{
 		{name: "geoip", hash: "#/views", action: click("Upload database"), want: "IPinfo or another vendor"},
 		{
 			name: "geoip-invalid", action: func() { p.selectFile(writeFile(t, c, "no.mmdb", "country,prefix")); p.click("Upload") },
@@ -529,12 +566,14 @@ func TestLongTour(t *testing.T) {
 		{name: "remove-refused", action: click("Remove"), want: "Not committed."},
 		{name: "records", hash: "#/views", action: click("for 2 names"), want: "3 in 1 zone"},
 	})
+
 	p.tour("pools", []stop{
 		{name: "none", hash: "#/zones/signed.test./pools", want: "No pools yet"},
 		{name: "add", action: click("Add pool"), want: "Health check"},
 		{name: "edit", hash: home + "/pools", action: click("Edit pool", "Equivalent command"), want: "eider record set"},
 		{name: "drain", hash: home + "/pools", action: click("Drain"), want: "Wait for the TTL"},
 	})
+
 	p.tour("settings", []stop{
 		{
 			name: "refused", hash: home + "/settings",
@@ -548,21 +587,25 @@ func TestLongTour(t *testing.T) {
 			want: "All nodes stop serving",
 		},
 	})
+
 	p.tour("access", []stop{
 		{name: "who-can-change", hash: "#/access", action: fill(".may input", "www.zone.test\n"), want: "By access rule:"},
 		{name: "token", action: click("Add token"), want: "The program that uses the token"},
 		{name: "token-created", action: fill("dialog input", "dhcp\n"), want: "It is not shown again"},
 		{
-			name: "user", action: func() { p.click("Close"); p.wait(`!document.querySelector('dialog')`); p.click("Add user") },
+			name: "user", action: func() { p.click("Close"); p.wait(noDialog); p.click("Add user") },
 			want: "As shown in the history",
 		},
 		{name: "user-refused", action: fill("dialog input", "carol\n"), want: "Not committed."},
 		{name: "user-created", action: fill("dialog input", "dave\n"), want: "Link for dave"},
 		{name: "reset", action: func() {
 			p.click("Close")
-			p.wait(`!document.querySelector('dialog')`)
+			p.wait(noDialog)
 			p.click("Reset password of carol")
 		}, want: "gets a link to set a new password"},
+	})
+
+	p.tour("access", []stop{
 		{name: "connect", hash: "#/access", action: click("Connect a client"), want: "Names of the certificate"},
 		{name: "disconnect", hash: "#/access", action: click("Disconnect acme"), want: "The records of the client remain"},
 		{name: "key", hash: "#/access", action: click("Add key"), want: "Must be the same on the other server"},
@@ -577,6 +620,7 @@ func TestLongTour(t *testing.T) {
 		{name: "remove-token", hash: "#/access", action: click("Remove acme"), want: "All nodes refuse this token"},
 		{name: "end-session", hash: "#/access", action: click("End the session of carol"), want: "on all nodes"},
 	})
+
 	webhook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer webhook.Close()
 	p.tour("operations", []stop{
@@ -592,6 +636,7 @@ func TestLongTour(t *testing.T) {
 		{name: "alert-remove", action: click("Remove"), want: "The cluster stops sending to this target"},
 		{name: "alert-removed", action: func() { p.clickSelector("dialog button.danger") }, want: "No alerts yet"},
 	})
+
 	p.tour("account", []stop{
 		{name: "password", hash: "#/account", action: click("Change password"), want: "Confirm password"},
 		{
@@ -606,6 +651,7 @@ func TestLongTour(t *testing.T) {
 			want: "until a new second factor is set up",
 		},
 	})
+
 	restricted := []stop{
 		{name: "overview", hash: "#/", want: "What you can change"},
 		{name: "zones", hash: "#/zones", want: "1 zone"},
@@ -617,17 +663,20 @@ func TestLongTour(t *testing.T) {
 		{name: "access", hash: "#/access", want: "Only administrators can see this"},
 		{name: "account", hash: "#/account", want: "Change password"},
 	}
+
 	carol.run(chromedp.Reload())
 	carol.tour("one-name", restricted)
 
 	joiner, err := c.Add("3", nil)
 	must(t, err)
 	must(t, joiner.Start("-s", "--join", c.Nodes[0].Raft))
+
 	p.tour("joining", []stop{
 		{name: "nodes", hash: "#/nodes", want: "Node 3 at"},
 		{name: "admit", action: click("Admit"), want: "when it is up to date"},
 		{name: "add-node", hash: "#/nodes", action: click("Add node"), want: "on the new host"},
 	})
+
 	joiner.Kill()
 	covered.add(p)
 
@@ -638,6 +687,7 @@ func TestLongTour(t *testing.T) {
 			? Response.json({ signatures: 8, problems: ['www.signed.test. A: signature expired'] })
 			: realFetch(path, ...more));
 	} null`)
+
 	p.tour("bad", []stop{
 		{name: "signatures", hash: "#/zones/signed.test./dnssec", action: click("Check signatures"), want: "1 problem found"},
 	})
@@ -647,6 +697,7 @@ func TestLongTour(t *testing.T) {
 	for i := range broken {
 		broken[i].want = "input/output error"
 	}
+
 	p.tour("broken",
 		append(broken, stop{name: "search", hash: "#/zones", action: fill(".search input", "nomatch"), want: "Failed to load"}))
 	covered.add(p)
@@ -662,9 +713,11 @@ func TestLongTour(t *testing.T) {
 		{name: "remove", hash: "#/nodes", action: click("Remove"), want: "the node cannot join again"},
 		{name: "demote", hash: "#/nodes", action: click("Make non-voter"), want: "It still answers queries"},
 	})
+
 	c.Nodes[1].Kill()
 	p.waitForText("No majority.")
 	p.tour("no-majority", pages)
+
 	p.tour("no-majority", []stop{
 		{
 			name: "review", hash: home, action: func() { p.click("Remove mail A"); p.click("Review") },
@@ -677,7 +730,9 @@ func TestLongTour(t *testing.T) {
 		{name: "password", hash: "#/account", action: click("Change password"), want: "Confirm password"},
 		{name: "options", hash: home + "/dnssec", action: click("Signing options"), want: "Denial of existence"},
 	})
+
 	carol.tour("one-name-no-majority", restricted)
+
 	c.Nodes[0].Kill()
 	p.navigate("#/")
 	p.waitForText("This node is not responding")
@@ -685,17 +740,15 @@ func TestLongTour(t *testing.T) {
 	for i := range offline {
 		offline[i].want = "This node is not responding"
 	}
+
 	p.tour("offline", append(offline, stop{name: "new-zone", hash: "#/zones", action: click("New zone"), want: "Create zone"}))
 
 	covered.add(p)
 	covered.add(carol)
-	if len(covered.ran) == 0 {
-		t.Error("the browser reported no coverage")
-	}
+	assert.NotEmpty(t, covered.ran, "the browser reported no coverage")
+
 	for site, ran := range covered.ran {
-		if !ran {
-			t.Errorf("no stop shows %s", site)
-		}
+		assert.True(t, ran, "no stop shows %s", site)
 	}
 }
 

@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -25,9 +28,8 @@ func (p *tab) wantShown(c *eidertest.Cluster, name string, texts ...string) {
 			got = strings.Join(strings.Fields(out), " ")
 			return strings.Contains(got, text)
 		})
-		if err != nil {
-			p.Fatalf("%s has %s, want %s", name, got, text)
-		}
+
+		require.NoError(p, err, "%s has %s", name, got)
 	}
 }
 
@@ -65,6 +67,7 @@ const smallZone = "$TTL 300\n@ SOA ns1 host 1 3600 900 1209600 300\n@ NS ns1\nns
 func TestLongTypedRecords(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	c, token := startCluster(t)
 	loadZone(t, c, "two.test", smallZone)
@@ -78,17 +81,20 @@ func TestLongTypedRecords(t *testing.T) {
 		p.wantShown(c, "_dmarc.zone.test", `"v=DMARC1; p=reject"`)
 		p.wantShown(c, "_dmarc.two.test", `"v=DMARC1; p=reject"`)
 	})
+
 	p.step("a text with a semicolon is edited as text", home, func() {
 		p.stageText("_dmarc.sub TXT v=DMARC1; p=none\nköln TXT Grüße")
 		p.click("Review")
 		p.commit()
 		p.wantShown(c, "_dmarc.sub.zone.test", `"v=DMARC1; p=none"`)
+
 		p.typeInto(".search input", "\b")
 		p.click("Edit as text")
 		p.wait(`/köln +1h +TXT +"Grüße"/.test(document.querySelector('dialog textarea').value)`)
 		p.click("Stage changes")
 		p.wait(`!document.querySelector('dialog') && !document.body.innerText.includes('staged')`)
 	})
+
 	p.step("a view in the name selects the view", home, func() {
 		p.addRecord("intra@office", "A", "10.0.0.5")
 		p.wait(`document.querySelector('#full-name').innerText === 'intra.zone.test view office'`)
@@ -97,6 +103,7 @@ func TestLongTypedRecords(t *testing.T) {
 		p.wantRows("intra", "A 10.0.0.5 [view office]")
 		p.waitServed(c.Nodes, "intra.zone.test.")
 	})
+
 	p.step("a file is imported into an internationalized zone", "#/zones", func() {
 		p.importFromZones()
 		p.typeInto("dialog textarea", smallZone)
@@ -105,6 +112,7 @@ func TestLongTypedRecords(t *testing.T) {
 		p.waitServed(c.Nodes, "ns1.xn--mller-kva.example.", "192.0.2.1")
 		p.wait(`document.querySelector('h1')?.textContent === 'müller.example'`)
 	})
+
 	p.step("a new zone and its clone have the names that the server reads", "#/zones", func() {
 		p.click("New zone")
 		p.typeInto("dialog [name=name]", "Köln.example")
@@ -112,32 +120,39 @@ func TestLongTypedRecords(t *testing.T) {
 		p.click("Create zone")
 		p.wait(`location.hash.includes('xn--kln-sna.example')`)
 		p.waitForText("ns.example.net")
+
 		p.click("Clone zone")
 		p.typeInto("dialog [name=name]", "a..example\n")
 		p.wait(`document.querySelector('dialog [name=name][aria-invalid]')`)
 	})
-	for _, tt := range []struct{ hash, all, field string }{
-		{home + "?192.0.2.80", ".records thead input", ".bulk input"},
-		{"#/zones?192.0.2.80", ".found thead input", "[name=ttl]"},
-	} {
-		p.step("the server reads the TTL for a selection", tt.hash, func() {
+
+	tests := []struct{ name, hash, all, field string }{
+		{name: "one zone", hash: home + "?192.0.2.80", all: ".records thead input", field: ".bulk input"},
+		{name: "all zones", hash: "#/zones?192.0.2.80", all: ".found thead input", field: "[name=ttl]"},
+	}
+
+	for _, tt := range tests {
+		p.step("the server reads the TTL for a selection in "+tt.name, tt.hash, func() {
 			p.wait(`document.querySelector('td.data')?.innerText.includes('192.0.2.80')`)
 			p.clickSelector(tt.all)
 			p.typeInto(tt.field, "9999999999")
 			p.click("Set TTL")
 			p.wait(`document.querySelector('[aria-invalid]') && document.querySelector(':is(form, .everywhere) .bad')`)
 			p.inspect("bulk-ttl" + tt.all[:2])
+
 			p.typeInto(tt.field, "1h30m")
 			p.click("Set TTL")
 			p.waitForText("ready to commit")
 			p.waitForText("90m")
 		})
 	}
+
 	p.step("a lease is set and removed", home, func() {
 		p.addRecord("guest", "A", "192.0.2.30")
 		p.typeInto("[name=expires]", "150m")
 		p.save()
 		p.waitForOwner("guest", "expires in 2 hr.")
+
 		p.click("Edit guest A")
 		p.typeInto("[name=expires]", "never\n")
 		p.click("Review")
@@ -145,6 +160,7 @@ func TestLongTypedRecords(t *testing.T) {
 		p.commit()
 		p.waitForNoText("expires in")
 	})
+
 	loadZone(t, c, "parent.test", smallZone+"kid NS ns1.kid\nkid NS ns.example.net.\nns1.kid A 192.0.2.1\n")
 	loadZone(t, c, "kid.parent.test", smallZone)
 	p.step("glue is removed in the parent zone", "#/zones/parent.test.", func() {
@@ -153,6 +169,7 @@ func TestLongTypedRecords(t *testing.T) {
 		p.waitForNoText("ns1.kid")
 		p.waitServed(c.Nodes, "ns1.kid.parent.test.", "192.0.2.1")
 	})
+
 	p.wantNoErrors("404", noGeoIP)
 }
 
@@ -160,6 +177,7 @@ func TestLongTypedRecords(t *testing.T) {
 func TestLongWarningsOpenTheReview(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	c, token := startCluster(t)
 	loadZone(t, c, "two.test", smallZone+`@ TXT "v=spf1 -all"`+"\nwww A 192.0.2.80\n")
@@ -167,23 +185,23 @@ func TestLongWarningsOpenTheReview(t *testing.T) {
 	const home, key = "#/zones/two.test.", "-----BEGIN PRIVATE KEY----- MIIE"
 	before := runEider(t, c, "zone", "dump", "two.test")
 
-	for _, tt := range []struct {
+	tests := []struct {
 		name, hash, want string
 		fill             func()
 	}{
-		{"second-spf", home, "several SPF records", func() { p.addRecord("@", "TXT", "v=spf1 mx -all") }},
-		{"private-key", home, "private key", func() {
+		{name: "second-spf", hash: home, want: "several SPF records", fill: func() { p.addRecord("@", "TXT", "v=spf1 mx -all") }},
+		{name: "private-key", hash: home, want: "private key", fill: func() {
 			p.addRecord("s._domainkey", "TXT", key)
 			p.waitForHint("warning", "private key")
 			p.inspect("editor-text")
 		}},
-		{"other-domain", home, "www.example.com.two.test", func() {
+		{name: "other-domain", hash: home, want: "www.example.com.two.test", fill: func() {
 			p.addRecord("www.example.com", "A", "192.0.2.9")
 			p.waitForHint("warning", "www.example.com.two.test")
 		}},
-		{"second-spf-in-zones", "#/zones", "several SPF records", func() { p.addToZones("@ TXT v=spf1 mx -all") }},
-		{"private-key-in-zones", "#/zones", "private key", func() { p.addToZones("s._domainkey TXT " + key) }},
-		{"pool-replaces-address", home + "/pools", "192.0.2.80", func() {
+		{name: "second-spf-in-zones", hash: "#/zones", want: "several SPF records", fill: func() { p.addToZones("@ TXT v=spf1 mx -all") }},
+		{name: "private-key-in-zones", hash: "#/zones", want: "private key", fill: func() { p.addToZones("s._domainkey TXT " + key) }},
+		{name: "pool-replaces-address", hash: home + "/pools", want: "192.0.2.80", fill: func() {
 			p.click("Add pool")
 			p.typeInto("dialog [name=name]", "www")
 			p.typeInto("dialog [name=address]", "192.0.2.7")
@@ -191,7 +209,9 @@ func TestLongWarningsOpenTheReview(t *testing.T) {
 			p.waitForText("www.two.test")
 			p.inspect("pool-form")
 		}},
-	} {
+	}
+
+	for _, tt := range tests {
 		p.step(tt.name, tt.hash, func() {
 			tt.fill()
 			p.click("Save")
@@ -201,9 +221,8 @@ func TestLongWarningsOpenTheReview(t *testing.T) {
 			p.screenshot("review-" + tt.name)
 		})
 	}
-	if after := runEider(t, c, "zone", "dump", "two.test"); after != before {
-		t.Errorf("the zone has changed:\n%s", after)
-	}
+	assert.Equal(t, before, runEider(t, c, "zone", "dump", "two.test"), "the zone has changed")
+
 	p.wantNoErrors()
 }
 
@@ -211,6 +230,7 @@ func TestLongWarningsOpenTheReview(t *testing.T) {
 func TestLongReview(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	c, _ := startCluster(t)
 	loadZone(t, c, "two.test", smallZone+"$GENERATE 0-9 h$ A 192.0.2.99\nwww A 192.0.2.11\nwww A 192.0.2.12\n")
@@ -223,11 +243,13 @@ func TestLongReview(t *testing.T) {
 		p.clickSelector(".found thead input")
 		p.typeInto("[name=to]", "192.0.2.300\n")
 		p.waitForText("h0.two.test A: expected an IPv4 address")
+
 		p.typeInto("[name=to]", "198.51.100.7\n")
 		p.waitForText("ready to commit")
 		p.wait(`((e) => e.querySelectorAll('.rrset').length === 10 && e.scrollHeight <= e.clientHeight)(document.querySelector('.diff'))`)
 		p.inspect("review-ten")
 	})
+
 	p.step("the records that stay are shown", "#/zones/two.test.", func() {
 		p.click("Remove www A 192.0.2.11")
 		p.addRecord("h0", "POOL", "192.0.2.7 192.0.2.8\n")
@@ -235,11 +257,13 @@ func TestLongReview(t *testing.T) {
 		p.typeInto("[name=ttl]", "1h")
 		p.typeInto("[name=expires]", "8h")
 		p.typeInto("[name=comments]", "for the fair\n")
+
 		p.click("Review")
 		p.waitForText("ready to commit")
 		p.wait(`document.querySelector('.rrset .same').innerText.includes('192.0.2.12') && document.querySelector('.effect')`)
 		p.inspect("review-effects")
 	})
+
 	runEider(t, c, "record", "add", "--owner", "git", "app.zone.test", "A", "192.0.2.20")
 	runEider(t, c, "zone", "set", "zone.test", "guard=app A")
 	p.step("the owner and the guard are overridden separately", "#/zones/zone.test.", func() {
@@ -247,15 +271,18 @@ func TestLongReview(t *testing.T) {
 		p.click("Review")
 		p.waitForText("Override the guard")
 		p.inspect("review-overrides")
+
 		p.click("Override the owner")
 		p.waitForText("This overrides the owners")
 		p.wait(`document.querySelector('dialog footer button.danger').disabled`)
 		p.wait(`/"git".*guard "app A", set by "\w/s.test(document.querySelector('.notice.stop').innerText)`)
 		p.waitServed(c.Nodes, "app.zone.test.", "192.0.2.20")
+
 		p.click("Override the guard")
 		p.commit()
 		p.waitServed(c.Nodes, "app.zone.test.")
 	})
+
 	runEider(t, c, "record", "add", "--owner", "git", "app.zone.test", "A", "192.0.2.20")
 	runEider(t, c, "record", "add", "--owner", "git", "late.zone.test", "A", "192.0.2.21")
 	p.step("the override of an owner does not cover a later guard", "#/zones/zone.test.", func() {
@@ -263,10 +290,12 @@ func TestLongReview(t *testing.T) {
 		p.click("Review")
 		p.click("Override the owner")
 		p.waitForText("ready to commit")
+
 		runEider(p.T, c, "zone", "set", "zone.test", "guard=late A")
 		p.click("Commit to")
 		p.waitForText("Override the guard")
 		p.waitServed(c.Nodes, "late.zone.test.", "192.0.2.21")
 	})
+
 	p.wantNoErrors("409")
 }

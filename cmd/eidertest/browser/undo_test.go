@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -16,7 +17,7 @@ import (
 func (p *tab) undo() {
 	p.Helper()
 	p.submitDialog()
-	p.wait(`!document.querySelector('dialog')`)
+	p.wait(noDialog)
 }
 
 // submitDialog clicks the main button of the dialog once it is enabled.
@@ -43,15 +44,14 @@ func (p *tab) clickInEntry(text string) {
 // wantNoText fails the test if the page contains a text, also for screen readers.
 func (p *tab) wantNoText(text string) {
 	p.Helper()
-	if got := eval[string](p, `document.body.innerText`); strings.Contains(got, text) {
-		p.Errorf("the page contains %q:\n%s", text, got)
-	}
+	assert.NotContains(p, eval[string](p, `document.body.innerText`), text)
 }
 
 // Each Undo and Restore shows the preview of the server, and names what the server leaves alone.
 func TestLongUndoAndRestore(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	c, _ := startCluster(t)
 	p := openTab(t, b, c.Nodes[0], invite(t, c, "bob", "admin")) // tokens cannot override owners
@@ -68,6 +68,7 @@ func TestLongUndoAndRestore(t *testing.T) {
 		p.click("Review")
 		p.commit()
 		p.waitServed(c.Nodes, "www.zone.test.", "192.0.2.10", "192.0.2.11")
+
 		p.click("Undo")
 		p.waitForText("www 5m A 192.0.2.80")
 		p.inspect("undo-pool")
@@ -75,16 +76,19 @@ func TestLongUndoAndRestore(t *testing.T) {
 		p.waitServed(c.Nodes, "www.zone.test.", "192.0.2.80")
 		p.wait(`!document.querySelector('.records').innerText.includes('POOL')`)
 	})
+
 	p.step("a saved comment is undone", home, func() {
 		p.click("Edit www A")
 		p.typeInto("[name=comments]", "front door")
 		p.click("Save")
 		p.waitForText("1 change committed")
+
 		p.click("Undo")
 		p.waitForText("www A ; front door")
 		p.undo()
 		p.wait(`!document.body.innerText.includes('front door')`)
 	})
+
 	p.step("a change that was overwritten is not undone", history, func() {
 		for _, address := range []string{"50", "51", "52"} {
 			record("set app.zone.test A 192.0.2." + address)
@@ -92,18 +96,21 @@ func TestLongUndoAndRestore(t *testing.T) {
 		p.wait(`[...document.querySelectorAll('.entry .did')].filter((e) => e.innerText.includes('app A')).length === 3`)
 		p.openEntry(2, "app A 192.0.2.50 → 192.0.2.51")
 		p.waitForText("A 192.0.2.50")
+
 		p.clickInEntry("Undo this change")
 		p.waitForText("changed again")
 		p.wait(`document.querySelector('dialog form footer button:last-child').disabled`)
 		p.inspect("undo-refused")
 		p.waitServed(c.Nodes, "app.zone.test.", "192.0.2.52")
 	})
+
 	p.step("a change of the owner has no serial, and its undo needs an override", history, func() {
 		runEider(p.T, c, "owner", "set", "git", "app.zone.test")
 		p.openEntry(1, "attributes of app A")
 		p.waitForText("app A 192.0.2.52 (owner git)")
 		p.wantNoText("Restore serial")
 		p.inspect("history-attributes")
+
 		p.clickInEntry("Undo this change")
 		p.click("Override the owner")
 		p.waitForText("This overrides the owners")
@@ -111,6 +118,7 @@ func TestLongUndoAndRestore(t *testing.T) {
 		p.wait(`document.querySelector('.entry[open] .badge')?.innerText === 'undone'`)
 		p.wantNoText("Undo this change")
 	})
+
 	p.step("a pending change is partly undone", home, func() {
 		p.click("Edit www A")
 		p.typeInto("[name=data]", "192.0.2.81\n")
@@ -120,40 +128,54 @@ func TestLongUndoAndRestore(t *testing.T) {
 		p.waitForText("ready to commit")
 		p.clickSelector("dialog input[type=checkbox]")
 		p.commit()
+
 		record("set app.zone.test A 192.0.2.54")
 		p.click("Undo now")
 		p.waitForText("Changed again later: app.zone.test A")
 		p.inspect("undo-pending")
 		p.waitServed(c.Nodes, "www.zone.test.", "192.0.2.81")
+
 		p.submitDialog()
 		p.waitForText("only partly undone")
 		p.wantNoText("Change undone")
 		p.inspect("undo-partial")
 		p.waitServed(c.Nodes, "www.zone.test.", "192.0.2.80")
 		p.waitServed(c.Nodes, "app.zone.test.", "192.0.2.54")
+	})
+
+	p.then("the history and the overview show that, until the rest is confirmed", func() {
 		p.navigate(history)
 		p.wait(`document.querySelector('.entry .badge')?.innerText === 'partly undone'`)
 		p.inspect("history-statuses")
+
 		p.navigate("#/overview")
 		p.waitForText("Needs attention")
 		p.inspect("overview-partly-undone")
 		p.click("Confirm what remains")
 		p.wait(`!document.body.innerText.includes('Needs attention')`)
 	})
-	p.step("a rollback leaves the records of others alone, unless they are included", history, func() {
+
+	p.step("the preview of a rollback names what it leaves alone", history, func() {
 		record("add --owner dhcp --expires 1s gone.zone.test A 192.0.2.29")
 		p.waitServed(c.Nodes, "gone.zone.test.")
 		p.openEntry(1, "removed gone A 192.0.2.29")
 		record("add oops.zone.test A 192.0.2.66")
 		record("add --owner dhcp --expires 1h pc1.zone.test A 192.0.2.31")
+
 		p.clickInEntry("Restore serial")
 		p.waitForText("1 record of other owners")
 		p.waitForText("1 removed record whose lease has ended")
 		p.inspect("restore-omissions")
+	})
+
+	p.then("a further change needs a new preview", func() {
 		record("add unseen.zone.test A 192.0.2.67")
 		p.submitDialog()
 		p.waitForText("Check the new preview")
 		p.waitForText("A 192.0.2.67")
+	})
+
+	p.then("the rollback leaves the records of others alone", func() {
 		record("add --owner dhcp pc2.zone.test A 192.0.2.32") // it does not alter the preview
 		p.submitDialog()
 		p.waitForText("only partly restored")
@@ -162,24 +184,31 @@ func TestLongUndoAndRestore(t *testing.T) {
 		p.waitServed(c.Nodes, "oops.zone.test.")
 		p.waitServed(c.Nodes, "pc1.zone.test.", "192.0.2.31")
 		p.click("Close")
+	})
+
+	p.then("they can be included", func() {
 		p.clickInEntry("Restore serial")
 		p.waitForText("No records would change")
 		p.click("Include records of other owners")
 		p.waitForText("A 192.0.2.31 (owner dhcp, expires")
 		p.inspect("restore-included")
+
 		p.submitDialog()
 		p.waitServed(c.Nodes, "pc1.zone.test.")
 	})
+
 	p.step("an RRset that cannot return is listed with the reason", history, func() {
 		record("add old.zone.test DNAME example.net.")
 		record("add old.zone.test TXT moved")
 		record("remove --name old.zone.test")
 		p.openEntry(1, "removed old DNAME example.net.")
 		record("add a.old.zone.test A 192.0.2.28")
+
 		p.clickInEntry("Undo this change")
 		p.waitForText("Cannot be restored: old.zone.test DNAME")
 		p.wait(`/Cannot be restored.*\. Cannot add /.test(document.querySelector('dialog .notice').innerText)`)
 		p.wantNoText("Changed again later")
+
 		p.submitDialog()
 		p.waitForText("only partly undone")
 		p.click("Close")
@@ -197,6 +226,7 @@ func TestLongUndoAndRestore(t *testing.T) {
 		p.click("Add rule")
 		p.waitForText("own records only, also next to records of others, expiring after 12 hours")
 	})
+
 	carol := openTab(t, b, c.Nodes[0], link)
 	carol.acceptInvite()
 	for _, pending := range []bool{false, true} {
@@ -209,8 +239,10 @@ func TestLongUndoAndRestore(t *testing.T) {
 			if pending {
 				carol.clickSelector("dialog input[type=checkbox]")
 			}
+
 			carol.commit()
 			carol.waitServed(c.Nodes, "www.zone.test.", "192.0.2.40", "192.0.2.80")
+
 			carol.navigate(history)
 			carol.openEntry(1, "added www A 192.0.2.40")
 			carol.waitForText("A 192.0.2.40 (owner carol, expires")
@@ -219,6 +251,7 @@ func TestLongUndoAndRestore(t *testing.T) {
 			carol.waitServed(c.Nodes, "www.zone.test.", "192.0.2.80")
 		})
 	}
+
 	carol.wantNoErrors()
 	p.wantNoErrors("409", "412")
 }
@@ -227,10 +260,12 @@ func TestLongUndoAndRestore(t *testing.T) {
 func TestLongReadOnlyUser(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	c, _ := startCluster(t)
 	token := regexp.MustCompile(`eider_\S+`).FindString(runEider(t, c, "token", "add", "k8s", "--role", "rules"))
 	runEider(t, c, "acl", "add", "--zone", "zone.test", "--token", "k8s", "--allow", "update", "--own")
+
 	body := strings.NewReader(`{"ops":[{"do":"add","name":"www.zone.test.","type":"A","records":["192.0.2.9"]}]}`)
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+c.Nodes[0].HTTP+"/eider/v1/changes", body)
 	must(t, err)
@@ -245,12 +280,15 @@ func TestLongReadOnlyUser(t *testing.T) {
 	p.clickSelector(".problems li[title=writer_conflict] summary")
 	p.waitForText("cannot change www.zone.test")
 	p.inspect("overview-conflict")
+
 	p.navigate("#/zones/zone.test./queries")
 	p.waitForText("Only administrators can see the queried names")
+
 	p.check(eidertest.Until("a counted query", func() bool {
 		c.Nodes[0].Data("www.zone.test.", dns.TypeA)
 		return eval[bool](p, `/[1-9]/.test(document.querySelector('.chart b').innerText)`)
 	}))
+
 	p.inspect("queries-read")
 	p.wantNoErrors()
 }

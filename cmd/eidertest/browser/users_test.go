@@ -11,6 +11,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/pquerna/otp/totp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -22,7 +24,12 @@ const password = "correct horse battery"
 var displayModes = []struct {
 	scheme        string
 	width, height int64
-}{{"light", 1280, 860}, {"dark", 390, 844}, {"dark", 1280, 860}, {"light", 390, 844}}
+}{
+	{scheme: "light", width: 1280, height: 860},
+	{scheme: "dark", width: 390, height: 844},
+	{scheme: "dark", width: 1280, height: 860},
+	{scheme: "light", width: 390, height: 844},
+}
 
 const checkedModes = 2
 
@@ -31,9 +38,11 @@ const checkedModes = 2
 func (p *tab) inspect(name string) {
 	p.Helper()
 	axe, err := os.ReadFile("../../../bin/node_modules/axe-core/axe.min.js")
-	if err == nil && !eval[bool](p, `'axe' in window`) {
+	hasAxe := err == nil
+	if hasAxe && !eval[bool](p, `'axe' in window`) {
 		eval[any](p, string(axe)+"; null")
 	}
+
 	for i, mode := range displayModes {
 		if i >= checkedModes && os.Getenv("PICTURES") == "" {
 			break
@@ -43,17 +52,15 @@ func (p *tab) inspect(name string) {
 		if fullHeight > mode.height {
 			p.emulate(mode.scheme, mode.width, fullHeight) // capture the full page
 		}
+
 		p.screenshot(fmt.Sprintf("%s-%s-%d", name, mode.scheme, mode.width))
-		if eval[bool](p, `document.documentElement.scrollWidth > innerWidth`) {
-			p.Errorf("%s is wider than %d px", name, mode.width)
-		}
-		if err != nil || i >= checkedModes {
-			continue
-		}
-		if found := p.violations(); len(found) > 0 {
-			p.Errorf("%s, %s, %d px: %s", name, mode.scheme, mode.width, strings.Join(found, "\n"))
+		isTooWide := eval[bool](p, `document.documentElement.scrollWidth > innerWidth`)
+		assert.False(p, isTooWide, "%s is wider than %d px", name, mode.width)
+		if hasAxe && i < checkedModes {
+			assert.Empty(p, p.violations(), "%s, %s, %d px", name, mode.scheme, mode.width)
 		}
 	}
+
 	p.emulate("light", 1280, 860)
 }
 
@@ -78,13 +85,12 @@ func runEider(t *testing.T, c *eidertest.Cluster, args ...string) string {
 	t.Helper()
 	var out string
 	var err error
+
 	_ = eidertest.Until("a leader", func() bool { // err has the reason
 		out, err = c.Run(append(args, "-c", c.Config)...)
 		return err == nil || !strings.Contains(out, "not done")
 	})
-	if err != nil {
-		t.Fatalf("eider %s: %v\n%s", strings.Join(args, " "), err, out)
-	}
+	require.NoError(t, err, "eider %s: %s", strings.Join(args, " "), out)
 	return out
 }
 
@@ -108,67 +114,86 @@ func (p *tab) acceptInvite() {
 func TestLongRestrictedUser(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	c, token := startCluster(t)
 	runEider(t, c, "zone", "create", "secret.test")
 	link := invite(t, c, "carol", "rules")
 	p := openTab(t, b, c.Nodes[0], link)
-	p.waitForText("Set password")
-	p.inspect("invited")
-	p.acceptInvite()
-	p.waitForText("You have no access to any zone yet")
-	p.inspect("restricted-nothing")
 
-	// An administrator grants access from the record editor.
-	admin := openSignedIn(t, b, c.Nodes[0], token)
-	admin.navigate("#/zones/zone.test.")
-	admin.click("Edit www A")
-	admin.click("Grant access")
-	admin.wait(`[...document.querySelectorAll('dialog option')].some((o) => o.value === 'person carol')`)
-	admin.selectOption("dialog [name=who]", "person carol")
-	admin.click("Grant access")
-	admin.wait(`!document.querySelector('dialog')`)
-	admin.wantNoErrors()
+	p.then("a new user has no access", func() {
+		p.waitForText("Set password")
+		p.inspect("invited")
+		p.acceptInvite()
+		p.waitForText("You have no access to any zone yet")
+		p.inspect("restricted-nothing")
+	})
 
-	p.navigate("#/zones")
-	p.waitForText("1 zone")
-	p.inspect("restricted-zones")
-	p.typeInto(".search input", "192.0.2")
-	// The search starts while typing.
-	p.wait(`document.querySelectorAll('.found tbody[role=rowgroup] tr').length === 2 && ` +
-		`document.querySelectorAll('tbody input[type=checkbox]').length === 1`)
-	p.inspect("restricted-search")
-	p.navigate("#/")
-	p.waitForText("www.zone.test")
-	p.inspect("restricted-overview")
-	p.navigate("#/zones/zone.test.")
-	p.waitForText("192.0.2.80")
-	p.inspect("restricted-zone")
-	got := eval[[]string](p, `[...document.querySelectorAll('[data-edit]')].map((e) => e.title)`)
-	if len(got) != 1 || !strings.Contains(got[0], "www A") {
-		t.Errorf("edit buttons: %q", got)
-	}
-	p.click("Add record")
-	p.typeInto("[name=name]", "other")
-	p.typeInto("[name=data]", "192.0.2.7\n")
-	p.waitForText("You are not allowed to change other A")
-	p.screenshot("restricted-refused")
-	p.click("Cancel")
-	p.click("Edit www A")
-	p.typeInto("[name=data]", "192.0.2.81\n")
-	p.click("Review")
-	p.waitForText("ready to commit")
-	p.commit()
-	p.waitServed(c.Nodes, "www.zone.test.", "192.0.2.81")
-	p.navigate("#/history")
-	p.wait(`document.querySelector('.entry .did b')?.textContent === 'carol'`)
-	p.inspect("restricted-history")
-	p.navigate("#/account")
-	p.waitForText("Change password")
-	p.inspect("restricted-account")
-	if text := eval[string](p, `document.body.innerText`); strings.Contains(text, "secret.test") {
-		t.Errorf("a zone without an access rule is visible: %s", text)
-	}
+	p.then("an administrator grants access from the record editor", func() {
+		admin := openSignedIn(p.T, b, c.Nodes[0], token)
+		admin.navigate("#/zones/zone.test.")
+		admin.click("Edit www A")
+		admin.click("Grant access")
+		admin.wait(`[...document.querySelectorAll('dialog option')].some((o) => o.value === 'person carol')`)
+		admin.selectOption("dialog [name=who]", "person carol")
+		admin.click("Grant access")
+		admin.wait(`!document.querySelector('dialog')`)
+		admin.wantNoErrors()
+	})
+
+	p.then("the list, the search and the overview show that zone", func() {
+		p.navigate("#/zones")
+		p.waitForText("1 zone")
+		p.inspect("restricted-zones")
+		p.typeInto(".search input", "192.0.2")
+
+		// The search starts while typing.
+		p.wait(`document.querySelectorAll('.found tbody[role=rowgroup] tr').length === 2 && ` +
+			`document.querySelectorAll('tbody input[type=checkbox]').length === 1`)
+		p.inspect("restricted-search")
+
+		p.navigate("#/")
+		p.waitForText("www.zone.test")
+		p.inspect("restricted-overview")
+	})
+
+	p.then("only the granted record has an edit button", func() {
+		p.navigate("#/zones/zone.test.")
+		p.waitForText("192.0.2.80")
+		p.inspect("restricted-zone")
+		buttons := eval[[]string](p, `[...document.querySelectorAll('[data-edit]')].map((e) => e.title)`)
+		assert.Equal(p, []string{"Edit www A 192.0.2.80"}, buttons)
+	})
+
+	p.then("another name is refused", func() {
+		p.click("Add record")
+		p.typeInto("[name=name]", "other")
+		p.typeInto("[name=data]", "192.0.2.7\n")
+		p.waitForText("You are not allowed to change other A")
+		p.screenshot("restricted-refused")
+		p.click("Cancel")
+	})
+
+	p.then("the record is changed in the name of the user", func() {
+		p.click("Edit www A")
+		p.typeInto("[name=data]", "192.0.2.81\n")
+		p.click("Review")
+		p.waitForText("ready to commit")
+		p.commit()
+		p.waitServed(c.Nodes, "www.zone.test.", "192.0.2.81")
+
+		p.navigate("#/history")
+		p.wait(`document.querySelector('.entry .did b')?.textContent === 'carol'`)
+		p.inspect("restricted-history")
+	})
+
+	p.then("the account names no other zone", func() {
+		p.navigate("#/account")
+		p.waitForText("Change password")
+		p.inspect("restricted-account")
+		p.wantNoText("secret.test")
+	})
+
 	p.wantNoErrors()
 }
 
@@ -182,6 +207,7 @@ func nextCode(t *testing.T, secret, last string) string {
 		must(t, err)
 		return shown != last
 	}))
+
 	return shown
 }
 
@@ -190,57 +216,79 @@ func nextCode(t *testing.T, secret, last string) string {
 func TestLongSecondFactor(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	c, _ := startClusterWith(t, map[string]any{"secret_file": "secret.key", "second_factor": "admins"})
 	p := openTab(t, b, c.Nodes[0], invite(t, c, "alice", "admin"))
 	p.acceptInvite()
-	p.waitForText("Set up a second factor first.")
-	p.inspect("factor-required")
-	p.navigate("#/zones")
-	p.waitForText("Set up a second factor first.")
-	p.click("Set up a second factor")
-	p.waitForText("Scan this")
-	p.inspect("factor-setup")
-	secret := eval[string](p, `document.querySelector('dialog code').textContent`)
-	p.typeInto("dialog [name=code]", "12345x")
-	p.typeInto("dialog [name=password]", password+"\n")
-	p.waitForText("Invalid or already used code")
-	p.screenshot("factor-wrong")
-	first := nextCode(t, secret, "")
-	p.typeInto("dialog [name=code]", first+"\n")
-	p.waitForText("Save your recovery codes")
-	p.inspect("factor-recovery-codes")
-	recoveryCodes := strings.Fields(eval[string](p, `document.querySelector('dialog pre').textContent`))
-	if len(recoveryCodes) != 10 {
-		t.Fatalf("got %d recovery codes, want 10", len(recoveryCodes))
-	}
-	p.click("I have saved my codes")
-	p.waitForText("zone.test")
-	p.navigate("#/account")
-	p.waitForText("10 recovery codes left")
-	p.inspect("factor-on")
-	signOut := func() {
-		t.Helper()
+	var secret, usedCode string
+	var recoveryCodes []string
+
+	p.then("no page is available without the factor", func() {
+		p.waitForText("Set up a second factor first.")
+		p.inspect("factor-required")
+		p.navigate("#/zones")
+		p.waitForText("Set up a second factor first.")
+	})
+
+	p.then("the set-up needs a valid code", func() {
+		p.click("Set up a second factor")
+		p.waitForText("Scan this")
+		p.inspect("factor-setup")
+
+		secret = eval[string](p, `document.querySelector('dialog code').textContent`)
+		p.typeInto("dialog [name=code]", "12345x")
+		p.typeInto("dialog [name=password]", password+"\n")
+		p.waitForText("Invalid or already used code")
+		p.screenshot("factor-wrong")
+	})
+
+	p.then("the set-up ends with recovery codes, and opens the requested page", func() {
+		usedCode = nextCode(p.T, secret, "")
+		p.typeInto("dialog [name=code]", usedCode+"\n")
+		p.waitForText("Save your recovery codes")
+		p.inspect("factor-recovery-codes")
+		recoveryCodes = strings.Fields(eval[string](p, `document.querySelector('dialog pre').textContent`))
+		require.Len(p, recoveryCodes, 10)
+
+		p.click("I have saved my codes")
+		p.waitForText("zone.test")
+		p.navigate("#/account")
+		p.waitForText("10 recovery codes left")
+		p.inspect("factor-on")
+	})
+
+	enterPasswordAgain := func() {
+		p.Helper()
 		p.signOut()
 		p.typeInto("input[name=name]", "alice")
 		p.typeInto("input[name=password]", password+"\n")
 		p.wait(`document.querySelector('input[name=code]')`)
 	}
-	signOut()
-	p.inspect("factor-prompt")
-	p.typeInto("input[name=code]", first+"\n")
-	p.waitForText("Invalid or already used code")
-	p.typeInto("input[name=code]", nextCode(t, secret, first)+"\n")
-	p.wait(`document.querySelector('nav.rail')`)
-	signOut()
-	p.typeInto("input[name=code]", recoveryCodes[0]+"\n")
-	p.waitForText("9 recovery codes left")
-	if out := runEider(t, c, "user", "list"); !strings.Contains(out, "yes, 9 recovery codes") {
-		t.Errorf("the user list does not show the second factor:\n%s", out)
-	}
-	runEider(t, c, "user", "remove-2fa", "alice")
-	p.run(chromedp.Reload())
-	p.wait(`document.querySelector('input[name=token]')`)
+
+	p.then("each code signs in only once", func() {
+		enterPasswordAgain()
+		p.inspect("factor-prompt")
+		p.typeInto("input[name=code]", usedCode+"\n")
+		p.waitForText("Invalid or already used code")
+
+		p.typeInto("input[name=code]", nextCode(p.T, secret, usedCode)+"\n")
+		p.wait(`document.querySelector('nav.rail')`)
+	})
+
+	p.then("a recovery code is used up", func() {
+		enterPasswordAgain()
+		p.typeInto("input[name=code]", recoveryCodes[0]+"\n")
+		p.waitForText("9 recovery codes left")
+		p.wantOutput(c, "user list", "yes, 9 recovery codes", true)
+	})
+
+	p.then("the removal of the factor ends the session", func() {
+		runEider(p.T, c, "user", "remove-2fa", "alice")
+		p.run(chromedp.Reload())
+		p.wait(`document.querySelector('input[name=token]')`)
+	})
+
 	p.wantNoErrors("401", "403")
 }
 
@@ -271,6 +319,7 @@ func (p *tab) signOut() {
 func TestLongOpenID(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	provider, err := eidertest.StartProvider()
 	must(t, err)
@@ -280,13 +329,16 @@ func TestLongOpenID(t *testing.T) {
 	c, _ := startClusterWith(t, map[string]any{"secret_file": "secret.key", "openid": map[string]any{
 		"issuer": provider.URL, "client_id": provider.ClientID, "secret_file": file, "roles": map[string]string{"dns-admins": "admin"},
 	}})
+
 	p := openTab(t, b, c.Nodes[0], "http://"+c.Nodes[0].HTTP+"/")
 	p.waitForText("Sign in with localhost")
 	p.inspect("openid")
+
 	provider.Is(map[string]any{"preferred_username": "alice", "groups": []string{"staff"}})
 	p.click("Sign in with")
 	p.waitAfterRedirects(`document.body.innerText.includes('none of your groups has access here')`)
 	p.inspect("openid-refused")
+
 	provider.Is(map[string]any{"preferred_username": "alice", "groups": []string{"dns-admins"}})
 	p.click("Sign in with")
 	p.waitAfterRedirects(`document.querySelector('nav.rail')`)

@@ -7,7 +7,8 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -29,9 +30,11 @@ func (p *tab) rows(name string) []string {
 func (p *tab) wantRows(name string, want ...string) {
 	p.Helper()
 	var got []string
-	if err := eidertest.Until("the rows of "+name, func() bool { got = p.rows(name); return slices.Equal(got, want) }); err != nil {
-		p.Fatalf("%s has %q, want %q", name, got, want)
-	}
+	err := eidertest.Until("the rows of "+name, func() bool {
+		got = p.rows(name)
+		return slices.Equal(got, want)
+	})
+	require.NoError(p, err, "%s has %q, want %q", name, got, want)
 }
 
 // Views are created in the browser, and their records are edited like all others. The test queries
@@ -39,16 +42,11 @@ func (p *tab) wantRows(name string, want ...string) {
 func TestLongViews(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	b := startBrowser(t)
 	c, token := startCluster(t)
 	p := openSignedIn(t, b, c.Nodes[0], token)
-	list := func() string { t.Helper(); return runEider(t, c, "view", "list") }
-	step := func(name string, f func(t *testing.T)) {
-		t.Helper()
-		if !t.Run(name, f) {
-			t.FailNow() // each step depends on the previous one
-		}
-	}
+
 	reviewAndCommit := func() {
 		p.Helper()
 		p.click("Review")
@@ -56,37 +54,40 @@ func TestLongViews(t *testing.T) {
 		p.commit()
 	}
 
-	step("invalid input is reported at its field", func(t *testing.T) {
-		p.T = t
+	p.then("invalid input is reported at its field", func() {
 		p.click("Views")
 		p.waitForText("No views yet")
 		p.click("Add view")
 		p.typeInto("dialog [name=name]", "Office\n")
 		p.wait(`document.activeElement.matches('[name=name][aria-invalid]') && ` +
 			`document.querySelector('dialog .bad').innerText.includes('lower-case')`)
+
 		p.typeInto("dialog [name=name]", "office")
 		p.typeInto("dialog [name=prefixes]", "127.0.0.1 10.0.0.0/33")
 		p.click("Add view")
 		p.wait(`document.activeElement.matches('[name=prefixes][aria-invalid]') && ` +
 			`document.querySelector('dialog .bad').innerText.includes('10.0.0.0/33 is not a valid prefix')`)
+
 		p.typeInto("dialog [name=prefixes]", "127.0.0.1 10.0.0.0/8")
 		p.click("Add view")
 		p.wait(`!document.querySelector('dialog') && document.querySelector('.views')`)
+	})
+
+	p.then("a prefix belongs to one view", func() {
 		p.click("Add view")
 		p.typeInto("dialog [name=name]", "home")
 		p.typeInto("dialog [name=prefixes]", "10.0.0.0/8")
 		p.click("Add view")
 		p.waitForText("10.0.0.0/8 is already in view office")
+
 		p.typeInto("dialog [name=prefixes]", "192.0.2.0/24")
 		p.click("Add view")
 		p.waitForText("192.0.2.0/24")
-		if got := list(); got != "home\t192.0.2.0/24\noffice\t10.0.0.0/8 127.0.0.1/32\n" {
-			t.Errorf("views:\n%s", got)
-		}
+		assert.Equal(p, "home\t192.0.2.0/24\noffice\t10.0.0.0/8 127.0.0.1/32\n", runEider(p.T, c, "view", "list"))
 		p.wantNoErrors("422", noGeoIP)
 	})
-	step("unknown fields of a view are preserved", func(t *testing.T) {
-		p.T = t
+
+	p.then("unknown fields of a view are preserved", func() {
 		eval[any](p, `{
 			const realFetch = window.fetch;
 			window.fetch = async (path, init) => {
@@ -99,58 +100,70 @@ func TestLongViews(t *testing.T) {
 				return realFetch(path, { ...init, body: JSON.stringify(view) });
 			};
 		} null`)
+
 		p.click("Edit view home")
 		p.waitForValue("dialog [name=prefixes]", "192.0.2.0/24")
 		p.typeInto("dialog [name=prefixes]", "198.51.100.0/24")
 		p.click("Save view")
 		p.waitForText("198.51.100.0/24")
-		if got := eval[[]string](p, "window.sent"); !slices.Equal(got, []string{"home"}) {
-			t.Errorf("the page sent %q back", got)
-		}
+		assert.Equal(p, []string{"home"}, eval[[]string](p, "window.sent"))
 	})
-	step("records of a view are edited like all others", func(t *testing.T) {
-		p.T = t
+
+	p.then("records of a view are added like all others", func() {
 		p.navigate("#/zones/zone.test.")
 		p.click("Add record")
 		p.typeInto("[name=name]", "www")
 		p.selectOption("[name=view]", "office")
 		p.typeInto("[name=data]", "10.0.0.10\n")
+
 		p.click("Add record")
 		p.paste("[name=data]", ";$ www@office 60 IN A 10.0.0.11")
 		p.waitForValue("[name=view]", "office")
 		p.typeInto("[name=data]", "10.0.0.11\n")
 		p.waitForText("2 changes staged")
 		p.wantRows("www", "A 192.0.2.80", "A 10.0.0.10 [view office]", "A 10.0.0.11 [view office]")
+
 		p.click("Review")
 		p.waitForText("1m A 10.0.0.10 view office") // both records share one TTL
 		p.waitForText("ready to commit")
 		p.commit()
 		p.waitServed(c.Nodes, "www.zone.test.", "10.0.0.10", "10.0.0.11")
+	})
+
+	p.then("they are edited and removed, and that is undone", func() {
 		p.click("Edit www A 10.0.0.10, view office")
 		p.typeInto("[name=data]", "10.0.0.11\n")
 		p.waitForText("This record already exists")
+
 		p.typeInto("[name=data]", "10.0.0.12\n")
 		p.click("Remove www A 10.0.0.11, view office")
 		reviewAndCommit()
 		p.waitServed(c.Nodes, "www.zone.test.", "10.0.0.12")
+
 		p.click("Undo")
 		p.undo()
 		p.waitServed(c.Nodes, "www.zone.test.", "10.0.0.10", "10.0.0.11")
 		p.wantNoErrors(noGeoIP)
 	})
-	step("NOTHING, POOL and ALIAS", func(t *testing.T) {
-		p.T = t
-		for _, rec := range [][3]string{{"ns1", "NOTHING", ""}, {"pool", "POOL", "192.0.2.10 192.0.2.11"}, {"alias", "ALIAS", "www"}} {
+
+	p.then("NOTHING, POOL and ALIAS", func() {
+		records := []struct{ name, rrType, data string }{
+			{name: "ns1", rrType: "NOTHING"},
+			{name: "pool", rrType: "POOL", data: "192.0.2.10 192.0.2.11"},
+			{name: "alias", rrType: "ALIAS", data: "www"},
+		}
+		for _, rec := range records {
 			p.click("Add record")
-			p.typeInto("[name=name]", rec[0])
+			p.typeInto("[name=name]", rec.name)
 			p.selectOption("[name=view]", "office")
-			p.selectOption("[name=type]", rec[1])
-			if rec[2] != "" {
-				p.typeInto("[name=data]", rec[2])
+			p.selectOption("[name=type]", rec.rrType)
+			if rec.data != "" {
+				p.typeInto("[name=data]", rec.data)
 			}
 			p.click("Stage record")
 			p.wait(`!document.querySelector('.fields')`)
 		}
+
 		reviewAndCommit()
 		p.waitServed(c.Nodes, "pool.zone.test.", "192.0.2.10", "192.0.2.11")
 		p.waitServed(c.Nodes, "alias.zone.test.", "10.0.0.10", "10.0.0.11") // the addresses of the target in the same view
@@ -159,40 +172,41 @@ func TestLongViews(t *testing.T) {
 		p.wantRows("alias", "ALIAS www.zone.test. [view office]")
 		p.wantNoErrors(noGeoIP)
 	})
-	step("the table filters by view", func(t *testing.T) {
-		p.T = t
+
+	p.then("the table filters by view", func() {
 		p.selectOption(".filter + .filter select", "office")
 		p.waitForText("5 records")
 		p.wantRows("www", "A 10.0.0.10 [view office]", "A 10.0.0.11 [view office]")
+
 		p.click("Edit as text")
 		p.wait(`document.querySelector('dialog textarea')?.value.includes('ns1@office')`)
 		text := eval[string](p, `document.querySelector('dialog textarea').value`)
 		p.typeInto("dialog textarea", strings.NewReplacer("10.0.0.11", "10.0.0.13").Replace(text)+"www@home A 10.9.9.9\n")
 		p.click("Stage changes")
 		p.waitForText("2 changes staged")
+
 		p.selectOption(".filter + .filter select", "@")
 		p.wantRows("www", "A 192.0.2.80")
 		p.selectOption(".filter + .filter select", "")
 		p.wantRows("www", "A 192.0.2.80", "A 10.0.0.10 [view office]", "A 10.0.0.13 [view office]", "A 10.9.9.9 [view home]")
 	})
-	step("two users change records of views", func(t *testing.T) {
-		p.T = t
-		runEider(t, c, "record", "add", "www.zone.test@office", "AAAA", "2001:db8:5::10")
+
+	p.then("two users change records of views", func() {
+		runEider(p.T, c, "record", "add", "www.zone.test@office", "AAAA", "2001:db8:5::10")
 		p.click("Review")
 		p.waitForText("Someone else changed the same records")
 		p.waitForText("@office 1h AAAA 2001:db8:5::10")
 		p.screenshot("views-conflict")
+
 		p.click("Keep both")
 		p.waitForText("ready to commit")
 		p.commit()
 		p.waitServed(c.Nodes, "www.zone.test.", "10.0.0.10", "10.0.0.13")
-		if got := runEider(t, c, "view", "list", "office"); !strings.Contains(got, "2001:db8:5::10") {
-			t.Errorf("the change of the other user is lost:\n%s", got)
-		}
+		p.wantOutput(c, "view list office", "2001:db8:5::10", true) // the change of the other user
 		p.wantNoErrors("412", noGeoIP)
 	})
-	step("a change of view records is undone from the history", func(t *testing.T) {
-		p.T = t
+
+	p.then("a change of view records is undone from the history", func() {
 		p.click("Who changed www A 10.0.0.10")
 		p.wait(`document.querySelector('.entry summary')?.innerText.includes('www@')`)
 		p.clickSelector(".entry summary")
@@ -201,8 +215,8 @@ func TestLongViews(t *testing.T) {
 		p.undo()
 		p.waitServed(c.Nodes, "www.zone.test.", "10.0.0.10", "10.0.0.11")
 	})
-	step("explain the answer for a client", func(t *testing.T) {
-		p.T = t
+
+	p.then("explain the answer for a client", func() {
 		p.navigate("#/views")
 		for from, want := range map[string]string{
 			"10.1.2.3":    "10.1.2.3 matches view office (10.0.0.0/8).",
@@ -212,18 +226,21 @@ func TestLongViews(t *testing.T) {
 			p.typeInto(".client [name=from]", from+"\n")
 			p.waitForText(want)
 		}
+
 		p.typeInto(".client [name=name]", "missing.zone.test\n")
 		p.waitForText("no such name")
 		p.typeInto(".client [name=from]", "office\n")
 		p.wait(`document.querySelector('.client [name=from][aria-invalid]')`)
 		p.wantNoErrors("422", noGeoIP)
 	})
-	step("an access rule for VIEW only allows view records", func(t *testing.T) {
-		carol := openTab(t, b, c.Nodes[0], invite(t, c, "carol", "rules"))
+
+	p.then("an access rule for VIEW only allows view records", func() {
+		carol := openTab(p.T, b, c.Nodes[0], invite(p.T, c, "carol", "rules"))
 		carol.acceptInvite()
-		runEider(t, c, "acl", "add", "--zone", "zone.test", "--user", "carol", "--allow", "update",
+		runEider(p.T, c, "acl", "add", "--zone", "zone.test", "--user", "carol", "--allow", "update",
 			"--owner", "www.zone.test", "--type", "VIEW")
 		carol.run(chromedp.Reload())
+
 		carol.navigate("#/zones/zone.test.")
 		carol.click("Edit www A 10.0.0.10, view office")
 		carol.selectOption("[name=view]", "home")
@@ -232,38 +249,39 @@ func TestLongViews(t *testing.T) {
 		carol.waitForText("1m A 10.0.0.14 view home")
 		carol.waitForText("ready to commit")
 		carol.commit()
-		got := eval[[]string](carol, `[...document.querySelectorAll('[data-edit]')].map((e) => e.title)`)
-		if len(got) != 3 || slices.ContainsFunc(got, func(s string) bool { return !strings.Contains(s, ", view ") }) {
-			t.Errorf("edit buttons: %q", got)
+		buttons := eval[[]string](carol, `[...document.querySelectorAll('[data-edit]')].map((e) => e.title)`)
+		assert.Len(p, buttons, 3)
+		for _, title := range buttons {
+			assert.Contains(p, title, ", view ")
 		}
+
 		carol.wantNoErrors()
 	})
-	step("a view in use cannot be removed and links to its records in all zones", func(t *testing.T) {
-		p.T = t
+
+	p.then("a view in use cannot be removed", func() {
 		p.click("Remove view office")
 		p.waitForText("A view with records cannot be removed")
 		p.click("Remove")
 		p.waitForText("View office still has records")
 		p.click("Cancel")
+	})
+
+	p.then("it links to its records in all zones", func() {
 		p.click("for 4 names")
 		p.waitForText("5 in 1 zone")
-		p.wait(`(() => { const e = document.querySelector('.found thead input'); ` +
-			`if (e && !e.checked) e.click(); return document.querySelector('.everywhere'); })()`)
+		p.selectAllRows(".found")
 		p.click("Remove")
 		p.commit()
-		for _, n := range c.Nodes {
-			p.check(eidertest.Until("the default answer at node "+n.ID, func() bool {
-				return slices.Equal(n.Data("www.zone.test.", dns.TypeA), []string{"192.0.2.80"})
-			}))
-		}
+		p.waitServed(c.Nodes, "www.zone.test.", "192.0.2.80")
+	})
+
+	p.then("without records, it is removed", func() {
 		p.navigate("#/views")
 		p.click("Remove view office")
 		p.waitForText("A view with records cannot be removed")
 		p.click("Remove")
 		p.wait(`!document.querySelector('dialog') && !document.querySelector('.views').innerText.includes('office')`)
-		if got := list(); strings.Contains(got, "office") {
-			t.Errorf("views:\n%s", got)
-		}
+		p.wantOutput(c, "view list", "office", false)
 		p.wantNoErrors("422", noGeoIP)
 	})
 }
