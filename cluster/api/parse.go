@@ -2,14 +2,17 @@ package api
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -215,6 +218,7 @@ func (out *parseResult) addZone(zone string, body *parseBody) {
 	for i, r := range body.Records {
 		var parsed parsedRecord
 		if parser, ok := out.newParser(cmp.Or(r.Zone, zone), &i); ok {
+			r.Name = reverseNameOf(&parser, r.Name)
 			rr := parser.ParseFields(zonefile.Fields{Name: r.Name, View: r.View, Type: r.Type, TTL: r.TTL, Data: r.Data, Parts: r.Parts})
 			parsed = newParsedRecord(out.view, parser.Zone, &rr)
 			out.addProblems(&parser, &i)
@@ -236,6 +240,28 @@ func (out *parseResult) newParser(zone string, index *int) (parser zonefile.Type
 		return zonefile.TypedParser{Zone: apex.Lower(), ZoneOf: out.zoneOf}, true
 	}
 	return parser, false
+}
+
+// reverseNameOf returns the name of an address that was typed as a name in a reverse zone, and any
+// other text unchanged. An address of another network adds an error to the parser.
+func reverseNameOf(parser *zonefile.TypedParser, typed string) string {
+	addr, err := netip.ParseAddr(strings.TrimSpace(typed))
+	if err != nil || !parser.Zone.IsReverse() {
+		return typed
+	}
+
+	// In in-addr.arpa itself and below ip6.arpa, four numbers are an ordinary relative name.
+	if addr.Is4() && !parser.Zone.Parent().In(record.MustName("in-addr.arpa.")) {
+		return typed
+	}
+
+	name, ok := reverse.NameIn(parser.Zone, addr)
+	if !ok {
+		text := fmt.Sprintf("the address %s does not belong to the zone %s; use the reverse zone of its network", addr, parser.Zone)
+		parser.Errors = append(parser.Errors, zonefile.Problem{Field: "name", Text: text})
+		return typed
+	}
+	return name.String()
 }
 
 // parseTypedZone parses the name of a zone. A network stands for its reverse zone.

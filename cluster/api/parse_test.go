@@ -179,3 +179,22 @@ func TestErrorsNameTheirField(t *testing.T) {
 		a.expect(a.send("POST", "/views", fmt.Sprintf(`{"name":"two",%q:[%q]}`, field, value)), "already in", `"field":"`+field+`"`)
 	}
 }
+
+func TestAddressIsANameInItsReverseZone(t *testing.T) {
+	s := New(Options{Door: &storeBackend{store: storetest.New(t)}})
+	tests := []struct{ name, zone, typed, want string }{
+		{name: "IPv4", zone: "192.0.2.0/24", typed: "192.0.2.77", want: "| 77.2.0.192.in-addr.arpa. "},
+		{name: "a classless zone", zone: "192.0.2.64/26", typed: "192.0.2.77", want: "| 77.64-127.2.0.192.in-addr.arpa. "},
+		{name: "IPv6", zone: "2001:db8::/32", typed: "2001:db8::7", want: "| 7." + strings.Repeat("0.", 23) + "8.b.d.0.1.0.0.2.ip6.arpa. "},
+		{name: "another network", zone: "192.0.2.0/24", typed: "10.0.0.1", want: "the address 10.0.0.1 does not belong"},
+		{name: "four nibbles", zone: "2001:db8::/32", typed: "1.0.0.0", want: "| 1.0.0.0.8.b.d.0.1.0.0.2.ip6.arpa. "},
+		{name: "the zone of all addresses", zone: "in-addr.arpa", typed: "77.2.0.192", want: "| 77.2.0.192.in-addr.arpa. "},
+		{name: "a block list", zone: "bl.test", typed: "77.2.0.192", want: "| 77.2.0.192.bl.test. "},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			assert.Contains(t, describeParsed(t, s, parseBody{Zone: tt.zone, Records: []fieldsBody{{Name: tt.typed}}}), tt.want)
+		})
+	}
+}

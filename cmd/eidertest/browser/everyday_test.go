@@ -33,6 +33,15 @@ func TestLongEverydayTasks(t *testing.T) {
 		p.waitForText("www.zone.test.")
 	})
 
+	p.then("a PTR record is added by its address", func() {
+		p.click("Add record")
+		p.typeInto("[name=name]", "192.0.2.77")
+		p.typeInto("[name=data]", "ns1.zone.test")
+		p.save()
+
+		p.wantShown(c, "77.2.0.192.in-addr.arpa", "PTR ns1.zone.test.")
+	})
+
 	p.step("an imported reverse zone gets them too", "#/zones", func() {
 		runEider(p.T, c, "record", "add", "mail.zone.test", "A", "198.51.100.25")
 		runEider(p.T, c, "record", "add", "shop.zone.test", "A", "198.51.100.80")
@@ -85,6 +94,14 @@ func TestLongEverydayTasks(t *testing.T) {
 		p.wantOutput(c, "record show zone.test SOA", `j\.doe.example.org.`, true)
 	})
 
+	p.step("its undo does not mention the serial", home+"/history", func() {
+		p.openEntry(1, "SOA")
+		p.clickInEntry("Undo this change")
+
+		p.wait(`document.querySelector('dialog .plus')`)
+		p.wantNoText("serial is not later")
+	})
+
 	p.step("a lowered serial has a warning", home, func() {
 		p.click("Edit @ SOA")
 		p.typeInto("[name=data3]", "2h")
@@ -93,15 +110,37 @@ func TestLongEverydayTasks(t *testing.T) {
 		p.waitForText("serial is not later")
 	})
 
+	p.step("a refused pool can be corrected", home+"/pools", func() {
+		runEider(p.T, c, "record", "set", "app.zone.test", "POOL", "203.0.113.5 check=https:/")
+		p.click("Edit pool")
+		p.typeInto("dialog [name=address]", "10.5.5.2\n")
+		p.waitForText("check_allow")
+		p.click("Close")
+		p.wantNoErrors(noGeoIP, "422")
+
+		p.click("Edit pool")
+		p.waitForValue("dialog [name=address]", "10.5.5.2")
+		p.typeInto("dialog [name=address]", "203.0.113.6\n")
+		p.click("Review")
+		p.commit()
+		p.waitServed(c.Nodes, "app.zone.test.", "203.0.113.6")
+	})
+
+	p.step("Add token says that a restricted one needs a rule", "#/access", func() {
+		p.click("Add token")
+		p.waitForText("no permissions until you add an access rule")
+		p.inspect("everyday-add-token")
+	})
+
 	p.step("a customer is added with a zone", "#/access", func() {
 		p.click("Add user")
 		p.typeInto("dialog [name=name]", "carol+dns@example.org")
-		p.typeInto("dialog [name=names]", "typo.test\n")
+		p.typeInto("dialog [name=names]", "typo.zone.test\n") // a rule for that name would reveal zone.test
 		p.wait(`document.querySelector('dialog [name=names][aria-invalid]')`)
 		p.wantOutput(c, "user list", "carol", false)
-		p.wantNoErrors(noGeoIP, "422")
+		p.wantNoErrors(noGeoIP, "404")
 
-		p.typeInto("dialog [name=names]", "zone.test")
+		p.typeInto("dialog [name=names]", "zone.test, 192.0.2.0/24")
 		p.inspect("everyday-add-user")
 		p.submitDialog()
 		p.waitForText("#invite=")

@@ -1,6 +1,6 @@
 // Forms that create tokens, users, TSIG keys and access rules. Secrets are shown once.
 import { anyClient, lists, load, rulePath, ruleSubjects, subjectField, subjectOf } from '../shared/access_lists.js';
-import { get } from '../shared/api.js';
+import { get, zonePath } from '../shared/api.js';
 import { zoneChoices, zoneField } from '../shared/choices.js';
 import { formField, formFooter, dialog, formSelect, withCode } from '../shared/components.js';
 import { submitAction } from '../shared/confirm_action.js';
@@ -10,7 +10,7 @@ import { h } from '../shared/dom.js';
 import { zonesOf } from '../shared/rights.js';
 import { redraw, announce, showDialog } from '../shared/state.js';
 import { formatTime, sentence, t } from '../shared/text.js';
-import { parseSeconds } from '../shared/typed.js';
+import { parseSeconds, parseZoneName } from '../shared/typed.js';
 
 /** @typedef {import('../shared/access_lists.js').Kind | 'reset' | 'rotate'} Kind */
 
@@ -77,8 +77,21 @@ function ruleNames() {
   return `${scope}:${scope === 'wildcard' ? owner.trim().replace(/^(\*\.)?/, '*.') : owner.trim()}`;
 }
 
-/** The request that adds a user and, in the same change, the access rules for the zones. @returns {[string, unknown]} */
-function userRequest() {
+/**
+ * The zone for a name or a network. It throws an error if there is none: a rule for a name below a zone
+ * would let the user read that whole zone.
+ * @param {string} typed
+ */
+async function existingZone(typed) {
+  try {
+    return (await get(zonePath(await parseZoneName(typed)))).name;
+  } catch (e) {
+    throw Object.assign(/** @type {Error} */ (e), { field: 'names' });
+  }
+}
+
+/** The request that adds a user and, in the same change, the access rules for the zones. @returns {Promise<[string, unknown]>} */
+async function userRequest() {
   const { role } = form.fields;
   const name = form.fields.name.trim();
   const names = role === 'rules' ? splitList(form.fields.names) : [];
@@ -86,7 +99,7 @@ function userRequest() {
   // Connecting would give the zones to an existing user with this name, whereas adding reports the conflict.
   const exists = lists.people.some((user) => user.name === name);
   if (exists || !names.length) return ['/eider/v1/people', { name, role }];
-  return ['/eider/v1/connect', { client: 'colleague', credential: name, names }];
+  return ['/eider/v1/connect', { client: 'colleague', credential: name, names: await Promise.all(names.map(existingZone)) }];
 }
 
 /** The path and body of the create request. @returns {Promise<[string, unknown]>} */
@@ -214,6 +227,7 @@ const fields = {
   tokens: () => [
     formField(form.fields, 'name', t.colName, t.tokenName, { required: true }),
     selectField('role', t.role, roleOptions(['rules', 'admin', 'read', 'metrics'])),
+    form.fields.role === 'rules' && h('p.muted', null, t.tokenNeedsRule),
     selectField('life', t.valid, lifetimes),
   ],
   people: () => [

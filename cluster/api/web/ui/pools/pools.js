@@ -121,7 +121,7 @@ function poolSection(pool) {
       mayEdit() &&
         h(
           'button',
-          { type: 'button', 'aria-label': `${t.editPool} ${name}`, disabled: isStaged || !zone.done, onclick: () => openPoolForm(pool) },
+          { type: 'button', 'aria-label': `${t.editPool} ${name}`, disabled: !zone.done, onclick: () => openPoolForm(pool) },
           t.editPool,
         ),
     ),

@@ -5,6 +5,7 @@ import { relativeName, shortTTL } from '../shared/dns.js';
 import { askToDiscard } from '../shared/drafts.js';
 import { toUnicode, unescapeBytes } from '../shared/idna.js';
 import { mayChange } from '../shared/rights.js';
+import { isReverse } from '../shared/search_text.js';
 import * as staged from '../shared/staged.js';
 import { currentRRset, siblingRecords, stageParsed, usualTTL } from '../shared/staged_records.js';
 import { redraw, redrawNow, state } from '../shared/state.js';
@@ -74,7 +75,7 @@ async function openForm(row) {
     seen: zone.sets,
     name: row ? editableName(row.set.name, apex) : '',
     view: row?.view ?? '',
-    type: row?.type ?? 'A',
+    type: row?.type ?? (isReverse(apex) ? 'PTR' : 'A'),
     ttl: null,
     data: row ? editableData(row.set, formatRecord({ ...row, data: row.now ?? '' }).record) : '',
     parts: null,

@@ -13,6 +13,7 @@ import * as staged from '../shared/staged.js';
 import { redraw, announce, showDialog, state } from '../shared/state.js';
 import { sentence, t } from '../shared/text.js';
 import { typeName } from '../shared/view_records.js';
+import { isAboutSerial } from '../shared/warnings.js';
 import { reloadRRsets, zone } from '../shared/zone.js';
 import { conflictSection, conflictsOf } from './conflicts.js';
 import { changeList } from './review_list.js';
@@ -287,8 +288,8 @@ function addToPreview(preview, got) {
  * Whether a warning says that the cluster chooses the serial, although the user has typed none.
  * @param {Preview['warnings'][number]} warning
  */
-function isAboutUntouchedSerial({ type, zone }) {
-  if (type !== 'SOA' || zone) return false;
+function isAboutUntouchedSerial(warning) {
+  if (!isAboutSerial(warning)) return false;
 
   const serialOf = (/** @type {string | null | undefined} */ soa) => soa?.split(' ').at(-5);
   return staged.all().every((e) => e.type !== 'SOA' || serialOf(e.had?.records[0]) === serialOf(e.now[0]));

@@ -12,7 +12,7 @@ import { omissionsNotice } from './omissions.js';
 import { mayOverride, overridesNotice, requiredOverrides, sendForced } from './overrides.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { t } from './text.js';
-import { warningLine } from './warnings.js';
+import { isAboutSerial, warningLine } from './warnings.js';
 
 /**
  * @typedef {import('./change_lines.js').ZoneDiff} ZoneDiff
@@ -110,10 +110,13 @@ async function preview(mine) {
 
 /** @param {Confirmation} mine @param {Outcome} got the response to a dry run */
 function showPreview(mine, got) {
-  /** @type {Confirmation['warnings']} */
   const all = got.warnings ?? [];
-  const warnings = mine.act.restores ? all.filter((w) => w.text !== got.note) : all; // omissions.js shows the note
-  Object.assign(mine, { outcome: got, diff: (!mine.act.brief && got.diff) || [], warnings, overrides: got.overrides ?? [] });
+
+  // An undo never restores a serial, so that is no news. omissions.js shows the note.
+  const warnings = mine.act.restores ? all.filter((w) => w.text !== got.note && !isAboutSerial(w)) : all;
+  const outcome = got.remark === all.find(isAboutSerial)?.text ? { ...got, remark: '' } : got;
+
+  Object.assign(mine, { outcome, diff: (!mine.act.brief && got.diff) || [], warnings, overrides: got.overrides ?? [] });
 }
 
 /** @param {Confirmation} mine @param {unknown} e */

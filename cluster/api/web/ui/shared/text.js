@@ -910,6 +910,7 @@ export const t = {
   ruleTypes: 'Types',
   ruleTypesHow: 'Default: all except ALIAS, POOL and VIEW, which you must list',
   newToken: (/** @type {string} */ name) => `Token ${name}`,
+  tokenNeedsRule: 'The token has no permissions until you add an access rule. Connect a client creates both.',
   newTokenHelp: 'Copy the token now. It is not shown again.',
   inviteLink: (/** @type {string} */ name) => `Link for ${name}`,
   inviteLinkHelp: (/** @type {string} */ until) =>
@@ -997,7 +998,7 @@ export const t = {
     records_hidden: 'has records that a delegation or another zone hides',
     guard_hidden: 'has a guard whose record is hidden',
     delegation_wrong: 'no longer matches its delegation',
-    child_zone_bogus: 'has a child zone that validating resolvers reject',
+    child_zone_bogus: 'is rejected by validating resolvers because of its parent zone',
     weak_algorithm: 'uses SHA-1 or GOST for DNSSEC',
     zone_incompatible: 'has a record that secondaries may refuse',
     dnssec_invalid: 'fails DNSSEC validation',
@@ -1033,6 +1034,7 @@ export const t = {
   remedies: {
     pool_down: 'Pools shows why each address is unhealthy.',
     pool_last_group: 'The Pools tab of a zone shows why its addresses are unhealthy.',
+    pool_unchecked: 'The Pools tab of a zone shows why. Add the addresses to `check_allow`, or give the nodes a route to them.',
     checks_disagree: 'The Pools tab of a zone shows the result of each node.',
     addresses_outdated: 'Correct the records of the name, and its addresses follow within seconds.',
     transfer_failed: 'Check Primaries in the settings, then click Refresh now above the records.',

@@ -36,3 +36,6 @@ export function warningLine(w, fixes = {}) {
   const position = w.line ? h('span.mono', null, `${w.line}:${w.column ?? 0} `) : null;
   return h('div.warned', null, h('p', null, position, withCode(sentence((action && w.message) || w.text))), action);
 }
+
+/** Whether a warning says that the cluster has replaced the given serial. @param {Warning} warning */
+export const isAboutSerial = ({ type, zone }) => type === 'SOA' && !zone;
