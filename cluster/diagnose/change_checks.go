@@ -112,7 +112,7 @@ func hidesRecords(e *examination, op *record.Op) (record.Name, bool) {
 // changesBehindCut selects the existing cut behind which an op may leave a hidden RRset.
 func changesBehindCut(e *examination, op *record.Op) (record.Name, bool) {
 	if e.isRestricted {
-		return "", false
+		return writesBehindCut(e, op)
 	}
 
 	cuts := e.cutsOfDroppedGlue(op)
@@ -154,7 +154,7 @@ func (e *examination) belongsToCut(op *record.Op, cut record.Name) bool {
 // writesBehindCut takes the place of changesBehindCut for a restricted caller, whose records go to
 // the parent zone if it has no access rule for the child zone.
 func writesBehindCut(e *examination, op *record.Op) (record.Name, bool) {
-	if !e.isRestricted || !op.WritesRecords() || !e.start(e.opZone, "") {
+	if !op.WritesRecords() || !e.start(e.opZone, "") {
 		return "", false
 	}
 

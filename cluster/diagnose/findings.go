@@ -99,7 +99,6 @@ var checks = []check{
 	{"records_hidden", "", inZone | inSetup | asWarning, findHiddenInParent, addsZone},
 	{"records_hidden", "", inZone | inHealth | inFile, findHiddenRecords, hidesRecords},
 	{"records_hidden", "", 0, findHiddenBehindCut, changesBehindCut},
-	{"records_hidden", "", 0, findHiddenWrite, writesBehindCut},
 	{"guard_hidden", "", inZone | inHealth | inFile, findHiddenGuards, hidesGuards},
 	{"guard_hidden", "", asWarning | inParent, findHiddenGuards, addsZone},
 	{"name_servers_replaced", "", asWarning, findReplacedServers, ofKind(record.OpLoadCommit)},

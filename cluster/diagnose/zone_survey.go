@@ -167,7 +167,10 @@ func findHiddenRecords(e *examination) {
 // findHiddenBehindCut is silent if it cannot tell hidden addresses from glue, as in a large zone. The
 // cut is not new, so an address behind it is probably meant as glue.
 func findHiddenBehindCut(e *examination) {
-	if e.isEditedHere() && !e.contents().mayListGlue {
+	switch {
+	case e.isRestricted:
+		findHiddenWrite(e)
+	case e.isEditedHere() && !e.contents().mayListGlue:
 		findHiddenRecords(e)
 	}
 }

@@ -17,7 +17,7 @@ func TestRestrictedCallerLearnsThatRecordIsHidden(t *testing.T) {
 
 	c := StartCluster(t, 1, nil)
 	api := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "script", "rules")}
-	RunLines(t, c, "zone create child.zone.test", "acl add --zone zone.test --token script --allow update --types A,NS,TXT")
+	RunLines(t, c, "zone create child.zone.test", "acl add --zone zone.test --token script --allow update --type A,NS,TXT")
 
 	steps := []struct {
 		name, recordName, rrType, data string
