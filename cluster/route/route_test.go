@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/eider-dns/eider/cluster/tokens"
 )
@@ -36,7 +35,7 @@ func TestDescribe(t *testing.T) {
 	doc := string(OpenAPI(DocumentInfo{Failure: struct{}{}, Security: Object{"bearer": Object{}}}, []*Route{
 		{Method: "GET", Path: "/a", Role: tokens.Read, Out: []tokens.Token{}, Status: 200},
 		{Method: "POST", Path: "/a", Role: tokens.Admin, In: Body{Of: Token{}, Max: 9}, Out: Body{Of: Token{}, Lines: true}, Status: 201},
-		{Method: "GET", Path: "/b/{id}", Role: NoAuth, Query: []Parameter{{"q", "text"}}, Out: time.Time{}, Status: 200},
+		{Method: "GET", Path: "/b/{id}", Role: NoAuth, Query: []Parameter{{"q", "text"}}, Out: json.RawMessage{}, Status: 200},
 	}))
 	var parsed any
 	if err := json.Unmarshal([]byte(doc), &parsed); err != nil {
@@ -53,6 +52,7 @@ func TestDescribe(t *testing.T) {
 		"no authentication":             `"security":[]`,
 		"required role":                 `"Requires a token of role read or admin."`,
 		"custom encoding":               `"content":{"application/json":{"schema":{}}}`,
+		"time":                          `"expires":{"format":"date-time","type":"string"}`,
 	} {
 		if !strings.Contains(doc, want) {
 			t.Errorf("%s: no %s in\n%s", rule, want, doc)
