@@ -1,48 +1,47 @@
 // The page frame: navigation, routing, keyboard shortcuts and announcements.
-import { accessPage } from './access.js';
-import { load as loadAccess } from './access_lists.js';
-import { zoneLink } from './links.js';
-import { movedNotice } from './other_nodes.js';
-import * as queryCounts from './query_counts.js';
-import { accountPage } from './account.js';
-import * as alerts from './alerts.js';
-import { backupsPage } from './backups.js';
-import * as delegation from './delegation.js';
-import { withoutDot, displayName } from './dns.js';
-import { h, paint } from './dom.js';
-import { askToDiscard, dialogHasInput } from './drafts.js';
-import { discardEdit, editing, hasInput } from './editor.js';
-import { helpLink } from './help.js';
-import * as history from './history.js';
-import { icon } from './icons.js';
-import { parseRRsetName } from './view_records.js';
-import { toASCII, asciiIfDifferent } from './idna.js';
-import { subscribe, onChange, replayAfter } from './cluster_status.js';
-import { LongTable } from './long_table.js';
-import { lookupPage } from './lookup.js';
-import * as members from './nodes.js';
-import { loadLatest, overviewPage } from './overview.js';
-import { nodeDots, clusterNotices, dialog, pageHeader, notice } from './components.js';
-import * as pools from './pools.js';
-import * as records from './records.js';
-import { clearResult } from './last_commit.js';
-import { confirmDiscard, openReview, changeTray } from './review.js';
-import { isAdmin, isRestricted, reloadRights } from './rights.js';
-import { load as loadSessions } from './sessions.js';
-import * as secondaries from './secondaries.js';
-import * as settings from './settings.js';
-import * as signing from './signing.js';
-import { signOut, signInPage, loadSession } from './signin.js';
-import { redrawNow, setRenderer, redraw, showDialog, state } from './state.js';
-import { afterPending } from './staged.js';
-import * as statistics from './statistics.js';
-import { t, userName } from './text.js';
-import { loadZone, loadedIndex, reloadRRsets, zone } from './zone.js';
-import { unconfirmedNotices } from './pending_changes.js';
-import * as views from './views.js';
-import { zoneActions } from './zone_actions.js';
-import { tabState } from './zone_states.js';
-import * as zones from './zones.js';
+import { accessPage } from './access/access.js';
+import { accountPage } from './account/account.js';
+import { load as loadSessions } from './account/sessions.js';
+import { loadProvider, loadSession, signInPage, signOut } from './account/signin.js';
+import * as alerts from './alerts/alerts.js';
+import { backupsPage } from './backups/backups.js';
+import * as delegation from './delegation/delegation.js';
+import * as signing from './dnssec/signing.js';
+import * as history from './history/history.js';
+import { load as loadUnconfirmed, unconfirmedNotices } from './history/pending_changes.js';
+import { lookupPage } from './lookup/lookup.js';
+import * as members from './nodes/nodes.js';
+import { loadLatest, overviewPage, reloadStepsIfDue } from './overview/overview.js';
+import * as pools from './pools/pools.js';
+import { discardEdit, editing, hasInput } from './records/editor.js';
+import * as records from './records/records.js';
+import { confirmDiscard, openReview, changeTray } from './review/review.js';
+import * as secondaries from './secondaries/secondaries.js';
+import * as settings from './settings/settings.js';
+import { load as loadAccess } from './shared/access_lists.js';
+import { subscribe, onChange, replayAfter } from './shared/cluster_status.js';
+import { nodeDots, clusterNotices, dialog, pageHeader, notice } from './shared/components.js';
+import { withoutDot, displayName } from './shared/dns.js';
+import { h, paint } from './shared/dom.js';
+import { askToDiscard, dialogHasInput } from './shared/drafts.js';
+import { icon } from './shared/icons.js';
+import { toASCII, asciiIfDifferent } from './shared/idna.js';
+import { clearResult } from './shared/last_commit.js';
+import { helpLink, zoneLink } from './shared/links.js';
+import { LongTable } from './shared/long_table.js';
+import { movedNotice } from './shared/other_nodes.js';
+import { isAdmin, isRestricted, reloadRights } from './shared/rights.js';
+import { afterPending } from './shared/staged.js';
+import { redrawNow, setRenderer, redraw, showDialog, state } from './shared/state.js';
+import { t, userName } from './shared/text.js';
+import { parseRRsetName } from './shared/view_records.js';
+import { loadZone, loadedIndex, reloadRRsets, zone } from './shared/zone.js';
+import * as queryCounts from './statistics/query_counts.js';
+import * as statistics from './statistics/statistics.js';
+import * as views from './views/views.js';
+import { zoneActions } from './zones/zone_actions.js';
+import { reloadStatesIfDue, tabState } from './zones/zone_states.js';
+import * as zones from './zones/zones.js';
 
 const pages = [
   ['overview', t.overview],
@@ -104,13 +103,14 @@ async function loadRoute() {
   state.dialog = state.typedIn = null;
   if (name !== before.zone || state.route.page !== before.page) clearResult(); // its Undo would refer to another page
   subscribe();
-  if (!state.session) return;
+  if (!state.session) return reloadDueData();
   if (state.session.role === 'unready') return redraw();
   if (name && (name !== before.zone || !zone.apex || zone.missing)) {
     records.reset(tab ? '' : decodeURIComponent(find));
     loadZone(name);
   }
   loadPage(find);
+  reloadDueData();
   redrawNow();
   scrollTo(0, 0);
   // Later, it would steal the focus from keyboard users.
@@ -121,7 +121,7 @@ async function loadRoute() {
 function loadPage(find = '') {
   const { zone: name, tab } = state.route;
   if (isRestricted()) reloadRights();
-  if (name && zone.why) loadZone(name);
+  if (name && zone.error) loadZone(name);
   if (tab === 'settings') settings.load(name);
   else if (tab === 'dnssec') signing.load(name);
   else if (tab === 'delegation') delegation.load(name);
@@ -143,6 +143,43 @@ function loadPage(find = '') {
     if (find) zones.searchZones(decodeURIComponent(find));
   }
 }
+
+/** The function that keeps the data of each page current, and that of each tab of a zone. */
+const reloaders = new Map([
+  ['overview', reloadStepsIfDue],
+  ['zones', zones.reloadIfDue],
+  ['statistics', statistics.reloadIfDue],
+  ['nodes', members.reloadIfDue],
+  ['alerts', alerts.reloadIfDue],
+  ['zone/', records.reloadIfDue],
+  ['zone/pools', pools.reloadIfDue],
+  ['zone/dnssec', signing.reloadIfDue],
+  ['zone/delegation', delegation.reloadIfDue],
+  ['zone/secondaries', secondaries.reloadIfDue],
+]);
+
+/** Whether the node has failed to respond since the page loaded its data. */
+let wasDown = false;
+
+/** Requests the data that changes without an event. Each module has its own interval. */
+function reloadDueData() {
+  if (state.session === null) loadProvider();
+
+  const isReady = state.session && state.session.role !== 'unready';
+  if (!isReady || state.nodeDown || document.hidden) return;
+
+  if (wasDown) loadPage();
+  wasDown = false;
+  loadUnconfirmed();
+
+  const { page, zone: apex, tab } = state.route;
+  if (apex && (zone.missing || !zone.apex)) return;
+  if (apex && !isRestricted()) reloadStatesIfDue();
+  reloaders.get(apex ? `zone/${tab}` : page)?.();
+}
+
+const dueCheckInterval = 250; // ms
+setInterval(reloadDueData, dueCheckInterval);
 
 /** Whether a phone shows the serial, the actions and the filters of a zone. Larger screens always do. */
 let showsMore = false;
@@ -176,7 +213,7 @@ function zoneHeader() {
     h('span', null, h('a', { href: '#/zones' }, t.zones), asciiIfDifferent(zone.apex) && h('span.mono', null, ` ${withoutDot(zone.apex)}`)),
     displayName(zone.apex),
     h('button.more', { type: 'button', 'aria-expanded': String(showsMore), onclick: toggleMore }, t.more),
-    !zone.why &&
+    !zone.error &&
       h(
         'dl',
         null,
@@ -245,7 +282,7 @@ function renderFrame() {
     ),
     changeTray(),
     state.dialog?.(),
-    h('p.sr', { key: 'said', 'aria-live': 'polite' }, state.announcement),
+    h('p.sr', { key: 'announcement', 'aria-live': 'polite' }, state.announcement),
   ];
 }
 
@@ -300,8 +337,6 @@ function navigationRail(session) {
   );
 }
 
-let wasDown = false;
-
 /** Other bars stick below the banner. */
 function measureBanner() {
   const banner = /** @type {HTMLElement | null} */ (document.querySelector('.banner'));
@@ -309,8 +344,7 @@ function measureBanner() {
 }
 
 function paintAll() {
-  if (wasDown && !state.nodeDown && state.session) loadPage();
-  wasDown = state.nodeDown;
+  wasDown ||= state.nodeDown;
   paint(document.body, renderFrame());
   measureBanner();
   records.measureTable();
@@ -399,7 +433,7 @@ let remoteChanges = [];
 /** The log index of the latest of these changes. */
 let newestIndex = 0;
 
-/** @param {import('./cluster_status.js').Change} [change] */
+/** @param {import('./shared/cluster_status.js').Change} [change] */
 function onRemoteChange(change) {
   const sets = change?.start || change?.deleted || change?.more ? null : (change?.rrsets ?? null);
   if (!sets) remoteChanges = null;
