@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -242,6 +243,10 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 		var shown strings.Builder
 		t.Show(&shown)
 		fmt.Fprint(c.App.Writer, output.WithTarget(c, shown.String()))
+
+		if slices.ContainsFunc(p.Zones, func(z plan.Zone) bool { return z.File != "" }) {
+			printText(c, "\nComments in zone files are not kept.")
+		}
 	}
 
 	isConnected := node != nil // otherwise the plan of a dry run assumes an empty cluster

@@ -145,11 +145,13 @@ func (r *rekey) endTrust(ctx context.Context, state *client.Rekey) error {
 // replaceSecrets performs the remaining steps. Only the secret of the cluster waits for all members.
 func (r *rekey) replaceSecrets(ctx context.Context, state *client.Rekey) error {
 	secretErr := r.switchSecret(ctx, state)
-	err := r.do(ctx, "rotate the secrets of DNS Cookies twice", func(ctx context.Context) (err error) {
-		if _, err = r.node.RotateCookies(ctx); err == nil {
-			_, err = r.node.RotateCookies(ctx)
+	err := r.do(ctx, "rotate the secrets of DNS Cookies three times", func(ctx context.Context) error {
+		for range 3 { // the previous, the current and the next secret
+			if _, err := r.node.RotateCookies(ctx); err != nil {
+				return err
+			}
 		}
-		return err
+		return nil
 	})
 	if err == nil {
 		err = r.backUp(ctx)
