@@ -6,13 +6,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
 	"github.com/eider-dns/eider/store"
@@ -41,16 +41,13 @@ func newTestFSM(t *testing.T, o Options) *testFSM {
 	if o.FoldAge == 0 {
 		o.FoldAge = time.Hour // only write requested checkpoints
 	}
+
 	f, err := New(st.Store, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
-		if err := f.Close(); err != nil {
-			t.Errorf("close: %v", err)
-		}
+		assert.NoError(t, f.Close())
 	})
-	return &testFSM{f, st, o.Dir}
+	return &testFSM{FSM: f, store: st, dir: o.Dir}
 }
 
 // command returns a log entry with one change for each list of operations.
@@ -60,15 +57,12 @@ func command(t *testing.T, index uint64, level uint16, changes ...[]record.Op) *
 	for i, ops := range changes {
 		c := record.Change{ID: record.RequestID{byte(index), byte(i), 1}, Ops: ops}
 		b, err := c.AppendBinary(nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		e.Changes = append(e.Changes, b)
 	}
+
 	b, err := e.AppendBinary(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return &raft.Log{Type: raft.LogCommand, Index: index, Term: 1, Data: b}
 }
 
@@ -88,18 +82,14 @@ func zoneOps(t *testing.T) []record.Op {
 func createZone() []record.Op {
 	soa := storetest.RData(record.TypeSOA, "ns.zone.test. h.zone.test. 1 0 0 0 0")
 	ns := storetest.RData(record.TypeNS, "ns.zone.test.")
-	return []record.Op{{
-		Kind: record.OpZoneCreate, Owner: record.MustName("zone.test."), TTL: 60, Data: [][]byte{soa, ns},
-	}}
+	return []record.Op{record.CreateZoneOp(record.MustName("zone.test."), 60, [][]byte{soa, ns})}
 }
 
 // fill applies a configuration, a zone and a record. The last index is 3.
 func (m *testFSM) fill(t *testing.T) {
 	t.Helper()
 	m.ApplyBatch([]*raft.Log{configuration(1, "a"), command(t, 2, Level, createZone()), command(t, 3, Level, zoneOps(t))})
-	if m.Applied() != 3 {
-		t.Fatalf("applied %d, want 3", m.Applied())
-	}
+	require.EqualValues(t, 3, m.Applied())
 }
 
 func digest(s *store.Store) [32]byte {
@@ -108,40 +98,53 @@ func digest(s *store.Store) [32]byte {
 	return v.Digest()
 }
 
-func TestApplyBatch(t *testing.T) {
+// receivedFiles returns the files of received snapshots that are in the directory of m.
+func (m *testFSM) receivedFiles(t *testing.T) []string {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(m.dir, receivedPrefix+"*"))
+	require.NoError(t, err)
+	return files
+}
+
+func TestApplyBatchReturnsAResultForEachChange(t *testing.T) {
 	m := newTestFSM(t, Options{})
-	answers := m.ApplyBatch([]*raft.Log{
+
+	results := m.ApplyBatch([]*raft.Log{
 		configuration(1, "a", "b"),
 		command(t, 2, Level, createZone(), zoneOps(t)),
 		{Type: raft.LogNoop, Index: 3, Term: 1},
 		command(t, 4, Level, zoneOps(t)),
 	})
-	if len(answers) != 4 || answers[0] != nil || answers[2] != nil {
-		t.Fatalf("results of entries without changes: %v", answers)
-	}
-	first := answers[1].([]record.Result)
-	second := answers[3].([]record.Result)
-	if len(first) != 2 || first[0].Status != record.OK || first[1].Status != record.OK || first[1].Index != 2 {
-		t.Errorf("results of an entry with two changes: %+v", first)
-	}
-	if len(second) != 1 || second[0].Status != record.Unchanged {
-		t.Errorf("result of adding an existing record: %+v", second)
-	}
-	if m.Applied() != 4 {
-		t.Errorf("applied %d, want 4", m.Applied())
-	}
+
+	require.Len(t, results, 4)
+	assert.Nil(t, results[0], "configuration")
+	assert.Nil(t, results[2], "no-op")
+
+	created := results[1].([]record.Result)
+	require.Len(t, created, 2)
+	assert.Equal(t, record.OK, created[0].Status)
+	assert.Equal(t, record.OK, created[1].Status)
+	assert.EqualValues(t, 2, created[1].Index)
+
+	addedAgain := results[3].([]record.Result)
+	require.Len(t, addedAgain, 1)
+	assert.Equal(t, record.Unchanged, addedAgain[0].Status)
+
+	assert.EqualValues(t, 4, m.Applied())
+	stats := m.Stats()
+	assert.GreaterOrEqual(t, stats.Entries, uint64(2))
+	assert.GreaterOrEqual(t, stats.Changes, uint64(3))
+}
+
+func TestApplyBatchSkipsAppliedEntries(t *testing.T) {
+	m := newTestFSM(t, Options{})
+	m.fill(t)
 	before := digest(m.store.Store)
-	for i, a := range m.ApplyBatch([]*raft.Log{command(t, 2, Level, zoneOps(t)), command(t, 4, Level, createZone())}) {
-		if a != nil {
-			t.Errorf("result of repeated entry %d: %v", i, a)
-		}
-	}
-	if digest(m.store.Store) != before {
-		t.Error("repeated entries changed the store")
-	}
-	if s := m.Stats(); s.Entries < 2 || s.Changes < 3 {
-		t.Errorf("statistics: %+v", s)
-	}
+
+	results := m.ApplyBatch([]*raft.Log{command(t, 2, Level, zoneOps(t)), command(t, 3, Level, createZone())})
+
+	assert.Equal(t, []any{nil, nil}, results)
+	assert.Equal(t, before, digest(m.store.Store))
 }
 
 // Observe receives a zone once for consecutive changes, with the latest serial.
@@ -149,22 +152,21 @@ func TestObserve(t *testing.T) {
 	var observed []record.ZoneSerial
 	m := newTestFSM(t, Options{Observe: func(zones []record.ZoneSerial, more bool) {
 		observed = append(observed[:0], zones...)
-		if more {
-			t.Error("unexpected further zones")
-		}
+		assert.False(t, more, "unexpected further zones")
 	}})
+
 	other := createZone()
 	other[0].Owner = record.MustName("other.test.")
 	m.ApplyBatch([]*raft.Log{command(t, 1, 1, createZone(), other)})
 	add := func(text string) []record.Op { return storetest.Add(t, text+" 60 A 192.0.2.1") }
-	answers := m.ApplyBatch([]*raft.Log{
+
+	results := m.ApplyBatch([]*raft.Log{
 		command(t, 2, 1, add("a.zone.test."), add("b.zone.test."), add("a.other.test.")),
 		command(t, 3, 1, add("c.zone.test."), add("c.zone.test."), add("d.zone.test.")),
 	})
-	serial := func(entry, change int) record.ZoneSerial { return answers[entry].([]record.Result)[change].Zones[0] }
-	if want := []record.ZoneSerial{serial(0, 1), serial(0, 2), serial(1, 2)}; !slices.Equal(observed, want) {
-		t.Errorf("observed %v, want %v", observed, want)
-	}
+
+	serial := func(entry, change int) record.ZoneSerial { return results[entry].([]record.Result)[change].Zones[0] }
+	assert.Equal(t, []record.ZoneSerial{serial(0, 1), serial(0, 2), serial(1, 2)}, observed)
 }
 
 // An entry that this release cannot read must not be skipped. Otherwise, the node would have a
@@ -174,30 +176,30 @@ func TestUnknownEntriesStopApplying(t *testing.T) {
 	flipped.Data[len(flipped.Data)-1] ^= 1
 	newer := command(t, 4, Level, zoneOps(t))
 	newer.Data[0]++
-	for rule, bad := range map[string]*raft.Log{
+
+	tests := map[string]*raft.Log{
 		"higher feature level": command(t, 4, Level+1, zoneOps(t)),
 		"wrong checksum":       flipped,
 		"newer version":        newer,
 		"empty entry":          {Type: raft.LogCommand, Index: 4, Term: 1},
-	} {
+	}
+
+	for rule, bad := range tests {
 		t.Run(rule, func(t *testing.T) {
 			m := newTestFSM(t, Options{})
 			m.fill(t)
-			answers := m.ApplyBatch([]*raft.Log{bad, command(t, 5, Level, storetest.Add(t, "b.zone.test. 60 A 192.0.2.2"))})
-			for i, a := range answers {
-				if err, _ := a.(error); !errors.Is(err, ErrStopped) {
-					t.Errorf("result %d: %v, want ErrStopped", i, a)
-				}
+
+			results := m.ApplyBatch([]*raft.Log{bad, command(t, 5, Level, storetest.Add(t, "b.zone.test. 60 A 192.0.2.2"))})
+
+			for i, result := range results {
+				err, _ := result.(error)
+				assert.ErrorIs(t, err, ErrStopped, "result %d", i)
 			}
-			if m.Applied() != 3 {
-				t.Errorf("applied %d after an unreadable entry 4", m.Applied())
-			}
-			if _, err := m.Snapshot(); !errors.Is(err, ErrStopped) {
-				t.Errorf("snapshot of a stopped state machine: %v", err)
-			}
-			if m.Stats().Halted == "" {
-				t.Error("the statistics do not show that it has stopped")
-			}
+			assert.EqualValues(t, 3, m.Applied(), "after an unreadable entry 4")
+
+			_, err := m.Snapshot()
+			assert.ErrorIs(t, err, ErrStopped, "snapshot of a stopped state machine")
+			assert.NotEmpty(t, m.Stats().Halted, "the statistics do not show that it has stopped")
 		})
 	}
 }
@@ -206,44 +208,46 @@ func TestUnknownEntriesStopApplying(t *testing.T) {
 func takeSnapshot(t *testing.T, m *testFSM, index uint64) {
 	t.Helper()
 	snap, err := m.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer snap.Release()
+
 	sink, err := m.Snapshots().Create(1, index, 1, raft.Configuration{Servers: []raft.Server{{ID: "a", Address: "a:1"}}}, 1, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := snap.Persist(sink); err != nil {
-		t.Fatal(err)
-	}
-	if err := sink.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if sink.ID() != ownID {
-		t.Errorf("ID of the local snapshot: %q", sink.ID())
-	}
+	require.NoError(t, err)
+	require.NoError(t, snap.Persist(sink))
+	require.NoError(t, sink.Close())
+	assert.Equal(t, ownID, sink.ID(), "ID of the local snapshot")
+}
+
+// newSnapshotSource returns a filled state machine with a snapshot at index 3.
+func newSnapshotSource(t *testing.T) *testFSM {
+	t.Helper()
+	m := newTestFSM(t, Options{})
+	m.fill(t)
+	takeSnapshot(t, m, 3)
+	return m
+}
+
+func TestEmptyStoreHasNoSnapshot(t *testing.T) {
+	m := newTestFSM(t, Options{})
+	list, err := m.Snapshots().List()
+	require.NoError(t, err)
+	assert.Empty(t, list)
 }
 
 func TestSnapshotIsTheCheckpoint(t *testing.T) {
 	m := newTestFSM(t, Options{})
-	if list, err := m.Snapshots().List(); err != nil || len(list) != 0 {
-		t.Fatalf("snapshots of an empty store: %v %v", list, err)
-	}
 	m.fill(t)
 	takeSnapshot(t, m, 7) // after the last entry: barriers and the first entry of a term are not passed to the state machine
+
 	list, err := m.Snapshots().List()
-	if err != nil || len(list) != 1 || list[0].Index != 7 || list[0].Term != 1 ||
-		list[0].ConfigurationIndex != 1 || len(list[0].Configuration.Servers) != 1 {
-		t.Fatalf("list: %+v %v", list, err)
-	}
-	if m.Durable() != 7 {
-		t.Errorf("durable %d, want 7", m.Durable())
-	}
-	names, err := filepath.Glob(filepath.Join(m.dir, receivedPrefix+"*"))
-	if err != nil || len(names) != 0 {
-		t.Errorf("a local snapshot left files: %v", names)
-	}
+	require.NoError(t, err)
+	require.Len(t, list, 1)
+	assert.EqualValues(t, 7, list[0].Index)
+	assert.EqualValues(t, 1, list[0].Term)
+	assert.EqualValues(t, 1, list[0].ConfigurationIndex)
+	assert.Len(t, list[0].Configuration.Servers, 1)
+	assert.EqualValues(t, 7, m.Durable())
+	assert.Empty(t, m.receivedFiles(t))
 }
 
 // copySnapshot transfers the snapshot of one node to another like Raft: with Open, a sink, and
@@ -251,38 +255,29 @@ func TestSnapshotIsTheCheckpoint(t *testing.T) {
 func copySnapshot(t *testing.T, from, to *testFSM, damage func([]byte) []byte) error {
 	t.Helper()
 	meta, body, err := from.Snapshots().Open(ownID)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	b, err := io.ReadAll(body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	body.Close()
-	if int64(len(b)) != meta.Size {
-		t.Errorf("the snapshot has %d bytes, but its metadata says %d", len(b), meta.Size)
-	}
+	assert.Equal(t, meta.Size, int64(len(b)))
 	if damage != nil {
 		b = damage(b)
 	}
+
 	sink, err := to.Snapshots().Create(1, meta.Index, meta.Term, meta.Configuration, meta.ConfigurationIndex, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := io.Copy(sink, bytes.NewReader(b)); err != nil {
-		t.Fatal(err)
-	}
-	if err := sink.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	_, err = io.Copy(sink, bytes.NewReader(b))
+	require.NoError(t, err)
+	require.NoError(t, sink.Close())
+
 	got, source, err := to.Snapshots().Open(sink.ID())
 	if err != nil {
 		return err
 	}
 	defer source.Close()
-	if got.Index != meta.Index || got.Term != meta.Term {
-		t.Errorf("metadata of the received snapshot: %+v, want %+v", got, meta)
-	}
+
+	assert.Equal(t, meta.Index, got.Index, "metadata of the received snapshot")
+	assert.Equal(t, meta.Term, got.Term)
 	return to.Restore(source)
 }
 
@@ -295,86 +290,77 @@ func TestDamagedCheckpointIsRewritten(t *testing.T) {
 	from.fill(t)
 	takeSnapshot(t, from, 3)
 	storetest.Rot(t, from.store.Path, []byte{192, 0, 2, 1})
-	if _, _, err := from.Snapshots().Open(ownID); !errors.Is(err, store.ErrDamaged) {
-		t.Fatalf("opened a damaged checkpoint: %v", err)
-	}
+
+	_, _, err := from.Snapshots().Open(ownID)
+	require.ErrorIs(t, err, store.ErrDamaged, "opened a damaged checkpoint")
+
 	select {
 	case why := <-kept:
-		if !errors.Is(why, store.ErrDamaged) {
-			t.Errorf("rewritten because of %v", why)
-		}
+		assert.ErrorIs(t, why, store.ErrDamaged)
 	case <-time.After(patience):
 		t.Fatal("the checkpoint was not rewritten")
 	}
-	if err := from.Checkpoint(); err != nil { // waits for the rewrite
-		t.Fatal(err)
-	}
-	if err := from.verifyFile(); err != nil { // a late report may concern the previous file
-		t.Errorf("the new file is reported as damaged: %v", err)
-	}
-	if err := copySnapshot(t, from, to, nil); err != nil {
-		t.Fatal(err)
-	}
-	if digest(from.store.Store) != digest(to.store.Store) {
-		t.Error("the rewritten checkpoint has different content")
-	}
-	if s := from.Stats(); s.SnapshotsOut != 1 || s.Rewrites != 1 {
-		t.Errorf("%d snapshots sent and %d files rewritten, want one of each", s.SnapshotsOut, s.Rewrites)
-	}
+
+	require.NoError(t, from.Checkpoint()) // waits for the rewrite
+
+	// A late report may concern the previous file.
+	assert.NoError(t, from.verifyFile(), "the new file is reported as damaged")
+	require.NoError(t, copySnapshot(t, from, to, nil))
+	assert.Equal(t, digest(from.store.Store), digest(to.store.Store))
+	assert.EqualValues(t, 1, from.Stats().SnapshotsOut)
+	assert.EqualValues(t, 1, from.Stats().Rewrites)
 }
 
 func TestInstallSnapshot(t *testing.T) {
-	from := newTestFSM(t, Options{})
+	from := newSnapshotSource(t)
 	to := newTestFSM(t, Options{})
-	from.fill(t)
-	takeSnapshot(t, from, 3)
-	if err := copySnapshot(t, from, to, nil); err != nil {
-		t.Fatal(err)
-	}
-	if digest(from.store.Store) != digest(to.store.Store) || to.Applied() != 3 || to.Durable() != 3 {
-		t.Errorf("after installing the snapshot: applied %d, durable %d", to.Applied(), to.Durable())
-	}
-	to.ApplyBatch([]*raft.Log{command(t, 4, Level, storetest.Add(t, "b.zone.test. 60 A 192.0.2.2"))})
-	newer := digest(to.store.Store)
 
-	// Older and damaged snapshots do not change the store.
-	if err := copySnapshot(t, from, to, nil); err != nil {
-		t.Errorf("older snapshot: %v", err)
-	}
-	if to.Applied() != 4 || digest(to.store.Store) != newer {
-		t.Error("an older snapshot replaced the state")
-	}
+	require.NoError(t, copySnapshot(t, from, to, nil))
+
+	assert.Equal(t, digest(from.store.Store), digest(to.store.Store))
+	assert.EqualValues(t, 3, to.Applied())
+	assert.EqualValues(t, 3, to.Durable())
+}
+
+func TestOlderSnapshotChangesNothing(t *testing.T) {
+	from := newSnapshotSource(t)
+	to := newTestFSM(t, Options{})
+	require.NoError(t, copySnapshot(t, from, to, nil))
+	to.ApplyBatch([]*raft.Log{command(t, 4, Level, storetest.Add(t, "b.zone.test. 60 A 192.0.2.2"))})
+	before := digest(to.store.Store)
+
+	require.NoError(t, copySnapshot(t, from, to, nil))
+
+	assert.EqualValues(t, 4, to.Applied())
+	assert.Equal(t, before, digest(to.store.Store))
+}
+
+func TestDamagedSnapshotChangesNothing(t *testing.T) {
+	from := newSnapshotSource(t)
 	from.ApplyBatch([]*raft.Log{command(t, 9, Level, storetest.Add(t, "c.zone.test. 60 A 192.0.2.3"))})
 	takeSnapshot(t, from, 9)
-	for rule, damage := range map[string]func([]byte) []byte{
+
+	tests := map[string]func([]byte) []byte{
 		"truncated": func(b []byte) []byte { return b[:len(b)/2] },
 		"zeroed":    func(b []byte) []byte { return make([]byte, len(b)) },
-		"modified": func(b []byte) []byte {
-			i := bytes.Index(b, []byte{192, 0, 2, 1})
-			if i < 0 {
-				t.Fatal("the record is not in the file")
-			}
-			b = bytes.Clone(b)
-			for ; i >= 0 && i < len(b)-4; i++ {
-				if bytes.Equal(b[i:i+4], []byte{192, 0, 2, 1}) {
-					b[i] = 10
-				}
-			}
-			return b
-		},
-	} {
-		if err := copySnapshot(t, from, to, damage); err == nil {
-			t.Errorf("installed a snapshot that is %s", rule)
-		}
-		if to.Applied() != 4 || digest(to.store.Store) != newer {
-			t.Fatalf("a snapshot that is %s changed the store", rule)
-		}
+		"modified":  func(b []byte) []byte { return bytes.ReplaceAll(b, []byte{192, 0, 2, 1}, []byte{10, 0, 2, 1}) },
 	}
-	if left, _ := filepath.Glob(filepath.Join(to.dir, receivedPrefix+"*")); len(left) != 0 {
-		t.Errorf("leftover files: %v", left)
-	}
-	if err := copySnapshot(t, from, to, nil); err != nil || to.Applied() != 9 {
-		t.Errorf("valid snapshot after damaged ones: %v, applied %d", err, to.Applied())
+
+	for name, damage := range tests {
+		t.Run(name, func(t *testing.T) {
+			to := newTestFSM(t, Options{})
+			to.fill(t)
+			before := digest(to.store.Store)
+
+			require.Error(t, copySnapshot(t, from, to, damage))
+
+			assert.EqualValues(t, 3, to.Applied())
+			assert.Equal(t, before, digest(to.store.Store))
+			assert.Empty(t, to.receivedFiles(t))
+
+			require.NoError(t, copySnapshot(t, from, to, nil), "a valid snapshot afterwards")
+			assert.EqualValues(t, 9, to.Applied())
+		})
 	}
 }
 
@@ -382,117 +368,101 @@ func TestInstallSnapshot(t *testing.T) {
 func TestEntryOfAnotherClusterStopsApplying(t *testing.T) {
 	entry := func(index uint64, cluster byte) *raft.Log {
 		b, err := (&record.Entry{Cluster: [16]byte{cluster}, Level: Level}).AppendBinary(nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return &raft.Log{Type: raft.LogCommand, Index: index, Term: 1, Data: b}
 	}
+
 	m := newTestFSM(t, Options{})
 	m.ApplyBatch([]*raft.Log{entry(1, 7), entry(2, 7)})
-	if m.Cluster() != [16]byte{7} || m.Applied() != 2 {
-		t.Fatalf("cluster %x, applied %d", m.Cluster(), m.Applied())
-	}
-	answer := m.Apply(entry(3, 8))
-	if err, ok := answer.(error); !ok || !errors.Is(err, ErrStopped) || !strings.Contains(err.Error(), "another cluster") {
-		t.Errorf("got %v", answer)
-	}
-	if m.Applied() != 2 || m.Cluster() != [16]byte{7} {
-		t.Errorf("applied %d, cluster %x", m.Applied(), m.Cluster())
-	}
+	require.Equal(t, [16]byte{7}, m.Cluster())
+	require.EqualValues(t, 2, m.Applied())
+
+	err, _ := m.Apply(entry(3, 8)).(error)
+
+	assert.ErrorIs(t, err, ErrStopped)
+	assert.ErrorContains(t, err, "another cluster")
+	assert.EqualValues(t, 2, m.Applied())
+	assert.Equal(t, [16]byte{7}, m.Cluster())
 }
 
 // Raft regards an unneeded snapshot as installed and may trim the log up to its index.
 func TestUnneededSnapshotIsInCheckpoint(t *testing.T) {
-	from := newTestFSM(t, Options{})
+	from := newSnapshotSource(t)
 	to := newTestFSM(t, Options{})
-	from.fill(t)
 	to.fill(t)
-	takeSnapshot(t, from, 3)
-	if to.Durable() != 0 {
-		t.Fatalf("durable %d before the snapshot, want 0", to.Durable())
-	}
-	if err := copySnapshot(t, from, to, nil); err != nil || to.Durable() < 3 {
-		t.Errorf("after an unneeded snapshot with index 3: durable %d, %v", to.Durable(), err)
-	}
+	require.Zero(t, to.Durable())
+
+	require.NoError(t, copySnapshot(t, from, to, nil))
+
+	assert.EqualValues(t, 3, to.Durable())
 }
 
 // When Raft recovers a cluster, it restores the node's own snapshot. This must not change anything.
 func TestRestoreOwnCheckpoint(t *testing.T) {
-	m := newTestFSM(t, Options{})
-	m.fill(t)
-	takeSnapshot(t, m, 3)
+	m := newSnapshotSource(t)
 	before := digest(m.store.Store)
 	_, body, err := m.Snapshots().Open(ownID)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer body.Close()
-	if err := m.Restore(body); err != nil || digest(m.store.Store) != before || m.Applied() != 3 {
-		t.Errorf("restore the own checkpoint: %v, applied %d", err, m.Applied())
-	}
-	if _, _, err := m.Snapshots().Open("../store"); err == nil {
-		t.Error("opened an ID that is a path")
-	}
+
+	require.NoError(t, m.Restore(body))
+
+	assert.Equal(t, before, digest(m.store.Store))
+	assert.EqualValues(t, 3, m.Applied())
+}
+
+func TestSnapshotIDCannotBeAPath(t *testing.T) {
+	m := newSnapshotSource(t)
+
+	_, _, err := m.Snapshots().Open("../store")
+
+	assert.Error(t, err)
 }
 
 func TestIncompleteSnapshotsAreRemoved(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a[b]*") // must not be interpreted as a pattern
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Mkdir(dir, 0o700))
 	leftover := filepath.Join(dir, receivedPrefix+"1-7.tmp")
-	if err := os.WriteFile(leftover, []byte("half"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(leftover, []byte("half"), 0o600))
+
 	newTestFSM(t, Options{Dir: dir})
-	if _, err := os.Stat(leftover); !os.IsNotExist(err) {
-		t.Errorf("an incomplete snapshot was not removed: %v", err)
-	}
+
+	assert.NoFileExists(t, leftover)
 }
 
 func TestSnapshotNeverOverwritesAForeignFile(t *testing.T) {
-	from := newTestFSM(t, Options{})
-	from.fill(t)
-	takeSnapshot(t, from, 3)
+	from := newSnapshotSource(t)
 	var kept []byte
 	to := newTestFSM(t, Options{Keep: func(path string, _ error) { kept, _ = os.ReadFile(path) }})
-	if err := errors.Join(os.Remove(to.store.Path), os.WriteFile(to.store.Path, []byte("foreign"), 0o600)); err != nil {
-		t.Fatal(err)
-	}
-	if err := copySnapshot(t, from, to, nil); err != nil || string(kept) != "foreign" {
-		t.Errorf("kept %q, %v", kept, err)
-	}
+	require.NoError(t, errors.Join(os.Remove(to.store.Path), os.WriteFile(to.store.Path, []byte("foreign"), 0o600)))
+
+	require.NoError(t, copySnapshot(t, from, to, nil))
+
+	assert.Equal(t, "foreign", string(kept))
 }
 
 // A snapshot that could not be installed is removed: the next attempt may use another name, and the
 // disk may be full.
 func TestFailedInstallLeavesNothing(t *testing.T) {
-	from := newTestFSM(t, Options{})
-	from.fill(t)
-	takeSnapshot(t, from, 3)
-	failed := 0
-	to := newTestFSM(t, Options{Failed: func(error) { failed++ }})
+	from := newSnapshotSource(t)
+	failures := 0
+	to := newTestFSM(t, Options{Failed: func(error) { failures++ }})
 	moved := to.store.Path + ".aside"
-	if err := errors.Join(os.Rename(to.store.Path, moved), os.Mkdir(to.store.Path, 0o700)); err != nil { // cannot be replaced by a file
-		t.Fatal(err)
-	}
-	if err := copySnapshot(t, from, to, nil); err == nil || to.Applied() != 0 {
-		t.Errorf("installed the snapshot: %v, applied %d", err, to.Applied())
-	}
-	leftovers, err := filepath.Glob(filepath.Join(to.dir, receivedPrefix+"*"))
-	if err != nil || len(leftovers) > 0 || failed != 1 {
-		t.Errorf("leftover files: %v, %v; reported %d failures", leftovers, err, failed)
-	}
+
+	// A directory cannot be replaced by a file.
+	require.NoError(t, errors.Join(os.Rename(to.store.Path, moved), os.Mkdir(to.store.Path, 0o700)))
+
+	require.Error(t, copySnapshot(t, from, to, nil))
+	assert.Zero(t, to.Applied())
+	assert.Empty(t, to.receivedFiles(t))
+	assert.Equal(t, 1, failures)
+
 	to.rewrite(store.ErrDamaged)
-	if failed != 2 {
-		t.Error("a failed rewrite was not reported")
-	}
-	if err := errors.Join(os.Remove(to.store.Path), os.Rename(moved, to.store.Path)); err != nil {
-		t.Fatal(err)
-	}
-	if err := copySnapshot(t, from, to, nil); err != nil || to.Applied() != 3 {
-		t.Errorf("after restoring the file: %v, applied %d", err, to.Applied())
-	}
+	assert.Equal(t, 2, failures, "a failed rewrite was not reported")
+
+	require.NoError(t, errors.Join(os.Remove(to.store.Path), os.Rename(moved, to.store.Path)))
+	require.NoError(t, copySnapshot(t, from, to, nil))
+	assert.EqualValues(t, 3, to.Applied(), "after restoring the file")
 }
 
 // waitDurable waits until a checkpoint includes index.
@@ -500,6 +470,7 @@ func waitDurable(t *testing.T, m *testFSM, index uint64) {
 	t.Helper()
 	deadline := time.NewTimer(patience)
 	defer deadline.Stop()
+
 	for m.Durable() < index {
 		m.writtenMu.Lock()
 		next := m.written
@@ -507,6 +478,7 @@ func waitDurable(t *testing.T, m *testFSM, index uint64) {
 		if m.Durable() >= index {
 			return
 		}
+
 		select {
 		case <-next:
 		case <-deadline.C:
@@ -521,66 +493,57 @@ func TestCheckpointSchedule(t *testing.T) {
 		m.fill(t)
 		waitDurable(t, m, 3)
 	})
+
 	t.Run("after FoldChanges", func(t *testing.T) {
 		m := newTestFSM(t, Options{FoldChanges: 1})
 		m.fill(t)
 		waitDurable(t, m, 3)
 	})
+
 	t.Run("FoldAge after another checkpoint", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			m := newTestFSM(t, Options{FoldAge: 3 * time.Second})
 			m.ApplyBatch([]*raft.Log{configuration(1, "a"), command(t, 2, Level, createZone())})
 			<-time.After(2 * time.Second)
-			if err := m.Checkpoint(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, m.Checkpoint())
+
 			m.ApplyBatch([]*raft.Log{command(t, 3, Level, zoneOps(t))})
 			start := time.Now()
 			waitDurable(t, m, 3)
-			if waited := time.Since(start); waited != 3*time.Second {
-				t.Errorf("the next checkpoint followed after %v", waited)
-			}
+			assert.Equal(t, 3*time.Second, time.Since(start))
 		})
 	})
+
 	t.Run("when closing", func(t *testing.T) {
 		m := newTestFSM(t, Options{})
 		m.fill(t)
-		if m.Durable() != 0 {
-			t.Errorf("durable %d before the first checkpoint", m.Durable())
-		}
-		if err := m.Close(); err != nil || m.Durable() != 3 {
-			t.Errorf("close: %v, durable %d", err, m.Durable())
-		}
+		assert.Zero(t, m.Durable(), "before the first checkpoint")
+
+		require.NoError(t, m.Close())
+		assert.EqualValues(t, 3, m.Durable())
 	})
+
 	t.Run("failed checkpoints are reported and retried", func(t *testing.T) {
 		st := storetest.NewAt(t, record.Level1) // without entries; those of the test state their level
 		f, err := New(st.Store, Options{Dir: filepath.Dir(st.Path), FoldAge: time.Hour})
-		if err != nil {
-			t.Fatal(err)
-		}
-		m := &testFSM{f, st, ""}
+		require.NoError(t, err)
+		m := &testFSM{FSM: f, store: st, dir: ""}
 		m.fill(t)
+
 		moved := st.Path + ".away"
-		if err := os.Rename(st.Path, moved); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Mkdir(st.Path, 0o700); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Rename(st.Path, moved))
+		require.NoError(t, os.Mkdir(st.Path, 0o700))
+
 		// The open file remains writable, but a store that reopens its path finds a directory.
 		writeErr := f.Checkpoint()
-		if err := os.Remove(st.Path); err != nil {
-			t.Fatal(err)
+		require.NoError(t, os.Remove(st.Path))
+		require.NoError(t, os.Rename(moved, st.Path))
+		if writeErr != nil {
+			assert.Contains(t, f.Stats().FoldError, writeErr.Error())
 		}
-		if err := os.Rename(moved, st.Path); err != nil {
-			t.Fatal(err)
-		}
-		if writeErr != nil && !strings.Contains(f.Stats().FoldError, writeErr.Error()) {
-			t.Errorf("the statistics contain %q, but the checkpoint returned %v", f.Stats().FoldError, writeErr)
-		}
-		if err := f.Close(); err != nil || f.Durable() != 3 {
-			t.Errorf("after restoring the file: %v, durable %d", err, f.Durable())
-		}
+
+		require.NoError(t, f.Close())
+		assert.EqualValues(t, 3, f.Durable(), "after restoring the file")
 	})
 }
 
@@ -591,38 +554,36 @@ func TestApplyingContinuesOnFullDisk(t *testing.T) {
 	failed := errors.New("no space left on device")
 	m.writeMu.Lock() // a checkpoint is in progress
 	m.writeErr.Store(&failed)
-	const each = 5000
+	const changesPerEntry = 5000
 	applied := make(chan struct{})
+
 	go func() {
 		defer close(applied)
-		for index := range uint64(maxUnwritten/each + 2) {
+		for index := range uint64(maxUnwritten/changesPerEntry + 2) {
 			e := record.Entry{Time: 1, Level: 1}
-			for i := range each {
+			for i := range changesPerEntry {
 				c := record.Change{
-					Ops: []record.Op{{Kind: record.OpSetting, Type: 1000, Data: [][]byte{{byte(i), byte(i >> 8), byte(index)}}}},
+					Ops: []record.Op{record.SetSettingOp(1000, []byte{byte(i), byte(i >> 8), byte(index)})},
 				}
 				b, err := c.AppendBinary(nil)
-				if err != nil {
-					t.Error(err)
-				}
+				assert.NoError(t, err)
 				e.Changes = append(e.Changes, b)
 			}
+
 			data, err := e.AppendBinary(nil)
-			if err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, err)
 			m.ApplyBatch([]*raft.Log{{Index: index + 1, Term: 1, Type: raft.LogCommand, Data: data}})
 		}
 	}()
+
 	select {
 	case <-applied:
 	case <-time.After(patience):
 		t.Error("applying entries is blocked")
 	}
+
 	dirty := m.FSM.store.Dirty()
 	m.writeMu.Unlock()
 	<-applied
-	if dirty <= maxUnwritten {
-		t.Errorf("only %d changes since the last checkpoint", dirty)
-	}
+	assert.Greater(t, dirty, maxUnwritten)
 }

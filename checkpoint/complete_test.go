@@ -7,10 +7,11 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/checkpoint"
 	"github.com/eider-dns/eider/cluster/clustertest"
@@ -36,6 +37,7 @@ func (n *signingNode) complete(changes [][]byte, now int64) (int, [][]byte, erro
 	case i > 0:
 		changes = changes[:i]
 	}
+
 	p, err := n.store.PreviewEntry(changes, now)
 	if err != nil {
 		return 0, nil, err
@@ -46,29 +48,33 @@ func (n *signingNode) complete(changes [][]byte, now int64) (int, [][]byte, erro
 		}
 		return 0, nil, errors.New("no key")
 	}
-	var more [][]byte
+
+	var signatures [][]byte
 	for _, c := range storetest.Sign(p) {
 		b, err := c.AppendBinary(nil)
 		if err != nil {
 			return 0, nil, err
 		}
-		more = append(more, b)
+		signatures = append(signatures, b)
 	}
-	return p.Changes, more, nil
+
+	return p.Changes, signatures, nil
 }
 
 func newSigningNode(dir string) (clustertest.Machine, error) {
 	s, err := store.Open(filepath.Join(dir, "store.db"), store.Options{NoSync: true})
-	if err == nil {
-		err = s.Load(context.Background())
-	}
 	if err != nil {
 		return clustertest.Machine{}, err
 	}
+	if err := s.Load(context.Background()); err != nil {
+		return clustertest.Machine{}, err
+	}
+
 	fsm, err := checkpoint.New(s, checkpoint.Options{Dir: dir})
 	if err != nil {
 		return clustertest.Machine{}, err
 	}
+
 	n := &signingNode{FSM: fsm, store: s}
 	fsm.CompleteBy(n.complete)
 	return clustertest.Machine{
@@ -84,78 +90,75 @@ func newSigningNode(dir string) (clustertest.Machine, error) {
 func TestSignaturesAreAddedToEntries(t *testing.T) {
 	t.Parallel()
 	c := clustertest.Start(t, clustertest.Options{Factory: newSigningNode})
-	at := func(i int) *signingNode { return c.Machine(i).StateMachine.(*signingNode) }
+	machine := func(i int) *signingNode { return c.Machine(i).StateMachine.(*signingNode) }
 	propose := func(node int, ops ...record.Op) record.Result {
 		ctx, cancel := context.WithTimeout(t.Context(), clustertest.Patience)
 		defer cancel()
 		results, err := c.Node(node).Propose(ctx, []record.Change{{Ops: ops}})
-		if err != nil {
-			t.Errorf("node %d: %v", node, err)
+		if !assert.NoError(t, err, "node %d", node) {
 			return record.Result{}
 		}
 		return results[0]
 	}
+
 	c.Until("the feature level supports signing", func() error {
-		if level := at(0).Setting(record.SettingLevel); !slices.Equal(level, []byte{0, checkpoint.Level}) {
+		if level := machine(0).Setting(record.SettingLevel); !slices.Equal(level, []byte{0, checkpoint.Level}) {
 			return fmt.Errorf("it is %v", level)
 		}
 		return nil
 	})
+
 	for _, zone := range []string{"signed.test.", "plain.test."} {
 		soa := storetest.RData(record.TypeSOA, "ns.%[1]s admin.%[1]s 0 0 0 0 0", zone)
-		propose(0, record.Op{
-			Kind:  record.OpZoneCreate,
-			Owner: record.MustName(zone),
-			TTL:   60,
-			Data:  [][]byte{soa, []byte(record.MustName("ns.test."))},
-		})
+		ns := storetest.RData(record.TypeNS, "ns.test.")
+		propose(0, record.CreateZoneOp(record.MustName(zone), 60, [][]byte{soa, ns}))
 	}
-	propose(1, record.Op{
-		Kind:  record.OpZoneSetting,
-		Owner: record.MustName("signed.test."),
-		Type:  record.ZoneDNSSEC,
-		Data:  [][]byte{[]byte("on")},
-	})
+
+	propose(1, record.SetZoneSettingOp(record.MustName("signed.test."), record.ZoneDNSSEC, []byte("on")))
+
+	// Six callers for each zone write through all nodes, while another change is refused.
 	add := func(owner string) record.Op {
-		return record.Op{Kind: record.OpAdd, Owner: record.MustName(owner), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}}
+		return record.AddOp("", record.MustName(owner), record.TypeA, 60, []byte{192, 0, 2, 1})
 	}
-	const each = 20
-	var all sync.WaitGroup
+	const addsPerCaller = 20
+	var callers sync.WaitGroup
+
 	for caller := range 12 {
-		all.Go(func() {
+		callers.Go(func() {
 			zone := []string{"signed.test.", "plain.test."}[caller/3%2]
-			for i := range each {
-				if r := propose(caller%3, add(fmt.Sprintf("n%d-%d.%s", caller, i, zone))); r.Status != record.OK {
-					t.Errorf("the change has the status %v (%s), want OK", r.Status, r.Reason)
-				}
+			for i := range addsPerCaller {
+				assert.Equal(t, record.OK, propose(caller%3, add(fmt.Sprintf("n%d-%d.%s", caller, i, zone))).Status)
 			}
 		})
 	}
-	if r := propose(2, add("bad.signed.test.")); r.Status != record.Refused || !strings.Contains(r.Reason, "invalid name") {
-		t.Errorf(`the change with an invalid name has the status %v (%s), want Refused with "invalid name"`, r.Status, r.Reason)
-	}
-	all.Wait()
+
+	refused := propose(2, add("bad.signed.test."))
+	assert.Equal(t, record.Refused, refused.Status)
+	assert.Contains(t, refused.Reason, "invalid name")
+	callers.Wait()
+
+	// The next leader signs, too.
 	leader := c.WaitLeader()
 	c.Kill(leader)
 	propose((leader+1)%3, add("late.signed.test."))
 	c.Restart(leader)
 	c.WaitEqual()
+
+	wantNames := map[string]int{"signed.test.": 6*addsPerCaller + 1, "plain.test.": 6 * addsPerCaller}
 	for i := range 3 {
-		v := at(i).store.View()
+		v := machine(i).store.View()
 		defer v.Close()
+
 		for z := range v.Zones() {
-			if err := storetest.CheckSigned(v, z); err != nil {
-				t.Errorf("node %d: %v", i, err)
-			}
+			assert.NoError(t, storetest.CheckSigned(v, z), "node %d", i)
+
 			names := 0
 			for set := range v.RRsets(z.ID, "") {
 				if set.Type == record.TypeA {
 					names++
 				}
 			}
-			if names < 6*each || names > 6*each+1 {
-				t.Errorf("node %d: %d names of %v, want %d", i, names, z.Apex, 6*each)
-			}
+			assert.Equal(t, wantNames[z.Apex.String()], names, "%v on node %d", z.Apex, i)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -9,70 +10,74 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/disk/disktest"
 	"github.com/eider-dns/eider/store/storetest"
 )
+
+// newFSMOnDisk returns a state machine whose files are on disk.
+func newFSMOnDisk(t *testing.T, disk *disktest.Disk) *testFSM {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "store.db")
+	st, err := store.Open(path, store.Options{NoSync: true, Disk: disk})
+	require.NoError(t, err)
+	t.Cleanup(func() { st.Close() })
+	require.NoError(t, st.Load(t.Context()))
+
+	f, err := New(st, Options{Dir: filepath.Dir(path), FoldAge: time.Hour, Disk: disk})
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, f.Close()) })
+
+	return &testFSM{FSM: f, store: &storetest.Store{Store: st, Path: path}, dir: filepath.Dir(path)}
+}
 
 // If any call to the disk fails while a checkpoint is transferred to another node and installed,
 // the operation returns an error. The receiving node then has either its previous state or the new
 // one, and the next attempt succeeds.
 func TestDiskErrorsDuringInstall(t *testing.T) {
 	t.Parallel()
-	d := new(disktest.Disk)
-	onDisk := func() *testFSM {
-		path := filepath.Join(t.TempDir(), "store.db")
-		st, err := store.Open(path, store.Options{NoSync: true, Disk: d})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { st.Close() })
-		if err := st.Load(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		f, err := New(st, Options{Dir: filepath.Dir(path), FoldAge: time.Hour, Disk: d})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() {
-			if err := f.Close(); err != nil {
-				t.Errorf("close: %v", err)
-			}
-		})
-		return &testFSM{f, &storetest.Store{Store: st, Path: path}, filepath.Dir(path)}
-	}
-	from := onDisk()
+	disk := new(disktest.Disk)
+	from := newFSMOnDisk(t, disk)
 	from.fill(t)
 	takeSnapshot(t, from, 3)
-	for n, failed := 1, "some"; failed != ""; n++ {
-		to := onDisk()
+
+	for n, failedCall := 1, "some"; failedCall != ""; n++ {
+		to := newFSMOnDisk(t, disk)
 		before := digest(to.store.Store)
-		d.Arm(n, false)
+
+		disk.Arm(n, false)
 		err := send(from, to)
-		failed = d.Disarm()
-		if (err != nil && !strings.Contains(err.Error(), disktest.ErrFault.Error())) || (err != nil && failed == "") {
-			t.Errorf("call %d, %s: got %v", n, failed, err)
+		failedCall = disk.Disarm()
+
+		fault := fmt.Sprintf("call %d: %s", n, failedCall)
+		if err != nil {
+			assert.ErrorContains(t, err, disktest.ErrFault.Error(), fault)
+			assert.NotEmpty(t, failedCall, "an error without a fault")
 		}
-		want := before
-		applied := uint64(0)
-		if to.Applied() != 0 {
-			want = digest(from.store.Store)
-			applied = 3
+		if to.Applied() == 0 {
+			assert.Error(t, err, fault)
+			assert.Equal(t, before, digest(to.store.Store), fault)
+		} else {
+			assert.EqualValues(t, 3, to.Applied(), fault)
+			assert.Equal(t, digest(from.store.Store), digest(to.store.Store), fault)
 		}
-		if digest(to.store.Store) != want || to.Applied() != applied || (err == nil && applied == 0) {
-			t.Errorf("call %d, %s: neither the old nor the new state: applied %d, %v", n, failed, to.Applied(), err)
-		}
-		err = send(from, to)
-		if err != nil || to.Applied() != 3 || to.Durable() != 3 || digest(to.store.Store) != digest(from.store.Store) {
-			t.Errorf("call %d, %s: next attempt: applied %d, durable %d: %v", n, failed, to.Applied(), to.Durable(), err)
-		}
-		if name, ok := strings.CutPrefix(failed, "remove "); ok { // removed at the next start
+
+		// The next attempt succeeds.
+		require.NoError(t, send(from, to), fault)
+		assert.EqualValues(t, 3, to.Applied(), fault)
+		assert.EqualValues(t, 3, to.Durable(), fault)
+		assert.Equal(t, digest(from.store.Store), digest(to.store.Store), fault)
+
+		// Only the files of the stores remain.
+		if name, ok := strings.CutPrefix(failedCall, "remove "); ok { // removed at the next start
 			_ = os.Remove(name)
 		}
 		for _, m := range []*testFSM{from, to} {
-			if left, _ := filepath.Glob(filepath.Join(m.dir, "*")); len(left) != 1 {
-				t.Errorf("call %d, %s: leftover files: %v", n, failed, left)
-			}
+			files, _ := filepath.Glob(filepath.Join(m.dir, "*"))
+			assert.Len(t, files, 1, fault)
 		}
 	}
 }
@@ -84,6 +89,7 @@ func send(from, to *testFSM) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, body.Close()) }()
+
 	sink, err := to.Snapshots().Create(1, meta.Index, meta.Term, meta.Configuration, meta.ConfigurationIndex, nil)
 	if err != nil {
 		return err
@@ -94,6 +100,7 @@ func send(from, to *testFSM) (err error) {
 	if err := sink.Close(); err != nil {
 		return err
 	}
+
 	_, received, err := to.Snapshots().Open(sink.ID())
 	if err != nil {
 		return err

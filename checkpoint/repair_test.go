@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
@@ -25,6 +25,7 @@ func (m *testFSM) flipBit(t *testing.T, inTree, inIndex bool) {
 	entry, _ := state.Names.Find(zone.ID, key)
 	indexed, _ := entry.Get(record.TypeA)
 	stored := names.SetIn(state.Root, zone.ID, key, record.TypeA)
+
 	if inTree {
 		stored[len(stored)-1] ^= 2
 	}
@@ -36,15 +37,8 @@ func (m *testFSM) flipBit(t *testing.T, inTree, inIndex bool) {
 func checksum(t *testing.T, state record.FrozenState) (sum uint64, isDamaged bool) {
 	t.Helper()
 	sum, isDamaged, err := state.Checksum(t.Context())
-	must(t, err)
+	require.NoError(t, err)
 	return sum, isDamaged
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // additions returns entries that each add a name.
@@ -56,76 +50,85 @@ func additions(t *testing.T, first, last uint64) (logs []*raft.Log) {
 }
 
 func TestNodeFindsDamageInItsOwnMemory(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		where           string
 		inTree, inIndex bool
 		isRewritten     bool
 	}{
-		{"nowhere", false, false, false},
-		{"nowhere, and a new file", false, false, true},
-		{"tree", true, false, false},
-		{"index", false, true, false},
-		{"both", true, true, false},
-		{"both, and a new file", true, true, true},
-	} {
-		m := newTestFSM(t, Options{})
-		m.fill(t)
-		must(t, m.Checkpoint())
-		m.flipBit(t, tt.inTree, tt.inIndex)
-		if tt.isRewritten && !m.rewrite(errors.New("test")) {
-			t.Fatal("the rewrite failed")
-		}
-		sum, isDamaged := checksum(t, m.store.Freeze())
-		if isDamaged != (tt.inTree || tt.inIndex) || (!isDamaged && sum != m.store.Durable().Sum) {
-			t.Errorf("%s: damaged: %v, sum %x, that of the file %x", tt.where, isDamaged, sum, m.store.Durable().Sum)
-		}
-		_, snapshot, err := m.Snapshots().Open(ownID)
-		if (err != nil) != isDamaged {
-			t.Errorf("%s: opening a snapshot: %v", tt.where, err)
-		}
-		if err == nil {
-			must(t, snapshot.Close())
-		}
+		{where: "nowhere", inTree: false},
+		{where: "nowhere, and a new file", inTree: false, isRewritten: true},
+		{where: "tree", inTree: true},
+		{where: "index", inTree: false, inIndex: true},
+		{where: "both", inTree: true, inIndex: true},
+		{where: "both, and a new file", inTree: true, inIndex: true, isRewritten: true},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.where, func(t *testing.T) {
+			m := newTestFSM(t, Options{})
+			m.fill(t)
+			require.NoError(t, m.Checkpoint())
+			m.flipBit(t, tt.inTree, tt.inIndex)
+			if tt.isRewritten {
+				require.True(t, m.rewrite(errors.New("test")), "the rewrite failed")
+			}
+
+			sum, isDamaged := checksum(t, m.store.Freeze())
+			assert.Equal(t, tt.inTree || tt.inIndex, isDamaged)
+
+			_, snapshot, err := m.Snapshots().Open(ownID)
+			if isDamaged {
+				assert.Error(t, err, "damaged data is offered as a snapshot")
+				return
+			}
+			require.NoError(t, err)
+			assert.NoError(t, snapshot.Close())
+			assert.Equal(t, m.store.Durable().Sum, sum)
+		})
 	}
 }
 
 func TestDamageThatReachedTheFileOutlastsARestart(t *testing.T) {
 	m := newTestFSM(t, Options{})
 	m.fill(t)
-	must(t, m.Checkpoint())
+	require.NoError(t, m.Checkpoint())
 	m.flipBit(t, true, true)
 	m.ApplyBatch([]*raft.Log{command(t, 4, Level, storetest.Add(t, "a.zone.test. 60 A 192.0.2.9"))})
-	if _, isDamaged := checksum(t, m.store.Freeze()); !isDamaged {
-		t.Error("a later change of the RRset hides the damage")
-	}
-	must(t, m.Close())
-	must(t, m.verifyFile())
-	content, err := os.ReadFile(m.store.Path)
-	must(t, errors.Join(err, os.WriteFile(m.store.Path+".copy", content, 0o600)))
 
+	_, isDamaged := checksum(t, m.store.Freeze())
+	assert.True(t, isDamaged, "a later change of the RRset hides the damage")
+
+	require.NoError(t, m.Close())
+	require.NoError(t, m.verifyFile())
+	content, err := os.ReadFile(m.store.Path)
+	require.NoError(t, errors.Join(err, os.WriteFile(m.store.Path+".copy", content, 0o600)))
+
+	// The node restarts.
 	reopened := storetest.Reopen(t, m.store.Path+".copy")
 	restarted, err := New(reopened, Options{Dir: m.dir})
-	must(t, err)
+	require.NoError(t, err)
 	defer restarted.Close()
-	_, isDamaged := checksum(t, reopened.Freeze())
-	isInDoubt, mark := restarted.DataInDoubt()
-	if !isDamaged || !isInDoubt || mark == "" {
-		t.Fatalf("after a restart, damaged: %v, in doubt: %v, mark %q", isDamaged, isInDoubt, mark)
-	}
 
+	_, isDamaged = checksum(t, reopened.Freeze())
+	isInDoubt, mark := restarted.DataInDoubt()
+	assert.True(t, isDamaged)
+	assert.True(t, isInDoubt)
+	require.NotEmpty(t, mark)
+
+	// Only a repair ends the doubt.
 	source := newTestFSM(t, Options{})
 	source.fill(t)
 	source.ApplyBatch([]*raft.Log{command(t, 4, Level, storetest.Add(t, "a.zone.test. 60 A 192.0.2.9"))})
 	state := source.store.Freeze()
 	sum, _ := checksum(t, state)
 	exported, err := state.Export()
-	must(t, err)
+	require.NoError(t, err)
 	defer exported.Close()
-	must(t, restarted.Repair(t.Context(), exported, sum, raft.NewInmemStore(), func(string) error { return nil }))
+
+	require.NoError(t, restarted.Repair(t.Context(), exported, sum, raft.NewInmemStore(), func(string) error { return nil }))
 	isInDoubt, _ = restarted.DataInDoubt()
-	if _, err := os.Lstat(mark); isInDoubt || err == nil {
-		t.Errorf("after a repair, in doubt: %v, mark: %v", isInDoubt, err)
-	}
+	assert.False(t, isInDoubt)
+	assert.NoFileExists(t, mark)
 }
 
 func TestStateAtAnIndexDoesNotDependOnBatches(t *testing.T) {
@@ -134,49 +137,54 @@ func TestStateAtAnIndexDoesNotDependOnBatches(t *testing.T) {
 	exact.fill(t)
 	batched.fill(t)
 	exact.ApplyBatch(additions(t, 4, 7))
-	if from, _, err := exact.RecordStates(t.Context(), 5); err != nil || from != 7 {
-		t.Fatalf("a node at 7 can be compared from %d on: %v", from, err)
-	}
-	if from, _, err := batched.RecordStates(t.Context(), 5); err != nil || from != 5 {
-		t.Fatalf("a node at 3 can be compared from %d on: %v", from, err)
-	}
-	if answers := batched.ApplyBatch(additions(t, 4, 12)); len(answers) != 9 || answers[8] == nil {
-		t.Fatalf("results of a recorded batch: %v", answers)
-	}
+
+	from, _, err := exact.RecordStates(t.Context(), 5)
+	require.NoError(t, err)
+	require.EqualValues(t, 7, from)
+
+	from, _, err = batched.RecordStates(t.Context(), 5)
+	require.NoError(t, err)
+	require.EqualValues(t, 5, from)
+
+	results := batched.ApplyBatch(additions(t, 4, 12))
+	require.Len(t, results, 9, "results of a recorded batch")
+	require.NotNil(t, results[8])
+
 	var sums []uint64
 	for _, m := range []*testFSM{exact, batched} {
 		state, err := m.TakeState(t.Context(), 7)
-		must(t, err)
+		require.NoError(t, err)
 		sum, isDamaged := checksum(t, state)
-		if isDamaged {
-			t.Error("a state without a checkpoint counts as damaged")
-		}
+		assert.False(t, isDamaged, "a state without a checkpoint counts as damaged")
 		sums = append(sums, sum)
 	}
-	if latest, _ := checksum(t, batched.store.Freeze()); sums[0] != sums[1] || latest == sums[1] {
-		t.Errorf("sums at 7: %x, at 12: %x", sums, latest)
-	}
-	if _, err := batched.TakeState(t.Context(), 8); err == nil {
-		t.Error("the recording has not ended")
-	}
+
+	latest, _ := checksum(t, batched.store.Freeze())
+	assert.Equal(t, sums[0], sums[1], "the states at index 7")
+	assert.NotEqual(t, latest, sums[1])
+
+	_, err = batched.TakeState(t.Context(), 8)
+	assert.Error(t, err, "the recording has not ended")
 }
 
 func TestRepairEndsAtTheOwnIndexOrChangesNothing(t *testing.T) {
 	later := append(additions(t, 4, 99), &raft.Log{Type: raft.LogNoop, Index: 100, Term: 1}, configuration(101, "a", "b"))
 	removal := storetest.Add(t, "a.zone.test. 60 A 192.0.2.1") // the damaged node lacks it
-	for _, tt := range []struct {
-		rule, want  string
-		sumError    uint64
-		logFrom     int
-		last        []record.Op
-		keepFailure error
+	tests := []struct {
+		rule, wantErr string
+		sumError      uint64
+		logFrom       int
+		last          []record.Op
+		keepFailure   error
 	}{
 		{rule: "later entries are applied"},
-		{rule: "not the data of the majority", sumError: 1, want: "differs from that of the majority"},
-		{rule: "the log was trimmed", logFrom: 1, want: "read log entry 4"},
-		{rule: "the damage has affected a result", last: removal, want: "other results"},
-		{rule: "the old store cannot be saved", keepFailure: errors.New("no space"), want: "no space"},
-	} {
+		{rule: "not the data of the majority", sumError: 1, wantErr: "differs from that of the majority"},
+		{rule: "the log was trimmed", logFrom: 1, wantErr: "read log entry 4"},
+		{rule: "the damage has affected a result", last: removal, wantErr: "other results"},
+		{rule: "the old store cannot be saved", keepFailure: errors.New("no space"), wantErr: "no space"},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			source := newTestFSM(t, Options{})
 			damaged := newTestFSM(t, Options{})
@@ -186,16 +194,19 @@ func TestRepairEndsAtTheOwnIndexOrChangesNothing(t *testing.T) {
 			state := source.store.Freeze()
 			sum, _ := checksum(t, state)
 			exported, err := state.Export()
-			must(t, err)
+			require.NoError(t, err)
 			defer exported.Close()
+
 			entries := later[:len(later):len(later)]
 			if tt.last != nil {
 				entries = append(entries, command(t, 102, Level, tt.last))
 			}
+
 			source.ApplyBatch(entries)
 			damaged.ApplyBatch(entries)
 			logs := raft.NewInmemStore()
-			must(t, logs.StoreLogs(entries[tt.logFrom:]))
+			require.NoError(t, logs.StoreLogs(entries[tt.logFrom:]))
+
 			want := digest(damaged.store.Store)
 			kept := ""
 
@@ -203,21 +214,20 @@ func TestRepairEndsAtTheOwnIndexOrChangesNothing(t *testing.T) {
 				kept = path
 				return tt.keepFailure
 			})
-			if tt.want == "" {
-				must(t, err)
+
+			if tt.wantErr == "" {
+				require.NoError(t, err)
 				want = digest(source.store.Store)
-				if kept != damaged.store.Path || damaged.Durable() != 101 || damaged.store.Durable().ConfigIndex != 101 {
-					t.Errorf("kept %q; checkpoint: %+v", kept, damaged.store.Durable())
-				}
-			} else if err == nil || !strings.Contains(err.Error(), tt.want) {
-				t.Errorf("got %v, want %q", err, tt.want)
+				assert.Equal(t, damaged.store.Path, kept)
+				assert.EqualValues(t, 101, damaged.Durable())
+				assert.EqualValues(t, 101, damaged.store.Durable().ConfigIndex)
+			} else {
+				assert.ErrorContains(t, err, tt.wantErr)
 			}
-			if digest(damaged.store.Store) != want || damaged.Applied() != source.Applied() {
-				t.Errorf("wrong state at index %d", damaged.Applied())
-			}
-			if left, _ := filepath.Glob(filepath.Join(damaged.dir, receivedPrefix+"*")); len(left) > 0 {
-				t.Errorf("files remain: %v", left)
-			}
+
+			assert.Equal(t, want, digest(damaged.store.Store))
+			assert.Equal(t, source.Applied(), damaged.Applied())
+			assert.Empty(t, damaged.receivedFiles(t))
 		})
 	}
 }
