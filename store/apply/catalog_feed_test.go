@@ -4,12 +4,14 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
 
 func ruleOp(slot record.Setting, text string) record.Op {
-	return record.Op{Kind: record.OpSetting, Type: record.SettingRules + slot, Data: [][]byte{[]byte(text)}}
+	return record.SetSettingOp(record.SettingRules+slot, []byte(text))
 }
 
 const closingRule = `{"zone":"a.test.","prefixes":["192.0.2.0/24"],"allow":["query"]}`
@@ -19,16 +21,12 @@ func newFedStore(t *testing.T) *storetest.Store {
 	t.Helper()
 	s := storetest.New(t)
 	s.Must(newZone(t, record.OpZoneCreate, "other.test.", 1), zoneSet("other.test.", record.ZoneCatalog, "producer"))
-	applyFed(s, newZone(t, record.OpZoneCreate, "all.test.", 1), zoneSet("all.test.", record.ZoneCatalog, "producer"),
+
+	applyChange(s, newZone(t, record.OpZoneCreate, "all.test.", 1), zoneSet("all.test.", record.ZoneCatalog, "producer"),
 		zoneSet("all.test.", record.ZoneFeed, "all-zones"),
 		zoneSet("all.test.", record.ZoneNotify, `{"targets":[{"addr":"192.0.2.7:53"}]}`),
 		ruleOp(0, `{"zone":"all.test.","key":"k.","allow":["transfer"],"members":true}`))
 	return s
-}
-
-// applyFed applies ops as one change.
-func applyFed(s *storetest.Store, ops ...record.Op) record.Result {
-	return s.Apply(record.Change{Ops: ops})[0]
 }
 
 func isFed(s *storetest.Store, apex string) bool {
@@ -38,50 +36,71 @@ func isFed(s *storetest.Store, apex string) bool {
 }
 
 func TestNewZonesJoinTheCatalogOfAllZones(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule  string
 		with  []record.Op
 		joins bool
 	}{
-		{"a plain zone", nil, true},
-		{"a secondary zone", []record.Op{zoneSet("a.test.", record.ZoneSecondary, `{"primaries":["192.0.2.8"]}`)}, true},
-		{"one that follows the secondary", []record.Op{zoneSet("a.test.", record.ZoneSecondary, `{"primaries":["192.0.2.7%k"]}`)}, false},
-		{"a rule for queries", []record.Op{ruleOp(1, closingRule)}, false},
-		{"feed=off", []record.Op{zoneSet("a.test.", record.ZoneFeed, "off")}, false},
-		{"an empty member=", []record.Op{member("a.test.", "", "")}, false},
-		{"another catalog", []record.Op{member("a.test.", "other.test.", "")}, false},
-		{"a catalog", []record.Op{zoneSet("a.test.", record.ZoneCatalog, "producer")}, false},
-	} {
+		{rule: "a plain zone", with: nil, joins: true},
+		{rule: "a secondary zone", with: []record.Op{zoneSet("a.test.", record.ZoneSecondary, `{"primaries":["192.0.2.8"]}`)}, joins: true},
+		{
+			rule:  "one that follows the secondary",
+			with:  []record.Op{zoneSet("a.test.", record.ZoneSecondary, `{"primaries":["192.0.2.7%k"]}`)},
+			joins: false,
+		},
+		{rule: "a rule for queries", with: []record.Op{ruleOp(1, closingRule)}, joins: false},
+		{rule: "feed=off", with: []record.Op{zoneSet("a.test.", record.ZoneFeed, "off")}, joins: false},
+		{rule: "an empty member=", with: []record.Op{member("a.test.", "", "")}, joins: false},
+		{rule: "another catalog", with: []record.Op{member("a.test.", "other.test.", "")}, joins: false},
+		{rule: "a catalog", with: []record.Op{zoneSet("a.test.", record.ZoneCatalog, "producer")}, joins: false},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := newFedStore(t)
-			res := applyFed(s, append([]record.Op{newZone(t, record.OpZoneCreate, "a.test.", 1)}, tt.with...)...)
-			if res.Status != record.OK || isFed(s, "a.test.") != tt.joins {
-				t.Errorf("got %v (%s), member: %v, want %v", res.Status, res.Reason, isFed(s, "a.test."), tt.joins)
-			}
+
+			res := applyChange(s, append([]record.Op{newZone(t, record.OpZoneCreate, "a.test.", 1)}, tt.with...)...)
+
+			assert.Equal(t, record.OK, res.Status, res.Reason)
+			assert.Equal(t, tt.joins, isFed(s, "a.test."))
 		})
 	}
 }
 
 func TestPublishedZonesAreNotClosed(t *testing.T) {
 	closing := ruleOp(1, closingRule)
-	for _, tt := range []struct {
+	tests := []struct {
 		rule     string
 		ops      []record.Op
 		want     record.Status
 		isMember bool
 	}{
-		{"a rule for queries", []record.Op{closing}, record.Refused, true},
-		{"the role of a catalog", []record.Op{zoneSet("a.test.", record.ZoneCatalog, "producer")}, record.Refused, true},
-		{"a forced rule does not withdraw the zone", []record.Op{closing, record.Overrule()}, record.OK, true},
-		{"after member=", []record.Op{member("a.test.", "", ""), closing}, record.OK, false},
-		{"a second catalog of all zones", []record.Op{zoneSet("other.test.", record.ZoneFeed, "all-zones")}, record.Refused, true},
-	} {
+		{rule: "a rule for queries", ops: []record.Op{closing}, want: record.Refused, isMember: true},
+		{
+			rule:     "the role of a catalog",
+			ops:      []record.Op{zoneSet("a.test.", record.ZoneCatalog, "producer")},
+			want:     record.Refused,
+			isMember: true,
+		},
+		{rule: "a forced rule does not withdraw the zone", ops: []record.Op{closing, record.Overrule()}, want: record.OK, isMember: true},
+		{rule: "after member=", ops: []record.Op{member("a.test.", "", ""), closing}, want: record.OK},
+		{
+			rule:     "a second catalog of all zones",
+			ops:      []record.Op{zoneSet("other.test.", record.ZoneFeed, "all-zones")},
+			want:     record.Refused,
+			isMember: true,
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := newFedStore(t)
-			applyFed(s, newZone(t, record.OpZoneCreate, "a.test.", 1))
-			if res := applyFed(s, tt.ops...); res.Status != tt.want || isFed(s, "a.test.") != tt.isMember {
-				t.Errorf("got %v (%s), member: %v", res.Status, res.Reason, isFed(s, "a.test."))
-			}
+			applyChange(s, newZone(t, record.OpZoneCreate, "a.test.", 1))
+
+			res := applyChange(s, tt.ops...)
+
+			assert.Equal(t, tt.want, res.Status, res.Reason)
+			assert.Equal(t, tt.isMember, isFed(s, "a.test."))
 		})
 	}
 }
@@ -89,56 +108,61 @@ func TestPublishedZonesAreNotClosed(t *testing.T) {
 func TestUndeleteDoesNotPublishClosedZones(t *testing.T) {
 	const feedsOther = `{"zone":"other.test.","key":"k.","allow":["transfer"],"members":true}`
 	closing := ruleOp(1, closingRule)
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, catalog string
 		rules         []record.Op
 		rejoins       bool
 	}{
-		{"an open zone", "all.test.", nil, true},
-		{"a closed zone", "all.test.", []record.Op{closing}, false},
-		{"a catalog without a rule for members", "other.test.", []record.Op{closing}, true},
-		{"a catalog with one", "other.test.", []record.Op{closing, ruleOp(2, feedsOther)}, false},
-	} {
+		{rule: "an open zone", catalog: "all.test.", rejoins: true},
+		{rule: "a closed zone", catalog: "all.test.", rules: []record.Op{closing}},
+		{rule: "a catalog without a rule for members", catalog: "other.test.", rules: []record.Op{closing}, rejoins: true},
+		{rule: "a catalog with one", catalog: "other.test.", rules: []record.Op{closing, ruleOp(2, feedsOther)}},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := newFedStore(t)
-			applyFed(s, newZone(t, record.OpZoneCreate, "a.test.", 1), member("a.test.", tt.catalog, ""))
-			applyFed(s, append(tt.rules, record.Op{Kind: record.OpZoneDelete, Owner: name("a.test.")})...)
-			res := applyFed(s, record.Op{Kind: record.OpZoneUndelete, Owner: name("a.test.")})
+			applyChange(s, newZone(t, record.OpZoneCreate, "a.test.", 1), member("a.test.", tt.catalog, ""))
+			applyChange(s, append(tt.rules, record.DeleteZoneOp(name("a.test.")))...)
+
+			res := applyChange(s, record.UndeleteZoneOp(name("a.test."), 0))
+
 			v := s.View()
 			defer v.Close()
 			rejoins := len(record.CatalogsOf(v, name("a.test."))) > 0
 			hasNote := res.Reason != "" || len(res.Coded) > 0
-			if res.Status != record.OK || rejoins != tt.rejoins || hasNote == rejoins {
-				t.Errorf("got %v (%s), member: %v, want %v", res.Status, res.Reason, rejoins, tt.rejoins)
-			}
+			assert.Equal(t, record.OK, res.Status, res.Reason)
+			assert.Equal(t, tt.rejoins, rejoins)
+			assert.Equal(t, !tt.rejoins, hasNote, "a note explains why the zone is not a member")
 		})
 	}
 }
 
 func TestUndeletedZoneJoinsOnlyACatalogOfAllZonesThatItHasMissed(t *testing.T) {
 	feed := zoneSet("all.test.", record.ZoneFeed, "all-zones")
-	deletion := record.Op{Kind: record.OpZoneDelete, Owner: name("a.test.")}
-	for _, tt := range []struct {
+	deletion := record.DeleteZoneOp(name("a.test."))
+	tests := []struct {
 		rule  string
 		steps []record.Op
 		joins bool
 	}{
-		{"deleted before new zones began to join", []record.Op{deletion, feed}, true},
-		{"deleted later, and not as a member", []record.Op{feed, member("a.test.", "", ""), deletion}, false},
-		{"deleted without such a catalog", []record.Op{deletion}, false},
-	} {
+		{rule: "deleted before new zones began to join", steps: []record.Op{deletion, feed}, joins: true},
+		{rule: "deleted later, and not as a member", steps: []record.Op{feed, member("a.test.", "", ""), deletion}, joins: false},
+		{rule: "deleted without such a catalog", steps: []record.Op{deletion}, joins: false},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := storetest.New(t)
 			s.Must(newZone(t, record.OpZoneCreate, "a.test.", 1))
 			s.Must(newZone(t, record.OpZoneCreate, "all.test.", 1), zoneSet("all.test.", record.ZoneCatalog, "producer"))
 			for _, op := range tt.steps {
-				applyFed(s, op)
+				applyChange(s, op)
 			}
 
-			s.Must(record.Op{Kind: record.OpZoneUndelete, Owner: name("a.test.")})
-			if got := isFed(s, "a.test."); got != tt.joins {
-				t.Errorf("member: %t, want %t", got, tt.joins)
-			}
+			s.Must(record.UndeleteZoneOp(name("a.test."), 0))
+
+			assert.Equal(t, tt.joins, isFed(s, "a.test."))
 		})
 	}
 }

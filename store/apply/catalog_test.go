@@ -4,6 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -15,182 +18,212 @@ func member(zone, catalog, group string) record.Op {
 	return zoneSet(zone, record.ZoneMember, string(record.Member{Catalog: name(catalog), Group: group}.Encode()))
 }
 
+// createEmptyZones creates zones with only an SOA record, of serial 5, and an NS record.
+func createEmptyZones(t *testing.T, s *storetest.Store, apexes ...string) {
+	t.Helper()
+	for _, apex := range apexes {
+		s.Must(newZone(t, record.OpZoneCreate, apex, 5))
+	}
+}
+
+// storeWithCatalogs returns the empty catalogs cat and other, and the zones a.test and b.test.
+func storeWithCatalogs(t *testing.T, level uint16) *storetest.Store {
+	t.Helper()
+	s := storetest.NewAt(t, level)
+	createEmptyZones(t, s, "cat.", "other.", "a.test.", "b.test.")
+	s.Must(zoneSet("cat.", record.ZoneCatalog, "producer"))
+	s.Must(zoneSet("other.", record.ZoneCatalog, "producer"))
+	return s
+}
+
+// catalogMembers returns the group and the label of each member, from the records of a catalog.
+func catalogMembers(t *testing.T, s *storetest.Store, catalog string) (groupOf, labels map[string]string) {
+	t.Helper()
+	v := s.View()
+	defer v.Close()
+	z, _ := v.FindZone(name(catalog))
+	labels = map[string]string{}
+	groups := map[string]string{}
+	hasVersion := false
+
+	for set := range v.RRsets(z.ID, "") {
+		parts := strings.Split(strings.TrimSuffix(set.Owner.String(), "."), ".")
+		switch {
+		case set.Type == record.TypePTR && len(set.Data) == 1 && parts[1] == "zones":
+			labels[record.Name(set.Data[0]).String()] = parts[0]
+		case set.Type == record.TypeTXT && parts[0] == "group":
+			groups[parts[1]] = string(set.Data[0][1:])
+		case set.Type == record.TypeTXT && parts[0] == "version":
+			hasVersion = string(set.Data[0]) == "\x012"
+		}
+	}
+
+	groupOf = map[string]string{}
+	for zone, label := range labels {
+		groupOf[zone] = groups[label]
+		delete(groups, label)
+	}
+
+	assert.True(t, hasVersion, "%s lacks its version", catalog)
+	assert.Empty(t, groups, "groups without a member in %s", catalog)
+	return groupOf, labels
+}
+
 // A change that creates, deletes or moves a member also updates its catalog.
 func TestCatalogFollowsItsMembers(t *testing.T) {
 	atCurrentLevelAnd(t, record.Level2, testCatalogFollowsItsMembers)
 }
 
 func testCatalogFollowsItsMembers(t *testing.T, level uint16) {
-	s := storetest.NewAt(t, level)
-	for _, z := range []string{"cat.", "other.", "a.test.", "b.test."} {
-		create := newZone(t, record.OpZoneCreate, "z.test.", 5)
-		create.Owner = name(z)
-		s.Must(create)
-	}
-	s.Must(zoneSet("cat.", record.ZoneCatalog, "producer"))
-	s.Must(zoneSet("other.", record.ZoneCatalog, "producer"))
-	// lists returns "member group" for each member, and the labels.
-	lists := func(catalog string) (out []string, labels map[string]string) {
-		v := s.View()
-		defer v.Close()
-		z, _ := v.FindZone(name(catalog))
-		labels = map[string]string{}
-		groups := map[string]string{}
-		version := false
-		for set := range v.RRsets(z.ID, "") {
-			labelsOf := strings.Split(strings.TrimSuffix(set.Owner.String(), "."), ".")
-			switch {
-			case set.Type == record.TypePTR && len(set.Data) == 1 && labelsOf[1] == "zones":
-				labels[record.Name(set.Data[0]).String()] = labelsOf[0]
-			case set.Type == record.TypeTXT && labelsOf[0] == "group":
-				groups[labelsOf[1]] = string(set.Data[0][1:])
-			case set.Type == record.TypeTXT && labelsOf[0] == "version":
-				version = string(set.Data[0]) == "\x012"
-			}
-		}
-		for _, m := range []string{"a.test.", "b.test."} {
-			if l, ok := labels[m]; ok {
-				out = append(out, m+groups[l])
-				delete(groups, l)
-			}
-		}
-		if !version || len(groups) > 0 {
-			t.Errorf("%s: version 2: %v, groups without a member: %v", catalog, version, groups)
-		}
-		return out, labels
-	}
-	check := func(rule, cat, other string) {
+	s := storeWithCatalogs(t, level)
+	type groups = map[string]string // by member
+	assertMembers := func(step string, wantInCat, wantInOther groups) {
 		t.Helper()
-		a, _ := lists("cat.")
-		b, _ := lists("other.")
-		if got, got2 := strings.Join(a, " "), strings.Join(b, " "); got != cat || got2 != other {
-			t.Errorf("%s: got %q and %q, want %q and %q", rule, got, got2, cat, other)
-		}
+		inCat, _ := catalogMembers(t, s, "cat.")
+		inOther, _ := catalogMembers(t, s, "other.")
+		assert.Equal(t, wantInCat, inCat, step)
+		assert.Equal(t, wantInOther, inOther, step)
 	}
+
 	res := s.Must(member("a.test.", "cat.", ""))
-	check("joined", "a.test.", "")
-	if len(res.Zones) != 1 || !res.Zones[0].Zone.Equal(name("cat.")) {
-		t.Errorf("the catalog has no new serial: %v", res.Zones)
-	}
-	_, before := lists("cat.")
+	assertMembers("joined", groups{"a.test.": ""}, groups{})
+	require.Len(t, res.Zones, 1, "the catalog has no new serial")
+	assert.Equal(t, name("cat."), res.Zones[0].Zone)
+	_, firstLabels := catalogMembers(t, s, "cat.")
+
 	s.Must(member("b.test.", "CAT.", "blue"))
-	check("with a group", "a.test. b.test.blue", "")
+	assertMembers("with a group", groups{"a.test.": "", "b.test.": "blue"}, groups{})
+
 	s.Must(member("a.test.", "cat.", "red"))
-	check("a group later", "a.test.red b.test.blue", "")
-	if _, now := lists("cat."); now["a.test."] != before["a.test."] {
-		t.Error("a group is another label")
-	}
-	if res := s.Must(member("a.test.", "cat.", "red")); res.Status != record.Unchanged {
-		t.Errorf("the same value: %v", res.Status)
-	}
+	assertMembers("a group later", groups{"a.test.": "red", "b.test.": "blue"}, groups{})
+	_, labels := catalogMembers(t, s, "cat.")
+	assert.Equal(t, firstLabels["a.test."], labels["a.test."])
+	assert.Equal(t, record.Unchanged, s.Must(member("a.test.", "cat.", "red")).Status, "the same value")
+
 	s.Must(member("b.test.", "other.", ""))
 	if level >= record.Level6 { // TestMemberMovesBetweenCatalogs has the further steps
-		check("the start of a move", "a.test.red b.test.blue", "")
+		assertMembers("the start of a move", groups{"a.test.": "red", "b.test.": "blue"}, groups{})
 	} else {
-		check("to another catalog", "a.test.red", "b.test.")
+		assertMembers("to another catalog", groups{"a.test.": "red"}, groups{"b.test.": ""})
 	}
+
 	s.Must(member("b.test.", "", ""))
-	check("out", "a.test.red", "")
-	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: name("a.test.")})
-	check("deleted", "", "")
-	create := newZone(t, record.OpZoneCreate, "z.test.", 5)
-	create.Owner = name("a.test.")
-	s.Must(create, member("a.test.", "cat.", ""))
-	check("created again in one change", "a.test.", "")
-	if _, now := lists("cat."); now["a.test."] == before["a.test."] {
-		t.Error("a zone that was deleted and created again has the same label, so consumers keep its old state")
-	}
-	for _, tt := range []struct {
+	assertMembers("left", groups{"a.test.": "red"}, groups{})
+
+	s.Must(record.DeleteZoneOp(name("a.test.")))
+	assertMembers("deleted", groups{}, groups{})
+
+	s.Must(newZone(t, record.OpZoneCreate, "a.test.", 5), member("a.test.", "cat.", ""))
+	assertMembers("created again in one change", groups{"a.test.": ""}, groups{})
+	_, labels = catalogMembers(t, s, "cat.")
+	assert.NotEqual(t, firstLabels["a.test."], labels["a.test."], "with the same label, consumers keep the old state")
+}
+
+func TestInvalidCatalogSettingsAreRefused(t *testing.T) {
+	tests := []struct {
 		rule string
 		op   record.Op
 	}{
-		{"no such catalog", member("a.test.", "none.", "")},
-		{"a zone that is not a catalog", member("a.test.", "b.test.", "")},
-		{"itself", member("cat.", "cat.", "")},
-		{"an unknown role", zoneSet("b.test.", record.ZoneCatalog, "boss")},
-		{"an invalid membership", zoneSet("a.test.", record.ZoneMember, "x")},
-		{"the role is removed while there are members", zoneSet("cat.", record.ZoneCatalog)},
-		{"a secondary zone, with members", zoneSet("cat.", record.ZoneSecondary, `{"primaries":["192.0.2.1"]}`)},
-	} {
-		was := digest(s.Store)
-		if res := s.Apply(record.Change{Ops: []record.Op{tt.op}})[0]; res.Status != record.Refused || digest(s.Store) != was {
-			t.Errorf("%s: %v, or something changed", tt.rule, res.Status)
-		}
-	}
-	s.Must(zoneSet("b.test.", record.ZoneSecondary, `{"primaries":["192.0.2.1"]}`))
-	if res := s.Apply(record.Change{
-		Ops: []record.Op{zoneSet("b.test.", record.ZoneCatalog, "producer")},
-	})[0]; res.Status != record.Refused {
-		t.Errorf("a secondary zone that lists members: %v", res.Status)
+		{rule: "no such catalog", op: member("a.test.", "none.", "")},
+		{rule: "a zone that is not a catalog", op: member("b.test.", "a.test.", "")},
+		{rule: "itself", op: member("cat.", "cat.", "")},
+		{rule: "an unknown role", op: zoneSet("a.test.", record.ZoneCatalog, "boss")},
+		{rule: "an invalid membership", op: zoneSet("a.test.", record.ZoneMember, "x")},
+		{rule: "the role is removed while there are members", op: zoneSet("cat.", record.ZoneCatalog)},
+		{rule: "a secondary zone, with members", op: zoneSet("cat.", record.ZoneSecondary, `{"primaries":["192.0.2.1"]}`)},
+		{rule: "a secondary zone as a producer", op: zoneSet("b.test.", record.ZoneCatalog, "producer")},
 	}
 
-	if level >= record.Level3 {
-		wantRefused(t, s, "its consumers would delete all members", record.Op{Kind: record.OpZoneDelete, Owner: name("cat.")})
-		return
-	}
-	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: name("cat.")})
-	create.Owner = name("cat.")
+	atCurrentLevelAnd(t, record.Level2, func(t *testing.T, level uint16) {
+		for _, tt := range tests {
+			t.Run(tt.rule, func(t *testing.T) {
+				s := storeWithCatalogs(t, level)
+				s.Must(member("a.test.", "cat.", ""))
+				s.Must(zoneSet("b.test.", record.ZoneSecondary, `{"primaries":["192.0.2.1"]}`))
+				before := digest(s.Store)
+
+				res := applyChange(s, tt.op)
+
+				assert.Equal(t, record.Refused, res.Status)
+				assert.Equal(t, before, digest(s.Store))
+			})
+		}
+	})
+}
+
+func TestCatalogWithMembersCannotBeDeleted(t *testing.T) {
+	s := storeWithCatalogs(t, record.LatestLevel())
+	s.Must(member("a.test.", "cat.", ""))
+
+	wantRefused(t, s, "its consumers would delete all members", record.DeleteZoneOp(name("cat.")))
+}
+
+func TestCatalogWithMembersCanBeRecreatedAtLevel2(t *testing.T) {
+	s := storeWithCatalogs(t, record.Level2)
+	s.Must(member("a.test.", "cat.", ""))
+
+	s.Must(record.DeleteZoneOp(name("cat.")))
+	create := newZone(t, record.OpZoneCreate, "cat.", 5)
 	s.Must(create, zoneSet("cat.", record.ZoneCatalog, "producer"), member("a.test.", "cat.", ""))
-	check("a recreated catalog lists zones that join again", "a.test.", "")
-	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: name("cat.")})
-	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: name("a.test.")}) // its catalog was deleted
+
+	members, _ := catalogMembers(t, s, "cat.")
+	assert.Equal(t, map[string]string{"a.test.": ""}, members)
+
+	s.Must(record.DeleteZoneOp(name("cat.")))
+	s.Must(record.DeleteZoneOp(name("a.test."))) // its catalog was deleted
 }
 
 // Only the settings of its members determine the records of a catalog, since consumers delete zones
 // that are missing.
 func TestCatalogRecordsFollowSettings(t *testing.T) {
 	s := storetest.New(t)
-	for _, z := range []string{"cat.", "plain.", "a.test."} {
-		create := newZone(t, record.OpZoneCreate, "z.test.", 5)
-		create.Owner = name(z)
-		s.Must(create)
-	}
+	createEmptyZones(t, s, "cat.", "plain.", "a.test.")
 	s.Must(storetest.Add(t, "x.zones.plain. 0 PTR a.test.")...)
 	s.Must(zoneSet("cat.", record.ZoneCatalog, "producer"))
 	s.Must(member("a.test.", "cat.", ""))
-	label := ""
-	v := s.View()
-	z, _ := v.FindZone(name("cat."))
-	for set := range v.RRsets(z.ID, "") {
-		if set.Type == record.TypePTR {
-			label = set.Owner.String()
-		}
-	}
-	v.Close()
+
+	_, labels := catalogMembers(t, s, "cat.")
+	label := labels["a.test."] + ".zones.cat."
 	load := func(apex string) []record.Op {
-		id := record.LoadID{9}
-		ops := []record.Op{{Kind: record.OpLoadBegin, Owner: name(apex), Load: id}}
-		for _, text := range []string{apex + " 60 SOA a. b. 90 1 1 1 1", apex + " 60 NS a."} {
-			op := storetest.Op(t, record.OpLoadAdd, text)
-			op.Load = id
-			ops = append(ops, op)
-		}
-		return append(ops, record.Op{Kind: record.OpLoadCommit, Load: id})
+		return wholeLoad(t, record.LoadID{9}, apex, apex+" 60 SOA a. b. 90 1 1 1 1", apex+" 60 NS a.")
 	}
-	for _, tt := range []struct {
+
+	steps := []struct {
 		rule   string
 		ops    []record.Op
 		status record.Status
 	}{
-		{"a member added by a user", storetest.Add(t, "evil.zones.cat. 0 PTR evil.test."), record.Refused},
-		{"in another case", storetest.Add(t, "evil.ZONES.Cat. 0 PTR evil.test."), record.Refused},
-		{"a group of a member", storetest.Add(t, "group."+label+" 0 TXT evil"), record.Refused},
-		{"a member is removed", []record.Op{{Kind: record.OpRemoveName, Owner: name(label)}}, record.Refused},
-		{"the PTR record of a member is removed", storetest.Remove(t, label+" PTR a.test."), record.Refused},
-		{"one of its RRsets", []record.Op{{Kind: record.OpRemoveRRset, Owner: name(label), Type: record.TypePTR}}, record.Refused},
-		{"another zone replaces it", []record.Op{storetest.Op(t, record.OpReplaceRRset, label+" 0 PTR evil.test.")}, record.Refused},
-		{"another version", storetest.Add(t, "version.cat. 0 TXT 1"), record.Refused},
-		{"another content", load("cat."), record.Refused},
-		{"other data of the catalog", storetest.Add(t, "ext.cat. 0 TXT x"), record.OK},
-		{"names like those in another zone", storetest.Add(t, "y.zones.plain. 0 PTR a.test."), record.OK},
-		{"the zone can then not become a catalog", []record.Op{zoneSet("plain.", record.ZoneCatalog, "producer")}, record.Refused},
-		{"a load of a regular zone", load("plain."), record.OK},
-		{"the same role", []record.Op{zoneSet("cat.", record.ZoneCatalog, "producer")}, record.Unchanged},
-	} {
-		was := digest(s.Store)
-		if res := s.Apply(record.Change{Ops: tt.ops})[0]; res.Status != tt.status || (digest(s.Store) == was) != (tt.status != record.OK) {
-			t.Errorf("%s: %v %s, want %v", tt.rule, res.Status, res.Reason, tt.status)
-		}
+		{rule: "a member added by a user", ops: storetest.Add(t, "evil.zones.cat. 0 PTR evil.test."), status: record.Refused},
+		{rule: "in another case", ops: storetest.Add(t, "evil.ZONES.Cat. 0 PTR evil.test."), status: record.Refused},
+		{rule: "a group of a member", ops: storetest.Add(t, "group."+label+" 0 TXT evil"), status: record.Refused},
+		{rule: "a member is removed", ops: []record.Op{record.RemoveNameOp("", name(label))}, status: record.Refused},
+		{rule: "the PTR record of a member is removed", ops: storetest.Remove(t, label+" PTR a.test."), status: record.Refused},
+		{rule: "one of its RRsets", ops: []record.Op{record.RemoveRRsetOp("", name(label), record.TypePTR)}, status: record.Refused},
+		{
+			rule:   "another zone replaces it",
+			ops:    []record.Op{storetest.Op(t, record.OpReplaceRRset, label+" 0 PTR evil.test.")},
+			status: record.Refused,
+		},
+		{rule: "another version", ops: storetest.Add(t, "version.cat. 0 TXT 1"), status: record.Refused},
+		{rule: "another content", ops: load("cat."), status: record.Refused},
+		{rule: "other data of the catalog", ops: storetest.Add(t, "ext.cat. 0 TXT x"), status: record.OK},
+		{rule: "names like those in another zone", ops: storetest.Add(t, "y.zones.plain. 0 PTR a.test."), status: record.OK},
+		{
+			rule:   "the zone can then not become a catalog",
+			ops:    []record.Op{zoneSet("plain.", record.ZoneCatalog, "producer")},
+			status: record.Refused,
+		},
+		{rule: "a load of a regular zone", ops: load("plain."), status: record.OK},
+		{rule: "the same role", ops: []record.Op{zoneSet("cat.", record.ZoneCatalog, "producer")}, status: record.Unchanged},
+	}
+
+	for _, step := range steps {
+		before := digest(s.Store)
+
+		res := applyChange(s, step.ops...)
+
+		assert.Equal(t, step.status, res.Status, step.rule)
+		assert.Equal(t, step.status != record.OK, digest(s.Store) == before, step.rule)
 	}
 }
 
@@ -198,25 +231,24 @@ func TestCatalogRecordsFollowSettings(t *testing.T) {
 // keeps its label, and the old catalog announces the new one before the new one lists the zone.
 func TestMemberMovesBetweenCatalogs(t *testing.T) {
 	s := storetest.New(t)
-	for _, z := range []string{"old.", "new.", "third.", "a.test."} {
-		create := newZone(t, record.OpZoneCreate, "z.test.", 5)
-		create.Owner = name(z)
-		s.Must(create)
-		if z != "a.test." {
-			s.Must(zoneSet(z, record.ZoneCatalog, "producer"))
-		}
+	createEmptyZones(t, s, "old.", "new.", "third.", "a.test.")
+	for _, catalog := range []string{"old.", "new.", "third."} {
+		s.Must(zoneSet(catalog, record.ZoneCatalog, "producer"))
 	}
-	value := func() record.Member {
+
+	membership := func() record.Member {
 		v := s.View()
 		defer v.Close()
 		m, _ := record.DecodeMember(v.ZoneSetting(name("a.test."), record.ZoneMember))
 		return m
 	}
+
 	const label = "0123456789abcdef"
-	is := func(rule string, want ...string) { // the records of the catalogs, except their versions
+	assertRecords := func(rule string, want ...string) { // the records of the catalogs, except their versions
 		t.Helper()
 		v := s.View()
 		defer v.Close()
+
 		var got []string
 		for _, catalog := range []string{"old.", "new.", "third."} {
 			for line := range strings.Lines(storetest.Dump(v, catalog)) {
@@ -225,65 +257,68 @@ func TestMemberMovesBetweenCatalogs(t *testing.T) {
 				}
 			}
 		}
-		if strings.Join(got, "\n") != strings.Join(want, "\n") {
-			t.Errorf("%s: got\n%s\nwant\n%s", rule, strings.Join(got, "\n"), strings.Join(want, "\n"))
-		}
+		assert.Equal(t, want, got, rule)
 	}
-	refused := func(rule string, op record.Op) {
+
+	assertRefused := func(rule string, op record.Op) {
 		t.Helper()
-		if res := s.Apply(record.Change{Ops: []record.Op{op}})[0]; res.Status != record.Refused {
-			t.Errorf("%s: status %v, want Refused", rule, res.Status)
-		}
+		assert.Equal(t, record.Refused, applyChange(s, op).Status, rule)
 	}
+
 	set := func(m record.Member) record.Op { return zoneSet("a.test.", record.ZoneMember, string(m.Encode())) }
+	advanceTo := func(step record.Move) {
+		m := membership()
+		m.Step = step
+		s.Must(set(m))
+	}
+
 	inOld := label + ".zones.old. a.test."
 	announced := "coo." + label + ".zones.old. new."
 	inNew := label + ".zones.new. a.test."
 
 	s.Must(set(record.Member{Catalog: name("old."), ID: label}))
-	is("a zone of a backup keeps its label", inOld)
+	assertRecords("a zone of a backup keeps its label", inOld)
+
 	s.Must(member("a.test.", "new.", ""))
-	is("the old catalog names the next owner", inOld, announced)
+	assertRecords("the old catalog names the next owner", inOld, announced)
+
 	s.Must(member("a.test.", "new.", ""))
-	is("the same value changes nothing", inOld, announced)
+	assertRecords("the same value changes nothing", inOld, announced)
+
 	s.Must(member("a.test.", "old.", ""))
-	is("a move that no consumer followed is undone", inOld)
+	assertRecords("a move that no consumer followed is undone", inOld)
+
 	s.Must(member("a.test.", "third.", ""))
 	s.Must(member("a.test.", "new.", ""))
-	is("another target replaces the first", inOld, announced)
-	next := value()
-	next.Step = record.MoveListed
-	s.Must(set(next))
-	is("both catalogs list the zone", inOld, announced, inNew)
-	refused("moved back while consumers change the owner", member("a.test.", "old.", ""))
-	refused("moved to a third catalog in the meantime", member("a.test.", "third.", ""))
-	next.Step = record.MoveDone
-	s.Must(set(next))
-	is("a step that is not the next one changes nothing", inOld, announced, inNew)
-	next.Step = record.MoveDropped
-	s.Must(set(next))
-	is("the old catalog drops the zone", inNew)
-	next.Step = record.MoveDone
-	s.Must(set(next))
-	is("the move ends", inNew)
-	if m := value(); m != (record.Member{Catalog: name("new."), ID: label}) {
-		t.Errorf("the membership afterwards: %+v", m)
-	}
+	assertRecords("another target replaces the first", inOld, announced)
+
+	advanceTo(record.MoveListed)
+	assertRecords("both catalogs list the zone", inOld, announced, inNew)
+	assertRefused("moved back while consumers change the owner", member("a.test.", "old.", ""))
+	assertRefused("moved to a third catalog in the meantime", member("a.test.", "third.", ""))
+
+	advanceTo(record.MoveDone)
+	assertRecords("a step that is not the next one changes nothing", inOld, announced, inNew)
+
+	advanceTo(record.MoveDropped)
+	assertRecords("the old catalog drops the zone", inNew)
+
+	advanceTo(record.MoveDone)
+	assertRecords("the move ends", inNew)
+	assert.Equal(t, record.Member{Catalog: name("new."), ID: label}, membership(), "the membership afterwards")
+
 	s.Must(member("a.test.", "old.", ""))
-	for _, step := range []record.Move{record.MoveListed, record.MoveDropped, record.MoveRelisted} {
-		m := value()
-		m.Step = step
-		s.Must(set(m))
-	}
-	if m := value(); m.ID == label || m.From != "" || m.Step != 0 {
-		t.Errorf("the membership after it was listed again: %+v", m)
-	} else {
-		is("consumers that deleted the zone find another label", m.ID+".zones.old. a.test.")
-	}
+	advanceTo(record.MoveListed)
+	advanceTo(record.MoveDropped)
+	advanceTo(record.MoveRelisted)
+	relisted := membership()
+	assert.NotEqual(t, label, relisted.ID)
+	assert.Empty(t, relisted.From)
+	assert.Zero(t, relisted.Step)
+	assertRecords("consumers that deleted the zone find another label", relisted.ID+".zones.old. a.test.")
+
 	s.Must(member("a.test.", "new.", ""))
-	m := value()
-	m.Step = record.MoveListed
-	s.Must(set(m))
-	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: name("a.test.")})
-	is("a zone that is deleted while it moves leaves both")
+	advanceTo(record.MoveListed)
+	s.Must(record.DeleteZoneOp(name("a.test.")))
+	assertRecords("a zone that is deleted while it moves leaves both")
 }

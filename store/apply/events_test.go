@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -18,62 +20,83 @@ func eventsOf(s *storetest.Store) []store.Event {
 }
 
 func writeSetting(id record.Setting, value string) record.Op {
-	return record.Op{Kind: record.OpSetting, Type: id, Data: [][]byte{[]byte(value)}}
+	return record.SetSettingOp(id, []byte(value))
+}
+
+func TestNoEventsBelowTheirFeatureLevel(t *testing.T) {
+	s := storetest.NewAt(t, record.EventLevel-1)
+
+	s.Apply(record.Change{Level: record.EventLevel - 1, Ops: []record.Op{writeSetting(record.SettingRules, "{}")}})
+
+	assert.Empty(t, eventsOf(s))
 }
 
 func TestEventsOmitSecretsAndRoutine(t *testing.T) {
 	s := storetest.NewAt(t, record.EventLevel-1)
 	apex := record.MustName("example.")
-	s.Must(record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: 60, Data: apexData("example.", 1)})
-	s.Apply(record.Change{Level: record.EventLevel - 1, Ops: []record.Op{writeSetting(record.SettingRules, "{}")}})
-	if events := eventsOf(s); len(events) > 0 {
-		t.Fatalf("events below their feature level: %v", events)
-	}
+	s.Must(record.CreateZoneOp(apex, 60, apexData("example.", 1)))
+
 	signing := func(n record.ZoneSetting, value string) record.Op {
-		return record.Op{Kind: record.OpZoneSetting, Flags: record.OpSigner, Owner: apex, Type: n, Data: [][]byte{[]byte(value)}}
+		return record.SetZoneSettingOp(apex, n, []byte(value)).WithFlags(record.OpSigner)
 	}
-	for _, tt := range []struct {
+
+	steps := []struct {
 		rule, by string
 		op       record.Op
-		want     string
+		want     string // "Before>After NewSecret" of the event; empty if there is none
 	}{
-		{"new token", "a", writeSetting(record.SettingToken, `{"name":"t","hash":"1"}`), `>{"name":"t"} false`},
-		{"rotation", "a", writeSetting(record.SettingToken, `{"name":"t","hash":"2","old":["1"]}`), `{"name":"t"}>{"name":"t"} true`},
-		{"removal", "a", record.Op{Kind: record.OpSetting, Type: record.SettingToken}, `{"name":"t"}> false`},
-		{"key", "a", writeSetting(record.SettingKeys, `{"name":"k","sealed":"1"}`), `>{"name":"k"} false`},
-		{"invalid key", "a", writeSetting(record.SettingKeys+1, `secret`), ""},
-		{"keytab", "a", writeSetting(record.SettingKeytab, `{"kvno":1,"sealed":"1"}`), `>{"kvno":1} false`},
-		{"user", "a", writeSetting(record.SettingUser, `{"secret":"1","factor":{"used":1}}`), `>{"secret":true,"factor":true} false`},
-		{"sign-in", "a", writeSetting(record.SettingUser, `{"secret":"1","factor":{"used":2}}`), ""},
-		{"session", "a", writeSetting(record.SettingSession, `{"name":"s"}`), ""},
-		{"cookie secrets", "a", writeSetting(record.SettingCookies, `secret`), ""},
-		{"signing key", "a", signing(record.ZoneKey, "secret"), ""},
-		{"step of the signer", record.SignerAuthor, signing(record.ZoneSigning, "1"), ""},
-		{"DNSSEC operation", "a", signing(record.ZoneSigning, "2"), "1>2 false"},
-	} {
-		res := s.Apply(record.Change{By: tt.by, Level: record.EventLevel, Ops: []record.Op{tt.op, tt.op}})[0]
+		{rule: "new token", by: "a", op: writeSetting(record.SettingToken, `{"name":"t","hash":"1"}`), want: `>{"name":"t"} false`},
+		{
+			rule: "rotation",
+			by:   "a",
+			op:   writeSetting(record.SettingToken, `{"name":"t","hash":"2","old":["1"]}`),
+			want: `{"name":"t"}>{"name":"t"} true`,
+		},
+		{rule: "removal", by: "a", op: record.DeleteSettingOp(record.SettingToken), want: `{"name":"t"}> false`},
+		{rule: "key", by: "a", op: writeSetting(record.SettingKeys, `{"name":"k","sealed":"1"}`), want: `>{"name":"k"} false`},
+		{rule: "invalid key", by: "a", op: writeSetting(record.SettingKeys+1, `secret`), want: ""},
+		{rule: "keytab", by: "a", op: writeSetting(record.SettingKeytab, `{"kvno":1,"sealed":"1"}`), want: `>{"kvno":1} false`},
+		{
+			rule: "user",
+			by:   "a",
+			op:   writeSetting(record.SettingUser, `{"secret":"1","factor":{"used":1}}`),
+			want: `>{"secret":true,"factor":true} false`,
+		},
+		{rule: "sign-in", by: "a", op: writeSetting(record.SettingUser, `{"secret":"1","factor":{"used":2}}`), want: ""},
+		{rule: "session", by: "a", op: writeSetting(record.SettingSession, `{"name":"s"}`), want: ""},
+		{rule: "cookie secrets", by: "a", op: writeSetting(record.SettingCookies, `secret`), want: ""},
+		{rule: "signing key", by: "a", op: signing(record.ZoneKey, "secret"), want: ""},
+		{rule: "step of the signer", by: record.SignerAuthor, op: signing(record.ZoneSigning, "1"), want: ""},
+		{rule: "DNSSEC operation", by: "a", op: signing(record.ZoneSigning, "2"), want: "1>2 false"},
+	}
+
+	for _, step := range steps {
+		res := s.Apply(record.Change{By: step.by, Level: record.EventLevel, Ops: []record.Op{step.op, step.op}})[0]
+
 		got := ""
 		for _, e := range eventsOf(s) {
 			if e.Index == res.Index {
 				got += fmt.Sprintf("%s>%s %t", e.Before, e.After, e.NewSecret)
 			}
 		}
-		if res.Status != record.OK || got != tt.want {
-			t.Errorf("%s: %v %s: events %q, want %q", tt.rule, res.Status, res.Reason, got, tt.want)
-		}
+		assert.Equal(t, record.OK, res.Status, step.rule)
+		assert.Equal(t, step.want, got, step.rule)
 	}
 }
 
 func TestEventsAreBoundedByClass(t *testing.T) {
 	s := storetest.New(t)
 	s.Apply(record.Change{Ops: []record.Op{writeSetting(record.SettingRules, "{}")}})
-	value := ""
+
+	lastUser := ""
 	for i := range 300 {
-		value = fmt.Sprintf(`{"name":"%s%d"}`, strings.Repeat("u", 4000), i)
-		s.Apply(record.Change{Ops: []record.Op{writeSetting(record.SettingUser, value)}})
+		lastUser = fmt.Sprintf(`{"name":"%s%d"}`, strings.Repeat("u", 4000), i)
+		s.Apply(record.Change{Ops: []record.Op{writeSetting(record.SettingUser, lastUser)}})
 	}
+
 	events := eventsOf(s)
-	if n := len(events); n < 250 || n > 265 || events[0].After != value || events[n-1].Setting != record.SettingRules {
-		t.Errorf("%d events; want the newest 2 MiB about users, and then the access rule", n)
-	}
+	assert.GreaterOrEqual(t, len(events), 250)
+	assert.LessOrEqual(t, len(events), 265)
+	assert.Equal(t, lastUser, events[0].After)
+	assert.Equal(t, record.SettingRules, events[len(events)-1].Setting, "the oldest event is of another class, and stays")
 }

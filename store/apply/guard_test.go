@@ -2,9 +2,13 @@ package apply_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -20,12 +24,15 @@ func guard(apex string, removals int, keeps ...string) record.Op {
 		if at != "@" {
 			k.Name = name(at + ".")
 		}
+
 		for _, word := range strings.Split(types, "|") {
 			t, _ := record.ParseType(word)
 			k.Types = append(k.Types, t)
 		}
+
 		g.Keeps = append(g.Keeps, k)
 	}
+
 	return zoneSet(apex, record.ZoneGuard, string(g.Encode()))
 }
 
@@ -33,97 +40,112 @@ func TestZonesKeepTheirRules(t *testing.T) {
 	const apex = "example.org."
 	add := func(lines ...string) []record.Op { return storetest.Add(t, lines...) }
 	remove := func(lines ...string) []record.Op { return storetest.Remove(t, lines...) }
-	join := func(lists ...[]record.Op) (out []record.Op) {
-		for _, l := range lists {
-			out = append(out, l...)
-		}
-		return out
-	}
 	load := func(lines ...string) []record.Op {
-		id := record.LoadID{7}
-		ops := []record.Op{{Kind: record.OpLoadBegin, Owner: name(apex), Load: id}}
-		for _, line := range append([]string{"example.org. 3600 SOA ns1 admin 4000000 1 1 1 1", "example.org. 3600 NS ns1.example.org."},
-			lines...) {
-			op := storetest.Op(t, record.OpLoadAdd, line)
-			op.Load = id
-			ops = append(ops, op)
-		}
-		return append(ops, record.Op{Kind: record.OpLoadCommit, Owner: name(apex), Load: id})
+		apexLines := []string{"example.org. 3600 SOA ns1 admin 4000000 1 1 1 1", "example.org. 3600 NS ns1.example.org."}
+		return wholeLoad(t, record.LoadID{7}, apex, append(apexLines, lines...)...)
 	}
-	over := []record.Op{record.Overrule()}
+
+	force := []record.Op{record.Overrule()}
 	const a, aaaa = "www.example.org. 300 IN A 192.0.2.10", "www.example.org. 300 IN AAAA 2001:db8::10"
-	www := []record.Op{guard(apex, 0, "www A|AAAA")}
-	most := []record.Op{guard(apex, 30)} // of 11 RRsets
+	keepWWW := []record.Op{guard(apex, 0, "www A|AAAA")}
+	limit := []record.Op{guard(apex, 30)} // of 11 RRsets
+
 	kept := []string{
 		a, aaaa, "ns1.example.org. 60 A 192.0.2.1", "mixed.example.org. 60 TXT x", "alias.example.org. 60 CNAME www.example.org.",
 		"d.example.org. 60 DNAME a.", "a.b.c.ent.example.org. 60 A 192.0.2.20", "child.example.org. 60 NS ns.child.example.org.",
 	}
+
 	runOps(t, []opsRow{
-		{rule: "one of two types is removed", before: www, ops: remove(a), status: record.OK},
-		{rule: "both go", before: www, ops: remove(a, aaaa), status: record.Refused, cause: record.CauseGuard},
+		{rule: "one of two types is removed", before: keepWWW, ops: remove(a), status: record.OK},
+		{rule: "both go", before: keepWWW, ops: remove(a, aaaa), status: record.Refused, cause: record.CauseGuard},
 		{
-			rule: "the whole name is removed", before: www, ops: []record.Op{{Kind: record.OpRemoveName, Owner: name("www.example.org.")}},
-			status: record.Refused, cause: record.CauseGuard,
+			rule:   "the whole name is removed",
+			before: keepWWW,
+			ops:    []record.Op{record.RemoveNameOp("", name("www.example.org."))},
+			status: record.Refused,
+			cause:  record.CauseGuard,
 		},
 		{
-			rule: "both are removed and another one is added", before: www,
-			ops: join(remove(a, aaaa), add("www.example.org. 60 A 192.0.2.99")), status: record.OK,
+			rule:   "both are removed and another one is added",
+			before: keepWWW,
+			ops:    slices.Concat(remove(a, aaaa), add("www.example.org. 60 A 192.0.2.99")),
+			status: record.OK,
 		},
 		{
-			rule: "by an UPDATE", before: www,
-			ops:    []record.Op{{Kind: record.OpRemoveName, Flags: record.OpUpdate, Owner: name("www.example.org.")}},
-			status: record.Refused, cause: record.CauseGuard,
+			rule:   "by an UPDATE",
+			before: keepWWW,
+			ops:    []record.Op{record.RemoveNameOp("", name("www.example.org.")).WithFlags(record.OpUpdate)},
+			status: record.Refused,
+			cause:  record.CauseGuard,
 		},
-		{rule: "a load without it", before: www, ops: load(), status: record.Refused, cause: record.CauseGuard},
-		{rule: "a load with it", before: www, ops: load(a), status: record.OK, has: a},
+		{rule: "a load without it", before: keepWWW, ops: load(), status: record.Refused, cause: record.CauseGuard},
+		{rule: "a load with it", before: keepWWW, ops: load(a), status: record.OK, has: a},
 		{
-			rule: "the zone is deleted", before: www, ops: []record.Op{{Kind: record.OpZoneDelete, Owner: name(apex)}},
-			status: record.Refused, cause: record.CauseGuard,
+			rule:   "the zone is deleted",
+			before: keepWWW,
+			ops:    []record.Op{record.DeleteZoneOp(name(apex))},
+			status: record.Refused,
+			cause:  record.CauseGuard,
 		},
-		{rule: "a user overrides it", before: www, ops: join(remove(a, aaaa), over), status: record.OK, hasNot: a},
-		{rule: "a load overrides it", before: www, ops: join(load(), over), status: record.OK, hasNot: a},
+		{rule: "a user overrides it", before: keepWWW, ops: slices.Concat(remove(a, aaaa), force), status: record.OK, hasNot: a},
+		{rule: "a load overrides it", before: keepWWW, ops: slices.Concat(load(), force), status: record.OK, hasNot: a},
 		{
-			rule: "a deletion overrides it", before: www,
-			ops: join([]record.Op{{Kind: record.OpZoneDelete, Owner: name(apex)}}, over), status: record.OK,
-		},
-		{
-			rule: "an RRset that was missing before does not affect others", before: join(www, remove(a, aaaa), over),
-			ops: remove("d.example.org. 60 DNAME target.example.net."), status: record.OK,
-		},
-		{
-			rule: "a guard that is not met cannot be set", ops: []record.Op{guard(apex, 0, "@ MX")},
-			status: record.Refused, cause: record.CauseGuard,
+			rule:   "a deletion overrides it",
+			before: keepWWW,
+			ops:    slices.Concat([]record.Op{record.DeleteZoneOp(name(apex))}, force),
+			status: record.OK,
 		},
 		{
-			rule: "set together with the required record",
-			ops:  join([]record.Op{guard(apex, 0, "@ MX")}, add("example.org. 60 MX 5 mail.example.net.")), status: record.OK,
+			rule:   "an RRset that was missing before does not affect others",
+			before: slices.Concat(keepWWW, remove(a, aaaa), force),
+			ops:    remove("d.example.org. 60 DNAME target.example.net."),
+			status: record.OK,
 		},
-		{rule: "an option op before the others", ops: join(over, add("x.example.org. 60 A 192.0.2.1")), status: record.OK},
 		{
-			rule: "an option op with a name", ops: []record.Op{{Kind: record.OpOverrule, Owner: name(apex)}},
-			status: record.Refused, cause: record.CauseFormat,
+			rule:   "a guard that is not met cannot be set",
+			ops:    []record.Op{guard(apex, 0, "@ MX")},
+			status: record.Refused,
+			cause:  record.CauseGuard,
+		},
+		{
+			rule:   "set together with the required record",
+			ops:    slices.Concat([]record.Op{guard(apex, 0, "@ MX")}, add("example.org. 60 MX 5 mail.example.net.")),
+			status: record.OK,
+		},
+		{rule: "an option op before the others", ops: slices.Concat(force, add("x.example.org. 60 A 192.0.2.1")), status: record.OK},
+		{
+			rule:   "an option op with a name",
+			ops:    []record.Op{{Kind: record.OpOverrule, Owner: name(apex)}},
+			status: record.Refused,
+			cause:  record.CauseFormat,
 		},
 
-		{rule: "three of eleven", before: most, ops: remove(a, aaaa, "mixed.example.org. 300 TXT \"kept as written\""), status: record.OK},
+		{rule: "three of eleven", before: limit, ops: remove(a, aaaa, "mixed.example.org. 300 TXT \"kept as written\""), status: record.OK},
 		{
-			rule: "four of eleven", before: most,
+			rule:   "four of eleven",
+			before: limit,
 			ops:    remove(a, aaaa, "mixed.example.org. 300 TXT \"kept as written\"", "alias.example.org. 300 CNAME www.example.org."),
-			status: record.Refused, cause: record.CauseGuard,
+			status: record.Refused,
+			cause:  record.CauseGuard,
 		},
-		{rule: "a load with eight of eleven", before: most, ops: load(kept[:7]...), status: record.OK},
-		{rule: "a load with seven of eleven", before: most, ops: load(kept[:6]...), status: record.Refused, cause: record.CauseGuard},
-		{rule: "a load without these RRsets", before: most, ops: load(), status: record.Refused, cause: record.CauseGuard},
+		{rule: "a load with eight of eleven", before: limit, ops: load(kept[:7]...), status: record.OK},
+		{rule: "a load with seven of eleven", before: limit, ops: load(kept[:6]...), status: record.Refused, cause: record.CauseGuard},
+		{rule: "a load without these RRsets", before: limit, ops: load(), status: record.Refused, cause: record.CauseGuard},
 		{
-			rule: "a load of as many other RRsets", before: most,
+			rule:   "a load of as many other RRsets",
+			before: limit,
 			ops: load("a.example.org. 60 A 192.0.2.1", "b.example.org. 60 A 192.0.2.1",
 				"c.example.org. 60 A 192.0.2.1", "d.example.org. 60 A 192.0.2.1", "e.example.org. 60 A 192.0.2.1",
 				"f.example.org. 60 A 192.0.2.1", "g.example.org. 60 A 192.0.2.1", "h.example.org. 60 A 192.0.2.1",
 				"i.example.org. 60 A 192.0.2.1", "j.example.org. 60 A 192.0.2.1"),
-			status: record.Refused, cause: record.CauseGuard,
+			status: record.Refused,
+			cause:  record.CauseGuard,
 		},
 		{
-			rule: "recent removals cannot be set", ops: []record.Op{zoneSet(apex, record.ZoneRemovals, "x")},
-			status: record.Refused, cause: record.CauseRule,
+			rule:   "recent removals cannot be set",
+			ops:    []record.Op{zoneSet(apex, record.ZoneRemovals, "x")},
+			status: record.Refused,
+			cause:  record.CauseRule,
 		},
 	})
 }
@@ -139,9 +161,8 @@ func (s *guarded) do(each bool, ops ...record.Op) record.Result {
 	s.t.Helper()
 	c := record.Change{By: "token dhcp", Ops: ops, Each: each, Level: record.LatestLevel()}
 	encoded, err := c.AppendBinary(nil)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, err)
+
 	results := s.Store.Store.Apply([]store.Entry{
 		{Index: s.Applied() + 1, Term: 1, Time: int64(1e18) + int64(s.now), Level: record.Level(encoded), Changes: [][]byte{encoded}},
 	})
@@ -158,46 +179,52 @@ func openGuarded(t *testing.T) *guarded {
 	for n := range 999 {
 		zone.WriteString(host(n) + "\n")
 	}
+
 	s.LoadText(zone.String())
-	if res := s.do(false, guard("big.test.", 30)); res.Status != record.OK {
-		t.Fatalf("setting the guard returned %+v, want OK", res)
+	require.Equal(t, record.OK, s.do(false, guard("big.test.", 30)).Status)
+
+	return s
+}
+
+// openAtRemovalLimit returns the store of openGuarded after the hosts 0 to 298 have been removed.
+func openAtRemovalLimit(t *testing.T) *guarded {
+	t.Helper()
+	s := openGuarded(t)
+	for n := range 299 {
+		s.now += 5 * time.Second
+		require.Equal(t, record.OK, s.do(false, storetest.Remove(t, host(n))...).Status, "removal %d", n)
 	}
 	return s
 }
 
 func TestRemovalsCountOverAnHour(t *testing.T) {
-	s := openGuarded(t)
-	for n := range 299 {
-		s.now += 5 * time.Second
-		if res := s.do(false, storetest.Remove(t, host(n))...); res.Status != record.OK {
-			t.Fatalf("removal %d: %v", n, res)
-		}
-	}
+	s := openAtRemovalLimit(t)
+
 	refused := s.do(false, storetest.Remove(t, host(299))...)
 	want := `big.test. has the guard "removals<30%", set by "token dhcp", and would lose 300 of 1000 RRsets within an hour`
-	if refused.Cause != record.CauseGuard || !strings.Contains(refused.Reason, want) {
-		t.Errorf("got %v, want %s", refused, want)
-	}
+	assert.Equal(t, record.CauseGuard, refused.Cause)
+	assert.Contains(t, refused.Reason, want)
+
+	s.now += 30 * time.Minute
+	assert.Equal(t, record.CauseGuard, s.do(false, storetest.Remove(t, host(300))...).Cause, "half an hour later")
+
+	s.now += 30 * time.Minute
+	assert.Equal(t, record.OK, s.do(false, storetest.Remove(t, host(300))...).Status, "an hour later")
+}
+
+func TestAdditionsOffsetRemovals(t *testing.T) {
+	s := openAtRemovalLimit(t)
+
 	for n := range 3 {
 		for range 20 { // added and removed again
 			s.do(false, storetest.Add(t, host(2000+n))...)
-			if res := s.do(false, storetest.Remove(t, host(2000+n))...); res.Status != record.OK {
-				t.Fatalf("the change returned %+v, want OK", res)
-			}
+			require.Equal(t, record.OK, s.do(false, storetest.Remove(t, host(2000+n))...).Status)
 		}
 	}
+
 	s.do(false, storetest.Add(t, host(298))...)
-	if s.do(false, storetest.Remove(t, host(299))...).Status != record.OK {
-		t.Error("after one was added again, no other can be removed instead")
-	}
-	s.now += 30 * time.Minute
-	if res := s.do(false, storetest.Remove(t, host(300))...); res.Cause != record.CauseGuard {
-		t.Errorf("half an hour later: %v", res)
-	}
-	s.now += 30 * time.Minute
-	if res := s.do(false, storetest.Remove(t, host(300))...); res.Status != record.OK {
-		t.Errorf("an hour later: %v", res)
-	}
+	assert.Equal(t, record.OK, s.do(false, storetest.Remove(t, host(299))...).Status,
+		"after one was added again, no other can be removed instead")
 }
 
 // Guards are checked for each of several independent ops.
@@ -207,62 +234,67 @@ func TestGuardOfIndependentOps(t *testing.T) {
 	for n := range 400 {
 		ops = append(ops, storetest.Remove(t, host(n))...)
 	}
+
 	res := s.do(true, ops...)
-	done := 0
+
+	removed := 0
 	for i := range ops {
-		switch one := res.ForOp(i, &ops[i]); {
-		case one.Status == record.OK:
-			done++
-		case one.Cause != record.CauseGuard:
-			t.Fatalf("removal %d: %v", i, one)
+		outcome := res.ForOp(i, &ops[i])
+		if outcome.Status == record.OK {
+			removed++
+			continue
 		}
+		require.Equal(t, record.CauseGuard, outcome.Cause, "removal %d", i)
 	}
-	if done != 299 {
-		t.Errorf("%d went, want 299", done)
-	}
-	if res := s.do(false, append(storetest.Remove(t, host(500)), record.Overrule())...); res.Status != record.OK {
-		t.Errorf("overridden: %v", res)
-	}
+	assert.Equal(t, 299, removed)
+
+	forced := s.do(false, append(storetest.Remove(t, host(500)), record.Overrule())...)
+	assert.Equal(t, record.OK, forced.Status)
 }
 
 // Guards protect against deletions: a failover removes addresses despite the guard of a zone, and
 // does not reduce the number of records that users may remove.
 func TestGuardsAllowFailover(t *testing.T) {
 	const apex = "z.test."
-	for _, tt := range []struct {
+	tests := []struct {
 		rule  string
 		guard record.Op
 		level uint16
 		want  record.Status
 	}{
-		{"a limit on removals, as in earlier releases", guard(apex, 30), 5, record.Refused},
-		{"removals", guard(apex, 30), 6, record.OK},
-		{"a required record", guard(apex, 0, "h0 A"), 6, record.OK},
-	} {
-		s := storetest.NewAt(t, tt.level)
-		text := "$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n"
-		var remake []record.Op
-		for i := range 8 {
-			text += fmt.Sprintf("h%d POOL 192.0.2.1 else nothing\n", i)
-			remake = append(remake, record.Remake(name(apex), name(fmt.Sprintf("h%d.z.test.", i))))
-		}
-		s.LoadText(text)
-		s.Must(tt.guard)
-		down := record.Observation{State: record.Down, By: "check"}
-		s.Must(record.Observe("192.0.2.1", nil, &down))
-		if res := s.Apply(record.Change{Ops: remake})[0]; res.Status != tt.want {
-			t.Errorf("%s: a server failed: got %v %s, want %v", tt.rule, res.Status, res.Reason, tt.want)
-		}
-		s.Must(record.Observe("192.0.2.1", &down, nil))
-		s.Must(remake...)
-		res := s.Apply(record.Change{Ops: []record.Op{
-			{Kind: record.OpRemoveName, Owner: name("h0.z.test.")},
-			{Kind: record.OpRemoveName, Owner: name("h1.z.test.")},
-			{Kind: record.OpRemoveName, Owner: name("h2.z.test.")},
-			{Kind: record.OpRemoveName, Owner: name("h3.z.test.")},
-		}})[0]
-		if res.Status != record.Refused || res.Cause != record.CauseGuard {
-			t.Errorf("%s: a user then removes half of the zone: got %v %s", tt.rule, res.Status, res.Reason)
-		}
+		{rule: "a limit on removals, as in earlier releases", guard: guard(apex, 30), level: 5, want: record.Refused},
+		{rule: "removals", guard: guard(apex, 30), level: 6, want: record.OK},
+		{rule: "a required record", guard: guard(apex, 0, "h0 A"), level: 6, want: record.OK},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			s := storetest.NewAt(t, tt.level)
+			text := "$ORIGIN z.test.\n$TTL 60\n@ SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n"
+			var remake []record.Op
+
+			for i := range 8 {
+				text += fmt.Sprintf("h%d POOL 192.0.2.1 else nothing\n", i)
+				remake = append(remake, record.Remake(name(apex), name(fmt.Sprintf("h%d.z.test.", i))))
+			}
+
+			s.LoadText(text)
+			s.Must(tt.guard)
+
+			down := record.Observation{State: record.Down, By: "check"}
+			s.Must(record.Observe("192.0.2.1", nil, &down))
+			assert.Equal(t, tt.want, applyChange(s, remake...).Status, "a server failed")
+
+			s.Must(record.Observe("192.0.2.1", &down, nil))
+			s.Must(remake...)
+			res := s.Apply(record.Change{Ops: []record.Op{
+				record.RemoveNameOp("", name("h0.z.test.")),
+				record.RemoveNameOp("", name("h1.z.test.")),
+				record.RemoveNameOp("", name("h2.z.test.")),
+				record.RemoveNameOp("", name("h3.z.test.")),
+			}})[0]
+			assert.Equal(t, record.Refused, res.Status, "a user then removes half of the zone")
+			assert.Equal(t, record.CauseGuard, res.Cause)
+		})
 	}
 }

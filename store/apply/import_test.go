@@ -4,7 +4,11 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -18,70 +22,84 @@ func imported(t *testing.T, apex string, hosts int) record.Op {
 		apex + " 60 NS ns." + apex,
 		apex + " 60 NS ns2." + apex,
 	}
+
 	for i := range hosts {
 		lines = append(lines, fmt.Sprintf("Host%d.%s 60 A 192.0.2.%d", i, apex, i))
 	}
+
 	op, ok := record.ImportZone(name(apex), "of a test", storetest.Add(t, lines...))
-	if !ok {
-		t.Fatalf("%s cannot be imported", apex)
-	}
+	require.True(t, ok, "%s cannot be imported", apex)
 	return op
 }
 
 // A refused zone does not affect the others. The result contains the zone and the reason.
 func TestImportRefusesAlone(t *testing.T) {
 	s := storetest.New(t)
-	there := imported(t, "there.test.", 1)
-	gone := imported(t, "gone.test.", 1)
-	s.Apply(record.Change{Each: true, Ops: []record.Op{there, gone}})
-	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: gone.Owner})
-	ifAbsent := there
+	existing := imported(t, "there.test.", 1)
+	deleted := imported(t, "gone.test.", 1)
+	s.Apply(record.Change{Each: true, Ops: []record.Op{existing, deleted}})
+	s.Must(record.DeleteZoneOp(deleted.Owner))
+
+	ifAbsent := existing
 	ifAbsent.Flags = record.OpIfAbsent
-	bare := imported(t, "bare.test.", 1)
-	bare.Data = append(bare.Data[:1:1], bare.Data[2:]...) // without its SOA
-	ops := []record.Op{
-		imported(t, "a.test.", 2), there, imported(t, "b.test.", 2), gone, ifAbsent, bare,
-		storetest.Add(t, "x.there.test. 60 A 192.0.2.1")[0],
-		imported(t, "below.b.test.", 2), imported(t, "a.test.", 1),
+	withoutSOA := imported(t, "bare.test.", 1)
+	withoutSOA.Data = append(withoutSOA.Data[:1:1], withoutSOA.Data[2:]...)
+
+	tests := []struct {
+		name   string
+		op     record.Op
+		status record.Status
+		cause  record.Cause
+	}{
+		{name: "a new zone", op: imported(t, "a.test.", 2), status: record.OK},
+		{name: "an existing zone", op: existing, status: record.Refused, cause: record.CauseExists},
+		{name: "a new zone after a refusal", op: imported(t, "b.test.", 2), status: record.OK},
+		{name: "a deleted zone", op: deleted, status: record.Refused, cause: record.CauseExists},
+		{name: "only if absent", op: ifAbsent, status: record.Unchanged},
+		{name: "no SOA record", op: withoutSOA, status: record.Refused, cause: record.CauseRule},
+		{name: "not an import", op: storetest.Add(t, "x.there.test. 60 A 192.0.2.1")[0], status: record.Refused, cause: record.CauseFormat},
+		{name: "a child zone", op: imported(t, "below.b.test.", 2), status: record.OK},
+		{name: "a zone of the same change", op: imported(t, "a.test.", 1), status: record.Refused, cause: record.CauseExists},
 	}
-	c := record.Change{ID: record.RequestID{1}, Each: true, By: "who: ", Ops: ops}
-	res := s.Apply(c)[0]
-	for i, want := range []record.OpOutcome{
-		{Status: record.OK},
-		{Status: record.Refused, Cause: record.CauseExists},
-		{Status: record.OK},
-		{Status: record.Refused, Cause: record.CauseExists},
-		{Status: record.Unchanged},
-		{Status: record.Refused, Cause: record.CauseRule},
-		{Status: record.Refused, Cause: record.CauseFormat},
-		{Status: record.OK},
-		{Status: record.Refused, Cause: record.CauseExists},
-	} {
-		got := res.ForOp(i, &ops[i])
-		if got.Status != want.Status || got.Cause != want.Cause || (got.Status != record.OK && got.Reason == "") {
-			t.Errorf("op %d has the result %+v when sent again, before %+v", i, got, want)
-		}
+	change := record.Change{ID: record.RequestID{1}, Each: true, By: "who: "}
+	for _, tt := range tests {
+		change.Ops = append(change.Ops, tt.op)
 	}
-	again := s.Apply(c)[0]
-	for i := range ops {
-		if got, want := again.ForOp(i, &ops[i]), res.ForOp(i, &ops[i]); got.Status != want.Status || got.Reason != want.Reason {
-			t.Errorf("op %d is answered %+v when sent again, before %+v", i, got, want)
-		}
+
+	first := s.Apply(change)[0]
+	repeated := s.Apply(change)[0]
+
+	for i, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			got := first.ForOp(i, &tt.op)
+			assert.Equal(t, tt.status, got.Status)
+			assert.Equal(t, tt.cause, got.Cause)
+			if tt.status != record.OK {
+				assert.NotEmpty(t, got.Reason)
+			}
+
+			again := repeated.ForOp(i, &tt.op)
+			assert.Equal(t, got.Status, again.Status)
+			assert.Equal(t, got.Reason, again.Reason)
+		})
 	}
+
 	v := s.View()
 	defer v.Close()
-	n := 0
-	for z := range v.Zones() {
-		n++
-		for d := range v.History(z.Apex) {
-			if z.Apex == name("a.test.") && (!d.Start || d.By != "who: of a test") {
-				t.Errorf("the history of %v begins with %+v", z.Apex, d)
-			}
-		}
-	}
-	if n != 4 {
-		t.Errorf("%d zones, want 4", n)
-	}
+	assert.Len(t, slices.Collect(v.Zones()), 4)
+}
+
+func TestImportStartsTheHistory(t *testing.T) {
+	s := storetest.New(t)
+
+	s.Apply(record.Change{Each: true, By: "who: ", Ops: []record.Op{imported(t, "a.test.", 2)}})
+
+	v := s.View()
+	defer v.Close()
+	history := slices.Collect(v.History(name("a.test.")))
+	require.Len(t, history, 1)
+	assert.True(t, history[0].Start)
+	assert.Equal(t, "who: of a test", history[0].By)
 }
 
 // For any input, an import creates a complete zone or nothing, and does not affect the others.
@@ -100,21 +118,20 @@ func TestDamagedImports(t *testing.T) {
 		default:
 			bad.Data[at][r.IntN(len(bad.Data[at]))] ^= 1 << r.IntN(8)
 		}
+
 		good := imported(t, fmt.Sprintf("good%d.test.", i), 2)
 		ops := []record.Op{bad, good}
+
 		res := s.Apply(record.Change{Each: true, Ops: ops})[0]
-		if got := res.ForOp(1, &ops[1]); got.Status != record.OK {
-			t.Fatalf("next to a damaged one: %+v", got)
-		}
+		require.Equal(t, record.OK, res.ForOp(1, &ops[1]).Status, "next to a damaged one")
 	}
+
 	v := s.View()
 	defer v.Close()
-	if err := checkIndex(v); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, checkIndex(v))
+
 	for z := range v.Zones() {
-		if v.Get(z.ID, z.Apex.Key(), record.TypeSOA) == nil || v.Get(z.ID, z.Apex.Key(), record.TypeNS) == nil {
-			t.Errorf("%v has no SOA or no NS", z.Apex)
-		}
+		require.NotNil(t, v.Get(z.ID, z.Apex.Key(), record.TypeSOA), "%v has no SOA", z.Apex)
+		assert.NotNil(t, v.Get(z.ID, z.Apex.Key(), record.TypeNS), "%v has no NS", z.Apex)
 	}
 }

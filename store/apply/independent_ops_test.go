@@ -3,9 +3,11 @@ package apply_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -18,7 +20,7 @@ var independentZones = []string{"a.test.", "sub.a.test.", "b.test.", "pulled.tes
 func openEach(t *testing.T) *storetest.Store {
 	s := storetest.New(t)
 	for _, zone := range independentZones {
-		s.Must(record.Op{Kind: record.OpZoneCreate, Owner: name(zone), TTL: 60, Data: apexData(zone, 10)})
+		s.Must(record.CreateZoneOp(name(zone), 60, apexData(zone, 10)))
 	}
 	s.Must(zoneSet("pulled.test.", record.ZoneSecondary, `{"primaries":["192.0.2.1"]}`))
 	s.Must(zoneSet("signed.test.", record.ZoneDNSSEC, "on"))
@@ -36,21 +38,25 @@ func randomOp(r *rand.Rand) record.Op {
 	if r.IntN(50) == 0 {
 		owner = "x.nowhere.example."
 	}
+
 	types := []record.Type{record.TypeA, record.TypeA, record.TypeTXT, record.TypeNS, record.TypeCNAME, record.TypeDNAME, record.TypeDS}
 	kinds := []record.OpKind{
 		record.OpAdd, record.OpAdd, record.OpAdd, record.OpRemove, record.OpRemove, record.OpRemoveRRset,
 		record.OpRemoveName, record.OpReplaceRRset,
 	}
+
 	op := record.Op{
 		Kind:  kinds[r.IntN(len(kinds))],
 		Owner: name(owner),
 		Type:  types[r.IntN(len(types))],
 		TTL:   []uint32{60, 60, 300, 1 << 31}[min(r.IntN(40), 3)],
 	}
+
 	if op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset {
 		op.Flags = []uint8{0, record.OpKeepTTL}[r.IntN(2)]
 	}
 	n := byte(r.IntN(3))
+
 	switch {
 	case op.Kind == record.OpRemoveName:
 		op.Type = 0
@@ -64,6 +70,7 @@ func randomOp(r *rand.Rand) record.Op {
 	default:
 		op.Data = [][]byte{[]byte(name(fmt.Sprintf(pick("ns%d.test.", "NS%d.test."), n)))}
 	}
+
 	return op
 }
 
@@ -72,6 +79,7 @@ func dataOf(s *storetest.Store) string {
 	v := s.View()
 	defer v.Close()
 	var b strings.Builder
+
 	for z := range v.Zones() {
 		for set := range v.RRsets(z.ID, "") {
 			if set.Type == record.TypeSOA || set.Type == record.TypeNSEC {
@@ -80,7 +88,15 @@ func dataOf(s *storetest.Store) string {
 			fmt.Fprintf(&b, "%v %v %d %x\n", set.Owner.Lower(), set.Type, set.TTL, set.Data)
 		}
 	}
+
 	return b.String()
+}
+
+func changedZones(res record.Result) (apexes []record.Name) {
+	for _, z := range res.Zones {
+		apexes = append(apexes, z.Zone)
+	}
+	return apexes
 }
 
 // Several independent ops in one change have the same results and effects as separate changes.
@@ -89,45 +105,35 @@ func TestIndependentOpsEqualSeparateChanges(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			r := rand.New(rand.NewPCG(seed, 1))
-			many := openEach(t)
-			alone := openEach(t)
+			together := openEach(t)
+			separately := openEach(t)
+
 			for range 25 {
 				c := record.Change{By: "test", Each: true, ID: record.RequestID{1, byte(r.Uint32()), byte(r.Uint32()), byte(r.Uint32())}}
 				for range 1 + r.IntN(60) {
 					c.Ops = append(c.Ops, randomOp(r))
 				}
-				res := many.Apply(c)[0]
-				if again := many.Apply(c)[0]; fmt.Sprint(again) != fmt.Sprint(res) {
-					t.Fatalf("sent again it is answered\n%+v, before\n%+v", again, res)
-				}
+
+				res := together.Apply(c)[0]
+				require.Equal(t, fmt.Sprint(res), fmt.Sprint(together.Apply(c)[0]), "a repeated request")
+
 				for i := range c.Ops {
 					op := &c.Ops[i]
 					got := res.ForOp(i, op)
-					want := alone.Apply(record.Change{By: "test", Ops: c.Ops[i : i+1]})[0]
-					zones := func(list []record.ZoneSerial) (out []record.Name) {
-						for _, z := range list {
-							out = append(out, z.Zone)
-						}
-						return out
-					}
-					if got.Status != want.Status || got.Cause != want.Cause || got.Reason != want.Reason ||
-						!slices.Equal(zones(got.Zones), zones(want.Zones)) {
-						t.Fatalf("op %d %v %v %v: got %+v, alone %+v", i, op.Kind, op.Owner, op.Type, got, want)
-					}
+					want := separately.Apply(record.Change{By: "test", Ops: c.Ops[i : i+1]})[0]
+					require.Equal(t, want.Status, got.Status, "op %d", i)
+					require.Equal(t, want.Cause, got.Cause, "op %d", i)
+					require.Equal(t, want.Reason, got.Reason, "op %d", i)
+					require.Equal(t, changedZones(want), changedZones(got), "op %d", i)
 				}
-				if got, want := dataOf(many), dataOf(alone); got != want {
-					t.Fatalf("many leave\n%s\nalone they leave\n%s", got, want)
-				}
+				require.Equal(t, dataOf(separately), dataOf(together))
 			}
-			v := many.View()
+
+			v := together.View()
 			defer v.Close()
-			if err := checkIndex(v); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, checkIndex(v))
 			z, _ := v.FindZone(name("signed.test."))
-			if err := storetest.CheckSigned(v, z); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, storetest.CheckSigned(v, z))
 		})
 	}
 }
@@ -136,51 +142,50 @@ func TestIndependentOpsEqualSeparateChanges(t *testing.T) {
 func TestIndependentOpsKeepHistory(t *testing.T) {
 	s := openEach(t)
 	first := s.Must(storetest.Add(t, "first.a.test. 60 A 192.0.2.1")...)
+
 	for i := range 3 {
 		c := record.Change{Each: true}
 		for n := range 200 {
 			text := append([]byte{250}, make([]byte, 250)...)
-			c.Ops = append(c.Ops, record.Op{
-				Kind: record.OpAdd, Owner: name(fmt.Sprintf("n%d-%d.a.test.", i, n)), Type: record.TypeTXT, TTL: 60, Data: [][]byte{text},
-			})
+			c.Ops = append(c.Ops, record.AddOp("", name(fmt.Sprintf("n%d-%d.a.test.", i, n)), record.TypeTXT, 60, text))
 		}
+
 		before := first.Zones[0].Serial
 		res := s.Apply(c)[0]
-		if res.Status != record.OK || len(res.Each) > 0 || res.Zones[0].Serial == before {
-			t.Fatalf("the change returned %+v, want OK for all ops and a new serial", res)
-		}
+		require.Equal(t, record.OK, res.Status, res.Reason)
+		require.Empty(t, res.Each)
+		require.NotEqual(t, before, res.Zones[0].Serial)
 	}
+
 	v := s.View()
 	defer v.Close()
 	diffs, ok := v.Journal(name("a.test."), first.Zones[0].Serial)
-	if !ok {
-		t.Fatal("the journal does not reach back to the state before")
-	}
-	n := 0
-	added := 0
+	require.True(t, ok, "the journal does not reach back to the state before")
+
+	var count, added int
 	for d := range diffs {
-		n = n + 1
-		added = added + len(d.Added) - 1
+		count++
+		added += len(d.Added) - 1 // without the SOA record
 	}
-	if added != 600 || n > 12 {
-		t.Errorf("%d records in %d diffs, want 600 in a few", added, n)
-	}
+	assert.Equal(t, 600, added)
+	assert.LessOrEqual(t, count, 12)
 }
 
 // Ops that cannot be independent are refused without affecting others.
 func TestIndependentOpsAreLimited(t *testing.T) {
 	s := openEach(t)
 	add := storetest.Add(t, "x.a.test. 60 A 192.0.2.1")[0]
-	soa := record.Op{Kind: record.OpRemoveRRset, Owner: name("a.test."), Type: record.TypeSOA}
+	removeSOA := record.RemoveRRsetOp("", name("a.test."), record.TypeSOA)
+
 	res := s.Apply(record.Change{
 		Each: true,
-		Ops:  []record.Op{zoneSet("a.test.", record.ZoneNotify, "x"), add, soa, {Kind: record.OpZoneDelete, Owner: name("a.test.")}, add},
+		Ops:  []record.Op{zoneSet("a.test.", record.ZoneNotify, "x"), add, removeSOA, record.DeleteZoneOp(name("a.test.")), add},
 	})[0]
+
 	var got []record.Status
 	for i := range 5 {
 		got = append(got, res.ForOp(i, &add).Status)
 	}
-	if want := []record.Status{record.Refused, record.OK, record.Refused, record.Refused, record.Unchanged}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
+	want := []record.Status{record.Refused, record.OK, record.Refused, record.Refused, record.Unchanged}
+	assert.Equal(t, want, got)
 }

@@ -8,6 +8,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -21,7 +24,8 @@ func loaded(t *testing.T, r *rand.Rand, apex string, n int) (sets []record.RRset
 	}
 	add(apex, record.TypeSOA, storetest.Op(t, record.OpAdd, apex+" 60 SOA ns. h. 7 1 1 1 1").Data...)
 	add(apex, record.TypeNS, []byte(name("ns."+apex)))
-	odd := r.IntN(3) == 0
+	mayBeInvalid := r.IntN(3) == 0
+
 	for i := range n {
 		owner := fmt.Sprintf("%s%d.%s", []string{"h", "H", "www.h", "*.h", "a.b.h"}[r.IntN(5)], i, apex)
 		switch k := r.IntN(20); {
@@ -29,14 +33,17 @@ func loaded(t *testing.T, r *rand.Rand, apex string, n int) (sets []record.RRset
 			add(owner, record.TypeCNAME, []byte(name("h1."+apex)))
 		case k == 2:
 			add(owner, record.TypeNS, []byte(name("ns1."+owner)), []byte(name("ns2."+owner)))
-		case k == 3 && odd:
+
+		case k == 3 && mayBeInvalid:
 			add(owner, record.TypeDNAME, []byte(name("other.test.")))
 			if r.IntN(2) == 0 {
 				add("below."+owner, record.TypeA, []byte{192, 0, 2, 1})
 			}
-		case k == 4 && odd:
+
+		case k == 4 && mayBeInvalid:
 			add(owner, record.TypeCNAME, []byte(name("h1."+apex)))
 			add(owner, record.TypeTXT, []byte{1, 'x'})
+
 		default:
 			add(owner, record.TypeA, []byte{192, 0, 2, 1}, []byte{192, 0, 2, byte(2 + i&63)})
 			if k < 10 {
@@ -44,72 +51,76 @@ func loaded(t *testing.T, r *rand.Rand, apex string, n int) (sets []record.RRset
 			}
 		}
 	}
+
 	slices.SortStableFunc(sets, func(a, b record.RRset) int {
 		return cmp.Or(bytes.Compare(a.Owner.Key(), b.Owner.Key()), cmp.Compare(a.Type, b.Type))
 	})
 	return sets
 }
 
+// randomParts splits sets into parts of random sizes, and sometimes shuffles those.
+func randomParts(r *rand.Rand, sets []record.RRset) (parts [][]record.RRset) {
+	maxSize := 1 + r.IntN(len(sets))
+	for rest := sets; len(rest) > 0; {
+		n := 1 + r.IntN(min(maxSize, len(rest)))
+		parts = append(parts, rest[:n])
+		rest = rest[n:]
+	}
+
+	if r.IntN(4) == 0 {
+		r.Shuffle(len(parts), func(i, j int) { parts[i], parts[j] = parts[j], parts[i] })
+	}
+	return parts
+}
+
 // OpLoadSets has the same result as adding the RRsets one by one, or the same reason for refusing
 // them, in any order and partition.
 func TestLoadSetsEqualLoadAdds(t *testing.T) {
 	for seed := range uint64(60) {
-		r := rand.New(rand.NewPCG(seed, 4))
-		apex := []string{"a.test.", "A.Test.", "org."}[r.IntN(3)]
-		sets := loaded(t, r, apex, 1+r.IntN(500))
-		one := storetest.New(t)
-		many := storetest.New(t)
-		for _, s := range [2]*storetest.Store{one, many} {
-			s.LoadText("$ORIGIN zz.test.\n@ 60 SOA ns h 1 1 1 1 1\n@ 60 NS ns\n") // sorts after the load in the tree
-		}
-		id := record.LoadID{1, byte(seed)}
-		begin := record.Op{Kind: record.OpLoadBegin, Owner: name(apex), Load: id, Flags: record.OpLenient * uint8(r.IntN(2))}
-		for _, s := range [2]*storetest.Store{one, many} {
-			s.Must(begin, record.Op{Kind: record.OpLoadSets, Owner: name(apex), Load: id}) // no RRsets
-		}
-		var parts [][]record.RRset
-		most := 1 + r.IntN(len(sets))
-		for rest := sets; len(rest) > 0; {
-			n := 1 + r.IntN(min(most, len(rest)))
-			parts = append(parts, rest[:n])
-			rest = rest[n:]
-		}
-		if r.IntN(4) == 0 {
-			r.Shuffle(len(parts), func(i, j int) { parts[i], parts[j] = parts[j], parts[i] })
-		}
-		for _, part := range parts {
-			adds := []record.Op(nil)
-			load := record.Op{Kind: record.OpLoadSets, Owner: name(apex), Load: id}
-			for _, set := range part {
-				adds = append(adds,
-					record.Op{Kind: record.OpLoadAdd, Load: id, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data})
-				d, ok := record.AppendImportedSet(nil, name(apex), &set)
-				if !ok {
-					t.Fatalf("cannot encode the RRset %v %v", set.Owner, set.Type)
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			r := rand.New(rand.NewPCG(seed, 4))
+			apex := []string{"a.test.", "A.Test.", "org."}[r.IntN(3)]
+			sets := loaded(t, r, apex, 1+r.IntN(500))
+			byAdds := storetest.New(t)
+			bySets := storetest.New(t)
+			for _, s := range [2]*storetest.Store{byAdds, bySets} {
+				s.LoadText("$ORIGIN zz.test.\n@ 60 SOA ns h 1 1 1 1 1\n@ 60 NS ns\n") // sorts after the load in the tree
+			}
+
+			id := record.LoadID{1, byte(seed)}
+			begin := record.BeginLoadOp(id, name(apex)).WithFlags(record.OpLenient * uint8(r.IntN(2)))
+			for _, s := range [2]*storetest.Store{byAdds, bySets} {
+				s.Must(begin, record.LoadSetsOp(id, name(apex))) // no RRsets
+			}
+
+			for _, part := range randomParts(r, sets) {
+				var adds []record.Op
+				load := record.LoadSetsOp(id, name(apex))
+				for _, set := range part {
+					adds = append(adds,
+						record.LoadAddOp(id, set.Owner, set.Type, set.TTL, set.Data...))
+					d, ok := record.AppendImportedSet(nil, name(apex), &set)
+					require.True(t, ok, "cannot encode the RRset %v %v", set.Owner, set.Type)
+					load.Data = append(load.Data, d)
 				}
-				load.Data = append(load.Data, d)
+
+				want := applyChange(byAdds, adds...)
+				got := applyChange(bySets, load)
+				require.Equal(t, want.Status, got.Status)
+				require.Equal(t, want.Reason, got.Reason)
 			}
-			a := one.Apply(record.Change{Ops: adds})[0]
-			b := many.Apply(record.Change{Ops: []record.Op{load}})[0]
-			if a.Status != b.Status || a.Reason != b.Reason {
-				t.Fatalf("seed %d: one by one %+v, together %+v", seed, a, b)
-			}
-		}
-		commit := record.Op{Kind: record.OpLoadCommit, Owner: name(apex), Load: id}
-		a, b := one.Apply(record.Change{Ops: []record.Op{commit}})[0], many.Apply(record.Change{Ops: []record.Op{commit}})[0]
-		if a.Status != b.Status || a.Reason != b.Reason {
-			t.Fatalf("seed %d: one by one %+v, together %+v", seed, a, b)
-		}
-		va := one.View()
-		vb := many.View()
-		if err := checkIndex(vb); err != nil {
-			t.Errorf("seed %d: %v", seed, err)
-		}
-		if va.Digest() != vb.Digest() {
-			t.Errorf("seed %d: the states differ", seed)
-		}
-		va.Close()
-		vb.Close()
+
+			commit := record.CommitLoadOp(id, name(apex), 0)
+			want := applyChange(byAdds, commit)
+			got := applyChange(bySets, commit)
+			require.Equal(t, want.Status, got.Status)
+			require.Equal(t, want.Reason, got.Reason)
+
+			v := bySets.View()
+			defer v.Close()
+			assert.NoError(t, checkIndex(v))
+			assert.Equal(t, digest(byAdds.Store), v.Digest())
+		})
 	}
 }
 
@@ -119,10 +130,12 @@ func TestDamagedLoadSets(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	apex := name("a.test.")
 	id := record.LoadID{1}
-	s.Must(record.Op{Kind: record.OpLoadBegin, Owner: apex, Load: id})
+	s.Must(record.BeginLoadOp(id, apex))
+
+	const attempts = 600
 	refused := 0
-	for i := range 600 {
-		op := record.Op{Kind: record.OpLoadSets, Owner: apex, Load: id}
+	for i := range attempts {
+		op := record.LoadSetsOp(id, apex)
 		for j := range 20 {
 			set := record.RRset{
 				Owner: name(fmt.Sprintf("h%03d-%d.a.test.", i, j)),
@@ -130,9 +143,11 @@ func TestDamagedLoadSets(t *testing.T) {
 				TTL:   60,
 				Data:  [][]byte{[]byte(apex), []byte(name("b.test."))},
 			}
+
 			d, _ := record.AppendImportedSet(nil, apex, &set)
 			op.Data = append(op.Data, d)
 		}
+
 		at := r.IntN(len(op.Data))
 		switch r.IntN(6) {
 		case 0:
@@ -146,11 +161,12 @@ func TestDamagedLoadSets(t *testing.T) {
 		default:
 			op.Data[at][r.IntN(len(op.Data[at]))] ^= 1 << r.IntN(8)
 		}
-		if s.Apply(record.Change{Ops: []record.Op{op}})[0].Status == record.Refused {
+
+		if applyChange(s, op).Status == record.Refused {
 			refused++
 		}
 	}
-	if refused == 0 || refused == 600 {
-		t.Errorf("%d of 600 were refused", refused)
-	}
+
+	assert.Positive(t, refused)
+	assert.Less(t, refused, attempts)
 }

@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -60,34 +63,32 @@ func runOpsAt(t *testing.T, level uint16, rows []opsRow) {
 				s.Must(tt.before...)
 			}
 			before := digest(s.Store)
+
 			res := s.Apply(record.Change{Pre: tt.pre, Ops: tt.ops})[0]
-			if res.Status != tt.status || res.Cause != tt.cause {
-				t.Fatalf("got %v, cause %d (%s), want %v, cause %d", res.Status, res.Cause, res.Reason, tt.status, tt.cause)
+
+			require.Equal(t, tt.status, res.Status, res.Reason)
+			require.Equal(t, tt.cause, res.Cause, res.Reason)
+			if res.Status == record.Refused {
+				assert.NotEmpty(t, res.Reason, "refused without a reason")
 			}
-			if res.Status == record.Refused && res.Reason == "" {
-				t.Errorf("refused without a reason")
-			}
-			if same := digest(s.Store) == before; same != (tt.status != record.OK) {
-				t.Errorf("%v, and state unchanged: %v", res.Status, same)
-			}
-			if tt.serial != 0 && (len(res.Zones) == 0 || res.Zones[0].Serial != tt.serial) {
-				t.Errorf("got %v, want serial %d", res.Zones, tt.serial)
+			assert.Equal(t, tt.status == record.OK, digest(s.Store) != before, "whether the state has changed")
+
+			if tt.serial != 0 {
+				require.NotEmpty(t, res.Zones)
+				assert.Equal(t, tt.serial, res.Zones[0].Serial)
 			}
 			if tt.status == record.OK && len(res.Zones) > 0 && res.Zones[0].Zone.Equal(record.MustName("example.org")) {
 				checkSerial(t, s.Store, res.Zones[0])
 			}
+
 			v := s.View()
 			defer v.Close()
 			dump := "\n" + storetest.Dump(v, "example.org.") + storetest.Dump(v, "kid.example.org.")
 			for _, line := range split(tt.has) {
-				if !strings.Contains(dump, "\n"+line+"\n") {
-					t.Errorf("missing %q in\n%s", line, dump)
-				}
+				assert.Contains(t, dump, "\n"+line+"\n")
 			}
 			for _, line := range split(tt.hasNot) {
-				if strings.Contains(dump, "\n"+line+"\n") {
-					t.Errorf("%q is still in\n%s", line, dump)
-				}
+				assert.NotContains(t, dump, "\n"+line+"\n")
 			}
 		})
 	}
@@ -111,417 +112,615 @@ func checkSerial(t *testing.T, s *store.Store, z record.ZoneSerial) {
 	t.Helper()
 	v := s.View()
 	defer v.Close()
+
 	zone, ok := v.FindZone(z.Zone)
 	if !ok {
 		return // deleted
 	}
 	soa, _ := record.ParseSOA(v.Get(zone.ID, z.Zone.Key(), record.TypeSOA).First())
-	if soa.Serial != z.Serial || zone.Serial != z.Serial {
-		t.Errorf("the result has serial %d, the zone %d, the SOA %d", z.Serial, zone.Serial, soa.Serial)
-	}
+	assert.Equal(t, z.Serial, soa.Serial)
+	assert.Equal(t, z.Serial, zone.Serial)
 }
 
 func name(s string) record.Name { return record.MustName(s) }
 
-func TestOps(t *testing.T) {
-	add := func(lines ...string) []record.Op { return storetest.Add(t, lines...) }
-	remove := func(lines ...string) []record.Op { return storetest.Remove(t, lines...) }
-	with := func(ops []record.Op, change func(*record.Op)) []record.Op {
-		for i := range ops {
-			change(&ops[i])
-		}
+// applyChange applies ops as one change.
+func applyChange(s *storetest.Store, ops ...record.Op) record.Result {
+	change := record.Change{Ops: ops}
+	return s.Apply(change)[0]
+}
+
+// wholeLoad returns the ops that begin a load, add the records in lines, and commit it.
+func wholeLoad(t *testing.T, id record.LoadID, apex string, lines ...string) []record.Op {
+	t.Helper()
+	ops := []record.Op{record.BeginLoadOp(id, name(apex))}
+	for _, add := range storetest.Add(t, lines...) {
+		ops = append(ops, record.LoadAddOp(id, add.Owner, add.Type, add.TTL, add.Data...))
+	}
+	return append(ops, record.CommitLoadOp(id, name(apex), 0))
+}
+
+func opWithoutData(kind record.OpKind, owner string, t record.Type) []record.Op {
+	return []record.Op{{Kind: kind, Owner: name(owner), Type: t}}
+}
+
+func TestAddingRecords(t *testing.T) {
+	runOps(t, []opsRow{
+		{
+			rule:   "ADD: a new record increments the serial",
+			ops:    storetest.Add(t, "new.example.org 60 A 192.0.2.99"),
+			status: record.OK,
+			serial: 101,
+			has:    "new.example.org. 60 IN A 192.0.2.99",
+		},
+		{
+			rule:   "ADD: an existing record changes nothing",
+			ops:    storetest.Add(t, "www.example.org 300 A 192.0.2.10"),
+			status: record.Unchanged,
+			serial: 100,
+		},
+		{
+			rule:   "ADD: the case of the owner does not matter",
+			ops:    storetest.Add(t, "WWW.Example.Org 300 A 192.0.2.10"),
+			status: record.Unchanged,
+			serial: 100,
+		},
+		{
+			rule:   "ADD: joins the RRset and sets the TTL of all of it (RFC 2181 5.2)",
+			ops:    storetest.Add(t, "www.example.org 60 A 192.0.2.11"),
+			status: record.OK,
+			serial: 101,
+			has:    "www.example.org. 60 IN A 192.0.2.10|www.example.org. 60 IN A 192.0.2.11",
+		},
+		{
+			rule:   "ADD: only another TTL is a change",
+			ops:    storetest.Add(t, "www.example.org 60 A 192.0.2.10"),
+			status: record.OK,
+			serial: 101,
+			has:    "www.example.org. 60 IN A 192.0.2.10",
+		},
+		{
+			rule:   "ADD: OpKeepTTL keeps the TTL of an RRset that exists",
+			ops:    flagged(record.OpKeepTTL, storetest.Add(t, "www.example.org 60 A 192.0.2.11")),
+			status: record.OK,
+			has:    "www.example.org. 300 IN A 192.0.2.11",
+		},
+		{
+			rule:   "ADD: OpKeepTTL gives its TTL to a new RRset",
+			ops:    flagged(record.OpKeepTTL, storetest.Add(t, "n.example.org 60 A 192.0.2.11")),
+			status: record.OK,
+			has:    "n.example.org. 60 IN A 192.0.2.11",
+		},
+		{
+			rule:   "ADD: the case of a new owner is kept",
+			ops:    storetest.Add(t, "NeW.example.org 60 A 192.0.2.11"),
+			status: record.OK,
+			has:    "NeW.example.org. 60 IN A 192.0.2.11",
+		},
+		{
+			rule:   "ADD: an existing owner keeps its case",
+			ops:    storetest.Add(t, "MIXED.example.org 300 TXT \"more\""),
+			status: record.OK,
+			has:    "Mixed.example.org. 300 IN TXT \"more\"|Mixed.example.org. 300 IN TXT \"kept as written\"",
+		},
+		{
+			rule: "RFC 4343 3: an RRset that is removed and added in another case is unchanged, and keeps its case",
+			ops: append(storetest.Remove(t, "mixed.example.org TXT \"kept as written\""),
+				storetest.Add(t, "MIXED.example.org 300 TXT \"kept as written\"")...),
+			status: record.Unchanged,
+			serial: 100,
+			has:    "Mixed.example.org. 300 IN TXT \"kept as written\"",
+		},
+		{
+			rule: "RFC 4343 3: nor does it change with other records",
+			ops: slices.Concat(storetest.Remove(t, "mixed.example.org TXT \"kept as written\""),
+				storetest.Add(t, "MIXED.example.org 300 TXT \"kept as written\"", "x.example.org 60 A 192.0.2.1")),
+			status: record.OK,
+			serial: 101,
+			has:    "Mixed.example.org. 300 IN TXT \"kept as written\"|x.example.org. 60 IN A 192.0.2.1",
+		},
+		{
+			rule:   "several records increment the serial once",
+			ops:    storetest.Add(t, "x.example.org 60 A 192.0.2.11", "y.example.org 60 A 192.0.2.11"),
+			status: record.OK,
+			serial: 101,
+		},
+		{
+			rule:   "a record that is added and removed again changes nothing",
+			ops:    append(storetest.Add(t, "x.example.org 60 A 192.0.2.11"), storetest.Remove(t, "x.example.org A 192.0.2.11")...),
+			status: record.Unchanged,
+			serial: 100,
+		},
+		{
+			rule:   "a change is applied completely or not at all",
+			ops:    append(storetest.Add(t, "x.example.org 60 A 192.0.2.11"), storetest.Add(t, "alias.example.org 60 A 192.0.2.1")...),
+			status: record.Refused,
+			cause:  record.CauseRule,
+			hasNot: "x.example.org. 60 IN A 192.0.2.11",
+		},
+		{
+			rule:   "an op without data is refused",
+			ops:    opWithoutData(record.OpAdd, "x.example.org", record.TypeA),
+			status: record.Refused,
+			cause:  record.CauseFormat,
+		},
+		{
+			rule:   "rdata that does not fit its type is refused",
+			ops:    []record.Op{record.AddOp("", name("x.example.org"), record.TypeA, 0, []byte{1, 2, 3})},
+			status: record.Refused,
+			cause:  record.CauseFormat,
+		},
+		{
+			rule:   "rdata is made canonical (RFC 4034 6.2)",
+			ops:    storetest.Add(t, "example.org 300 NS NS1.EXAMPLE.org."),
+			status: record.Unchanged,
+		},
+		{
+			rule:   "RFC 6895 3.1: a meta-type is no data",
+			ops:    []record.Op{record.AddOp("", name("x.example.org"), record.TypeANY, 0, []byte{1})},
+			status: record.Refused,
+			cause:  record.CauseRule,
+		},
+		{
+			rule:   "RFC 2181 8: a TTL over 2^31-1 is refused",
+			ops:    []record.Op{record.AddOp("", name("x.example.org"), record.TypeA, 1<<31, []byte{192, 0, 2, 1})},
+			status: record.Refused,
+			cause:  record.CauseRule,
+		},
+	})
+}
+
+func TestOpsSelectTheirZone(t *testing.T) {
+	addIn := func(zone, line string) []record.Op {
+		ops := storetest.Add(t, line)
+		ops[0].Zone = name(zone)
 		return ops
 	}
-	flag := func(f uint8) func(*record.Op) { return func(o *record.Op) { o.Flags |= f } }
-	kind := func(k record.OpKind) func(*record.Op) { return func(o *record.Op) { o.Kind = k } }
-	zone := func(z string) func(*record.Op) { return func(o *record.Op) { o.Zone = name(z) } }
-	rrset := func(k record.OpKind, owner string, t record.Type) []record.Op {
-		return []record.Op{{Kind: k, Owner: name(owner), Type: t}}
-	}
+
+	runOps(t, []opsRow{
+		{
+			rule:   "a name outside of all zones is refused",
+			ops:    storetest.Add(t, "www.example.com 60 A 192.0.2.1"),
+			status: record.Refused,
+			cause:  record.CauseNoZone,
+		},
+		{
+			rule:   "an unknown zone is refused",
+			ops:    addIn("example.com", "www.example.org 60 A 192.0.2.1"),
+			status: record.Refused,
+			cause:  record.CauseNoZone,
+		},
+		{
+			rule:   "a name outside of the given zone is refused",
+			ops:    addIn("example.org", "www.example.com 60 A 192.0.2.1"),
+			status: record.Refused,
+			cause:  record.CauseNotZone,
+		},
+		{
+			rule:   "a name with the same last characters is outside",
+			ops:    addIn("example.org", "wwwexample.org 60 A 192.0.2.1"),
+			status: record.Refused,
+			cause:  record.CauseNotZone,
+		},
+		{
+			rule:   "the zone with the longest matching apex is used",
+			ops:    storetest.Add(t, "x.kid.example.org 60 A 192.0.2.1"),
+			status: record.OK,
+			serial: 8,
+		},
+		{
+			rule:   "the parent zone can be given",
+			ops:    addIn("example.org", "x.kid.example.org 60 A 192.0.2.1"),
+			status: record.OK,
+			serial: 101,
+		},
+		{
+			rule:   "RFC 4035 2.4: a DS at a child apex goes to the parent zone",
+			ops:    storetest.Add(t, "kid.example.org 60 DS 1 13 240 00"),
+			status: record.OK,
+			serial: 101,
+		},
+		{
+			rule:   "RFC 4035 2.4: no DS at the apex of its own zone",
+			ops:    addIn("example.org", "example.org 60 DS 1 13 240 00"),
+			status: record.Refused,
+			cause:  record.CauseRule,
+		},
+		{
+			rule:   "a change of several zones increments each serial",
+			ops:    storetest.Add(t, "x.example.org 60 A 192.0.2.1", "x.kid.example.org 60 A 192.0.2.1"),
+			status: record.OK,
+			serial: 101,
+			has:    "x.example.org. 60 IN A 192.0.2.1|x.kid.example.org. 60 IN A 192.0.2.1",
+		},
+	})
+}
+
+func TestRulesOfCNAMEAndDNAME(t *testing.T) {
+	runOps(t, []opsRow{
+		{
+			rule:   "RFC 1034 3.6.2: no CNAME beside other data",
+			ops:    storetest.Add(t, "www.example.org 60 CNAME x.example.org."),
+			status: record.Refused,
+			cause:  record.CauseRule,
+		},
+		{
+			rule:   "RFC 1034 3.6.2: no other data beside a CNAME",
+			ops:    storetest.Add(t, "alias.example.org 60 A 192.0.2.1"),
+			status: record.Refused,
+			cause:  record.CauseRule,
+		},
+		{
+			rule:   "RFC 2181 10.1: a CNAME RRset holds one record",
+			ops:    storetest.Add(t, "alias.example.org 60 CNAME x.example.org."),
+			status: record.Refused,
+			cause:  record.CauseRule,
+		},
+		{
+			rule: "RFC 4034 3: RRSIG and NSEC can exist next to a CNAME",
+			ops: append(storetest.Add(t, "alias.example.org 300 NSEC b.example.org. CNAME RRSIG NSEC"),
+				storetest.Add(t, "alias.example.org 300 RRSIG CNAME 13 3 300 20300101000000 20200101000000 12345 example.org. AAAA")...),
+			status: record.OK,
+		},
+		{
+			rule:   "RFC 4034 4: a CNAME can be added next to an NSEC",
+			before: storetest.Add(t, "n.example.org 300 NSEC b.example.org. CNAME"),
+			ops:    storetest.Add(t, "n.example.org 60 CNAME www.example.org."),
+			status: record.OK,
+		},
+		{
+			rule: "REMOVE CNAME and ADD other data in one change",
+			ops: append(storetest.Remove(t, "alias.example.org CNAME www.example.org."),
+				storetest.Add(t, "alias.example.org 60 A 192.0.2.1")...),
+			status: record.OK,
+		},
+		{
+			rule:   "OpLenient keeps a CNAME next to other data",
+			ops:    flagged(record.OpLenient, storetest.Add(t, "www.example.org 60 CNAME x.example.org.")),
+			status: record.OK,
+			has:    "www.example.org. 300 IN A 192.0.2.10|www.example.org. 60 IN CNAME x.example.org.",
+		},
+		{
+			rule:   "RFC 6672 2.4: one DNAME at a name",
+			ops:    storetest.Add(t, "d.example.org 60 DNAME other.example.net."),
+			status: record.Refused,
+			cause:  record.CauseRule,
+		},
+		{
+			rule:   "RFC 6672 2.4: no data below a DNAME",
+			ops:    storetest.Add(t, "x.y.d.example.org 60 A 192.0.2.1"),
+			status: record.Refused,
+			cause:  record.CauseRule,
+		},
+		{
+			rule:   "RFC 6672 2.4: no DNAME above data",
+			ops:    storetest.Add(t, "b.c.ent.example.org 60 DNAME x.example.net."),
+			status: record.Refused,
+			cause:  record.CauseRule,
+		},
+		{
+			rule:   "RFC 6672 2.3: a DNAME may exist next to other data",
+			ops:    storetest.Add(t, "www.example.org 60 DNAME x.example.net."),
+			status: record.OK,
+		},
+		{
+			rule:   "RFC 6672 2.3: no DNAME beside a CNAME",
+			ops:    storetest.Add(t, "alias.example.org 60 DNAME x.example.net."),
+			status: record.Refused,
+			cause:  record.CauseRule,
+		},
+		{
+			rule:   "RFC 6672 2.3: no DNAME beside NS below the apex",
+			ops:    storetest.Add(t, "child.example.org 60 DNAME x.example.net."),
+			status: record.Refused,
+			cause:  record.CauseRule,
+		},
+		{
+			rule:   "RFC 6672 2.3: no NS beside DNAME below the apex",
+			ops:    storetest.Add(t, "d.example.org 60 NS x.example.net."),
+			status: record.Refused,
+			cause:  record.CauseRule,
+		},
+	})
+}
+
+func TestLimitsOfRRsetsAndNames(t *testing.T) {
 	many := func(owner string, n int) []record.Op {
-		op := record.Op{Kind: record.OpAdd, Owner: name(owner), Type: record.TypeA, TTL: 60}
+		op := record.AddOp("", name(owner), record.TypeA, 60)
 		for i := range n {
 			op.Data = append(op.Data, []byte{10, byte(i >> 16), byte(i >> 8), byte(i)})
 		}
 		return []record.Op{op}
 	}
+
 	types := func(owner string, from, n int) (ops []record.Op) {
 		for i := range n {
-			ops = append(ops, record.Op{Kind: record.OpAdd, Owner: name(owner), Type: record.Type(from + i), TTL: 60, Data: [][]byte{{1}}})
+			ops = append(ops, record.AddOp("", name(owner), record.Type(from+i), 60, []byte{1}))
 		}
 		return ops
 	}
+
+	runOps(t, []opsRow{
+		{rule: "an RRset holds MaxSetRecords", ops: many("x.example.org", store.MaxSetRecords), status: record.OK},
+		{rule: "and no more", ops: many("x.example.org", store.MaxSetRecords+1), status: record.Refused, cause: record.CauseRule},
+		{rule: "OpLenient keeps more", ops: flagged(record.OpLenient, many("x.example.org", store.MaxSetRecords+1)), status: record.OK},
+		{
+			rule:   "an RRset fits a message",
+			ops:    []record.Op{record.AddOp("", name("x.example.org"), 65400, 0, make([]byte, 65200))},
+			status: record.Refused,
+			cause:  record.CauseRule,
+		},
+		{rule: "a name owns MaxNameTypes types", ops: types("x.example.org", 1000, store.MaxNameTypes), status: record.OK},
+		{
+			rule:   "and no more types",
+			ops:    types("x.example.org", 1000, store.MaxNameTypes+1),
+			status: record.Refused,
+			cause:  record.CauseRule,
+		},
+	})
+}
+
+func TestRulesOfSOAAndNS(t *testing.T) {
 	soa := func(serial, rest string) string {
 		return "example.org 300 SOA ns1.example.org. admin.example.org. " + serial + " " + rest
 	}
 	const soaRest = "3600 600 86400 60"
+
+	runOps(t, []opsRow{
+		{rule: "SOA: a later serial is used", ops: storetest.Add(t, soa("500", soaRest)), status: record.OK, serial: 500},
+		{
+			rule:   "SOA: with an earlier serial and other changes, the serial is incremented",
+			ops:    storetest.Add(t, soa("50", "1 2 3 4")),
+			status: record.OK,
+			serial: 101,
+		},
+		{
+			rule:   "RFC 2136 3.4.2.2: an SOA with an earlier serial alone changes nothing",
+			ops:    storetest.Add(t, soa("50", soaRest)),
+			status: record.Unchanged,
+			serial: 100,
+		},
+		{rule: "RFC 1982: later is modulo 2^32", ops: storetest.Add(t, soa("2147483700", soaRest)), status: record.OK, serial: 2147483700},
+		{
+			rule:   "RFC 1982: a serial more than half the range ahead is earlier",
+			ops:    storetest.Add(t, soa("2147483800", soaRest)),
+			status: record.Unchanged,
+		},
+		{
+			rule:   "SOA: only at the apex",
+			ops:    storetest.Add(t, "www.example.org 300 SOA a.example.org. b.example.org. 1 1 1 1 1"),
+			status: record.Refused,
+			cause:  record.CauseRule,
+		},
+		{
+			rule:   "SOA: cannot be removed",
+			ops:    storetest.Remove(t, "example.org SOA ns1.example.org. admin.example.org. 100 "+soaRest),
+			status: record.Refused,
+			cause:  record.CauseRule,
+		},
+		{
+			rule:   "SOA: its RRset cannot be removed",
+			ops:    opWithoutData(record.OpRemoveRRset, "example.org", record.TypeSOA),
+			status: record.Refused,
+			cause:  record.CauseRule,
+		},
+		{
+			rule:   "SOA: REMOVE of another one finds nothing",
+			ops:    storetest.Remove(t, "example.org SOA ns1.example.org. admin.example.org. 99 "+soaRest),
+			status: record.NotFound,
+			serial: 100,
+		},
+		{
+			rule:   "SOA: a later serial applies to all ops of the change",
+			ops:    append(storetest.Add(t, "x.example.org 60 A 192.0.2.1"), storetest.Add(t, soa("700", soaRest))...),
+			status: record.OK,
+			serial: 700,
+		},
+		{
+			rule:   "NS: the last at the apex cannot be removed",
+			ops:    storetest.Remove(t, "example.org NS ns1.example.org."),
+			status: record.Refused,
+			cause:  record.CauseRule,
+		},
+		{
+			rule:   "NS: the RRset at the apex cannot be removed",
+			ops:    opWithoutData(record.OpRemoveRRset, "example.org", record.TypeNS),
+			status: record.Refused,
+			cause:  record.CauseRule,
+		},
+		{
+			rule: "NS: can be replaced in one change",
+			ops: append(storetest.Remove(t, "example.org NS ns1.example.org."),
+				storetest.Add(t, "example.org 300 NS ns2.example.org.")...),
+			status: record.OK,
+			has:    "example.org. 300 IN NS ns2.example.org.",
+			hasNot: "example.org. 300 IN NS ns1.example.org.",
+		},
+		{
+			rule:   "NS: below the apex, the last one can be removed",
+			ops:    opWithoutData(record.OpRemoveRRset, "child.example.org", record.TypeNS),
+			status: record.OK,
+		},
+	})
+}
+
+func TestRemovingRecords(t *testing.T) {
 	runOps(t, []opsRow{
 		{
-			rule: "ADD: a new record increments the serial", ops: add("new.example.org 60 A 192.0.2.99"),
-			status: record.OK, serial: 101, has: "new.example.org. 60 IN A 192.0.2.99",
+			rule:   "REMOVE: a record",
+			ops:    storetest.Remove(t, "www.example.org A 192.0.2.10"),
+			status: record.OK,
+			serial: 101,
+			hasNot: "www.example.org. 300 IN A 192.0.2.10",
 		},
 		{
-			rule: "ADD: an existing record changes nothing", ops: add("www.example.org 300 A 192.0.2.10"),
-			status: record.Unchanged, serial: 100,
+			rule:   "REMOVE: a missing record is NotFound",
+			ops:    storetest.Remove(t, "www.example.org A 192.0.2.77"),
+			status: record.NotFound,
+			serial: 100,
 		},
 		{
-			rule: "ADD: the case of the owner does not matter", ops: add("WWW.Example.Org 300 A 192.0.2.10"),
-			status: record.Unchanged, serial: 100,
+			rule:   "REMOVE: a missing RRset is NotFound",
+			ops:    opWithoutData(record.OpRemoveRRset, "www.example.org", record.TypeMX),
+			status: record.NotFound,
+			serial: 100,
 		},
 		{
-			rule: "ADD: joins the RRset and sets the TTL of all of it (RFC 2181 5.2)", ops: add("www.example.org 60 A 192.0.2.11"),
-			status: record.OK, serial: 101, has: "www.example.org. 60 IN A 192.0.2.10|www.example.org. 60 IN A 192.0.2.11",
+			rule:   "REMOVE: a missing name is NotFound",
+			ops:    opWithoutData(record.OpRemoveName, "nix.example.org", 0),
+			status: record.NotFound,
+			serial: 100,
 		},
 		{
-			rule: "ADD: only another TTL is a change", ops: add("www.example.org 60 A 192.0.2.10"), status: record.OK, serial: 101,
-			has: "www.example.org. 60 IN A 192.0.2.10",
-		},
-		{
-			rule:   "ADD: OpKeepTTL keeps the TTL of an RRset that exists",
-			ops:    with(add("www.example.org 60 A 192.0.2.11"), flag(record.OpKeepTTL)),
-			status: record.OK, has: "www.example.org. 300 IN A 192.0.2.11",
-		},
-		{
-			rule: "ADD: OpKeepTTL gives its TTL to a new RRset", ops: with(add("n.example.org 60 A 192.0.2.11"), flag(record.OpKeepTTL)),
-			status: record.OK, has: "n.example.org. 60 IN A 192.0.2.11",
-		},
-		{
-			rule: "ADD: the case of a new owner is kept", ops: add("NeW.example.org 60 A 192.0.2.11"),
-			status: record.OK, has: "NeW.example.org. 60 IN A 192.0.2.11",
-		},
-		{
-			rule: "ADD: an existing owner keeps its case", ops: add("MIXED.example.org 300 TXT \"more\""), status: record.OK,
-			has: "Mixed.example.org. 300 IN TXT \"more\"|Mixed.example.org. 300 IN TXT \"kept as written\"",
-		},
-		{
-			rule:   "RFC 4343 3: an RRset that is removed and added in another case is unchanged, and keeps its case",
-			ops:    append(remove("mixed.example.org TXT \"kept as written\""), add("MIXED.example.org 300 TXT \"kept as written\"")...),
-			status: record.Unchanged, serial: 100, has: "Mixed.example.org. 300 IN TXT \"kept as written\"",
-		},
-		{
-			rule: "RFC 4343 3: nor does it change with other records",
-			ops: slices.Concat(remove("mixed.example.org TXT \"kept as written\""),
-				add("MIXED.example.org 300 TXT \"kept as written\"", "x.example.org 60 A 192.0.2.1")),
-			status: record.OK, serial: 101, has: "Mixed.example.org. 300 IN TXT \"kept as written\"|x.example.org. 60 IN A 192.0.2.1",
-		},
-		{
-			rule: "several records increment the serial once",
-			ops:  add("x.example.org 60 A 192.0.2.11", "y.example.org 60 A 192.0.2.11"), status: record.OK, serial: 101,
-		},
-		{
-			rule:   "a record that is added and removed again changes nothing",
-			ops:    append(add("x.example.org 60 A 192.0.2.11"), remove("x.example.org A 192.0.2.11")...),
-			status: record.Unchanged, serial: 100,
-		},
-		{
-			rule:   "a change is applied completely or not at all",
-			ops:    append(add("x.example.org 60 A 192.0.2.11"), add("alias.example.org 60 A 192.0.2.1")...),
-			status: record.Refused, cause: record.CauseRule, hasNot: "x.example.org. 60 IN A 192.0.2.11",
-		},
-		{
-			rule: "an op without data is refused", ops: rrset(record.OpAdd, "x.example.org", record.TypeA),
-			status: record.Refused, cause: record.CauseFormat,
-		},
-		{
-			rule:   "rdata that does not fit its type is refused",
-			ops:    []record.Op{{Kind: record.OpAdd, Owner: name("x.example.org"), Type: record.TypeA, Data: [][]byte{{1, 2, 3}}}},
-			status: record.Refused, cause: record.CauseFormat,
-		},
-		{rule: "rdata is made canonical (RFC 4034 6.2)", ops: add("example.org 300 NS NS1.EXAMPLE.org."), status: record.Unchanged},
-		{
-			rule:   "RFC 6895 3.1: a meta-type is no data",
-			ops:    []record.Op{{Kind: record.OpAdd, Owner: name("x.example.org"), Type: record.TypeANY, Data: [][]byte{{1}}}},
-			status: record.Refused, cause: record.CauseRule,
-		},
-		{
-			rule:   "RFC 2181 8: a TTL over 2^31-1 is refused",
-			ops:    with(add("x.example.org 60 A 192.0.2.1"), func(o *record.Op) { o.TTL = 1 << 31 }),
-			status: record.Refused, cause: record.CauseRule,
-		},
-
-		{
-			rule: "a name outside of all zones is refused", ops: add("www.example.com 60 A 192.0.2.1"),
-			status: record.Refused, cause: record.CauseNoZone,
-		},
-		{
-			rule: "an unknown zone is refused", ops: with(add("www.example.org 60 A 192.0.2.1"), zone("example.com")),
-			status: record.Refused, cause: record.CauseNoZone,
-		},
-		{
-			rule: "a name outside of the given zone is refused",
-			ops:  with(add("www.example.com 60 A 192.0.2.1"), zone("example.org")), status: record.Refused, cause: record.CauseNotZone,
-		},
-		{
-			rule: "a name with the same last characters is outside",
-			ops:  with(add("wwwexample.org 60 A 192.0.2.1"), zone("example.org")), status: record.Refused, cause: record.CauseNotZone,
-		},
-		{
-			rule: "the zone with the longest matching apex is used", ops: add("x.kid.example.org 60 A 192.0.2.1"),
-			status: record.OK, serial: 8,
-		},
-		{
-			rule: "the parent zone can be given",
-			ops:  with(add("x.kid.example.org 60 A 192.0.2.1"), zone("example.org")), status: record.OK, serial: 101,
-		},
-		{
-			rule: "RFC 4035 2.4: a DS at a child apex goes to the parent zone",
-			ops:  add("kid.example.org 60 DS 1 13 240 00"), status: record.OK, serial: 101,
-		},
-		{
-			rule: "RFC 4035 2.4: no DS at the apex of its own zone",
-			ops:  with(add("example.org 60 DS 1 13 240 00"), zone("example.org")), status: record.Refused, cause: record.CauseRule,
-		},
-
-		{
-			rule: "RFC 1034 3.6.2: no CNAME beside other data",
-			ops:  add("www.example.org 60 CNAME x.example.org."), status: record.Refused, cause: record.CauseRule,
-		},
-		{
-			rule: "RFC 1034 3.6.2: no other data beside a CNAME", ops: add("alias.example.org 60 A 192.0.2.1"),
-			status: record.Refused, cause: record.CauseRule,
-		},
-		{
-			rule: "RFC 2181 10.1: a CNAME RRset holds one record",
-			ops:  add("alias.example.org 60 CNAME x.example.org."), status: record.Refused, cause: record.CauseRule,
-		},
-		{
-			rule: "RFC 4034 3: RRSIG and NSEC can exist next to a CNAME",
-			ops: append(add("alias.example.org 300 NSEC b.example.org. CNAME RRSIG NSEC"),
-				add("alias.example.org 300 RRSIG CNAME 13 3 300 20300101000000 20200101000000 12345 example.org. AAAA")...),
+			rule:   "REMOVE: one of several records is OK",
+			ops:    append(storetest.Remove(t, "www.example.org A 192.0.2.77"), storetest.Remove(t, "www.example.org A 192.0.2.10")...),
 			status: record.OK,
 		},
 		{
-			rule: "RFC 4034 4: a CNAME can be added next to an NSEC", before: add("n.example.org 300 NSEC b.example.org. CNAME"),
-			ops: add("n.example.org 60 CNAME www.example.org."), status: record.OK,
-		},
-		{
-			rule: "REMOVE CNAME and ADD other data in one change",
-			ops:  append(remove("alias.example.org CNAME www.example.org."), add("alias.example.org 60 A 192.0.2.1")...), status: record.OK,
-		},
-		{
-			rule: "OpLenient keeps a CNAME next to other data",
-			ops:  with(add("www.example.org 60 CNAME x.example.org."), flag(record.OpLenient)), status: record.OK,
-			has: "www.example.org. 300 IN A 192.0.2.10|www.example.org. 60 IN CNAME x.example.org.",
-		},
-		{
-			rule: "RFC 6672 2.4: one DNAME at a name", ops: add("d.example.org 60 DNAME other.example.net."),
-			status: record.Refused, cause: record.CauseRule,
-		},
-		{
-			rule: "RFC 6672 2.4: no data below a DNAME", ops: add("x.y.d.example.org 60 A 192.0.2.1"),
-			status: record.Refused, cause: record.CauseRule,
-		},
-		{
-			rule: "RFC 6672 2.4: no DNAME above data", ops: add("b.c.ent.example.org 60 DNAME x.example.net."),
-			status: record.Refused, cause: record.CauseRule,
-		},
-		{
-			rule: "RFC 6672 2.3: a DNAME may exist next to other data",
-			ops:  add("www.example.org 60 DNAME x.example.net."), status: record.OK,
-		},
-		{
-			rule: "RFC 6672 2.3: no DNAME beside a CNAME", ops: add("alias.example.org 60 DNAME x.example.net."),
-			status: record.Refused, cause: record.CauseRule,
-		},
-		{
-			rule: "RFC 6672 2.3: no DNAME beside NS below the apex",
-			ops:  add("child.example.org 60 DNAME x.example.net."), status: record.Refused, cause: record.CauseRule,
-		},
-		{
-			rule: "RFC 6672 2.3: no NS beside DNAME below the apex",
-			ops:  add("d.example.org 60 NS x.example.net."), status: record.Refused, cause: record.CauseRule,
-		},
-
-		{rule: "an RRset holds MaxSetRecords", ops: many("x.example.org", store.MaxSetRecords), status: record.OK},
-		{rule: "and no more", ops: many("x.example.org", store.MaxSetRecords+1), status: record.Refused, cause: record.CauseRule},
-		{rule: "OpLenient keeps more", ops: with(many("x.example.org", store.MaxSetRecords+1), flag(record.OpLenient)), status: record.OK},
-		{
-			rule:   "an RRset fits a message",
-			ops:    []record.Op{{Kind: record.OpAdd, Owner: name("x.example.org"), Type: 65400, Data: [][]byte{make([]byte, 65200)}}},
-			status: record.Refused, cause: record.CauseRule,
-		},
-		{rule: "a name owns MaxNameTypes types", ops: types("x.example.org", 1000, store.MaxNameTypes), status: record.OK},
-		{
-			rule: "and no more types", ops: types("x.example.org", 1000, store.MaxNameTypes+1),
-			status: record.Refused, cause: record.CauseRule,
-		},
-
-		{rule: "SOA: a later serial is used", ops: add(soa("500", soaRest)), status: record.OK, serial: 500},
-		{
-			rule: "SOA: with an earlier serial and other changes, the serial is incremented",
-			ops:  add(soa("50", "1 2 3 4")), status: record.OK, serial: 101,
-		},
-		{
-			rule: "RFC 2136 3.4.2.2: an SOA with an earlier serial alone changes nothing",
-			ops:  add(soa("50", soaRest)), status: record.Unchanged, serial: 100,
-		},
-		{rule: "RFC 1982: later is modulo 2^32", ops: add(soa("2147483700", soaRest)), status: record.OK, serial: 2147483700},
-		{
-			rule: "RFC 1982: a serial more than half the range ahead is earlier",
-			ops:  add(soa("2147483800", soaRest)), status: record.Unchanged,
-		},
-		{
-			rule: "SOA: only at the apex", ops: add("www.example.org 300 SOA a.example.org. b.example.org. 1 1 1 1 1"),
-			status: record.Refused, cause: record.CauseRule,
-		},
-		{
-			rule: "SOA: cannot be removed", ops: remove("example.org SOA ns1.example.org. admin.example.org. 100 " + soaRest),
-			status: record.Refused, cause: record.CauseRule,
-		},
-		{
-			rule: "SOA: its RRset cannot be removed", ops: rrset(record.OpRemoveRRset, "example.org", record.TypeSOA),
-			status: record.Refused, cause: record.CauseRule,
-		},
-		{
-			rule: "SOA: REMOVE of another one finds nothing",
-			ops:  remove("example.org SOA ns1.example.org. admin.example.org. 99 " + soaRest), status: record.NotFound, serial: 100,
-		},
-		{
-			rule: "SOA: a later serial applies to all ops of the change",
-			ops:  append(add("x.example.org 60 A 192.0.2.1"), add(soa("700", soaRest))...), status: record.OK, serial: 700,
-		},
-		{
-			rule: "NS: the last at the apex cannot be removed", ops: remove("example.org NS ns1.example.org."),
-			status: record.Refused, cause: record.CauseRule,
-		},
-		{
-			rule: "NS: the RRset at the apex cannot be removed",
-			ops:  rrset(record.OpRemoveRRset, "example.org", record.TypeNS), status: record.Refused, cause: record.CauseRule,
-		},
-		{
-			rule:   "NS: can be replaced in one change",
-			ops:    append(remove("example.org NS ns1.example.org."), add("example.org 300 NS ns2.example.org.")...),
-			status: record.OK, has: "example.org. 300 IN NS ns2.example.org.", hasNot: "example.org. 300 IN NS ns1.example.org.",
-		},
-		{
-			rule: "NS: below the apex, the last one can be removed",
-			ops:  rrset(record.OpRemoveRRset, "child.example.org", record.TypeNS), status: record.OK,
-		},
-
-		{
-			rule: "REMOVE: a record", ops: remove("www.example.org A 192.0.2.10"), status: record.OK, serial: 101,
+			rule:   "REMOVE RRset",
+			ops:    opWithoutData(record.OpRemoveRRset, "www.example.org", record.TypeA),
+			status: record.OK,
+			has:    "www.example.org. 300 IN AAAA 2001:db8::10",
 			hasNot: "www.example.org. 300 IN A 192.0.2.10",
 		},
-		{rule: "REMOVE: a missing record is NotFound", ops: remove("www.example.org A 192.0.2.77"), status: record.NotFound, serial: 100},
 		{
-			rule: "REMOVE: a missing RRset is NotFound",
-			ops:  rrset(record.OpRemoveRRset, "www.example.org", record.TypeMX), status: record.NotFound, serial: 100,
-		},
-		{
-			rule: "REMOVE: a missing name is NotFound", ops: rrset(record.OpRemoveName, "nix.example.org", 0),
-			status: record.NotFound, serial: 100,
-		},
-		{
-			rule: "REMOVE: one of several records is OK",
-			ops:  append(remove("www.example.org A 192.0.2.77"), remove("www.example.org A 192.0.2.10")...), status: record.OK,
-		},
-		{
-			rule: "REMOVE RRset", ops: rrset(record.OpRemoveRRset, "www.example.org", record.TypeA), status: record.OK,
-			has: "www.example.org. 300 IN AAAA 2001:db8::10", hasNot: "www.example.org. 300 IN A 192.0.2.10",
-		},
-		{
-			rule: "REMOVE name", ops: rrset(record.OpRemoveName, "www.example.org", 0), status: record.OK,
+			rule:   "REMOVE name",
+			ops:    opWithoutData(record.OpRemoveName, "www.example.org", 0),
+			status: record.OK,
 			hasNot: "www.example.org. 300 IN AAAA 2001:db8::10|www.example.org. 300 IN A 192.0.2.10",
 		},
 		{
-			rule: "REMOVE of a name keeps the names below", before: add("ent.example.org 60 A 192.0.2.1"),
-			ops: rrset(record.OpRemoveName, "ent.example.org", 0), status: record.OK,
-			has: "a.b.c.ent.example.org. 300 IN A 192.0.2.20",
+			rule:   "REMOVE of a name keeps the names below",
+			before: storetest.Add(t, "ent.example.org 60 A 192.0.2.1"),
+			ops:    opWithoutData(record.OpRemoveName, "ent.example.org", 0),
+			status: record.OK,
+			has:    "a.b.c.ent.example.org. 300 IN A 192.0.2.20",
 		},
 		{
 			rule:   "RFC 2136 3.4.2.3: REMOVE name at the apex keeps SOA and NS",
-			before: add("example.org 60 MX 5 mail.example.org."), ops: rrset(record.OpRemoveName, "example.org", 0),
-			status: record.OK, has: "example.org. 300 IN NS ns1.example.org.", hasNot: "example.org. 60 IN MX 5 mail.example.org.",
+			before: storetest.Add(t, "example.org 60 MX 5 mail.example.org."),
+			ops:    opWithoutData(record.OpRemoveName, "example.org", 0),
+			status: record.OK,
+			has:    "example.org. 300 IN NS ns1.example.org.",
+			hasNot: "example.org. 60 IN MX 5 mail.example.org.",
 		},
+	})
+}
 
-		{
-			rule: "REPLACE: the RRset has exactly the given data",
-			ops:  with(add("www.example.org 60 A 192.0.2.77"), kind(record.OpReplaceRRset)), status: record.OK,
-			has: "www.example.org. 60 IN A 192.0.2.77", hasNot: "www.example.org. 300 IN A 192.0.2.10",
-		},
-		{
-			rule: "REPLACE: the same data changes nothing",
-			ops:  with(add("www.example.org 300 A 192.0.2.10"), kind(record.OpReplaceRRset)), status: record.Unchanged,
-		},
-		{
-			rule: "REPLACE: of a CNAME by another",
-			ops:  with(add("alias.example.org 60 CNAME x.example.org."), kind(record.OpReplaceRRset)), status: record.OK,
-			has: "alias.example.org. 60 IN CNAME x.example.org.",
-		},
-		{
-			rule: "REPLACE: follows the CNAME rule", ops: with(add("alias.example.org 60 A 192.0.2.1"), kind(record.OpReplaceRRset)),
-			status: record.Refused, cause: record.CauseRule,
-		},
-		{
-			rule: "REPLACE: without data removes the RRset", ops: rrset(record.OpReplaceRRset, "www.example.org", record.TypeA),
-			status: record.OK, hasNot: "www.example.org. 300 IN A 192.0.2.10",
-		},
+func TestReplacingRRsets(t *testing.T) {
+	replace := func(line string) []record.Op { return []record.Op{storetest.Op(t, record.OpReplaceRRset, line)} }
 
-		{rule: "RRSIG: is added to the RRset that it covers", ops: add("www.example.org " + signature), status: record.OK},
+	runOps(t, []opsRow{
 		{
-			rule: "RRSIG: the TTL is that of the RRset (RFC 4034 3)", before: add("www.example.org 60 A 192.0.2.10"),
-			ops: add("www.example.org " + signature), status: record.OK,
-			has: "www.example.org. 60 IN A 192.0.2.10",
+			rule:   "REPLACE: the RRset has exactly the given data",
+			ops:    replace("www.example.org 60 A 192.0.2.77"),
+			status: record.OK,
+			has:    "www.example.org. 60 IN A 192.0.2.77",
+			hasNot: "www.example.org. 300 IN A 192.0.2.10",
 		},
 		{
-			rule: "RRSIG: twice is unchanged", before: add("www.example.org " + signature),
-			ops: add("www.example.org " + signature), status: record.Unchanged,
+			rule:   "REPLACE: the same data changes nothing",
+			ops:    replace("www.example.org 300 A 192.0.2.10"),
+			status: record.Unchanged,
 		},
 		{
-			rule: "RRSIG: REMOVE", before: add("www.example.org " + signature),
-			ops: remove("www.example.org " + signature), status: record.OK, hasNot: "www.example.org. IN RRSIG A",
+			rule:   "REPLACE: of a CNAME by another",
+			ops:    replace("alias.example.org 60 CNAME x.example.org."),
+			status: record.OK,
+			has:    "alias.example.org. 60 IN CNAME x.example.org.",
 		},
 		{
-			rule: "RRSIG: can be added before the RRset that it covers", before: add("x.example.org " + signature),
-			ops: add("x.example.org 60 A 192.0.2.1"), status: record.OK,
-			has: "x.example.org. 60 IN A 192.0.2.1",
+			rule:   "REPLACE: follows the CNAME rule",
+			ops:    replace("alias.example.org 60 A 192.0.2.1"),
+			status: record.Refused,
+			cause:  record.CauseRule,
 		},
 		{
-			rule: "RRSIG: can be removed without an RRset", before: add("x.example.org " + signature),
-			ops: remove("x.example.org " + signature), status: record.OK,
+			rule:   "REPLACE: without data removes the RRset",
+			ops:    opWithoutData(record.OpReplaceRRset, "www.example.org", record.TypeA),
+			status: record.OK,
+			hasNot: "www.example.org. 300 IN A 192.0.2.10",
+		},
+	})
+}
+
+func TestAddingAndRemovingSignatures(t *testing.T) {
+	runOps(t, []opsRow{
+		{rule: "RRSIG: is added to the RRset that it covers", ops: storetest.Add(t, "www.example.org "+signature), status: record.OK},
+		{
+			rule:   "RRSIG: the TTL is that of the RRset (RFC 4034 3)",
+			before: storetest.Add(t, "www.example.org 60 A 192.0.2.10"),
+			ops:    storetest.Add(t, "www.example.org "+signature),
+			status: record.OK,
+			has:    "www.example.org. 60 IN A 192.0.2.10",
+		},
+		{
+			rule:   "RRSIG: twice is unchanged",
+			before: storetest.Add(t, "www.example.org "+signature),
+			ops:    storetest.Add(t, "www.example.org "+signature),
+			status: record.Unchanged,
+		},
+		{
+			rule:   "RRSIG: REMOVE",
+			before: storetest.Add(t, "www.example.org "+signature),
+			ops:    storetest.Remove(t, "www.example.org "+signature),
+			status: record.OK,
+			hasNot: "www.example.org. IN RRSIG A",
+		},
+		{
+			rule:   "RRSIG: can be added before the RRset that it covers",
+			before: storetest.Add(t, "x.example.org "+signature),
+			ops:    storetest.Add(t, "x.example.org 60 A 192.0.2.1"),
+			status: record.OK,
+			has:    "x.example.org. 60 IN A 192.0.2.1",
+		},
+		{
+			rule:   "RRSIG: can be removed without an RRset",
+			before: storetest.Add(t, "x.example.org "+signature),
+			ops:    storetest.Remove(t, "x.example.org "+signature),
+			status: record.OK,
 		},
 		{
 			rule: "RRSIG: no RRSIG covers RRSIGs (RFC 4035 2.2)",
-			ops: []record.Op{{
-				Kind: record.OpAdd, Owner: name("x.example.org"), Type: record.TypeRRSIG,
-				Data: [][]byte{append(append([]byte{0, 46}, make([]byte, 16)...), 0)},
-			}},
-			status: record.Refused, cause: record.CauseFormat,
+			ops: []record.Op{
+				record.AddOp("", name("x.example.org"), record.TypeRRSIG, 0, append(append([]byte{0, 46}, make([]byte, 16)...), 0)),
+			},
+			status: record.Refused,
+			cause:  record.CauseFormat,
 		},
 		{
-			rule: "RRSIG: removing them all", before: add("www.example.org "+signature, "x.example.org "+signature),
-			ops: rrset(record.OpRemoveRRset, "www.example.org", record.TypeRRSIG), status: record.OK,
-			has: "www.example.org. 300 IN A 192.0.2.10",
-		},
-
-		{
-			rule: "a change of several zones increments each serial",
-			ops:  add("x.example.org 60 A 192.0.2.1", "x.kid.example.org 60 A 192.0.2.1"), status: record.OK, serial: 101,
-			has: "x.example.org. 60 IN A 192.0.2.1|x.kid.example.org. 60 IN A 192.0.2.1",
+			rule:   "RRSIG: removing them all",
+			before: storetest.Add(t, "www.example.org "+signature, "x.example.org "+signature),
+			ops:    opWithoutData(record.OpRemoveRRset, "www.example.org", record.TypeRRSIG),
+			status: record.OK,
+			has:    "www.example.org. 300 IN A 192.0.2.10",
 		},
 	})
 }
 
 func TestPreconditions(t *testing.T) {
-	ok := storetest.Add(t, "new.example.org 60 A 192.0.2.99")
+	add := storetest.Add(t, "new.example.org 60 A 192.0.2.99")
 	pre := func(k record.PreKind, owner string, typ record.Type) []record.Precondition {
 		return []record.Precondition{{Kind: k, Owner: name(owner), Type: typ}}
 	}
 	equals := func(owner string, data ...[]byte) []record.Precondition {
 		return []record.Precondition{{Kind: record.PreRRsetEquals, Owner: name(owner), Type: record.TypeA, Data: data}}
 	}
+
 	row := func(rule string, p []record.Precondition, cause record.Cause) opsRow {
-		r := opsRow{rule: rule, pre: p, ops: ok, status: record.OK, cause: cause}
+		r := opsRow{rule: rule, pre: p, ops: add, status: record.OK, cause: cause}
 		if cause != record.CauseNone {
 			r.status = record.Refused
 		}
 		return r
 	}
+
 	signed := func(rule string, owner string, k record.PreKind, cause record.Cause) opsRow {
 		r := row(rule, pre(k, owner, record.TypeRRSIG), cause)
 		r.before = storetest.Add(t, "www.example.org "+signature, "x.example.org "+signature) // there is no RRset at x that they cover
 		return r
 	}
+
 	runOps(t, []opsRow{
 		signed("RFC 2136 2.4.1: signatures exist", "www.example.org", record.PreRRsetExists, record.CauseNone),
 		signed("RFC 2136 2.4.1: signatures exist before what they cover", "x.example.org", record.PreRRsetExists, record.CauseNone),
@@ -560,6 +759,7 @@ func TestPreconditionIncludesTheTTL(t *testing.T) {
 		op := storetest.Op(t, record.OpAdd, line)
 		return []record.Precondition{{Kind: record.PreRRsetAndTTL, Owner: op.Owner, Type: op.Type, Serial: op.TTL, Data: op.Data}}
 	}
+
 	const soa = "example.org. 300 SOA ns1.example.org. admin.example.org. 1 3600 600 86400 "
 	add := storetest.Add(t, "new.example.org. 60 A 192.0.2.9")
 	runOps(t, []opsRow{

@@ -5,6 +5,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -14,14 +17,13 @@ import (
 func TestRefusedRemovalOfLastPoolKeepsItsAddressesGenerated(t *testing.T) {
 	s := storetest.New(t)
 	s.Must(loadOps(t, 1, "a 60 POOL 192.0.2.1")...)
+
 	results := s.Apply(
 		record.Change{Ops: ownerOps(t, "clear a POOL; add b 60 A 192.0.2.2; add @ 60 CNAME other.test.")},
 		record.Change{Ops: ownerOps(t, "clear a A")})
-	for i, res := range results {
-		if res.Status != record.Refused {
-			t.Errorf("change %d: %v, want a refusal", i, res.Status)
-		}
-	}
+
+	assert.Equal(t, record.Refused, results[0].Status, "the removal of the pool, with an invalid CNAME")
+	assert.Equal(t, record.Refused, results[1].Status, "the removal of its addresses")
 }
 
 func TestMalformedEncodingChangesNothing(t *testing.T) {
@@ -30,23 +32,22 @@ func TestMalformedEncodingChangesNothing(t *testing.T) {
 	before := digest(s.Store)
 	ops := storetest.Add(t, "x.example.org. 60 A 192.0.2.1", "y.example.org. 60 A 192.0.2.2")
 	valid, err := (&record.Change{Level: record.LatestLevel(), Ops: ops}).AppendBinary(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 
-	cases := map[string][]byte{
+	tests := map[string][]byte{
 		"an unknown version": slices.Concat([]byte{255}, valid[1:]),
 		"a trailing byte":    slices.Concat(valid, []byte{0}),
 	}
 	for length := range valid {
-		cases[fmt.Sprintf("only %d bytes", length)] = valid[:length]
+		tests[fmt.Sprintf("only %d bytes", length)] = valid[:length]
 	}
 
-	for rule, encoded := range cases {
+	for rule, encoded := range tests {
 		res := s.Store.Apply([]store.Entry{{Index: s.Applied() + 1, Term: 1, Changes: [][]byte{encoded}}})[0][0]
-		if res.Status != record.Refused || res.Cause != record.CauseFormat || digest(s.Store) != before {
-			t.Fatalf("%s: got %v with cause %d, want a refusal of the format and the same state", rule, res.Status, res.Cause)
-		}
+
+		require.Equal(t, record.Refused, res.Status, rule)
+		require.Equal(t, record.CauseFormat, res.Cause, rule)
+		require.Equal(t, before, digest(s.Store), rule)
 	}
 }
 
@@ -55,8 +56,7 @@ func TestMalformedOpRefusesItsWholeChange(t *testing.T) {
 	root := record.Root
 	observation := [][]byte{[]byte(record.SubjectOfTarget(name("target.test."))), {}, {}}
 
-	var rows []opsRow
-	for rule, ops := range map[string][]record.Op{
+	tests := map[string][]record.Op{
 		"a writer before an ordinary op": {record.Writer{ID: "git"}.Op(), add},
 		"a marker with a name":           {{Kind: record.OpOverrule, Owner: add.Owner}},
 		"a marker with a zone":           {{Kind: record.OpOverrule, Owner: root, Zone: name("example.org.")}},
@@ -70,7 +70,10 @@ func TestMalformedOpRefusesItsWholeChange(t *testing.T) {
 		"an observation without a value": {{Kind: record.OpObserve, Owner: root, Data: observation[:2]}},
 		"an invalid subject":             {{Kind: record.OpObserve, Owner: root, Data: [][]byte{{255}, {}, {}}}},
 		"invalid attributes":             {{Kind: record.OpAttributes, Owner: add.Owner, Type: add.Type, Data: [][]byte{{}, {255}}}},
-	} {
+	}
+
+	var rows []opsRow
+	for rule, ops := range tests {
 		rows = append(rows, opsRow{rule: rule, ops: append([]record.Op{add}, ops...), status: record.Refused, cause: record.CauseFormat})
 	}
 	runOps(t, rows)

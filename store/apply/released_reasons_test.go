@@ -8,8 +8,10 @@ import (
 	"go/token"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/apply"
 	"github.com/eider-dns/eider/store/record"
@@ -22,27 +24,22 @@ func TestReleasedTextsAreUnchanged(t *testing.T) {
 	for n, text := range apply.ReleasedTexts {
 		fmt.Fprintln(h, n, text, apply.TextsBeforeKept[record.ReasonNumber(n)])
 	}
-	if got, want := fmt.Sprintf("%x", h.Sum(nil)[:8]), "eed578e7c2c3588e"; got != want {
-		t.Errorf("the released texts have changed: hash %s, want %s", got, want)
-	}
+
+	assert.Equal(t, "eed578e7c2c3588e", fmt.Sprintf("%x", h.Sum(nil)[:8]), "the released texts have changed")
 }
 
-// Each call has the arguments that the message and the released text need. Messages show them with
-// %v, which fits any type, except for text.
-func TestReasonsFitTheirArguments(t *testing.T) {
-	var files []*ast.File
-	var names []string // of the reasons, by number
+// parseReasonSources returns the files that create reasons, and the names of the reasons by number.
+func parseReasonSources(t *testing.T) (files []*ast.File, names []string) {
+	t.Helper()
 	for _, dir := range []string{"../record", "../zonemd", "."} {
 		paths, err := filepath.Glob(filepath.Join(dir, "*.go"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+
 		for _, path := range paths {
 			file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			files = append(files, file)
+
 			if filepath.Base(path) != "reason_numbers.go" {
 				continue
 			}
@@ -51,6 +48,14 @@ func TestReasonsFitTheirArguments(t *testing.T) {
 			}
 		}
 	}
+	return files, names
+}
+
+// Each call has the arguments that the message and the released text need. Messages show them with
+// %v, which fits any type, except for text.
+func TestReasonsFitTheirArguments(t *testing.T) {
+	files, names := parseReasonSources(t)
+
 	called := map[int]bool{}
 	for _, file := range files {
 		ast.Inspect(file, func(n ast.Node) bool {
@@ -63,9 +68,8 @@ func TestReasonsFitTheirArguments(t *testing.T) {
 			return true
 		})
 	}
-	if len(called) < 200 {
-		t.Errorf("found calls with %d reasons", len(called))
-	}
+
+	assert.GreaterOrEqual(t, len(called), 200, "too few calls were found")
 }
 
 // identifier returns the name of a constant, without its package.
@@ -81,17 +85,19 @@ func identifier(e ast.Expr) string {
 }
 
 func checkArguments(t *testing.T, name string, number record.ReasonNumber, count int) {
+	t.Helper()
 	reason := record.NewReason(number, slices.Repeat([]any{"x"}, count)...)
-	if text := reason.Error(); strings.Contains(text, "%!") && number != record.ReasonWireLabel {
-		t.Errorf("%s with %d arguments: %s", name, count, text)
+	if number != record.ReasonWireLabel {
+		assert.NotContains(t, reason.Error(), "%!", "%s with %d arguments", name, count)
 	}
 	if int(number) >= len(apply.ReleasedTexts) {
 		return
 	}
+
 	for _, level := range []uint16{1, 5} {
 		text := apply.ReleasedText(level, reason)
-		if strings.Contains(text, "%!(EXTRA") || strings.Contains(text, "(MISSING)") || strings.Contains(text, "(BADINDEX)") {
-			t.Errorf("%s with %d arguments at level %d: %s", name, count, level, text)
+		for _, mismatch := range []string{"%!(EXTRA", "(MISSING)", "(BADINDEX)"} {
+			assert.NotContains(t, text, mismatch, "%s with %d arguments at level %d", name, count, level)
 		}
 	}
 }

@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -33,16 +36,15 @@ func (c *contextTable) newContext(principal, n int) *record.SecurityContext {
 	return context
 }
 
-func (c *contextTable) want(rule string, cause record.Cause, ops ...record.Op) {
+// requireCause applies ops at the time c.now, and requires the cause of the result.
+func (c *contextTable) requireCause(rule string, cause record.Cause, ops ...record.Op) {
 	c.t.Helper()
 	encoded, err := (&record.Change{Ops: ops}).AppendBinary(nil)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	require.NoError(c.t, err)
+
 	entry := store.Entry{Index: c.Applied() + 1, Term: 1, Time: c.now.UnixNano(), Changes: [][]byte{encoded}}
-	if res := c.Store.Store.Apply([]store.Entry{entry})[0][0]; res.Cause != cause {
-		c.t.Fatalf("%s: got %v, want cause %d", rule, res, cause)
-	}
+	res := c.Store.Store.Apply([]store.Entry{entry})[0][0]
+	require.Equal(c.t, cause, res.Cause, rule)
 }
 
 func (c *contextTable) has(n int) bool {
@@ -53,28 +55,31 @@ func (c *contextTable) has(n int) bool {
 func TestTokensAreAcceptedOnce(t *testing.T) {
 	c := openContextTable(t)
 	first := c.newContext(1, 0)
-	c.want("a new context", record.CauseNone, first.Op(contextName(0)))
-	c.want("a replay under another name", record.CauseExists, first.Op(contextName(-1)))
-	c.want("a valid context is not replaced", record.CauseYXDomain, c.newContext(2, 1).Op(contextName(0)))
-	c.want("another principal", record.CauseNone, c.newContext(2, -2).Op(contextName(-2)))
+
+	c.requireCause("a new context", record.CauseNone, first.Op(contextName(0)))
+	c.requireCause("a replay under another name", record.CauseExists, first.Op(contextName(-1)))
+	c.requireCause("a valid context is not replaced", record.CauseYXDomain, c.newContext(2, 1).Op(contextName(0)))
+
+	// A principal with too many contexts loses its oldest one.
+	c.requireCause("another principal", record.CauseNone, c.newContext(2, -2).Op(contextName(-2)))
 	for n := 1; n <= record.MaxPrincipalContexts; n++ {
-		c.want("further contexts", record.CauseNone, c.newContext(1, n).Op(contextName(n)))
+		c.requireCause("further contexts", record.CauseNone, c.newContext(1, n).Op(contextName(n)))
 	}
-	if c.has(0) || !c.has(1) || !c.has(-2) {
-		t.Errorf("only the oldest context of the principal must be dropped: %t %t %t", c.has(0), c.has(1), c.has(-2))
-	}
-	c.want("a replay of the dropped context", record.CauseSerial, first.Op(contextName(0)))
+	assert.False(t, c.has(0), "the oldest context")
+	assert.True(t, c.has(1), "the second oldest context")
+	assert.True(t, c.has(-2), "the context of another principal")
+	c.requireCause("a replay of the dropped context", record.CauseSerial, first.Op(contextName(0)))
+
 	snapshot := filepath.Join(t.TempDir(), "snapshot")
 	snapshotTo(t, c.Store.Store, snapshot)
-	if _, err := store.Verify(snapshot); err != nil {
-		t.Error(err)
-	}
+	_, err := store.Verify(snapshot)
+	assert.NoError(t, err)
+
+	// All contexts expire.
 	c.now = c.now.Add(record.MaxContextLifetime + record.MaxTokenSkew + time.Second)
-	c.want("a replay after the expiration", record.CauseSerial, first.Op(contextName(0)))
-	c.want("the name of an expired context", record.CauseNone, c.newContext(3, 0).Op(contextName(record.MaxPrincipalContexts)))
-	if c.has(1) {
-		t.Error("an expired context was not dropped")
-	}
+	c.requireCause("a replay after the expiration", record.CauseSerial, first.Op(contextName(0)))
+	c.requireCause("the name of an expired context", record.CauseNone, c.newContext(3, 0).Op(contextName(record.MaxPrincipalContexts)))
+	assert.False(t, c.has(1), "an expired context was not dropped")
 }
 
 func TestContextTableIsBounded(t *testing.T) {
@@ -84,12 +89,13 @@ func TestContextTableIsBounded(t *testing.T) {
 		for ; len(ops) < 1024; n++ {
 			ops = append(ops, c.newContext(n, n).Op(contextName(n)))
 		}
-		c.want("filling", record.CauseNone, ops...)
+		c.requireCause("filling", record.CauseNone, ops...)
 	}
-	c.want("the oldest token could be replayed", record.CauseRule, c.newContext(-1, -1).Op(contextName(-1)))
+
+	c.requireCause("the oldest token could be replayed", record.CauseRule, c.newContext(-1, -1).Op(contextName(-1)))
+
 	c.now = c.now.Add(record.MaxTokenSkew + time.Second)
-	c.want("the oldest context is replaced", record.CauseNone, c.newContext(-1, -1).Op(contextName(-1)))
-	if c.has(0) || !c.has(1) {
-		t.Errorf("only the oldest context must be dropped: %t %t", c.has(0), c.has(1))
-	}
+	c.requireCause("the oldest context is replaced", record.CauseNone, c.newContext(-1, -1).Op(contextName(-1)))
+	assert.False(t, c.has(0), "the oldest context")
+	assert.True(t, c.has(1), "the second oldest context")
 }

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -12,45 +14,42 @@ import (
 // There are no diffs from these.
 func TestSerialsJump(t *testing.T) {
 	const zone = "$ORIGIN z.test.\n$TTL 300\n@ SOA ns admin 4 2 3 4 5\n@ NS ns\n"
-	for _, tt := range []struct {
-		rule, policy string
-		least, most  uint32 // minimum and maximum increase of the next serial
+	tests := []struct {
+		rule, policy             string
+		minIncrease, maxIncrease uint32 // of the next serial
 	}{
-		{"increments by one for each change", "", 1<<16 + 1, 1<<16 + 1},
-		{"a time", string(record.SerialUnixTime), 1 << 16, 1 << 31},
-		{"a date", string(record.SerialDate), 1000, 1 << 31},
-	} {
+		{rule: "increments by one for each change", policy: "", minIncrease: 1<<16 + 1, maxIncrease: 1<<16 + 1},
+		{rule: "a time", policy: string(record.SerialUnixTime), minIncrease: 1 << 16, maxIncrease: 1 << 31},
+		{rule: "a date", policy: string(record.SerialDate), minIncrease: 1000, maxIncrease: 1 << 31},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := storetest.New(t)
 			s.LoadText(zone)
 			if tt.policy != "" {
-				s.Must(record.Op{
-					Kind:  record.OpZoneSetting,
-					Owner: record.MustName("z.test."),
-					Type:  record.ZoneSerialPolicy,
-					Data:  [][]byte{[]byte(tt.policy)},
-				})
+				s.Must(zoneSet("z.test.", record.ZoneSerialPolicy, tt.policy))
 			}
+
 			add := func(label string) uint32 {
 				return s.Must(storetest.Add(t, label+".z.test. 60 A 192.0.2.1")...).Zones[0].Serial
 			}
 			before := add("a")
-			s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLeap, Data: [][]byte{{1}}})
+
+			s.Must(record.SetSettingOp(record.SettingLeap, []byte{1}))
 			after := add("b")
-			if by := after - before; by < tt.least || by > tt.most {
-				t.Errorf("from %d to %d", before, after)
-			}
-			if next := add("c"); next != after+1 {
-				t.Errorf("and from %d to %d", after, next)
-			}
+
+			increase := after - before
+			assert.GreaterOrEqual(t, increase, tt.minIncrease)
+			assert.LessOrEqual(t, increase, tt.maxIncrease)
+			assert.Equal(t, after+1, add("c"), "the serial jumps only once")
+
 			v := s.View()
 			defer v.Close()
-			if _, ok := v.Journal(record.MustName("z.test."), before+1); ok {
-				t.Errorf("there are diffs from %d, which was lost", before+1)
-			}
-			if _, ok := v.Journal(record.MustName("z.test."), before); !ok {
-				t.Errorf("there are no diffs from %d, which was not lost", before)
-			}
+			_, ok := v.Journal(record.MustName("z.test."), before+1)
+			assert.False(t, ok, "diffs from a skipped serial")
+			_, ok = v.Journal(record.MustName("z.test."), before)
+			assert.True(t, ok, "diffs from the last known serial")
 		})
 	}
 }
@@ -60,53 +59,75 @@ func TestSerialsJump(t *testing.T) {
 func TestWhereSerialsJump(t *testing.T) {
 	const zone = "$ORIGIN z.test.\n$TTL 300\n@ SOA ns admin 4 2 3 4 5\n@ NS ns\n"
 	const signed = "@ DNSKEY 257 3 13 AAAA\n@ RRSIG SOA 13 2 300 20270101000000 20260101000000 1 z.test. AAAA\n"
+	const jumped = 4 + 1<<16 + 1
 	apex := record.MustName("z.test.")
-	jump := record.Op{Kind: record.OpSetting, Type: record.SettingLeap, Data: [][]byte{{1}}}
-	remove := record.Op{Kind: record.OpZoneDelete, Owner: apex}
-	for _, tt := range []struct {
-		rule string
-		does func(s *storetest.Store)
-		want uint32
+	jump := record.SetSettingOp(record.SettingLeap, []byte{1})
+	remove := record.DeleteZoneOp(apex)
+	transfer := pulled(storetest.Add(t, "z.test. 300 SOA ns.z.test. admin.z.test. 6 2 3 4 5", "a.z.test. 60 A 192.0.2.1")...)
+	transfer[0].Kind = record.OpReplaceRRset
+	for i := range transfer {
+		transfer[i].Zone = apex
+	}
+
+	tests := []struct {
+		rule   string
+		action func(s *storetest.Store)
+		want   uint32
 	}{
 		{
-			"deleted afterwards and created again",
-			func(s *storetest.Store) { s.Must(jump); s.Must(remove); s.LoadText(zone) }, 4 + 1<<16 + 1,
+			rule: "deleted afterwards and created again",
+			action: func(s *storetest.Store) {
+				s.Must(jump)
+				s.Must(remove)
+				s.LoadText(zone)
+			},
+			want: jumped,
 		},
-		{"deleted before and created again", func(s *storetest.Store) { s.Must(remove); s.Must(jump); s.LoadText(zone) }, 4 + 1<<16 + 1},
-		{"signed again under a later serial", func(s *storetest.Store) {
-			s.Must(jump)
-			s.LoadText(strings.Replace(zone, "admin 4", "admin 9", 1) + signed)
-		}, 9},
-		{"loaded with a later, unsigned serial", func(s *storetest.Store) {
-			s.Must(jump)
-			s.LoadText(strings.Replace(zone, "admin 4", "admin 9", 1))
-		}, 4 + 1<<16 + 1},
-		{"made secondary and transferred", func(s *storetest.Store) {
-			s.Must(jump)
-			s.Must(record.Op{
-				Kind:  record.OpZoneSetting,
-				Owner: apex,
-				Type:  record.ZoneSecondary,
-				Data:  [][]byte{[]byte(`{"primaries":["192.0.2.1"]}`)},
-			})
-			ops := append(storetest.Add(t, "z.test. 300 SOA ns.z.test. admin.z.test. 6 2 3 4 5"),
-				storetest.Add(t, "a.z.test. 60 A 192.0.2.1")...)
-			ops[0].Kind = record.OpReplaceRRset
-			for i := range ops {
-				ops[i].Flags |= record.OpPulled
-				ops[i].Zone = apex
-			}
-			s.Must(ops...)
-		}, 6},
-	} {
-		s := storetest.New(t)
-		s.LoadText(zone)
-		tt.does(s)
-		v := s.View()
-		if z, _ := v.FindZone(apex); z.Serial != tt.want {
-			t.Errorf("%s: serial %d, want %d", tt.rule, z.Serial, tt.want)
-		}
-		v.Close()
+		{
+			rule: "deleted before and created again",
+			action: func(s *storetest.Store) {
+				s.Must(remove)
+				s.Must(jump)
+				s.LoadText(zone)
+			},
+			want: jumped,
+		},
+		{
+			rule: "signed again under a later serial",
+			action: func(s *storetest.Store) {
+				s.Must(jump)
+				s.LoadText(strings.Replace(zone, "admin 4", "admin 9", 1) + signed)
+			},
+			want: 9,
+		},
+		{
+			rule: "loaded with a later, unsigned serial",
+			action: func(s *storetest.Store) {
+				s.Must(jump)
+				s.LoadText(strings.Replace(zone, "admin 4", "admin 9", 1))
+			},
+			want: jumped,
+		},
+		{
+			rule: "made secondary and transferred",
+			action: func(s *storetest.Store) {
+				s.Must(jump)
+				s.Must(zoneSet("z.test.", record.ZoneSecondary, `{"primaries":["192.0.2.1"]}`))
+				s.Must(transfer...)
+			},
+			want: 6,
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			s := storetest.New(t)
+			s.LoadText(zone)
+
+			tt.action(s)
+
+			assert.Equal(t, tt.want, serialOf(s))
+		})
 	}
 }
 
@@ -114,27 +135,27 @@ func TestWhereSerialsJump(t *testing.T) {
 func TestSerialsJumpOverCurrentDay(t *testing.T) {
 	const zone = "$ORIGIN z.test.\n$TTL 300\n@ SOA ns admin 4 2 3 4 5\n@ NS ns\n"
 	const today = 1970010100 // of the clock in storetest
-	for _, tt := range []struct {
+	tests := []struct {
 		rule   string
 		policy record.SerialPolicy
 		level  uint16
 		want   uint32
 	}{
-		{"a date", record.SerialDate, 5, today + 1000},
-		{"a time", record.SerialUnixTime, 5, 1<<16 + 6},
-		{"a date serial at feature level 4", record.SerialDate, 4, today},
-	} {
-		s := storetest.NewAt(t, tt.level)
-		s.LoadText(zone)
-		s.Must(record.Op{
-			Kind:  record.OpZoneSetting,
-			Owner: record.MustName("z.test."),
-			Type:  record.ZoneSerialPolicy,
-			Data:  [][]byte{[]byte(tt.policy)},
+		{rule: "a date", policy: record.SerialDate, level: 5, want: today + 1000},
+		{rule: "a time", policy: record.SerialUnixTime, level: 5, want: 1<<16 + 6},
+		{rule: "a date serial at feature level 4", policy: record.SerialDate, level: 4, want: today},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			s := storetest.NewAt(t, tt.level)
+			s.LoadText(zone)
+			s.Must(zoneSet("z.test.", record.ZoneSerialPolicy, string(tt.policy)))
+
+			s.Must(record.SetSettingOp(record.SettingLeap, []byte{1}))
+			res := s.Must(storetest.Add(t, "a.z.test. 60 A 192.0.2.1")...)
+
+			assert.Equal(t, tt.want, res.Zones[0].Serial)
 		})
-		s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingLeap, Data: [][]byte{{1}}})
-		if got := s.Must(storetest.Add(t, "a.z.test. 60 A 192.0.2.1")...).Zones[0].Serial; got != tt.want {
-			t.Errorf("%s: serial %d, want %d", tt.rule, got, tt.want)
-		}
 	}
 }

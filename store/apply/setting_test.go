@@ -1,8 +1,10 @@
 package apply_test
 
 import (
-	"bytes"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -22,6 +24,7 @@ func settingIs(value ...[]byte) []record.Precondition {
 func TestSettings(t *testing.T) {
 	a := []byte("a")
 	b := []byte("b")
+
 	runOps(t, []opsRow{
 		{rule: "a first value", ops: []record.Op{set(a)}, status: record.OK},
 		{rule: "another value", before: []record.Op{set(a)}, ops: []record.Op{set(b)}, status: record.OK},
@@ -30,36 +33,56 @@ func TestSettings(t *testing.T) {
 		{rule: "no value to remove", ops: []record.Op{set()}, status: record.NotFound},
 		{rule: "no value yet, as expected", pre: settingIs(), ops: []record.Op{set(a)}, status: record.OK},
 		{
-			rule: "a value already", before: []record.Op{set(a)}, pre: settingIs(), ops: []record.Op{set(b)},
-			status: record.Refused, cause: record.CauseSetting,
+			rule:   "a value already",
+			before: []record.Op{set(a)},
+			pre:    settingIs(),
+			ops:    []record.Op{set(b)},
+			status: record.Refused,
+			cause:  record.CauseSetting,
 		},
 		{rule: "the expected value", before: []record.Op{set(a)}, pre: settingIs(a), ops: []record.Op{set(b)}, status: record.OK},
 		{
-			rule: "another value than expected", before: []record.Op{set(b)}, pre: settingIs(a),
-			ops: []record.Op{set(a)}, status: record.Refused, cause: record.CauseSetting,
+			rule:   "another value than expected",
+			before: []record.Op{set(b)},
+			pre:    settingIs(a),
+			ops:    []record.Op{set(a)},
+			status: record.Refused,
+			cause:  record.CauseSetting,
 		},
 		{
-			rule: "no value, but one was expected", pre: settingIs(a), ops: []record.Op{set(b)},
-			status: record.Refused, cause: record.CauseSetting,
+			rule:   "no value, but one was expected",
+			pre:    settingIs(a),
+			ops:    []record.Op{set(b)},
+			status: record.Refused,
+			cause:  record.CauseSetting,
 		},
 		{rule: "two values", ops: []record.Op{set(a, b)}, status: record.Refused, cause: record.CauseFormat},
 		{rule: "an empty value", ops: []record.Op{set([]byte{})}, status: record.Refused, cause: record.CauseFormat},
 		{rule: "the longest value", ops: []record.Op{set(make([]byte, record.MaxSetting))}, status: record.OK},
 		{
-			rule: "too long a value", ops: []record.Op{set(make([]byte, record.MaxSetting+1))},
-			status: record.Refused, cause: record.CauseFormat,
+			rule:   "too long a value",
+			ops:    []record.Op{set(make([]byte, record.MaxSetting+1))},
+			status: record.Refused,
+			cause:  record.CauseFormat,
 		},
 		{
-			rule: "a precondition with two values", pre: settingIs(a, b), ops: []record.Op{set(a)},
-			status: record.Refused, cause: record.CauseFormat,
+			rule:   "a precondition with two values",
+			pre:    settingIs(a, b),
+			ops:    []record.Op{set(a)},
+			status: record.Refused,
+			cause:  record.CauseFormat,
 		},
 		{
-			rule: "an owner", ops: []record.Op{{Kind: record.OpSetting, Owner: record.Root, Type: testSetting, Data: [][]byte{a}}},
-			status: record.Refused, cause: record.CauseFormat,
+			rule:   "an owner",
+			ops:    []record.Op{{Kind: record.OpSetting, Owner: record.Root, Type: testSetting, Data: [][]byte{a}}},
+			status: record.Refused,
+			cause:  record.CauseFormat,
 		},
 		{
-			rule: "reverted with a refused change", ops: []record.Op{set(a), {Kind: record.OpRemoveName, Owner: name("else.where.")}},
-			status: record.Refused, cause: record.CauseNoZone,
+			rule:   "reverted with a refused change",
+			ops:    []record.Op{set(a), record.RemoveNameOp("", name("else.where."))},
+			status: record.Refused,
+			cause:  record.CauseNoZone,
 		},
 	})
 }
@@ -69,36 +92,27 @@ func TestSettingsAreDurable(t *testing.T) {
 	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	s.Must(set([]byte("kept")))
-	check := func(v *store.View, where string) {
+
+	assertSettings := func(v *store.View, where string) {
 		t.Helper()
 		defer v.Close()
-		if got := v.Setting(testSetting); !bytes.Equal(got, []byte("kept")) {
-			t.Errorf("%s: got %q", where, got)
-		}
-		if got := v.Setting(testSetting + 1); got != nil {
-			t.Errorf("%s: a missing setting has the value %q", where, got)
-		}
-		if _, ok := v.ZoneOf(name("a.test.")); ok {
-			t.Errorf("%s: found a zone that does not exist", where)
-		}
+		assert.Equal(t, []byte("kept"), v.Setting(testSetting), where)
+		assert.Nil(t, v.Setting(testSetting+1), where)
+		_, ok := v.ZoneOf(name("a.test."))
+		assert.False(t, ok, "%s: found a zone that does not exist", where)
 	}
-	check(s.View(), "memory")
-	if err := s.Fold(store.LogPosition{}); err != nil {
-		t.Fatal(err)
-	}
+
+	assertSettings(s.View(), "memory")
+
+	require.NoError(t, s.Fold(store.LogPosition{}))
 	path := t.TempDir() + "/copy"
 	snapshotTo(t, s.Store, path)
-	file, err := store.Open(path, store.Options{NoSync: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer file.Close()
-	check(file.View(), "the file")
-	if err := file.Load(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	check(file.View(), "memory after a start")
-	if digest(file) != digest(s.Store) {
-		t.Error("the digests differ")
-	}
+	reopened, err := store.Open(path, store.Options{NoSync: true})
+	require.NoError(t, err)
+	defer reopened.Close()
+	assertSettings(reopened.View(), "the file")
+
+	require.NoError(t, reopened.Load(t.Context()))
+	assertSettings(reopened.View(), "memory after a start")
+	assert.Equal(t, digest(s.Store), digest(reopened))
 }

@@ -2,9 +2,12 @@ package apply_test
 
 import (
 	"fmt"
-	"strings"
+	"slices"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -15,14 +18,13 @@ func unconfirmedIn(t *testing.T, s *storetest.Store) (record.Trial, bool) {
 	t.Helper()
 	v := s.View()
 	defer v.Close()
+
 	value := v.Setting(record.SettingTrials)
 	if value == nil {
 		return record.Trial{}, false
 	}
 	unconfirmed, err := record.DecodeTrial(value)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return unconfirmed, true
 }
 
@@ -30,79 +32,90 @@ func TestUnconfirmedChanges(t *testing.T) {
 	const apex = "example.org."
 	confirm := record.Confirm(time.Minute)
 	add := func(line string) record.Op { return storetest.Add(t, line)[0] }
-	for _, tt := range []struct {
-		rule string
-		ops  []record.Op
-		want record.TrialZone // without a zone: it is refused, or needs no confirmation
-		says string
+	tests := []struct {
+		rule       string
+		ops        []record.Op
+		want       record.TrialZone // without a zone: it is refused, or needs no confirmation
+		wantReason string
 	}{
 		{
-			"a record",
-			[]record.Op{add("x.example.org. 60 A 192.0.2.1")},
-			record.TrialZone{Zone: apex, From: 100, To: 101},
-			"will be undone at 1970-01-01T00:0",
+			rule:       "a record",
+			ops:        []record.Op{add("x.example.org. 60 A 192.0.2.1")},
+			want:       record.TrialZone{Zone: apex, From: 100, To: 101},
+			wantReason: "will be undone at 1970-01-01T00:0",
 		},
 		{
-			"a zone is created",
-			[]record.Op{newZone(t, record.OpZoneCreate, "new.test.", 5)},
-			record.TrialZone{Zone: "new.test.", To: 5, Made: true},
-			"eider confirm 01020304",
+			rule:       "a zone is created",
+			ops:        []record.Op{newZone(t, record.OpZoneCreate, "new.test.", 5)},
+			want:       record.TrialZone{Zone: "new.test.", To: 5, Made: true},
+			wantReason: "eider confirm 01020304",
 		},
 		{
-			"a secondary zone is created",
-			[]record.Op{newZone(t, record.OpZoneCreate, "new.test.", 5), zoneSet("new.test.", record.ZoneSecondary, "{}")},
-			record.TrialZone{},
-			"transfers from its primaries cannot be undone",
+			rule:       "a secondary zone is created",
+			ops:        []record.Op{newZone(t, record.OpZoneCreate, "new.test.", 5), zoneSet("new.test.", record.ZoneSecondary, "{}")},
+			want:       record.TrialZone{},
+			wantReason: "transfers from its primaries cannot be undone",
 		},
 		{
-			"a zone goes",
-			[]record.Op{{Kind: record.OpZoneDelete, Owner: name(apex)}},
-			record.TrialZone{Zone: apex, From: 100, Deleted: true},
-			"",
+			rule: "a zone goes",
+			ops:  []record.Op{record.DeleteZoneOp(name(apex))},
+			want: record.TrialZone{Zone: apex, From: 100, Deleted: true},
 		},
 		{
-			"a setting",
-			[]record.Op{zoneSet(apex, record.ZoneSerialPolicy, "unixtime")},
-			record.TrialZone{Zone: apex, From: 100, To: 100},
-			"",
+			rule: "a setting",
+			ops:  []record.Op{zoneSet(apex, record.ZoneSerialPolicy, "unixtime")},
+			want: record.TrialZone{Zone: apex, From: 100, To: 100},
 		},
-		{"nothing changes", []record.Op{add("www.example.org. 300 A 192.0.2.10")}, record.TrialZone{}, ""},
-		{"signing", []record.Op{zoneSet(apex, record.ZoneDNSSEC, "on")}, record.TrialZone{}, "signing starts and stops in steps"},
+		{rule: "nothing changes", ops: []record.Op{add("www.example.org. 300 A 192.0.2.10")}, want: record.TrialZone{}},
 		{
-			"a member of a catalog is deleted",
-			[]record.Op{{Kind: record.OpZoneDelete, Owner: name("member.test.")}},
-			record.TrialZone{},
-			"follow a catalog immediately",
+			rule:       "signing",
+			ops:        []record.Op{zoneSet(apex, record.ZoneDNSSEC, "on")},
+			want:       record.TrialZone{},
+			wantReason: "signing starts and stops in steps",
 		},
 		{
-			"a setting without a zone",
-			[]record.Op{{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{record.KeptBounds{Age: 5}.Append(nil)}}},
-			record.TrialZone{},
-			"it affects no zone",
+			rule:       "a member of a catalog is deleted",
+			ops:        []record.Op{record.DeleteZoneOp(name("member.test."))},
+			want:       record.TrialZone{},
+			wantReason: "follow a catalog immediately",
 		},
-	} {
-		s := storetest.New(t)
-		s.LoadText(exampleZone)
-		for _, apex := range []string{"cat.test.", "member.test."} {
-			s.Must(newZone(t, record.OpZoneCreate, apex, 5))
-		}
-		s.Must(zoneSet("cat.test.", record.ZoneCatalog, "producer"))
-		s.Must(member("member.test.", "cat.test.", ""))
-		before := digest(s.Store)
-		res := s.Apply(record.Change{ID: record.RequestID{1, 2, 3, 4}, By: "user ann", Ops: append(tt.ops, confirm)})[0]
-		unconfirmed, open := unconfirmedIn(t, s)
-		if !strings.Contains(res.Reason, tt.says) || open != (tt.want.Zone != "") ||
-			(res.Status == record.Refused && before != digest(s.Store) && open) {
-			t.Errorf("%s: %v, on trial: %v", tt.rule, res, open)
-		}
-		if !open {
-			continue
-		}
-		z := unconfirmed.Zones
-		if len(z) != 1 || z[0].Zone != tt.want.Zone || z[0].From != tt.want.From || z[0].To != tt.want.To ||
-			z[0].Made != tt.want.Made || z[0].Deleted != tt.want.Deleted || unconfirmed.By != "user ann" {
-			t.Errorf("%s: %+v, want %+v", tt.rule, unconfirmed, tt.want)
-		}
+		{
+			rule:       "a setting without a zone",
+			ops:        []record.Op{record.SetSettingOp(record.SettingKept, record.KeptBounds{Age: 5}.Append(nil))},
+			want:       record.TrialZone{},
+			wantReason: "it affects no zone",
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			s := storetest.New(t)
+			s.LoadText(exampleZone)
+			createEmptyZones(t, s, "cat.test.", "member.test.")
+			s.Must(zoneSet("cat.test.", record.ZoneCatalog, "producer"))
+			s.Must(member("member.test.", "cat.test.", ""))
+
+			res := s.Apply(record.Change{ID: record.RequestID{1, 2, 3, 4}, By: "user ann", Ops: append(tt.ops, confirm)})[0]
+
+			unconfirmed, isPending := unconfirmedIn(t, s)
+			assert.Contains(t, res.Reason, tt.wantReason)
+			require.Equal(t, tt.want.Zone != "", isPending)
+			if res.Status == record.Refused {
+				assert.False(t, isPending)
+			}
+			if !isPending {
+				return
+			}
+
+			require.Len(t, unconfirmed.Zones, 1)
+			zone := unconfirmed.Zones[0]
+			assert.Equal(t, tt.want.Zone, zone.Zone)
+			assert.Equal(t, tt.want.From, zone.From)
+			assert.Equal(t, tt.want.To, zone.To)
+			assert.Equal(t, tt.want.Made, zone.Made)
+			assert.Equal(t, tt.want.Deleted, zone.Deleted)
+			assert.Equal(t, "user ann", unconfirmed.By)
+		})
 	}
 }
 
@@ -111,29 +124,26 @@ func TestJournalsKeepUnconfirmedChanges(t *testing.T) {
 	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	s.Must(zoneSet("example.org.", record.ZoneJournal, string(record.JournalBounds{Count: 2}.Append(nil))))
-	kept := func() (n int) {
+
+	historyLength := func() int {
 		v := s.View()
 		defer v.Close()
-		for range v.History(name("example.org.")) {
-			n++
-		}
-		return n
+		return len(slices.Collect(v.History(name("example.org."))))
 	}
+
 	s.Apply(record.Change{
 		ID:  record.RequestID{1},
 		Ops: append(storetest.Add(t, "a.example.org. 60 A 192.0.2.1"), record.Confirm(time.Minute)),
 	})
+
 	for _, line := range []string{"b", "c", "d", "e"} {
 		s.Must(storetest.Add(t, line+".example.org. 60 A 192.0.2.1")...)
 	}
-	if n := kept(); n < 5 {
-		t.Errorf("%d changes are stored, want the 5 since the unconfirmed one", n)
-	}
-	s.Must(record.Op{Kind: record.OpSetting, Type: record.SettingTrials})
+	assert.GreaterOrEqual(t, historyLength(), 5, "before the confirmation")
+
+	s.Must(record.DeleteSettingOp(record.SettingTrials))
 	s.Must(storetest.Add(t, "f.example.org. 60 A 192.0.2.1")...)
-	if n := kept(); n != 2 {
-		t.Errorf("%d changes are stored afterwards, want 2", n)
-	}
+	assert.Equal(t, 2, historyLength(), "after the confirmation")
 }
 
 // A change that exceeds the journal of its zone is stored completely until it is confirmed, or
@@ -145,19 +155,21 @@ func TestLargeUnconfirmedChange(t *testing.T) {
 	s.Must(zoneSet(apex, record.ZoneJournal, string(record.JournalBounds{Bytes: 400}.Append(nil))))
 	seen := map[uint32]map[string]bool{}
 	first := lookAt(t, s, apex, seen)
+
 	s.Apply(record.Change{
 		ID:  record.RequestID{1},
 		Ops: append(storetest.Add(t, "a.example.org. 60 A 192.0.2.1"), record.Confirm(time.Minute)),
 	})
+
 	var ops []record.Op
 	for i := range 40 {
 		ops = append(ops, storetest.Add(t, fmt.Sprintf("h%d.example.org. 60 A 192.0.2.1", i))...)
 	}
 	s.Must(ops...)
 	lookAt(t, s, apex, seen)
+
 	v := s.View()
 	defer v.Close()
-	if _, leads := v.Journal(name(apex), first); !leads {
-		t.Error("there are no diffs from before the unconfirmed change")
-	}
+	_, hasDiffs := v.Journal(name(apex), first)
+	assert.True(t, hasDiffs, "there are no diffs from before the unconfirmed change")
 }

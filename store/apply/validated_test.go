@@ -3,6 +3,8 @@ package apply_test
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -10,54 +12,101 @@ import (
 // A proposer that does not know the policy, or the signed version, cannot change the zone.
 func TestEnforcedZoneRequiresValidatedChanges(t *testing.T) {
 	const apex, dnskey, www = "example.org.", "example.org. 60 DNSKEY 257 3 15 AAAA", "new.example.org. 60 A 192.0.2.1"
-	load := []record.Op{
-		{Kind: record.OpLoadBegin, Owner: name(apex)},
-		storetest.Op(t, record.OpLoadAdd, "example.org. 60 SOA ns. admin. 4000000 1 1 1 1"),
-		storetest.Op(t, record.OpLoadAdd, "example.org. 60 NS ns."),
-		{Kind: record.OpLoadCommit, Owner: name(apex)},
-	}
-	for i := range load {
-		load[i].Load = record.LoadID{7}
-	}
+	load := wholeLoad(t, record.LoadID{7}, apex, "example.org. 60 SOA ns. admin. 4000000 1 1 1 1", "example.org. 60 NS ns.")
 	validated := func(apex, policy string) []record.Precondition {
 		return []record.Precondition{record.ValidatedWith(name(apex), []byte(policy))}
 	}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule, policy string
 		signed       bool
 		change       record.Change
 		want         record.Status
 	}{
-		{"an edit", "enforce", true, record.Change{Ops: storetest.Add(t, www)}, record.Refused},
-		{"independent edits", "enforce", true, record.Change{Ops: storetest.Add(t, www), Each: true}, record.Refused},
-		{"a new serial", "enforce", true, record.Change{Ops: []record.Op{{Kind: record.OpTouch, Owner: name(apex)}}}, record.Refused},
-		{"removal of the keys", "enforce", true, record.Change{Ops: storetest.Remove(t, dnskey)}, record.Refused},
-		{"an unsigned load", "enforce", true, record.Change{Ops: load}, record.Refused},
-		{"the first keys", "enforce", false, record.Change{Ops: storetest.Add(t, dnskey)}, record.Refused},
+		{rule: "an edit", policy: "enforce", signed: true, change: record.Change{Ops: storetest.Add(t, www)}, want: record.Refused},
 		{
-			"validation of another zone", "enforce", true,
-			record.Change{Pre: validated("kid."+apex, ""), Ops: storetest.Add(t, www)},
-			record.Refused,
+			rule:   "independent edits",
+			policy: "enforce",
+			signed: true,
+			change: record.Change{Ops: storetest.Add(t, www), Each: true},
+			want:   record.Refused,
 		},
 		{
-			"validation with another policy", "enforce", true,
-			record.Change{Pre: validated(apex, "log"), Ops: storetest.Add(t, www)},
-			record.Refused,
+			rule:   "a new serial",
+			policy: "enforce",
+			signed: true,
+			change: record.Change{Ops: []record.Op{record.TouchOp(name(apex))}},
+			want:   record.Refused,
 		},
-		{"a validated change", "enforce", true, record.Change{Pre: validated(apex, "enforce"), Ops: load}, record.OK},
-		{"a setting", "enforce", true, record.Change{Ops: []record.Op{zoneSet(apex, record.ZoneNotify, "off")}}, record.OK},
-		{"a child zone", "enforce", true, record.Change{Ops: storetest.Add(t, "new.kid.example.org. 60 A 192.0.2.1")}, record.OK},
-		{"an unsigned zone", "enforce", false, record.Change{Ops: storetest.Add(t, www), Each: true}, record.OK},
-		{"a zone whose errors are only logged", "log", true, record.Change{Ops: storetest.Add(t, www), Each: true}, record.OK},
-	} {
-		s := storetest.New(t)
-		s.LoadText(exampleZone, childZone)
-		if tt.signed {
-			s.Must(storetest.Add(t, dnskey)...)
-		}
-		s.Must(zoneSet(apex, record.ZoneValidation, tt.policy))
-		if res := s.Apply(tt.change)[0]; res.Status != tt.want || (tt.want == record.Refused && res.Cause != record.CauseSetting) {
-			t.Errorf("%s: %v, cause %d (%s), want %v", tt.rule, res.Status, res.Cause, res.Reason, tt.want)
-		}
+		{
+			rule:   "removal of the keys",
+			policy: "enforce",
+			signed: true,
+			change: record.Change{Ops: storetest.Remove(t, dnskey)},
+			want:   record.Refused,
+		},
+		{rule: "an unsigned load", policy: "enforce", signed: true, change: record.Change{Ops: load}, want: record.Refused},
+		{rule: "the first keys", policy: "enforce", change: record.Change{Ops: storetest.Add(t, dnskey)}, want: record.Refused},
+		{
+			rule:   "validation of another zone",
+			policy: "enforce",
+			signed: true,
+			change: record.Change{Pre: validated("kid."+apex, ""), Ops: storetest.Add(t, www)},
+			want:   record.Refused,
+		},
+		{
+			rule:   "validation with another policy",
+			policy: "enforce",
+			signed: true,
+			change: record.Change{Pre: validated(apex, "log"), Ops: storetest.Add(t, www)},
+			want:   record.Refused,
+		},
+		{
+			rule:   "a validated change",
+			policy: "enforce",
+			signed: true,
+			change: record.Change{Pre: validated(apex, "enforce"), Ops: load},
+			want:   record.OK,
+		},
+		{
+			rule:   "a setting",
+			policy: "enforce",
+			signed: true,
+			change: record.Change{Ops: []record.Op{zoneSet(apex, record.ZoneNotify, "off")}},
+			want:   record.OK,
+		},
+		{
+			rule:   "a child zone",
+			policy: "enforce",
+			signed: true,
+			change: record.Change{Ops: storetest.Add(t, "new.kid.example.org. 60 A 192.0.2.1")},
+			want:   record.OK,
+		},
+		{rule: "an unsigned zone", policy: "enforce", change: record.Change{Ops: storetest.Add(t, www), Each: true}, want: record.OK},
+		{
+			rule:   "a zone whose errors are only logged",
+			policy: "log",
+			signed: true,
+			change: record.Change{Ops: storetest.Add(t, www), Each: true},
+			want:   record.OK,
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			s := storetest.New(t)
+			s.LoadText(exampleZone, childZone)
+			if tt.signed {
+				s.Must(storetest.Add(t, dnskey)...)
+			}
+			s.Must(zoneSet(apex, record.ZoneValidation, tt.policy))
+
+			res := s.Apply(tt.change)[0]
+
+			assert.Equal(t, tt.want, res.Status, res.Reason)
+			if tt.want == record.Refused {
+				assert.Equal(t, record.CauseSetting, res.Cause)
+			}
+		})
 	}
 }

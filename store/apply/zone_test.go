@@ -2,7 +2,11 @@ package apply_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -21,11 +25,11 @@ func newZone(t testing.TB, k record.OpKind, apex string, serial uint32) record.O
 
 func wantResult(t *testing.T, res record.Result, status record.Status, cause record.Cause, serial uint32) {
 	t.Helper()
-	if res.Status != status || res.Cause != cause {
-		t.Fatalf("got %v, cause %d (%s), want %v, cause %d", res.Status, res.Cause, res.Reason, status, cause)
-	}
-	if serial != 0 && (len(res.Zones) == 0 || res.Zones[0].Serial != serial) {
-		t.Fatalf("got zones %v, want serial %d", res.Zones, serial)
+	require.Equal(t, status, res.Status, res.Reason)
+	require.Equal(t, cause, res.Cause, res.Reason)
+	if serial != 0 {
+		require.NotEmpty(t, res.Zones)
+		require.Equal(t, serial, res.Zones[0].Serial)
 	}
 }
 
@@ -36,64 +40,126 @@ func TestZones(t *testing.T) {
 		cause  record.Cause
 		serial uint32
 	}
+
 	one := func(op record.Op) []record.Op { return []record.Op{op} }
 	create := func(serial uint32) []record.Op { return one(newZone(t, record.OpZoneCreate, "z.test.", serial)) }
 	absent := func(serial uint32) []record.Op {
-		op := newZone(t, record.OpZoneCreate, "z.test.", serial)
-		op.Flags = record.OpIfAbsent
-		return one(op)
+		return flagged(record.OpIfAbsent, create(serial))
 	}
+
 	ensure := func(owner string) record.Op {
 		op := newZone(t, record.OpZoneEnsure, "z.test.", 1)
-		op.Zone, op.Owner = name("z.test."), name(owner)
+		op.Zone = name("z.test.")
+		op.Owner = name(owner)
 		return op
 	}
-	remove := one(record.Op{Kind: record.OpZoneDelete, Owner: name("z.test.")})
+
+	remove := one(record.DeleteZoneOp(name("z.test.")))
 	add := storetest.Add(t, "x.z.test 60 A 192.0.2.1")
-	bare := create(1)
-	bare[0].Data = bare[0].Data[:1]
-	for _, tt := range []struct {
+	withoutNS := create(1)
+	withoutNS[0].Data = withoutNS[0].Data[:1]
+
+	tests := []struct {
 		rule  string
 		steps []step
 	}{
-		{"create", []step{{create(5), record.OK, 0, 5}}},
-		{"create: the zone exists", []step{{create(5), record.OK, 0, 5}, {create(5), record.Refused, record.CauseExists, 0}}},
-		{"create: without a name server", []step{{bare, record.Refused, record.CauseRule, 0}}},
-		{"create, then add in the same change: the given serial", []step{{append(create(5), add...), record.OK, 0, 5}}},
-		{"create, then add in the next change", []step{{create(5), record.OK, 0, 5}, {add, record.OK, 0, 6}}},
-		{"delete", []step{{create(5), record.OK, 0, 5}, {remove, record.OK, 0, 5}, {add, record.Refused, record.CauseNoZone, 0}}},
-		{"delete: no such zone", []step{{remove, record.NotFound, 0, 0}}},
+		{rule: "create", steps: []step{{ops: create(5), status: record.OK, serial: 5}}},
 		{
-			"create again: continues after the tombstone",
-			[]step{{create(5), record.OK, 0, 5}, {add, record.OK, 0, 6}, {remove, record.OK, 0, 6}, {create(3), record.OK, 0, 7}},
+			rule: "create: the zone exists",
+			steps: []step{
+				{ops: create(5), status: record.OK, serial: 5},
+				{ops: create(5), status: record.Refused, cause: record.CauseExists},
+			},
+		},
+		{rule: "create: without a name server", steps: []step{{ops: withoutNS, status: record.Refused, cause: record.CauseRule}}},
+		{
+			rule:  "create, then add in the same change: the given serial",
+			steps: []step{{ops: append(create(5), add...), status: record.OK, serial: 5}},
 		},
 		{
-			"create again: a later serial is used",
-			[]step{{create(5), record.OK, 0, 5}, {remove, record.OK, 0, 5}, {create(90), record.OK, 0, 90}},
+			rule:  "create, then add in the next change",
+			steps: []step{{ops: create(5), status: record.OK, serial: 5}, {ops: add, status: record.OK, serial: 6}},
 		},
-		{"RFC 1982: the increment skips 0", []step{{create(0xffffffff), record.OK, 0, 0xffffffff}, {add, record.OK, 0, 1}}},
 		{
-			"delete and create in one change",
-			[]step{{create(5), record.OK, 0, 5}, {append(remove[:1:1], create(1)...), record.OK, 0, 6}, {add, record.OK, 0, 7}},
+			rule: "delete",
+			steps: []step{
+				{ops: create(5), status: record.OK, serial: 5},
+				{ops: remove, status: record.OK, serial: 5},
+				{ops: add, status: record.Refused, cause: record.CauseNoZone},
+			},
 		},
-		{"OpIfAbsent: creates", []step{{absent(5), record.OK, 0, 5}}},
-		{"OpIfAbsent: the zone exists", []step{{create(5), record.OK, 0, 5}, {absent(9), record.Unchanged, 0, 5}}},
+		{rule: "delete: no such zone", steps: []step{{ops: remove, status: record.NotFound}}},
 		{
-			"OpIfAbsent: the zone was deleted",
-			[]step{{create(5), record.OK, 0, 5}, {remove, record.OK, 0, 5}, {absent(9), record.Unchanged, 0, 5}},
+			rule: "create again: continues after the tombstone",
+			steps: []step{
+				{ops: create(5), status: record.OK, serial: 5},
+				{ops: add, status: record.OK, serial: 6},
+				{ops: remove, status: record.OK, serial: 6},
+				{ops: create(3), status: record.OK, serial: 7},
+			},
 		},
-		{"OpIfAbsent ends the change", []step{{create(5), record.OK, 0, 5}, {append(add[:1:1], absent(9)...), record.Unchanged, 0, 5}}},
-		{"ensure: creates the zone for the next ADD", []step{{append(one(ensure("x.z.test.")), add...), record.OK, 0, 1}}},
 		{
-			"ensure: does nothing if a zone contains the name",
-			[]step{{create(5), record.OK, 0, 5}, {append(one(ensure("x.z.test.")), add...), record.OK, 0, 6}},
+			rule: "create again: a later serial is used",
+			steps: []step{
+				{ops: create(5), status: record.OK, serial: 5},
+				{ops: remove, status: record.OK, serial: 5},
+				{ops: create(90), status: record.OK, serial: 90},
+			},
 		},
-		{"ensure: the owner must be in the zone", []step{{one(ensure("x.y.test.")), record.Refused, record.CauseNotZone, 0}}},
-	} {
+		{
+			rule:  "RFC 1982: the increment skips 0",
+			steps: []step{{ops: create(0xffffffff), status: record.OK, serial: 0xffffffff}, {ops: add, status: record.OK, serial: 1}},
+		},
+		{
+			rule: "delete and create in one change",
+			steps: []step{
+				{ops: create(5), status: record.OK, serial: 5},
+				{ops: append(remove[:1:1], create(1)...), status: record.OK, serial: 6},
+				{ops: add, status: record.OK, serial: 7},
+			},
+		},
+		{rule: "OpIfAbsent: creates", steps: []step{{ops: absent(5), status: record.OK, serial: 5}}},
+		{
+			rule:  "OpIfAbsent: the zone exists",
+			steps: []step{{ops: create(5), status: record.OK, serial: 5}, {ops: absent(9), status: record.Unchanged, serial: 5}},
+		},
+		{
+			rule: "OpIfAbsent: the zone was deleted",
+			steps: []step{
+				{ops: create(5), status: record.OK, serial: 5},
+				{ops: remove, status: record.OK, serial: 5},
+				{ops: absent(9), status: record.Unchanged, serial: 5},
+			},
+		},
+		{
+			rule: "OpIfAbsent ends the change",
+			steps: []step{
+				{ops: create(5), status: record.OK, serial: 5},
+				{ops: append(add[:1:1], absent(9)...), status: record.Unchanged, serial: 5},
+			},
+		},
+		{
+			rule:  "ensure: creates the zone for the next ADD",
+			steps: []step{{ops: append(one(ensure("x.z.test.")), add...), status: record.OK, serial: 1}},
+		},
+		{
+			rule: "ensure: does nothing if a zone contains the name",
+			steps: []step{
+				{ops: create(5), status: record.OK, serial: 5},
+				{ops: append(one(ensure("x.z.test.")), add...), status: record.OK, serial: 6},
+			},
+		},
+		{
+			rule:  "ensure: the owner must be in the zone",
+			steps: []step{{ops: one(ensure("x.y.test.")), status: record.Refused, cause: record.CauseNotZone}},
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := storetest.New(t)
 			for i, st := range tt.steps {
-				res := s.Apply(record.Change{Ops: st.ops})[0]
+				res := applyChange(s, st.ops...)
 				t.Logf("step %d: %+v", i, res)
 				wantResult(t, res, st.status, st.cause, st.serial)
 			}
@@ -101,126 +167,150 @@ func TestZones(t *testing.T) {
 	}
 }
 
-func TestLoads(t *testing.T) {
-	atCurrentLevelAnd(t, record.Level1, testLoads)
+const loadedSOA = "example.org 300 SOA ns1.example.org. admin.example.org. 50 3600 600 86400 60"
+
+// loadLine returns the op that adds a record to a load.
+func loadLine(t *testing.T, load record.LoadID, text string) record.Op {
+	t.Helper()
+	op := storetest.Op(t, record.OpLoadAdd, text)
+	op.Load = load
+	return op
 }
 
-func testLoads(t *testing.T, level uint16) {
-	s := storetest.NewAt(t, level)
-	s.LoadText(exampleZone)
-	id := func(n byte) record.LoadID { return record.LoadID{n} }
-	op := func(k record.OpKind, n byte) record.Op {
-		return record.Op{Kind: k, Owner: name("example.org."), Load: id(n)}
-	}
-	line := func(n byte, text string) record.Op {
-		o := storetest.Op(t, record.OpLoadAdd, text)
-		o.Load = id(n)
-		return o
-	}
-	soa := "example.org 300 SOA ns1.example.org. admin.example.org. 50 3600 600 86400 60"
-	ns := "example.org 300 NS ns1.example.org."
-	apply := func(ops ...record.Op) record.Result { return s.Apply(record.Change{Ops: ops})[0] }
-	step := func(what string, res record.Result, status record.Status, cause record.Cause, serial uint32) {
-		t.Helper()
-		t.Log(what)
-		wantResult(t, res, status, cause, serial)
-	}
-	has := func(text string, want bool) {
-		t.Helper()
+func TestLoadReplacesTheZoneAtItsCommit(t *testing.T) {
+	atCurrentLevelAnd(t, record.Level1, func(t *testing.T, level uint16) {
+		s := storetest.NewAt(t, level)
+		s.LoadText(exampleZone)
+		apex := name("example.org.")
+		load := record.LoadID{1}
+		hasAddress := func(owner string) bool {
+			v := s.View()
+			defer v.Close()
+			return v.Get(zoneID(v, apex), name(owner).Key(), record.TypeA) != nil
+		}
+
+		// A load must begin, and only once.
+		wantResult(t, applyChange(s, loadLine(t, load, loadedSOA)), record.Refused, record.CauseNoZone, 0)
+		require.Equal(t, record.OK, applyChange(s, record.BeginLoadOp(load, apex)).Status)
+		wantResult(t, applyChange(s, record.BeginLoadOp(load, apex)), record.Refused, record.CauseExists, 0)
+
+		// Its records are not visible yet, and must be in the zone.
+		require.Equal(t, record.OK, applyChange(s, loadLine(t, load, "new.example.org 60 A 192.0.2.1")).Status)
+		assert.False(t, hasAddress("new.example.org"))
+		wantResult(t, applyChange(s, loadLine(t, load, "new.example.com 60 A 192.0.2.1")), record.Refused, record.CauseNotZone, 0)
+
+		// The commit needs an SOA and an NS record.
+		for _, missing := range []string{loadedSOA, "example.org 300 NS ns1.example.org."} {
+			wantResult(t, applyChange(s, record.CommitLoadOp(load, apex, 0)), record.Refused, record.CauseRule, 0)
+			require.Equal(t, record.OK, applyChange(s, loadLine(t, load, missing)).Status)
+		}
+
+		// The old content can change in the meantime.
+		wantResult(t, applyChange(s, storetest.Add(t, "mean.example.org 60 A 192.0.2.1")...), record.OK, record.CauseNone, 101)
+		assert.True(t, hasAddress("mean.example.org"))
+
+		// The number of records must match. The loaded serial is earlier, so that of the zone is incremented.
+		wantResult(t, applyChange(s, record.CommitLoadOp(load, apex, 4)), record.Refused, record.CauseRule, 0)
+		wantResult(t, applyChange(s, record.CommitLoadOp(load, apex, 3)), record.OK, record.CauseNone, 102)
+		assert.True(t, hasAddress("new.example.org"))
+		assert.False(t, hasAddress("mean.example.org"))
+		assert.False(t, hasAddress("www.example.org"))
+
+		// The load has ended.
+		wantResult(t, applyChange(s, loadLine(t, load, loadedSOA)), record.Refused, record.CauseNoZone, 0)
+
 		v := s.View()
 		defer v.Close()
-		rr := storetest.Op(t, record.OpAdd, text)
-		z, _ := v.ZoneOf(rr.Owner)
-		if got := v.Get(z.ID, rr.Owner.Key(), rr.Type) != nil; got != want {
-			t.Fatalf("%s: there %v, want %v", text, got, want)
-		}
-	}
-
-	step("add without begin", apply(line(1, soa)), record.Refused, record.CauseNoZone, 0)
-	step("begin", apply(op(record.OpLoadBegin, 1)), record.OK, 0, 0)
-	step("begin twice", apply(op(record.OpLoadBegin, 1)), record.Refused, record.CauseExists, 0)
-	step("add", apply(line(1, "new.example.org 60 A 192.0.2.1")), record.OK, 0, 0)
-	has("new.example.org 60 A 192.0.2.1", false)
-	step("outside the zone", apply(line(1, "new.example.com 60 A 192.0.2.1")), record.Refused, record.CauseNotZone, 0)
-	step("commit without an SOA", apply(op(record.OpLoadCommit, 1)), record.Refused, record.CauseRule, 0)
-	step("SOA", apply(line(1, soa)), record.OK, 0, 0)
-	step("commit without an NS", apply(op(record.OpLoadCommit, 1)), record.Refused, record.CauseRule, 0)
-	step("NS", apply(line(1, ns)), record.OK, 0, 0)
-	step("a change of the old content in the meantime", apply(storetest.Add(t, "mean.example.org 60 A 192.0.2.1")...), record.OK, 0, 101)
-	has("mean.example.org 60 A 192.0.2.1", true)
-	wrong := op(record.OpLoadCommit, 1)
-	wrong.TTL = 4
-	step("commit with another number of records", apply(wrong), record.Refused, record.CauseRule, 0)
-	wrong.TTL = 3
-	step("commit: with an earlier serial, that of the zone is incremented", apply(wrong), record.OK, 0, 102)
-	has("new.example.org 60 A 192.0.2.1", true)
-	has("mean.example.org 60 A 192.0.2.1", false)
-	has("www.example.org 60 A 192.0.2.1", false)
-	step("the load has ended", apply(line(1, soa)), record.Refused, record.CauseNoZone, 0)
-	v := s.View()
-	defer v.Close()
-	if _, ok := v.Journal(name("example.org"), 100); ok != (level >= record.Level4) {
-		t.Fatalf("the journal reaches back beyond a load: %t", ok)
-	}
-
-	begin := op(record.OpLoadBegin, 2)
-	begin.Flags = record.OpIfAbsent
-	step("begin with OpIfAbsent: the zone exists", apply(begin), record.Unchanged, 0, 102)
-	step("abort an unknown load", apply(op(record.OpLoadAbort, 2)), record.NotFound, 0, 0)
-	begin.Owner = name("later.test.")
-	step("begin with OpIfAbsent: no such zone", apply(begin), record.OK, 0, 0)
-	step("another client creates it first", apply(newZone(t, record.OpZoneCreate, "later.test.", 9)), record.OK, 0, 9)
-	step("commit with OpIfAbsent: the zone exists", apply(op(record.OpLoadCommit, 2)), record.Unchanged, 0, 9)
-	step("the load has ended", apply(op(record.OpLoadAbort, 2)), record.NotFound, 0, 0)
-
-	later := op(record.OpLoadBegin, 3)
-	later.Owner = name("later.test.")
-	step("a whole load in one change, after a delete: continues after the tombstone", apply(
-		record.Op{Kind: record.OpZoneDelete, Owner: name("later.test.")}, later,
-		line(3, "later.test 300 SOA a.later.test. b.later.test. 4 3600 600 86400 60"),
-		line(3, "later.test 300 NS a.later.test."), op(record.OpLoadCommit, 3)), record.OK, 0, 10)
-	v2 := s.View()
-	defer v2.Close()
-	if z, ok := v2.FindZone(name("later.test")); !ok || z.Serial != 10 {
-		t.Fatalf("got %+v, want serial 10", z)
-	}
-
-	for n := range byte(store.MaxLoads) {
-		step("many begin", apply(op(record.OpLoadBegin, 100+n)), record.OK, 0, 0)
-	}
-	step("all are open", apply(line(100, soa)), record.OK, 0, 0)
-	step("another one begins", apply(op(record.OpLoadBegin, 99)), record.OK, 0, 0)
-	step("the oldest was aborted", apply(line(100, soa)), record.Refused, record.CauseNoZone, 0)
-	step("the next is open", apply(op(record.OpLoadAbort, 101)), record.OK, 0, 0)
+		_, ok := v.Journal(name("example.org"), 100)
+		require.Equal(t, level >= record.Level4, ok, "the journal reaches back beyond a load")
+	})
 }
 
-func TestRequests(t *testing.T) {
+func TestLoadIfAbsentEndsIfTheZoneExists(t *testing.T) {
+	atCurrentLevelAnd(t, record.Level1, func(t *testing.T, level uint16) {
+		s := storetest.NewAt(t, level)
+		apex := name("later.test.")
+		load := record.LoadID{2}
+		begin := record.BeginLoadOp(load, apex).WithFlags(record.OpIfAbsent)
+
+		// Another client creates the zone during the load.
+		require.Equal(t, record.OK, applyChange(s, begin).Status)
+		s.Must(newZone(t, record.OpZoneCreate, "later.test.", 9))
+		wantResult(t, applyChange(s, record.CommitLoadOp(load, apex, 0)), record.Unchanged, record.CauseNone, 9)
+		assert.Equal(t, record.NotFound, applyChange(s, record.AbortLoadOp(load, apex)).Status)
+
+		// The zone exists at the beginning.
+		wantResult(t, applyChange(s, begin), record.Unchanged, record.CauseNone, 9)
+		assert.Equal(t, record.NotFound, applyChange(s, record.AbortLoadOp(load, apex)).Status)
+	})
+}
+
+func TestLoadOfADeletedZoneContinuesItsSerials(t *testing.T) {
+	atCurrentLevelAnd(t, record.Level1, func(t *testing.T, level uint16) {
+		s := storetest.NewAt(t, level)
+		s.Must(newZone(t, record.OpZoneCreate, "z.test.", 9))
+		load := wholeLoad(t, record.LoadID{3}, "z.test.", "z.test. 300 SOA a. b. 4 3600 600 86400 60", "z.test. 300 NS a.")
+
+		res := applyChange(s, slices.Insert(load, 0, record.DeleteZoneOp(name("z.test.")))...)
+
+		wantResult(t, res, record.OK, record.CauseNone, 10)
+		assert.EqualValues(t, 10, serialOf(s))
+	})
+}
+
+func TestOneLoadTooManyAbortsTheOldest(t *testing.T) {
+	atCurrentLevelAnd(t, record.Level1, func(t *testing.T, level uint16) {
+		s := storetest.NewAt(t, level)
+		s.LoadText(exampleZone)
+		apex := name("example.org.")
+		for n := range byte(store.MaxLoads) {
+			require.Equal(t, record.OK, applyChange(s, record.BeginLoadOp(record.LoadID{100 + n}, apex)).Status)
+		}
+		addToOldest := loadLine(t, record.LoadID{100}, loadedSOA)
+		require.Equal(t, record.OK, applyChange(s, addToOldest).Status)
+
+		require.Equal(t, record.OK, applyChange(s, record.BeginLoadOp(record.LoadID{99}, apex)).Status)
+
+		wantResult(t, applyChange(s, addToOldest), record.Refused, record.CauseNoZone, 0)
+		assert.Equal(t, record.OK, applyChange(s, record.AbortLoadOp(record.LoadID{101}, apex)).Status, "the second oldest is open")
+	})
+}
+
+func TestRepeatedRequestIsAppliedOnce(t *testing.T) {
 	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	change := record.Change{ID: record.RequestID{7}, Ops: storetest.Add(t, "x.example.org 60 A 192.0.2.1")}
 	first := s.Apply(change)[0]
-	wantResult(t, first, record.OK, 0, 101)
+	wantResult(t, first, record.OK, record.CauseNone, 101)
 	s.Must(storetest.Remove(t, "x.example.org A 192.0.2.1")...)
+
 	again := s.Apply(change, change)
+
 	for _, res := range again {
-		if fmt.Sprint(res) != fmt.Sprint(first) {
-			t.Fatalf("again: got %v, want the first result: %v", res, first)
-		}
+		assert.Equal(t, fmt.Sprint(first), fmt.Sprint(res))
 	}
-	v := s.View()
-	defer v.Close()
-	if z, _ := v.FindZone(name("example.org")); z.Serial != 102 {
-		t.Fatalf("a change applied twice: serial %d, want 102", z.Serial)
-	}
+	assert.EqualValues(t, 102, serialOfOwned(s))
+}
+
+func TestRepeatedRequestStaysRefused(t *testing.T) {
+	s := storetest.New(t)
 	refused := record.Change{ID: record.RequestID{8}, Ops: storetest.Add(t, "x.example.com 60 A 192.0.2.1")}
-	was := s.Apply(refused)[0]
+	first := s.Apply(refused)[0]
 	s.Must(newZone(t, record.OpZoneCreate, "example.com.", 1))
-	if res := s.Apply(refused)[0]; res.Status != record.Refused || res.Index != was.Index {
-		t.Fatalf("a refusal was not stored: got %v", res)
-	}
+
+	res := s.Apply(refused)[0]
+
+	assert.Equal(t, record.Refused, res.Status)
+	assert.Equal(t, first.Index, res.Index)
+}
+
+func TestChangeWithoutRequestIDIsAppliedAgain(t *testing.T) {
+	s := storetest.New(t)
+	s.LoadText(exampleZone)
 	anonymous := record.Change{Ops: storetest.Add(t, "y.example.org 60 A 192.0.2.1")}
-	wantResult(t, s.Apply(anonymous)[0], record.OK, 0, 103)
-	wantResult(t, s.Apply(anonymous)[0], record.Unchanged, 0, 103)
+
+	wantResult(t, s.Apply(anonymous)[0], record.OK, record.CauseNone, 101)
+	wantResult(t, s.Apply(anonymous)[0], record.Unchanged, record.CauseNone, 101)
 }
 
 // The oldest results are dropped first, independently of the batches.
@@ -228,29 +318,21 @@ func TestRequestsAreBounded(t *testing.T) {
 	s := storetest.New(t)
 	id := func(n int) record.RequestID { return record.RequestID{1, byte(n >> 16), byte(n >> 8), byte(n)} }
 	first := s.Applied() + 1
-	n := 0
-	for n <= store.MaxRequests { // one more than the maximum
-		var changes []record.Change
-		for range 4096 {
-			if n > store.MaxRequests {
-				break
-			}
-			changes = append(changes, record.Change{ID: id(n)})
-			n++
-		}
-		s.Apply(changes...)
+
+	var changes []record.Change
+	for n := range store.MaxRequests + 1 {
+		changes = append(changes, record.Change{ID: id(n)})
 	}
+	for batch := range slices.Chunk(changes, 4096) {
+		s.Apply(batch...)
+	}
+
 	last := s.Applied()
 	res := s.Apply(record.Change{ID: id(1)}, record.Change{ID: id(0)}, record.Change{ID: id(1)})
-	if res[0].Index != first {
-		t.Errorf("the second oldest result was dropped: applied at %d", res[0].Index)
-	}
-	if res[1].Index != last+1 {
-		t.Errorf("the oldest result still exists: applied at %d", res[1].Index)
-	}
-	if res[2].Index != last+1 {
-		t.Errorf("the oldest result at that time still exists in the same batch: applied at %d", res[2].Index)
-	}
+
+	assert.Equal(t, first, res[0].Index, "the second oldest result was dropped")
+	assert.Equal(t, last+1, res[1].Index, "the oldest result still exists")
+	assert.Equal(t, last+1, res[2].Index, "the oldest result at that time still exists in the same batch")
 }
 
 func TestEntriesAppliedAreSkipped(t *testing.T) {
@@ -258,17 +340,15 @@ func TestEntriesAppliedAreSkipped(t *testing.T) {
 	s.LoadText(exampleZone)
 	before := digest(s.Store)
 	c, _ := (&record.Change{Ops: storetest.Add(t, "x.example.org 60 A 192.0.2.1")}).AppendBinary(nil)
-	out := s.Store.Apply([]store.Entry{
+
+	results := s.Store.Apply([]store.Entry{
 		{Index: s.Applied(), Changes: [][]byte{c}},
 		{Index: s.Applied() + 2, Term: 3, Changes: [][]byte{[]byte("no change"), c}},
 	})
-	if out[0] != nil {
-		t.Errorf("an entry applied already has results %v", out[0])
-	}
-	if out[1][0].Status != record.Refused || out[1][0].Cause != record.CauseFormat {
-		t.Errorf("invalid bytes: got %v", out[1][0])
-	}
-	if out[1][1].Status != record.OK || digest(s.Store) == before {
-		t.Errorf("the entry behind: got %v", out[1][1])
-	}
+
+	assert.Nil(t, results[0])
+	assert.Equal(t, record.Refused, results[1][0].Status, "invalid bytes")
+	assert.Equal(t, record.CauseFormat, results[1][0].Cause)
+	assert.Equal(t, record.OK, results[1][1].Status, "the entry behind")
+	assert.NotEqual(t, before, digest(s.Store))
 }
