@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -27,14 +29,26 @@ func (c content) Node(key []byte, dst []record.TypeSet) []record.TypeSet {
 	return dst
 }
 
+// isOwner reports whether a name has records of the given kind.
+func (c content) isOwner(of dnssec.Owners, key []byte) bool {
+	switch of {
+	case dnssec.OfNSEC:
+		return c.Get(key, record.TypeNSEC) != nil
+	case dnssec.OfNSEC3:
+		return c.Get(key, record.TypeNSEC3) != nil
+	case dnssec.OfData:
+		return len(c.Node(key, nil)) > 0
+	}
+	return false
+}
+
 func (c content) owners(of dnssec.Owners) (keys []string) {
-	for key, sets := range c {
-		_, nsec := sets[record.TypeNSEC]
-		_, nsec3 := sets[record.TypeNSEC3]
-		if (of == dnssec.OfNSEC && nsec) || (of == dnssec.OfNSEC3 && nsec3) || (of == dnssec.OfData && len(c.Node([]byte(key), nil)) > 0) {
+	for key := range c {
+		if c.isOwner(of, []byte(key)) {
 			keys = append(keys, key)
 		}
 	}
+
 	slices.Sort(keys)
 	return keys
 }
@@ -48,6 +62,7 @@ func (c content) After(of dnssec.Owners, key, buf []byte) []byte {
 	if i == len(keys) {
 		return nil
 	}
+
 	return append(buf[:0], keys[i]...)
 }
 
@@ -69,6 +84,7 @@ func (c content) put(owner record.Name, set record.RRset) {
 		}
 		return
 	}
+
 	if c[key] == nil {
 		c[key] = map[record.Type]record.Set{}
 	}
@@ -88,25 +104,22 @@ func (c content) apply(t testing.TB, ops []record.Op) {
 	t.Helper()
 	for _, op := range ops {
 		set := c.rrset(op.Owner, op.Type)
-		if op.Flags&record.OpSigner == 0 {
-			t.Fatalf("%v %v %v is not marked as the signer's", op.Kind, op.Owner, op.Type)
-		}
+		require.NotZero(t, op.Flags&record.OpSigner, "%v %v %v is not marked as the signer's", op.Kind, op.Owner, op.Type)
+
 		switch op.Kind {
 		case record.OpReplaceRRset:
 			set = record.RRset{Type: op.Type, TTL: op.TTL, Data: op.Data}
 		case record.OpRemoveRRset:
-			if len(set.Data) == 0 {
-				t.Fatalf("%v %v is removed but does not exist", op.Owner, op.Type)
-			}
+			require.NotEmpty(t, set.Data, "%v %v is removed but does not exist", op.Owner, op.Type)
 			set.Data = nil
 		case record.OpSign:
-			if len(set.Data) == 0 {
-				t.Fatalf("%v %v is signed but does not exist", op.Owner, op.Type)
-			}
+			require.NotEmpty(t, set.Data, "%v %v is signed but does not exist", op.Owner, op.Type)
 			set.Sigs = op.Data
+
 		default:
 			t.Fatalf("unexpected kind of op: %v", op.Kind)
 		}
+
 		c.put(op.Owner, set)
 	}
 }
@@ -133,15 +146,14 @@ func (c content) sets(yield func(record.RRset) bool) {
 
 func (c content) text(t testing.TB, apex record.Name) string {
 	t.Helper()
-	var b bytes.Buffer
 	soa := c.rrset(apex, record.TypeSOA)
 	sets := func(yield func(record.RRset) bool) {
 		yield(soa)
 		c.sets(func(set record.RRset) bool { return set.Type == record.TypeSOA || yield(set) })
 	}
-	if err := zonefile.Format(&b, apex, sets); err != nil {
-		t.Fatal(err)
-	}
+
+	var b bytes.Buffer
+	require.NoError(t, zonefile.Format(&b, apex, sets))
 	return b.String()
 }
 

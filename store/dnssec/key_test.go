@@ -3,13 +3,14 @@ package dnssec_test
 import (
 	"bytes"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/validator"
@@ -23,25 +24,31 @@ var rfcKeys = []struct {
 	tag                   uint16
 	ds                    string // SHA-256
 	signed                string // a record, and its RRSIG
+	validAt               int64  // a Unix time at which that RRSIG is valid
 }{
 	{
-		"RFC 6605 6.1",
-		"example.net. 3600 IN DNSKEY 257 3 13 (\n GojIhhXUN/u4v54ZQqGSnyhWJwaubCvTmeexv7bR6edb\n" +
+		rule: "RFC 6605 6.1",
+		public: "example.net. 3600 IN DNSKEY 257 3 13 (\n GojIhhXUN/u4v54ZQqGSnyhWJwaubCvTmeexv7bR6edb\n" +
 			" krSqQpF64cYbcB7wNcP+e+MAnLr+Wi9xMWyQLc8NAA== )\n",
-		"Private-key-format: v1.2\nAlgorithm: 13 (ECDSAP256SHA256)\nPrivateKey: GU6SnQ/Ou+xC5RumuIUIuJZteXT2z0O/ok1s38Et6mQ=\n", 55648,
-		"b4c8c1fe2e7477127b27115656ad6256f424625bf5c1e2770ce6d6e37df61d17",
-		`www.example.net. 3600 IN A 192.0.2.1
+		private: "Private-key-format: v1.2\nAlgorithm: 13 (ECDSAP256SHA256)\nPrivateKey: GU6SnQ/Ou+xC5RumuIUIuJZteXT2z0O/ok1s38Et6mQ=\n",
+		tag:     55648,
+		ds:      "b4c8c1fe2e7477127b27115656ad6256f424625bf5c1e2770ce6d6e37df61d17",
+		signed: `www.example.net. 3600 IN A 192.0.2.1
 www.example.net. 3600 IN RRSIG A 13 3 3600 20100909100439 20100812100439 55648 example.net. ` +
 			`qx6wLYqmh+l9oCKTN6qIc+bw6ya+KJ8oMz0YP107epXAyGmt+3SNruPFKG7tZoLBLlUzGGus7ZwmwWep666VCw==`,
+		validAt: 1_282_000_000,
 	},
 	{
-		"RFC 8080 6.1, erratum 4935", "example.com. 3600 IN DNSKEY 257 3 15 l02Woi0iS8Aa25FQkUd9RMzZHJpBoRQwAQEX1SxZJA4= ; a comment\r\n",
-		"\xef\xbb\xbfPrivate-key-format: v1.2\r\nAlgorithm: 15 (ED25519)\r\nPrivateKey: ODIyNjAzODQ2MjgwODAxMjI2NDUxOTAyMDQxNDIyNjI=\r\n",
-		3613,
-		"3aa5ab37efce57f737fc1627013fee07bdf241bd10f3b1964ab55c78e79a304b",
-		`example.com. 3600 IN MX 10 mail.example.com.
+		rule:   "RFC 8080 6.1, erratum 4935",
+		public: "example.com. 3600 IN DNSKEY 257 3 15 l02Woi0iS8Aa25FQkUd9RMzZHJpBoRQwAQEX1SxZJA4= ; a comment\r\n",
+		private: "\xef\xbb\xbfPrivate-key-format: v1.2\r\nAlgorithm: 15 (ED25519)\r\n" +
+			"PrivateKey: ODIyNjAzODQ2MjgwODAxMjI2NDUxOTAyMDQxNDIyNjI=\r\n",
+		tag: 3613,
+		ds:  "3aa5ab37efce57f737fc1627013fee07bdf241bd10f3b1964ab55c78e79a304b",
+		signed: `example.com. 3600 IN MX 10 mail.example.com.
 example.com. 3600 IN RRSIG MX 15 2 3600 1440021600 1438207200 3613 example.com. ` +
 			`oL9krJun7xfBOIWcGHi7mag5/hdZrKWw15jPGrHpjQeRAvTdszaPD+QLs3fx8A4M3e23mRZ9VrbpMngwcrqNAg==`,
+		validAt: 1_439_000_000,
 	},
 }
 
@@ -49,36 +56,27 @@ func TestRFCExampleKeys(t *testing.T) {
 	for _, tt := range rfcKeys {
 		t.Run(tt.rule, func(t *testing.T) {
 			owner, k, err := dnssec.ParseBIND([]byte(tt.public), []byte(tt.private))
-			if err != nil {
-				t.Fatal(err)
-			}
-			if k.Tag() != tt.tag {
-				t.Errorf("tag %d, not %d", k.Tag(), tt.tag)
-			}
+			require.NoError(t, err)
+			assert.Equal(t, tt.tag, k.Tag())
+
 			fromPrivate, err := dnssec.ParsePrivateFile([]byte(tt.private), dnssec.KeyFlags(k.DNSKEY))
-			if err != nil || !bytes.Equal(fromPrivate.DNSKEY, k.DNSKEY) {
-				t.Errorf("without its .key file: %x, %v", fromPrivate.DNSKEY, err)
-			}
+			require.NoError(t, err)
+			assert.Equal(t, k.DNSKEY, fromPrivate.DNSKEY, "without its .key file")
+
 			ds := dnssec.DS(owner, k.DNSKEY, dnssec.DigestSHA256)
-			if found := fmt.Sprintf("%x", ds[4:]); found != tt.ds {
-				t.Errorf("DS %s, not %s", found, tt.ds)
-			}
+			assert.Equal(t, tt.ds, fmt.Sprintf("%x", ds[4:]))
+
 			c := zoneOf(t, fmt.Sprintf("%s 3600 SOA ns.example. a.example. 1 2 3 4 5\n%s 3600 DNSKEY %s\n%s\n",
 				owner, owner, zonefile.FormatRData(record.TypeDNSKEY, k.DNSKEY), tt.signed))
-			what, _, _ := strings.Cut(tt.signed, " 3600")
-			set, _ := zonefile.ParseRR(strings.SplitN(tt.signed, "\n", 2)[0], zonefile.LineOptions{})
-			at := int64(1_282_000_000)
-			if tt.tag == 3613 {
-				at = 1_439_000_000
-			}
-			good, problems := validator.Verify(c, owner, at*1e9, 20)
-			if good != 1 {
-				t.Errorf("%d valid signatures: %v", good, problems)
-			}
+			valid, problems := validator.Verify(c, owner, tt.validAt*1e9, 20)
+			assert.Equal(t, 1, valid)
+
+			// Only the other RRsets, which are unsigned, have problems.
+			line, _, _ := strings.Cut(tt.signed, "\n")
+			signed, err := zonefile.ParseRR(line, zonefile.LineOptions{})
+			require.NoError(t, err)
 			for _, p := range problems {
-				if strings.HasPrefix(p, what+" "+set.Type.String()+" ") {
-					t.Errorf("want a valid signature, got the problem %s", p)
-				}
+				assert.False(t, strings.HasPrefix(p, fmt.Sprintf("%v %v ", signed.Owner, signed.Type)), p)
 			}
 		})
 	}
@@ -91,53 +89,42 @@ func TestAlgorithms(t *testing.T) {
 		t.Run(algorithm, func(t *testing.T) {
 			dir := t.TempDir()
 			out, err := run(t, dir, strings.Fields("dnssec-keygen -q -f KSK -a "+algorithm+" example.")...)
-			if err != nil {
-				t.Fatalf("dnssec-keygen failed: %v: %s", err, out)
-			}
+			require.NoError(t, err, out)
+
 			read := func(suffix string) []byte {
 				b, err := os.ReadFile(filepath.Join(dir, strings.TrimSpace(out)+suffix))
-				if err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, err)
 				return b
 			}
+
 			_, k, err := dnssec.ParseBIND(read(".key"), read(".private"))
-			if err != nil {
-				t.Fatal(err)
-			}
-			if found := k.BINDName(apex); found != strings.TrimSpace(out) {
-				t.Errorf("BIND calls it %s, and Eider %s", out, found)
-			}
+			require.NoError(t, err)
+			assert.Equal(t, strings.TrimSpace(out), k.BINDName(apex))
+
 			pkcs8, err := k.MarshalPrivate()
-			if err != nil {
-				t.Fatal(err)
-			}
-			if k, err = dnssec.ParsePrivate(k.DNSKEY, pkcs8); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
+			k, err = dnssec.ParsePrivate(k.DNSKEY, pkcs8)
+			require.NoError(t, err)
+
 			public, private, err := k.FormatBIND(apex)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			theirs, _, _ := bytes.Cut(read(".private"), []byte("Created"))
-			if !bytes.Equal(trimLeadingZeros(t, theirs), trimLeadingZeros(t, private)) {
-				t.Errorf("the .private file is\n%s\nand BIND's is\n%s", private, theirs)
-			}
-			if _, k, err = dnssec.ParseBIND(public, private); err != nil {
-				t.Fatal(err)
-			}
+			assert.Equal(t, trimLeadingZeros(t, theirs), trimLeadingZeros(t, private))
+
+			_, k, err = dnssec.ParseBIND(public, private)
+			require.NoError(t, err)
 			k.Signs = dnssec.SignsKeys | dnssec.SignsZone
 			z := &dnssec.Zone{Apex: apex, Keys: []dnssec.Key{k}, Published: [][]byte{k.DNSKEY}}
+
 			c := zoneOf(t, minimalZone)
 			signAllDue(t, z, c, testTime)
-			if good, problems := validator.Verify(c, apex, testTime, 5); good != 4 || len(problems) > 0 {
-				t.Errorf("%d valid signatures: %v", good, problems)
-			}
+			valid, problems := validator.Verify(c, apex, testTime, 5)
+			assert.Equal(t, 4, valid)
+			assert.Empty(t, problems)
+
 			again := zoneOf(t, minimalZone)
 			signAllDue(t, z, again, testTime)
-			if !equal(c, again) {
-				t.Error("signing is not deterministic")
-			}
+			assert.True(t, equal(c, again), "signing is not deterministic")
 		})
 	}
 }
@@ -154,6 +141,7 @@ func trimLeadingZeros(t *testing.T, private []byte) []byte {
 		}
 		out = append(out, line...)
 	}
+
 	return out
 }
 
@@ -163,19 +151,18 @@ func TestPrivateKeyWithLeadingZero(t *testing.T) {
 	padded := head + "AE2NmDZkge0WxhCdx+IJ47/lSQ0N7to63QMN9BN/9Xc=\n"
 	trimmed := head + "TY2YNmSB7RbGEJ3H4gnjv+VJDQ3u2jrdAw30E3/1dw==\n"
 	var keys [][]byte
+
 	for _, text := range []string{padded, trimmed} {
 		k, err := dnssec.ParsePrivateFile([]byte(text), 257)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		keys = append(keys, k.DNSKEY)
-		if _, private, err := k.FormatBIND(apex); err != nil || string(private) != padded {
-			t.Errorf("written as\n%s\n%v", private, err)
-		}
+
+		_, private, err := k.FormatBIND(apex)
+		require.NoError(t, err)
+		assert.Equal(t, padded, string(private))
 	}
-	if !bytes.Equal(keys[0], keys[1]) {
-		t.Errorf("two keys: %x and %x", keys[0], keys[1])
-	}
+
+	assert.Equal(t, keys[0], keys[1])
 }
 
 // knotPEM was created with: keymgr example. generate algorithm=13 ksk=yes zsk=yes.
@@ -192,59 +179,102 @@ func TestParsePEM(t *testing.T) {
 	dnskey := append([]byte{1, 1, 3, 13}, public...)
 	other := testKey(t, "other").DNSKEY
 	for name, text := range map[string]string{"unchanged": knotPEM, "saved on Windows": strings.ReplaceAll(knotPEM, "\n", "\r\n")} {
-		if k, err := dnssec.ParsePEM([]byte(text), [][]byte{other, dnskey}); err != nil || !bytes.Equal(k.DNSKEY, dnskey) {
-			t.Errorf("%s: ParsePEM found the DNSKEY %x, %v; want %x", name, k.DNSKEY, err, dnskey)
-		}
-		if k, err := dnssec.ParsePEMAs([]byte(text), dnssec.ECDSAP256SHA256, 257); err != nil || !bytes.Equal(k.DNSKEY, dnskey) {
-			t.Errorf("%s, without the zone: %x, %v", name, k.DNSKEY, err)
-		}
+		t.Run(name, func(t *testing.T) {
+			k, err := dnssec.ParsePEM([]byte(text), [][]byte{other, dnskey})
+			require.NoError(t, err)
+			assert.Equal(t, dnskey, k.DNSKEY)
+
+			k, err = dnssec.ParsePEMAs([]byte(text), dnssec.ECDSAP256SHA256, 257)
+			require.NoError(t, err)
+			assert.Equal(t, dnskey, k.DNSKEY, "without the zone")
+		})
 	}
+}
+
+func TestPEMMustMatchAKeyOfTheZone(t *testing.T) {
+	other := testKey(t, "other").DNSKEY
+
 	_, err := dnssec.ParsePEM([]byte(knotPEM), [][]byte{other})
-	if !errors.Is(err, dnssec.ErrKey) || !strings.Contains(err.Error(), "none of the zone's DNSKEY") {
-		t.Errorf("a zone without the key: %v", err)
-	}
+
+	assert.ErrorIs(t, err, dnssec.ErrKey)
+	assert.ErrorContains(t, err, "none of the zone's DNSKEY")
 }
 
 func TestInvalidKeyFiles(t *testing.T) {
 	k := rfcKeys[0]
-	for _, tt := range []struct{ rule, public, private, want string }{
-		{"swapped files", k.private, k.public, "a .key file must contain one DNSKEY record"},
-		{"no record", "; nothing\n", k.private, "a .key file must contain one DNSKEY record"},
-		{"files with different algorithms", k.public, rfcKeys[1].private, "both must belong to the same key"},
-		{"files of different keys", strings.Replace(k.public, "GojI", "AAAA", 1), k.private, "the private key does not match DNSKEY"},
-		{"a key in a hardware module", k.public, strings.Replace(k.private, "PrivateKey", "Engine", 1), "in a hardware module"},
-		{"a missing field", k.public, strings.Replace(k.private, "PrivateKey", "Key", 1), "has no PrivateKey in base64"},
-		{"not a zone key (RFC 4034 2.1.1)", strings.Replace(k.public, "257", "1", 1), k.private, "not a zone key"},
+	tests := []struct{ rule, public, private, wantErr string }{
+		{rule: "swapped files", public: k.private, private: k.public, wantErr: "a .key file must contain one DNSKEY record"},
+		{rule: "no record", public: "; nothing\n", private: k.private, wantErr: "a .key file must contain one DNSKEY record"},
 		{
-			"an unsupported algorithm", "example. DNSKEY 257 3 5 AwEAAQ==",
-			strings.Replace(k.private, "13 (", "5 (", 1), "supported algorithms",
+			rule:    "files with different algorithms",
+			public:  k.public,
+			private: rfcKeys[1].private,
+			wantErr: "both must belong to the same key",
 		},
-		{"an oversized file", strings.Repeat("x", dnssec.MaxKeyFile+1), k.private, "at most 65536"},
-	} {
-		_, _, err := dnssec.ParseBIND([]byte(tt.public), []byte(tt.private))
-		if !errors.Is(err, dnssec.ErrKey) || !strings.Contains(err.Error(), tt.want) {
-			t.Errorf("%s: %v; want %q", tt.rule, err, tt.want)
-		}
+		{
+			rule:    "files of different keys",
+			public:  strings.Replace(k.public, "GojI", "AAAA", 1),
+			private: k.private,
+			wantErr: "the private key does not match DNSKEY",
+		},
+		{
+			rule:    "a key in a hardware module",
+			public:  k.public,
+			private: strings.Replace(k.private, "PrivateKey", "Engine", 1),
+			wantErr: "in a hardware module",
+		},
+		{
+			rule:    "a missing field",
+			public:  k.public,
+			private: strings.Replace(k.private, "PrivateKey", "Key", 1),
+			wantErr: "has no PrivateKey in base64",
+		},
+		{
+			rule:    "not a zone key (RFC 4034 2.1.1)",
+			public:  strings.Replace(k.public, "257", "1", 1),
+			private: k.private,
+			wantErr: "not a zone key",
+		},
+		{
+			rule:    "an unsupported algorithm",
+			public:  "example. DNSKEY 257 3 5 AwEAAQ==",
+			private: strings.Replace(k.private, "13 (", "5 (", 1),
+			wantErr: "supported algorithms",
+		},
+		{rule: "an oversized file", public: strings.Repeat("x", dnssec.MaxKeyFile+1), private: k.private, wantErr: "at most 65536"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			_, _, err := dnssec.ParseBIND([]byte(tt.public), []byte(tt.private))
+
+			assert.ErrorIs(t, err, dnssec.ErrKey)
+			assert.ErrorContains(t, err, tt.wantErr)
+		})
 	}
 }
 
-func TestGenerateKey(t *testing.T) {
+func TestGeneratedKeyAvoidsTags(t *testing.T) {
+	// Avoid seven of eight tags, to force retries.
+	avoid := make([]uint16, 0, 1<<16)
+	for tag := range 1 << 16 {
+		if tag&7 != 0 {
+			avoid = append(avoid, uint16(tag))
+		}
+	}
+
 	for _, algorithm := range []uint8{dnssec.ECDSAP256SHA256, dnssec.ED25519} {
-		// Avoid seven of eight tags, to force retries.
-		avoid := make([]uint16, 0, 1<<16)
-		for tag := range 1 << 16 {
-			if tag&7 != 0 {
-				avoid = append(avoid, uint16(tag))
-			}
-		}
 		k, err := dnssec.GenerateKey(algorithm, dnssec.FlagZone, avoid)
-		if err != nil || slices.Contains(avoid, k.Tag()) || k.Signs != dnssec.SignsZone {
-			t.Errorf("algorithm %d: key %d, %v", algorithm, k.Tag(), err)
-		}
+		require.NoError(t, err, "algorithm %d", algorithm)
+		assert.NotContains(t, avoid, k.Tag(), "algorithm %d", algorithm)
+		assert.Equal(t, dnssec.SignsZone, k.Signs, "algorithm %d", algorithm)
 	}
-	if _, err := dnssec.GenerateKey(dnssec.RSASHA256, dnssec.FlagZone, nil); !errors.Is(err, dnssec.ErrKey) {
-		t.Errorf("a key of algorithm 8: %v", err)
-	}
+}
+
+func TestRSAKeysAreNotGenerated(t *testing.T) {
+	_, err := dnssec.GenerateKey(dnssec.RSASHA256, dnssec.FlagZone, nil)
+
+	assert.ErrorIs(t, err, dnssec.ErrKey)
 }
 
 // Any parsed key survives formatting and parsing.
@@ -254,26 +284,26 @@ func FuzzParseBIND(f *testing.F) {
 	}
 	f.Add([]byte("example. DNSKEY 256 3 8 AwEAAQ=="), []byte("Private-key-format: v1.3\nAlgorithm: 8 (RSASHA256)\n"+
 		"Modulus: AQAB\nPublicExponent: AQAB\nPrivateExponent: AQAB\nPrime1: AQAB\nPrime2: AQAB\n"))
+
 	f.Fuzz(func(t *testing.T, public, private []byte) {
 		owner, k, err := dnssec.ParseBIND(public, private)
 		if err != nil {
 			return
 		}
 		public, private, err = k.FormatBIND(owner)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if again, k2, err := dnssec.ParseBIND(public, private); err != nil || again != owner || !bytes.Equal(k2.DNSKEY, k.DNSKEY) {
-			t.Fatalf("%s %x came back as %s %x: %v", owner, k.DNSKEY, again, k2.DNSKEY, err)
-		}
+		require.NoError(t, err)
+
+		again, parsed, err := dnssec.ParseBIND(public, private)
+		require.NoError(t, err)
+		require.Equal(t, owner, again)
+		require.Equal(t, k.DNSKEY, parsed.DNSKEY)
 	})
 }
 
 func FuzzParsePEM(f *testing.F) {
 	f.Add([]byte(knotPEM))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		if _, err := dnssec.ParsePEM(text, [][]byte{{1, 1, 3, 13}, {1, 1, 3, 8, 0}, nil}); err == nil {
-			t.Fatal("a DNSKEY without a public key matched")
-		}
+		_, err := dnssec.ParsePEM(text, [][]byte{{1, 1, 3, 13}, {1, 1, 3, 8, 0}, nil})
+		require.Error(t, err, "a DNSKEY without a public key matched")
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/eider-dns/eider/store/dnssec"
@@ -21,12 +22,14 @@ func edit(t *rapid.T, c content, n int) []dnssec.Touched {
 		record.TypeDS: {append([]byte{0, 1, 13, 2}, make([]byte, 32)...)}, record.TypeDNAME: {[]byte(record.MustName("Example.net."))},
 		1234: {{}, {1, 2, 3}},
 	}
+
 	seen := map[string]dnssec.Touched{}
 	for range n {
 		name := apex
 		for range rapid.IntRange(0, 3).Draw(t, "depth") {
 			name = record.MustName(labels.Draw(t, "label") + "." + name.String())
 		}
+
 		kind := rapid.SampledFrom(slices.Sorted(maps.Keys(rdata))).Draw(t, "type")
 		set := c.rrset(name, kind)
 		if len(set.Data) > 0 && rapid.Bool().Draw(t, "remove") {
@@ -41,18 +44,22 @@ func edit(t *rapid.T, c content, n int) []dnssec.Touched {
 				set.Sigs = nil
 			}
 		}
+
 		c.put(name, set)
 		key := name.Key()
 		seen[string(record.AppendTypeKey(key, kind))] = dnssec.Touched{Key: name.Key(), Type: kind}
 	}
+
 	soa := c.rrset(apex, record.TypeSOA)
 	numbers, _ := record.ParseSOA(soa.Data[0])
 	soa.Data = [][]byte{record.WithSerial(soa.Data[0], numbers.Serial+1)}
 	c.put(apex, soa)
+
 	var touched []dnssec.Touched
 	for _, key := range slices.Sorted(maps.Keys(seen)) {
 		touched = append(touched, seen[key])
 	}
+
 	return touched
 }
 
@@ -65,17 +72,14 @@ func signAllDue(t testing.TB, z *dnssec.Zone, c content, now int64) (signed int)
 		if len(touched) > 0 {
 			signed += len(touched)
 			ops, err := z.Sign(c, touched, now, 1000)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			c.apply(t, ops)
 		}
+
 		if next == nil {
 			return signed
 		}
-		if round > 10_000 {
-			t.Fatal("the walk does not terminate")
-		}
+		require.LessOrEqual(t, round, 10_000, "the walk does not terminate")
 	}
 }
 
@@ -91,13 +95,14 @@ func unsignedCopy(t testing.TB, z *dnssec.Zone, c content) content {
 			break
 		}
 	}
+
 	for key, sets := range out {
 		for kind, set := range sets {
-			if set.SigCount() > 0 || kind == record.TypeNSEC || kind == record.TypeNSEC3 || kind == record.TypeDNSKEY {
-				t.Fatalf("%x has %v after Unsign", key, kind)
-			}
+			require.Zero(t, set.SigCount(), "signatures remain at %q", key)
+			require.NotContains(t, []record.Type{record.TypeNSEC, record.TypeNSEC3, record.TypeDNSKEY}, kind, "at %q", key)
 		}
 	}
+
 	return out
 }
 
@@ -117,9 +122,14 @@ const testTime = 1_800_000_000 * 1e9
 // Signing a zone change by change yields the same bytes as signing it from scratch.
 func TestIncrementalSigningEqualsFullSigning(t *testing.T) {
 	z := testZone(t)
-	for name, denial := range map[string][]dnssec.Denial{
-		"NSEC": {dnssec.NSEC}, "NSEC3": {dnssec.NSEC3}, "opt-out": {dnssec.OptOut}, "NSEC and NSEC3": {dnssec.NSEC, dnssec.NSEC3},
-	} {
+	tests := map[string][]dnssec.Denial{
+		"NSEC":           {dnssec.NSEC},
+		"NSEC3":          {dnssec.NSEC3},
+		"opt-out":        {dnssec.OptOut},
+		"NSEC and NSEC3": {dnssec.NSEC, dnssec.NSEC3},
+	}
+
+	for name, denial := range tests {
 		t.Run(name, func(t *testing.T) {
 			z := *z
 			z.Denial = denial[0]
@@ -134,21 +144,20 @@ func checkIncrementalSigning(t *testing.T, z *dnssec.Zone) {
 		c := zoneOf(t, minimalZone)
 		edit(rt, c, rapid.IntRange(0, 12).Draw(rt, "size"))
 		signAllDue(t, z, c, testTime)
+
 		for range rapid.IntRange(1, 4).Draw(rt, "changes") {
 			touched := edit(rt, c, rapid.IntRange(1, 4).Draw(rt, "edits"))
 			ops, err := z.Sign(c, touched, testTime, 1000)
-			if err != nil {
-				rt.Fatal(err)
-			}
+			require.NoError(rt, err)
 			c.apply(t, ops)
-			if due, _ := z.Due(c, nil, testTime, 1000); len(due) > 0 {
-				rt.Fatalf("due after Sign: %v\n%s", due, c.text(t, apex))
-			}
+
+			due, _ := z.Due(c, nil, testTime, 1000)
+			require.Empty(rt, due, "due after Sign")
 		}
+
 		fromScratch := unsignedCopy(t, z, c)
 		signAllDue(t, z, fromScratch, testTime)
-		if !equal(c, fromScratch) {
-			rt.Fatalf("change by change:\n%s\nfrom scratch:\n%s", c.text(t, apex), fromScratch.text(t, apex))
-		}
+		require.Equal(rt, outline(fromScratch), outline(c))
+		require.True(rt, equal(fromScratch, c), "the records or signatures differ")
 	})
 }

@@ -5,6 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -13,13 +16,14 @@ import (
 func TestKeyRRsetInceptionIncreases(t *testing.T) {
 	key := record.MustName("example.org.").Key()
 	now := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
-	for _, rr := range []record.Type{record.TypeDNSKEY, record.TypeCDS, record.TypeCDNSKEY} {
+
+	for _, typ := range []record.Type{record.TypeDNSKEY, record.TypeCDS, record.TypeCDNSKEY} {
 		for _, later := range []time.Duration{time.Second, time.Hour, 10 * 24 * time.Hour} {
 			first := newSchedule(0, now.UnixNano())
 			second := newSchedule(24*time.Hour, now.Add(later).UnixNano())
-			if a, b := first.periodFor(key, rr), second.periodFor(key, rr); b.inception <= a.inception {
-				t.Errorf("%v re-signed after %v has inception %d, previously %d", rr, later, b.inception, a.inception)
-			}
+
+			assert.Greater(t, second.periodFor(key, typ).inception, first.periodFor(key, typ).inception, "%v re-signed after %v", typ,
+				later)
 		}
 	}
 }
@@ -28,16 +32,16 @@ func TestKeyRRsetInceptionIncreases(t *testing.T) {
 // at that time, or the walk would never finish.
 func TestLaterSignatureIsNotDueAtStartOfWalk(t *testing.T) {
 	begin := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+
 	for _, validity := range []time.Duration{0, 24 * time.Hour, time.Minute} {
 		asOf := newSchedule(validity, begin.UnixNano())
 		for _, later := range []time.Duration{0, time.Second, 50 * time.Minute} {
 			signed := newSchedule(validity, begin.Add(later).UnixNano())
+
 			for i := range 1000 {
 				key := record.MustName("h" + strconv.Itoa(i) + ".example.org.").Key()
-				for _, rr := range []record.Type{record.TypeA, record.TypeDNSKEY} {
-					if term := signed.periodFor(key, rr); asOf.due(term) {
-						t.Fatalf("signed %v later for %v, %v is due: %+v", later, validity, rr, term)
-					}
+				for _, typ := range []record.Type{record.TypeA, record.TypeDNSKEY} {
+					require.False(t, asOf.due(signed.periodFor(key, typ)), "signed %v later for %v, %v is due", later, validity, typ)
 				}
 			}
 		}

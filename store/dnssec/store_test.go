@@ -2,9 +2,11 @@ package dnssec_test
 
 import (
 	"fmt"
-	"strings"
+	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/eider-dns/eider/store"
@@ -29,18 +31,16 @@ func (l *leader) apply(changes ...record.Change) []record.Result {
 	entry := store.Entry{Index: l.index, Term: 1, Time: testTime}
 	add := func(c record.Change) {
 		b, err := c.AppendBinary(nil)
-		if err != nil {
-			l.t.Fatal(err)
-		}
+		require.NoError(l.t, err)
 		entry.Changes = append(entry.Changes, b)
 	}
+
 	for _, c := range changes {
 		add(c)
 	}
 	plan, err := l.s.PreviewEntry(entry.Changes, testTime)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
+
 	for i := range plan.Zones {
 		z := &plan.Zones[i]
 		touched := z.Touched
@@ -48,26 +48,31 @@ func (l *leader) apply(changes ...record.Change) []record.Result {
 			touched, _ = l.z.Due(z, nil, testTime, 1000)
 		}
 		ops, err := l.z.Sign(z, touched, testTime, 1000)
-		if err != nil {
-			l.t.Fatal(err)
-		}
+		require.NoError(l.t, err)
+
 		checked := validator.Zone{Content: z, Apex: apex, Now: testTime}
-		if problems := checked.Check(&validator.Signing{Ops: ops, Touched: z.Touched, Whole: z.Whole, Most: 1000}); len(problems) > 0 {
-			l.t.Fatalf("problems in a correctly signed entry: %v\ntouched: %v", problems, z.Touched)
-		}
+		problems := checked.Check(&validator.Signing{Ops: ops, Touched: z.Touched, Whole: z.Whole, Most: 1000})
+		require.Empty(l.t, problems, "problems in a correctly signed entry")
+
 		add(record.Change{
 			By:  record.SignedBy,
 			Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial}},
 			Ops: ops,
 		})
 	}
+
 	results := l.s.Store.Apply([]store.Entry{entry})[0]
 	for _, r := range results[len(changes):] {
-		if r.Status != record.OK {
-			l.t.Fatalf("a signing change was %v: %s", r.Status, r.Reason)
-		}
+		require.Equal(l.t, record.OK, r.Status, r.Reason)
 	}
 	return results[:len(changes)]
+}
+
+// mustApply applies ops as one change, which must be OK.
+func (l *leader) mustApply(ops ...record.Op) {
+	l.t.Helper()
+	res := l.apply(record.Change{Ops: ops})[0]
+	require.Equal(l.t, record.OK, res.Status, res.Reason)
 }
 
 // verify validates the whole zone as it is served.
@@ -75,26 +80,27 @@ func (l *leader) verify(when string) {
 	l.t.Helper()
 	v := l.s.View()
 	defer v.Close()
+
 	zone, ok := v.FindZone(apex)
-	if !ok {
-		l.t.Fatal("there is no zone")
-	}
+	require.True(l.t, ok, "there is no zone")
+
 	c := v.Content(zone.ID)
-	if _, problems := validator.Verify(c, apex, testTime, 5); len(problems) > 0 {
-		l.t.Fatalf("%s: want a valid zone, got the problems %s\n%s", when, strings.Join(problems, "\n"), storetest.Dump(v, "example."))
-	}
+	_, problems := validator.Verify(c, apex, testTime, 5)
+	require.Empty(l.t, problems, when)
+
 	for owner := range v.InViews() { // all views share one denial chain
 		sets, _ := v.InView(zone.ID, owner.Key(), "office", nil)
 		for _, s := range sets {
+			where := fmt.Sprintf("%s: %v %v", when, owner, s.Type)
 			defaultSet := c.Get(owner.Key(), s.Type)
-			if defaultSet == nil || s.Set.Count() == 0 || (s.Set.SigCount() > 0) != (defaultSet.SigCount() > 0) {
-				l.t.Fatalf("%s: %v %v in the view differs from the default in existence or signing", when, owner, s.Type)
-			}
+			require.NotNil(l.t, defaultSet, where)
+			require.NotZero(l.t, s.Set.Count(), where)
+			require.Equal(l.t, defaultSet.SigCount() > 0, s.Set.SigCount() > 0, where)
 		}
 	}
-	if due, _ := l.z.Due(c, nil, testTime, 5); len(due) > 0 {
-		l.t.Fatalf("%s: due: %v", when, due)
-	}
+
+	due, _ := l.z.Due(c, nil, testTime, 5)
+	require.Empty(l.t, due, when)
 }
 
 // The preview of the store suffices to sign any entry.
@@ -105,12 +111,13 @@ func TestSignsStorePreview(t *testing.T) {
 		s := storetest.New(t)
 		s.LoadText(minimalZone)
 		l := &leader{t: t, z: z, s: s}
-		on := record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDNSSEC, Data: [][]byte{[]byte("on")}}
-		office := record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"office"}`)}}
-		if r := l.apply(record.Change{Ops: []record.Op{on}}, record.Change{Ops: []record.Op{office}})[0]; r.Status != record.OK {
-			t.Fatalf("enabling signing failed: %s", r.Reason)
-		}
+
+		on := record.SetZoneSettingOp(apex, record.ZoneDNSSEC, []byte("on"))
+		office := record.SetSettingOp(record.SettingView, []byte(`{"name":"office"}`))
+		r := l.apply(record.Change{Ops: []record.Op{on}}, record.Change{Ops: []record.Op{office}})[0]
+		require.Equal(t, record.OK, r.Status, r.Reason)
 		l.verify("turned on")
+
 		for range rapid.IntRange(1, 6).Draw(rt, "entries") {
 			var changes []record.Change
 			description := ""
@@ -121,8 +128,10 @@ func TestSignsStorePreview(t *testing.T) {
 					description += fmt.Sprintf("%v %v %v %x\n", op.Kind, op.Owner, op.Type, op.Data)
 					c.Ops = append(c.Ops, op)
 				}
+
 				changes = append(changes, c)
 			}
+
 			l.apply(changes...) // some are refused
 			l.verify(description)
 		}
@@ -137,10 +146,12 @@ func drawOp(t *rapid.T) record.Op {
 		}
 		return record.Observe("10.0.0.1", nil, o)
 	}
+
 	name := apex
 	for range rapid.IntRange(1, 3).Draw(t, "depth") {
 		name = record.MustName(rapid.SampledFrom([]string{"a", "B", "*"}).Draw(t, "label") + "." + name.String())
 	}
+
 	op := record.Op{
 		Owner: name,
 		TTL:   60,
@@ -148,6 +159,7 @@ func drawOp(t *rapid.T) record.Op {
 			record.TypeA, record.TypeNS, record.TypeDS, record.TypeDNAME, record.TypeCNAME, record.TypePool,
 		}).Draw(t, "type"),
 	}
+
 	op.Kind = rapid.SampledFrom([]record.OpKind{
 		record.OpAdd, record.OpAdd, record.OpAdd, record.OpReplaceRRset, record.OpRemoveRRset, record.OpRemoveName, record.OpRemove,
 	}).Draw(t, "kind")
@@ -159,6 +171,7 @@ func drawOp(t *rapid.T) record.Op {
 		op.Data = [][]byte{[]byte(rapid.SampledFrom([]string{
 			"10.0.0.1*9 10.0.0.2*1", "10.0.0.1*1 10.0.0.2*1 2001:db8::1*1 2001:db8::2*0", "10.0.0.1 10.0.0.2",
 		}).Draw(t, "pool"))}
+
 	case record.TypeA:
 		op.Data = [][]byte{{10, 0, 0, byte(rapid.IntRange(1, 2).Draw(t, "address"))}}
 	case record.TypeDS:
@@ -166,6 +179,7 @@ func drawOp(t *rapid.T) record.Op {
 	default:
 		op.Data = [][]byte{[]byte(record.MustName("Ns.example.net."))}
 	}
+
 	if op.Kind == record.OpRemoveRRset || op.Kind == record.OpRemoveName {
 		op.Data = nil
 	}
@@ -180,8 +194,10 @@ func drawOp(t *rapid.T) record.Op {
 		if op.Kind == record.OpRemoveRRset {
 			op.Kind = record.OpRemove
 		}
-		op.Type, op.Data = record.TypeView, [][]byte{v.RDataOf()}
+		op.Type = record.TypeView
+		op.Data = [][]byte{v.RDataOf()}
 	}
+
 	return op
 }
 
@@ -191,49 +207,44 @@ func TestSignsALoadInSteps(t *testing.T) {
 	s := storetest.New(t)
 	s.LoadText(minimalZone)
 	l := &leader{t: t, z: testZone(t), s: s}
-	must := func(ops ...record.Op) {
-		t.Helper()
-		if r := l.apply(record.Change{Ops: ops})[0]; r.Status != record.OK {
-			t.Fatalf("the change failed: %s", r.Reason)
-		}
-	}
-	must(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDNSSEC, Data: [][]byte{[]byte("on")}},
-		record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"office"}`)}})
+	l.mustApply(record.SetZoneSettingOp(apex, record.ZoneDNSSEC, []byte("on")),
+		record.SetSettingOp(record.SettingView, []byte(`{"name":"office"}`)))
+
 	id := record.LoadID{1}
-	ops := []record.Op{{Kind: record.OpLoadBegin, Owner: apex, Load: id}}
+	ops := []record.Op{record.BeginLoadOp(id, apex)}
 	for _, set := range storetest.RRsets(t,
 		minimalZone+"www.example. 60 POOL 192.0.2.1*9 192.0.2.2*1\nwww.example.@office 60 POOL 10.0.0.1*9 10.0.0.2*1\n") {
-		ops = append(ops, record.Op{Kind: record.OpLoadAdd, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data, Load: id})
+		ops = append(ops, record.LoadAddOp(id, set.Owner, set.Type, set.TTL, set.Data...))
 	}
-	must(ops...)
+	l.mustApply(ops...)
+
+	unsigned := s.View()
+	defer unsigned.Close()
+	loads := slices.Collect(unsigned.OpenLoads())
+	require.Len(t, loads, 1)
+	c := unsigned.Content(loads[0].ID)
+	due, _ := l.z.Due(c, nil, testTime, 1000)
+	signed, err := l.z.Sign(c, due, testTime, 1000)
+	require.NoError(t, err)
+
+	// The output of the signer is added to the load.
+	ops = nil
+	for _, op := range signed {
+		if op.Kind == record.OpSign && op.Type != record.TypeView {
+			op.Type = record.TypeRRSIG
+		}
+		op.Kind = record.OpLoadAdd
+		op.Zone = ""
+		op.Load = id
+		ops = append(ops, op)
+	}
+	l.mustApply(ops...)
+
 	v := s.View()
-	for open := range v.OpenLoads() {
-		c := v.Content(open.ID)
-		due, _ := l.z.Due(c, nil, testTime, 1000)
-		signed, err := l.z.Sign(c, due, testTime, 1000)
-		if err != nil {
-			t.Fatal(err)
-		}
-		ops = ops[:0]
-		for _, op := range signed {
-			if op.Kind == record.OpSign && op.Type != record.TypeView {
-				op.Type = record.TypeRRSIG
-			}
-			op.Kind = record.OpLoadAdd
-			op.Zone = ""
-			op.Load = id
-			ops = append(ops, op)
-		}
-	}
-	v.Close()
-	must(ops...)
-	v = s.View()
-	for open := range v.OpenLoads() {
-		if due, _ := l.z.Due(v.Content(open.ID), nil, testTime, 1000); len(due) > 0 {
-			t.Errorf("due after signing the load: %v", due)
-		}
-	}
-	v.Close()
-	must(record.Op{Kind: record.OpLoadCommit, Load: id})
+	defer v.Close()
+	due, _ = l.z.Due(v.Content(loads[0].ID), nil, testTime, 1000)
+	assert.Empty(t, due, "due after signing the load")
+
+	l.mustApply(record.Op{Kind: record.OpLoadCommit, Load: id})
 	l.verify("loaded")
 }

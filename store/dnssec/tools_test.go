@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/eider-dns/eider/store/dnssec"
@@ -23,6 +25,7 @@ func run(t testing.TB, dir string, command ...string) (string, error) {
 	if err != nil {
 		t.Skipf("%s is not installed (Debian: bind9-utils, ldnsutils, knot-dnssecutils)", command[0])
 	}
+
 	cmd := exec.Command(path, command[1:]...)
 	cmd.Dir = dir
 	out, err := cmd.CombinedOutput()
@@ -31,9 +34,19 @@ func run(t testing.TB, dir string, command ...string) (string, error) {
 
 func write(t testing.TB, dir, name string, text []byte) {
 	t.Helper()
-	if err := os.WriteFile(filepath.Join(dir, name), text, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, name), text, 0o600))
+}
+
+// writeKeyFiles writes a key in the format of BIND, and returns the name of its files without a suffix.
+func writeKeyFiles(t testing.TB, dir string, k dnssec.Key) string {
+	t.Helper()
+	public, private, err := k.FormatBIND(apex)
+	require.NoError(t, err)
+
+	name := k.BINDName(apex)
+	write(t, dir, name+".key", public)
+	write(t, dir, name+".private", private)
+	return name
 }
 
 // checkWithTools validates a zone with ldns, BIND and Knot DNS.
@@ -42,14 +55,14 @@ func checkWithTools(t testing.TB, z *dnssec.Zone, c content) {
 	dir := t.TempDir()
 	text := c.text(t, z.Apex)
 	write(t, dir, "zone", []byte(text))
+
 	for _, command := range []string{
 		"ldns-verify-zone zone",
 		"dnssec-verify -q -z -o example. zone",
 		"kzonecheck -d on -o example. zone",
 	} {
-		if out, err := run(t, dir, strings.Fields(command)...); err != nil {
-			t.Errorf("%s rejects the zone: %v\n%s\n%s", command, err, out, text)
-		}
+		out, err := run(t, dir, strings.Fields(command)...)
+		assert.NoError(t, err, "%s rejects the zone:\n%s", command, out)
 	}
 }
 
@@ -59,17 +72,31 @@ var signers = []struct {
 	denial  dnssec.Denial
 	command string
 }{
-	{"dnssec-signzone", dnssec.NSEC, "dnssec-signzone -P -q -z -O full -s 20270101000000 -e 20270301000000 -o example. -f signed zone KEY"},
 	{
-		"dnssec-signzone NSEC3", dnssec.NSEC3,
-		"dnssec-signzone -3 - -H 0 -P -q -z -O full -s 20270101000000 -e 20270301000000 -o example. -f signed zone KEY",
+		name:    "dnssec-signzone",
+		denial:  dnssec.NSEC,
+		command: "dnssec-signzone -P -q -z -O full -s 20270101000000 -e 20270301000000 -o example. -f signed zone KEY",
 	},
 	{
-		"dnssec-signzone opt-out", dnssec.OptOut,
-		"dnssec-signzone -3 - -H 0 -A -P -q -z -O full -s 20270101000000 -e 20270301000000 -o example. -f signed zone KEY",
+		name:    "dnssec-signzone NSEC3",
+		denial:  dnssec.NSEC3,
+		command: "dnssec-signzone -3 - -H 0 -P -q -z -O full -s 20270101000000 -e 20270301000000 -o example. -f signed zone KEY",
 	},
-	{"ldns-signzone", dnssec.NSEC, "ldns-signzone -i 20270101000000 -e 20270301000000 -o example. -f signed zone KEY"},
-	{"ldns-signzone NSEC3", dnssec.NSEC3, "ldns-signzone -n -t 0 -i 20270101000000 -e 20270301000000 -o example. -f signed zone KEY"},
+	{
+		name:    "dnssec-signzone opt-out",
+		denial:  dnssec.OptOut,
+		command: "dnssec-signzone -3 - -H 0 -A -P -q -z -O full -s 20270101000000 -e 20270301000000 -o example. -f signed zone KEY",
+	},
+	{
+		name:    "ldns-signzone",
+		denial:  dnssec.NSEC,
+		command: "ldns-signzone -i 20270101000000 -e 20270301000000 -o example. -f signed zone KEY",
+	},
+	{
+		name:    "ldns-signzone NSEC3",
+		denial:  dnssec.NSEC3,
+		command: "ldns-signzone -n -t 0 -i 20270101000000 -e 20270301000000 -o example. -f signed zone KEY",
+	},
 }
 
 // summarize describes each RRset and whether it is signed, without the signatures.
@@ -84,6 +111,7 @@ func summarize(c content) map[string]string {
 		}
 		out[set.Owner.Lower().String()+" "+set.Type.String()] = fmt.Sprintf("%d %x signed=%v", set.TTL, set.Data, len(set.Sigs) > 0)
 	}
+
 	return out
 }
 
@@ -123,6 +151,7 @@ func signerInput(c content) content {
 		out.put(owner, record.RRset{Type: record.TypeNSEC})
 		out.put(owner, record.RRset{Type: record.TypeNSEC3})
 		out.put(owner, record.RRset{Type: record.TypeNSEC3PARAM})
+
 		for kind := range sets {
 			if out[key][kind] == nil {
 				continue
@@ -132,6 +161,7 @@ func signerInput(c content) content {
 			out.put(owner, set)
 		}
 	}
+
 	return out
 }
 
@@ -154,11 +184,12 @@ func TestValidatorsAccept(t *testing.T) {
 		c := largeZone(t, seed+1)
 		removeEdgeCases(c)
 		removeBelowDNAMEs(c)
+
 		signAllDue(t, z, c, now)
+
 		checkWithTools(t, z, c)
-		if _, problems := validator.Verify(c, apex, now, 5); len(problems) > 0 {
-			t.Errorf("want a valid zone, got the problems %v", problems)
-		}
+		_, problems := validator.Verify(c, apex, now, 5)
+		assert.Empty(t, problems)
 	}
 }
 
@@ -191,34 +222,32 @@ func TestMatchesKnotSigner(t *testing.T) {
 	for name, denial := range map[string]dnssec.Denial{"NSEC": dnssec.NSEC, "NSEC3": dnssec.NSEC3, "opt-out": dnssec.OptOut} {
 		t.Run(name, func(t *testing.T) {
 			z := testZone(t)
-			dir := t.TempDir()
 			z.CDS = nil
 			z.CDNSKEY = nil
 			z.Denial = denial
-			public, private, err := z.Keys[0].FormatBIND(apex)
-			if err != nil {
-				t.Fatal(err)
-			}
-			write(t, dir, z.Keys[0].BINDName(apex)+".key", public)
-			write(t, dir, z.Keys[0].BINDName(apex)+".private", private)
+
+			dir := t.TempDir()
+			key := writeKeyFiles(t, dir, z.Keys[0])
 			write(t, dir, "knot.conf", fmt.Appendf(nil, knotConfig, denial != dnssec.NSEC, denial == dnssec.OptOut))
+
 			c := largeZone(t, 2)
 			removeEdgeCases(c)
 			removeBelowDNAMEs(c)
 			signAllDue(t, z, c, testTime)
 			write(t, dir, "zone", []byte(signerInput(c).text(t, apex)))
+
 			for _, command := range []string{
-				"keymgr -c knot.conf example. import-bind " + z.Keys[0].BINDName(apex) + ".key",
+				"keymgr -c knot.conf example. import-bind " + key + ".key",
 				fmt.Sprintf("keymgr -c knot.conf example. "+
 					"set %d ksk=yes zsk=yes created=1000000000 publish=1000000000 ready=1000000000 active=1000000000",
 					z.Keys[0].Tag()),
 				"mkdir out",
 				"kzonesign -c knot.conf -t 1800000000 -o out example.",
 			} {
-				if out, err := run(t, dir, strings.Fields(command)...); err != nil {
-					t.Fatalf("%s failed: %v\n%s", command, err, out)
-				}
+				out, err := run(t, dir, strings.Fields(command)...)
+				require.NoError(t, err, "%s:\n%s", command, out)
 			}
+
 			compareWithFile(t, c, filepath.Join(dir, "out", "zone"))
 		})
 	}
@@ -228,32 +257,16 @@ func TestMatchesKnotSigner(t *testing.T) {
 func compareWithFile(t *testing.T, c content, file string) {
 	t.Helper()
 	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	theirs := summarize(zoneOf(t, string(text)))
-	for what, ours := range summarize(c) {
-		if ours != theirs[what] {
-			t.Errorf("%s is %s; the other signer has %s", what, ours, theirs[what])
-		}
-		delete(theirs, what)
-	}
-	for what, set := range theirs {
-		t.Errorf("%s is missing; the other signer has %s", what, set)
-	}
+	require.NoError(t, err)
+	assert.Equal(t, summarize(zoneOf(t, string(text))), summarize(c))
 }
 
 // BIND and ldns create the same records from the same data, except for the signature bytes.
 func TestMatchesOtherSigners(t *testing.T) {
 	z := testZone(t)
 	dir := t.TempDir()
-	public, private, err := z.Keys[0].FormatBIND(apex)
-	if err != nil {
-		t.Fatal(err)
-	}
-	key := z.Keys[0].BINDName(apex)
-	write(t, dir, key+".key", public)
-	write(t, dir, key+".private", private)
+	key := writeKeyFiles(t, dir, z.Keys[0])
+
 	for _, tt := range signers {
 		t.Run(tt.name, func(t *testing.T) {
 			z := *z
@@ -262,14 +275,16 @@ func TestMatchesOtherSigners(t *testing.T) {
 			if tt.denial == dnssec.NSEC {
 				seeds[0] = 0 // with NSEC3, BIND signs names below a DNAME at the apex
 			}
+
 			for _, seed := range seeds {
 				c := largeZone(t, seed)
 				removeEdgeCases(c)
 				signAllDue(t, &z, c, testTime)
 				write(t, dir, "zone", []byte(signerInput(c).text(t, apex)))
-				if out, err := run(t, dir, strings.Fields(strings.ReplaceAll(tt.command, "KEY", key))...); err != nil {
-					t.Fatalf("the other signer failed: %v\n%s", err, out)
-				}
+
+				out, err := run(t, dir, strings.Fields(strings.ReplaceAll(tt.command, "KEY", key))...)
+				require.NoError(t, err, out)
+
 				compareWithFile(t, c, filepath.Join(dir, "signed"))
 			}
 		})

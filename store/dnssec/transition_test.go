@@ -1,9 +1,12 @@
 package dnssec_test
 
 import (
+	"encoding/binary"
 	"reflect"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/validator"
@@ -22,18 +25,15 @@ func signInSteps(t *testing.T, z *dnssec.Zone, c content, now int64) (signed int
 		if len(due) > 0 {
 			signed += len(due)
 			ops, err := z.SignDue(c, nil, due, now, 1000)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			checked := validator.Zone{Content: c, Apex: apex, Now: now}
-			if problems := checked.Check(&validator.Signing{Ops: ops, Most: 1000}); len(problems) > 0 {
-				t.Fatalf("before a step: %v\n%s", problems, outline(c))
-			}
+			require.Empty(t, checked.Check(&validator.Signing{Ops: ops, Most: 1000}), "before the step to %d RRsets", signed)
+
 			c.apply(t, ops)
-			if _, problems := validator.Verify(c, apex, now, 3); len(problems) > 0 {
-				t.Fatalf("after a step: %s\n%s", strings.Join(problems, "\n"), outline(c))
-			}
+			_, problems := validator.Verify(c, apex, now, 3)
+			require.Empty(t, problems, "after the step to %d RRsets", signed)
 		}
+
 		if done {
 			return signed
 		}
@@ -54,13 +54,12 @@ func TestChainTransitionStaysValid(t *testing.T) {
 	chains.Use(z)
 	c := signedZone(t, z, testTime)
 	wanted := []dnssec.Denial{dnssec.NSEC3, dnssec.OptOut, dnssec.NSEC3, dnssec.NSEC}
+
 	for _, want := range wanted {
 		for complete, n := false, 0; ; n++ {
-			if n > 10 {
-				t.Fatalf("no progress toward denial %d: %+v", want, chains)
-			}
-			next, step := chains.Next(want, complete)
-			if !step && complete {
+			require.LessOrEqual(t, n, 10, "the transition does not end")
+			next, changed := chains.Next(want, complete)
+			if !changed && complete {
 				break
 			}
 			chains = next
@@ -68,14 +67,14 @@ func TestChainTransitionStaysValid(t *testing.T) {
 			signInSteps(t, z, c, testTime)
 			complete = true
 		}
-		if chains.Shown != want || chains.Coming != nil || chains.Param != nil {
-			t.Errorf("want denial %d, got %+v", want, chains)
-		}
+
+		assert.Equal(t, want, chains.Shown)
+		assert.Nil(t, chains.Coming)
+		assert.Nil(t, chains.Param)
+
 		fromScratch := unsignedCopy(t, z, c)
 		signAllDue(t, z, fromScratch, testTime)
-		if !equal(c, fromScratch) {
-			t.Errorf("records of the old chain remain:\n%s", outline(c))
-		}
+		assert.True(t, equal(c, fromScratch), "records of the old chain remain")
 	}
 }
 
@@ -83,25 +82,41 @@ func TestChainsNext(t *testing.T) {
 	nsec := dnssec.NSEC
 	nsec3 := dnssec.NSEC3
 	optOut := dnssec.OptOut
-	for _, tt := range []struct {
+	tests := []struct {
 		rule     string
 		from     dnssec.Chains
 		want     dnssec.Denial
 		complete bool
 		to       dnssec.Chains
 	}{
-		{"nothing to do", dnssec.Chains{}, nsec, true, dnssec.Chains{}},
-		{"the new chain is started", dnssec.Chains{}, nsec3, true, dnssec.Chains{Coming: &nsec3}},
-		{"not while records of an old chain may remain", dnssec.Chains{}, nsec3, false, dnssec.Chains{}},
-		{"an incomplete chain is not activated", dnssec.Chains{Coming: &nsec3}, nsec3, false, dnssec.Chains{Coming: &nsec3}},
-		{"a complete chain is activated", dnssec.Chains{Coming: &nsec3}, nsec3, true, dnssec.Chains{Shown: nsec3}},
-		{"the transition is canceled", dnssec.Chains{Coming: &nsec3}, nsec, false, dnssec.Chains{}},
-		{"NSEC3 to opt-out uses NSEC in between", dnssec.Chains{Shown: nsec3}, optOut, true, dnssec.Chains{Shown: nsec3, Coming: &nsec}},
-	} {
-		found, step := tt.from.Next(tt.want, tt.complete)
-		if !reflect.DeepEqual(found, tt.to) || step == reflect.DeepEqual(tt.from, tt.to) {
-			t.Errorf("%s: Next = %+v, %v; want %+v, and a step only if that differs", tt.rule, found, step, tt.to)
-		}
+		{rule: "nothing to do", from: dnssec.Chains{}, want: nsec, complete: true, to: dnssec.Chains{}},
+		{rule: "the new chain is started", from: dnssec.Chains{}, want: nsec3, complete: true, to: dnssec.Chains{Coming: &nsec3}},
+		{rule: "not while records of an old chain may remain", from: dnssec.Chains{}, want: nsec3, to: dnssec.Chains{}},
+		{rule: "an incomplete chain is not activated", from: dnssec.Chains{Coming: &nsec3}, want: nsec3, to: dnssec.Chains{Coming: &nsec3}},
+		{
+			rule:     "a complete chain is activated",
+			from:     dnssec.Chains{Coming: &nsec3},
+			want:     nsec3,
+			complete: true,
+			to:       dnssec.Chains{Shown: nsec3},
+		},
+		{rule: "the transition is canceled", from: dnssec.Chains{Coming: &nsec3}, want: nsec, to: dnssec.Chains{}},
+		{
+			rule:     "NSEC3 to opt-out uses NSEC in between",
+			from:     dnssec.Chains{Shown: nsec3},
+			want:     optOut,
+			complete: true,
+			to:       dnssec.Chains{Shown: nsec3, Coming: &nsec},
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			next, changed := tt.from.Next(tt.want, tt.complete)
+
+			assert.Equal(t, tt.to, next)
+			assert.Equal(t, !reflect.DeepEqual(tt.from, tt.to), changed)
+		})
 	}
 }
 
@@ -109,19 +124,24 @@ func TestChainsNext(t *testing.T) {
 func TestKeyTransitionStaysValid(t *testing.T) {
 	z := testZone(t)
 	c := signedZone(t, z, testTime)
+
 	old := z.Keys[0]
 	newKey := testKey(t, "young")
-	old.Signs, newKey.Signs = dnssec.SignsKeys, dnssec.SignsZone
+	old.Signs = dnssec.SignsKeys
+	newKey.Signs = dnssec.SignsZone
 	z.Keys = []dnssec.Key{old, newKey}
 	z.Published = [][]byte{old.DNSKEY, newKey.DNSKEY}
 	signInSteps(t, z, c, testTime)
+
 	for set := range c.sets {
+		isKeyRRset := set.Type == record.TypeDNSKEY || set.Type == record.TypeCDS || set.Type == record.TypeCDNSKEY
+		wantTag := newKey.Tag()
+		if isKeyRRset {
+			wantTag = old.Tag()
+		}
+
 		for _, sig := range set.Sigs {
-			tag := uint16(sig[16])<<8 | uint16(sig[17])
-			ofKeys := set.Type == record.TypeDNSKEY || set.Type == record.TypeCDS || set.Type == record.TypeCDNSKEY
-			if ofKeys != (tag == old.Tag()) {
-				t.Errorf("%s %s is signed by key %d", set.Owner, set.Type, tag)
-			}
+			assert.Equal(t, wantTag, binary.BigEndian.Uint16(sig[16:]), "%s %s", set.Owner, set.Type)
 		}
 	}
 }
@@ -131,23 +151,22 @@ func TestKeyTransitionStaysValid(t *testing.T) {
 func TestRenewalsAreSpreadEvenly(t *testing.T) {
 	z := testZone(t)
 	c := signedZone(t, z, testTime)
-	all := 0
+	signatures := 0
 	for set := range c.sets {
-		all += len(set.Sigs)
+		signatures += len(set.Sigs)
 	}
+
 	busiestDay := 0
 	for now := testTime + day; now < testTime+60*day; now += day {
 		busiestDay = max(busiestDay, signAllDue(t, z, c, now))
 		for set := range c.sets {
 			for _, sig := range set.Sigs {
-				left := int64(uint32(sig[8])<<24|uint32(sig[9])<<16|uint32(sig[10])<<8|uint32(sig[11])) - now/1e9
-				if left < 15*24*3600 || left > 31*24*3600 {
-					t.Fatalf("%s %s has a signature with %d hours left", set.Owner, set.Type, left/3600)
-				}
+				expiration := int64(binary.BigEndian.Uint32(sig[8:])) * 1e9
+				require.GreaterOrEqual(t, expiration-now, 15*day, "%s %s", set.Owner, set.Type)
+				require.LessOrEqual(t, expiration-now, 31*day, "%s %s", set.Owner, set.Type)
 			}
 		}
 	}
-	if busiestDay > all/5 {
-		t.Errorf("%d of %d signatures were due on one day, want about %d", busiestDay, all, all/15)
-	}
+
+	assert.LessOrEqual(t, busiestDay, signatures/5)
 }

@@ -3,6 +3,9 @@ package rollover
 import (
 	"fmt"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // servedKeySet is a DNSKEY RRset as served, and the keys that signed it.
@@ -17,12 +20,13 @@ type migration struct {
 	clusterInNS, providerInNS bool
 	nsTTL, removedAt          int64 // removedAt: when the provider was removed from the NS RRset
 	sets                      map[servedKeySet]int64
-	hasty, changed            bool
+	hasty, hasRolledKey       bool
 }
 
 func startMigration(seed uint64, hasty bool) *migration {
 	w := newWorld(seed)
 	m := &migration{world: w, providerInNS: true, hasty: hasty, nsTTL: 1 + w.r.Int64N(40), sets: map[servedKeySet]int64{}}
+
 	s := New(0)
 	w.addKeys(&s, 13)
 	ours := Set(1)<<len(s.Keys) - 1
@@ -31,11 +35,12 @@ func startMigration(seed uint64, hasty bool) *migration {
 	for i := range s.Keys {
 		s.Keys[i].Other = m.theirs&(1<<s.Keys[i].ID) != 0
 	}
+
 	s.Want = ours
 	m.providerKeySet = m.theirs
 	s = s.Join(0, true)
 	w.t = 1
-	s, _ = s.Next(Facts{Now: w.t, KeyTTL: w.ttl.addKeys, ZoneTTL: w.ttl.zone})
+	s, _ = s.Next(Facts{Now: w.t, KeyTTL: w.ttl.keys, ZoneTTL: w.ttl.zone})
 	w.ds = s.KSKs(m.theirs)
 	w.propose(s)
 	return m
@@ -46,7 +51,7 @@ func (m *migration) recordResponses() {
 	if m.clusterInNS {
 		for i := range m.nodes {
 			s := &m.log[m.nodes[i].applied]
-			m.sets[servedKeySet{s.Published(), ^m.theirs}] = m.t
+			m.sets[servedKeySet{keys: s.Published(), signers: ^m.theirs}] = m.t
 			for j := range s.Signing {
 				if s.Signing[j].Stopped == 0 {
 					m.signaturesSeen[s.Signing[j].Keys] = m.t
@@ -54,14 +59,16 @@ func (m *migration) recordResponses() {
 			}
 		}
 	}
+
 	if m.providerInNS || m.t <= m.removedAt+m.nsTTL {
-		m.sets[servedKeySet{m.providerKeySet, m.theirs}] = m.t
+		m.sets[servedKeySet{keys: m.providerKeySet, signers: m.theirs}] = m.t
 		for _, k := range m.log[0].Keys {
 			if k.Other && k.ZSK {
 				m.signaturesSeen[1<<k.ID] = m.t
 			}
 		}
 	}
+
 	m.dsSeen[m.ds] = m.t
 }
 
@@ -71,13 +78,16 @@ func (m *migration) bogus() string {
 	for d, at := range m.dsSeen {
 		for k, keysAt := range m.sets {
 			for s, signed := range m.signaturesSeen {
-				fresh := m.t-at <= int64(m.ttl.ds) && m.t-keysAt <= int64(m.ttl.addKeys) && m.t-signed <= int64(m.ttl.zone)
-				if fresh && d != 0 && (d&k.keys&k.signers == 0 || !validates(all, d, k.keys, s)) {
+				if d == 0 || !m.mayBeCached(at, keysAt, signed) {
+					continue
+				}
+				if d&k.keys&k.signers == 0 || !validates(all, d, k.keys, s) {
 					return fmt.Sprintf("second %d: DS %b, DNSKEY %b signed by %b, zone by %b of %+v", m.t, d, k.keys, k.signers, s, all)
 				}
 			}
 		}
 	}
+
 	return ""
 }
 
@@ -85,21 +95,26 @@ func (m *migration) bogus() string {
 // that is safe, and remove the provider.
 func (m *migration) operate(s State) State {
 	oneIn := func(n int) bool { return m.r.IntN(n) == 0 }
+	mayProceed := func() bool { return m.hasty || s.Trusted(m.facts()) }
+
 	if ours := s.Published() &^ m.theirs; m.providerKeySet&ours != ours && oneIn(30) {
 		m.providerKeySet |= ours
 	}
-	if !m.clusterInNS && oneIn(10) && (m.hasty || s.Trusted(m.facts())) {
+	if !m.clusterInNS && oneIn(10) && mayProceed() {
 		m.clusterInNS = true
 	}
 	if m.clusterInNS && m.providerInNS && oneIn(40) {
 		m.providerInNS = false
 		m.removedAt = m.t
 	}
-	if !m.providerInNS && s.IsMultiSigner() && m.t > m.removedAt+m.nsTTL && (m.hasty || s.Trusted(m.facts())) && oneIn(10) {
+
+	isProviderUnused := !m.providerInNS && m.t > m.removedAt+m.nsTTL
+	canLeave := isProviderUnused && s.IsMultiSigner() && mayProceed()
+	if canLeave && oneIn(10) {
 		s = s.Leave(m.t)
 	}
-	if m.clusterInNS && !m.changed && oneIn(40) { // a concurrent rollover
-		m.changed = true
+	if m.clusterInNS && !m.hasRolledKey && oneIn(40) { // a concurrent rollover
+		m.hasRolledKey = true
 		s = m.rollOneKey(s)
 	}
 	return s
@@ -115,6 +130,7 @@ func (m *migration) rollOneKey(s State) State {
 			return s
 		}
 	}
+
 	return s
 }
 
@@ -127,26 +143,30 @@ func (m *migration) run() (bogus string, done bool) {
 				n.applied = len(m.log) - 1
 			}
 		}
+
 		m.recordResponses()
 		bogus = m.bogus()
 		if bogus != "" {
 			return bogus, false
 		}
+
 		now := m.log[len(m.log)-1]
 		s := m.operate(now)
 		if m.r.IntN(5) == 0 {
-			m.seen = &observation{m.t, m.ds}
+			m.seen = &observation{at: m.t, ds: m.ds}
 		}
 		if m.seen != nil {
 			s = s.ObserveDS(m.facts(), m.seen.at, m.seen.ds, false, m.ttl.ds)
 		}
 		if s.IsMultiSigner() && m.r.IntN(5) == 0 {
-			s = s.ObserveOthers(m.t, m.providerKeySet, false, m.ttl.addKeys)
+			s = s.ObserveOthers(m.t, m.providerKeySet, false, m.ttl.keys)
 		}
+
 		next, move := s.Next(m.facts())
 		if move == Resign {
 			m.resignedAt = m.t + m.r.Int64N(15)
 		}
+
 		m.propose(next)
 		if m.r.IntN(20) == 0 {
 			m.ds = m.log[m.nodes[m.r.IntN(3)].applied].Ask
@@ -155,6 +175,7 @@ func (m *migration) run() (bogus string, done bool) {
 			return "", true
 		}
 	}
+
 	return "", false
 }
 
@@ -162,29 +183,23 @@ func (m *migration) run() (bogus string, done bool) {
 func TestMigrationWithoutPrivateKeys(t *testing.T) {
 	for seed := range *rolls {
 		m := startMigration(seed, false)
+
 		bogus, done := m.run()
-		if bogus != "" {
-			t.Fatalf("seed %d: bogus at %s", seed, bogus)
-		}
-		if !done {
-			s := m.log[len(m.log)-1]
-			next, reason, until := s.WaitsFor(m.facts())
-			t.Fatalf("seed %d: not done at second %d, here %v, there %v, waits for %v to %v until %d: %+v",
-				seed, m.t, m.clusterInNS, m.providerInNS, reason, next, until, s)
-		}
+
+		require.Empty(t, bogus, "seed %d", seed)
+		require.True(t, done, "seed %d, cluster in NS: %v, provider in NS: %v: %s", seed, m.clusterInNS, m.providerInNS, m.describeWait())
 	}
 }
 
 // An operator who does not wait for Trusted breaks zones. This shows that the model can fail.
 func TestHastyMigrationIsBogus(t *testing.T) {
-	bad := 0
+	bogusRuns := 0
 	for seed := range uint64(100) {
 		if bogus, _ := startMigration(seed, true).run(); bogus != "" {
-			bad++
+			bogusRuns++
 		}
 	}
-	t.Logf("%d of 100 went bogus", bad)
-	if bad < 50 {
-		t.Errorf("only %d of 100 went bogus", bad)
-	}
+
+	t.Logf("%d of 100 went bogus", bogusRuns)
+	assert.GreaterOrEqual(t, bogusRuns, 50)
 }
