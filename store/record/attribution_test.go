@@ -1,43 +1,55 @@
 package record
 
 import (
-	"bytes"
 	"strings"
 	"testing"
 	"time"
 	"unicode/utf8"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestReleasedText(t *testing.T) {
 	long := strings.Repeat("x", 300)
 	unconfirmed := []Op{Confirm(time.Minute)}
-	for _, tt := range []struct {
+	tests := []struct {
 		rule   string
 		change Change
 		want   string
 	}{
-		{"plain text stays", Change{By: "ann", Reason: `undo "it" [ok]`}, `ann: undo "it" [ok]`},
-		{"other letters are escaped", Change{By: "ann", Reason: "Büro"}, `ann: B\u00fcro`},
-		{"a reason cannot imitate an undo", Change{By: "ann", Reason: "undo 0123abcd of bob"}, "ann: undo #0123abcd of bob"},
-		{"nor can an author", Change{By: "person undo 0123abcd"}, "person undo #0123abcd"},
-		{"a reason has no marks", Change{By: "ann", Reason: "[owner: git] [on trial: 0123abcd]"}, "ann: (owner: git] (on trial: 0123abcd]"},
+		{rule: "plain text stays", change: Change{By: "ann", Reason: `undo "it" [ok]`}, want: `ann: undo "it" [ok]`},
+		{rule: "other letters are escaped", change: Change{By: "ann", Reason: "Büro"}, want: `ann: B\u00fcro`},
 		{
-			"an undo keeps its mark",
-			Change{By: "ann", Reason: UndoReason("0123abcd", "of bob: undo 89abcdef"), Undoes: "0123abcd"},
-			"ann: undo 0123abcd of bob: undo #89abcdef",
+			rule:   "a reason cannot imitate an undo",
+			change: Change{By: "ann", Reason: "undo 0123abcd of bob"},
+			want:   "ann: undo #0123abcd of bob",
 		},
-		{"nor the beginning of one", Change{By: "ann", Reason: "x [on trial:"}, "ann: x (on trial:"},
-		{"a cut is visible", Change{By: "ann", Reason: long}, "ann: " + long[:247] + "..."},
-		{"marks have room", Change{By: "ann", Reason: long, Ops: unconfirmed}, "ann: " + long[:226] + "..."},
-	} {
-		if got := tt.change.ReleasedText(); got != tt.want {
-			t.Errorf("%s: got %q, want %q", tt.rule, got, tt.want)
-		}
+		{rule: "nor can an author", change: Change{By: "person undo 0123abcd"}, want: "person undo #0123abcd"},
+		{
+			rule:   "a reason has no marks",
+			change: Change{By: "ann", Reason: "[owner: git] [on trial: 0123abcd]"},
+			want:   "ann: (owner: git] (on trial: 0123abcd]",
+		},
+		{
+			rule:   "an undo keeps its mark",
+			change: Change{By: "ann", Reason: UndoReason("0123abcd", "of bob: undo 89abcdef"), Undoes: "0123abcd"},
+			want:   "ann: undo 0123abcd of bob: undo #89abcdef",
+		},
+		{rule: "nor the beginning of one", change: Change{By: "ann", Reason: "x [on trial:"}, want: "ann: x (on trial:"},
+		{rule: "a cut is visible", change: Change{By: "ann", Reason: long}, want: "ann: " + long[:247] + "..."},
+		{rule: "marks have room", change: Change{By: "ann", Reason: long, Ops: unconfirmed}, want: "ann: " + long[:226] + "..."},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			assert.Equal(t, tt.want, tt.change.ReleasedText())
+		})
 	}
 }
 
 func TestParseAttribution(t *testing.T) {
-	for by, want := range map[string]Attribution{
+	tests := map[string]Attribution{
 		"key ddns.": {Author: "key ddns."},
 		"ann: a: b [owner: git] [on trial: 0123abcd]":   {Author: "ann", Reason: "a: b", Owner: "git", Trial: "0123abcd"},
 		"ann: x [on trial: 1] [on trial: 0123abcd]":     {Author: "ann", Reason: "x [on trial: 1]", Trial: "0123abcd"},
@@ -46,11 +58,11 @@ func TestParseAttribution(t *testing.T) {
 		"ann: please undo 0123abcd of bob":              {Author: "ann", Reason: "please undo 0123abcd of bob"},
 		"ann: undo 0123abcd tonight":                    {Author: "ann", Reason: "undo 0123abcd tonight"},
 		": undo 0123abcd but for a.test A, of : import": {Reason: "undo 0123abcd but for a.test A, of : import", Undoes: "0123abcd"},
-	} {
+	}
+
+	for by, want := range tests {
 		want.FromText = true
-		if got := ParseAttribution(by); got != want {
-			t.Errorf("%q: got %#v", by, got)
-		}
+		assert.Equal(t, want, ParseAttribution(by), "%q", by)
 	}
 }
 
@@ -62,19 +74,22 @@ func FuzzReleasedText(f *testing.F) {
 		c := Change{By: "token ci", Reason: reason}
 		want := Attribution{Author: "token ci", FromText: true}
 		if marked {
-			want.Owner, want.Trial = "git", TrialID(c.ID)
+			want.Owner = "git"
+			want.Trial = TrialID(c.ID)
 			c.Ops = []Op{Confirm(time.Minute), Writer{ID: want.Owner}.Op()}
 		}
+
 		text := c.ReleasedText()
 		stored := text
 		if marked {
 			stored = TrialBy(OwnerBy(text, want.Owner), want.Trial)
 		}
+
 		got := ParseAttribution(stored)
 		want.Reason = got.Reason
-		if !validAuthor(stored) || got != want || got.String() != text {
-			t.Fatalf("%q is stored as %q, and read as %#v", reason, stored, got)
-		}
+		require.True(t, validAuthor(stored))
+		require.Equal(t, want, got)
+		require.Equal(t, text, got.String())
 	})
 }
 
@@ -82,16 +97,19 @@ func FuzzCutAttribution(f *testing.F) {
 	f.Add((&Attribution{Author: "ann", Reason: strings.Repeat("ü", 100), Owner: "git", Trial: "0123abcd", Undoes: "89abcdef"}).Append(nil))
 	f.Add([]byte{1, 0x81, 0, 'a'})
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if a, rest, ok := CutAttribution(data); ok && !bytes.Equal(append(a.Append(nil), rest...), data) {
-			t.Fatalf("decoded %x, encoded %x", data, a.Append(nil))
+		a, rest, ok := CutAttribution(data)
+		if ok {
+			require.Equal(t, data, append(a.Append(nil), rest...))
 		}
 	})
 }
 
 func TestShortenKeepsWholeLetters(t *testing.T) {
 	for size := 3; size < 12; size++ {
-		if got := Shorten("東京東京", size); len(got) > size || !utf8.ValidString(got) || !strings.HasSuffix(got, "...") {
-			t.Errorf("%d bytes: %q", size, got)
-		}
+		got := Shorten("東京東京", size)
+
+		assert.LessOrEqual(t, len(got), size)
+		assert.True(t, utf8.ValidString(got), got)
+		assert.True(t, strings.HasSuffix(got, "..."), got)
 	}
 }

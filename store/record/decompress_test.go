@@ -3,31 +3,42 @@ package record
 import (
 	"bytes"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestAppendExpanded(t *testing.T) {
 	// 0: "a.b." 5: pointer to 2 ("b.") 7: "c" + pointer to 0 11: a pointer to itself
 	msg := []byte("\x01a\x01b\x00\xc0\x02\x01c\xc0\x00\xc0\x0b\x00\x07x")
-	for _, tt := range []struct {
+	tests := []struct {
 		rule    string
-		t       Type
+		typ     Type
 		at, end int
 		want    string // "" for an error
 	}{
-		{"RFC 1035 4.1.4: a pointer", TypeNS, 5, 7, "\x01b\x00"},
-		{"a label, then a pointer", TypeCNAME, 7, 11, "\x01c\x01a\x01b\x00"},
-		{"an uncompressed name", TypePTR, 0, 5, "\x01a\x01b\x00"},
-		{"a type without names is unchanged", TypeTXT, 5, 7, "\xc0\x02"},
-		{"RFC 1035 4.1.4: pointers point backwards", TypeNS, 11, 13, ""},
-		{"bytes before the name", TypeMX, 13, 16, ""},
-		{"truncated", TypeNS, 7, 9, ""},
-		{"empty", TypeNS, 7, 7, ""},
-		{"past the end", TypeNS, 7, 99, ""},
-	} {
-		got, err := AppendExpanded(nil, tt.t, msg, tt.at, tt.end)
-		if (err != nil) != (tt.want == "") || (err == nil && string(got) != tt.want) {
-			t.Errorf("%s: got %q, %v", tt.rule, got, err)
-		}
+		{rule: "RFC 1035 4.1.4: a pointer", typ: TypeNS, at: 5, end: 7, want: "\x01b\x00"},
+		{rule: "a label, then a pointer", typ: TypeCNAME, at: 7, end: 11, want: "\x01c\x01a\x01b\x00"},
+		{rule: "an uncompressed name", typ: TypePTR, at: 0, end: 5, want: "\x01a\x01b\x00"},
+		{rule: "a type without names is unchanged", typ: TypeTXT, at: 5, end: 7, want: "\xc0\x02"},
+		{rule: "RFC 1035 4.1.4: pointers point backwards", typ: TypeNS, at: 11, end: 13, want: ""},
+		{rule: "bytes before the name", typ: TypeMX, at: 13, end: 16, want: ""},
+		{rule: "truncated", typ: TypeNS, at: 7, end: 9, want: ""},
+		{rule: "empty", typ: TypeNS, at: 7, end: 7, want: ""},
+		{rule: "past the end", typ: TypeNS, at: 7, end: 99, want: ""},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			got, err := AppendExpanded(nil, tt.typ, msg, tt.at, tt.end)
+
+			if tt.want == "" {
+				assert.Error(t, err)
+				return
+			}
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, string(got))
+		})
 	}
 }
 
@@ -38,12 +49,15 @@ func FuzzAppendExpandedName(f *testing.F) {
 		if at < 0 {
 			return
 		}
+
 		out, end, err := AppendExpandedName([]byte("x"), msg, at)
 		if err != nil {
 			return
 		}
-		if !Name(out[1:]).Valid() || !bytes.HasPrefix(out, []byte("x")) || end > len(msg) || end <= at {
-			t.Fatalf("%x at %d: %x, end %d", msg, at, out, end)
-		}
+
+		require.True(t, Name(out[1:]).Valid())
+		require.True(t, bytes.HasPrefix(out, []byte("x")))
+		require.LessOrEqual(t, end, len(msg))
+		require.Greater(t, end, at)
 	})
 }

@@ -3,46 +3,93 @@ package record
 import (
 	"context"
 	"errors"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestEdit(t *testing.T) {
 	lost := errors.New("lost")
 	conflict := Result{Status: Refused, Cause: CauseSetting}
-	for _, tt := range []struct {
-		rule     string
-		results  []Result // for successive proposals; the last one repeats
-		propose  error
-		plan     error
-		proposed int
-		want     Status
-		err      string // substring
+	tests := []struct {
+		rule          string
+		results       []Result // for successive proposals; the last one repeats
+		proposeErr    error
+		planErr       error
+		wantProposals int
+		want          Status
+		wantErr       string
 	}{
-		{"success is not retried", []Result{{Status: OK}}, nil, nil, 1, OK, ""},
-		{"UNCHANGED is not an error", []Result{{Status: Unchanged}}, nil, nil, 1, Unchanged, ""},
-		{"two conflicts", []Result{conflict, conflict, {Status: OK}}, nil, nil, 3, OK, ""},
-		{"endless conflicts", []Result{conflict}, nil, nil, MaxAttempts, 0, "cannot change things: too many concurrent changes"},
-		{"refused by a rule", []Result{{Status: Refused, Cause: CauseRule, Reason: "a rule"}}, nil, nil, 1, Refused, "a rule"},
-		{"proposing fails", []Result{{}}, lost, nil, 1, 0, "lost"},
-		{"planning fails", []Result{{}}, nil, lost, 0, 0, "lost"},
-	} {
+		{
+			rule:          "success is not retried",
+			results:       []Result{{Status: OK}},
+			proposeErr:    nil,
+			planErr:       nil,
+			wantProposals: 1,
+			want:          OK,
+		},
+		{
+			rule:          "UNCHANGED is not an error",
+			results:       []Result{{Status: Unchanged}},
+			proposeErr:    nil,
+			planErr:       nil,
+			wantProposals: 1,
+			want:          Unchanged,
+		},
+		{
+			rule:          "two conflicts",
+			results:       []Result{conflict, conflict, {Status: OK}},
+			proposeErr:    nil,
+			planErr:       nil,
+			wantProposals: 3,
+			want:          OK,
+		},
+		{
+			rule:          "endless conflicts",
+			results:       []Result{conflict},
+			proposeErr:    nil,
+			planErr:       nil,
+			wantProposals: MaxAttempts,
+			want:          0,
+			wantErr:       "cannot change things: too many concurrent changes",
+		},
+		{
+			rule:          "refused by a rule",
+			results:       []Result{{Status: Refused, Cause: CauseRule, Reason: "a rule"}},
+			proposeErr:    nil,
+			planErr:       nil,
+			wantProposals: 1,
+			want:          Refused,
+			wantErr:       "a rule",
+		},
+		{rule: "proposing fails", results: []Result{{}}, proposeErr: lost, planErr: nil, wantProposals: 1, want: 0, wantErr: "lost"},
+		{rule: "planning fails", results: []Result{{}}, proposeErr: nil, planErr: lost, wantProposals: 0, want: 0, wantErr: "lost"},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			proposed := 0
-			planned := 0
-			res, err := Edit(t.Context(), "things", func(context.Context, []Change) ([]Result, error) {
+			var proposed, planned int
+			propose := func(context.Context, []Change) ([]Result, error) {
 				proposed++
-				if tt.propose != nil {
-					return nil, tt.propose
+				if tt.proposeErr != nil {
+					return nil, tt.proposeErr
 				}
 				return tt.results[min(proposed, len(tt.results))-1:][:1], nil
-			}, nil, func() (Change, error) {
+			}
+			plan := func() (Change, error) {
 				planned++
-				return Change{}, tt.plan
-			})
-			if proposed != tt.proposed || planned != max(1, tt.proposed) || res.Status != tt.want ||
-				(err != nil) != (tt.err != "") || (err != nil && !strings.Contains(err.Error(), tt.err)) {
-				t.Errorf("planned %d times, proposed %d, %v, %v", planned, proposed, res.Status, err)
+				return Change{}, tt.planErr
+			}
+
+			res, err := Edit(t.Context(), "things", propose, nil, plan)
+
+			assert.Equal(t, tt.wantProposals, proposed)
+			assert.Equal(t, max(1, tt.wantProposals), planned)
+			assert.Equal(t, tt.want, res.Status)
+			if tt.wantErr == "" {
+				assert.NoError(t, err)
+			} else {
+				assert.ErrorContains(t, err, tt.wantErr)
 			}
 		})
 	}
@@ -52,29 +99,32 @@ func TestEdit(t *testing.T) {
 func TestEditCatchesUp(t *testing.T) {
 	notFound := errors.New("not found")
 	propose := func(context.Context, []Change) ([]Result, error) { return []Result{{Status: OK}}, nil }
-	for _, tt := range []struct {
-		rule    string
-		behind  bool
-		waits   int
-		refused bool
+	tests := []struct {
+		rule         string
+		failedPlans  int
+		wantCatchUps int
+		wantErr      error
 	}{
-		{"exists after catching up", true, 1, false},
-		{"does not exist", false, 1, true},
-	} {
-		waits := 0
-		res, err := Edit(t.Context(), "things", propose, func(context.Context) { waits++ }, func() (Change, error) {
-			if tt.behind && waits > 0 {
+		{rule: "exists at once", failedPlans: 0, wantCatchUps: 0, wantErr: nil},
+		{rule: "exists after catching up", failedPlans: 1, wantCatchUps: 1, wantErr: nil},
+		{rule: "does not exist", failedPlans: 2, wantCatchUps: 1, wantErr: notFound},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			catchUps := 0
+			plan := func() (Change, error) {
+				if catchUps < tt.failedPlans {
+					return Change{}, notFound
+				}
 				return Change{}, nil
 			}
-			return Change{}, notFound
+
+			res, err := Edit(t.Context(), "things", propose, func(context.Context) { catchUps++ }, plan)
+
+			assert.ErrorIs(t, err, tt.wantErr)
+			assert.Equal(t, tt.wantErr == nil, res.Status == OK)
+			assert.Equal(t, tt.wantCatchUps, catchUps)
 		})
-		if waits != tt.waits || errors.Is(err, notFound) != tt.refused || (res.Status == OK) == tt.refused {
-			t.Errorf("%s: waited %d times, %v, %v", tt.rule, waits, res.Status, err)
-		}
-	}
-	_, err := Edit(t.Context(), "things", propose, func(context.Context) { t.Error("caught up without an error") },
-		func() (Change, error) { return Change{}, nil })
-	if err != nil {
-		t.Error(err)
 	}
 }

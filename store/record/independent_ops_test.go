@@ -1,15 +1,17 @@
 package record
 
 import (
-	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestResultForOp(t *testing.T) {
-	org := ZoneSerial{MustName("example.org"), 5}
-	com := ZoneSerial{MustName("sub.example.org"), 7}
-	res := Result{Status: OK, Index: 9, Zones: []ZoneSerial{com, org}, Reason: "odd"}
+	parent := ZoneSerial{Zone: MustName("example.org"), Serial: 5}
+	child := ZoneSerial{Zone: MustName("sub.example.org"), Serial: 7}
+	res := Result{Status: OK, Index: 9, Zones: []ZoneSerial{child, parent}, Reason: "odd"}
 	outcomes := []OpOutcome{
 		{Status: OK},
 		{Status: Unchanged},
@@ -21,34 +23,44 @@ func TestResultForOp(t *testing.T) {
 	for i, e := range outcomes {
 		res.AddOutcome(i, e)
 	}
-	if len(res.Each) != 3 || res.Each[0].Count != 2 {
-		t.Errorf("outcomes: %+v", res.Each)
-	}
-	b, _ := res.AppendBinary(nil)
-	if got, err := DecodeResult(b); err != nil || !reflect.DeepEqual(got, res) {
-		t.Errorf("got %+v, %v", got, err)
-	}
-	op := func(owner string, typ Type) *Op { return &Op{Kind: OpAdd, Owner: MustName(owner), Type: typ} }
-	for i, want := range []Result{
-		{Status: OK, Index: 9, Zones: []ZoneSerial{org}, Reason: "odd"},
-		{Status: Unchanged, Index: 9, Zones: []ZoneSerial{com}},
-		{Status: Unchanged, Index: 9, Zones: []ZoneSerial{org}},
-		{Status: OK, Index: 9, Zones: []ZoneSerial{com}, Reason: "odd"},
-		{Status: Refused, Cause: CauseRule, Index: 9, Reason: "no"},
-		{Status: OK, Index: 9, Zones: []ZoneSerial{org}, Reason: "well"},
-	} {
-		target := []*Op{
-			op("www.example.org", TypeA), op("www.sub.example.org", TypeA), op("sub.example.org", TypeDS),
-			op("sub.example.org", TypeA), op("x", TypeA), op("Example.org", TypeNS),
-		}[i]
-		if got := res.ForOp(i, target); !reflect.DeepEqual(got, want) {
-			t.Errorf("op %d: got %+v, want %+v", i, got, want)
+
+	t.Run("equal outcomes are merged, and plain successes omitted", func(t *testing.T) {
+		require.Len(t, res.Each, 3)
+		assert.Equal(t, 2, res.Each[0].Count)
+	})
+
+	t.Run("the outcomes survive encoding", func(t *testing.T) {
+		b, _ := res.AppendBinary(nil)
+		got, err := DecodeResult(b)
+		require.NoError(t, err)
+		assert.Equal(t, res, got)
+	})
+
+	t.Run("each op gets its own result", func(t *testing.T) {
+		op := func(owner string, typ Type) *Op { return &Op{Kind: OpAdd, Owner: MustName(owner), Type: typ} }
+		tests := []struct {
+			op   *Op
+			want Result
+		}{
+			{op: op("www.example.org", TypeA), want: Result{Status: OK, Index: 9, Zones: []ZoneSerial{parent}, Reason: "odd"}},
+			{op: op("www.sub.example.org", TypeA), want: Result{Status: Unchanged, Index: 9, Zones: []ZoneSerial{child}}},
+			{op: op("sub.example.org", TypeDS), want: Result{Status: Unchanged, Index: 9, Zones: []ZoneSerial{parent}}},
+			{op: op("sub.example.org", TypeA), want: Result{Status: OK, Index: 9, Zones: []ZoneSerial{child}, Reason: "odd"}},
+			{op: op("x", TypeA), want: Result{Status: Refused, Cause: CauseRule, Index: 9, Reason: "no"}},
+			{op: op("Example.org", TypeNS), want: Result{Status: OK, Index: 9, Zones: []ZoneSerial{parent}, Reason: "well"}},
 		}
-	}
+
+		for i, tt := range tests {
+			assert.Equal(t, tt.want, res.ForOp(i, tt.op), "op %d", i)
+		}
+	})
+}
+
+func TestRefusalOfAChangeAppliesToEachOp(t *testing.T) {
 	refused := Result{Status: Refused, Cause: CauseSigning, Reason: "not yet"}
-	if got := refused.ForOp(3, op("x", TypeA)); !reflect.DeepEqual(got, refused) {
-		t.Errorf("got %+v for a refused change", got)
-	}
+	op := AddOp("", MustName("x"), TypeA, 0)
+
+	assert.Equal(t, refused, refused.ForOp(3, &op))
 }
 
 // The size of a result stays within MaxResultSize and Slots.
@@ -59,22 +71,20 @@ func TestResultSizeIsBounded(t *testing.T) {
 		c.Ops = append(c.Ops, Op{Kind: OpRemoveName, Owner: Root})
 		res.AddOutcome(i, OpOutcome{Status: Refused, Cause: CauseRule, Reason: strings.Repeat(string(rune('a'+i%2)), MaxReason)})
 	}
+
 	encoded, err := c.AppendBinary(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	b, _ := res.AppendBinary(nil)
-	if limit := MaxResultSize(encoded); len(b) > limit || limit > 2*len(b) {
-		t.Errorf("%d bytes, want at most %d", len(b), limit)
-	}
-	if n := int(res.Slots()); n < MaxEach || n > MaxEach*11/10 {
-		t.Errorf("%d refusals with the longest reasons use %d slots", MaxEach, n)
-	}
-	if n := Outcomes(encoded); n != MaxEach {
-		t.Errorf("%d outcomes of %d ops", n, MaxEach)
-	}
+	limit := MaxResultSize(encoded)
+	assert.LessOrEqual(t, len(b), limit)
+	assert.LessOrEqual(t, limit, 2*len(b))
+
+	slots := int(res.Slots())
+	assert.GreaterOrEqual(t, slots, MaxEach)
+	assert.LessOrEqual(t, slots, MaxEach*11/10)
+	assert.Equal(t, MaxEach, Outcomes(encoded))
+
 	plain, _ := (&Change{By: "x", Ops: c.Ops}).AppendBinary(nil)
-	if limit, n := MaxResultSize(plain), Outcomes(plain); limit > 6000 || n != 1 {
-		t.Errorf("a plain change has a result of up to %d bytes and %d outcomes", limit, n)
-	}
+	assert.LessOrEqual(t, MaxResultSize(plain), 6000)
+	assert.Equal(t, 1, Outcomes(plain))
 }

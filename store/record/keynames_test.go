@@ -1,8 +1,10 @@
 package record
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
 
@@ -11,13 +13,9 @@ func TestKeyNames(t *testing.T) {
 	label := rapid.OneOf(
 		rapid.SampledFrom([]string{"a", "ab", "b", "\x00", "\x01", "a\x01", "org"}),
 		rapid.Custom(func(t *rapid.T) string { return string(make([]byte, rapid.IntRange(1, MaxLabel).Draw(t, "long"))) }),
-		rapid.Custom(func(t *rapid.T) string {
-			b := make([]byte, rapid.IntRange(50, MaxLabel).Draw(t, "length"))
-			for i := range b {
-				b[i] = 'x'
-			}
-			return string(b)
-		}))
+		rapid.Custom(func(t *rapid.T) string { return strings.Repeat("x", rapid.IntRange(50, MaxLabel).Draw(t, "length")) }),
+	)
+
 	rapid.Check(t, func(t *rapid.T) {
 		var names KeyNames
 		for range rapid.IntRange(1, 30).Draw(t, "names") {
@@ -28,12 +26,13 @@ func TestKeyNames(t *testing.T) {
 				}
 			}
 			wire = append(wire, 0)
-			if got, err := names.Name(Name(wire).Key()); err != nil || string(got) != string(wire) {
-				t.Fatalf("%x became %x, %v", wire, got, err)
-			}
+
+			got, err := names.Name(Name(wire).Key())
+			require.NoError(t, err)
+			require.Equal(t, string(wire), string(got))
 		}
-		if got, err := names.Name([]byte("a")); err == nil {
-			t.Fatalf("a truncated key became %x", got)
-		}
+
+		_, err := names.Name([]byte("a"))
+		require.Error(t, err, "a key without its final zero byte")
 	})
 }

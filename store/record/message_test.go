@@ -3,26 +3,28 @@ package record
 import (
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestMessageParts(t *testing.T) {
-	for _, tt := range []struct{ detail, advice, withoutCommands string }{
-		{"", "", ""},
-		{"no zone", "", "no zone"},
-		{"no zone", "create it", "no zone; create it"},
-		{"no zone", "create it: eider zone create a.; or wait", "no zone"},
-		{"no zone", "it was deleted; `eider changes` shows when", "no zone; it was deleted"},
-		{"guarded", "add a record, or use --force", "guarded; add a record"},
-		{"create it: eider zone create a.", "", "create it"},
-		{"only users may use --force", "", "only users may use --force"},
-	} {
+	tests := []struct{ detail, advice, withoutCommands string }{
+		{detail: "", advice: "", withoutCommands: ""},
+		{detail: "no zone", advice: "", withoutCommands: "no zone"},
+		{detail: "no zone", advice: "create it", withoutCommands: "no zone; create it"},
+		{detail: "no zone", advice: "create it: eider zone create a.; or wait", withoutCommands: "no zone"},
+		{detail: "no zone", advice: "it was deleted; `eider changes` shows when", withoutCommands: "no zone; it was deleted"},
+		{detail: "guarded", advice: "add a record, or use --force", withoutCommands: "guarded; add a record"},
+		{detail: "create it: eider zone create a.", advice: "", withoutCommands: "create it"},
+		{detail: "only users may use --force", advice: "", withoutCommands: "only users may use --force"},
+	}
+
+	for _, tt := range tests {
 		text := strings.TrimSuffix(tt.detail+"; "+tt.advice, "; ")
-		if got := ParseMessage(text); got != (Message{tt.detail, tt.advice}) {
-			t.Errorf("%q has the parts %q", text, got)
-		}
-		if got := WithoutCommands(text); got != tt.withoutCommands {
-			t.Errorf("%q without commands is %q, want %q", text, got, tt.withoutCommands)
-		}
+		t.Run(text, func(t *testing.T) {
+			assert.Equal(t, Message{Detail: tt.detail, Advice: tt.advice}, ParseMessage(text))
+			assert.Equal(t, tt.withoutCommands, WithoutCommands(text))
+		})
 	}
 }
 
@@ -32,10 +34,11 @@ func TestRefusalsHaveCommandsOnlyInTheirAdvice(t *testing.T) {
 		if r.cause == CauseNone {
 			continue
 		}
+
 		shown := WithoutCommands(r.text)
-		if !strings.HasPrefix(shown, ParseMessage(r.text).Detail) || strings.Contains(shown, "eider ") {
-			t.Errorf("%q is shown as %q", r.text, shown)
-		}
+
+		assert.True(t, strings.HasPrefix(shown, ParseMessage(r.text).Detail), "%q", r.text)
+		assert.NotContains(t, shown, "eider ", "%q", r.text)
 	}
 }
 
@@ -43,8 +46,6 @@ func TestRefusalsHaveCommandsOnlyInTheirAdvice(t *testing.T) {
 func TestOnlyTheOwnerOfARecordIsRecognizedAsOwner(t *testing.T) {
 	for number := ReasonNumber(1); int(number) < len(reasons); number++ {
 		res := Result{Status: Refused, Cause: number.Cause(), Reason: reasons[number].text}
-		if got, want := res.IsRefusedByOwner(), number == ReasonOtherOwner; got != want {
-			t.Errorf("IsRefusedByOwner of %q: got %v, want %v", res.Reason, got, want)
-		}
+		assert.Equal(t, number == ReasonOtherOwner, res.IsRefusedByOwner(), res.Reason)
 	}
 }

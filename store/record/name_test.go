@@ -3,102 +3,133 @@ package record
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// The longest label, and the longest name without its final dot.
+var (
+	label63 = strings.Repeat("a", 63)
+	name253 = strings.Repeat("abcdefg.", 31) + "abcde"
 )
 
 func TestParseName(t *testing.T) {
-	label63 := strings.Repeat("a", 63)
-	name253 := strings.Repeat("abcdefg.", 31) + "abcde"
-	for _, tt := range []struct{ rule, in, want string }{
-		{"absolute", "www.example.org.", "www.example.org."},
-		{"without the final dot a name is absolute too", "www.example.org", "www.example.org."},
-		{"the root", ".", "."},
-		{"case is kept", "WwW.Example.ORG", "WwW.Example.ORG."},
-		{"RFC 1035 5.1: \\X", `a\.b.c`, `a\.b.c.`},
-		{"RFC 1035 5.1: \\DDD", `a\000\255.c`, `a\000\255.c.`},
-		{"RFC 1035 5.1: \\DDD of a letter is the letter", `\097.c`, `a.c.`},
-		{"RFC 1035 5.1: \\X of a letter is the letter", `\x.c`, `x.c.`},
-		{"RFC 4343 2.1: special characters are escaped", `\@\$\;\(\)\"\\.c`, `\@\$\;\(\)\"\\.c.`},
-		{"a label of 63 octets", label63 + ".c", label63 + ".c."},
-		{"a name of 255 octets", name253, name253 + "."},
-		{"RFC 4592 2.1.1: a wildcard is a name", "*.example.org", "*.example.org."},
-		{"an underscore and a leading hyphen are legal (RFC 2181 11)", "_dmarc.-x", "_dmarc.-x."},
-	} {
-		n, err := ParseName(tt.in)
-		if err != nil || n.String() != tt.want || !n.Valid() {
-			t.Errorf("%s: got %v, %v", tt.rule, n, err)
-		}
+	tests := []struct{ rule, in, want string }{
+		{rule: "absolute", in: "www.example.org.", want: "www.example.org."},
+		{rule: "without the final dot a name is absolute too", in: "www.example.org", want: "www.example.org."},
+		{rule: "the root", in: ".", want: "."},
+		{rule: "case is kept", in: "WwW.Example.ORG", want: "WwW.Example.ORG."},
+		{rule: "RFC 1035 5.1: \\X", in: `a\.b.c`, want: `a\.b.c.`},
+		{rule: "RFC 1035 5.1: \\DDD", in: `a\000\255.c`, want: `a\000\255.c.`},
+		{rule: "RFC 1035 5.1: \\DDD of a letter is the letter", in: `\097.c`, want: `a.c.`},
+		{rule: "RFC 1035 5.1: \\X of a letter is the letter", in: `\x.c`, want: `x.c.`},
+		{rule: "RFC 4343 2.1: special characters are escaped", in: `\@\$\;\(\)\"\\.c`, want: `\@\$\;\(\)\"\\.c.`},
+		{rule: "a label of 63 octets", in: label63 + ".c", want: label63 + ".c."},
+		{rule: "a name of 255 octets", in: name253, want: name253 + "."},
+		{rule: "RFC 4592 2.1.1: a wildcard is a name", in: "*.example.org", want: "*.example.org."},
+		{rule: "an underscore and a leading hyphen are legal (RFC 2181 11)", in: "_dmarc.-x", want: "_dmarc.-x."},
 	}
-	for _, tt := range []struct{ rule, in string }{
-		{"empty", ""},
-		{"an empty label in the middle", "a..b"},
-		{"an empty label first", ".a"},
-		{"two final dots", "a.."},
-		{"a label of 64 octets", label63 + "a.c"},
-		{"a name of 256 octets", name253 + "a"},
-		{"a truncated escape", `a\`},
-		{"two digits", `a\12`},
-		{"over 255", `a\256`},
-		{"a letter among the digits", `a\1x3`},
-	} {
-		if n, err := ParseName(tt.in); !errors.Is(err, ErrName) {
-			t.Errorf("%s: got %v, %v", tt.rule, n, err)
-		}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			n, err := ParseName(tt.in)
+
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, n.String())
+			assert.True(t, n.Valid())
+		})
+	}
+}
+
+func TestInvalidNamesAreRefused(t *testing.T) {
+	tests := []struct{ rule, in string }{
+		{rule: "empty", in: ""},
+		{rule: "an empty label in the middle", in: "a..b"},
+		{rule: "an empty label first", in: ".a"},
+		{rule: "two final dots", in: "a.."},
+		{rule: "a label of 64 octets", in: label63 + "a.c"},
+		{rule: "a name of 256 octets", in: name253 + "a"},
+		{rule: "a truncated escape", in: `a\`},
+		{rule: "two digits", in: `a\12`},
+		{rule: "over 255", in: `a\256`},
+		{rule: "a letter among the digits", in: `a\1x3`},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			_, err := ParseName(tt.in)
+
+			assert.ErrorIs(t, err, ErrName)
+		})
 	}
 }
 
 func TestNameFromWire(t *testing.T) {
-	for _, tt := range []struct {
-		rule string
-		in   string
-		n    int // bytes; 0: refused
+	tests := []struct {
+		rule       string
+		in         string
+		wantLength int // in bytes; 0: refused
 	}{
-		{"trailing data", "\x01a\x00\x05", 3},
-		{"the root", "\x00", 1},
-		{"truncated", "\x03ab", 0},
-		{"no root label", "\x01a", 0},
-		{"nothing", "", 0},
-		{"RFC 1035 4.1.4: a pointer is refused", "\x01a\xc0\x00", 0},
-		{"RFC 6891 5: an extended label is refused", "\x41a\x00", 0},
-		{"255 octets", strings.Repeat("\x01a", 127) + "\x00", 255},
-		{"257 octets", strings.Repeat("\x01a", 128) + "\x00", 0},
-	} {
-		name, n, err := NameFromWire([]byte(tt.in))
-		if n != tt.n || (err == nil) != (tt.n > 0) || len(name) != n {
-			t.Errorf("%s: got %q, %d, %v", tt.rule, string(name), n, err)
-		}
+		{rule: "trailing data", in: "\x01a\x00\x05", wantLength: 3},
+		{rule: "the root", in: "\x00", wantLength: 1},
+		{rule: "truncated", in: "\x03ab", wantLength: 0},
+		{rule: "no root label", in: "\x01a", wantLength: 0},
+		{rule: "nothing", in: "", wantLength: 0},
+		{rule: "RFC 1035 4.1.4: a pointer is refused", in: "\x01a\xc0\x00", wantLength: 0},
+		{rule: "RFC 6891 5: an extended label is refused", in: "\x41a\x00", wantLength: 0},
+		{rule: "255 octets", in: strings.Repeat("\x01a", 127) + "\x00", wantLength: 255},
+		{rule: "257 octets", in: strings.Repeat("\x01a", 128) + "\x00", wantLength: 0},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			name, n, err := NameFromWire([]byte(tt.in))
+
+			assert.Equal(t, tt.wantLength, n)
+			assert.Equal(t, tt.wantLength > 0, err == nil)
+			assert.Len(t, name, n)
+		})
 	}
 }
 
-func TestNameRelations(t *testing.T) {
+func TestNamesAreEqualRegardlessOfCase(t *testing.T) {
 	n := MustName("a.B.example.org")
-	for _, tt := range []struct {
-		rule string
-		got  bool
-		want bool
-	}{
-		{"RFC 4343: equal without regard to case", n.Equal(MustName("A.b.EXAMPLE.org")), true},
-		{"a different name", n.Equal(MustName("b.b.example.org")), false},
-		{"in its apex", n.In(MustName("Example.org")), true},
-		{"in itself", n.In(n), true},
-		{"in the root", n.In(Root), true},
-		{"not in a suffix that splits a label", MustName("xexample.org").In(MustName("example.org")), false},
-		{"not in a descendant", MustName("example.org").In(n), false},
-		{"a wildcard", MustName("*.a").Wildcard(), true},
-		{"not a wildcard: star within a label", MustName("*a.a").Wildcard(), false},
-		{"not a wildcard: star in a later label", MustName("a.*.a").Wildcard(), false},
-		{"the zero Name is not valid", Name("").Valid(), false},
-	} {
-		if tt.got != tt.want {
-			t.Errorf("%s: got %v", tt.rule, tt.got)
-		}
-	}
-	if n.Labels() != 4 || Root.Labels() != 0 || n.Parent() != MustName("B.example.org") || Root.Parent() != Root {
-		t.Error("labels or parents are wrong")
-	}
+
+	assert.True(t, n.Equal(MustName("A.b.EXAMPLE.org")), "RFC 4343")
+	assert.False(t, n.Equal(MustName("b.b.example.org")))
+}
+
+func TestNameIsInItselfAndItsAncestors(t *testing.T) {
+	n := MustName("a.B.example.org")
+
+	assert.True(t, n.In(n))
+	assert.True(t, n.In(MustName("Example.org")))
+	assert.True(t, n.In(Root))
+	assert.False(t, MustName("xexample.org").In(MustName("example.org")), "a suffix that splits a label")
+	assert.False(t, MustName("example.org").In(n), "a descendant")
+}
+
+func TestWildcardHasAStarAsItsFirstLabel(t *testing.T) {
+	assert.True(t, MustName("*.a").Wildcard())
+	assert.False(t, MustName("*a.a").Wildcard())
+	assert.False(t, MustName("a.*.a").Wildcard())
+}
+
+func TestZeroNameIsInvalid(t *testing.T) {
+	assert.False(t, Name("").Valid())
+}
+
+func TestLabelsAndParent(t *testing.T) {
+	n := MustName("a.B.example.org")
+
+	assert.Equal(t, 4, n.Labels())
+	assert.Zero(t, Root.Labels())
+	assert.Equal(t, MustName("B.example.org"), n.Parent())
+	assert.Equal(t, Root, Root.Parent())
 }
 
 // RFC 4034 6.1, with its example, in canonical order.
@@ -107,57 +138,61 @@ func TestKeyOrderIsCanonical(t *testing.T) {
 		".", "example.", "a.example.", "yljkjljk.a.example.", "Z.a.example.", "zABC.a.EXAMPLE.", "z.example.",
 		`\001.z.example.`, "*.z.example.", `\200.z.example.`, "examplf.",
 	}
+
 	for i := range order {
 		for j := range order {
 			a := MustName(order[i]).Key()
 			b := MustName(order[j]).Key()
-			if got := bytes.Compare(a, b); got != cmp.Compare(i, j) {
-				t.Errorf("%s and %s: compare %d", order[i], order[j], got)
-			}
+			assert.Equal(t, cmp.Compare(i, j), bytes.Compare(a, b), "%s and %s", order[i], order[j])
 		}
 	}
 }
 
-func TestKeys(t *testing.T) {
+func TestKeyHasReversedLabelsInLowerCase(t *testing.T) {
 	key := MustName("A.example.org").Key()
-	if string(key) != "org\x00example\x00a\x00" {
-		t.Errorf("key %q", key)
-	}
-	got := ParentKey(key)
-	if string(got) != "org\x00example\x00" || len(ParentKey(MustName("org").Key())) != 0 || len(ParentKey(nil)) != 0 {
-		t.Errorf("parent %q", got)
-	}
-	if KeyLabels(key) != 3 || KeyLabels(nil) != 0 {
-		t.Error("labels are counted wrongly")
-	}
+
+	assert.Equal(t, "org\x00example\x00a\x00", string(key))
+	assert.Equal(t, 3, KeyLabels(key))
+	assert.Zero(t, KeyLabels(nil))
+}
+
+func TestParentKey(t *testing.T) {
+	assert.Equal(t, "org\x00example\x00", string(ParentKey(MustName("a.example.org").Key())))
+	assert.Empty(t, ParentKey(MustName("org").Key()))
+	assert.Empty(t, ParentKey(nil))
+}
+
+func TestKeyEscapesItsSeparator(t *testing.T) {
 	escaped := MustName(`\000\001\002.x`).Key()
-	if string(escaped) != "x\x00\x01\x01\x01\x02\x02\x00" || KeyLabels(escaped) != 2 {
-		t.Errorf("escaped key %q", escaped)
-	}
+	assert.Equal(t, "x\x00\x01\x01\x01\x02\x02\x00", string(escaped))
+	assert.Equal(t, 2, KeyLabels(escaped))
+
 	longest := Name(strings.Repeat("\x01\x00", 127) + "\x00")
-	if n := len(longest.Key()); n > MaxKey {
-		t.Errorf("the longest key has %d bytes, MaxKey is %d", n, MaxKey)
-	}
+	assert.LessOrEqual(t, len(longest.Key()), MaxKey)
+}
+
+func TestInvalidKeysAreRefused(t *testing.T) {
 	for _, bad := range []string{
 		"a", "\x00", "a\x00\x00", "\x01", "\x01\x00", "\x01\x03\x00", strings.Repeat("a", 64) + "\x00", strings.Repeat("a\x00", 128),
 	} {
-		if n, err := NameFromKey([]byte(bad)); err == nil {
-			t.Errorf("key %q: got %v", bad, n)
-		}
+		_, err := NameFromKey([]byte(bad))
+		assert.Error(t, err, "key %q", bad)
 	}
-	// The RRsets of a name sort after the name and before all its descendants.
-	own := AppendTypeKey(slices.Clone(key), 65535)
-	if below := MustName(`\000.a.example.org`).Key(); bytes.Compare(own, below) >= 0 || bytes.Compare(key, own) >= 0 {
-		t.Error("the key of an RRset is out of order")
-	}
+}
+
+func TestRRsetsSortBetweenTheirNameAndItsDescendants(t *testing.T) {
+	key := MustName("A.example.org").Key()
+	lastRRset := AppendTypeKey(slices.Clone(key), 65535)
+	firstDescendant := MustName(`\000.a.example.org`).Key()
+
+	assert.Less(t, string(key), string(lastRRset))
+	assert.Less(t, string(lastRRset), string(firstDescendant))
 }
 
 func TestAppendKeyDoesNotAllocate(t *testing.T) {
 	n := MustName("www.example.org")
 	buf := make([]byte, 0, MaxKey)
-	if allocs := testing.AllocsPerRun(100, func() { buf = n.AppendKey(buf[:0]) }); allocs != 0 {
-		t.Errorf("%v allocations", allocs)
-	}
+	assert.Zero(t, testing.AllocsPerRun(100, func() { buf = n.AppendKey(buf[:0]) }))
 }
 
 // Names survive a round trip through presentation format and keys, and keys sort in canonical
@@ -168,30 +203,29 @@ func FuzzName(f *testing.F) {
 	f.Fuzz(func(t *testing.T, a, b string) {
 		n, err := ParseName(a)
 		if err != nil {
-			if !errors.Is(err, ErrName) {
-				t.Fatalf("error is not ErrName: %v", err)
-			}
+			require.ErrorIs(t, err, ErrName)
 			return
 		}
-		if again, err := ParseName(n.String()); err != nil || again != n {
-			t.Fatalf("%q is %q, which reads as %q, %v", a, n.String(), string(again), err)
-		}
-		if wire, l, err := NameFromWire([]byte(n)); err != nil || wire != n || l != len(n) {
-			t.Fatalf("wire form %q: %v", string(n), err)
-		}
-		if back, err := NameFromKey(n.Key()); err != nil || back != n.Lower() {
-			t.Fatalf("key %q leads to %q, %v", n.Key(), string(back), err)
-		}
+
+		again, err := ParseName(n.String())
+		require.NoError(t, err)
+		require.Equal(t, n, again)
+
+		wire, l, err := NameFromWire([]byte(n))
+		require.NoError(t, err)
+		require.Equal(t, n, wire)
+		require.Len(t, n, l)
+
+		back, err := NameFromKey(n.Key())
+		require.NoError(t, err)
+		require.Equal(t, n.Lower(), back)
+
 		m, err := ParseName(b)
 		if err != nil {
 			return
 		}
-		if got, want := bytes.Compare(n.Key(), m.Key()), compareNames(n, m); got != want {
-			t.Fatalf("%v and %v: keys compare %d, names %d", n, m, got, want)
-		}
-		if got := bytes.HasPrefix(n.Key(), m.Key()); got != n.In(m) {
-			t.Fatalf("%v in %v: %v, but prefix: %v", n, m, n.In(m), got)
-		}
+		require.Equal(t, compareNames(n, m), bytes.Compare(n.Key(), m.Key()))
+		require.Equal(t, n.In(m), bytes.HasPrefix(n.Key(), m.Key()))
 	})
 }
 
@@ -216,11 +250,10 @@ func FuzzKey(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if !n.Valid() {
-			t.Fatalf("key %q gives %q, an invalid name", key, string(n))
-		}
-		if again := n.Key(); n == n.Lower() && !bytes.Equal(again, key) {
-			t.Fatalf("key %q gives %v, whose key is %q", key, n, again)
+		require.True(t, n.Valid(), "key %q", key)
+
+		if n == n.Lower() {
+			require.Equal(t, string(key), string(n.Key()))
 		}
 	})
 }

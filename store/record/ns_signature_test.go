@@ -5,6 +5,9 @@ import (
 	"encoding/binary"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func signatureFor(t Type) []byte {
@@ -19,48 +22,46 @@ func TestNoProposedOpBeginsWithSignatureCoveringNS(t *testing.T) {
 	op := func(kind OpKind, flags uint8, data ...[]byte) Op {
 		return Op{Kind: kind, Flags: flags, Zone: owner, Owner: owner, Type: TypeRRSIG, TTL: 60, Data: data}
 	}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule string
 		op   Op
 		want string // kinds of the proposed ops; empty: unchanged
 	}{
-		{"added", op(OpAdd, 0, ns), "ADD REMOVE"},
-		{"added in front of another", op(OpAdd, OpPulled, ns, soa), "ADD REMOVE"},
-		{"set", op(OpReplaceRRset, 0, ns), "REPLACE REMOVE"},
-		{"removed", op(OpRemove, 0, ns), "REMOVE"},
-		{"removed by the primary", op(OpRemove, OpPulled, ns), "ADD REMOVE"},
-		{"after another", op(OpAdd, 0, soa, ns), ""},
-		{"by the signer", op(OpAdd, OpSigner, ns), ""},
-		{"all signatures of a name", op(OpRemoveRRset, 0), ""},
-		{"records of NS", Op{Kind: OpAdd, Owner: owner, Type: TypeNS, Data: [][]byte{[]byte(owner)}}, ""},
-	} {
-		last := Op{Kind: OpRemoveName, Owner: owner}
-		c := Change{Ops: []Op{{Kind: OpTouch, Owner: owner}, tt.op, last}}
-		encoded, err := c.AppendProposal(nil)
-		if err != nil {
-			t.Fatalf("%s: AppendProposal: %v", tt.rule, err)
-		}
-		plain, err := c.AppendBinary(nil)
-		if err != nil {
-			t.Fatalf("%s: AppendBinary: %v", tt.rule, err)
-		}
-		if (tt.want == "") != bytes.Equal(encoded, plain) {
-			t.Errorf("%s: changed: %t", tt.rule, !bytes.Equal(encoded, plain))
-		}
-		p, err := DecodeChange(encoded)
-		if err != nil {
-			t.Fatalf("%s: DecodeChange: %v", tt.rule, err)
-		}
-		var kinds []string
-		for _, o := range p.Ops[1 : len(p.Ops)-1] {
-			kinds = append(kinds, o.Kind.String())
-			if o.beginsWithNSSignature() {
-				t.Errorf("%s: %v begins with a signature that covers NS", tt.rule, o.Kind)
+		{rule: "added", op: op(OpAdd, 0, ns), want: "ADD REMOVE"},
+		{rule: "added in front of another", op: op(OpAdd, OpPulled, ns, soa), want: "ADD REMOVE"},
+		{rule: "set", op: op(OpReplaceRRset, 0, ns), want: "REPLACE REMOVE"},
+		{rule: "removed", op: op(OpRemove, 0, ns), want: "REMOVE"},
+		{rule: "removed by the primary", op: op(OpRemove, OpPulled, ns), want: "ADD REMOVE"},
+		{rule: "after another", op: op(OpAdd, 0, soa, ns), want: ""},
+		{rule: "by the signer", op: op(OpAdd, OpSigner, ns), want: ""},
+		{rule: "all signatures of a name", op: op(OpRemoveRRset, 0), want: ""},
+		{rule: "records of NS", op: Op{Kind: OpAdd, Owner: owner, Type: TypeNS, Data: [][]byte{[]byte(owner)}}, want: ""},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			last := Op{Kind: OpRemoveName, Owner: owner}
+			c := Change{Ops: []Op{{Kind: OpTouch, Owner: owner}, tt.op, last}}
+
+			encoded, err := c.AppendProposal(nil)
+			require.NoError(t, err)
+			plain, err := c.AppendBinary(nil)
+			require.NoError(t, err)
+			assert.Equal(t, tt.want == "", bytes.Equal(encoded, plain), "whether the proposal is unchanged")
+
+			proposed, err := DecodeChange(encoded)
+			require.NoError(t, err)
+
+			var kinds []string
+			for _, o := range proposed.Ops[1 : len(proposed.Ops)-1] {
+				kinds = append(kinds, o.Kind.String())
+				assert.False(t, o.beginsWithNSSignature(), "%v begins with a signature that covers NS", o.Kind)
 			}
-		}
-		if got := strings.Join(kinds, " "); tt.want != "" && got != tt.want {
-			t.Errorf("%s: proposed as %s, want %s", tt.rule, got, tt.want)
-		}
+			if tt.want != "" {
+				assert.Equal(t, tt.want, strings.Join(kinds, " "))
+			}
+		})
 	}
 }
 
@@ -73,13 +74,11 @@ func TestFitsMatchesAppendProposal(t *testing.T) {
 		c.Ops = append(c.Ops, Op{Kind: OpAdd, Owner: MustName("example.org"), Type: TypeTXT, Data: [][]byte{make([]byte, n)}})
 		rest = MaxChange - c.Size() - 20
 	}
+
+	// The change shrinks byte by byte across the limit.
 	for ; c.Size() > MaxChange-200; c.Ops[1].Data[0] = c.Ops[1].Data[0][1:] {
 		_, err := c.AppendProposal(nil)
-		if fits := c.Fits(); (fits == nil) != (err == nil) {
-			t.Fatalf("%d bytes: Fits says %v, AppendProposal %v", c.Size(), fits, err)
-		}
+		require.Equal(t, err == nil, c.Fits() == nil, "at %d bytes", c.Size())
 	}
-	if err := c.Fits(); err != nil {
-		t.Errorf("%d bytes: %v", c.Size(), err)
-	}
+	assert.NoError(t, c.Fits())
 }

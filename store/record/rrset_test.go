@@ -2,44 +2,47 @@ package record
 
 import (
 	"bytes"
-	"errors"
-	"reflect"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestSetRoundTrip(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule string
 		set  RRset
 	}{
-		{"lower case owner", RRset{Owner: MustName("www.example.org"), Type: TypeA, TTL: 300, Data: [][]byte{{1, 2, 3, 4}, {2, 2, 3, 4}}}},
-		{"the owner's case is kept", RRset{Owner: MustName("WWW.Example.org"), Type: TypeA, TTL: MaxTTL, Data: [][]byte{{1, 2, 3, 4}}}},
 		{
-			"records and signatures",
-			RRset{Owner: MustName("x"), Type: TypeTXT, Data: [][]byte{{1, 'a'}}, Sigs: [][]byte{{0, 16}, {0, 16, 1}}},
+			rule: "lower case owner",
+			set:  RRset{Owner: MustName("www.example.org"), Type: TypeA, TTL: 300, Data: [][]byte{{1, 2, 3, 4}, {2, 2, 3, 4}}},
 		},
-		{"only signatures", RRset{Owner: MustName("x"), Type: TypeTXT, TTL: 1, Sigs: [][]byte{{0, 16}}}},
-		{"empty rdata (RFC 3597 5)", RRset{Owner: Root, Type: 65400, TTL: 1, Data: [][]byte{{}}}},
-	} {
+		{
+			rule: "the owner's case is kept",
+			set:  RRset{Owner: MustName("WWW.Example.org"), Type: TypeA, TTL: MaxTTL, Data: [][]byte{{1, 2, 3, 4}}},
+		},
+		{
+			rule: "records and signatures",
+			set:  RRset{Owner: MustName("x"), Type: TypeTXT, Data: [][]byte{{1, 'a'}}, Sigs: [][]byte{{0, 16}, {0, 16, 1}}},
+		},
+		{rule: "only signatures", set: RRset{Owner: MustName("x"), Type: TypeTXT, TTL: 1, Sigs: [][]byte{{0, 16}}}},
+		{rule: "empty rdata (RFC 3597 5)", set: RRset{Owner: Root, Type: 65400, TTL: 1, Data: [][]byte{{}}}},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			set := tt.set.Append(nil)
-			if err := set.Check(); err != nil {
-				t.Fatal(err)
-			}
-			if got := set.RRset(tt.set.Owner.Lower(), tt.set.Type); !reflect.DeepEqual(got, tt.set) {
-				t.Errorf("got %+v, want %+v", got, tt.set)
-			}
-			if set.TTL() != tt.set.TTL || set.Count() != len(tt.set.Data) || set.SigCount() != len(tt.set.Sigs) {
-				t.Error("header fields are wrong")
-			}
+
+			require.NoError(t, set.Check())
+			assert.Equal(t, tt.set, set.RRset(tt.set.Owner.Lower(), tt.set.Type))
+			assert.Equal(t, tt.set.TTL, set.TTL())
+			assert.Equal(t, len(tt.set.Data), set.Count())
+			assert.Equal(t, len(tt.set.Sigs), set.SigCount())
+
 			for n := range len(set) {
-				if err := set[:n].Check(); !errors.Is(err, ErrSet) {
-					t.Errorf("truncated to %d bytes: %v", n, err)
-				}
+				assert.ErrorIs(t, set[:n].Check(), ErrSet, "truncated to %d bytes", n)
 			}
-			if err := Set(append(bytes.Clone(set), 0)).Check(); !errors.Is(err, ErrSet) {
-				t.Errorf("trailing byte: %v", err)
-			}
+			assert.ErrorIs(t, Set(append(bytes.Clone(set), 0)).Check(), ErrSet, "trailing byte")
 		})
 	}
 }
@@ -48,25 +51,27 @@ func TestSetIsCanonical(t *testing.T) {
 	// RFC 4034 6.3: sorted and without duplicates. The caller's slice is not modified.
 	data := [][]byte{{2}, {1}, {2}, {1, 0}}
 	s := RRset{Owner: MustName("x"), Data: data}
+
 	set := s.Append(nil)
+
 	want := (&RRset{Owner: MustName("x"), Data: [][]byte{{1}, {1, 0}, {2}}}).Append(nil)
-	if !bytes.Equal(set, want) {
-		t.Errorf("got %x, want %x", set, want)
-	}
-	if !reflect.DeepEqual(data, [][]byte{{2}, {1}, {2}, {1, 0}}) {
-		t.Errorf("the caller's records were modified: %v", data)
-	}
+	assert.Equal(t, want, set)
+	assert.Equal(t, [][]byte{{2}, {1}, {2}, {1, 0}}, data, "the caller's records were modified")
+}
+
+func TestSetLeavesSortedDuplicatesOfTheCaller(t *testing.T) {
 	duplicates := [][]byte{{1}, {1}, {2}}
+
 	(&RRset{Owner: MustName("x"), Data: duplicates}).Append(nil)
-	if !reflect.DeepEqual(duplicates, [][]byte{{1}, {1}, {2}}) {
-		t.Errorf("the caller's records were modified: %v", duplicates)
-	}
+
+	assert.Equal(t, [][]byte{{1}, {1}, {2}}, duplicates, "the caller's records were modified")
 }
 
 func TestSetIterationDoesNotAllocate(t *testing.T) {
 	set := (&RRset{Owner: MustName("X.org"), Data: [][]byte{{1}, {2}}, Sigs: [][]byte{{3}}}).Append(nil)
 	n := 0
-	if allocs := testing.AllocsPerRun(100, func() {
+
+	allocs := testing.AllocsPerRun(100, func() {
 		for it := set.Data(); it.Next(); {
 			n += len(it.RData())
 		}
@@ -74,9 +79,9 @@ func TestSetIterationDoesNotAllocate(t *testing.T) {
 			n += len(it.RData())
 		}
 		n += len(set.First())
-	}); allocs != 0 {
-		t.Errorf("%v allocations", allocs)
-	}
+	})
+
+	assert.Zero(t, allocs)
 }
 
 func FuzzSet(f *testing.F) {
@@ -86,58 +91,65 @@ func FuzzSet(f *testing.F) {
 		if set.Check() != nil {
 			return
 		}
+
 		s := set.RRset(Root, TypeA) // must not panic after Check
-		if len(s.Data) != set.Count() || len(s.Sigs) != set.SigCount() {
-			t.Fatalf("%d and %d records, counts %d and %d", len(s.Data), len(s.Sigs), set.Count(), set.SigCount())
-		}
-		if err := s.Append(nil).Check(); err != nil {
-			t.Fatal(err)
-		}
+		require.Len(t, s.Data, set.Count())
+		require.Len(t, s.Sigs, set.SigCount())
+		require.NoError(t, s.Append(nil).Check())
 	})
 }
 
 func TestCanonicalRData(t *testing.T) {
 	lower := string(MustName("a.b"))
 	upper := string(MustName("A.b"))
-	for _, tt := range []struct {
+	tests := []struct {
 		rule     string
-		t        Type
+		typ      Type
 		in, want string // want empty: refused
 	}{
-		{"RFC 4034 6.2: NS folds", TypeNS, upper, lower},
-		{"RFC 4034 6.2: MX folds after the preference", TypeMX, "\x00\x41" + upper, "\x00\x41" + lower},
+		{rule: "RFC 4034 6.2: NS folds", typ: TypeNS, in: upper, want: lower},
+		{rule: "RFC 4034 6.2: MX folds after the preference", typ: TypeMX, in: "\x00\x41" + upper, want: "\x00\x41" + lower},
 		{
-			"RFC 4034 6.2: SOA folds both names and leaves the numbers", TypeSOA,
-			upper + upper + "ABCDEFGHIJKLMNOPQRST", lower + lower + "ABCDEFGHIJKLMNOPQRST",
+			rule: "RFC 4034 6.2: SOA folds both names and leaves the numbers",
+			typ:  TypeSOA,
+			in:   upper + upper + "ABCDEFGHIJKLMNOPQRST",
+			want: lower + lower + "ABCDEFGHIJKLMNOPQRST",
 		},
-		{"SRV folds after three numbers", TypeSRV, "ABCDEF" + upper, "ABCDEF" + lower},
-		{"NAPTR folds after three strings", TypeNAPTR, "ABCD\x01S\x00\x02XY" + upper, "ABCD\x01S\x00\x02XY" + lower},
-		{"RRSIG folds the signer", TypeRRSIG, "ABCDEFGHIJKLMNOPQR" + upper + "SIG", "ABCDEFGHIJKLMNOPQR" + lower + "SIG"},
-		{"RFC 6840 5.1: NSEC does not fold", TypeNSEC, upper + "\x00\x01\x40", upper + "\x00\x01\x40"},
-		{"RFC 9460: SVCB does not fold", TypeSVCB, "\x00\x01" + upper, "\x00\x01" + upper},
-		{"TXT is unchanged", TypeTXT, "\x01A", "\x01A"},
-		{"RFC 3597: an unknown type is opaque", 65400, upper, upper},
-		{"A takes four octets", TypeA, "abc", ""},
-		{"AAAA takes sixteen", TypeAAAA, "abcd", ""},
-		{"NS without a name", TypeNS, "", ""},
-		{"a truncated name", TypeNS, "\x03ab", ""},
-		{"bytes after the name", TypeNS, lower + "x", ""},
-		{"a truncated SOA", TypeSOA, lower + lower + "ABC", ""},
-		{"NAPTR with a truncated string", TypeNAPTR, "ABCD\x09S", ""},
-		{"a compression pointer", TypeNS, "\xc0\x0c", ""},
-		{"over 65535 octets", 65400, string(make([]byte, MaxRData+1)), ""},
-	} {
-		got := []byte(tt.in)
-		err := CanonicalRData(tt.t, got)
-		if tt.want == "" {
-			if !errors.Is(err, ErrRData) {
-				t.Errorf("%s: accepted, %v", tt.rule, err)
+		{rule: "SRV folds after three numbers", typ: TypeSRV, in: "ABCDEF" + upper, want: "ABCDEF" + lower},
+		{rule: "NAPTR folds after three strings", typ: TypeNAPTR, in: "ABCD\x01S\x00\x02XY" + upper, want: "ABCD\x01S\x00\x02XY" + lower},
+		{
+			rule: "RRSIG folds the signer",
+			typ:  TypeRRSIG,
+			in:   "ABCDEFGHIJKLMNOPQR" + upper + "SIG",
+			want: "ABCDEFGHIJKLMNOPQR" + lower + "SIG",
+		},
+		{rule: "RFC 6840 5.1: NSEC does not fold", typ: TypeNSEC, in: upper + "\x00\x01\x40", want: upper + "\x00\x01\x40"},
+		{rule: "RFC 9460: SVCB does not fold", typ: TypeSVCB, in: "\x00\x01" + upper, want: "\x00\x01" + upper},
+		{rule: "TXT is unchanged", typ: TypeTXT, in: "\x01A", want: "\x01A"},
+		{rule: "RFC 3597: an unknown type is opaque", typ: 65400, in: upper, want: upper},
+		{rule: "A takes four octets", typ: TypeA, in: "abc", want: ""},
+		{rule: "AAAA takes sixteen", typ: TypeAAAA, in: "abcd", want: ""},
+		{rule: "NS without a name", typ: TypeNS, want: ""},
+		{rule: "a truncated name", typ: TypeNS, in: "\x03ab", want: ""},
+		{rule: "bytes after the name", typ: TypeNS, in: lower + "x", want: ""},
+		{rule: "a truncated SOA", typ: TypeSOA, in: lower + lower + "ABC", want: ""},
+		{rule: "NAPTR with a truncated string", typ: TypeNAPTR, in: "ABCD\x09S", want: ""},
+		{rule: "a compression pointer", typ: TypeNS, in: "\xc0\x0c", want: ""},
+		{rule: "over 65535 octets", typ: 65400, in: string(make([]byte, MaxRData+1)), want: ""},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			got := []byte(tt.in)
+			err := CanonicalRData(tt.typ, got)
+
+			if tt.want == "" {
+				assert.ErrorIs(t, err, ErrRData)
+				return
 			}
-			continue
-		}
-		if err != nil || string(got) != tt.want {
-			t.Errorf("%s: got %q, %v", tt.rule, got, err)
-		}
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, string(got))
+		})
 	}
 }
 
@@ -150,87 +162,100 @@ func FuzzCanonicalRData(f *testing.F) {
 		if CanonicalRData(Type(typ), once) != nil {
 			return
 		}
+
 		twice := bytes.Clone(once)
-		if err := CanonicalRData(Type(typ), twice); err != nil || !bytes.Equal(once, twice) || len(once) != len(data) {
-			t.Fatalf("%x, then %x, %v", once, twice, err)
-		}
+		require.NoError(t, CanonicalRData(Type(typ), twice))
+		require.Equal(t, once, twice)
+		require.Len(t, once, len(data))
+
 		if off := TargetOffset(Type(typ)); off >= 0 {
-			if _, _, err := NameFromWire(once[off:]); err != nil {
-				t.Fatalf("no name at offset %d of %x", off, once)
-			}
+			_, _, err := NameFromWire(once[off:])
+			require.NoError(t, err)
 		}
+
 		off, count := CompressibleNames(Type(typ))
 		for rest := once[off:]; count > 0; count-- {
 			_, n, err := NameFromWire(rest)
-			if err != nil {
-				t.Fatalf("no name to compress in %x", once)
-			}
+			require.NoError(t, err)
 			rest = rest[n:]
 		}
 	})
 }
 
 func TestSerialLess(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule string
 		a, b uint32
 		want bool
 	}{
-		{"RFC 1982 3.2: counting up", 1, 2, true},
-		{"RFC 1982 3.2: equal is not less", 2, 2, false},
-		{"RFC 1982 3.2: wraparound", 0xffffffff, 1, true},
-		{"RFC 1982 3.2: just less than half the range", 0, 1<<31 - 1, true},
-		{"RFC 1982 3.2: more than half the range is earlier", 0, 1<<31 + 1, false},
-		{"RFC 1982 3.2: exactly half is undefined, here not less", 0, 1 << 31, false},
-	} {
-		if got := SerialLess(tt.a, tt.b); got != tt.want {
-			t.Errorf("%s: SerialLess(%d, %d) = %v, want %v", tt.rule, tt.a, tt.b, got, tt.want)
-		}
+		{rule: "RFC 1982 3.2: counting up", a: 1, b: 2, want: true},
+		{rule: "RFC 1982 3.2: equal is not less", a: 2, b: 2, want: false},
+		{rule: "RFC 1982 3.2: wraparound", a: 0xffffffff, b: 1, want: true},
+		{rule: "RFC 1982 3.2: just less than half the range", a: 0, b: 1<<31 - 1, want: true},
+		{rule: "RFC 1982 3.2: more than half the range is earlier", a: 0, b: 1<<31 + 1, want: false},
+		{rule: "RFC 1982 3.2: exactly half is undefined, here not less", a: 0, b: 1 << 31, want: false},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			assert.Equal(t, tt.want, SerialLess(tt.a, tt.b))
+		})
 	}
 }
 
 func TestSOA(t *testing.T) {
 	rdata := append([]byte("\x01a\x00\x01b\x00"), 0, 0, 0, 1, 0, 0, 0, 2, 0, 0, 0, 3, 0, 0, 0, 4, 0, 0, 0, 5)
-	soa, ok := ParseSOA(rdata)
-	if !ok || soa != (SOA{1, 2, 3, 4, 5}) {
-		t.Errorf("got %+v, %v", soa, ok)
-	}
-	other := WithSerial(rdata, 99)
-	if soa, _ := ParseSOA(other); soa.Serial != 99 || rdata[9] != 1 {
-		t.Error("WithSerial is wrong, or modified its input")
-	}
-	if _, ok := ParseSOA(rdata[6:]); ok {
-		t.Error("an SOA without names was read")
-	}
+
+	t.Run("the numbers are parsed", func(t *testing.T) {
+		soa, ok := ParseSOA(rdata)
+		require.True(t, ok)
+		assert.Equal(t, SOA{Serial: 1, Refresh: 2, Retry: 3, Expire: 4, Minimum: 5}, soa)
+	})
+
+	t.Run("WithSerial returns a copy", func(t *testing.T) {
+		soa, _ := ParseSOA(WithSerial(rdata, 99))
+		assert.EqualValues(t, 99, soa.Serial)
+		assert.EqualValues(t, 1, rdata[9], "the serial of the original")
+	})
+
+	t.Run("the names are required", func(t *testing.T) {
+		_, ok := ParseSOA(rdata[6:])
+		assert.False(t, ok)
+	})
 }
 
 func TestTypes(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule string
-		t    Type
+		typ  Type
 		meta bool
 	}{
-		{"RFC 6895 3.1: 0 is reserved", 0, true},
-		{"OPT", TypeOPT, true},
-		{"TSIG", TypeTSIG, true},
-		{"ANY", TypeANY, true},
-		{"128 is a meta-type", 128, true},
-		{"65535 is reserved", 65535, true},
-		{"A", TypeA, false},
-		{"127 is data", 127, false},
-		{"256 is data (URI)", 256, false},
-		{"private use is data", 65280, false},
-	} {
-		if tt.t.Meta() != tt.meta {
-			t.Errorf("%s: Meta %v", tt.rule, tt.t.Meta())
-		}
-		if back, ok := ParseType(tt.t.String()); !ok || back != tt.t {
-			t.Errorf("%s: %q reads as %v", tt.rule, tt.t.String(), back)
-		}
+		{rule: "RFC 6895 3.1: 0 is reserved", typ: 0, meta: true},
+		{rule: "OPT", typ: TypeOPT, meta: true},
+		{rule: "TSIG", typ: TypeTSIG, meta: true},
+		{rule: "ANY", typ: TypeANY, meta: true},
+		{rule: "128 is a meta-type", typ: 128, meta: true},
+		{rule: "65535 is reserved", typ: 65535, meta: true},
+		{rule: "A", typ: TypeA, meta: false},
+		{rule: "127 is data", typ: 127, meta: false},
+		{rule: "256 is data (URI)", typ: 256, meta: false},
+		{rule: "private use is data", typ: 65280, meta: false},
 	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			assert.Equal(t, tt.meta, tt.typ.Meta())
+
+			back, ok := ParseType(tt.typ.String())
+			require.True(t, ok)
+			assert.Equal(t, tt.typ, back)
+		})
+	}
+}
+
+func TestInvalidTypesAreRefused(t *testing.T) {
 	for _, bad := range []string{"", "TYPE", "TYPE65536", "TYPE-1", "NOPE"} {
-		if got, ok := ParseType(bad); ok {
-			t.Errorf("%q reads as %v", bad, got)
-		}
+		_, ok := ParseType(bad)
+		assert.False(t, ok, "%q", bad)
 	}
 }

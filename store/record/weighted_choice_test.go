@@ -1,10 +1,11 @@
 package record
 
 import (
-	"fmt"
 	"math"
 	"net/netip"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 // chosenAddress returns the address that a client gets from a pool with weights.
@@ -38,19 +39,20 @@ func TestSharesAreProportionalToWeights(t *testing.T) {
 		{"192.0.2.1": 5, "192.0.2.2": 30, "192.0.2.3": 15, "192.0.2.4": 50},
 	} {
 		sum := 0
-		got := map[string]int{}
 		for _, w := range weights {
 			sum += w
 		}
+
+		got := map[string]int{}
 		for _, from := range all {
 			got[chosenAddress(from, weights)]++
 		}
+
 		for a, w := range weights {
 			part := float64(w) / float64(sum)
-			want, tolerance := part*float64(len(all)), 4*math.Sqrt(part*(1-part)*float64(len(all)))
-			if math.Abs(float64(got[a])-want) > tolerance {
-				t.Errorf("%v: %s has %d of %d clients, want %.0f ± %.0f", weights, a, got[a], len(all), want, tolerance)
-			}
+			want := part * float64(len(all))
+			tolerance := 4 * math.Sqrt(part*(1-part)*float64(len(all)))
+			assert.InDelta(t, want, got[a], tolerance, "%v: %s", weights, a)
 		}
 	}
 }
@@ -58,69 +60,77 @@ func TestSharesAreProportionalToWeights(t *testing.T) {
 // A change of one address only moves clients from or to that address.
 func TestOnlyAffectedClientsMove(t *testing.T) {
 	before := map[string]int{"192.0.2.1": 5, "192.0.2.2": 30, "192.0.2.3": 15}
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, changed string // only clients of this address may move
 		after         map[string]int
 	}{
-		{"an address fails", "192.0.2.2", map[string]int{"192.0.2.1": 5, "192.0.2.3": 15}},
-		{"an address is added", "192.0.2.4", map[string]int{"192.0.2.1": 5, "192.0.2.2": 30, "192.0.2.3": 15, "192.0.2.4": 9}},
-		{"a weight increases", "192.0.2.1", map[string]int{"192.0.2.1": 50, "192.0.2.2": 30, "192.0.2.3": 15}},
-		{"a weight decreases", "192.0.2.2", map[string]int{"192.0.2.1": 5, "192.0.2.2": 3, "192.0.2.3": 15}},
-		{"all weights are scaled", "", map[string]int{"192.0.2.1": 50, "192.0.2.2": 300, "192.0.2.3": 150}},
-	} {
-		moved := 0
-		for _, from := range clients(20_000) {
-			prev := chosenAddress(from, before)
-			next := chosenAddress(from, tt.after)
-			if prev == next {
-				continue
+		{rule: "an address fails", changed: "192.0.2.2", after: map[string]int{"192.0.2.1": 5, "192.0.2.3": 15}},
+		{
+			rule:    "an address is added",
+			changed: "192.0.2.4",
+			after:   map[string]int{"192.0.2.1": 5, "192.0.2.2": 30, "192.0.2.3": 15, "192.0.2.4": 9},
+		},
+		{rule: "a weight increases", changed: "192.0.2.1", after: map[string]int{"192.0.2.1": 50, "192.0.2.2": 30, "192.0.2.3": 15}},
+		{rule: "a weight decreases", changed: "192.0.2.2", after: map[string]int{"192.0.2.1": 5, "192.0.2.2": 3, "192.0.2.3": 15}},
+		{rule: "all weights are scaled", changed: "", after: map[string]int{"192.0.2.1": 50, "192.0.2.2": 300, "192.0.2.3": 150}},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			moved := 0
+			for _, from := range clients(20_000) {
+				prev := chosenAddress(from, before)
+				next := chosenAddress(from, tt.after)
+				if prev == next {
+					continue
+				}
+				moved++
+				assert.Contains(t, []string{prev, next}, tt.changed, "client %v has moved", from)
 			}
-			moved++
-			if prev != tt.changed && next != tt.changed {
-				t.Errorf("%s: %v moved from %s to %s", tt.rule, from, prev, next)
-			}
-		}
-		if (moved == 0) != (tt.changed == "") {
-			t.Errorf("%s: %d clients moved", tt.rule, moved)
-		}
+
+			assert.Equal(t, tt.changed == "", moved == 0, "%d clients have moved", moved)
+		})
 	}
 }
 
 // IPv4-mapped addresses equal their IPv4 address, and all addresses of an IPv6 /64 are one client.
 func TestClientOf(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		a, b string
 		same bool
 	}{
-		{"192.0.2.1", "::ffff:192.0.2.1", true},
-		{"192.0.2.1", "192.0.2.2", false},
-		{"2001:db8::1", "2001:db8::ffff:1", true},
-		{"2001:db8::1", "2001:db8:0:1::1", false},
-	} {
-		if same := ClientOf(netip.MustParseAddr(tt.a)) == ClientOf(netip.MustParseAddr(tt.b)); same != tt.same {
-			t.Errorf("%s and %s are one client: %v, want %v", tt.a, tt.b, same, tt.same)
-		}
+		{a: "192.0.2.1", b: "::ffff:192.0.2.1", same: true},
+		{a: "192.0.2.1", b: "192.0.2.2", same: false},
+		{a: "2001:db8::1", b: "2001:db8::ffff:1", same: true},
+		{a: "2001:db8::1", b: "2001:db8:0:1::1", same: false},
+	}
+
+	for _, tt := range tests {
+		assert.Equal(t, tt.same, ClientOf(netip.MustParseAddr(tt.a)) == ClientOf(netip.MustParseAddr(tt.b)), "%s and %s are one client",
+			tt.a, tt.b)
 	}
 }
 
 // Scores determine responses, so they must be equal in all releases.
 func TestScoresAreStable(t *testing.T) {
-	got := ""
-	for _, from := range []string{"192.0.2.1", "198.51.100.200", "2001:db8:1:2::3"} {
-		c := ClientOf(netip.MustParseAddr(from))
-		got += fmt.Sprint(c.Lot(SeedOf(netip.MustParseAddr("192.0.2.10")), 9), " ",
-			c.Lot(SeedOf(netip.MustParseAddr("2001:db8::1")), 1), "\n")
+	tests := map[string]struct{ ipv4, ipv6 uint64 }{
+		"192.0.2.1":       {ipv4: 164357427167232, ipv6: 12805454014971904},
+		"198.51.100.200":  {ipv4: 604721317179847, ipv6: 5589549344358400},
+		"2001:db8:1:2::3": {ipv4: 192457994141696, ipv6: 12834632078721024},
 	}
-	if want := "164357427167232 12805454014971904\n604721317179847 5589549344358400\n192457994141696 12834632078721024\n"; got != want {
-		t.Errorf("got\n%swant\n%s", got, want)
+
+	for from, want := range tests {
+		c := ClientOf(netip.MustParseAddr(from))
+
+		assert.Equal(t, want.ipv4, c.Lot(SeedOf(netip.MustParseAddr("192.0.2.10")), 9), from)
+		assert.Equal(t, want.ipv6, c.Lot(SeedOf(netip.MustParseAddr("2001:db8::1")), 1), from)
 	}
 }
 
 func TestMinusLog2(t *testing.T) {
 	for _, x := range []uint64{1, 3, 1 << 20, 1<<40 + 12345, 1 << 63, 3 << 62, math.MaxUint64 - 1<<40, math.MaxUint64} {
 		want := -math.Log2(float64(x) / (1 << 64))
-		if got := float64(minusLog2(x)) / (1 << logBits); math.Abs(got-want) > 5e-6 {
-			t.Errorf("-log2(%d / 2^64) = %v, want %v", x, got, want)
-		}
+		got := float64(minusLog2(x)) / (1 << logBits)
+		assert.InDelta(t, want, got, 5e-6, "-log2(%d)", x)
 	}
 }
