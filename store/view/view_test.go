@@ -1,11 +1,13 @@
 package view_test
 
 import (
-	"bytes"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -28,43 +30,54 @@ z       NSEC  @ A
 2vptu5timamqttgl4luu9kg21e0aor3s NSEC3 1 0 0 - 0p9mhaveqvm6t7vbl5lop2u3t2rp3tom A
 `
 
+// memoryView returns the current view of s. It is closed when the test ends.
+func memoryView(t *testing.T, s *storetest.Store) *store.View {
+	t.Helper()
+	v := s.View()
+	t.Cleanup(v.Close)
+	require.True(t, v.Resident())
+	return v
+}
+
+// fileView returns a view of the state of s that reads from a file, as right after a start.
+func fileView(t *testing.T, s *storetest.Store) *store.View {
+	t.Helper()
+	require.NoError(t, s.Fold(store.LogPosition{}))
+	copied := filepath.Join(t.TempDir(), "copy.db")
+	snapshotTo(t, s.Store, copied)
+
+	cold, err := store.Open(copied, store.Options{})
+	require.NoError(t, err)
+	t.Cleanup(func() { cold.Close() })
+
+	v := cold.View()
+	t.Cleanup(v.Close)
+	require.False(t, v.Resident())
+	return v
+}
+
 // bothViews returns the same state from memory and from the file.
 func bothViews(t *testing.T, zones ...string) (resident, file *store.View) {
 	s := storetest.New(t)
 	s.LoadText(zones...)
 	s.Must(storetest.Add(t, "orphan.signed.test "+signature)...)
-	if err := s.Fold(store.LogPosition{}); err != nil {
-		t.Fatal(err)
-	}
-	copied := filepath.Join(t.TempDir(), "copy.db")
-	snapshotTo(t, s.Store, copied)
-	cold, err := store.Open(copied, store.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { cold.Close() })
-	resident = s.View()
-	file = cold.View()
-	t.Cleanup(resident.Close)
-	t.Cleanup(file.Close)
-	if !resident.Resident() || file.Resident() {
-		t.Fatal("the views do not read from memory and from the file")
-	}
-	return resident, file
+	return memoryView(t, s), fileView(t, s)
 }
 
 func TestFileViewAnswersLikeTree(t *testing.T) {
 	resident, file := bothViews(t, exampleZone, childZone, signedZone)
-	if resident.Index() != file.Index() || resident.Digest() != file.Digest() {
-		t.Fatal("the views show different states")
-	}
-	if a, b := slices.Collect(resident.Zones()), slices.Collect(file.Zones()); !slices.Equal(a, b) || len(a) != 3 {
-		t.Fatalf("zones %v and %v", a, b)
-	}
+	require.Equal(t, resident.Index(), file.Index())
+	require.Equal(t, resident.Digest(), file.Digest())
+
+	zones := slices.Collect(resident.Zones())
+	require.Len(t, zones, 3)
+	require.Equal(t, zones, slices.Collect(file.Zones()))
+
 	apexes := map[uint32]int{} // the length of their keys
 	for z := range resident.Zones() {
 		apexes[z.ID] = len(z.Apex.Key())
 	}
+
 	names := []string{
 		".", "org.", "example.org.", "example.", "www.example.org.", "a.www.example.org.", "ent.example.org.", "c.ent.example.org.",
 		"kid.example.org.", "x.kid.example.org.", "wwwexample.org.", "zzz.", "aaa.", "signed.test.",
@@ -72,115 +85,129 @@ func TestFileViewAnswersLikeTree(t *testing.T) {
 		"ent.signed.test.", "*.ent.signed.test.", "z.signed.test.", "zz.signed.test.", "under.z.signed.test.",
 		"orphan.signed.test.", "test.",
 	}
+
 	for _, text := range names {
-		key := name(text).Key()
-		refA, okA := resident.Zone(key)
-		refB, okB := file.Zone(key)
-		if refA.ID != refB.ID || refA.KeyLen != refB.KeyLen || okA != okB {
-			t.Errorf("Zone %s: %v %v and %v %v", text, refA, okA, refB, okB)
-		}
-		for id := uint32(0); id < 6; id++ {
-			setsA, existsA := resident.Node(id, key, nil)
-			setsB, existsB := file.Node(id, key, nil)
-			// Names above an apex do not belong to the zone.
-			if fmt.Sprint(setsA, existsA) != fmt.Sprint(setsB, existsB) && len(key) >= apexes[id] {
-				t.Errorf("Node %d %s: %v %v and %v %v", id, text, setsA, existsA, setsB, existsB)
-			}
-			for _, typ := range []record.Type{record.TypeA, record.TypeSOA, record.TypeNS, record.TypeNSEC, record.TypeNSEC3} {
-				if a, b := resident.Get(id, key, typ), file.Get(id, key, typ); !bytes.Equal(a, b) || (a == nil) != (b == nil) {
-					t.Errorf("Get %d %s %v: %x and %x", id, text, typ, a, b)
+		t.Run(text, func(t *testing.T) {
+			key := name(text).Key()
+			wantRef, wantOK := resident.Zone(key)
+			gotRef, gotOK := file.Zone(key)
+			assert.Equal(t, wantOK, gotOK)
+			assert.Equal(t, wantRef.ID, gotRef.ID)
+			assert.Equal(t, wantRef.KeyLen, gotRef.KeyLen)
+
+			for id := uint32(0); id < 6; id++ {
+				wantSets, wantExists := resident.Node(id, key, nil)
+				gotSets, gotExists := file.Node(id, key, nil)
+				if len(key) >= apexes[id] { // names above an apex do not belong to the zone
+					assert.Equal(t, wantExists, gotExists, "content %d", id)
+					assert.Equal(t, wantSets, gotSets, "content %d", id)
+				}
+
+				for _, typ := range []record.Type{record.TypeA, record.TypeSOA, record.TypeNS, record.TypeNSEC, record.TypeNSEC3} {
+					assert.Equal(t, resident.Get(id, key, typ), file.Get(id, key, typ), "%v in content %d", typ, id)
+				}
+
+				for _, typ := range []record.Type{record.TypeNSEC, record.TypeNSEC3} {
+					wantOwner, want := resident.Before(id, key, typ, []byte("x"))
+					gotOwner, got := file.Before(id, key, typ, []byte("x"))
+					assert.Equal(t, wantOwner, gotOwner, "%v in content %d", typ, id)
+					assert.Equal(t, want, got, "%v in content %d", typ, id)
 				}
 			}
-			for _, typ := range []record.Type{record.TypeNSEC, record.TypeNSEC3} {
-				ownerA, a := resident.Before(id, key, typ, []byte("x"))
-				ownerB, b := file.Before(id, key, typ, []byte("x"))
-				if !bytes.Equal(ownerA, ownerB) || !bytes.Equal(a, b) {
-					t.Errorf("Before %d %s %v: %q %x and %q %x", id, text, typ, ownerA, a, ownerB, b)
+
+			for _, from := range []record.Name{"", name(text)} {
+				for z := range resident.Zones() {
+					want := slices.Collect(resident.RRsets(z.ID, from))
+					got := slices.Collect(file.RRsets(z.ID, from))
+					assert.Equal(t, want, got, "RRsets of %v from %q", z.Apex, from)
 				}
 			}
-		}
-		for _, from := range []record.Name{"", name(text)} {
-			for z := range resident.Zones() {
-				a, b := slices.Collect(resident.RRsets(z.ID, from)), slices.Collect(file.RRsets(z.ID, from))
-				if fmt.Sprint(a) != fmt.Sprint(b) {
-					t.Errorf("RRsets of %v from %q: %d and %d", z.Apex, from, len(a), len(b))
-				}
-			}
-		}
+		})
 	}
 }
 
 func TestZoneIsTheDeepestAbove(t *testing.T) {
 	v := storetest.NewView(t, exampleZone, childZone, signedZone)
-	for _, tt := range []struct{ qname, apex string }{
-		{"www.example.org.", "example.org."},
-		{"example.org.", "example.org."},
-		{"x.kid.example.org.", "kid.example.org."},
-		{"kid.example.org.", "kid.example.org."},
-		{"kie.example.org.", "example.org."},
-		{"a.b.c.d.e.f.signed.test.", "signed.test."},
-		{"org.", ""},
-		{".", ""},
-		{"example.com.", ""},
-		{"wwwexample.org.", ""},
-		{"zzz.test.", ""},
-		{"\\000.test.", ""},
-	} {
-		key := name(tt.qname).Key()
-		ref, ok := v.Zone(key)
-		if !ok {
-			if tt.apex != "" {
-				t.Errorf("%s: no zone, want %s", tt.qname, tt.apex)
+	tests := []struct{ qname, apex string }{
+		{qname: "www.example.org.", apex: "example.org."},
+		{qname: "example.org.", apex: "example.org."},
+		{qname: "x.kid.example.org.", apex: "kid.example.org."},
+		{qname: "kid.example.org.", apex: "kid.example.org."},
+		{qname: "kie.example.org.", apex: "example.org."},
+		{qname: "a.b.c.d.e.f.signed.test.", apex: "signed.test."},
+		{qname: "org.", apex: ""},
+		{qname: ".", apex: ""},
+		{qname: "example.com.", apex: ""},
+		{qname: "wwwexample.org.", apex: ""},
+		{qname: "zzz.test.", apex: ""},
+		{qname: "\\000.test.", apex: ""},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.qname, func(t *testing.T) {
+			key := name(tt.qname).Key()
+
+			ref, ok := v.Zone(key)
+
+			require.Equal(t, tt.apex != "", ok)
+			if ok {
+				apex, _ := record.NameFromKey(key[:ref.KeyLen])
+				z, _ := v.FindZone(apex)
+				assert.Equal(t, tt.apex, apex.String())
+				assert.Equal(t, z.ID, ref.ID)
 			}
-			continue
-		}
-		apex, _ := record.NameFromKey(key[:ref.KeyLen])
-		z, _ := v.FindZone(apex)
-		if apex.String() != tt.apex || z.ID != ref.ID {
-			t.Errorf("%s: got %v id %d, want %s", tt.qname, apex, ref.ID, tt.apex)
-		}
+		})
 	}
 }
 
 func TestRootZoneHoldsTheRest(t *testing.T) {
 	v := storetest.NewView(t, exampleZone, ". 60 SOA a. b. 1 1 1 1 1\n. 60 NS a.\n")
-	for _, tt := range []struct {
+	tests := []struct {
 		qname  string
 		keyLen int
-	}{{"www.example.org.", len("org.example.")}, {"example.com.", 0}, {".", 0}, {"org.", 0}, {"zz.", 0}} {
-		if ref, ok := v.Zone(name(tt.qname).Key()); !ok || ref.KeyLen != tt.keyLen {
-			t.Errorf("%s: got %v %v, want a key of %d octets", tt.qname, ref, ok, tt.keyLen)
-		}
+	}{
+		{qname: "www.example.org.", keyLen: len("org.example.")},
+		{qname: "example.com.", keyLen: 0},
+		{qname: ".", keyLen: 0},
+		{qname: "org.", keyLen: 0},
+		{qname: "zz.", keyLen: 0},
+	}
+
+	for _, tt := range tests {
+		ref, ok := v.Zone(name(tt.qname).Key())
+		require.True(t, ok, tt.qname)
+		assert.Equal(t, tt.keyLen, ref.KeyLen, tt.qname)
 	}
 }
 
 func TestNodeExistence(t *testing.T) {
 	v := storetest.NewView(t, exampleZone, signedZone)
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, qname string
 		types       int
 		exists      bool
 	}{
-		{"a name with data", "www.example.org.", 2, true},
-		{"RFC 4592 2.2.2: an empty non-terminal exists", "ent.example.org.", 0, true},
-		{"RFC 4592 2.2.2: so does one further down", "b.c.ent.example.org.", 0, true},
-		{"a missing name", "nix.example.org.", 0, false},
-		{"a name with the same first characters", "ww.example.org.", 0, false},
-		{"a name that continues another", "wwww.example.org.", 0, false},
-		{"an NSEC record is not one of the types of its name", "b.signed.test.", 1, true},
-		{"a name does not exist only because of an NSEC3 record", "0p9mhaveqvm6t7vbl5lop2u3t2rp3tom.signed.test.", 0, false},
-	} {
+		{rule: "a name with data", qname: "www.example.org.", types: 2, exists: true},
+		{rule: "RFC 4592 2.2.2: an empty non-terminal exists", qname: "ent.example.org.", types: 0, exists: true},
+		{rule: "RFC 4592 2.2.2: so does one further down", qname: "b.c.ent.example.org.", types: 0, exists: true},
+		{rule: "a missing name", qname: "nix.example.org.", types: 0},
+		{rule: "a name with the same first characters", qname: "ww.example.org.", types: 0},
+		{rule: "a name that continues another", qname: "wwww.example.org.", types: 0},
+		{rule: "an NSEC record is not one of the types of its name", qname: "b.signed.test.", types: 1, exists: true},
+		{rule: "a name does not exist only because of an NSEC3 record", qname: "0p9mhaveqvm6t7vbl5lop2u3t2rp3tom.signed.test.", types: 0},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			key := name(tt.qname).Key()
 			ref, _ := v.Zone(key)
+
 			sets, exists := v.Node(ref.ID, key, nil)
-			if len(sets) != tt.types || exists != tt.exists {
-				t.Errorf("%s: got %v %v, want %d types, exists %v", tt.qname, sets, exists, tt.types, tt.exists)
-			}
+
+			assert.Len(t, sets, tt.types)
+			assert.Equal(t, tt.exists, exists)
 			for _, s := range sets {
-				if !bytes.Equal(s.Set, v.Get(ref.ID, key, s.Type)) {
-					t.Errorf("Node and Get differ in %v", s.Type)
-				}
+				assert.Equal(t, v.Get(ref.ID, key, s.Type), s.Set, "Node and Get differ in %v", s.Type)
 			}
 		})
 	}
@@ -188,32 +215,43 @@ func TestNodeExistence(t *testing.T) {
 
 func TestBeforeWrapsAround(t *testing.T) {
 	v := storetest.NewView(t, exampleZone, signedZone)
-	for _, tt := range []struct {
+	tests := []struct {
 		qname string
-		t     record.Type
+		typ   record.Type
 		owner string
 	}{
-		{"signed.test.", record.TypeNSEC, "signed.test."},
-		{"a.signed.test.", record.TypeNSEC, "signed.test."},
-		{"b.signed.test.", record.TypeNSEC, "b.signed.test."},
-		{"x.b.signed.test.", record.TypeNSEC, "b.signed.test."},
-		{"ent.signed.test.", record.TypeNSEC, "b.signed.test."},
-		{"zz.signed.test.", record.TypeNSEC, "z.signed.test."},
-		{"1.signed.test.", record.TypeNSEC3, "0p9mhaveqvm6t7vbl5lop2u3t2rp3tom.signed.test."},
-		{"v.signed.test.", record.TypeNSEC3, "2vptu5timamqttgl4luu9kg21e0aor3s.signed.test."},
-		{"0.signed.test.", record.TypeNSEC3, "2vptu5timamqttgl4luu9kg21e0aor3s.signed.test."},
-	} {
-		key := name(tt.qname).Key()
-		ref, _ := v.Zone(key)
-		owner, set := v.Before(ref.ID, key, tt.t, nil)
-		if !bytes.Equal(owner, name(tt.owner).Key()) || set == nil {
-			t.Errorf("%s %v: got %q, want %s", tt.qname, tt.t, owner, tt.owner)
-		}
+		{qname: "signed.test.", typ: record.TypeNSEC, owner: "signed.test."},
+		{qname: "a.signed.test.", typ: record.TypeNSEC, owner: "signed.test."},
+		{qname: "b.signed.test.", typ: record.TypeNSEC, owner: "b.signed.test."},
+		{qname: "x.b.signed.test.", typ: record.TypeNSEC, owner: "b.signed.test."},
+		{qname: "ent.signed.test.", typ: record.TypeNSEC, owner: "b.signed.test."},
+		{qname: "zz.signed.test.", typ: record.TypeNSEC, owner: "z.signed.test."},
+		{qname: "1.signed.test.", typ: record.TypeNSEC3, owner: "0p9mhaveqvm6t7vbl5lop2u3t2rp3tom.signed.test."},
+		{qname: "v.signed.test.", typ: record.TypeNSEC3, owner: "2vptu5timamqttgl4luu9kg21e0aor3s.signed.test."},
+		{qname: "0.signed.test.", typ: record.TypeNSEC3, owner: "2vptu5timamqttgl4luu9kg21e0aor3s.signed.test."},
 	}
+
+	for _, tt := range tests {
+		t.Run(tt.qname, func(t *testing.T) {
+			key := name(tt.qname).Key()
+			ref, _ := v.Zone(key)
+
+			owner, set := v.Before(ref.ID, key, tt.typ, nil)
+
+			assert.Equal(t, name(tt.owner).Key(), owner)
+			assert.NotNil(t, set)
+		})
+	}
+}
+
+func TestBeforeFindsNothingWithoutNSEC(t *testing.T) {
+	v := storetest.NewView(t, exampleZone, signedZone)
 	ref, _ := v.Zone(name("www.example.org.").Key())
-	if owner, set := v.Before(ref.ID, name("www.example.org.").Key(), record.TypeNSEC, nil); set != nil || len(owner) > 0 {
-		t.Errorf("a zone without NSEC: got %q", owner)
-	}
+
+	owner, set := v.Before(ref.ID, name("www.example.org.").Key(), record.TypeNSEC, nil)
+
+	assert.Nil(t, set)
+	assert.Empty(t, owner)
 }
 
 func TestQueriesDoNotAllocate(t *testing.T) {
@@ -226,6 +264,7 @@ func TestQueriesDoNotAllocate(t *testing.T) {
 	for i := range keys[1:] {
 		keys[i+1] = key
 	}
+
 	allocs := testing.AllocsPerRun(100, func() {
 		v.Warm(keys)
 		v.Zone(key)
@@ -233,32 +272,25 @@ func TestQueriesDoNotAllocate(t *testing.T) {
 		sets, _ = v.Node(ref.ID, key, sets[:0])
 		buf, _ = v.Before(ref.ID, key, record.TypeNSEC, buf[:0])
 	})
-	if allocs != 0 {
-		t.Errorf("%v allocations", allocs)
-	}
+	assert.Zero(t, allocs)
 }
 
 func TestRRsetsOrder(t *testing.T) {
 	v := storetest.NewView(t, signedZone)
 	z, _ := v.FindZone(name("signed.test."))
-	var got []string
-	for set := range v.RRsets(z.ID, "") {
-		got = append(got, fmt.Sprintf("%v %v", set.Owner, set.Type))
+	listFrom := func(from record.Name) (got []string) {
+		for set := range v.RRsets(z.ID, from) {
+			got = append(got, fmt.Sprintf("%v %v", set.Owner, set.Type))
+		}
+		return got
 	}
+
 	want := []string{
 		"signed.test. SOA", "signed.test. NS", "signed.test. NSEC",
 		"0p9mhaveqvm6t7vbl5lop2u3t2rp3tom.signed.test. NSEC3", "2vptu5timamqttgl4luu9kg21e0aor3s.signed.test. NSEC3",
 		"b.signed.test. A", "b.signed.test. NSEC", "*.ent.signed.test. A", "*.ent.signed.test. NSEC",
 		"z.signed.test. NSEC", "deep.under.z.signed.test. TXT",
 	}
-	if fmt.Sprint(got) != fmt.Sprint(want) {
-		t.Errorf("got\n%v\nwant\n%v", got, want)
-	}
-	var from []string
-	for set := range v.RRsets(z.ID, name("b.signed.test.")) {
-		from = append(from, set.Owner.String())
-	}
-	if len(from) != 6 || from[0] != "b.signed.test." {
-		t.Errorf("from b: %v", from)
-	}
+	assert.Equal(t, want, listFrom(""))
+	assert.Equal(t, want[5:], listFrom(name("b.signed.test.")))
 }
