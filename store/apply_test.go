@@ -6,6 +6,9 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
@@ -15,22 +18,16 @@ import (
 func open(tb testing.TB) *Store {
 	tb.Helper()
 	s, err := Open(filepath.Join(tb.TempDir(), "store.db"), Options{NoSync: true})
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	tb.Cleanup(func() { s.Close() })
-	if err := s.Load(context.Background()); err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, s.Load(context.Background()))
 	return s
 }
 
 func encode(tb testing.TB, c record.Change) []byte {
 	tb.Helper()
 	b, err := c.AppendBinary(nil)
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	return b
 }
 
@@ -43,143 +40,173 @@ func soaOf(apex string, serial uint32) []byte {
 }
 
 func createZone(apex string) record.Change {
-	return record.Change{Ops: []record.Op{{
-		Kind: record.OpZoneCreate, Owner: record.MustName(apex), TTL: 300,
-		Data: [][]byte{soaOf(apex, 1), []byte(record.MustName("ns." + apex))},
-	}}}
+	return record.Change{
+		Ops: []record.Op{record.CreateZoneOp(record.MustName(apex), 300, [][]byte{soaOf(apex, 1), []byte(record.MustName("ns." + apex))})},
+	}
 }
 
 func addA(owner string, n int) record.Change {
-	return record.Change{Ops: []record.Op{{
-		Kind: record.OpAdd, Owner: record.MustName(owner), Type: record.TypeA, TTL: 60,
-		Data: [][]byte{{10, byte(n >> 16), byte(n >> 8), byte(n)}},
-	}}}
+	return record.Change{
+		Ops: []record.Op{record.AddOp("", record.MustName(owner), record.TypeA, 60, []byte{10, byte(n >> 16), byte(n >> 8), byte(n)})},
+	}
+}
+
+// applyAll applies changes as the next entry. All of them must be OK.
+func applyAll(tb testing.TB, s *Store, changes ...record.Change) {
+	tb.Helper()
+	entry := Entry{Index: s.Applied() + 1}
+	for _, c := range changes {
+		entry.Changes = append(entry.Changes, encode(tb, c))
+	}
+
+	for _, res := range s.Apply([]Entry{entry})[0] {
+		require.Equal(tb, record.OK, res.Status, res.Reason)
+	}
+}
+
+// beginLoad returns the ops that begin a load, and add the SOA and the NS record of its zone.
+func beginLoad(id record.LoadID, apex string) []record.Op {
+	zone := record.MustName(apex)
+	return []record.Op{
+		record.BeginLoadOp(id, zone),
+		record.LoadAddOp(id, zone, record.TypeSOA, 0, soaOf(apex, 1)),
+		record.LoadAddOp(id, zone, record.TypeNS, 0, []byte(record.MustName("ns."+apex))),
+	}
+}
+
+func zoneDeletion(apex string) record.Change {
+	return record.Change{Ops: []record.Op{record.DeleteZoneOp(record.MustName(apex))}}
 }
 
 // After a failed checkpoint, all changes stay dirty, and the next checkpoint writes them.
 func TestFailedCheckpointLosesNothing(t *testing.T) {
 	s := open(t)
 	s.Apply([]Entry{{Index: 1, Term: 1, Changes: [][]byte{encode(t, createZone("a.test."))}}})
-	if err := s.Fold(LogPosition{}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Fold(LogPosition{}))
 	s.Apply([]Entry{{Index: 2, Term: 1, Changes: [][]byte{encode(t, addA("x.a.test.", 1))}}})
+
 	s.file.Close() // the next commit fails
-	if err := s.Fold(LogPosition{}); err == nil {
-		t.Fatal("a fold into a closed file succeeded")
-	}
-	if s.Dirty() == 0 || s.Durable().Index != 1 {
-		t.Fatalf("after a failed fold: dirty %d, durable %d", s.Dirty(), s.Durable().Index)
-	}
-	if err := s.Fold(LogPosition{}); err != nil {
-		t.Fatalf("the fold after a failed one: %v", err)
-	}
-	if s.Dirty() != 0 || s.Durable().Index != 2 {
-		t.Fatalf("after the fold: dirty %d, durable %d", s.Dirty(), s.Durable().Index)
-	}
+	require.Error(t, s.Fold(LogPosition{}))
+	assert.NotZero(t, s.Dirty())
+	assert.EqualValues(t, 1, s.Durable().Index)
+
+	require.NoError(t, s.Fold(LogPosition{}))
+	assert.Zero(t, s.Dirty())
+	assert.EqualValues(t, 2, s.Durable().Index)
+
 	want := s.View().Digest()
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
-	again, err := Open(s.path, Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer again.Close()
-	if err := again.Load(context.Background()); err != nil {
-		t.Fatal(err)
-	}
-	if again.View().Digest() != want {
-		t.Fatal("the file has other content")
-	}
+	require.NoError(t, s.Close())
+	reopened, err := Open(s.path, Options{})
+	require.NoError(t, err)
+	defer reopened.Close()
+
+	require.NoError(t, reopened.Load(context.Background()))
+	require.Equal(t, want, reopened.View().Digest(), "the file has other content")
 }
 
-func TestJournalBounds(t *testing.T) {
+// journalSize returns the number and the size of the diffs of a zone, and compares them with the
+// head of its journal.
+func journalSize(t *testing.T, s *Store, apex string) (n, size int) {
+	t.Helper()
+	v := s.View()
+	z, _ := v.FindZone(record.MustName(apex))
+	for _, val := range readerOf(v).From(layout.AppendJournal(nil, z.ID, 0), layout.AppendID(nil, layout.Journal, z.ID)) {
+		n++
+		size += len(val)
+	}
+
+	val, _ := readerOf(v).Get(layout.AppendID(nil, layout.Journal, z.ID))
+	h, _ := journal.DecodeHead(val)
+	assert.Equal(t, n, int(h.Count), apex)
+	assert.Equal(t, size, int(h.Bytes), apex)
+	return n, size
+}
+
+// assertJournalTotals compares the diffs of all zones with their counter and their global order.
+func assertJournalTotals(t *testing.T, s *Store) {
+	t.Helper()
+	v := s.View()
+	var size, order, diffs uint64
+	for key, val := range readerOf(v).Prefix([]byte{layout.Journal}) {
+		if len(key) > layout.IDLen {
+			size += uint64(len(val))
+			diffs++
+		}
+	}
+
+	for range readerOf(v).Prefix([]byte{layout.Order}) {
+		order++
+	}
+
+	assert.Equal(t, s.machine.Counters().JournalBytes, size)
+	assert.Equal(t, diffs, order)
+	assert.LessOrEqual(t, size, uint64(MaxJournal))
+}
+
+func TestJournalIsBoundedByCount(t *testing.T) {
 	s := open(t)
-	index := uint64(0)
-	apply := func(changes ...record.Change) {
-		index++
-		e := Entry{Index: index}
-		for _, c := range changes {
-			e.Changes = append(e.Changes, encode(t, c))
-		}
-		for _, res := range s.Apply([]Entry{e})[0] {
-			if res.Status != record.OK {
-				t.Fatalf("the change returned %+v, want OK", res)
-			}
-		}
-	}
-	count := func(apex string) (n int, size int) {
-		v := s.View()
-		z, _ := v.FindZone(record.MustName(apex))
-		for _, val := range readerOf(v).From(layout.AppendJournal(nil, z.ID, 0), layout.AppendID(nil, layout.Journal, z.ID)) {
-			n++
-			size += len(val)
-		}
-		val, _ := readerOf(v).Get(layout.AppendID(nil, layout.Journal, z.ID))
-		if h, _ := journal.DecodeHead(val); int(h.Count) != n || int(h.Bytes) != size {
-			t.Errorf("%s: %d diffs of %d bytes, the head says %+v", apex, n, size, h)
-		}
-		return n, size
-	}
-	total := func() {
-		v := s.View()
-		var size, order, diffs uint64
-		for key, val := range readerOf(v).Prefix([]byte{layout.Journal}) {
-			if len(key) > layout.IDLen {
-				size += uint64(len(val))
-				diffs++
-			}
-		}
-		for range readerOf(v).Prefix([]byte{layout.Order}) {
-			order++
-		}
-		if size != s.machine.Counters().JournalBytes || order != diffs || size > MaxJournal {
-			t.Errorf("%d bytes in %d diffs, counted %d bytes, %d in order", size, diffs, s.machine.Counters().JournalBytes, order)
-		}
-	}
-	apply(createZone("a.test."), createZone("b.test."))
+	applyAll(t, s, createZone("a.test."))
+	removal := record.Change{Ops: []record.Op{record.RemoveRRsetOp("", record.MustName("x.a.test."), record.TypeA)}}
+
 	for i := range MaxZoneDiffs + 10 {
-		apply(addA("x.a.test.", i%900),
-			record.Change{Ops: []record.Op{{Kind: record.OpRemoveRRset, Owner: record.MustName("x.a.test."), Type: record.TypeA}}})
+		applyAll(t, s, addA("x.a.test.", i%900), removal)
 	}
-	if n, _ := count("a.test."); n != MaxZoneDiffs {
-		t.Errorf("by count: %d diffs kept, want %d", n, MaxZoneDiffs)
-	}
-	total()
-	text := func(owner string, fill byte) record.Change {
-		op := record.Op{Kind: record.OpReplaceRRset, Owner: record.MustName(owner), Type: 65400, TTL: 60}
+
+	count, _ := journalSize(t, s, "a.test.")
+	assert.Equal(t, MaxZoneDiffs, count)
+	assertJournalTotals(t, s)
+}
+
+func TestJournalIsBoundedBySize(t *testing.T) {
+	s := open(t)
+	applyAll(t, s, createZone("a.test."), createZone("b.test."), addA("x.a.test.", 1))
+	largeRRset := func(owner string, fill byte) record.Change {
+		op := record.ReplaceOp("", record.MustName(owner), 65400, 60)
 		for i := range 3 {
 			op.Data = append(op.Data, append(make([]byte, 20000), fill, byte(i)))
 		}
 		return record.Change{Ops: []record.Op{op}}
 	}
-	for i := range 40 {
-		apply(text("x.b.test.", byte(i)))
+
+	const changes = 40
+	for i := range changes {
+		applyAll(t, s, largeRRset("x.b.test.", byte(i)))
 	}
-	if n, size := count("b.test."); size > MaxZoneJournal || n < 5 || n == 40 {
-		t.Errorf("by size: %d diffs of %d bytes kept", n, size)
-	}
-	total()
-	before, _ := count("b.test.")
-	var big record.Change
-	for i := range 3 {
-		big.Ops = append(big.Ops, text(fmt.Sprintf("y%d.b.test.", i), 1).Ops...)
-	}
-	apply(big)
-	if n, _ := count("b.test."); n > before+1 || n == 0 {
-		t.Errorf("a diff within the bound: %d kept after %d", n, before)
-	}
-	v := s.View()
-	z, _ := v.FindZone(record.MustName("b.test."))
-	if _, ok := v.Journal(record.MustName("b.test."), z.Serial); !ok {
-		t.Error("the journal has no diffs from the current serial")
-	}
-	if _, ok := v.Journal(record.MustName("b.test."), 1); ok {
-		t.Error("the journal has diffs from a serial whose diff was dropped")
-	}
-	apply(record.Change{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: record.MustName("b.test.")}}})
-	total()
+	count, size := journalSize(t, s, "b.test.")
+
+	t.Run("the oldest diffs are dropped", func(t *testing.T) {
+		assert.LessOrEqual(t, size, MaxZoneJournal)
+		assert.GreaterOrEqual(t, count, 5)
+		assert.Less(t, count, changes)
+		assertJournalTotals(t, s)
+	})
+
+	t.Run("a larger diff within the bound is stored", func(t *testing.T) {
+		var big record.Change
+		for i := range 3 {
+			big.Ops = append(big.Ops, largeRRset(fmt.Sprintf("y%d.b.test.", i), 1).Ops...)
+		}
+		applyAll(t, s, big)
+
+		after, _ := journalSize(t, s, "b.test.")
+		assert.LessOrEqual(t, after, count+1)
+		assert.NotZero(t, after)
+	})
+
+	t.Run("only recent serials have diffs", func(t *testing.T) {
+		v := s.View()
+		z, _ := v.FindZone(record.MustName("b.test."))
+		_, ok := v.Journal(record.MustName("b.test."), z.Serial)
+		assert.True(t, ok, "the journal has no diffs from the current serial")
+
+		_, ok = v.Journal(record.MustName("b.test."), 1)
+		assert.False(t, ok, "the journal has diffs from a serial whose diff was dropped")
+	})
+
+	t.Run("the totals follow a deletion", func(t *testing.T) {
+		applyAll(t, s, zoneDeletion("b.test."))
+		assertJournalTotals(t, s)
+	})
 }
 
 func TestExtendedJournalTotalBound(t *testing.T) {
@@ -187,86 +214,66 @@ func TestExtendedJournalTotalBound(t *testing.T) {
 		t.Skip("writes 64 MiB of diffs")
 	}
 	s := open(t)
-	index := uint64(0)
 	zones := MaxJournal/900_000 + 6 // with about 900 kB of diffs each
+
 	for z := range zones {
 		apex := fmt.Sprintf("z%d.test.", z)
 		e := Entry{Changes: [][]byte{encode(t, createZone(apex))}}
 		for i := range 10 {
-			op := record.Op{
-				Kind: record.OpReplaceRRset, Owner: record.MustName("x." + apex), Type: 65400, TTL: 60,
-				Data: [][]byte{append(make([]byte, 50000), byte(i))},
-			}
+			op := record.ReplaceOp("", record.MustName("x."+apex), 65400, 60, append(make([]byte, 50000), byte(i)))
 			e.Changes = append(e.Changes, encode(t, record.Change{Ops: []record.Op{op}}))
 		}
-		index++
-		e.Index = index
+
+		e.Index = s.Applied() + 1
 		s.Apply([]Entry{e})
-		if s.machine.Counters().JournalBytes > MaxJournal {
-			t.Fatalf("%d bytes of diffs", s.machine.Counters().JournalBytes)
-		}
+		require.LessOrEqual(t, s.machine.Counters().JournalBytes, uint64(MaxJournal))
 	}
+
 	v := s.View()
 	first, _ := v.FindZone(record.MustName("z0.test."))
-	if _, ok := v.Journal(first.Apex, 10); ok {
-		t.Error("the oldest zone still has its diffs")
-	}
+	_, ok := v.Journal(first.Apex, 10)
+	assert.False(t, ok, "the oldest zone still has its diffs")
+
 	last, _ := v.FindZone(record.MustName(fmt.Sprintf("z%d.test.", zones-1)))
-	if _, ok := v.Journal(last.Apex, 2); !ok {
-		t.Error("the newest zone has lost its diffs")
-	}
+	_, ok = v.Journal(last.Apex, 2)
+	assert.True(t, ok, "the newest zone has lost its diffs")
 }
 
 // Stored results do not depend on the batches: a result dropped by a batch is unknown within that
 // batch, too.
 func TestResultsAreDroppedWithinABatch(t *testing.T) {
+	var entries []Entry
+	appendEntry := func(changes ...record.Change) {
+		index := uint64(len(entries) + 1)
+		e := Entry{Index: index, Term: 1, Time: int64(index)}
+		for _, c := range changes {
+			e.Changes = append(e.Changes, encode(t, c))
+		}
+		entries = append(entries, e)
+	}
+
 	hash := [11]byte{1}
-	entries := func() (list []Entry) {
-		index := uint64(0)
-		entry := func(changes ...record.Change) {
-			index++
-			e := Entry{Index: index, Term: 1, Time: int64(index)}
-			for _, c := range changes {
-				b, err := c.AppendBinary(nil)
-				if err != nil {
-					t.Fatal(err)
-				}
-				e.Changes = append(e.Changes, b)
-			}
-			list = append(list, e)
+	touch := []record.Op{record.SetSettingOp(9, []byte{1})}
+	appendEntry(record.Change{ID: record.SenderID(hash, 7), By: "one", Ops: touch})
+	for i := 0; i < MaxRequests; i += 1024 {
+		var many []record.Change
+		for k := range 1024 {
+			many = append(many, record.Change{ID: record.RequestID{2, byte(i >> 16), byte(i >> 8), byte(k >> 8), byte(k)}, Ops: touch})
 		}
-		touch := []record.Op{{Kind: record.OpSetting, Type: 9, Data: [][]byte{{1}}}}
-		entry(record.Change{ID: record.SenderID(hash, 7), By: "one", Ops: touch})
-		for i := 0; i < MaxRequests; i += 1024 {
-			var many []record.Change
-			for k := range 1024 {
-				many = append(many, record.Change{ID: record.RequestID{2, byte(i >> 16), byte(i >> 8), byte(k >> 8), byte(k)}, Ops: touch})
-			}
-			entry(many...)
-		}
-		entry(record.Change{ID: record.SenderID(hash, 9), By: "two", Ops: touch})
-		return list
+		appendEntry(many...)
 	}
-	var digests []any
-	for _, together := range []bool{true, false} {
-		s := open(t)
-		list := entries()
-		n := len(list) - 2
-		if together {
-			s.Apply(list[:n])
-			s.Apply(list[n:])
-		} else {
-			for _, e := range list {
-				s.Apply([]Entry{e})
-			}
-		}
-		v := s.View()
-		digests = append(digests, v.Digest())
-		v.Close()
+	appendEntry(record.Change{ID: record.SenderID(hash, 9), By: "two", Ops: touch})
+
+	batched := open(t)
+	batched.Apply(entries[:len(entries)-2])
+	batched.Apply(entries[len(entries)-2:])
+
+	oneByOne := open(t)
+	for _, e := range entries {
+		oneByOne.Apply([]Entry{e})
 	}
-	if digests[0] != digests[1] {
-		t.Errorf("applied in batches the state is %v, one by one %v", digests[0], digests[1])
-	}
+
+	assert.Equal(t, oneByOne.View().Digest(), batched.View().Digest())
 }
 
 // A panic of the state machine is counted and reported.
@@ -274,8 +281,9 @@ func TestPanicsAreReported(t *testing.T) {
 	s := open(t)
 	var reported string
 	s.options.Panicked = func(reason string, _ []byte) { reported = reason }
+
 	s.machine.Panicked("boom", nil)
-	if s.Panics() != 1 || reported != "boom" {
-		t.Errorf("%d panics counted, reported %q", s.Panics(), reported)
-	}
+
+	assert.EqualValues(t, 1, s.Panics())
+	assert.Equal(t, "boom", reported)
 }

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"context"
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
@@ -10,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/apply"
 	"github.com/eider-dns/eider/store/names"
@@ -20,39 +21,22 @@ import (
 func fill(tb testing.TB, s *Store, n int) {
 	tb.Helper()
 	id := record.LoadID{9}
-	index := s.Applied()
-	apply := func(ops []record.Op) {
-		index++
-		if res := s.Apply([]Entry{{Index: index, Changes: [][]byte{encode(tb, record.Change{Ops: ops})}}})[0][0]; res.Status != record.OK {
-			tb.Fatalf("the change returned %+v, want OK", res)
-		}
-	}
-	zone := record.MustName("example.org.")
-	ops := []record.Op{
-		{Kind: record.OpLoadBegin, Owner: zone, Load: id},
-		{Kind: record.OpLoadAdd, Owner: zone, Type: record.TypeSOA, Data: [][]byte{soaOf("example.org.", 1)}, Load: id},
-		{Kind: record.OpLoadAdd, Owner: zone, Type: record.TypeNS, Data: [][]byte{[]byte(record.MustName("ns.example.org."))}, Load: id},
-	}
+	ops := beginLoad(id, "example.org.")
+
 	for i := range n {
 		owner := record.MustName(fmt.Sprintf("host%07d.example.org.", i))
-		ops = append(ops, record.Op{
-			Kind: record.OpLoadAdd, Owner: owner, Type: record.TypeA, TTL: 300,
-			Data: [][]byte{{10, byte(i >> 16), byte(i >> 8), byte(i)}}, Load: id,
-		},
-			record.Op{
-				Kind:  record.OpLoadAdd,
-				Owner: owner,
-				Type:  record.TypeAAAA,
-				TTL:   300,
-				Data:  [][]byte{append(make([]byte, 13), byte(i>>16), byte(i>>8), byte(i))},
-				Load:  id,
-			})
+		suffix := []byte{byte(i >> 16), byte(i >> 8), byte(i)}
+		ops = append(ops,
+			record.LoadAddOp(id, owner, record.TypeA, 300, append([]byte{10}, suffix...)),
+			record.LoadAddOp(id, owner, record.TypeAAAA, 300, append(make([]byte, 13), suffix...)))
+
 		if len(ops) >= 1000 {
-			apply(ops)
+			applyAll(tb, s, record.Change{Ops: ops})
 			ops = ops[:0]
 		}
 	}
-	apply(append(ops, record.Op{Kind: record.OpLoadCommit, Load: id}))
+
+	applyAll(tb, s, record.Change{Ops: append(ops, record.Op{Kind: record.OpLoadCommit, Load: id})})
 }
 
 var sizes = []int{10_000, 1_000_000}
@@ -67,6 +51,7 @@ func benchKeys(n int, missing bool) [][]byte {
 		}
 		keys[i] = record.MustName(fmt.Sprintf(format, rnd.IntN(n))).Key()
 	}
+
 	return keys
 }
 
@@ -75,13 +60,13 @@ func BenchmarkQuery(b *testing.B) {
 		filled := sync.OnceValue(func() *View { // only if a query needs it
 			s := open(b)
 			fill(b, s, n)
+
 			// As after a start: with packed pages.
-			if err := s.Fold(LogPosition{}); err != nil {
-				b.Fatal(err)
-			}
+			require.NoError(b, s.Fold(LogPosition{}))
 			reload(b, s)
 			return s.View()
 		})
+
 		sets := make([]record.TypeSet, 0, 8)
 		for _, missing := range []bool{false, true} {
 			run := func(call string, fn func(v *View, zone uint32, key []byte)) {
@@ -89,6 +74,7 @@ func BenchmarkQuery(b *testing.B) {
 					v := filled()
 					keys := benchKeys(n, missing)
 					ref, _ := v.Zone(keys[0])
+
 					b.ReportAllocs()
 					i := 0
 					for b.Loop() {
@@ -97,6 +83,7 @@ func BenchmarkQuery(b *testing.B) {
 					}
 				})
 			}
+
 			run("Zone", func(v *View, _ uint32, key []byte) { v.Zone(key) })
 			run("Get", func(v *View, zone uint32, key []byte) { v.Get(zone, key, record.TypeA) })
 			run("Node", func(v *View, zone uint32, key []byte) { sets, _ = v.Node(zone, key, sets[:0]) })
@@ -115,6 +102,7 @@ func benchApply(b *testing.B, n int) {
 	s := open(b)
 	fill(b, s, n)
 	index := s.Applied()
+
 	for _, batch := range []int{1, 64, 1024} {
 		b.Run(fmt.Sprintf("batch=%d", batch), func(b *testing.B) {
 			rnd := rand.New(rand.NewPCG(1, 2))
@@ -127,6 +115,7 @@ func benchApply(b *testing.B, n int) {
 					entries[i].Changes = append(entries[i].Changes, encode(b, c))
 				}
 			}
+
 			b.ReportAllocs()
 			i := 0
 			changes := 0
@@ -137,6 +126,7 @@ func benchApply(b *testing.B, n int) {
 					binary.LittleEndian.PutUint32(c[8:], uint32(index))
 					binary.BigEndian.PutUint16(c[len(c)-2:], uint16(31*int(index)+j))
 				}
+
 				e.Index = index
 				if res := s.Apply([]Entry{*e})[0][batch-1]; res.Status != record.OK {
 					b.Fatalf("the change returned %+v, want OK", res)
@@ -144,6 +134,7 @@ func benchApply(b *testing.B, n int) {
 				i++
 				changes += batch
 			}
+
 			b.ReportMetric(float64(changes)/b.Elapsed().Seconds(), "changes/s")
 		})
 	}
@@ -153,10 +144,18 @@ func benchApply(b *testing.B, n int) {
 // several changes. The journal of the zone is full. With "claims", a record of another zone has an
 // owner, which should make no difference.
 func BenchmarkApplyUpdate(b *testing.B) {
-	for _, size := range []struct {
+	tests := []struct {
 		changes, ops int
 		suffix       string
-	}{{8, 1, ""}, {64, 1, ""}, {12, 100, ""}, {64, 1, "/level6"}, {64, 1, "/claims"}} {
+	}{
+		{changes: 8, ops: 1},
+		{changes: 64, ops: 1},
+		{changes: 12, ops: 100},
+		{changes: 64, ops: 1, suffix: "/level6"},
+		{changes: 64, ops: 1, suffix: "/claims"},
+	}
+
+	for _, size := range tests {
 		b.Run(fmt.Sprintf("changes=%d/ops=%d%s", size.changes, size.ops, size.suffix), func(b *testing.B) {
 			s := open(b)
 			fill(b, s, 10_000)
@@ -164,15 +163,14 @@ func BenchmarkApplyUpdate(b *testing.B) {
 				other := record.MustName("other.test.")
 				c := addA("www.other.test.", 1)
 				c.Ops = slices.Insert(c.Ops, 0,
-					record.Op{Kind: record.OpZoneCreate, Owner: other, Data: [][]byte{soaOf("other.test.", 1), []byte(other)}})
+					record.CreateZoneOp(other, 0, [][]byte{soaOf("other.test.", 1), []byte(other)}))
 				if size.suffix == "/claims" {
 					c.SetWriter(record.Writer{ID: "git"})
 				}
 				res := s.Apply([]Entry{{Index: s.Applied() + 1, Level: record.OwnerLevel, Changes: [][]byte{encode(b, c)}}})[0][0]
-				if res.Status != record.OK {
-					b.Fatalf("the change returned %+v, want OK", res)
-				}
+				require.Equal(b, record.OK, res.Status)
 			}
+
 			index := s.Applied()
 			next := 0
 			entry := func() Entry {
@@ -184,18 +182,23 @@ func BenchmarkApplyUpdate(b *testing.B) {
 						ID: record.RequestID{byte(next), byte(next >> 8), byte(next >> 16), byte(next >> 24)},
 						By: "update from 127.0.0.1",
 					}
+
 					for k := range size.ops {
 						op := addA(fmt.Sprintf("u%d-%d.example.org.", next, k), next).Ops[0]
 						op.Flags = record.OpUpdate
 						c.Ops = append(c.Ops, op)
 					}
+
 					e.Changes = append(e.Changes, encode(b, c))
 				}
+
 				return e
 			}
+
 			for next < MaxZoneDiffs {
 				s.Apply([]Entry{entry()})
 			}
+
 			b.ReportAllocs()
 			changes := 0
 			for b.Loop() {
@@ -207,6 +210,7 @@ func BenchmarkApplyUpdate(b *testing.B) {
 				}
 				changes += size.changes
 			}
+
 			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(changes*size.ops), "ns/record")
 		})
 	}
@@ -217,9 +221,8 @@ func BenchmarkLoad(b *testing.B) {
 		b.Run(fmt.Sprintf("rrsets=%d", 2*n), func(b *testing.B) {
 			s := open(b)
 			fill(b, s, n)
-			if err := s.Fold(LogPosition{}); err != nil {
-				b.Fatal(err)
-			}
+			require.NoError(b, s.Fold(LogPosition{}))
+
 			b.ReportAllocs()
 			for b.Loop() {
 				t, _, err := s.file.Load(b.Context(), nil)
@@ -239,17 +242,13 @@ func BenchmarkFold(b *testing.B) {
 	for _, n := range []int{1000, 10_000, 100_000} {
 		b.Run(fmt.Sprintf("names=1000000/changed=%d", n), func(b *testing.B) {
 			s, err := Open(filepath.Join(b.TempDir(), "store.db"), Options{})
-			if err != nil {
-				b.Fatal(err)
-			}
+			require.NoError(b, err)
 			defer s.Close()
-			if err := s.Load(context.Background()); err != nil {
-				b.Fatal(err)
-			}
+
+			require.NoError(b, s.Load(b.Context()))
 			fill(b, s, 1_000_000)
-			if err := s.Fold(LogPosition{}); err != nil {
-				b.Fatal(err)
-			}
+			require.NoError(b, s.Fold(LogPosition{}))
+
 			rnd := rand.New(rand.NewPCG(1, 2))
 			round := 0
 			for b.Loop() {
@@ -278,11 +277,10 @@ func BenchmarkViewMemory(b *testing.B) {
 				before := heap()
 				fill(b, s, 1_000_000)
 				if packed {
-					if err := s.Fold(LogPosition{}); err != nil {
-						b.Fatal(err)
-					}
+					require.NoError(b, s.Fold(LogPosition{}))
 					reload(b, s)
 				}
+
 				b.ReportMetric(float64(heap()-before)/2_000_000, "bytes/rrset")
 				runtime.KeepAlive(s)
 			}
@@ -313,8 +311,6 @@ func BenchmarkIndexTree(b *testing.B) {
 // reload replaces the state in memory with that of the file.
 func reload(tb testing.TB, s *Store) {
 	t, at, err := s.file.Load(tb.Context(), nil)
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	s.install(t, at)
 }

@@ -1,70 +1,74 @@
 package store_test
 
 import (
-	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
 
+// examplePages returns the pages of a file with exampleZone.
+func examplePages(t *testing.T) []byte {
+	t.Helper()
+	s := storetest.New(t)
+	s.LoadText(exampleZone)
+	require.NoError(t, s.Fold(store.LogPosition{}))
+	return pagesInUse(t, s.Store)
+}
+
 // After any damage to any page of the file of a running store, a checkpoint returns, possibly with
 // ErrDamaged, and a rewritten file is complete. For some damage, bbolt panics, and panics again
 // during the rollback while it holds its locks.
 func TestDamagedPagesDuringCheckpoint(t *testing.T) {
-	made := storetest.New(t)
-	made.LoadText(exampleZone)
-	if err := made.Fold(store.LogPosition{}); err != nil {
-		t.Fatal(err)
-	}
-	whole := pagesInUse(t, made.Store)
+	intact := examplePages(t)
 	path := filepath.Join(t.TempDir(), "store.db")
-	page := int64(os.Getpagesize())
+	pageSize := int64(os.Getpagesize())
 	rewritten := 0
-	for at := int64(0); at < int64(len(whole)); at += page {
+
+	for at := int64(0); at < int64(len(intact)); at += pageSize {
 		for _, damage := range damages {
-			if err := os.WriteFile(path, whole, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			where := fmt.Sprintf("page %d %s", at/pageSize, damage.how)
+			require.NoError(t, os.WriteFile(path, intact, 0o600))
 			s := storetest.Reopen(t, path)
-			rot(t, path, at, page, damage.do)
+			rot(t, path, at, pageSize, damage.do)
 			want := changed(t, s)
+
 			done := make(chan error, 1)
 			go func() {
 				err := s.Fold(store.LogPosition{})
+				if err == nil {
+					err = s.Scrub(t.Context())
+				}
 				if errors.Is(err, store.ErrDamaged) {
 					rewritten++
 					err = s.Rewrite(func(string) {})
-				} else if err == nil {
-					if err = s.Scrub(context.Background()); errors.Is(err, store.ErrDamaged) {
-						rewritten++
-						err = s.Rewrite(func(string) {})
-					}
 				}
 				done <- errors.Join(err, s.Close())
 			}()
+
 			select {
 			case err := <-done:
-				if err != nil {
-					t.Errorf("page %d %s: %v", at/page, damage.how, err)
-					continue
-				}
+				require.NoError(t, err, where)
 			case <-time.After(2 * time.Minute):
-				t.Fatalf("page %d %s: the fold does not end", at/page, damage.how)
+				require.FailNow(t, "the checkpoint does not end", where)
 			}
-			if got, err := readDamaged(path); err != nil || got != want {
-				t.Errorf("page %d %s: other content (%v)", at/page, damage.how, err)
-			}
+
+			got, err := readDamaged(path)
+			require.NoError(t, err, where)
+			assert.Equal(t, want, got, where)
 		}
 	}
-	if rewritten == 0 {
-		t.Error("no damage was found")
-	}
+
+	assert.NotZero(t, rewritten, "no damage was found")
 }
 
 // changed adds a record that the file does not contain, and returns the digest of the new state.
@@ -72,12 +76,10 @@ func changed(t *testing.T, s *store.Store) [32]byte {
 	t.Helper()
 	c := record.Change{Ops: storetest.Add(t, "rots.example.org. 60 A 192.0.2.1")}
 	b, err := c.AppendBinary(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if res := s.Apply([]store.Entry{{Index: s.Applied() + 1, Term: 1, Time: 1, Changes: [][]byte{b}}}); res[0][0].Status != record.OK {
-		t.Fatalf("the change returned %+v, want OK", res)
-	}
+	require.NoError(t, err)
+	res := s.Apply([]store.Entry{{Index: s.Applied() + 1, Term: 1, Time: 1, Changes: [][]byte{b}}})
+	require.Equal(t, record.OK, res[0][0].Status)
+
 	v := s.View()
 	defer v.Close()
 	return v.Digest()
@@ -86,120 +88,110 @@ func changed(t *testing.T, s *store.Store) [32]byte {
 func rot(t *testing.T, path string, at, size int64, do func([]byte)) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer f.Close()
+
 	b := make([]byte, size)
-	if _, err := f.ReadAt(b, at); err != nil {
-		t.Fatal(err)
-	}
+	_, err = f.ReadAt(b, at)
+	require.NoError(t, err)
 	do(b)
-	if _, err := f.WriteAt(b, at); err != nil {
-		t.Fatal(err)
-	}
+	_, err = f.WriteAt(b, at)
+	require.NoError(t, err)
 }
 
 // After any damage to any page, Snapshot returns a copy, which Verify can check, or ErrDamaged. It
 // leaves no files behind.
 func TestDamagedPagesDuringSnapshot(t *testing.T) {
-	made := storetest.New(t)
-	made.LoadText(exampleZone)
-	if err := made.Fold(store.LogPosition{}); err != nil {
-		t.Fatal(err)
-	}
-	whole := pagesInUse(t, made.Store)
+	intact := examplePages(t)
 	path := filepath.Join(t.TempDir(), "store.db")
-	page := int64(os.Getpagesize())
+	pageSize := int64(os.Getpagesize())
 	refused := 0
-	rotten := 0
-	for at := int64(0); at < int64(len(whole)); at += page {
+	damagedCopies := 0
+
+	for at := int64(0); at < int64(len(intact)); at += pageSize {
 		for _, damage := range damages {
-			if err := os.WriteFile(path, whole, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			where := fmt.Sprintf("page %d %s", at/pageSize, damage.how)
+			require.NoError(t, os.WriteFile(path, intact, 0o600))
 			s := storetest.Reopen(t, path)
-			v := s.View()
-			want := v.Digest()
-			v.Close()
-			rot(t, path, at, page, damage.do)
+			want := digest(s)
+			rot(t, path, at, pageSize, damage.do)
+
 			c, err := s.Snapshot()
-			switch {
-			case errors.Is(err, store.ErrDamaged):
+
+			if errors.Is(err, store.ErrDamaged) {
 				refused++
-			case err != nil:
-				t.Errorf("page %d %s: %v", at/page, damage.how, err)
-			default:
-				if _, err := store.Verify(c.Name()); errors.Is(err, store.ErrDamaged) {
-					rotten++
-				} else if got, err2 := readDamaged(c.Name()); err != nil || err2 != nil || got != want {
-					t.Errorf("page %d %s: the copy has other content (%v, %v)", at/page, damage.how, err, err2)
+			} else {
+				require.NoError(t, err, where)
+				if !isIntactCopy(t, c.Name(), want) {
+					damagedCopies++
 				}
-				if err := c.Close(); err != nil {
-					t.Error(err)
-				}
+				assert.NoError(t, c.Close())
 			}
-			if left, _ := filepath.Glob(path + ".spool-*"); len(left) > 0 {
-				t.Fatalf("page %d %s: remaining files %v", at/page, damage.how, left)
-			}
-			if err := s.Close(); err != nil {
-				t.Error(err)
-			}
+
+			left, _ := filepath.Glob(path + ".spool-*")
+			require.Empty(t, left, where)
+			assert.NoError(t, s.Close())
 		}
 	}
-	if refused == 0 || rotten == 0 {
-		t.Errorf("%d snapshots refused, %d copies damaged", refused, rotten)
+
+	assert.NotZero(t, refused)
+	assert.NotZero(t, damagedCopies)
+}
+
+// isIntactCopy reports whether Verify accepts a file. If so, it must have the digest want.
+func isIntactCopy(t *testing.T, path string, want [32]byte) bool {
+	t.Helper()
+	if _, err := store.Verify(path); err != nil {
+		assert.ErrorIs(t, err, store.ErrDamaged)
+		return false
 	}
+
+	got, err := readDamaged(path)
+	require.NoError(t, err)
+	assert.Equal(t, want, got)
+	return true
 }
 
 // Without a valid meta page, bbolt panics before it starts a transaction, and keeps a lock that
 // later callers wait for.
 func TestDamagedMetaPages(t *testing.T) {
-	made := storetest.New(t)
-	made.LoadText(exampleZone)
-	if err := made.Fold(store.LogPosition{}); err != nil {
-		t.Fatal(err)
-	}
-	whole := pagesInUse(t, made.Store)
-	for _, tt := range []struct {
+	intact := examplePages(t)
+	tests := []struct {
 		how string
 		do  func(path string) error
 	}{
-		{"overwritten", func(path string) error {
-			f, err := os.OpenFile(path, os.O_RDWR, 0)
-			if err != nil {
-				return err
-			}
-			_, err = f.WriteAt(make([]byte, 2*os.Getpagesize()), 0)
-			return errors.Join(err, f.Close())
-		}},
-		{"truncated", func(path string) error { return os.Truncate(path, 0) }},
-	} {
+		{
+			how: "overwritten",
+			do: func(path string) error {
+				f, err := os.OpenFile(path, os.O_RDWR, 0)
+				if err != nil {
+					return err
+				}
+				_, err = f.WriteAt(make([]byte, 2*os.Getpagesize()), 0)
+				return errors.Join(err, f.Close())
+			},
+		},
+		{how: "truncated", do: func(path string) error { return os.Truncate(path, 0) }},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.how, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "store.db")
-			if err := os.WriteFile(path, whole, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.WriteFile(path, intact, 0o600))
 			s := storetest.Reopen(t, path)
 			want := changed(t, s)
-			if err := tt.do(path); err != nil {
-				t.Fatal(err)
-			}
-			if _, err := s.Snapshot(); !errors.Is(err, store.ErrDamaged) {
-				t.Errorf("snapshot: %v", err)
-			}
-			if err := s.Scrub(t.Context()); !errors.Is(err, store.ErrDamaged) {
-				t.Errorf("scrub: %v", err)
-			}
-			if err := s.Fold(store.LogPosition{}); !errors.Is(err, store.ErrDamaged) {
-				t.Errorf("fold: %v", err)
-			}
-			if err := errors.Join(s.Rewrite(func(string) {}), s.Close()); err != nil {
-				t.Fatal(err)
-			}
-			if got, err := readDamaged(path); err != nil || got != want {
-				t.Errorf("the rewritten file has other content (%v)", err)
-			}
+
+			require.NoError(t, tt.do(path))
+
+			_, err := s.Snapshot()
+			assert.ErrorIs(t, err, store.ErrDamaged)
+			assert.ErrorIs(t, s.Scrub(t.Context()), store.ErrDamaged)
+			assert.ErrorIs(t, s.Fold(store.LogPosition{}), store.ErrDamaged)
+
+			require.NoError(t, errors.Join(s.Rewrite(func(string) {}), s.Close()))
+			got, err := readDamaged(path)
+			require.NoError(t, err)
+			assert.Equal(t, want, got)
 		})
 	}
 }

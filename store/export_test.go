@@ -23,11 +23,13 @@ func CheckIndex(v *View) error {
 		if ref, ok := v.Zone(apex); !ok || ref.ID != layout.ZoneID(val) {
 			err = fmt.Errorf("zone %q: got %v %v", apex, ref, ok)
 		}
+
 		id := layout.ZoneID(val)
 		for name, sets := range names.EachNameOf(view.StateOf(v).Root, id, len(apex)) {
 			if got, exists := v.Node(id, name, nil); !exists || !slices.EqualFunc(got, sets, sameSet) {
 				err = fmt.Errorf("content %d: Node %q gives %v, want %v", id, name, got, sets)
 			}
+
 			for _, s := range sets {
 				if got := v.Get(id, name, s.Type); !bytes.Equal(got, s.Set) {
 					err = fmt.Errorf("content %d: Get %q %v gives %x, want %x", id, name, s.Type, got, s.Set)
@@ -35,6 +37,7 @@ func CheckIndex(v *View) error {
 			}
 		}
 	}
+
 	return err
 }
 
@@ -61,9 +64,26 @@ func IndexGarbage(v *View) int { return namesOf(v).Garbage(view.StateOf(v).Root)
 // CheckKept checks that all content in the tree of a resident view belongs to a zone, a load or a
 // retained version, and that the totals of versions and journals are correct.
 func CheckKept(v *View) error {
+	uses, err := contentUses(v)
+	if err != nil {
+		return err
+	}
+
+	for id, n := range uses {
+		if n != 1 {
+			return fmt.Errorf("%[2]d keys refer to content %[1]d", id, n)
+		}
+	}
+	return checkContentKeys(v, uses)
+}
+
+// contentUses returns the number of keys that refer to each content. It also checks the totals of
+// zones and retained versions.
+func contentUses(v *View) (map[uint32]int, error) {
 	uses := map[uint32]int{}
 	var sum codec.RetainedTotal
 	var total Totals
+
 	for _, space := range [3]byte{layout.Zone, layout.Load, layout.Kept} {
 		for key, val := range readerOf(v).Prefix([]byte{space}) {
 			uses[layout.ZoneID(val)]++
@@ -73,10 +93,12 @@ func CheckKept(v *View) error {
 			if space != layout.Kept {
 				continue
 			}
+
 			k, _ := codec.DecodeRetained(val)
 			if k.Deleted {
 				total.Deleted++
 			}
+
 			total.Kept += k.Bytes
 			if id := k.NotesID(); id != 0 {
 				uses[id]++
@@ -85,27 +107,30 @@ func CheckKept(v *View) error {
 			sum.Bytes += k.Bytes
 			_, ok := readerOf(v).Get(codec.AppendAgeKey(nil, k.Index, k.ID))
 			if !ok || !bytes.Equal(key, codec.AppendRetainedKey(nil, k.Apex.Key(), k.ID)) {
-				return fmt.Errorf("content %d is retained under the wrong key", k.ID)
+				return nil, fmt.Errorf("content %d is retained under the wrong key", k.ID)
 			}
 		}
 	}
+
 	for key, val := range readerOf(v).Prefix([]byte{layout.ZoneSetting}) {
 		if _, n, _ := codec.SplitZoneSettingKey(key); n == record.ZoneNotes {
 			uses[codec.NotesID(val)]++
 		}
 	}
-	if have, ok := v.Totals(); !ok || have != total {
-		return fmt.Errorf("there are %+v, counted %+v", total, have)
+
+	if stored, ok := v.Totals(); !ok || stored != total {
+		return nil, fmt.Errorf("there are %+v, counted %+v", total, stored)
 	}
+
 	val, _ := readerOf(v).Get([]byte{layout.KeptAge})
-	if have, _ := codec.DecodeRetainedTotal(val); have != sum {
-		return fmt.Errorf("kept are %+v, counted %+v", sum, have)
+	if stored, _ := codec.DecodeRetainedTotal(val); stored != sum {
+		return nil, fmt.Errorf("kept are %+v, counted %+v", sum, stored)
 	}
-	for id, n := range uses {
-		if n != 1 {
-			return fmt.Errorf("%[2]d keys refer to content %[1]d", id, n)
-		}
-	}
+	return uses, nil
+}
+
+// checkContentKeys checks that all content is in use, and that each journal matches its head.
+func checkContentKeys(v *View, uses map[uint32]int) error {
 	heads := map[uint32]journal.Head{}
 	found := map[uint32]journal.Head{}
 	for key, val := range readerOf(v).Prefix(nil) {
@@ -116,12 +141,14 @@ func CheckKept(v *View) error {
 		if uses[id] == 0 {
 			return fmt.Errorf("no key refers to content %d, which has key %x", id, key)
 		}
+
 		switch {
 		case key[0] != layout.Journal:
 		case len(key) == layout.IDLen:
 			if h, _ := journal.DecodeHead(val); h.Count > 0 {
 				heads[id] = h
 			}
+
 		default:
 			h := found[id]
 			found[id] = journal.Head{Count: h.Count + 1, Bytes: h.Bytes + uint64(len(val))}
@@ -131,6 +158,7 @@ func CheckKept(v *View) error {
 			}
 		}
 	}
+
 	if fmt.Sprint(heads) != fmt.Sprint(found) {
 		return fmt.Errorf("journals are %v, counted %v", found, heads)
 	}
@@ -144,13 +172,18 @@ type HeldIndexes struct{ waiting []func() }
 // HoldIndexes delays the indexes of a store that is not loaded yet.
 func HoldIndexes(s *Store) *HeldIndexes {
 	h := new(HeldIndexes)
-	goOn := func() bool { return false }
-	s.largeZoneMinPages, s.startLargeIndex = 0, func(l *names.Large) {
-		h.waiting = append(h.waiting, func() { l.Build(goOn); s.useLargeIndex(l) })
+	isStopped := func() bool { return false }
+
+	s.largeZoneMinPages = 0
+	s.startLargeIndex = func(l *names.Large) {
+		h.waiting = append(h.waiting, func() { l.Build(isStopped); s.useLargeIndex(l) })
 	}
-	s.backgroundMinKeys, s.startFullIndex = 0, func(w *names.Whole) {
-		h.waiting = append(h.waiting, func() { w.Build(goOn); s.useFullIndex(w) })
+
+	s.backgroundMinKeys = 0
+	s.startFullIndex = func(w *names.Whole) {
+		h.waiting = append(h.waiting, func() { w.Build(isStopped); s.useFullIndex(w) })
 	}
+
 	return h
 }
 

@@ -1,14 +1,16 @@
 package store_test
 
 import (
+	"bytes"
 	"context"
-	"errors"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"go.etcd.io/bbolt"
 
 	"github.com/eider-dns/eider/store"
@@ -19,91 +21,92 @@ import (
 func snapshotTo(t *testing.T, s *store.Store, path string) store.Meta {
 	t.Helper()
 	r, err := s.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
+
 	f, err := os.Create(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer f.Close()
-	if n, err := io.Copy(f, r); err != nil || n != r.Size {
-		t.Fatalf("copied %d bytes of %d: %v", n, r.Size, err)
-	}
+
+	n, err := io.Copy(f, r)
+	require.NoError(t, err)
+	require.Equal(t, r.Size, n)
 	return r.Meta
+}
+
+// exampleFile returns the path of a store file with exampleZone, which is not open.
+func exampleFile(t *testing.T) string {
+	t.Helper()
+	s := storetest.New(t)
+	s.LoadText(exampleZone)
+	require.NoError(t, s.Fold(store.LogPosition{}))
+	path := filepath.Join(t.TempDir(), "copy")
+	snapshotTo(t, s.Store, path)
+	return path
 }
 
 func TestOpenTwiceIsLocked(t *testing.T) {
 	s := storetest.New(t)
-	if _, err := store.Open(s.Path, store.Options{}); !errors.Is(err, store.ErrLocked) {
-		t.Fatalf("got %v, want ErrLocked", err)
-	}
+
+	_, err := store.Open(s.Path, store.Options{})
+
+	require.ErrorIs(t, err, store.ErrLocked)
 }
 
 func TestOpenRemovesLeftovers(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "store[1].db")
 	left := path + ".spool-123"
-	if err := os.WriteFile(left, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(left, nil, 0o600))
+
 	s, err := store.Open(path, store.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer s.Close()
-	if _, err := os.Stat(left); !errors.Is(err, os.ErrNotExist) {
-		t.Fatalf("the temporary file of a crash still exists: %v", err)
-	}
+
+	assert.NoFileExists(t, left)
 }
 
 func TestSnapshotLeavesNothingBehind(t *testing.T) {
 	s := storetest.New(t)
+
 	r, err := s.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := r.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if left, _ := filepath.Glob(s.Path + ".*"); len(left) > 0 {
-		t.Fatalf("left behind: %v", left)
-	}
+	require.NoError(t, err)
+	require.NoError(t, r.Close())
+
+	left, _ := filepath.Glob(s.Path + ".*")
+	require.Empty(t, left, "left behind")
 }
 
 func TestCheckpointWritesPosition(t *testing.T) {
 	s := storetest.New(t)
 	s.LoadText(exampleZone)
 	s.SetConfiguration(40, 2, []byte("conf 40"))
-	if s.Dirty() == 0 {
-		t.Error("not dirty after a load")
-	}
-	if err := s.Fold(store.LogPosition{Index: 50, Term: 3, ConfigIndex: 30, Config: []byte("conf 30")}); err != nil {
-		t.Fatal(err)
-	}
-	if s.Dirty() != 0 {
-		t.Errorf("%d changes dirty after a fold", s.Dirty())
-	}
-	check := func(m store.Meta, what string) {
+	assert.NotZero(t, s.Dirty(), "not dirty after a load")
+
+	require.NoError(t, s.Fold(store.LogPosition{Index: 50, Term: 3, ConfigIndex: 30, Config: []byte("conf 30")}))
+	assert.Zero(t, s.Dirty(), "after a fold")
+
+	assertPosition := func(m store.Meta, what string) {
 		t.Helper()
-		if m.Index != 50 || m.Term != 3 || m.ConfigIndex != 40 || string(m.Config) != "conf 40" {
-			t.Errorf("%s: got %+v", what, m)
-		}
+		assert.EqualValues(t, 50, m.Index, what)
+		assert.EqualValues(t, 3, m.Term, what)
+		assert.EqualValues(t, 40, m.ConfigIndex, what)
+		assert.Equal(t, "conf 40", string(m.Config), what)
 	}
-	check(s.Durable(), "Durable")
+
+	assertPosition(s.Durable(), "Durable")
+
 	path := filepath.Join(t.TempDir(), "copy")
-	check(snapshotTo(t, s.Store, path), "Snapshot")
+	assertPosition(snapshotTo(t, s.Store, path), "Snapshot")
 	m, err := store.Verify(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	check(m, "Verify")
-	again := storetest.Reopen(t, path)
-	defer again.Close()
-	check(again.Durable(), "Open")
-	if again.Applied() != 40 || s.Applied() != 40 || digest(again) != digest(s.Store) {
-		t.Errorf("applied %d and %d, want that of the configuration, 40, and equal content", again.Applied(), s.Applied())
-	}
+	require.NoError(t, err)
+	assertPosition(m, "Verify")
+
+	reopened := storetest.Reopen(t, path)
+	defer reopened.Close()
+	assertPosition(reopened.Durable(), "Open")
+	assert.EqualValues(t, 40, reopened.Applied())
+	assert.EqualValues(t, 40, s.Applied())
+	assert.Equal(t, digest(s.Store), digest(reopened))
 }
 
 func TestReplaceWhileQueriesGoOn(t *testing.T) {
@@ -112,33 +115,33 @@ func TestReplaceWhileQueriesGoOn(t *testing.T) {
 	from.LoadText(exampleZone, childZone)
 	to.LoadText(signedZone)
 	from.Advance(100, 1)
-	if err := from.Fold(store.LogPosition{}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, from.Fold(store.LogPosition{}))
+
 	old := to.View()
 	defer old.Close()
 	path := filepath.Join(t.TempDir(), "install")
 	snapshotTo(t, from.Store, path)
-	if err := to.Replace(path); err != nil {
-		t.Fatal(err)
-	}
-	if digest(to.Store) != digest(from.Store) || to.Current().Index != 100 {
-		t.Error("the stores differ after Replace")
-	}
-	if _, ok := old.FindZone(name("signed.test.")); !ok {
-		t.Error("a view taken before has changed")
-	}
+
+	require.NoError(t, to.Replace(path))
+
+	assert.Equal(t, digest(from.Store), digest(to.Store), "the stores differ after Replace")
+	assert.EqualValues(t, 100, to.Current().Index)
+	_, ok := old.FindZone(name("signed.test."))
+	assert.True(t, ok, "a view taken before has changed")
+
 	to.Must(storetest.Add(t, "x.example.org 60 A 192.0.2.1")...)
-	snapshotTo(t, from.Store, path)
-	if err := to.Replace(path); !errors.Is(err, store.ErrOlder) {
-		t.Errorf("a file behind the store: got %v, want ErrOlder", err)
-	}
-	if err := os.WriteFile(path, []byte("garbage"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := to.Replace(path); err == nil {
-		t.Error("invalid data was accepted")
-	}
+}
+
+func TestReplaceRefusesOlderAndInvalidFiles(t *testing.T) {
+	path := exampleFile(t)
+	to := storetest.New(t)
+	to.LoadText(exampleZone, childZone)
+
+	assert.ErrorIs(t, to.Replace(path), store.ErrOlder)
+
+	require.NoError(t, os.WriteFile(path, []byte("garbage"), 0o600))
+	assert.Error(t, to.Replace(path))
+
 	to.Must(storetest.Add(t, "y.example.org 60 A 192.0.2.1")...)
 }
 
@@ -148,29 +151,20 @@ func TestGarbageIsPurgedInSteps(t *testing.T) {
 	s.Must(record.SetSettingOp(record.SettingKept, record.KeptBounds{Octets: 1}.Append(nil))) // a retained version is no garbage
 	big := exampleZone + "$GENERATE 1-30000 h$ A 192.0.2.1\n"
 	s.LoadText(big)
-	if err := s.Fold(store.LogPosition{}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Fold(store.LogPosition{}))
 	s.LoadText(exampleZone)
-	small := countKeys(t, s)
+	require.GreaterOrEqual(t, countKeys(t, s), 30000, "before the purge")
+
 	for i := 0; countKeys(t, s) > 200; i++ {
-		if i > 5 {
-			t.Fatalf("still %d keys in the file after %d folds", countKeys(t, s), i)
-		}
+		require.LessOrEqual(t, i, 5, "too many checkpoints")
 		path := filepath.Join(t.TempDir(), "copy")
 		s.Advance(s.Current().Index+1, 1)
-		if err := s.Fold(store.LogPosition{}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.Fold(store.LogPosition{}))
 		snapshotTo(t, s.Store, path)
-		again := storetest.Reopen(t, path)
-		if digest(again) != digest(s.Store) {
-			t.Fatal("removed keys are in the file again")
-		}
-		again.Close()
-	}
-	if small < 30000 {
-		t.Fatalf("%d keys before the purge", small)
+		reopened := storetest.Reopen(t, path)
+		require.Equal(t, digest(s.Store), digest(reopened), "removed keys are in the file again")
+
+		reopened.Close()
 	}
 }
 
@@ -178,6 +172,7 @@ func countKeys(t *testing.T, s *storetest.Store) (n int) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "count")
 	snapshotTo(t, s.Store, path)
+
 	edit(t, path, func(data, _ *bbolt.Bucket) error {
 		n = data.Stats().KeyN
 		return nil
@@ -188,136 +183,116 @@ func countKeys(t *testing.T, s *storetest.Store) (n int) {
 func edit(t *testing.T, path string, fn func(data, meta *bbolt.Bucket) error) {
 	t.Helper()
 	db, err := bbolt.Open(path, 0o600, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer db.Close()
 	err = db.Update(func(tx *bbolt.Tx) error { return fn(tx.Bucket([]byte("data")), tx.Bucket([]byte("meta"))) })
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+}
+
+// flipBitOfFirstRRset is a function for edit.
+func flipBitOfFirstRRset(data, _ *bbolt.Bucket) error {
+	k, v := data.Cursor().Seek([]byte("r"))
+	v = bytes.Clone(v)
+	v[len(v)-1] ^= 1
+	return data.Put(bytes.Clone(k), v)
 }
 
 func TestDamageIsFound(t *testing.T) {
-	for _, tt := range []struct {
-		rule   string
-		damage func(data, meta *bbolt.Bucket) error
-		names  string // in the error
+	tests := []struct {
+		rule    string
+		damage  func(data, meta *bbolt.Bucket) error
+		wantErr string
 	}{
-		{"a value with a flipped bit", func(data, _ *bbolt.Bucket) error {
-			k, v := data.Cursor().Seek([]byte("r"))
-			v = append([]byte(nil), v...)
-			v[len(v)-1] ^= 1
-			return data.Put(append([]byte(nil), k...), v)
-		}, "checksum"},
-		{"a missing key", func(data, _ *bbolt.Bucket) error {
-			k, _ := data.Cursor().Seek([]byte("r"))
-			return data.Delete(append([]byte(nil), k...))
-		}, "keys"},
-		{"a value under another key", func(data, _ *bbolt.Bucket) error {
-			k, v := data.Cursor().Seek([]byte("r"))
-			k2 := append(append([]byte(nil), k...), 0)
-			return data.Put(k2, append([]byte(nil), v...))
-		}, "checksum"},
-		{"a meta value with a flipped bit", func(_, meta *bbolt.Bucket) error {
-			v := append([]byte(nil), meta.Get([]byte("meta"))...)
-			v[10] ^= 1
-			return meta.Put([]byte("meta"), v)
-		}, "checksum"},
-		{"no meta value", func(_, meta *bbolt.Bucket) error { return meta.Delete([]byte("meta")) }, "meta"},
-	} {
+		{rule: "a value with a flipped bit", damage: flipBitOfFirstRRset, wantErr: "checksum"},
+		{
+			rule: "a missing key",
+			damage: func(data, _ *bbolt.Bucket) error {
+				k, _ := data.Cursor().Seek([]byte("r"))
+				return data.Delete(bytes.Clone(k))
+			},
+			wantErr: "keys",
+		},
+		{
+			rule: "a value under another key",
+			damage: func(data, _ *bbolt.Bucket) error {
+				k, v := data.Cursor().Seek([]byte("r"))
+				return data.Put(append(bytes.Clone(k), 0), bytes.Clone(v))
+			},
+			wantErr: "checksum",
+		},
+		{
+			rule: "a meta value with a flipped bit",
+			damage: func(_, meta *bbolt.Bucket) error {
+				v := bytes.Clone(meta.Get([]byte("meta")))
+				v[10] ^= 1
+				return meta.Put([]byte("meta"), v)
+			},
+			wantErr: "checksum",
+		},
+		{rule: "no meta value", damage: func(_, meta *bbolt.Bucket) error { return meta.Delete([]byte("meta")) }, wantErr: "meta"},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := storetest.New(t)
-			s.LoadText(exampleZone)
-			if err := s.Fold(store.LogPosition{}); err != nil {
-				t.Fatal(err)
-			}
-			path := filepath.Join(t.TempDir(), "copy")
-			snapshotTo(t, s.Store, path)
+			path := exampleFile(t)
 			edit(t, path, tt.damage)
-			if _, err := store.Verify(path); !errors.Is(err, store.ErrDamaged) || !strings.Contains(err.Error(), "damaged") {
-				t.Errorf("Verify: got %v", err)
-			}
-			bad, err := store.Open(path, store.Options{})
+
+			_, err := store.Verify(path)
+			assert.ErrorIs(t, err, store.ErrDamaged)
+			assert.ErrorContains(t, err, "damaged")
+
+			damaged, err := store.Open(path, store.Options{})
 			if err == nil {
-				defer bad.Close()
-				err = bad.Load(context.Background())
+				defer damaged.Close()
+				err = damaged.Load(context.Background())
 			}
-			if !errors.Is(err, store.ErrDamaged) || !strings.Contains(err.Error(), tt.names) {
-				t.Errorf("Load: got %v, want %q in it", err, tt.names)
-			}
+			assert.ErrorIs(t, err, store.ErrDamaged)
+			assert.ErrorContains(t, err, tt.wantErr)
 		})
 	}
+}
+
+func TestFileOfAnotherKindCountsAsDamaged(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "none")
-	if err := os.WriteFile(path, []byte(strings.Repeat("no bbolt file", 1000)), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := store.Open(path, store.Options{}); !errors.Is(err, store.ErrDamaged) {
-		t.Errorf("a file of another kind: got %v", err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte(strings.Repeat("no bbolt file", 1000)), 0o600))
+
+	_, err := store.Open(path, store.Options{})
+
+	assert.ErrorIs(t, err, store.ErrDamaged)
 }
 
 // After a query has found a damaged value, the view finds no zones. Queries are refused instead of
 // answered incorrectly.
 func TestFileViewRefusesOnDamage(t *testing.T) {
-	s := storetest.New(t)
-	s.LoadText(exampleZone)
-	if err := s.Fold(store.LogPosition{}); err != nil {
-		t.Fatal(err)
-	}
-	path := filepath.Join(t.TempDir(), "copy")
-	snapshotTo(t, s.Store, path)
-	edit(t, path, func(data, _ *bbolt.Bucket) error {
-		k, v := data.Cursor().Seek([]byte("r"))
-		v = append([]byte(nil), v...)
-		v[len(v)-1] ^= 1
-		return data.Put(append([]byte(nil), k...), v)
-	})
-	bad, err := store.Open(path, store.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer bad.Close()
-	v := bad.View()
+	path := exampleFile(t)
+	edit(t, path, flipBitOfFirstRRset)
+	damaged, err := store.Open(path, store.Options{})
+	require.NoError(t, err)
+	defer damaged.Close()
+
+	v := damaged.View()
 	defer v.Close()
 	key := name("example.org.").Key()
 	ref, ok := v.Zone(key)
-	if !ok {
-		t.Fatal("the zone itself is not damaged")
-	}
+	require.True(t, ok, "the zone itself is not damaged")
+
 	v.Node(ref.ID, key, nil)
-	if _, ok := v.Zone(key); ok {
-		t.Error("still answering after damage was detected")
-	}
+	_, ok = v.Zone(key)
+	assert.False(t, ok, "still answering after damage was detected")
 }
 
 func TestLoadCanBeStopped(t *testing.T) {
-	s := storetest.New(t)
-	s.LoadText(exampleZone)
-	if err := s.Fold(store.LogPosition{}); err != nil {
-		t.Fatal(err)
-	}
-	path := filepath.Join(t.TempDir(), "copy")
-	snapshotTo(t, s.Store, path)
-	again, err := store.Open(path, store.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer again.Close()
+	reopened, err := store.Open(exampleFile(t), store.Options{})
+	require.NoError(t, err)
+	defer reopened.Close()
+
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	if err := again.Load(ctx); !errors.Is(err, context.Canceled) {
-		t.Fatalf("got %v", err)
-	}
-	if err := again.Fold(store.LogPosition{}); !errors.Is(err, store.ErrNotLoaded) {
-		t.Errorf("fold before load: got %v", err)
-	}
-	if err := again.Load(context.Background()); err != nil {
-		t.Fatal(err)
-	}
-	v := again.View()
+	require.ErrorIs(t, reopened.Load(ctx), context.Canceled)
+	assert.ErrorIs(t, reopened.Fold(store.LogPosition{}), store.ErrNotLoaded, "fold before load")
+
+	require.NoError(t, reopened.Load(context.Background()))
+	v := reopened.View()
 	defer v.Close()
-	if set := v.Get(1, name("www.example.org.").Key(), record.TypeA); set == nil {
-		t.Error("not loaded")
-	}
+	assert.NotNil(t, v.Get(1, name("www.example.org.").Key(), record.TypeA), "not loaded")
 }

@@ -1,43 +1,36 @@
 package store
 
 import (
-	"path/filepath"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 )
 
 func processCPUTime(b *testing.B) time.Duration {
 	var usage syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
 // BenchmarkChecksum measures a node's part in a comparison of data. The elapsed time includes pauses.
 func BenchmarkChecksum(b *testing.B) {
 	b.Run("names=1000000", func(b *testing.B) {
-		s, err := Open(filepath.Join(b.TempDir(), "store.db"), Options{NoSync: true})
-		if err != nil {
-			b.Fatal(err)
-		}
-		defer s.Close()
-		if err := s.Load(b.Context()); err != nil {
-			b.Fatal(err)
-		}
+		s := open(b)
 		fill(b, s, 1_000_000)
-		if err := s.Fold(LogPosition{}); err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, s.Fold(LogPosition{}))
 		s.background.Wait() // for the index of names
 		state := s.Freeze()
+
 		start := processCPUTime(b)
 		for b.Loop() {
-			if sum, isDamaged, err := state.Checksum(b.Context()); sum != s.Durable().Sum || isDamaged || err != nil {
-				b.Fatalf("Checksum = %v, damaged: %t, error %v; want the stored checksum and no damage", sum, isDamaged, err)
-			}
+			sum, isDamaged, err := state.Checksum(b.Context())
+			require.NoError(b, err)
+			require.False(b, isDamaged)
+			require.Equal(b, s.Durable().Sum, sum)
 		}
+
 		b.ReportMetric((processCPUTime(b)-start).Seconds()/float64(b.N), "cpu-s/op")
 	})
 }

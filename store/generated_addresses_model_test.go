@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/eider-dns/eider/store"
@@ -20,34 +21,35 @@ import (
 // A name with a POOL or an ALIAS always has the addresses that this has last generated from the
 // observations. Clients never get the POOL or the ALIAS itself.
 func TestGeneratedAddressesAgainstModel(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) { keptAgainstModel(t, false, newMadeModel(t)) })
+	rapid.Check(t, func(t *rapid.T) { keptAgainstModel(t, false, newAddressModel(t)) })
 }
 
 // The same for zones that the cluster signs at times.
 func TestGeneratedAddressesOfSignedZonesAgainstModel(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) { keptAgainstModel(t, true, newMadeModel(t)) })
+	rapid.Check(t, func(t *rapid.T) { keptAgainstModel(t, true, newAddressModel(t)) })
 }
 
 // addressModel records the generated addresses of all names.
 type addressModel struct {
-	level uint16                                   // of all entries; from 6 on, names without addresses exist
-	made  map[string]generatedName                 // by content id and owner
-	seen  map[record.Subject][]*record.Observation // the current observation, then those that the next entry may set; nil: none
+	level     uint16                                   // of all entries; from 6 on, names without addresses exist
+	generated map[string]generatedName                 // by content id and owner
+	seen      map[record.Subject][]*record.Observation // the current observation, then those that the next entry may set; nil: none
 
 	served map[record.Name]uint32 // the content id of each zone
 }
 
 type generatedName struct {
-	maker, addresses, shares string
-	none                     bool // it has a record of type NoAddress
+	source, addresses, shares string
+	hasNoAddress              bool // it has a record of type NoAddress
 }
 
-func newMadeModel(t *rapid.T) *addressModel {
+func newAddressModel(t *rapid.T) *addressModel {
 	m := &addressModel{
-		level: rapid.SampledFrom([]uint16{record.LatestLevel(), record.Level6, record.Level5}).Draw(t, "level"),
-		made:  map[string]generatedName{},
-		seen:  map[record.Subject][]*record.Observation{},
+		level:     rapid.SampledFrom([]uint16{record.LatestLevel(), record.Level6, record.Level5}).Draw(t, "level"),
+		generated: map[string]generatedName{},
+		seen:      map[record.Subject][]*record.Observation{},
 	}
+
 	for _, s := range subjects {
 		m.seen[s] = []*record.Observation{nil}
 	}
@@ -57,9 +59,9 @@ func newMadeModel(t *rapid.T) *addressModel {
 // drawLevel returns the feature level of all entries: the current one, or the lowest that the model
 // describes. Below 5, there are no POOL and ALIAS records, and journals could lead to a wrong state
 // after the deletion of a zone whose signing ended in the same entry.
-func drawLevel(t *rapid.T, signed bool, makers *addressModel) uint16 {
-	if makers != nil {
-		return makers.level
+func drawLevel(t *rapid.T, signed bool, sources *addressModel) uint16 {
+	if sources != nil {
+		return sources.level
 	}
 
 	lowest := uint16(record.Level4)
@@ -100,7 +102,8 @@ func (m *addressModel) draw(t *rapid.T, apex record.Name, n int) []record.Op {
 		owner = apex
 	}
 	kind, data := drawAddressSource(t)
-	op := record.Op{Kind: record.OpReplaceRRset, Zone: apex, Owner: owner, Type: kind, TTL: uint32(60 + n%2), Data: [][]byte{data}}
+	op := record.ReplaceOp(apex, owner, kind, uint32(60+n%2), data)
+
 	switch rapid.SampledFrom([]string{
 		"set", "set", "add", "remove", "remove one", "a", "remade", "remade", "observe", "observe", "observe",
 	}).Draw(t, "maker") {
@@ -110,18 +113,22 @@ func (m *addressModel) draw(t *rapid.T, apex record.Name, n int) []record.Op {
 		op.Kind = record.OpRemoveRRset
 		op.TTL = 0
 		op.Data = nil
+
 	case "remove one":
 		op.Kind = record.OpRemove
 		op.TTL = 0
+
 	case "a":
 		op.Kind = record.OpAdd
 		op.Type = record.TypeA
 		op.Data = [][]byte{{192, 0, 2, 99}}
+
 	case "remade":
 		return []record.Op{record.Remake(apex, owner)}
 	case "observe":
 		return []record.Op{m.drawObservation(t)}
 	}
+
 	return []record.Op{op}
 }
 
@@ -134,6 +141,7 @@ func (m *addressModel) drawObservation(t *rapid.T) record.Op {
 			o.Addresses = append(o.Addresses, netip.AddrFrom4([4]byte{198, 51, 100, byte(i)}))
 		}
 	}
+
 	if rapid.IntRange(0, 3).Draw(t, "gone") == 0 {
 		o = nil
 	}
@@ -150,13 +158,14 @@ func (m *addressModel) among(t *rapid.T, sets []record.RRset) (out []record.RRse
 			continue
 		}
 		kind, data := drawAddressSource(t)
-		maker := record.RRset{Owner: set.Owner, Type: kind, TTL: 60, Data: [][]byte{data}}
+		source := record.RRset{Owner: set.Owner, Type: kind, TTL: 60, Data: [][]byte{data}}
 		if rapid.Bool().Draw(t, "first") {
-			out = append(out, maker, set)
+			out = append(out, source, set)
 		} else {
-			out = append(out, set, maker)
+			out = append(out, set, source)
 		}
 	}
+
 	return out
 }
 
@@ -174,61 +183,72 @@ func (m *addressModel) before(s *store.Store) {
 	}
 }
 
+// generatedNamesIn returns the source and the addresses of each name in a content.
+func generatedNamesIn(v *store.View, id uint32) map[string]generatedName {
+	byOwner := map[string]generatedName{}
+	for set := range v.RRsets(id, "") {
+		owner := set.Owner.Lower().String()
+		n := byOwner[owner]
+		switch {
+		case set.Type.IsAddressSource():
+			n.source = fmt.Sprint(set.Type, " ", set.TTL, " ", string(set.Data[0]))
+		case set.Type == record.TypeNoAddress:
+			n.hasNoAddress = true
+
+		case set.Type.Address():
+			for _, d := range set.Data {
+				a, _ := netip.AddrFromSlice(d)
+				n.addresses += fmt.Sprint(set.TTL, " ", a, " ")
+			}
+		}
+
+		byOwner[owner] = n
+	}
+	return byOwner
+}
+
 // check verifies all content after an entry. The addresses of a POOL or an ALIAS are unchanged, or
 // follow from observations at some point of the entry.
 func (m *addressModel) check(t *rapid.T, s *store.Store) {
 	v := s.View()
 	defer v.Close()
+
 	ids := map[uint32]record.Name{}
 	served := map[record.Name]uint32{}
 	for z := range v.Zones() {
 		ids[z.ID] = z.Apex
 		served[z.Apex] = z.ID
 	}
+
 	for k := range v.Kept() {
 		ids[k.ID] = k.Apex
 	}
+
 	next := map[string]generatedName{}
 	for id := range ids {
-		now := map[string]generatedName{}
-		for set := range v.RRsets(id, "") {
-			owner := set.Owner.Lower().String()
-			n := now[owner]
-			switch {
-			case set.Type.IsAddressSource():
-				n.maker = fmt.Sprint(set.Type, " ", set.TTL, " ", string(set.Data[0]))
-			case set.Type == record.TypeNoAddress:
-				n.none = true
-			case set.Type.Address():
-				for _, d := range set.Data {
-					a, _ := netip.AddrFromSlice(d)
-					n.addresses += fmt.Sprint(set.TTL, " ", a, " ")
-				}
-			}
-			now[owner] = n
-		}
-		for owner, n := range now {
+		for owner, n := range generatedNamesIn(v, id) {
 			n.shares = sharesAt(v, id, name(owner))
-			if n.maker == "" {
-				if n.shares != "" && m.level > 5 { // below that, a zone keeps them if it is deleted in the change that sets its POOL
-					t.Fatalf("%s in content %d has no POOL, and the shares %q", owner, id, n.shares)
+			if n.source == "" {
+				// Below level 6, a zone keeps them if it is deleted in the change that sets its POOL.
+				if n.shares != "" {
+					require.LessOrEqual(t, m.level, uint16(5), "%s in content %d has no POOL, and the shares %q", owner, id, n.shares)
 				}
 				continue
 			}
+
 			key := fmt.Sprint(id, " ", owner)
 			next[key] = n
 
 			// A change that exceeds the journal retains a copy of the served version, under a new id.
-			isCopy := served[ids[id]] != id && m.made[fmt.Sprint(m.served[ids[id]], " ", owner)] == n
-			if m.made[key] != n && !isCopy && !m.follows(n) {
-				t.Fatalf("%s in content %d has %q, the addresses %q and the shares %q, which follow from no observation; "+
-					"before, it had %+v",
-					owner, id, n.maker, n.addresses, n.shares, m.made[key])
+			isCopy := served[ids[id]] != id && m.generated[fmt.Sprint(m.served[ids[id]], " ", owner)] == n
+			if m.generated[key] != n && !isCopy {
+				require.True(t, m.follows(n), "%s in content %d has %+v, which follows from no observation", owner, id, n)
 			}
-			m.unserved(t, v, id, name(owner))
+			m.requireUnserved(t, v, id, name(owner))
 		}
 	}
-	m.made = next
+
+	m.generated = next
 	m.served = served
 	m.before(s)
 }
@@ -242,12 +262,13 @@ func sharesAt(v *store.View, id uint32, owner record.Name) (text string) {
 			list = append(list, fmt.Sprintf("%d %v*%d ", set.TTL(), a, int(view[1]&0x7f)<<7|int(view[2]&0x7f)))
 		}
 	})
+
 	slices.Sort(list)
 	return strings.Join(list, "")
 }
 
-// unserved checks that no client can get the POOL or the ALIAS.
-func (m *addressModel) unserved(t *rapid.T, v *store.View, id uint32, owner record.Name) {
+// requireUnserved checks that no client can get the POOL or the ALIAS.
+func (m *addressModel) requireUnserved(t *rapid.T, v *store.View, id uint32, owner record.Name) {
 	key := owner.Key()
 	sets, _ := v.Node(id, key, nil)
 	served := slices.ContainsFunc(sets, func(s record.TypeSet) bool { return s.Type.IsAddressSource() })
@@ -255,24 +276,26 @@ func (m *addressModel) unserved(t *rapid.T, v *store.View, id uint32, owner reco
 		served = served || t.IsAddressSource()
 		return !served
 	})
-	if served || v.Get(id, key, record.TypePool) != nil || v.Get(id, key, record.TypeAlias) != nil {
-		t.Fatalf("%v in content %d is served its POOL or ALIAS", owner, id)
-	}
+	require.False(t, served, "%v in content %d is served its POOL or ALIAS", owner, id)
+	require.Nil(t, v.Get(id, key, record.TypePool), "%v in content %d is served its POOL or ALIAS", owner, id)
+	require.Nil(t, v.Get(id, key, record.TypeAlias), "%v in content %d is served its POOL or ALIAS", owner, id)
 }
 
 // follows reports whether addresses follow from any of the recorded observations.
 func (m *addressModel) follows(n generatedName) bool {
-	if n.none != (n.addresses == "" && m.level >= 6) {
+	if n.hasNoAddress != (n.addresses == "" && m.level >= 6) {
 		return false
 	}
-	kind, rest, _ := strings.Cut(n.maker, " ")
+	kind, rest, _ := strings.Cut(n.source, " ")
 	ttl, data, _ := strings.Cut(rest, " ")
+
 	text := func(list []string) (out string) {
 		for _, a := range list {
 			out += ttl + " " + a + " "
 		}
 		return out
 	}
+
 	if kind == "ALIAS" {
 		for _, o := range m.seen[record.SubjectOfTarget(record.Name(data))] {
 			if n.shares != "" {
@@ -285,12 +308,15 @@ func (m *addressModel) follows(n generatedName) bool {
 			for _, a := range o.Addresses {
 				list = append(list, a.String())
 			}
+
 			if text(list) == n.addresses {
 				return true
 			}
 		}
+
 		return false
 	}
+
 	for states := range m.states() {
 		list, shares := expected(data, states, m.level)
 		for i := range shares {
@@ -301,6 +327,7 @@ func (m *addressModel) follows(n generatedName) bool {
 			return true
 		}
 	}
+
 	return false
 }
 
@@ -313,6 +340,7 @@ func (m *addressModel) states() iter.Seq[map[record.Subject]record.State] {
 			if i == len(subjects) {
 				return yield(states)
 			}
+
 			for _, o := range m.seen[subjects[i]] {
 				states[subjects[i]] = 0
 				if o != nil {
@@ -322,8 +350,10 @@ func (m *addressModel) states() iter.Seq[map[record.Subject]record.State] {
 					return false
 				}
 			}
+
 			return true
 		}
+
 		choose(0)
 	}
 }
@@ -332,13 +362,14 @@ func (m *addressModel) states() iter.Seq[map[record.Subject]record.State] {
 // for pools with weights, the share of each address.
 func expected(pool string, states map[record.Subject]record.State, level uint16) (list, shares []string) {
 	pool, check, checked := strings.Cut(pool, " check=")
-	pool, rather := strings.CutSuffix(pool, " else nothing")
+	pool, elseNothing := strings.CutSuffix(pool, " else nothing")
 	weighted := strings.Contains(pool, "*")
 	weigh := func(word string) (a string, weight int) {
 		a, text, _ := strings.Cut(word, "*")
 		weight, _ = strconv.Atoi(text)
 		return a, weight
 	}
+
 	state := func(a string) record.State {
 		s := states[record.Subject(a)]
 		if s == 0 && checked {
@@ -346,63 +377,73 @@ func expected(pool string, states map[record.Subject]record.State, level uint16)
 		}
 		return max(s, record.Up)
 	}
+
 	groups := strings.Split(pool, " else ")
 	type choice struct {
 		groups []string
 		fits   func(a string) bool
 	}
+
 	atWorst := func(worst record.State) func(string) bool { return func(a string) bool { return state(a) <= worst } }
-	choices := []choice{{groups, atWorst(record.Up)}}
-	if !rather && level >= 6 {
-		choices = append(choices, choice{groups, func(a string) bool { // drained and healthy
+	choices := []choice{{groups: groups, fits: atWorst(record.Up)}}
+	if !elseNothing && level >= 6 {
+		choices = append(choices, choice{groups: groups, fits: func(a string) bool { // drained and healthy
 			return state(a) == record.Drained && (!checked || states[record.Subject(a+" "+check)] <= record.Up)
 		}})
 		if len(groups) > 1 {
-			choices = append(choices, choice{groups[len(groups)-1:], atWorst(record.Down)})
+			choices = append(choices, choice{groups: groups[len(groups)-1:], fits: atWorst(record.Down)})
 		}
 	}
-	if !rather {
-		choices = append(choices, choice{groups, atWorst(record.Down)}, choice{groups, atWorst(record.Drained)})
+
+	if !elseNothing {
+		choices = append(choices, choice{groups: groups, fits: atWorst(record.Down)}, choice{groups: groups, fits: atWorst(record.Drained)})
 	}
+
 	for try := 0; try < 2*len(choices) && len(list) == 0; try++ {
-		of, least := choices[try/2], 1-try%2 // first with weights, then without
+		of := choices[try/2]
+		minWeight := 1 - try%2 // first with weights, then without
 		families := map[bool][]string{}
 		for _, group := range of.groups {
-			these := map[bool][]string{}
+			inGroup := map[bool][]string{}
 			for word := range strings.FieldsSeq(group) {
-				if a, weight := weigh(word); of.fits(a) && (weight >= least || !weighted) {
-					these[strings.Contains(a, ":")] = append(these[strings.Contains(a, ":")], word)
+				if a, weight := weigh(word); of.fits(a) && (weight >= minWeight || !weighted) {
+					inGroup[strings.Contains(a, ":")] = append(inGroup[strings.Contains(a, ":")], word)
 				}
 			}
-			for six, words := range these {
-				if len(families[six]) == 0 {
-					families[six] = words
+
+			for isIPv6, words := range inGroup {
+				if len(families[isIPv6]) == 0 {
+					families[isIPv6] = words
 				}
 			}
 		}
+
 		for _, words := range [][]string{families[false], families[true]} {
 			if !weighted {
 				list = append(list, words...)
 				continue
 			}
+
 			heaviest := ""
-			most := 0
+			maxWeight := 0
 			for _, word := range words {
 				a, weight := weigh(word)
 				weight = max(weight, 1)
-				if weight > most {
+				if weight > maxWeight {
 					heaviest = a
-					most = weight
+					maxWeight = weight
 				}
 				if len(words) > 1 {
 					shares = append(shares, fmt.Sprint(a, "*", weight))
 				}
 			}
+
 			if heaviest != "" {
 				list = append(list, heaviest)
 			}
 		}
 	}
+
 	return list, shares
 }
 

@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/view"
@@ -28,9 +31,7 @@ func largestOps(op record.Op, owner string) (ops []record.Op) {
 
 func applyOne(t *testing.T, s *Store, c record.Change) {
 	t.Helper()
-	if res := s.Apply([]Entry{{Index: s.Applied() + 1, Changes: [][]byte{encode(t, c)}}}); res[0][0].Status != record.OK {
-		t.Fatalf("the change returned %+v, want OK", res[0][0])
-	}
+	applyAll(t, s, c)
 }
 
 // If a small zone is repeatedly created and deleted next to a large one, it leaves entries for the
@@ -38,15 +39,15 @@ func applyOne(t *testing.T, s *Store, c record.Change) {
 func TestIndexOfRecreatedZone(t *testing.T) {
 	s := open(t)
 	fill(t, s, 20_000)
-	made := createZone("again.test.")
-	made.Ops = append(made.Ops, largestOps(record.Op{Kind: record.OpAdd}, "again.test.")...)
+	create := createZone("again.test.")
+	create.Ops = append(create.Ops, largestOps(record.Op{Kind: record.OpAdd}, "again.test.")...)
+
 	for range 128 {
-		applyOne(t, s, made)
-		applyOne(t, s, record.Change{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: record.MustName("again.test.")}}})
+		applyOne(t, s, create)
+		applyOne(t, s, zoneDeletion("again.test."))
 	}
-	if err := CheckIndex(s.View()); err != nil {
-		t.Fatal(err)
-	}
+
+	require.NoError(t, CheckIndex(s.View()))
 }
 
 // A name may be in the content of several nested zones, with all entries in one bucket.
@@ -54,36 +55,39 @@ func TestIndexOfANameInManyZones(t *testing.T) {
 	s := open(t)
 	const depth = 100
 	owner := strings.Repeat("a.", depth+1)
+
 	for i := range depth {
 		apex := owner[2*(depth-i):]
 		load := record.LoadID{byte(i + 1)}
-		ops := []record.Op{
-			{Kind: record.OpLoadBegin, Owner: record.MustName(apex), Load: load},
-			{Kind: record.OpLoadAdd, Owner: record.MustName(apex), Type: record.TypeSOA, Data: [][]byte{soaOf(apex, 1)}, Load: load},
-			{Kind: record.OpLoadAdd, Owner: record.MustName(apex), Type: record.TypeNS, Data: [][]byte{{0}}, Load: load},
-		}
+		ops := beginLoad(load, apex)
 		ops = append(ops, largestOps(record.Op{Kind: record.OpLoadAdd, Load: load, Flags: record.OpLenient}, owner)...)
 		applyOne(t, s, record.Change{Ops: append(ops, record.Op{Kind: record.OpLoadCommit, Load: load})})
 	}
+
 	v := s.View()
 	key := record.MustName(owner).Key()
-	for of, v := range map[string]*View{"as it grew": v, "of a start": withIndex(v, names.Of(view.StateOf(v).Root).Freeze())} {
-		for i := range depth {
-			zone, ok := v.FindZone(record.MustName(owner[2*(depth-i):]))
-			if sets, exists := v.Node(zone.ID, key, nil); !ok || !exists || len(sets) != 4 {
-				t.Errorf("index %s: zone %v: %d RRsets, want 4", of, zone.Apex, len(sets))
-			}
-			if set := v.Get(zone.ID, key, 1003); len(set.First()) != largeSet {
-				t.Errorf("index %s: zone %v: an RRset of %d bytes", of, zone.Apex, len(set.First()))
-			}
-		}
+	views := map[string]*View{
+		"the index as it grew": v,
+		"the index of a start": withIndex(v, names.Of(view.StateOf(v).Root).Freeze()),
 	}
+	for name, v := range views {
+		t.Run(name, func(t *testing.T) {
+			for i := range depth {
+				zone, ok := v.FindZone(record.MustName(owner[2*(depth-i):]))
+				require.True(t, ok, "zone %d", i)
+
+				sets, exists := v.Node(zone.ID, key, nil)
+				assert.True(t, exists, "zone %d", i)
+				assert.Len(t, sets, 4, "zone %d", i)
+				assert.Len(t, v.Get(zone.ID, key, 1003).First(), largeSet, "zone %d", i)
+			}
+		})
+	}
+
 	for i := range depth {
-		applyOne(t, s, record.Change{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: record.MustName(owner[2*(depth-i):])}}})
+		applyOne(t, s, zoneDeletion(owner[2*(depth-i):]))
 	}
-	if err := CheckIndex(s.View()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, CheckIndex(s.View()))
 }
 
 // If content is loaded repeatedly, the index only keeps the last version.
@@ -93,17 +97,15 @@ func TestIndexOfReloadedZone(t *testing.T) {
 		s := openLarge(t, nil)
 		s.indexer.MakeLarge(from, s.startLargeIndex)
 		const names = 3000
+
 		for range 8 {
 			fill(t, s, names)
 			s.background.Wait()
 		}
+
 		v := s.View()
-		if n := IndexGarbage(v); n > 2*names {
-			t.Errorf("large from %d pages on: the index has %d old names", from, n)
-		}
-		if err := CheckIndex(v); err != nil {
-			t.Error(err)
-		}
+		assert.LessOrEqual(t, IndexGarbage(v), 2*names, "large from %d pages on", from)
+		assert.NoError(t, CheckIndex(v))
 	}
 }
 
@@ -116,29 +118,22 @@ func TestLargeContentBesideAFullBucket(t *testing.T) {
 		owner := strings.Repeat("a.", depth) + "example.org."
 		for i := range depth {
 			apex := owner[2*(depth-i)-2:]
-			made := createZone(apex)
-			made.Ops = append(made.Ops, largestOps(record.Op{Kind: record.OpAdd, Zone: record.MustName(apex)}, owner)...)
-			applyOne(t, s, made)
+			create := createZone(apex)
+			create.Ops = append(create.Ops, largestOps(record.Op{Kind: record.OpAdd, Zone: record.MustName(apex)}, owner)...)
+			applyOne(t, s, create)
 		}
+
 		load := record.LoadID{7}
-		ops := []record.Op{
-			{Kind: record.OpLoadBegin, Owner: record.MustName("org."), Load: load},
-			{Kind: record.OpLoadAdd, Owner: record.MustName("org."), Type: record.TypeSOA, Data: [][]byte{soaOf("org.", 1)}, Load: load},
-			{Kind: record.OpLoadAdd, Owner: record.MustName("org."), Type: record.TypeNS, Data: [][]byte{{0}}, Load: load},
-		}
+		ops := beginLoad(load, "org.")
 		ops = append(ops, largestOps(record.Op{Kind: record.OpLoadAdd, Load: load}, owner)...)
 		for i := range names {
-			ops = append(ops, record.Op{
-				Kind:  record.OpLoadAdd,
-				Owner: record.MustName(fmt.Sprintf("n%d.org.", i)),
-				Type:  record.TypeA,
-				Data:  [][]byte{{192, 0, 2, 1}},
-				Load:  load,
-			})
+			ops = append(ops, record.LoadAddOp(load, record.MustName(fmt.Sprintf("n%d.org.", i)), record.TypeA, 0, []byte{192, 0, 2, 1}))
 		}
+
 		for part := range slices.Chunk(append(ops, record.Op{Kind: record.OpLoadCommit, Load: load}), 1000) {
 			applyOne(t, s, record.Change{Ops: part})
 		}
+
 		s.background.Wait()
 		wantNames(t, s, 0)
 	}

@@ -9,6 +9,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -18,17 +21,14 @@ import (
 func openLarge(t *testing.T, begin func(s *Store, l *names.Large)) *Store {
 	t.Helper()
 	s, err := Open(filepath.Join(t.TempDir(), "store.db"), Options{NoSync: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { s.Close() })
 	s.largeZoneMinPages = 4
 	if begin != nil {
 		s.startLargeIndex = func(l *names.Large) { begin(s, l) }
 	}
-	if err := s.Load(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Load(context.Background()))
+
 	return s
 }
 
@@ -37,11 +37,15 @@ func wantNames(t *testing.T, s *Store, inTree int) {
 	t.Helper()
 	v := s.View()
 	defer v.Close()
-	if err := CheckIndex(v); err != nil {
-		t.Error(err)
-	}
-	if namesOf(v).ToCome() != inTree {
-		t.Errorf("%d contents are read from the tree, want %d", namesOf(v).ToCome(), inTree)
+	assert.NoError(t, CheckIndex(v))
+	assert.Equal(t, inTree, namesOf(v).ToCome())
+}
+
+// finishIndexes builds delayed indexes, and adds them to the store.
+func finishIndexes(s *Store, held []*names.Large) {
+	for _, l := range held {
+		l.Build(func() bool { return false })
+		s.useLargeIndex(l)
 	}
 }
 
@@ -51,17 +55,14 @@ func TestNamesOfALargeLoad(t *testing.T) {
 	s := openLarge(t, nil)
 	fill(t, s, 5000)
 	key := record.MustName("host0004999.example.org.").Key()
-	find := func() {
-		v := s.View()
-		defer v.Close()
-		if ref, ok := v.Zone(key); !ok || v.Get(ref.ID, key, record.TypeA) == nil {
-			t.Error("the last name is not found")
-		}
-		if err := CheckIndex(v); err != nil {
-			t.Error(err)
-		}
-	}
-	find()
+
+	v := s.View()
+	defer v.Close()
+	ref, ok := v.Zone(key)
+	require.True(t, ok, "the last name is not found")
+	assert.NotNil(t, v.Get(ref.ID, key, record.TypeA))
+	assert.NoError(t, CheckIndex(v))
+
 	applyOne(t, s, addA("new.example.org.", 1))
 	fill(t, s, 4000) // replaces it, with or without an index
 	s.background.Wait()
@@ -74,21 +75,21 @@ func TestLargeContentBesideLargerIndex(t *testing.T) {
 	var held []*names.Large
 	s := openLarge(t, func(_ *Store, l *names.Large) { held = append(held, l) })
 	finish := func() {
-		for _, l := range held {
-			l.Build(func() bool { return false })
-			s.useLargeIndex(l)
-		}
+		finishIndexes(s, held)
 		held = nil
 	}
+
 	fill(t, s, 20_000)
 	finish()
 	wantNames(t, s, 0)
+
 	fill(t, s, 1000)
 	wantNames(t, s, 1)
 	for i := range 200 { // the index grows and shrinks in the meantime
 		applyOne(t, s, addA(fmt.Sprintf("host%07d.example.org.", i*7), i))
 	}
-	applyOne(t, s, record.Change{Ops: []record.Op{{Kind: record.OpRemoveName, Owner: record.MustName("host0000003.example.org.")}}})
+
+	applyOne(t, s, record.Change{Ops: []record.Op{record.RemoveNameOp("", record.MustName("host0000003.example.org."))}})
 	finish()
 	wantNames(t, s, 0)
 }
@@ -99,42 +100,46 @@ func TestIndexOfReplacedContentIsRemoved(t *testing.T) {
 	s := openLarge(t, nil)
 	fill(t, s, 40_000)
 	s.background.Wait()
+
 	fill(t, s, 1000)
 	s.background.Wait()
+
 	v := s.View()
 	defer v.Close()
-	if n := IndexGarbage(v); n > 0 {
-		t.Errorf("the index has %d entries of replaced content", n)
-	}
+	assert.Zero(t, IndexGarbage(v))
 }
 
 // The number of writes while an index is built is limited. After that, the state machine waits.
 func TestWritesDuringIndexingAreLimited(t *testing.T) {
 	t.Parallel()
-	gate := make(chan struct{})
+	start := make(chan struct{})
 	done := make(chan struct{})
-	goOn := sync.OnceFunc(func() { close(gate) })
-	defer goOn()
+	startBuild := sync.OnceFunc(func() { close(start) })
+	defer startBuild()
+
 	s := openLarge(t, func(_ *Store, l *names.Large) {
 		go func() {
 			defer close(done)
-			<-gate
+			<-start
 			l.Build(func() bool { return false })
 		}()
 	})
+
 	fill(t, s, 1000)
-	const each, most = 1000, 1 << 16
-	for first := 0; first <= most; first += each {
-		if first+each > most {
+	const perChange, maxWrites = 1000, 1 << 16
+	for first := 0; first <= maxWrites; first += perChange {
+		if first+perChange > maxWrites {
 			wantNames(t, s, 1)
-			goOn()
+			startBuild()
 		}
 		var c record.Change
-		for i := range each {
+		for i := range perChange {
 			c.Ops = append(c.Ops, addA(fmt.Sprintf("more%d.example.org.", first+i), i).Ops...)
 		}
+
 		applyOne(t, s, c)
 	}
+
 	<-done
 	wantNames(t, s, 0)
 }
@@ -142,18 +147,17 @@ func TestWritesDuringIndexingAreLimited(t *testing.T) {
 // If a store is closed or its content replaced while an index is built, the index is discarded.
 func TestObsoleteIndexIsDiscarded(t *testing.T) {
 	t.Parallel()
+
 	t.Run("closed", func(t *testing.T) {
 		t.Parallel()
 		s := openLarge(t, nil)
 		fill(t, s, 5000)
-		if err := s.Close(); err != nil {
-			t.Fatal(err)
-		}
-		v := s.View()
-		if err := CheckIndex(v); err != nil {
-			t.Error(err)
-		}
+
+		require.NoError(t, s.Close())
+
+		assert.NoError(t, CheckIndex(s.View()))
 	})
+
 	t.Run("replaced", func(t *testing.T) {
 		t.Parallel()
 		var held []*names.Large
@@ -161,29 +165,20 @@ func TestObsoleteIndexIsDiscarded(t *testing.T) {
 		other := open(t)
 		fill(t, s, 1000)
 		fill(t, other, 3000)
-		if err := other.Fold(LogPosition{}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, other.Fold(LogPosition{}))
+
 		r, err := other.Snapshot()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer r.Close()
+
 		b, err := io.ReadAll(r)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		install := filepath.Join(t.TempDir(), "install")
-		if err := os.WriteFile(install, b, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if err := s.Replace(install); err != nil {
-			t.Fatal(err)
-		}
-		for _, l := range held {
-			l.Build(func() bool { return false })
-			s.useLargeIndex(l)
-		}
+		require.NoError(t, os.WriteFile(install, b, 0o600))
+		require.NoError(t, s.Replace(install))
+
+		finishIndexes(s, held)
+
 		wantNames(t, s, 0)
 	})
 }
@@ -191,53 +186,42 @@ func TestObsoleteIndexIsDiscarded(t *testing.T) {
 // After a start, the first change does not wait for the index of all zones, and does not depend on
 // it.
 func TestFirstChangeNeedsNoIndex(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "store.db")
-	s, err := Open(path, Options{NoSync: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Load(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	s := open(t)
+
 	const zones = 50
 	for i := range zones {
 		applyOne(t, s, createZone(fmt.Sprintf("z%d.test.", i)))
 	}
-	if err := s.Fold(LogPosition{}); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if s, err = Open(path, Options{NoSync: true}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Fold(LogPosition{}))
+	require.NoError(t, s.Close())
+
+	s, err := Open(s.path, Options{NoSync: true})
+	require.NoError(t, err)
 	defer s.Close()
+
 	held := HoldIndexes(s)
 	s.largeZoneMinPages = 1 << 30
-	if err := s.Load(context.Background()); err != nil {
-		t.Fatal(err)
-	}
-	right := func(want int, none bool) {
+	require.NoError(t, s.Load(context.Background()))
+
+	assertZones := func(when string, isIndexed bool) {
 		t.Helper()
 		v := s.View()
-		if err := CheckIndex(v); err != nil {
-			t.Error(err)
-		}
-		if got, _ := v.Totals(); got.Zones != want || namesOf(v).None() != none {
-			t.Errorf("%d zones, without an index: %v; want %d, %v", got.Zones, namesOf(v).None(), want, none)
-		}
+		assert.NoError(t, CheckIndex(v), when)
+		totals, _ := v.Totals()
+		assert.Equal(t, zones, totals.Zones, when)
+		assert.Equal(t, isIndexed, !namesOf(v).None(), when)
 	}
-	right(zones, true)
+	assertZones("after the start", false)
+
 	applyOne(t, s, addA("www.z7.test.", 7))
 	applyOne(t, s, createZone("new.test."))
-	applyOne(t, s, record.Change{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: record.MustName("z8.test.")}}})
-	right(zones, true)
-	if held.Waiting() != 1 {
-		t.Fatalf("%d indexes are to be made, want that of all zones", held.Waiting())
-	}
+	applyOne(t, s, zoneDeletion("z8.test."))
+	assertZones("after the first changes", false)
+	require.Equal(t, 1, held.Waiting())
+
 	held.Finish(0)
-	right(zones, false)
+	assertZones("after the build", true)
+
 	applyOne(t, s, addA("www.z9.test.", 9))
-	right(zones, false)
+	assertZones("after a later change", true)
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/eider-dns/eider/store/names"
@@ -29,18 +31,22 @@ func drawIndexOp(t *rapid.T) record.Op {
 		Owner: record.MustName(strings.TrimRight(owner+zone.String(), ".") + "."),
 		TTL:   60,
 	}
+
 	switch op.Kind {
 	case record.OpZoneCreate:
-		op.Owner, op.Data = zone, [][]byte{soaOf("a.test.", 1), {0}}
+		op.Owner = zone
+		op.Data = [][]byte{soaOf("a.test.", 1), {0}}
 	case record.OpZoneDelete:
 		op.Owner = zone
 	case record.OpLoadBegin:
 		op.Owner = zone
 		op.Load = load
+
 	case record.OpLoadCommit, record.OpLoadAbort:
 		op.Load = load
 		op.Owner = zone
 		op.TTL = 0
+
 	case record.OpRemoveName:
 	default:
 		op.Type = rapid.SampledFrom([]record.Type{
@@ -50,11 +56,14 @@ func drawIndexOp(t *rapid.T) record.Op {
 		case record.TypeA:
 			op.Data = [][]byte{{192, 0, 2, byte(rapid.IntRange(0, 3).Draw(t, "a"))}}
 		case record.TypeSOA:
-			op.Owner, op.Data = zone, [][]byte{soaOf("a.test.", 7)}
+			op.Owner = zone
+			op.Data = [][]byte{soaOf("a.test.", 7)}
+
 		case record.TypeTXT: // some of them too long for a bucket
 			for i := range rapid.SampledFrom([]int{1, 4, 8}).Draw(t, "strings") {
 				op.Data = append(op.Data, append([]byte{200, byte(i)}, make([]byte, 199)...))
 			}
+
 		case record.TypeNSEC:
 			op.Data = [][]byte{{0, 0, 1, 64}}
 		default:
@@ -68,6 +77,7 @@ func drawIndexOp(t *rapid.T) record.Op {
 			op.Data = nil
 		}
 	}
+
 	if op.Kind == record.OpAdd && rapid.Bool().Draw(t, "lenient") {
 		op.Flags = record.OpLenient
 	}
@@ -79,28 +89,19 @@ func drawIndexOp(t *rapid.T) record.Op {
 func TestIndexFollowsTree(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		dir, err := os.MkdirTemp("", "index")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer os.RemoveAll(dir)
+
 		s, err := Open(filepath.Join(dir, "store.db"), Options{NoSync: true})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer s.Close()
+
 		var held *HeldIndexes
 		if rapid.Bool().Draw(t, "every content is large") {
 			held = HoldIndexes(s)
 		}
-		if err := s.Load(context.Background()); err != nil {
-			t.Fatal(err)
-		}
-		check := func(v *View) {
-			if err := CheckIndex(v); err != nil {
-				t.Fatal(err)
-			}
-		}
-		index := uint64(0)
+		require.NoError(t, s.Load(context.Background()))
+
 		var old []*View
 		t.Repeat(map[string]func(*rapid.T){
 			"changes": func(t *rapid.T) {
@@ -111,17 +112,16 @@ func TestIndexFollowsTree(t *testing.T) {
 						panic("boom")
 					}
 				}
+
 				old = append(old, s.View())
-				e := Entry{Index: index + 1}
-				index++
+				e := Entry{Index: s.Applied() + 1}
 				for range rapid.IntRange(1, 3).Draw(t, "changes") {
 					c := record.Change{Ops: rapid.SliceOfN(rapid.Custom(drawIndexOp), 1, 4).Draw(t, "ops")}
 					b, err := c.AppendBinary(nil)
-					if err != nil {
-						t.Fatal(err)
-					}
+					require.NoError(t, err)
 					e.Changes = append(e.Changes, b)
 				}
+
 				s.Apply([]Entry{e})
 			},
 			"an index is there": func(t *rapid.T) {
@@ -132,12 +132,12 @@ func TestIndexFollowsTree(t *testing.T) {
 			},
 			"rebuilt": func(t *rapid.T) {
 				root := s.state().Root
-				check(withIndex(s.View(), names.Of(root).Freeze()))
+				require.NoError(t, CheckIndex(withIndex(s.View(), names.Of(root).Freeze())))
 			},
 			"": func(t *rapid.T) {
-				check(s.View())
+				require.NoError(t, CheckIndex(s.View()))
 				for _, v := range old[max(0, len(old)-4):] {
-					check(v)
+					require.NoError(t, CheckIndex(v))
 				}
 			},
 		})
@@ -148,66 +148,58 @@ func TestIndexFollowsTree(t *testing.T) {
 func TestFewZonesAndMany(t *testing.T) {
 	s := open(t)
 	var apexes []string
-	apply := func(c record.Change) {
+	applyAndCheck := func(c record.Change) {
 		t.Helper()
-		if res := s.Apply([]Entry{{Index: s.Applied() + 1, Changes: [][]byte{encode(t, c)}}})[0][0]; res.Status != record.OK {
-			t.Fatalf("the change returned %+v, want OK", res)
-		}
+		applyOne(t, s, c)
+
 		v := s.View()
-		if err := CheckIndex(v); err != nil {
-			t.Fatal(err)
-		}
-		if err := CheckIndex(withIndex(v, names.Of(view.StateOf(v).Root).Freeze())); err != nil {
-			t.Fatalf("created again: %v", err)
-		}
+		require.NoError(t, CheckIndex(v))
+		require.NoError(t, CheckIndex(withIndex(v, names.Of(view.StateOf(v).Root).Freeze())), "created again")
+
 		for _, apex := range append(apexes, "org.", "example.org.", ".") {
 			for _, owner := range []string{apex, "x." + strings.TrimPrefix(apex, ".")} {
 				key := record.MustName(owner).Key()
 				got, ok := v.Zone(key)
 				want, exists := names.ZoneIn(view.StateOf(v).Root, key)
-				if ok != exists || got.ID != want.ID || got.KeyLen != want.KeyLen {
-					t.Errorf("zone of %s: got %v %v, want %v %v", owner, got, ok, want, exists)
-				}
+				assert.Equal(t, exists, ok, "zone of %s", owner)
+				assert.Equal(t, want.ID, got.ID, "zone of %s", owner)
+				assert.Equal(t, want.KeyLen, got.KeyLen, "zone of %s", owner)
 			}
 		}
 	}
+
 	for i := range 16 {
 		apexes = append(apexes, strings.Repeat("a.", i%4)+fmt.Sprintf("z%d.example.org.", i/4))
-		apply(createZone(apexes[i]))
+		applyAndCheck(createZone(apexes[i]))
 	}
-	apply(createZone("example.org."))
-	apply(createZone("org."))
+
+	applyAndCheck(createZone("example.org."))
+	applyAndCheck(createZone("org."))
 	for _, apex := range append([]string{"org."}, apexes...) {
-		apply(record.Change{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: record.MustName(apex)}}})
+		applyAndCheck(zoneDeletion(apex))
 	}
-	apply(addA("x.example.org.", 1))
+	applyAndCheck(addA("x.example.org.", 1))
 }
 
 // With tens of thousands of zones, the names above their apexes need no index entries.
 func TestIndexOfManyZones(t *testing.T) {
 	s := open(t)
-	const zones, each = 15_000, 500
-	for first := 0; first < zones; first += each {
+	const zones, perChange = 15_000, 500
+	for first := 0; first < zones; first += perChange {
 		var ops []record.Op
-		for i := first; i < first+each; i++ {
+		for i := first; i < first+perChange; i++ {
 			c := createZone("org.")
 			c.Ops[0].Owner = record.MustName(fmt.Sprintf("%d.%d.10.in-addr.arpa.", i%256, i/256))
 			ops = append(ops, c.Ops...)
 		}
-		res := s.Apply([]Entry{{Index: s.Applied() + 1, Changes: [][]byte{encode(t, record.Change{Ops: ops})}}})[0][0]
-		if res.Status != record.OK {
-			t.Fatalf("the change returned %+v, want OK", res)
-		}
+		applyOne(t, s, record.Change{Ops: ops})
 	}
+
 	v := s.View()
 	for _, n := range []names.Index{view.StateOf(v).Names, names.Of(view.StateOf(v).Root).Freeze()} {
-		if err := CheckIndex(withIndex(v, n)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, CheckIndex(withIndex(v, n)))
 		n.EachBucket(func(bucket []byte) {
-			if len(bucket) > 16<<10 {
-				t.Errorf("a bucket of %d bytes", len(bucket))
-			}
+			assert.LessOrEqual(t, len(bucket), 16<<10)
 		})
 	}
 }
@@ -219,122 +211,89 @@ func TestIndexRemovesDroppedContent(t *testing.T) {
 	for round := range 3 {
 		fill(t, s, 20_000) // replaces the zone of the previous round
 		garbage := IndexGarbage(s.View())
-		if round > 0 && garbage < 10_000 {
-			t.Fatalf("round %d: %d entries of garbage, the test is too easy", round, garbage)
+		if round > 0 {
+			require.GreaterOrEqual(t, garbage, 10_000, "round %d", round)
 		}
-		if err := CheckIndex(s.View()); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, CheckIndex(s.View()))
 	}
-	count := func() (n int) {
+
+	countBuckets := func() (n int) {
 		namesOf(s.View()).EachBucket(func([]byte) { n++ })
 		return n
 	}
+
 	const sweepStep = 64 // number of buckets that a commit checks
-	buckets := count()
+	buckets := countBuckets()
 	for i := range 2 * (buckets/sweepStep + 1) {
 		s.Apply([]Entry{{Index: s.Applied() + 1, Changes: [][]byte{encode(t, addA("x.example.org.", i%2))}}})
 	}
-	if garbage := IndexGarbage(s.View()); garbage != 0 {
-		t.Errorf("%d entries of garbage are left after two rounds", garbage)
-	}
-	s.Apply([]Entry{{
-		Index:   s.Applied() + 1,
-		Changes: [][]byte{encode(t, record.Change{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: record.MustName("example.org.")}}})},
-	}})
+	assert.Zero(t, IndexGarbage(s.View()), "after two rounds")
+
+	applyOne(t, s, zoneDeletion("example.org."))
 	const few = 16 // of two zones, with their garbage
-	for i := 0; count() > few; i++ {
-		if i > 4*(buckets/sweepStep+1) {
-			t.Fatalf("%d buckets are left of %d", count(), buckets)
-		}
+	for i := 0; countBuckets() > few; i++ {
+		require.LessOrEqual(t, i, 4*(buckets/sweepStep+1), "the index does not shrink")
 		s.Apply([]Entry{{Index: s.Applied() + 1, Changes: [][]byte{encode(t, createZone(fmt.Sprintf("a%d.test.", i&1)))}}})
 	}
-	if err := CheckIndex(s.View()); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, CheckIndex(s.View()))
 }
 
 // Names with more types than the index supports, and large RRsets, are read from the tree.
 func TestIndexLeavesLargeNamesToTree(t *testing.T) {
 	const types = 257 // one more than the index supports
 	s := open(t)
+	big := record.MustName("big.a.test.")
+	many := record.MustName("many.a.test.")
 	ops := []record.Op{
-		{
-			Kind: record.OpAdd, Flags: record.OpLenient, Owner: record.MustName("big.a.test."), Type: record.TypeA,
-			Data: [][]byte{{1, 2, 3, 4}},
-		},
-		{
-			Kind: record.OpAdd, Flags: record.OpLenient, Owner: record.MustName("big.a.test."),
-			Type: record.TypeTXT, Data: [][]byte{make([]byte, 2<<10)},
-		},
+		record.AddOp("", big, record.TypeA, 0, []byte{1, 2, 3, 4}).WithFlags(record.OpLenient),
+		record.AddOp("", big, record.TypeTXT, 0, make([]byte, 2<<10)).WithFlags(record.OpLenient),
 	}
 	for i := range types {
-		ops = append(ops, record.Op{
-			Kind:  record.OpAdd,
-			Flags: record.OpLenient,
-			Owner: record.MustName("many.a.test."),
-			Type:  record.Type(1000 + i),
-			Data:  [][]byte{{1}},
-		})
+		ops = append(ops, record.AddOp("", many, record.Type(1000+i), 0, []byte{1}).WithFlags(record.OpLenient))
 	}
-	s.Apply([]Entry{{Index: 1, Changes: [][]byte{encode(t, createZone("a.test.")), encode(t, record.Change{Ops: ops})}}})
+
+	applyAll(t, s, createZone("a.test."), record.Change{Ops: ops})
+
 	v := s.View()
-	if err := CheckIndex(v); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, CheckIndex(v))
 	ref, _ := v.Zone(record.MustName("a.test.").Key())
-	big := record.MustName("big.a.test.").Key()
-	many := record.MustName("many.a.test.").Key()
-	if set := v.Get(ref.ID, big, record.TypeTXT); len(set.First()) != 2<<10 {
-		t.Errorf("the large RRset: %d bytes", len(set.First()))
-	}
-	if set := v.Get(ref.ID, big, record.TypeA); len(set.First()) != 4 {
-		t.Errorf("the small RRset beside it: %x", set)
-	}
-	if sets, _ := v.Node(ref.ID, big, nil); len(sets) != 2 {
-		t.Errorf("%d RRsets, want 2", len(sets))
-	}
-	if sets, _ := v.Node(ref.ID, many, nil); len(sets) != types {
-		t.Errorf("%d RRsets, want %d", len(sets), types)
-	}
-	if set := v.Get(ref.ID, many, 1000); set == nil {
-		t.Error("the first of many types is not found")
-	}
-	if set := v.Get(ref.ID, many, 999); set != nil {
-		t.Error("a missing type was found")
-	}
+
+	assert.Len(t, v.Get(ref.ID, big.Key(), record.TypeTXT).First(), 2<<10, "the large RRset")
+	assert.Len(t, v.Get(ref.ID, big.Key(), record.TypeA).First(), 4, "the small RRset beside it")
+	sets, _ := v.Node(ref.ID, big.Key(), nil)
+	assert.Len(t, sets, 2)
+
+	sets, _ = v.Node(ref.ID, many.Key(), nil)
+	assert.Len(t, sets, types)
+	assert.NotNil(t, v.Get(ref.ID, many.Key(), 1000), "the first of many types is not found")
+	assert.Nil(t, v.Get(ref.ID, many.Key(), 999), "a missing type was found")
 }
 
 // The names of a load are indexed when it becomes a zone. Concurrent changes do not affect that.
 func TestNamesOfLoadAreIndexedAtCommit(t *testing.T) {
 	load := func(n byte, apex string) (id record.LoadID, ops []record.Op) {
 		id = record.LoadID{n}
-		return id, []record.Op{
-			{Kind: record.OpLoadBegin, Owner: record.MustName(apex), Load: id},
-			{Kind: record.OpLoadAdd, Owner: record.MustName(apex), Type: record.TypeSOA, Data: [][]byte{soaOf(apex, 1)}, Load: id},
-			{Kind: record.OpLoadAdd, Owner: record.MustName(apex), Type: record.TypeNS, Data: [][]byte{{0}}, Load: id},
-		}
+		return id, beginLoad(id, apex)
 	}
+
 	address := func(id record.LoadID, owner string) record.Op {
-		return record.Op{
-			Kind: record.OpLoadAdd, Owner: record.MustName(owner), Type: record.TypeA, Data: [][]byte{{192, 0, 2, 1}}, Load: id,
-		}
+		return record.LoadAddOp(id, record.MustName(owner), record.TypeA, 0, []byte{192, 0, 2, 1})
 	}
+
 	end := func(kind record.OpKind, id record.LoadID) record.Change {
 		return record.Change{Ops: []record.Op{{Kind: kind, Load: id}}}
 	}
-	whole := func(t *testing.T, s *Store, names ...string) {
+	assertIndexed := func(t *testing.T, s *Store, names ...string) {
 		t.Helper()
 		v := s.View()
 		defer v.Close()
-		if err := CheckIndex(v); err != nil {
-			t.Error(err)
-		}
+
+		assert.NoError(t, CheckIndex(v))
 		for _, owner := range names {
 			key := record.MustName(owner).Key()
-			if zone, ok := v.Zone(key); !ok || v.Get(zone.ID, key, record.TypeA) == nil {
-				t.Errorf("%s is not found", owner)
-			}
+			zone, ok := v.Zone(key)
+			require.True(t, ok, "%s is not found", owner)
+			assert.NotNil(t, v.Get(zone.ID, key, record.TypeA), "%s is not found", owner)
 		}
 	}
 
@@ -342,16 +301,20 @@ func TestNamesOfLoadAreIndexedAtCommit(t *testing.T) {
 		s := open(t)
 		_, refused := load(1, "a.test.")
 		id, ops := load(2, "b.test.")
-		results := s.Apply([]Entry{{Index: 1, Changes: [][]byte{
-			encode(t, record.Change{Ops: append(refused, record.Op{Kind: record.OpLoadCommit, Load: record.LoadID{9}})}),
-			encode(t, record.Change{Ops: append(ops, address(id, "www.b.test."))}),
-		}}})[0]
-		if results[0].Status != record.Refused || results[1].Status != record.OK {
-			t.Fatalf("the results are %+v, want Refused, then OK", results)
-		}
+		results := s.Apply([]Entry{{
+			Index: 1,
+			Changes: [][]byte{
+				encode(t, record.Change{Ops: append(refused, record.Op{Kind: record.OpLoadCommit, Load: record.LoadID{9}})}),
+				encode(t, record.Change{Ops: append(ops, address(id, "www.b.test."))}),
+			},
+		}})[0]
+		require.Equal(t, record.Refused, results[0].Status)
+		require.Equal(t, record.OK, results[1].Status)
+
 		applyOne(t, s, end(record.OpLoadCommit, id))
-		whole(t, s, "www.b.test.")
+		assertIndexed(t, s, "www.b.test.")
 	})
+
 	t.Run("a load is aborted after some of its names were indexed", func(t *testing.T) {
 		s := open(t)
 		id, ops := load(1, "a.test.")
@@ -359,14 +322,14 @@ func TestNamesOfLoadAreIndexedAtCommit(t *testing.T) {
 		other, ops := load(2, "b.test.")
 		applyOne(t, s, record.Change{Ops: ops})
 		applyOne(t, s, end(record.OpLoadCommit, other)) // this indexes all of its names
+
 		applyOne(t, s, record.Change{Ops: []record.Op{address(id, "y.a.test.")}})
 		applyOne(t, s, end(record.OpLoadAbort, id))
 		for i := range 2 {
 			applyOne(t, s, addA("b.test.", i))
 		}
-		if n := IndexGarbage(s.View()); n > 0 {
-			t.Errorf("%d of its names stay in the index", n)
-		}
-		whole(t, s, "b.test.")
+
+		assert.Zero(t, IndexGarbage(s.View()))
+		assertIndexed(t, s, "b.test.")
 	})
 }

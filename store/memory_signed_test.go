@@ -3,7 +3,11 @@ package store
 import (
 	"encoding/binary"
 	"math/rand/v2"
+	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
@@ -29,65 +33,61 @@ func signSteps(tb testing.TB, s *Store, apex record.Name) {
 		for range 8 {
 			b = binary.BigEndian.AppendUint64(b, rnd.Uint64())
 		}
+
 		return b
 	}
-	on := record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDNSSEC, Data: [][]byte{[]byte("on")}}
+
 	index := s.Applied()
 	apply := func(first record.Op, ops []record.Op) {
 		index++
 		v := s.View()
 		z, _ := v.FindZone(apex)
 		v.Close()
+
 		signing := record.Change{
 			By:  record.SignedBy,
 			Ops: ops,
 			Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: z.Serial + 1}},
 		}
-		for _, res := range s.Apply([]Entry{
-			{Index: index, Level: 4, Changes: [][]byte{encode(tb, record.Change{Ops: []record.Op{first}}), encode(tb, signing)}},
-		})[0] {
-			if res.Status != record.OK {
-				tb.Fatalf("the change returned %+v, want OK", res)
-			}
+
+		changes := [][]byte{encode(tb, record.Change{Ops: []record.Op{first}}), encode(tb, signing)}
+		for _, res := range s.Apply([]Entry{{Index: index, Level: 4, Changes: changes}})[0] {
+			require.Equal(tb, record.OK, res.Status, res.Reason)
 		}
 	}
+
 	v := s.View()
 	z, _ := v.FindZone(apex)
 	content := v.Content(z.ID)
+
+	// The first step starts signing. The others only raise the serial.
+	first := record.SetZoneSettingOp(apex, record.ZoneDNSSEC, []byte("on"))
 	var ops []record.Op
 	for key := apex.Key(); key != nil; {
 		owner, _ := record.NameFromKey(key)
 		for _, ts := range content.Node(key, nil) {
-			ops = append(ops, record.Op{
-				Kind: record.OpSign, Flags: record.OpSigner, Zone: apex, Owner: owner, Type: ts.Type, Data: [][]byte{sig(ts.Type, owner)},
-			})
+			ops = append(ops, record.SignOp(apex, owner, ts.Type, sig(ts.Type, owner)).WithFlags(record.OpSigner))
 		}
+
 		next := content.After(0, key, nil)
 		to := apex
 		if next != nil {
 			to, _ = record.NameFromKey(next)
 		}
+
+		nsec := append([]byte(to), 0, 6, 0x40, 0, 0, 0, 0, 3)
 		ops = append(ops,
-			record.Op{
-				Kind: record.OpReplaceRRset, Flags: record.OpSigner, Zone: apex, Owner: owner,
-				Type: record.TypeNSEC, TTL: 300, Data: [][]byte{append([]byte(to), 0, 6, 0x40, 0, 0, 0, 0, 3)},
-			},
-			record.Op{
-				Kind: record.OpSign, Flags: record.OpSigner, Zone: apex, Owner: owner, Type: record.TypeNSEC,
-				Data: [][]byte{sig(record.TypeNSEC, owner)},
-			})
+			record.ReplaceOp(apex, owner, record.TypeNSEC, 300, nsec).WithFlags(record.OpSigner),
+			record.SignOp(apex, owner, record.TypeNSEC, sig(record.TypeNSEC, owner)).WithFlags(record.OpSigner))
+
 		key = next
 		if len(ops) >= 384 || key == nil {
-			first := on
-			if z.ID != 0 {
-				z.ID = 0
-			} else {
-				first = record.Op{Kind: record.OpTouch, Owner: apex}
-			}
 			apply(first, ops)
+			first = record.TouchOp(apex)
 			ops = ops[:0]
 		}
 	}
+
 	v.Close()
 }
 
@@ -103,6 +103,7 @@ func contentMemory(v *View) (data, nsec, index int) {
 			nsec += cap(page)
 		}
 	})
+
 	namesOf(v).EachBucket(func(bucket []byte) { index += cap(bucket) })
 	return data, nsec, index
 }
@@ -111,57 +112,38 @@ func contentMemory(v *View) (data, nsec, index int) {
 func TestMemoryOfASignedName(t *testing.T) {
 	const names = 20_000
 	s := open(t)
-	look := func(when string, most int) {
+	assertSize := func(when string, limit int) {
 		t.Helper()
 		v := s.View()
 		defer v.Close()
 		data, nsec, index := contentMemory(v)
-		t.Logf("%s, octets a name: %d of data, %d of NSEC, %d in the index", when, data/names, nsec/names, index/names)
-		if got := (data + nsec + index) / names; got > most {
-			t.Errorf("%s: %d bytes a name, more than %d", when, got, most)
-		}
+		t.Logf("%s, bytes per name: %d of data, %d of NSEC, %d in the index", when, data/names, nsec/names, index/names)
+		assert.LessOrEqual(t, (data+nsec+index)/names, limit, when)
 	}
+
 	plainZone(t, s, names)
-	look("loaded", perPlain)
+	assertSize("loaded", perPlain)
+
 	signSteps(t, s, record.MustName("bench.test."))
-	look("signed", perSigned)
-	if err := s.Fold(LogPosition{}); err != nil {
-		t.Fatal(err)
-	}
+	assertSize("signed", perSigned)
+
+	require.NoError(t, s.Fold(LogPosition{}))
 	reload(t, s)
-	look("read from the file", perSigned)
+	assertSize("read from the file", perSigned)
 }
 
 // plainZone loads a zone with a number of names, with one A record each.
 func plainZone(tb testing.TB, s *Store, hosts int) {
 	tb.Helper()
 	id := record.LoadID{9}
-	apex := record.MustName("bench.test.")
-	index := s.Applied()
-	ops := []record.Op{
-		{Kind: record.OpLoadBegin, Owner: apex, Load: id},
-		{Kind: record.OpLoadAdd, Owner: apex, Type: record.TypeSOA, Data: [][]byte{soaOf("bench.test.", 1)}, Load: id},
-		{Kind: record.OpLoadAdd, Owner: apex, Type: record.TypeNS, Data: [][]byte{[]byte(record.MustName("ns.bench.test."))}, Load: id},
-	}
+	ops := beginLoad(id, "bench.test.")
 	for i := range hosts {
-		ops = append(ops, record.Op{
-			Kind:  record.OpLoadAdd,
-			Owner: record.MustName(benchHost(i) + ".bench.test."),
-			Type:  record.TypeA,
-			TTL:   3600,
-			Data:  [][]byte{{10, byte(i >> 16), byte(i >> 8), byte(i)}},
-			Load:  id,
-		})
-		if len(ops) < 1000 && i < hosts-1 {
-			continue
-		}
-		if i == hosts-1 {
-			ops = append(ops, record.Op{Kind: record.OpLoadCommit, Load: id})
-		}
-		index++
-		if res := s.Apply([]Entry{{Index: index, Changes: [][]byte{encode(tb, record.Change{Ops: ops})}}})[0][0]; res.Status != record.OK {
-			tb.Fatalf("the change returned %+v, want OK", res)
-		}
-		ops = ops[:0]
+		owner := record.MustName(benchHost(i) + ".bench.test.")
+		ops = append(ops, record.LoadAddOp(id, owner, record.TypeA, 3600, []byte{10, byte(i >> 16), byte(i >> 8), byte(i)}))
+	}
+	ops = append(ops, record.Op{Kind: record.OpLoadCommit, Load: id})
+
+	for part := range slices.Chunk(ops, 1000) {
+		applyAll(tb, s, record.Change{Ops: part})
 	}
 }

@@ -7,6 +7,9 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -23,43 +26,37 @@ const perHost = 255
 func benchZone(tb testing.TB, s *Store, hosts int) {
 	tb.Helper()
 	id := record.LoadID{9}
-	index := s.Applied()
-	apex := record.MustName("bench.test.")
-	ops := []record.Op{
-		{Kind: record.OpLoadBegin, Owner: apex, Load: id},
-		{Kind: record.OpLoadAdd, Owner: apex, Type: record.TypeSOA, Data: [][]byte{soaOf("bench.test.", 1)}, Load: id},
-		{Kind: record.OpLoadAdd, Owner: apex, Type: record.TypeNS, Data: [][]byte{[]byte(record.MustName("ns.bench.test."))}, Load: id},
-	}
+	ops := beginLoad(id, "bench.test.")
 	apply := func() {
-		index++
-		if res := s.Apply([]Entry{{Index: index, Changes: [][]byte{encode(tb, record.Change{Ops: ops})}}})[0][0]; res.Status != record.OK {
-			tb.Fatalf("the change returned %+v, want OK", res)
-		}
+		applyAll(tb, s, record.Change{Ops: ops})
 		ops = ops[:0]
 	}
 	add := func(owner string, t record.Type, data ...[]byte) {
-		ops = append(ops, record.Op{Kind: record.OpLoadAdd, Owner: record.MustName(owner), Type: t, TTL: 3600, Data: data, Load: id})
+		ops = append(ops, record.LoadAddOp(id, record.MustName(owner), t, 3600, data...))
 	}
+
 	for i := range hosts {
-		h := benchHost(i)
-		four := []byte{10, byte(i >> 16), byte(i >> 8), byte(i)}
-		add(h+".bench.test.", record.TypeA, four)
+		host := benchHost(i)
+		address := []byte{10, byte(i >> 16), byte(i >> 8), byte(i)}
+		add(host+".bench.test.", record.TypeA, address)
 		if i%2 == 0 {
-			add(h+".bench.test.", record.TypeAAAA, append(make([]byte, 12), four...))
+			add(host+".bench.test.", record.TypeAAAA, append(make([]byte, 12), address...))
 		}
 		if i%4 == 1 {
-			add("www."+h+".bench.test.", record.TypeCNAME, []byte(record.MustName(h+".bench.test.")))
+			add("www."+host+".bench.test.", record.TypeCNAME, []byte(record.MustName(host+".bench.test.")))
 		}
+
 		if i%10 == 3 {
-			cut := h + "-z.bench.test."
+			cut := host + "-z.bench.test."
 			add(cut, record.TypeNS, []byte(record.MustName("ns1."+cut)), []byte(record.MustName("ns2."+cut)))
-			add("ns1."+cut, record.TypeA, four)
-			add("ns2."+cut, record.TypeA, four)
+			add("ns1."+cut, record.TypeA, address)
+			add("ns2."+cut, record.TypeA, address)
 		}
 		if len(ops) >= 1000 {
 			apply()
 		}
 	}
+
 	ops = append(ops, record.Op{Kind: record.OpLoadCommit, Load: id})
 	apply()
 }
@@ -72,37 +69,32 @@ func TestUnracedMemoryOfAName(t *testing.T) {
 	const hosts = 100_000
 	s := open(t)
 	before := heap()
-	look := func(when string) {
+	assertSize := func(when string) {
 		t.Helper()
-		if err := s.Fold(LogPosition{}); err != nil { // otherwise the store also keeps the last checkpointed state
-			t.Fatal(err)
-		}
+		// Otherwise the store also keeps the last checkpointed state.
+		require.NoError(t, s.Fold(LogPosition{}))
 		s.background.Wait() // for the index of the load
+
 		got := float64(heap()-before) / hosts
-		t.Logf("%s: %.0f octets a host", when, got)
-		if got > perHost {
-			t.Errorf("%s: %.0f octets a host, more than %d", when, got, perHost)
-		}
+		t.Logf("%s: %.0f bytes per host", when, got)
+		assert.LessOrEqual(t, got, float64(perHost), when)
 	}
+
 	benchZone(t, s, hosts)
-	look("loaded")
-	if err := s.Fold(LogPosition{}); err != nil {
-		t.Fatal(err)
-	}
+	assertSize("loaded")
+
+	require.NoError(t, s.Fold(LogPosition{}))
 	reload(t, s)
-	look("read from the file")
+	assertSize("read from the file")
+
 	rnd := rand.New(rand.NewPCG(1, 2))
-	index := s.Applied()
 	for range 4 {
 		for i := range hosts / 40 {
-			index++
-			c := addA(fmt.Sprintf("c%d.%s.bench.test.", i, benchHost(rnd.IntN(hosts))), i)
-			if res := s.Apply([]Entry{{Index: index, Changes: [][]byte{encode(t, c)}}})[0][0]; res.Status != record.OK {
-				t.Fatalf("the change returned %+v, want OK", res)
-			}
+			applyAll(t, s, addA(fmt.Sprintf("c%d.%s.bench.test.", i, benchHost(rnd.IntN(hosts))), i))
 		}
-		look(fmt.Sprintf("changed up to index %d", index))
+		assertSize(fmt.Sprintf("changed up to index %d", s.Applied()))
 	}
+
 	runtime.KeepAlive(s)
 }
 
@@ -112,6 +104,7 @@ func BenchmarkCollectGarbage(b *testing.B) {
 	benchZone(b, s, 500_000)
 	s.background.Wait()
 	runtime.GC()
+
 	for b.Loop() {
 		runtime.GC()
 	}

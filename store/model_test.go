@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/eider-dns/eider/store"
@@ -34,9 +35,9 @@ type model struct {
 }
 
 func (m *model) clone() *model {
-	c := &model{maps.Clone(m.serial), make(map[modelKey]modelSet)}
+	c := &model{serial: maps.Clone(m.serial), sets: make(map[modelKey]modelSet)}
 	for k, s := range m.sets {
-		c.sets[k] = modelSet{s.ttl, maps.Clone(s.data)}
+		c.sets[k] = modelSet{ttl: s.ttl, data: maps.Clone(s.data)}
 	}
 	return c
 }
@@ -52,37 +53,39 @@ func (m *model) apply(ops []record.Op) (after *model, status record.Status) {
 	next := m.clone()
 	removed := 0
 	missed := 0
-	take := func(k modelKey) {
+	removeSet := func(k modelKey) {
 		removed++
 		delete(next.sets, k)
 	}
+
 	for _, op := range ops {
 		owner := op.Owner.Lower().String()
-		k := modelKey{zoneOf(owner), owner, op.Type}
-		set, had := next.sets[k]
+		k := modelKey{zone: zoneOf(owner), owner: owner, t: op.Type}
+		set, exists := next.sets[k]
 		switch op.Kind {
 		case record.OpAdd, record.OpReplaceRRset:
-			if !had || op.Kind == record.OpReplaceRRset {
+			if !exists || op.Kind == record.OpReplaceRRset {
 				keep := set.ttl
 				set = modelSet{data: map[string]bool{}}
-				if had && op.Flags&record.OpKeepTTL != 0 {
+				if exists && op.Flags&record.OpKeepTTL != 0 {
 					set.ttl = keep
 				}
 			}
-			if !had || op.Flags&record.OpKeepTTL == 0 {
+			if !exists || op.Flags&record.OpKeepTTL == 0 {
 				set.ttl = op.TTL
 			}
-			if before, existed := m.sets[k]; existed && !had && op.Flags&record.OpKeepTTL != 0 {
+			if before, existed := m.sets[k]; existed && !exists && op.Flags&record.OpKeepTTL != 0 {
 				set.ttl = before.ttl // an earlier op of the change has removed the RRset
 			}
 			for _, d := range op.Data {
 				set.data[hex.EncodeToString(d)] = true
 			}
 			next.sets[k] = set
+
 		case record.OpRemove:
 			hit := false
 			for _, d := range op.Data {
-				if had && set.data[hex.EncodeToString(d)] {
+				if exists && set.data[hex.EncodeToString(d)] {
 					delete(set.data, hex.EncodeToString(d))
 					hit = true
 				}
@@ -91,21 +94,24 @@ func (m *model) apply(ops []record.Op) (after *model, status record.Status) {
 			case !hit:
 				missed++
 			case len(set.data) == 0:
-				take(k)
+				removeSet(k)
 			default:
 				removed++
 			}
+
 		case record.OpRemoveRRset:
-			if had {
-				take(k)
+			if exists {
+				removeSet(k)
 			} else {
 				missed++
 			}
+
 		case record.OpRemoveName:
 			found := false
 			for o := range next.sets {
-				if o.owner == owner && !(owner == k.zone && (o.t == record.TypeNS || o.t == record.TypeSOA)) {
-					take(o)
+				isProtected := owner == k.zone && (o.t == record.TypeNS || o.t == record.TypeSOA)
+				if o.owner == owner && !isProtected {
+					removeSet(o)
 					found = true
 				}
 			}
@@ -114,11 +120,13 @@ func (m *model) apply(ops []record.Op) (after *model, status record.Status) {
 			}
 		}
 	}
+
 	for zone := range m.serial {
-		if _, ok := next.sets[modelKey{zone, zone, record.TypeNS}]; !ok {
+		if _, ok := next.sets[modelKey{zone: zone, owner: zone, t: record.TypeNS}]; !ok {
 			return m, record.Refused
 		}
 	}
+
 	changed := false
 	for zone, serial := range m.serial {
 		if !m.zone(zone).equal(next.zone(zone)) {
@@ -126,6 +134,7 @@ func (m *model) apply(ops []record.Op) (after *model, status record.Status) {
 			changed = true
 		}
 	}
+
 	switch {
 	case changed:
 		return next, record.OK
@@ -147,20 +156,20 @@ func (m *model) zone(zone string) *model {
 
 // read returns the content of a view as a model. It ignores SOA records, except for their serial.
 func read(t *rapid.T, v *store.View) *model {
-	m := &model{make(map[string]uint32), make(map[modelKey]modelSet)}
+	m := &model{serial: make(map[string]uint32), sets: make(map[modelKey]modelSet)}
 	for z := range v.Zones() {
 		apex := z.Apex.String()
 		m.serial[apex] = z.Serial
 		for set := range v.RRsets(z.ID, "") {
 			if set.Type == record.TypeSOA {
-				if soa, _ := record.ParseSOA(set.Data[0]); soa.Serial != z.Serial {
-					t.Fatalf("%s: serial %d, SOA has %d", apex, z.Serial, soa.Serial)
-				}
+				soa, _ := record.ParseSOA(set.Data[0])
+				require.Equal(t, z.Serial, soa.Serial)
 				continue
 			}
 			m.patch(apex, set, true)
 		}
 	}
+
 	return m
 }
 
@@ -169,11 +178,12 @@ func (m *model) patch(zone string, set record.RRset, add bool) {
 	if set.Type == record.TypeSOA {
 		return
 	}
-	k := modelKey{zone, set.Owner.Lower().String(), set.Type}
+	k := modelKey{zone: zone, owner: set.Owner.Lower().String(), t: set.Type}
 	s, ok := m.sets[k]
 	if !ok {
 		s = modelSet{data: map[string]bool{}}
 	}
+
 	for _, d := range set.Data {
 		if add {
 			s.data[hex.EncodeToString(d)] = true
@@ -182,6 +192,7 @@ func (m *model) patch(zone string, set record.RRset, add bool) {
 			delete(s.data, hex.EncodeToString(d))
 		}
 	}
+
 	m.sets[k] = s
 	if len(s.data) == 0 {
 		delete(m.sets, k)
@@ -200,12 +211,14 @@ func drawOp(t *rapid.T) record.Op {
 		Type:  rapid.SampledFrom([]record.Type{record.TypeA, record.TypeTXT, record.TypeNS}).Draw(t, "type"),
 		TTL:   rapid.SampledFrom([]uint32{60, 60, 300}).Draw(t, "ttl"),
 	}
+
 	if op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset {
 		op.Flags = rapid.SampledFrom([]uint8{0, record.OpKeepTTL}).Draw(t, "flags")
 	}
 	if op.Kind == record.OpRemoveName || op.Kind == record.OpRemoveRRset {
 		return op
 	}
+
 	for range rapid.IntRange(1, 3).Draw(t, "n") {
 		n := byte(rapid.IntRange(0, 3).Draw(t, "data"))
 		switch op.Type {
@@ -217,6 +230,7 @@ func drawOp(t *rapid.T) record.Op {
 			op.Data = append(op.Data, []byte(name(fmt.Sprintf("ns%d.test.", n))))
 		}
 	}
+
 	return op
 }
 
@@ -232,16 +246,12 @@ func openMachine(t *rapid.T, path string) *machine { return openRough(t, path, f
 // openRough is openMachine. If all content counts as large, it is indexed later.
 func openRough(t *rapid.T, path string, large bool) *machine {
 	s, err := store.Open(path, store.Options{NoSync: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	m := &machine{path: path, s: s}
 	if large {
 		m.held = store.HoldIndexes(s)
 	}
-	if err := s.Load(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Load(context.Background()))
 	return m
 }
 
@@ -253,71 +263,85 @@ func (m *machine) index(t *rapid.T) {
 	m.held.Finish(rapid.IntRange(0, m.held.Waiting()-1).Draw(t, "index"))
 }
 
+// installSnapshotOf replaces the state of m with that of source.
+func (m *machine) installSnapshotOf(t *rapid.T, source *machine) {
+	require.NoError(t, source.s.Fold(store.LogPosition{}))
+	r, err := source.s.Snapshot()
+	require.NoError(t, err)
+	defer r.Close()
+
+	b, err := io.ReadAll(r)
+	require.NoError(t, err)
+	require.Equal(t, r.Size, int64(len(b)))
+
+	install := filepath.Join(filepath.Dir(m.path), "install")
+	require.NoError(t, os.WriteFile(install, b, 0o600))
+	require.NoError(t, m.s.Replace(install))
+}
+
 func TestStoreAgainstModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		dir, err := os.MkdirTemp("", "store")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer os.RemoveAll(dir)
+
+		// Both stores get the same entries. Only rough crashes, installs snapshots and delays its indexes.
 		large := rapid.Bool().Draw(t, "every content is large")
 		rough := openRough(t, filepath.Join(dir, "rough"), large)
 		calm := openMachine(t, filepath.Join(dir, "calm"))
 		defer func() { rough.s.Close(); calm.s.Close() }()
+
 		var log []store.Entry
-		m := &model{map[string]uint32{}, map[modelKey]modelSet{}}
+		m := &model{serial: map[string]uint32{}, sets: map[modelKey]modelSet{}}
 		past := map[string]map[uint32]*model{"a.test.": {}, "b.test.": {}}
 		setting := ""
 		ids := 0
+
 		push := func(changes ...record.Change) [][]record.Result {
 			e := store.Entry{Index: uint64(len(log) + 1), Term: 1, Time: int64(len(log)), Level: record.LatestLevel()}
 			for _, c := range changes {
 				ids++
 				c.ID = record.RequestID{byte(ids), byte(ids >> 8), 1}
 				b, err := c.AppendBinary(nil)
-				if err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, err)
 				e.Changes = append(e.Changes, b)
 			}
+
 			log = append(log, e)
 			out := calm.s.Apply([]store.Entry{e})
-			if got := rough.s.Apply(log); fmt.Sprint(got[len(log)-1]) != fmt.Sprint(out[0]) {
-				t.Fatalf("two stores have the results %v and %v", got[len(log)-1], out[0])
-			}
+			require.Equal(t, fmt.Sprint(out[0]), fmt.Sprint(rough.s.Apply(log)[len(log)-1]))
 			return out
 		}
+
 		for _, zone := range []string{"a.test.", "b.test."} {
 			res := push(record.Change{
-				Ops: []record.Op{{Kind: record.OpZoneCreate, Owner: name(zone), TTL: 60, Data: apexData(zone, 10)}},
+				Ops: []record.Op{record.CreateZoneOp(name(zone), 60, apexData(zone, 10))},
 			})
-			if res[0][0].Status != record.OK {
-				t.Fatalf("creating the zone returned %+v, want OK", res)
-			}
+			require.Equal(t, record.OK, res[0][0].Status)
 			m.serial[zone] = 10
 			m.patch(zone, record.RRset{Owner: name(zone), Type: record.TypeNS, TTL: 60, Data: [][]byte{[]byte(name("ns0.test."))}}, true)
 		}
+
 		reopen := func() { // a crash: changes that were not checkpointed are applied again
 			rough.s.Close()
 			rough = openRough(t, rough.path, large)
 			rough.s.Apply(log)
 		}
+
 		t.Repeat(map[string]func(*rapid.T){
 			"an index is there": func(t *rapid.T) { rough.index(t) },
 			"change": func(t *rapid.T) {
 				for zone, serial := range m.serial {
 					past[zone][serial] = m.zone(zone)
 				}
+
 				ops := rapid.SliceOfN(rapid.Custom(drawOp), 1, 4).Draw(t, "ops")
 				next, want := m.apply(ops)
 				res := push(record.Change{Ops: ops})[0][0]
-				if res.Status != want {
-					t.Fatalf("got %v (%s), want %v", res.Status, res.Reason, want)
-				}
+				require.Equal(t, want, res.Status, res.Reason)
+
 				for _, z := range res.Zones {
-					if next.serial[z.Zone.String()] != z.Serial {
-						t.Fatalf("got %v, want %v", res.Zones, next.serial)
-					}
+					require.Equal(t, next.serial[z.Zone.String()], z.Serial)
 				}
 				m = next
 			},
@@ -328,11 +352,12 @@ func TestStoreAgainstModel(t *testing.T) {
 					changes = append(changes, c)
 					m, _ = m.apply(c.Ops)
 				}
+
 				push(changes...)
 			},
 			"setting": func(t *rapid.T) {
 				value := rapid.SampledFrom([]string{"", "x", "y"}).Draw(t, "value")
-				op := record.Op{Kind: record.OpSetting, Type: testSetting}
+				op := record.DeleteSettingOp(testSetting)
 				want := record.OK
 				if value != "" {
 					op.Data = [][]byte{[]byte(value)}
@@ -343,63 +368,35 @@ func TestStoreAgainstModel(t *testing.T) {
 						want = record.NotFound
 					}
 				}
-				if res := push(record.Change{Ops: []record.Op{op}})[0][0]; res.Status != want {
-					t.Fatalf("got %v (%s), want %v", res.Status, res.Reason, want)
-				}
+				require.Equal(t, want, push(record.Change{Ops: []record.Op{op}})[0][0].Status)
+
 				setting = value
 			},
 			"fold": func(t *rapid.T) {
-				if err := rough.s.Fold(store.LogPosition{}); err != nil {
-					t.Fatal(err)
-				}
-				if got := rough.s.Durable().Index; got != uint64(len(log)) {
-					t.Fatalf("durable index %d, want %d", got, len(log))
-				}
+				require.NoError(t, rough.s.Fold(store.LogPosition{}))
+				require.Equal(t, uint64(len(log)), rough.s.Durable().Index)
 			},
-			"crash": func(*rapid.T) { reopen() },
-			"replace": func(t *rapid.T) {
-				if err := calm.s.Fold(store.LogPosition{}); err != nil {
-					t.Fatal(err)
-				}
-				r, err := calm.s.Snapshot()
-				if err != nil {
-					t.Fatal(err)
-				}
-				b, err := io.ReadAll(r)
-				if err != nil || int64(len(b)) != r.Size {
-					t.Fatalf("snapshot of %d bytes, said %d: %v", len(b), r.Size, err)
-				}
-				r.Close()
-				install := filepath.Join(dir, "install")
-				if err := os.WriteFile(install, b, 0o600); err != nil {
-					t.Fatal(err)
-				}
-				if err := rough.s.Replace(install); err != nil {
-					t.Fatal(err)
-				}
-			},
+			"crash":   func(*rapid.T) { reopen() },
+			"replace": func(t *rapid.T) { rough.installSnapshotOf(t, calm) },
 			"": func(t *rapid.T) {
-				a := rough.s.View()
-				b := calm.s.View()
-				defer a.Close()
-				defer b.Close()
-				for _, v := range []*store.View{a, b} {
-					if err := store.CheckIndex(v); err != nil {
-						t.Fatal(err)
-					}
+				roughView := rough.s.View()
+				calmView := calm.s.View()
+				defer roughView.Close()
+				defer calmView.Close()
+
+				for _, v := range []*store.View{roughView, calmView} {
+					require.NoError(t, store.CheckIndex(v))
 				}
-				if a.Digest() != b.Digest() {
-					t.Fatal("two stores that applied the same entries differ")
-				}
-				if got := string(a.Setting(testSetting)); got != setting {
-					t.Fatalf("the setting is %q, want %q", got, setting)
-				}
-				if got := read(t, a); !got.equal(m) || !maps.Equal(got.serial, m.serial) {
-					t.Fatalf("got %v %v\nwant %v %v", got.serial, got.sets, m.serial, m.sets)
-				}
+				require.Equal(t, calmView.Digest(), roughView.Digest(), "two stores that applied the same entries differ")
+				require.Equal(t, setting, string(roughView.Setting(testSetting)))
+
+				got := read(t, roughView)
+				require.True(t, got.equal(m), "the store has %v, the model %v", got.sets, m.sets)
+				require.Equal(t, m.serial, got.serial)
+
 				for zone, serials := range past {
 					for serial, then := range serials {
-						checkJournal(t, a, zone, serial, then, m.zone(zone))
+						checkJournal(t, roughView, zone, serial, then, m.zone(zone))
 					}
 				}
 			},
@@ -411,14 +408,14 @@ func TestStoreAgainstModel(t *testing.T) {
 // current content.
 func checkJournal(t *rapid.T, v *store.View, zone string, serial uint32, then, now *model) {
 	diffs, ok := v.Journal(name(zone), serial)
-	if !ok {
-		t.Fatalf("%s: the journal does not reach back to %d", zone, serial)
-	}
+	require.True(t, ok, "%s: the journal does not reach back to %d", zone, serial)
+
 	got := then.clone()
 	for d := range diffs {
-		if d.From != serial || d.Removed[0].Type != record.TypeSOA || d.Added[0].Type != record.TypeSOA {
-			t.Fatalf("diff from %d, want %d: %+v", d.From, serial, d)
-		}
+		require.Equal(t, serial, d.From, zone)
+		require.Equal(t, record.TypeSOA, d.Removed[0].Type, zone)
+		require.Equal(t, record.TypeSOA, d.Added[0].Type, zone)
+
 		serial = d.To
 		for _, set := range d.Removed {
 			got.patch(zone, set, false)
@@ -427,7 +424,8 @@ func checkJournal(t *rapid.T, v *store.View, zone string, serial uint32, then, n
 			got.patch(zone, set, true)
 		}
 	}
-	if z, _ := v.FindZone(name(zone)); serial != z.Serial || !got.equal(now) {
-		t.Fatalf("%s: the diffs lead to serial %d and %v, want %d and %v", zone, serial, got.sets, z.Serial, now.sets)
-	}
+
+	z, _ := v.FindZone(name(zone))
+	require.Equal(t, z.Serial, serial, zone)
+	require.True(t, got.equal(now), "the diffs lead to %v, want %v", got.sets, now.sets)
 }

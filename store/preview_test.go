@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"reflect"
+	"strings"
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/eider-dns/eider/store"
@@ -24,78 +26,72 @@ type previewedStore struct {
 // previewed returns the previewed effects of consecutive changes.
 func previewed(t *rapid.T, v *store.View, now int64, changes []record.Change) ([]record.Result, []store.ZoneDiff) {
 	if len(changes) == 1 {
-		would, err := v.PreviewChange(changes[0], now)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return []record.Result{would.Result}, would.Zones
+		preview, err := v.PreviewChange(changes[0], now)
+		require.NoError(t, err)
+		return []record.Result{preview.Result}, preview.Zones
 	}
 	r, err := v.Preview(now)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	results, err := r.Propose(t.Context(), changes)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return results, r.Different()
 }
 
-// once previews changes, applies them and compares the results.
-func (m *previewedStore) once(t *rapid.T, changes ...record.Change) {
+// previewAndApply previews changes, applies them and compares the results.
+func (m *previewedStore) previewAndApply(t *rapid.T, changes ...record.Change) {
 	m.now += 1e9
 	before := m.calm.s.View()
 	defer before.Close()
+
 	sum := before.Digest()
-	results, different := previewed(t, before, m.now, changes)
-	if before.Digest() != sum {
-		t.Fatal("a preview changed its view")
-	}
+	results, diffs := previewed(t, before, m.now, changes)
+	require.Equal(t, sum, before.Digest(), "a preview changed its view")
+
 	for i := range changes {
 		encoded, err := changes[i].AppendBinary(nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		m.log = append(m.log, store.Entry{Index: uint64(len(m.log) + 1), Term: 1, Time: m.now, Level: m.level, Changes: [][]byte{encoded}})
-		done := record.FormatReasons(m.calm.s.Apply(m.log[len(m.log)-1:])[0])[0]
-		done.Change = 0 // a preview has no change number
-		if !reflect.DeepEqual(results[i], done) {
-			t.Fatalf("tried: %+v\ndone:  %+v", results[i], done)
-		}
+		applied := record.FormatReasons(m.calm.s.Apply(m.log[len(m.log)-1:])[0])[0]
+		applied.Change = 0 // a preview has no change number
+		require.Equal(t, applied, results[i])
 	}
+
 	after := m.calm.s.View()
 	defer after.Close()
-	if err := store.CheckIndex(after); err != nil {
-		t.Fatal(err)
+	require.NoError(t, store.CheckIndex(after))
+
+	diffOf := map[string]store.ZoneDiff{}
+	for _, d := range diffs {
+		diffOf[d.Zone.String()] = d
 	}
-	told := map[string]store.ZoneDiff{}
-	for _, d := range different {
-		told[d.Zone.String()] = d
-	}
+
 	for _, zone := range []string{"a.test.", "b.test."} {
 		past, had := before.FindZone(name(zone))
 		now, has := after.FindZone(name(zone))
-		d, differs := told[zone]
+		d, differs := diffOf[zone]
 		isNewVersion := past.ID != now.ID || past.Serial != now.Serial
-		if differs != (isNewVersion || len(d.Attributes) > 0) {
-			t.Fatalf("%s was %+v and is %+v; previewed: %+v", zone, past, now, d)
-		}
+		require.Equal(t, isNewVersion || len(d.Attributes) > 0, differs, zone)
 		if !differs {
 			continue
 		}
-		if d.From != past.Serial || (has && d.To != now.Serial) || d.Start == had || d.Deleted == has || d.Cut {
-			t.Fatalf("%s was %+v and is %+v; previewed: %+v", zone, past, now, d)
+
+		require.Equal(t, past.Serial, d.From, zone)
+		if has {
+			require.Equal(t, now.Serial, d.To, zone)
 		}
-		was := contentOf(before, zone, past.ID)
+		require.Equal(t, !had, d.Start, zone)
+		require.Equal(t, !has, d.Deleted, zone)
+		require.False(t, d.Cut, zone)
+
+		patched := contentOf(before, zone, past.ID)
 		for _, set := range d.Removed {
-			was.patch(zone, set, false)
+			patched.patch(zone, set, false)
 		}
 		for _, set := range d.Added {
-			was.patch(zone, set, true)
+			patched.patch(zone, set, true)
 		}
-		if is := contentOf(after, zone, now.ID); !was.equal(is) {
-			t.Fatalf("%s: the diff %+v leads to %v, want %v", zone, d, was.sets, is.sets)
-		}
+		require.True(t, patched.equal(contentOf(after, zone, now.ID)), "the diff of %s does not lead to its content", zone)
 	}
 }
 
@@ -103,20 +99,21 @@ func (m *previewedStore) once(t *rapid.T, changes ...record.Change) {
 func TestPreviewAgainstApply(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		dir, err := os.MkdirTemp("", "store")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer os.RemoveAll(dir)
+
 		calm := openMachine(t, filepath.Join(dir, "store"))
 		m := &previewedStore{retainedModel: &retainedModel{t: t, level: record.LatestLevel(), calm: calm}}
 		defer func() { m.calm.s.Close() }()
-		m.push([]record.Op{{Kind: record.OpZoneCreate, Owner: name("a.test."), TTL: 60, Data: apexData("a.test.", 10)}})
-		made := func(ops []record.Op) record.Change {
+
+		m.push([]record.Op{record.CreateZoneOp(name("a.test."), 60, apexData("a.test.", 10))})
+		newChange := func(ops []record.Op) record.Change {
 			m.ids++
 			return record.Change{ID: record.RequestID{byte(m.ids), byte(m.ids >> 8), 4}, By: "ann", Ops: ops}
 		}
+
 		try := func(t *rapid.T, ops []record.Op) {
-			m.last = made(ops)
+			m.last = newChange(ops)
 			if rapid.Bool().Draw(t, "on a serial") {
 				v := m.calm.s.View()
 				z, _ := v.FindZone(name("a.test."))
@@ -125,8 +122,10 @@ func TestPreviewAgainstApply(t *testing.T) {
 					{Kind: record.PreSerialIs, Owner: name("a.test."), Serial: z.Serial + uint32(rapid.IntRange(0, 1).Draw(t, "off by"))},
 				}
 			}
-			m.once(t, m.last)
+
+			m.previewAndApply(t, m.last)
 		}
+
 		t.Repeat(map[string]func(*rapid.T){
 			"one thing": func(t *rapid.T) { try(t, m.draw(t)) },
 			"records": func(t *rapid.T) {
@@ -137,16 +136,16 @@ func TestPreviewAgainstApply(t *testing.T) {
 				try(t, ops)
 			},
 			"several in one change": func(t *rapid.T) { try(t, append(m.draw(t), m.draw(t)...)) },
-			"several changes":       func(t *rapid.T) { m.once(t, made(m.draw(t)), made(m.draw(t)), made([]record.Op{drawOp(t)})) },
+			"several changes": func(t *rapid.T) {
+				m.previewAndApply(t, newChange(m.draw(t)), newChange(m.draw(t)), newChange([]record.Op{drawOp(t)}))
+			},
 			"the same again": func(t *rapid.T) {
 				if m.last.Ops != nil {
-					m.once(t, m.last)
+					m.previewAndApply(t, m.last)
 				}
 			},
 			"after a start": func(t *rapid.T) {
-				if err := m.calm.s.Fold(store.LogPosition{}); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, m.calm.s.Fold(store.LogPosition{}))
 				m.calm.s.Close()
 				m.calm = openMachine(t, m.calm.path)
 			},
@@ -157,47 +156,48 @@ func TestPreviewAgainstApply(t *testing.T) {
 // Previews run concurrently with the state machine. Neither blocks or affects the other.
 func TestPreviewBesideApply(t *testing.T) {
 	s := storetest.New(t)
-	s.Must(record.Op{Kind: record.OpZoneCreate, Owner: name("a.test."), TTL: 60, Data: apexData("a.test.", 10)})
-	var trying sync.WaitGroup
+	s.Must(record.CreateZoneOp(name("a.test."), 60, apexData("a.test.", 10)))
+
+	var previews sync.WaitGroup
 	done := make(chan struct{})
-	stop := sync.OnceFunc(func() { close(done); trying.Wait() })
+	stop := sync.OnceFunc(func() { close(done); previews.Wait() })
 	defer stop()
+
 	for i := range 2 {
-		trying.Go(func() {
+		previews.Go(func() {
 			for n := 0; ; n++ {
 				select {
 				case <-done:
 					return
 				default:
 				}
+
 				v := s.View()
 				owner := name(fmt.Sprintf("t%d-%d.a.test.", i, n%50))
-				would, err := v.PreviewChange(record.Change{
-					Ops: []record.Op{{Kind: record.OpAdd, Owner: owner, Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}}},
+				preview, err := v.PreviewChange(record.Change{
+					Ops: []record.Op{record.AddOp("", owner, record.TypeA, 60, []byte{192, 0, 2, 1})},
 				}, 1)
-				if err != nil || would.Result.Status != record.OK || len(would.Zones) != 1 || len(would.Zones[0].Added) != 2 {
-					t.Errorf("the preview is %+v, %v; want OK with 2 added records in one zone", would, err)
+				assert.NoError(t, err)
+				assert.Equal(t, record.OK, preview.Result.Status)
+				if assert.Len(t, preview.Zones, 1) {
+					assert.Len(t, preview.Zones[0].Added, 2)
 				}
+
 				v.Close()
 			}
 		})
 	}
+
 	for i := range 500 {
-		s.Must(record.Op{
-			Kind:  record.OpAdd,
-			Owner: name(fmt.Sprintf("n%d.a.test.", i%100)),
-			Type:  record.TypeA,
-			TTL:   60,
-			Data:  [][]byte{{192, 0, 2, byte(i)}},
-		})
+		s.Must(record.AddOp("", name(fmt.Sprintf("n%d.a.test.", i%100)), record.TypeA, 60, []byte{192, 0, 2, byte(i)}))
 	}
+
 	stop()
 	v := s.View()
 	defer v.Close()
+
 	z, _ := v.FindZone(name("a.test."))
 	for set := range v.RRsets(z.ID, "") {
-		if set.Owner.String()[0] == 't' {
-			t.Fatalf("a preview left %v", set.Owner)
-		}
+		assert.False(t, strings.HasPrefix(set.Owner.String(), "t"), "a preview left %v", set.Owner)
 	}
 }

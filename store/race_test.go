@@ -2,10 +2,11 @@ package store
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"sync"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -14,50 +15,44 @@ import (
 // state: the serials of the zone and its SOA match the last added record.
 func TestReadersBesideApply(t *testing.T) {
 	first := open(t)
-	first.Apply([]Entry{{Index: 1, Changes: [][]byte{encode(t, createZone("a.test."))}}})
-	if err := first.Fold(LogPosition{}); err != nil {
-		t.Fatal(err)
-	}
+	applyOne(t, first, createZone("a.test."))
+	require.NoError(t, first.Fold(LogPosition{}))
 	first.Close()
+
 	s, err := Open(first.path, Options{NoSync: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer s.Close()
 
 	stop := make(chan struct{})
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer close(stop)
-	beside := func(fn func()) { goOn(&wg, stop, fn) }
+
+	repeatConcurrently := func(fn func()) { goOn(&wg, stop, fn) }
 	for range 2 {
-		beside(func() {
+		repeatConcurrently(func() {
 			v := s.View()
 			defer v.Close()
 			showsOneState(t, v, "a.test.")
 		})
 	}
-	beside(func() {
-		if err := s.Fold(LogPosition{}); err != nil && !errors.Is(err, ErrNotLoaded) {
-			t.Error(err)
+
+	repeatConcurrently(func() {
+		if err := s.Fold(LogPosition{}); err != nil {
+			assert.ErrorIs(t, err, ErrNotLoaded)
 		}
 	})
-	beside(func() {
+
+	repeatConcurrently(func() {
 		r, err := s.Snapshot()
-		if err != nil {
-			t.Error(err)
-			return
+		if assert.NoError(t, err) {
+			r.Close()
 		}
-		r.Close()
 	})
-	if err := s.Load(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+
+	require.NoError(t, s.Load(context.Background()))
 	for i := range 500 {
-		res := s.Apply([]Entry{{Index: uint64(i + 2), Changes: [][]byte{encode(t, addA("x.a.test.", i))}}})[0][0]
-		if res.Status != record.OK {
-			t.Fatalf("the change returned %s, want OK", fmt.Sprint(res))
-		}
+		applyOne(t, s, addA("x.a.test.", i))
 	}
 }
 
@@ -81,17 +76,20 @@ func showsOneState(t *testing.T, v *View, zone string) uint32 {
 	t.Helper()
 	apex := record.MustName(zone)
 	ref, ok := v.Zone(apex.Key())
-	if !ok {
-		t.Error("the zone is missing")
+	if !assert.True(t, ok, "the zone is missing") {
 		return 0
 	}
+
 	soa, _ := record.ParseSOA(v.Get(ref.ID, apex.Key(), record.TypeSOA).First())
-	if z, _ := v.FindZone(apex); z.Serial != soa.Serial {
-		t.Errorf("serial %d, SOA %d", z.Serial, soa.Serial)
-	}
+	z, _ := v.FindZone(apex)
+	assert.Equal(t, soa.Serial, z.Serial)
+
 	sets, _ := v.Node(ref.ID, record.MustName("x."+zone).Key(), nil)
-	if n := int(soa.Serial) - 1; (len(sets) == 0 && n > 0) || (len(sets) == 1 && sets[0].Set.Count() != n) {
-		t.Errorf("serial %d with %v", soa.Serial, sets)
+	records := 0
+	for _, set := range sets {
+		records += set.Set.Count()
 	}
+	assert.Equal(t, int(soa.Serial)-1, records)
+
 	return ref.ID
 }

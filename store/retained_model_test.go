@@ -2,11 +2,11 @@ package store_test
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/eider-dns/eider/store"
@@ -21,12 +21,12 @@ type retainedModel struct {
 	log         []store.Entry
 	ids         int
 	now         int64
-	was         map[string]map[uint32]*model
+	versions    map[string]map[uint32]*model
 	level       uint16        // of all entries
 	signed      bool          // some zones are signed
 	last        []byte        // the last change with independent ops
-	answer      string        // its result
-	makers      *addressModel // nil: no POOL and ALIAS records
+	lastResult  string        // its result
+	sources     *addressModel // nil: no POOL and ALIAS records
 }
 
 func (m *retainedModel) push(changes ...[]record.Op) []record.Result {
@@ -42,22 +42,21 @@ func (m *retainedModel) encode(c record.Change) []byte {
 	c.ID = record.RequestID{byte(m.ids), byte(m.ids >> 8), 2}
 	c.By = "ann"
 	b, err := c.AppendBinary(nil)
-	if err != nil {
-		m.t.Fatal(err)
-	}
+	require.NoError(m.t, err)
 	return b
 }
 
 func (m *retainedModel) pushEncoded(changes ...[]byte) []record.Result {
 	m.now += 1e9
 	e := store.Entry{Index: uint64(len(m.log) + 1), Term: 1, Time: m.now, Level: m.level, Changes: changes}
-	if m.makers != nil {
-		defer func() { m.makers.check(m.t, m.calm.s) }()
+	if m.sources != nil {
+		defer func() { m.sources.check(m.t, m.calm.s) }()
 	}
 	if m.signed {
 		defer func() { m.log = append(m.log, e) }()
 		return m.applySigned(&e)
 	}
+
 	m.log = append(m.log, e)
 	return m.calm.s.Apply([]store.Entry{e})[0]
 }
@@ -74,6 +73,7 @@ func (m *retainedModel) content(zone string, n int) (sets []record.RRset) {
 			})
 		}
 	}
+
 	return sets
 }
 
@@ -92,13 +92,15 @@ func (m *retainedModel) draw(t *rapid.T) []record.Op {
 	serial := uint32(0)
 	v := m.calm.s.View()
 	defer v.Close()
+
 	if kept := v.KeptOf(apex); len(kept) > 0 && rapid.Bool().Draw(t, "one of several") {
 		serial = kept[rapid.IntRange(0, len(kept)-1).Draw(t, "which")].Serial
 	}
 	n := rapid.IntRange(0, 63).Draw(t, "content")
-	if m.makers != nil && rapid.Bool().Draw(t, "about makers") {
-		return m.makers.draw(t, apex, n)
+	if m.sources != nil && rapid.Bool().Draw(t, "about makers") {
+		return m.sources.draw(t, apex, n)
 	}
+
 	switch rapid.SampledFrom([]string{
 		"add", "add", "remove", "create", "delete", "delete", "load", "load", "undelete", "undelete", "return",
 		"journal", "note", "note", "denote",
@@ -106,48 +108,58 @@ func (m *retainedModel) draw(t *rapid.T) []record.Op {
 	case "add":
 		var ops []record.Op
 		for _, set := range m.content(zone, n|1) {
-			ops = append(ops, record.Op{
-				Kind: record.OpReplaceRRset, Zone: apex, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data,
-			})
+			ops = append(ops, record.ReplaceOp(apex, set.Owner, set.Type, set.TTL, set.Data...))
 		}
 		return ops
+
 	case "remove":
-		return []record.Op{{Kind: record.OpRemoveName, Zone: apex, Owner: name(fmt.Sprintf("h%d.%s", n%6, zone))}}
+		return []record.Op{record.RemoveNameOp(apex, name(fmt.Sprintf("h%d.%s", n%6, zone)))}
 	case "create":
-		return []record.Op{{Kind: record.OpZoneCreate, Owner: apex, TTL: 60, Data: apexData(zone, byte(n))}}
+		return []record.Op{record.CreateZoneOp(apex, 60, apexData(zone, byte(n)))}
 	case "delete":
-		return []record.Op{{Kind: record.OpZoneDelete, Owner: apex}}
+		return []record.Op{record.DeleteZoneOp(apex)}
+
 	case "load":
-		m.ids++
-		id := record.LoadID{byte(m.ids), byte(m.ids >> 8), 3}
-		data := apexData(zone, byte(n))
-		ops := []record.Op{
-			{Kind: record.OpLoadBegin, Owner: apex, Load: id},
-			{Kind: record.OpLoadAdd, Owner: apex, Type: record.TypeSOA, TTL: 60, Data: data[:1], Load: id},
-			{Kind: record.OpLoadAdd, Owner: apex, Type: record.TypeNS, TTL: 60, Data: data[1:], Load: id},
-		}
-		sets := m.content(zone, n)
-		if m.makers != nil {
-			sets = m.makers.among(t, sets)
-		}
-		for _, set := range sets {
-			ops = append(ops, record.Op{Kind: record.OpLoadAdd, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data, Load: id})
-		}
-		return append(ops, record.Op{Kind: record.OpLoadCommit, Owner: apex, Load: id})
+		return m.drawLoad(t, zone, n)
+
 	case "note":
 		op, _ := record.NoteOp(apex, name(fmt.Sprintf("h%d.%s", n%6, zone)), record.TypeA, 60,
 			[]record.Comment{{Text: fmt.Sprint(n)}}, [][]byte{{192, 0, 2, byte(n)}})
 		return []record.Op{op}
+
 	case "denote":
 		return []record.Op{{Kind: record.OpNote, Owner: apex}}
 	case "undelete":
-		return []record.Op{{Kind: record.OpZoneUndelete, Owner: apex, TTL: serial}}
+		return []record.Op{record.UndeleteZoneOp(apex, serial)}
 	case "return":
-		return []record.Op{{Kind: record.OpZoneReturn, Owner: apex, TTL: serial}}
+		return []record.Op{record.ReturnZoneOp(apex, serial)}
 	}
+
 	// With a small journal, most loads have no diff, and their previous content is retained.
 	bounds := record.JournalBounds{Bytes: rapid.SampledFrom([]uint32{400, 2000, 1 << 20}).Draw(t, "bytes")}
-	return []record.Op{{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneJournal, Data: [][]byte{bounds.Append(nil)}}}
+	return []record.Op{record.SetZoneSettingOp(apex, record.ZoneJournal, bounds.Append(nil))}
+}
+
+// drawLoad returns a load of a zone with the serial n and the content n.
+func (m *retainedModel) drawLoad(t *rapid.T, zone string, n int) []record.Op {
+	apex := name(zone)
+	m.ids++
+	id := record.LoadID{byte(m.ids), byte(m.ids >> 8), 3}
+	data := apexData(zone, byte(n))
+	ops := []record.Op{
+		record.BeginLoadOp(id, apex),
+		record.LoadAddOp(id, apex, record.TypeSOA, 60, data[:1]...),
+		record.LoadAddOp(id, apex, record.TypeNS, 60, data[1:]...),
+	}
+
+	sets := m.content(zone, n)
+	if m.sources != nil {
+		sets = m.sources.among(t, sets)
+	}
+	for _, set := range sets {
+		ops = append(ops, record.LoadAddOp(id, set.Owner, set.Type, set.TTL, set.Data...))
+	}
+	return append(ops, record.CommitLoadOp(id, apex, 0))
 }
 
 // drawEach returns a change with independent ops. Some of them are refused.
@@ -164,15 +176,19 @@ func (m *retainedModel) drawEach(t *rapid.T) record.Change {
 			Type:  record.TypeA,
 			TTL:   60,
 		}
+
 		switch n {
 		case 0:
-			op.Owner, op.Type = name(zone), record.TypeNS // possibly the last name server
+			op.Owner = name(zone)
+			op.Type = record.TypeNS // possibly the last name server
 			op.Data = [][]byte{[]byte(name("ns0.test."))}
 		case 1:
-			op.Type, op.Data = record.TypeCNAME, [][]byte{[]byte(name("c.test."))}
+			op.Type = record.TypeCNAME
+			op.Data = [][]byte{[]byte(name("c.test."))}
 		default:
 			op.Data = [][]byte{{192, 0, 2, byte(n)}}
 		}
+
 		if op.Kind == record.OpRemoveName {
 			op.Type = 0
 		}
@@ -181,6 +197,7 @@ func (m *retainedModel) drawEach(t *rapid.T) record.Change {
 		}
 		c.Ops = append(c.Ops, op)
 	}
+
 	return c
 }
 
@@ -195,38 +212,36 @@ func contentOf(v *store.View, zone string, id uint32) *model {
 
 func (m *retainedModel) check(t *rapid.T) {
 	m.rough.s.Apply(m.log)
-	a := m.rough.s.View()
-	b := m.calm.s.View()
-	defer a.Close()
-	defer b.Close()
-	if a.Digest() != b.Digest() {
-		t.Fatal("two stores that applied the same entries differ")
+	roughView := m.rough.s.View()
+	calmView := m.calm.s.View()
+	defer roughView.Close()
+	defer calmView.Close()
+
+	require.Equal(t, calmView.Digest(), roughView.Digest(), "two stores that applied the same entries differ")
+	for _, v := range []*store.View{roughView, calmView} {
+		require.NoError(t, store.CheckIndex(v))
+		require.NoError(t, store.CheckKept(v))
 	}
-	for _, v := range []*store.View{a, b} {
-		if err := store.CheckIndex(v); err != nil {
-			t.Fatal(err)
-		}
-		if err := store.CheckKept(v); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for z := range a.Zones() {
+
+	for z := range roughView.Zones() {
 		zone := z.Apex.String()
-		now := contentOf(a, zone, z.ID)
-		if then := m.was[zone][z.Serial]; then != nil && !then.equal(now) {
-			t.Fatalf("%s at serial %d is %v, and was %v", zone, z.Serial, now.sets, then.sets)
+		now := contentOf(roughView, zone, z.ID)
+		if then := m.versions[zone][z.Serial]; then != nil {
+			require.True(t, then.equal(now), "%s has two contents at serial %d", zone, z.Serial)
 		}
-		m.was[zone][z.Serial] = now
-		for serial, then := range m.was[zone] {
-			if _, ok := a.Journal(z.Apex, serial); ok {
-				checkJournal(t, a, zone, serial, then.served(), now.served())
+		m.versions[zone][z.Serial] = now
+
+		for serial, then := range m.versions[zone] {
+			if _, ok := roughView.Journal(z.Apex, serial); ok {
+				checkJournal(t, roughView, zone, serial, then.served(), now.served())
 			}
 		}
 	}
-	for k := range a.Kept() {
+
+	for k := range roughView.Kept() {
 		zone := k.Apex.String()
-		if then := m.was[zone][k.Serial]; then != nil && !then.equal(contentOf(a, zone, k.ID)) {
-			t.Fatalf("%s is retained at serial %d as %v, and was %v", zone, k.Serial, contentOf(a, zone, k.ID).sets, then.sets)
+		if then := m.versions[zone][k.Serial]; then != nil {
+			require.True(t, then.equal(contentOf(roughView, zone, k.ID)), "the retained version %d of %s has changed", k.Serial, zone)
 		}
 	}
 }
@@ -238,38 +253,40 @@ func TestRetainedVersionsAgainstModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) { keptAgainstModel(t, false, nil) })
 }
 
-func keptAgainstModel(t *rapid.T, signed bool, makers *addressModel) {
+func keptAgainstModel(t *rapid.T, signed bool, sources *addressModel) {
 	dir, err := os.MkdirTemp("", "store")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer os.RemoveAll(dir)
+
 	large := rapid.Bool().Draw(t, "every content is large")
 	m := &retainedModel{
-		t:      t,
-		level:  drawLevel(t, signed, makers),
-		signed: signed,
-		makers: makers,
-		rough:  openRough(t, filepath.Join(dir, "rough"), large),
-		calm:   openMachine(t, filepath.Join(dir, "calm")),
-		was:    map[string]map[uint32]*model{"a.test.": {}, "b.test.": {}},
+		t:        t,
+		level:    drawLevel(t, signed, sources),
+		signed:   signed,
+		sources:  sources,
+		rough:    openRough(t, filepath.Join(dir, "rough"), large),
+		calm:     openMachine(t, filepath.Join(dir, "calm")),
+		versions: map[string]map[uint32]*model{"a.test.": {}, "b.test.": {}},
 	}
 	defer func() { m.rough.s.Close(); m.calm.s.Close() }()
-	m.push([]record.Op{{Kind: record.OpZoneCreate, Owner: name("a.test."), TTL: 60, Data: apexData("a.test.", 10)}})
+
+	m.push([]record.Op{record.CreateZoneOp(name("a.test."), 60, apexData("a.test.", 10))})
 	t.Repeat(map[string]func(*rapid.T){
 		"one thing": func(t *rapid.T) { m.push(m.draw(t)) },
 		"several in one change": func(t *rapid.T) {
 			var ops []record.Op
 			for range rapid.IntRange(2, 4).Draw(t, "n") {
 				next := m.draw(t)
-				if len(ops) > 0 && next[0].Type == record.ZoneDNSSEC && next[0].Kind == record.OpZoneSetting {
+				togglesSigning := next[0].Type == record.ZoneDNSSEC && next[0].Kind == record.OpZoneSetting
+				if togglesSigning && len(ops) > 0 {
 					continue // the change that turns signing on or off has no other effects on the zone, and is committed alone
 				}
 				ops = append(ops, next...)
-				if next[0].Type == record.ZoneDNSSEC && next[0].Kind == record.OpZoneSetting {
+				if togglesSigning {
 					break
 				}
 			}
+
 			m.push(ops)
 		},
 		"several changes in one entry": func(t *rapid.T) {
@@ -282,16 +299,15 @@ func keptAgainstModel(t *rapid.T, signed bool, makers *addressModel) {
 		"several that are each on their own": func(t *rapid.T) {
 			b := m.encode(m.drawEach(t))
 			if res := m.pushEncoded(b)[0]; res.Cause != record.CauseSigning {
-				m.last, m.answer = b, fmt.Sprint(res)
+				m.last = b
+				m.lastResult = fmt.Sprint(res)
 			}
 		},
 		"those again": func(t *rapid.T) {
 			if m.last == nil {
 				t.Skip("there were none")
 			}
-			if again := fmt.Sprint(m.pushEncoded(m.last)[0]); again != m.answer {
-				t.Fatalf("sent again, it has the result %s, before %s", again, m.answer)
-			}
+			require.Equal(t, m.lastResult, fmt.Sprint(m.pushEncoded(m.last)[0]))
 		},
 		"several entries in one batch": func(t *rapid.T) {
 			for range rapid.IntRange(2, 4).Draw(t, "n") {
@@ -302,35 +318,13 @@ func keptAgainstModel(t *rapid.T, signed bool, makers *addressModel) {
 		"time passes":       func(t *rapid.T) { m.now += 20 * 24 * 3600e9 },
 		"fold": func(t *rapid.T) {
 			m.rough.s.Apply(m.log)
-			if err := m.rough.s.Fold(store.LogPosition{}); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, m.rough.s.Fold(store.LogPosition{}))
 		},
 		"crash": func(t *rapid.T) {
 			m.rough.s.Close()
 			m.rough = openRough(t, m.rough.path, large)
 		},
-		"replace": func(t *rapid.T) {
-			if err := m.calm.s.Fold(store.LogPosition{}); err != nil {
-				t.Fatal(err)
-			}
-			r, err := m.calm.s.Snapshot()
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer r.Close()
-			b, err := io.ReadAll(r)
-			if err != nil {
-				t.Fatal(err)
-			}
-			install := filepath.Join(dir, "install")
-			if err := os.WriteFile(install, b, 0o600); err != nil {
-				t.Fatal(err)
-			}
-			if err := m.rough.s.Replace(install); err != nil {
-				t.Fatal(err)
-			}
-		},
-		"": m.check,
+		"replace": func(t *rapid.T) { m.rough.installSnapshotOf(t, m.calm) },
+		"":        m.check,
 	})
 }

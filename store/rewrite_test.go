@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"go.etcd.io/bbolt"
 
 	"github.com/eider-dns/eider/store/codec"
@@ -24,32 +25,24 @@ const rewriteSuffix = ".spool-rewrite"
 func held(t *testing.T, s *Store) (map[string]string, Meta) {
 	t.Helper()
 	c, err := s.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer c.Close()
+
 	db, err := bbolt.Open(c.Name(), 0o600, &bbolt.Options{ReadOnly: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	err = db.View(func(tx *bbolt.Tx) error {
 		for err := range tx.Check() {
-			t.Error(err)
+			assert.NoError(t, err)
 		}
 		return nil
 	})
-	if err := errors.Join(err, db.Close()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(err, db.Close()))
+
 	f, err := file.Open(c.Name(), file.Options{Check: codec.Check})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	all := map[string]string{}
 	_, m, err := f.Load(t.Context(), func(key, val []byte) { all[string(key)] = string(val) })
-	if err := errors.Join(err, f.Close()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(err, f.Close()))
 	return all, m
 }
 
@@ -57,15 +50,17 @@ func held(t *testing.T, s *Store) (map[string]string, Meta) {
 // continue with it.
 func TestRewrittenFileEqualsCheckpoints(t *testing.T) {
 	t.Parallel()
-	a := open(t)
-	b := open(t)
+	updated := open(t)
+	rewritten := open(t)
 	rnd := rand.New(rand.NewPCG(3, 5))
+
 	for index := uint64(1); index < 60; index++ {
 		var c record.Change
 		if index == 1 || rnd.IntN(10) == 0 {
-			fill(t, a, 300)
-			fill(t, b, 300)
+			fill(t, updated, 300)
+			fill(t, rewritten, 300)
 		}
+
 		for i := range 1 + rnd.IntN(200) {
 			op := addA(fmt.Sprintf("host%07d.example.org.", rnd.IntN(600)), i).Ops[0]
 			if rnd.IntN(3) == 0 {
@@ -74,25 +69,24 @@ func TestRewrittenFileEqualsCheckpoints(t *testing.T) {
 			}
 			c.Ops = append(c.Ops, op)
 		}
-		e := []Entry{{Index: a.Applied() + 1, Term: 1, Time: 1, Changes: [][]byte{encode(t, c)}}}
-		a.Apply(e)
-		b.Apply(e)
-		checkpoint := func() error { return b.Fold(LogPosition{}) }
+
+		e := []Entry{{Index: updated.Applied() + 1, Term: 1, Time: 1, Changes: [][]byte{encode(t, c)}}}
+		updated.Apply(e)
+		rewritten.Apply(e)
+		checkpoint := func() error { return rewritten.Fold(LogPosition{}) }
 		if rnd.IntN(2) == 0 {
-			checkpoint = func() error { return b.Rewrite(func(string) {}) }
+			checkpoint = func() error { return rewritten.Rewrite(func(string) {}) }
 		}
-		if err := a.Fold(LogPosition{}); err != nil {
-			t.Fatal(err)
-		}
-		if err := checkpoint(); err != nil {
-			t.Fatal(err)
-		}
-		want, wantMeta := held(t, a)
-		got, meta := held(t, b)
-		if !maps.Equal(got, want) || fmt.Sprint(meta) != fmt.Sprint(wantMeta) ||
-			fmt.Sprint(a.Durable()) != fmt.Sprint(b.Durable()) || b.Dirty() != 0 {
-			t.Fatalf("round %d: %d keys and %+v, want %d and %+v", index, len(got), meta, len(want), wantMeta)
-		}
+
+		require.NoError(t, updated.Fold(LogPosition{}))
+		require.NoError(t, checkpoint())
+
+		want, wantMeta := held(t, updated)
+		got, meta := held(t, rewritten)
+		require.Equal(t, want, got, "round %d", index)
+		require.Equal(t, fmt.Sprint(wantMeta), fmt.Sprint(meta), "round %d", index)
+		require.Equal(t, fmt.Sprint(updated.Durable()), fmt.Sprint(rewritten.Durable()), "round %d", index)
+		require.Zero(t, rewritten.Dirty(), "round %d", index)
 	}
 }
 
@@ -101,53 +95,36 @@ func TestRewrittenFileEqualsCheckpoints(t *testing.T) {
 func TestLargeCheckpointRewritesFile(t *testing.T) {
 	t.Parallel()
 	s := open(t)
-	checkpoint := func() (anew bool) {
+	checkpoint := func() (isRewritten bool) {
 		t.Helper()
 		before, err := os.Stat(s.path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := s.Fold(LogPosition{}); err != nil {
-			t.Fatal(err)
-		}
-		if s.Dirty() != 0 || s.Durable().Index != s.Applied() {
-			t.Errorf("%d changes are left, up to index %d of %d is durable", s.Dirty(), s.Durable().Index, s.Applied())
-		}
+		require.NoError(t, err)
+		require.NoError(t, s.Fold(LogPosition{}))
+		assert.Zero(t, s.Dirty())
+		assert.Equal(t, s.Applied(), s.Durable().Index)
+
 		after, err := os.Stat(s.path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return !os.SameFile(before, after)
 	}
-	add := func(owner string) {
-		s.Apply([]Entry{{Index: s.Applied() + 1, Changes: [][]byte{encode(t, addA(owner, 1))}}})
-	}
+
 	old, _, err := s.file.View()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	fill(t, s, 40_000)
-	if !checkpoint() {
-		t.Error("a load into an empty store was written into the old file")
-	}
-	if _, ok := old.Zone(record.MustName("example.org.").Key()); ok {
-		t.Error("a reader of the old file sees later data")
-	}
+	assert.True(t, checkpoint(), "a load into an empty store was written into the old file")
+	_, ok := old.Zone(record.MustName("example.org.").Key())
+	assert.False(t, ok, "a reader of the old file sees later data")
 	old.End()
-	add("one.example.org.")
-	if checkpoint() {
-		t.Error("the file was rewritten for one record")
-	}
-	if err := s.Scrub(context.Background()); err != nil {
-		t.Error(err)
-	}
+
+	applyOne(t, s, addA("one.example.org.", 1))
+	assert.False(t, checkpoint(), "the file was rewritten for one record")
+	assert.NoError(t, s.Scrub(context.Background()))
+
 	fill(t, s, 40_000)
-	if err := os.MkdirAll(filepath.Join(s.path+rewriteSuffix, "in the way"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if checkpoint() {
-		t.Error("the file was rewritten although no new one can be created")
-	}
+	require.NoError(t, os.MkdirAll(filepath.Join(s.path+rewriteSuffix, "in the way"), 0o700))
+	assert.False(t, checkpoint(), "the file was rewritten although no new one can be created")
+
 	held(t, s)
 }
 
@@ -156,53 +133,48 @@ func TestCrashDuringRewrite(t *testing.T) {
 	t.Parallel()
 	s := open(t)
 	fill(t, s, 2000)
-	if err := s.Fold(LogPosition{}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Fold(LogPosition{}))
 	old := s.Applied()
 	fill(t, s, 3000)
-	var kept, half []byte
+
+	var oldFile, newFile []byte
 	err := s.Rewrite(func(path string) {
-		var err, halfErr error
-		kept, err = os.ReadFile(path)
-		half, halfErr = os.ReadFile(path + rewriteSuffix)
-		if err != nil || halfErr != nil {
-			t.Errorf("reading the store file: %v, the half-written file: %v; want both to exist", err, halfErr)
-		}
+		var err error
+		oldFile, err = os.ReadFile(path)
+		assert.NoError(t, err)
+		newFile, err = os.ReadFile(path + rewriteSuffix)
+		assert.NoError(t, err)
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, tt := range []struct {
+	require.NoError(t, err)
+
+	tests := []struct {
 		rule        string
 		file, spool []byte
 		want        uint64
 	}{
-		{"nothing written", kept, half[:0], old},
-		{"half", kept, half[:len(half)/2], old},
-		{"all but the name", kept, half, old},
-		{"the name, too", half, nil, s.Applied()},
-	} {
-		path := filepath.Join(t.TempDir(), "store.db")
-		if err := os.WriteFile(path, tt.file, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if tt.spool != nil {
-			if err := os.WriteFile(path+rewriteSuffix, tt.spool, 0o600); err != nil {
-				t.Fatal(err)
+		{rule: "nothing written", file: oldFile, spool: newFile[:0], want: old},
+		{rule: "half", file: oldFile, spool: newFile[:len(newFile)/2], want: old},
+		{rule: "all but the name", file: oldFile, spool: newFile, want: old},
+		{rule: "the name, too", file: newFile, want: s.Applied()},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "store.db")
+			require.NoError(t, os.WriteFile(path, tt.file, 0o600))
+			if tt.spool != nil {
+				require.NoError(t, os.WriteFile(path+rewriteSuffix, tt.spool, 0o600))
 			}
-		}
-		again, err := Open(path, Options{NoSync: true})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := again.Load(t.Context()); err != nil || again.Applied() != tt.want {
-			t.Errorf("%s: it is at index %d, want %d, %v", tt.rule, again.Applied(), tt.want, err)
-		}
-		again.Close()
-		if left, _ := filepath.Glob(path + "?*"); len(left) > 0 {
-			t.Errorf("%s: left behind: %v", tt.rule, left)
-		}
+
+			reopened, err := Open(path, Options{NoSync: true})
+			require.NoError(t, err)
+			require.NoError(t, reopened.Load(t.Context()))
+			assert.Equal(t, tt.want, reopened.Applied())
+
+			reopened.Close()
+			left, _ := filepath.Glob(path + "?*")
+			assert.Empty(t, left, "left behind")
+		})
 	}
 }
 
@@ -212,9 +184,8 @@ func TestNewFileRemovedDuringRewrite(t *testing.T) {
 	t.Parallel()
 	s := open(t)
 	fill(t, s, 500)
-	if err := s.Fold(LogPosition{}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Fold(LogPosition{}))
+
 	for range 10 {
 		done := make(chan struct{})
 		ended := make(chan struct{})
@@ -228,6 +199,7 @@ func TestNewFileRemovedDuringRewrite(t *testing.T) {
 				}
 			}
 		}()
+
 		_ = s.Rewrite(func(string) {}) // may fail
 		close(done)
 		<-ended
@@ -240,13 +212,10 @@ func TestOpenLeavesSpoolFilesOfAnother(t *testing.T) {
 	t.Parallel()
 	s := open(t)
 	spool := s.path + rewriteSuffix
-	if err := os.WriteFile(spool, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := Open(s.path, Options{}); !errors.Is(err, ErrLocked) {
-		t.Errorf("a second store on the file: %v", err)
-	}
-	if _, err := os.Stat(spool); err != nil {
-		t.Error(err)
-	}
+	require.NoError(t, os.WriteFile(spool, nil, 0o600))
+
+	_, err := Open(s.path, Options{})
+
+	assert.ErrorIs(t, err, ErrLocked, "a second store on the file")
+	assert.FileExists(t, spool)
 }

@@ -1,8 +1,10 @@
 package store_test
 
 import (
+	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/eider-dns/eider/store"
@@ -19,12 +21,12 @@ func TestSignedZonesAgainstModel(t *testing.T) {
 
 // drawSigning returns ops that change the signing of a zone.
 func drawSigning(t *rapid.T, zone string) []record.Op {
-	on := record.Op{Kind: record.OpZoneSetting, Owner: name(zone), Type: record.ZoneDNSSEC, Data: [][]byte{[]byte("on")}}
+	on := record.SetZoneSettingOp(name(zone), record.ZoneDNSSEC, []byte("on"))
 	switch rapid.IntRange(0, 5).Draw(t, "signing") {
 	case 0:
 		on.Data = nil
 	case 1:
-		return []record.Op{{Kind: record.OpTouch, Owner: name(zone)}}
+		return []record.Op{record.TouchOp(name(zone))}
 	}
 	return []record.Op{on}
 }
@@ -33,49 +35,49 @@ func drawSigning(t *rapid.T, zone string) []record.Op {
 // it omits one or makes it invalid.
 func (m *retainedModel) applySigned(e *store.Entry) []record.Result {
 	p, err := m.calm.s.PreviewEntry(e.Changes, e.Time)
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	if p.Changes != len(e.Changes) {
-		m.t.Fatalf("%d of %d changes previewed", p.Changes, len(e.Changes))
-	}
-	more := storetest.Sign(p)
-	var bad *store.PreviewedZone
-	if len(more) > 0 && m.ids%5 == 0 {
-		i := m.ids % len(more)
-		bad = &p.Zones[i]
-		more[i].Pre[0].Serial++
+	require.NoError(m.t, err)
+	require.Len(m.t, e.Changes, p.Changes)
+
+	signing := storetest.Sign(p)
+	var unsigned *store.PreviewedZone
+	if len(signing) > 0 && m.ids%5 == 0 {
+		i := m.ids % len(signing)
+		unsigned = &p.Zones[i]
+		signing[i].Pre[0].Serial++
 		if m.ids%2 == 0 {
-			more = append(more[:i], more[i+1:]...)
+			signing = slices.Delete(signing, i, i+1)
 		}
 	}
-	for i := range more {
-		b, err := more[i].AppendBinary(nil)
-		if err != nil {
-			m.t.Fatal(err)
-		}
+
+	for i := range signing {
+		b, err := signing[i].AppendBinary(nil)
+		require.NoError(m.t, err)
 		e.Changes = append(e.Changes, b)
 	}
+
 	before := m.calm.s.View()
 	defer before.Close()
 	results := m.calm.s.Apply([]store.Entry{*e})[0]
 	v := m.calm.s.View()
 	defer v.Close()
-	for i, r := range results {
-		if bad == nil && (r.Cause == record.CauseSigning || (i >= p.Changes && r.Status == record.Refused)) {
-			m.t.Fatalf("change %d of %d: %v: %s", i, p.Changes, r.Status, r.Reason)
+
+	if unsigned != nil {
+		want, existed := before.FindZone(unsigned.Apex)
+		got, exists := v.FindZone(unsigned.Apex)
+		require.Equal(m.t, existed, exists, "a zone was created or deleted without valid signatures")
+		require.Equal(m.t, want, got, "a zone was changed without valid signatures")
+	} else {
+		for i, r := range results {
+			require.NotEqual(m.t, record.CauseSigning, r.Cause, "change %d", i)
+		}
+		for i, r := range results[p.Changes:] {
+			require.NotEqual(m.t, record.Refused, r.Status, "signing change %d", i)
 		}
 	}
-	if bad != nil {
-		was, had := before.FindZone(bad.Apex)
-		if now, is := v.FindZone(bad.Apex); had != is || was != now {
-			m.t.Fatalf("%v could not be signed and moved from %v to %v", bad.Apex, was, now)
-		}
-	}
+
 	for z := range v.Zones() {
-		if err := storetest.CheckSigned(v, z); err != nil {
-			m.t.Fatal(err)
-		}
+		require.NoError(m.t, storetest.CheckSigned(v, z))
 	}
+
 	return results[:p.Changes]
 }

@@ -2,12 +2,12 @@ package backup_test
 
 import (
 	"bytes"
-	"errors"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
 	"github.com/eider-dns/eider/store"
@@ -22,52 +22,56 @@ func TestBackup(t *testing.T) {
 	s := storetest.New(t)
 	s.LoadText("example.org. 300 IN SOA ns.example.org. h.example.org. 7 1 1 1 1\n" +
 		"example.org. 300 IN NS ns.example.org.\nns.example.org. 300 IN A 192.0.2.1\n")
-	if err := s.Fold(store.LogPosition{}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Fold(store.LogPosition{}))
+
 	var b bytes.Buffer
-	wrote, err := backup.Write(s.Store, backup.Header{Cluster: "c", Node: "0"}, &b)
-	if err != nil {
-		t.Fatal(err)
-	}
+	header, err := backup.Write(s.Store, backup.Header{Cluster: "c", Node: "0"}, &b)
+	require.NoError(t, err)
+	intact := b.Bytes()
+
 	path := filepath.Join(t.TempDir(), "f")
-	open := func(content []byte) (*backup.File, error) {
-		if err := os.WriteFile(path, content, 0o600); err != nil {
-			t.Fatal(err)
-		}
+	open := func(t *testing.T, content []byte) (*backup.File, error) {
+		require.NoError(t, os.WriteFile(path, content, 0o600))
 		return backup.Open(path, t.TempDir())
 	}
-	f, err := open(b.Bytes())
-	if err != nil {
-		t.Fatal(err)
-	}
-	got := f.Store.View()
-	want := s.View()
-	if f.Header != wrote || got.Digest() != want.Digest() {
-		t.Errorf("%+v was read as %+v", wrote, f.Header)
-	}
-	got.Close()
-	want.Close()
-	if err := f.Close(); err != nil {
-		t.Error(err)
-	}
-	intact := b.Bytes()
-	for at := 0; at < len(intact); at += 97 {
-		bad := bytes.Clone(intact)
-		bad[at] ^= 1
-		if _, err := open(bad); !errors.Is(err, backup.ErrDamaged) {
-			t.Errorf("byte %d damaged: %v", at, err)
+
+	t.Run("intact", func(t *testing.T) {
+		f, err := open(t, intact)
+		require.NoError(t, err)
+
+		got := f.Store.View()
+		want := s.View()
+		assert.Equal(t, header, f.Header)
+		assert.Equal(t, want.Digest(), got.Digest())
+		got.Close()
+		want.Close()
+		assert.NoError(t, f.Close())
+	})
+
+	t.Run("a flipped bit", func(t *testing.T) {
+		for at := 0; at < len(intact); at += 97 {
+			damaged := bytes.Clone(intact)
+			damaged[at] ^= 1
+			_, err := open(t, damaged)
+			assert.ErrorIs(t, err, backup.ErrDamaged, "byte %d damaged", at)
 		}
-	}
-	for _, n := range []int{0, 3, 20, len(intact) / 2, len(intact) - 1} {
-		if _, err := open(intact[:n]); !errors.Is(err, backup.ErrDamaged) {
-			t.Errorf("truncated at %d: %v", n, err)
+	})
+
+	t.Run("truncated", func(t *testing.T) {
+		for _, n := range []int{0, 3, 20, len(intact) / 2, len(intact) - 1} {
+			_, err := open(t, intact[:n])
+			assert.ErrorIs(t, err, backup.ErrDamaged, "truncated at %d", n)
 		}
-	}
-	if _, err := open(append(bytes.Clone(intact), 'x')); !errors.Is(err, backup.ErrDamaged) {
-		t.Errorf("trailing byte: %v", err)
-	}
-	if _, err := backup.Open(t.TempDir(), ""); err == nil || !strings.Contains(err.Error(), "eider cluster recover") {
-		t.Errorf("a directory: %v", err)
-	}
+	})
+
+	t.Run("a trailing byte", func(t *testing.T) {
+		_, err := open(t, append(bytes.Clone(intact), 'x'))
+		assert.ErrorIs(t, err, backup.ErrDamaged)
+	})
+}
+
+func TestOpeningADirectorySuggestsRecovery(t *testing.T) {
+	_, err := backup.Open(t.TempDir(), "")
+
+	assert.ErrorContains(t, err, "eider cluster recover")
 }

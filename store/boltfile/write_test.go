@@ -3,12 +3,15 @@ package boltfile_test
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"go.etcd.io/bbolt"
 
 	"github.com/eider-dns/eider/store/boltfile"
@@ -19,29 +22,29 @@ func writeFile(t testing.TB, pageSize int, keys []string, value func(key string)
 	t.Helper()
 	path = filepath.Join(t.TempDir(), "new")
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
-	must(t, err)
+	require.NoError(t, err)
 	defer f.Close()
+
 	w := boltfile.NewWriter(f, pageSize, true)
-	must(t, w.Bucket("data"))
+	require.NoError(t, w.Bucket("data"))
 	for _, k := range keys {
-		must(t, w.Put([]byte(k), value(k)))
+		require.NoError(t, w.Put([]byte(k), value(k)))
 	}
-	must(t, w.Bucket("meta"))
-	must(t, w.Put([]byte("k"), []byte("v")))
-	must(t, w.Close())
+	require.NoError(t, w.Bucket("meta"))
+	require.NoError(t, w.Put([]byte("k"), []byte("v")))
+	require.NoError(t, w.Close())
 	return path
 }
 
 // checkContent runs bbolt's consistency check and compares the bucket "data" with want.
 func checkContent(t testing.TB, db *bbolt.DB, want map[string][]byte) {
 	t.Helper()
-	must(t, db.View(func(tx *bbolt.Tx) error {
+	require.NoError(t, db.View(func(tx *bbolt.Tx) error {
 		for err := range tx.Check() {
-			t.Error(err)
+			assert.NoError(t, err)
 		}
-		if got := string(tx.Bucket([]byte("meta")).Get([]byte("k"))); got != "v" {
-			t.Errorf("the second bucket holds %q", got)
-		}
+		assert.Equal(t, "v", string(tx.Bucket([]byte("meta")).Get([]byte("k"))))
+
 		n := 0
 		return tx.Bucket([]byte("data")).ForEach(func(k, v []byte) error {
 			n++
@@ -59,18 +62,20 @@ func checkContent(t testing.TB, db *bbolt.DB, want map[string][]byte) {
 // bbolt can read, check and modify the output of Writer.
 func TestWriterAgainstBbolt(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct {
+	tests := []struct {
 		rule                 string
 		keys, longest, large int // one in large values is large
 		pageSize             int
 	}{
-		{"no key", 0, 1, 1, 4096},
-		{"one leaf", 3, 10, 1000, 4096},
-		{"two levels", 2000, 20, 1000, 4096},
-		{"three levels and pages with overflow", 60000, 60, 50, 4096},
-		{"keys longer than a page", 300, 9000, 10, 4096},
-		{"another page size", 5000, 300, 50, 16384},
-	} {
+		{rule: "no key", keys: 0, longest: 1, large: 1, pageSize: 4096},
+		{rule: "one leaf", keys: 3, longest: 10, large: 1000, pageSize: 4096},
+		{rule: "two levels", keys: 2000, longest: 20, large: 1000, pageSize: 4096},
+		{rule: "three levels and pages with overflow", keys: 60000, longest: 60, large: 50, pageSize: 4096},
+		{rule: "keys longer than a page", keys: 300, longest: 9000, large: 10, pageSize: 4096},
+		{rule: "another page size", keys: 5000, longest: 300, large: 50, pageSize: 16384},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			t.Parallel()
 			rnd := rand.New(rand.NewPCG(uint64(tt.keys), 7))
@@ -83,12 +88,10 @@ func TestWriterAgainstBbolt(t *testing.T) {
 				}
 				want[key] = bytes.Repeat([]byte{byte(i)}, size)
 			}
-			keys := make([]string, 0, len(want))
-			for k := range want {
-				keys = append(keys, k)
-			}
-			slices.Sort(keys)
+
+			keys := slices.Sorted(maps.Keys(want))
 			path := writeFile(t, tt.pageSize, keys, func(k string) []byte { return want[k] })
+
 			found := 0
 			info, err := boltfile.Walk(path, func(bucket, k, v []byte) error {
 				if string(bucket) == "/data" {
@@ -96,29 +99,34 @@ func TestWriterAgainstBbolt(t *testing.T) {
 				}
 				return nil
 			})
-			if err != nil || found != len(want) || info.OneMeta || info.PageSize != tt.pageSize {
-				t.Fatalf("Walk finds %d keys of %d, %+v, %v", found, len(want), info, err)
-			}
+			require.NoError(t, err)
+			assert.Equal(t, len(keys), found)
+			assert.False(t, info.OneMeta)
+			assert.Equal(t, tt.pageSize, info.PageSize)
+
 			db, err := bbolt.Open(path, 0o600, &bbolt.Options{NoSync: true})
-			must(t, err)
+			require.NoError(t, err)
 			defer db.Close()
+
 			checkContent(t, db, want)
 			for range 3 { // random changes that split, merge and free pages
-				must(t, db.Update(func(tx *bbolt.Tx) error {
+				require.NoError(t, db.Update(func(tx *bbolt.Tx) error {
 					b := tx.Bucket([]byte("data"))
 					for i := range 1 + len(keys)/3 {
 						k := fmt.Sprint(rnd.IntN(1e8))
 						if i%2 == 0 || len(keys) == 0 {
 							want[k] = []byte("new")
-							must(t, b.Put([]byte(k), want[k]))
+							require.NoError(t, b.Put([]byte(k), want[k]))
 						} else {
 							k := keys[rnd.IntN(len(keys))]
 							delete(want, k)
-							must(t, b.Delete([]byte(k)))
+							require.NoError(t, b.Delete([]byte(k)))
 						}
 					}
+
 					return nil
 				}))
+
 				checkContent(t, db, want)
 			}
 		})
@@ -128,12 +136,15 @@ func TestWriterAgainstBbolt(t *testing.T) {
 func TestWriterRefusesKeysOutOfOrder(t *testing.T) {
 	t.Parallel()
 	f, err := os.Create(filepath.Join(t.TempDir(), "new"))
-	must(t, err)
+	require.NoError(t, err)
 	defer f.Close()
+
 	w := boltfile.NewWriter(f, 4096, true)
-	must(t, w.Bucket("b"))
-	must(t, w.Put([]byte("k"), nil))
-	if w.Put([]byte("k"), nil) == nil || w.Put([]byte("j"), nil) == nil || w.Put(nil, nil) == nil || w.Bucket("a") == nil {
-		t.Error("a key out of order was accepted")
-	}
+	require.NoError(t, w.Bucket("b"))
+	require.NoError(t, w.Put([]byte("k"), nil))
+
+	assert.Error(t, w.Put([]byte("k"), nil), "the same key")
+	assert.Error(t, w.Put([]byte("j"), nil), "an earlier key")
+	assert.Error(t, w.Put(nil, nil), "an empty key")
+	assert.Error(t, w.Bucket("a"), "an earlier bucket")
 }

@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -54,10 +57,12 @@ func withAttributes(v *store.View) string {
 				fmt.Fprintf(&b, "%v %x: owner %q, leased %v\n", set.Owner, c.RData, c.Owner, c.Expires != 0)
 			}
 		}
+
 		for set := range v.Notes(name, "") {
 			fmt.Fprintf(&b, "%v: disabled %x\n", set.Owner, set.Note.Disabled)
 		}
 	}
+
 	return b.String()
 }
 
@@ -65,28 +70,39 @@ func TestLoadHasTheEffectOfItsChange(t *testing.T) {
 	git := record.Writer{ID: "git"}.Op()
 	removal := storetest.Op(t, record.OpRemove, automaticPTR)
 	disable, err := record.NoteOp(reverseApex, removal.Owner, record.TypePTR, 60, nil, removal.Data)
-	must(t, err)
+	require.NoError(t, err)
 
-	for _, tt := range []struct {
+	tests := []struct {
 		name string
 		zone record.Name
 		ops  []record.Op
 	}{
-		{"a lease ends", apex, storetest.Add(t, leasedRecord)},
-		{"a lease in another zone ends", reverseApex, storetest.Add(t, leasedRecord)},
-		{"a record gets an owner", apex, append(storetest.Add(t, "plain.zone.test. 60 A 192.0.2.4"), git)},
-		{"a leased record gets an owner", apex, []record.Op{storetest.Op(t, record.OpReplaceRRset, leasedRecord), git}},
-		{"a maintained DS record is removed", apex, []record.Op{record.RemoveOp("", childApex, record.TypeDS, maintainedDS)}},
+		{name: "a lease ends", zone: apex, ops: storetest.Add(t, leasedRecord)},
+		{name: "a lease in another zone ends", zone: reverseApex, ops: storetest.Add(t, leasedRecord)},
+		{name: "a record gets an owner", zone: apex, ops: append(storetest.Add(t, "plain.zone.test. 60 A 192.0.2.4"), git)},
+		{name: "a leased record gets an owner", zone: apex, ops: []record.Op{storetest.Op(t, record.OpReplaceRRset, leasedRecord), git}},
 		{
-			"a maintained DS record is replaced", apex,
-			[]record.Op{storetest.Op(t, record.OpReplaceRRset, "child.zone.test. 60 DS 1 13 2 "+strings.Repeat("ab", 32))},
+			name: "a maintained DS record is removed",
+			zone: apex,
+			ops:  []record.Op{record.RemoveOp("", childApex, record.TypeDS, maintainedDS)},
 		},
-		{"an automatic PTR record stays", reverseApex, nil},
-		{"an automatic PTR record becomes manual", reverseApex, storetest.Add(t, automaticPTR)},
-		{"an automatic PTR record is disabled", reverseApex, []record.Op{removal, disable}},
-		{"an automatic PTR record is removed", reverseApex, []record.Op{removal}},
-		{"the name of an automatic PTR record is removed", reverseApex, []record.Op{{Kind: record.OpRemoveName, Owner: removal.Owner}}},
-	} {
+		{
+			name: "a maintained DS record is replaced",
+			zone: apex,
+			ops:  []record.Op{storetest.Op(t, record.OpReplaceRRset, "child.zone.test. 60 DS 1 13 2 "+strings.Repeat("ab", 32))},
+		},
+		{name: "an automatic PTR record stays", zone: reverseApex, ops: nil},
+		{name: "an automatic PTR record becomes manual", zone: reverseApex, ops: storetest.Add(t, automaticPTR)},
+		{name: "an automatic PTR record is disabled", zone: reverseApex, ops: []record.Op{removal, disable}},
+		{name: "an automatic PTR record is removed", zone: reverseApex, ops: []record.Op{removal}},
+		{
+			name: "the name of an automatic PTR record is removed",
+			zone: reverseApex,
+			ops:  []record.Op{record.RemoveNameOp("", removal.Owner)},
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			change := record.Change{Ops: slices.Concat(storetest.Add(t, "new."+tt.zone.String()+" 60 TXT x"), tt.ops)}
 			direct := storeWithAttributes(t)
@@ -97,25 +113,24 @@ func TestLoadHasTheEffectOfItsChange(t *testing.T) {
 			loaded := storeWithAttributes(t)
 			before := loaded.View()
 			defer before.Close()
+
 			d, err := draft.OfChange(&change, tt.zone, before, after, record.LatestLevel())
-			must(t, err)
-			if res, whole, err := d.Commit(t.Context(), proposer{loaded}); err != nil || !whole || res.Status != record.OK {
-				t.Fatalf("Commit = %+v, %v, %v; want a successful load", res, whole, err)
-			}
+			require.NoError(t, err)
+			res, whole, err := d.Commit(t.Context(), proposer{loaded})
+			require.NoError(t, err)
+			require.True(t, whole)
+			require.Equal(t, record.OK, res.Status, res.Reason)
 
 			v := loaded.View()
 			defer v.Close()
-			if got, want := withAttributes(v), withAttributes(after); got != want {
-				t.Errorf("the load results in\n%swant\n%s", got, want)
-			}
+			assert.Equal(t, withAttributes(after), withAttributes(v))
 		})
 	}
 }
 
 func TestNewTTLAdoptsNoRecordAtAnySize(t *testing.T) {
 	const next = "plain 90 A 192.0.2.4\nplain 90 A 192.0.2.6\nleased 90 A 192.0.2.5\n"
-	states := map[bool]string{}
-	for _, whole := range []bool{false, true} {
+	stateAfter := func(whole bool) string {
 		s := storeWithAttributes(t)
 		before := s.View()
 		d, _ := draft.On(before, content(t, fmt.Sprintf(head, 1)+next), 0)
@@ -125,18 +140,20 @@ func TestNewTTLAdoptsNoRecordAtAnySize(t *testing.T) {
 		if whole {
 			d.Diff = nil
 		}
-		if res, _, err := d.Commit(t.Context(), proposer{s}); err != nil || res.Status != record.OK {
-			t.Fatalf("Commit = %+v, %v; want OK", res, err)
-		}
+		res, _, err := d.Commit(t.Context(), proposer{s})
+		require.NoError(t, err)
+		require.Equal(t, record.OK, res.Status, res.Reason)
 
 		after := s.View()
-		states[whole] = withAttributes(after)
-		after.Close()
+		defer after.Close()
+		return withAttributes(after)
 	}
 
-	if states[false] != states[true] || strings.Count(states[true], `"git"`) != 1 {
-		t.Errorf("the change results in\n%sand the load in\n%swant an owner only for the new record", states[false], states[true])
-	}
+	changed := stateAfter(false)
+	loaded := stateAfter(true)
+
+	assert.Equal(t, changed, loaded)
+	assert.Equal(t, 1, strings.Count(loaded, `"git"`), "only the new record gets the owner")
 }
 
 // replaceAt replaces the stored records of a zone by a change or a load, and returns its status.
@@ -153,26 +170,33 @@ func replaceAt(t *testing.T, whole bool, stored, next string) (*storetest.Store,
 		d.Diff = nil
 	}
 	res, _, err := d.Commit(t.Context(), proposer{s})
-	must(t, err)
+	require.NoError(t, err)
 	return s, res.Status
 }
 
 func TestOnlyNewRecordsAreCheckedAtAnySize(t *testing.T) {
 	const conflict = "c 60 CNAME b.test.\nc 60 TXT t\n"
 	const stored = conflict + "m 60 CNAME b.test.\nx.z 60 TXT t\n"
-	for next, want := range map[string]record.Status{
-		stored + "a 60 A 192.0.2.1\n":            record.OK,
-		strings.ReplaceAll(conflict, "60", "90"): record.OK,
-		stored + "c 60 A 192.0.2.1\n":            record.Refused,
-		stored + "m 60 A 192.0.2.1\n":            record.Refused,
-		stored + "m 60 CNAME a.test.\n":          record.Refused,
-		stored + "z 60 DNAME b.test.\n":          record.Refused,
-	} {
-		for _, whole := range []bool{false, true} {
-			if _, got := replaceAt(t, whole, stored, next); got != want {
-				t.Errorf("%q, whole %v: got %v, want %v", next, whole, got, want)
-			}
-		}
+	tests := []struct {
+		name, next string
+		want       record.Status
+	}{
+		{name: "an unrelated record", next: stored + "a 60 A 192.0.2.1\n", want: record.OK},
+		{name: "another TTL for the stored conflict", next: strings.ReplaceAll(conflict, "60", "90"), want: record.OK},
+		{name: "a further record in the conflict", next: stored + "c 60 A 192.0.2.1\n", want: record.Refused},
+		{name: "an address next to a CNAME", next: stored + "m 60 A 192.0.2.1\n", want: record.Refused},
+		{name: "a second CNAME", next: stored + "m 60 CNAME a.test.\n", want: record.Refused},
+		{name: "a DNAME above a name", next: stored + "z 60 DNAME b.test.\n", want: record.Refused},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			_, changed := replaceAt(t, false, stored, tt.next)
+			_, loaded := replaceAt(t, true, stored, tt.next)
+
+			assert.Equal(t, tt.want, changed, "as a change")
+			assert.Equal(t, tt.want, loaded, "as a load")
+		})
 	}
 }
 
@@ -180,25 +204,29 @@ func TestOnlyNewRecordsAreCheckedAtAnySize(t *testing.T) {
 func TestOnlyLoadsServeListedAddressesOfUnresolvedAlias(t *testing.T) {
 	for whole, want := range map[bool]string{false: "192.0.2.1", true: "192.0.2.2"} {
 		s, _ := replaceAt(t, whole, "w 60 A 192.0.2.1\n", "w 60 A 192.0.2.2\n;$ w 60 ALIAS b.test.\n")
-		if got := addressesOf(s, "w.zone.test"); got != want {
-			t.Errorf("whole %v: got %q, want %q", whole, got, want)
-		}
+		assert.Equal(t, want, addressesOf(s, "w.zone.test"), "whole %v", whole)
 	}
 }
 
 // Changes in the other order lead to these states, so their dumps must load.
 func TestOnlyLoadsAcceptPoolsAtDelegationsInAnyOrder(t *testing.T) {
-	for _, pair := range [][2]string{
-		{"sub 60 NS ns.test.\n", "w.sub 60 POOL 192.0.2.1\n"},
-		{"w 60 POOL 192.0.2.1\n", "sub 60 NS w\n"},
-	} {
-		both := pair[0] + pair[1]
-		_, changed := replaceAt(t, false, pair[0], both)
-		_, reversed := replaceAt(t, false, pair[1], both)
-		_, loaded := replaceAt(t, true, pair[0], both)
-		if changed != record.Refused || reversed != record.OK || loaded != record.OK {
-			t.Errorf("%q: change %v, other order %v, load %v; want only the first refused", both, changed, reversed, loaded)
-		}
+	tests := []struct{ name, first, second string }{
+		{name: "a pool below a delegation", first: "sub 60 NS ns.test.\n", second: "w.sub 60 POOL 192.0.2.1\n"},
+		{name: "a pool as a name server", first: "w 60 POOL 192.0.2.1\n", second: "sub 60 NS w\n"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			both := tt.first + tt.second
+
+			_, changed := replaceAt(t, false, tt.first, both)
+			_, reversed := replaceAt(t, false, tt.second, both)
+			_, loaded := replaceAt(t, true, tt.first, both)
+
+			assert.Equal(t, record.Refused, changed)
+			assert.Equal(t, record.OK, reversed)
+			assert.Equal(t, record.OK, loaded)
+		})
 	}
 }
 
@@ -212,9 +240,11 @@ func TestLoadWarnsIfItsLevelKeepsRemovedRecords(t *testing.T) {
 	loaded := storeWithAttributes(t)
 	before := loaded.View()
 	defer before.Close()
+
 	d, err := draft.OfChange(&change, reverseApex, before, after, record.Level11)
-	must(t, err)
-	if res, _, err := d.Commit(t.Context(), proposer{loaded}); err != nil || !strings.Contains(res.Reason, "PTR were kept") {
-		t.Errorf("Commit = %+v, %v; want a warning", res, err)
-	}
+	require.NoError(t, err)
+	res, _, err := d.Commit(t.Context(), proposer{loaded})
+
+	require.NoError(t, err)
+	assert.Contains(t, res.Reason, "PTR were kept")
 }

@@ -8,6 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -39,6 +42,7 @@ func (c *faultyCluster) Propose(ctx context.Context, changes []record.Change) ([
 			return nil, errors.New("unsupported op")
 		}
 	}
+
 	c.proposed = append(c.proposed, changes...)
 	results, err := c.proposer.Propose(ctx, changes)
 	for i := range results {
@@ -46,6 +50,7 @@ func (c *faultyCluster) Propose(ctx context.Context, changes []record.Change) ([
 			results[i] = record.Result{Status: record.Refused, Cause: record.CauseRule, Reason: "odd"}
 		}
 	}
+
 	c.calls++
 	if c.lost && c.calls%2 == 1 {
 		return nil, fmt.Errorf("response lost: %w", record.ErrUnknown)
@@ -56,42 +61,61 @@ func (c *faultyCluster) Propose(ctx context.Context, changes []record.Change) ([
 // Whatever fails during a load, the zone is loaded completely or not at all, and the result says
 // which.
 func TestLoadIsAtomicDespiteFailures(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule       string
 		hosts      int
 		cluster    faultyCluster
 		want       record.Status
 		maxChanges int // maximum number of proposed changes
 	}{
-		{"a small zone is one change", 100, faultyCluster{}, record.OK, 1},
-		{"many RRsets share an op", 20_000, faultyCluster{}, record.OK, 40},
-		{"a cluster of older nodes gets an op for each", 20_000, faultyCluster{legacy: true}, record.OK, 60},
-		{"a change whose response is lost is retried with its ID", 20_000, faultyCluster{lost: true}, record.OK, 80},
-		{"the change of a small zone is retried too", 100, faultyCluster{lost: true}, record.OK, 2},
-		{"a refusal stops the load after the changes in flight", 50_000, faultyCluster{refuses: true}, record.Refused, 1 + 2*16 + 1},
-	} {
+		{rule: "a small zone is one change", hosts: 100, cluster: faultyCluster{}, want: record.OK, maxChanges: 1},
+		{rule: "many RRsets share an op", hosts: 20_000, cluster: faultyCluster{}, want: record.OK, maxChanges: 40},
+		{
+			rule:       "a cluster of older nodes gets an op for each",
+			hosts:      20_000,
+			cluster:    faultyCluster{legacy: true},
+			want:       record.OK,
+			maxChanges: 60,
+		},
+		{
+			rule:       "a change whose response is lost is retried with its ID",
+			hosts:      20_000,
+			cluster:    faultyCluster{lost: true},
+			want:       record.OK,
+			maxChanges: 80,
+		},
+		{rule: "the change of a small zone is retried too", hosts: 100, cluster: faultyCluster{lost: true}, want: record.OK, maxChanges: 2},
+		{
+			rule:       "a refusal stops the load after the changes in flight",
+			hosts:      50_000,
+			cluster:    faultyCluster{refuses: true},
+			want:       record.Refused,
+			maxChanges: 1 + 2*16 + 1,
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			t.Parallel()
 			s := storetest.New(t)
 			c := &tt.cluster
 			c.proposer = proposer{s}
 			next := content(t, hosts(tt.hosts))
+
 			res, err := draft.Load{}.Run(t.Context(), c, next)
-			if err != nil || res.Status != tt.want {
-				t.Fatalf("the load returned %+v, %v; want the status %v", res, err, tt.want)
-			}
-			if len(c.proposed) > tt.maxChanges {
-				t.Errorf("%d changes, want at most %d", len(c.proposed), tt.maxChanges)
-			}
+
+			require.NoError(t, err)
+			require.Equal(t, tt.want, res.Status, res.Reason)
+			assert.LessOrEqual(t, len(c.proposed), tt.maxChanges)
+
 			v := s.View()
 			defer v.Close()
 			z, ok := v.FindZone(apex)
-			if ok != (tt.want == record.OK) || (ok && dump(v.RRsets(z.ID, "")) != dump(next.RRsets())) {
-				t.Errorf("zone exists: %t; its existence or content is wrong", ok)
+			assert.Equal(t, tt.want == record.OK, ok, "zone exists")
+			if ok {
+				assert.Equal(t, dump(next.RRsets()), dump(v.RRsets(z.ID, "")))
 			}
-			for open := range v.OpenLoads() {
-				t.Errorf("left open: %+v", open)
-			}
+			assert.Empty(t, slices.Collect(v.OpenLoads()))
 		})
 	}
 }
@@ -102,11 +126,11 @@ func TestLoadWithSameIDIsAppliedOnce(t *testing.T) {
 	for _, n := range []int{10, 5000} {
 		load := draft.Load{ID: record.RequestID{byte(n), 1}}
 		first, err := load.Run(t.Context(), proposer{s}, content(t, hosts(n)))
-		must(t, err)
+		require.NoError(t, err)
+		assert.Equal(t, record.OK, first.Status, "%d hosts", n)
+
 		again, err := load.Run(t.Context(), proposer{s}, content(t, hosts(n+1)))
-		must(t, err)
-		if first.Status != record.OK || again.Index != first.Index {
-			t.Errorf("%d hosts: first %+v, then %+v", n, first, again)
-		}
+		require.NoError(t, err)
+		assert.Equal(t, first.Index, again.Index, "%d hosts", n)
 	}
 }

@@ -1,11 +1,12 @@
 package file
 
 import (
-	"errors"
-	"maps"
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/disk/disktest"
 	"github.com/eider-dns/eider/store/tree"
@@ -23,18 +24,11 @@ func openTestFile(t *testing.T, o Options) *testFile {
 	o.Check = func(_, _ []byte) error { return nil }
 	o.InUse = func(*tree.Node) map[uint32]bool { return nil }
 	f, err := Open(filepath.Join(t.TempDir(), "store.db"), o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := f.Close(); err != nil {
-			t.Error(err)
-		}
-	})
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, f.Close()) })
+
 	m, _, err := f.Load(t.Context(), func(_, _ []byte) {})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return &testFile{File: f, Tree: m}
 }
 
@@ -53,9 +47,8 @@ func (c *testFile) checkContent(t *testing.T, want map[string]string) {
 	t.Helper()
 	got := map[string]string{}
 	_, _, err := c.read(t.Context(), c.db.Load(), func(key, val []byte) { got[string(key)] = string(val) })
-	if err != nil || !maps.Equal(got, want) {
-		t.Errorf("the file holds %v, %v, want %v", got, err, want)
-	}
+	require.NoError(t, err)
+	assert.Equal(t, want, got)
 }
 
 // A commit whose last sync fails may reach the file anyway. The next checkpoint must detect this, since
@@ -63,27 +56,24 @@ func (c *testFile) checkContent(t *testing.T, want map[string]string) {
 // would remain forever.
 func TestCheckpointDetectsFailedCommitThatReachedDisk(t *testing.T) {
 	c := openTestFile(t, Options{})
-	if err := c.checkpoint(); err != nil {
-		t.Fatal(err)
-	}
-	checkpointed, sum, durable := c.checkpointed, c.sum, c.durable.Load()
+	require.NoError(t, c.checkpoint())
+
+	// A commit reaches the file, and is then forgotten as if it had failed.
+	checkpointed := c.checkpointed
+	sum := c.sum
+	durable := c.durable.Load()
 	c.Put([]byte("S1"), []byte("gone soon"))
-	if err := c.checkpoint(); err != nil {
-		t.Fatal(err)
-	}
-	c.checkpointed, c.sum = checkpointed, sum // as if it had failed
+	require.NoError(t, c.checkpoint())
+	c.checkpointed = checkpointed
+	c.sum = sum
 	c.durable.Store(durable)
+
 	c.Delete([]byte("S1"))
 	c.Put([]byte("S2"), []byte("stays"))
-	if err := c.checkpoint(); !errors.Is(err, ErrDamaged) {
-		t.Fatalf("next fold: got %v, want ErrDamaged", err)
-	}
-	if err := c.Rewrite(c.state(), func(string) {}); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.checkpoint(); err != nil {
-		t.Errorf("fold after the rewrite: %v", err)
-	}
+	require.ErrorIs(t, c.checkpoint(), ErrDamaged, "next fold")
+
+	require.NoError(t, c.Rewrite(c.state(), func(string) {}))
+	assert.NoError(t, c.checkpoint(), "fold after the rewrite")
 	c.checkContent(t, map[string]string{"S2": "stays"})
 }
 
@@ -93,52 +83,51 @@ func TestReplacementIsDurableAfterDirectorySync(t *testing.T) {
 	sent := openTestFile(t, Options{})
 	sent.index = 100
 	sent.Put([]byte("S"), []byte("sent"))
-	if err := sent.checkpoint(); err != nil {
-		t.Fatal(err)
-	}
-	for _, tt := range []struct {
-		rule string
-		do   func(t *testing.T, c *testFile) error
-		want uint64
+	require.NoError(t, sent.checkpoint())
+
+	tests := []struct {
+		rule      string
+		replace   func(t *testing.T, c *testFile) error
+		wantIndex uint64
 	}{
-		{"rewritten", func(_ *testing.T, c *testFile) error { return c.Rewrite(c.state(), func(string) {}) }, 2},
-		{"sent", func(t *testing.T, c *testFile) error {
-			copied, err := sent.Snapshot()
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer copied.Close()
-			received := c.path + "-received"
-			if err := os.Link(copied.Name(), received); err != nil {
-				t.Fatal(err)
-			}
-			if _, _, err := c.Replace(received, func(_, _ []byte) {}); err != nil {
-				return err
-			}
-			return c.SyncName()
-		}, 101},
-	} {
+		{rule: "rewritten", replace: func(_ *testing.T, c *testFile) error { return c.Rewrite(c.state(), func(string) {}) }, wantIndex: 2},
+		{
+			rule: "sent",
+			replace: func(t *testing.T, c *testFile) error {
+				copied, err := sent.Snapshot()
+				require.NoError(t, err)
+				defer copied.Close()
+
+				received := c.path + "-received"
+				require.NoError(t, os.Link(copied.Name(), received))
+				if _, _, err := c.Replace(received, func(_, _ []byte) {}); err != nil {
+					return err
+				}
+				return c.SyncName()
+			},
+			wantIndex: 101,
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			for n := 1; ; n++ { // until the sync of the directory fails
 				d := new(disktest.Disk)
 				c := openTestFile(t, Options{Disk: d})
-				if err := c.checkpoint(); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, c.checkpoint())
+
 				d.Arm(n, false)
-				err := tt.do(t, c)
-				if d.Disarm() == "" {
-					t.Fatalf("none of %d calls left a file without a durable name", n-1)
-				}
+				err := tt.replace(t, c)
+				require.NotEmpty(t, d.Disarm(), "none of %d calls left a file without a durable name", n-1)
 				if c.unsyncedRename == nil {
 					continue
 				}
-				if got := c.Durable().Index; err == nil || got != 1 {
-					t.Errorf("error %v, durable index %d; want an error and index 1", err, got)
-				}
-				if err := c.SyncName(); err != nil || c.Durable().Index != tt.want {
-					t.Errorf("index %d is durable in the end, want %d: %v", c.Durable().Index, tt.want, err)
-				}
+
+				require.Error(t, err)
+				assert.EqualValues(t, 1, c.Durable().Index, "before the directory is synced")
+
+				require.NoError(t, c.SyncName())
+				assert.Equal(t, tt.wantIndex, c.Durable().Index)
 				return
 			}
 		})

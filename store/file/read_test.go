@@ -8,6 +8,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/tree"
 )
@@ -15,19 +18,25 @@ import (
 // Reading a file in parallel ranges yields the same map as reading it sequentially.
 func TestParallelReadIsComplete(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	for _, tt := range []struct {
+	tests := []struct {
 		rule   string
 		spaces []byte
 		ids    uint32
 	}{
-		{"no key", nil, 1},
-		{"no content", []byte{layout.Setting, layout.Zone}, 1},
-		{"the last space", []byte{layout.Journal, layout.Zone}, 1000},
-		{"no journal", []byte{layout.RRset}, 50},
-		{"one content", []byte{layout.Journal, layout.RRset, layout.Zone}, 1},
-		{"few contents", []byte{layout.Journal, layout.RRset, layout.Zone}, 5},
-		{"many contents", []byte{layout.Setting, layout.Journal, layout.Order, layout.Note, layout.RRset, layout.NSEC, layout.Zone}, 3000},
-	} {
+		{rule: "no key", spaces: nil, ids: 1},
+		{rule: "no content", spaces: []byte{layout.Setting, layout.Zone}, ids: 1},
+		{rule: "the last space", spaces: []byte{layout.Journal, layout.Zone}, ids: 1000},
+		{rule: "no journal", spaces: []byte{layout.RRset}, ids: 50},
+		{rule: "one content", spaces: []byte{layout.Journal, layout.RRset, layout.Zone}, ids: 1},
+		{rule: "few contents", spaces: []byte{layout.Journal, layout.RRset, layout.Zone}, ids: 5},
+		{
+			rule:   "many contents",
+			spaces: []byte{layout.Setting, layout.Journal, layout.Order, layout.Note, layout.RRset, layout.NSEC, layout.Zone},
+			ids:    3000,
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			c := openTestFile(t, Options{NoSync: true})
 			want := map[string]string{}
@@ -37,25 +46,24 @@ func TestParallelReadIsComplete(t *testing.T) {
 				c.Put(key, key[1:])
 				want[string(key)] = string(key[1:])
 			}
-			if err := c.checkpoint(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, c.checkpoint())
+
 			c.parallelKeys = 0
 			read, _, err := c.read(t.Context(), c.db.Load(), nil)
-			if err != nil || read.Entries != len(want) {
-				t.Fatalf("%d keys, %v; want %d", read.Entries, err, len(want))
-			}
+			require.NoError(t, err)
 			keys := slices.Sorted(maps.Keys(want))
-			var at tree.Cursor
-			for ok := at.First(read.Root); ok; ok = at.Next() {
-				if string(at.AppendKey(nil)) != keys[0] || string(at.Val()) != want[keys[0]] {
-					t.Fatalf("got %q, want %q", at.AppendKey(nil), keys[0])
-				}
-				keys = keys[1:]
+			assert.Equal(t, len(keys), read.Entries)
+
+			var gotKeys []string
+			got := map[string]string{}
+			var cursor tree.Cursor
+			for ok := cursor.First(read.Root); ok; ok = cursor.Next() {
+				key := string(cursor.AppendKey(nil))
+				gotKeys = append(gotKeys, key)
+				got[key] = string(cursor.Val())
 			}
-			if len(keys) > 0 {
-				t.Errorf("%d keys are missing", len(keys))
-			}
+			assert.Equal(t, keys, gotKeys)
+			assert.Equal(t, want, got)
 		})
 	}
 }

@@ -8,6 +8,9 @@ import (
 	"testing"
 	"unsafe"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/tree"
@@ -18,63 +21,71 @@ import (
 func TestChangedBucketsReturnToBlocks(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	tr := tree.New()
-	x := New()
-	w := new(Written)
+	indexer := New()
+	written := new(Written)
 	var builds []*Large
-	x.MakeLarge(2, func(l *Large) { builds = append(builds, l) })
+	indexer.MakeLarge(2, func(l *Large) { builds = append(builds, l) })
+
 	published := map[*Index]*tree.Node{}
 	inBlocks := map[*byte]bool{}
-	for round, step := range []struct {
+
+	steps := []struct {
 		zone    uint32
 		changes int
 		deletes bool
 	}{
-		{1, 20, false},
-		{2, 3000, false}, // larger than the main index
-		{3, 1000, false}, // smaller
-		{1, 3000, false},
-		{2, 100, false},
-		{1, 20000, true},
-		{2, 20000, true},
-		{3, 20000, true},
-		{1, 2000, false},
-	} {
+		{zone: 1, changes: 20, deletes: false},
+		{zone: 2, changes: 3000, deletes: false}, // larger than the main index
+		{zone: 3, changes: 1000, deletes: false}, // smaller
+		{zone: 1, changes: 3000, deletes: false},
+		{zone: 2, changes: 100, deletes: false},
+		{zone: 1, changes: 20000, deletes: true},
+		{zone: 2, changes: 20000, deletes: true},
+		{zone: 3, changes: 20000, deletes: true},
+		{zone: 1, changes: 2000, deletes: false},
+	}
+
+	for round, step := range steps {
 		apex := record.MustName(fmt.Sprintf("z%d.test.", step.zone))
-		w.Note(apex.AppendKey([]byte{layout.Zone}))
+		written.Note(apex.AppendKey([]byte{layout.Zone}))
 		tr.Put(apex.AppendKey([]byte{layout.Zone}), binary.BigEndian.AppendUint32(nil, step.zone))
+
 		for range step.changes {
 			name := record.MustName(fmt.Sprintf("n%d.%s", rnd.IntN(5000), apex))
 			key := layout.AppendSet(nil, layout.RRset, step.zone, name.Key(), record.TypeA)
-			w.Note(key)
+			written.Note(key)
 			if step.deletes {
 				tr.Delete(key)
 			} else {
 				tr.Put(key, addressSet(byte(round)))
 			}
 		}
+
 		root := tr.Freeze()
-		x.Update(root, w)
+		indexer.Update(root, written)
 		for ; len(builds) > 0; builds = builds[1:] {
 			builds[0].Build(func() bool { return false })
 			checkLooseBuckets(t, &builds[0].result.Index, inBlocks)
-			x.TakeBuilt(root, builds[0])
-			for x.Sweep(8 * chunkSize) {
-				index := x.Freeze()
+			indexer.TakeBuilt(root, builds[0])
+
+			for indexer.Sweep(8 * chunkSize) {
+				index := indexer.Freeze()
 				published[&index] = root
 			}
 		}
-		index := x.Freeze()
+
+		index := indexer.Freeze()
 		published[&index] = root
 		checkLooseBuckets(t, &index, inBlocks)
 	}
-	for c := 0; x.MoveBuckets(c, bytes.Clone); {
+
+	for c := 0; indexer.MoveBuckets(c, bytes.Clone); {
 		c++
 	}
-	published[&x.Index] = tr.Freeze()
+	published[&indexer.Index] = tr.Freeze()
+
 	for index, root := range published {
-		if err := index.Check(root); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, index.Check(root))
 	}
 }
 
@@ -82,14 +93,14 @@ func TestChangedBucketsReturnToBlocks(t *testing.T) {
 func checkLooseBuckets(t *testing.T, n *Index, inBlocks map[*byte]bool) {
 	t.Helper()
 	for b := range n.buckets {
-		c, first := n.dirs[b/(dirSize*chunkSize)].chunks[b/chunkSize%dirSize], unsafe.SliceData(n.bucket(b))
-		switch {
-		case len(c.loose) > maxLoose:
-			t.Fatalf("the chunk of bucket %d has %d loose buckets", b, len(c.loose))
-		case c.at[b%chunkSize] > 0:
+		c := n.dirs[b/(dirSize*chunkSize)].chunks[b/chunkSize%dirSize]
+		first := unsafe.SliceData(n.bucket(b))
+		require.LessOrEqual(t, len(c.loose), maxLoose, "loose buckets in the chunk of bucket %d", b)
+
+		if c.at[b%chunkSize] > 0 {
 			inBlocks[first] = true
-		case inBlocks[first]:
-			t.Fatalf("bucket %d is loose, but part of a block", b)
+		} else {
+			require.False(t, inBlocks[first], "bucket %d is loose, but part of a block", b)
 		}
 	}
 }

@@ -1,38 +1,42 @@
 package newfile
 
 import (
-	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
-func TestCreate(t *testing.T) {
-	for _, tt := range []struct {
-		rule string
-		make func(path string, data []byte, mode fs.FileMode) error
+func TestCreateNeverOverwrites(t *testing.T) {
+	tests := []struct {
+		rule   string
+		create func(path string, data []byte, mode fs.FileMode) error
 	}{
-		{"with links", Create},
-		{"without", write},
-	} {
+		{rule: "with links", create: Create},
+		{rule: "without links", create: write},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			dir := t.TempDir()
 			path := filepath.Join(dir, "secret")
-			if err := tt.make(path, []byte("first"), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			if err := tt.make(path, []byte("second"), 0o600); !errors.Is(err, fs.ErrExist) {
-				t.Errorf("existing file: %v", err)
-			}
-			b, err := os.ReadFile(path)
-			info, _ := os.Stat(path)
-			if err != nil || string(b) != "first" || info.Mode().Perm() != 0o600 {
-				t.Errorf("it holds %q, mode %v, %v", b, info.Mode(), err)
-			}
-			if left, _ := os.ReadDir(dir); len(left) != 1 {
-				t.Errorf("left in the directory: %v", left)
-			}
+
+			require.NoError(t, tt.create(path, []byte("first"), 0o600))
+			assert.ErrorIs(t, tt.create(path, []byte("second"), 0o600), fs.ErrExist, "existing file")
+
+			content, err := os.ReadFile(path)
+			require.NoError(t, err)
+			assert.Equal(t, "first", string(content))
+
+			info, err := os.Stat(path)
+			require.NoError(t, err)
+			assert.Equal(t, fs.FileMode(0o600), info.Mode().Perm())
+
+			files, _ := os.ReadDir(dir)
+			assert.Len(t, files, 1, "a temporary file remains")
 		})
 	}
 }

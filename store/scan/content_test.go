@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -20,25 +23,24 @@ func TestContentIsIndependentOfPreviousCalls(t *testing.T) {
 	s.LoadText("other. 60 SOA a. b. 1 2 3 4 5\nother. 60 NS a.\n")
 	view := s.View()
 	defer view.Close()
+
 	zone, _ := view.FindZone(record.MustName("example."))
 	walking := view.Content(zone.ID)
+
 	names := 0
 	for key := zone.Apex.Key(); key != nil; names++ {
-		for _, read := range []func(dnssec.Content) any{
-			func(c dnssec.Content) any { return c.Node(key, nil) },
-			func(c dnssec.Content) any { return c.Get(key, record.TypeTXT) },
-			func(c dnssec.Content) any { return c.Get(key, record.TypeNSEC) },
-			func(c dnssec.Content) any { return c.Get(key, record.TypeDNAME) },
-			func(c dnssec.Content) any { return c.Get(record.ParentKey(key), record.TypeDNAME) },
-			func(c dnssec.Content) any { return c.After(dnssec.OfData, key, nil) },
-		} {
-			if got, want := fmt.Sprint(read(walking)), fmt.Sprint(read(view.Content(zone.ID))); got != want {
-				t.Fatalf("at %q: %s, want %s", key, got, want)
-			}
+		fresh := func() dnssec.Content { return view.Content(zone.ID) }
+		parent := record.ParentKey(key)
+
+		require.Equal(t, fresh().Node(key, nil), walking.Node(key, nil), "the RRsets of %q", key)
+		for _, typ := range []record.Type{record.TypeTXT, record.TypeNSEC, record.TypeDNAME} {
+			require.Equal(t, fresh().Get(key, typ), walking.Get(key, typ), "%v of %q", typ, key)
 		}
+		require.Equal(t, fresh().Get(parent, record.TypeDNAME), walking.Get(parent, record.TypeDNAME), "DNAME above %q", key)
+		require.Equal(t, fresh().After(dnssec.OfData, key, nil), walking.After(dnssec.OfData, key, nil), "the name after %q", key)
+
 		key = walking.After(dnssec.OfData, key, nil)
 	}
-	if names != 1002 {
-		t.Errorf("%d names", names)
-	}
+
+	assert.Equal(t, 1002, names)
 }

@@ -1,11 +1,13 @@
 package scan_test
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/codec"
@@ -23,28 +25,21 @@ func readers(t *testing.T) (list map[string]scan.Reader, zone uint32) {
 	s := storetest.New(t)
 	s.LoadText("z.test. 60 SOA ns.z.test. admin.z.test. 1 1 1 1 1\nz.test. 60 NS ns.z.test.\n" +
 		"a.z.test. 60 A 192.0.2.1\na.z.test. 60 TXT a\nc.z.test. 60 A 192.0.2.3\n")
-	if err := s.Fold(store.LogPosition{}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Fold(store.LogPosition{}))
 	v := s.View()
 	z, _ := v.FindZone(record.MustName("z.test."))
+
 	data, err := os.ReadFile(s.Path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	path := filepath.Join(t.TempDir(), "copy.db")
-	if err := os.WriteFile(path, data, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, data, 0o600))
+
 	f, err := file.Open(path, file.Options{Check: codec.Check, InUse: codec.ContentInUse})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	inFile, _, err := f.View()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { inFile.End(); f.Close() })
+
 	return map[string]scan.Reader{"memory": {Root: view.StateOf(v).Root}, "file": {File: inFile}}, z.ID
 }
 
@@ -52,24 +47,26 @@ func TestScansStayWithinTheirPrefix(t *testing.T) {
 	list, zone := readers(t)
 	prefix := layout.AppendID(nil, layout.RRset, zone)
 	at := func(owner string) []byte { return slices.Concat(prefix, record.MustName(owner).Key()) }
+
 	for source, r := range list {
-		var types []record.Type
-		for key, val := range r.From(at("a.z.test."), prefix) {
-			_, _, typ, _ := layout.SplitSet(key)
-			types = append(types, typ)
-			if got, ok := r.Get(key); !ok || !bytes.Equal(got, val) {
-				t.Errorf("%s: Get(%q) = %x, want %x", source, key, got, val)
+		t.Run(source, func(t *testing.T) {
+			var types []record.Type
+			for key, val := range r.From(at("a.z.test."), prefix) {
+				_, _, typ, _ := layout.SplitSet(key)
+				types = append(types, typ)
+
+				got, ok := r.Get(key)
+				require.True(t, ok, "Get(%q)", key)
+				assert.Equal(t, val, got, "Get(%q)", key)
 			}
-		}
-		if want := []record.Type{record.TypeA, record.TypeTXT, record.TypeA}; !slices.Equal(types, want) {
-			t.Errorf("%s: got types %v, want %v", source, types, want)
-		}
-		if key, _ := r.Floor(nil, at("b.z.test."), prefix); !bytes.Equal(key, record.AppendTypeKey(at("a.z.test."), record.TypeTXT)) {
-			t.Errorf("%s: the key before b.z.test. is %q", source, key)
-		}
-		if key, _ := r.Floor(nil, prefix, prefix); key != nil {
-			t.Errorf("%s: Floor returned %q from another prefix", source, key)
-		}
+			assert.Equal(t, []record.Type{record.TypeA, record.TypeTXT, record.TypeA}, types)
+
+			key, _ := r.Floor(nil, at("b.z.test."), prefix)
+			assert.Equal(t, record.AppendTypeKey(at("a.z.test."), record.TypeTXT), key)
+
+			key, _ = r.Floor(nil, prefix, prefix)
+			assert.Nil(t, key)
+		})
 	}
 }
 
@@ -81,19 +78,22 @@ func TestContentFindsNeighboringOwners(t *testing.T) {
 		}
 		return record.MustName(owner).Key()
 	}
+
+	tests := []struct{ before, owner, after string }{
+		{before: "", owner: "z.test.", after: "a.z.test."},
+		{before: "z.test.", owner: "a.z.test.", after: "c.z.test."},
+		{before: "a.z.test.", owner: "b.z.test.", after: "c.z.test."},
+		{before: "a.z.test.", owner: "c.z.test.", after: ""},
+	}
+
 	for source, r := range list {
-		for _, tt := range []struct{ before, owner, after string }{
-			{"", "z.test.", "a.z.test."},
-			{"z.test.", "a.z.test.", "c.z.test."},
-			{"a.z.test.", "b.z.test.", "c.z.test."},
-			{"a.z.test.", "c.z.test.", ""},
-		} {
-			c := r.Content(zone)
-			before := c.Before(dnssec.OfData, key(tt.owner), nil)
-			after := c.After(dnssec.OfData, key(tt.owner), nil)
-			if !bytes.Equal(before, key(tt.before)) || !bytes.Equal(after, key(tt.after)) {
-				t.Errorf("%s: %s is between %q and %q", source, tt.owner, before, after)
-			}
+		for _, tt := range tests {
+			t.Run(source+"/"+tt.owner, func(t *testing.T) {
+				c := r.Content(zone)
+
+				assert.Equal(t, key(tt.before), c.Before(dnssec.OfData, key(tt.owner), nil))
+				assert.Equal(t, key(tt.after), c.After(dnssec.OfData, key(tt.owner), nil))
+			})
 		}
 	}
 }

@@ -9,10 +9,12 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"testing/cryptotest"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -40,21 +42,22 @@ func newRecorder(t *testing.T, out *bytes.Buffer) *recorder {
 		}
 		return a
 	}
+
 	log, err := audit.Open("0", "", slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{ReplaceAttr: onlyWhat})))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &recorder{t, storetest.NewAt(t, record.Level1), log, out}
+	require.NoError(t, err)
+	return &recorder{t: t, store: storetest.NewAt(t, record.Level1), audit: log, out: out}
 }
 
 func (r *recorder) propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	results := r.store.Apply(changes...)
 	r.audit.LogChanges(ctx, changes, results, nil)
+
 	for i, c := range changes {
 		fmt.Fprintf(r.out, "\tlevel %d: %v\n", c.Level, results[i].Status)
 		for _, pre := range c.Pre {
 			fmt.Fprintf(r.out, "\tif  %#04x %x\n", uint16(pre.Type), pre.Data)
 		}
+
 		for _, op := range c.Ops {
 			format := "\tset %#04x %s\n"
 			if op.Type < record.SettingKeys {
@@ -63,15 +66,15 @@ func (r *recorder) propose(ctx context.Context, changes []record.Change) ([]reco
 			fmt.Fprintf(r.out, format, uint16(op.Type), op.Data)
 		}
 	}
+
 	return results, nil
 }
 
 // must fails the test if the last result of a call is an error.
 func (r *recorder) must(results ...any) {
 	r.t.Helper()
-	if err := results[len(results)-1]; err != nil {
-		r.t.Fatal(err)
-	}
+	err, _ := results[len(results)-1].(error)
+	require.NoError(r.t, err)
 }
 
 // apply proposes a change that was built from view.
@@ -95,6 +98,7 @@ func (r *recorder) editCredentials() {
 	ctx := r.t.Context()
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	s := &tokens.Store{View: func() tokens.Reader { return r.store.View() }, Propose: r.propose, Now: func() time.Time { return now }}
+
 	r.must(s.Add(ctx, "a", tokens.Admin, 0))
 	r.must(s.Add(ctx, "b", tokens.Rules, time.Hour))
 	r.must(s.Remove(ctx, "a"))
@@ -115,10 +119,13 @@ func (r *recorder) editCredentials() {
 		r.must(sessions.Add(ctx, tokens.ListedSession{ID: id, Until: session.Until, Session: session}))
 		now = now.Add(time.Second)
 	}
+
 	start("expires", 2*time.Second)
 	start("ends", time.Hour)
 	r.must(sessions.End(ctx, "ends", now.Add(time.Hour)))
 	start("reuses", time.Hour)
+
+	// Of the sessions up to the limit, only the last one is recorded.
 	r.store.RaiseLevel(record.SessionLimitLevel)
 	recorded := r.out.Len()
 	for i := range tokens.MaxIdentitySessions - 2 {
@@ -140,22 +147,27 @@ func (r *recorder) editAccess(names ...string) {
 	path := filepath.Join(r.t.TempDir(), "secret")
 	r.must(access.Init(path))
 	e := &access.Editor{Secret: access.NewSecret(path), View: func() access.View { return r.store.View() }, Propose: r.propose}
+
 	key := func(name string) *tsig.Key {
 		k := &tsig.Key{Name: record.MustName(name), Secret: bytes.Repeat([]byte{1}, 32)}
 		k.Algorithm, k.MinMAC, _ = tsig.ParseAlgorithm("hmac-sha256")
 		return k
 	}
+
 	rule := func(name string) access.Rule {
 		return access.Rule{Zone: record.MustName(name), Key: record.MustName(names[0]), Allow: access.Update}
 	}
+
 	for _, name := range names {
 		r.must(e.AddKey(ctx, key(name)))
 		r.must(e.AddRule(ctx, rule(name)))
 	}
+
 	r.must(e.RemoveKey(ctx, record.MustName(names[1])))
 	r.must(e.ReplaceKey(ctx, key(names[2])))
 	r.must(e.AddKey(ctx, key("Reuses.")))
 	r.must(e.RemoveRule(ctx, 2))
+
 	shared := rule("shared.")
 	shared.Own = true
 	shared.Shared = true
@@ -175,6 +187,7 @@ func (r *recorder) editTemplatesAndViews(names ...string) {
 		r.apply(zoneconfig.SetTemplate(r.view(), zoneconfig.Template{Name: name, Records: "www A 192.0.2.1"}))
 		r.apply(zoneconfig.SetClientView(r.view(), record.ClientView{Name: name, Prefixes: []netip.Prefix{prefix(i)}}))
 	}
+
 	r.apply(zoneconfig.RemoveTemplate(r.view(), names[0]))
 	r.apply(zoneconfig.SetTemplate(r.view(), zoneconfig.Template{Name: names[1], Settings: map[string]string{"serial": "unixtime"}}))
 	r.apply(zoneconfig.SetTemplate(r.view(), zoneconfig.Template{Name: "Zürich"}))
@@ -197,10 +210,12 @@ func (r *recorder) restore(saved *store.View) {
 			r.apply(c, nil)
 		}
 	}
+
 	for _, onlyMissing := range []bool{true, false, false} {
 		restoreList(record.SettingView, onlyMissing)
 	}
 	restoreList(record.SettingTemplate, false)
+
 	for _, exact := range []bool{false, true} {
 		never := func(record.Name) bool { return false }
 		plan, err := access.PlanRestore(r.view(), saved, access.RestoreOptions{Exact: exact, InBackup: never, IsPending: never})
@@ -220,19 +235,15 @@ func TestChangesKeepTheirBytes(t *testing.T) {
 	first.editCredentials()
 	first.editAccess("a.", "b.", "c.")
 	first.editTemplatesAndViews("a", "b", "c")
+
+	// The second store gets other content, and only its restore is recorded.
 	recorded := out.Len()
 	second.editAccess("d.", "a.", "e.", "f.")
 	second.editTemplatesAndViews("d", "c", "e", "f")
 	out.Truncate(recorded)
 	second.restore(first.view())
 
-	file, err := os.ReadFile("testdata/changes.txt")
-	first.must(err)
-	got := strings.Split(out.String(), "\n")
-	want := strings.Split(string(file), "\n")
-	for i := range min(len(got), len(want)) { // both end with an empty line
-		if got[i] != want[i] {
-			t.Fatalf("line %d:\ngot  %s\nwant %s", i+1, got[i], want[i])
-		}
-	}
+	want, err := os.ReadFile("testdata/changes.txt")
+	require.NoError(t, err)
+	assert.Equal(t, string(want), out.String())
 }

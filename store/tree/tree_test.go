@@ -9,43 +9,34 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
 
 // checkTree verifies that a root has exactly the content of want: forwards, backwards and by key.
 func checkTree(t *rapid.T, root *Node, want map[string]string) {
-	keys := slices.Sorted(maps.Keys(want))
 	var c Cursor
-	i := 0
+	var forwards, backwards, wrongValues []string
 	for ok := c.First(root); ok; ok = c.Next() {
-		if i >= len(keys) {
-			t.Fatalf("a key too many: %q", c.AppendKey(nil))
-		}
-		if got := string(c.AppendKey(nil)); got != keys[i] || string(c.Val()) != want[keys[i]] {
-			t.Fatalf("entry %d: got %q=%.20q, want %q=%.20q", i, got, c.Val(), keys[i], want[keys[i]])
-		}
-		i++
-	}
-	if i != len(keys) {
-		t.Fatalf("got %d keys, want %d", i, len(keys))
-	}
-	for ok := c.Prev(); ok; ok = c.Prev() {
-		i--
-		if got := string(c.AppendKey(nil)); got != keys[i] {
-			t.Fatalf("backwards, entry %d: got %q, want %q", i, got, keys[i])
+		key := c.AppendKey(nil)
+		forwards = append(forwards, string(key))
+
+		val, found := root.Get(key)
+		if !found || string(val) != want[string(key)] || !bytes.Equal(val, c.Val()) {
+			wrongValues = append(wrongValues, string(key))
 		}
 	}
-	if i != 0 {
-		t.Fatalf("backwards, %d keys are missing", i)
+
+	for c.Prev() {
+		backwards = append(backwards, string(c.AppendKey(nil)))
 	}
-	for k, v := range want {
-		if got, ok := root.Get([]byte(k)); !ok || string(got) != v {
-			t.Fatalf("get %q: got %.20q %v, want %.20q", k, got, ok, v)
-		}
-	}
-	if got := root.entriesBelow(); got != len(want) {
-		t.Fatalf("entriesBelow: %d, want %d", got, len(want))
-	}
+	slices.Reverse(backwards)
+
+	keys := slices.Sorted(maps.Keys(want))
+	require.Equal(t, keys, forwards)
+	require.Equal(t, keys, backwards)
+	require.Empty(t, wrongValues, "keys for which Get or the cursor has another value")
+	require.Equal(t, len(want), root.entriesBelow())
 }
 
 // keyGen generates keys with common prefixes of many lengths, like names.
@@ -59,6 +50,7 @@ func keyGen() *rapid.Generator[string] {
 		case 2:
 			return "j" + string(binary.BigEndian.AppendUint64(nil, uint64(rapid.IntRange(0, 500).Draw(t, "seq"))))
 		}
+
 		return "r" + string(rapid.SliceOfN(rapid.Byte(), 1, 40).Draw(t, "key"))
 	})
 }
@@ -71,11 +63,13 @@ func TestTreeIsASortedMap(t *testing.T) {
 			root *Node
 			want map[string]string
 		}
-		var snaps []frozen
+
+		var snapshots []frozen
 		val := func(t *rapid.T) string {
 			n := rapid.SampledFrom([]int{0, 1, 20, 20, 20, 200, 3000, 9000}).Draw(t, "len")
 			return string(bytes.Repeat([]byte{rapid.Byte().Draw(t, "fill")}, n))
 		}
+
 		put := func(k, v string) { tr.Put([]byte(k), []byte(v)); want[k] = v }
 		t.Repeat(map[string]func(*rapid.T){
 			"put": func(t *rapid.T) { put(keyGen().Draw(t, "key"), val(t)) },
@@ -95,18 +89,22 @@ func TestTreeIsASortedMap(t *testing.T) {
 				base := keyGen().Draw(t, "key")
 				rnd := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 3))
 				var items []Item
+
 				for i := range rapid.IntRange(1, 1500).Draw(t, "n") {
 					items = append(items, Item{
-						[]byte(base[:1]), fmt.Appendf(nil, "%s\x02%04d", base[1:], i),
-						bytes.Repeat([]byte{'v'}, rnd.IntN(60)+rnd.IntN(2)*rnd.IntN(2)*rnd.IntN(6000)),
+						Prefix: []byte(base[:1]), Suffix: fmt.Appendf(nil, "%s\x02%04d", base[1:], i),
+						Val: bytes.Repeat([]byte{'v'}, rnd.IntN(60)+rnd.IntN(2)*rnd.IntN(2)*rnd.IntN(6000)),
 					})
 				}
-				first, last := string(items[0].appendKey(nil)), string(items[len(items)-1].appendKey(nil))
+
+				first := string(items[0].appendKey(nil))
+				last := string(items[len(items)-1].appendKey(nil))
 				for k := range want {
 					if k >= first && k <= last {
 						t.Skip("the range is not empty")
 					}
 				}
+
 				tr.PutRun(items)
 				for i := range items {
 					want[string(items[i].appendKey(nil))] = string(items[i].Val)
@@ -118,9 +116,8 @@ func TestTreeIsASortedMap(t *testing.T) {
 					k = rapid.SampledFrom(slices.Sorted(maps.Keys(want))).Draw(t, "key")
 				}
 				_, had := want[k]
-				if got := tr.Delete([]byte(k)); got != had {
-					t.Fatalf("delete %q: %v, want %v", k, got, had)
-				}
+				require.Equal(t, had, tr.Delete([]byte(k)))
+
 				delete(want, k)
 			},
 			"deleteMany": func(t *rapid.T) {
@@ -144,13 +141,11 @@ func TestTreeIsASortedMap(t *testing.T) {
 						n++
 					}
 				}
-				if got := tr.DeleteRange([]byte(lo), []byte(hi)); got != n {
-					t.Fatalf("deleteRange [%q, %q): %d, want %d", lo, hi, got, n)
-				}
+				require.Equal(t, n, tr.DeleteRange([]byte(lo), []byte(hi)))
 			},
 			"freeze": func(t *rapid.T) {
-				if len(snaps) < 3 {
-					snaps = append(snaps, frozen{tr.Freeze(), maps.Clone(want)})
+				if len(snapshots) < 3 {
+					snapshots = append(snapshots, frozen{root: tr.Freeze(), want: maps.Clone(want)})
 				}
 			},
 			"build": func(t *rapid.T) { // the same content from a builder
@@ -163,6 +158,7 @@ func TestTreeIsASortedMap(t *testing.T) {
 					}
 					part.Add([]byte(k), []byte(want[k]))
 				}
+
 				b.Join(part)
 				gen := tr.generation
 				tr = b.Finish()
@@ -172,31 +168,35 @@ func TestTreeIsASortedMap(t *testing.T) {
 				k := keyGen().Draw(t, "key")
 				keys := slices.Sorted(maps.Keys(want))
 				i, _ := slices.BinarySearch(keys, k)
+
 				var c Cursor
-				if got := c.Seek(tr.Root, []byte(k)); got != (i < len(keys)) {
-					t.Fatalf("seek %q: %v", k, got)
-				} else if got && string(c.AppendKey(nil)) != keys[i] {
-					t.Fatalf("seek %q: got %q, want %q", k, c.AppendKey(nil), keys[i])
+				found := c.Seek(tr.Root, []byte(k))
+				require.Equal(t, i < len(keys), found, "seek %q", k)
+				if found {
+					require.Equal(t, keys[i], string(c.AppendKey(nil)))
 				}
-				if got := c.Prev(); got != (i > 0) || (got && string(c.AppendKey(nil)) != keys[i-1]) {
-					t.Fatalf("before %q: got %v", k, got)
+
+				found = c.Prev()
+				require.Equal(t, i > 0, found, "before %q", k)
+				if found {
+					require.Equal(t, keys[i-1], string(c.AppendKey(nil)))
 				}
 			},
 			"": func(t *rapid.T) {
-				if tr.Entries != len(want) {
-					t.Fatalf("entries: %d, want %d", tr.Entries, len(want))
-				}
+				require.Equal(t, len(want), tr.Entries)
 				checkTree(t, tr.Root, want)
 			},
 		})
-		for i, s := range snaps {
+
+		for i, s := range snapshots {
 			checkTree(t, s.root, s.want) // unaffected by later writes
 			later := want
 			root := tr.Root
-			if i+1 < len(snaps) {
-				later = snaps[i+1].want
-				root = snaps[i+1].root
+			if i+1 < len(snapshots) {
+				later = snapshots[i+1].want
+				root = snapshots[i+1].root
 			}
+
 			checkDiff(t, s.root, root, s.want, later)
 		}
 	})
@@ -207,28 +207,24 @@ func checkDiff(t *rapid.T, from, to *Node, before, after map[string]string) {
 	last := ""
 	err := Diff(from, to, func(key, old, val []byte, had, has bool) error {
 		k := string(key)
-		if k <= last && last != "" {
-			t.Fatalf("diff: %q comes after %q", k, last)
-		}
+		require.Greater(t, k, last, "keys are reported in order")
 		last = k
-		if v, ok := before[k]; ok != had || v != string(old) {
-			t.Fatalf("diff: %q had %v %.20q, want %v %.20q", k, had, old, ok, v)
+
+		wantOld, wantHad := before[k]
+		require.Equal(t, wantHad, had, "key %q", k)
+		require.Equal(t, wantOld, string(old), "key %q", k)
+		if had && has {
+			require.NotEqual(t, string(old), string(val), "key %q is unchanged", k)
 		}
-		if had && has && bytes.Equal(old, val) {
-			t.Fatalf("diff: %q is the same", k)
-		}
+
 		delete(got, k)
 		if has {
 			got[k] = string(val)
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !maps.Equal(got, after) {
-		t.Fatalf("the diff does not lead from %d keys to %d keys, but to %d", len(before), len(after), len(got))
-	}
+	require.NoError(t, err)
+	require.Equal(t, after, got, "the diff does not lead from %d keys to %d", len(before), len(after))
 }
 
 // Separators are inserted in place, but never into the arrays of a frozen root.
@@ -236,16 +232,17 @@ func TestSplitsLeaveFrozenRootsUnchanged(t *testing.T) {
 	tr := New()
 	val := make([]byte, PageSize/2)
 	key := func(i int) []byte { return []byte{byte(255 - i)} } // each shifts all separators
+
 	var roots []*Node
 	for i := range 2 * maxFan {
 		tr.Put(key(i), val)
 		roots = append(roots, tr.Freeze())
 	}
+
 	for last, root := range roots {
 		for i := range roots {
-			if _, found := root.Get(key(i)); found != (i <= last) {
-				t.Fatalf("root %d, key %d: found is %v", last, i, found)
-			}
+			_, found := root.Get(key(i))
+			require.Equal(t, i <= last, found, "root %d, key %d", last, i)
 		}
 	}
 }

@@ -2,10 +2,12 @@ package zonemd_test
 
 import (
 	"bytes"
-	"errors"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/zonemd"
@@ -31,9 +33,8 @@ func sets(t *testing.T, text string) []record.RRset {
 			out = append(out, record.RRset{Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}})
 			return nil
 		})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	slices.SortStableFunc(out, func(a, b record.RRset) int { return bytes.Compare(a.Owner.Key(), b.Owner.Key()) })
 	return out
 }
@@ -43,46 +44,69 @@ func TestVerify(t *testing.T) {
 	zero := strings.Repeat("00", 24)
 	before, rest, _ := strings.Cut(example, "     86400 IN ZONEMD")
 	_, after, _ := strings.Cut(rest, ")\n")
-	bare := before + after
+	withoutZONEMD := before + after
 	second := "     86400 IN ZONEMD 2018031900 1 1 " + zero + zero + "\n"
 	unknown := "     86400 IN ZONEMD 2018031900 1 240 " + zero + "\n"
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule    string
 		zone    string
 		want    zonemd.Outcome
 		wantErr string // substring of the error
 	}{
-		{"appendix A.1", example, zonemd.Verified, ""},
-		{"3.3.1: the case of an owner is ignored", edit("ns1  3600", "NS1  3600"), zonemd.Verified, ""},
-		{"3.3.1: duplicate records count once", example + "ns1 3600 IN A 203.0.113.63\n", zonemd.Verified, ""},
+		{rule: "appendix A.1", zone: example, want: zonemd.Verified},
+		{rule: "3.3.1: the case of an owner is ignored", zone: edit("ns1  3600", "NS1  3600"), want: zonemd.Verified},
+		{rule: "3.3.1: duplicate records count once", zone: example + "ns1 3600 IN A 203.0.113.63\n", want: zonemd.Verified},
 		{
-			"3.3.1: the signature of the ZONEMD is excluded",
-			edit("ns1  3600", "@ 86400 IN RRSIG ZONEMD 13 1 86400 20300101000000 20200101000000 1 example. AAAA\nns1 3600"),
-			zonemd.Verified, "",
+			rule: "3.3.1: the signature of the ZONEMD is excluded",
+			zone: edit("ns1  3600", "@ 86400 IN RRSIG ZONEMD 13 1 86400 20300101000000 20200101000000 1 example. AAAA\nns1 3600"),
+			want: zonemd.Verified,
 		},
 		{
-			"3.3.1: any other signature counts",
-			edit("ns1  3600", "@ 86400 IN RRSIG NS 13 1 86400 20300101000000 20200101000000 1 example. AAAA\nns1 3600"),
-			0, "digests differ",
+			rule:    "3.3.1: any other signature counts",
+			zone:    edit("ns1  3600", "@ 86400 IN RRSIG NS 13 1 86400 20300101000000 20200101000000 1 example. AAAA\nns1 3600"),
+			wantErr: "digests differ",
 		},
-		{"3.3.1: a ZONEMD below the apex counts", example + "x 60 IN ZONEMD 2018031900 1 1 " + zero + zero + "\n", 0, "digests differ"},
-		{"a TTL", edit("ns1  3600", "ns1 3601"), 0, "digests differ"},
-		{"an added record", example + "x 60 IN A 192.0.2.1\n", 0, "digests differ"},
-		{"a removed record", edit("ns2  3600  IN AAAA   2001:db8::63\n", ""), 0, "digests differ"},
-		{"4: no ZONEMD", bare, zonemd.Absent, ""},
-		{"4: another serial", edit("ZONEMD 2018031900", "ZONEMD 2018031901"), 0, "for serial 2018031901"},
-		{"4: two of one scheme and algorithm: neither is used", edit("ns1  3600", second+"ns1 3600"), 0, "two ZONEMD"},
-		{"4: an unknown algorithm with a valid record", edit("ns1  3600", unknown+"ns1 3600"), zonemd.Verified, ""},
-		{"4: only an unknown algorithm", edit("2018031900 1 1 (", "2018031900 1 240 ("), zonemd.Unknown, ""},
-		{"4: only an unknown scheme", edit("2018031900 1 1 (", "2018031900 240 1 ("), zonemd.Unknown, ""},
-		{"4: a digest of another length", edit("2018031900 1 1 (", "2018031900 1 2 ("), 0, "48 bytes, expected 64"},
-	} {
+		{
+			rule:    "3.3.1: a ZONEMD below the apex counts",
+			zone:    example + "x 60 IN ZONEMD 2018031900 1 1 " + zero + zero + "\n",
+			wantErr: "digests differ",
+		},
+		{rule: "a TTL", zone: edit("ns1  3600", "ns1 3601"), wantErr: "digests differ"},
+		{rule: "an added record", zone: example + "x 60 IN A 192.0.2.1\n", wantErr: "digests differ"},
+		{rule: "a removed record", zone: edit("ns2  3600  IN AAAA   2001:db8::63\n", ""), wantErr: "digests differ"},
+		{rule: "4: no ZONEMD", zone: withoutZONEMD, want: zonemd.Absent},
+		{rule: "4: another serial", zone: edit("ZONEMD 2018031900", "ZONEMD 2018031901"), wantErr: "for serial 2018031901"},
+		{
+			rule:    "4: two of one scheme and algorithm: neither is used",
+			zone:    edit("ns1  3600", second+"ns1 3600"),
+			wantErr: "two ZONEMD",
+		},
+		{
+			rule: "4: an unknown algorithm with a valid record",
+			zone: edit("ns1  3600", unknown+"ns1 3600"),
+			want: zonemd.Verified,
+		},
+		{rule: "4: only an unknown algorithm", zone: edit("2018031900 1 1 (", "2018031900 1 240 ("), want: zonemd.Unknown},
+		{rule: "4: only an unknown scheme", zone: edit("2018031900 1 1 (", "2018031900 240 1 ("), want: zonemd.Unknown},
+		{
+			rule:    "4: a digest of another length",
+			zone:    edit("2018031900 1 1 (", "2018031900 1 2 ("),
+			wantErr: "48 bytes, expected 64",
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			got, err := zonemd.Verify(record.MustName("Example."), slices.Values(sets(t, tt.zone)))
-			if (tt.wantErr == "" && (err != nil || got != tt.want)) ||
-				(tt.wantErr != "" && (!errors.Is(err, zonemd.ErrMismatch) || !strings.Contains(err.Error(), tt.wantErr))) {
-				t.Errorf("got %v, %v; want %v %s", got, err, tt.want, tt.wantErr)
+
+			if tt.wantErr != "" {
+				assert.ErrorIs(t, err, zonemd.ErrMismatch)
+				assert.ErrorContains(t, err, tt.wantErr)
+				return
 			}
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, got)
 		})
 	}
 }
@@ -91,26 +115,36 @@ func TestVerify(t *testing.T) {
 func TestGeneratedDigestsVerify(t *testing.T) {
 	apex := record.MustName("example.")
 	all := sets(t, example)
+
 	for _, name := range []string{"sha384", "sha512"} {
-		a, err := zonemd.ParseAlgorithm(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		h := zonemd.NewHasher(a, apex)
-		for _, set := range all {
-			h.Add(set)
-		}
-		digest := record.RRset{Owner: apex, Type: record.TypeZONEMD, TTL: 60, Data: [][]byte{zonemd.RData(2018031900, a, h.Sum())}}
-		zone := slices.DeleteFunc(slices.Clone(all), func(s record.RRset) bool { return s.Type == record.TypeZONEMD })
-		zone = slices.Insert(zone, 1, digest)
-		if got, err := zonemd.Verify(apex, slices.Values(zone)); err != nil || got != zonemd.Verified || h.Count() != 5 {
-			t.Errorf("%s: %v, %v, %d records", name, got, err, h.Count())
-		}
+		t.Run(name, func(t *testing.T) {
+			algorithm, err := zonemd.ParseAlgorithm(name)
+			require.NoError(t, err)
+
+			h := zonemd.NewHasher(algorithm, apex)
+			for _, set := range all {
+				h.Add(set)
+			}
+			digest := record.RRset{
+				Owner: apex,
+				Type:  record.TypeZONEMD,
+				TTL:   60,
+				Data:  [][]byte{zonemd.RData(2018031900, algorithm, h.Sum())},
+			}
+			assert.Equal(t, 5, h.Count())
+
+			zone := slices.DeleteFunc(slices.Clone(all), func(s record.RRset) bool { return s.Type == record.TypeZONEMD })
+			zone = slices.Insert(zone, 1, digest)
+			got, err := zonemd.Verify(apex, slices.Values(zone))
+			require.NoError(t, err)
+			assert.Equal(t, zonemd.Verified, got)
+		})
 	}
-	if _, err := zonemd.ParseAlgorithm("md5"); err == nil {
-		t.Error("md5 was accepted")
-	}
-	if zonemd.NewHasher(240, apex) != nil {
-		t.Error("an unknown algorithm was accepted")
-	}
+}
+
+func TestUnknownAlgorithmsAreRefused(t *testing.T) {
+	_, err := zonemd.ParseAlgorithm("md5")
+	assert.Error(t, err)
+
+	assert.Nil(t, zonemd.NewHasher(240, record.MustName("example.")))
 }
