@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -13,61 +16,70 @@ import (
 // In a file written by Eider, they are the generated ones.
 func TestAddressesConflictWithPoolOrAlias(t *testing.T) {
 	const zone = "$ORIGIN z.test.\n@ 60 SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\n"
-	for _, tt := range []struct{ rule, text, want string }{
+	tests := []struct{ rule, text, want string }{
 		{
-			"an AAAA next to an ALIAS", "@ ALIAS lb.example.\n@ AAAA 2001:db8::1\n",
-			":6:1: the ALIAS of z.test. in line 5 generates all A and AAAA records of its name, so this AAAA would be lost",
+			rule: "an AAAA next to an ALIAS",
+			text: "@ ALIAS lb.example.\n@ AAAA 2001:db8::1\n",
+			want: ":6:1: the ALIAS of z.test. in line 5 generates all A and AAAA records of its name, so this AAAA would be lost",
 		},
 		{
-			"an address before a POOL, with another record between them",
-			"www A 192.0.2.1\nother A 192.0.2.2\nWWW POOL 192.0.2.3\n", ":5:1: the POOL of WWW.z.test. in line 7",
+			rule: "an address before a POOL, with another record between them",
+			text: "www A 192.0.2.1\nother A 192.0.2.2\nWWW POOL 192.0.2.3\n",
+			want: ":5:1: the POOL of WWW.z.test. in line 7",
 		},
-		{"an address of the POOL", "www A 192.0.2.1\nwww POOL 192.0.2.1\n", ""},
-		{"other types", "@ ALIAS lb.example.\n@ TXT x\n", ""},
-		{"generated addresses", "www A 192.0.2.1\n;$ www POOL 192.0.2.1 192.0.2.2\n", ""},
-		{"another name", "www A 192.0.2.1\n@ ALIAS www\n", ""},
-	} {
-		path := filepath.Join(t.TempDir(), "zone")
-		if err := os.WriteFile(path, []byte(zone+tt.text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		for _, lenient := range []bool{false, true} {
-			warned := ""
-			_, err := zonefile.ReadFile(path,
-				zonefile.Options{Lenient: lenient, Warn: func(w zonefile.Warning) { warned += w.String() }}, nil)
-			if lenient {
-				if err != nil || !strings.Contains(warned, tt.want) {
-					t.Errorf("%s, lenient: got %v and the warning %q, want %q", tt.rule, err, warned, tt.want)
-				}
-				continue
+		{rule: "an address of the POOL", text: "www A 192.0.2.1\nwww POOL 192.0.2.1\n", want: ""},
+		{rule: "other types", text: "@ ALIAS lb.example.\n@ TXT x\n", want: ""},
+		{rule: "generated addresses", text: "www A 192.0.2.1\n;$ www POOL 192.0.2.1 192.0.2.2\n", want: ""},
+		{rule: "another name", text: "www A 192.0.2.1\n@ ALIAS www\n", want: ""},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "zone")
+			require.NoError(t, os.WriteFile(path, []byte(zone+tt.text), 0o600))
+
+			_, strictErr := zonefile.ReadFile(path, zonefile.Options{}, nil)
+			if tt.want == "" {
+				assert.NoError(t, strictErr)
+			} else {
+				assert.ErrorContains(t, strictErr, tt.want)
 			}
-			if (err == nil) != (tt.want == "") || (err != nil && !strings.Contains(err.Error(), tt.want)) {
-				t.Errorf("%s: got %v, want %q", tt.rule, err, tt.want)
-			}
+
+			warnings := ""
+			lenient := zonefile.Options{Lenient: true, Warn: func(w zonefile.Warning) { warnings += w.String() }}
+			_, err := zonefile.ReadFile(path, lenient, nil)
+			require.NoError(t, err)
+			assert.Contains(t, warnings, tt.want)
+
 			report, err := zonefile.Check(path, zonefile.Options{})
-			if err != nil || report.Errors() > 0 != (tt.want != "") {
-				t.Errorf("%s: Check found %v, %v", tt.rule, report.Findings, err)
-			}
-		}
+			require.NoError(t, err)
+			assert.Equal(t, tt.want != "", report.Errors() > 0, "findings: %v", report.Findings)
+		})
 	}
 }
 
 func TestAddressThatADumpCannotContainIsAWarning(t *testing.T) {
 	const zone = "$ORIGIN z.test.\n@ 60 SOA ns admin 1 3600 600 86400 60\n@ NS ns\nns A 192.0.2.53\nwww A 192.0.2.1\n"
-	for text, warns := range map[string]bool{
-		";$ www POOL 192.0.2.2 else 192.0.2.1\n":           false,
-		"www AAAA 2001:db8::1\n;$ www POOL 192.0.2.1\n":    true,
-		";$ www ALIAS lb.example.\n":                       false,
-		";$ www ALIAS lb.example.\nwww AAAA 2001:db8::1\n": true,
-	} {
-		path := filepath.Join(t.TempDir(), "zone")
-		if err := os.WriteFile(path, []byte(zone+text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		warned := ""
-		_, err := zonefile.ReadFile(path, zonefile.Options{Warn: func(w zonefile.Warning) { warned += w.String() }}, nil)
-		if err != nil || strings.Contains(warned, "this AAAA would be lost") != warns {
-			t.Errorf("%q: got %v and the warning %q", text, err, warned)
-		}
+	tests := []struct {
+		name, text string
+		warns      bool
+	}{
+		{name: "an address of the POOL", text: ";$ www POOL 192.0.2.2 else 192.0.2.1\n", warns: false},
+		{name: "an address that the POOL lacks", text: "www AAAA 2001:db8::1\n;$ www POOL 192.0.2.1\n", warns: true},
+		{name: "an address before the ALIAS", text: ";$ www ALIAS lb.example.\n", warns: false},
+		{name: "an address after the ALIAS", text: ";$ www ALIAS lb.example.\nwww AAAA 2001:db8::1\n", warns: true},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "zone")
+			require.NoError(t, os.WriteFile(path, []byte(zone+tt.text), 0o600))
+
+			warnings := ""
+			_, err := zonefile.ReadFile(path, zonefile.Options{Warn: func(w zonefile.Warning) { warnings += w.String() }}, nil)
+
+			require.NoError(t, err)
+			assert.Equal(t, tt.warns, strings.Contains(warnings, "this AAAA would be lost"), warnings)
+		})
 	}
 }

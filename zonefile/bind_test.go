@@ -1,7 +1,6 @@
 package zonefile
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"os"
@@ -12,6 +11,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -95,6 +97,7 @@ func mutations(text string) (out []string) {
 	if _, err := r.split([]byte(text), 0, &token{}); err != nil {
 		return nil
 	}
+
 	words := make([]string, len(r.tokens))
 	for i, t := range r.tokens {
 		words[i] = string(t.text)
@@ -102,10 +105,12 @@ func mutations(text string) (out []string) {
 			words[i] = `"` + words[i] + `"`
 		}
 	}
+
 	replace := func(i int, replacement ...string) {
 		out = append(out, strings.Join(slices.Concat(words[:i], replacement, words[i+1:]), " "))
 	}
 	out = append(out, text, text+" 1", text+" x", text+` "x"`, text+" ( ; c\n )")
+
 	for i, w := range words {
 		plain := strings.Trim(w, `"`)
 		replace(i)
@@ -114,15 +119,18 @@ func mutations(text string) (out []string) {
 		replace(i, plain)
 		replace(i, strings.ToUpper(w))
 		replace(i, strings.ToLower(w))
+
 		for _, s := range []string{
 			".", "-", "@", `""`, "0", "-1", "1h", "256", "65536", "4294967296", "0x10", "1e3", "+1", "1.5", "a\\046b", `\#`,
 		} {
 			replace(i, s)
 		}
+
 		replace(i, "0"+w)
 		replace(i, w+",")
 		replace(i, plain[:len(plain)/2], plain[len(plain)/2:])
 	}
+
 	return out
 }
 
@@ -138,11 +146,22 @@ var rejectedCases = map[string]string{
 	`TXT a"b"`:                 "ambiguous: one string, two or a typo",
 }
 
+// lastRData reads a zone that ends with line, and returns the rdata of its last record.
+func lastRData(line string) (data []byte, err error) {
+	text := "$TTL 1\n$ORIGIN e.\n@ SOA . . 1 1 1 1 1\n" + line + "\n"
+	_, err = Read(strings.NewReader(text), Options{Name: "z", Form: RFC1035, Lenient: true}, func(rr RR) error {
+		data = rr.Data
+		return nil
+	})
+	return data, err
+}
+
 // Text that both Eider and named-compilezone accept yields the same bytes.
 func TestRDataMatchesBIND(t *testing.T) {
 	if _, err := exec.LookPath("named-compilezone"); err != nil {
 		t.Skip("named-compilezone is not installed")
 	}
+
 	texts := slices.Clone(edgeCases)
 	for typ, text := range examples {
 		for _, s := range mutations(text) {
@@ -151,29 +170,29 @@ func TestRDataMatchesBIND(t *testing.T) {
 			}
 		}
 	}
+
 	slices.Sort(texts)
 	texts = slices.Compact(texts)
 	theirs := compileWithBIND(t, "c%d %s\n", texts)
+
 	compared := 0
 	for i, text := range texts {
-		var ours []byte
-		o := Options{Name: "z", Form: RFC1035, Lenient: true}
-		_, err := Read(strings.NewReader("$TTL 1\n$ORIGIN e.\n@ SOA . . 1 1 1 1 1\nx "+text+"\n"), o,
-			func(rr RR) error { ours = rr.Data; return nil })
+		got, err := lastRData("x " + text)
 		want, accepted := theirs[i]
-		switch {
-		case accepted && err != nil && rejectedCases[text] == "" && slices.Contains(edgeCases, text):
-			t.Errorf("%.150s: %v, BIND reads %x", text, err, want)
-		case !accepted || err != nil:
-		case !bytes.Equal(ours, want):
-			t.Errorf("%.150s:\n got %x\nwant %x", text, ours, want)
-		default:
+		if !accepted {
+			continue
+		}
+
+		if slices.Contains(edgeCases, text) && rejectedCases[text] == "" {
+			assert.NoError(t, err, "BIND accepts %.150s", text)
+		}
+		if err == nil {
+			assert.Equal(t, string(want), string(got), "%.150s", text)
 			compared++
 		}
 	}
-	if compared < len(texts)/4 {
-		t.Errorf("both read %d of %d texts, so little was compared", compared, len(texts))
-	}
+
+	assert.GreaterOrEqual(t, compared, len(texts)/4)
 }
 
 // $GENERATE parses quoted rdata of every type like named-compilezone.
@@ -181,28 +200,28 @@ func TestGenerateQuotedRDataMatchesBIND(t *testing.T) {
 	if _, err := exec.LookPath("named-compilezone"); err != nil {
 		t.Skip("named-compilezone is not installed")
 	}
+
 	texts := []string{
 		`TXT "rack $"`, `TXT "\"rack $\""`, `TXT "\"a$\" \"b\""`, `TXT "a\;b"`, `TXT "\"a;b\""`, `TXT "a\\b"`,
 		`TXT "\$$"`, `TXT "$$"`, `TXT "${0,3,d}"`, `TXT a$`, `TXT a\ b$`, `TXT "a ; b"`,
 		`CNAME "a$"`, `A "192.0.2.$"`, `MX "10 mail$"`, `MX "(10 mail$)"`, `MX "10"`, `A "192.0.2.$" x`,
 		`SRV "0 0 $ a"`, `TXT ""`, `TXT "\"\""`, `TXT "\"a"`,
 	}
+
 	for typ, text := range examples {
 		if typ != record.TypeSOA && typ != record.TypeNS {
 			texts = append(texts, TypeString(typ)+` "`+strings.ReplaceAll(strings.ReplaceAll(text, "$", `\$`), `"`, `\"`)+`"`)
 		}
 	}
+
 	theirs := compileWithBIND(t, "$GENERATE 1-1 c%d %s\n", texts)
-	if len(theirs) < len(texts)*3/4 {
-		t.Errorf("named-compilezone reads %d of %d texts, so little is compared", len(theirs), len(texts))
-	}
+	assert.GreaterOrEqual(t, len(theirs), len(texts)*3/4)
+
 	for i, want := range theirs {
-		var got []byte
-		_, err := Read(strings.NewReader("$TTL 1\n$ORIGIN e.\n@ SOA . . 1 1 1 1 1\n$GENERATE 1-1 x "+texts[i]+"\n"),
-			Options{Name: "z", Form: RFC1035, Lenient: true}, func(rr RR) error { got = rr.Data; return nil })
-		if err != nil || !bytes.Equal(got, want) {
-			t.Errorf("%s: got %q, %v; want %q", texts[i], got, err, want)
-		}
+		got, err := lastRData("$GENERATE 1-1 x " + texts[i])
+
+		assert.NoError(t, err, texts[i])
+		assert.Equal(t, want, got, texts[i])
 	}
 }
 
@@ -213,10 +232,10 @@ func compileWithBIND(t *testing.T, format string, texts []string) map[int][]byte
 	zone := filepath.Join(dir, "z")
 	raw := filepath.Join(dir, "raw")
 	rejected := map[int]bool{}
+
 	for round := 0; ; round++ {
-		if round > 20 {
-			t.Fatal("named-compilezone still rejects records after 20 rounds")
-		}
+		require.LessOrEqual(t, round, 20, "named-compilezone still rejects records after 20 rounds")
+
 		var b strings.Builder
 		b.WriteString("$TTL 1\n$ORIGIN e.\n@ SOA . . 1 1 1 1 1\n@ NS n.f.\n")
 		textAtLine := map[int]int{} // index in texts by line number
@@ -230,14 +249,14 @@ func compileWithBIND(t *testing.T, format string, texts []string) map[int][]byte
 				}
 			}
 		}
-		if err := os.WriteFile(zone, []byte(b.String()), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(zone, []byte(b.String()), 0o600))
+
 		out, err := exec.Command("named-compilezone", "-i", "none", "-k", "ignore", "-n", "ignore", "-r", "ignore", "-m", "ignore",
 			"-M", "ignore", "-S", "ignore", "-T", "ignore", "-W", "ignore", "-F", "raw", "-o", raw, "e.", zone).CombinedOutput()
 		if err == nil {
 			break
 		}
+
 		before := len(rejected)
 		for _, m := range regexp.MustCompile(regexp.QuoteMeta(zone)+`:(\d+): `).FindAllStringSubmatch(string(out), -1) {
 			n, _ := strconv.Atoi(m[1])
@@ -245,14 +264,17 @@ func compileWithBIND(t *testing.T, format string, texts []string) map[int][]byte
 				rejected[i] = true
 			}
 		}
-		if len(rejected) == before {
-			t.Fatalf("named-compilezone: %v: %s", err, out)
-		}
+		require.Greater(t, len(rejected), before, "named-compilezone names no rejected line:\n%s", out)
 	}
+
 	data, err := os.ReadFile(raw)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	return parseRawZone(t, data)
+}
+
+// parseRawZone returns the rdata at the names c0, c1 and so on, by number, from BIND's raw format.
+func parseRawZone(t *testing.T, data []byte) map[int][]byte {
+	t.Helper()
 	got := map[int][]byte{}
 	for at := 24; at < len(data); { // RRsets follow the header
 		size := int(binary.BigEndian.Uint32(data[at:]))
@@ -262,12 +284,12 @@ func compileWithBIND(t *testing.T, format string, texts []string) map[int][]byte
 		rdata := set[20+len(name):]
 		rdata = rdata[2 : 2+int(binary.BigEndian.Uint16(rdata))]
 		if i, err := strconv.Atoi(string(name[2 : 1+name[0]])); err == nil && name[1] == 'c' {
-			if err := record.CheckRData(typ, rdata); err != nil {
-				t.Errorf("%s: CheckRData rejects what BIND compiled: %v", texts[i], err)
-			}
+			assert.NoError(t, record.CheckRData(typ, rdata), "record %d", i)
 			got[i] = rdata
 		}
+
 		at += size
 	}
+
 	return got
 }

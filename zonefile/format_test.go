@@ -2,11 +2,14 @@ package zonefile
 
 import (
 	"bytes"
+	"io"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/eider-dns/eider/store/record"
@@ -27,52 +30,43 @@ func readInZone(text string) (RR, error) {
 func TestEveryTypeRoundTrips(t *testing.T) {
 	for v := range dns.TypeToRR {
 		typ := record.Type(v)
-		text, ok := examples[typ]
 		if typ.Meta() || typ == typeNULL {
 			continue // no presentation format
 		}
-		if !ok {
-			t.Errorf("%s has no example", TypeString(typ))
-			continue
-		}
-		read := readInZone // lenient
-		if typ == record.TypeSOA {
-			read = func(text string) (RR, error) { return ParseRR(text, LineOptions{}) }
-		}
-		rr, err := read("Owner.example. 60 IN " + TypeString(typ) + " " + text)
-		if err != nil {
-			t.Errorf("cannot read the %s record: %v", TypeString(typ), err)
-			continue
-		}
-		if v == dns.TypeNXT { // miekg/dns parses it as NSEC, which has a different bitmap
-			continue
-		}
-		if strings.Contains(FormatRR(rr), `\#`) {
-			t.Errorf("%s is written %s", TypeString(typ), FormatRR(rr))
-		}
-		generic := RR{Owner: rr.Owner, Type: typ, TTL: 60, Data: rr.Data}
-		for _, line := range []string{
-			FormatRR(rr),
-			"Owner.example. 60 IN " + TypeString(typ) + " " + string(appendGeneric(nil, generic.Data)),
-		} {
-			if again, err := read(line); err != nil || !sameRR(again, rr) {
-				t.Errorf("%s reads back as %s, %v", line, FormatRR(again), err)
+
+		t.Run(TypeString(typ), func(t *testing.T) {
+			text, ok := examples[typ]
+			require.True(t, ok, "the type has no example")
+
+			read := readInZone // lenient
+			if typ == record.TypeSOA {
+				read = func(text string) (RR, error) { return ParseRR(text, LineOptions{}) }
 			}
-		}
-		if again, err := readBack(rr); typ != record.TypeSOA && (err != nil || !sameRR(again, rr)) {
-			t.Errorf("%s reads back from a file as %s, %v", FormatRR(rr), FormatRR(again), err)
-		}
-		// miekg/dns must parse the text to the same bytes.
-		lib, err := dns.NewRR(strings.ReplaceAll(FormatRR(rr), "\t", " "))
-		if err != nil || lib == nil {
-			t.Errorf("%s: miekg/dns returned %v", FormatRR(rr), err)
-			continue
-		}
-		msg := make([]byte, 1024)
-		n, err := dns.PackRR(lib, msg, 0, nil, false)
-		if head := len(rr.Owner) + 10; err != nil || string(msg[head:n]) != string(rr.Data) {
-			t.Errorf("%s: miekg/dns has %x, not %x, %v", FormatRR(rr), msg[head:n], rr.Data, err)
-		}
+			rr, err := read("Owner.example. 60 IN " + TypeString(typ) + " " + text)
+			require.NoError(t, err)
+			if v == dns.TypeNXT { // miekg/dns parses it as NSEC, which has a different bitmap
+				return
+			}
+
+			assert.NotContains(t, FormatRR(rr), `\#`)
+			generic := "Owner.example. 60 IN " + TypeString(typ) + " " + string(appendGeneric(nil, rr.Data))
+			for _, line := range []string{FormatRR(rr), generic} {
+				again, err := read(line)
+				require.NoError(t, err, line)
+				assertSameRR(t, rr, again)
+			}
+
+			// miekg/dns must parse the text to the same bytes.
+			lib, err := dns.NewRR(strings.ReplaceAll(FormatRR(rr), "\t", " "))
+			require.NoError(t, err)
+			require.NotNil(t, lib)
+
+			msg := make([]byte, 1024)
+			n, err := dns.PackRR(lib, msg, 0, nil, false)
+			require.NoError(t, err)
+			rdataStart := len(rr.Owner) + 10
+			assert.Equal(t, string(rr.Data), string(msg[rdataStart:n]))
+		})
 	}
 }
 
@@ -85,6 +79,7 @@ func genName(t *rapid.T, label string) record.Name {
 		}
 		wire = append(append(wire, byte(len(l))), l...)
 	}
+
 	return record.Name(append(wire, 0))
 }
 
@@ -96,6 +91,7 @@ func TestFormatRoundTrip(t *testing.T) {
 			types = append(types, typ)
 		}
 	}
+
 	types = append(types, 731, 65280)
 	slices.Sort(types)
 	rapid.Check(t, func(t *rapid.T) {
@@ -104,6 +100,7 @@ func TestFormatRoundTrip(t *testing.T) {
 			Type:  rapid.SampledFrom(types).Draw(t, "type"),
 			TTL:   rapid.Uint32Range(0, record.MaxTTL).Draw(t, "ttl"),
 		}
+
 		name := []byte(genName(t, "name"))
 		switch rr.Type {
 		case record.TypeNS, record.TypeCNAME, record.TypePTR, record.TypeDNAME, record.TypeNSEC:
@@ -115,30 +112,36 @@ func TestFormatRoundTrip(t *testing.T) {
 		case record.TypeRRSIG:
 			rr.Data = append(append(rapid.SliceOfN(rapid.Byte(), 18, 18).Draw(t, "numbers"), name...),
 				rapid.SliceOf(rapid.Byte()).Draw(t, "signature")...)
+
 		case record.TypeA:
 			rr.Data = rapid.SliceOfN(rapid.Byte(), 4, 4).Draw(t, "address")
 		case record.TypeAAAA:
 			rr.Data = rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "address")
+
 		case record.TypeTXT:
 			for range rapid.IntRange(1, 3).Draw(t, "strings") {
 				s := rapid.SliceOfN(rapid.Byte(), 0, 255).Draw(t, "string")
 				rr.Data = append(append(rr.Data, byte(len(s))), s...)
 			}
+
 		default:
 			rr.Data = rapid.SliceOf(rapid.Byte()).Draw(t, "rdata")
 		}
+
 		if record.CheckRData(rr.Type, rr.Data) != nil {
 			t.Skip("invalid rdata")
 		}
-		if again, err := ParseTarget(FormatRR(rr)); err != nil || !targetMatches(again, rr) {
-			t.Fatalf("%x is written %s and reads back as %x, %v", rr.Data, FormatRR(rr), again.Data, err)
-		}
+
+		target, err := ParseTarget(FormatRR(rr))
+		require.NoError(t, err)
+		assertTargetSelects(t, rr, target)
 		if rr.Type == record.TypeSOA {
 			return
 		}
-		if again, err := readBack(rr); err != nil || !sameRR(again, rr) {
-			t.Fatalf("%x is written %s and reads back from a file as %x, %v", rr.Data, FormatRR(rr), again.Data, err)
-		}
+
+		again, err := readBack(rr)
+		require.NoError(t, err)
+		assertSameRR(t, rr, again)
 	})
 }
 
@@ -151,9 +154,11 @@ func groupRRsets(rrs []RR) []record.RRset {
 				return &out[i]
 			}
 		}
+
 		out = append(out, record.RRset{Owner: owner, Type: typ, TTL: ttl})
 		return &out[len(out)-1]
 	}
+
 	for _, rr := range rrs {
 		if rr.Type == record.TypeRRSIG {
 			s := find(rr.Owner, record.Covered(rr.Data), rr.TTL)
@@ -163,6 +168,7 @@ func groupRRsets(rrs []RR) []record.RRset {
 		s := find(rr.Owner, rr.Type, rr.TTL)
 		s.Data = append(s.Data, rr.Data)
 	}
+
 	return out
 }
 
@@ -176,51 +182,50 @@ www NSEC a. A RRSIG NSEC
 Case TYPE65280 \# 2 0102
 alone RRSIG A 8 2 60 20300101000000 20260101000000 12345 a. AAECAw==
 `
+
 	example, err := readAll("../examples/example.org.zone")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var rrs []RR
-	if _, err := Read(strings.NewReader(signed), Options{}, func(rr RR) error { rrs = append(rrs, rr); return nil }); err != nil {
-		t.Fatal(err)
-	}
+	_, err = Read(strings.NewReader(signed), Options{}, func(rr RR) error { rrs = append(rrs, rr); return nil })
+	require.NoError(t, err)
+
 	for _, zone := range [][]RR{rrs, example} {
 		var dump bytes.Buffer
-		if err := Format(&dump, zone[0].Owner, slices.Values(groupRRsets(zone))); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, Format(&dump, zone[0].Owner, slices.Values(groupRRsets(zone))))
+
 		var again []RR
 		sum, err := Read(bytes.NewReader(dump.Bytes()), Options{}, func(rr RR) error { again = append(again, rr); return nil })
-		if err != nil || sum.Form != RFC1035 {
-			t.Fatalf("the dump has the form %v, error %v; want RFC 1035:\n%s", sum.Form, err, &dump)
-		}
+		require.NoError(t, err)
+		require.Equal(t, RFC1035, sum.Form)
+
 		var second bytes.Buffer
-		if err := Format(&second, again[0].Owner, slices.Values(groupRRsets(again))); err != nil || second.String() != dump.String() {
-			t.Errorf("first dump:\n%s\nsecond dump:\n%s", &dump, &second)
-		}
-		if len(again) != len(zone) {
-			t.Errorf("%d records became %d", len(zone), len(again))
-		}
-	}
-	for rule, invalid := range map[string][]record.RRset{"no records": nil, "SOA not first": groupRRsets(rrs)[1:]} {
-		if err := Format(&bytes.Buffer{}, rrs[0].Owner, slices.Values(invalid)); err == nil {
-			t.Errorf("%s: written without an error", rule)
-		}
+		err = Format(&second, again[0].Owner, slices.Values(groupRRsets(again)))
+		require.NoError(t, err)
+		assert.Equal(t, dump.String(), second.String())
+		assert.Len(t, again, len(zone))
 	}
 }
 
+func TestFormatNeedsTheSOAFirst(t *testing.T) {
+	apex := record.MustName("a.")
+	address := record.RRset{Owner: apex, Type: record.TypeA, Data: [][]byte{{192, 0, 2, 1}}}
+
+	assert.Error(t, Format(io.Discard, apex, slices.Values([]record.RRset{})), "no records")
+	assert.Error(t, Format(io.Discard, apex, slices.Values([]record.RRset{address})), "another RRset first")
+}
+
 func TestFormatZoneText(t *testing.T) {
-	a := record.MustName("Host.a.")
+	host := record.MustName("Host.a.")
 	sig, err := ParseRR("host.a RRSIG A 8 2 60 20300101000000 20260101000000 12345 a. AAECAw==", LineOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	apex := record.MustName("a.")
 	var out strings.Builder
+
 	err = Format(&out, apex, slices.Values([]record.RRset{
 		{Owner: apex, Type: record.TypeSOA, TTL: 60, Data: [][]byte{DefaultSOA(apex, "", "")}},
-		{Owner: a, Type: record.TypeA, TTL: 5, Data: [][]byte{{192, 0, 2, 1}, {192, 0, 2, 2}}, Sigs: [][]byte{sig.Data}},
+		{Owner: host, Type: record.TypeA, TTL: 5, Data: [][]byte{{192, 0, 2, 1}, {192, 0, 2, 2}}, Sigs: [][]byte{sig.Data}},
 	}))
+
 	want := `; zone a., serial 1
 $ORIGIN a.
 a.	60	IN	SOA	ns1.a. hostmaster.a. 1 7200 900 1209600 300
@@ -228,9 +233,9 @@ Host.a.	5	IN	A	192.0.2.1
 Host.a.	5	IN	A	192.0.2.2
 Host.a.	5	IN	RRSIG	A 8 2 60 20300101000000 20260101000000 12345 a. AAECAw==
 `
-	if err != nil || out.String() != want {
-		t.Errorf("%v\n got %s\nwant %s", err, &out, want)
-	}
+
+	require.NoError(t, err)
+	assert.Equal(t, want, out.String())
 }
 
 func readAll(path string) (rrs []RR, err error) {

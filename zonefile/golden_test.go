@@ -8,6 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -17,33 +20,34 @@ import (
 // Each record must also survive formatting and parsing.
 func TestGolden(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txtar")
-	if err != nil || len(files) == 0 {
-		t.Fatal("no golden files", err)
-	}
+	require.NoError(t, err)
+	require.NotEmpty(t, files, "no golden files")
+
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txtar"), func(t *testing.T) { golden(t, file) })
 	}
 }
 
-func golden(t *testing.T, file string) {
+// extractGolden writes the input files of an archive into a new directory, o.Dir. It returns the
+// options for reading them, and the expected results by name.
+func extractGolden(t *testing.T, file string) (o Options, expect map[string]string) {
+	t.Helper()
 	comment, archive := readArchive(t, file)
 	dir := t.TempDir()
-	expect := map[string]string{}
+	expect = map[string]string{}
 	for _, f := range archive {
 		switch f.name {
 		case "want", "apexes", "warnings", "check":
 			expect[f.name] = f.text
 			continue
 		}
+
 		path := filepath.Join(dir, f.name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(f.text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
+		require.NoError(t, os.WriteFile(path, []byte(f.text), 0o600))
 	}
-	o := Options{Name: "zone.db"}
+
+	o = Options{Name: "zone.db", Dir: dir}
 	for _, line := range strings.Split(comment, "\n") {
 		if line == "lenient" {
 			o.Lenient = true
@@ -52,12 +56,17 @@ func golden(t *testing.T, file string) {
 			o.Origin = record.MustName(name)
 		}
 	}
-	o.Dir = dir
+	return o, expect
+}
+
+func golden(t *testing.T, file string) {
+	o, expect := extractGolden(t, file)
+	path := filepath.Join(o.Dir, "zone.db")
+
 	if want, ok := expect["check"]; ok {
-		report, err := Check(filepath.Join(dir, "zone.db"), o)
-		if err != nil {
-			t.Fatal(err)
-		}
+		report, err := Check(path, o)
+		require.NoError(t, err)
+
 		var got strings.Builder
 		for _, f := range report.Findings {
 			fmt.Fprintln(&got, f)
@@ -65,67 +74,61 @@ func golden(t *testing.T, file string) {
 		compareLines(t, "findings", got.String(), want)
 		return
 	}
+
 	var got, warnings, apexes strings.Builder
 	var rrs []RR
 	o.Warn = func(w Warning) { fmt.Fprintln(&warnings, w) }
-	sum, err := ReadFile(filepath.Join(dir, "zone.db"), o, func(rr RR) error {
+	sum, err := ReadFile(path, o, func(rr RR) error {
 		fmt.Fprintln(&got, FormatRR(rr))
 		rrs = append(rrs, rr)
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if sum.Records != len(rrs) || sum.Warnings != strings.Count(warnings.String(), "\n") {
-		t.Errorf("the summary counts %d records and %d warnings, there were %d and %s", sum.Records, sum.Warnings, len(rrs), &warnings)
-	}
+	require.NoError(t, err)
+	assert.Len(t, rrs, sum.Records)
+	assert.Equal(t, strings.Count(warnings.String(), "\n"), sum.Warnings)
+
 	compareLines(t, "records", got.String(), expect["want"])
 	if want, ok := expect["warnings"]; ok {
 		compareLines(t, "warnings", warnings.String(), want)
 	}
+
 	for _, a := range sum.Apexes {
 		fmt.Fprintln(&apexes, a)
 	}
 	if want, ok := expect["apexes"]; ok {
 		compareLines(t, "apexes", apexes.String(), want)
 	}
+
 	for _, rr := range rrs {
 		again, err := ParseRR(FormatRR(rr), LineOptions{})
 		if o.Lenient && errors.Is(err, record.ErrRData) {
 			again, err = readBack(rr)
 		}
-		if err != nil || !sameRR(rr, again) {
-			t.Errorf("%s: read back: %s, %v", FormatRR(rr), FormatRR(again), err)
-		}
+		require.NoError(t, err, FormatRR(rr))
+		assertSameRR(t, rr, again)
 	}
 }
 
-func sameRR(a, b RR) bool {
-	return a.Owner == b.Owner && a.Type == b.Type && a.TTL == b.TTL && string(a.Data) == string(b.Data)
+// assertSameRR compares two records, without their positions in a file.
+func assertSameRR(t assert.TestingT, want, got RR) {
+	assert.Equal(t, want.Owner, got.Owner)
+	assert.Equal(t, want.Type, got.Type)
+	assert.Equal(t, want.TTL, got.TTL)
+	assert.Equal(t, string(want.Data), string(got.Data), "rdata of %v %v", want.Owner, want.Type)
 }
 
-// targetMatches reports whether t selects exactly rr.
-func targetMatches(t Target, rr RR) bool {
-	return t.Owner == rr.Owner && t.HasType && t.Type == rr.Type && t.HasData && string(t.Data) == string(rr.Data)
+// assertTargetSelects asserts that a target selects exactly the record want.
+func assertTargetSelects(t assert.TestingT, want RR, got Target) {
+	assert.Equal(t, want.Owner, got.Owner)
+	assert.True(t, got.HasType)
+	assert.Equal(t, want.Type, got.Type)
+	assert.True(t, got.HasData)
+	assert.Equal(t, string(want.Data), string(got.Data), "rdata of %v %v", want.Owner, want.Type)
 }
 
 func compareLines(t *testing.T, what, got, want string) {
 	t.Helper()
-	g := strings.Split(strings.TrimSpace(got), "\n")
-	w := strings.Split(strings.TrimSpace(want), "\n")
-	for i := range max(len(g), len(w)) {
-		a := "(nothing)"
-		b := "(nothing)"
-		if i < len(g) {
-			a = strings.ReplaceAll(g[i], "\t", " ")
-		}
-		if i < len(w) {
-			b = w[i]
-		}
-		if a != b {
-			t.Errorf("%s, line %d:\n got %s\nwant %s", what, i+1, a, b)
-		}
-	}
+	assert.Equal(t, strings.TrimSpace(want), strings.ReplaceAll(strings.TrimSpace(got), "\t", " "), what)
 }
 
 type archiveFile struct{ name, text string }
@@ -133,9 +136,8 @@ type archiveFile struct{ name, text string }
 // readArchive reads a txtar file: a comment, then files that start with "-- NAME --" lines.
 func readArchive(t *testing.T, path string) (comment string, files []archiveFile) {
 	data, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	for _, line := range strings.SplitAfter(string(data), "\n") {
 		name, ok := strings.CutPrefix(line, "-- ")
 		if name, end := strings.CutSuffix(strings.TrimSpace(name), " --"); ok && end {
@@ -148,5 +150,6 @@ func readArchive(t *testing.T, path string) (comment string, files []archiveFile
 			files[len(files)-1].text += line
 		}
 	}
+
 	return comment, files
 }

@@ -3,79 +3,101 @@ package zonefile
 import (
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // Internationalized names are converted to their xn-- form. Escaped bytes are unchanged.
 func TestInternationalizedNames(t *testing.T) {
-	for _, tt := range []struct{ rule, in, want string }{
-		{"IDNA 2008: an umlaut", "müller.example", "xn--mller-kva.example."},
-		{"UTS 46: capitals and the full stop of other scripts", "MÜLLER。Example.", "xn--mller-kva.Example."},
-		{"IDNA 2008 keeps the sharp s", "straße.example", "xn--strae-oqa.example."},
-		{"a combining accent, as on macOS", "mu\u0308ller.example", "xn--mller-kva.example."},
-		{"below an underscore", "_dmarc.müller.example", "_dmarc.xn--mller-kva.example."},
-		{"a wildcard", "*.東京.example", "*.xn--1lqs71d.example."},
-		{"RFC 6763 4.1.1: a service instance name stays UTF-8", "Büro._ipp._tcp.example", `B\195\188ro._ipp._tcp.example.`},
-		{"RFC 8616: a DKIM selector is converted", "büro._domainkey.example", "xn--bro-hoa._domainkey.example."},
-		{"bytes escaped as \\DDD", `b\252ro.example`, `b\252ro.example.`},
-		{"ASCII", "www.example", "www.example."},
-	} {
-		name, err := ParseName(tt.in)
-		if err != nil || name.String() != tt.want {
-			t.Errorf("%s: got %v, %v; want %s", tt.rule, name, err, tt.want)
-		}
-		var note string
-		rr, err := ParseRR(tt.in+" A 192.0.2.1", LineOptions{Warn: func(s string) { note = s }})
-		if err != nil || rr.Owner != name || (note == "") != isASCII(tt.in) {
-			t.Errorf("%s: a line has %v, %v, note %q", tt.rule, rr.Owner, err, note)
-		}
+	tests := []struct{ rule, in, want string }{
+		{rule: "IDNA 2008: an umlaut", in: "müller.example", want: "xn--mller-kva.example."},
+		{rule: "UTS 46: capitals and the full stop of other scripts", in: "MÜLLER。Example.", want: "xn--mller-kva.Example."},
+		{rule: "IDNA 2008 keeps the sharp s", in: "straße.example", want: "xn--strae-oqa.example."},
+		{rule: "a combining accent, as on macOS", in: "mu\u0308ller.example", want: "xn--mller-kva.example."},
+		{rule: "below an underscore", in: "_dmarc.müller.example", want: "_dmarc.xn--mller-kva.example."},
+		{rule: "a wildcard", in: "*.東京.example", want: "*.xn--1lqs71d.example."},
+		{rule: "RFC 6763 4.1.1: a service instance name stays UTF-8", in: "Büro._ipp._tcp.example", want: `B\195\188ro._ipp._tcp.example.`},
+		{rule: "RFC 8616: a DKIM selector is converted", in: "büro._domainkey.example", want: "xn--bro-hoa._domainkey.example."},
+		{rule: "bytes escaped as \\DDD", in: `b\252ro.example`, want: `b\252ro.example.`},
+		{rule: "ASCII", in: "www.example", want: "www.example."},
 	}
-	for in, want := range map[string]string{
-		"m\xfcller.example":                         "expected UTF-8",
-		"a\u00a0b.example":                          "valid internationalized label",
-		"ü＼.example":                                "valid internationalized label",
-		`m\195ü.example`:                            "without a backslash",
-		"\u200f.example":                            "valid internationalized label",
-		strings.Repeat("東", 63) + ".example":        "",
-		strings.Repeat("ü", 80) + "._ipp._tcp.test": "63",
-	} {
-		if name, err := ParseName(in); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: got %v, %v; want %q", in, name, err, want)
-		}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			name, err := ParseName(tt.in)
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, name.String())
+
+			var note string
+			rr, err := ParseRR(tt.in+" A 192.0.2.1", LineOptions{Warn: func(s string) { note = s }})
+			require.NoError(t, err)
+			assert.Equal(t, name, rr.Owner)
+			assert.Equal(t, isASCII(tt.in), note == "", "note: %q", note)
+		})
+	}
+}
+
+func TestInvalidInternationalizedNames(t *testing.T) {
+	tests := []struct{ name, in, wantErr string }{
+		{name: "Latin-1", in: "m\xfcller.example", wantErr: "expected UTF-8"},
+		{name: "a no-break space", in: "a\u00a0b.example", wantErr: "valid internationalized label"},
+		{name: "a full-width backslash", in: "ü＼.example", wantErr: "valid internationalized label"},
+		{name: "an escape next to an umlaut", in: `m\195ü.example`, wantErr: "without a backslash"},
+		{name: "a right-to-left mark", in: "\u200f.example", wantErr: "valid internationalized label"},
+		{name: "too long after the conversion", in: strings.Repeat("東", 63) + ".example", wantErr: "63"},
+		{name: "a long service instance name", in: strings.Repeat("ü", 80) + "._ipp._tcp.test", wantErr: "63"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			_, err := ParseName(tt.in)
+
+			assert.ErrorContains(t, err, tt.wantErr)
+		})
 	}
 }
 
 func TestInternationalizedNamesInFile(t *testing.T) {
 	var got []string
-	var warned []string
+	var warnings []string
 	_, err := Read(strings.NewReader("$ORIGIN müller.example.\n$TTL 60\n@ SOA ns h 1 2 3 4 5\nbüro CNAME www.東京.example.\n"),
-		Options{Name: "z", Warn: func(w Warning) { warned = append(warned, w.String()) }},
+		Options{Name: "z", Warn: func(w Warning) { warnings = append(warnings, w.String()) }},
 		func(rr RR) error { got = append(got, rr.Owner.String()+" "+FormatRData(rr.Type, rr.Data)); return nil })
-	want := "xn--bro-hoa.xn--mller-kva.example. www.xn--1lqs71d.example."
-	if err != nil || len(got) != 2 || got[1] != want {
-		t.Errorf("got %q, %v; want %q", got, err, want)
-	}
+
+	require.NoError(t, err)
+	require.Len(t, got, 2)
+	assert.Equal(t, "xn--bro-hoa.xn--mller-kva.example. www.xn--1lqs71d.example.", got[1])
+
 	text := "z: 2 non-ASCII names were converted to their xn-- form; for example, büro is xn--bro-hoa.xn--mller-kva.example."
-	if len(warned) != 1 || warned[0] != text {
-		t.Errorf("warned %q, want %q", warned, text)
-	}
+	assert.Equal(t, []string{text}, warnings)
 }
 
 // A text in another encoding or with a no-break space is kept with a warning.
 func TestTextWarnings(t *testing.T) {
-	for _, tt := range []struct{ text, want string }{
+	tests := []struct{ name, text, want string }{
 		{
-			"a TXT \"Zo\xeb\"\nb TXT \"\xeb\"\n",
-			`z:4:7: the text "Zo\xeb" is not UTF-8; its bytes are stored unchanged; similar warnings omitted: 1`,
+			name: "Latin-1",
+			text: "a TXT \"Zo\xeb\"\nb TXT \"\xeb\"\n",
+			want: `z:4:7: the text "Zo\xeb" is not UTF-8; its bytes are stored unchanged; similar warnings omitted: 1`,
 		},
-		{"a TXT \"v=spf1\u00a0-all\"\n", `z:4:7: the text "v=spf1\u00a0-all" has a no-break space (U+00A0) instead of a space`},
-		{"a TXT \"Zoë\"\n; Zo\xeb\n", ""},
-	} {
-		got := ""
-		_, err := Read(strings.NewReader("$ORIGIN a.\n$TTL 60\n@ SOA ns h 1 2 3 4 5\n"+tt.text),
-			Options{Name: "z", Warn: func(w Warning) { got += w.String() }}, nil)
-		if err != nil || got != tt.want {
-			t.Errorf("%q: warned %s, %v; want %s", tt.text, got, err, tt.want)
-		}
+		{
+			name: "a no-break space",
+			text: "a TXT \"v=spf1\u00a0-all\"\n",
+			want: `z:4:7: the text "v=spf1\u00a0-all" has a no-break space (U+00A0) instead of a space`,
+		},
+		{name: "Latin-1 only in a comment", text: "a TXT \"Zoë\"\n; Zo\xeb\n", want: ""},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			got := ""
+			_, err := Read(strings.NewReader("$ORIGIN a.\n$TTL 60\n@ SOA ns h 1 2 3 4 5\n"+tt.text),
+				Options{Name: "z", Warn: func(w Warning) { got += w.String() }}, nil)
+
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, got)
+		})
 	}
 }
 
@@ -89,15 +111,22 @@ func TestLengthsAreCheckedBeforeConversion(t *testing.T) {
 		return b.String()
 	}
 
-	for _, tt := range []struct{ rule, name, problem string }{
-		{"a long label", distinct(64) + ".test", "a label of at most 63 bytes"},
-		{"a long name", strings.Repeat(distinct(10)+".", 200), "a name of at most 255 bytes"},
-		{"decomposed characters", strings.Repeat("u\u0308", 50) + ".test", ""},
-		{"characters that the mapping removes", "b\u00fc" + strings.Repeat("\u00ad", 100) + "ro.test", ""},
-	} {
-		_, problem := ToASCII(tt.name)
-		if !strings.Contains(problem, tt.problem) || (problem == "") != (tt.problem == "") {
-			t.Errorf("%s: got the problem %q, want %q", tt.rule, problem, tt.problem)
-		}
+	tests := []struct{ rule, name, problem string }{
+		{rule: "a long label", name: distinct(64) + ".test", problem: "a label of at most 63 bytes"},
+		{rule: "a long name", name: strings.Repeat(distinct(10)+".", 200), problem: "a name of at most 255 bytes"},
+		{rule: "decomposed characters", name: strings.Repeat("u\u0308", 50) + ".test", problem: ""},
+		{rule: "characters that the mapping removes", name: "b\u00fc" + strings.Repeat("\u00ad", 100) + "ro.test", problem: ""},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			_, problem := ToASCII(tt.name)
+
+			if tt.problem == "" {
+				assert.Empty(t, problem)
+			} else {
+				assert.Contains(t, problem, tt.problem)
+			}
+		})
 	}
 }

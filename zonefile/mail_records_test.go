@@ -4,38 +4,48 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
 func TestMailWarnings(t *testing.T) {
 	const dkim = "s._domainkey"
-	for _, tt := range []struct{ rule, name, text, want string }{
-		{"other texts are ignored", "www", "hello", ""},
-		{"valid SPF", "www", "v=spf1 mx ip4:192.0.2.0/24 ip6:2001:db8::1 include:a.test -all", ""},
-		{"SPF may redirect", "www", "v=spf1 redirect=a.test", ""},
-		{"the SPF version is a word", "www", "v=spf1mx -all", "a space"},
-		{"SPF addresses have their family", "www", "v=spf1 ip4:2001:db8::1 -all", "invalid term"},
-		{"include has a colon", "www", "v=spf1 include=a.test -all", "invalid term"},
-		{"SPF ends with all", "www", "v=spf1 mx", "end the record"},
-		{"nothing follows all", "www", "v=spf1 -all mx", "ignore"},
-		{"SPF restricts senders", "www", "v=spf1 +all", "anyone"},
-		{"SPF has ten lookups", "www", "v=spf1" + strings.Repeat(" mx", 11) + " -all", "11 DNS lookups"},
-		{"valid DMARC", "_dmarc", "v=DMARC1; p=reject; pct=50; rua=mailto:a@a.test, mailto:b@a.test", ""},
-		{"DMARC has a policy", "_dmarc", "v=DMARC1", "add p="},
-		{"DMARC has a percentage", "_dmarc", "v=DMARC1; p=none; pct=101", "pct"},
-		{"DMARC reports go to URIs", "_dmarc", "v=DMARC1; p=none; rua=a@a.test", "mailto"},
-		{"DMARC has its name", "www", "v=DMARC1; p=none", "_dmarc"},
-		{"reports for others need no policy", "b.test._report._dmarc", "v=DMARC1", ""},
-		{"valid DKIM", dkim, "v=DKIM1; p=MAYCAQECAQE=", ""},
-		{"a DKIM key is complete", dkim, "v=DKIM1; p=MAYCAQEC", "incomplete"},
-		{"a DKIM key is base64", dkim, "v=DKIM1; p=a!b", "base64"},
-		{"a DKIM key is public", dkim, "v=DKIM1; p=MAkCAQACAQECAQE=", "private key"},
-		{"DKIM has its name", "www", "v=DKIM1; p=", "_domainkey"},
-	} {
-		data := append([]byte{byte(len(tt.text))}, tt.text...)
-		got := MailWarning(record.MustName(tt.name+".a.test."), record.TypeTXT, data)
-		if !strings.Contains(got, tt.want) || (tt.want == "" && got != "") {
-			t.Errorf("%s: got %q, want %q", tt.rule, got, tt.want)
-		}
+	tests := []struct{ rule, owner, text, want string }{
+		{rule: "other texts are ignored", owner: "www", text: "hello", want: ""},
+		{rule: "valid SPF", owner: "www", text: "v=spf1 mx ip4:192.0.2.0/24 ip6:2001:db8::1 include:a.test -all", want: ""},
+		{rule: "SPF may redirect", owner: "www", text: "v=spf1 redirect=a.test", want: ""},
+		{rule: "the SPF version is a word", owner: "www", text: "v=spf1mx -all", want: "a space"},
+		{rule: "SPF addresses have their family", owner: "www", text: "v=spf1 ip4:2001:db8::1 -all", want: "invalid term"},
+		{rule: "include has a colon", owner: "www", text: "v=spf1 include=a.test -all", want: "invalid term"},
+		{rule: "SPF ends with all", owner: "www", text: "v=spf1 mx", want: "end the record"},
+		{rule: "nothing follows all", owner: "www", text: "v=spf1 -all mx", want: "ignore"},
+		{rule: "SPF restricts senders", owner: "www", text: "v=spf1 +all", want: "anyone"},
+		{rule: "SPF has ten lookups", owner: "www", text: "v=spf1" + strings.Repeat(" mx", 11) + " -all", want: "11 DNS lookups"},
+		{rule: "valid DMARC", owner: "_dmarc", text: "v=DMARC1; p=reject; pct=50; rua=mailto:a@a.test, mailto:b@a.test", want: ""},
+		{rule: "DMARC has a policy", owner: "_dmarc", text: "v=DMARC1", want: "add p="},
+		{rule: "DMARC has a percentage", owner: "_dmarc", text: "v=DMARC1; p=none; pct=101", want: "pct"},
+		{rule: "DMARC reports go to URIs", owner: "_dmarc", text: "v=DMARC1; p=none; rua=a@a.test", want: "mailto"},
+		{rule: "DMARC has its name", owner: "www", text: "v=DMARC1; p=none", want: "_dmarc"},
+		{rule: "reports for others need no policy", owner: "b.test._report._dmarc", text: "v=DMARC1", want: ""},
+		{rule: "valid DKIM", owner: dkim, text: "v=DKIM1; p=MAYCAQECAQE=", want: ""},
+		{rule: "a DKIM key is complete", owner: dkim, text: "v=DKIM1; p=MAYCAQEC", want: "incomplete"},
+		{rule: "a DKIM key is base64", owner: dkim, text: "v=DKIM1; p=a!b", want: "base64"},
+		{rule: "a DKIM key is public", owner: dkim, text: "v=DKIM1; p=MAkCAQACAQECAQE=", want: "private key"},
+		{rule: "DKIM has its name", owner: "www", text: "v=DKIM1; p=", want: "_domainkey"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			data := append([]byte{byte(len(tt.text))}, tt.text...)
+
+			got := MailWarning(record.MustName(tt.owner+".a.test."), record.TypeTXT, data)
+
+			if tt.want == "" {
+				assert.Empty(t, got)
+			} else {
+				assert.Contains(t, got, tt.want)
+			}
+		})
 	}
 }

@@ -1,10 +1,11 @@
 package zonefile
 
 import (
-	"bytes"
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -15,6 +16,7 @@ func TestTypedRecordsRoundTrip(t *testing.T) {
 		"www", "@", "x@lab", "é", "Köln", `\195\188`, "xn--caf-dma.", " ", " ", " ", "\n", "\r\n", "\t", "(", ")", `"`, `"a b"`, ";", ";$ ",
 		`\`, `\#`, "#", " TXT ", " MX 1 ", " CAA 0 issue ", " HTTPS 1 ", " IN ", "5m", "0", "v=spf1", "p=x", ".", " NOTHING", "alpn=h2",
 	}
+
 	random := rand.New(rand.NewPCG(1, 2))
 	zone := record.MustName("a.test.")
 	for range 30_000 {
@@ -22,21 +24,26 @@ func TestTypedRecordsRoundTrip(t *testing.T) {
 		for range random.IntN(7) {
 			text.WriteString(words[random.IntN(len(words))])
 		}
+
+		// The text is tried as a line, as rdata, and as a name with a part of the rdata.
 		p := TypedParser{Zone: zone}
 		records := p.ParseText("x" + text.String())
 		for _, typ := range []string{"TXT", "MX", "CAA"} {
 			records = append(records, p.ParseFields(Fields{Type: typ, Data: text.String()}))
 		}
 		records = append(records, p.ParseFields(Fields{Name: text.String(), Type: "CAA", Parts: []string{"0", "issue", text.String()}}))
+
 		for _, rr := range records {
 			if !rr.HasData || rr.Owner == "" || rr.Type == record.Nothing {
 				continue
 			}
+
+			// The rdata can be given as one text or in parts.
 			fields := Fields{Name: ReadableName(rr.Owner), Type: TypeString(rr.Type), Data: ReadableRData(rr.Type, rr.Data)}
 			for _, fields.Parts = range [][]string{nil, SplitParts(rr.Type, fields.Data)} {
-				if again := p.ParseFields(fields); !again.Owner.Equal(rr.Owner) || !bytes.Equal(again.Data, rr.Data) {
-					t.Fatalf("%q: %+v becomes %+v through %q", &text, rr, again, fields)
-				}
+				again := p.ParseFields(fields)
+				require.Equal(t, rr.Owner.Lower(), again.Owner.Lower(), "%+v", fields)
+				require.Equal(t, string(rr.Data), string(again.Data), "%+v", fields)
 			}
 		}
 	}

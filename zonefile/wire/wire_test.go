@@ -1,9 +1,12 @@
 package wire
 
 import (
-	"errors"
+	"bytes"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest/odd"
 	"github.com/eider-dns/eider/store/record"
@@ -19,121 +22,170 @@ func TestCheck(t *testing.T) {
 	naptr := func(expression string) string {
 		return "\x00\x01\x00\x01\x01u\x00" + string([]byte{byte(len(expression))}) + expression + "\x00"
 	}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule string
-		t    record.Type
+		typ  record.Type
 		data string
 		want string // part of the error; empty if the record is valid
 	}{
-		{"RFC 9460 7.1.1: no-default-alpn with alpn", 64, service + h2 + svcParam(2, ""), ""},
-		{"RFC 9460 7.1.1: no-default-alpn without alpn", 64, service + svcParam(2, ""), "alpn together with no-default-alpn"},
-		{"RFC 9460 7.1.1: empty protocol", 65, service + svcParam(1, "\x02h2\x00"), "none of them empty"},
-		{"RFC 9460 8: missing mandatory key", 65, service + svcParam(0, "\x00\x03") + h2, "got no key3"},
+		{rule: "RFC 9460 7.1.1: no-default-alpn with alpn", typ: 64, data: service + h2 + svcParam(2, ""), want: ""},
 		{
-			"RFC 9460 8: unsorted mandatory keys", 65,
-			service + svcParam(0, "\x00\x03\x00\x01") + h2 + svcParam(3, "\x01\xbb"), "ascending order",
+			rule: "RFC 9460 7.1.1: no-default-alpn without alpn",
+			typ:  64,
+			data: service + svcParam(2, ""),
+			want: "alpn together with no-default-alpn",
 		},
-		{"RFC 9460 8: mandatory lists itself", 65, service + svcParam(0, "\x00\x00"), "other keys"},
-		{"RFC 9460 2.2: unsorted keys", 64, service + svcParam(3, "\x01\xbb") + h2, "got key1 after key3"},
-		{"RFC 9460 2.2: duplicate key", 64, service + h2 + h2, "got key1 after key1"},
-		{"RFC 9460 2.4.2: an alias", 64, "\x00\x00\x01a\x00", ""},
-		{"RFC 9461 5: a template with the variable dns", 64, service + svcParam(7, "/dns-query{?dns}"), ""},
-		{"RFC 9461 5: template without the variable dns", 64, service + svcParam(7, "/dns-query"), "/dns-query{?dns}"},
-		{"RFC 6570 2.1: invalid escape", 64, service + svcParam(7, "/%4{?dns}"), "dohpath"},
-		{"RFC 8659 4.1: alphanumeric tag", 257, "\x00\x05issue;", ""},
-		{"RFC 8659 4.1: tag with a hyphen", 257, "\x00\x03a-bx", `got "a-b"`},
-		{"RFC 3402 3.2: an expression", 35, naptr("!^.*$!sip:info@example.org!"), ""},
-		{"RFC 3402 3.2: with a group and flags", 35, naptr(`!^\+44(.*)$!tel:\1!i`), ""},
-		{"RFC 3402 3.2: empty expression", 35, naptr(""), ""},
-		{"RFC 3402 3.2: missing final delimiter", 35, naptr("!^.*$!x"), "an expression"},
-		{"RFC 3402 3.2: reference to a missing group", 35, naptr(`!a!\1!`), "an expression"},
-		{"RFC 3402 3.2: unknown flag", 35, naptr(`!a!b!g`), "an expression"},
-		{"RFC 1183 3.1: at least four digits", 19, "\x03123", "4 digits"},
+		{rule: "RFC 9460 7.1.1: empty protocol", typ: 65, data: service + svcParam(1, "\x02h2\x00"), want: "none of them empty"},
+		{rule: "RFC 9460 8: missing mandatory key", typ: 65, data: service + svcParam(0, "\x00\x03") + h2, want: "got no key3"},
 		{
-			"RFC 1876 2: latitude out of range", 29,
-			"\x00\x12\x16\x13" + "\xff\xff\xff\xff" + "\x80\x00\x00\x00" + "\x00\x98\x96\x80", "at most 90 degrees",
+			rule: "RFC 9460 8: unsorted mandatory keys",
+			typ:  65,
+			data: service + svcParam(0, "\x00\x03\x00\x01") + h2 + svcParam(3, "\x01\xbb"),
+			want: "ascending order",
 		},
-		{"RFC 1876 2: invalid size", 29, "\x00\x1a\x16\x13" + "\x80\x00\x00\x00" + "\x80\x00\x00\x00" + "\x00\x98\x96\x80", "got 0x1a"},
-		{"RFC 4025 2.4: algorithm 0", 45, "\x0a\x00\x00key", "other than 0"},
-		{"RFC 3123 4: trailing zeros", 42, "\x00\x01\x18\x04\xc0\x00\x02\x00", "zeros"},
-		{"RFC 4034 4.1.2: unsorted windows", 47, "\x00\x01\x01\x40\x00\x01\x40", "ascending order"},
-		{"RFC 4034 4.1.2: trailing zeros in a window", 62, "\x00\x00\x00\x01\x00\x03\x00\x02\x40\x00", "zeros"},
-		{"RFC 4509 2.1: SHA-256 has 32 bytes", 43, "\x00\x01\x0d\x02" + strings.Repeat("d", 20), "32 bytes for digest type 2, got 20"},
-		{"RFC 5155 10.3: at most 2500 iterations", 51, "\x01\x00\x09\xc5\x00", "2500, got 2501"},
-		{"RFC 2874 3.1: truncated address", 38, "\x40\x01\x02\x03\x04\x05\x06\x07", "8 bytes, got 7"},
-		{"RFC 5155 3.2: wrong SHA-1 length", 50, "\x01\x00\x00\x00\x00\x01h", "20 bytes"},
-		{"RFC 1035 3.4.1: trailing bytes", 1, "\xc0\x00\x02\x01\x00", "1 extra bytes"},
-		{"RFC 3597: unknown type", 65300, "", ""},
-	} {
-		err := CheckRData(tt.t, []byte(tt.data))
-		wireErr := (*Error)(nil)
-		if (err == nil) != (tt.want == "") ||
-			(err != nil && (!errors.As(err, &wireErr) || !errors.Is(err, record.ErrRData) || !strings.Contains(err.Error(), tt.want))) {
-			t.Errorf("%s: %v, want %q", tt.rule, err, tt.want)
-		}
+		{rule: "RFC 9460 8: mandatory lists itself", typ: 65, data: service + svcParam(0, "\x00\x00"), want: "other keys"},
+		{rule: "RFC 9460 2.2: unsorted keys", typ: 64, data: service + svcParam(3, "\x01\xbb") + h2, want: "got key1 after key3"},
+		{rule: "RFC 9460 2.2: duplicate key", typ: 64, data: service + h2 + h2, want: "got key1 after key1"},
+		{rule: "RFC 9460 2.4.2: an alias", typ: 64, data: "\x00\x00\x01a\x00", want: ""},
+		{rule: "RFC 9461 5: a template with the variable dns", typ: 64, data: service + svcParam(7, "/dns-query{?dns}"), want: ""},
+		{
+			rule: "RFC 9461 5: template without the variable dns",
+			typ:  64,
+			data: service + svcParam(7, "/dns-query"),
+			want: "/dns-query{?dns}",
+		},
+		{rule: "RFC 6570 2.1: invalid escape", typ: 64, data: service + svcParam(7, "/%4{?dns}"), want: "dohpath"},
+		{rule: "RFC 8659 4.1: alphanumeric tag", typ: 257, data: "\x00\x05issue;", want: ""},
+		{rule: "RFC 8659 4.1: tag with a hyphen", typ: 257, data: "\x00\x03a-bx", want: `got "a-b"`},
+		{rule: "RFC 3402 3.2: an expression", typ: 35, data: naptr("!^.*$!sip:info@example.org!"), want: ""},
+		{rule: "RFC 3402 3.2: with a group and flags", typ: 35, data: naptr(`!^\+44(.*)$!tel:\1!i`), want: ""},
+		{rule: "RFC 3402 3.2: empty expression", typ: 35, data: naptr(""), want: ""},
+		{rule: "RFC 3402 3.2: missing final delimiter", typ: 35, data: naptr("!^.*$!x"), want: "an expression"},
+		{rule: "RFC 3402 3.2: reference to a missing group", typ: 35, data: naptr(`!a!\1!`), want: "an expression"},
+		{rule: "RFC 3402 3.2: unknown flag", typ: 35, data: naptr(`!a!b!g`), want: "an expression"},
+		{rule: "RFC 1183 3.1: at least four digits", typ: 19, data: "\x03123", want: "4 digits"},
+		{
+			rule: "RFC 1876 2: latitude out of range",
+			typ:  29,
+			data: "\x00\x12\x16\x13" + "\xff\xff\xff\xff" + "\x80\x00\x00\x00" + "\x00\x98\x96\x80",
+			want: "at most 90 degrees",
+		},
+		{
+			rule: "RFC 1876 2: invalid size",
+			typ:  29,
+			data: "\x00\x1a\x16\x13" + "\x80\x00\x00\x00" + "\x80\x00\x00\x00" + "\x00\x98\x96\x80",
+			want: "got 0x1a",
+		},
+		{rule: "RFC 4025 2.4: algorithm 0", typ: 45, data: "\x0a\x00\x00key", want: "other than 0"},
+		{rule: "RFC 3123 4: trailing zeros", typ: 42, data: "\x00\x01\x18\x04\xc0\x00\x02\x00", want: "zeros"},
+		{rule: "RFC 4034 4.1.2: unsorted windows", typ: 47, data: "\x00\x01\x01\x40\x00\x01\x40", want: "ascending order"},
+		{rule: "RFC 4034 4.1.2: trailing zeros in a window", typ: 62, data: "\x00\x00\x00\x01\x00\x03\x00\x02\x40\x00", want: "zeros"},
+		{
+			rule: "RFC 4509 2.1: SHA-256 has 32 bytes",
+			typ:  43,
+			data: "\x00\x01\x0d\x02" + strings.Repeat("d", 20),
+			want: "32 bytes for digest type 2, got 20",
+		},
+		{rule: "RFC 5155 10.3: at most 2500 iterations", typ: 51, data: "\x01\x00\x09\xc5\x00", want: "2500, got 2501"},
+		{rule: "RFC 2874 3.1: truncated address", typ: 38, data: "\x40\x01\x02\x03\x04\x05\x06\x07", want: "8 bytes, got 7"},
+		{rule: "RFC 5155 3.2: wrong SHA-1 length", typ: 50, data: "\x01\x00\x00\x00\x00\x01h", want: "20 bytes"},
+		{rule: "RFC 1035 3.4.1: trailing bytes", typ: 1, data: "\xc0\x00\x02\x01\x00", want: "1 extra bytes"},
+		{rule: "RFC 3597: unknown type", typ: 65300, want: ""},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			err := CheckRData(tt.typ, []byte(tt.data))
+
+			if tt.want == "" {
+				assert.NoError(t, err)
+				return
+			}
+			var wireErr *Error
+			require.ErrorAs(t, err, &wireErr)
+			assert.ErrorIs(t, err, record.ErrRData)
+			assert.ErrorContains(t, err, tt.want)
+		})
 	}
 }
 
 // Valid records that only PowerDNS rejects are accepted with a warning.
 func TestCheckPowerDNS(t *testing.T) {
 	const service, h2 = "\x00\x01\x00", "\x00\x01\x00\x03\x02h2"
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, owner string
-		t           record.Type
+		typ         record.Type
 		data        string
 		want        string // part of the warning; empty for none
 	}{
-		{"RFC 1035 5.1: leading $", `\$a.example.org`, 1, "\xc0\x00\x02\x01", "begin with $"},
-		{"RFC 1035 5.1: $ within a name", `a\$.example.org`, 1, "\xc0\x00\x02\x01", ""},
-		{"RFC 2181 11: a dot at the end of a label", `x.a\..example.org`, 1, "\xc0\x00\x02\x01", "end with a dot"},
-		{"RFC 2181 11: a dot within a label", `a\.b.example.org`, 1, "\xc0\x00\x02\x01", ""},
-		{"RFC 6895 3.1: private use", "example.org", 65400, "x", "ADDR, ALIAS and LUA"},
-		{"RFC 6895 3.1: other private use", "example.org", 65399, "x", ""},
-		{"RFC 8659 4.1: an empty value", "example.org", 257, "\x00\x05issue", `";"`},
-		{"RFC 8659 4.1: a value", "example.org", 257, "\x00\x05issue;", ""},
-		{"RFC 9460 2.4.2: an alias with parameters", "example.org", 64, "\x00\x00\x01a\x00" + h2, "an alias"},
-		{"RFC 9460 7.1: binary protocol ID", "example.org", 65, service + svcParam(1, "\x02a\xff"), "printable"},
-		{"RFC 9460 7.1: printable protocol ID", "example.org", 65, service + h2, ""},
-		{"RFC 9460 2.2: parenthesis in a value", "example.org", 65, service + svcParam(667, "("), "key667"},
-		{"RFC 4025 2.4: newer algorithm", "example.org", 45, "\x0a\x00\x04key", "got 4"},
-		{"RFC 5155 10.3: many iterations", "example.org", 51, "\x01\x00\x00\x65\x00", "at most 100, got 101"},
-		{"RFC 3123 4: another family", "example.org", 42, "\x00\x03\x18\x02\xc0\x01", "got 3"},
-		{"RFC 2874 3.1: an A6", "example.org", 38, "\x80\x01a\x00", "AAAA"},
-	} {
-		owner := record.MustName(tt.owner)
-		if err := Check(owner, tt.t, []byte(tt.data)); err != nil {
-			t.Errorf("%s: Check rejects the record: %v", tt.rule, err)
-		}
-		got := ""
-		if f := CheckPowerDNS(owner, tt.t, []byte(tt.data)); f != nil {
-			got = f.Error()
-		}
-		if (got == "") != (tt.want == "") || !strings.Contains(got, tt.want) {
-			t.Errorf("%s: the warning is %q, want %q", tt.rule, got, tt.want)
-		}
+		{rule: "RFC 1035 5.1: leading $", owner: `\$a.example.org`, typ: 1, data: "\xc0\x00\x02\x01", want: "begin with $"},
+		{rule: "RFC 1035 5.1: $ within a name", owner: `a\$.example.org`, typ: 1, data: "\xc0\x00\x02\x01", want: ""},
+		{
+			rule:  "RFC 2181 11: a dot at the end of a label",
+			owner: `x.a\..example.org`,
+			typ:   1,
+			data:  "\xc0\x00\x02\x01",
+			want:  "end with a dot",
+		},
+		{rule: "RFC 2181 11: a dot within a label", owner: `a\.b.example.org`, typ: 1, data: "\xc0\x00\x02\x01", want: ""},
+		{rule: "RFC 6895 3.1: private use", owner: "example.org", typ: 65400, data: "x", want: "ADDR, ALIAS and LUA"},
+		{rule: "RFC 6895 3.1: other private use", owner: "example.org", typ: 65399, data: "x", want: ""},
+		{rule: "RFC 8659 4.1: an empty value", owner: "example.org", typ: 257, data: "\x00\x05issue", want: `";"`},
+		{rule: "RFC 8659 4.1: a value", owner: "example.org", typ: 257, data: "\x00\x05issue;", want: ""},
+		{rule: "RFC 9460 2.4.2: an alias with parameters", owner: "example.org", typ: 64, data: "\x00\x00\x01a\x00" + h2, want: "an alias"},
+		{
+			rule:  "RFC 9460 7.1: binary protocol ID",
+			owner: "example.org",
+			typ:   65,
+			data:  service + svcParam(1, "\x02a\xff"),
+			want:  "printable",
+		},
+		{rule: "RFC 9460 7.1: printable protocol ID", owner: "example.org", typ: 65, data: service + h2, want: ""},
+		{rule: "RFC 9460 2.2: parenthesis in a value", owner: "example.org", typ: 65, data: service + svcParam(667, "("), want: "key667"},
+		{rule: "RFC 4025 2.4: newer algorithm", owner: "example.org", typ: 45, data: "\x0a\x00\x04key", want: "got 4"},
+		{rule: "RFC 5155 10.3: many iterations", owner: "example.org", typ: 51, data: "\x01\x00\x00\x65\x00", want: "at most 100, got 101"},
+		{rule: "RFC 3123 4: another family", owner: "example.org", typ: 42, data: "\x00\x03\x18\x02\xc0\x01", want: "got 3"},
+		{rule: "RFC 2874 3.1: an A6", owner: "example.org", typ: 38, data: "\x80\x01a\x00", want: "AAAA"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			owner := record.MustName(tt.owner)
+			assert.NoError(t, Check(owner, tt.typ, []byte(tt.data)), "Check rejects the record")
+
+			warning := CheckPowerDNS(owner, tt.typ, []byte(tt.data))
+
+			if tt.want == "" {
+				assert.Nil(t, warning)
+				return
+			}
+			require.NotNil(t, warning)
+			assert.ErrorContains(t, warning, tt.want)
+		})
 	}
 }
 
 func TestCheckOwner(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		owner string
-		t     record.Type
+		typ   record.Type
 		ok    bool
 	}{
-		{"*.example.org", record.TypeNS, false},
-		{"*.example.org", record.TypeDNAME, true},
-		{"a.*.example.org", record.TypeNS, true},
-		{"2t7b4g4vsa5smi47k61mv5bv1a22bojr.example.org", record.TypeNSEC3, true},
-		{"odd.example.org", record.TypeNSEC3, false}, // invalid base32hex
-		{`\$a.example.org`, record.TypeA, true},
-		{`a\$.example.org`, record.TypeA, true},
-		{`x.a\..example.org`, record.TypeA, true},
-		{`a\.b.example.org`, record.TypeA, true},
-		{".", record.TypeNS, true},
-	} {
-		if err := CheckOwner(record.MustName(tt.owner), tt.t); (err == nil) != tt.ok {
-			t.Errorf("CheckOwner(%s, %v) = %v, want success: %t", tt.owner, tt.t, err, tt.ok)
-		}
+		{owner: "*.example.org", typ: record.TypeNS, ok: false},
+		{owner: "*.example.org", typ: record.TypeDNAME, ok: true},
+		{owner: "a.*.example.org", typ: record.TypeNS, ok: true},
+		{owner: "2t7b4g4vsa5smi47k61mv5bv1a22bojr.example.org", typ: record.TypeNSEC3, ok: true},
+		{owner: "odd.example.org", typ: record.TypeNSEC3, ok: false}, // invalid base32hex
+		{owner: `\$a.example.org`, typ: record.TypeA, ok: true},
+		{owner: `a\$.example.org`, typ: record.TypeA, ok: true},
+		{owner: `x.a\..example.org`, typ: record.TypeA, ok: true},
+		{owner: `a\.b.example.org`, typ: record.TypeA, ok: true},
+		{owner: ".", typ: record.TypeNS, ok: true},
+	}
+
+	for _, tt := range tests {
+		assert.Equal(t, tt.ok, CheckOwner(record.MustName(tt.owner), tt.typ) == nil, "CheckOwner(%s, %v)", tt.owner, tt.typ)
 	}
 }
 
@@ -145,18 +197,17 @@ func FuzzCheck(f *testing.F) {
 			f.Add(uint16(form.Type), form.Data)
 		}
 	}
+
 	f.Fuzz(func(t *testing.T, typ uint16, data []byte) {
-		r, hasRule := rules[record.Type(typ)]
+		_, hasRule := rules[record.Type(typ)]
 		if CheckRData(record.Type(typ), data) != nil || !hasRule {
 			return
 		}
-		c := append([]byte(nil), data...)
-		if err := record.CanonicalRData(record.Type(typ), c); err != nil {
-			t.Fatalf("%s %x is accepted but cannot be canonicalized: %v", r.name, data, err)
-		}
-		if err := CheckRData(record.Type(typ), c); err != nil {
-			t.Fatalf("%s %x is accepted, but its canonical form is not: %v", r.name, data, err)
-		}
+
+		canonical := bytes.Clone(data)
+		require.NoError(t, record.CanonicalRData(record.Type(typ), canonical))
+		require.NoError(t, CheckRData(record.Type(typ), canonical))
+
 		CheckPowerDNS(record.Root, record.Type(typ), data)
 	})
 }
