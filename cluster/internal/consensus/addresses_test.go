@@ -2,13 +2,15 @@ package consensus_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
@@ -33,27 +35,31 @@ func waitAddresses(t *testing.T, c *clustertest.Cluster, i int) {
 }
 
 func TestNewAddressesAreFoundAndStored(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		name     string
 		hosts    []int // of the nodes, after the change
 		listsAll bool
 		join     []string
 	}{
-		{"a single node", []int{10}, false, nil},
-		{"one node announces its address", []int{10, 1, 2}, false, nil},
-		{"two nodes swap", []int{1, 0}, false, nil},
-		{"all nodes rotate, with a non-voter", []int{1, 2, 3, 0}, false, nil},
-		{"all nodes are configured", []int{10, 11, 12}, true, nil},
-		{"all nodes know only a non-voter", []int{10, 11, 12, 13}, false, []string{hostAddress(13)}},
-	} {
+		{name: "a single node", hosts: []int{10}},
+		{name: "one node announces its address", hosts: []int{10, 1, 2}},
+		{name: "two nodes swap", hosts: []int{1, 0}},
+		{name: "all nodes rotate, with a non-voter", hosts: []int{1, 2, 3, 0}},
+		{name: "all nodes are configured", hosts: []int{10, 11, 12}, listsAll: true},
+		{name: "all nodes know only a non-voter", hosts: []int{10, 11, 12, 13}, join: []string{hostAddress(13)}},
+	}
+
+	for _, tt := range tests {
 		runInVirtualTime(t, tt.name, func(t *testing.T) {
 			c := startCluster(t, clustertest.Options{Nodes: len(tt.hosts), Voters: min(3, len(tt.hosts))})
 			propose(t, c.Node(0), 1)
 			time.Sleep(time.Second) // the leader distributes the incarnations
+
 			for i, host := range tt.hosts {
 				c.Kill(i)
 				c.Move(i, hostAddress(host))
 			}
+
 			for i := range tt.hosts {
 				err := c.TryRestart(i, func(own *config.Config) {
 					if !tt.listsAll {
@@ -61,10 +67,9 @@ func TestNewAddressesAreFoundAndStored(t *testing.T) {
 						own.Join = tt.join
 					}
 				})
-				if err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, err)
 			}
+
 			for i := range tt.hosts {
 				propose(t, c.Node(i), 1)
 				waitAddresses(t, c, i)
@@ -78,18 +83,15 @@ func TestNodeAtAddressOfVoterDoesNotCount(t *testing.T) {
 		runInVirtualTime(t, fmt.Sprint("TLS=", hasTLS), func(t *testing.T) {
 			c := startCluster(t, clustertest.Options{Nodes: 3, Voters: 2, TLS: hasTLS})
 			propose(t, c.Node(2), 1)
+
 			c.Kill(1)
 			c.Kill(2)
-			if err := c.TryRestart(2, func(own *config.Config) { own.Nodes[2].RaftListen = hostAddress(1) }); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, c.TryRestart(2, func(own *config.Config) { own.Nodes[2].RaftListen = hostAddress(1) }))
 			time.Sleep(10 * time.Second)
-			if c.Node(0).IsLeader() {
-				t.Error("one of two voters leads")
-			}
-			if st := c.Node(0).ClusterStatus(t.Context())[1]; !strings.Contains(st.Error, `node "2" responds`) {
-				t.Errorf("the voter is %+v", st)
-			}
+
+			assert.False(t, c.Node(0).IsLeader(), "one of two voters leads")
+			assert.Contains(t, c.Node(0).ClusterStatus(t.Context())[1].Error, `node "2" responds`)
+
 			c.Kill(2)
 		})
 	}
@@ -116,9 +118,10 @@ func TestNodeOfTwinClusterDoesNotCountAtFirstContact(t *testing.T) {
 			c.Kill(1)
 			c.Restart(0)
 			time.Sleep(20 * time.Second)
-			if st := c.Node(2).ClusterStatus(t.Context())[0]; c.Node(2).HasLeader() || !strings.Contains(st.Error, refusal) {
-				t.Errorf("the node of the first cluster is %+v", st)
-			}
+
+			assert.False(t, c.Node(2).HasLeader())
+			assert.Contains(t, c.Node(2).ClusterStatus(t.Context())[0].Error, refusal)
+
 			c.Kill(0)
 			c.Kill(2)
 		})
@@ -130,12 +133,13 @@ func TestUnreachableAddressDoesNotReplaceWorkingOne(t *testing.T) {
 		c := startCluster(t, clustertest.Options{})
 		i := follower(c)
 		c.Stop(i)
+
 		mistype := func(own *config.Config) {
-			own.Nodes[i].RaftLoc, own.Nodes[i].RaftListen = hostAddress(10), hostAddress(i)
+			own.Nodes[i].RaftLoc = hostAddress(10)
+			own.Nodes[i].RaftListen = hostAddress(i)
 		}
-		if err := c.TryRestart(i, mistype); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, c.TryRestart(i, mistype))
+
 		time.Sleep(5 * time.Second)
 		waitAddresses(t, c, c.WaitLeader())
 	})
@@ -148,25 +152,22 @@ func TestOnlyProcessAtStoredAddressCounts(t *testing.T) {
 			propose(t, c.Node(2), 1)
 			c.Stop(2)
 			o := copyNode(t, c, announced)
+
 			c.Restart(2)
 			c.Cut(10, 2) // only the other members reach both
 			duplicate, err := cluster.Open(t.Context(), o)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
+
 			time.Sleep(20 * time.Second)
-			reason := duplicate.Status().Reason
-			reports := c.Node(0).Status().Duplicates
-			if !strings.Contains(reason, "copied data directory") || len(reports) != 1 || !duplicate.Status().IsReplaced {
-				t.Errorf("the copy reports %q, and a member %q", reason, reports)
-			}
+			assert.Contains(t, duplicate.Status().Reason, "copied data directory")
+			assert.True(t, duplicate.Status().IsReplaced)
+			assert.Len(t, c.Node(0).Status().Duplicates, 1)
+
 			duplicate.Shutdown(context.Background())
 			propose(t, c.Node(2), 1)
 			waitAddresses(t, c, 0)
 			time.Sleep(20 * time.Second)
-			if reports := c.Node(0).Status().Duplicates; reports != nil {
-				t.Errorf("after the copy has stopped: %q", reports)
-			}
+			assert.Nil(t, c.Node(0).Status().Duplicates, "after the copy has stopped")
 		})
 	}
 }
@@ -175,14 +176,15 @@ func TestOnlyProcessAtStoredAddressCounts(t *testing.T) {
 func copyNode(t *testing.T, c *clustertest.Cluster, announced int) cluster.Options {
 	t.Helper()
 	dir := t.TempDir()
-	copyErr := os.CopyFS(dir, os.DirFS(c.Dir(2)))
+	require.NoError(t, os.CopyFS(dir, os.DirFS(c.Dir(2))))
 	m, err := clustertest.NewLedger(dir)
-	if err := errors.Join(copyErr, err); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	own := *c.Config
 	own.Nodes = slices.Clone(own.Nodes)
-	own.Nodes[2].RaftLoc, own.Nodes[2].RaftListen = hostAddress(announced), hostAddress(10)
+	own.Nodes[2].RaftLoc = hostAddress(announced)
+	own.Nodes[2].RaftListen = hostAddress(10)
+
 	o := cluster.Options{ID: "2", Config: &own, StateMachine: m.StateMachine, Snapshots: m.Snapshots, Dir: dir}
 	c.Connect(10, &o)
 	return o
@@ -194,28 +196,27 @@ func TestCopyThatStartsWithoutNetworkGetsNoVote(t *testing.T) {
 			c := startCluster(t, clustertest.Options{})
 			propose(t, c.Node(2), 1)
 			time.Sleep(time.Second) // all logs become equal
-			for i := range 3 {
-				c.Kill(i)
-			}
+			onAllNodes(c, c.Kill)
+
 			o := copyNode(t, c, announced)
 			o.Tuning.Poll = time.Hour // the election precedes its next search for a leader
 			duplicate, err := cluster.Open(t.Context(), o)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			defer duplicate.Shutdown(context.Background())
+
 			time.Sleep(20 * time.Second)
 			c.Cut(10, 2)
-			for _, i := range []int{2, 1} {
-				neverCampaign := func(own *config.Config) { own.Timeouts.Heartbeat, own.Timeouts.Election = time.Hour, time.Hour }
-				if err := c.TryRestart(i, neverCampaign); err != nil {
-					t.Fatal(err)
-				}
+			neverCampaign := func(own *config.Config) {
+				own.Timeouts.Heartbeat = time.Hour
+				own.Timeouts.Election = time.Hour
 			}
+			require.NoError(t, c.TryRestart(2, neverCampaign))
+			require.NoError(t, c.TryRestart(1, neverCampaign))
 			time.Sleep(20 * time.Second)
-			if st := duplicate.Status(); c.Node(1).HasLeader() || !strings.Contains(st.Reason, "copied data directory") {
-				t.Errorf("the copy leads: %v; it reports %q", duplicate.IsLeader(), st.Reason)
-			}
+
+			assert.False(t, c.Node(1).HasLeader(), "the copy leads")
+			assert.Contains(t, duplicate.Status().Reason, "copied data directory")
+
 			c.Kill(1)
 			c.Kill(2)
 		})
@@ -229,7 +230,8 @@ func TestOldCopyOfAMovedDiskDoesNotTakeItsIDBack(t *testing.T) {
 			c := startSettled(t, clustertest.Options{})
 			c.Stop(2)
 			old := c.Dir(2) + "-old"
-			check(t, os.CopyFS(old, os.DirFS(c.Dir(2))))
+			require.NoError(t, os.CopyFS(old, os.DirFS(c.Dir(2))))
+
 			c.Move(2, hostAddress(10))
 			c.Restart(2)
 			waitAddresses(t, c, 0)
@@ -248,13 +250,12 @@ func TestOldCopyOfAMovedDiskDoesNotTakeItsIDBack(t *testing.T) {
 				c.Restart(0)
 				c.Restart(1)
 			}
+
 			waitNode(c, 2, "is not ready", func(s cluster.Status) bool {
 				return s.IsReplaced && strings.Contains(s.Reason, hostAddress(10))
 			})
 			waitNode(c, 0, "reports the copy", func(s cluster.Status) bool { return len(s.Duplicates) == 1 })
-			if got := c.Node(0).Addresses()["2"]; got != hostAddress(10) {
-				t.Errorf("the stored address is %s, want %s", got, hostAddress(10))
-			}
+			assert.Equal(t, hostAddress(10), c.Node(0).Addresses()["2"])
 
 			c.Kill(2) // the advice for keeping the old host
 			c.Wipe(2)
@@ -271,9 +272,11 @@ func TestDiskMayMoveBackBeforeItLearnsOfItsMove(t *testing.T) {
 		c.Stop(2)
 		c.LoseLargeMessages(0, 2, 30_000)
 		proposeLarge(t, c)
+
 		c.Move(2, hostAddress(10))
 		c.Restart(2)
 		waitAddresses(t, c, 0)
+
 		// The leader can store the address before the node starts Raft, and HasMoved is unset until then.
 		waitNode(c, 2, "lacks the entry with its new address", func(s cluster.Status) bool { return s.HasMoved })
 

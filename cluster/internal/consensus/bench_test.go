@@ -9,9 +9,20 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
 	"github.com/eider-dns/eider/store/record"
 )
+
+// proposeWhileLeft proposes single changes until the shared counter is used up.
+func proposeWhileLeft(b *testing.B, node *cluster.Node, left *atomic.Int64) {
+	for left.Add(-1) >= 0 {
+		if _, err := node.Propose(context.Background(), []record.Change{newChange()}); err != nil {
+			b.Error(err)
+			return
+		}
+	}
+}
 
 // BenchmarkPropose measures single changes in a cluster of three nodes in this process. Each node
 // has its own synced log. The callers use the leader or all nodes.
@@ -21,26 +32,21 @@ func BenchmarkPropose(b *testing.B) {
 			b.Run(fmt.Sprintf("callers=%d/at=%s", callers, at), func(b *testing.B) {
 				c := clustertest.Start(b, clustertest.Options{Timeouts: defaultTimeouts})
 				leader := c.WaitLeader()
-				b.ReportAllocs()
-				b.ResetTimer()
 				var left atomic.Int64
 				left.Store(int64(b.N))
+				b.ReportAllocs()
+				b.ResetTimer()
+
 				var all sync.WaitGroup
 				for i := range callers {
 					node := c.Node(leader)
 					if at == "spread" {
 						node = c.Node(i % 3)
 					}
-					all.Go(func() {
-						for left.Add(-1) >= 0 {
-							if _, err := node.Propose(context.Background(), []record.Change{newChange()}); err != nil {
-								b.Error(err)
-								return
-							}
-						}
-					})
+					all.Go(func() { proposeWhileLeft(b, node, &left) })
 				}
 				all.Wait()
+
 				b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "changes/s")
 			})
 		}
@@ -53,6 +59,7 @@ func BenchmarkProposeBulk(b *testing.B) {
 	node := c.Node((c.WaitLeader() + 1) % 3)
 	batch := make([]record.Change, 1000)
 	b.ResetTimer()
+
 	for range b.N {
 		for i := range batch {
 			batch[i] = newChange()
@@ -61,6 +68,7 @@ func BenchmarkProposeBulk(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+
 	b.ReportMetric(float64(b.N*len(batch))/b.Elapsed().Seconds(), "changes/s")
 }
 
@@ -69,19 +77,23 @@ func BenchmarkProposeBulk(b *testing.B) {
 func BenchmarkWriteGap(b *testing.B) {
 	c := clustertest.Start(b, clustertest.Options{Timeouts: defaultTimeouts})
 	gaps := make([]time.Duration, 0, b.N)
+
 	for range b.N {
 		leader := c.WaitLeader()
 		c.WaitVoters(3)
 		c.WaitEqual()
-		at := c.Node((leader + 1) % 3)
+		survivor := c.Node((leader + 1) % 3)
+
 		start := time.Now()
 		c.Kill(leader)
-		if _, err := at.Propose(context.Background(), []record.Change{newChange()}); err != nil {
+		if _, err := survivor.Propose(context.Background(), []record.Change{newChange()}); err != nil {
 			b.Fatal(err)
 		}
+
 		gaps = append(gaps, time.Since(start))
 		c.Restart(leader)
 	}
+
 	slices.Sort(gaps)
 	b.ReportMetric(gaps[len(gaps)/2].Seconds(), "median-s")
 	b.ReportMetric(gaps[len(gaps)-1].Seconds(), "worst-s")

@@ -7,10 +7,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
@@ -31,6 +33,7 @@ func waitBound(c *clustertest.Cluster, nodes ...int) {
 				}
 			}
 		}
+
 		return nil
 	})
 }
@@ -52,18 +55,19 @@ func wantOrderlyChanges(t *testing.T, n *cluster.Node) {
 		before := list[k-1]
 		after := list[k]
 		bound := countBound(before)
-		if isBinding := bound > 0 && bound < len(before); isBinding && (len(after) != len(before) || countBound(after) != bound+1) {
-			t.Errorf("another change interrupts the binding: %v, then %v", before, after)
+		isBinding := bound > 0 && bound < len(before)
+		if isBinding {
+			assert.Len(t, after, len(before), "another change interrupts the binding")
+			assert.Equal(t, bound+1, countBound(after), "each entry binds one server")
 		}
 
 		for id, s := range after {
-			switch old, wasMember := before[id]; {
-			case !wasMember && s.IsVoter:
-				t.Errorf("node %s is added as a voter", id)
-			case old.Disk != "" && old.Disk != s.Disk:
-				t.Errorf("an entry changes the disk of node %s", id)
-			case wasMember && old.Disk != s.Disk && old.IsVoter != s.IsVoter:
-				t.Errorf("the binding of node %s changes its vote", id)
+			old, wasMember := before[id]
+			if !wasMember {
+				assert.False(t, s.IsVoter, "node %s is added as a voter", id)
+			} else if old.Disk != s.Disk {
+				assert.Empty(t, old.Disk, "an entry changes the disk of node %s", id)
+				assert.Equal(t, old.IsVoter, s.IsVoter, "the binding of node %s changes its vote", id)
 			}
 		}
 	}
@@ -72,14 +76,14 @@ func wantOrderlyChanges(t *testing.T, n *cluster.Node) {
 // fillDisk makes the writes of a node's identity fail until free is called. Its log still takes entries.
 func fillDisk(t *testing.T, c *clustertest.Cluster, i int) (free func()) {
 	blocker := filepath.Join(c.Dir(i), datadir.IdentityFile+".tmp")
-	check(t, os.Mkdir(blocker, 0o700))
-	return func() { check(t, os.Remove(blocker)) }
+	require.NoError(t, os.Mkdir(blocker, 0o700))
+	return func() { require.NoError(t, os.Remove(blocker)) }
 }
 
 func changeIdentity(t *testing.T, dir string, change func(*datadir.Identity)) {
 	id := readIdentity(t, dir)
 	change(&id)
-	check(t, id.Write(filepath.Join(dir, datadir.IdentityFile)))
+	require.NoError(t, id.Write(filepath.Join(dir, datadir.IdentityFile)))
 }
 
 func finishUpgrade(ctx context.Context, n *cluster.Node) error {
@@ -91,6 +95,7 @@ func TestServersStayBoundThroughChanges(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startSettled(t, clustertest.Options{Nodes: 4, Voters: 3})
 		waitBound(c, 0, 1, 2, 3)
+
 		replaceDisk(t, c, 2)
 		c.Stop(1)
 		c.Move(1, hostAddress(11))
@@ -99,21 +104,18 @@ func TestServersStayBoundThroughChanges(t *testing.T) {
 		waitAddresses(t, c, 0) // they appear without the disks
 		waitBound(c, 0, 1, 2, 3)
 		wantOrderlyChanges(t, c.Node(0))
-		c.Until("node 0 has the new address of node 1", func() error {
-			if got := c.Node(0).Addresses()["1"]; got != hostAddress(11) {
-				return fmt.Errorf("the address is %q", got)
-			}
-			return nil
-		})
+
+		waitUntil(c, "node 0 has the new address of node 1", func() bool { return c.Node(0).Addresses()["1"] == hostAddress(11) })
 	})
 }
 
 func TestBoundServersShareNoAddress(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startThreeOf(t, 3, cluster.FeatureLevel)
-		if err := c.Node(0).StoreAddress(c.Node(1), hostAddress(2)); err == nil || !strings.Contains(err.Error(), "belongs to node 2") {
-			t.Errorf("the result is %v, want a refusal", err)
-		}
+
+		err := c.Node(0).StoreAddress(c.Node(1), hostAddress(2))
+
+		assert.ErrorContains(t, err, "belongs to node 2")
 		waitAddresses(t, c, 0)
 	})
 }
@@ -136,9 +138,7 @@ func TestVoterWithFullDiskElectsNoLeaderWithAReplacedHost(t *testing.T) {
 
 		c.Restart(0)
 		propose(t, c.Node(1), 1)
-		if count := c.Ledger(1).Count(); count != 3 {
-			t.Errorf("%d of 3 changes remain", count)
-		}
+		assert.Equal(t, 3, c.Ledger(1).Count())
 	})
 }
 
@@ -149,9 +149,10 @@ func TestVoterTrustsNoFirstCaller(t *testing.T) {
 		addVoter(t, c, 3)
 		old := replaceDisk(t, c, 3)
 		_, err := c.Node(0).ChangeMembers(t.Context(), cluster.MemberOp{Kind: cluster.MemberRemove, ID: "1"})
-		check(t, err)
+		require.NoError(t, err)
 		c.Kill(1)
 		c.WaitEqual()
+
 		c.Kill(2)
 		changeIdentity(t, c.Dir(2), func(id *datadir.Identity) { delete(id.Nodes, "3") })
 		propose(t, c.Node(0), 1)
@@ -168,13 +169,14 @@ func TestOwnVoteCountsOnlyFromTheBoundDisk(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startSettled(t, clustertest.Options{Nodes: 1})
 		waitBound(c, 0)
+
 		c.Stop(0)
 		changeIdentity(t, c.Dir(0), func(id *datadir.Identity) { id.Incarnation = datadir.NewToken() })
 		c.Restart(0)
 		wantNoLeader(t, c.Node(0))
 
 		c.Stop(0)
-		check(t, cluster.RecoverDisk(c.Dir(0), c.Checkpoint(0), discardLog))
+		require.NoError(t, cluster.RecoverDisk(c.Dir(0), c.Checkpoint(0), discardLog))
 		c.Restart(0)
 		propose(t, c.Node(0), 1)
 		waitBound(c, 0)
@@ -187,14 +189,12 @@ func TestOnlyNodeBindsItsNewDiskAfterLosingItsLog(t *testing.T) {
 		waitBound(c, 0)
 		before := c.Node(0).Status().Incarnation
 		c.Stop(0)
-		check(t, os.Remove(filepath.Join(c.Dir(0), raftlog.File)))
+		require.NoError(t, os.Remove(filepath.Join(c.Dir(0), raftlog.File)))
 
 		c.Restart(0)
 		propose(t, c.Node(0), 1)
 		waitBound(c, 0)
-		if c.Node(0).Status().Incarnation == before {
-			t.Error("the node has kept its incarnation without its log")
-		}
+		assert.NotEqual(t, before, c.Node(0).Status().Incarnation, "the node has kept its incarnation without its log")
 	})
 }
 
@@ -203,7 +203,7 @@ func TestRenamedNodeIsBoundAgain(t *testing.T) {
 		c := startSettled(t, clustertest.Options{Nodes: 1})
 		waitBound(c, 0)
 		c.Stop(0)
-		check(t, consensus.RenameDisk(c.Dir(0), c.Checkpoint(0), c.Config.Cluster, "ns1", hostAddress(10)))
+		require.NoError(t, consensus.RenameDisk(c.Dir(0), c.Checkpoint(0), c.Config.Cluster, "ns1", hostAddress(10)))
 
 		c.Move(0, hostAddress(10))
 		c.Config.Nodes[0].ID = "ns1"
@@ -219,18 +219,17 @@ func TestLeaderTakesNothingFromAnUnexpectedDisk(t *testing.T) {
 		c.Stop(2)
 		o := copyNode(t, c, 10)
 		replaceDisk(t, c, 2)
+
 		replaced, err := cluster.Open(t.Context(), o)
-		check(t, err)
+		require.NoError(t, err)
 		defer replaced.Shutdown(context.Background()) //nolint:errcheck // it is not a member
+
 		time.Sleep(5 * time.Second)
 
 		statusErr, changeErr, commandErr := replaced.CallAsMember(t.Context(), "0", newChange())
-		check(t, statusErr) // it is bound in its own configuration, so it may connect
-		for _, err := range []error{changeErr, commandErr} {
-			if err == nil || !strings.Contains(err.Error(), "counts another data directory") {
-				t.Errorf("the result is %v, want a refusal", err)
-			}
-		}
+		require.NoError(t, statusErr) // it is bound in its own configuration, so it may connect
+		assert.ErrorContains(t, changeErr, "counts another data directory")
+		assert.ErrorContains(t, commandErr, "counts another data directory")
 	})
 }
 
@@ -239,25 +238,27 @@ func TestNothingIsBoundUntilTheUpgradeIsFinished(t *testing.T) {
 		c := startThreeOf(t, 4, record.Level10)
 		addVoter(t, c, 3)
 		replaceDisk(t, c, 1)
-		if slices.ContainsFunc(c.Node(0).Configurations(), func(s map[string]consensus.Server) bool { return countBound(s) > 0 }) {
-			t.Error("the previous release could not read a configuration")
+		for _, servers := range c.Node(0).Configurations() {
+			assert.Zero(t, countBound(servers), "the previous release could not read this configuration")
 		}
 
-		check(t, finishUpgrade(t.Context(), c.Node(1)))
+		require.NoError(t, finishUpgrade(t.Context(), c.Node(1)))
 		waitBound(c, 0, 1, 2, 3)
 		wantOrderlyChanges(t, c.Node(0))
 	})
 }
 
 func TestUpgradeWaitsUntilEachMemberHasStoredTheMembers(t *testing.T) {
-	for name, holdBack := range map[string]func(*testing.T, *clustertest.Cluster) (release func()){
+	tests := map[string]func(*testing.T, *clustertest.Cluster) (release func()){
 		"its list": func(t *testing.T, c *clustertest.Cluster) func() { return fillDisk(t, c, 2) },
 		"its configuration": func(t *testing.T, c *clustertest.Cluster) func() {
 			c.LoseLargeMessages(0, 2, 30_000)
 			proposeLarge(t, c)
 			return c.Heal
 		},
-	} {
+	}
+
+	for name, holdBack := range tests {
 		runInVirtualTime(t, name, func(t *testing.T) {
 			c := startThreeOf(t, 4, record.Level10)
 			addVoter(t, c, 3)
@@ -265,9 +266,7 @@ func TestUpgradeWaitsUntilEachMemberHasStoredTheMembers(t *testing.T) {
 			replaceDisk(t, c, 1)
 
 			err := finishUpgrade(t.Context(), c.Node(0))
-			if err == nil || !strings.Contains(err.Error(), "node 2 has not stored") {
-				t.Errorf("the result is %v, want a refusal that names node 2", err)
-			}
+			assert.ErrorContains(t, err, "node 2 has not stored")
 
 			release()
 			c.Until("the upgrade is finished", func() error { return finishUpgrade(t.Context(), c.Node(0)) })
@@ -294,26 +293,24 @@ func TestFaultAtEachWriteOfABinding(t *testing.T) {
 		},
 		"a node is emptied while the leader crashes": func(c *clustertest.Cluster) {
 			c.Kill(0)
-			c.Kill(2)
-			c.Wipe(2)
-			c.Restart(2)
+			restartEmpty(c, 2)
 			c.Restart(0)
 		},
 	}
+
 	for name, fault := range faults {
 		for bound := range 3 {
 			runInVirtualTime(t, fmt.Sprint(name, " after ", bound), func(t *testing.T) {
 				o := clustertest.Options{Nodes: 3, Tuning: cluster.Tuning{WriteDelay: 10 * time.Millisecond}}
 				c := startAtLevel(t, o, 3, record.Level10)
 				leader := c.Node(0)
+
 				finished := make(chan error)
 				go func() { finished <- finishUpgrade(t.Context(), leader) }()
 				for leader.ClusterLevel() < record.BoundDiskLevel || countBound(leader.Servers()) < bound {
 					time.Sleep(time.Millisecond)
 				}
-				if got := countBound(leader.Servers()); got != bound {
-					t.Fatalf("%d servers are bound before the fault, want %d", got, bound)
-				}
+				require.Equal(t, bound, countBound(leader.Servers()), "before the fault")
 
 				fault(c)
 				<-finished // it may fail with the leader
@@ -332,15 +329,15 @@ func TestMissedBindingAndReadmissionsDoNotPreventAnElection(t *testing.T) {
 		c := startAtLevel(t, clustertest.Options{Nodes: 5}, 5, record.Level10)
 		c.LoseLargeMessages(0, 4, 30_000)
 		proposeLarge(t, c)
-		check(t, finishUpgrade(t.Context(), c.Node(0)))
-		if bound := countBound(c.Node(4).Servers()); bound != 0 {
-			t.Fatalf("node 4 knows %d bindings, want none", bound)
-		}
+		require.NoError(t, finishUpgrade(t.Context(), c.Node(0)))
+		require.Zero(t, countBound(c.Node(4).Servers()))
+
 		c.Kill(4)
 		c.Heal()
 
 		replaceDisk(t, c, 1)
 		replaceDisk(t, c, 2)
+
 		c.Kill(0)
 		c.Kill(3)
 		c.Restart(4)
@@ -350,7 +347,7 @@ func TestMissedBindingAndReadmissionsDoNotPreventAnElection(t *testing.T) {
 
 // Only nodes 3 and 4 have the whole log, and they need the vote of node 2, for which they are no voters.
 func TestMissedGrowthDoesNotPreventAnElection(t *testing.T) {
-	for name, grow := range map[string]func(*testing.T) *clustertest.Cluster{
+	tests := map[string]func(*testing.T) *clustertest.Cluster{
 		"additions": func(t *testing.T) *clustertest.Cluster {
 			c := startThreeOf(t, 5, cluster.FeatureLevel)
 			c.Kill(2)
@@ -362,14 +359,17 @@ func TestMissedGrowthDoesNotPreventAnElection(t *testing.T) {
 			c := startSettled(t, clustertest.Options{Nodes: 5, Voters: 3})
 			waitBound(c, 0, 1, 2, 3, 4)
 			c.Kill(2)
+
 			for _, i := range []int{3, 4} {
 				_, err := c.Node(0).ChangeMembers(t.Context(), cluster.MemberOp{Kind: cluster.MemberPromote, ID: strconv.Itoa(i)})
-				check(t, err)
+				require.NoError(t, err)
 				waitNode(c, i, "votes", func(s cluster.Status) bool { return s.Voter })
 			}
 			return c
 		},
-	} {
+	}
+
+	for name, grow := range tests {
 		runInVirtualTime(t, name, func(t *testing.T) {
 			c := grow(t)
 			propose(t, c.Node(0), 1)
@@ -381,9 +381,7 @@ func TestMissedGrowthDoesNotPreventAnElection(t *testing.T) {
 			c.Restart(2)
 			c.WaitLeader()
 			propose(t, c.Node(2), 1)
-			if count := c.Ledger(2).Count(); count != want {
-				t.Errorf("%d of %d changes remain", count, want)
-			}
+			assert.Equal(t, want, c.Ledger(2).Count())
 		})
 	}
 }
@@ -400,6 +398,7 @@ func TestFormerLeaderDoesNotRaiseTheLevel(t *testing.T) {
 
 		ctx, cancel := context.WithTimeout(t.Context(), 25*time.Second)
 		defer cancel()
+
 		var requests sync.WaitGroup
 		blocker := newChange() // the level waits behind it
 		blocker.Ops[0].Data = [][]byte{make([]byte, 60_000)}
@@ -414,13 +413,12 @@ func TestFormerLeaderDoesNotRaiseTheLevel(t *testing.T) {
 		followers := slices.DeleteFunc(others, func(i int) bool { return strconv.Itoa(i) == leader })
 		free := fillDisk(t, c, followers[0])
 		defer free()
+
 		replaceDisk(t, c, followers[1])
 
 		c.Heal()
 		requests.Wait()
-		if level := c.Node(followers[0]).ClusterLevel(); level != record.Level10 {
-			t.Errorf("the feature level is %d although the lists differ, want %d", level, record.Level10)
-		}
+		assert.EqualValues(t, record.Level10, c.Node(followers[0]).ClusterLevel(), "the level has risen although the lists differ")
 	})
 }
 
@@ -438,6 +436,7 @@ func TestFailoverIsNoSlowerWithBoundServers(t *testing.T) {
 				fastest = min(fastest, time.Since(start))
 				c.Restart(leader)
 			}
+
 			return fastest
 		}
 
@@ -446,8 +445,6 @@ func TestFailoverIsNoSlowerWithBoundServers(t *testing.T) {
 		waitBound(c, 0, 1, 2)
 
 		// The timeout begins with the last heartbeat, and their interval is up to a fifth of it.
-		if bound := fastestFailover(); bound > unbound+defaultTimeouts.Heartbeat/4 {
-			t.Errorf("a failover takes %v with bound servers, and %v without", bound, unbound)
-		}
+		assert.LessOrEqual(t, fastestFailover(), unbound+defaultTimeouts.Heartbeat/4, "with bound servers")
 	})
 }

@@ -3,8 +3,11 @@ package consensus_test
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
 	"github.com/eider-dns/eider/cluster/clustertest"
@@ -23,21 +26,46 @@ func newChange() record.Change {
 	return c
 }
 
-func TestProposeOnEachNode(t *testing.T) { inVirtualTime(t, testProposeOnEachNode) }
+// waitUntil waits until a condition holds.
+func waitUntil(c *clustertest.Cluster, what string, holds func() bool) {
+	c.Until(what, func() error {
+		if !holds() {
+			return errors.New("not yet")
+		}
+		return nil
+	})
+}
 
-func testProposeOnEachNode(t *testing.T) {
-	c := startCluster(t, clustertest.Options{})
-	c.WaitLeader()
-	for i := range 3 {
-		x := newChange()
-		results, err := c.Node(i).Propose(context.Background(), []record.Change{x})
-		if err != nil || len(results) != 1 || results[0].Status != record.OK {
-			t.Fatalf("at node %d: %v, %v", i, results, err)
-		}
-		if !c.Ledger(i).Has(x.ID) {
-			t.Errorf("node %d responded before it applied the change", i)
-		}
+// onAllNodes calls an action of the cluster, such as Kill, for each configured node.
+func onAllNodes(c *clustertest.Cluster, action func(i int)) {
+	for i := range c.Config.Nodes {
+		action(i)
 	}
+}
+
+// restartEmpty kills node i, and starts it with an empty disk.
+func restartEmpty(c *clustertest.Cluster, i int) {
+	c.Kill(i)
+	c.Wipe(i)
+	c.Restart(i)
+}
+
+func TestProposeOnEachNode(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{})
+		c.WaitLeader()
+
+		for i := range 3 {
+			change := newChange()
+
+			results, err := c.Node(i).Propose(context.Background(), []record.Change{change})
+
+			require.NoError(t, err, "at node %d", i)
+			require.Len(t, results, 1, "at node %d", i)
+			require.Equal(t, record.OK, results[0].Status, "at node %d", i)
+			assert.True(t, c.Ledger(i).Has(change.ID), "node %d responded before it applied the change", i)
+		}
+	})
 }
 
 // defaultTimeouts are the default timeouts, for measurements.

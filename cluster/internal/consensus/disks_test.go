@@ -1,10 +1,11 @@
 package consensus
 
 import (
-	"reflect"
 	"testing"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
@@ -12,27 +13,25 @@ import (
 
 func TestDifferingDisks(t *testing.T) {
 	at := func(index, sum uint64) Disk { return Disk{Checkpoint: index, StateSum: sum} }
-	later := at(5, 2)
-	damaged := at(5, 2)
-	foreign := at(5, 2)
-	later.Epoch = 1
-	damaged.Error = "damaged"
-	foreign.ClusterID = "other"
-	for _, tt := range []struct {
+	later := Disk{Checkpoint: 5, StateSum: 2, Epoch: 1}
+	damaged := Disk{Checkpoint: 5, StateSum: 2, Error: "damaged"}
+	foreign := Disk{Checkpoint: 5, StateSum: 2, ClusterID: "other"}
+
+	tests := []struct {
 		rule  string
 		disks []Disk
 		want  [][2]int
 	}{
-		{"same content at the same index", []Disk{at(5, 1), at(5, 1)}, nil},
-		{"different content at the same index", []Disk{at(5, 1), at(4, 9), at(5, 2)}, [][2]int{{0, 2}}},
-		{"different indexes", []Disk{at(5, 1), at(6, 2)}, nil},
-		{"unknown content", []Disk{at(5, 0), at(5, 2), at(0, 3), at(0, 4)}, nil},
-		{"different epoch or cluster, or damaged disk", []Disk{at(5, 1), later, damaged, foreign}, nil},
-	} {
+		{rule: "same content at the same index", disks: []Disk{at(5, 1), at(5, 1)}, want: nil},
+		{rule: "different content at the same index", disks: []Disk{at(5, 1), at(4, 9), at(5, 2)}, want: [][2]int{{0, 2}}},
+		{rule: "different indexes", disks: []Disk{at(5, 1), at(6, 2)}, want: nil},
+		{rule: "unknown content", disks: []Disk{at(5, 0), at(5, 2), at(0, 3), at(0, 4)}, want: nil},
+		{rule: "different epoch or cluster, or damaged disk", disks: []Disk{at(5, 1), later, damaged, foreign}, want: nil},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			if got := DifferingDisks(tt.disks); !reflect.DeepEqual(got, tt.want) {
-				t.Errorf("got %v, want %v", got, tt.want)
-			}
+			assert.Equal(t, tt.want, DifferingDisks(tt.disks))
 		})
 	}
 }
@@ -40,36 +39,50 @@ func TestDifferingDisks(t *testing.T) {
 func TestInspectDiskFindsLogInSeparateDirectory(t *testing.T) {
 	dir := t.TempDir()
 	logDir := t.TempDir()
-	s, err := datadir.OpenIdentity(dir, logDir, "0", config.Default())
-	must(t, err)
+	identity, err := datadir.OpenIdentity(dir, logDir, "0", config.Default())
+	require.NoError(t, err)
+
 	logs := openLog(t, logDir, config.LogBolt)
 	logID := datadir.NewToken()
-	must(t, logs.SetID(logID))
-	must(t, logs.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogNoop}))
-	must(t, logs.Close())
-	must(t, s.Change(func(i *datadir.Identity) { i.LogID, i.RaftDir = logID, logDir }))
-	if d, err := InspectDisk(dir, logDir, datadir.Checkpoint{}); err != nil || d.LastIndex != 1 {
-		t.Errorf("got %+v, %v", d, err)
-	}
+	require.NoError(t, logs.SetID(logID))
+	require.NoError(t, logs.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogNoop}))
+	require.NoError(t, logs.Close())
+
+	require.NoError(t, identity.Change(func(i *datadir.Identity) {
+		i.LogID = logID
+		i.RaftDir = logDir
+	}))
+
+	disk, err := InspectDisk(dir, logDir, datadir.Checkpoint{})
+
+	require.NoError(t, err)
+	assert.EqualValues(t, 1, disk.LastIndex)
 }
 
 func TestBestDisk(t *testing.T) {
 	first := Disk{Founding: "a", LastTerm: 3, LastIndex: 10, Applied: 8}
-	for _, tt := range []struct {
+	tests := []struct {
 		rule   string
 		second Disk
 		want   int
 	}{
-		{"the epoch comes first", Disk{Epoch: 1, LastTerm: 1, LastIndex: 2}, 1},
-		{"a later term outweighs uncommitted entries", Disk{LastTerm: 2, LastIndex: 20, Applied: 8}, 0},
-		{"applied entries outweigh a later term", Disk{LastTerm: 2, LastIndex: 20, Applied: 20}, 1},
-		{"a log need not be applied", Disk{LastTerm: 3, LastIndex: 9, Applied: 9}, 0},
-		{"a voter wins a tie", Disk{LastTerm: 3, LastIndex: 10, Voter: true}, 1},
-		{"the founding outweighs a provisional cluster ID", Disk{Founding: "a", ClusterID: "new", LastTerm: 3, LastIndex: 11}, 1},
-		{"foundings are not compared", Disk{Founding: "b", LastTerm: 9, LastIndex: 99}, -1},
-	} {
-		if got, err := BestDisk([]Disk{first, tt.second}); got != tt.want {
-			t.Errorf("%s: got %d, %v", tt.rule, got, err)
-		}
+		{rule: "the epoch comes first", second: Disk{Epoch: 1, LastTerm: 1, LastIndex: 2}, want: 1},
+		{rule: "a later term outweighs uncommitted entries", second: Disk{LastTerm: 2, LastIndex: 20, Applied: 8}, want: 0},
+		{rule: "applied entries outweigh a later term", second: Disk{LastTerm: 2, LastIndex: 20, Applied: 20}, want: 1},
+		{rule: "a log need not be applied", second: Disk{LastTerm: 3, LastIndex: 9, Applied: 9}, want: 0},
+		{rule: "a voter wins a tie", second: Disk{LastTerm: 3, LastIndex: 10, Voter: true}, want: 1},
+		{
+			rule:   "the founding outweighs a provisional cluster ID",
+			second: Disk{Founding: "a", ClusterID: "new", LastTerm: 3, LastIndex: 11},
+			want:   1,
+		},
+		{rule: "foundings are not compared", second: Disk{Founding: "b", LastTerm: 9, LastIndex: 99}, want: -1},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			got, _ := BestDisk([]Disk{first, tt.second})
+			assert.Equal(t, tt.want, got)
+		})
 	}
 }

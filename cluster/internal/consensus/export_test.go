@@ -48,11 +48,13 @@ func TermOnly(dir string, c *config.Config) error {
 	if err != nil {
 		return err
 	}
+
 	l, err := raftlog.Open(context.Background(),
 		raftlog.Options{Dir: dir, Kind: c.Nodes[0].LogEngine(), Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return err
 	}
+
 	id := datadir.NewToken()
 	if err := l.SetID(id); err != nil {
 		return err
@@ -63,6 +65,7 @@ func TermOnly(dir string, c *config.Config) error {
 	if err := l.SetUint64([]byte(raftlog.KeyCurrentTerm), 1); err != nil {
 		return err
 	}
+
 	return l.Close()
 }
 
@@ -75,7 +78,9 @@ func YieldToEachOther(a, b string) error {
 			return err
 		}
 	}
-	ids[0].YieldedTo, ids[1].YieldedTo = ids[1].Recovery, ids[0].Recovery
+
+	ids[0].YieldedTo = ids[1].Recovery
+	ids[1].YieldedTo = ids[0].Recovery
 	return errors.Join(ids[0].Write(filepath.Join(a, datadir.IdentityFile)), ids[1].Write(filepath.Join(b, datadir.IdentityFile)))
 }
 
@@ -86,10 +91,12 @@ func (n *Node) OldSnapshot() (send func(to *Node) error, err error) {
 		return nil, err
 	}
 	defer body.Close()
+
 	data, err := io.ReadAll(body)
 	if err != nil {
 		return nil, err
 	}
+
 	return func(to *Node) error {
 		r := n.state.running.Load()
 		args := &raft.InstallSnapshotRequest{
@@ -102,6 +109,7 @@ func (n *Node) OldSnapshot() (send func(to *Node) error, err error) {
 			Configuration:      raft.EncodeConfiguration(meta.Configuration),
 			ConfigurationIndex: meta.ConfigurationIndex,
 		}
+
 		var resp raft.InstallSnapshotResponse
 		err := r.transport.InstallSnapshot(raft.ServerID(to.id), raft.ServerAddress(to.self.RaftLoc), args, &resp, bytes.NewReader(data))
 		if err != nil {
@@ -110,6 +118,7 @@ func (n *Node) OldSnapshot() (send func(to *Node) error, err error) {
 		if !resp.Success {
 			return errors.New("refused")
 		}
+
 		return nil
 	}, nil
 }
@@ -148,7 +157,7 @@ func serversByID(servers []raft.Server) map[string]Server {
 	byID := map[string]Server{}
 	for _, s := range servers {
 		_, disk := raftconfig.Split(s.Address)
-		byID[string(s.ID)] = Server{disk, s.Suffrage == raft.Voter}
+		byID[string(s.ID)] = Server{Disk: disk, IsVoter: s.Suffrage == raft.Voter}
 	}
 	return byID
 }

@@ -2,11 +2,12 @@ package consensus
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"testing"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/raftlog"
@@ -16,16 +17,15 @@ import (
 // includes them.
 func TestHintIsWrittenBeforeApplying(t *testing.T) {
 	h, err := raftlog.OpenHint(t.TempDir(), datadir.NewToken())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer h.Close()
+
 	sm := &hintObserver{hint: h}
 	m := &fsm{sm: sm, hint: h, log: slog.New(slog.DiscardHandler)}
+
 	m.ApplyBatch([]*raft.Log{{Index: 7, Type: raft.LogCommand}, {Index: 8, Type: raft.LogCommand}})
-	if sm.seen != 8 {
-		t.Errorf("the hint was %d while entry 8 was applied", sm.seen)
-	}
+
+	assert.EqualValues(t, 8, sm.seen, "while entry 8 was applied")
 }
 
 // hintObserver is a state machine that reads the commit hint while it applies entries.
@@ -42,16 +42,17 @@ func (w *hintObserver) ApplyBatch(logs []*raft.Log) []any {
 
 func (w *hintObserver) Applied() uint64 { return 8 }
 
-func TestIndexWaiters(t *testing.T) {
+func TestCanceledIndexWaiterIsRemoved(t *testing.T) {
 	var w indexWaiters
-	gone, cancel := context.WithCancel(context.Background())
+	canceled, cancel := context.WithCancel(context.Background())
 	cancel()
-	if err := w.wait(gone, 1, nil); !errors.Is(err, context.Canceled) {
-		t.Errorf("got %v", err)
-	}
-	if len(w.list) != 0 {
-		t.Error("a canceled waiter is still in the list")
-	}
+
+	assert.ErrorIs(t, w.wait(canceled, 1, nil), context.Canceled)
+	assert.Empty(t, w.list, "a canceled waiter is still in the list")
+}
+
+func TestIndexWaitersWakeAtTheirIndex(t *testing.T) {
+	var w indexWaiters
 	done := make(chan uint64, 3)
 	for _, index := range []uint64{5, 3, 4} {
 		go func() {
@@ -60,13 +61,18 @@ func TestIndexWaiters(t *testing.T) {
 			}
 		}()
 	}
+
 	for index := uint64(3); index <= 5; index++ {
 		w.publish(index)
-		if got := <-done; got > index {
-			t.Errorf("waiter for index %d returned at index %d", got, index)
-		}
+		assert.LessOrEqual(t, <-done, index)
 	}
-	if err := w.wait(gone, 5, nil); err != nil {
-		t.Errorf("index that is already applied: %v", err)
-	}
+}
+
+func TestWaitForAppliedIndexIgnoresCancellation(t *testing.T) {
+	var w indexWaiters
+	w.publish(5)
+	canceled, cancel := context.WithCancel(context.Background())
+	cancel()
+
+	assert.NoError(t, w.wait(canceled, 5, nil))
 }

@@ -11,7 +11,10 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -35,6 +38,7 @@ func (s haltingLedger) ApplyBatch(logs []*raft.Log) []any {
 	for i := range answers {
 		answers[i] = errors.New("feature level 99")
 	}
+
 	return answers
 }
 
@@ -43,7 +47,7 @@ func startHaltingCluster(t *testing.T, stop *[3]atomic.Bool, after <-chan struct
 		m, err := clustertest.NewLedger(dir)
 		if err == nil {
 			at := int(filepath.Base(dir)[0] - '0')
-			m.StateMachine = haltingLedger{m.StateMachine.(*clustertest.Ledger), &stop[at], after}
+			m.StateMachine = haltingLedger{Ledger: m.StateMachine.(*clustertest.Ledger), stop: &stop[at], after: after}
 		}
 		return m, err
 	}})
@@ -52,114 +56,104 @@ func startHaltingCluster(t *testing.T, stop *[3]atomic.Bool, after <-chan struct
 // A node with a halted state machine could commit changes without a result, and confirm reads of
 // entries that it has not applied. It therefore gives up leadership and does not regain it.
 func TestNodeWithHaltedStateMachineDoesNotLead(t *testing.T) {
-	inVirtualTime(t, testNodeWithHaltedStateMachineDoesNotLead)
-}
+	inVirtualTime(t, func(t *testing.T) {
+		var stop [3]atomic.Bool
+		c := startHaltingCluster(t, &stop, nil)
+		halted := c.WaitLeader()
+		running := (halted + 1) % 3
+		propose(t, c.Node(running), 5)
 
-func testNodeWithHaltedStateMachineDoesNotLead(t *testing.T) {
-	var stop [3]atomic.Bool
-	c := startHaltingCluster(t, &stop, nil)
-	halted := c.WaitLeader()
-	running := (halted + 1) % 3
-	propose(t, c.Node(running), 5)
-	stop[halted].Store(true)
-	propose(t, c.Node(running), 5) // the client retries the same changes with the next leader, which makes them once
-	c.Until("the halted node is not the leader", func() error {
-		if c.Node(halted).IsLeader() {
-			return errors.New("it is still the leader")
-		}
-		return nil
-	})
-	ctx, cancel := context.WithTimeout(context.Background(), clustertest.Patience)
-	defer cancel()
-	index, err := c.Node(running).ReadIndex(ctx)
-	if err != nil || c.Node(running).Applied() < index {
-		t.Errorf("read on a running node: index %d, %v", index, err)
-	}
-	c.Until("the halted node reports the reason", func() error { // if it was not the leader, it receives the entry later
-		if s := c.Node(halted).Status(); s.Reason == "" {
-			return fmt.Errorf("%+v", s)
-		}
-		return nil
-	})
-	if err := c.Node(running).TransferLeadership(ctx, c.Config.Nodes[halted].ID); err == nil {
-		t.Error("leadership was transferred to the halted node")
-	}
-	propose(t, c.Node(running), 5)
-	if c.Node(halted).IsLeader() {
-		t.Error("the halted node is the leader again")
-	}
-	c.Kill(halted)
-	stop[halted].Store(false)
-	c.Restart(halted)
-	c.Until("the restarted node has applied all changes", func() error {
-		if n := c.Machine(halted).StateMachine.(haltingLedger).Count(); n < 15 {
-			return fmt.Errorf("%d changes", n)
-		}
-		return nil
+		stop[halted].Store(true)
+		propose(t, c.Node(running), 5) // the client retries the same changes with the next leader, which makes them once
+		waitUntil(c, "the halted node is not the leader", func() bool { return !c.Node(halted).IsLeader() })
+
+		ctx, cancel := context.WithTimeout(context.Background(), clustertest.Patience)
+		defer cancel()
+		index, err := c.Node(running).ReadIndex(ctx)
+		require.NoError(t, err)
+		assert.GreaterOrEqual(t, c.Node(running).Applied(), index, "read on a running node")
+
+		// If it was not the leader, it receives the entry later.
+		waitNode(c, halted, "reports the reason", func(s cluster.Status) bool { return s.Reason != "" })
+		assert.Error(t, c.Node(running).TransferLeadership(ctx, c.Config.Nodes[halted].ID), "leadership was transferred to the halted node")
+
+		propose(t, c.Node(running), 5)
+		assert.False(t, c.Node(halted).IsLeader(), "the halted node is the leader again")
+
+		c.Kill(halted)
+		stop[halted].Store(false)
+		c.Restart(halted)
+
+		c.Until("the restarted node has applied all changes", func() error {
+			if n := c.Machine(halted).StateMachine.(haltingLedger).Count(); n < 15 {
+				return fmt.Errorf("%d changes", n)
+			}
+			return nil
+		})
 	})
 }
 
 // If the state machine of a new leader halts while a read waits for it, the leader may
 // lack changes that the previous one acknowledged.
-func TestHaltedLeaderConfirmsNoRead(t *testing.T) { inVirtualTime(t, testHaltedLeaderConfirmsNoRead) }
+func TestHaltedLeaderConfirmsNoRead(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		var stop [3]atomic.Bool
+		after := make(chan struct{})
+		release := sync.OnceFunc(func() { close(after) })
+		c := startHaltingCluster(t, &stop, after)
+		t.Cleanup(release) // a node does not shut down while its state machine is blocked
 
-func testHaltedLeaderConfirmsNoRead(t *testing.T) {
-	var stop [3]atomic.Bool
-	after := make(chan struct{})
-	release := sync.OnceFunc(func() { close(after) })
-	c := startHaltingCluster(t, &stop, after)
-	t.Cleanup(release) // a node does not shut down while its state machine is blocked
-	old := c.WaitLeader()
-	next := (old + 1) % 3
-	stop[next].Store(true)
-	ctx, cancel := context.WithTimeout(context.Background(), clustertest.Patience)
-	defer cancel()
-	answered := make(chan error, 1)
-	go func() {
-		_, err := c.Node(old).Propose(ctx, []record.Change{newChange()})
-		answered <- err
-	}()
-	c.Until("a change is acknowledged that the next leader has not applied", func() error {
-		select {
-		case err := <-answered:
-			if err != nil {
-				t.Fatal(err)
+		old := c.WaitLeader()
+		next := (old + 1) % 3
+		stop[next].Store(true)
+		ctx, cancel := context.WithTimeout(context.Background(), clustertest.Patience)
+		defer cancel()
+
+		answered := make(chan error, 1)
+		go func() {
+			_, err := c.Node(old).Propose(ctx, []record.Change{newChange()})
+			answered <- err
+		}()
+
+		c.Until("a change is acknowledged that the next leader has not applied", func() error {
+			select {
+			case err := <-answered:
+				require.NoError(t, err)
+				return nil
+			default:
 			}
-			return nil
-		default:
+
+			if c.Node(next).IsLeader() { // elected too early, it returns no results
+				return errors.Join(errors.New("it is already the leader"), c.Node(next).TransferLeadership(ctx, c.Config.Nodes[old].ID))
+			}
+			return errors.New("not yet")
+		})
+
+		acknowledged := c.Node(old).Applied()
+		c.Lead(next)
+		waitNode(c, next, "has appended the first entry of its term", func(s cluster.Status) bool { return s.LastTerm == s.Term })
+
+		read := make(chan error, 1)
+		go func() {
+			index, err := c.Node(old).ReadIndex(ctx)
+			if err == nil && index < acknowledged {
+				err = fmt.Errorf("confirmed index %d, but %d was acknowledged before", index, acknowledged)
+			}
+			read <- err
+		}()
+
+		short, cancelShort := context.WithTimeout(ctx, 200*time.Millisecond)
+		defer cancelShort()
+		index, err := c.Node(old).ReadIndex(short)
+		if err == nil {
+			assert.GreaterOrEqual(t, index, acknowledged)
 		}
-		if c.Node(next).IsLeader() { // elected too early, it returns no results
-			return errors.Join(errors.New("it is already the leader"), c.Node(next).TransferLeadership(ctx, c.Config.Nodes[old].ID))
-		}
-		return errors.New("not yet")
+
+		release()
+		assert.NoError(t, <-read)
+
+		c.Kill(next)
+		stop[next].Store(false)
+		c.Restart(next)
 	})
-	want := c.Node(old).Applied()
-	c.Lead(next)
-	c.Until("the log contains the first entry of the new leader", func() error {
-		s := c.Node(next).Status()
-		if s.LastTerm != s.Term {
-			return fmt.Errorf("the last entry has term %d, the current term is %d", s.LastTerm, s.Term)
-		}
-		return nil
-	})
-	read := make(chan error, 1)
-	go func() {
-		index, err := c.Node(old).ReadIndex(ctx)
-		if err == nil && index < want {
-			err = fmt.Errorf("confirmed index %d, but %d was acknowledged before", index, want)
-		}
-		read <- err
-	}()
-	short, cancelShort := context.WithTimeout(ctx, 200*time.Millisecond)
-	defer cancelShort()
-	if index, err := c.Node(old).ReadIndex(short); err == nil && index < want {
-		t.Errorf("confirmed index %d, but %d was acknowledged before", index, want)
-	}
-	release()
-	if err := <-read; err != nil {
-		t.Error(err)
-	}
-	c.Kill(next)
-	stop[next].Store(false)
-	c.Restart(next)
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
 	"github.com/eider-dns/eider/cluster/internal/memnet"
@@ -34,19 +36,18 @@ func TestIdleClusterRepeatsLittle(t *testing.T) {
 			statuses.Add(int64(bytes.Count(data, []byte(`"last_index"`))))
 			return 0
 		})
+
 		<-time.After(15 * time.Second)
-		if appends.Load() == 0 || appends.Load() > 6 || statuses.Load() != 0 {
-			t.Errorf("%d empty messages and %d statuses", appends.Load(), statuses.Load())
-		}
+		assert.NotZero(t, appends.Load(), "appends while idle")
+		assert.LessOrEqual(t, appends.Load(), int64(6), "appends while idle")
+		assert.Zero(t, statuses.Load(), "status messages while idle")
+
 		start := time.Now()
 		propose(t, c.Node((c.WaitLeader()+1)%3), 1)
-		if took := time.Since(start); took >= defaultTimeouts.Commit {
-			t.Errorf("a follower applied the first change after %v", took)
-		}
+		assert.Less(t, time.Since(start), defaultTimeouts.Commit, "duration of the first change")
+
 		<-time.After(2 * cluster.DefaultPoll)
-		if statuses.Load() < 2 {
-			t.Errorf("%d statuses after a change", statuses.Load())
-		}
+		assert.GreaterOrEqual(t, statuses.Load(), int64(2), "status messages after a change")
 	})
 }
 
@@ -55,13 +56,15 @@ func TestLostHeartbeatOfIdleLeaderCausesNoElection(t *testing.T) {
 		c, network := startIdleCluster(t, 2)
 		leader := c.Node(c.WaitLeader())
 		term := leader.Status().Term
+
 		network.Observe(func(data []byte) time.Duration {
 			return time.Duration(bytes.Count(data, heartbeatField)) * 2 * time.Second
 		})
 		<-time.After(5 * time.Second)
 		network.Observe(nil)
-		if st := leader.Status(); st.State != "leader" || st.Term != term {
-			t.Errorf("the leader of term %d is %s in term %d", term, st.State, st.Term)
-		}
+
+		after := leader.Status()
+		assert.Equal(t, "leader", after.State)
+		assert.Equal(t, term, after.Term)
 	})
 }

@@ -2,11 +2,12 @@ package consensus_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
@@ -16,36 +17,50 @@ import (
 // accepting changes.
 func TestFailedTransfer(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct {
+	tests := []struct {
 		rule  string
 		to    string // "": a follower that is a voter
 		fault func(c *clustertest.Cluster, leader, to int)
 		want  string
 	}{
-		{"unknown node", "nobody", nil, `no node "nobody"`},
-		{"non-voter", "3", nil, "eider cluster promote 3"},
-		{"suspended node", "", func(c *clustertest.Cluster, leader, to int) { c.Hold(leader, to) }, "does not respond"},
-		{"isolated node", "", func(c *clustertest.Cluster, _, to int) {
-			for i := range 4 {
-				c.Cut(to, i)
-			}
-		}, "was elected"},
-	} {
+		{rule: "unknown node", to: "nobody", want: `no node "nobody"`},
+		{rule: "non-voter", to: "3", want: "eider cluster promote 3"},
+		{
+			rule:  "suspended node",
+			to:    "",
+			fault: func(c *clustertest.Cluster, leader, to int) { c.Hold(leader, to) },
+			want:  "does not respond",
+		},
+		{
+			rule: "isolated node",
+			to:   "",
+			fault: func(c *clustertest.Cluster, _, to int) {
+				for i := range 4 {
+					c.Cut(to, i)
+				}
+			},
+			want: "was elected",
+		},
+	}
+
+	for _, tt := range tests {
 		runInVirtualTime(t, tt.rule, func(t *testing.T) {
 			c := startCluster(t, clustertest.Options{Nodes: 4, Voters: 3})
 			ctx, cancel := context.WithTimeout(context.Background(), clustertest.Patience)
 			defer cancel()
+
 			leader := c.WaitLeader()
-			to, proposer := (leader+1)%3, c.Node((leader+2)%3)
+			to := (leader + 1) % 3
+			proposer := c.Node((leader + 2) % 3)
 			if tt.to == "" {
 				tt.to = c.Config.Nodes[to].ID
 			}
 			if tt.fault != nil {
 				tt.fault(c, leader, to)
 			}
-			if err := proposer.TransferLeadership(ctx, tt.to); err == nil || !strings.Contains(err.Error(), tt.want) {
-				t.Errorf("got %v, want an error with %q", err, tt.want)
-			}
+
+			assert.ErrorContains(t, proposer.TransferLeadership(ctx, tt.to), tt.want)
+
 			propose(t, proposer, 1) // while the fault persists
 			c.Heal()
 		})
@@ -56,88 +71,88 @@ func TestFailedTransfer(t *testing.T) {
 // goroutine has ended with its term, the library would wait forever and reject all changes when
 // this node becomes the leader again.
 func TestChangesAfterFailedTransfersInLaterTerm(t *testing.T) {
-	inVirtualTime(t, testChangesAfterFailedTransfersInLaterTerm)
-}
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{})
+		ctx, cancel := context.WithTimeout(context.Background(), clustertest.Patience)
+		defer cancel()
 
-func testChangesAfterFailedTransfersInLaterTerm(t *testing.T) {
-	c := startCluster(t, clustertest.Options{})
-	ctx, cancel := context.WithTimeout(context.Background(), clustertest.Patience)
-	defer cancel()
-	leader := c.WaitLeader()
-	silent := (leader + 1) % 3
-	other := (leader + 2) % 3
-	c.Hold(leader, silent)
-	propose(t, c.Node(leader), 1) // the silent node does not receive it
-	for range 2 {
-		if err := c.Node(leader).TransferLeadership(ctx, c.Config.Nodes[silent].ID); err == nil {
-			t.Error("transferred leadership to an unresponsive node")
+		leader := c.WaitLeader()
+		silent := (leader + 1) % 3
+		other := (leader + 2) % 3
+
+		c.Hold(leader, silent)
+		propose(t, c.Node(leader), 1) // the silent node does not receive it
+		for range 2 {
+			assert.Error(t, c.Node(leader).TransferLeadership(ctx, c.Config.Nodes[silent].ID),
+				"transferred leadership to an unresponsive node")
 		}
-	}
-	c.Cut(leader, other)
-	c.Cut(other, leader)
-	c.Until("the other nodes have a new leader", func() error {
-		if c.Node(silent).IsLeader() || c.Node(other).IsLeader() {
-			return nil
-		}
-		return errors.New("not yet")
+
+		c.Cut(leader, other)
+		c.Cut(other, leader)
+		waitUntil(c, "the other nodes have a new leader", func() bool { return c.Node(silent).IsLeader() || c.Node(other).IsLeader() })
+
+		c.Heal()
+		c.Until("the former leader is the leader again", func() error {
+			return c.Node(leader).TransferLeadership(ctx, c.Config.Nodes[leader].ID)
+		})
+		propose(t, c.Node(leader), 1)
 	})
-	c.Heal()
-	c.Until("the former leader is the leader again", func() error {
-		return c.Node(leader).TransferLeadership(ctx, c.Config.Nodes[leader].ID)
-	})
-	propose(t, c.Node(leader), 1)
 }
 
 // One of several concurrent transfers succeeds, and the cluster keeps accepting changes.
-func TestConcurrentTransfers(t *testing.T) { inVirtualTime(t, testConcurrentTransfers) }
+func TestConcurrentTransfers(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{})
+		ctx, cancel := context.WithTimeout(context.Background(), clustertest.Patience)
+		defer cancel()
 
-func testConcurrentTransfers(t *testing.T) {
-	c := startCluster(t, clustertest.Options{})
-	ctx, cancel := context.WithTimeout(context.Background(), clustertest.Patience)
-	defer cancel()
-	// On an overloaded host, all transfers of a round can time out.
-	c.Until("a transfer to another node succeeds", func() error {
-		leader := c.WaitLeader()
-		term := c.Node(leader).Status().Term
-		var transfers sync.WaitGroup
-		errs := make([]error, 6) // two for each node
-		for i := range errs {
-			transfers.Go(func() { errs[i] = c.Node(leader).TransferLeadership(ctx, c.Config.Nodes[i%3].ID) })
-		}
-		propose(t, c.Node(leader), 1)
-		transfers.Wait()
-		propose(t, c.Node(leader), 1)
-		for i, err := range errs {
-			if to := i % 3; err == nil && to != leader && c.Node(to).Status().Term > term {
-				return nil
+		// On an overloaded host, all transfers of a round can time out.
+		c.Until("a transfer to another node succeeds", func() error {
+			leader := c.WaitLeader()
+			term := c.Node(leader).Status().Term
+
+			var transfers sync.WaitGroup
+			errs := make([]error, 6) // two for each node
+			for i := range errs {
+				transfers.Go(func() { errs[i] = c.Node(leader).TransferLeadership(ctx, c.Config.Nodes[i%3].ID) })
 			}
-		}
-		return fmt.Errorf("results at node %d in term %d: %v", leader, term, errs)
+			propose(t, c.Node(leader), 1)
+			transfers.Wait()
+			propose(t, c.Node(leader), 1)
+
+			for i, err := range errs {
+				if to := i % 3; err == nil && to != leader && c.Node(to).Status().Term > term {
+					return nil
+				}
+			}
+			return fmt.Errorf("results at node %d in term %d: %v", leader, term, errs)
+		})
 	})
 }
 
 // If a node is removed during a transfer to it, it is no longer a member at the end, whichever
 // operation was first.
-func TestTransferToRemovedNode(t *testing.T) { inVirtualTime(t, testTransferToRemovedNode) }
+func TestTransferToRemovedNode(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{})
+		leader := c.WaitLeader()
+		removed := (leader + 1) % 3
+		other := (leader + 2) % 3
+		ctx, cancel := context.WithTimeout(context.Background(), clustertest.Patience)
+		defer cancel()
 
-func testTransferToRemovedNode(t *testing.T) {
-	c := startCluster(t, clustertest.Options{})
-	leader := c.WaitLeader()
-	removed := (leader + 1) % 3
-	other := (leader + 2) % 3
-	ctx, cancel := context.WithTimeout(context.Background(), clustertest.Patience)
-	defer cancel()
-	var order sync.WaitGroup
-	order.Go(func() {
-		err := c.Node(leader).TransferLeadership(ctx, c.Config.Nodes[removed].ID)
-		t.Logf("transfer: %v", err)
+		var transfer sync.WaitGroup
+		transfer.Go(func() {
+			err := c.Node(leader).TransferLeadership(ctx, c.Config.Nodes[removed].ID)
+			t.Logf("transfer: %v", err)
+		})
+
+		_, err := c.Node(other).ChangeMembers(ctx, cluster.MemberOp{Kind: cluster.MemberRemove, ID: c.Config.Nodes[removed].ID})
+		require.NoError(t, err)
+		transfer.Wait()
+
+		c.Kill(removed)
+		c.WaitVoters(2)
+		propose(t, c.Node(other), 1)
 	})
-	_, err := c.Node(other).ChangeMembers(ctx, cluster.MemberOp{Kind: cluster.MemberRemove, ID: c.Config.Nodes[removed].ID})
-	if err != nil {
-		t.Fatal(err)
-	}
-	order.Wait()
-	c.Kill(removed)
-	c.WaitVoters(2)
-	propose(t, c.Node(other), 1)
 }

@@ -1,10 +1,12 @@
 package consensus_test
 
 import (
-	"log/slog"
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
@@ -19,12 +21,12 @@ func revertDisk(t *testing.T, c *clustertest.Cluster, terms int) uint64 {
 	waitStatus(c, 0, "the cluster is founded", func(cluster.Status) bool { return c.Ledger(0).Setting(record.SettingMembers) != nil })
 	propose(t, c.Node(0), 1)
 	c.WaitEqual()
+
 	c.Kill(2)
 	c.Kill(1)
 	earlier := t.TempDir()
-	if err := os.CopyFS(earlier, os.DirFS(c.Dir(1))); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.CopyFS(earlier, os.DirFS(c.Dir(1))))
+
 	c.Restart(1)
 	for range terms {
 		c.Lead(1 - c.WaitLeader())
@@ -32,13 +34,13 @@ func revertDisk(t *testing.T, c *clustertest.Cluster, terms int) uint64 {
 	for range 5 {
 		propose(t, c.Node(0), 1)
 	}
+
 	c.Kill(1)
 	term := c.Node(0).Status().Term
 	c.Kill(0)
 	c.Wipe(1)
-	if err := os.CopyFS(c.Dir(1), os.DirFS(earlier)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.CopyFS(c.Dir(1), os.DirFS(earlier)))
+
 	c.Restart(1)
 	c.Restart(2)
 	return term
@@ -65,96 +67,97 @@ func requireKept(t *testing.T, c *clustertest.Cluster) {
 	waitStatus(c, 0, "the loss is reported", func(st cluster.Status) bool {
 		return st.HoldsLostChanges && st.Diverged > 0 && st.State == "failed"
 	})
-	if count := c.Ledger(0).Count(); count != 6 {
-		t.Errorf("the node has %d changes, want 6", count)
-	}
+	assert.Equal(t, 6, c.Ledger(0).Count())
 	c.Kill(0)
 }
 
 func TestNodeKeepsChangesThatARevertedDiskHasLost(t *testing.T) {
-	inVirtualTime(t, testNodeKeepsChangesThatARevertedDiskHasLost)
-}
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{})
+		passTerm(c, revertDisk(t, c, 0))
 
-func testNodeKeepsChangesThatARevertedDiskHasLost(t *testing.T) {
-	c := startCluster(t, clustertest.Options{})
-	passTerm(c, revertDisk(t, c, 0))
-	c.Restart(0)
-	requireKept(t, c)
-	c.Kill(1)
-	c.Kill(2)
-	c.Restart(0)
-	requireKept(t, c)
-	if err := cluster.RecoverDisk(c.Dir(0), c.Checkpoint(0), slog.New(slog.DiscardHandler)); err != nil {
-		t.Fatal(err)
-	}
-	c.Restart(0)
-	propose(t, c.Node(0), 1)
+		c.Restart(0)
+		requireKept(t, c)
+
+		// It still keeps them after a restart without its peers.
+		c.Kill(1)
+		c.Kill(2)
+		c.Restart(0)
+		requireKept(t, c)
+
+		// A recovery makes them the state of the cluster.
+		require.NoError(t, cluster.RecoverDisk(c.Dir(0), c.Checkpoint(0), discardLog))
+		c.Restart(0)
+		propose(t, c.Node(0), 1)
+	})
 }
 
 func TestSnapshotDoesNotReplaceLostChanges(t *testing.T) {
-	inVirtualTime(t, testSnapshotDoesNotReplaceLostChanges)
-}
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{
+			LogStore: config.LogWAL, Tuning: cluster.Tuning{SnapshotEntries: 2, TrailingEntries: 2, KeepEntries: 2},
+		})
+		passTerm(c, revertDisk(t, c, 0))
 
-func testSnapshotDoesNotReplaceLostChanges(t *testing.T) {
-	c := startCluster(t, clustertest.Options{
-		LogStore: config.LogWAL, Tuning: cluster.Tuning{SnapshotEntries: 2, TrailingEntries: 2, KeepEntries: 2},
+		for range 10 { // more terms than the nodes compare when they meet
+			c.Lead(3 - c.WaitLeader())
+			propose(t, c.Node(1), 1)
+		}
+
+		for i := 1; i <= 2; i++ {
+			waitStatus(c, i, "the log is trimmed", func(st cluster.Status) bool { return st.FirstIndex > 20 })
+			c.Kill(i)
+			c.Restart(i)
+		}
+
+		c.Restart(0)
+		requireKept(t, c)
 	})
-	passTerm(c, revertDisk(t, c, 0))
-	for range 10 { // more terms than the nodes compare when they meet
-		c.Lead(3 - c.WaitLeader())
-		propose(t, c.Node(1), 1)
-	}
-	for i := 1; i <= 2; i++ {
-		waitStatus(c, i, "the log is trimmed", func(st cluster.Status) bool { return st.FirstIndex > 20 })
-		c.Kill(i)
-		c.Restart(i)
-	}
-	c.Restart(0)
-	requireKept(t, c)
 }
 
 func TestMajorityContinuesIfTheNodeWithLostChangesIsElected(t *testing.T) {
-	inVirtualTime(t, testMajorityContinuesIfTheNodeWithLostChangesIsElected)
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{})
+		revertDisk(t, c, 6)
+		propose(t, c.Node(1), 1)
+		c.WaitEqual()
+
+		restartUnnoticed(c)
+		_ = c.Node(0).StartElection() // it may already have stopped
+
+		requireKept(t, c)
+		propose(t, c.Node(1), 1)
+	})
 }
 
-func testMajorityContinuesIfTheNodeWithLostChangesIsElected(t *testing.T) {
-	c := startCluster(t, clustertest.Options{})
-	revertDisk(t, c, 6)
-	propose(t, c.Node(1), 1)
-	c.WaitEqual()
-	restartUnnoticed(c)
-	_ = c.Node(0).StartElection() // it may already have stopped
-	requireKept(t, c)
-	propose(t, c.Node(1), 1)
-}
+func TestConflictWaitsForAMajority(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{})
+		revertDisk(t, c, 6)
+		propose(t, c.Node(1), 1)
+		c.WaitEqual()
 
-func TestConflictWaitsForAMajority(t *testing.T) { inVirtualTime(t, testConflictWaitsForAMajority) }
+		c.Kill(2)
+		c.Restart(0)
+		waitStatus(c, 0, "the node waits", func(st cluster.Status) bool { return strings.Contains(st.Reason, "waits until a majority") })
 
-func testConflictWaitsForAMajority(t *testing.T) {
-	c := startCluster(t, clustertest.Options{})
-	revertDisk(t, c, 6)
-	propose(t, c.Node(1), 1)
-	c.WaitEqual()
-	c.Kill(2)
-	c.Restart(0)
-	waitStatus(c, 0, "the node waits", func(st cluster.Status) bool { return strings.Contains(st.Reason, "waits until a majority") })
-	c.Restart(2)
-	requireKept(t, c)
-	propose(t, c.Node(1), 1)
+		c.Restart(2)
+		requireKept(t, c)
+		propose(t, c.Node(1), 1)
+	})
 }
 
 // Both logs have entries with the same indexes and terms, so Raft replaces none.
 func TestRepeatedTermDoesNotHideLostChanges(t *testing.T) {
-	inVirtualTime(t, testRepeatedTermDoesNotHideLostChanges)
-}
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{LogStore: config.LogWAL})
+		revertDisk(t, c, 0)
+		for range 5 {
+			propose(t, c.Node(1), 1)
+		}
+		c.WaitEqual()
 
-func testRepeatedTermDoesNotHideLostChanges(t *testing.T) {
-	c := startCluster(t, clustertest.Options{LogStore: config.LogWAL})
-	revertDisk(t, c, 0)
-	for range 5 {
-		propose(t, c.Node(1), 1)
-	}
-	c.WaitEqual()
-	restartUnnoticed(c)
-	requireKept(t, c)
+		restartUnnoticed(c)
+		requireKept(t, c)
+	})
 }

@@ -9,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/clustertest"
 	"github.com/eider-dns/eider/cluster/internal/nodecerts"
 	"github.com/eider-dns/eider/cluster/pki"
@@ -17,70 +20,67 @@ import (
 
 var errRevoked = errors.New("the node reports a revocation")
 
-func TestRevocationClosesConnections(t *testing.T) { inVirtualTime(t, testRevocationClosesConnections) }
+func TestRevocationClosesConnections(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{TLS: true})
+		leader := c.WaitLeader()
+		name := pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "9"}
+		revoked := issue(t, c.CA(), name, time.Hour)
+		closed := make(chan error, 3)
 
-func testRevocationClosesConnections(t *testing.T) {
-	c := startCluster(t, clustertest.Options{TLS: true})
-	leader := c.WaitLeader()
-	name := pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "9"}
-	revoked := issue(t, c.CA(), name, time.Hour)
-	closed := make(chan error, 3)
-	for i := range 3 {
-		conn, err := dialTLS(c, i, revoked, nil)
-		if err != nil {
-			t.Fatal(err)
+		for i := range 3 {
+			conn, err := dialTLS(c, i, revoked, nil)
+			require.NoError(t, err)
+			defer conn.Close()
+			conn.SetDeadline(time.Now().Add(4 * time.Second))
+			go func() { _, err := io.Copy(io.Discard, conn); closed <- err }()
 		}
-		defer conn.Close()
-		conn.SetDeadline(time.Now().Add(4 * time.Second))
-		go func() { _, err := io.Copy(io.Discard, conn); closed <- err }()
-	}
-	var selected []nodecerts.NodeCertificate
-	c.Until("the certificate is recorded", func() (err error) {
-		selected, err = nodecerts.Select(c.Ledger(leader), "9", "")
-		return err
+
+		var selected []nodecerts.NodeCertificate
+		c.Until("the certificate is recorded", func() (err error) {
+			selected, err = nodecerts.Select(c.Ledger(leader), "9", "")
+			return err
+		})
+
+		change, err := nodecerts.Revoke(c.Ledger(leader), selected, nil, time.Now(), "root")
+		require.NoError(t, err)
+		require.Empty(t, closed, "a connection was closed before the revocation")
+
+		_, err = c.Node(leader).Propose(t.Context(), []record.Change{change})
+		require.NoError(t, err)
+		for range 3 {
+			assert.NotErrorIs(t, <-closed, os.ErrDeadlineExceeded, "a connection stayed open")
+		}
+
+		c.Stop(leader)
+		c.Restart(leader)
+		for i := range 3 {
+			assert.ErrorIs(t, tryTLS(c, i, revoked, nil), errRevoked, "node %d", i)
+			checkRequiresTLS(t, c, i, c.CA()) // another certificate with that ID works
+		}
 	})
-	change, err := nodecerts.Revoke(c.Ledger(leader), selected, nil, time.Now(), "root")
-	if err != nil || len(closed) > 0 {
-		t.Fatalf("%v; %d connections are already closed", err, len(closed))
-	}
-	if _, err := c.Node(leader).Propose(t.Context(), []record.Change{change}); err != nil {
-		t.Fatal(err)
-	}
-	for range 3 {
-		if errors.Is(<-closed, os.ErrDeadlineExceeded) {
-			t.Error("a connection stayed open")
-		}
-	}
-	c.Stop(leader)
-	c.Restart(leader)
-	for i := range 3 {
-		if conn, err := dialTLS(c, i, revoked, nil); err == nil {
-			conn.Close()
-			t.Errorf("node %d accepts the revoked certificate", i)
-		} else if !errors.Is(err, errRevoked) {
-			t.Errorf("node %d does not name the revocation: %v", i, err)
-		}
-		checkRequiresTLS(t, c, i, c.CA()) // another certificate with that ID works
-	}
 }
 
-func TestRenewalIsRecordedAndWatched(t *testing.T) { inVirtualTime(t, testRenewalIsRecordedAndWatched) }
+func TestRenewalIsRecordedAndWatched(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{TLS: true})
+		leader := c.WaitLeader()
+		renewed := follower(c)
+		id := c.Config.Nodes[renewed].ID
 
-func testRenewalIsRecordedAndWatched(t *testing.T) {
-	c := startCluster(t, clustertest.Options{TLS: true})
-	leader := c.WaitLeader()
-	renewed := follower(c)
-	id := c.Config.Nodes[renewed].ID
-	c.Certify(c.CA(), renewed, 10*time.Minute) // its validity started an hour ago
-	c.Until("both certificates are recorded", func() error {
-		all, _ := nodecerts.Select(c.Ledger(leader), id, "")
-		isWrong := func(r nodecerts.NodeCertificate) bool { return r.InUse != (time.Until(r.Expires) <= 10*time.Minute) }
-		if len(all) != 2 || slices.ContainsFunc(all, isWrong) {
-			return fmt.Errorf("%+v", all)
-		}
-		return nil
+		c.Certify(c.CA(), renewed, 10*time.Minute) // its validity started an hour ago
+
+		c.Until("both certificates are recorded", func() error {
+			all, _ := nodecerts.Select(c.Ledger(leader), id, "")
+			isWrong := func(r nodecerts.NodeCertificate) bool { return r.InUse != (time.Until(r.Expires) <= 10*time.Minute) }
+			if len(all) != 2 || slices.ContainsFunc(all, isWrong) {
+				return fmt.Errorf("%+v", all)
+			}
+			return nil
+		})
+
+		peers := c.Node(leader).Status().ExpiringPeers
+		require.Len(t, peers, 1)
+		assert.NotZero(t, peers[id])
 	})
-	if peers := c.Node(leader).Status().ExpiringPeers; len(peers) != 1 || peers[id].IsZero() {
-		t.Errorf("expiring: %v, want node %s", peers, id)
-	}
 }

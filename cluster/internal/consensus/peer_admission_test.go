@@ -4,8 +4,10 @@ import (
 	"context"
 	"log/slog"
 	"os"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/port"
@@ -27,49 +29,62 @@ func testGate(s *datadir.IdentityStore, onConnect func()) *peerAdmission {
 func testPort(t *testing.T, id string) (*port.Port, *datadir.IdentityStore) {
 	t.Helper()
 	l, err := port.Listen("127.0.0.1:0", false)
-	must(t, err)
+	require.NoError(t, err)
 	dir, err := os.MkdirTemp("", "port")
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		for os.RemoveAll(dir) != nil { // a handshake in progress may store the other node's incarnation
 		}
 	})
+
 	s := datadir.NewIdentityStore(dir, datadir.Identity{
 		ID: id, Incarnation: datadir.NewToken(), Name: "test", Admitted: true, Nodes: map[string]datadir.Token{},
 	})
 	log := slog.New(slog.DiscardHandler)
+
 	p := port.New(port.Options{
 		Listener: l, Advertise: l.Addr().String(), Log: log,
 		Gate:   testGate(s, func() {}),
 		Handle: func(context.Context, port.Hello, port.Method, []byte) ([]byte, error) { return nil, nil },
 	})
+
 	p.Start()
 	t.Cleanup(p.Close)
 	return p, s
 }
 
 func TestHandshakeRefusals(t *testing.T) {
-	for _, tt := range []struct {
-		rule   string
-		change func(a, b *datadir.Identity)
-		why    string // expected error; "": accepted
+	tests := []struct {
+		rule    string
+		change  func(a, b *datadir.Identity)
+		wantErr string // expected error; "": accepted
 	}{
-		{"same cluster", func(a, b *datadir.Identity) {}, ""},
-		{"different cluster", func(a, b *datadir.Identity) { a.Cluster = datadir.NewToken() }, "different clusters"},
-		{"different epoch", func(a, b *datadir.Identity) { a.Epoch = 1 }, "epoch"},
-		{"unexpected incarnation", func(a, b *datadir.Identity) { b.Nodes["a"] = datadir.NewToken() }, "has a different data directory"},
-		{"node without admission", func(a, b *datadir.Identity) { b.Admitted = false }, "not admitted"},
-		{"same node ID", func(a, b *datadir.Identity) { b.ID = "a" }, "share an ID"},
-	} {
+		{rule: "same cluster", change: func(a, b *datadir.Identity) {}, wantErr: ""},
+		{rule: "different cluster", change: func(a, b *datadir.Identity) { a.Cluster = datadir.NewToken() }, wantErr: "different clusters"},
+		{rule: "different epoch", change: func(a, b *datadir.Identity) { a.Epoch = 1 }, wantErr: "epoch"},
+		{
+			rule:    "unexpected incarnation",
+			change:  func(a, b *datadir.Identity) { b.Nodes["a"] = datadir.NewToken() },
+			wantErr: "has a different data directory",
+		},
+		{rule: "node without admission", change: func(a, b *datadir.Identity) { b.Admitted = false }, wantErr: "not admitted"},
+		{rule: "same node ID", change: func(a, b *datadir.Identity) { b.ID = "a" }, wantErr: "share an ID"},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			a, mine := testPort(t, "a")
-			b, its := testPort(t, "b")
-			must(t, mine.Change(func(a *datadir.Identity) {
-				must(t, its.Change(func(b *datadir.Identity) { tt.change(a, b) }))
+			a, callerIdentity := testPort(t, "a")
+			b, calleeIdentity := testPort(t, "b")
+			require.NoError(t, callerIdentity.Change(func(a *datadir.Identity) {
+				require.NoError(t, calleeIdentity.Change(func(b *datadir.Identity) { tt.change(a, b) }))
 			}))
+
 			_, err := port.NewClientPool(a).Call(t.Context(), port.NewStream(b).Addr().String(), callStatus, nil)
-			if (tt.why == "" && err != nil) || (tt.why != "" && (err == nil || !strings.Contains(err.Error(), tt.why))) {
-				t.Errorf("got %v, want %q", err, tt.why)
+
+			if tt.wantErr == "" {
+				assert.NoError(t, err)
+			} else {
+				assert.ErrorContains(t, err, tt.wantErr)
 			}
 		})
 	}
@@ -81,15 +96,15 @@ func TestAdmittedPeersAreMeasured(t *testing.T) {
 	_, s := testPort(t, "a")
 	n := &Node{measureRequests: make(chan struct{}, 1)}
 	g := testGate(s, n.requestMeasurement)
-	for _, tt := range []struct {
-		rule     string
-		cluster  datadir.Token
-		requests int
-	}{{"different cluster", datadir.NewToken(), 0}, {"same cluster", datadir.Token{}, 1}, {"again", datadir.Token{}, 1}} {
-		err := g.Admit(&port.Hello{ID: "b", Cluster: tt.cluster, Incarnation: datadir.Token{1}})
-		if (err == nil) != (tt.requests == 1) || len(n.measureRequests) != tt.requests {
-			t.Errorf("%s: Admit = %v with %d requests to measure, want %d, and admission only with 1",
-				tt.rule, err, len(n.measureRequests), tt.requests)
-		}
-	}
+	stranger := &port.Hello{ID: "b", Cluster: datadir.NewToken(), Incarnation: datadir.Token{1}}
+	peer := &port.Hello{ID: "b", Incarnation: datadir.Token{1}}
+
+	require.Error(t, g.Admit(stranger))
+	assert.Empty(t, n.measureRequests)
+
+	require.NoError(t, g.Admit(peer))
+	assert.Len(t, n.measureRequests, 1)
+
+	require.NoError(t, g.Admit(peer))
+	assert.Len(t, n.measureRequests, 1, "a waiting request is not repeated")
 }

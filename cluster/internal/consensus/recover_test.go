@@ -2,14 +2,15 @@ package consensus_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
@@ -26,28 +27,22 @@ var snapshotEveryEntry = cluster.Tuning{SnapshotEntries: 1}
 func startStaleNode(t *testing.T, c *clustertest.Cluster) (last int) {
 	t.Helper()
 	last = follower(c)
-	c.Until("the table of members is initialized", func() error {
-		if c.Node(last).Members(context.Background()).Founding == "" {
-			return errors.New("not yet")
-		}
-		return nil
-	})
+	others := []int{(last + 1) % 3, (last + 2) % 3}
+	waitUntil(c, "the table of members is initialized", func() bool { return c.Node(last).Members(t.Context()).Founding != "" })
 	propose(t, c.Node(last), 5)
 	c.WaitEqual()
+
 	c.Kill(last)
-	other := (last + 1) % 3
-	propose(t, c.Node(other), 20)
+	propose(t, c.Node(others[0]), 20)
 	c.WaitEqual()
-	for i := range 3 {
-		if i != last {
-			c.WaitDurable(i)
-		}
+
+	for _, i := range others {
+		c.WaitDurable(i)
 	}
-	for i := range 3 {
-		if i != last {
-			c.Stop(i)
-		}
+	for _, i := range others {
+		c.Stop(i)
 	}
+
 	c.Restart(last)
 	return last
 }
@@ -60,225 +55,185 @@ func recoverNode(t *testing.T, c *clustertest.Cluster, i int) {
 		_, err := c.Node(i).Recover(ctx, true)
 		return err
 	})
-	c.Until("it is the leader", func() error {
-		if !c.Node(i).IsLeader() {
-			return errors.New("not yet")
-		}
-		return nil
-	})
+
+	waitUntil(c, "it is the leader", c.Node(i).IsLeader)
+}
+
+// waitReason waits until node i is in a state, for a reason that contains a text.
+func waitReason(c *clustertest.Cluster, i int, state, text string) {
+	waitNode(c, i, "is "+state+": "+text, func(s cluster.Status) bool { return s.State == state && strings.Contains(s.Reason, text) })
 }
 
 // A node that has lost its log keeps its checkpoint and asks to be readmitted. If the cluster was
 // recovered without it, the checkpoint may contain changes that no other node has, at indexes with
 // different entries.
 func TestCheckpointFromBeforeRecoveryIsRejected(t *testing.T) {
-	inVirtualTime(t, testCheckpointFromBeforeRecoveryIsRejected)
-}
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{Tuning: snapshotEveryEntry})
+		recovered := startStaleNode(t, c)
+		recoverNode(t, c, recovered)
+		propose(t, c.Node(recovered), 3)
+		returning := (recovered + 1) % 3
+		require.NoError(t, os.Remove(filepath.Join(c.Dir(returning), "raft.db")))
 
-func testCheckpointFromBeforeRecoveryIsRejected(t *testing.T) {
-	c := startCluster(t, clustertest.Options{Tuning: snapshotEveryEntry})
-	recovered := startStaleNode(t, c)
-	recoverNode(t, c, recovered)
-	propose(t, c.Node(recovered), 3)
-	returning := (recovered + 1) % 3
-	if err := os.Remove(filepath.Join(c.Dir(returning), "raft.db")); err != nil {
-		t.Fatal(err)
-	}
-	c.Restart(returning)
-	c.Until("the node reports why it is rejected", func() error {
-		if s := c.Node(returning).Status(); s.State != "joining" || !strings.Contains(s.Reason, "recovered without it") {
-			return fmt.Errorf("it is %s: %s", s.State, s.Reason)
+		c.Restart(returning)
+		waitReason(c, returning, "joining", "recovered without it")
+
+		propose(t, c.Node(recovered), 30) // more than the checkpoint contains
+		c.Kill(returning)
+		for i := range 3 {
+			if i != recovered {
+				c.Wipe(i)
+				c.Restart(i)
+			}
 		}
-		return nil
+
+		c.WaitVoters(3)
+		c.WaitEqual()
 	})
-	propose(t, c.Node(recovered), 30) // more than the checkpoint contains
-	c.Kill(returning)
-	for i := range 3 {
-		if i != recovered {
-			c.Wipe(i)
-			c.Restart(i)
-		}
-	}
-	c.WaitVoters(3)
-	c.WaitEqual()
 }
 
 // A node that has learned that the cluster was recovered without it does not start again, even if
 // the recovered node is down. Otherwise, two of three nodes would continue the old epoch. If its
 // state is not part of the recovered history, it requests a restart with an empty disk.
 func TestSupersededNodesStayHaltedAfterRestart(t *testing.T) {
-	inVirtualTime(t, testSupersededNodesStayHaltedAfterRestart)
-}
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{Tuning: snapshotEveryEntry})
+		recovered := startStaleNode(t, c)
+		recoverNode(t, c, recovered)
+		others := []int{(recovered + 1) % 3, (recovered + 2) % 3}
 
-func testSupersededNodesStayHaltedAfterRestart(t *testing.T) {
-	c := startCluster(t, clustertest.Options{Tuning: snapshotEveryEntry})
-	recovered := startStaleNode(t, c)
-	recoverNode(t, c, recovered)
-	var others []int
-	for i := range 3 {
-		if i != recovered {
-			others = append(others, i)
+		for _, i := range others {
 			c.Restart(i)
 		}
-	}
-	allSuperseded := func() error {
 		for _, i := range others {
-			s := c.Node(i).Status()
-			if s.State != "failed" || s.LeftBehind != 1 || !strings.Contains(s.Reason, "left behind by a recovery") {
-				return fmt.Errorf("node %d is %s: %s", i, s.State, s.Reason)
-			}
+			waitReason(c, i, "failed", "left behind by a recovery")
+			waitNode(c, i, "names the epoch", func(s cluster.Status) bool { return s.LeftBehind == 1 })
+			waitUntil(c, "the node requests a restart", func() bool { return isClosed(c.Node(i).Anew()) })
 		}
-		return nil
-	}
-	c.Until("both nodes report it", allSuperseded)
-	for _, i := range others {
-		c.Until("the node requests a restart", func() error {
-			select {
-			case <-c.Node(i).Anew():
-				return nil
-			default:
-				return errors.New("not yet")
-			}
-		})
-	}
-	for i := range 3 {
-		c.Kill(i)
-	}
-	for _, i := range others {
-		c.Restart(i)
-	}
-	c.Until("both nodes wait for admission", func() error {
+
+		onAllNodes(c, c.Kill)
 		for _, i := range others {
-			if s := c.Node(i).Status(); s.State != "joining" || !strings.Contains(s.Reason, "waits for a leader") {
-				return fmt.Errorf("node %d is %s: %s", i, s.State, s.Reason)
-			}
+			c.Restart(i)
 		}
-		return nil
-	})
-	for _, i := range others {
-		c.Kill(i)
-		c.Wipe(i)
-	}
-	c.Restart(recovered)
-	c.Until("the recovered node is the leader", func() error { // otherwise, two empty nodes of three would bootstrap a new cluster
-		if s := c.Node(recovered).Status(); s.State != "leader" {
-			return fmt.Errorf("it is %s: %s", s.State, s.Reason)
+		for _, i := range others {
+			waitReason(c, i, "joining", "waits for a leader")
 		}
-		return nil
+
+		for _, i := range others {
+			c.Kill(i)
+			c.Wipe(i)
+		}
+
+		// It must lead first, or two empty nodes of three would bootstrap a new cluster.
+		c.Restart(recovered)
+		waitNode(c, recovered, "leads", func(s cluster.Status) bool { return s.State == "leader" })
+		for _, i := range others {
+			c.Restart(i)
+		}
+		c.WaitVoters(3)
 	})
-	for _, i := range others {
-		c.Restart(i)
-	}
-	c.WaitVoters(3)
 }
 
 // Two conflicting recoveries may have yielded to each other if their states changed when they met.
 // Exactly one of them resumes automatically.
-func TestMutuallyYieldedRecoveries(t *testing.T) { inVirtualTime(t, testMutuallyYieldedRecoveries) }
+func TestMutuallyYieldedRecoveries(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{Tuning: snapshotEveryEntry})
+		c.WaitVoters(3)
+		onAllNodes(c, c.Stop)
 
-func testMutuallyYieldedRecoveries(t *testing.T) {
-	c := startCluster(t, clustertest.Options{Tuning: snapshotEveryEntry})
-	c.WaitVoters(3)
-	for i := range 3 {
-		c.Stop(i)
-	}
-	for i := range 2 {
-		c.Restart(i)
-		recoverNode(t, c, i)
-		c.Stop(i)
-	}
-	if err := consensus.YieldToEachOther(c.Dir(0), c.Dir(1)); err != nil {
-		t.Fatal(err)
-	}
-	c.Restart(0)
-	c.Restart(1)
-	c.Until("one node is the leader and the other one yields", func() error {
-		a := c.Node(0).Status()
-		b := c.Node(1).Status()
-		if b.State == "leader" {
-			a, b = b, a
+		for i := range 2 {
+			c.Restart(i)
+			recoverNode(t, c, i)
+			c.Stop(i)
 		}
-		if a.State != "leader" || b.State != "failed" || !strings.Contains(b.Reason, "recovered twice") {
-			return fmt.Errorf("one is %s (%s), the other %s (%s)", a.State, a.Reason, b.State, b.Reason)
+		require.NoError(t, consensus.YieldToEachOther(c.Dir(0), c.Dir(1)))
+
+		c.Restart(0)
+		c.Restart(1)
+		c.Until("one node is the leader and the other one yields", func() error {
+			a := c.Node(0).Status()
+			b := c.Node(1).Status()
+			if b.State == "leader" {
+				a, b = b, a
+			}
+			if a.State != "leader" || b.State != "failed" || !strings.Contains(b.Reason, "recovered twice") {
+				return fmt.Errorf("one is %s (%s), the other %s (%s)", a.State, a.Reason, b.State, b.Reason)
+			}
+
+			return nil
+		})
+
+		for i := range 2 {
+			c.Kill(i)
 		}
-		return nil
+		c.Wipe(1) // the two histories cannot be compared
 	})
-	for i := range 2 {
-		c.Kill(i)
-	}
-	c.Wipe(1) // the two histories cannot be compared
 }
 
 // The cluster can be recovered from a checkpoint if the log of that disk was damaged and moved
 // away.
 func TestRecoverFromCheckpointWithoutLog(t *testing.T) {
-	inVirtualTime(t, testRecoverFromCheckpointWithoutLog)
-}
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{Tuning: snapshotEveryEntry})
+		survivor := follower(c)
+		propose(t, c.Node(survivor), 20)
+		c.WaitDurable(survivor)
+		onAllNodes(c, c.Stop)
+		log := filepath.Join(c.Dir(survivor), "raft.db")
+		require.NoError(t, os.Remove(log))
 
-func testRecoverFromCheckpointWithoutLog(t *testing.T) {
-	c := startCluster(t, clustertest.Options{Tuning: snapshotEveryEntry})
-	survivor := follower(c)
-	propose(t, c.Node(survivor), 20)
-	c.WaitDurable(survivor)
-	for i := range 3 {
-		c.Stop(i)
-	}
-	log := filepath.Join(c.Dir(survivor), "raft.db")
-	if err := os.Remove(log); err != nil {
-		t.Fatal(err)
-	}
-	at := c.Checkpoint(survivor)
-	if at.Index == 0 {
-		t.Fatal("no checkpoint found")
-	}
-	if d, err := cluster.InspectDisk(c.Dir(survivor), at); err != nil || d.LastIndex != at.Index {
-		t.Fatalf("InspectDisk returned %+v, %v", d, err)
-	}
-	if err := cluster.RecoverDisk(c.Dir(survivor), at, slog.New(slog.DiscardHandler)); err != nil {
-		t.Fatal(err)
-	}
-	c.Restart(survivor)
-	c.Until("the node is the leader", func() error {
-		if s := c.Node(survivor).Status(); s.State != "leader" || s.Epoch != 1 {
-			return fmt.Errorf("it is %s at epoch %d: %s", s.State, s.Epoch, s.Reason)
-		}
-		return nil
+		at := c.Checkpoint(survivor)
+		require.NotZero(t, at.Index, "no checkpoint found")
+
+		d, err := cluster.InspectDisk(c.Dir(survivor), at)
+		require.NoError(t, err)
+		require.Equal(t, at.Index, d.LastIndex)
+
+		require.NoError(t, cluster.RecoverDisk(c.Dir(survivor), at, discardLog))
+		c.Restart(survivor)
+
+		waitNode(c, survivor, "leads at epoch 1", func(s cluster.Status) bool { return s.State == "leader" && s.Epoch == 1 })
+		assert.GreaterOrEqual(t, c.Ledger(survivor).Count(), 20)
+
+		propose(t, c.Node(survivor), 3)
 	})
-	if got := c.Ledger(survivor).Count(); got < 20 {
-		t.Errorf("%d of 20 changes remain", got)
-	}
-	propose(t, c.Node(survivor), 3)
 }
 
 // RecoverDisk must not change a disk with damaged files.
 func TestRecoverRejectsDamagedFiles(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, file, want string
-		do               func(b []byte)
+		damage           func(b []byte)
 	}{
-		{"identity with a wrong checksum", "identity.json", "checksum", func(b []byte) {
-			b[strings.Index(string(b), `"epoch": `)+9] = '7'
-		}},
-		{"log with damaged pages", "raft.db", "move it away", func(b []byte) { clear(b[2*os.Getpagesize():]) }},
-	} {
+		{
+			rule: "identity with a wrong checksum",
+			file: "identity.json",
+			want: "checksum",
+			damage: func(b []byte) {
+				b[strings.Index(string(b), `"epoch": `)+9] = '7'
+			},
+		},
+		{rule: "log with damaged pages", file: "raft.db", want: "move it away", damage: func(b []byte) { clear(b[2*os.Getpagesize():]) }},
+	}
+
+	for _, tt := range tests {
 		runInVirtualTime(t, tt.rule, func(t *testing.T) {
 			c := startCluster(t, clustertest.Options{Nodes: 1})
 			propose(t, c.Node(c.WaitLeader()), 3)
 			c.Stop(0)
+
 			path := filepath.Join(c.Dir(0), tt.file)
 			b, err := os.ReadFile(path)
-			if err != nil {
-				t.Fatal(err)
-			}
-			tt.do(b)
-			if err := os.WriteFile(path, b, 0o600); err != nil {
-				t.Fatal(err)
-			}
-			err = cluster.RecoverDisk(c.Dir(0), c.Checkpoint(0), slog.New(slog.DiscardHandler))
-			if err == nil || !strings.Contains(err.Error(), tt.want) {
-				t.Errorf("recovered a damaged disk: %v", err)
-			}
+			require.NoError(t, err)
+			tt.damage(b)
+			require.NoError(t, os.WriteFile(path, b, 0o600))
+
+			err = cluster.RecoverDisk(c.Dir(0), c.Checkpoint(0), discardLog)
+
+			assert.ErrorContains(t, err, tt.want)
 		})
 	}
 }
@@ -287,23 +242,14 @@ func TestInvitationWithoutQuorumSuggestsRecovery(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startCluster(t, clustertest.Options{Tuning: snapshotEveryEntry})
 		last := follower(c)
-		c.Until("the feature level is set", func() error {
-			if c.Node(last).ClusterLevel() < cluster.FeatureLevel {
-				return errors.New("not yet")
-			}
-			return nil
-		})
+		waitUntil(c, "the feature level is set", func() bool { return c.Node(last).ClusterLevel() >= cluster.FeatureLevel })
+
 		c.Kill((last + 1) % 3)
 		c.Kill((last + 2) % 3)
-		c.Until("the leader is forgotten", func() error {
-			if c.Node(last).Status().Leader != "" {
-				return errors.New("not yet")
-			}
-			return nil
-		})
-		if err := c.Node(last).RecordInvitation(t.Context()); err == nil || !strings.Contains(err.Error(), "eider cluster recover") {
-			t.Errorf("got %v, want the advice to recover", err)
-		}
+		waitNode(c, last, "has forgotten the leader", func(s cluster.Status) bool { return s.Leader == "" })
+
+		err := c.Node(last).RecordInvitation(t.Context())
+		assert.ErrorContains(t, err, "eider cluster recover")
 	})
 }
 
@@ -312,9 +258,7 @@ func waitRecoveryRefused(t *testing.T, c *clustertest.Cluster, i int, want strin
 	t.Helper()
 	c.Until("the refusal contains: "+want, func() error {
 		_, err := c.Node(i).Recover(t.Context(), false)
-		if err == nil {
-			t.Fatalf("node %d was recovered", i)
-		}
+		require.Error(t, err, "node %d was recovered", i)
 		if !strings.Contains(err.Error(), want) {
 			return err
 		}
@@ -328,11 +272,13 @@ func TestRecoverySeesADiskWhoseAdmissionItHasMissed(t *testing.T) {
 		c.Stop(4)
 		replaceDisk(t, c, 3)
 		propose(t, c.Node(3), 1)
+
 		for i := range 3 {
 			c.Kill(i)
 		}
 		time.Sleep(10 * time.Second) // node 3 may have led
 		c.Restart(4)
+
 		waitRecoveryRefused(t, c, 4, "node 3 has more recent state")
 		c.Kill(4)
 	})
@@ -343,8 +289,10 @@ func TestRecoverySeesANodeWithoutRaft(t *testing.T) {
 		c := startCluster(t, clustertest.Options{Tuning: snapshotEveryEntry})
 		stale := startStaleNode(t, c)
 		newer := (stale + 1) % 3
-		check(t, os.Remove(filepath.Join(c.Dir(newer), raftlog.File)))
+
+		require.NoError(t, os.Remove(filepath.Join(c.Dir(newer), raftlog.File)))
 		c.Restart(newer)
+
 		waitRecoveryRefused(t, c, stale, fmt.Sprintf("node %d has more recent state", newer))
 		c.Kill(newer)
 	})
@@ -356,8 +304,10 @@ func TestEmptyNodeRecommendsTheNodeWithData(t *testing.T) {
 		c.Kill(0)
 		c.Kill(1)
 		time.Sleep(10 * time.Second)
+
 		c.Wipe(0)
 		c.Restart(0)
+
 		waitRecoveryRefused(t, c, 0, "it has no data; recover node 2 instead")
 		c.Kill(0)
 	})
@@ -369,15 +319,16 @@ func TestRemovedDiskIsNeitherRecommendedNorInformed(t *testing.T) {
 		c.Lead(0)
 		c.Kill(2)
 		_, err := c.Node(0).ChangeMembers(t.Context(), cluster.MemberOp{Kind: cluster.MemberRemove, ID: "2"})
-		check(t, err)
+		require.NoError(t, err)
 		c.Kill(1)
 		c.Restart(2)
 
 		for i, want := range map[int]int{0: 3, 2: 1} {
-			if disks := c.Node(i).Disks(t.Context()); len(disks) != want || !strings.Contains(disks[want-1].Error, "removed") {
-				t.Errorf("node %d shows %+v", i, disks)
-			}
+			disks := c.Node(i).Disks(t.Context())
+			require.Len(t, disks, want, "node %d", i)
+			assert.Contains(t, disks[want-1].Error, "removed", "node %d", i)
 		}
+
 		c.Kill(2)
 	})
 }
@@ -391,16 +342,14 @@ func TestRunningNodeOfAnEarlierEpochIsReported(t *testing.T) {
 
 		id := readIdentity(t, c.Dir(1))
 		id.LostFrom = 2 // such a node never asks to rejoin
-		check(t, id.Write(filepath.Join(c.Dir(1), datadir.IdentityFile)))
+		require.NoError(t, id.Write(filepath.Join(c.Dir(1), datadir.IdentityFile)))
 		c.Restart(1)
 		isReported := func(s cluster.Status) bool {
 			return strings.Contains(strings.Join(s.RefusedHosts, ""), "still at epoch 0")
 		}
 		waitNode(c, 0, "reports node 1", isReported)
 
-		c.Kill(1)
-		c.Wipe(1)
-		c.Restart(1)
+		restartEmpty(c, 1)
 		time.Sleep(time.Minute)
 		waitNode(c, 0, "has admitted node 1", func(s cluster.Status) bool { return !isReported(s) && s.Voters+s.NonVoters == 2 })
 	})
@@ -413,9 +362,10 @@ func TestOnlyVoterWithConflictingEntriesIsReported(t *testing.T) {
 
 		// The log has the entries of a recovery, but the identity has the previous epoch.
 		id := readIdentity(t, c.Dir(0))
-		check(t, cluster.RecoverDisk(c.Dir(0), c.Checkpoint(0), discardLog))
+		require.NoError(t, cluster.RecoverDisk(c.Dir(0), c.Checkpoint(0), discardLog))
 		id.StartMark = readIdentity(t, c.Dir(0)).StartMark
-		check(t, id.Write(filepath.Join(c.Dir(0), datadir.IdentityFile)))
+		require.NoError(t, id.Write(filepath.Join(c.Dir(0), datadir.IdentityFile)))
+
 		c.Partition([]int{1, 2})
 		c.Restart(0)
 		propose(t, c.Node(0), 1)
@@ -433,11 +383,10 @@ func TestOriginalRejoinsAfterACopyWasRecoveredWithItsLog(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startWithRaftDirs(t, snapshotEveryEntry)
 		copied := t.TempDir()
-		check(t, os.CopyFS(copied, os.DirFS(c.Dir(0))))
-		check(t, cluster.RecoverDiskWithLog(copied, c.Dir(0)+"-log", c.Checkpoint(0), discardLog))
-		for i := range 3 {
-			c.Restart(i)
-		}
+		require.NoError(t, os.CopyFS(copied, os.DirFS(c.Dir(0))))
+		require.NoError(t, cluster.RecoverDiskWithLog(copied, c.Dir(0)+"-log", c.Checkpoint(0), discardLog))
+
+		onAllNodes(c, c.Restart)
 		propose(t, c.Node(1), 1)
 		c.WaitEqual()
 	})

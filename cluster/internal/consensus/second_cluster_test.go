@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
 	"github.com/eider-dns/eider/cluster/config"
@@ -28,25 +31,24 @@ type grownCluster struct {
 // growAndKillFirst grows a cluster with two changes and history to a size, and kills node 0.
 // Node 3 is spare.
 func growAndKillFirst(t *testing.T, size int, history ...record.Change) grownCluster {
-	c := grownCluster{startCluster(t, clustertest.Options{Nodes: 4, Late: 4}), t}
+	c := grownCluster{Cluster: startCluster(t, clustertest.Options{Nodes: 4, Late: 4}), t: t}
 	c.start(0)
 	propose(t, c.Node(0), 2)
+
 	for _, change := range history {
-		if _, err := c.Node(0).Propose(t.Context(), []record.Change{change}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.Node(0).Propose(t.Context(), []record.Change{change})
+		require.NoError(t, err)
 	}
-	if c.Node(0).Status().LacksJoin {
-		t.Error("a single node asks for join")
-	}
+	assert.False(t, c.Node(0).Status().LacksJoin, "a single node asks for join")
+
 	for i := 1; i < size; i++ {
 		c.add(i)
 	}
 	c.WaitVoters(size)
 	c.WaitEqual()
-	if !c.Node(0).Status().LacksJoin || c.Node(1).Status().LacksJoin {
-		t.Error("exactly the first node must ask for join")
-	}
+	assert.True(t, c.Node(0).Status().LacksJoin, "the first node must ask for join")
+	assert.False(t, c.Node(1).Status().LacksJoin, "a node that has joined asks for join")
+
 	c.Kill(0)
 	return c
 }
@@ -60,9 +62,7 @@ func (c grownCluster) start(i int) {
 		}
 		own.Join = []string{own.Nodes[0].RaftLoc}
 	})
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	require.NoError(c.t, err)
 }
 
 func (c grownCluster) add(i int) {
@@ -79,12 +79,8 @@ func (c grownCluster) refound() {
 	c.Wipe(0)
 	c.Partition([]int{0, 3}, []int{1, 2})
 	c.start(0)
-	c.Until("node 0 has founded a cluster", func() error {
-		if c.Ledger(0).Setting(record.SettingMembers) == nil {
-			return errors.New("no table of members")
-		}
-		return nil
-	})
+
+	waitUntil(c.Cluster, "node 0 has founded a cluster", func() bool { return c.Ledger(0).Setting(record.SettingMembers) != nil })
 }
 
 func (c grownCluster) restartFirst() {
@@ -112,13 +108,15 @@ func (c grownCluster) wantRejoin(voters int) {
 			return fmt.Errorf("it reports %q", c.Node(0).Status().SecondCluster)
 		}
 	})
+
 	c.restartFirst()
 	c.WaitVoters(voters)
 	c.WaitEqual()
+
 	aside := c.Node(0).Status().Aside
-	if count := c.Ledger(0).Count(); count != 2 || len(aside) == 0 || !strings.Contains(aside[0].To, "left-behind") {
-		c.t.Errorf("node 0 has %d changes, and has kept the files %v", count, aside)
-	}
+	assert.Equal(c.t, 2, c.Ledger(0).Count())
+	require.NotEmpty(c.t, aside)
+	assert.Contains(c.t, aside[0].To, "left-behind")
 }
 
 // wantRefused checks that a change at node i is not made.
@@ -126,12 +124,13 @@ func (c grownCluster) wantRefused(i int) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Second)
 	defer cancel()
+
 	_, err := c.Node(i).Propose(ctx, []record.Change{newChange()})
 
 	// Another node forwards the change until the time is up, so its last attempt may get no response.
 	isLastAttemptOpen := i != 0 && errors.Is(err, cluster.ErrUnknown) && strings.Contains(err.Error(), "this node refuses changes")
-	if !errors.Is(err, cluster.ErrNoLeader) && !isLastAttemptOpen {
-		c.t.Fatalf("a change at node %d has the result %v, want a refusal", i, err)
+	if !isLastAttemptOpen {
+		require.ErrorIs(c.t, err, cluster.ErrNoLeader, "a change at node %d", i)
 	}
 }
 
@@ -145,120 +144,169 @@ func (c grownCluster) wantRefusal() {
 		}
 		return nil
 	})
+
 	c.Kill(1)
 	c.Kill(2)
 	c.start(1)
+
 	c.Until("node 0 accepts changes", func() error {
 		_, err := c.Node(0).Propose(c.t.Context(), []record.Change{newChange()})
 		return err
 	})
+
 	c.waitForReport(false)
 }
 
 func TestFirstNodeYieldsOnlyWhileAloneToPeersWithLeader(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct {
+	tests := []struct {
 		name string
 		size int
 		run  func(t *testing.T, c grownCluster)
 	}{
-		{"no change before a restart, then an import and a refused change", 3, func(t *testing.T, c grownCluster) {
-			c.restartFirst()
-			refused := newChange()
-			refused.Pre = []record.Precondition{{Kind: record.PreSettingIs, Type: record.SettingLevel}}
-			_, refusedErr := c.Node(0).Propose(t.Context(), []record.Change{refused})
-			_, importErr := c.Node(0).Propose(cluster.AsStartupImport(t.Context()), []record.Change{newChange()})
-			if err := errors.Join(refusedErr, importErr); err != nil {
-				t.Fatal(err)
-			}
-			c.Heal()
-			c.wantRejoin(3)
-		}},
-		{"a change", 3, func(t *testing.T, c grownCluster) {
-			propose(t, c.Node(0), 1)
-			c.Heal()
-			c.wantRefusal()
-		}},
-		{"a change before a restart", 3, func(t *testing.T, c grownCluster) {
-			propose(t, c.Node(0), 1)
-			c.restartFirst()
-			c.Heal()
-			c.wantRefusal()
-		}},
-		{"silence, a restart, and the choice of an operator", 3, func(t *testing.T, c grownCluster) {
-			propose(t, c.Node(0), 1)
-			c.Heal()
-			c.waitForReport(true)
-			if _, err := c.Node(0).Recover(t.Context(), false); err == nil || !strings.Contains(err.Error(), "--force") {
-				t.Errorf("a recovery while the other leader responds: %v", err)
-			}
+		{
+			name: "no change before a restart, then an import and a refused change",
+			size: 3,
+			run: func(t *testing.T, c grownCluster) {
+				c.restartFirst()
+				refused := newChange()
+				refused.Pre = []record.Precondition{{Kind: record.PreSettingIs, Type: record.SettingLevel}}
+				_, refusedErr := c.Node(0).Propose(t.Context(), []record.Change{refused})
+				_, importErr := c.Node(0).Propose(cluster.AsStartupImport(t.Context()), []record.Change{newChange()})
+				require.NoError(t, refusedErr)
+				require.NoError(t, importErr)
 
-			c.Kill(1)
-			c.Kill(2)
-			time.Sleep(time.Minute)
-			c.wantRefused(0)
-			c.restartFirst()
-			c.wantRefused(0)
+				c.Heal()
+				c.wantRejoin(3)
+			},
+		},
+		{
+			name: "a change",
+			size: 3,
+			run: func(t *testing.T, c grownCluster) {
+				propose(t, c.Node(0), 1)
+				c.Heal()
+				c.wantRefusal()
+			},
+		},
+		{
+			name: "a change before a restart",
+			size: 3,
+			run: func(t *testing.T, c grownCluster) {
+				propose(t, c.Node(0), 1)
+				c.restartFirst()
+				c.Heal()
+				c.wantRefusal()
+			},
+		},
+		{
+			name: "silence, a restart, and the choice of an operator",
+			size: 3,
+			run: func(t *testing.T, c grownCluster) {
+				propose(t, c.Node(0), 1)
+				c.Heal()
+				c.waitForReport(true)
+				_, err := c.Node(0).Recover(t.Context(), false)
+				assert.ErrorContains(t, err, "--force", "a recovery while the other leader responds")
 
-			c.WaitLeader()
-			_, err := c.Node(0).Recover(t.Context(), false)
-			check(t, err)
-			propose(t, c.Node(0), 1)
-		}},
-		{"an election in the other cluster", 3, func(t *testing.T, c grownCluster) {
-			propose(t, c.Node(0), 1)
-			c.Heal()
-			c.waitForReport(true)
-			c.Partition([]int{0, 1}, []int{0, 2})
-			for range 10 {
-				time.Sleep(time.Second)
+				c.Kill(1)
+				c.Kill(2)
+				time.Sleep(time.Minute)
 				c.wantRefused(0)
-			}
-			c.Kill(1)
-			c.Kill(2)
-		}},
-		{"a change at a non-voter", 3, func(t *testing.T, c grownCluster) {
-			c.Config.Nodes[3].Voter = false
-			_, err := c.Node(0).ChangeMembers(t.Context(), cluster.MemberOp{Kind: cluster.MemberJoin, ID: "3"})
-			check(t, err)
-			c.start(3)
-			propose(t, c.Node(3), 1)
-			c.Heal()
-			c.waitForReport(true)
-			c.wantRefused(3)
-			c.Kill(1)
-			c.Kill(2)
-		}},
-		{"a leader that sends only handshakes", 3, func(t *testing.T, c grownCluster) {
-			propose(t, c.Node(0), 1)
-			propose(t, c.Node(1), 1)
-			c.Heal()
-			c.LoseLargeMessages(1, 0, 150)
-			c.LoseLargeMessages(2, 0, 150)
-			c.waitForReport(true)
-			c.Kill(1)
-			c.Kill(2)
-		}},
-		{"a new member", 3, func(t *testing.T, c grownCluster) {
-			c.add(3)
-			propose(t, c.Node(3), 1)
-			propose(t, c.Node(1), 1)
-			c.Heal()
-			c.waitForReport(false)
-			propose(t, c.Node(0), 1)
-			c.Kill(1)
-			c.Kill(2)
-		}},
-		{"a peer that needs a recovery", 2, func(t *testing.T, c grownCluster) {
-			c.Heal()
-			c.waitForReport(false)
-			c.Until("node 1 is recovered", func() error {
-				_, err := c.Node(1).Recover(t.Context(), true)
-				return err
-			})
-			c.wantRejoin(2)
-		}},
-	} {
+				c.restartFirst()
+				c.wantRefused(0)
+
+				c.WaitLeader()
+				_, err = c.Node(0).Recover(t.Context(), false)
+				require.NoError(t, err)
+				propose(t, c.Node(0), 1)
+			},
+		},
+		{
+			name: "an election in the other cluster",
+			size: 3,
+			run: func(t *testing.T, c grownCluster) {
+				propose(t, c.Node(0), 1)
+				c.Heal()
+				c.waitForReport(true)
+				c.Partition([]int{0, 1}, []int{0, 2})
+
+				for range 10 {
+					time.Sleep(time.Second)
+					c.wantRefused(0)
+				}
+
+				c.Kill(1)
+				c.Kill(2)
+			},
+		},
+		{
+			name: "a change at a non-voter",
+			size: 3,
+			run: func(t *testing.T, c grownCluster) {
+				c.Config.Nodes[3].Voter = false
+				_, err := c.Node(0).ChangeMembers(t.Context(), cluster.MemberOp{Kind: cluster.MemberJoin, ID: "3"})
+				require.NoError(t, err)
+				c.start(3)
+				propose(t, c.Node(3), 1)
+
+				c.Heal()
+				c.waitForReport(true)
+				c.wantRefused(3)
+
+				c.Kill(1)
+				c.Kill(2)
+			},
+		},
+		{
+			name: "a leader that sends only handshakes",
+			size: 3,
+			run: func(t *testing.T, c grownCluster) {
+				propose(t, c.Node(0), 1)
+				propose(t, c.Node(1), 1)
+
+				c.Heal()
+				c.LoseLargeMessages(1, 0, 150)
+				c.LoseLargeMessages(2, 0, 150)
+				c.waitForReport(true)
+
+				c.Kill(1)
+				c.Kill(2)
+			},
+		},
+		{
+			name: "a new member",
+			size: 3,
+			run: func(t *testing.T, c grownCluster) {
+				c.add(3)
+				propose(t, c.Node(3), 1)
+				propose(t, c.Node(1), 1)
+
+				c.Heal()
+				c.waitForReport(false)
+				propose(t, c.Node(0), 1)
+
+				c.Kill(1)
+				c.Kill(2)
+			},
+		},
+		{
+			name: "a peer that needs a recovery",
+			size: 2,
+			run: func(t *testing.T, c grownCluster) {
+				c.Heal()
+				c.waitForReport(false)
+				c.Until("node 1 is recovered", func() error {
+					_, err := c.Node(1).Recover(t.Context(), true)
+					return err
+				})
+
+				c.wantRejoin(2)
+			},
+		},
+	}
+
+	for _, tt := range tests {
 		runInVirtualTime(t, tt.name, func(t *testing.T) {
 			c := growAndKillFirst(t, tt.size)
 			c.refound()
@@ -268,64 +316,56 @@ func TestFirstNodeYieldsOnlyWhileAloneToPeersWithLeader(t *testing.T) {
 }
 
 func TestFirstNodeWithOnlyItsIdentityWaitsForLeader(t *testing.T) {
-	inVirtualTime(t, testFirstNodeWithOnlyItsIdentityWaitsForLeader)
-}
+	inVirtualTime(t, func(t *testing.T) {
+		c := growAndKillFirst(t, 3)
+		path := filepath.Join(c.Dir(0), datadir.IdentityFile)
+		identity, err := os.ReadFile(path)
+		require.NoError(t, err)
 
-func testFirstNodeWithOnlyItsIdentityWaitsForLeader(t *testing.T) {
-	c := growAndKillFirst(t, 3)
-	path := filepath.Join(c.Dir(0), datadir.IdentityFile)
-	identity, err := os.ReadFile(path)
-	c.Wipe(0)
-	if err := errors.Join(err, os.Mkdir(c.Dir(0), 0o700), os.WriteFile(path, identity, 0o600)); err != nil {
-		t.Fatal(err)
-	}
-	c.start(0)
-	c.WaitVoters(3)
+		c.Wipe(0)
+		require.NoError(t, os.Mkdir(c.Dir(0), 0o700))
+		require.NoError(t, os.WriteFile(path, identity, 0o600))
+		c.start(0)
+
+		c.WaitVoters(3)
+	})
 }
 
 func TestFirstNodeDoesNotElectItselfWhileCatchingUp(t *testing.T) {
-	inVirtualTime(t, testFirstNodeDoesNotElectItselfWhileCatchingUp)
-}
+	inVirtualTime(t, func(t *testing.T) {
+		history := make([]record.Change, 70) // more than one message
+		for i := range history {
+			history[i] = newChange()
+		}
+		history[69].Ops[0].Data = [][]byte{make([]byte, 60_000)}
+		c := growAndKillFirst(t, 3, history...)
 
-func testFirstNodeDoesNotElectItselfWhileCatchingUp(t *testing.T) {
-	history := make([]record.Change, 70) // more than one message
-	for i := range history {
-		history[i] = newChange()
-	}
-	history[69].Ops[0].Data = [][]byte{make([]byte, 60_000)}
-	c := growAndKillFirst(t, 3, history...)
-	c.Wipe(0)
-	c.LoseLargeMessages(1, 0, 30_000)
-	c.LoseLargeMessages(2, 0, 30_000)
-	c.Restart(0)
-	c.Until("node 0 has only the first configuration", func() error {
-		if voters := c.Node(0).Status().Voters; voters != 1 {
-			return fmt.Errorf("it knows %d voters", voters)
-		}
-		return nil
+		c.Wipe(0)
+		c.LoseLargeMessages(1, 0, 30_000)
+		c.LoseLargeMessages(2, 0, 30_000)
+		c.Restart(0)
+		waitNode(c.Cluster, 0, "has only the first configuration", func(s cluster.Status) bool { return s.Voters == 1 })
+
+		c.Partition([]int{1, 2})
+		term := c.Node(0).Status().Term
+		waitNode(c.Cluster, 0, "has lost an election", func(s cluster.Status) bool { return s.Term >= term+2 })
+
+		c.Heal()
+		c.WaitVoters(3)
 	})
-	c.Partition([]int{1, 2})
-	term := c.Node(0).Status().Term
-	c.Until("node 0 has lost an election", func() error {
-		if s := c.Node(0).Status(); s.Term < term+2 {
-			return fmt.Errorf("it is %s", s.State)
-		}
-		return nil
-	})
-	c.Heal()
-	c.WaitVoters(3)
 }
 
 func TestStoredPublicAddressesDoNotPreventRejoining(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := growAndKillFirst(t, 3)
 		c.refound()
+
 		err := c.Node(0).StorePublicAddrs(t.Context(), func(addressbook.Stored) addressbook.Stored {
 			return addressbook.Stored{Former: []addressbook.FormerAddr{{Node: "0"}}}
 		})
-		if err != nil || len(c.Node(0).PublicAddrs().Former) != 1 {
-			t.Fatalf("the addresses were not stored: %v", err)
-		}
+		require.NoError(t, err)
+		require.Len(t, c.Node(0).PublicAddrs().Former, 1, "the addresses were not stored")
+
 		c.Heal()
 		c.wantRejoin(3)
 	})

@@ -10,6 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
 	"github.com/eider-dns/eider/cluster/pki"
@@ -17,30 +20,32 @@ import (
 
 // A cluster with TLS supports everything that one without TLS does: changes on all nodes, failure
 // of the leader, a wiped node, and installing a snapshot.
-func TestTLSCluster(t *testing.T) { inVirtualTime(t, testTLSCluster) }
+func TestTLSCluster(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{TLS: true, Tuning: shortLogTuning})
+		leader := c.WaitLeader()
+		for i := range 3 {
+			propose(t, c.Node(i), 1)
+		}
 
-func testTLSCluster(t *testing.T) {
-	c := startCluster(t, clustertest.Options{TLS: true, Tuning: shortLogTuning})
-	leader := c.WaitLeader()
-	for i := range 3 {
-		propose(t, c.Node(i), 1)
-	}
-	c.Kill(leader)
-	next := c.WaitLeader()
-	for range 60 {
-		propose(t, c.Node(next), 1)
-	}
-	c.Restart(leader) // its log ends before the start of the leader's log
-	c.WaitEqual()
-	at := follower(c)
-	c.Kill(at)
-	c.Wipe(at)
-	c.Restart(at)
-	c.WaitVoters(3)
-	propose(t, c.Node(at), 1)
-	for i := range 3 {
-		checkRequiresTLS(t, c, i, c.CA())
-	}
+		c.Kill(leader)
+		next := c.WaitLeader()
+		for range 60 {
+			propose(t, c.Node(next), 1)
+		}
+
+		c.Restart(leader) // its log ends before the start of the leader's log
+		c.WaitEqual()
+
+		at := follower(c)
+		restartEmpty(c, at)
+		c.WaitVoters(3)
+		propose(t, c.Node(at), 1)
+
+		for i := range 3 {
+			checkRequiresTLS(t, c, i, c.CA())
+		}
+	})
 }
 
 // checkRequiresTLS checks that the cluster port of node i responds only over TLS 1.3, with a
@@ -49,6 +54,7 @@ func checkRequiresTLS(t *testing.T, c *clustertest.Cluster, i int, ca *pki.CA) {
 	t.Helper()
 	cert := issue(t, ca, pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "9"}, time.Hour)
 	var state tls.ConnectionState
+
 	c.Until("the node responds over TLS", func() error { // a handshake can time out on an overloaded host
 		conn, err := dialTLS(c, i, cert, nil)
 		if err == nil {
@@ -57,74 +63,65 @@ func checkRequiresTLS(t *testing.T, c *clustertest.Cluster, i int, ca *pki.CA) {
 		}
 		return err
 	})
-	if err := state.PeerCertificates[0].CheckSignatureFrom(ca.Cert); err != nil || state.Version != tls.VersionTLS13 {
-		t.Errorf("node %d uses %s; signature of its certificate: %v", i, tls.VersionName(state.Version), err)
-	}
+	require.NoError(t, state.PeerCertificates[0].CheckSignatureFrom(ca.Cert), "node %d", i)
+	assert.EqualValues(t, tls.VersionTLS13, state.Version, "node %d", i)
+
 	conn, err := c.Dial(i)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
-	if sendHello(conn, "9") == nil {
-		t.Errorf("node %d responds without TLS", i)
+
+	assert.Error(t, sendHello(conn, "9"), "node %d responds without TLS", i)
+}
+
+// waitTrusted waits until all nodes trust a number of CAs.
+func waitTrusted(c *clustertest.Cluster, count int) {
+	for i := range c.Config.Nodes {
+		waitUntil(c, fmt.Sprintf("node %d trusts %d CAs", i, count), func() bool { return c.Keys(i).CACount() == count })
 	}
 }
 
 // Certificates, and then the CA, are replaced on one node after the other, during changes and
 // without a restart. Certificates of the retired CA are rejected afterwards.
-func TestTLSRotation(t *testing.T) { inVirtualTime(t, testTLSRotation) }
+func TestTLSRotation(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{TLS: true})
+		c.WaitLeader()
 
-func testTLSRotation(t *testing.T) {
-	c := startCluster(t, clustertest.Options{TLS: true})
-	c.WaitLeader()
-	ca := c.NewCA()
-	c.Trust(ca, c.CA())
-	c.Until("all nodes trust both CAs", func() error {
+		ca := c.NewCA()
+		c.Trust(ca, c.CA())
+		waitTrusted(c, 2)
+
 		for i := range 3 {
-			if n := c.Keys(i).CACount(); n != 2 {
-				return fmt.Errorf("node %d trusts %d", i, n)
-			}
+			propose(t, c.Node(i), 1)
+			c.Certify(ca, i, 2*time.Hour)
+			c.Until("the new certificate is in use", func() error {
+				if cert, _ := c.Keys(i).Expiry(); time.Until(cert) < 90*time.Minute {
+					return fmt.Errorf("node %d uses one that expires at %v", i, cert)
+				}
+				return nil
+			})
+
+			propose(t, c.Node(i), 1)
 		}
-		return nil
-	})
-	for i := range 3 {
-		propose(t, c.Node(i), 1)
-		c.Certify(ca, i, 2*time.Hour)
-		c.Until("the new certificate is in use", func() error {
-			if cert, _ := c.Keys(i).Expiry(); time.Until(cert) < 90*time.Minute {
-				return fmt.Errorf("node %d uses one that expires at %v", i, cert)
-			}
-			return nil
-		})
-		propose(t, c.Node(i), 1)
-	}
-	c.Trust(ca)
-	c.Until("the old CA is removed", func() error {
+
+		c.Trust(ca)
+		waitTrusted(c, 1)
+
+		c.WaitLeader()
 		for i := range 3 {
-			if n := c.Keys(i).CACount(); n != 1 {
-				return fmt.Errorf("node %d trusts %d", i, n)
-			}
+			propose(t, c.Node(i), 1)
+			checkRequiresTLS(t, c, i, ca)
 		}
-		return nil
+
+		retired := issue(t, c.CA(), pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "9"}, time.Hour)
+		assert.Error(t, tryTLS(c, 0, retired, nil), "accepted a certificate of the retired CA")
 	})
-	c.WaitLeader()
-	for i := range 3 {
-		propose(t, c.Node(i), 1)
-		checkRequiresTLS(t, c, i, ca)
-	}
-	conn, err := dialTLS(c, 0, issue(t, c.CA(), pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "9"}, time.Hour), nil)
-	if err == nil {
-		conn.Close()
-		t.Error("accepted a certificate of the retired CA")
-	}
 }
 
 func issue(t *testing.T, ca *pki.CA, name pki.Name, life time.Duration) *tls.Certificate {
 	t.Helper()
 	cert, key, err := ca.Issue(name, nil, time.Now(), life)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return tlsCertificate(cert, key)
 }
 
@@ -146,12 +143,22 @@ func dialTLS(c *clustertest.Cluster, i int, cert *tls.Certificate, change func(*
 	if err != nil {
 		return nil, err
 	}
+
 	conn := tls.Client(raw, conf)
 	if err := sendHello(conn, "9"); err != nil {
 		conn.Close()
 		return nil, err
 	}
 	return conn, nil
+}
+
+// tryTLS returns the error of dialTLS, and leaves no connection open.
+func tryTLS(c *clustertest.Cluster, i int, cert *tls.Certificate, change func(*tls.Config)) error {
+	conn, err := dialTLS(c, i, cert, change)
+	if err == nil {
+		conn.Close()
+	}
+	return err
 }
 
 // sendHello sends the first message of the join service. Only nodes of the cluster may receive a
@@ -165,6 +172,7 @@ func sendHello(conn net.Conn, id string) error {
 	if _, err := conn.Write(append(frame, id...)); err != nil {
 		return err
 	}
+
 	answer := make([]byte, 6)
 	if _, err := conn.Read(answer); err != nil {
 		return err
@@ -175,98 +183,104 @@ func sendHello(conn net.Conn, id string) error {
 	if string(answer[:4]) != "EIDR" {
 		return fmt.Errorf("unexpected response %q", answer)
 	}
+
 	return nil
 }
 
-func TestTLSRefusals(t *testing.T) { inVirtualTime(t, testTLSRefusals) }
+func TestTLSRefusals(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{Nodes: 1, TLS: true}) // a single node, so that its term does not depend on others
+		leader := c.WaitLeader()
+		before := c.Node(leader).Status()
+		good := pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "9"}
+		foreign, err := pki.NewCA("eider", time.Now(), time.Hour)
+		require.NoError(t, err)
 
-func testTLSRefusals(t *testing.T) {
-	c := startCluster(t, clustertest.Options{Nodes: 1, TLS: true}) // a single node, so that its term does not depend on others
-	leader := c.WaitLeader()
-	before := c.Node(leader).Status()
-	good := pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "9"}
-	foreign, err := pki.NewCA("eider", time.Now(), time.Hour)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, tt := range []struct {
-		rule   string
-		cert   *tls.Certificate
-		change func(*tls.Config)
-		ok     bool
-		reason string
-	}{
-		{"certificate of a node with the same ID", issue(t, c.CA(), good, time.Hour), nil, true, ""},
-		{"different CA", issue(t, foreign, good, time.Hour), nil, false, "certificate"},
-		{"expired", issue(t, c.CA(), good, -time.Minute), nil, false, "certificate"},
-		{
-			"certificate of an operator",
-			issue(t, c.CA(), pki.Name{Cluster: "eider", Role: pki.RoleOperator, ID: "9"}, time.Hour), nil, false, "certificate",
-		},
-		{
-			"certificate of another node",
-			issue(t, c.CA(), pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "8"}, time.Hour), nil, false, "hello",
-		},
-		{
-			"certificate of another cluster with the same CA",
-			issue(t, c.CA(), pki.Name{Cluster: "other", Role: pki.RoleNode, ID: "9"}, time.Hour), nil, false, "certificate",
-		},
-		{"none", nil, nil, false, "tls"},
-		{"TLS 1.2", issue(t, c.CA(), good, time.Hour), func(c *tls.Config) { c.MaxVersion = tls.VersionTLS12 }, false, "tls"},
-		{
-			"different protocol", issue(t, c.CA(), good, time.Hour),
-			func(c *tls.Config) { c.NextProtos = []string{"http/1.1"} }, false, "tls",
-		},
-		{"no protocol", issue(t, c.CA(), good, time.Hour), func(c *tls.Config) { c.NextProtos = nil }, false, "certificate"},
-	} {
-		count := c.Node(leader).Strangers()[tt.reason]
-		conn, err := dialTLS(c, leader, tt.cert, tt.change)
-		if err == nil {
-			conn.Close()
+		require.NoError(t, tryTLS(c, leader, issue(t, c.CA(), good, time.Hour), nil), "certificate of a node with the same ID")
+
+		tests := []struct {
+			rule   string
+			cert   *tls.Certificate
+			change func(*tls.Config)
+			reason string
+		}{
+			{rule: "different CA", cert: issue(t, foreign, good, time.Hour), reason: "certificate"},
+			{rule: "expired", cert: issue(t, c.CA(), good, -time.Minute), reason: "certificate"},
+			{
+				rule:   "certificate of an operator",
+				cert:   issue(t, c.CA(), pki.Name{Cluster: "eider", Role: pki.RoleOperator, ID: "9"}, time.Hour),
+				reason: "certificate",
+			},
+			{
+				rule:   "certificate of another node",
+				cert:   issue(t, c.CA(), pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "8"}, time.Hour),
+				reason: "hello",
+			},
+			{
+				rule:   "certificate of another cluster with the same CA",
+				cert:   issue(t, c.CA(), pki.Name{Cluster: "other", Role: pki.RoleNode, ID: "9"}, time.Hour),
+				reason: "certificate",
+			},
+			{rule: "none", cert: nil, reason: "tls"},
+			{
+				rule:   "TLS 1.2",
+				cert:   issue(t, c.CA(), good, time.Hour),
+				change: func(c *tls.Config) { c.MaxVersion = tls.VersionTLS12 },
+				reason: "tls",
+			},
+			{
+				rule:   "different protocol",
+				cert:   issue(t, c.CA(), good, time.Hour),
+				change: func(c *tls.Config) { c.NextProtos = []string{"http/1.1"} },
+				reason: "tls",
+			},
+			{
+				rule:   "no protocol",
+				cert:   issue(t, c.CA(), good, time.Hour),
+				change: func(c *tls.Config) { c.NextProtos = nil },
+				reason: "certificate",
+			},
 		}
-		if (err == nil) != tt.ok {
-			t.Fatalf("%s: accepted: %v, want %v (%v)", tt.rule, err == nil, tt.ok, err)
+
+		for _, tt := range tests {
+			count := c.Node(leader).Strangers()[tt.reason]
+
+			require.Error(t, tryTLS(c, leader, tt.cert, tt.change), tt.rule)
+
+			c.Until("the rejection is counted: "+tt.rule, func() error {
+				if now := c.Node(leader).Strangers(); now[tt.reason] == count {
+					return fmt.Errorf("not counted as %s: %v", tt.reason, now)
+				}
+				return nil
+			})
 		}
-		if tt.ok {
-			continue
-		}
-		c.Until("the rejection is counted: "+tt.rule, func() error {
-			if now := c.Node(leader).Strangers(); now[tt.reason] == count {
-				return fmt.Errorf("not counted as %s: %v", tt.reason, now)
-			}
-			return nil
-		})
-	}
-	conn, err := c.Dial(leader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	if err := sendHello(conn, "9"); err == nil {
-		t.Error("answered without TLS")
-	}
-	if after := c.Node(leader).Status(); after.Term != before.Term || after.State != "leader" {
-		t.Errorf("before %+v, after %+v", before, after)
-	}
-	propose(t, c.Node(leader), 1)
+
+		conn, err := c.Dial(leader)
+		require.NoError(t, err)
+		defer conn.Close()
+
+		assert.Error(t, sendHello(conn, "9"), "answered without TLS")
+		after := c.Node(leader).Status()
+		assert.Equal(t, before.Term, after.Term)
+		assert.Equal(t, "leader", after.State)
+
+		propose(t, c.Node(leader), 1)
+	})
 }
 
 // The amount of data accepted from an unauthenticated client is limited, independently of TLS
 // limits.
-func TestTLSHandshakeSizeIsLimited(t *testing.T) { inVirtualTime(t, testTLSHandshakeSizeIsLimited) }
+func TestTLSHandshakeSizeIsLimited(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{Nodes: 1, TLS: true})
+		c.WaitLeader()
+		cert := issue(t, c.CA(), pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "9"}, time.Hour)
+		for len(cert.Certificate) < 100 {
+			cert.Certificate = append(cert.Certificate, cert.Certificate[0])
+		}
 
-func testTLSHandshakeSizeIsLimited(t *testing.T) {
-	c := startCluster(t, clustertest.Options{Nodes: 1, TLS: true})
-	c.WaitLeader()
-	cert := issue(t, c.CA(), pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "9"}, time.Hour)
-	for len(cert.Certificate) < 100 {
-		cert.Certificate = append(cert.Certificate, cert.Certificate[0])
-	}
-	conn, err := dialTLS(c, 0, cert, nil)
-	if err == nil {
-		conn.Close()
-		t.Error("accepted a chain of 100 certificates")
-	}
+		assert.Error(t, tryTLS(c, 0, cert, nil), "accepted a chain of 100 certificates")
+	})
 }
 
 // Without certificates, the node must not fall back to plaintext.
@@ -274,12 +288,10 @@ func TestTLSConfigRequiresKeys(t *testing.T) {
 	c := clustertest.Config(t, 1)
 	c.CAFile = "ca.pem"
 	m, err := clustertest.NewLedger(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	_, err = cluster.Open(t.Context(),
 		cluster.Options{ID: "0", Config: c, StateMachine: m.StateMachine, Snapshots: m.Snapshots, Dir: t.TempDir()})
-	if err == nil {
-		t.Error("opened")
-	}
+
+	assert.Error(t, err)
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/raftlog"
 )
@@ -41,34 +43,42 @@ func TestNewTermIsNeverPairedWithThePreviousCandidate(t *testing.T) {
 		term      uint64
 		candidate string
 	}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		name        string
 		currentTerm uint64
 		refusal     error
 		writes      int
 		want        vote
 	}{
-		{"a refusal", 3, errBeforeAdmission, 2, vote{2, "previous"}},
-		{"a current term that was not stored", 2, nil, 2, vote{2, "previous"}},
-		{"a crash before the first write", 3, nil, 0, vote{2, "previous"}},
-		{"a crash between the writes", 3, nil, 1, vote{2, "next"}},
-		{"no crash", 3, nil, 2, vote{3, "next"}},
-	} {
-		disk := raft.NewInmemStore()
-		must(t, disk.SetUint64([]byte(raftlog.KeyCurrentTerm), tt.currentTerm))
-		must(t, disk.SetUint64([]byte(keyVoteTerm), 2))
-		must(t, disk.Set([]byte(keyVotedFor), []byte("previous")))
+		{name: "a refusal", currentTerm: 3, refusal: errBeforeAdmission, writes: 2, want: vote{term: 2, candidate: "previous"}},
+		{name: "a current term that was not stored", currentTerm: 2, refusal: nil, writes: 2, want: vote{term: 2, candidate: "previous"}},
+		{name: "a crash before the first write", currentTerm: 3, refusal: nil, writes: 0, want: vote{term: 2, candidate: "previous"}},
+		{name: "a crash between the writes", currentTerm: 3, refusal: nil, writes: 1, want: vote{term: 2, candidate: "next"}},
+		{name: "no crash", currentTerm: 3, refusal: nil, writes: 2, want: vote{term: 3, candidate: "next"}},
+	}
 
-		store := &voteStore{stable: &crashingStore{disk, tt.writes}, checkVote: func([]byte) error { return tt.refusal }}
-		must(t, store.SetUint64([]byte(keyVoteTerm), 3))
-		isGranted := store.Set([]byte(keyVotedFor), []byte("next")) == nil
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			disk := raft.NewInmemStore()
+			require.NoError(t, disk.SetUint64([]byte(raftlog.KeyCurrentTerm), tt.currentTerm))
+			require.NoError(t, disk.SetUint64([]byte(keyVoteTerm), 2))
+			require.NoError(t, disk.Set([]byte(keyVotedFor), []byte("previous")))
 
-		term, termErr := disk.GetUint64([]byte(keyVoteTerm))
-		candidate, candidateErr := disk.Get([]byte(keyVotedFor))
-		must(t, errors.Join(termErr, candidateErr))
-		if got := (vote{term, string(candidate)}); got != tt.want || isGranted != (tt.want.term == 3) {
-			t.Errorf("%s: stored %+v, want %+v; granted: %v", tt.name, got, tt.want, isGranted)
-		}
+			store := &voteStore{
+				stable:    &crashingStore{InmemStore: disk, writesLeft: tt.writes},
+				checkVote: func([]byte) error { return tt.refusal },
+			}
+			require.NoError(t, store.SetUint64([]byte(keyVoteTerm), 3))
+			isGranted := store.Set([]byte(keyVotedFor), []byte("next")) == nil
+
+			term, err := disk.GetUint64([]byte(keyVoteTerm))
+			require.NoError(t, err)
+			candidate, err := disk.Get([]byte(keyVotedFor))
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, vote{term: term, candidate: string(candidate)})
+			assert.Equal(t, tt.want.term == 3, isGranted, "a vote is granted only if it is stored completely")
+		})
 	}
 }
 
@@ -92,7 +102,8 @@ func (s *scriptedVoters) RequestPreVote(
 func (s *scriptedVoters) RequestVote(
 	id raft.ServerID, _ raft.ServerAddress, request *raft.RequestVoteRequest, response *raft.RequestVoteResponse,
 ) error {
-	response.Term, response.Granted = request.Term, s.grantsVote(id, request.Term)
+	response.Term = request.Term
+	response.Granted = s.grantsVote(id, request.Term)
 	return s.checkElection(request.Term)
 }
 
@@ -122,10 +133,10 @@ func TestCandidateNeedsAMajorityOfItsLatestConfiguration(t *testing.T) {
 		snapshots := raft.NewInmemSnapshotStore()
 		config.LocalID = "a"
 		config.LogOutput = io.Discard
-		must(t, raft.BootstrapCluster(config, store, store, snapshots, voters, votersOf("a", "b", "c")))
+		require.NoError(t, raft.BootstrapCluster(config, store, store, snapshots, voters, votersOf("a", "b", "c")))
 		node, err := raft.NewRaft(config, statelessFSM{}, store, store, snapshots, voters)
-		must(t, err)
-		defer func() { must(t, node.Shutdown().Error()) }()
+		require.NoError(t, err)
+		defer func() { require.NoError(t, node.Shutdown().Error()) }()
 
 		var guard candidacy
 		guard.watch(node)
@@ -136,11 +147,12 @@ func TestCandidateNeedsAMajorityOfItsLatestConfiguration(t *testing.T) {
 
 		_, leader := raft.NewInmemTransport("c")
 		leader.Connect("a", local)
-		must(t, leader.InstallSnapshot("a", "a", &raft.InstallSnapshotRequest{
+		require.NoError(t, leader.InstallSnapshot("a", "a", &raft.InstallSnapshotRequest{
 			RPCHeader:       raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("c"), Addr: []byte("c")},
 			SnapshotVersion: raft.SnapshotVersionMax, Term: 1, LastLogIndex: 10, LastLogTerm: 1,
 			Configuration: raft.EncodeConfiguration(votersOf("a", "b", "c", "d", "e")), ConfigurationIndex: 9,
 		}, new(raft.InstallSnapshotResponse), strings.NewReader("")))
+
 		close(voters.release)
 
 		select {
@@ -148,8 +160,6 @@ func TestCandidateNeedsAMajorityOfItsLatestConfiguration(t *testing.T) {
 		case <-time.After(time.Minute):
 			t.Fatal("the node wins no later election")
 		}
-		if node.CurrentTerm() == firstTerm {
-			t.Error("the node leads with two of five votes")
-		}
+		assert.Greater(t, node.CurrentTerm(), uint64(firstTerm), "the node leads with two of five votes")
 	})
 }
