@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/lookup/lookuptest"
@@ -24,11 +26,10 @@ func goldenZones(tb testing.TB, files ...string) (zones *lookuptest.Zones, quest
 	for _, file := range files {
 		for _, f := range readArchive(tb, filepath.Join("testdata", file+".txtar")).files {
 			if name, ok := strings.CutSuffix(f.name, ".zone"); ok {
-				if err := zones.Add(name, f.data); err != nil {
-					tb.Fatal(err)
-				}
+				require.NoError(tb, zones.Add(name, f.data))
 				continue
 			}
+
 			for line := range strings.Lines(f.data) {
 				if q, ok := strings.CutPrefix(line, "? "); ok {
 					questions = append(questions, strings.TrimSpace(q))
@@ -36,45 +37,45 @@ func goldenZones(tb testing.TB, files ...string) (zones *lookuptest.Zones, quest
 			}
 		}
 	}
+
 	return zones, questions
+}
+
+// allocationsPerAnswer returns the number of allocations that a worker needs to answer a packet.
+func allocationsPerAnswer(s *Server, w *scratch, packet []byte, from string, transport Transport) float64 {
+	addr := netip.MustParseAddr(from)
+	return testing.AllocsPerRun(50, func() { s.responder.answer(w, packet, addr, transport) })
 }
 
 // TestAnswersDoNotAllocate answers every golden question from the memory of a store, with and
 // without a subscriber.
 func TestAnswersDoNotAllocate(t *testing.T) {
 	for _, file := range []string{"basic", "nested", "dname", "lenient", "nsec", "nsec3", "optout"} {
-		_, questions := goldenZones(t, file)
-		memory, _ := storeViews(t, readArchive(t, filepath.Join("testdata", file+".txtar")))
-		s := testServer(t, memory)
-		s.responder.updatePolicy(func(p *policy) { p.stale.Expire = true }) // so that the SOA is read
-		s.SetStale(time.Hour)
-		w := s.responder.newWorkerScratch()
-		var packets [][]byte
-		var by []Transport
-		for _, q := range questions {
-			m, transport := parseQuestion(t, q)
-			if m.IsEdns0() == nil {
-				m.SetEdns0(1232, false)
-			}
-			m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_LOCAL{Code: message.OptionVersion})
-			p, err := m.Pack()
-			if err != nil {
-				t.Fatal(err)
-			}
-			packets = append(packets, p)
-			by = append(by, transport)
-		}
-		from := netip.MustParseAddr("192.0.2.1")
-		for _, listened := range []bool{false, true} {
-			if listened {
-				defer s.Tap(tap.Options{}).Close()
-			}
-			for i, p := range packets {
-				if n := testing.AllocsPerRun(20, func() { s.responder.answer(w, p, from, by[i]) }); n != 0 {
-					t.Errorf("%s: %s: %v allocations, want none; subscriber: %v", file, questions[i], n, listened)
+		t.Run(file, func(t *testing.T) {
+			_, questions := goldenZones(t, file)
+			memory, _ := storeViews(t, readArchive(t, filepath.Join("testdata", file+".txtar")))
+			s := testServer(t, memory)
+			s.responder.updatePolicy(func(p *policy) { p.stale.Expire = true }) // so that the SOA is read
+			s.SetStale(time.Hour)
+			w := s.responder.newWorkerScratch()
+
+			assertNoAllocations := func(t *testing.T) {
+				for _, q := range questions {
+					m, transport := parseQuestion(t, q)
+					if m.IsEdns0() == nil {
+						m.SetEdns0(1232, false)
+					}
+					addOptions(m, &dns.EDNS0_LOCAL{Code: message.OptionVersion})
+
+					assert.Zero(t, allocationsPerAnswer(s, w, packed(t, m), "192.0.2.1", transport), q)
 				}
 			}
-		}
+
+			t.Run("without a subscriber", assertNoAllocations)
+
+			defer s.Tap(tap.Options{}).Close()
+			t.Run("with a subscriber", assertNoAllocations)
+		})
 	}
 }
 
@@ -85,31 +86,32 @@ func TestCookiesAndRateLimitDoNotAllocate(t *testing.T) {
 	s.responder.updatePolicy(func(p *policy) { p.access = prefixes.FromLists(nil, cidrs("203.0.113.0/24"), true) })
 	s.SetCookieSecrets(CookieSecrets{Previous: secret(t, secretOld), Current: secret(t, secretA), Next: secret(t, secretNew)})
 	w := s.responder.newWorkerScratch()
+	names := []string{
+		"www.example.org.", "a.wild.example.org.", "nothere.example.org.", "x.sub.example.org.", "x.old.example.org.", "example.net.",
+	}
+
 	for _, from := range []string{"192.0.2.1", "2001:db8::1", "127.0.0.1", "203.0.113.1"} {
-		good := cookieOf(askFrom(t, s, cookieQuery("0102030405060708"), from, UDP))
-		for _, name := range []string{
-			"www.example.org.", "a.wild.example.org.", "nothere.example.org.", "x.sub.example.org.", "x.old.example.org.", "example.net.",
-		} {
-			for _, m := range []*dns.Msg{
-				cookieQuery(), cookieQuery("0102030405060708"), cookieQuery("0102030405060708" + good[16:46] + "00"), cookieQuery(good),
-			} {
+		valid := cookieOf(askFrom(t, s, cookieQuery(clientCookie), from, UDP))
+		queries := map[string]*dns.Msg{
+			"no cookie":      cookieQuery(),
+			"client cookie":  cookieQuery(clientCookie),
+			"invalid cookie": cookieQuery(valid[:46] + "00"),
+			"valid cookie":   cookieQuery(valid),
+		}
+
+		for _, name := range names {
+			for kind, m := range queries {
 				m.Question[0].Name = name
-				p, err := m.Pack()
-				if err != nil {
-					t.Fatal(err)
-				}
-				for _, transport := range []Transport{UDP, TCP} {
-					addr := netip.MustParseAddr(from)
-					if n := testing.AllocsPerRun(20, func() { s.responder.answer(w, p, addr, transport) }); n != 0 {
-						t.Errorf("%s from %s: %v allocations, want none", name, from, n)
-					}
-				}
+				assert.Zero(t, allocationsPerAnswer(s, w, packed(t, m), from, UDP), "UDP, %s: %s from %s", kind, name, from)
+				assert.Zero(t, allocationsPerAnswer(s, w, packed(t, m), from, TCP), "TCP, %s: %s from %s", kind, name, from)
 			}
 		}
 	}
-	if st := s.Stats(); st.Slipped == 0 || st.Dropped["rate"] == 0 || st.Cookies == 0 {
-		t.Errorf("a case was not covered: %+v", st)
-	}
+
+	stats := s.Stats()
+	assert.NotZero(t, stats.Slipped, "slipped replies")
+	assert.NotZero(t, stats.Dropped["rate"], "dropped replies")
+	assert.NotZero(t, stats.Cookies, "valid cookies")
 }
 
 // Access rules are checked for every query, whether they concern its zone or not.
@@ -117,6 +119,7 @@ func TestAccessRulesDoNotAllocate(t *testing.T) {
 	_, questions := goldenZones(t, "nested")
 	memory, _ := storeViews(t, readArchive(t, filepath.Join("testdata", "nested.txtar")))
 	s := testServer(t, memory)
+
 	rules := withKeys(t,
 		access.Rule{Zone: record.MustName("child.example."), Prefixes: cidrs("192.0.2.0/24", "2001:db8::/32"), Allow: access.Query},
 		access.Rule{Zone: record.MustName("elsewhere.test."), Key: record.MustName("good."), Allow: access.Query})
@@ -124,26 +127,19 @@ func TestAccessRulesDoNotAllocate(t *testing.T) {
 	s.options.Guards = func(View) *access.Guards { return guards }
 	s.SetExpiredZones(map[uint32]struct{}{1 << 20: {}})
 	w := s.responder.newWorkerScratch()
-	hid := 0
+
+	hidden := 0
 	for _, q := range questions {
 		m, transport := parseQuestion(t, q)
-		p, err := m.Pack()
-		if err != nil {
-			t.Fatal(err)
-		}
 		for _, from := range []string{"192.0.2.1", "198.51.100.1", "2001:db8::1"} {
-			addr := netip.MustParseAddr(from)
-			if n := testing.AllocsPerRun(20, func() { s.responder.answer(w, p, addr, transport) }); n != 0 {
-				t.Errorf("%s from %s: %v allocations, want none", q, from, n)
-			}
+			assert.Zero(t, allocationsPerAnswer(s, w, packed(t, m), from, transport), "%s from %s", q, from)
 			if w.clientView.hidden {
-				hid++
+				hidden++
 			}
 		}
 	}
-	if hid == 0 {
-		t.Error("no zone was hidden")
-	}
+
+	assert.NotZero(t, hidden, "no zone was hidden")
 }
 
 // No input causes a panic or a reply to a reply. Every reply is a valid DNS message with the right
@@ -156,6 +152,7 @@ func FuzzHandle(f *testing.F) {
 			f.Add(p)
 		}
 	}
+
 	for _, cookie := range []string{"0102030405060708", "0102030405060708010000005cf79f111f8130c3eee29480"} {
 		m := cookieQuery(cookie)
 		m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_TCP_KEEPALIVE{Code: dns.EDNS0TCPKEEPALIVE})
@@ -167,56 +164,51 @@ func FuzzHandle(f *testing.F) {
 			f.Add(p)
 		}
 	}
+
 	s := testServer(f, fixed(zones))
 	s.SetCookieSecrets(CookieSecrets{Current: secret(f, secretA)})
 	w := s.responder.newWorkerScratch()
 	f.Fuzz(func(t *testing.T, p []byte) {
 		if r := s.responder.answer(w, p, netip.AddrFrom4([4]byte{192, 0, 2, 1}), TCP); r != nil {
-			if err := new(dns.Msg).Unpack(r); err != nil {
-				t.Fatalf("cannot unpack the reply % x: %v", r, err)
-			}
+			require.NoError(t, new(dns.Msg).Unpack(r))
 		}
+
 		for _, transport := range []Transport{UDP, TCP} {
 			reply := s.Handle(p, nil, transport)
-			if n := s.Stats().Panics; n != 0 {
-				t.Fatal("the handler panicked")
-			}
+			require.Zero(t, s.Stats().Panics, "the handler panicked")
 			if reply == nil {
-				if len(p) >= message.HeaderSize && p[2]&0x80 == 0 {
-					t.Fatal("a query got no reply")
+				if len(p) >= message.HeaderSize {
+					require.NotZero(t, p[2]&0x80, "a query got no reply")
 				}
 				continue
 			}
-			if p[2]&0x80 != 0 || reply[2]&0x80 == 0 {
-				t.Fatal("got a reply to a reply, or one without QR")
+
+			require.Zero(t, p[2]&0x80, "a reply got a reply")
+			require.NotZero(t, reply[2]&0x80, "QR bit of the reply")
+			if transport == UDP {
+				require.LessOrEqual(t, len(reply), DefaultMaxUDP)
 			}
-			if transport == UDP && len(reply) > DefaultMaxUDP {
-				t.Fatalf("%d bytes over UDP", len(reply))
-			}
+
 			var m dns.Msg
-			if err := m.Unpack(reply); err != nil {
-				t.Fatalf("cannot unpack the reply % x: %v", reply, err)
-			}
-			if reply[0] != p[0] || reply[1] != p[1] {
-				t.Fatal("the reply has another ID")
-			}
+			require.NoError(t, m.Unpack(reply))
+			require.Equal(t, p[:2], reply[:2], "ID")
 		}
 	})
 }
 
 // benchmarkKinds contains a question for each kind of answer.
 var benchmarkKinds = []struct{ kind, question string }{
-	{"positive", "www.example.org. A"},
-	{"cname", "alias.example.org. A"},
-	{"wildcard", "x.wild.example.org. A"},
-	{"referral", "www.sub.example.org. A"},
-	{"nodata", "www.example.org. AAAA"},
-	{"nxdomain", "nothere.example.org. A"},
-	{"edns", "www.example.org. A +size=1232"},
-	{"dnssec", "www.signed.test. A +do"},
-	{"nxdomain-nsec", "nothere.signed.test. A +do"},
-	{"dname", "www.old.example. A"},
-	{"refused", "www.example.net. A"},
+	{kind: "positive", question: "www.example.org. A"},
+	{kind: "cname", question: "alias.example.org. A"},
+	{kind: "wildcard", question: "x.wild.example.org. A"},
+	{kind: "referral", question: "www.sub.example.org. A"},
+	{kind: "nodata", question: "www.example.org. AAAA"},
+	{kind: "nxdomain", question: "nothere.example.org. A"},
+	{kind: "edns", question: "www.example.org. A +size=1232"},
+	{kind: "dnssec", question: "www.signed.test. A +do"},
+	{kind: "nxdomain-nsec", question: "nothere.signed.test. A +do"},
+	{kind: "dname", question: "www.old.example. A"},
+	{kind: "refused", question: "www.example.net. A"},
 }
 
 func BenchmarkAnswer(b *testing.B) {
@@ -226,10 +218,8 @@ func BenchmarkAnswer(b *testing.B) {
 	for _, bm := range benchmarkKinds {
 		b.Run("kind="+bm.kind, func(b *testing.B) {
 			m, transport := parseQuestion(b, bm.question)
-			p, err := m.Pack()
-			if err != nil {
-				b.Fatal(err)
-			}
+			p := packed(b, m)
+
 			b.ReportAllocs()
 			for b.Loop() {
 				s.responder.answer(w, p, netip.Addr{}, transport)
@@ -247,14 +237,15 @@ func BenchmarkAnswerDefended(b *testing.B) {
 		Deny:      cidrs("203.0.113.0/24"),
 		RateLimit: RateLimit{Rate: 200, Slip: 2, Exempt: cidrs("127.0.0.0/8", "::1/128")},
 	})
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
+
 	s.SetCookieSecrets(CookieSecrets{Previous: secret(b, secretOld), Current: secret(b, secretA), Next: secret(b, secretNew)})
 	w := s.responder.newWorkerScratch()
 	good := cookieOf(askFrom(b, s, cookieQuery("0102030405060708"), "10.0.0.1", UDP))
 	for _, bm := range benchmarkKinds {
-		for _, cookie := range []struct{ kind, cookie string }{{"none", ""}, {"first", good[:16]}, {"good", good}} {
+		for _, cookie := range []struct{ kind, cookie string }{
+			{kind: "none", cookie: ""}, {kind: "first", cookie: good[:16]}, {kind: "good", cookie: good},
+		} {
 			b.Run("kind="+bm.kind+"/cookie="+cookie.kind, func(b *testing.B) {
 				m, transport := parseQuestion(b, bm.question)
 				if cookie.cookie != "" {
@@ -263,12 +254,11 @@ func BenchmarkAnswerDefended(b *testing.B) {
 					}
 					m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_COOKIE{Code: dns.EDNS0COOKIE, Cookie: cookie.cookie})
 				}
-				p, err := m.Pack()
-				if err != nil {
-					b.Fatal(err)
-				}
+
+				p := packed(b, m)
 				i := uint32(0)
 				b.ReportAllocs()
+
 				for b.Loop() {
 					from := netip.AddrFrom4([4]byte{10, 0, 0, 1})
 					if cookie.kind != "good" {
@@ -278,6 +268,7 @@ func BenchmarkAnswerDefended(b *testing.B) {
 							s.responder.clock.microseconds.Add(second)
 						}
 					}
+
 					s.responder.answer(w, p, from, transport)
 				}
 			})
@@ -294,8 +285,9 @@ func (damagedView) Damaged() bool { return true }
 func TestDamagedViewIsRefused(t *testing.T) {
 	memory, _ := storeViews(t, readArchive(t, filepath.Join("testdata", "basic.txtar")))
 	s := testServer(t, func() View { return damagedView{memory()} })
-	m, _ := parseQuestion(t, "nothing.example.org. A")
-	if r := askFrom(t, s, m, "192.0.2.1", UDP); r.Rcode != dns.RcodeRefused || r.Authoritative {
-		t.Errorf("got\n%v", r)
-	}
+
+	r := askFrom(t, s, addressQuery("nothing.example.org."), "192.0.2.1", UDP)
+
+	assert.Equal(t, dns.RcodeRefused, r.Rcode)
+	assert.False(t, r.Authoritative)
 }

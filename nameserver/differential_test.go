@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -22,7 +24,7 @@ import (
 var differential = flag.Int("differential", 1000, "number of random queries for the comparison with NSD and Knot DNS (see README.md)")
 
 // TestDifferential sends random questions about the golden zones to Eider, NSD and Knot, and
-// compares rcode, AA, TC and the sections as sets. Function known names intended differences.
+// compares rcode, AA, TC and the sections as sets. knownDifference names intended differences.
 func TestDifferential(t *testing.T) {
 	for _, file := range []string{"basic", "nested", "dname", "nsec", "nsec3", "optout"} {
 		zones := lookuptest.New()
@@ -32,12 +34,12 @@ func TestDifferential(t *testing.T) {
 			if !ok || name == "apex" {
 				continue
 			}
+
 			text := forbidden.ReplaceAllString(f.data, "")
 			texts[name] = text
-			if err := zones.Add(name, text); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, zones.Add(name, text))
 		}
+
 		s := testServer(t, fixed(zones))
 		for _, other := range []*others.Make{others.NSD, others.Knot} {
 			t.Run(file+"/"+other.Name, func(t *testing.T) {
@@ -51,10 +53,9 @@ func compare(t *testing.T, s *Server, addr, other string, zones map[string]strin
 	rng := rand.New(rand.NewPCG(1, 2))
 	labels := vocabulary(zones)
 	conn, err := dns.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
+
 	kinds := make(map[string]int)
 	same := 0
 	for range *differential {
@@ -63,31 +64,33 @@ func compare(t *testing.T, s *Server, addr, other string, zones map[string]strin
 		if err != nil {
 			continue
 		}
+
 		var ours dns.Msg
-		if err := ours.Unpack(s.Handle(packet, nil, TCP)); err != nil {
-			t.Fatalf("%v: cannot unpack the reply: %v", m.Question[0], err)
-		}
+		require.NoError(t, ours.Unpack(s.Handle(packet, nil, TCP)))
+
 		_ = conn.SetDeadline(time.Now().Add(testTimeout))
-		if err := conn.WriteMsg(m); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, conn.WriteMsg(m))
 		theirs, err := conn.ReadMsg()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+
 		kind := difference(&ours, theirs)
 		if kind == "" {
 			same++
 			continue
 		}
-		if reason := known(other, &ours, theirs, kind); reason != "" {
-			kind = "known: " + reason
+
+		reason := knownDifference(other, &ours, theirs, kind)
+		if reason != "" {
+			kinds["known: "+reason]++
+			continue
 		}
+
 		kinds[kind]++
-		if kinds[kind] <= 3 && !strings.HasPrefix(kind, "known") {
-			t.Errorf("%s: %s\nours:\n%s\ntheirs:\n%s", kind, strings.TrimSpace(m.Question[0].String()), render(&ours), render(theirs))
+		if kinds[kind] <= 3 {
+			assert.Failf(t, "the replies differ", "in: %s\neider:\n%v\n%s:\n%v", kind, &ours, other, theirs)
 		}
 	}
+
 	t.Logf("%d of %d identical; %v", same, *differential, kinds)
 }
 
@@ -101,6 +104,7 @@ func vocabulary(zones map[string]string) (names []string) {
 			}
 		}
 	}
+
 	slices.Sort(names)
 	return slices.Compact(names)
 }
@@ -114,6 +118,7 @@ func randomQuestion(rng *rand.Rand, names []string) *dns.Msg {
 			name = name[i:]
 		}
 	}
+
 	for rng.IntN(2) == 0 {
 		name = words[rng.IntN(len(words))] + "." + strings.TrimPrefix(name, ".")
 	}
@@ -123,6 +128,7 @@ func randomQuestion(rng *rand.Rand, names []string) *dns.Msg {
 	if rng.IntN(3) > 0 {
 		m.SetEdns0(1232, rng.IntN(2) > 0)
 	}
+
 	return m
 }
 
@@ -142,6 +148,7 @@ func difference(a, b *dns.Msg) string {
 	case !slices.Equal(sorted(a.Extra), sorted(b.Extra)):
 		return "additional"
 	}
+
 	return ""
 }
 
@@ -151,6 +158,7 @@ func sorted(rrs []dns.RR) (out []string) {
 			out = append(out, strings.ToLower(rr.String()))
 		}
 	}
+
 	slices.Sort(out)
 	return out
 }
@@ -158,39 +166,65 @@ func sorted(rrs []dns.RR) (out []string) {
 // forbidden matches data below a DNAME, which the other servers refuse to load.
 var forbidden = regexp.MustCompile(`(?m)^below\.old.*\n`)
 
-// known returns the reason for an intended difference, or "".
-func known(other string, ours, theirs *dns.Msg, kind string) string {
-	q := ours.Question[0]
-	under := func(name string) bool { return dns.IsSubDomain(name, strings.ToLower(q.Name)) }
+// knownDifference returns the reason for an intended difference, or "".
+func knownDifference(other string, ours, theirs *dns.Msg, kind string) string {
+	onlyOPT := len(ours.Extra) <= 1
+	theyAddMore := kind == "additional" && len(theirs.Extra) > len(ours.Extra)
+
 	switch {
-	case kind == "additional" && len(ours.Answer) > 0 && len(ours.Extra) <= 1 && len(theirs.Extra) > len(ours.Extra):
+	case theyAddMore && onlyOPT && len(ours.Answer) > 0:
 		return "they add addresses to MX, NS and SRV"
-	case kind == "additional" && under("far.example."):
+	case kind == "additional" && asksBelow(ours, "far.example."):
 		return "they use the parent's glue for a name in a separate zone"
-	case other == "nsd" && under("occluded.child.example."):
-		return "nsd: data of the parent below the zone cut exists in the child"
-	case other == "nsd" && kind == "authority" && ours.Rcode == dns.RcodeNameError &&
-		hasType(ours.Answer, dns.TypeDNAME) && len(theirs.Ns) < len(ours.Ns):
-		return "nsd: no denial of existence for the target of a DNAME"
-	case other == "nsd" && strings.HasPrefix(q.Name, "*.") && kind == "authority" && subset(ours.Ns, theirs.Ns):
-		return "nsd: denies the closest encloser, too, if the question is the wildcard itself"
-	case other == "knot" && strings.HasPrefix(q.Name, "*.") && kind == "authority" && subset(theirs.Ns, ours.Ns):
-		return "knot: no denial of existence for a name that starts with *"
-	case other == "knot" && under("entwild.signed.test.") && kind == "authority" && subset(theirs.Ns, ours.Ns):
-		return "knot: no denial of existence for a wildcard that is an empty non-terminal"
-	case other == "knot" && under("wd.example."):
-		return "knot: uses another owner for the DNAME of *.wd"
-	case under("grow.example."):
+	case asksBelow(ours, "grow.example."):
 		return "a DNAME that points below itself is followed further"
-	case (other == "nsd" && q.Name == "undelegated.example.") ||
-		(other == "knot" && strings.EqualFold(q.Name, "undelegated.example.") && q.Qtype == dns.TypeDS):
+	case other == "nsd":
+		return knownDifferenceOfNSD(ours, theirs, kind)
+	default:
+		return knownDifferenceOfKnot(ours, theirs, kind)
+	}
+}
+
+func knownDifferenceOfNSD(ours, theirs *dns.Msg, kind string) string {
+	q := ours.Question[0]
+	dnameTargetMissing := ours.Rcode == dns.RcodeNameError && hasType(ours.Answer, dns.TypeDNAME)
+
+	switch {
+	case asksBelow(ours, "occluded.child.example."):
+		return "nsd: data of the parent below the zone cut exists in the child"
+	case kind == "authority" && dnameTargetMissing && len(theirs.Ns) < len(ours.Ns):
+		return "nsd: no denial of existence for the target of a DNAME"
+	case strings.HasPrefix(q.Name, "*.") && kind == "authority" && subset(ours.Ns, theirs.Ns):
+		return "nsd: denies the closest encloser, too, if the question is the wildcard itself"
+	case q.Name == "undelegated.example.":
 		return "DS of a zone that the parent does not delegate"
-	case other == "knot" && hasType(ours.Answer, dns.TypeCNAME) && len(theirs.Answer) <= len(ours.Answer) && len(ours.Answer) > 0:
-		if last, ok := ours.Answer[0].(*dns.CNAME); ok && crosses(last) {
+	}
+	return ""
+}
+
+func knownDifferenceOfKnot(ours, theirs *dns.Msg, kind string) string {
+	q := ours.Question[0]
+
+	switch {
+	case strings.HasPrefix(q.Name, "*.") && kind == "authority" && subset(theirs.Ns, ours.Ns):
+		return "knot: no denial of existence for a name that starts with *"
+	case asksBelow(ours, "entwild.signed.test.") && kind == "authority" && subset(theirs.Ns, ours.Ns):
+		return "knot: no denial of existence for a wildcard that is an empty non-terminal"
+	case asksBelow(ours, "wd.example."):
+		return "knot: uses another owner for the DNAME of *.wd"
+	case strings.EqualFold(q.Name, "undelegated.example.") && q.Qtype == dns.TypeDS:
+		return "DS of a zone that the parent does not delegate"
+	case len(ours.Answer) > 0 && len(theirs.Answer) <= len(ours.Answer):
+		if alias, ok := ours.Answer[0].(*dns.CNAME); ok && crosses(alias) {
 			return "knot: does not follow a CNAME into another zone"
 		}
 	}
 	return ""
+}
+
+// asksBelow reports whether the question of m is at or below name.
+func asksBelow(m *dns.Msg, name string) bool {
+	return dns.IsSubDomain(name, strings.ToLower(m.Question[0].Name))
 }
 
 func hasType(rrs []dns.RR, t uint16) bool {
@@ -215,20 +249,20 @@ func startOther(t *testing.T, m *others.Make, zones map[string]string) (addr str
 		s.Options = "  tcp-idle-timeout: 60\n"
 		s.Config = "template:\n  - id: default\n    semantic-checks: off\n    zonefile-sync: -1\n"
 	}
+
 	for name, text := range zones {
 		s.Zones = append(s.Zones, others.Zone{Apex: name, File: filepath.Join(s.Dir, name+".zone")})
-		if err := os.WriteFile(filepath.Join(s.Dir, name+".zone"), []byte("$ORIGIN "+name+".\n"+text), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(s.Dir, name+".zone"), []byte("$ORIGIN "+name+".\n"+text), 0o644))
 	}
+
 	addr = m.StartForTest(t, s).Addr
 	for name := range zones { // Knot responds before it has loaded them
-		if err := eidertest.Until(m.Name+" serves "+name, func() bool {
+		err := eidertest.Until(m.Name+" serves "+name, func() bool {
 			r, err := dns.Exchange(new(dns.Msg).SetQuestion(dns.Fqdn(name), dns.TypeSOA), addr)
 			return err == nil && r.Authoritative && len(r.Answer) > 0
-		}); err != nil {
-			t.Fatal(err)
-		}
+		})
+		require.NoError(t, err)
 	}
+
 	return addr
 }

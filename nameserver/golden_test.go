@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 var update = flag.Bool("update", false, "write the answers into testdata; review them against RFCs and other servers")
@@ -21,16 +23,18 @@ var update = flag.Bool("update", false, "write the answers into testdata; review
 // rule), a question and the expected answer.
 func TestGolden(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txtar")
-	if err != nil || len(files) == 0 {
-		t.Fatal("no golden files:", err)
-	}
+	require.NoError(t, err)
+	require.NotEmpty(t, files, "no golden files")
+
 	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".txtar")
 		archive := readArchive(t, file)
+
 		t.Run(name+"/plain", func(t *testing.T) { golden(t, file, archive, plainView(t, archive)) })
 		if *update {
 			continue
 		}
+
 		memory, disk := storeViews(t, archive)
 		t.Run(name+"/store", func(t *testing.T) { golden(t, file, archive, memory) })
 		t.Run(name+"/file", func(t *testing.T) { golden(t, file, archive, disk) })
@@ -42,6 +46,7 @@ func golden(t *testing.T, file string, archive *archive, view func() View) {
 	queries := slices.IndexFunc(archive.files, func(f archiveFile) bool { return f.name == "queries" })
 	s := testServer(t, view)
 	var out strings.Builder
+
 	for i, block := range strings.Split(strings.TrimSpace(archive.files[queries].data), "\n\n") {
 		rule, question, want := cutBlock(t, block)
 		got := ask(t, s, question)
@@ -52,12 +57,12 @@ func golden(t *testing.T, file string, archive *archive, view func() View) {
 		if *update {
 			continue
 		}
+
 		t.Run(rule, func(t *testing.T) {
-			if got != want {
-				t.Errorf("%s\ngot:\n%s\nwant:\n%s", question, got, want)
-			}
+			assert.Equal(t, want, got)
 		})
 	}
+
 	if *update {
 		archive.files[queries].data = out.String()
 		archive.write(t, file)
@@ -74,12 +79,10 @@ type archiveFile struct{ name, data string }
 
 func readArchive(t testing.TB, path string) *archive {
 	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	a := new(archive)
-	into := (*string)(nil)
-	into = &a.comment
+	into := &a.comment
 	for line := range strings.Lines(string(text)) {
 		name, isMark := strings.CutPrefix(strings.TrimSpace(line), "-- ")
 		if name, ok := strings.CutSuffix(name, " --"); ok && isMark {
@@ -89,6 +92,7 @@ func readArchive(t testing.TB, path string) *archive {
 		}
 		*into += line
 	}
+
 	return a
 }
 
@@ -97,9 +101,7 @@ func (a *archive) write(t *testing.T, path string) {
 	for _, f := range a.files {
 		text += "-- " + f.name + " --\n" + f.data
 	}
-	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
 }
 
 // cutBlock splits a block of queries into "# rule", "? question" and the answer.
@@ -115,57 +117,50 @@ func cutBlock(t *testing.T, block string) (rule, question, want string) {
 			want += strings.Join(strings.Fields(line), " ") + "\n"
 		}
 	}
-	if question == "" || len(rules) == 0 {
-		t.Fatalf("a block needs a line that starts with # and one with ?:\n%s", block)
-	}
+
+	require.NotEmpty(t, question, "a block needs a line that starts with # and one with ?:\n%s", block)
+	require.NotEmpty(t, rules, "a block needs a line that starts with # and one with ?:\n%s", block)
+
 	return strings.Join(rules, "\n"), question, want
 }
 
 // ask sends a question "NAME TYPE [+do] [+tcp] [+size=N] [+cd] [+rd]" and renders the answer.
 func ask(t *testing.T, s *Server, question string) string {
 	m, transport := parseQuestion(t, question)
-	packet, err := m.Pack()
-	if err != nil {
-		t.Fatalf("cannot pack %s: %v", question, err)
-	}
-	reply := s.Handle(packet, nil, transport)
-	var a dns.Msg
-	if err := a.Unpack(reply); err != nil {
-		t.Fatalf("%s: the reply % x: %v", question, reply, err)
-	}
-	if a.Id != m.Id || !a.Response || len(a.Question) != 1 || a.Question[0] != m.Question[0] {
-		t.Errorf("%s: the reply does not match the query: %v", question, a.MsgHdr)
-	}
-	return render(&a)
+
+	a := unpacked(t, s.Handle(packed(t, m), nil, transport))
+	assert.Equal(t, m.Id, a.Id, question)
+	assert.True(t, a.Response, question)
+	assert.Equal(t, m.Question, a.Question, question)
+
+	return render(a)
 }
 
 func parseQuestion(t testing.TB, question string) (*dns.Msg, Transport) {
 	fields := strings.Fields(question)
-	if len(fields) < 2 {
-		t.Fatalf("%q: must be NAME TYPE", question)
-	}
+	require.GreaterOrEqual(t, len(fields), 2, "%q: must be NAME TYPE", question)
+
 	qtype, ok := dns.StringToType[fields[1]]
 	if n, err := strconv.ParseUint(strings.TrimPrefix(fields[1], "TYPE"), 10, 16); !ok && err == nil {
 		qtype = uint16(n)
 		ok = true
 	}
-	if !ok {
-		t.Fatalf("%q: unknown type", question)
-	}
+	require.True(t, ok, "%q: unknown type", question)
+
 	m := new(dns.Msg)
 	m.SetQuestion(fields[0], qtype)
 	m.RecursionDesired = false
 	transport := UDP
 	size := uint16(0)
 	do := false
+
 	for _, f := range fields[2:] {
 		switch n, isSize := strings.CutPrefix(f, "+size="); {
 		case isSize:
 			v, err := strconv.ParseUint(n, 10, 16)
-			if err != nil {
-				t.Fatalf("%q has an invalid size: %v", question, err)
-			}
+			require.NoError(t, err, "%q has an invalid size", question)
 			size = uint16(v)
+
 		case f == "+do":
 			do = true
 		case f == "+tcp":
@@ -180,6 +175,7 @@ func parseQuestion(t testing.TB, question string) (*dns.Msg, Transport) {
 			t.Fatalf("%q: unknown option %s", question, f)
 		}
 	}
+
 	if do && size == 0 {
 		size = 1232
 	}
@@ -192,62 +188,71 @@ func parseQuestion(t testing.TB, question string) (*dns.Msg, Transport) {
 // render formats a reply like the golden files. Of an RRSIG it only shows the covered type, since
 // the rest depends on the signer.
 func render(a *dns.Msg) string {
+	return renderHeader(a) + "\n" +
+		renderSection("answer", a.Answer) +
+		renderSection("authority", a.Ns) +
+		renderSection("additional", a.Extra)
+}
+
+// renderHeader formats the rcode and the flags.
+func renderHeader(a *dns.Msg) string {
 	var b strings.Builder
 	rcode := a.Rcode
 	opt := a.IsEdns0()
 	if opt != nil && opt.ExtendedRcode() != 0 {
 		rcode = opt.ExtendedRcode()
 	}
+
 	if rcode == dns.RcodeBadVers { // the map contains the TSIG error with the same number
 		b.WriteString("BADVERS")
 	} else {
 		b.WriteString(dns.RcodeToString[rcode])
 	}
+
 	for _, f := range []struct {
 		set  bool
 		name string
 	}{
-		{a.Authoritative, "aa"},
-		{a.Truncated, "tc"},
-		{a.RecursionDesired, "rd"},
-		{a.RecursionAvailable, "ra"},
-		{a.AuthenticatedData, "ad"},
-		{a.CheckingDisabled, "cd"},
-		{opt != nil && opt.Do(), "do"},
+		{set: a.Authoritative, name: "aa"},
+		{set: a.Truncated, name: "tc"},
+		{set: a.RecursionDesired, name: "rd"},
+		{set: a.RecursionAvailable, name: "ra"},
+		{set: a.AuthenticatedData, name: "ad"},
+		{set: a.CheckingDisabled, name: "cd"},
+		{set: opt != nil && opt.Do(), name: "do"},
 	} {
 		if f.set {
 			b.WriteString(" " + f.name)
 		}
 	}
-	b.WriteString("\n")
-	for _, sec := range []struct {
-		name string
-		rrs  []dns.RR
-	}{{"answer", a.Answer}, {"authority", a.Ns}, {"additional", a.Extra}} {
-		first := true
-		for _, rr := range sec.rrs {
-			if rr.Header().Rrtype == dns.TypeOPT {
-				continue
-			}
-			if first {
-				b.WriteString(sec.name + ":\n")
-				first = false
-			}
-			line := strings.Join(strings.Fields(rr.String()), " ")
-			if sig, ok := rr.(*dns.RRSIG); ok {
-				line = fmt.Sprintf("%s %d IN RRSIG %s ...", sig.Hdr.Name, sig.Hdr.Ttl, dns.TypeToString[sig.TypeCovered])
-			}
-			b.WriteString(line + "\n")
+
+	return b.String()
+}
+
+// renderSection formats the records of a section under its name. It omits OPT and empty sections.
+func renderSection(name string, rrs []dns.RR) string {
+	var b strings.Builder
+	for _, rr := range rrs {
+		if rr.Header().Rrtype == dns.TypeOPT {
+			continue
 		}
+		if b.Len() == 0 {
+			b.WriteString(name + ":\n")
+		}
+
+		line := strings.Join(strings.Fields(rr.String()), " ")
+		if sig, ok := rr.(*dns.RRSIG); ok {
+			line = fmt.Sprintf("%s %d IN RRSIG %s ...", sig.Hdr.Name, sig.Hdr.Ttl, dns.TypeToString[sig.TypeCovered])
+		}
+		b.WriteString(line + "\n")
 	}
+
 	return b.String()
 }
 
 func testServer(tb testing.TB, view func() View) *Server {
 	tb.Helper()
 	s, err := New(Options{View: view, Identity: "node-1", Version: "eider test"})
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	return s
 }

@@ -5,8 +5,9 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestHTTPSLogsPanics(t *testing.T) {
@@ -14,11 +15,11 @@ func TestHTTPSLogsPanics(t *testing.T) {
 	s := testServer(t, func() View { return nil })
 	s.log = slog.New(slog.NewTextHandler(&log, nil))
 	w := httptest.NewRecorder()
+
 	// Without a connection, which makes the handler panic.
 	s.https.newHTTPServer().Handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/dns-query", nil))
-	text := log.String()
-	if w.Code != http.StatusInternalServerError || !strings.Contains(text, `route="GET /dns-query"`) ||
-		!strings.Contains(text, "https_panic_test.go") {
-		t.Errorf("status %d, log %q", w.Code, text)
-	}
+
+	assert.Equal(t, http.StatusInternalServerError, w.Code)
+	assert.Contains(t, log.String(), `route="GET /dns-query"`)
+	assert.Contains(t, log.String(), "https_panic_test.go", "the stack")
 }

@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"encoding/base64"
 	"io"
-	"math"
 	"net"
 	"net/http"
 	"net/netip"
@@ -16,37 +15,39 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/message"
 )
 
-// serveOverHTTPS starts a server with HTTPS on free ports. two selects HTTP/2.
-func serveOverHTTPS(t *testing.T, o Options, two bool) (s *Server, url string, client *http.Client) {
+// serveOverHTTPS starts a server with HTTPS on free ports.
+func serveOverHTTPS(t *testing.T, o Options, useHTTP2 bool) (s *Server, url string, client *http.Client) {
 	t.Helper()
-	o.Addrs, o.HTTPSAddrs, o.Certificate = []string{"127.0.0.1:0"}, []string{"127.0.0.1:0"}, selfSignedCertificate(t)
+	o.Addrs = []string{"127.0.0.1:0"}
+	o.HTTPSAddrs = []string{"127.0.0.1:0"}
+	o.Certificate = selfSignedCertificate(t)
 	s, _ = serve(t, o)
-	over := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: two}
-	t.Cleanup(over.CloseIdleConnections)
-	return s, "https://" + s.HTTPSAddrs()[0].String(), &http.Client{Transport: over, Timeout: testTimeout}
+	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: useHTTP2}
+	t.Cleanup(transport.CloseIdleConnections)
+	return s, "https://" + s.HTTPSAddrs()[0].String(), &http.Client{Transport: transport, Timeout: testTimeout}
 }
 
-func packed(t testing.TB, m *dns.Msg) []byte {
-	t.Helper()
-	b, err := m.Pack()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return b
+// forEachHTTPVersion runs a subtest for HTTP/1 and one for HTTP/2.
+func forEachHTTPVersion(t *testing.T, test func(t *testing.T, major int)) {
+	t.Run("HTTP1", func(t *testing.T) { test(t, 1) })
+	t.Run("HTTP2", func(t *testing.T) { test(t, 2) })
 }
 
 func TestHTTPS(t *testing.T) {
-	update := new(dns.Msg)
-	axfr := new(dns.Msg)
-	ixfr := new(dns.Msg)
-	update.SetUpdate("example.org.")
-	axfr.SetAxfr("example.org.")
-	ixfr.SetIxfr("example.org.", 1, "ns.example.org.", "h.example.org.")
-	never := func(what string) { t.Errorf("%s was forwarded", what) }
+	const media = "application/dns-message"
+	update := new(dns.Msg).SetUpdate("example.org.")
+	axfr := new(dns.Msg).SetAxfr("example.org.")
+	ixfr := new(dns.Msg).SetIxfr("example.org.", 1, "ns.example.org.", "h.example.org.")
+	query := packed(t, addressQuery("www.example.org."))
+	encoded := base64.RawURLEncoding.EncodeToString(query)
+
+	never := func(what string) { assert.Fail(t, what+" was forwarded") }
 	o := Options{
 		Update: func([][]byte, netip.AddrPort, Transport) [][]byte { never("UPDATE"); return [][]byte{nil} },
 		Transfer: func([]byte, netip.AddrPort, Transport, func([]byte) error) error {
@@ -54,149 +55,212 @@ func TestHTTPS(t *testing.T) {
 			return nil
 		},
 	}
-	good := packed(t, addressQuery("www.example.org."))
-	text := base64.RawURLEncoding.EncodeToString(good)
-	for _, two := range []bool{false, true} {
-		s, url, client := serveOverHTTPS(t, o, two)
-		for _, tt := range []struct {
-			rule, method, path, media string
-			body                      []byte
-			status, rcode             int
-		}{
-			{"RFC 8484 4.1: POST", "POST", "/dns-query", "application/dns-message", good, 200, dns.RcodeSuccess},
-			{
-				"media type with parameters, in another case", "POST", "/dns-query",
-				"Application/DNS-Message; v=1", good, 200, dns.RcodeSuccess,
-			},
-			{"RFC 8484 4.1: GET", "GET", "/dns-query?dns=" + text, "", nil, 200, dns.RcodeSuccess},
-			{"base64 padding is accepted", "GET", "/dns-query?x=y&dns=" + text + "==", "", nil, 200, dns.RcodeSuccess},
-			{"RFC 9110 9.1: HEAD is supported if GET is", "HEAD", "/dns-query?dns=" + text, "", nil, 200, dns.RcodeSuccess},
-			{"HEAD without a query", "HEAD", "/dns-query", "", nil, 400, 0},
-			{
-				"RFC 8484 4.2.1: status 200 for every rcode", "POST", "/dns-query", "application/dns-message",
-				packed(t, addressQuery("www.example.com.")), 200, dns.RcodeRefused,
-			},
-			{"no UPDATE", "POST", "/dns-query", "application/dns-message", packed(t, update), 200, dns.RcodeRefused},
-			{"no AXFR", "POST", "/dns-query", "application/dns-message", packed(t, axfr), 200, dns.RcodeRefused},
-			{"no IXFR", "POST", "/dns-query", "application/dns-message", packed(t, ixfr), 200, dns.RcodeRefused},
-			{"another path", "GET", "/?dns=" + text, "", nil, 404, 0},
-			{"another method", "PUT", "/dns-query", "application/dns-message", good, 405, 0},
-			{"another type", "POST", "/dns-query", "application/dns-json", good, 415, 0},
-			{"no type", "POST", "/dns-query", "", good, 415, 0},
-			{"GET without a query", "GET", "/dns-query", "", nil, 400, 0},
-			{"GET with an invalid query", "GET", "/dns-query?dns=w%20w", "", nil, 400, 0},
-			{"a reply", "POST", "/dns-query", "application/dns-message", append([]byte{0, 0, 0x80}, good[3:]...), 400, 0},
-			{"nothing", "POST", "/dns-query", "application/dns-message", nil, 400, 0},
-			{"body larger than a DNS message", "POST", "/dns-query", "application/dns-message", make([]byte, message.MaxSize+1), 413, 0},
-		} {
-			r, err := http.NewRequestWithContext(t.Context(), tt.method, url+tt.path, bytes.NewReader(tt.body))
-			if err != nil {
-				t.Fatal(err)
-			}
-			if tt.media != "" {
-				r.Header.Set("Content-Type", tt.media)
-			}
-			res, err := client.Do(r)
-			if err != nil {
-				t.Errorf("%s: the request failed: %v", tt.rule, err)
-				continue
-			}
-			b, err := io.ReadAll(res.Body)
-			_ = res.Body.Close()
-			if err != nil || res.StatusCode != tt.status || (res.ProtoMajor == 2) != two {
-				t.Errorf("%s: %s over %s, %q, %v", tt.rule, res.Status, res.Proto, b, err)
-				continue
-			}
-			if tt.method == "HEAD" && (len(b) > 0 || res.ContentLength <= 0) {
-				t.Errorf("%s: %d bytes, Content-Length %d", tt.rule, len(b), res.ContentLength)
-			}
-			if tt.status != 200 || (tt.method == "HEAD" && res.Header.Get("Content-Type") == "application/dns-message") {
-				continue
-			}
-			m := new(dns.Msg)
-			if err := m.Unpack(b); err != nil || m.Rcode != tt.rcode || res.Header.Get("Content-Type") != "application/dns-message" {
-				t.Errorf("%s: got %v, %v with the header %v; want the rcode %d as application/dns-message",
-					tt.rule, m, err, res.Header, tt.rcode)
-			}
-		}
-		res, err := client.Get(url + "/dns-query?dns=" + strings.Repeat("A", maxHTTPSHeaderBytes+8192))
-		if err == nil {
-			_ = res.Body.Close()
-		}
-		// Over HTTP/2, the client knows the limit and does not send the request.
-		if (two && err == nil) || (!two && (err != nil || res.StatusCode != http.StatusRequestHeaderFieldsTooLarge)) {
-			t.Error("too large a header was accepted")
-		}
-		for _, r := range s.Stats().Replies {
-			if r.Transport != HTTPS || r.Transport.String() != "https" {
-				t.Errorf("counted %+v", r)
-			}
-		}
-		if st := s.Stats(); st.HTTPS.Accepted == 0 || st.TLS.Accepted+st.TCP.Accepted > 0 {
-			t.Errorf("counted %+v", st)
-		}
+
+	tests := []struct {
+		rule, method, path, media string
+		body                      []byte
+		status, rcode             int
+	}{
+		{rule: "RFC 8484 4.1: POST", method: "POST", path: "/dns-query", media: media, body: query, status: 200, rcode: dns.RcodeSuccess},
+		{
+			rule:   "media type with parameters, in another case",
+			method: "POST",
+			path:   "/dns-query",
+			media:  "Application/DNS-Message; v=1",
+			body:   query,
+			status: 200,
+			rcode:  dns.RcodeSuccess,
+		},
+		{rule: "RFC 8484 4.1: GET", method: "GET", path: "/dns-query?dns=" + encoded, status: 200, rcode: dns.RcodeSuccess},
+		{
+			rule:   "base64 padding is accepted",
+			method: "GET",
+			path:   "/dns-query?x=y&dns=" + encoded + "==",
+			status: 200,
+			rcode:  dns.RcodeSuccess,
+		},
+		{
+			rule:   "RFC 9110 9.1: HEAD is supported if GET is",
+			method: "HEAD",
+			path:   "/dns-query?dns=" + encoded,
+			status: 200,
+			rcode:  dns.RcodeSuccess,
+		},
+		{rule: "HEAD without a query", method: "HEAD", path: "/dns-query", status: 400, rcode: 0},
+		{
+			rule:   "RFC 8484 4.2.1: status 200 for every rcode",
+			method: "POST",
+			path:   "/dns-query",
+			media:  media,
+			body:   packed(t, addressQuery("www.example.com.")),
+			status: 200,
+			rcode:  dns.RcodeRefused,
+		},
+		{
+			rule:   "no UPDATE",
+			method: "POST",
+			path:   "/dns-query",
+			media:  media,
+			body:   packed(t, update),
+			status: 200,
+			rcode:  dns.RcodeRefused,
+		},
+		{rule: "no AXFR", method: "POST", path: "/dns-query", media: media, body: packed(t, axfr), status: 200, rcode: dns.RcodeRefused},
+		{rule: "no IXFR", method: "POST", path: "/dns-query", media: media, body: packed(t, ixfr), status: 200, rcode: dns.RcodeRefused},
+		{rule: "another path", method: "GET", path: "/?dns=" + encoded, status: 404, rcode: 0},
+		{rule: "another method", method: "PUT", path: "/dns-query", media: media, body: query, status: 405, rcode: 0},
+		{rule: "another type", method: "POST", path: "/dns-query", media: "application/dns-json", body: query, status: 415, rcode: 0},
+		{rule: "no type", method: "POST", path: "/dns-query", body: query, status: 415, rcode: 0},
+		{rule: "GET without a query", method: "GET", path: "/dns-query", status: 400, rcode: 0},
+		{rule: "GET with an invalid query", method: "GET", path: "/dns-query?dns=w%20w", status: 400, rcode: 0},
+		{
+			rule:   "a reply",
+			method: "POST",
+			path:   "/dns-query",
+			media:  media,
+			body:   append([]byte{0, 0, 0x80}, query[3:]...),
+			status: 400,
+			rcode:  0,
+		},
+		{rule: "nothing", method: "POST", path: "/dns-query", media: media, status: 400, rcode: 0},
+		{
+			rule:   "body larger than a DNS message",
+			method: "POST",
+			path:   "/dns-query",
+			media:  media,
+			body:   make([]byte, message.MaxSize+1),
+			status: 413,
+			rcode:  0,
+		},
 	}
+
+	forEachHTTPVersion(t, func(t *testing.T, major int) {
+		s, url, client := serveOverHTTPS(t, o, major == 2)
+
+		for _, tt := range tests {
+			t.Run(tt.rule, func(t *testing.T) {
+				r, err := http.NewRequestWithContext(t.Context(), tt.method, url+tt.path, bytes.NewReader(tt.body))
+				require.NoError(t, err)
+				if tt.media != "" {
+					r.Header.Set("Content-Type", tt.media)
+				}
+
+				res, err := client.Do(r)
+				require.NoError(t, err)
+				defer res.Body.Close()
+				body, err := io.ReadAll(res.Body)
+				require.NoError(t, err)
+
+				require.Equal(t, tt.status, res.StatusCode, "%q", body)
+				assert.Equal(t, major, res.ProtoMajor)
+				if tt.status == http.StatusOK {
+					assert.Equal(t, media, res.Header.Get("Content-Type"))
+				}
+
+				if tt.method == http.MethodHead {
+					assert.Empty(t, body)
+					assert.Positive(t, res.ContentLength)
+				} else if tt.status == http.StatusOK {
+					assert.Equal(t, tt.rcode, unpacked(t, body).Rcode)
+				}
+			})
+		}
+
+		t.Run("everything is counted as HTTPS", func(t *testing.T) {
+			stats := s.Stats()
+			for _, r := range stats.Replies {
+				assert.Equal(t, HTTPS, r.Transport, "counted %+v", r)
+				assert.Equal(t, "https", r.Transport.String(), "counted %+v", r)
+			}
+			assert.NotZero(t, stats.HTTPS.Accepted)
+			assert.Zero(t, stats.TLS.Accepted)
+			assert.Zero(t, stats.TCP.Accepted)
+		})
+	})
+}
+
+func TestHTTPSRejectsLargeHeader(t *testing.T) {
+	forEachHTTPVersion(t, func(t *testing.T, major int) {
+		_, url, client := serveOverHTTPS(t, Options{}, major == 2)
+
+		res, err := client.Get(url + "/dns-query?dns=" + strings.Repeat("A", maxHTTPSHeaderBytes+8192))
+
+		if major == 2 {
+			require.Error(t, err, "the client knows the limit and does not send the request")
+			return
+		}
+		require.NoError(t, err)
+		defer res.Body.Close()
+		assert.Equal(t, http.StatusRequestHeaderFieldsTooLarge, res.StatusCode)
+	})
 }
 
 // RFC 8484 section 5.1: caches must not store an answer longer than its records are valid.
-func TestHTTPSCacheControl(t *testing.T) {
+func TestCacheLifetime(t *testing.T) {
 	rr := func(text string) dns.RR {
 		r, err := dns.NewRR(text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return r
 	}
+
 	soa := "example.org. 300 SOA ns h 1 2 3 4 "
-	for _, tt := range []struct {
+	tests := []struct {
 		rule              string
 		rcode             int
-		cut               bool
+		truncated         bool
 		answer, authority []dns.RR
 		want              uint32
 	}{
-		{"the lowest TTL", 0, false, []dns.RR{rr("a. 300 A 192.0.2.1"), rr("a. 60 A 192.0.2.2"), rr("a. 90 A 192.0.2.3")}, nil, 60},
-		{"authority TTLs are ignored", 0, false, []dns.RR{rr("a. 300 A 192.0.2.1")}, []dns.RR{rr("a. 60 NS b.")}, 300},
-		{"RFC 2308 5: MINIMUM", dns.RcodeNameError, false, nil, []dns.RR{rr(soa + "60")}, 60},
-		{"RFC 2308 5: or the TTL of the SOA, if lower", 0, false, nil, []dns.RR{rr(soa + "600")}, 300},
 		{
-			"an alias to a name that does not exist", dns.RcodeNameError, false,
-			[]dns.RR{rr("a. 900 CNAME b.")},
-			[]dns.RR{rr(soa + "60")},
-			60,
+			rule:   "the lowest TTL",
+			rcode:  0,
+			answer: []dns.RR{rr("a. 300 A 192.0.2.1"), rr("a. 60 A 192.0.2.2"), rr("a. 90 A 192.0.2.3")},
+			want:   60,
 		},
-		{"a referral", 0, false, nil, []dns.RR{rr("a. 60 NS b.")}, 0},
-		{"an error", dns.RcodeServerFailure, false, nil, []dns.RR{rr(soa + "60")}, 0},
-		{"truncated", 0, true, []dns.RR{rr("a. 300 A 192.0.2.1")}, nil, 0},
-	} {
-		m := addressQuery("a.")
-		m.Response = true
-		m.Rcode = tt.rcode
-		m.Truncated = tt.cut
-		m.Answer = tt.answer
-		m.Ns = tt.authority
-		m.Compress = true
-		if got := message.CacheLifetime(packed(t, m)); got != tt.want {
-			t.Errorf("%s: %d s, want %d", tt.rule, got, tt.want)
-		}
+		{
+			rule:      "authority TTLs are ignored",
+			rcode:     0,
+			answer:    []dns.RR{rr("a. 300 A 192.0.2.1")},
+			authority: []dns.RR{rr("a. 60 NS b.")},
+			want:      300,
+		},
+		{rule: "RFC 2308 5: MINIMUM", rcode: dns.RcodeNameError, authority: []dns.RR{rr(soa + "60")}, want: 60},
+		{rule: "RFC 2308 5: or the TTL of the SOA, if lower", rcode: 0, authority: []dns.RR{rr(soa + "600")}, want: 300},
+		{
+			rule:      "an alias to a name that does not exist",
+			rcode:     dns.RcodeNameError,
+			answer:    []dns.RR{rr("a. 900 CNAME b.")},
+			authority: []dns.RR{rr(soa + "60")},
+			want:      60,
+		},
+		{rule: "a referral", rcode: 0, authority: []dns.RR{rr("a. 60 NS b.")}, want: 0},
+		{rule: "an error", rcode: dns.RcodeServerFailure, authority: []dns.RR{rr(soa + "60")}, want: 0},
+		{rule: "truncated", rcode: 0, truncated: true, answer: []dns.RR{rr("a. 300 A 192.0.2.1")}, want: 0},
 	}
-	s, url, client := serveOverHTTPS(t, Options{}, true)
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			m := addressQuery("a.")
+			m.Response = true
+			m.Rcode = tt.rcode
+			m.Truncated = tt.truncated
+			m.Answer = tt.answer
+			m.Ns = tt.authority
+			m.Compress = true
+
+			assert.Equal(t, tt.want, message.CacheLifetime(packed(t, m)))
+		})
+	}
+}
+
+func TestHTTPSCacheControlIsTheTTL(t *testing.T) {
+	_, url, client := serveOverHTTPS(t, Options{}, true)
+
 	res, err := client.Get(url + "/dns-query?dns=" + base64.RawURLEncoding.EncodeToString(packed(t, addressQuery("www.example.org."))))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer res.Body.Close()
-	r := new(dns.Msg)
-	if err := r.Unpack(s.Handle(packed(t, addressQuery("www.example.org.")), nil, HTTPS)); err != nil {
-		t.Fatal(err)
-	}
-	least := uint32(math.MaxUint32)
-	for _, rr := range r.Answer {
-		least = min(least, rr.Header().Ttl)
-	}
-	if want := "max-age=" + (&dns.EDNS0_EXPIRE{Expire: least}).String(); res.Header.Get("Cache-Control") != want {
-		t.Errorf("got %v, want %s", res.Header, want)
-	}
+
+	assert.Equal(t, "max-age=300", res.Header.Get("Cache-Control"))
 }
 
 // Idle connections and those with incomplete requests are closed to make room, as over TLS.
@@ -205,25 +269,24 @@ func TestHTTPSConnectionLimit(t *testing.T) {
 	at := strings.TrimPrefix(url, "https://")
 	for i := range 12 {
 		c, err := net.Dial("tcp", at)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer c.Close()
+
 		if i%2 == 0 {
 			secure := tls.Client(c, &tls.Config{InsecureSkipVerify: true})
 			_, _ = secure.Write([]byte("POST /dns-query HTTP/1.1\r\nHost: x\r\n" +
 				"Content-Type: application/dns-message\r\nContent-Length: 100\r\n\r\nhalf"))
 		}
 	}
+
 	waitUntil(t, "the oldest connections are evicted", func() bool { return s.Stats().HTTPS.Evicted >= 8 })
+
 	res, err := client.Post(url+"/dns-query", mediaDNS, bytes.NewReader(packed(t, addressQuery("www.example.org."))))
-	if err != nil || res.StatusCode != 200 {
-		t.Fatalf("with idle connections: %v, %v", res, err)
-	}
-	_ = res.Body.Close()
-	if st := s.Stats(); st.HTTPS.Open > 4 {
-		t.Errorf("counted %+v", st.HTTPS)
-	}
+	require.NoError(t, err)
+	defer res.Body.Close()
+
+	assert.Equal(t, http.StatusOK, res.StatusCode)
+	assert.LessOrEqual(t, s.Stats().HTTPS.Open, 4)
 }
 
 // A signed SOA query waits for the node to catch up. The other streams of its connection do not.
@@ -233,6 +296,7 @@ func TestSignedQueryDoesNotBlockHTTP2Connection(t *testing.T) {
 	caughtUp := make(chan struct{})
 	finish := sync.OnceFunc(func() { close(caughtUp) })
 	defer finish()
+
 	_, url, client := serveOverHTTPS(t, Options{Access: withKeys(t), CatchUp: func() {
 		close(waiting)
 		<-caughtUp
@@ -245,9 +309,9 @@ func TestSignedQueryDoesNotBlockHTTP2Connection(t *testing.T) {
 		}
 		defer res.Body.Close()
 
-		if res.StatusCode != http.StatusOK || res.ProtoMajor != 2 {
-			t.Errorf("got %s over %s, want 200 over HTTP/2", res.Status, res.Proto)
-		}
+		assert.Equal(t, http.StatusOK, res.StatusCode)
+		assert.Equal(t, 2, res.ProtoMajor)
+
 		_, err = io.ReadAll(res.Body)
 		return err
 	}
@@ -255,19 +319,16 @@ func TestSignedQueryDoesNotBlockHTTP2Connection(t *testing.T) {
 	signed, _ := signedQuery(t, new(dns.Msg).SetQuestion("example.org.", dns.TypeSOA), "good.", keySecret, time.Now())
 	answered := make(chan error, 1)
 	go func() { answered <- post(signed) }()
+
 	select {
 	case <-waiting:
 	case err := <-answered:
 		t.Fatal("the signed query did not wait for the node to catch up:", err)
 	}
 
-	if err := post(packed(t, addressQuery("www.example.org."))); err != nil {
-		t.Error("no response while the signed query waits:", err)
-	}
+	assert.NoError(t, post(packed(t, addressQuery("www.example.org."))), "no response while the signed query waits")
 	finish()
-	if err := <-answered; err != nil {
-		t.Error("no response to the signed query:", err)
-	}
+	assert.NoError(t, <-answered, "no response to the signed query")
 }
 
 // Shutdown waits for answers in progress, but not for idle clients.
@@ -276,46 +337,44 @@ func TestShutdownAnswersOverHTTPS(t *testing.T) {
 	answer := make(chan struct{})
 	finish := sync.OnceFunc(func() { close(answer) })
 	defer finish()
+
 	var once sync.Once
 	s, url, client := serveOverHTTPS(t, Options{Notify: func(p []byte, _ netip.AddrPort, _ Transport) []byte {
 		once.Do(func() { close(received) })
 		<-answer
 		return emptyReply(p)
 	}}, true)
+
 	silent, err := tls.Dial("tcp", strings.TrimPrefix(url, "https://"), &tls.Config{InsecureSkipVerify: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer silent.Close()
-	m := new(dns.Msg)
-	m.SetNotify("example.org.")
-	b := packed(t, m)
-	got := make(chan error, 1)
+
+	notify := packed(t, new(dns.Msg).SetNotify("example.org."))
+	answered := make(chan error, 1)
+
 	go func() {
-		res, err := client.Post(url+"/dns-query", mediaDNS, bytes.NewReader(b))
+		res, err := client.Post(url+"/dns-query", mediaDNS, bytes.NewReader(notify))
 		if err == nil {
 			_, err = io.ReadAll(res.Body)
 			_ = res.Body.Close()
 		}
-		got <- err
+		answered <- err
 	}()
+
 	select {
 	case <-received:
-	case err := <-got:
+	case err := <-answered:
 		t.Fatal("no query received:", err)
 	}
+
 	ended := make(chan error, 1)
 	go func() { ended <- s.Shutdown(context.Background()) }()
-	if _, err := silent.Read(make([]byte, 1)); err == nil {
-		t.Error("received data on an idle connection")
-	}
+	_, err = silent.Read(make([]byte, 1))
+	assert.Error(t, err, "received data on an idle connection")
+
 	finish()
-	if err := <-got; err != nil {
-		t.Error(err)
-	}
-	if err := <-ended; err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, <-answered)
+	assert.NoError(t, <-ended)
 }
 
 func FuzzCacheLifetime(f *testing.F) {
@@ -324,6 +383,7 @@ func FuzzCacheLifetime(f *testing.F) {
 	b, _ := m.Pack()
 	f.Add(b)
 	f.Add([]byte("\x00\x00\x80\x00\x00\x00\x00\x01\x00\x00\x00\x00\xc0\x00\x00\x01\x00\x01\x00\x00\x00\x07\x00\x00"))
+
 	f.Fuzz(func(t *testing.T, b []byte) {
 		got := message.CacheLifetime(b)
 		r := new(dns.Msg)
@@ -331,9 +391,7 @@ func FuzzCacheLifetime(f *testing.F) {
 			return
 		}
 		for _, rr := range r.Answer {
-			if rr.Header().Ttl < got {
-				t.Fatalf("%d s for %v", got, r)
-			}
+			require.GreaterOrEqual(t, rr.Header().Ttl, got)
 		}
 	})
 }

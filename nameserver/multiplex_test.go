@@ -2,8 +2,8 @@ package nameserver
 
 import (
 	"bytes"
+	"encoding/binary"
 	"io"
-	"net"
 	"net/http"
 	"net/netip"
 	"sync"
@@ -11,124 +11,128 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/message"
 )
+
+// askFunc sends a query on a stream of its own, and returns the reply.
+type askFunc func(query []byte) (reply []byte, err error)
+
+// serveMultiplexed starts a server for QUIC or HTTPS. It returns the limiter of that transport, and a client.
+func serveMultiplexed(t *testing.T, transport Transport, o Options) (*connLimiter, askFunc) {
+	t.Helper()
+	if transport == QUIC {
+		s, at := serveOverQUIC(t, o)
+		c := dialQUIC(t, at)
+		return &s.quic.limiter, func(query []byte) ([]byte, error) {
+			return overStream(t, c, append(binary.BigEndian.AppendUint16(nil, uint16(len(query))), query...))
+		}
+	}
+
+	s, url, client := serveOverHTTPS(t, o, true)
+	return &s.https.limiter, func(query []byte) ([]byte, error) {
+		res, err := client.Post(url+httpsPath, mediaDNS, bytes.NewReader(query))
+		if err != nil {
+			return nil, err
+		}
+		defer res.Body.Close()
+
+		assert.Equal(t, http.StatusOK, res.StatusCode)
+		return io.ReadAll(res.Body)
+	}
+}
 
 // The memory of complete queries is counted until they get an answer slot.
 func TestPendingQueriesAreCounted(t *testing.T) {
 	t.Parallel()
 	const waiting = 3
-	notify := new(dns.Msg)
+	notify := new(dns.Msg).SetNotify("example.org.")
 	short := addressQuery("www.example.org.")
-	long := addressQuery("www.example.org.")
-	notify.SetNotify("example.org.")
-	notify.Id, short.Id, long.Id = 0, 0, 0 // RFC 9250 section 4.2.1
-	long.SetEdns0(1232, false)
-	long.IsEdns0().Option = append(long.IsEdns0().Option, &dns.EDNS0_PADDING{Padding: make([]byte, 20000)})
+	long := ednsQuery("www.example.org.", dns.TypeA, &dns.EDNS0_PADDING{Padding: make([]byte, 20000)})
+	for _, m := range []*dns.Msg{notify, short, long} {
+		m.Id = 0 // RFC 9250 section 4.2.1
+	}
+	waitingBytes := waiting * len(packed(t, long))
+
 	for _, transport := range []Transport{QUIC, HTTPS} {
 		t.Run(transport.String(), func(t *testing.T) {
 			started := make(chan struct{}, maxAnswersPerConn)
 			answer := make(chan struct{})
 			finish := sync.OnceFunc(func() { close(answer) })
 			defer finish()
+
 			o := Options{Notify: func(p []byte, _ netip.AddrPort, _ Transport) []byte {
 				started <- struct{}{}
 				<-answer
 				return emptyReply(p)
 			}}
-			var l *connLimiter
-			var ask func(m *dns.Msg) (reply []byte, err error)
-			least := waiting * len(packed(t, long))
-			if transport == QUIC {
-				s, at := serveOverQUIC(t, o)
-				c := dialQUIC(t, at)
-				l, ask = &s.quic.limiter, func(m *dns.Msg) ([]byte, error) { return overStream(t, c, frame(t, m)) }
-			} else {
-				s, url, client := serveOverHTTPS(t, o, true)
-				l, ask = &s.https.limiter, func(m *dns.Msg) ([]byte, error) {
-					res, err := client.Post(url+httpsPath, mediaDNS, bytes.NewReader(packed(t, m)))
-					if err != nil {
-						return nil, err
-					}
-					defer res.Body.Close()
-					if res.StatusCode != http.StatusOK {
-						t.Errorf("got %s", res.Status)
-					}
-					return io.ReadAll(res.Body)
-				}
-			}
-			if _, err := ask(short); err != nil { // so that HTTPS uses a single connection
-				t.Fatal(err)
-			}
+
+			limiter, ask := serveMultiplexed(t, transport, o)
+			_, err := ask(packed(t, short)) // so that HTTPS uses a single connection
+			require.NoError(t, err)
+
 			var queries sync.WaitGroup
 			send := func(m *dns.Msg) {
-				m = m.Copy() // packing modifies the message
+				query := packed(t, m)
 				queries.Go(func() {
-					if b, err := ask(m); err != nil || len(b) < message.HeaderSize {
-						t.Errorf("got %x, %v", b, err)
-					}
+					b, err := ask(query)
+					assert.NoError(t, err)
+					assert.GreaterOrEqual(t, len(b), message.HeaderSize)
 				})
 			}
+
 			pending := func() int {
-				l.mu.Lock()
-				defer l.mu.Unlock()
-				return l.pending
+				limiter.mu.Lock()
+				defer limiter.mu.Unlock()
+				return limiter.pending
 			}
+
 			for range maxAnswersPerConn {
 				send(notify)
 			}
 			for range maxAnswersPerConn {
 				<-started
 			}
-			if n := pending(); n != 0 {
-				t.Errorf("%d bytes are reserved for queries with an answer slot", n)
-			}
+			assert.Zero(t, pending(), "for queries with an answer slot")
+
 			for range waiting {
 				send(long)
 			}
-			waitUntil(t, "waiting queries are counted", func() bool { return pending() >= least })
+			waitUntil(t, "waiting queries are counted", func() bool { return pending() >= waitingBytes })
+
 			finish()
 			queries.Wait()
-			if n := pending(); n != 0 {
-				t.Errorf("%d bytes are reserved after all answers", n)
-			}
+			assert.Zero(t, pending(), "after all answers")
 		})
 	}
 }
 
 // A connection can be evicted if one write is stuck, even if others succeed.
 func TestStuckWriteOfMultiplexedConnection(t *testing.T) {
-	l := newConnLimiter(1, 8)
-	open := func() *clientConn {
-		near, far := net.Pipe()
-		t.Cleanup(func() { near.Close(); far.Close() })
-		return &clientConn{Conn: near}
-	}
-	q := &multiplexedConn{conn: open()}
-	if !l.admit(q.conn) || !q.beginAnswer() {
-		t.Fatal("connection rejected")
-	}
-	long := time.Now().Add(-2 * stuckAfter)
+	limiter := newConnLimiter(1, 8)
+	q := &multiplexedConn{conn: pipeConn(t)}
+	require.True(t, limiter.admit(q.conn), "connection rejected")
+	require.True(t, q.beginAnswer())
+
+	longAgo := time.Now().Add(-2 * stuckAfter)
 	// The third write starts in the future, so that it is recent however long the test takes.
-	first := q.trackWrite(long.Add(-time.Second))
-	second := q.trackWrite(long)
-	third := q.trackWrite(time.Now().Add(testTimeout))
-	first()
-	if at := q.conn.writingSince.Load(); at != long.UnixNano() {
-		t.Errorf("writing since %d, want %d", at, long.UnixNano())
-	}
-	second()
-	if l.admit(open()) {
-		t.Error("a connection with a recent write was evicted")
-	}
-	third()
-	if at := q.conn.writingSince.Load(); at != 0 {
-		t.Errorf("writing since %d, but all writes have ended", at)
-	}
-	first, _ = q.trackWrite(long), q.trackWrite(long)
-	first()
-	if !l.admit(open()) {
-		t.Error("a connection with a stuck write was not evicted")
-	}
+	endFirst := q.trackWrite(longAgo.Add(-time.Second))
+	endSecond := q.trackWrite(longAgo)
+	endThird := q.trackWrite(time.Now().Add(testTimeout))
+
+	endFirst()
+	assert.Equal(t, longAgo.UnixNano(), q.conn.writingSince.Load())
+
+	endSecond()
+	assert.False(t, limiter.admit(pipeConn(t)), "a connection with a recent write was evicted")
+
+	endThird()
+	assert.Zero(t, q.conn.writingSince.Load())
+
+	endFirst = q.trackWrite(longAgo)
+	_ = q.trackWrite(longAgo)
+	endFirst()
+	assert.True(t, limiter.admit(pipeConn(t)), "a connection with a stuck write was not evicted")
 }

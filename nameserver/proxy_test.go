@@ -5,19 +5,19 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/binary"
-	"errors"
 	"io"
 	"net"
 	"net/http"
 	"net/netip"
 	"os"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/miekg/dns"
-
-	"github.com/eider-dns/eider/nameserver/message"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // proxyHeader returns a PROXY header for a client with the given number of TLV bytes.
@@ -29,41 +29,57 @@ func proxyHeader(command, family byte, client string, tlvs int) []byte {
 		b = append(append(b, from.Addr().AsSlice()...), make([]byte, from.Addr().BitLen()/8)...)
 		b = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(b, from.Port()), to.Port())
 	}
+
 	b = append(b, make([]byte, tlvs)...)
 	binary.BigEndian.PutUint16(b[14:], uint16(len(b)-proxyFixedSize))
 	return b
 }
 
 func TestParseProxy(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule   string
 		header []byte
 		client string // "": the proxy itself
 		err    error
 	}{
-		{"IPv4 over UDP", proxyHeader(1, 0x12, "203.0.113.7:4711", 0), "203.0.113.7:4711", nil},
-		{"IPv4 over TCP, with a TLV", proxyHeader(1, 0x11, "203.0.113.7:4711", 9), "203.0.113.7:4711", nil},
-		{"IPv6 with the maximum length", proxyHeader(1, 0x21, "[2001:db8::7]:4711", 484), "[2001:db8::7]:4711", nil},
-		{"IPv4 in IPv6 is IPv4", proxyHeader(1, 0x22, "[::ffff:203.0.113.7]:4711", 0), "203.0.113.7:4711", nil},
-		{"LOCAL is the proxy itself", proxyHeader(0, 0, "", 0), "", nil},
-		{"LOCAL with addresses, which are ignored", proxyHeader(0, 0x11, "203.0.113.7:4711", 0), "", nil},
-		{"one byte too long", proxyHeader(1, 0x21, "[2001:db8::7]:4711", 485), "", errProxyLong},
-		{"another command", proxyHeader(2, 0x11, "203.0.113.7:4711", 0), "", errProxyVersion},
-		{"unix sockets", proxyHeader(1, 0x31, "", 216), "", errProxyFamily},
-		{"no family", proxyHeader(1, 0, "", 0), "", errProxyFamily},
-		{"IPv6 with IPv4 addresses", proxyHeader(1, 0x21, "203.0.113.7:4711", 0), "", errProxyFamily},
-		{"incomplete", proxyHeader(1, 0x11, "203.0.113.7:4711", 0)[:27], "", errProxyIncomplete},
-		{"version 1", []byte("PROXY TCP4 203.0.113.7 192.0.2.53 4711 53\r\n"), "", errProxyVersion1},
-		{"a query without a header", make([]byte, 40), "", errProxyMissing},
-		{"nothing", nil, "", errProxyMissing},
-	} {
-		client, size, err := parseProxy(tt.header)
-		if !errors.Is(err, tt.err) {
-			t.Errorf("%s: %v, want %v", tt.rule, err, tt.err)
-		} else if err == nil &&
-			(size != len(tt.header) || client.IsValid() != (tt.client != "") || (tt.client != "" && client.String() != tt.client)) {
-			t.Errorf("%s: %v and %d bytes, want %q and %d", tt.rule, client, size, tt.client, len(tt.header))
-		}
+		{rule: "IPv4 over UDP", header: proxyHeader(1, 0x12, "203.0.113.7:4711", 0), client: "203.0.113.7:4711", err: nil},
+		{rule: "IPv4 over TCP, with a TLV", header: proxyHeader(1, 0x11, "203.0.113.7:4711", 9), client: "203.0.113.7:4711", err: nil},
+		{
+			rule:   "IPv6 with the maximum length",
+			header: proxyHeader(1, 0x21, "[2001:db8::7]:4711", 484),
+			client: "[2001:db8::7]:4711",
+			err:    nil,
+		},
+		{rule: "IPv4 in IPv6 is IPv4", header: proxyHeader(1, 0x22, "[::ffff:203.0.113.7]:4711", 0), client: "203.0.113.7:4711", err: nil},
+		{rule: "LOCAL is the proxy itself", header: proxyHeader(0, 0, "", 0), err: nil},
+		{rule: "LOCAL with addresses, which are ignored", header: proxyHeader(0, 0x11, "203.0.113.7:4711", 0), err: nil},
+		{rule: "one byte too long", header: proxyHeader(1, 0x21, "[2001:db8::7]:4711", 485), err: errProxyLong},
+		{rule: "another command", header: proxyHeader(2, 0x11, "203.0.113.7:4711", 0), err: errProxyVersion},
+		{rule: "unix sockets", header: proxyHeader(1, 0x31, "", 216), err: errProxyFamily},
+		{rule: "no family", header: proxyHeader(1, 0, "", 0), err: errProxyFamily},
+		{rule: "IPv6 with IPv4 addresses", header: proxyHeader(1, 0x21, "203.0.113.7:4711", 0), err: errProxyFamily},
+		{rule: "incomplete", header: proxyHeader(1, 0x11, "203.0.113.7:4711", 0)[:27], err: errProxyIncomplete},
+		{rule: "version 1", header: []byte("PROXY TCP4 203.0.113.7 192.0.2.53 4711 53\r\n"), err: errProxyVersion1},
+		{rule: "a query without a header", header: make([]byte, 40), err: errProxyMissing},
+		{rule: "nothing", header: nil, err: errProxyMissing},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			client, size, err := parseProxy(tt.header)
+
+			require.ErrorIs(t, err, tt.err)
+			if tt.err != nil {
+				return
+			}
+
+			assert.Equal(t, len(tt.header), size)
+			if tt.client == "" {
+				assert.Zero(t, client)
+			} else {
+				assert.Equal(t, tt.client, client.String())
+			}
+		})
 	}
 }
 
@@ -73,107 +89,110 @@ func FuzzParseProxy(f *testing.F) {
 	f.Add(proxyHeader(1, 0x12, "203.0.113.7:4711", 3))
 	f.Add(proxyHeader(1, 0x21, "[2001:db8::7]:4711", 0))
 	f.Add(proxyHeader(0, 0, "", 0))
+
 	f.Fuzz(func(t *testing.T, b []byte) {
 		client, size, err := parseProxy(b)
 		if err != nil {
 			return
 		}
-		if size < proxyFixedSize || size > min(len(b), maxProxyHeader) || !hasProxyHeader(b) {
-			t.Fatalf("a header of %d bytes in %x", size, b)
-		}
-		if again, n, err := parseProxy(append(bytes.Clone(b[:size]), "more"...)); again != client || n != size || err != nil {
-			t.Fatalf("%x: %v, and followed by other bytes %v, %d, %v", b, client, again, n, err)
-		}
+		require.GreaterOrEqual(t, size, proxyFixedSize)
+		require.LessOrEqual(t, size, min(len(b), maxProxyHeader))
+		require.True(t, hasProxyHeader(b))
+
+		again, n, err := parseProxy(append(bytes.Clone(b[:size]), "more"...))
+		require.NoError(t, err)
+		require.Equal(t, client, again)
+		require.Equal(t, size, n)
 	})
+}
+
+// askWithHeader sends a query after a PROXY header, and returns the rcode of the reply or "nothing".
+func askWithHeader(t *testing.T, s *Server, over string, header []byte) string {
+	t.Helper()
+	question := packed(t, addressQuery("www.example.org."))
+	framed := frame(t, addressQuery("www.example.org."))
+
+	var conn net.Conn
+	var err error
+	if over == "udp" || over == "tcp" {
+		conn, err = net.Dial(over, s.Addrs()[0].String())
+	} else {
+		conn, err = net.Dial("tcp", s.TLSAddrs()[0].String())
+	}
+	require.NoError(t, err)
+	defer conn.Close()
+
+	_ = conn.SetDeadline(time.Now().Add(testTimeout))
+	within := tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
+	send := append(bytes.Clone(header), framed...)
+	switch over {
+	case "udp":
+		if header == nil || bytes.HasPrefix(header, []byte("bad")) {
+			_ = conn.SetReadDeadline(time.Now().Add(50 * time.Millisecond)) // there will be no answer
+		}
+		send = append(bytes.Clone(header), question...)
+
+	case "tls, header before":
+		_, err := conn.Write(header)
+		require.NoError(t, err)
+		conn = within
+		send = framed
+
+	case "tls, header within":
+		conn = within
+	}
+
+	if _, err := conn.Write(send); err != nil {
+		return "nothing"
+	}
+	r, err := (&dns.Conn{Conn: conn}).ReadMsg()
+	if err != nil {
+		return "nothing"
+	}
+	return dns.RcodeToString[r.Rcode]
 }
 
 // On each transport, access is decided by the client's own address, and clients that do not match
 // the configuration get no answer.
 func TestProxyProtocol(t *testing.T) {
-	s, addrs := serve(t, Options{
+	s, _ := serve(t, Options{
 		Addrs: []string{"127.0.0.1:0"}, TLSAddrs: []string{"127.0.0.1:0"}, Certificate: selfSignedCertificate(t),
 		ProxyFrom: cidrs("127.0.0.1/32"), Deny: cidrs("203.0.113.66/32"),
 	})
-	secure := s.TLSAddrs()[0].String()
+
 	good := proxyHeader(1, 0x11, "203.0.113.7:4711", 5)
 	denied := proxyHeader(1, 0x21, "[::ffff:203.0.113.66]:4711", 0)
 	health := proxyHeader(0, 0, "", 0)
-	question, err := addressQuery("www.example.org.").Pack()
-	if err != nil {
-		t.Fatal(err)
+	tests := []struct {
+		rule, want string
+		header     []byte
+	}{
+		{rule: "a client", want: "NOERROR", header: good},
+		{rule: "a denied client", want: "REFUSED", header: denied},
+		{rule: "the proxy itself", want: "NOERROR", header: health},
+		{rule: "no header", want: "nothing", header: nil},
+		{rule: "invalid header", want: "nothing", header: []byte("bad header, which is as long as one")},
 	}
-	framed := append(binary.BigEndian.AppendUint16(nil, uint16(len(question))), question...)
-	ask := func(over string, header []byte) string {
-		var conn net.Conn
-		var err error
-		if over == "udp" || over == "tcp" {
-			conn, err = net.Dial(over, addrs[0].String())
-		} else {
-			conn, err = net.Dial("tcp", secure)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer conn.Close()
-		_ = conn.SetDeadline(time.Now().Add(testTimeout))
-		within := tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
-		send := append(bytes.Clone(header), framed...)
-		switch over {
-		case "udp":
-			if header == nil || bytes.HasPrefix(header, []byte("bad")) {
-				_ = conn.SetReadDeadline(time.Now().Add(50 * time.Millisecond)) // there will be no answer
-			}
-			send = append(bytes.Clone(header), question...)
-		case "tls, header before":
-			if _, err := conn.Write(header); err != nil {
-				t.Fatal(err)
-			}
-			conn = within
-			send = framed
-		case "tls, header within":
-			conn = within
-		}
-		if _, err := conn.Write(send); err != nil {
-			return "nothing"
-		}
-		r, err := (&dns.Conn{Conn: conn}).ReadMsg()
-		if err != nil {
-			return "nothing"
-		}
-		return dns.RcodeToString[r.Rcode]
-	}
+
 	for _, over := range []string{"udp", "tcp", "tls, header before", "tls, header within"} {
-		for _, tt := range []struct {
-			rule, want string
-			header     []byte
-		}{
-			{"a client", "NOERROR", good},
-			{"a denied client", "REFUSED", denied},
-			{"the proxy itself", "NOERROR", health},
-			{"no header", "nothing", nil},
-			{"invalid header", "nothing", []byte("bad header, which is as long as one")},
-		} {
-			if got := ask(over, tt.header); got != tt.want {
-				t.Errorf("%s, %s: %s, want %s", over, tt.rule, got, tt.want)
-			}
+		for _, tt := range tests {
+			t.Run(over+"/"+tt.rule, func(t *testing.T) {
+				assert.Equal(t, tt.want, askWithHeader(t, s, over, tt.header))
+			})
 		}
 	}
 	waitUntil(t, "all errors are counted", func() bool { return s.Stats().Dropped["proxy"] == 8 })
-	if err := s.Reconfigure(Options{}); err != nil { // without proxies
-		t.Fatal(err)
-	}
-	for _, over := range []string{"tcp", "tls, header before", "tls, header within"} {
-		if got := ask(over, good); got != "nothing" {
-			t.Errorf("%s, header from another address: %s", over, got)
+
+	t.Run("only proxies may send a header", func(t *testing.T) {
+		require.NoError(t, s.Reconfigure(Options{}))
+
+		for _, over := range []string{"tcp", "tls, header before", "tls, header within"} {
+			assert.Equal(t, "nothing", askWithHeader(t, s, over, good), over)
 		}
-	}
-	if got := ask("tcp", nil); got != "NOERROR" {
-		t.Errorf("no header, from another address: %s", got)
-	}
-	if reply := s.Handle(append(bytes.Clone(good), question...), nil, UDP); reply != nil {
-		t.Errorf("UDP, header from another address: %x", reply)
-	}
-	waitUntil(t, "all unexpected headers are counted", func() bool { return s.Stats().Dropped["proxy"] == 12 })
+		assert.Nil(t, s.Handle(slices.Concat(good, packed(t, addressQuery("www.example.org."))), nil, UDP))
+		assert.Equal(t, "NOERROR", askWithHeader(t, s, "tcp", nil))
+		waitUntil(t, "all unexpected headers are counted", func() bool { return s.Stats().Dropped["proxy"] == 12 })
+	})
 }
 
 // A header may arrive slowly and in pieces, within a time limit.
@@ -185,32 +204,38 @@ func TestSlowProxyHeader(t *testing.T) {
 		ProxyFrom:   cidrs("127.0.0.1/32"),
 		TCPIdle:     testTimeout,
 	})
+
 	question := packed(t, addressQuery("www.example.org."))
 	header := proxyHeader(1, 0x11, "203.0.113.7:4711", 5)
 	var all sync.WaitGroup
 	defer all.Wait()
-	slow := func(over string) {
+
+	slow := func(t *testing.T, over string) {
 		at := addrs[0]
 		if over != "tcp" {
 			at = s.TLSAddrs()[0]
 		}
+
 		waitUntil(t, over+": a slow header is accepted", func() bool { // retried, since a busy host may exceed the time limit
 			conn, err := net.Dial("tcp", at.String())
 			if err != nil {
 				return false
 			}
 			defer conn.Close()
+
 			_ = conn.SetDeadline(time.Now().Add(testTimeout))
 			within := tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
 			if over == "tls, header within" {
 				conn = within
 			}
+
 			for _, piece := range [][]byte{header[:1], header[1:13], header[13:20], header[20:]} {
 				if _, err := conn.Write(piece); err != nil {
 					return false
 				}
 				<-time.After(400 * time.Millisecond)
 			}
+
 			if over == "tls, header before" {
 				conn = within
 			}
@@ -220,20 +245,19 @@ func TestSlowProxyHeader(t *testing.T) {
 			r, err := (&dns.Conn{Conn: conn}).ReadMsg()
 			return err == nil && len(r.Answer) == 1
 		})
+
 		conn, err := net.Dial("tcp", at.String())
-		if err != nil {
-			t.Error(err)
-			return
-		}
+		require.NoError(t, err)
 		_ = conn.SetDeadline(time.Now().Add(testTimeout))
 		_, _ = conn.Write(header[:20])
-		if _, err := io.ReadAll(conn); errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Errorf("%s: no time limit for an incomplete header", over)
-		}
+		_, err = io.ReadAll(conn)
+		assert.NotErrorIs(t, err, os.ErrDeadlineExceeded, "%s: no time limit for an incomplete header", over)
+
 		_ = conn.Close()
 	}
+
 	for _, over := range []string{"tcp", "tls, header before", "tls, header within"} {
-		all.Go(func() { slow(over) })
+		all.Go(func() { t.Run(over, func(t *testing.T) { slow(t, over) }) })
 	}
 }
 
@@ -249,17 +273,16 @@ func TestProxyProtocolOverHTTPS(t *testing.T) {
 			}
 			return conn, err
 		}
+
 		resp, err := (&http.Client{Transport: over, Timeout: client.Timeout}).Post(url+"/dns-query",
 			"application/dns-message", bytes.NewReader(packed(t, addressQuery("www.example.org."))))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+		defer over.CloseIdleConnections()
+		defer resp.Body.Close()
+
 		body, err := io.ReadAll(resp.Body)
-		resp.Body.Close()
-		over.CloseIdleConnections()
-		if err != nil || len(body) < message.HeaderSize || int(body[3]&15) != want {
-			t.Errorf("%s: %v, %s, %x; want rcode %d", address, err, resp.Status, body, want)
-		}
+		require.NoError(t, err)
+		assert.Equal(t, want, unpacked(t, body).Rcode, address)
 	}
 }
 
@@ -271,41 +294,30 @@ func TestChangeIsAtomic(t *testing.T) {
 	o := one
 	o.Addrs = []string{"127.0.0.1:0"}
 	s, addrs := serve(t, o)
-	question, err := addressQuery("www.example.org.").Pack()
-	if err != nil {
-		t.Fatal(err)
-	}
+	question := packed(t, addressQuery("www.example.org."))
+
 	packet := append(proxyHeader(1, 0x12, "203.0.113.7:4711", 0), question...)
 	conn, err := net.Dial("udp", addrs[0].String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
+
 	_ = conn.SetDeadline(time.Now().Add(testTimeout))
 	reply := make([]byte, 1232)
-	for refused := 0; refused < 200; {
+	for range 200 {
 		for i := range 32 { // more than one batch
 			if i%8 == 0 {
-				if err := s.Reconfigure([]Options{one, other}[i/8%2]); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, s.Reconfigure([]Options{one, other}[i/8%2]))
 			}
-			if _, err := conn.Write(packet); err != nil {
-				t.Fatal(err)
-			}
+			_, err := conn.Write(packet)
+			require.NoError(t, err)
 		}
-		if err := s.Reconfigure(one); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := conn.Write(packet); err != nil { // this one is always answered, at the latest as the last
-			t.Fatal(err)
-		}
-		if _, err := conn.Read(reply); err != nil {
-			t.Fatal(err)
-		}
-		if code := reply[3] & 15; int(code) != dns.RcodeRefused {
-			t.Fatalf("got %s", dns.RcodeToString[int(code)])
-		}
-		refused++
+		require.NoError(t, s.Reconfigure(one))
+
+		// this one is always answered, at the latest as the last
+		_, err := conn.Write(packet)
+		require.NoError(t, err)
+		_, err = conn.Read(reply)
+		require.NoError(t, err)
+		require.Equal(t, dns.RcodeRefused, int(reply[3]&15))
 	}
 }

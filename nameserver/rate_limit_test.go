@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/lookup/lookuptest"
 )
@@ -23,145 +25,178 @@ func rateServer(t testing.TB, limit RateLimit) *Server {
 			"old DNAME example.net.\nsub NS ns.sub\nns.sub A 192.0.2.5\nother NS ns.sub\nalias CNAME a.wild\n",
 		"example.com": "@ SOA ns.example.org. h 1 2 3 4 5\n@ NS ns.example.org.\n",
 	} {
-		if err := zones.Add(apex, text); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, zones.Add(apex, text))
 	}
+
 	s, err := New(Options{View: func() View { return zones }, RateLimit: limit, Identity: "0"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return s
 }
 
 func TestRateLimitKinds(t *testing.T) {
 	const v4, v6 = "192.0.2.1", "2001:db8:0:1200::1"
-	for _, tt := range []struct {
-		rule           string
-		first, from    string
-		second, fromTo string
-		shared         bool
+	tests := []struct {
+		rule               string
+		first, from        string
+		second, secondFrom string
+		shared             bool
 	}{
-		{"one name", "www.example.org.", v4, "www.example.org.", v4, true},
-		{"one name, in any case", "www.example.org.", v4, "wWw.EXAMPLE.org.", v4, true},
-		{"two names", "www.example.org.", v4, "mail.example.org.", v4, false},
-		{"one /24", "www.example.org.", v4, "www.example.org.", "192.0.2.255", true},
-		{"two /24", "www.example.org.", v4, "www.example.org.", "192.0.3.1", false},
-		{"one /56", "www.example.org.", v6, "www.example.org.", "2001:db8:0:12ff:ffff::", true},
-		{"two /56", "www.example.org.", v6, "www.example.org.", "2001:db8:0:1300::1", false},
-		{"one wildcard", "a.wild.example.org.", v4, "b.c.WILD.example.org.", v4, true},
-		{"a wildcard and another name", "a.wild.example.org.", v4, "www.example.org.", v4, false},
-		{"one DNAME", "a.old.example.org.", v4, "b.old.example.org.", v4, true},
-		{"an alias and its target", "alias.example.org.", v4, "b.wild.example.org.", v4, false},
-		{"NXDOMAIN of one zone", "a.example.org.", v4, "b.example.org.", v4, true},
-		{"NXDOMAIN and NODATA", "a.example.org.", v4, "wild.example.org.", v4, true},
-		{"NXDOMAIN of two zones", "a.example.org.", v4, "a.example.com.", v4, false},
-		{"NXDOMAIN and an answer", "a.example.org.", v4, "www.example.org.", v4, false},
-		{"one delegation", "a.sub.example.org.", v4, "b.SUB.example.org.", v4, true},
-		{"two delegations", "a.sub.example.org.", v4, "a.other.example.org.", v4, false},
-		{"errors", "example.net.", v4, "example.info.", v4, true},
-		{"an error and NXDOMAIN", "example.net.", v4, "a.example.org.", v4, false},
-	} {
+		{rule: "one name", first: "www.example.org.", from: v4, second: "www.example.org.", secondFrom: v4, shared: true},
+		{rule: "one name, in any case", first: "www.example.org.", from: v4, second: "wWw.EXAMPLE.org.", secondFrom: v4, shared: true},
+		{rule: "two names", first: "www.example.org.", from: v4, second: "mail.example.org.", secondFrom: v4},
+		{rule: "one /24", first: "www.example.org.", from: v4, second: "www.example.org.", secondFrom: "192.0.2.255", shared: true},
+		{rule: "two /24", first: "www.example.org.", from: v4, second: "www.example.org.", secondFrom: "192.0.3.1"},
+		{
+			rule:       "one /56",
+			first:      "www.example.org.",
+			from:       v6,
+			second:     "www.example.org.",
+			secondFrom: "2001:db8:0:12ff:ffff::",
+			shared:     true,
+		},
+		{rule: "two /56", first: "www.example.org.", from: v6, second: "www.example.org.", secondFrom: "2001:db8:0:1300::1"},
+		{rule: "one wildcard", first: "a.wild.example.org.", from: v4, second: "b.c.WILD.example.org.", secondFrom: v4, shared: true},
+		{rule: "a wildcard and another name", first: "a.wild.example.org.", from: v4, second: "www.example.org.", secondFrom: v4},
+		{rule: "one DNAME", first: "a.old.example.org.", from: v4, second: "b.old.example.org.", secondFrom: v4, shared: true},
+		{rule: "an alias and its target", first: "alias.example.org.", from: v4, second: "b.wild.example.org.", secondFrom: v4},
+		{rule: "NXDOMAIN of one zone", first: "a.example.org.", from: v4, second: "b.example.org.", secondFrom: v4, shared: true},
+		{rule: "NXDOMAIN and NODATA", first: "a.example.org.", from: v4, second: "wild.example.org.", secondFrom: v4, shared: true},
+		{rule: "NXDOMAIN of two zones", first: "a.example.org.", from: v4, second: "a.example.com.", secondFrom: v4},
+		{rule: "NXDOMAIN and an answer", first: "a.example.org.", from: v4, second: "www.example.org.", secondFrom: v4},
+		{rule: "one delegation", first: "a.sub.example.org.", from: v4, second: "b.SUB.example.org.", secondFrom: v4, shared: true},
+		{rule: "two delegations", first: "a.sub.example.org.", from: v4, second: "a.other.example.org.", secondFrom: v4},
+		{rule: "errors", first: "example.net.", from: v4, second: "example.info.", secondFrom: v4, shared: true},
+		{rule: "an error and NXDOMAIN", first: "example.net.", from: v4, second: "a.example.org.", secondFrom: v4},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := rateServer(t, RateLimit{Rate: 5})
 			for range 5 {
-				if askFrom(t, s, addressQuery(tt.first), tt.from, UDP) == nil {
-					t.Fatal("limited below the limit")
-				}
+				require.NotNil(t, askFrom(t, s, addressQuery(tt.first), tt.from, UDP), "limited below the limit")
 			}
-			if askFrom(t, s, addressQuery(tt.first), tt.from, UDP) != nil {
-				t.Error("not limited above the limit")
-			}
-			if limited := askFrom(t, s, addressQuery(tt.second), tt.fromTo, UDP) == nil; limited != tt.shared {
-				t.Errorf("limited together: %v", limited)
-			}
-			if askFrom(t, s, addressQuery(tt.first), tt.from, TCP) == nil {
-				t.Error("limited over TCP")
-			}
+
+			assert.Nil(t, askFrom(t, s, addressQuery(tt.first), tt.from, UDP), "not limited above the limit")
+			assert.Equal(t, tt.shared, askFrom(t, s, addressQuery(tt.second), tt.secondFrom, UDP) == nil, "limited together")
+			assert.NotNil(t, askFrom(t, s, addressQuery(tt.first), tt.from, TCP), "limited over TCP")
+
 			want := uint64(1)
 			if tt.shared {
 				want++
 			}
-			if st := s.Stats(); st.Dropped["rate"] != want || st.Slipped != 0 {
-				t.Errorf("counted %v, slipped %d", st.Dropped, st.Slipped)
-			}
+			st := s.Stats()
+			assert.Equal(t, want, st.Dropped["rate"])
+			assert.Zero(t, st.Slipped)
+
 			s.responder.clock.microseconds.Add(second)
-			if askFrom(t, s, addressQuery(tt.first), tt.from, UDP) == nil {
-				t.Error("still limited after a second")
+			assert.NotNil(t, askFrom(t, s, addressQuery(tt.first), tt.from, UDP), "still limited after a second")
+		})
+	}
+}
+
+// limitedQueries is the number of queries that exceedLimit sends above the limit.
+const limitedQueries = 4000
+
+// exceedLimit repeats a query above the rate limit, and returns the replies that slip through.
+func exceedLimit(t *testing.T, slip int, m *dns.Msg) (replies []*dns.Msg, stats Stats) {
+	t.Helper()
+	s := rateServer(t, RateLimit{Rate: 1, Slip: slip})
+	s.SetCookieSecrets(CookieSecrets{Current: secret(t, secretA)})
+	askFrom(t, s, m, "192.0.2.1", UDP)
+
+	for range limitedQueries {
+		if r := askFrom(t, s, m, "192.0.2.1", UDP); r != nil {
+			replies = append(replies, r)
+		}
+	}
+
+	stats = s.Stats()
+	assert.EqualValues(t, limitedQueries-len(replies), stats.Dropped["rate"])
+	return replies, stats
+}
+
+func TestRateLimitSlip(t *testing.T) {
+	tests := []struct {
+		name       string
+		slip, want int
+		tolerance  float64
+	}{
+		{name: "never", slip: 0, want: 0},
+		{name: "always", slip: 1, want: limitedQueries},
+		{name: "every second", slip: 2, want: limitedQueries / 2, tolerance: limitedQueries / 10},
+		{name: "every tenth", slip: 10, want: limitedQueries / 10, tolerance: limitedQueries / 20},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			replies, stats := exceedLimit(t, tt.slip, addressQuery("www.example.org."))
+
+			assert.InDelta(t, tt.want, len(replies), tt.tolerance)
+			assert.Len(t, replies, int(stats.Slipped))
+			for _, r := range replies {
+				require.True(t, r.Truncated)
+				require.Equal(t, dns.RcodeSuccess, r.Rcode)
+				require.Empty(t, r.Answer)
+				require.Empty(t, r.Ns)
 			}
 		})
 	}
 }
 
-func TestRateLimitSlip(t *testing.T) {
-	const n = 4000
-	slipped := func(limit RateLimit, m *dns.Msg) (replies int, last *dns.Msg) {
-		s := rateServer(t, limit)
-		s.SetCookieSecrets(CookieSecrets{Current: secret(t, secretA)})
-		askFrom(t, s, m, "192.0.2.1", UDP)
-		for range n {
-			if r := askFrom(t, s, m, "192.0.2.1", UDP); r != nil {
-				replies = replies + 1
-				last = r
-			}
-		}
-		if st := s.Stats(); st.Slipped != uint64(replies) && last.Rcode != dns.RcodeRefused || st.Dropped["rate"] != uint64(n-replies) {
-			t.Errorf("%d replies, counted %+v", replies, st)
-		}
-		return replies, last
-	}
-	for _, tt := range []struct {
-		slip, least,
-		most int
-	}{{0, 0, 0}, {1, n, n}, {2, n/2 - n/10, n/2 + n/10}, {10, n/10 - n/20, n/10 + n/20}} {
-		replies, last := slipped(RateLimit{Rate: 1, Slip: tt.slip}, addressQuery("www.example.org."))
-		if replies < tt.least || replies > tt.most {
-			t.Errorf("slip %d: %d replies of %d", tt.slip, replies, n)
-		}
-		if last != nil && (!last.Truncated || last.Rcode != dns.RcodeSuccess || len(last.Answer)+len(last.Ns) > 0) {
-			t.Errorf("slip %d: %v", tt.slip, last)
-		}
-	}
-	_, r := slipped(RateLimit{Rate: 1, Slip: 1}, cookieQuery("0102030405060708"))
-	if r.IsEdns0().ExtendedRcode()|r.Rcode != dns.RcodeBadCookie || len(cookieOf(r)) != 48 || r.Truncated {
-		t.Errorf("RFC 7873 5.2.3: a client with cookies: %v", r)
-	}
-	if _, r := slipped(RateLimit{Rate: 1, Slip: 1}, addressQuery("example.net.")); r.Rcode != dns.RcodeRefused || r.Truncated {
-		t.Errorf("an error must be sent unchanged: %v", r)
-	}
+// RFC 7873 section 5.2.3.
+func TestSlippedReplyToClientCookieIsBadCookie(t *testing.T) {
+	replies, stats := exceedLimit(t, 1, cookieQuery(clientCookie))
+
+	require.Len(t, replies, limitedQueries)
+	assert.EqualValues(t, limitedQueries, stats.Slipped)
+	assert.Equal(t, dns.RcodeBadCookie, replies[0].Rcode)
+	assert.Len(t, cookieOf(replies[0]), fullCookieDigits)
+	assert.False(t, replies[0].Truncated)
+}
+
+func TestSlippedErrorIsUnchanged(t *testing.T) {
+	replies, _ := exceedLimit(t, 1, addressQuery("example.net."))
+
+	require.Len(t, replies, limitedQueries)
+	assert.Equal(t, dns.RcodeRefused, replies[0].Rcode)
+	assert.False(t, replies[0].Truncated)
+}
+
+func TestSlippedChaosAnswerIsTruncated(t *testing.T) {
 	chaos := addressQuery("id.server.")
 	chaos.Question[0].Qtype = dns.TypeTXT
 	chaos.Question[0].Qclass = dns.ClassCHAOS
-	if _, r := slipped(RateLimit{Rate: 1, Slip: 1}, chaos); !r.Truncated || len(r.Answer) > 0 {
-		t.Errorf("CHAOS: %v", r)
-	}
+
+	replies, stats := exceedLimit(t, 1, chaos)
+
+	require.Len(t, replies, limitedQueries)
+	assert.EqualValues(t, limitedQueries, stats.Slipped)
+	assert.True(t, replies[0].Truncated)
+	assert.Empty(t, replies[0].Answer)
 }
 
 func TestRateLimitExempts(t *testing.T) {
 	s := rateServer(t, RateLimit{Rate: 1, Exempt: cidrs("127.0.0.0/8", "::1/128")})
 	s.SetCookieSecrets(CookieSecrets{Current: secret(t, secretA)})
 	good := cookieQuery(cookieOf(askFrom(t, s, cookieQuery("0102030405060708"), "192.0.2.1", UDP)))
+
 	for range 10 {
 		for _, from := range []string{"127.0.0.1", "127.9.0.1", "::1"} {
-			if askFrom(t, s, addressQuery("www.example.org."), from, UDP) == nil {
-				t.Fatalf("%s was limited", from)
-			}
+			require.NotNil(t, askFrom(t, s, addressQuery("www.example.org."), from, UDP), "%s was limited", from)
 		}
-		if r := askFrom(t, s, good, "192.0.2.1", UDP); r == nil || len(r.Answer) != 1 {
-			t.Fatal("RFC 7873 5.2.4: limited with a valid cookie")
-		}
+		r := askFrom(t, s, good, "192.0.2.1", UDP)
+		require.NotNil(t, r, "RFC 7873 5.2.4: limited with a valid cookie")
+		require.Len(t, r.Answer, 1)
 	}
+
 	askFrom(t, s, good, "192.0.2.2", UDP)
-	if askFrom(t, s, good, "192.0.2.2", UDP) != nil {
-		t.Error("not limited with the cookie of another address")
-	}
+	assert.Nil(t, askFrom(t, s, good, "192.0.2.2", UDP), "not limited with the cookie of another address")
 }
 
 func TestRateLimitOptions(t *testing.T) {
 	for _, limit := range []RateLimit{{Rate: -1}, {Rate: MaxRate + 1}, {Rate: 1, Slip: -1}, {Rate: 1, Exempt: []netip.Prefix{{}}}} {
-		if _, err := New(Options{View: func() View { return nil }, RateLimit: limit}); err == nil {
-			t.Errorf("%+v was accepted", limit)
-		}
+		_, err := New(Options{View: func() View { return nil }, RateLimit: limit})
+		assert.Error(t, err, "%+v was accepted", limit)
 	}
 }
 
@@ -187,11 +222,12 @@ func TestFloodIsFair(t *testing.T) {
 				}
 			}
 		}
-		if answered != 10 {
-			t.Errorf("flood of %s: %d of 10 queries from another prefix were answered", flood, answered)
-		}
-		if limit := 10_000/2 + 500; (flooded > 41 && flood != "r%d.net.") || flooded > limit {
-			t.Errorf("flood of %s: it got %d answers", flood, flooded)
+
+		assert.Equal(t, 10, answered, "flood of %s", flood)
+		if flood == "r%d.net." {
+			assert.LessOrEqual(t, flooded, 10_000/2+500, "every second error slips through unchanged")
+		} else {
+			assert.LessOrEqual(t, flooded, 41, "flood of %s", flood)
 		}
 	}
 }
@@ -199,30 +235,30 @@ func TestFloodIsFair(t *testing.T) {
 func TestAccess(t *testing.T) {
 	zones := exampleZones(t)
 	s, err := New(Options{View: func() View { return zones }, Allow: cidrs("192.0.2.0/24", "2001:db8::/32"), Deny: cidrs("192.0.2.128/25")})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, tt := range []struct {
+	require.NoError(t, err)
+
+	tests := []struct {
 		from string
 		want int
 	}{
-		{"192.0.2.1", dns.RcodeSuccess},
-		{"192.0.2.129", dns.RcodeRefused},
-		{"198.51.100.1", dns.RcodeRefused},
-		{"2001:db8::1", dns.RcodeSuccess},
-		{"2001:db9::1", dns.RcodeRefused},
-	} {
+		{from: "192.0.2.1", want: dns.RcodeSuccess},
+		{from: "192.0.2.129", want: dns.RcodeRefused},
+		{from: "198.51.100.1", want: dns.RcodeRefused},
+		{from: "2001:db8::1", want: dns.RcodeSuccess},
+		{from: "2001:db9::1", want: dns.RcodeRefused},
+	}
+
+	for _, tt := range tests {
 		for _, transport := range []Transport{UDP, TCP} {
-			r := askFrom(t, s, cookieQuery(), tt.from, transport)
-			if r.Rcode != tt.want {
-				t.Errorf("%s over %v: %v", tt.from, transport, r)
-			}
-			if got := extendedError(r); (got == dns.ExtendedErrorCodeProhibited) != (tt.want == dns.RcodeRefused) {
-				t.Errorf("RFC 8914 4.19: %s: extended error %d", tt.from, got)
-			}
-			if r := askFrom(t, s, addressQuery("www.example.org."), tt.from, transport); r.Rcode != tt.want || r.IsEdns0() != nil {
-				t.Errorf("without EDNS: %v", r)
-			}
+			t.Run(tt.from+" over "+transport.String(), func(t *testing.T) {
+				withEDNS := askFrom(t, s, cookieQuery(), tt.from, transport)
+				plain := askFrom(t, s, addressQuery("www.example.org."), tt.from, transport)
+
+				assert.Equal(t, tt.want, withEDNS.Rcode)
+				assert.Equal(t, tt.want == dns.RcodeRefused, extendedError(withEDNS) == dns.ExtendedErrorCodeProhibited, "RFC 8914 4.19")
+				assert.Equal(t, tt.want, plain.Rcode)
+				assert.Nil(t, plain.IsEdns0())
+			})
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package nameserver
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"net/netip"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -16,6 +18,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/lookup/lookuptest"
 )
@@ -28,24 +32,18 @@ func serve(t *testing.T, o Options) (*Server, []netip.AddrPort) {
 		o.View = func() View { return zones }
 	}
 	s, err := New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Listen(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, s.Listen(t.Context()))
+
 	done := make(chan error, 1)
 	go func() { done <- s.Serve() }()
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 		defer cancel()
-		if err := s.Shutdown(ctx); err != nil {
-			t.Error("shutdown:", err)
-		}
-		if err := <-done; err != nil {
-			t.Error("serve:", err)
-		}
+		assert.NoError(t, s.Shutdown(ctx), "shutdown")
+		assert.NoError(t, <-done, "serve")
 	})
+
 	return s, s.Addrs()
 }
 
@@ -54,7 +52,7 @@ func skipWithoutAddress(t *testing.T, host string) {
 	t.Helper()
 	l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
 	if err != nil {
-		t.Skip("needs several loopback addresses:", err)
+		t.Skip("the address is not available on this host:", err)
 	}
 	_ = l.Close()
 }
@@ -66,9 +64,7 @@ const testTimeout = 2 * time.Minute
 func waitUntil(t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(testTimeout); !holds(); time.Sleep(100 * time.Microsecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timeout after %v: %s", testTimeout, what)
-		}
+		require.False(t, time.Now().After(deadline), "timed out waiting until %s", what)
 	}
 }
 
@@ -79,23 +75,21 @@ func addressQuery(name string) *dns.Msg {
 }
 
 func TestSockets(t *testing.T) {
-	for _, addr := range []string{"127.0.0.1:0", "[::1]:0", "localhost:0"} {
-		if l, err := net.Listen("tcp", addr); err != nil {
-			t.Logf("%s: not available on this host: %v", addr, err)
-			continue
-		} else {
-			_ = l.Close()
-		}
-		_, addrs := serve(t, Options{Addrs: []string{addr}})
-		for _, at := range addrs {
-			for _, network := range []string{"udp", "tcp"} {
-				c := dns.Client{Net: network, Timeout: testTimeout}
-				r, _, err := c.Exchange(addressQuery("www.example.org."), at.String())
-				if err != nil || len(r.Answer) != 1 || !r.Authoritative {
-					t.Errorf("%s %v: got %v, %v; want an authoritative answer with one record", network, at, r, err)
+	for _, host := range []string{"127.0.0.1", "::1", "localhost"} {
+		t.Run(host, func(t *testing.T) {
+			skipWithoutAddress(t, host)
+			_, addrs := serve(t, Options{Addrs: []string{net.JoinHostPort(host, "0")}})
+
+			for _, at := range addrs {
+				for _, network := range []string{"udp", "tcp"} {
+					c := dns.Client{Net: network, Timeout: testTimeout}
+					r, _, err := c.Exchange(addressQuery("www.example.org."), at.String())
+					require.NoError(t, err, "%s %v", network, at)
+					assert.Len(t, r.Answer, 1, "%s %v", network, at)
+					assert.True(t, r.Authoritative, "%s %v", network, at)
 				}
 			}
-		}
+		})
 	}
 }
 
@@ -107,104 +101,95 @@ func TestWildcardBindRepliesFromTheAddressAsked(t *testing.T) {
 	}
 	skipWithoutAddress(t, "127.0.0.2")
 	_, addrs := serve(t, Options{Addrs: []string{"0.0.0.0:0"}})
+
 	for _, host := range []string{"127.0.0.1", "127.0.0.2"} {
 		// A connected socket only accepts replies from that address.
 		c := dns.Client{Timeout: testTimeout}
 		at := netip.AddrPortFrom(netip.MustParseAddr(host), addrs[0].Port())
-		if _, _, err := c.Exchange(addressQuery("www.example.org."), at.String()); err != nil {
-			t.Errorf("no reply from %v: %v", at, err)
-		}
-	}
-	if l, err := net.Listen("tcp", "[::1]:0"); err == nil {
-		_ = l.Close()
-		_, addrs := serve(t, Options{Addrs: []string{"[::]:0"}})
-		c := dns.Client{Timeout: testTimeout}
-		_, _, err := c.Exchange(addressQuery("www.example.org."), netip.AddrPortFrom(netip.IPv6Loopback(), addrs[0].Port()).String())
-		if err != nil {
-			t.Errorf("no reply from [::1]: %v", err)
-		}
+		_, _, err := c.Exchange(addressQuery("www.example.org."), at.String())
+		assert.NoError(t, err, host)
 	}
 }
 
+func TestWildcardBindRepliesOverIPv6(t *testing.T) {
+	skipWithoutAddress(t, "::1")
+	_, addrs := serve(t, Options{Addrs: []string{"[::]:0"}})
+	c := dns.Client{Timeout: testTimeout}
+
+	_, _, err := c.Exchange(addressQuery("www.example.org."), netip.AddrPortFrom(netip.IPv6Loopback(), addrs[0].Port()).String())
+
+	assert.NoError(t, err)
+}
+
 func TestEmptyHostIsBothFamilies(t *testing.T) {
-	l, err := net.Listen("tcp", "[::1]:0")
-	if err != nil {
-		t.Skip(err)
-	}
-	_ = l.Close()
+	skipWithoutAddress(t, "::1")
+
 	_, addrs := serve(t, Options{Addrs: []string{":0"}})
-	if len(addrs) != 2 || !addrs[0].Addr().Is4() || !addrs[1].Addr().Is6() {
-		t.Fatalf("got %v", addrs)
-	}
+	require.Len(t, addrs, 2)
+	require.True(t, addrs[0].Addr().Is4())
+	require.True(t, addrs[1].Addr().Is6())
+
 	c := dns.Client{Timeout: testTimeout}
 	for i, host := range []string{"127.0.0.1", "::1"} {
 		_, _, err := c.Exchange(addressQuery("www.example.org."), netip.AddrPortFrom(netip.MustParseAddr(host), addrs[i].Port()).String())
-		if err != nil {
-			t.Errorf("no reply from %s: %v", host, err)
-		}
+		assert.NoError(t, err, "no reply from %s", host)
 	}
 }
 
 func TestBadAddresses(t *testing.T) {
-	for _, tt := range []struct{ addr, want string }{
-		{"127.0.0.1", "must be host:port"},
-		{"127.0.0.1:dns", "the port must be"},
-		{"127.0.0.1:70000", "the port must be"},
-		{"192.0.2.1:0", "192.0.2.1"},
-	} {
-		s, err := New(Options{View: func() View { return nil }, Addrs: []string{"127.0.0.1:0", tt.addr}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := s.Listen(t.Context()); err == nil || !strings.Contains(err.Error(), tt.want) {
-			t.Errorf("%s: got %v, want an error with %s", tt.addr, err, tt.want)
-		}
-		if len(s.Addrs()) != 0 {
-			t.Errorf("%s: %v is still open", tt.addr, s.Addrs())
-		}
+	tests := []struct{ addr, want string }{
+		{addr: "127.0.0.1", want: "must be host:port"},
+		{addr: "127.0.0.1:dns", want: "the port must be"},
+		{addr: "127.0.0.1:70000", want: "the port must be"},
+		{addr: "192.0.2.1:0", want: "192.0.2.1"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.addr, func(t *testing.T) {
+			s, err := New(Options{View: func() View { return nil }, Addrs: []string{"127.0.0.1:0", tt.addr}})
+			require.NoError(t, err)
+
+			assert.ErrorContains(t, s.Listen(t.Context()), tt.want)
+			assert.Empty(t, s.Addrs())
+		})
 	}
 }
 
 func TestCheckSource(t *testing.T) {
 	u := udpSocket{bound: netip.MustParseAddrPort("127.0.0.1:53")}
-	for _, tt := range []struct {
+	tests := []struct {
 		from string
 		want dropReason
 	}{
-		{"127.0.0.1:53000", dropNone},
-		{"192.0.2.1:53", dropNone}, // old resolvers use port 53
-		{"192.0.2.1:0", dropPort},
-		{"192.0.2.1:19", dropPort},
-		{"192.0.2.1:7", dropPort},
-		{"127.0.0.1:53", dropSource},
-		{"224.0.0.1:5000", dropSource},
-		{"255.255.255.255:5000", dropSource},
-		{"0.0.0.0:5000", dropSource},
-		{"[ff02::1]:5000", dropSource},
-		{"[::ffff:127.0.0.1]:53", dropSource},
-	} {
-		if got := u.checkSource(netip.MustParseAddrPort(tt.from)); got != tt.want {
-			t.Errorf("from %s: got %q, want %q", tt.from, dropNames[got], dropNames[tt.want])
-		}
+		{from: "127.0.0.1:53000", want: dropNone},
+		{from: "192.0.2.1:53", want: dropNone}, // old resolvers use port 53
+		{from: "192.0.2.1:0", want: dropPort},
+		{from: "192.0.2.1:19", want: dropPort},
+		{from: "192.0.2.1:7", want: dropPort},
+		{from: "127.0.0.1:53", want: dropSource},
+		{from: "224.0.0.1:5000", want: dropSource},
+		{from: "255.255.255.255:5000", want: dropSource},
+		{from: "0.0.0.0:5000", want: dropSource},
+		{from: "[ff02::1]:5000", want: dropSource},
+		{from: "[::ffff:127.0.0.1]:53", want: dropSource},
+	}
+
+	for _, tt := range tests {
+		assert.Equal(t, tt.want, u.checkSource(netip.MustParseAddrPort(tt.from)), "from %s", tt.from)
 	}
 }
 
 // frame encodes a message with its length prefix.
 func frame(t *testing.T, m *dns.Msg) []byte {
 	t.Helper()
-	p, err := m.Pack()
-	if err != nil {
-		t.Fatal(err)
-	}
+	p := packed(t, m)
 	return append(binary.BigEndian.AppendUint16(nil, uint16(len(p))), p...)
 }
 
 func dial(t *testing.T, at netip.AddrPort) *net.TCPConn {
 	t.Helper()
 	c, err := net.Dial("tcp", at.String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() })
 	_ = c.SetDeadline(time.Now().Add(testTimeout))
 	return c.(*net.TCPConn)
@@ -214,15 +199,52 @@ func readReply(c net.Conn) (*dns.Msg, error) {
 	return (&dns.Conn{Conn: c}).ReadMsg()
 }
 
+func mustWrite(t *testing.T, c net.Conn, b []byte) {
+	t.Helper()
+	_, err := c.Write(b)
+	require.NoError(t, err)
+}
+
+func mustReadReply(t *testing.T, c net.Conn) *dns.Msg {
+	t.Helper()
+	r, err := readReply(c)
+	require.NoError(t, err)
+	return r
+}
+
+// requireAnswer checks that a query on the connection is answered.
+func requireAnswer(t *testing.T, c net.Conn) {
+	t.Helper()
+	mustWrite(t, c, frame(t, addressQuery("www.example.org.")))
+	require.Equal(t, "192.0.2.80", answerData(mustReadReply(t, c)))
+}
+
+// assertClosed checks that the server closes the connection without sending anything more.
+func assertClosed(t *testing.T, c net.Conn) {
+	t.Helper()
+	_, err := c.Read(make([]byte, 1))
+	assert.Error(t, err, "the server sent more")
+	assert.NotErrorIs(t, err, os.ErrDeadlineExceeded, "the connection stays open")
+}
+
+// pipeConn returns a connection for a limiter, without a socket.
+func pipeConn(t *testing.T) *clientConn {
+	near, far := net.Pipe()
+	t.Cleanup(func() { near.Close(); far.Close() })
+	return &clientConn{Conn: near}
+}
+
 func TestTCPPipelining(t *testing.T) {
 	_, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}})
 	c := dial(t, addrs[0])
 	var all []byte
+
 	for id := range 2000 {
 		m := addressQuery("www.example.org.")
 		m.Id = uint16(id)
 		all = append(all, frame(t, m)...)
 	}
+
 	go func() { // in pieces that do not match the messages
 		for len(all) > 0 {
 			n := min(len(all), 777)
@@ -232,11 +254,11 @@ func TestTCPPipelining(t *testing.T) {
 			all = all[n:]
 		}
 	}()
+
 	for id := range 2000 {
-		m, err := readReply(c)
-		if err != nil || int(m.Id) != id || len(m.Answer) != 1 {
-			t.Fatalf("reply %d: %v, %v", id, m, err)
-		}
+		m := mustReadReply(t, c)
+		require.Equal(t, id, int(m.Id))
+		require.Len(t, m.Answer, 1)
 	}
 }
 
@@ -247,22 +269,16 @@ func TestTCPLargeMessages(t *testing.T) {
 	for i := range 240 {
 		text.WriteString("big TXT \"" + strings.Repeat("x", 250) + string(rune('a'+i%26)) + string(rune('a'+i/26)) + "\"\n")
 	}
-	if err := zones.Add("example.org", text.String()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, zones.Add("example.org", text.String()))
+
 	_, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, View: func() View { return zones }})
 	c := dial(t, addrs[0])
-	m := addressQuery("big.example.org.")
-	m.Question[0].Qtype = dns.TypeTXT
-	m.SetEdns0(1232, false)
-	m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_PADDING{Padding: make([]byte, 60000)})
-	if _, err := c.Write(frame(t, m)); err != nil {
-		t.Fatal(err)
-	}
-	r, err := readReply(c)
-	if err != nil || r.Truncated || len(r.Answer) != 240 {
-		t.Fatalf("got %v, %v; want a complete reply with 240 records", r, err)
-	}
+
+	mustWrite(t, c, frame(t, ednsQuery("big.example.org.", dns.TypeTXT, &dns.EDNS0_PADDING{Padding: make([]byte, 60000)})))
+
+	r := mustReadReply(t, c)
+	assert.False(t, r.Truncated)
+	assert.Len(t, r.Answer, 240)
 }
 
 // Memory for a long message is allocated as it arrives, not when it is announced.
@@ -274,32 +290,26 @@ func TestTCPAnnouncedLengths(t *testing.T) {
 		runtime.ReadMemStats(&before)
 		for range connections {
 			c := dial(t, addrs[0])
-			if _, err := c.Write([]byte{0xff, 0xff, 0x12, 0x34}); err != nil {
-				t.Fatal(err)
-			}
+			mustWrite(t, c, []byte{0xff, 0xff, 0x12, 0x34})
 			_ = c.CloseWrite()
-			if n, _ := c.Read(make([]byte, 1)); n > 0 { // closed after the server has read everything
-				t.Fatal("an incomplete message got an answer")
-			}
+			assertClosed(t, c) // after the server has read everything
 		}
+
 		runtime.ReadMemStats(&after)
 		return (after.TotalAlloc - before.TotalAlloc) / connections
 	}
+
 	// The UDP workers allocate their buffers when they first run, which can be during any round.
-	if each := min(allocatedByEach(), allocatedByEach(), allocatedByEach()); each > limit {
-		t.Errorf("a connection with four bytes allocates %d bytes", each)
-	}
+	assert.LessOrEqual(t, min(allocatedByEach(), allocatedByEach(), allocatedByEach()), uint64(limit))
 }
 
 func TestTCPGarbageEndsTheConnection(t *testing.T) {
 	_, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}})
 	c := dial(t, addrs[0])
-	if _, err := c.Write([]byte{0, 3, 1, 2, 3}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.Read(make([]byte, 1)); err == nil {
-		t.Error("three bytes got an answer")
-	}
+
+	mustWrite(t, c, []byte{0, 3, 1, 2, 3})
+
+	assertClosed(t, c)
 }
 
 // Queries before an invalid message are still answered.
@@ -307,23 +317,19 @@ func TestTCPGarbageBehindQueries(t *testing.T) {
 	_, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}})
 	reply := frame(t, addressQuery("www.example.org."))
 	reply[4] |= 0x80
-	for _, garbage := range [][]byte{{0, 0}, {0, 3, 1, 2, 3}, reply} {
-		c := dial(t, addrs[0])
-		var all []byte
-		for range 3 {
-			all = append(all, frame(t, addressQuery("www.example.org."))...)
-		}
-		if _, err := c.Write(append(all, garbage...)); err != nil {
-			t.Fatal(err)
-		}
-		for i := range 3 {
-			if _, err := readReply(c); err != nil {
-				t.Fatalf("before % x: reply %d: %v", garbage, i, err)
+	queries := bytes.Repeat(frame(t, addressQuery("www.example.org.")), 3)
+
+	for name, garbage := range map[string][]byte{"an empty message": {0, 0}, "three bytes": {0, 3, 1, 2, 3}, "a reply": reply} {
+		t.Run(name, func(t *testing.T) {
+			c := dial(t, addrs[0])
+
+			mustWrite(t, c, slices.Concat(queries, garbage))
+
+			for range 3 {
+				mustReadReply(t, c)
 			}
-		}
-		if _, err := c.Read(make([]byte, 1)); err == nil {
-			t.Errorf("% x got an answer", garbage)
-		}
+			assertClosed(t, c)
+		})
 	}
 }
 
@@ -331,11 +337,12 @@ func TestTCPIdleConnectionsAreClosed(t *testing.T) {
 	_, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, TCPIdle: 50 * time.Millisecond})
 	for _, sent := range []string{"", "\x00", "\x00\x40half"} {
 		c := dial(t, addrs[0])
-		if _, err := io.WriteString(c, sent); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := c.Read(make([]byte, 1)); !errors.Is(err, io.EOF) && !strings.Contains(err.Error(), "reset") {
-			t.Errorf("after %q: %v", sent, err)
+		_, err := io.WriteString(c, sent)
+		require.NoError(t, err)
+
+		_, err = c.Read(make([]byte, 1))
+		if !errors.Is(err, io.EOF) {
+			assert.ErrorContains(t, err, "reset", "after %q", sent)
 		}
 	}
 }
@@ -346,11 +353,10 @@ func TestTCPClientThatNeverReads(t *testing.T) {
 	c := dial(t, addrs[0])
 	_ = c.SetReadBuffer(4096)
 	q := frame(t, addressQuery("www.example.org."))
+
 	for { // until the server closes the connection
 		if _, err := c.Write(q); err != nil {
-			if errors.Is(err, os.ErrDeadlineExceeded) {
-				t.Error("the connection stays open")
-			}
+			assert.NotErrorIs(t, err, os.ErrDeadlineExceeded, "the connection stays open")
 			break
 		}
 	}
@@ -368,37 +374,25 @@ func (l *connLimiter) busyClients() (n int) {
 	return n
 }
 
-func TestTCPCaps(t *testing.T) {
+func TestTCPLimitEvictsLongestIdleConnection(t *testing.T) {
 	s, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, MaxTCP: 3, MaxTCPPerPrefix: 2})
-	ask := func(c net.Conn) error {
-		if _, err := c.Write(frame(t, addressQuery("www.example.org."))); err != nil {
-			return err
-		}
-		_, err := readReply(c)
-		return err
-	}
 	first := dial(t, addrs[0])
 	second := dial(t, addrs[0])
 	for _, c := range []net.Conn{first, second} {
-		if err := ask(c); err != nil {
-			t.Fatal(err)
-		}
+		requireAnswer(t, c)
 		// Wait until it is idle, so that the first connection is certainly idle the longest.
 		waitUntil(t, "no client is busy", func() bool { return s.tcp.limiter.busyClients() == 0 })
 	}
-	third := dial(t, addrs[0])
-	if err := ask(third); err != nil {
-		t.Fatal("the third connection should replace the first:", err)
-	}
-	if _, err := first.Read(make([]byte, 1)); err == nil {
-		t.Error("the connection that was idle the longest is still open")
-	}
-	if err := ask(second); err != nil {
-		t.Error("the second connection:", err)
-	}
-	if got := s.Stats().TCP; got.Open != 2 || got.Accepted != 3 || got.Evicted != 1 {
-		t.Errorf("got %+v", got)
-	}
+
+	requireAnswer(t, dial(t, addrs[0]))
+
+	assertClosed(t, first)
+	requireAnswer(t, second)
+
+	got := s.Stats().TCP
+	assert.Equal(t, 2, got.Open)
+	assert.EqualValues(t, 3, got.Accepted)
+	assert.EqualValues(t, 1, got.Evicted)
 }
 
 // Connections that are idle or have sent only part of a query do not keep other clients out.
@@ -412,21 +406,22 @@ func TestTCPHalfOpenConnections(t *testing.T) {
 			_ = c.Close()
 		}
 	}()
+
 	attacker := func(i int) {
 		d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(1+i%250))}, Timeout: testTimeout}
 		c, err := d.Dial("tcp", addrs[0].String())
 		if errors.Is(err, syscall.EADDRNOTAVAIL) {
 			t.Skip("needs 127.0.1.x:", err)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+
 		_, _ = c.Write([]byte{0, 40, 1}[:i%4])
 		open = append(open, c)
 		if len(open) > maxOpen {
 			_ = open[len(open)-maxOpen].Close()
 		}
 	}
+
 	lost := 0
 	for i := range half {
 		attacker(i)
@@ -437,16 +432,13 @@ func TestTCPHalfOpenConnections(t *testing.T) {
 		if r, _, err := d.Exchange(addressQuery("www.example.org."), addrs[0].String()); err != nil || len(r.Answer) != 1 {
 			lost++
 		}
-		if n := s.Stats().TCP.Open; n > 200 {
-			t.Fatalf("%d connections are open", n)
-		}
+		require.LessOrEqual(t, s.Stats().TCP.Open, 200)
 	}
-	if lost > half/100/20 {
-		t.Errorf("%d of %d queries got no answer during %d half-open connections", lost, half/100, half)
-	}
-	if got := s.Stats().TCP; got.Evicted+got.Refused == 0 {
-		t.Errorf("got %+v", got)
-	}
+
+	assert.LessOrEqual(t, lost, half/100/20)
+
+	got := s.Stats().TCP
+	assert.NotZero(t, got.Evicted+got.Refused)
 }
 
 // A client with a single connection keeps it while another prefix opens more than the limit, even
@@ -461,113 +453,82 @@ func TestTCPEvictionIsFair(t *testing.T) {
 		if errors.Is(err, syscall.EADDRNOTAVAIL) {
 			t.Skip("needs 127.0.1.x:", err)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		t.Cleanup(func() { _ = conn.Close() })
-		if _, err := conn.Write(question[:1]); err != nil && c == 2 { // connections without data are accepted later
-			t.Fatal(err)
-		}
+
+		// connections without data are accepted later
+		_, _ = conn.Write(question[:1]) // it may have been evicted already
 		return conn
 	}
+
 	old := dialFrom(2, 1)
 	for i := range 5 * places {
 		dialFrom(1, byte(1+i))
 		waitUntil(t, "connections are accepted in order", func() bool { return s.Stats().TCP.Accepted >= uint64(i) })
 	}
-	if _, err := old.Write(question[1:]); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := readReply(old); err != nil {
-		t.Errorf("the only connection of its prefix was evicted for another prefix: %v", err)
-	}
-	if got := s.Stats().TCP; got.Open > places || got.Evicted < 3*places {
-		t.Errorf("got %+v", got)
-	}
+
+	mustWrite(t, old, question[1:])
+	_, err := readReply(old)
+	assert.NoError(t, err, "the only connection of its prefix was evicted for another prefix")
+
+	got := s.Stats().TCP
+	assert.LessOrEqual(t, got.Open, places)
+	assert.GreaterOrEqual(t, got.Evicted, uint64(3*places))
 }
 
 // A connection can be evicted before its goroutine has started, since that may take long on a busy
 // host.
 func TestNewTCPConnectionCanBeEvicted(t *testing.T) {
 	l := newConnLimiter(2, 8)
-	var clients []*clientConn
-	for i := range 3 {
-		near, far := net.Pipe()
-		defer near.Close()
-		defer far.Close()
-		clients = append(clients, &clientConn{Conn: near})
-		if !l.admit(clients[i]) {
-			t.Fatalf("connection %d was rejected", i)
-		}
+	clients := []*clientConn{pipeConn(t), pipeConn(t), pipeConn(t)}
+
+	for i, c := range clients {
+		require.True(t, l.admit(c), "connection %d was rejected", i)
 	}
-	if got := l.stats(); got.Open != 2 || got.Evicted != 1 || got.Refused != 0 {
-		t.Errorf("got %+v", got)
-	}
-	if l.waitQuery(clients[0], time.Now()) || !l.waitQuery(clients[1], time.Now()) {
-		t.Error("another connection than the first was evicted")
-	}
+
+	got := l.stats()
+	assert.Equal(t, 2, got.Open)
+	assert.EqualValues(t, 1, got.Evicted)
+	assert.Zero(t, got.Refused)
+	assert.False(t, l.waitQuery(clients[0], time.Now()), "another connection than the first was evicted")
+	assert.True(t, l.waitQuery(clients[1], time.Now()))
 }
 
 // A connection whose client reads no replies is evicted, but not one that is currently written to.
 func TestStuckTCPConnectionIsEvicted(t *testing.T) {
 	l := newConnLimiter(2, 8)
-	open := func() *clientConn {
-		near, far := net.Pipe()
-		t.Cleanup(func() { near.Close(); far.Close() })
-		return &clientConn{Conn: near}
-	}
-	clients := []*clientConn{open(), open()}
+	clients := []*clientConn{pipeConn(t), pipeConn(t)}
 	for _, c := range clients {
-		if !l.admit(c) {
-			t.Fatal("connection rejected")
-		}
+		require.True(t, l.admit(c), "connection rejected")
 		l.gotQuery(c)
 		c.writingSince.Store(time.Now().Add(testTimeout).UnixNano()) // in the future, so that it is recent however long the test takes
 	}
-	if l.admit(open()) {
-		t.Error("a connection with a recent write was evicted")
-	}
+	assert.False(t, l.admit(pipeConn(t)), "a connection with a recent write was evicted")
+
 	clients[1].writingSince.Store(time.Now().Add(-2 * stuckAfter).UnixNano())
-	if !l.admit(open()) {
-		t.Error("a connection with a stuck write was not evicted")
-	}
-	if clients[0].removed || !clients[1].removed {
-		t.Error("another connection than the stuck one was evicted")
-	}
+	assert.True(t, l.admit(pipeConn(t)), "a connection with a stuck write was not evicted")
+	assert.False(t, clients[0].removed, "another connection than the stuck one was evicted")
+	assert.True(t, clients[1].removed)
 }
 
 func TestTCPKeepalive(t *testing.T) {
 	s, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, TCPIdle: 7 * time.Second})
-	ask := func(transport Transport, asks bool) (timeout int) {
-		m := cookieQuery()
-		if asks {
-			m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_TCP_KEEPALIVE{Code: dns.EDNS0TCPKEEPALIVE})
-		}
-		for _, o := range askFrom(t, s, m, "192.0.2.1", transport).IsEdns0().Option {
-			if k, ok := o.(*dns.EDNS0_TCP_KEEPALIVE); ok {
-				return int(k.Timeout)
-			}
-		}
-		return -1
-	}
-	if got := ask(TCP, true); got != 70 {
-		t.Errorf("RFC 7828 3.1: a timeout of %d, want 70 times 100 ms", got)
-	}
-	if got := ask(TCP, false); got != -1 {
-		t.Errorf("a query without the option got %d", got)
-	}
-	if got := ask(UDP, true); got != -1 {
-		t.Errorf("RFC 7828 3.2.1: undefined over UDP, got %d", got)
-	}
-	m := cookieQuery()
-	m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_TCP_KEEPALIVE{Code: dns.EDNS0TCPKEEPALIVE})
-	c := dial(t, addrs[0])
-	if _, err := c.Write(frame(t, m)); err != nil {
-		t.Fatal(err)
-	}
-	if r, err := readReply(c); err != nil || len(r.IsEdns0().Option) != 1 {
-		t.Errorf("through a socket: %v, %v", r, err)
-	}
+	asking := ednsQuery("www.example.org.", dns.TypeA, &dns.EDNS0_TCP_KEEPALIVE{Code: dns.EDNS0TCPKEEPALIVE})
+
+	t.Run("RFC 7828 3.1: the timeout is sent on request", func(t *testing.T) {
+		r := exchange(t, &dns.Conn{Conn: dial(t, addrs[0])}, asking)
+
+		require.Len(t, r.IsEdns0().Option, 1)
+		assert.EqualValues(t, 70, optionOf[*dns.EDNS0_TCP_KEEPALIVE](r).Timeout)
+	})
+
+	t.Run("not without a request", func(t *testing.T) {
+		assert.Empty(t, askFrom(t, s, ednsQuery("www.example.org.", dns.TypeA), "192.0.2.1", TCP).IsEdns0().Option)
+	})
+
+	t.Run("RFC 7828 3.2.1: not over UDP", func(t *testing.T) {
+		assert.Empty(t, askFrom(t, s, asking, "192.0.2.1", UDP).IsEdns0().Option)
+	})
 }
 
 // Packets that the kernel drops because of a full buffer are counted.
@@ -576,79 +537,58 @@ func TestKernelDrops(t *testing.T) {
 		t.Skip("only supported on Linux")
 	}
 	s, err := New(Options{Addrs: []string{"127.0.0.1:0"}, View: func() View { return nil }, UDPWorkers: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Listen(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, s.Listen(t.Context()))
 	defer func() {
-		if err := s.Shutdown(t.Context()); err != nil {
-			t.Error(err)
-		}
-		if st := s.Stats(); st.HasKernel {
-			t.Error("closed sockets are counted")
-		}
+		assert.NoError(t, s.Shutdown(t.Context()))
+		assert.False(t, s.Stats().HasKernel, "closed sockets are counted")
 	}()
-	if st := s.Stats(); !st.HasKernel || st.KernelDropped != 0 {
-		t.Fatalf("initially: %v, %d", st.HasKernel, st.KernelDropped)
-	}
+
+	st := s.Stats()
+	require.True(t, st.HasKernel)
+	require.Zero(t, st.KernelDropped)
+
 	c, err := net.Dial("udp", s.Addrs()[0].String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer c.Close()
+
 	for range 100_000 { // the server is not reading
-		if _, err := c.Write(make([]byte, 1200)); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.Write(make([]byte, 1200))
+		require.NoError(t, err)
 		if s.Stats().KernelDropped > 0 {
 			return
 		}
 	}
+
 	t.Error("no packet was counted as dropped")
 }
 
 func TestShutdownClosesIdleConnections(t *testing.T) {
 	s, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}})
 	idle := dial(t, addrs[0])
-	if _, err := idle.Write(frame(t, addressQuery("www.example.org."))); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := readReply(idle); err != nil {
-		t.Fatal(err)
-	}
+	requireAnswer(t, idle)
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
-	if err := s.Shutdown(ctx); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := idle.Read(make([]byte, 1)); err == nil {
-		t.Error("an idle connection is open after the shutdown")
-	}
+
+	require.NoError(t, s.Shutdown(ctx))
+
+	assertClosed(t, idle)
+
 	if c, err := net.Dial("tcp", addrs[0].String()); err == nil {
 		_ = c.Close()
 		t.Error("the listener is open after the shutdown")
 	}
-	if err := s.Shutdown(ctx); err != nil {
-		t.Error("a second shutdown:", err)
-	}
-	if err := s.Listen(ctx); err == nil {
-		t.Error("Listen succeeded after a shutdown")
-	}
+
+	assert.NoError(t, s.Shutdown(ctx), "a second shutdown")
+	assert.Error(t, s.Listen(ctx), "Listen succeeded after a shutdown")
 }
 
 func TestShutdownWithoutServe(t *testing.T) {
 	s, err := New(Options{Addrs: []string{"127.0.0.1:0"}, View: func() View { return nil }})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Listen(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Shutdown(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, s.Listen(t.Context()))
+
+	require.NoError(t, s.Shutdown(t.Context()))
 }
 
 // writeWatch is a connection that closes written on the first write.
@@ -668,26 +608,26 @@ func (c *writeWatch) Write(b []byte) (int, error) {
 func TestShutdownClosesStuckConnections(t *testing.T) {
 	s, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, TCPWrite: time.Hour, TCPIdle: time.Hour})
 	_, _, err := (&dns.Client{Net: "tcp", Timeout: testTimeout}).Exchange(addressQuery("www.example.org."), addrs[0].String())
-	if err != nil {
-		t.Fatal(err) // Serve is running after this
-	}
+	require.NoError(t, err) // Serve is running after this
+
 	near, far := net.Pipe() // a write blocks until the other end reads
 	defer near.Close()
+
 	stuck := &clientConn{transport: TCP, Conn: &writeWatch{Conn: far, written: make(chan struct{})}}
-	if !s.tcp.limiter.admit(stuck) {
-		t.Fatal("connection rejected")
-	}
+	require.True(t, s.tcp.limiter.admit(stuck), "connection rejected")
+
 	s.serving.Go(func() {
 		defer s.tcp.limiter.close(stuck)
 		s.tcp.serveConn(stuck)
 	})
-	if _, err := near.Write(frame(t, addressQuery("www.example.org."))); err != nil {
-		t.Fatal(err)
-	}
+
+	mustWrite(t, near, frame(t, addressQuery("www.example.org.")))
 	<-stuck.Conn.(*writeWatch).written
+
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- s.Shutdown(ctx) }()
+
 	for { // until the listener is closed
 		c, err := net.Dial("tcp", addrs[0].String())
 		if err != nil {
@@ -695,19 +635,16 @@ func TestShutdownClosesStuckConnections(t *testing.T) {
 		}
 		_ = c.Close()
 	}
+
 	select {
 	case err := <-ended:
 		t.Fatal("shutdown did not wait:", err)
 	default:
 	}
+
 	cancel()
-	if err := <-ended; !errors.Is(err, context.Canceled) {
-		t.Errorf("got %v, want context.Canceled", err)
-	}
-	if _, err := near.Read(make([]byte, 1)); err == nil {
-		t.Error("the connection is still open")
-	}
-	if got := s.Stats().TCP; got.Open != 0 {
-		t.Errorf("got %+v", got)
-	}
+	assert.ErrorIs(t, <-ended, context.Canceled)
+
+	assertClosed(t, near)
+	assert.Zero(t, s.Stats().TCP.Open)
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/lookup/lookuptest"
 )
@@ -18,60 +20,97 @@ www 60 A 192.0.2.1
 // Stale answers are marked or refused as configured, only for existing zones.
 func TestStale(t *testing.T) {
 	zones := lookuptest.New()
-	if err := zones.Add("long.test", expiring); err != nil {
-		t.Fatal(err)
-	}
-	for _, tt := range []struct {
+	require.NoError(t, zones.Add("long.test", expiring))
+	tests := []struct {
 		rule  string
 		stale Stale
 		age   time.Duration
-		name  string
+		qname string
 		rcode int
 		ede   uint16
 	}{
-		{"no limit", Stale{}, 1000 * time.Hour, "www.long.test.", dns.RcodeSuccess, 0},
-		{"within the limit", Stale{Limit: time.Hour}, time.Hour - time.Second, "www.long.test.", dns.RcodeSuccess, 0},
-		{"RFC 8914 4.4: marked beyond the limit", Stale{Limit: time.Hour}, time.Hour, "www.long.test.", dns.RcodeSuccess, 3},
-		{"NXDOMAIN is marked, too", Stale{Limit: time.Hour}, time.Hour, "none.long.test.", dns.RcodeNameError, 3},
+		{rule: "no limit", stale: Stale{}, age: 1000 * time.Hour, qname: "www.long.test.", rcode: dns.RcodeSuccess, ede: 0},
 		{
-			"RFC 8914 4.25: refused beyond the limit",
-			Stale{Limit: time.Hour, Refuse: true},
-			time.Hour, "www.long.test.", dns.RcodeServerFailure, 24,
+			rule:  "within the limit",
+			stale: Stale{Limit: time.Hour},
+			age:   time.Hour - time.Second,
+			qname: "www.long.test.",
+			rcode: dns.RcodeSuccess,
+			ede:   0,
 		},
-		{"a name in no zone is not affected", Stale{Limit: time.Hour, Refuse: true}, time.Hour, "www.other.test.", dns.RcodeRefused, 20},
-		{"before the EXPIRE of the zone", Stale{Expire: true, Refuse: true}, 7199 * time.Second, "www.long.test.", dns.RcodeSuccess, 0},
 		{
-			"RFC 1035 3.3.13: after the EXPIRE of the zone",
-			Stale{Expire: true, Refuse: true},
-			7200 * time.Second, "www.long.test.", dns.RcodeServerFailure, 24,
+			rule:  "RFC 8914 4.4: marked beyond the limit",
+			stale: Stale{Limit: time.Hour},
+			age:   time.Hour,
+			qname: "www.long.test.",
+			rcode: dns.RcodeSuccess,
+			ede:   dns.ExtendedErrorCodeStaleAnswer,
 		},
-		{"the maximum age does not overflow", Stale{Expire: true}, 1<<63 - 1, "www.long.test.", dns.RcodeSuccess, 3},
-	} {
+		{
+			rule:  "NXDOMAIN is marked, too",
+			stale: Stale{Limit: time.Hour},
+			age:   time.Hour,
+			qname: "none.long.test.",
+			rcode: dns.RcodeNameError,
+			ede:   dns.ExtendedErrorCodeStaleAnswer,
+		},
+		{
+			rule:  "RFC 8914 4.25: refused beyond the limit",
+			stale: Stale{Limit: time.Hour, Refuse: true},
+			age:   time.Hour,
+			qname: "www.long.test.",
+			rcode: dns.RcodeServerFailure,
+			ede:   dns.ExtendedErrorCodeInvalidData,
+		},
+		{
+			rule:  "a name in no zone is not affected",
+			stale: Stale{Limit: time.Hour, Refuse: true},
+			age:   time.Hour,
+			qname: "www.other.test.",
+			rcode: dns.RcodeRefused,
+			ede:   dns.ExtendedErrorCodeNotAuthoritative,
+		},
+		{
+			rule:  "before the EXPIRE of the zone",
+			stale: Stale{Expire: true, Refuse: true},
+			age:   7199 * time.Second,
+			qname: "www.long.test.",
+			rcode: dns.RcodeSuccess,
+			ede:   0,
+		},
+		{
+			rule:  "RFC 1035 3.3.13: after the EXPIRE of the zone",
+			stale: Stale{Expire: true, Refuse: true},
+			age:   7200 * time.Second,
+			qname: "www.long.test.",
+			rcode: dns.RcodeServerFailure,
+			ede:   dns.ExtendedErrorCodeInvalidData,
+		},
+		{
+			rule:  "the maximum age does not overflow",
+			stale: Stale{Expire: true},
+			age:   1<<63 - 1,
+			qname: "www.long.test.",
+			rcode: dns.RcodeSuccess,
+			ede:   dns.ExtendedErrorCodeStaleAnswer,
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			s, err := New(Options{View: fixed(zones), Stale: tt.stale})
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
+			query := ednsQuery(tt.qname, dns.TypeA)
+
 			s.SetStale(tt.age)
-			m := new(dns.Msg)
-			m.SetQuestion(tt.name, dns.TypeA)
-			m.SetEdns0(1232, false)
-			p, err := m.Pack()
-			if err != nil {
-				t.Fatal(err)
-			}
-			var r dns.Msg
-			if err := r.Unpack(s.Handle(p, nil, UDP)); err != nil {
-				t.Fatal(err)
-			}
-			if r.Rcode != tt.rcode || extendedError(&r) != tt.ede {
-				t.Errorf("%s with EDE %d, want %s with EDE %d",
-					dns.RcodeToString[r.Rcode], extendedError(&r), dns.RcodeToString[tt.rcode], tt.ede)
-			}
+			stale := handle(t, s, query)
+			assert.Equal(t, tt.rcode, stale.Rcode)
+			assert.Equal(t, tt.ede, extendedError(stale))
+
 			s.SetStale(0)
-			if err := r.Unpack(s.Handle(p, nil, UDP)); err != nil || extendedError(&r) == 3 || extendedError(&r) == 24 {
-				t.Error("still stale after the node has caught up")
-			}
+			caughtUp := handle(t, s, query)
+			assert.NotEqual(t, dns.ExtendedErrorCodeStaleAnswer, extendedError(caughtUp))
+			assert.NotEqual(t, dns.ExtendedErrorCodeInvalidData, extendedError(caughtUp))
 		})
 	}
 }

@@ -16,6 +16,8 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
 	"github.com/eider-dns/eider/nameserver/message"
@@ -38,6 +40,7 @@ func loadBig(tb testing.TB, s *storetest.Store, n int) {
 	}
 	wire := func(name string) []byte { return []byte(record.MustName(name + "bench.test.")) }
 	addr := func(i int) []byte { return []byte{10, byte(i >> 16), byte(i >> 8), byte(i)} }
+
 	add("", record.TypeSOA, storetest.RData(record.TypeSOA, "ns1.bench.test. hostmaster.bench.test. 0 0 0 0 300"))
 	add("", record.TypeNS, wire("ns1."), wire("ns2."))
 	add("ns1.", record.TypeA, addr(1))
@@ -45,6 +48,7 @@ func loadBig(tb testing.TB, s *storetest.Store, n int) {
 	for i := range 100 {
 		add(fmt.Sprintf("*.w%d.", i), record.TypeA, addr(i))
 	}
+
 	for i := range n {
 		h := scrambledName(uint32(i))
 		add(h+".", record.TypeA, addr(i))
@@ -54,12 +58,14 @@ func loadBig(tb testing.TB, s *storetest.Store, n int) {
 		if i%4 == 1 {
 			add("www."+h+".", record.TypeCNAME, wire(h+"."))
 		}
+
 		if i%10 == 3 {
 			add(h+"-z.", record.TypeNS, wire("ns1."+h+"-z."), wire("ns2."+h+"-z."))
 			add("ns1."+h+"-z.", record.TypeA, addr(i))
 			add("ns2."+h+"-z.", record.TypeA, addr(i+1))
 		}
 	}
+
 	s.LoadZones(sets)
 }
 
@@ -77,7 +83,37 @@ func bigQuestion(r *rand.Rand, n int) string {
 	case p < 85:
 		return fmt.Sprintf("%s.w%d.bench.test. A", scrambledName(r.Uint32()), r.IntN(100))
 	}
+
 	return scrambledName(uint32(n)+r.Uint32N(1<<31)) + ".bench.test. A"
+}
+
+// loopbackBatch returns a batch whose packets all come from 127.0.0.1, and the socket that received them.
+func loopbackBatch(s *Server) (*batch, *udpSocket) {
+	b := newBatch(s.options.MaxUDP)
+	for i := range batchSize {
+		*(*unix.RawSockaddrInet4)(unsafe.Pointer(&b.from[i])) = unix.RawSockaddrInet4{
+			Family: unix.AF_INET, Port: 0x3930, Addr: [4]byte{127, 0, 0, 1},
+		}
+	}
+	return b, &udpSocket{bound: netip.MustParseAddrPort("127.0.0.1:53")}
+}
+
+// varyPacket returns a copy of a packet. Half of the copies are truncated, have a flipped bit or are in mixed case.
+func varyPacket(r *rand.Rand, packet []byte) []byte {
+	p := bytes.Clone(packet)
+	switch r.IntN(6) {
+	case 0:
+		p = p[:r.IntN(len(p)+1)]
+	case 1:
+		p[r.IntN(len(p))] ^= byte(1 << r.IntN(8))
+	case 2:
+		for k, c := range p[message.HeaderSize:] {
+			if c >= 'a' && c <= 'z' && r.IntN(2) == 0 {
+				p[message.HeaderSize+k] -= 'a' - 'A'
+			}
+		}
+	}
+	return p
 }
 
 // A query in a batch, whose names are computed in advance, gets the same answer as a single query.
@@ -90,13 +126,8 @@ func TestBatchAnswersAsSingle(t *testing.T) {
 		alone := testServer(t, memory)
 		w := s.responder.newWorkerScratch()
 		single := alone.responder.newWorkerScratch()
-		b := newBatch(s.options.MaxUDP)
-		u := &udpSocket{bound: netip.MustParseAddrPort("127.0.0.1:53")}
-		for i := range batchSize {
-			*(*unix.RawSockaddrInet4)(unsafe.Pointer(&b.from[i])) = unix.RawSockaddrInet4{
-				Family: unix.AF_INET, Port: 0x3930, Addr: [4]byte{127, 0, 0, 1},
-			}
-		}
+		b, u := loopbackBatch(s)
+
 		var packets [][]byte
 		for _, q := range append(questions, `. NS`, `\000\001.EXAMPLE.ORG. A`, `a\000.example.org. A`, `\255.example.org. A`) {
 			m, _ := parseQuestion(t, q)
@@ -104,26 +135,16 @@ func TestBatchAnswersAsSingle(t *testing.T) {
 				packets = append(packets, p)
 			}
 		}
+
 		r := rand.New(rand.NewPCG(1, 2))
 		known := 0
 		for range 200 {
 			n := 1 + r.IntN(batchSize)
 			for i := range n {
-				p := bytes.Clone(packets[r.IntN(len(packets))])
-				switch r.IntN(6) {
-				case 0:
-					p = p[:r.IntN(len(p)+1)]
-				case 1:
-					p[r.IntN(len(p))] ^= byte(1 << r.IntN(8))
-				case 2:
-					for k, c := range p[message.HeaderSize:] {
-						if c >= 'a' && c <= 'z' && r.IntN(2) == 0 {
-							p[message.HeaderSize+k] -= 'a' - 'A'
-						}
-					}
-				}
+				p := varyPacket(r, packets[r.IntN(len(packets))])
 				b.in[i].Len = uint32(copy(b.packets[i][:], p))
 			}
+
 			b.prefetch(s.options, n)
 			for i := range n {
 				p := b.packets[i][:b.in[i].Len]
@@ -132,17 +153,14 @@ func TestBatchAnswersAsSingle(t *testing.T) {
 				if b.answer(s.udp, u, w, i, i) {
 					got = unsafe.Slice(b.outVec[i].Base, int(b.outVec[i].Len))
 				}
-				if !bytes.Equal(got, want) {
-					t.Fatalf("%s: packet %x\n got %x\nwant %x", file, p, got, want)
-				}
+				require.Equal(t, want, got, file)
 				if b.names.byPacket[i] != nil {
 					known++
 				}
 			}
 		}
-		if known == 0 {
-			t.Errorf("%s: no name was known", file)
-		}
+
+		assert.NotZero(t, known, "%s: no name was known", file)
 	}
 }
 
@@ -156,27 +174,22 @@ func BenchmarkBatch(b *testing.B) {
 			loadBig(b, st, n)
 			started := storetest.Reopen(b, copyFile(b, st)) // state after a restart
 			defer started.Close()
+
 			s := testServer(b, func() View { return started.View() })
 			w := s.responder.newWorkerScratch()
 			r := rand.New(rand.NewPCG(1, 2))
 			packets := make([][]byte, 1<<17)
+
 			for i := range packets {
 				m, _ := parseQuestion(b, bigQuestion(r, n))
-				p, err := m.Pack()
-				if err != nil {
-					b.Fatal(err)
-				}
-				packets[i] = p
+				packets[i] = packed(b, m)
 			}
-			batch := newBatch(s.options.MaxUDP)
-			u := &udpSocket{bound: netip.MustParseAddrPort("127.0.0.1:53")}
-			from := unix.RawSockaddrInet4{Family: unix.AF_INET, Port: 0x3930, Addr: [4]byte{127, 0, 0, 1}}
-			for i := range together {
-				*(*unix.RawSockaddrInet4)(unsafe.Pointer(&batch.from[i])) = from
-			}
+
+			batch, u := loopbackBatch(s)
 			b.ReportAllocs()
 			runtime.LockOSThread()
 			defer runtime.UnlockOSThread()
+
 			i := 0
 			k := 0
 			before := threadTime(b)
@@ -188,12 +201,14 @@ func BenchmarkBatch(b *testing.B) {
 					}
 					batch.prefetch(s.options, together)
 				}
+
 				if !batch.answer(s.udp, u, w, k, k) {
 					b.Fatal("no answer")
 				}
 				i++
 				k = (k + 1) % together
 			}
+
 			b.ReportMetric(float64(threadTime(b)-before)/float64(i), "cpu-ns/op")
 		})
 	}
@@ -203,42 +218,49 @@ func BenchmarkBatch(b *testing.B) {
 // load.
 func threadTime(tb testing.TB) int64 {
 	var u unix.Rusage
-	if err := unix.Getrusage(unix.RUSAGE_THREAD, &u); err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, unix.Getrusage(unix.RUSAGE_THREAD, &u))
 	return u.Utime.Nano() + u.Stime.Nano()
 }
 
 // A forged path MTU does not cause fragmented replies. Only configured sizes above the default
 // allow fragments.
 func TestRepliesIgnorePathMTU(t *testing.T) {
-	for _, c := range []struct {
+	tests := []struct {
 		rule   string
 		addr   string
 		maxUDP int
 		want   int
 	}{
-		{"IPv4: DF, whatever the path MTU", "127.0.0.1:0", DefaultMaxUDP, unix.IP_PMTUDISC_PROBE},
-		{"IPv6: no fragments, whatever the path MTU", "[::1]:0", DefaultMaxUDP, unix.IPV6_PMTUDISC_PROBE},
-		{"IPv4, large replies: fragments, regardless of the path MTU", "127.0.0.1:0", 4096, unix.IP_PMTUDISC_OMIT},
-		{"IPv6, large replies: fragments, regardless of the path MTU", "[::1]:0", 4096, unix.IPV6_PMTUDISC_OMIT},
-	} {
-		t.Run(c.rule, func(t *testing.T) {
-			addr := netip.MustParseAddrPort(c.addr)
-			sockets, err := listenUDP(t.Context(), addr, 1, c.maxUDP)
+		{rule: "IPv4: DF, whatever the path MTU", addr: "127.0.0.1:0", maxUDP: DefaultMaxUDP, want: unix.IP_PMTUDISC_PROBE},
+		{rule: "IPv6: no fragments, whatever the path MTU", addr: "[::1]:0", maxUDP: DefaultMaxUDP, want: unix.IPV6_PMTUDISC_PROBE},
+		{
+			rule:   "IPv4, large replies: fragments, regardless of the path MTU",
+			addr:   "127.0.0.1:0",
+			maxUDP: 4096,
+			want:   unix.IP_PMTUDISC_OMIT,
+		},
+		{rule: "IPv6, large replies: fragments, regardless of the path MTU", addr: "[::1]:0", maxUDP: 4096, want: unix.IPV6_PMTUDISC_OMIT},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			addr := netip.MustParseAddrPort(tt.addr)
+			sockets, err := listenUDP(t.Context(), addr, 1, tt.maxUDP)
 			if err != nil {
 				t.Skip(err) // IPv6 is not available
 			}
 			defer sockets[0].close()
+
 			level := unix.IPPROTO_IPV6
 			option := unix.IPV6_MTU_DISCOVER
 			if addr.Addr().Is4() {
 				level = unix.IPPROTO_IP
 				option = unix.IP_MTU_DISCOVER
 			}
-			if got, err := unix.GetsockoptInt(sockets[0].handle, level, option); got != c.want || err != nil {
-				t.Errorf("%d, %v; want %d", got, err, c.want)
-			}
+
+			got, err := unix.GetsockoptInt(sockets[0].handle, level, option)
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, got)
 		})
 	}
 }
@@ -249,27 +271,21 @@ func TestBatchBehindProxyDoesNotAllocate(t *testing.T) {
 	memory, _ := storeViews(t, readArchive(t, filepath.Join("testdata", "basic.txtar")))
 	s := testServer(t, memory)
 	w := s.responder.newWorkerScratch()
-	b := newBatch(s.options.MaxUDP)
-	u := &udpSocket{bound: netip.MustParseAddrPort("127.0.0.1:53")}
+	b, u := loopbackBatch(s)
 	m, _ := parseQuestion(t, "www.example.org. A")
-	question, err := m.Pack()
-	if err != nil {
-		t.Fatal(err)
-	}
+	question := packed(t, m)
+
 	want := bytes.Clone(s.responder.answer(w, question, netip.MustParseAddr("203.0.113.7"), UDP))
-	if err := s.Reconfigure(Options{ProxyFrom: cidrs("127.0.0.1/32")}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Reconfigure(Options{ProxyFrom: cidrs("127.0.0.1/32")}))
 	w.policy = s.responder.policy.Load()
 	packet := append(proxyHeader(1, 0x12, "203.0.113.7:4711", 8), question...)
 	answers := 0
-	if n := testing.AllocsPerRun(20, func() {
+
+	allocations := testing.AllocsPerRun(20, func() {
 		for i := range minPrefetchBatch {
-			*(*unix.RawSockaddrInet4)(unsafe.Pointer(&b.from[i])) = unix.RawSockaddrInet4{
-				Family: unix.AF_INET, Port: 0x3930, Addr: [4]byte{127, 0, 0, 1},
-			}
 			b.in[i].Len = uint32(copy(b.packets[i][:], packet))
 		}
+
 		b.stripProxyHeaders(w.policy, minPrefetchBatch)
 		b.prefetch(s.options, minPrefetchBatch)
 		for i := range minPrefetchBatch {
@@ -278,9 +294,10 @@ func TestBatchBehindProxyDoesNotAllocate(t *testing.T) {
 				answers++
 			}
 		}
-	}); n != 0 || answers != 21*minPrefetchBatch {
-		t.Errorf("%v allocations and %d correct answers, want none and %d", n, answers, 21*minPrefetchBatch)
-	}
+	})
+
+	assert.Zero(t, allocations)
+	assert.Equal(t, 21*minPrefetchBatch, answers)
 }
 
 // Workers that keep their processors while they wait stop neither the garbage collector nor other
@@ -291,26 +308,23 @@ func TestExtendedWaitingWorkersStarveNothing(t *testing.T) {
 	}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	defer scheduling.SetExtraProcs(false)
+
 	const counted = 2
 	scheduling.CountWorkers(counted)
 	scheduling.SetExtraProcs(true)
 	scheduling.CountWorkers(-counted)
-	if !scheduling.HoldProc() {
-		t.Fatal("no processor can be held")
-	}
+	require.True(t, scheduling.HoldProc(), "no processor can be held")
 	scheduling.ReleaseProc()
+
 	var stop atomic.Bool
 	var workers sync.WaitGroup
 	for range 2 * runtime.GOMAXPROCS(0) {
 		fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
-		if err == nil {
-			t.Cleanup(func() { workers.Wait(); _ = unix.Close(fd) })
-			err = unix.SetsockoptTimeval(fd, unix.SOL_SOCKET, unix.SO_RCVTIMEO, &unix.Timeval{Sec: 24 * 60 * 60})
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+		t.Cleanup(func() { workers.Wait(); _ = unix.Close(fd) })
+		require.NoError(t, unix.SetsockoptTimeval(fd, unix.SOL_SOCKET, unix.SO_RCVTIMEO, &unix.Timeval{Sec: 24 * 60 * 60}))
 		defer (&udpSocket{handle: fd}).interrupt()
+
 		workers.Go(func() {
 			runtime.LockOSThread()
 			for b := newBatch(512); !stop.Load(); {
@@ -320,12 +334,14 @@ func TestExtendedWaitingWorkersStarveNothing(t *testing.T) {
 		})
 	}
 	defer stop.Store(true)
+
 	for range 3 {
 		for scheduling.HoldProc() { // until workers hold all processors that they may
 			scheduling.ReleaseProc()
 			runtime.Gosched()
 			interruptThreads(t)
 		}
+
 		runtime.GC()
 		<-time.After(time.Microsecond) // a timer, and the goroutine that it wakes
 	}
@@ -334,9 +350,7 @@ func TestExtendedWaitingWorkersStarveNothing(t *testing.T) {
 // interruptThreads makes each worker wait again, like a packet.
 func interruptThreads(t *testing.T) {
 	tasks, err := os.ReadDir("/proc/self/task")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, task := range tasks {
 		id, _ := strconv.Atoi(task.Name())
 		_ = unix.Tgkill(os.Getpid(), id, unix.SIGURG) // the thread may have ended
@@ -346,23 +360,20 @@ func interruptThreads(t *testing.T) {
 // A worker keeps its processor only above 500 batches per second.
 func TestWorkerIsBusyAtHighRates(t *testing.T) {
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer unix.Close(fds[0])
 	defer unix.Close(fds[1])
+
 	synctest.Test(t, func(t *testing.T) {
 		b := newBatch(512)
 		for _, rate := range []time.Duration{100, 1000, 400, 600} {
 			for range busyBatches {
 				time.Sleep(time.Second / rate)
-				if _, err := unix.Write(fds[1], []byte{0}); err != nil || b.receive(fds[0], false, 0) != 1 {
-					t.Fatal("no packet:", err)
-				}
+				_, err := unix.Write(fds[1], []byte{0})
+				require.NoError(t, err)
+				require.Equal(t, 1, b.receive(fds[0], false, 0), "no packet")
 			}
-			if b.isBusy != (rate > 500) {
-				t.Errorf("at %d batches per second, isBusy is %v", rate, b.isBusy)
-			}
+			assert.Equal(t, rate > 500, b.isBusy, "at %d batches per second", rate)
 		}
 	})
 }

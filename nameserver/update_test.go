@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/message"
 )
@@ -33,6 +35,7 @@ func TestWaitingUpdatesDoNotBlockQueries(t *testing.T) {
 	release := make(chan struct{})
 	finish := sync.OnceFunc(func() { close(release) })
 	defer finish()
+
 	var started atomic.Int64
 	s, addrs := serve(t, Options{
 		Addrs:      []string{"127.0.0.1:0"},
@@ -43,61 +46,64 @@ func TestWaitingUpdatesDoNotBlockQueries(t *testing.T) {
 			return [][]byte{emptyReply(p[0])}
 		},
 	})
-	wire, err := updateMessage(1).Pack()
-	if err != nil {
-		t.Fatal(err)
-	}
+
+	wire := packed(t, updateMessage(1))
 	conn, err := net.Dial("udp", addrs[0].String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
+
 	for i := range uint64(maxUpdates + 1) { // one by one, since a full socket buffer would drop queries
-		if _, err := conn.Write(wire); err != nil {
-			t.Fatal(err)
-		}
+		mustWrite(t, conn, wire)
 		waitUntil(t, "the update is processed or dropped", func() bool { return uint64(started.Load())+s.Stats().UpdatesDropped > i })
 	}
-	for _, network := range []string{"udp", "tcp"} {
-		c := dns.Client{Net: network, Timeout: testTimeout}
-		if r, _, err := c.Exchange(addressQuery("www.example.org."), addrs[0].String()); err != nil || len(r.Answer) != 1 {
-			t.Errorf("a query over %s during waiting updates: %v, %v", network, r, err)
+
+	t.Run("queries are answered", func(t *testing.T) {
+		for _, network := range []string{"udp", "tcp"} {
+			c := dns.Client{Net: network, Timeout: testTimeout}
+			r, _, err := c.Exchange(addressQuery("www.example.org."), addrs[0].String())
+			require.NoError(t, err, network)
+			assert.Len(t, r.Answer, 1, network)
 		}
-	}
-	c := dial(t, addrs[0])
-	if _, err := c.Write(frame(t, updateMessage(2))); err != nil {
-		t.Fatal(err)
-	}
-	if r, err := readReply(c); err == nil {
-		t.Errorf("an update over the limit was answered over TCP:\n%v", r)
-	}
-	finish()
-	_ = conn.SetReadDeadline(time.Now().Add(testTimeout))
-	if n, err := conn.Read(make([]byte, 512)); err != nil || n != message.HeaderSize {
-		t.Errorf("the answer over UDP: %d, %v", n, err)
-	}
-	if st := s.Stats(); st.Updates < maxUpdates || st.UpdatesDropped == 0 {
-		t.Errorf("counted %d, dropped %d", st.Updates, st.UpdatesDropped)
-	}
+	})
+
+	t.Run("a further update closes its TCP connection", func(t *testing.T) {
+		c := dial(t, addrs[0])
+		mustWrite(t, c, frame(t, updateMessage(2)))
+		assertClosed(t, c)
+	})
+
+	t.Run("the waiting updates are answered in the end", func(t *testing.T) {
+		finish()
+		_ = conn.SetReadDeadline(time.Now().Add(testTimeout))
+		n, err := conn.Read(make([]byte, 512))
+		require.NoError(t, err)
+		assert.Equal(t, message.HeaderSize, n, "the answer over UDP")
+
+		st := s.Stats()
+		assert.GreaterOrEqual(t, st.Updates, uint64(maxUpdates))
+		assert.NotZero(t, st.UpdatesDropped)
+	})
 }
 
 // Messages on one connection are answered in order, updates that arrive together are processed
 // together, and an unanswered one does not close the connection.
 func TestPipelinedUpdates(t *testing.T) {
-	var most atomic.Int64
+	const unansweredID = 3
+	var largestBatch atomic.Int64
 	_, addrs := serve(t, Options{
 		Addrs: []string{"127.0.0.1:0"},
 		Update: func(p [][]byte, from netip.AddrPort, transport Transport) [][]byte {
-			most.Store(max(most.Load(), int64(len(p))))
+			largestBatch.Store(max(largestBatch.Load(), int64(len(p))))
 			replies := make([][]byte, len(p))
 			for i := range p {
-				if p[i][1] != 3 && transport == TCP && from.Port() != 0 {
+				if p[i][1] != unansweredID && transport == TCP && from.Port() != 0 {
 					replies[i] = emptyReply(p[i])
 				}
 			}
 			return replies
 		},
 	})
+
 	c := dial(t, addrs[0])
 	var all []byte
 	for id := range uint16(9) {
@@ -108,18 +114,13 @@ func TestPipelinedUpdates(t *testing.T) {
 		}
 		all = append(all, frame(t, m)...)
 	}
-	if _, err := c.Write(all); err != nil {
-		t.Fatal(err)
-	}
+
+	mustWrite(t, c, all)
+
 	for _, want := range []uint16{0, 1, 2, 4, 5, 6, 7, 8} {
-		r, err := readReply(c)
-		if err != nil || r.Id != want {
-			t.Fatalf("got %v, %v, want %d", r, err, want)
-		}
+		require.Equal(t, want, mustReadReply(t, c).Id)
 	}
-	if most.Load() != 4 {
-		t.Errorf("at most %d updates together, want the last four", most.Load())
-	}
+	assert.EqualValues(t, 4, largestBatch.Load())
 }
 
 // The reply to an update comes from the address that received it.
@@ -128,32 +129,39 @@ func TestUpdateOverAWildcardSocket(t *testing.T) {
 		t.Skip("only Linux accepts all addresses in 127.0.0.0/8")
 	}
 	skipWithoutAddress(t, "127.0.0.7")
+
 	_, addrs := serve(t, Options{Addrs: []string{"0.0.0.0:0"}, Update: func(p [][]byte, from netip.AddrPort, _ Transport) [][]byte {
-		if from.Addr() != netip.MustParseAddr("127.0.0.1") && !from.Addr().IsLoopback() {
+		if !from.Addr().IsLoopback() {
 			return [][]byte{nil}
 		}
 		return [][]byte{emptyReply(p[0])}
 	}})
+
 	at := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.7"), addrs[0].Port())
 	c := dns.Client{Timeout: testTimeout} // a connected socket, which ignores replies from other addresses
-	if r, _, err := c.Exchange(updateMessage(7), at.String()); err != nil || r.Id != 7 {
-		t.Errorf("got %v, %v; want a reply with the ID 7", r, err)
-	}
+
+	r, _, err := c.Exchange(updateMessage(7), at.String())
+
+	require.NoError(t, err)
+	assert.EqualValues(t, 7, r.Id)
 }
 
 // Without a handler, UPDATE is not implemented.
 func TestUpdateWithoutHandler(t *testing.T) {
 	_, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}})
 	c := dns.Client{Timeout: testTimeout}
-	if r, _, err := c.Exchange(updateMessage(7), addrs[0].String()); err != nil || r.Rcode != dns.RcodeNotImplemented {
-		t.Errorf("got %v, %v; want NOTIMP", r, err)
-	}
+
+	r, _, err := c.Exchange(updateMessage(7), addrs[0].String())
+
+	require.NoError(t, err)
+	assert.Equal(t, dns.RcodeNotImplemented, r.Rcode)
 }
 
 func TestLargeUpdateOverUDPIsComplete(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("other systems do not send such large datagrams by default")
 	}
+
 	_, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, Update: func(p [][]byte, _ netip.AddrPort, _ Transport) [][]byte {
 		reply := emptyReply(p[0])
 		if new(dns.Msg).Unpack(p[0]) != nil {
@@ -161,12 +169,15 @@ func TestLargeUpdateOverUDPIsComplete(t *testing.T) {
 		}
 		return [][]byte{reply}
 	}})
+
 	m := updateMessage(7)
 	for range 70 {
 		m.Insert([]dns.RR{&dns.TXT{Hdr: dns.RR_Header{Name: "example.org.", Rrtype: dns.TypeTXT}, Txt: []string{strings.Repeat("a", 200)}}})
 	}
 	c := dns.Client{Timeout: testTimeout}
-	if r, _, err := c.Exchange(m, addrs[0].String()); err != nil || r.Rcode != dns.RcodeSuccess {
-		t.Errorf("an update of %d bytes: %v, %v", m.Len(), r, err)
-	}
+
+	r, _, err := c.Exchange(m, addrs[0].String())
+
+	require.NoError(t, err)
+	assert.Equal(t, dns.RcodeSuccess, r.Rcode)
 }

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
 	"github.com/eider-dns/eider/nameserver/scheduling"
@@ -22,6 +22,7 @@ func niceOf(t *testing.T, value int) (n int, main bool) {
 	if err != nil || len(paths) == 0 {
 		t.Skipf("no threads in /proc: %v", err)
 	}
+
 	for _, path := range paths {
 		b, err := os.ReadFile(path)
 		if err != nil {
@@ -29,14 +30,13 @@ func niceOf(t *testing.T, value int) (n int, main bool) {
 		}
 		_, rest, _ := strings.Cut(string(b), ") ") // the preceding name may contain spaces
 		nice, err := strconv.Atoi(strings.Fields(rest)[16])
-		if err != nil {
-			t.Fatalf("%s has no valid nice value: %v", path, err)
-		}
+		require.NoError(t, err, "%s has no valid nice value", path)
 		if nice == value {
 			n++
 			main = main || filepath.Base(filepath.Dir(path)) == strconv.Itoa(os.Getpid())
 		}
 	}
+
 	return n, main
 }
 
@@ -49,40 +49,40 @@ func TestWorkerPriority(t *testing.T) {
 		probe <- scheduling.PrioritizeWorker(nice)
 	}()
 	preference := <-probe
+
 	own, err := unix.Getpriority(unix.PRIO_PROCESS, 0) // the system call returns 20 minus the nice value
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	raised := max(-20, 20-own+nice)
-	wait := func(what string, done func() bool) {
-		t.Helper()
-		for end := time.Now().Add(testTimeout); !done(); time.Sleep(time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatalf("timeout: %s", what)
-			}
+	noneRaised := func() bool {
+		if !preference.Nice {
+			return true
 		}
-	}
-	none := func() bool {
 		n, main := niceOf(t, raised)
-		return !preference.Nice || n == 0 || (n == 1 && main)
+		return n == 0 || (n == 1 && main)
 	}
-	wait("the probing thread has ended", none)
+
+	waitUntil(t, "the probing thread has ended", noneRaised)
 	before, _ := niceOf(t, raised)
-	t.Run("serving", func(t *testing.T) {
+
+	t.Run("WorkerNice raises the priority of each worker", func(t *testing.T) {
 		s, _ := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, UDPWorkers: workers, WorkerNice: nice})
-		wait("all workers are counted", func() bool { return s.Stats().Workers[preference.String()] == workers })
-		if n, _ := niceOf(t, raised); preference.Nice && n != before+workers {
-			t.Errorf("%d threads have nice %d, want %d", n, raised, before+workers)
+		waitUntil(t, "all workers are counted", func() bool { return s.Stats().Workers[preference.String()] == workers })
+
+		n, _ := niceOf(t, raised)
+		if preference.Nice {
+			assert.Equal(t, before+workers, n)
 		}
 	})
-	wait("no thread with a higher priority is left", none)
-	s, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, UDPWorkers: workers})
-	m := new(dns.Msg)
-	_, _, err = (&dns.Client{Timeout: testTimeout}).Exchange(m.SetQuestion("www.example.org.", dns.TypeA), addrs[0].String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if w := s.Stats().Workers; len(w) != 0 || !none() {
-		t.Errorf("without WorkerNice, workers have priority by %v", w)
-	}
+
+	waitUntil(t, "no thread with a higher priority is left", noneRaised)
+
+	t.Run("no priority is raised by default", func(t *testing.T) {
+		s, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, UDPWorkers: workers})
+
+		exchangeRaw(t, "udp", addrs[0].String(), packed(t, addressQuery("www.example.org.")))
+
+		assert.Empty(t, s.Stats().Workers)
+		assert.True(t, noneRaised())
+	})
 }

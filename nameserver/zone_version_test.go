@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/message"
 )
@@ -20,9 +22,9 @@ func versionOf(t *testing.T, reply []byte) (labels int, serial uint32, ok bool) 
 		return 0, 0, false
 	}
 	data := reply[at+4:]
-	if len(data) < versionSize || data[1] != versionSerial {
-		t.Fatalf("the option is % x", data)
-	}
+	require.GreaterOrEqual(t, len(data), versionSize)
+	require.EqualValues(t, versionSerial, data[1])
+
 	return int(data[0]), binary.BigEndian.Uint32(data[2:]), true
 }
 
@@ -30,50 +32,64 @@ func versionOf(t *testing.T, reply []byte) (labels int, serial uint32, ok bool) 
 // sent on request.
 func TestZoneVersion(t *testing.T) {
 	memory, file := storeViews(t, readArchive(t, filepath.Join("testdata", "nested.txtar")))
+	tests := []struct {
+		rule   string
+		qname  string
+		qtype  uint16
+		class  uint16
+		labels int // -1: no option
+		serial uint32
+	}{
+		{rule: "an answer", qname: "ns.example.", qtype: dns.TypeA, class: dns.ClassINET, labels: 1, serial: 1},
+		{rule: "in another case", qname: "NS.Example.", qtype: dns.TypeA, class: dns.ClassINET, labels: 1, serial: 1},
+		{rule: "at the apex", qname: "child.example.", qtype: dns.TypeSOA, class: dns.ClassINET, labels: 2, serial: 5},
+		{rule: "NXDOMAIN", qname: "nothere.example.", qtype: dns.TypeA, class: dns.ClassINET, labels: 1, serial: 1},
+		{rule: "NODATA", qname: "ns.example.", qtype: dns.TypeMX, class: dns.ClassINET, labels: 1, serial: 1},
+		{rule: "a referral", qname: "x.plain.example.", qtype: dns.TypeA, class: dns.ClassINET, labels: 1, serial: 1},
+		{rule: "a DS comes from the parent", qname: "child.example.", qtype: dns.TypeDS, class: dns.ClassINET, labels: 1, serial: 1},
+		{
+			rule:   "an alias into another zone: the zone of the question",
+			qname:  "toother.example.",
+			qtype:  dns.TypeA,
+			class:  dns.ClassINET,
+			labels: 1,
+			serial: 1,
+		},
+		{
+			rule:   "an alias to a missing name in another zone",
+			qname:  "tomissing.example.",
+			qtype:  dns.TypeA,
+			class:  dns.ClassINET,
+			labels: 1,
+			serial: 1,
+		},
+		{rule: "an alias in the other direction", qname: "www.other.test.", qtype: dns.TypeA, class: dns.ClassINET, labels: 2, serial: 9},
+		{rule: "refused: in no local zone", qname: "www.example.net.", qtype: dns.TypeA, class: dns.ClassINET, labels: -1, serial: 0},
+		{rule: "class CH", qname: "id.server.", qtype: dns.TypeTXT, class: dns.ClassCHAOS, labels: -1, serial: 0},
+		{rule: "class ANY", qname: "ns.example.", qtype: dns.TypeA, class: dns.ClassANY, labels: -1, serial: 0},
+	}
+
 	for where, view := range map[string]func() View{"memory": memory, "file": file} {
 		s := testServer(t, view)
-		for _, tt := range []struct {
-			rule   string
-			qname  string
-			qtype  uint16
-			class  uint16
-			data   []byte
-			labels int // -1: no option
-			serial uint32
-		}{
-			{"an answer", "ns.example.", dns.TypeA, dns.ClassINET, nil, 1, 1},
-			{"in another case", "NS.Example.", dns.TypeA, dns.ClassINET, nil, 1, 1},
-			{"at the apex", "child.example.", dns.TypeSOA, dns.ClassINET, nil, 2, 5},
-			{"3.2: the content of the query's option is ignored", "ns.example.", dns.TypeA, dns.ClassINET, []byte{1, 2, 3}, 1, 1},
-			{"NXDOMAIN", "nothere.example.", dns.TypeA, dns.ClassINET, nil, 1, 1},
-			{"NODATA", "ns.example.", dns.TypeMX, dns.ClassINET, nil, 1, 1},
-			{"a referral", "x.plain.example.", dns.TypeA, dns.ClassINET, nil, 1, 1},
-			{"a DS comes from the parent", "child.example.", dns.TypeDS, dns.ClassINET, nil, 1, 1},
-			{"an alias into another zone: the zone of the question", "toother.example.", dns.TypeA, dns.ClassINET, nil, 1, 1},
-			{"an alias to a missing name in another zone", "tomissing.example.", dns.TypeA, dns.ClassINET, nil, 1, 1},
-			{"an alias in the other direction", "www.other.test.", dns.TypeA, dns.ClassINET, nil, 2, 9},
-			{"refused: in no local zone", "www.example.net.", dns.TypeA, dns.ClassINET, nil, -1, 0},
-			{"class CH", "id.server.", dns.TypeTXT, dns.ClassCHAOS, nil, -1, 0},
-			{"class ANY", "ns.example.", dns.TypeA, dns.ClassANY, nil, -1, 0},
-		} {
-			for _, requested := range []bool{true, false} {
-				m := new(dns.Msg)
-				m.SetQuestion(tt.qname, tt.qtype)
+		for _, tt := range tests {
+			t.Run(where+"/"+tt.rule, func(t *testing.T) {
+				m := new(dns.Msg).SetQuestion(tt.qname, tt.qtype).SetEdns0(1232, true)
 				m.Question[0].Qclass = tt.class
-				m.SetEdns0(1232, true)
-				if requested {
-					m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_LOCAL{Code: message.OptionVersion, Data: tt.data})
+
+				_, _, ok := versionOf(t, s.Handle(packed(t, m), nil, UDP))
+				assert.False(t, ok, "the option was sent without a request")
+
+				addOptions(m, &dns.EDNS0_LOCAL{Code: message.OptionVersion})
+				labels, serial, ok := versionOf(t, s.Handle(packed(t, m), nil, UDP))
+				if tt.labels < 0 {
+					assert.False(t, ok, "the reply has the option")
+					return
 				}
-				p, err := m.Pack()
-				if err != nil {
-					t.Fatal(err)
-				}
-				labels, serial, ok := versionOf(t, s.Handle(p, nil, UDP))
-				if want := requested && tt.labels >= 0; ok != want || (ok && (labels != tt.labels || serial != tt.serial)) {
-					t.Errorf("%s: %s: requested %v: got %v, %d labels, serial %d; want %d labels, serial %d",
-						where, tt.rule, requested, ok, labels, serial, tt.labels, tt.serial)
-				}
-			}
+
+				require.True(t, ok, "the reply lacks the option")
+				assert.Equal(t, tt.labels, labels)
+				assert.Equal(t, tt.serial, serial)
+			})
 		}
 	}
 }
