@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/netip"
 	"os"
@@ -13,6 +12,9 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
@@ -31,9 +33,8 @@ func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	f := &fixture{store: storetest.New(t)}
 	path := filepath.Join(t.TempDir(), "secret.key")
-	if err := Init(path); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, Init(path))
+
 	f.Editor = &Editor{
 		Secret: NewSecret(path), View: func() View { return f.store.View() },
 		Propose: func(_ context.Context, c []record.Change) ([]record.Result, error) {
@@ -42,6 +43,7 @@ func newFixture(t *testing.T) *fixture {
 			return f.store.Apply(c...), nil
 		},
 	}
+
 	return f
 }
 
@@ -55,170 +57,219 @@ func (f *fixture) snapshot(c *Cache) *Snapshot {
 	return c.At(v)
 }
 
-func TestKeys(t *testing.T) {
-	f := newFixture(t)
-	cache := NewCache(f.Secret)
-	if k, _ := f.snapshot(cache).Key(record.MustName("k.")); k != nil {
-		t.Error("the key exists before it is added")
-	}
-	if _, err := f.AddKey(t.Context(), testKey("k.")); err != nil {
-		t.Fatal(err)
-	}
-	s := f.snapshot(cache)
-	k, undecryptable := s.Key(record.MustName("k."))
-	if k == nil || undecryptable || string(k.Secret) != string(secret) || k.MinMAC != 16 || k.Algorithm != tsig.SHA256 {
-		t.Fatalf("got %v, %v", k, undecryptable)
-	}
-	if f.snapshot(cache) != s {
-		t.Error("new snapshot without a change")
-	}
-	if _, err := f.AddKey(t.Context(), testKey("K.")); err == nil || !strings.Contains(err.Error(), "already") {
-		t.Errorf("adding a key that exists: %v", err)
-	}
-	rule := Rule{Zone: record.MustName("example.org."), Key: record.MustName("k."), Allow: Update}
-	if _, _, err := f.AddRule(t.Context(), rule); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := f.RemoveKey(t.Context(), record.MustName("k.")); err == nil || !strings.Contains(err.Error(), "acl remove 1") {
-		t.Errorf("removing a key that a rule uses: %v", err)
-	}
-	if _, err := f.RemoveRule(t.Context(), 1); err != nil {
-		t.Error(err)
-	}
-	if _, err := f.RemoveKey(t.Context(), record.MustName("K.")); err != nil {
-		t.Error(err)
-	}
-	var missing *NotFoundError
-	if _, err := f.RemoveKey(t.Context(), record.MustName("k.")); !errors.As(err, &missing) {
-		t.Errorf("removing a removed key: %v", err)
-	}
-	if _, err := f.RemoveRule(t.Context(), 1); !errors.As(err, &missing) {
-		t.Errorf("removing a removed rule: %v", err)
-	}
-	if _, _, err := f.AddRule(t.Context(), rule); !errors.As(err, &missing) {
-		t.Errorf("adding a rule with a removed key: %v", err)
-	}
-	if k, _ := f.snapshot(cache).Key(record.MustName("k.")); k != nil {
-		t.Error("the key still exists after its removal")
+// current returns a snapshot of the stored keys and rules.
+func (f *fixture) current() *Snapshot { return f.snapshot(NewCache(f.Secret)) }
+
+func (f *fixture) addKeys(t *testing.T, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		_, err := f.AddKey(t.Context(), testKey(name))
+		require.NoError(t, err)
 	}
 }
 
-// The stored value of a key does not reveal its secret, and can only be decrypted with the right
-// secret file.
-func TestSeal(t *testing.T) {
-	f := newFixture(t)
-	if _, err := f.AddKey(t.Context(), testKey("k.")); err != nil {
-		t.Fatal(err)
+func (f *fixture) addRules(t *testing.T, rules ...Rule) {
+	t.Helper()
+	for _, r := range rules {
+		_, _, err := f.AddRule(t.Context(), r)
+		require.NoError(t, err)
 	}
+}
+
+// makeRuleUnreadable adds a field to the first rule, as a newer release might.
+func (f *fixture) makeRuleUnreadable() {
+	v := f.store.View()
+	text := strings.Replace(string(v.Setting(record.SettingRules)), `"owner"`, `"from_a_newer_build":1,"owner"`, 1)
+	v.Close()
+	f.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingRules, Data: [][]byte{[]byte(text)}})
+}
+
+func prefixList(text string) []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix(text)} }
+
+func TestCacheFollowsKeys(t *testing.T) {
+	f := newFixture(t)
+	cache := NewCache(f.Secret)
+	k, _ := f.snapshot(cache).Key(record.MustName("k."))
+	assert.Nil(t, k, "the key exists before it is added")
+
+	f.addKeys(t, "k.")
+	s := f.snapshot(cache)
+	k, undecryptable := s.Key(record.MustName("k."))
+	assert.Equal(t, testKey("k."), k)
+	assert.False(t, undecryptable)
+	assert.Same(t, s, f.snapshot(cache), "new snapshot without a change")
+
+	_, err := f.RemoveKey(t.Context(), record.MustName("K."))
+	require.NoError(t, err)
+	k, _ = f.snapshot(cache).Key(record.MustName("k."))
+	assert.Nil(t, k, "the key still exists after its removal")
+}
+
+func TestKeyNamesAreUniqueInAnyCase(t *testing.T) {
+	f := newFixture(t)
+	f.addKeys(t, "k.")
+
+	_, err := f.AddKey(t.Context(), testKey("K."))
+
+	assert.ErrorContains(t, err, "already")
+}
+
+func TestKeyIsRemovedOnlyAfterItsRules(t *testing.T) {
+	f := newFixture(t)
+	rule := Rule{Zone: record.MustName("example.org."), Key: record.MustName("k."), Allow: Update}
+	f.addKeys(t, "k.")
+	f.addRules(t, rule)
+
+	_, err := f.RemoveKey(t.Context(), record.MustName("k."))
+	assert.ErrorContains(t, err, "acl remove 1", "removing a key that a rule uses")
+
+	_, err = f.RemoveRule(t.Context(), 1)
+	assert.NoError(t, err)
+	_, err = f.RemoveKey(t.Context(), record.MustName("K."))
+	assert.NoError(t, err)
+
+	var missing *NotFoundError
+	_, err = f.RemoveKey(t.Context(), record.MustName("k."))
+	assert.ErrorAs(t, err, &missing, "removing a removed key")
+
+	_, err = f.RemoveRule(t.Context(), 1)
+	assert.ErrorAs(t, err, &missing, "removing a removed rule")
+
+	_, _, err = f.AddRule(t.Context(), rule)
+	assert.ErrorAs(t, err, &missing, "adding a rule with a removed key")
+}
+
+func TestStoredKeyHidesItsSecret(t *testing.T) {
+	f := newFixture(t)
+	f.addKeys(t, "k.")
+
 	v := f.store.View()
 	defer v.Close()
 	value := string(v.Setting(record.SettingKeys))
-	if strings.Contains(value, string(secret)) || !strings.Contains(value, "hmac-sha256-128") {
-		t.Errorf("the stored value is %s", value)
-	}
+	assert.NotContains(t, value, string(secret))
+	assert.Contains(t, value, "hmac-sha256-128")
+}
+
+func TestAlteredKeyCannotBeDecrypted(t *testing.T) {
+	f := newFixture(t)
+	f.addKeys(t, "k.")
+	v := f.store.View()
+	defer v.Close()
+
 	sealed, _ := decodeKey(v.Setting(record.SettingKeys))
-	for what, spoil := range map[string]func(*sealedKey){
+	tests := map[string]func(*sealedKey){
 		"name":      func(k *sealedKey) { k.Name = "j." },
 		"algorithm": func(k *sealedKey) { k.Algorithm = "hmac-sha256" },
 		"seal":      func(k *sealedKey) { k.Sealed = "AAAA" + k.Sealed[4:] },
 		"length":    func(k *sealedKey) { k.Sealed = k.Sealed[:8] },
-	} {
-		k := sealed
-		spoil(&k)
-		if _, err := f.Secret.open(k); err == nil {
-			t.Errorf("a key with another %s can be decrypted", what)
-		}
 	}
-	other := newFixture(t)
-	stranger := NewCache(other.Secret)
-	if k, undecryptable := f.snapshot(stranger).Key(record.MustName("k.")); k != nil || !undecryptable {
-		t.Errorf("with another secret: %v, %v", k, undecryptable)
+
+	for what, spoil := range tests {
+		t.Run(what, func(t *testing.T) {
+			k := sealed
+			spoil(&k)
+
+			_, err := f.Secret.open(k)
+
+			assert.Error(t, err)
+		})
 	}
-	f.Editor.Secret = other.Secret
-	if _, err := f.AddKey(t.Context(), testKey("j.")); err == nil || !strings.Contains(err.Error(), "another secret") {
-		t.Errorf("adding a key encrypted with another secret: %v", err)
-	}
+}
+
+func TestKeysNeedTheSecretThatSealedThem(t *testing.T) {
+	f := newFixture(t)
+	f.addKeys(t, "k.")
+
+	f.Secret = newFixture(t).Secret
+
+	k, undecryptable := f.current().Key(record.MustName("k."))
+	assert.Nil(t, k)
+	assert.True(t, undecryptable)
+
+	_, err := f.AddKey(t.Context(), testKey("j."))
+	assert.ErrorContains(t, err, "another secret")
+}
+
+// writeFile writes a file with exactly this mode, regardless of the umask, and returns its path.
+func writeFile(t *testing.T, path, text string, mode os.FileMode) string {
+	t.Helper()
+	require.NoError(t, os.WriteFile(path, []byte(text), mode))
+	require.NoError(t, os.Chmod(path, mode))
+	return path
 }
 
 func TestSecretFile(t *testing.T) {
 	dir := t.TempDir()
-	write := func(name, text string, mode os.FileMode) string {
-		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, []byte(text), mode); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Chmod(path, mode); err != nil { // regardless of the umask
-			t.Fatal(err)
-		}
-		return path
-	}
 	digits := strings.Repeat("0f", secretSize)
-	for what, path := range map[string]string{
-		"no path": "", "no file": filepath.Join(dir, "none"), "too short": write("short", digits[2:], 0o600),
-		"not hexadecimal": write("text", strings.Repeat("xy", secretSize), 0o600), "readable by others": write("open", digits, 0o644),
-	} {
-		if _, err := NewSecret(path).read(); !errors.Is(err, ErrNoSecret) || strings.Contains(err.Error(), "0f0f") {
-			t.Errorf("%s: read returned %v, want ErrNoSecret without the content of the file", what, err)
-		}
+	tests := map[string]string{
+		"no path":            "",
+		"no file":            filepath.Join(dir, "none"),
+		"too short":          writeFile(t, filepath.Join(dir, "short"), digits[2:], 0o600),
+		"not hexadecimal":    writeFile(t, filepath.Join(dir, "text"), strings.Repeat("xy", secretSize), 0o600),
+		"readable by others": writeFile(t, filepath.Join(dir, "open"), digits, 0o644),
 	}
-	good := write("good", digits+"\n", 0o600)
-	if _, err := NewSecret(good).read(); err != nil {
-		t.Error(err)
+
+	for what, path := range tests {
+		t.Run(what, func(t *testing.T) {
+			_, err := NewSecret(path).read()
+
+			require.ErrorIs(t, err, ErrNoSecret)
+			assert.NotContains(t, err.Error(), "0f0f", "the error reveals the content of the file")
+		})
 	}
-	if err := Init(good); err == nil {
-		t.Error("a secret file was overwritten")
-	}
-	late := NewSecret(filepath.Join(dir, "late"))
-	if _, err := late.read(); err == nil {
-		t.Error("the secret was read before its file exists")
-	}
-	write("late", digits, 0o600)
-	if _, err := late.read(); err != nil {
-		t.Errorf("the file was created later: %v", err)
-	}
+
+	t.Run("a valid file is read and never overwritten", func(t *testing.T) {
+		good := writeFile(t, filepath.Join(dir, "good"), digits+"\n", 0o600)
+
+		_, err := NewSecret(good).read()
+		assert.NoError(t, err)
+		assert.Error(t, Init(good), "a secret file was overwritten")
+	})
+
+	t.Run("the file may be created later", func(t *testing.T) {
+		late := NewSecret(filepath.Join(dir, "late"))
+		_, err := late.read()
+		assert.Error(t, err, "the secret was read before its file exists")
+
+		writeFile(t, late.path, digits, 0o600)
+		_, err = late.read()
+		assert.NoError(t, err)
+	})
 }
 
 // If the secret file is wrong, the errors say that the right one must be copied, and after that the
 // node uses it without a restart.
 func TestReplacedSecretFileIsReloaded(t *testing.T) {
 	f := newFixture(t)
-	if _, err := f.AddKey(t.Context(), testKey("k.")); err != nil {
-		t.Fatal(err)
-	}
+	f.addKeys(t, "k.")
 	right, err := os.ReadFile(f.Secret.path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	path := filepath.Join(t.TempDir(), "restored.key")
 	f.Secret = NewSecret(path)
-	says := func(what string) {
+
+	assertAdvice := func(what string) {
 		t.Helper()
 		_, err := f.Key(record.MustName("k."))
 		_, addErr := f.AddKey(t.Context(), testKey("j."))
 		for _, err := range []error{err, addErr} {
-			if err == nil || !strings.Contains(err.Error(), "copy the secret_file of the cluster that made its keys to "+path) {
-				t.Errorf("%s: got %v, want the advice to copy the secret_file", what, err)
-			}
+			assert.ErrorContains(t, err, "copy the secret_file of the cluster that made its keys to "+path, what)
 		}
 	}
-	says("no secret")
-	if err := Init(path); err != nil {
-		t.Fatal(err)
-	}
-	says("a new secret")
-	if err := os.WriteFile(path, right[:9], 0o600); err != nil {
-		t.Fatal(err)
-	}
-	says("half of the right secret")
-	if err := os.WriteFile(path, right, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if k, _ := f.snapshot(NewCache(f.Secret)).Key(record.MustName("k.")); k == nil {
-		t.Error("the key cannot be decrypted with the right secret")
-	}
-	if _, err := f.AddKey(t.Context(), testKey("j.")); err != nil {
-		t.Error(err)
-	}
+
+	assertAdvice("no secret")
+
+	require.NoError(t, Init(path))
+	assertAdvice("a new secret")
+
+	require.NoError(t, os.WriteFile(path, right[:9], 0o600))
+	assertAdvice("half of the right secret")
+
+	require.NoError(t, os.WriteFile(path, right, 0o600))
+	k, _ := f.current().Key(record.MustName("k."))
+	assert.NotNil(t, k, "the key cannot be decrypted with the right secret")
+
+	_, err = f.AddKey(t.Context(), testKey("j."))
+	assert.NoError(t, err)
 }
 
 // Concurrent changes don't overwrite each other.
@@ -228,115 +279,120 @@ func TestConcurrentEditors(t *testing.T) {
 	for i := range 8 {
 		all.Go(func() {
 			for { // an edit gives up after 16 conflicts
-				if _, err := f.AddKey(t.Context(), testKey(fmt.Sprintf("k%d.", i))); err == nil {
-					return
-				} else if !strings.Contains(err.Error(), "try again") {
-					t.Error(err)
+				_, err := f.AddKey(t.Context(), testKey(fmt.Sprintf("k%d.", i)))
+				if err == nil || !assert.ErrorContains(t, err, "try again") {
 					return
 				}
 			}
 		})
 	}
+
 	all.Wait()
 	keys, err := f.Keys()
-	if err != nil || len(keys) != 8 || keys[7].Name != "k7." || !keys[7].Usable {
-		t.Errorf("got %v, %v", keys, err)
-	}
+	require.NoError(t, err)
+	require.Len(t, keys, 8)
+	assert.Equal(t, "k7.", keys[7].Name)
+	assert.True(t, keys[7].Usable)
 }
 
 func TestRules(t *testing.T) {
-	for _, tt := range []struct {
-		text string // JSON
-		why  string // part of the error; empty: valid
+	tests := []struct {
+		text    string // JSON
+		wantErr string // part of the error; empty: valid
 	}{
-		{`{"zone":"example.org.","key":"k.","allow":["update"],"owner":"any"}`, ""},
+		{text: `{"zone":"example.org.","key":"k.","allow":["update"],"owner":"any"}`, wantErr: ""},
 		{
-			`{"zone":"example.org.","prefixes":["192.0.2.0/24","2001:db8::/32"],"allow":["update"],` +
+			text: `{"zone":"example.org.","prefixes":["192.0.2.0/24","2001:db8::/32"],"allow":["update"],` +
 				`"owner":"subtree:a.example.org.","types":["A","TYPE65280"]}`,
-			"",
+			wantErr: "",
 		},
-		{`{"zone":"example.org.","key":"k.","allow":["update"],"owner":"wildcard:*.a.example.org."}`, ""},
-		{`{"zone":".","key":"k.","allow":["update"],"owner":"wildcard:*."}`, ""},
-		{`{"zone":"example.org.","key":"k.","allow":["update"],"owner":"self"}`, ""},
-		{`{"zone":"example.org.","key":"k.","tls":true,"allow":["transfer"],"owner":"any"}`, ""},
-		{`{"zone":"example.org.","prefixes":["192.0.2.0/24"],"hidden":true,"allow":["query"],"owner":"any"}`, ""},
-		{`{"zone":"example.org.","prefixes":["192.0.2.0/24"],"hidden":true,"allow":["transfer"],"owner":"any"}`, "hidden"},
-		{`{"zone":"example.org.","tls":true,"allow":["transfer"],"owner":"any"}`, "a key, a prefix"},
-		{`{"zone":"example.org.","allow":["update"],"owner":"any"}`, "a key, a prefix"},
-		{`{"key":"k.","allow":["update"],"owner":"any"}`, "zone"},
-		{`{"zone":"example.org.","key":"k.","allow":[],"owner":"any"}`, "allows no operation"},
-		{`{"zone":"example.org.","key":"k.","allow":["update","transfer","notify","query"],"owner":"any"}`, ""},
-		{`{"zone":"example.org.","key":"k.","allow":["cook"],"owner":"any"}`, "unknown operation"},
-		{`{"zone":"example.org.","key":"k.","allow":["transfer"],"owner":"any","types":["A"]}`, "only possible for updates"},
-		{`{"zone":"example.org.","key":"k.","allow":["notify"],"owner":"exact:a.example.org."}`, "only possible for updates"},
-		{`{"zone":"example.org.","key":"k.","allow":["update"],"owner":"any","deny":true}`, "unknown field"},
-		{`{"zone":"example.org.","key":"k.","allow":["update"],"owner":"exact:example.net."}`, "not in the zone"},
-		{`{"zone":"example.org.","key":"k.","allow":["update"],"owner":"wildcard:a.example.org."}`, "must start with"},
-		{`{"zone":"example.org.","key":"k.","allow":["update"],"owner":"below:a.example.org."}`, "subtree:NAME"},
-		{`{"zone":"example.org.","prefixes":["192.0.2.0/24"],"allow":["update"],"owner":"self"}`, "name of the key"},
-		{`{"zone":"example.org.","key":"k.","allow":["update"],"owner":"any","types":["ANY"]}`, "not a record type"},
-	} {
-		var r Rule
-		err := json.Unmarshal([]byte(tt.text), &r)
-		if tt.why != "" {
-			if err == nil || !strings.Contains(err.Error(), tt.why) {
-				t.Errorf("%s: %v, want %q", tt.text, err, tt.why)
+		{text: `{"zone":"example.org.","key":"k.","allow":["update"],"owner":"wildcard:*.a.example.org."}`, wantErr: ""},
+		{text: `{"zone":".","key":"k.","allow":["update"],"owner":"wildcard:*."}`, wantErr: ""},
+		{text: `{"zone":"example.org.","key":"k.","allow":["update"],"owner":"self"}`, wantErr: ""},
+		{text: `{"zone":"example.org.","key":"k.","tls":true,"allow":["transfer"],"owner":"any"}`, wantErr: ""},
+		{text: `{"zone":"example.org.","prefixes":["192.0.2.0/24"],"hidden":true,"allow":["query"],"owner":"any"}`, wantErr: ""},
+		{text: `{"zone":"example.org.","prefixes":["192.0.2.0/24"],"hidden":true,"allow":["transfer"],"owner":"any"}`, wantErr: "hidden"},
+		{text: `{"zone":"example.org.","tls":true,"allow":["transfer"],"owner":"any"}`, wantErr: "a key, a prefix"},
+		{text: `{"zone":"example.org.","allow":["update"],"owner":"any"}`, wantErr: "a key, a prefix"},
+		{text: `{"key":"k.","allow":["update"],"owner":"any"}`, wantErr: "zone"},
+		{text: `{"zone":"example.org.","key":"k.","allow":[],"owner":"any"}`, wantErr: "allows no operation"},
+		{text: `{"zone":"example.org.","key":"k.","allow":["update","transfer","notify","query"],"owner":"any"}`, wantErr: ""},
+		{text: `{"zone":"example.org.","key":"k.","allow":["cook"],"owner":"any"}`, wantErr: "unknown operation"},
+		{text: `{"zone":"example.org.","key":"k.","allow":["transfer"],"owner":"any","types":["A"]}`, wantErr: "only possible for updates"},
+		{
+			text:    `{"zone":"example.org.","key":"k.","allow":["notify"],"owner":"exact:a.example.org."}`,
+			wantErr: "only possible for updates",
+		},
+		{text: `{"zone":"example.org.","key":"k.","allow":["update"],"owner":"any","deny":true}`, wantErr: "unknown field"},
+		{text: `{"zone":"example.org.","key":"k.","allow":["update"],"owner":"exact:example.net."}`, wantErr: "not in the zone"},
+		{text: `{"zone":"example.org.","key":"k.","allow":["update"],"owner":"wildcard:a.example.org."}`, wantErr: "must start with"},
+		{text: `{"zone":"example.org.","key":"k.","allow":["update"],"owner":"below:a.example.org."}`, wantErr: "subtree:NAME"},
+		{text: `{"zone":"example.org.","prefixes":["192.0.2.0/24"],"allow":["update"],"owner":"self"}`, wantErr: "name of the key"},
+		{text: `{"zone":"example.org.","key":"k.","allow":["update"],"owner":"any","types":["ANY"]}`, wantErr: "not a record type"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.text, func(t *testing.T) {
+			var r Rule
+			err := json.Unmarshal([]byte(tt.text), &r)
+			if tt.wantErr != "" {
+				assert.ErrorContains(t, err, tt.wantErr)
+				return
 			}
-			continue
-		}
-		if err != nil {
-			t.Errorf("%s: want no error, got %v", tt.text, err)
-			continue
-		}
-		if again, err := json.Marshal(r); err != nil || string(again) != tt.text {
-			t.Errorf("%s is encoded as %s (%v)", tt.text, again, err)
-		}
+
+			require.NoError(t, err)
+			again, err := json.Marshal(r)
+			require.NoError(t, err)
+			assert.Equal(t, tt.text, string(again))
+		})
 	}
 }
 
 // Only rules with these types allow changes of POOL and ALIAS records, because such records make
 // nodes connect to other addresses.
 func TestPoolAndAliasNeedExplicitTypes(t *testing.T) {
-	for _, tt := range []struct {
-		types []record.Type
-		t     record.Type
-		may   bool
+	tests := []struct {
+		types  []record.Type
+		rrtype record.Type
+		want   bool
 	}{
-		{nil, record.TypeA, true},
-		{nil, record.TypePool, false},
-		{nil, record.TypeAlias, false},
-		{[]record.Type{record.TypePool}, record.TypePool, true},
-		{[]record.Type{record.TypePool}, record.TypeAlias, false},
-		{[]record.Type{record.TypeA}, record.TypePool, false},
-	} {
+		{types: nil, rrtype: record.TypeA, want: true},
+		{types: nil, rrtype: record.TypePool, want: false},
+		{types: nil, rrtype: record.TypeAlias, want: false},
+		{types: []record.Type{record.TypePool}, rrtype: record.TypePool, want: true},
+		{types: []record.Type{record.TypePool}, rrtype: record.TypeAlias, want: false},
+		{types: []record.Type{record.TypeA}, rrtype: record.TypePool, want: false},
+	}
+
+	for _, tt := range tests {
 		r := Rule{Zone: record.MustName("a.test"), Token: "x", Allow: Update, Types: tt.types}
-		if err := r.Check(); err != nil {
-			t.Fatal(err)
-		}
-		if may := r.coversRRset(Client{Token: "x"}, record.MustName("www.a.test"), tt.t); may != tt.may {
-			t.Errorf("a rule for types %v allows %v: %v", tt.types, tt.t, may)
-		}
+		require.NoError(t, r.Check())
+		assert.Equal(t, tt.want, r.coversRRset(Client{Token: "x"}, record.MustName("www.a.test"), tt.rrtype),
+			"a rule for types %v allows %v", tt.types, tt.rrtype)
 	}
 }
 
-func TestMappedPrefixes(t *testing.T) {
-	f := newFixture(t)
-	for prefix, in := range map[string]bool{"::ffff:192.0.2.0/120": true, "::ffff:0.0.0.0/96": true, "::ffff:0.0.0.0/90": false} {
-		rule := Rule{Zone: record.MustName("example.org."), Prefixes: []netip.Prefix{netip.MustParsePrefix(prefix)}, Allow: Transfer}
-		id, _, err := f.AddRule(t.Context(), rule)
-		if (err == nil) != in {
-			t.Errorf("%s: AddRule = %v, want success: %t", prefix, err, in)
-		}
-		client := Client{From: netip.MustParseAddr("192.0.2.1")}
-		if got := f.snapshot(NewCache(f.Secret)).Allows(client, Transfer, rule.Zone, "", 0); got != in {
-			t.Errorf("%s allows %v: %t", prefix, client.From, got)
-		}
-		if err == nil {
-			if _, err := f.RemoveRule(t.Context(), id); err != nil {
-				t.Fatal(err)
-			}
-		}
+func TestMappedPrefixMatchesIPv4Clients(t *testing.T) {
+	zone := record.MustName("example.org.")
+	client := Client{From: netip.MustParseAddr("192.0.2.1")}
+
+	for _, prefix := range []string{"::ffff:192.0.2.0/120", "::ffff:0.0.0.0/96"} {
+		f := newFixture(t)
+		f.addRules(t, Rule{Zone: zone, Prefixes: prefixList(prefix), Allow: Transfer})
+
+		assert.True(t, f.current().Allows(client, Transfer, zone, "", 0), prefix)
 	}
+}
+
+func TestMappedPrefixBeyondIPv4IsRefused(t *testing.T) {
+	f := newFixture(t)
+	zone := record.MustName("example.org.")
+	client := Client{From: netip.MustParseAddr("192.0.2.1")}
+
+	_, _, err := f.AddRule(t.Context(), Rule{Zone: zone, Prefixes: prefixList("::ffff:0.0.0.0/90"), Allow: Transfer})
+
+	require.Error(t, err)
+	assert.False(t, f.current().Allows(client, Transfer, zone, "", 0))
 }
 
 // A rule for TLS denies all operations over other transports.
@@ -344,106 +400,81 @@ func TestRuleWithTLS(t *testing.T) {
 	f := newFixture(t)
 	zone := record.MustName("example.org.")
 	from := netip.MustParseAddr("192.0.2.1")
-	rule := Rule{
-		Zone:     zone,
-		Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")},
-		TLS:      true,
-		Allow:    Update | Transfer | Notify | Query,
-	}
-	if _, _, err := f.AddRule(t.Context(), rule); err != nil {
-		t.Fatal(err)
-	}
-	s := f.snapshot(NewCache(f.Secret))
-	for _, over := range []bool{false, true} {
-		client := Client{From: from, TLS: over}
+	f.addRules(t, Rule{Zone: zone, Prefixes: prefixList("192.0.2.0/24"), TLS: true, Allow: Update | Transfer | Notify | Query})
+
+	s := f.current()
+	for _, overTLS := range []bool{false, true} {
+		client := Client{From: from, TLS: overTLS}
 		for _, op := range []Operation{Update, Transfer, Notify} {
-			if got := s.Allows(client, op, zone, "", 0); got != over {
-				t.Errorf("%v over TLS %v: %v", op.Names(), over, got)
-			}
+			assert.Equal(t, overTLS, s.Allows(client, op, zone, "", 0), "%v", op.Names())
 		}
-		if got := s.Guards(nil).MayQuery(client, zone.Key()); got != over {
-			t.Errorf("query over TLS %v: %v", over, got)
-		}
+		assert.Equal(t, overTLS, s.Guards(nil).MayQuery(client, zone.Key()))
 	}
 }
 
 // A rule that cannot be parsed allows nothing.
 func TestUnreadableRule(t *testing.T) {
 	f := newFixture(t)
-	rule := Rule{Zone: record.MustName("example.org."), Prefixes: []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")}, Allow: Update}
-	if _, _, err := f.AddRule(t.Context(), rule); err != nil {
-		t.Fatal(err)
-	}
+	rule := Rule{Zone: record.MustName("example.org."), Prefixes: prefixList("0.0.0.0/0"), Allow: Update}
+	f.addRules(t, rule)
 	client := Client{From: netip.MustParseAddr("::ffff:192.0.2.1")} // IPv4 address on an IPv6 socket
-	if s := f.snapshot(NewCache(f.Secret)); !s.Allows(client, Update, record.MustName("EXAMPLE.org."), "", 0) {
-		t.Error("the rule allows nothing")
-	}
-	v := f.store.View()
-	text := strings.Replace(string(v.Setting(record.SettingRules)), `"owner"`, `"from_a_newer_build":1,"owner"`, 1)
-	v.Close()
-	f.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingRules, Data: [][]byte{[]byte(text)}})
-	if s := f.snapshot(NewCache(f.Secret)); s.Allows(client, Update, record.MustName("example.org."), "", 0) {
-		t.Error("a rule that cannot be parsed allows an update")
-	}
+	assert.True(t, f.current().Allows(client, Update, record.MustName("EXAMPLE.org."), "", 0), "the rule allows nothing")
+
+	f.makeRuleUnreadable()
+
+	assert.False(t, f.current().Allows(client, Update, rule.Zone, "", 0))
 }
 
 // Without a rule, only queries are allowed. With a rule for queries, they are restricted to the
 // specified clients.
 func TestOperations(t *testing.T) {
 	f := newFixture(t)
-	for _, name := range []string{"k.", "other."} {
-		if _, err := f.AddKey(t.Context(), testKey(name)); err != nil {
-			t.Fatal(err)
-		}
-	}
+	f.addKeys(t, "k.", "other.")
 	zone := record.MustName("example.org.")
 	open := record.MustName("open.test.")
-	prefix := []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}
-	for _, r := range []Rule{
-		{Zone: zone, Key: record.MustName("k."), Allow: Transfer | Query},
-		{Zone: zone, Prefixes: prefix, Allow: Notify},
-		{Zone: open, Key: record.MustName("k."), Prefixes: prefix, Allow: Update},
-	} {
-		if _, _, err := f.AddRule(t.Context(), r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	s := f.snapshot(NewCache(f.Secret))
+	prefix := prefixList("192.0.2.0/24")
+	f.addRules(t,
+		Rule{Zone: zone, Key: record.MustName("k."), Allow: Transfer | Query},
+		Rule{Zone: zone, Prefixes: prefix, Allow: Notify},
+		Rule{Zone: open, Key: record.MustName("k."), Prefixes: prefix, Allow: Update},
+	)
+
+	s := f.current()
 	guards := s.Guards(nil)
+	require.NotNil(t, guards, "queries are not restricted")
 	near := netip.MustParseAddr("192.0.2.1")
 	far := netip.MustParseAddr("198.51.100.1")
+
 	for _, from := range []netip.Addr{near, far} {
 		for _, key := range []record.Name{"", record.MustName("k."), record.MustName("other.")} {
 			for _, z := range []record.Name{zone, open, record.MustName("a.example.org.")} {
 				client := Client{From: from, Key: key}
-				k := key == record.MustName("k.")
+				hasKey := key == record.MustName("k.")
 				for op, want := range map[Operation]bool{
-					Transfer: z == zone && k,
+					Transfer: z == zone && hasKey,
 					Notify:   z == zone && from == near,
-					Update:   z == open && from == near && k,
+					Update:   z == open && from == near && hasKey,
 				} {
-					if got := s.Allows(client, op, z, "", 0); got != want {
-						t.Errorf("%v from %v with %q in %v: %v, want %v", op.Names(), from, key, z, got, want)
-					}
+					assert.Equal(t, want, s.Allows(client, op, z, "", 0), "%v from %v with %q in %v", op.Names(), from, key, z)
 				}
-				if got, want := guards.MayQuery(client, z.Key()), z != zone || k; got != want {
-					t.Errorf("query from %v with %q in %v: %v, want %v", from, key, z, got, want)
-				}
+				assert.Equal(t, z != zone || hasKey, guards.MayQuery(client, z.Key()), "query from %v with %q in %v", from, key, z)
 			}
 		}
 	}
-	if guards == nil {
-		t.Error("queries are not restricted")
-	}
-	v := f.store.View()
-	text := strings.Replace(string(v.Setting(record.SettingRules)), `"owner"`, `"from_a_newer_build":1,"owner"`, 1)
-	v.Close()
-	f.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingRules, Data: [][]byte{[]byte(text)}})
-	s = f.snapshot(NewCache(f.Secret))
-	client := (Client{From: near, Key: record.MustName("k.")})
-	if s.Guards(nil).MayQuery(client, zone.Key()) || s.Allows(client, Transfer, zone, "", 0) {
-		t.Error("a query rule that cannot be parsed allows access to the zone")
-	}
+}
+
+func TestUnreadableQueryRuleKeepsItsZoneClosed(t *testing.T) {
+	f := newFixture(t)
+	zone := record.MustName("example.org.")
+	client := Client{From: netip.MustParseAddr("192.0.2.1"), Key: record.MustName("k.")}
+	f.addKeys(t, "k.")
+	f.addRules(t, Rule{Zone: zone, Key: client.Key, Allow: Transfer | Query})
+
+	f.makeRuleUnreadable()
+
+	s := f.current()
+	assert.False(t, s.Guards(nil).MayQuery(client, zone.Key()))
+	assert.False(t, s.Allows(client, Transfer, zone, "", 0))
 }
 
 // Only clients that may transfer a catalog zone, or that a rule specifies, may query it (RFC 9432
@@ -452,44 +483,42 @@ func TestCatalogZonesAreRestricted(t *testing.T) {
 	f := newFixture(t)
 	cat := record.MustName("Cat.test.")
 	bare := record.MustName("bare.test.")
-	_, err := f.AddKey(t.Context(),
-		&tsig.Key{Name: record.MustName("k."), Algorithm: tsig.SHA256, MinMAC: 32, Secret: []byte("0123456789abcdef0123456789abcdef")})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, r := range []Rule{
-		{Zone: cat, Key: record.MustName("k."), Allow: Transfer},
-		{Zone: cat, Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}, Allow: Query},
-		{Zone: cat, Prefixes: []netip.Prefix{netip.MustParsePrefix("198.51.100.0/24")}, Allow: Notify | Update},
-	} {
-		if _, _, err := f.AddRule(t.Context(), r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	g := f.snapshot(NewCache(f.Secret)).Guards([]record.Name{cat, bare})
-	for _, tt := range []struct {
+	f.addKeys(t, "k.")
+	f.addRules(t,
+		Rule{Zone: cat, Key: record.MustName("k."), Allow: Transfer},
+		Rule{Zone: cat, Prefixes: prefixList("192.0.2.0/24"), Allow: Query},
+		Rule{Zone: cat, Prefixes: prefixList("198.51.100.0/24"), Allow: Notify | Update},
+	)
+	g := f.current().Guards([]record.Name{cat, bare})
+
+	tests := []struct {
+		name      string
 		from, key string
 		zone      record.Name
-		may       bool
+		want      bool
 	}{
-		{"192.0.2.1", "", cat, true},
-		{"203.0.113.1", "k.", cat, true},
-		{"203.0.113.1", "", cat, false},
-		{"198.51.100.1", "", cat, false},
-		{"192.0.2.1", "k.", bare, false},
-		{"203.0.113.1", "", record.MustName("test."), true},
-	} {
-		client := Client{From: netip.MustParseAddr(tt.from)}
-		if tt.key != "" {
-			client.Key = record.MustName(tt.key)
-		}
-		if got := g.MayQuery(client, tt.zone.Key()); got != tt.may {
-			t.Errorf("%s with %q in %v: %v", tt.from, tt.key, tt.zone, got)
-		}
+		{name: "a rule for queries", from: "192.0.2.1", zone: cat, want: true},
+		{name: "a rule for transfers", from: "203.0.113.1", key: "k.", zone: cat, want: true},
+		{name: "no rule for the client", from: "203.0.113.1", zone: cat, want: false},
+		{name: "a rule for other operations", from: "198.51.100.1", zone: cat, want: false},
+		{name: "a catalog without rules", from: "192.0.2.1", key: "k.", zone: bare, want: false},
+		{name: "no catalog", from: "203.0.113.1", zone: record.MustName("test."), want: true},
 	}
-	if new(Snapshot).Guards(nil) != nil {
-		t.Error("queries are restricted without rules and catalog zones")
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			client := Client{From: netip.MustParseAddr(tt.from)}
+			if tt.key != "" {
+				client.Key = record.MustName(tt.key)
+			}
+
+			assert.Equal(t, tt.want, g.MayQuery(client, tt.zone.Key()))
+		})
 	}
+}
+
+func TestQueriesAreUnrestrictedWithoutRulesAndCatalogs(t *testing.T) {
+	assert.Nil(t, new(Snapshot).Guards(nil))
 }
 
 // A restore invalidates the previous rules of all nodes, even if the number of keys and rules is
@@ -497,58 +526,58 @@ func TestCatalogZonesAreRestricted(t *testing.T) {
 func TestRestoredInvalidatesOldState(t *testing.T) {
 	for used, old := range [][]byte{nil, counterValue(2, 1, 1)} {
 		now := Restored(old, time.Now())
-		if binary.BigEndian.Uint64(now) <= 1<<32 || string(now[8:]) != string(counterValue(0, used, used)[8:]) {
-			t.Errorf("%x is restored as %x", old, now)
-		}
+		assert.Greater(t, binary.BigEndian.Uint64(now), uint64(1<<32), "%x", old)
+		assert.Equal(t, string(counterValue(0, used, used)[8:]), string(now[8:]), "%x", old)
 	}
 }
 
 // A rule for all zones applies in addition to the rules of a zone, and never restricts queries.
 func TestEveryZone(t *testing.T) {
 	f := newFixture(t)
-	if _, err := f.AddKey(t.Context(), testKey("k.")); err != nil {
-		t.Fatal(err)
-	}
+	f.addKeys(t, "k.")
 	zone := record.MustName("example.org.")
 	other := record.MustName("other.test.")
-	for _, r := range []Rule{
-		{Zone: EveryZone, Key: record.MustName("k."), Allow: Transfer},
-		{Zone: zone, Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}, Allow: Transfer},
-	} {
-		if _, _, err := f.AddRule(t.Context(), r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	_, _, err := f.AddRule(t.Context(), Rule{Zone: EveryZone, Key: record.MustName("k."), Allow: Query})
-	if err == nil || !strings.Contains(err.Error(), "query_acl") {
-		t.Errorf("query rule for all zones: %v", err)
-	}
-	s := f.snapshot(NewCache(f.Secret))
+	f.addRules(t,
+		Rule{Zone: EveryZone, Key: record.MustName("k."), Allow: Transfer},
+		Rule{Zone: zone, Prefixes: prefixList("192.0.2.0/24"), Allow: Transfer},
+	)
+
+	s := f.current()
 	key := Client{From: netip.MustParseAddr("198.51.100.1"), Key: record.MustName("k.")}
 	addr := Client{From: netip.MustParseAddr("192.0.2.1")}
-	for _, tt := range []struct {
+	tests := []struct {
 		rule string
 		who  Client
 		op   Operation
 		zone record.Name
 		want bool
 	}{
-		{"key, in a zone with its own rule", key, Transfer, zone, true},
-		{"key, in a zone without a rule", key, Transfer, other, true},
-		{"key, other operation", key, Update, other, false},
-		{"address, in its zone", addr, Transfer, zone, true},
-		{"address, in another zone", addr, Transfer, other, false},
-	} {
-		if got := s.Allows(tt.who, tt.op, tt.zone, "", 0); got != tt.want {
-			t.Errorf("%s: Allows = %v, want %v", tt.rule, got, tt.want)
-		}
+		{rule: "key, in a zone with its own rule", who: key, op: Transfer, zone: zone, want: true},
+		{rule: "key, in a zone without a rule", who: key, op: Transfer, zone: other, want: true},
+		{rule: "key, other operation", who: key, op: Update, zone: other, want: false},
+		{rule: "address, in its zone", who: addr, op: Transfer, zone: zone, want: true},
+		{rule: "address, in another zone", who: addr, op: Transfer, zone: other, want: false},
 	}
-	if s.Guards(nil) != nil {
-		t.Error("the rule restricts queries")
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			assert.Equal(t, tt.want, s.Allows(tt.who, tt.op, tt.zone, "", 0))
+		})
 	}
-	if g := s.Guards([]record.Name{other}); !g.MayQuery(key, other.Key()) || g.MayQuery(addr, other.Key()) {
-		t.Error("a catalog zone must be restricted to clients that may transfer all zones")
-	}
+
+	t.Run("queries are not restricted", func(t *testing.T) {
+		assert.Nil(t, s.Guards(nil))
+
+		_, _, err := f.AddRule(t.Context(), Rule{Zone: EveryZone, Key: record.MustName("k."), Allow: Query})
+		assert.ErrorContains(t, err, "query_acl")
+	})
+
+	t.Run("a catalog is open to clients that may transfer all zones", func(t *testing.T) {
+		g := s.Guards([]record.Name{other})
+
+		assert.True(t, g.MayQuery(key, other.Key()))
+		assert.False(t, g.MayQuery(addr, other.Key()))
+	})
 }
 
 // A rule with a token only applies to that token, and no other rules apply to it.
@@ -560,31 +589,44 @@ func TestTokenRules(t *testing.T) {
 		{Zone: zone, Token: "acme", Allow: Update, Match: MatchSubtree, Owner: name, Types: []record.Type{record.TypeTXT}},
 		{Zone: zone, Prefixes: []netip.Prefix{here}, Allow: Update, Types: []record.Type{record.TypeA}},
 	})
+
 	from := here.Addr()
-	for _, tt := range []struct {
-		rule string
-		who  Client
-		t    record.Type
-		want bool
+	tests := []struct {
+		rule   string
+		who    Client
+		rrtype record.Type
+		want   bool
 	}{
-		{"rule of the token", Client{Token: "acme", From: from}, record.TypeTXT, true},
-		{"rule of its address", Client{Token: "acme", From: from}, record.TypeA, false},
-		{"other token", Client{Token: "other", From: from}, record.TypeTXT, false},
-		{"DNS message", Client{From: from}, record.TypeTXT, false},
-		{"DNS message, rule of its address", Client{From: from}, record.TypeA, true},
-	} {
-		if got := s.Allows(tt.who, Update, zone, name, tt.t); got != tt.want {
-			t.Errorf("%s: Allows = %v, want %v", tt.rule, got, tt.want)
-		}
+		{rule: "rule of the token", who: Client{Token: "acme", From: from}, rrtype: record.TypeTXT, want: true},
+		{rule: "rule of its address", who: Client{Token: "acme", From: from}, rrtype: record.TypeA, want: false},
+		{rule: "other token", who: Client{Token: "other", From: from}, rrtype: record.TypeTXT, want: false},
+		{rule: "DNS message", who: Client{From: from}, rrtype: record.TypeTXT, want: false},
+		{rule: "DNS message, rule of its address", who: Client{From: from}, rrtype: record.TypeA, want: true},
 	}
-	for _, r := range []Rule{
-		{Zone: zone, Token: "acme", Allow: Query},
-		{Zone: zone, Token: "acme", Key: name, Allow: Update},
-		{Zone: zone, Token: "acme", Allow: Update, Match: MatchSelf},
-	} {
-		if r.Check() == nil {
-			t.Errorf("%+v was accepted", r)
-		}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			assert.Equal(t, tt.want, s.Allows(tt.who, Update, zone, name, tt.rrtype))
+		})
+	}
+}
+
+func TestInvalidRulesForTokensAndUsers(t *testing.T) {
+	zone := record.MustName("example.org.")
+	tests := map[string]Rule{
+		"a token for queries":                   {Token: "acme", Allow: Query},
+		"a token and a key":                     {Token: "acme", Key: record.MustName("k."), Allow: Update},
+		"self for a token that is no host name": {Token: "acme", Allow: Update, Match: MatchSelf},
+		"a user and a group":                    {Person: "carol", Group: "web", Allow: Update},
+		"a user for transfers":                  {Person: "carol", Allow: Transfer},
+		"a line break in a group":               {Group: "a\nb", Allow: Update},
+	}
+
+	for name, rule := range tests {
+		t.Run(name, func(t *testing.T) {
+			rule.Zone = zone
+			assert.Error(t, rule.Check())
+		})
 	}
 }
 
@@ -593,46 +635,49 @@ func TestUserRules(t *testing.T) {
 	f := newFixture(t)
 	zone := record.MustName("example.com.")
 	name := record.MustName("www.example.com.")
-	for _, r := range []Rule{
+	rules := []Rule{
 		{Zone: zone, Person: "carol", Allow: Update, Match: MatchExact, Owner: name, Types: []record.Type{record.TypeA}},
 		{Zone: zone, Group: "web team", Allow: Update, Match: MatchExact, Owner: name, Types: []record.Type{record.TypeTXT}},
 		{
-			Zone: zone, Prefixes: []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")}, Allow: Update,
-			Match: MatchExact, Owner: name, Types: []record.Type{record.TypeMX},
+			Zone:     zone,
+			Prefixes: prefixList("0.0.0.0/0"),
+			Allow:    Update,
+			Match:    MatchExact,
+			Owner:    name,
+			Types:    []record.Type{record.TypeMX},
 		},
 		{Zone: EveryZone, Person: "dave", Allow: Update, Match: MatchSubtree, Owner: name},
-	} {
-		if _, _, err := f.AddRule(t.Context(), r); err != nil {
-			t.Fatal(err)
-		}
 	}
-	v := f.store.View()
-	defer v.Close()
-	s := NewCache(f.Secret).At(v)
+	f.addRules(t, rules...)
+	s := f.current()
 	from := netip.MustParseAddr("192.0.2.1")
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule  string
 		who   Client
 		types string
 	}{
-		{"user", Client{Person: "carol"}, "A"},
-		{"group", Client{Person: "sso/eve", Groups: []string{"other", "web team"}}, "TXT"},
-		{"both", Client{Person: "carol", Groups: []string{"web team"}}, "A TXT"},
-		{"token with the name of a user", Client{Token: "carol"}, ""},
-		{"other user", Client{Person: "eve"}, ""},
-		{"not logged in", Client{}, "MX"},
-	} {
-		tt.who.From = from
-		var may []string
-		for _, one := range []record.Type{record.TypeA, record.TypeTXT, record.TypeMX} {
-			if s.Allows(tt.who, Update, zone, name, one) {
-				may = append(may, one.String())
-			}
-		}
-		if got := strings.Join(may, " "); got != tt.types {
-			t.Errorf("%s may change %q, want %q", tt.rule, got, tt.types)
-		}
+		{rule: "user", who: Client{Person: "carol"}, types: "A"},
+		{rule: "group", who: Client{Person: "sso/eve", Groups: []string{"other", "web team"}}, types: "TXT"},
+		{rule: "both", who: Client{Person: "carol", Groups: []string{"web team"}}, types: "A TXT"},
+		{rule: "token with the name of a user", who: Client{Token: "carol"}, types: ""},
+		{rule: "other user", who: Client{Person: "eve"}, types: ""},
+		{rule: "not logged in", who: Client{}, types: "MX"},
 	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			tt.who.From = from
+			var allowed []string
+			for _, rrtype := range []record.Type{record.TypeA, record.TypeTXT, record.TypeMX} {
+				if s.Allows(tt.who, Update, zone, name, rrtype) {
+					allowed = append(allowed, rrtype.String())
+				}
+			}
+			assert.Equal(t, tt.types, strings.Join(allowed, " "))
+		})
+	}
+
 	dave := Client{Person: "dave", From: from}
 	for apex, sees := range map[string]bool{
 		"example.com.":       true,
@@ -641,17 +686,6 @@ func TestUserRules(t *testing.T) {
 		"other.example.com.": false,
 		"example.org.":       false,
 	} {
-		if s.Allows(dave, Update, record.MustName(apex), "", 0) != sees {
-			t.Errorf("rule for a name in all zones: %s is visible: %t", apex, !sees)
-		}
-	}
-	for _, r := range []Rule{
-		{Zone: zone, Person: "carol", Group: "web", Allow: Update},
-		{Zone: zone, Person: "carol", Allow: Transfer},
-		{Zone: zone, Group: "a\nb", Allow: Update},
-	} {
-		if r.Check() == nil {
-			t.Errorf("a rule was accepted: %+v", r)
-		}
+		assert.Equal(t, sees, s.Allows(dave, Update, record.MustName(apex), "", 0), "rule for a name in all zones: %s", apex)
 	}
 }

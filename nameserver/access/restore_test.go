@@ -6,10 +6,12 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/netip"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -21,12 +23,10 @@ func (m settingsMap) Setting(id record.Setting) []byte { return m[id] }
 
 func (m settingsMap) apply(t *testing.T, c record.Change) {
 	t.Helper()
-	if err := c.Fits(); err != nil {
-		t.Fatal(err)
-	}
-	if len(c.Pre) != 1 || string(slices.Concat(c.Pre[0].Data...)) != string(m[record.SettingAccess]) {
-		t.Fatal("the change does not require the current state")
-	}
+	require.NoError(t, c.Fits())
+	require.Len(t, c.Pre, 1, "the change does not require the current state")
+	require.Equal(t, string(m[record.SettingAccess]), string(slices.Concat(c.Pre[0].Data...)))
+
 	for _, op := range c.Ops {
 		m[op.Type] = slices.Concat(op.Data...)
 	}
@@ -38,6 +38,7 @@ func (m settingsMap) contents() map[string]bool {
 	for _, e := range readKeyEntries(m) {
 		set["key "+e.name.String()] = true
 	}
+
 	for _, e := range readRuleEntries(m) {
 		set["rule "+string(e.value)] = true
 		for _, zone := range e.zones {
@@ -46,6 +47,7 @@ func (m settingsMap) contents() map[string]bool {
 			}
 		}
 	}
+
 	return set
 }
 
@@ -63,27 +65,39 @@ func randomAccess(t *testing.T, r *rand.Rand, n int) settingsMap {
 		m[record.SettingLevel] = []byte{0, record.CredentialsLevel - 1}
 	}
 	slots := r.Perm(used)
+
 	for i, id := range r.Perm(n + n/2)[:n] {
 		key, err := json.Marshal(sealedKey{Name: fmt.Sprintf("k%d.", id), Sealed: strings.Repeat("x", 500+r.IntN(2))})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		rule := Rule{Zone: record.MustName(fmt.Sprintf("z%d.", id/3)), Allow: []Operation{Query, Transfer, Query | Update}[r.IntN(3)]}
 		if n < record.MaxAccess && r.IntN(3) == 0 {
 			rule = rule.WithZones(rule.Zone, record.MustName(fmt.Sprintf("z%d.", r.IntN(n))),
 				record.MustName(fmt.Sprintf("z%d.", r.IntN(n))))
 		}
+
 		for j := range 20 {
 			rule.Prefixes = append(rule.Prefixes, netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(id % 3), byte(j), 0}), 24))
 		}
 		value, err := json.Marshal(rule)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		m[record.SettingKeys+record.Setting(slots[i])] = key
 		m[record.SettingRules+record.Setting(slots[i])] = value
 	}
+
 	return m
+}
+
+// requireBackupIn checks that a state has the keys and rules of a backup.
+func requireBackupIn(t *testing.T, final, saved settingsMap) {
+	t.Helper()
+	finalKeys := readKeyEntries(final)
+	for _, e := range readKeyEntries(saved) {
+		require.True(t, slices.ContainsFunc(finalKeys, e.hasValueOf), "key %v differs from the backup", e.name)
+	}
+
+	for _, e := range readRuleEntries(saved) {
+		require.Equal(t, string(e.value), string(final[e.slot]), "slot %#x differs from the backup", e.slot)
+	}
 }
 
 // After every change of a restore, everything exists that exists before and after the restore, and
@@ -92,73 +106,74 @@ func TestExtendedPlanRestore(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds of CPU time")
 	}
+
 	for seed, n := range []int{0, 2, 5, 5, 5, 5, 30, 30, 400, record.MaxAccess} {
-		r := rand.New(rand.NewPCG(uint64(seed), 0))
-		old := randomAccess(t, r, n)
-		saved := randomAccess(t, r, n)
-		exact := seed%2 == 1
-		if seed%4 >= 2 { // keys stay in their slots
-			old[record.SettingLevel] = []byte{0, record.Level9}
-		}
-		inBackup := func(apex record.Name) bool { return len(apex)%2 == 0 }
-		// restore returns the state after each change, and the number of changes before the zones.
-		restore := func(from settingsMap) (states []settingsMap, early int) {
-			states = []settingsMap{from}
-			for _, pending := range []bool{true, false} {
-				early = len(states) - 1
-				o := RestoreOptions{Exact: exact, InBackup: inBackup, KeysInUse: pending}
-				o.IsPending = func(record.Name) bool { return pending && n < record.MaxAccess } // otherwise there is no room
-				plan, err := PlanRestore(states[len(states)-1], saved, o)
-				if err != nil {
-					t.Fatalf("seed %d: %v", seed, err)
+		t.Run(fmt.Sprintf("seed=%d,entries=%d", seed, n), func(t *testing.T) {
+			r := rand.New(rand.NewPCG(uint64(seed), 0))
+			old := randomAccess(t, r, n)
+			saved := randomAccess(t, r, n)
+			exact := seed%2 == 1
+			if seed%4 >= 2 { // keys stay in their slots
+				old[record.SettingLevel] = []byte{0, record.Level9}
+			}
+			inBackup := func(apex record.Name) bool { return len(apex)%2 == 0 }
+
+			// restore returns the state after each change, and the number of changes before the zones.
+			restore := func(from settingsMap) (states []settingsMap, early int) {
+				states = []settingsMap{from}
+				for _, pending := range []bool{true, false} {
+					early = len(states) - 1
+					o := RestoreOptions{Exact: exact, InBackup: inBackup, KeysInUse: pending}
+					o.IsPending = func(record.Name) bool { return pending && n < record.MaxAccess } // otherwise there is no room
+					plan, err := PlanRestore(states[len(states)-1], saved, o)
+					require.NoError(t, err)
+
+					for _, c := range plan.Changes {
+						next := maps.Clone(states[len(states)-1])
+						next.apply(t, c)
+						states = append(states, next)
+					}
 				}
-				for _, c := range plan.Changes {
-					next := maps.Clone(states[len(states)-1])
-					next.apply(t, c)
-					states = append(states, next)
+
+				return states, early
+			}
+
+			states, early := restore(old)
+			if n <= 30 {
+				assert.LessOrEqual(t, early, 1, "changes before the zones")
+			}
+			if n >= 400 {
+				assert.GreaterOrEqual(t, early, 2, "changes before the zones")
+			}
+
+			final := states[len(states)-1]
+			before := old.contents()
+			after := final.contents()
+			requireBackupIn(t, final, saved)
+			if exact {
+				assert.Equal(t, saved.contents(), after, "the result differs from the backup")
+			}
+
+			for i, state := range states {
+				now := state.contents()
+				for item := range before {
+					staysRestricted := strings.HasPrefix(item, "restricted ") && i <= early && n < record.MaxAccess
+					isKeptKey := strings.HasPrefix(item, "key ") && !exact
+					if after[item] || staysRestricted || isKeptKey {
+						require.True(t, now[item], "%.60s is missing after change %d", item, i)
+					}
 				}
-			}
-			return states, early
-		}
-		states, early := restore(old)
-		if (n <= 30 && early > 1) || (n >= 400 && early < 2) {
-			t.Errorf("seed %d: %d changes for %d keys and rules", seed, early, n)
-		}
-		final := states[len(states)-1]
-		before := old.contents()
-		after := final.contents()
-		finalKeys := readKeyEntries(final)
-		for _, e := range readKeyEntries(saved) {
-			if !slices.ContainsFunc(finalKeys, e.hasValueOf) {
-				t.Fatalf("seed %d: key %v differs from the backup", seed, e.name)
-			}
-		}
-		for _, e := range readRuleEntries(saved) {
-			if string(final[e.slot]) != string(e.value) {
-				t.Fatalf("seed %d: slot %#x differs from the backup", seed, e.slot)
-			}
-		}
-		if exact && !reflect.DeepEqual(after, saved.contents()) {
-			t.Errorf("seed %d: the result differs from the backup", seed)
-		}
-		for i, state := range states {
-			now := state.contents()
-			for item := range before {
-				staysRestricted := strings.HasPrefix(item, "restricted ") && i <= early && n < record.MaxAccess
-				if !now[item] && (after[item] || staysRestricted || (!exact && strings.HasPrefix(item, "key "))) {
-					t.Fatalf("seed %d: %.60s is missing after change %d", seed, item, i)
+
+				if i > 2 { // enough for the large cases, which are slow
+					continue
 				}
+				again, _ := restore(state)
+				assert.Equal(t, after, again[len(again)-1].contents(), "another result after an interruption at change %d", i)
 			}
-			if i > 2 { // enough for the large cases, which are slow
-				continue
-			}
-			if again, _ := restore(state); !reflect.DeepEqual(again[len(again)-1].contents(), after) {
-				t.Errorf("seed %d: another result after an interruption at change %d", seed, i)
-			}
-		}
-		if again, _ := restore(final); len(again) > 1 {
-			t.Errorf("seed %d: a second restore makes changes", seed)
-		}
+
+			again, _ := restore(final)
+			assert.Len(t, again, 1, "a second restore makes changes")
+		})
 	}
 }
 
@@ -167,8 +182,8 @@ func TestPlanRestoreRefusesToDropKeys(t *testing.T) {
 	never := func(record.Name) bool { return false }
 	current := randomAccess(t, r, 900)
 	current[record.SettingLevel] = []byte{0, record.CredentialsLevel - 1}
+
 	_, err := PlanRestore(current, randomAccess(t, r, 900), RestoreOptions{InBackup: never, IsPending: never})
-	if err == nil || !strings.Contains(err.Error(), "the limit is 1000") {
-		t.Error("more than the maximum number of keys were accepted")
-	}
+
+	assert.ErrorContains(t, err, "the limit is 1000")
 }

@@ -7,51 +7,68 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/record"
 )
+
+func randomName(r *rand.Rand) string { return fmt.Sprintf("n%d.test", r.IntN(5)) }
+
+func randomAddress(r *rand.Rand) netip.Addr {
+	formats := []string{"10.%d.0.%d", "2001:db8:%d::%d", "::ffff:10.%d.0.%d"}
+	return netip.MustParseAddr(fmt.Sprintf(formats[r.IntN(3)], r.IntN(3), r.IntN(3)))
+}
+
+func randomRule(r *rand.Rand, id int) *Rule {
+	rule := []Rule{
+		{},
+		{},
+		{Key: record.MustName(randomName(r) + ".")},
+		{Token: randomName(r)},
+		{Person: randomName(r)},
+		{Group: randomName(r)},
+		{Token: AnyToken, Match: MatchSelf},
+	}[r.IntN(7)]
+
+	rule.ID = id
+	rule.Zone = record.MustName("test.")
+	rule.Allow = Update
+	for range r.IntN(3) {
+		a := randomAddress(r)
+		rule.Prefixes = append(rule.Prefixes, netip.PrefixFrom(a, r.IntN(a.BitLen()+1)))
+	}
+	return &rule
+}
+
+func randomClient(r *rand.Rand) Client {
+	client := []Client{
+		{},
+		{Key: record.MustName(randomName(r) + ".")},
+		{Token: randomName(r)},
+		{Person: randomName(r), Groups: []string{randomName(r), randomName(r)}},
+	}[r.IntN(4)]
+
+	if r.IntN(10) > 0 {
+		client.From = randomAddress(r)
+	}
+	return client
+}
 
 // The index finds the same rules as a comparison with each of them.
 func TestIndexFindsAllRulesOfClient(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 0))
-	name := func() string { return fmt.Sprintf("n%d.test", r.IntN(5)) }
-	address := func() netip.Addr {
-		return netip.MustParseAddr(fmt.Sprintf([]string{"10.%d.0.%d", "2001:db8:%d::%d", "::ffff:10.%d.0.%d"}[r.IntN(3)],
-			r.IntN(3), r.IntN(3)))
-	}
 	var set ruleSet
+
 	for id := range 200 {
-		rule := []Rule{
-			{},
-			{},
-			{Key: record.MustName(name() + ".")},
-			{Token: name()},
-			{Person: name()},
-			{Group: name()},
-			{Token: AnyToken, Match: MatchSelf},
-		}[r.IntN(7)]
-		rule.ID, rule.Zone, rule.Allow = id, record.MustName("test."), Update
-		for range r.IntN(3) {
-			a := address()
-			rule.Prefixes = append(rule.Prefixes, netip.PrefixFrom(a, r.IntN(a.BitLen()+1)))
-		}
-		set.add(&rule)
+		set.add(randomRule(r, id))
+
 		for range 20 {
-			client := []Client{
-				{},
-				{Key: record.MustName(name() + ".")},
-				{Token: name()},
-				{Person: name(), Groups: []string{name(), name()}},
-			}[r.IntN(4)]
-			if r.IntN(10) > 0 {
-				client.From = address()
-			}
+			client := randomClient(r)
 			allows := func(r *Rule) bool { return r.allowsClient(client, Update) }
-			if got, want := set.matching(&client, allows), newRuleSet(set.rules, allows).rules; !slices.Equal(got, want) {
-				t.Fatalf("%+v: found %d of %d rules", client, len(got), len(want))
-			}
-			if got, want := set.any(&client, allows), slices.ContainsFunc(set.rules, allows); got != want {
-				t.Fatalf("%+v: a rule matches: %t, want %t", client, got, want)
-			}
+
+			require.Equal(t, newRuleSet(set.rules, allows).rules, set.matching(&client, allows))
+			require.Equal(t, slices.ContainsFunc(set.rules, allows), set.any(&client, allows))
 		}
 	}
 }
@@ -61,6 +78,7 @@ func TestCostIsIndependentOfOtherRules(t *testing.T) {
 	zone := record.MustName("test.")
 	var rules []*Rule
 	var clients []Client
+
 	for i := range record.MaxCredentials / 4 {
 		name := fmt.Sprintf("n%d.", i)
 		from := netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)})
@@ -69,40 +87,42 @@ func TestCostIsIndependentOfOtherRules(t *testing.T) {
 			&Rule{Zone: zone, Allow: Update, Person: name},
 			&Rule{Zone: zone, Allow: Query, Prefixes: []netip.Prefix{netip.PrefixFrom(from, 32)}})
 	}
+
 	s := newSnapshot(rules)
 	for _, client := range clients {
 		visited := 0
 		s.anyRule(&client, zone, func(*Rule) bool { visited++; return false })
-		if visited != 1 {
-			t.Errorf("%+v: visited %d rules", client, visited)
-		}
+		assert.Equal(t, 1, visited, "%+v", client)
 	}
+
 	guards := s.Guards(nil)
 	key := zone.Key()
-	if n := testing.AllocsPerRun(10, func() { guards.MayQuery(clients[3], key) }); n > 0 || !guards.MayQuery(clients[3], key) {
-		t.Errorf("a query is denied, or needs %v allocations", n)
-	}
+	assert.Zero(t, testing.AllocsPerRun(10, func() { guards.MayQuery(clients[3], key) }))
+	assert.True(t, guards.MayQuery(clients[3], key))
 }
 
 func TestNarrowRuleNeedsATokenAndASingleName(t *testing.T) {
 	zone := record.MustName("a.test.")
 	home := zone.Below("home")
-	for name, tt := range map[string]struct {
+	tests := map[string]struct {
 		rule    Rule
 		isValid bool
 	}{
-		"a token and a name":     {Rule{Token: "t", Match: MatchExact, Owner: home}, true},
-		"the name of each token": {Rule{Token: AnyToken, Match: MatchSelf}, true},
-		"a subtree":              {Rule{Token: "t", Match: MatchSubtree, Owner: home}, false},
-		"the whole zone":         {Rule{Token: "t"}, false},
-		"a user":                 {Rule{Person: "ann", Match: MatchExact, Owner: home}, false},
-	} {
-		tt.rule.Zone = zone
-		tt.rule.Allow = Update
-		tt.rule.Narrow = true
-		if err := tt.rule.Check(); (err == nil) != tt.isValid {
-			t.Errorf("%s: got the error %v; want a valid rule: %t", name, err, tt.isValid)
-		}
+		"a token and a name":     {rule: Rule{Token: "t", Match: MatchExact, Owner: home}, isValid: true},
+		"the name of each token": {rule: Rule{Token: AnyToken, Match: MatchSelf}, isValid: true},
+		"a subtree":              {rule: Rule{Token: "t", Match: MatchSubtree, Owner: home}, isValid: false},
+		"the whole zone":         {rule: Rule{Token: "t"}, isValid: false},
+		"a user":                 {rule: Rule{Person: "ann", Match: MatchExact, Owner: home}, isValid: false},
+	}
+
+	for name, tt := range tests {
+		t.Run(name, func(t *testing.T) {
+			tt.rule.Zone = zone
+			tt.rule.Allow = Update
+			tt.rule.Narrow = true
+
+			assert.Equal(t, tt.isValid, tt.rule.Check() == nil)
+		})
 	}
 }
 
@@ -111,10 +131,12 @@ func BenchmarkMayQuery(b *testing.B) {
 		zone := record.MustName("test.")
 		var rules []*Rule
 		var last Client
+
 		for i := range n {
 			last.From = netip.AddrFrom4([4]byte{10, byte(i >> 8), byte(i), 0})
 			rules = append(rules, &Rule{Zone: zone, Allow: Query, Prefixes: []netip.Prefix{netip.PrefixFrom(last.From, 24)}})
 		}
+
 		guards := newSnapshot(rules).Guards(nil)
 		key := zone.Key()
 		b.Run(fmt.Sprint(n), func(b *testing.B) {

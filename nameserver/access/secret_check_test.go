@@ -1,11 +1,13 @@
 package access
 
 import (
-	"errors"
 	"os"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
@@ -14,7 +16,7 @@ import (
 
 func TestSecretIsComparedWithStoredValues(t *testing.T) {
 	// Each secret is one repeated hexadecimal digit.
-	for _, tt := range []struct {
+	tests := []struct {
 		rule                 string
 		files                string // the contents of the file since the start; "-": deleted
 		stored, deleted      string // the secret of each value
@@ -38,7 +40,9 @@ func TestSecretIsComparedWithStoredValues(t *testing.T) {
 		{rule: "an adopted secret", files: "b", stored: "a", deleted: "a", adopted: "b", seals: "b", exports: "b", unusable: 1},
 		{rule: "an adoption retires the former secret", files: "a", stored: "ab", adopted: "b", unusable: 1},
 		{rule: "a secret that opens everything", files: "a", stored: "a", adopted: "b", seals: "a", exports: "a"},
-	} {
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			f := newFixture(t)
 			path := f.Secret.path
@@ -49,44 +53,50 @@ func TestSecretIsComparedWithStoredValues(t *testing.T) {
 				}
 				return NewSecret(path)
 			}
+
 			var values []slots.Sealed
 			for i, digit := range tt.stored + tt.deleted {
 				ciphertext, _ := write(string(digit)).Seal(nil, secret)
 				values = append(values, slots.Sealed{Ciphertext: ciphertext, IsDeleted: i >= len(tt.stored)})
 			}
+
 			if tt.adopted != "" {
 				f.Secret = write(tt.adopted)
-				if _, err := f.AdoptSecret(t.Context()); err != nil {
-					t.Fatal(err)
-				}
+				_, err := f.AdoptSecret(t.Context())
+				require.NoError(t, err)
 			}
+
 			majority := ""
 			if tt.majority != "" {
 				majority = write(tt.majority).Fingerprint()
 			}
+
 			write(tt.files[:1])
-			s := NewClusterSecret(path, SecretCluster{f.View, slices.Values(values), func() string { return majority }})
+			s := NewClusterSecret(path,
+				SecretCluster{View: f.View, Sealed: slices.Values(values), Majority: func() string { return majority }})
 			for _, digit := range tt.files[1:] {
 				write(string(digit))
 				s.Check()
 			}
-			if got := s.Check(); got.Unusable != tt.unusable || got.Remembered != tt.remembered {
-				t.Errorf("state: %+v", got)
-			}
+
+			got := s.Check()
+			assert.Equal(t, tt.unusable, got.Unusable)
+			assert.Equal(t, tt.remembered, got.Remembered)
+
 			isPartial := tt.unusable > 0 && strings.Contains(tt.stored, tt.files[len(tt.files)-1:])
-			if got := s.Check(); got.IsPartial != isPartial {
-				t.Errorf("state: %+v", got)
-			}
-			if got, _ := s.Export(); got != strings.Repeat(tt.exports, 2*secretSize) {
-				t.Errorf("exported %q", got)
-			}
+			assert.Equal(t, isPartial, got.IsPartial)
+
+			exported, _ := s.Export()
+			assert.Equal(t, strings.Repeat(tt.exports, 2*secretSize), exported)
+
 			ciphertext, err := s.Seal(nil, secret)
-			if errors.Is(err, ErrNoSecret) != (tt.seals == "") {
-				t.Fatalf("Seal: %v", err)
+			if tt.seals == "" {
+				assert.ErrorIs(t, err, ErrNoSecret)
+				return
 			}
-			if _, err := write(tt.seals).Open(nil, ciphertext); tt.seals != "" && err != nil {
-				t.Errorf("encrypted with another secret: %v", err)
-			}
+			require.NoError(t, err)
+			_, err = write(tt.seals).Open(nil, ciphertext)
+			assert.NoError(t, err, "encrypted with another secret")
 		})
 	}
 }
@@ -94,7 +104,8 @@ func TestSecretIsComparedWithStoredValues(t *testing.T) {
 func TestAdoptionNeedsItsFeatureLevel(t *testing.T) {
 	f := newFixture(t)
 	f.store = storetest.NewAt(t, record.AdoptSecretLevel-1)
-	if _, err := f.AdoptSecret(t.Context()); err == nil || !strings.Contains(err.Error(), "upgrade finish") {
-		t.Errorf("got %v", err)
-	}
+
+	_, err := f.AdoptSecret(t.Context())
+
+	assert.ErrorContains(t, err, "upgrade finish")
 }

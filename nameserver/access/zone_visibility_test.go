@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -16,77 +18,91 @@ func TestCopiedDataReachesOnlyClientsOfItsZone(t *testing.T) {
 		return Rule{Zone: zone, Key: key, Allow: Transfer, View: view}
 	}
 	own := func(zone record.Name) Rule { return Rule{Zone: zone, Key: key, Allow: Update, Own: true} }
-	for name, tt := range map[string]struct {
+
+	tests := map[string]struct {
 		rules        []Rule
 		common, view bool // the common records of the copy, and those of the view office, may have the data
 	}{
-		"no secondary":              {nil, true, true},
-		"other query client":        {[]Rule{{Zone: copied, Key: key, Allow: Query}}, false, true},
-		"secondary of the copy":     {[]Rule{transfer(copied, "")}, false, true},
-		"secondary of the view":     {[]Rule{transfer(copied, "office")}, false, false},
-		"secondary in the network":  {[]Rule{{Zone: copied, Prefixes: office, Allow: Transfer}}, true, true},
-		"secondary that may query":  {[]Rule{transfer(copied, "office"), {Zone: source, Key: key, Allow: Query}}, true, true},
-		"secondary of both zones":   {[]Rule{transfer(copied, ""), transfer(source, "")}, true, true},
-		"secondary of all zones":    {[]Rule{transfer(EveryZone, "")}, true, true},
-		"source only over TLS":      {[]Rule{transfer(copied, ""), {Zone: source, Key: key, Allow: Transfer, TLS: true}}, false, true},
-		"own records of the source": {[]Rule{transfer(EveryZone, ""), own(source)}, false, true},
-		"own records of the copy":   {[]Rule{transfer(copied, ""), own(copied)}, true, true},
-		"all zones below another name": {
-			[]Rule{{Zone: EveryZone, Key: key, Allow: Update | Transfer, Match: MatchSubtree, Owner: copied}}, false, true,
+		"no secondary":             {rules: nil, common: true, view: true},
+		"other query client":       {rules: []Rule{{Zone: copied, Key: key, Allow: Query}}, common: false, view: true},
+		"secondary of the copy":    {rules: []Rule{transfer(copied, "")}, common: false, view: true},
+		"secondary of the view":    {rules: []Rule{transfer(copied, "office")}, common: false, view: false},
+		"secondary in the network": {rules: []Rule{{Zone: copied, Prefixes: office, Allow: Transfer}}, common: true, view: true},
+		"secondary that may query": {
+			rules:  []Rule{transfer(copied, "office"), {Zone: source, Key: key, Allow: Query}},
+			common: true,
+			view:   true,
 		},
-	} {
-		f := newFixture(t)
-		if _, err := f.AddKey(t.Context(), testKey("k.")); err != nil {
-			t.Fatal(err)
-		}
-		for _, r := range append(tt.rules, Rule{Zone: source, Prefixes: office, Allow: Query},
-			Rule{Zone: copied, Prefixes: office, Allow: Query}) {
-			if _, _, err := f.AddRule(t.Context(), r); err != nil {
-				t.Fatalf("%v: cannot add the rule: %v", name, err)
+		"secondary of both zones": {rules: []Rule{transfer(copied, ""), transfer(source, "")}, common: true, view: true},
+		"secondary of all zones":  {rules: []Rule{transfer(EveryZone, "")}, common: true, view: true},
+		"source only over TLS": {
+			rules:  []Rule{transfer(copied, ""), {Zone: source, Key: key, Allow: Transfer, TLS: true}},
+			common: false,
+			view:   true,
+		},
+		"own records of the source": {rules: []Rule{transfer(EveryZone, ""), own(source)}, common: false, view: true},
+		"own records of the copy":   {rules: []Rule{transfer(copied, ""), own(copied)}, common: true, view: true},
+		"all zones below another name": {
+			rules:  []Rule{{Zone: EveryZone, Key: key, Allow: Update | Transfer, Match: MatchSubtree, Owner: copied}},
+			common: false,
+			view:   true,
+		},
+	}
+
+	for name, tt := range tests {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.addKeys(t, "k.")
+			f.addRules(t, tt.rules...)
+			f.addRules(t, Rule{Zone: source, Prefixes: office, Allow: Query}, Rule{Zone: copied, Prefixes: office, Allow: Query})
+
+			g := f.current().Guards(nil)
+
+			assert.Equal(t, tt.common, g.OpenToAllOf(copied.Key(), source.Key()), "for the common records")
+			for _, zone := range []record.Name{copied, ""} {
+				assert.Equal(t, tt.view, g.OpenToAudience(record.Audience{View: "office", Zone: zone}, office, source.Key()),
+					"for the view, in the zone %q", zone)
 			}
-		}
-		g := f.snapshot(NewCache(f.Secret)).Guards(nil)
-		if got := g.OpenToAllOf(copied.Key(), source.Key()); got != tt.common {
-			t.Errorf("%s: got %v for the common records", name, got)
-		}
-		for _, zone := range []record.Name{copied, ""} {
-			if got := g.OpenToAudience(record.Audience{View: "office", Zone: zone}, office, source.Key()); got != tt.view {
-				t.Errorf("%s: got %v for the view in zone %q", name, got, zone)
-			}
-		}
+		})
 	}
 }
 
 func TestUnreadableQueryRuleOpensZoneToNoClient(t *testing.T) {
 	zone := record.MustName("source.test.")
 	s := newSnapshot([]*Rule{{Zone: zone, Allow: Query}}) // as from denyQueriesRule
-	if s.Guards(nil).OpenTo(nil, zone.Key()) {
-		t.Error("the zone is open to all clients")
-	}
+
+	assert.False(t, s.Guards(nil).OpenTo(nil, zone.Key()), "the zone is open to all clients")
 }
 
 func TestZoneIsClosedToClientsThatCannotReadAllOfIt(t *testing.T) {
 	zone := record.MustName("a.test.")
 	key := record.MustName("k.")
 	office := &Rule{Zone: zone, Allow: Query, Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}}
-	for name, tt := range map[string]struct {
+	tests := map[string]struct {
 		client   Client
 		rule     Rule
 		isClosed bool
 	}{
-		"a key for queries":   {Client{Key: key}, Rule{Key: key, Allow: Query}, false},
-		"a key for transfers": {Client{Key: key}, Rule{Key: key, Allow: Transfer}, false},
-		"a key for updates":   {Client{Key: key}, Rule{Key: key, Allow: Update}, true},
-		"a limited key":       {Client{Key: key}, Rule{Key: key, Allow: Update | Transfer, Own: true}, true},
-		"a token with a rule": {Client{Token: "t"}, Rule{Token: "t", Allow: Update}, false},
-		"another token":       {Client{Token: "u"}, Rule{Token: "t", Allow: Update}, true},
-		"a limited token":     {Client{Token: "t"}, Rule{Token: "t", Allow: Update, Own: true}, true},
-		"a narrow token":      {Client{Token: "t"}, Rule{Token: "t", Allow: Update, Narrow: true, Match: MatchExact, Owner: zone}, true},
-	} {
-		tt.rule.Zone = zone
-		s := newSnapshot([]*Rule{office, &tt.rule})
-		if got := s.IsNameClosedTo(tt.client, zone.Below("www"), zone); got != tt.isClosed {
-			t.Errorf("%s: the zone is closed: %t, want %t", name, got, tt.isClosed)
-		}
+		"a key for queries":   {client: Client{Key: key}, rule: Rule{Key: key, Allow: Query}, isClosed: false},
+		"a key for transfers": {client: Client{Key: key}, rule: Rule{Key: key, Allow: Transfer}, isClosed: false},
+		"a key for updates":   {client: Client{Key: key}, rule: Rule{Key: key, Allow: Update}, isClosed: true},
+		"a limited key":       {client: Client{Key: key}, rule: Rule{Key: key, Allow: Update | Transfer, Own: true}, isClosed: true},
+		"a token with a rule": {client: Client{Token: "t"}, rule: Rule{Token: "t", Allow: Update}, isClosed: false},
+		"another token":       {client: Client{Token: "u"}, rule: Rule{Token: "t", Allow: Update}, isClosed: true},
+		"a limited token":     {client: Client{Token: "t"}, rule: Rule{Token: "t", Allow: Update, Own: true}, isClosed: true},
+		"a narrow token": {
+			client:   Client{Token: "t"},
+			rule:     Rule{Token: "t", Allow: Update, Narrow: true, Match: MatchExact, Owner: zone},
+			isClosed: true,
+		},
+	}
+
+	for name, tt := range tests {
+		t.Run(name, func(t *testing.T) {
+			tt.rule.Zone = zone
+			s := newSnapshot([]*Rule{office, &tt.rule})
+
+			assert.Equal(t, tt.isClosed, s.IsNameClosedTo(tt.client, zone.Below("www"), zone), "the zone is closed")
+		})
 	}
 }
