@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
 	"github.com/eider-dns/eider/nameserver/resolver"
@@ -29,6 +31,17 @@ type testStore struct {
 	*storetest.Store
 	targets      []record.Name
 	observations map[record.Subject]record.Observation
+}
+
+// newTestStore returns a store with a zone and the target of one ALIAS record.
+func newTestStore(t *testing.T, target, zone string) *testStore {
+	w := &testStore{
+		Store:        storetest.New(t),
+		targets:      []record.Name{record.MustName(target)},
+		observations: map[record.Subject]record.Observation{},
+	}
+	w.LoadText(zone)
+	return w
 }
 
 type testView struct {
@@ -59,10 +72,11 @@ func (w *testStore) addresses(target string) string {
 func newTestFollower(t *testing.T, w *testStore, resolvers ...resolver.Servers) *Follower {
 	f := &Follower{querySlots: make(chan struct{}, maxParallelQueries), targets: make(map[record.Subject]*target)}
 	f.options = Options{
-		View:    func() View { return testView{w.View(), w} },
+		View:    func() View { return testView{View: w.View(), w: w} },
 		Leading: func() bool { return true },
 		Log:     slog.New(slog.DiscardHandler),
 	}
+
 	f.options.Resolvers = func() resolver.Servers { return slices.Concat(resolvers...) }
 	f.options.Propose = func(_ context.Context, changes []record.Change) ([]record.Result, error) {
 		for _, c := range changes {
@@ -72,13 +86,14 @@ func newTestFollower(t *testing.T, w *testStore, resolvers ...resolver.Servers) 
 				continue
 			}
 			o, err := record.DecodeObservation(data[2])
-			if err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, err)
+
 			w.observations[record.Subject(data[0])] = o
 		}
+
 		return make([]record.Result, len(changes)), nil
 	}
+
 	return f
 }
 
@@ -86,9 +101,7 @@ func newTestFollower(t *testing.T, w *testStore, resolvers ...resolver.Servers) 
 func (f *Follower) step(t *testing.T, now time.Time) {
 	t.Helper()
 	for range 2 {
-		if err := f.propose(context.Background(), f.updateTargets(context.Background(), now)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, f.propose(context.Background(), f.updateTargets(context.Background(), now)))
 		f.running.Wait()
 	}
 }
@@ -104,81 +117,109 @@ func TestTargets(t *testing.T) {
 			m.Rcode = code
 			return
 		}
+
 		for a := range strings.FieldsSeq(text) {
 			m.Answer = append(m.Answer, resolvertest.RR(fmt.Sprintf("%s 60 %s %s", q.Name, dns.TypeToString[q.Qtype], a)))
 		}
 	})}
+
+	setAnswers := func(list string) {
+		mu.Lock()
+		defer mu.Unlock()
+		clear(answers)
+		for a := range strings.SplitSeq(list, ";") {
+			name, text, _ := strings.Cut(a, "=")
+			answers[name] = text
+		}
+	}
+
 	const zone = "$ORIGIN example.org.\n@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 192.0.2.1\nlb 60 A 192.0.2.2\n" +
 		"lb 60 AAAA 2001:db8::2\nout CNAME lb.provider.test.\nsub NS ns.elsewhere.test.\ntxt TXT x\none CNAME two\ntwo CNAME one\n"
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, target string
 		answers      []string // "name type=..." for each query
 		want         []string // addresses after each query
 		err          string   // after the last query
 	}{
-		{"target in a zone of this cluster", "lb.example.org.", []string{""}, []string{"192.0.2.2 2001:db8::2"}, ""},
 		{
-			"CNAME from this cluster to another server", "out.example.org.",
-			[]string{"lb.provider.test. A=192.0.2.7"},
-			[]string{"192.0.2.7"},
-			"",
-		},
-		{"target in a delegated zone", "a.sub.example.org.", []string{"a.sub.example.org. A=192.0.2.8"}, []string{"192.0.2.8"}, ""},
-		{"name without addresses", "txt.example.org.", []string{""}, []string{""}, "no address"},
-		{"missing name", "none.example.org.", []string{""}, []string{""}, "no address"},
-		{"CNAME loop", "one.example.org.", []string{""}, []string{""}, "no address"},
-		{
-			"NXDOMAIN keeps the addresses", "a.test.",
-			[]string{"a.test. A=192.0.2.9", "a.test. A=NXDOMAIN;a.test. AAAA=NXDOMAIN"},
-			[]string{"192.0.2.9", "192.0.2.9"},
-			"no address",
+			rule:    "target in a zone of this cluster",
+			target:  "lb.example.org.",
+			answers: []string{""},
+			want:    []string{"192.0.2.2 2001:db8::2"},
 		},
 		{
-			"an empty response keeps the addresses", "a.test.",
-			[]string{"a.test. A=192.0.2.9", ""},
-			[]string{"192.0.2.9", "192.0.2.9"},
-			"no address",
+			rule:    "CNAME from this cluster to another server",
+			target:  "out.example.org.",
+			answers: []string{"lb.provider.test. A=192.0.2.7"},
+			want:    []string{"192.0.2.7"},
+			err:     "",
 		},
 		{
-			"SERVFAIL keeps the addresses", "a.test.",
-			[]string{"a.test. A=192.0.2.9", "a.test. A=SERVFAIL;a.test. AAAA=SERVFAIL"},
-			[]string{"192.0.2.9", "192.0.2.9"},
-			"SERVFAIL",
+			rule:    "target in a delegated zone",
+			target:  "a.sub.example.org.",
+			answers: []string{"a.sub.example.org. A=192.0.2.8"},
+			want:    []string{"192.0.2.8"},
 		},
-		{"SERVFAIL only for AAAA", "a.test.", []string{"a.test. A=192.0.2.9;a.test. AAAA=SERVFAIL"}, []string{"192.0.2.9"}, "SERVFAIL"},
+		{rule: "name without addresses", target: "txt.example.org.", answers: []string{""}, want: []string{""}, err: "no address"},
+		{rule: "missing name", target: "none.example.org.", answers: []string{""}, want: []string{""}, err: "no address"},
+		{rule: "CNAME loop", target: "one.example.org.", answers: []string{""}, want: []string{""}, err: "no address"},
 		{
-			"SERVFAIL for AAAA keeps the IPv6 addresses", "a.test.",
-			[]string{"a.test. A=192.0.2.9;a.test. AAAA=2001:db8::9", "a.test. A=192.0.2.10;a.test. AAAA=SERVFAIL"},
-			[]string{"192.0.2.9 2001:db8::9", "192.0.2.10 2001:db8::9"},
-			"SERVFAIL",
+			rule:    "NXDOMAIN keeps the addresses",
+			target:  "a.test.",
+			answers: []string{"a.test. A=192.0.2.9", "a.test. A=NXDOMAIN;a.test. AAAA=NXDOMAIN"},
+			want:    []string{"192.0.2.9", "192.0.2.9"},
+			err:     "no address",
 		},
-	} {
+		{
+			rule:    "an empty response keeps the addresses",
+			target:  "a.test.",
+			answers: []string{"a.test. A=192.0.2.9", ""},
+			want:    []string{"192.0.2.9", "192.0.2.9"},
+			err:     "no address",
+		},
+		{
+			rule:    "SERVFAIL keeps the addresses",
+			target:  "a.test.",
+			answers: []string{"a.test. A=192.0.2.9", "a.test. A=SERVFAIL;a.test. AAAA=SERVFAIL"},
+			want:    []string{"192.0.2.9", "192.0.2.9"},
+			err:     "SERVFAIL",
+		},
+		{
+			rule:    "SERVFAIL only for AAAA",
+			target:  "a.test.",
+			answers: []string{"a.test. A=192.0.2.9;a.test. AAAA=SERVFAIL"},
+			want:    []string{"192.0.2.9"},
+			err:     "SERVFAIL",
+		},
+		{
+			rule:    "SERVFAIL for AAAA keeps the IPv6 addresses",
+			target:  "a.test.",
+			answers: []string{"a.test. A=192.0.2.9;a.test. AAAA=2001:db8::9", "a.test. A=192.0.2.10;a.test. AAAA=SERVFAIL"},
+			want:    []string{"192.0.2.9 2001:db8::9", "192.0.2.10 2001:db8::9"},
+			err:     "SERVFAIL",
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			w := &testStore{
-				Store:        storetest.New(t),
-				targets:      []record.Name{record.MustName(tt.target)},
-				observations: map[record.Subject]record.Observation{},
-			}
-			w.LoadText(zone)
+			w := newTestStore(t, tt.target, zone)
 			f := newTestFollower(t, w, servers)
+
 			now := time.Now()
-			for i, look := range tt.answers {
-				mu.Lock()
-				clear(answers)
-				for a := range strings.SplitSeq(look, ";") {
-					name, text, _ := strings.Cut(a, "=")
-					answers[name] = text
-				}
-				mu.Unlock()
+			for i, list := range tt.answers {
+				setAnswers(list)
 				f.step(t, now)
-				if got := w.addresses(tt.target); got != tt.want[i] {
-					t.Errorf("query %d: got %q, want %q", i+1, got, tt.want[i])
-				}
+				assert.Equal(t, tt.want[i], w.addresses(tt.target), "query %d", i+1)
+
 				now = now.Add(maxQueryInterval)
 			}
+
 			got := f.Targets()
-			if len(got) != 1 || (got[0].Err == nil) != (tt.err == "") || tt.err != "" && !strings.Contains(got[0].Err.Error(), tt.err) {
-				t.Errorf("got %+v, want an error with %q", got, tt.err)
+			require.Len(t, got, 1)
+			if tt.err == "" {
+				assert.NoError(t, got[0].Err)
+			} else {
+				assert.ErrorContains(t, got[0].Err, tt.err)
 			}
 		})
 	}
@@ -186,32 +227,24 @@ func TestTargets(t *testing.T) {
 
 // Changes in zones of this cluster apply at the next update.
 func TestLocalChangesAreFollowedImmediately(t *testing.T) {
-	w := &testStore{
-		Store:        storetest.New(t),
-		targets:      []record.Name{record.MustName("lb.example.org.")},
-		observations: map[record.Subject]record.Observation{},
-	}
-	w.LoadText("$ORIGIN example.org.\n@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 192.0.2.1\nlb 60 A 192.0.2.2\n")
+	w := newTestStore(t, "lb.example.org.", "$ORIGIN example.org.\n@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 192.0.2.1\nlb 60 A 192.0.2.2\n")
 	f := newTestFollower(t, w)
 	now := time.Now()
 	f.step(t, now)
+
 	for i := range 5 {
 		want := fmt.Sprintf("192.0.2.%d", 10+i)
 		w.Must(storetest.Op(t, record.OpReplaceRRset, "lb.example.org. 60 A "+want))
 		f.step(t, now)
-		if got := w.addresses("lb.example.org."); got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
+		assert.Equal(t, want, w.addresses("lb.example.org."))
 	}
+
 	w.targets = nil
 	f.step(t, now)
-	if got := f.Targets(); len(got) != 0 {
-		t.Errorf("unused target is still updated: %+v", got)
-	}
+	assert.Empty(t, f.Targets(), "unused target is still updated")
+
 	f.step(t, now.Add(2*sweepInterval))
-	if got := w.addresses("lb.example.org."); got != "" {
-		t.Errorf("unused target still has the addresses %s", got)
-	}
+	assert.Empty(t, w.addresses("lb.example.org."))
 }
 
 // comparingView is a testView whose targets and observations change only through the Follower.
@@ -230,28 +263,20 @@ func (v comparingView) Zone(key []byte) (record.ZoneRef, bool) {
 }
 
 func TestOnlyRelatedChangesRepeatLookups(t *testing.T) {
-	w := &testStore{
-		Store:        storetest.New(t),
-		targets:      []record.Name{record.MustName("www.example.org.")},
-		observations: map[record.Subject]record.Observation{},
-	}
-	w.LoadText("$ORIGIN example.org.\n@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 192.0.2.1\nwww CNAME LB\nlb 60 A 192.0.2.2\n")
+	w := newTestStore(t, "www.example.org.",
+		"$ORIGIN example.org.\n@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 192.0.2.1\nwww CNAME LB\nlb 60 A 192.0.2.2\n")
 	lookups := 0
 	f := newTestFollower(t, w)
-	f.options.View = func() View { return comparingView{testView{w.View(), w}, &lookups} }
+	f.options.View = func() View { return comparingView{testView: testView{View: w.View(), w: w}, lookups: &lookups} }
 	now := time.Now()
 	f.step(t, now)
 
 	lookups = 0
 	w.Must(storetest.Add(t, "other.example.org. 60 A 192.0.2.3")...)
 	f.step(t, now)
-	if lookups > 0 {
-		t.Errorf("%d lookups after an unrelated change", lookups)
-	}
+	assert.Zero(t, lookups, "after an unrelated change")
 
 	w.Must(storetest.Op(t, record.OpReplaceRRset, "lb.example.org. 60 A 192.0.2.4"))
 	f.step(t, now)
-	if got := w.addresses("www.example.org."); got != "192.0.2.4" {
-		t.Errorf("got %s after a change behind the CNAME record", got)
-	}
+	assert.Equal(t, "192.0.2.4", w.addresses("www.example.org."), "after a change behind the CNAME record")
 }
