@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
 	"github.com/eider-dns/eider/nameserver/secondary"
@@ -39,6 +41,7 @@ func newFixture(t testing.TB, catalogs ...string) *fixture {
 		x.Must(secondary.Create(record.MustName(c), primaries)...)
 		x.Must(record.SetZoneSettingOp(record.MustName(c), record.ZoneCatalog, []byte("consumer")))
 	}
+
 	x.follower = &Follower{
 		options: Options{
 			View: func() View { return x.View() }, Leading: func() bool { return true }, Log: slog.New(slog.DiscardHandler),
@@ -48,6 +51,7 @@ func newFixture(t testing.TB, catalogs ...string) *fixture {
 		},
 		loggedProblems: map[record.Name]string{}, loggedRefusals: map[record.Name]string{},
 	}
+
 	x.follower.lastStats.Store(&Stats{})
 	return x
 }
@@ -60,9 +64,7 @@ func (x *fixture) settle() {
 		if x.follower.nextComparison.After(now) {
 			return
 		}
-		if n == 10 {
-			x.t.Fatal("the changes do not end")
-		}
+		require.NotEqual(x.t, 10, n, "the changes do not end")
 	}
 }
 
@@ -81,6 +83,7 @@ func (x *fixture) zones() string {
 	v := x.View()
 	defer v.Close()
 	var out []string
+
 	for z := range v.Zones() {
 		text := z.Apex.String()
 		if o, err := record.DecodeOrigin(v.ZoneSetting(z.Apex, record.ZoneOrigin)); err == nil {
@@ -90,111 +93,218 @@ func (x *fixture) zones() string {
 		}
 		out = append(out, text)
 	}
+
 	slices.Sort(out)
 	return strings.Join(out, " ")
 }
 
-// Zones are created, deleted, reset and moved to other groups according to the catalog. Other zones
-// are not changed.
-func TestFollowCatalog(t *testing.T) {
-	const mine = "mine.test. 60 SOA ns. h. 1 1 1 1 1\nmine.test. 60 NS ns.\n"
+// zoneID returns the ID of a zone's content, which changes when the zone is reset.
+func (x *fixture) zoneID(apex string) uint32 {
+	v := x.View()
+	defer v.Close()
+	z, _ := v.FindZone(record.MustName(apex))
+	return z.ID
+}
+
+// publish replaces the members of the catalog "cat.", and applies all changes.
+func (x *fixture) publish(serial int, members ...string) {
+	x.t.Helper()
+	x.list("cat.", serial, append([]string{version}, members...)...)
+	x.settle()
+}
+
+// counts contains the numbers of a Status.
+type counts struct{ members, zones, create, change, reset, remove, clashes int }
+
+func (x *fixture) counts() counts {
+	s := x.status()
+	return counts{
+		members: s.Members,
+		zones:   s.Zones,
+		create:  s.Create,
+		change:  s.Change,
+		reset:   s.Reset,
+		remove:  s.Remove,
+		clashes: s.Clashes,
+	}
+}
+
+const (
+	memberA = "x.zones.cat. 0 PTR a.test."
+	memberB = "y.zones.cat. 0 PTR b.test."
+)
+
+// following returns a fixture whose catalog "cat." has these members at serial 1.
+// It also has a zone of its own, and a catalog that was never transferred.
+func following(t *testing.T, members ...string) *fixture {
+	x := newFixture(t, "cat.", "other.")
+	x.LoadText("mine.test. 60 SOA ns. h. 1 1 1 1 1\nmine.test. 60 NS ns.\n")
+	x.publish(1, members...)
+	return x
+}
+
+// RFC 9432 section 4.1. Unknown properties are ignored.
+func TestMembersAreCreated(t *testing.T) {
+	x := following(t,
+		"x.zones.cat. 0 PTR A.test.", "y.zones.cat. 0 PTR b.test.", `group.y.zones.cat. 0 TXT "blue"`,
+		`foo.ext.y.zones.cat. 0 TXT "z"`, `a.b.c.d.cat. 0 TXT "z"`, "coo.nobody.zones.cat. 0 PTR z.")
+
+	assert.Equal(t, "a.test.=cat.x b.test.=cat.yblue mine.test.", x.zones())
+	assert.Equal(t, counts{members: 2, zones: 2}, x.counts())
+	assert.False(t, x.status().Held)
+}
+
+// RFC 9432 section 5.4.
+func TestNewLabelResetsTheZone(t *testing.T) {
+	x := following(t, memberA, memberB)
+	a := x.zoneID("a.test.")
+	b := x.zoneID("b.test.")
+
+	x.publish(2, "z.zones.cat. 0 PTR a.test.", memberB)
+
+	assert.Equal(t, "a.test.=cat.z b.test.=cat.y mine.test.", x.zones())
+	assert.Equal(t, counts{members: 2, zones: 2}, x.counts())
+	assert.NotEqual(t, a, x.zoneID("a.test."))
+	assert.Equal(t, b, x.zoneID("b.test."))
+	assert.Equal(t, Stats{Catalogs: 2, Broken: 1, Members: 2, Zones: 2, Created: 2, Reset: 1}, x.follower.Stats())
+}
+
+func TestNewGroupDoesNotResetTheZone(t *testing.T) {
+	x := following(t, memberB, `group.y.zones.cat. 0 TXT "blue"`)
+	before := x.zoneID("b.test.")
+
+	x.publish(2, memberB, `group.y.zones.cat. 0 TXT "red"`)
+
+	assert.Equal(t, "b.test.=cat.yred mine.test.", x.zones())
+	assert.Equal(t, counts{members: 1, zones: 1}, x.counts())
+	assert.Equal(t, before, x.zoneID("b.test."))
+}
+
+// RFC 9432 section 5.2.
+func TestMembersDoNotReplaceExistingZones(t *testing.T) {
+	x := following(t, memberA, memberB)
+
+	x.publish(2, memberA, "m.zones.cat. 0 PTR mine.test.", "o.zones.cat. 0 PTR other.", "s.zones.cat. 0 PTR cat.", "r.zones.cat. 0 PTR .")
+
+	assert.Equal(t, "a.test.=cat.x mine.test.", x.zones())
+	assert.Equal(t, counts{members: 5, zones: 1, clashes: 4}, x.counts())
+	assert.False(t, x.status().Held)
+}
+
+func TestInvalidCatalogChangesNothingUntilItIsRepaired(t *testing.T) {
+	tests := []struct {
+		rule, why string
+		lines     []string
+	}{
+		{rule: "RFC 9432 4.2.1: no version", why: "no version", lines: []string{"q.zones.cat. 0 PTR q.test."}},
+		{rule: "RFC 9432 4.2.1: version 1", why: "version", lines: []string{`version.cat. 0 TXT "1"`, "q.zones.cat. 0 PTR q.test."}},
+		{
+			rule:  "RFC 9432 4.2.1: two versions",
+			why:   "version",
+			lines: []string{version, `version.cat. 0 TXT "3"`, "q.zones.cat. 0 PTR q.test."},
+		},
+		{
+			rule:  "RFC 9432 4.1: label with two names",
+			why:   "2 PTR",
+			lines: []string{version, "q.zones.cat. 0 PTR q.test.", "q.zones.cat. 0 PTR r.test."},
+		},
+		{
+			rule:  "RFC 9432 4.1: name with two labels",
+			why:   "twice",
+			lines: []string{version, "q.zones.cat. 0 PTR q.test.", "r.zones.cat. 0 PTR Q.test."},
+		},
+		{
+			rule:  "RFC 9432 4.3.1: two new catalogs",
+			why:   "2 PTR",
+			lines: []string{version, "q.zones.cat. 0 PTR q.test.", "coo.q.zones.cat. 0 PTR q.test.", "coo.q.zones.cat. 0 PTR r.test."},
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			x := following(t, memberA)
+
+			x.list("cat.", 2, tt.lines...)
+			x.settle()
+
+			assert.Equal(t, "a.test.=cat.x mine.test.", x.zones())
+			assert.Equal(t, counts{zones: 1}, x.counts())
+			assert.False(t, x.status().Held)
+			assert.Regexp(t, "^invalid catalog: .*"+tt.why, x.status().Problem)
+
+			x.publish(3, memberA, memberB)
+			assert.Equal(t, counts{members: 2, zones: 2}, x.counts())
+		})
+	}
+}
+
+func TestManyRemovalsNeedAConfirmation(t *testing.T) {
 	var many []string
 	for i := range 3 * MaxRemovals {
 		many = append(many, fmt.Sprintf("m%02d.zones.cat. 0 PTR m%02d.test.", i, i))
 	}
-	x := newFixture(t, "cat.", "other.")
-	x.LoadText(mine)
-	content := func(apex string) uint32 {
-		v := x.View()
-		defer v.Close()
-		z, _ := v.FindZone(record.MustName(apex))
-		return z.ID
-	}
-	serial := 0
-	step := func(rule string, want string, status string, lines ...string) {
-		t.Helper()
-		serial++
-		x.list("cat.", serial, lines...)
-		x.settle()
-		s, _ := x.follower.Status(record.MustName("cat."))
-		got := fmt.Sprintf("%d/%d +%d ~%d !%d -%d held=%v clash=%d %s",
-			s.Members, s.Zones, s.Create, s.Change, s.Reset, s.Remove, s.Held, s.Clashes, s.Problem)
-		if has := x.zones(); (has != want && want != "") || !strings.HasPrefix(got, status) {
-			t.Errorf("%s: zones %q, want %q; %s, want %s", rule, has, want, got, status)
-		}
-	}
-	step("RFC 9432 4.1: members are created", "a.test.=cat.x b.test.=cat.yblue mine.test.", "2/2 +0 ~0 !0 -0 held=false clash=0", version,
-		"x.zones.cat. 0 PTR A.test.", "y.zones.cat. 0 PTR b.test.", `group.y.zones.cat. 0 TXT "blue"`,
-		`foo.ext.y.zones.cat. 0 TXT "z"`, `a.b.c.d.cat. 0 TXT "z"`, "coo.nobody.zones.cat. 0 PTR z.")
-	a := content("a.test.")
-	b := content("b.test.")
-	step("RFC 9432 5.4: a new label resets the zone", "a.test.=cat.z b.test.=cat.yblue mine.test.", "2/2 +0",
-		version, "z.zones.cat. 0 PTR a.test.", "y.zones.cat. 0 PTR b.test.", `group.y.zones.cat. 0 TXT "blue"`)
-	if content("a.test.") == a || content("b.test.") != b {
-		t.Error("a.test was not recreated, or b.test was")
-	}
-	step("a new group does not reset the zone", "a.test.=cat.z b.test.=cat.yred mine.test.", "2/2 +0", version,
-		"z.zones.cat. 0 PTR a.test.", "y.zones.cat. 0 PTR b.test.", `group.y.zones.cat. 0 TXT "red"`)
-	if content("b.test.") != b {
-		t.Error("b.test was recreated")
-	}
-	step("RFC 9432 5.2: existing zones are kept", "a.test.=cat.z mine.test.", "5/1 +0 ~0 !0 -0 held=false clash=4",
-		version, "z.zones.cat. 0 PTR a.test.", "m.zones.cat. 0 PTR mine.test.", "o.zones.cat. 0 PTR other.",
-		"s.zones.cat. 0 PTR cat.", "r.zones.cat. 0 PTR .")
-	for _, tt := range []struct {
-		rule, why string
-		lines     []string
-	}{
-		{"RFC 9432 4.2.1: no version", "no version", []string{"q.zones.cat. 0 PTR q.test."}},
-		{"RFC 9432 4.2.1: version 1", "version", []string{`version.cat. 0 TXT "1"`, "q.zones.cat. 0 PTR q.test."}},
-		{"RFC 9432 4.2.1: two versions", "version", []string{version, `version.cat. 0 TXT "3"`, "q.zones.cat. 0 PTR q.test."}},
-		{"RFC 9432 4.1: label with two names", "2 PTR", []string{version, "q.zones.cat. 0 PTR q.test.", "q.zones.cat. 0 PTR r.test."}},
-		{"RFC 9432 4.1: name with two labels", "twice", []string{version, "q.zones.cat. 0 PTR q.test.", "r.zones.cat. 0 PTR Q.test."}},
-		{
-			"RFC 9432 4.3.1: two new catalogs", "2 PTR",
-			[]string{version, "q.zones.cat. 0 PTR q.test.", "coo.q.zones.cat. 0 PTR q.test.", "coo.q.zones.cat. 0 PTR r.test."},
-		},
-	} {
-		step(tt.rule, "a.test.=cat.z mine.test.", "0/1 +0 ~0 !0 -0 held=false clash=0 invalid catalog: ", tt.lines...)
-		if s, _ := x.follower.Status(record.MustName("cat.")); !strings.Contains(s.Problem, tt.why) {
-			t.Errorf("%s: the problem is %q, want %q", tt.rule, s.Problem, tt.why)
-		}
-	}
-	step("many zones are created", "", "31/31 +0", append(many, version, "z.zones.cat. 0 PTR a.test.")...)
+	x := following(t, many...)
+	require.Equal(t, counts{members: 30, zones: 30}, x.counts())
 	full := x.zones()
-	step("many removals need a confirmation", full+" new.test.=cat.n", "1/32 +0 ~0 !0 -31 held=true", version,
-		"n.zones.cat. 0 PTR new.test.")
-	x.Must(confirmFor(t, "cat.", serial-1))
+
+	x.publish(2, "n.zones.cat. 0 PTR new.test.")
+	assert.Equal(t, full+" new.test.=cat.n", x.zones())
+	assert.Equal(t, counts{members: 1, zones: 31, remove: 30}, x.counts())
+	assert.True(t, x.status().Held)
+
+	x.Must(confirmFor(t, "cat.", 1))
 	x.settle()
-	if s, _ := x.follower.Status(record.MustName("cat.")); !s.Held || x.follower.Stats().Held != 31 {
-		t.Errorf("confirmed for an earlier serial: %+v %+v", s, x.follower.Stats())
-	}
-	x.Must(confirmFor(t, "cat.", serial))
+	assert.True(t, x.status().Held, "confirmed for an earlier serial")
+	assert.Equal(t, 30, x.follower.Stats().Held)
+
+	x.Must(confirmFor(t, "cat.", 2))
 	x.settle()
-	if has := x.zones(); has != "mine.test. new.test.=cat.n" {
-		t.Errorf("confirmed: %q", has)
-	}
-	x.Must(record.Op{Kind: record.OpZoneDelete, Owner: record.MustName("new.test.")})
-	step("a manually deleted zone is created again", "mine.test. new.test.=cat.n", "1/1", version, "n.zones.cat. 0 PTR new.test.")
-	x.Must(record.SetZoneSettingOp(record.MustName("cat."), record.ZoneTemplate, []byte(`{"primaries":["192.0.2.9"]}`)))
+	assert.Equal(t, "mine.test. new.test.=cat.n", x.zones())
+	assert.Equal(t, Stats{Catalogs: 2, Broken: 1, Members: 1, Zones: 1, Created: 31, Removed: 30}, x.follower.Stats())
+}
+
+func TestManuallyDeletedMemberIsCreatedAgain(t *testing.T) {
+	x := following(t, memberA)
+	x.Must(record.DeleteZoneOp(record.MustName("a.test.")))
+
+	x.publish(2, memberA)
+
+	assert.Equal(t, "a.test.=cat.x mine.test.", x.zones())
+	assert.Equal(t, counts{members: 1, zones: 1}, x.counts())
+}
+
+func TestMembersFollowTheTemplate(t *testing.T) {
+	const template = `{"primaries":["192.0.2.9"]}`
+	x := following(t, memberA)
+
+	x.Must(record.SetZoneSettingOp(record.MustName("cat."), record.ZoneTemplate, []byte(template)))
 	x.settle()
+
 	v := x.View()
-	if got := string(v.ZoneSetting(record.MustName("new.test."), record.ZoneSecondary)); got != `{"primaries":["192.0.2.9"]}` {
-		t.Errorf("new template: %s", got)
-	}
-	v.Close()
-	x.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName("new.test."), Type: record.ZoneSecondary})
-	step("a member that became a primary zone is not deleted", "mine.test. new.test.", "0/0 +0", version)
-	if got, want := x.follower.Stats(), (Stats{Catalogs: 2, Broken: 1, Created: 34, Reset: 1, Removed: 32}); got != want {
-		t.Errorf("statistics: %+v, want %+v", got, want)
-	}
-	step("last version before the role is removed", "k.test.=cat.k mine.test. new.test.", "1/1", version, "k.zones.cat. 0 PTR k.test.")
+	defer v.Close()
+	assert.JSONEq(t, template, string(v.ZoneSetting(record.MustName("a.test."), record.ZoneSecondary)))
+}
+
+func TestMemberThatBecamePrimaryIsNotDeleted(t *testing.T) {
+	x := following(t, memberA)
+	x.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName("a.test."), Type: record.ZoneSecondary})
+
+	x.publish(2)
+
+	assert.Equal(t, "a.test. mine.test.", x.zones())
+	assert.Zero(t, x.counts())
+	assert.Equal(t, Stats{Catalogs: 2, Broken: 1, Created: 1}, x.follower.Stats())
+}
+
+func TestFormerCatalogIsNoLongerFollowed(t *testing.T) {
+	x := following(t, memberA)
 	x.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName("cat."), Type: record.ZoneCatalog})
-	x.list("cat.", serial+1, version)
-	x.settle()
-	if _, ok := x.follower.Status(record.MustName("cat.")); ok || !strings.Contains(x.zones(), "k.test.") {
-		t.Errorf("role removed: %v, %q", ok, x.zones())
-	}
+
+	x.publish(2)
+
+	_, ok := x.follower.Status(record.MustName("cat."))
+	assert.False(t, ok)
+	assert.Contains(t, x.zones(), "a.test.")
 }
 
 // confirmFor returns the op that confirms removals for a serial.
@@ -205,37 +315,39 @@ func confirmFor(t testing.TB, apex string, serial int) record.Op {
 
 // A zone changes its catalog only if both catalogs agree (RFC 9432 section 4.3.1).
 func TestChangeOfOwnership(t *testing.T) {
-	const old = "x.zones.cat. 0 PTR a.test."
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, coo, label, want string
 		reset                  bool
 	}{
-		{"without coo", "", "x", "a.test.=cat.x", false},
-		{"coo for a third catalog", "coo.x.zones.cat. 0 PTR third.", "x", "a.test.=cat.x", false},
-		{"coo of another label", "coo.w.zones.cat. 0 PTR new.", "x", "a.test.=cat.x", false},
-		{"coo with the same label: the content is kept", "coo.x.zones.cat. 0 PTR NEW.", "x", "a.test.=new.x", false},
-		{"coo with a new label: the zone is reset", "coo.x.zones.cat. 0 PTR new.", "y", "a.test.=new.y", true},
-	} {
+		{rule: "without coo", coo: "", label: "x", want: "a.test.=cat.x"},
+		{rule: "coo for a third catalog", coo: "coo.x.zones.cat. 0 PTR third.", label: "x", want: "a.test.=cat.x"},
+		{rule: "coo of another label", coo: "coo.w.zones.cat. 0 PTR new.", label: "x", want: "a.test.=cat.x"},
+		{rule: "coo with the same label: the content is kept", coo: "coo.x.zones.cat. 0 PTR NEW.", label: "x", want: "a.test.=new.x"},
+		{
+			rule:  "coo with a new label: the zone is reset",
+			coo:   "coo.x.zones.cat. 0 PTR new.",
+			label: "y",
+			want:  "a.test.=new.y",
+			reset: true,
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			x := newFixture(t, "cat.", "new.")
-			x.list("cat.", 1, version, old)
-			x.settle()
-			v := x.View()
-			before, _ := v.FindZone(record.MustName("a.test."))
-			v.Close()
-			x.list("cat.", 2, version, old, tt.coo)
+			x.publish(1, memberA)
+			before := x.zoneID("a.test.")
+
+			x.list("cat.", 2, version, memberA, tt.coo)
 			x.list("new.", 1, version, tt.label+".zones.cat. 0 PTR a.test.")
 			x.settle()
-			v = x.View()
-			after, _ := v.FindZone(record.MustName("a.test."))
-			v.Close()
-			if got := x.zones(); got != tt.want || (after.ID != before.ID) != tt.reset {
-				t.Errorf("%q, want %q; recreated: %v, want %v", got, tt.want, after.ID != before.ID, tt.reset)
-			}
-			x.list("cat.", 3, version) // the old catalog removes the member; the zone is kept
-			x.settle()
-			if got := x.zones(); strings.Contains(tt.want, "new.") && got != tt.want {
-				t.Errorf("after the old catalog removed the member: %q", got)
+
+			assert.Equal(t, tt.want, x.zones())
+			assert.Equal(t, tt.reset, x.zoneID("a.test.") != before, "the zone is reset")
+
+			x.publish(3)
+			if strings.Contains(tt.want, "new.") {
+				assert.Equal(t, tt.want, x.zones(), "after the old catalog removed the member")
 			}
 		})
 	}
@@ -244,17 +356,34 @@ func TestChangeOfOwnership(t *testing.T) {
 // If catalogs offer a zone to each other in a circle, it doesn't move endlessly. The previous
 // catalog doesn't report a conflict.
 func TestCircularChangeOfOwnership(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule    string
 		coo     map[string]string
 		want    string
 		clashes int
 	}{
-		{"moved, but still listed", map[string]string{"one.": "two."}, "a.test.=two.x", 0},
-		{"two catalogs offer the zone to each other", map[string]string{"one.": "two.", "two.": "one."}, "a.test.=one.x", 0},
-		{"circle of three catalogs", map[string]string{"one.": "two.", "two.": "three.", "three.": "one."}, "a.test.=one.x", 1},
-		{"catalog that offers the zone to itself", map[string]string{"one.": "two.", "two.": "two."}, "a.test.=two.x", 0},
-	} {
+		{rule: "moved, but still listed", coo: map[string]string{"one.": "two."}, want: "a.test.=two.x", clashes: 0},
+		{
+			rule:    "two catalogs offer the zone to each other",
+			coo:     map[string]string{"one.": "two.", "two.": "one."},
+			want:    "a.test.=one.x",
+			clashes: 0,
+		},
+		{
+			rule:    "circle of three catalogs",
+			coo:     map[string]string{"one.": "two.", "two.": "three.", "three.": "one."},
+			want:    "a.test.=one.x",
+			clashes: 1,
+		},
+		{
+			rule:    "catalog that offers the zone to itself",
+			coo:     map[string]string{"one.": "two.", "two.": "two."},
+			want:    "a.test.=two.x",
+			clashes: 0,
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			catalogs := []string{"one.", "two."}
 			if tt.coo["three."] != "" {
@@ -263,6 +392,7 @@ func TestCircularChangeOfOwnership(t *testing.T) {
 			x := newFixture(t, catalogs...)
 			x.list("one.", 1, version, "x.zones.one. 0 PTR a.test.")
 			x.settle()
+
 			for _, c := range catalogs {
 				lines := []string{version, "x.zones." + c + " 0 PTR a.test."}
 				if coo := tt.coo[c]; coo != "" {
@@ -270,10 +400,13 @@ func TestCircularChangeOfOwnership(t *testing.T) {
 				}
 				x.list(c, 2, lines...)
 			}
+
 			x.settle()
-			if got, s := x.zones(), x.follower.Stats(); got != tt.want || s.Clashes != tt.clashes || s.Reset > 0 {
-				t.Errorf("%q, want %q; statistics %+v", got, tt.want, s)
-			}
+
+			s := x.follower.Stats()
+			assert.Equal(t, tt.want, x.zones())
+			assert.Equal(t, tt.clashes, s.Clashes)
+			assert.Zero(t, s.Reset)
 		})
 	}
 }
@@ -284,27 +417,22 @@ func TestNewLeaderContinues(t *testing.T) {
 	x.list("cat.", 1, version, "a.zones.cat. 0 PTR a.test.", "b.zones.cat. 0 PTR b.test.", "c.zones.cat. 0 PTR c.test.")
 	p := x.follower.planFor(record.MustName("cat."))
 	late := p.changes()
+
 	x.Apply(late[1]) // then the leader failed
 	x.settle()
 	want := "a.test.=cat.a b.test.=cat.b c.test.=cat.c"
-	if got := x.zones(); got != want {
-		t.Fatalf("after the change of leaders: %q", got)
-	}
-	if existing := x.follower.Stats().Created; existing != 2 {
-		t.Errorf("the new leader created %d zones", existing)
-	}
+	require.Equal(t, want, x.zones(), "after the change of leaders")
+	assert.EqualValues(t, 2, x.follower.Stats().Created)
+
 	x.list("cat.", 2, version, "b.zones.cat. 0 PTR b.test.")
 	p = x.follower.planFor(record.MustName("cat."))
 	x.list("cat.", 3, version, "a.zones.cat. 0 PTR a.test.", "b.zones.cat. 0 PTR b.test.", "c.zones.cat. 0 PTR c.test.")
+
 	for _, c := range append(late, p.changes()...) {
 		c.ID = record.RequestID{}
-		if res := x.Apply(c)[0]; res.Status != record.Refused {
-			t.Errorf("outdated change: %v", res.Status)
-		}
+		assert.Equal(t, record.Refused, x.Apply(c)[0].Status, "outdated change")
 	}
-	if got := x.zones(); got != want {
-		t.Errorf("outdated changes were applied: %q", got)
-	}
+	assert.Equal(t, want, x.zones(), "outdated changes were applied")
 }
 
 // A catalog that is a member of another catalog is not followed.
@@ -312,11 +440,12 @@ func TestNestedCatalogIsIgnored(t *testing.T) {
 	x := newFixture(t, "cat.")
 	x.list("cat.", 1, version, "n.zones.cat. 0 PTR inner.")
 	x.settle()
+
 	x.Must(record.SetZoneSettingOp(record.MustName("inner."), record.ZoneCatalog, []byte("consumer")))
+
 	s, ok := x.follower.Status(record.MustName("inner."))
-	if !ok || s.Problem != errNested.Error() {
-		t.Errorf("found: %v, status %+v; want the problem %q", ok, s, errNested)
-	}
+	require.True(t, ok)
+	assert.Equal(t, errNested.Error(), s.Problem)
 }
 
 // While removals wait for confirmation, zones from other catalogs must not raise the limit for
@@ -331,20 +460,24 @@ func TestChangeOfOwnershipDoesNotConfirmRemovals(t *testing.T) {
 	for i := range 20 {
 		now = append(now, fmt.Sprintf("b%03d.zones.cat. 0 PTR b%03d.test.", i, i))
 	}
+
 	x.list("cat.", 1, old...)
 	x.list("new.", 1, now...)
 	x.settle()
 	now = now[:6:6] // 15 members were removed by mistake
+
 	for i := range 200 {
 		old = append(old, fmt.Sprintf("coo.a%03d.zones.cat. 0 PTR new.", i))
 		now = append(now, fmt.Sprintf("a%03d.zones.cat. 0 PTR a%03d.test.", i, i))
 	}
+
 	x.list("cat.", 2, old...)
 	x.list("new.", 2, now...)
 	x.settle()
-	if has := x.zones(); !strings.Contains(has, "b019.test.") || !strings.Contains(has, "a100.test.=new.") {
-		t.Errorf("the zones are %s", has)
-	}
+
+	has := x.zones()
+	assert.Contains(t, has, "b019.test.")
+	assert.Contains(t, has, "a100.test.=new.")
 }
 
 func TestOnlyAMemberThatHidesAGuardedRecordIsSkipped(t *testing.T) {
@@ -353,15 +486,17 @@ func TestOnlyAMemberThatHidesAGuardedRecordIsSkipped(t *testing.T) {
 	parent := record.MustName("p.test.")
 	guard := record.Guard{Keeps: []record.RequiredRRset{{Text: "w.kid A", Name: record.MustName("w.kid."), Types: []record.Type{1}}}}
 	x.Must(record.SetZoneSettingOp(parent, record.ZoneGuard, guard.Encode()))
+
 	x.list("cat.", 1, version, "a.zones.cat. 0 PTR a.test.", "k.zones.cat. 0 PTR kid.p.test.", "z.zones.cat. 0 PTR zzzz.test.")
 	x.settle()
-	s, _ := x.follower.Status(record.MustName("cat."))
-	if s.Zones != 2 || s.Create != 0 || !slices.Equal(s.Guarded, []string{"kid.p.test."}) {
-		t.Errorf("with the guard: zones %q, %+v", x.zones(), s)
-	}
+	s := x.status()
+	assert.Equal(t, 2, s.Zones, "with the guard")
+	assert.Zero(t, s.Create)
+	assert.Equal(t, []string{"kid.p.test."}, s.Guarded)
+
 	x.Must(record.Op{Kind: record.OpZoneSetting, Owner: parent, Type: record.ZoneGuard})
 	x.follower.compareAll(t.Context(), x.follower.nextComparison)
-	if s, _ := x.follower.Status(record.MustName("cat.")); s.Zones != 3 || s.Guarded != nil {
-		t.Errorf("without it: zones %q, %+v", x.zones(), s)
-	}
+	s = x.status()
+	assert.Equal(t, 3, s.Zones, "without it")
+	assert.Nil(t, s.Guarded)
 }

@@ -3,13 +3,29 @@ package catalog
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
+
+// requireValidMembers checks that members are sorted and unique, and that their origins can be stored.
+func requireValidMembers(t *testing.T, cat record.Name, members []Member) {
+	t.Helper()
+	for i, m := range members {
+		o, err := record.DecodeOrigin(record.Origin{Catalog: cat, ID: m.ID, Group: m.Group}.Encode())
+		require.NoError(t, err, "member %d: %+v", i, m)
+		require.Equal(t, m.ID, o.ID)
+		require.Equal(t, m.Group, o.Group)
+		require.True(t, m.Zone.Valid(), "member %d: %+v", i, m)
+		if i > 0 {
+			require.Less(t, string(members[i-1].Zone), string(m.Zone))
+		}
+	}
+}
 
 // Any catalog is either refused or results in valid changes, which affect only zones of the
 // catalog.
@@ -28,24 +44,22 @@ func FuzzCatalog(f *testing.F) {
 				octets = append(append(octets, byte(len(d))), d...)
 			}
 		}
+
 		f.Add(octets)
 	}
+
 	cat := record.MustName("cat.")
 	x := newFixture(f, "cat.")
 	x.LoadText("mine.test. 60 SOA ns. h. 1 1 1 1 1\nmine.test. 60 NS ns.\n")
 	x.Must(record.SetZoneSettingOp(cat, record.ZoneRefresh, []byte(`{"checked":1,"expires":9999999999}`)))
+
 	f.Fuzz(func(t *testing.T, octets []byte) {
 		members, err := Read(cat, slices.Values(setsOf(octets)))
 		if err != nil {
 			return
 		}
-		for i, m := range members {
-			o, err := record.DecodeOrigin(record.Origin{Catalog: cat, ID: m.ID, Group: m.Group}.Encode())
-			if err != nil || o.ID != m.ID || o.Group != m.Group || !m.Zone.Valid() ||
-				(i > 0 && strings.Compare(string(members[i-1].Zone), string(m.Zone)) >= 0) {
-				t.Fatalf("member %d: %+v, %v", i, m, err)
-			}
-		}
+		requireValidMembers(t, cat, members)
+
 		v := x.View()
 		zone, _ := v.FindZone(cat)
 		s := readCatalog(v, zone)
@@ -55,24 +69,20 @@ func FuzzCatalog(f *testing.F) {
 		mine, _ := v.FindZone(record.MustName("mine.test."))
 		v.Close()
 		p.needsConfirmation = false
+
 		for _, c := range p.changes() {
 			b, err := c.AppendBinary(nil)
-			if err != nil {
-				t.Fatalf("invalid change for %v: %v", c.Ops[0].Owner, err)
-			}
+			require.NoError(t, err, "invalid change for %v", c.Ops[0].Owner)
 			entry := store.Entry{Index: x.Applied() + 1, Term: 1, Time: 1, Changes: [][]byte{b}}
-			if res := x.Store.Store.Apply([]store.Entry{entry})[0][0]; res.Status != record.OK {
-				t.Fatalf("the change %v has the status %v (%s), want OK", c.Ops[0].Owner, res.Status, res.Reason)
-			}
+			require.Equal(t, record.OK, x.Store.Store.Apply([]store.Entry{entry})[0][0].Status, "the change %v", c.Ops[0].Owner)
 		}
+
 		v = x.View()
 		defer v.Close()
-		if now, ok := v.FindZone(record.MustName("mine.test.")); !ok || now != mine {
-			t.Fatal("a zone that does not belong to a catalog was changed")
-		}
-		if len(p.create)+len(p.clashes) > len(members) {
-			t.Fatalf("%d members: %d to create, %d ignored", len(members), len(p.create), len(p.clashes))
-		}
+		now, ok := v.FindZone(record.MustName("mine.test."))
+		require.True(t, ok, "a zone that does not belong to a catalog was deleted")
+		require.Equal(t, mine, now, "a zone that does not belong to a catalog was changed")
+		require.LessOrEqual(t, len(p.create)+len(p.clashes), len(members))
 	})
 }
 
@@ -88,10 +98,12 @@ func setsOf(octets []byte) (sets []record.RRset) {
 		}
 		return b
 	}
+
 	for len(octets) > 1 {
 		rrtype := record.Type(octets[0])
 		octets = octets[1:]
-		owner, data := record.Name(take()), take()
+		owner := record.Name(take())
+		data := take()
 		if !owner.Valid() || (rrtype == record.TypePTR && !record.Name(data).Valid()) {
 			continue
 		}
@@ -100,7 +112,9 @@ func setsOf(octets []byte) (sets []record.RRset) {
 			i = len(sets)
 			sets = append(sets, record.RRset{Owner: owner, Type: rrtype})
 		}
+
 		sets[i].Data = append(sets[i].Data, data)
 	}
+
 	return sets
 }
