@@ -10,6 +10,8 @@ import (
 	"time"
 
 	dnstap "github.com/dnstap/golang-dnstap"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 	"google.golang.org/protobuf/proto"
 
@@ -26,9 +28,7 @@ const testTimeout = 2 * time.Minute
 func waitUntil(t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(testTimeout); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("timeout:", what)
-		}
+		require.False(t, time.Now().After(deadline), "timed out waiting until %s", what)
 	}
 }
 
@@ -39,7 +39,8 @@ func TestEncode(t *testing.T) {
 	reply := bytes.Repeat([]byte{1}, 90)
 	update := append([]byte{0, 0, 5 << 3}, query...)
 	f := newEncoder("ns1", "eider 1")
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule     string
 		m        tap.Message
 		kind     dnstap.Message_Type
@@ -49,52 +50,82 @@ func TestEncode(t *testing.T) {
 		port     uint32
 	}{
 		{
-			"a query",
-			tap.Message{Time: at, By: access.UDP, From: netip.MustParseAddrPort("192.0.2.1:5353"), Query: query, Reply: reply},
-			dnstap.Message_AUTH_RESPONSE, dnstap.SocketProtocol_UDP, dnstap.SocketFamily_INET, "192.0.2.1", 5353,
+			rule:     "a query",
+			m:        tap.Message{Time: at, By: access.UDP, From: netip.MustParseAddrPort("192.0.2.1:5353"), Query: query, Reply: reply},
+			kind:     dnstap.Message_AUTH_RESPONSE,
+			protocol: dnstap.SocketProtocol_UDP,
+			family:   dnstap.SocketFamily_INET,
+			address:  "192.0.2.1",
+			port:     5353,
 		},
 		{
-			"an UPDATE with a duration",
-			tap.Message{
+			rule: "an UPDATE with a duration",
+			m: tap.Message{
 				Time: at, Took: time.Second, By: access.TLS, From: netip.MustParseAddrPort("[2001:db8::1]:1"), Query: update, Reply: reply,
 			},
-			dnstap.Message_UPDATE_RESPONSE, dnstap.SocketProtocol_DOT, dnstap.SocketFamily_INET6, "2001:db8::1", 1,
+			kind:     dnstap.Message_UPDATE_RESPONSE,
+			protocol: dnstap.SocketProtocol_DOT,
+			family:   dnstap.SocketFamily_INET6,
+			address:  "2001:db8::1",
+			port:     1,
 		},
 		{
-			"a query without a reply",
-			tap.Message{Time: at, By: access.TCP, From: netip.MustParseAddrPort("192.0.2.1:1"), Query: query},
-			dnstap.Message_AUTH_QUERY, dnstap.SocketProtocol_TCP, dnstap.SocketFamily_INET, "192.0.2.1", 1,
+			rule:     "a query without a reply",
+			m:        tap.Message{Time: at, By: access.TCP, From: netip.MustParseAddrPort("192.0.2.1:1"), Query: query},
+			kind:     dnstap.Message_AUTH_QUERY,
+			protocol: dnstap.SocketProtocol_TCP,
+			family:   dnstap.SocketFamily_INET,
+			address:  "192.0.2.1",
+			port:     1,
 		},
 		{
-			"over QUIC, from a proxy without a port",
-			tap.Message{Time: at, By: access.QUIC, From: netip.MustParseAddrPort("192.0.2.1:0"), Query: query, Reply: reply},
-			dnstap.Message_AUTH_RESPONSE, protocolDoQ, dnstap.SocketFamily_INET, "192.0.2.1", 0,
+			rule:     "over QUIC, from a proxy without a port",
+			m:        tap.Message{Time: at, By: access.QUIC, From: netip.MustParseAddrPort("192.0.2.1:0"), Query: query, Reply: reply},
+			kind:     dnstap.Message_AUTH_RESPONSE,
+			protocol: protocolDoQ,
+			family:   dnstap.SocketFamily_INET,
+			address:  "192.0.2.1",
+			port:     0,
 		},
 		{
-			"over HTTPS, from an unknown client",
-			tap.Message{Time: at, By: access.HTTPS, Query: query, Reply: reply},
-			dnstap.Message_AUTH_RESPONSE, dnstap.SocketProtocol_DOH, 0, "", 0,
+			rule:     "over HTTPS, from an unknown client",
+			m:        tap.Message{Time: at, By: access.HTTPS, Query: query, Reply: reply},
+			kind:     dnstap.Message_AUTH_RESPONSE,
+			protocol: dnstap.SocketProtocol_DOH,
+			family:   0,
+			port:     0,
 		},
-	} {
-		b, err := f.encode(&tt.m)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var got dnstap.Dnstap
-		if err := proto.Unmarshal(b, &got); err != nil {
-			t.Fatal(err)
-		}
-		m := got.GetMessage()
-		address, _ := netip.AddrFromSlice(m.GetQueryAddress())
-		if string(got.GetIdentity()) != "ns1" || string(got.GetVersion()) != "eider 1" || got.GetType() != dnstap.Dnstap_MESSAGE ||
-			m.GetType() != tt.kind || m.GetSocketProtocol() != tt.protocol ||
-			(m.SocketFamily != nil) != (tt.family != 0) || (tt.family != 0 && m.GetSocketFamily() != tt.family) ||
-			address.IsValid() != (tt.address != "") || tt.address != "" && address.String() != tt.address || m.GetQueryPort() != tt.port ||
-			!bytes.Equal(m.GetQueryMessage(), tt.m.Query) || !bytes.Equal(m.GetResponseMessage(), tt.m.Reply) ||
-			m.GetQueryTimeSec() != uint64(at.Add(-tt.m.Took).Unix()) || m.GetQueryTimeNsec() != 5 ||
-			(m.ResponseTimeSec != nil) != (len(tt.m.Reply) > 0) {
-			t.Errorf("%s: got %v", tt.rule, &got)
-		}
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			b, err := f.encode(&tt.m)
+			require.NoError(t, err)
+
+			var got dnstap.Dnstap
+			require.NoError(t, proto.Unmarshal(b, &got))
+			assert.Equal(t, "ns1", string(got.GetIdentity()))
+			assert.Equal(t, "eider 1", string(got.GetVersion()))
+			assert.Equal(t, dnstap.Dnstap_MESSAGE, got.GetType())
+
+			m := got.GetMessage()
+			assert.Equal(t, tt.kind, m.GetType())
+			assert.Equal(t, tt.protocol, m.GetSocketProtocol())
+			if tt.family == 0 {
+				assert.Nil(t, m.SocketFamily)
+				assert.Empty(t, m.GetQueryAddress())
+			} else {
+				assert.Equal(t, tt.family, m.GetSocketFamily())
+				assert.Equal(t, netip.MustParseAddr(tt.address).AsSlice(), m.GetQueryAddress())
+			}
+			assert.Equal(t, tt.port, m.GetQueryPort())
+
+			assert.Equal(t, tt.m.Query, m.GetQueryMessage())
+			assert.Equal(t, tt.m.Reply, m.GetResponseMessage())
+			assert.Equal(t, uint64(at.Add(-tt.m.Took).Unix()), m.GetQueryTimeSec())
+			assert.EqualValues(t, 5, m.GetQueryTimeNsec())
+			assert.Equal(t, len(tt.m.Reply) > 0, m.ResponseTimeSec != nil, "only a reply has a response time")
+		})
 	}
 }
 
@@ -102,26 +133,44 @@ func TestEncode(t *testing.T) {
 func TestStuckReceiver(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s")
 	l, err := net.Listen("unix", path) // accepts connections but sends nothing
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer l.Close()
+
 	var set tap.Set
 	s := Start(Options{Network: "unix", Address: path, Open: set.Open, Log: slog.New(slog.DiscardHandler)})
 	m := tap.Message{Query: make([]byte, 40), Reply: make([]byte, 100)}
 	for set.Lost()["dnstap"] == 0 {
 		set.Put(&m, 0)
 	}
-	if st := s.Stats(); st.Connected || st.Sent != 0 {
-		t.Errorf("got %+v for a receiver that sent nothing", st)
-	}
+
+	st := s.Stats()
+	assert.False(t, st.Connected, "for a receiver that sent nothing")
+	assert.Zero(t, st.Sent)
+
 	begin := time.Now()
 	s.Close()
-	if took := time.Since(begin); took >= testTimeout {
-		t.Errorf("Close took %v", took)
-	}
-	if set.HasSubscribers() {
-		t.Error("the subscription is still open")
+	assert.Less(t, time.Since(begin), testTimeout)
+	assert.False(t, set.HasSubscribers(), "the subscription is still open")
+}
+
+// receiveFrames serves one connection after the other, and passes them on with their frames.
+func receiveFrames(l net.Listener, conns chan<- net.Conn, frames chan<- []byte) {
+	for {
+		conn, err := l.Accept()
+		if err != nil {
+			return
+		}
+		conns <- conn
+		in, err := dnstap.NewReader(conn, &dnstap.ReaderOptions{Bidirectional: true})
+
+		for buf := make([]byte, 4096); err == nil; {
+			var n int
+			if n, err = in.ReadFrame(buf); err == nil {
+				frames <- bytes.Clone(buf[:n])
+			}
+		}
+
+		_ = conn.Close()
 	}
 }
 
@@ -130,34 +179,18 @@ func TestStuckReceiver(t *testing.T) {
 func TestReconnect(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s")
 	l, err := net.Listen("unix", path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer l.Close()
+
 	conns := make(chan net.Conn, 10)
 	frames := make(chan []byte, 10)
-	go func() {
-		for {
-			conn, err := l.Accept()
-			if err != nil {
-				return
-			}
-			conns <- conn
-			in, err := dnstap.NewReader(conn, &dnstap.ReaderOptions{Bidirectional: true})
-			for buf := make([]byte, 4096); err == nil; {
-				var n int
-				if n, err = in.ReadFrame(buf); err == nil {
-					frames <- bytes.Clone(buf[:n])
-				}
-			}
-			_ = conn.Close()
-		}
-	}()
+	go receiveFrames(l, conns, frames)
+
 	var set tap.Set
-	// Enough for a busy host.
 	s := Start(Options{
 		Network: "unix", Address: path, Identity: "ns1", Open: set.Open, Log: slog.New(slog.DiscardHandler), closeTimeout: testTimeout,
 	})
+
 	for range 2 {
 		waitUntil(t, "the receiver is connected", func() bool { return s.Stats().Connected })
 		conn := <-conns
@@ -166,19 +199,21 @@ func TestReconnect(t *testing.T) {
 		_ = conn.Close()
 		waitUntil(t, "the receiver is disconnected", func() bool { return !s.Stats().Connected })
 	}
+
 	waitUntil(t, "the receiver is connected", func() bool { return s.Stats().Connected })
 	set.Put(&tap.Message{Query: make([]byte, 40), Reply: make([]byte, 100)}, 0)
 	s.Close() // sends the remaining messages
 	<-frames
-	if st := s.Stats(); st.Sent != 3 || set.Lost()["dnstap"] != 0 {
-		t.Errorf("%+v, lost %v", st, set.Lost())
-	}
+
+	assert.EqualValues(t, 3, s.Stats().Sent)
+	assert.Zero(t, set.Lost()["dnstap"])
 }
 
 func BenchmarkEncode(b *testing.B) {
 	f := newEncoder("ns1", "eider 1")
 	m := tap.Message{Time: time.Now(), From: netip.MustParseAddrPort("192.0.2.1:5353"), Query: make([]byte, 50), Reply: make([]byte, 120)}
 	b.ReportAllocs()
+
 	for b.Loop() {
 		if _, err := f.encode(&m); err != nil {
 			b.Fatal(err)
