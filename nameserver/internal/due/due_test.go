@@ -1,9 +1,10 @@
 package due
 
 import (
-	"slices"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestItemsLeaveByTimeThenByArrival(t *testing.T) {
@@ -13,14 +14,17 @@ func TestItemsLeaveByTimeThenByArrival(t *testing.T) {
 		items[i].Value = i
 		q.Set(&items[i], time.Unix(second, 0))
 	}
-	q.Set(&items[0], time.Unix(0, 0))
-	other.Set(&items[5], time.Unix(1, 0))
+
+	q.Set(&items[0], time.Unix(0, 0))     // moves it to the front
+	other.Set(&items[5], time.Unix(1, 0)) // takes it out of q
+
 	var got []int
 	for it := q.Due(time.Unix(5, 0)); it != nil; it = q.Due(time.Unix(5, 0)) {
 		got = append(got, it.Value)
 		it.Remove()
 	}
-	if !slices.Equal(got, []int{0, 1, 2, 3}) || q.First() != &items[4] || other.First() != &items[5] {
-		t.Errorf("got %v, then %+v and %+v", got, q.First(), other.First())
-	}
+
+	assert.Equal(t, []int{0, 1, 2, 3}, got)
+	assert.Same(t, &items[4], q.First())
+	assert.Same(t, &items[5], other.First())
 }
