@@ -1,11 +1,11 @@
 package kerberos
 
 import (
-	"bytes"
-	"slices"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"golang.org/x/crypto/cryptobyte"
 	tags "golang.org/x/crypto/cryptobyte/asn1"
 
@@ -21,9 +21,7 @@ var service = gsstest.Service{Principal: "DNS/ns.a.test@A.TEST", Version: 2}
 
 func parse(tb testing.TB, services ...gsstest.Service) []ServiceKey {
 	keys, err := ParseKeytab(gsstest.Keytab(tb, services...))
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	return keys
 }
 
@@ -40,10 +38,12 @@ func inSPNEGO(token []byte) []byte {
 						b.AddASN1ObjectIdentifier(oidKerberos)
 					})
 				})
+
 				b.AddASN1(field(2), func(b *cryptobyte.Builder) { b.AddASN1OctetString(token) })
 			})
 		})
 	})
+
 	return b.BytesOrPanic()
 }
 
@@ -55,51 +55,68 @@ func TestAcceptNamesTheCause(t *testing.T) {
 		change(&ticket)
 		return ticket
 	}
+
 	type ticket = *gsstest.Ticket
-	for _, tt := range []struct {
+	tests := []struct {
 		rule   string
 		ticket gsstest.Ticket
 		want   Cause
 	}{
-		{"a valid ticket", with(func(ticket) {}), ""},
-		{"the version is only a hint", with(func(t ticket) { t.Service.Version = 7 }), ""},
-		{"a clock within the tolerance", with(func(t ticket) { t.Ahead = -4 * time.Minute }), ""},
-		{"a clock that is ahead", with(func(t ticket) { t.Ahead = 7 * time.Minute }), Clock},
-		{"a clock that is behind", with(func(t ticket) { t.Ahead = -7 * time.Minute }), Clock},
-		{"an expired ticket", with(func(t ticket) { t.Valid = -time.Second }), TicketExpired},
-		{"another service, even with its key", with(func(t ticket) { t.Service = host }), ServiceName},
-		{"another name server", with(func(t ticket) { t.Service.Principal = "DNS/other.a.test@A.TEST" }), ServiceName},
-		{"a service of an unknown realm", with(func(t ticket) { t.Service.Principal = "DNS/ns.a.test@C.TEST" }), Realm},
-		{"a client of another keytab's realm", with(func(t ticket) { t.Client = "PC1$@B.TEST" }), Realm},
-		{"a new key", with(func(t ticket) { t.Service.Version, t.Service.Password = 3, "new" }), KeyVersion},
-		{"another key of the same version", with(func(t ticket) { t.Service.Password = "new" }), KeyVersion},
-		{"RC4", with(func(t ticket) { t.Service.Type = gsstest.RC4 }), EncryptionType},
-		{"a type that the keytab lacks", with(func(t ticket) { t.Service.Type = 17 }), EncryptionType},
-		{"an anonymous client", with(func(t ticket) { t.Client = "WELLKNOWN/ANONYMOUS@A.TEST" }), InvalidToken},
-		{"a client named like a pattern", with(func(t ticket) { t.Client = "host/*@A.TEST" }), InvalidToken},
-		{"a control character", with(func(t ticket) { t.Client = "a\nb@A.TEST" }), InvalidToken},
-	} {
-		token := gsstest.New(t, tt.ticket).Token
-		plain, refusal := Accept(token, keys, time.Now(), skew)
-		if tt.want != "" {
-			if refusal == nil || refusal.Cause != tt.want {
-				t.Errorf("%s: got %v, want %s", tt.rule, refusal, tt.want)
+		{rule: "a valid ticket", ticket: with(func(ticket) {}), want: ""},
+		{rule: "the version is only a hint", ticket: with(func(t ticket) { t.Service.Version = 7 }), want: ""},
+		{rule: "a clock within the tolerance", ticket: with(func(t ticket) { t.Ahead = -4 * time.Minute }), want: ""},
+		{rule: "a clock that is ahead", ticket: with(func(t ticket) { t.Ahead = 7 * time.Minute }), want: Clock},
+		{rule: "a clock that is behind", ticket: with(func(t ticket) { t.Ahead = -7 * time.Minute }), want: Clock},
+		{rule: "an expired ticket", ticket: with(func(t ticket) { t.Valid = -time.Second }), want: TicketExpired},
+		{rule: "another service, even with its key", ticket: with(func(t ticket) { t.Service = host }), want: ServiceName},
+		{rule: "another name server", ticket: with(func(t ticket) { t.Service.Principal = "DNS/other.a.test@A.TEST" }), want: ServiceName},
+		{rule: "a service of an unknown realm", ticket: with(func(t ticket) { t.Service.Principal = "DNS/ns.a.test@C.TEST" }), want: Realm},
+		{rule: "a client of another keytab's realm", ticket: with(func(t ticket) { t.Client = "PC1$@B.TEST" }), want: Realm},
+		{
+			rule: "a new key",
+			ticket: with(func(t ticket) {
+				t.Service.Version = 3
+				t.Service.Password = "new"
+			}),
+			want: KeyVersion,
+		},
+		{rule: "another key of the same version", ticket: with(func(t ticket) { t.Service.Password = "new" }), want: KeyVersion},
+		{rule: "RC4", ticket: with(func(t ticket) { t.Service.Type = gsstest.RC4 }), want: EncryptionType},
+		{rule: "a type that the keytab lacks", ticket: with(func(t ticket) { t.Service.Type = 17 }), want: EncryptionType},
+		{rule: "an anonymous client", ticket: with(func(t ticket) { t.Client = "WELLKNOWN/ANONYMOUS@A.TEST" }), want: InvalidToken},
+		{rule: "a client named like a pattern", ticket: with(func(t ticket) { t.Client = "host/*@A.TEST" }), want: InvalidToken},
+		{rule: "a control character", ticket: with(func(t ticket) { t.Client = "a\nb@A.TEST" }), want: InvalidToken},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			token := gsstest.New(t, tt.ticket).Token
+
+			plain, refusal := Accept(token, keys, time.Now(), skew)
+			if tt.want != "" {
+				require.NotNil(t, refusal)
+				assert.Equal(t, tt.want, refusal.Cause)
+				return
 			}
-			continue
-		}
-		wrapped, wrappedRefusal := Accept(inSPNEGO(token), keys, time.Now(), skew)
-		if refusal != nil || wrappedRefusal != nil || plain.Client != client || wrapped.TokenHash != plain.TokenHash {
-			t.Errorf("%s: got %v and %v", tt.rule, refusal, wrappedRefusal)
-		}
+
+			require.Nil(t, refusal)
+			assert.Equal(t, client, plain.Client)
+
+			wrapped, refusal := Accept(inSPNEGO(token), keys, time.Now(), skew)
+			require.Nil(t, refusal)
+			assert.Equal(t, plain.TokenHash, wrapped.TokenHash)
+		})
 	}
 }
 
 func TestKeytabErrorsContainNoKeys(t *testing.T) {
 	file := gsstest.Keytab(t, service, service)
 	secret := parse(t, service)[0].Secret
-	if _, err := ParseKeytab(file[:len(file)-1]); err == nil || bytes.Contains([]byte(err.Error()), secret) {
-		t.Errorf("a truncated keytab: %q", err)
-	}
+
+	_, err := ParseKeytab(file[:len(file)-1])
+
+	require.Error(t, err, "a truncated keytab")
+	assert.NotContains(t, err.Error(), string(secret))
 }
 
 // No input panics, and only the client of a real ticket is accepted.
@@ -109,14 +126,16 @@ func FuzzAccept(f *testing.F) {
 	token := gsstest.New(f, gsstest.Ticket{Service: service, Client: client}).Token
 	f.Add(token)
 	f.Add(inSPNEGO(token))
+
 	f.Fuzz(func(t *testing.T, token []byte) {
 		a, refusal := Accept(token, keys, now, skew)
 		if refusal != nil {
 			return
 		}
-		if a.Client != client || len(a.Context.MIC(token, nil)) != a.Context.MICSize() || a.Context.VerifyMIC(token, token) {
-			t.Errorf("accepted %+v", a)
-		}
+
+		assert.Equal(t, client, a.Client)
+		assert.Len(t, a.Context.MIC(token, nil), a.Context.MICSize())
+		assert.False(t, a.Context.VerifyMIC(token, token))
 	})
 }
 
@@ -124,9 +143,11 @@ func FuzzParseKeytab(f *testing.F) {
 	f.Add(gsstest.Keytab(f, service, gsstest.Service{Principal: "a@B", Type: gsstest.RC4}))
 	f.Fuzz(func(t *testing.T, file []byte) {
 		keys, _ := ParseKeytab(file)
-		hasWrongSize := func(k ServiceKey) bool { return k.IsSupported() && len(k.Secret) != encryptionTypes[k.Type].keySize }
-		if slices.ContainsFunc(keys, hasWrongSize) {
-			t.Errorf("keys of the wrong size: %v", keys)
+
+		for _, k := range keys {
+			if k.IsSupported() {
+				assert.Len(t, k.Secret, encryptionTypes[k.Type].keySize)
+			}
 		}
 	})
 }
