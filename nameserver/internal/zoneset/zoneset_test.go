@@ -1,9 +1,10 @@
 package zoneset
 
 import (
-	"maps"
 	"math"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestChangesLeaveEarlierSetsIntact(t *testing.T) {
@@ -12,14 +13,16 @@ func TestChangesLeaveEarlierSetsIntact(t *testing.T) {
 	for id := range want {
 		full = full.With(id, true).With(id, true)
 	}
+
 	rest := full
 	for id := range want {
 		rest = rest.With(id, false)
-		if rest.Has(id) || !full.Has(id) {
-			t.Errorf("%d: in the new set: %v, in the earlier one: %v", id, rest.Has(id), full.Has(id))
-		}
+		assert.False(t, rest.Has(id), "the new set still has %d", id)
+		assert.True(t, full.Has(id), "the earlier set has lost %d", id)
 	}
-	if !maps.Equal(full.Map(), want) || full.Len() != len(want) || rest.Len() != 0 || len(rest.pages) != 0 {
-		t.Errorf("got %v (%d) and %v (%d)", full.Map(), full.Len(), rest.Map(), rest.Len())
-	}
+
+	assert.Equal(t, want, full.Map())
+	assert.Equal(t, len(want), full.Len())
+	assert.Zero(t, rest.Len())
+	assert.Empty(t, rest.pages)
 }
