@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/eider-dns/eider/store/record"
@@ -20,6 +21,7 @@ func TestAncestors(t *testing.T) {
 			wire = append(append(wire, byte(len(l))), l...)
 		}
 		wire = append(wire, 0)
+
 		var n name
 		switch rapid.IntRange(0, 2).Draw(t, "known") {
 		case 0:
@@ -29,25 +31,22 @@ func TestAncestors(t *testing.T) {
 		case 2:
 			n.setQuestion(wire, record.AppendWireKey(nil, wire))
 		}
-		if n.labels != len(labels) {
-			t.Fatalf("%d labels", n.labels)
+		require.Equal(t, len(labels), n.labels)
+
+		offset := 0
+		for count := len(labels); count >= 0; count-- {
+			key := record.AppendWireKey(nil, wire[offset:])
+			require.Equal(t, string(key), string(n.ancestorKey(count)))
+			require.Equal(t, count, n.labelsOfKey(len(key)))
+			require.Equal(t, offset, n.ancestorOffset(count))
+			require.Equal(t, wire[offset:], n.ancestorWire(count))
+
+			offset += int(wire[offset]) + 1
 		}
-		for l, at := len(labels), 0; ; l-- {
-			want := record.AppendWireKey(nil, wire[at:])
-			got := n.ancestorKey(l)
-			if !bytes.Equal(got, want) || n.labelsOfKey(len(want)) != l || n.ancestorOffset(l) != at ||
-				!bytes.Equal(n.ancestorWire(l), wire[at:]) {
-				t.Fatalf("ancestor with %d labels: key %q, want %q; depth %d; at %d, want %d",
-					l, got, want, n.labelsOfKey(len(want)), n.ancestorOffset(l), at)
-			}
-			if l == 0 {
-				break
-			}
-			at += int(wire[at]) + 1
-		}
-		if back, err := record.NameFromKey(n.key); err != nil || !bytes.Equal([]byte(back), lowered(wire)) {
-			t.Fatalf("key %q belongs to %q, %v", n.key, back, err)
-		}
+
+		back, err := record.NameFromKey(n.key)
+		require.NoError(t, err)
+		require.Equal(t, lowered(wire), []byte(back))
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/nameserver/lookup"
 	"github.com/eider-dns/eider/store/record"
@@ -25,6 +26,7 @@ func optOutZone(apex string, delegations int) string {
 			hashes = append(hashes, dns.HashName(name, dns.SHA1, 0, ""))
 		}
 	}
+
 	slices.Sort(hashes)
 	for i, hash := range hashes {
 		fmt.Fprintf(&b, "%s.%s 60 NSEC3 1 1 0 - %s NS\n", hash, apex, hashes[(i+1)%len(hashes)])
@@ -35,20 +37,23 @@ func optOutZone(apex string, delegations int) string {
 func TestCachedNSEC3FollowsZoneAndVersion(t *testing.T) {
 	s := storetest.New(t)
 	var reused lookup.Answer
+
 	for _, delegations := range []int{4, 200} {
 		s.LoadText(optOutZone("a.test.", delegations))
 		s.LoadText(optOutZone("b.test.", delegations))
 		view := s.View()
+
 		for _, name := range []string{"x.a.test.", "d1.a.test.", "x.b.test.", "x.d2.b.test.", "y.z.b.test.", "a.test.", "y.a.test."} {
 			q := lookup.Question{Name: []byte(record.MustName(name)), Type: record.TypeA, DNSSEC: true}
 			var fresh lookup.Answer
 			lookup.Resolve(view, &q, &fresh)
 			q.Version = view.Version()
 			lookup.Resolve(view, &q, &reused)
-			if got, want := fmt.Sprint(reused.Authority), fmt.Sprint(fresh.Authority); got != want || len(fresh.Authority) < 2 {
-				t.Errorf("%s with %d delegations:\n%s\nwithout the cache:\n%s", name, delegations, got, want)
-			}
+
+			assert.Equal(t, fmt.Sprint(fresh.Authority), fmt.Sprint(reused.Authority), "%s with %d delegations", name, delegations)
+			assert.GreaterOrEqual(t, len(fresh.Authority), 2, "%s with %d delegations", name, delegations)
 		}
+
 		view.Close()
 	}
 }
@@ -57,14 +62,15 @@ func TestCachedNSEC3FollowsZoneAndVersion(t *testing.T) {
 func TestNSEC3IsNotCachedWithoutAVersion(t *testing.T) {
 	q := lookup.Question{Name: []byte(record.MustName("x.a.test.")), Type: record.TypeA, DNSSEC: true}
 	var reused lookup.Answer
+
 	for _, delegations := range []int{4, 200} {
 		view := storetest.NewView(t, optOutZone("a.test.", delegations))
+
 		var fresh lookup.Answer
 		lookup.Resolve(view, &q, &fresh)
 		lookup.Resolve(view, &q, &reused)
-		if got, want := fmt.Sprint(reused.Authority), fmt.Sprint(fresh.Authority); got != want {
-			t.Errorf("%d delegations:\n%s\nwithout the cache:\n%s", delegations, got, want)
-		}
+
+		assert.Equal(t, fmt.Sprint(fresh.Authority), fmt.Sprint(reused.Authority), "%d delegations", delegations)
 	}
 }
 
@@ -74,13 +80,17 @@ func BenchmarkResolveOptOut(b *testing.B) {
 	s.LoadText(optOutZone("a.test.", delegations))
 	view := s.View()
 	defer view.Close()
-	for _, bm := range []struct{ kind, format string }{{"referral", "www.d%d.a.test."}, {"nxdomain", "x%d.a.test."}} {
+
+	for _, bm := range []struct{ kind, format string }{
+		{kind: "referral", format: "www.d%d.a.test."}, {kind: "nxdomain", format: "x%d.a.test."},
+	} {
 		b.Run("kind="+bm.kind, func(b *testing.B) {
 			questions := make([]lookup.Question, delegations)
 			for i := range questions {
 				questions[i] = lookup.Question{Name: []byte(record.MustName(fmt.Sprintf(bm.format, i))), Type: record.TypeA, DNSSEC: true}
 				questions[i].Version = view.Version()
 			}
+
 			var a lookup.Answer
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {

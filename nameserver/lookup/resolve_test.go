@@ -1,7 +1,11 @@
 package lookup_test
 
 import (
+	"bytes"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/lookup"
 	"github.com/eider-dns/eider/nameserver/lookup/lookuptest"
@@ -60,9 +64,7 @@ func zones(tb testing.TB) *lookuptest.Zones {
 	tb.Helper()
 	z := lookuptest.New()
 	for origin, text := range map[string]string{"example.org": zone, "chain": chain} {
-		if err := z.Add(origin, text); err != nil {
-			tb.Fatal(err)
-		}
+		require.NoError(tb, z.Add(origin, text))
 	}
 	return z
 }
@@ -70,51 +72,163 @@ func zones(tb testing.TB) *lookuptest.Zones {
 func TestResolve(t *testing.T) {
 	z := zones(t)
 	var a lookup.Answer
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, qname string
 		qtype       record.Type
 		want        lookup.Outcome
 		answers     int // number of RRsets in the answer section
 		aa          bool
 	}{
-		{"RFC 1034 4.3.2: exact match", "host.ent.example.org.", record.TypeA, lookup.Success, 1, true},
-		{"RFC 4592 2.2.2: an empty non-terminal exists", "ent.example.org.", record.TypeA, lookup.NoData, 0, true},
-		{"RFC 8020 2: a name below one that does not exist", "a.b.c.example.org.", record.TypeA, lookup.NXDomain, 0, true},
-		{"RFC 4592 3.3.1: the wildcard below the closest encloser", "q.a.wild.example.org.", record.TypeA, lookup.Success, 1, true},
-		{"RFC 4592 3.3.1: wildcards further up do not apply", "a.b.wild.example.org.", record.TypeA, lookup.NoData, 0, true},
-		{"RFC 4592 2.1.3: the wildcard itself", "*.wild.example.org.", record.TypeA, lookup.Success, 1, true},
-		{"RFC 1034 3.6.2: CNAME followed", "alias.example.org.", record.TypeA, lookup.Success, 2, true},
-		{"RFC 1034 3.6.2: CNAME asked for", "alias.example.org.", record.TypeCNAME, lookup.Success, 1, true},
-		{"RFC 6604 2.1: NXDOMAIN after a CNAME", "gone.example.org.", record.TypeA, lookup.NXDomain, 1, true},
-		{"a CNAME to an external name", "out.example.org.", record.TypeA, lookup.Chain, 1, true},
-		{"a CNAME below a cut", "into.example.org.", record.TypeA, lookup.Referral, 1, true},
-		{"a CNAME loop", "loop.example.org.", record.TypeA, lookup.Chain, 1, true},
-		{"a chain of MaxChain aliases is followed", "c1.chain.", record.TypeA, lookup.Success, 17, true},
-		{"a longer chain is cut off", "c0.chain.", record.TypeA, lookup.Chain, 17, true},
-		{"RFC 1034 4.2.1: below a cut", "x.y.sub.example.org.", record.TypeA, lookup.Referral, 0, false},
-		{"RFC 1034 4.2.1: glue is not an answer", "ns.sub.example.org.", record.TypeA, lookup.Referral, 0, false},
-		{"RFC 4035 3.1.4.1: DS at the cut", "sub.example.org.", record.TypeDS, lookup.NoData, 0, true},
-		{"RFC 6672 2.2: DNAME", "y.old.example.org.", record.TypeA, lookup.Success, 3, true},
-		{"RFC 6672 2.4: data below a DNAME is ignored", "x.old.example.org.", record.TypeA, lookup.Success, 3, true},
-		{"RFC 6672 2.3: the owner of a DNAME", "old.example.org.", record.TypeA, lookup.NoData, 0, true},
-		{"a DNAME that points below itself", "x.self.example.org.", record.TypeA, lookup.Chain, 2, true},
-		{"outside all zones", "www.example.net.", record.TypeA, lookup.Refused, 0, false},
-		{"the root", ".", record.TypeNS, lookup.Refused, 0, false},
-		{"RFC 4343: letter case", "HOST.Ent.eXAMPLE.org.", record.TypeA, lookup.Success, 1, true},
-		{"byte 0 in a label", `z\000z.example.org.`, record.TypeA, lookup.Success, 1, true},
-		{"byte 1 in a label", `z\001z.z.example.org.`, record.TypeA, lookup.Success, 1, true},
-		{"byte 1 differs from byte 0", `z\001z.example.org.`, record.TypeA, lookup.NXDomain, 0, true},
-	} {
+		{
+			rule:    "RFC 1034 4.3.2: exact match",
+			qname:   "host.ent.example.org.",
+			qtype:   record.TypeA,
+			want:    lookup.Success,
+			answers: 1,
+			aa:      true,
+		},
+		{
+			rule:    "RFC 4592 2.2.2: an empty non-terminal exists",
+			qname:   "ent.example.org.",
+			qtype:   record.TypeA,
+			want:    lookup.NoData,
+			answers: 0,
+			aa:      true,
+		},
+		{
+			rule:    "RFC 8020 2: a name below one that does not exist",
+			qname:   "a.b.c.example.org.",
+			qtype:   record.TypeA,
+			want:    lookup.NXDomain,
+			answers: 0,
+			aa:      true,
+		},
+		{
+			rule:    "RFC 4592 3.3.1: the wildcard below the closest encloser",
+			qname:   "q.a.wild.example.org.",
+			qtype:   record.TypeA,
+			want:    lookup.Success,
+			answers: 1,
+			aa:      true,
+		},
+		{
+			rule:    "RFC 4592 3.3.1: wildcards further up do not apply",
+			qname:   "a.b.wild.example.org.",
+			qtype:   record.TypeA,
+			want:    lookup.NoData,
+			answers: 0,
+			aa:      true,
+		},
+		{
+			rule:    "RFC 4592 2.1.3: the wildcard itself",
+			qname:   "*.wild.example.org.",
+			qtype:   record.TypeA,
+			want:    lookup.Success,
+			answers: 1,
+			aa:      true,
+		},
+		{
+			rule:    "RFC 1034 3.6.2: CNAME followed",
+			qname:   "alias.example.org.",
+			qtype:   record.TypeA,
+			want:    lookup.Success,
+			answers: 2,
+			aa:      true,
+		},
+		{
+			rule:    "RFC 1034 3.6.2: CNAME asked for",
+			qname:   "alias.example.org.",
+			qtype:   record.TypeCNAME,
+			want:    lookup.Success,
+			answers: 1,
+			aa:      true,
+		},
+		{
+			rule:    "RFC 6604 2.1: NXDOMAIN after a CNAME",
+			qname:   "gone.example.org.",
+			qtype:   record.TypeA,
+			want:    lookup.NXDomain,
+			answers: 1,
+			aa:      true,
+		},
+		{rule: "a CNAME to an external name", qname: "out.example.org.", qtype: record.TypeA, want: lookup.Chain, answers: 1, aa: true},
+		{rule: "a CNAME below a cut", qname: "into.example.org.", qtype: record.TypeA, want: lookup.Referral, answers: 1, aa: true},
+		{rule: "a CNAME loop", qname: "loop.example.org.", qtype: record.TypeA, want: lookup.Chain, answers: 1, aa: true},
+		{
+			rule:    "a chain of MaxChain aliases is followed",
+			qname:   "c1.chain.",
+			qtype:   record.TypeA,
+			want:    lookup.Success,
+			answers: 17,
+			aa:      true,
+		},
+		{rule: "a longer chain is cut off", qname: "c0.chain.", qtype: record.TypeA, want: lookup.Chain, answers: 17, aa: true},
+		{rule: "RFC 1034 4.2.1: below a cut", qname: "x.y.sub.example.org.", qtype: record.TypeA, want: lookup.Referral, answers: 0},
+		{
+			rule:    "RFC 1034 4.2.1: glue is not an answer",
+			qname:   "ns.sub.example.org.",
+			qtype:   record.TypeA,
+			want:    lookup.Referral,
+			answers: 0,
+		},
+		{
+			rule:    "RFC 4035 3.1.4.1: DS at the cut",
+			qname:   "sub.example.org.",
+			qtype:   record.TypeDS,
+			want:    lookup.NoData,
+			answers: 0,
+			aa:      true,
+		},
+		{rule: "RFC 6672 2.2: DNAME", qname: "y.old.example.org.", qtype: record.TypeA, want: lookup.Success, answers: 3, aa: true},
+		{
+			rule:    "RFC 6672 2.4: data below a DNAME is ignored",
+			qname:   "x.old.example.org.",
+			qtype:   record.TypeA,
+			want:    lookup.Success,
+			answers: 3,
+			aa:      true,
+		},
+		{
+			rule:    "RFC 6672 2.3: the owner of a DNAME",
+			qname:   "old.example.org.",
+			qtype:   record.TypeA,
+			want:    lookup.NoData,
+			answers: 0,
+			aa:      true,
+		},
+		{
+			rule:    "a DNAME that points below itself",
+			qname:   "x.self.example.org.",
+			qtype:   record.TypeA,
+			want:    lookup.Chain,
+			answers: 2,
+			aa:      true,
+		},
+		{rule: "outside all zones", qname: "www.example.net.", qtype: record.TypeA, want: lookup.Refused, answers: 0},
+		{rule: "the root", qname: ".", qtype: record.TypeNS, want: lookup.Refused, answers: 0},
+		{rule: "RFC 4343: letter case", qname: "HOST.Ent.eXAMPLE.org.", qtype: record.TypeA, want: lookup.Success, answers: 1, aa: true},
+		{rule: "byte 0 in a label", qname: `z\000z.example.org.`, qtype: record.TypeA, want: lookup.Success, answers: 1, aa: true},
+		{rule: "byte 1 in a label", qname: `z\001z.z.example.org.`, qtype: record.TypeA, want: lookup.Success, answers: 1, aa: true},
+		{
+			rule:    "byte 1 differs from byte 0",
+			qname:   `z\001z.example.org.`,
+			qtype:   record.TypeA,
+			want:    lookup.NXDomain,
+			answers: 0,
+			aa:      true,
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			q := lookup.Question{Name: []byte(record.MustName(tt.qname)), Type: tt.qtype}
+
 			lookup.Resolve(z, &q, &a)
-			if a.Outcome != tt.want || len(a.Answer) != tt.answers || a.Authoritative != tt.aa {
-				t.Errorf("%s %v: got %v with %d answers, AA %v; want %v with %d, AA %v", tt.qname, tt.qtype,
-					a.Outcome, len(a.Answer), a.Authoritative, tt.want, tt.answers, tt.aa)
-			}
-			if n := testing.AllocsPerRun(10, func() { lookup.Resolve(z, &q, &a) }); n != 0 {
-				t.Errorf("%v allocations, want none", n)
-			}
+
+			assert.Equal(t, tt.want, a.Outcome)
+			assert.Len(t, a.Answer, tt.answers)
+			assert.Equal(t, tt.aa, a.Authoritative)
+			assert.Zero(t, testing.AllocsPerRun(10, func() { lookup.Resolve(z, &q, &a) }))
 		})
 	}
 }
@@ -122,65 +236,62 @@ func TestResolve(t *testing.T) {
 func TestRootZone(t *testing.T) {
 	z := lookuptest.New()
 	err := z.Add(".", "@ 300 SOA a. b. 1 2 3 4 5\n@ 300 NS a.\na. 300 A 192.0.2.1\ncom. 300 NS ns.com.\nns.com. 300 A 192.0.2.2\n")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var a lookup.Answer
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule, qname string
 		qtype       record.Type
 		want        lookup.Outcome
 	}{
-		{"the apex", ".", record.TypeSOA, lookup.Success},
-		{"RFC 4035 3.1.4.1: the root has no parent", ".", record.TypeDS, lookup.NoData},
-		{"a name", "a.", record.TypeA, lookup.Success},
-		{"a cut", "www.example.com.", record.TypeA, lookup.Referral},
-		{"DS at a cut", "com.", record.TypeDS, lookup.NoData},
-		{"nothing", "nothere.", record.TypeA, lookup.NXDomain},
-	} {
-		lookup.Resolve(z, &lookup.Question{Name: []byte(record.MustName(tt.qname)), Type: tt.qtype}, &a)
-		if a.Outcome != tt.want {
-			t.Errorf("%s: %s %v: got %v, want %v", tt.rule, tt.qname, tt.qtype, a.Outcome, tt.want)
-		}
+		{rule: "the apex", qname: ".", qtype: record.TypeSOA, want: lookup.Success},
+		{rule: "RFC 4035 3.1.4.1: the root has no parent", qname: ".", qtype: record.TypeDS, want: lookup.NoData},
+		{rule: "a name", qname: "a.", qtype: record.TypeA, want: lookup.Success},
+		{rule: "a cut", qname: "www.example.com.", qtype: record.TypeA, want: lookup.Referral},
+		{rule: "DS at a cut", qname: "com.", qtype: record.TypeDS, want: lookup.NoData},
+		{rule: "nothing", qname: "nothere.", qtype: record.TypeA, want: lookup.NXDomain},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			lookup.Resolve(z, &lookup.Question{Name: []byte(record.MustName(tt.qname)), Type: tt.qtype}, &a)
+			assert.Equal(t, tt.want, a.Outcome)
+		})
 	}
 }
 
-func TestPriming(t *testing.T) {
+// RFC 9609 section 4.2.
+func TestOnlyPrimingQueryGetsRootAddresses(t *testing.T) {
 	z := lookuptest.New()
 	err := z.Add(".", "@ 300 SOA a. b. 1 2 3 4 5\n@ 300 NS a.\n@ 300 NS ns.net.\na. 300 A 192.0.2.1\n"+
 		"a. 300 AAAA 2001:db8::1\nnet. 300 NS ns.net.\nns.net. 300 A 192.0.2.2\n")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	var a lookup.Answer
 	lookup.Resolve(z, &lookup.Question{Name: []byte{0}, Type: record.TypeNS}, &a)
-	if len(a.Answer) != 1 || len(a.Additional) != 3 || a.Additional[0].Required {
-		t.Errorf("RFC 9609 4.2: got %+v", a.Additional)
-	}
+
+	assert.Len(t, a.Answer, 1)
+	require.Len(t, a.Additional, 3)
+	assert.False(t, a.Additional[0].Required)
+
 	lookup.Resolve(z, &lookup.Question{Name: []byte{0}, Type: record.TypeSOA}, &a)
-	if len(a.Additional) != 0 {
-		t.Errorf("got %+v", a.Additional)
-	}
+	assert.Empty(t, a.Additional)
 }
 
 // Names of maximum length with arbitrary bytes are handled.
 func TestMaximalNames(t *testing.T) {
 	z := zones(t)
 	var a lookup.Answer
-	var deep, wide []byte
-	for range 127 {
-		deep = append(deep, 1, 0)
+	deep := bytes.Repeat([]byte{1, 0}, 127)
+	var wide []byte
+	for _, length := range []byte{63, 63, 63, 61} {
+		wide = append(append(wide, length), make([]byte, length)...)
 	}
-	for range 3 {
-		wide = append(append(wide, 63), make([]byte, 63)...)
-	}
-	wide = append(append(wide, 61), make([]byte, 61)...)
+
 	for _, n := range [][]byte{append(deep, 0), append(wide, 0)} {
 		q := lookup.Question{Name: n, Type: record.TypeA, DNSSEC: true}
 		lookup.Resolve(z, &q, &a)
-		if a.Outcome != lookup.Refused {
-			t.Errorf("%d bytes: %v", len(n), a.Outcome)
-		}
+		assert.Equal(t, lookup.Refused, a.Outcome, "%d bytes", len(n))
 	}
 }
 
@@ -188,12 +299,12 @@ func BenchmarkResolve(b *testing.B) { // only the lookup: no socket, no message
 	z := zones(b)
 	var a lookup.Answer
 	for _, bm := range []struct{ kind, qname string }{
-		{"positive", "host.ent.example.org."},
-		{"apex", "example.org."},
-		{"cname", "alias.example.org."},
-		{"wildcard", "x.wild.example.org."},
-		{"referral", "www.sub.example.org."},
-		{"nxdomain", "nothere.example.org."},
+		{kind: "positive", qname: "host.ent.example.org."},
+		{kind: "apex", qname: "example.org."},
+		{kind: "cname", qname: "alias.example.org."},
+		{kind: "wildcard", qname: "x.wild.example.org."},
+		{kind: "referral", qname: "www.sub.example.org."},
+		{kind: "nxdomain", qname: "nothere.example.org."},
 	} {
 		b.Run("kind="+bm.kind, func(b *testing.B) {
 			q := lookup.Question{Name: []byte(record.MustName(bm.qname)), Type: record.TypeA}
