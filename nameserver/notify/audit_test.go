@@ -3,11 +3,12 @@ package notify
 import (
 	"encoding/json"
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -24,39 +25,55 @@ func (s *simulation) auditFor(d time.Duration, respond func(*job)) {
 	}
 }
 
+// auditedZones runs the audit for a second against a current secondary, and returns the queried zones.
+func (s *simulation) auditedZones() (asked []record.Name) {
+	s.auditFor(time.Second, func(j *job) {
+		asked = append(asked, j.apex)
+		zone, _, _, _ := s.currentZone(j)
+		s.reply(j, 0, zone.Serial)
+	})
+	return asked
+}
+
 func TestAuditFindsLostZones(t *testing.T) {
 	const current = 11
 	lost := record.MustName("z2.test.")
-	for _, tt := range []struct {
-		rule                      string
-		rcode                     uint8 // for the lost zone
-		serial                    uint32
-		isSilent, repairs         bool
-		notified, late, unaudited bool
+	tests := []struct {
+		rule              string
+		rcode             uint8 // for the lost zone
+		serial            uint32
+		isSilent, repairs bool
+		notified          bool
+		late, unaudited   int
 	}{
 		{rule: "all zones are current", serial: current},
 		{rule: "an old copy is repaired", serial: 9, repairs: true, notified: true},
-		{rule: "an old copy that stays is reported", serial: 9, notified: true, late: true},
-		{rule: "a missing zone is reported", rcode: dns.RcodeServerFailure, notified: true, late: true},
-		{rule: "a secondary that never answers is only listed", isSilent: true, unaudited: true},
-	} {
+		{rule: "an old copy that stays is reported", serial: 9, notified: true, late: 1},
+		{rule: "a missing zone is reported", rcode: dns.RcodeServerFailure, notified: true, late: 1},
+		{rule: "a secondary that never answers is only listed", isSilent: true, unaudited: 1},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := newLeader(t, 5)
 			notified := false
+
 			s.auditFor(2*time.Minute, func(j *job) {
 				notified = notified || j.action == actionNotify || j.action == actionRepeat
+				hasZone := j.apex != lost || (tt.repairs && notified)
 				switch {
 				case tt.isSilent:
-				case j.action == actionNotify || j.apex != lost || (tt.repairs && notified):
+				case j.action == actionNotify || hasZone:
 					s.reply(j, 0, current)
 				default:
 					s.reply(j, tt.rcode, tt.serial)
 				}
 			})
+
 			got := s.reporter().summarizeLag(s.now)
-			if notified != tt.notified || (len(got.Late) == 1) != tt.late || (len(got.Unaudited) == 1) != tt.unaudited {
-				t.Errorf("notified: %v, reported: %+v, unaudited: %+v", notified, got.Late, got.Unaudited)
-			}
+			assert.Equal(t, tt.notified, notified)
+			assert.Len(t, got.Late, tt.late)
+			assert.Len(t, got.Unaudited, tt.unaudited)
 		})
 	}
 }
@@ -69,23 +86,21 @@ func TestNewLeaderContinuesTheAudit(t *testing.T) {
 		asked[j.apex]++
 		s.reply(j, 0, 11)
 	}
+
 	for term := range 5 {
 		s.auditFor(time.Second, respond)
-		if most := 40 * (term + 1); len(asked) > most {
-			t.Fatalf("%d queries in %d s, want at most %d", len(asked), term+1, most)
-		}
+		require.LessOrEqual(t, len(asked), 40*(term+1), "zones audited after %d seconds", term+1)
+
 		passed, err := json.Marshal(s.currentLag(s.now))
+		require.NoError(t, err)
 		var received lag
-		if err != nil || json.Unmarshal(passed, &received) != nil {
-			t.Fatalf("the lag does not survive JSON: %s, error %v", passed, err)
-		}
+		require.NoError(t, json.Unmarshal(passed, &received), "the lag does not survive JSON")
 		s.auditor.progress = resumeAudit(&received, s.now)
 	}
+
 	for _, want := range []int{1, 2} { // the second round starts after an hour
 		for i := range zones {
-			if apex := record.MustName(fmt.Sprintf("z%d.test.", i)); asked[apex] != want {
-				t.Fatalf("%v was queried %d times, want %d", apex, asked[apex], want)
-			}
+			require.Equal(t, want, asked[record.MustName(fmt.Sprintf("z%d.test.", i))], "zone %d", i)
 		}
 		s.now = s.now.Add(auditInterval)
 		s.auditFor(5*time.Second, respond)
@@ -97,40 +112,48 @@ func TestNewTargetsAreAuditedAtOnce(t *testing.T) {
 	at := newSecondary(t)
 	catalog := record.MustName("other.test.")
 	set := func(apex record.Name, n record.ZoneSetting, value []byte) {
-		b.store.Must(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: n, Data: [][]byte{value}})
+		b.store.Must(record.SetZoneSettingOp(apex, n, value))
 	}
 	set(catalog, record.ZoneCatalog, []byte(record.CatalogProducer))
 	set(catalog, record.ZoneFeed, []byte(record.FeedNotify))
+
 	s := b.simulate(t, at)
-	s.leading, s.auditor.progress = true, resumeAudit(nil, s.now)
+	s.leading = true
+	s.auditor.progress = resumeAudit(nil, s.now)
 	s.auditor.auditNewTargets()
 
-	for _, tt := range []struct {
+	steps := []struct {
 		rule, want string
 		change     func()
 	}{
-		{"a catalog gets a target", "[other.test.]", func() { b.setTargets(t, "other.test.", at.at()) }},
-		{"a zone joins it", "[third.test.]", func() {
-			set(record.MustName("third.test."), record.ZoneMember, record.Member{Catalog: catalog}.Encode())
-		}},
-		{"a zone is loaded, and then joins it", "[restored.test.]", func() {
-			b.store.LoadText("$ORIGIN restored.test.\n@ 60 SOA a. b. 1 2 3 4 5\n@ 60 NS a.\n")
-			set(record.MustName("restored.test."), record.ZoneMember, record.Member{Catalog: catalog}.Encode())
-		}},
-		{"another setting changes", "[]", func() { set(catalog, record.ZoneSerialPolicy, []byte(record.SerialIncrement)) }},
-	} {
-		tt.change()
+		{rule: "a catalog gets a target", want: "[other.test.]", change: func() { b.setTargets(t, "other.test.", at.at()) }},
+		{
+			rule: "a zone joins it",
+			want: "[third.test.]",
+			change: func() {
+				set(record.MustName("third.test."), record.ZoneMember, record.Member{Catalog: catalog}.Encode())
+			},
+		},
+		{
+			rule: "a zone is loaded, and then joins it",
+			want: "[restored.test.]",
+			change: func() {
+				b.store.LoadText("$ORIGIN restored.test.\n@ 60 SOA a. b. 1 2 3 4 5\n@ 60 NS a.\n")
+				set(record.MustName("restored.test."), record.ZoneMember, record.Member{Catalog: catalog}.Encode())
+			},
+		},
+		{
+			rule:   "another setting changes",
+			want:   "[]",
+			change: func() { set(catalog, record.ZoneSerialPolicy, []byte(record.SerialIncrement)) },
+		},
+	}
+
+	for _, step := range steps {
+		step.change()
 		s.auditor.auditNewTargets()
 
-		var asked []record.Name
-		s.auditFor(time.Second, func(j *job) {
-			asked = append(asked, j.apex)
-			zone, _, _, _ := s.currentZone(j)
-			s.reply(j, 0, zone.Serial)
-		})
-		if got := fmt.Sprint(asked); got != tt.want {
-			t.Errorf("%s: queried %s, want %s", tt.rule, got, tt.want)
-		}
+		assert.Equal(t, step.want, fmt.Sprint(s.auditedZones()), step.rule)
 	}
 }
 
@@ -146,23 +169,15 @@ func TestTargetThatReturnsBetweenPollsIsAudited(t *testing.T) {
 
 	apex := record.MustName("other.test.")
 	view := s.sender.options.View()
-	unfinished := s.queue.addJob(jobKey{apex, Configured(view, apex).Targets[0]}, s.now)
+	unfinished := s.queue.addJob(jobKey{apex: apex, to: Configured(view, apex).Targets[0]}, s.now)
 	view.Close()
 
 	b.setTargets(t, "other.test.", newSecondary(t).at())
-	if _, _, _, ok := s.currentZone(unfinished); ok {
-		t.Fatal("the job continues without its target")
-	}
+	_, _, _, ok := s.currentZone(unfinished)
+	require.False(t, ok, "the job continues without its target")
+
 	b.setTargets(t, "other.test.", at.at())
 	s.auditor.auditNewTargets()
 
-	var asked []record.Name
-	s.auditFor(time.Second, func(j *job) {
-		asked = append(asked, j.apex)
-		zone, _, _, _ := s.currentZone(j)
-		s.reply(j, 0, zone.Serial)
-	})
-	if !slices.Equal(asked, []record.Name{apex}) {
-		t.Errorf("queried %v, want %v", asked, apex)
-	}
+	assert.Equal(t, []record.Name{apex}, s.auditedZones())
 }

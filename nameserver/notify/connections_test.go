@@ -3,8 +3,10 @@ package notify
 import (
 	"fmt"
 	"net/netip"
-	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -21,7 +23,7 @@ func (s releasedState) ZoneSetting(_ record.Name, n record.ZoneSetting) []byte {
 
 func TestSecondariesWithoutAnEntryAreRecognized(t *testing.T) {
 	const defaultName = "knot-a-test-192-0-2-7"
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, key, notify, feed string
 		members, isConnected    bool
 		lacks                   []string
@@ -33,68 +35,95 @@ func TestSecondariesWithoutAnEntryAreRecognized(t *testing.T) {
 		{rule: "notify=off is intended", key: defaultName, notify: "off", isConnected: true},
 		{rule: "a catalog has lost its target", key: "edge", feed: "notify", members: true, isConnected: true, lacks: []string{partTarget}},
 		{rule: "a catalog without feed was set up by hand", key: "edge", notify: "192.0.2.7%edge", members: true},
-	} {
-		state := releasedState{record.ZoneFeed: []byte(tt.feed)}
-		if setting, err := Parse(tt.notify); err == nil {
-			state[record.ZoneNotify], _ = setting.Encode()
-		}
-		rule := access.Rule{Zone: record.MustName("a.test."), Allow: access.Transfer, Members: tt.members}
-		rule.Key = record.MustName(tt.key + ".")
+	}
 
-		got := Connections(state, []*access.Rule{&rule})
-		if (len(got) == 1) != tt.isConnected || (len(got) == 1 && !slices.Equal(got[0].Lacks, tt.lacks)) {
-			t.Errorf("%s: got %+v, want connected: %v, without %v", tt.rule, got, tt.isConnected, tt.lacks)
-		}
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			state := releasedState{record.ZoneFeed: []byte(tt.feed)}
+			if setting, err := Parse(tt.notify); err == nil {
+				state[record.ZoneNotify], _ = setting.Encode()
+			}
+			rule := access.Rule{Zone: record.MustName("a.test."), Allow: access.Transfer, Members: tt.members}
+			rule.Key = record.MustName(tt.key + ".")
+
+			got := Connections(state, []*access.Rule{&rule})
+
+			if !tt.isConnected {
+				assert.Empty(t, got)
+				return
+			}
+			require.Len(t, got, 1)
+			assert.Equal(t, tt.lacks, got[0].Lacks)
+		})
 	}
 }
 
 func TestDefaultKeysShowTheAddress(t *testing.T) {
-	for name, want := range map[string]string{
+	tests := map[string]string{
 		"nsd-a-test-192-0-2-7.":                 "[192.0.2.7:53]",
 		"nsd-a-test-192-0-2-7-123456.":          "[192.0.2.7:53]",
 		"bind-all-zones-192-0-2-7-5353-4f9aa5.": "[192.0.2.7:5353]",
 		"knot-a-test-2001-db8-7-4f9aa5.":        "[]",
-	} {
-		c := Connection{Key: record.MustName(name), Zone: record.MustName("a.test.")}
-		c.readDefaultKey()
-		if got := fmt.Sprint(c.Addrs); got != want || c.Client == "" {
-			t.Errorf("%s: got %s of %q, want %s", name, got, c.Client, want)
-		}
+	}
+
+	for name, want := range tests {
+		t.Run(name, func(t *testing.T) {
+			c := Connection{Key: record.MustName(name), Zone: record.MustName("a.test.")}
+
+			c.readDefaultKey()
+
+			assert.Equal(t, want, fmt.Sprint(c.Addrs))
+			assert.NotEmpty(t, c.Client)
+		})
 	}
 }
 
 func TestNotifyTargetAloneDoesNotKeepAMovedZone(t *testing.T) {
-	from, to := record.MustName("old.invalid."), record.MustName("new.invalid.")
+	from := record.MustName("old.invalid.")
+	to := record.MustName("new.invalid.")
 	key := record.MustName("edge.")
 	byHand := access.Rule{Zone: to, Allow: access.Transfer}
 	byHand.Key = key
 	addrs := []netip.AddrPort{netip.MustParseAddrPort("192.0.2.7:53")}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule, notify string // of both catalogs
 		connectedTo  []record.Name
 		keyRules     []*access.Rule
 		isWithdrawn  bool
 	}{
-		{"connected to the old catalog only", "192.0.2.7", []record.Name{from}, nil, true},
-		{"the same, listed with its key", "192.0.2.7%edge", []record.Name{from}, nil, true},
-		{"connected to both", "192.0.2.7", []record.Name{from, to}, nil, false},
-		{"both set up by hand", "192.0.2.7", nil, nil, false},
-		{"the new one set up by hand, with another key", "192.0.2.7%other", []record.Name{from}, nil, false},
-		{"the new one set up by hand, with its key", "192.0.2.7%edge", []record.Name{from}, []*access.Rule{&byHand}, false},
-	} {
-		setting, err := Parse(tt.notify)
-		if err != nil {
-			t.Fatal(err)
-		}
-		state := releasedState{}
-		state[record.ZoneNotify], _ = setting.Encode()
+		{rule: "connected to the old catalog only", notify: "192.0.2.7", connectedTo: []record.Name{from}, isWithdrawn: true},
+		{rule: "the same, listed with its key", notify: "192.0.2.7%edge", connectedTo: []record.Name{from}, isWithdrawn: true},
+		{rule: "connected to both", notify: "192.0.2.7", connectedTo: []record.Name{from, to}},
+		{rule: "both set up by hand", notify: "192.0.2.7"},
+		{rule: "the new one set up by hand, with another key", notify: "192.0.2.7%other", connectedTo: []record.Name{from}},
+		{
+			rule:        "the new one set up by hand, with its key",
+			notify:      "192.0.2.7%edge",
+			connectedTo: []record.Name{from},
+			keyRules:    []*access.Rule{&byHand},
+		},
+	}
 
-		var connections []Connection
-		for _, catalog := range tt.connectedTo {
-			connections = append(connections, Connection{Key: key, Zone: catalog, Members: true, Addrs: addrs, keyRules: tt.keyRules})
-		}
-		if got := Withdrawn(state, connections, from, to); (len(got) == 1) != tt.isWithdrawn {
-			t.Errorf("%s: withdrawn from %q, want withdrawn: %v", tt.rule, got, tt.isWithdrawn)
-		}
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			setting, err := Parse(tt.notify)
+			require.NoError(t, err)
+			state := releasedState{}
+			state[record.ZoneNotify], _ = setting.Encode()
+
+			var connections []Connection
+			for _, catalog := range tt.connectedTo {
+				connections = append(connections, Connection{Key: key, Zone: catalog, Members: true, Addrs: addrs, keyRules: tt.keyRules})
+			}
+
+			withdrawn := Withdrawn(state, connections, from, to)
+
+			if tt.isWithdrawn {
+				assert.Len(t, withdrawn, 1)
+			} else {
+				assert.Empty(t, withdrawn)
+			}
+		})
 	}
 }

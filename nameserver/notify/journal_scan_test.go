@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -26,6 +28,7 @@ func (b *testSender) addZones(t *testing.T, n int, to string) (indexes []uint64)
 		view.Close()
 		b.setTargets(t, fmt.Sprintf("z%d.test.", i), to)
 	}
+
 	return indexes
 }
 
@@ -38,28 +41,34 @@ func TestNewLeaderContinuesFromLag(t *testing.T) {
 	first := netip.MustParseAddrPort(one.LocalAddr().String())
 	second := netip.MustParseAddrPort(two.LocalAddr().String())
 	at := b.addZones(t, 8, "only:"+one.at()+","+two.at())
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule string
 		from *lag
 		want string // the first message to each secondary: T for a NOTIFY or A for an SOA query, the zone, and the secondary
 	}{
-		{"all changes have arrived", &lag{All: at[7] + 1, Unsent: at[7] + 1}, ""},
-		{"the last two changes were not notified", &lag{All: at[6], Unsent: at[6]}, "T7/1 T7/2 T6/1 T6/2"},
+		{rule: "all changes have arrived", from: &lag{All: at[7] + 1, Unsent: at[7] + 1}, want: ""},
+		{rule: "the last two changes were not notified", from: &lag{All: at[6], Unsent: at[6]}, want: "T7/1 T7/2 T6/1 T6/2"},
 		{
-			"one secondary lacks older changes",
-			&lag{All: at[7], Unsent: at[7], ByAddress: map[netip.AddrPort]uint64{second: at[5]}}, "T7/1 T7/2 A6/2 A5/2",
+			rule: "one secondary lacks older changes",
+			from: &lag{All: at[7], Unsent: at[7], ByAddress: map[netip.AddrPort]uint64{second: at[5]}},
+			want: "T7/1 T7/2 A6/2 A5/2",
 		},
 		{
-			"a log that started again", &lag{All: 1000, Unsent: 1000},
-			"A7/1 A7/2 A6/1 A6/2 A5/1 A5/2 A4/1 A4/2 A3/1 A3/2 A2/1 A2/2 A1/1 A1/2 A0/1 A0/2",
+			rule: "a log that started again",
+			from: &lag{All: 1000, Unsent: 1000},
+			want: "A7/1 A7/2 A6/1 A6/2 A5/1 A5/2 A4/1 A4/2 A3/1 A3/2 A2/1 A2/2 A1/1 A1/2 A0/1 A0/2",
 		},
-		{"unknown lag", nil, "A7/1 A7/2 A6/1 A6/2 A5/1 A5/2 A4/1 A4/2 A3/1 A3/2 A2/1 A2/2 A1/1 A1/2 A0/1 A0/2"},
-	} {
+		{rule: "unknown lag", from: nil, want: "A7/1 A7/2 A6/1 A6/2 A5/1 A5/2 A4/1 A4/2 A3/1 A3/2 A2/1 A2/2 A1/1 A1/2 A0/1 A0/2"},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := b.simulate(t, one)
 			s.leading = true
 			s.previousLag = tt.from
 			s.takeOver(s.now)
+
 			var got []string
 			for j := s.nextMessage(time.Hour); j != nil; j = s.nextMessage(time.Hour) {
 				what := "A"
@@ -71,14 +80,14 @@ func TestNewLeaderContinuesFromLag(t *testing.T) {
 				if !slices.ContainsFunc(got, func(g string) bool { return g[1:] == zone+place }) {
 					got = append(got, what+zone+place)
 				}
+
 				s.reply(j, 0, 11)
 			}
-			if text := strings.Join(got, " "); text != tt.want {
-				t.Errorf("got  %s\nwant %s", text, tt.want)
-			}
-			if s.scan != nil || s.queue.jobCount() > 0 || s.deferred.lowestIndex() != noIndex {
-				t.Errorf("remaining: scan %v, %d jobs, deferred %+v", s.scan, s.queue.jobCount(), s.deferred)
-			}
+
+			assert.Equal(t, tt.want, strings.Join(got, " "))
+			assert.Nil(t, s.scan)
+			assert.Zero(t, s.queue.jobCount())
+			assert.Equal(t, uint64(noIndex), s.deferred.lowestIndex())
 		})
 	}
 }
@@ -99,29 +108,32 @@ func TestScanIncludesZonesWithoutJournal(t *testing.T) {
 	b := newTestSender(t)
 	at := newSecondary(t)
 	b.addZones(t, 3, "only:"+at.at())
-	b.store.Must(record.Op{
-		Kind:  record.OpZoneSetting,
-		Owner: record.MustName("z1.test."),
-		Type:  record.ZoneJournal,
-		Data:  [][]byte{record.JournalBounds{Bytes: 1}.Append(nil)},
-	})
+
+	b.store.Must(record.SetZoneSettingOp(record.MustName("z1.test."), record.ZoneJournal, record.JournalBounds{Bytes: 1}.Append(nil)))
 	b.change(t, "b.z1.test.")
 	view := b.store.View()
 	defer view.Close()
-	if zone, _ := view.FindZone(record.MustName("z1.test.")); lastChange(view, zone) != 0 {
-		t.Fatal("the journal still exists")
-	}
+
+	zone, _ := view.FindZone(record.MustName("z1.test."))
+	require.Zero(t, lastChange(view, zone), "the journal still exists")
+
 	s := b.simulate(t, at)
 	s.leading = true
 	s.takeOver(s.now)
+
 	var got []string
 	for j := s.nextMessage(time.Hour); j != nil; j = s.nextMessage(time.Hour) {
 		got = append(got, j.apex.String())
 		zone, _ := view.FindZone(j.apex)
 		s.reply(j, 0, zone.Serial)
 	}
-	if strings.Join(got, " ") != "z2.test. z0.test. z1.test." {
-		t.Errorf("queried zones: %v", got)
+	assert.Equal(t, []string{"z2.test.", "z0.test.", "z1.test."}, got, "queried zones")
+}
+
+// ignoreFor lets time pass without responding to any message.
+func (s *simulation) ignoreFor(d time.Duration) {
+	for end := s.now.Add(d); s.now.Before(end); {
+		s.nextMessage(end.Sub(s.now))
 	}
 }
 
@@ -130,22 +142,21 @@ func TestScanIncludesZonesWithoutJournal(t *testing.T) {
 func TestSilentSecondaryWithoutLag(t *testing.T) {
 	const zones = 150
 	s := newLeader(t, zones)
+
 	s.takeOver(s.now)
-	for end := s.now.Add(time.Hour); s.now.Before(end); {
-		s.nextMessage(end.Sub(s.now))
-	}
-	behind := s.reporter().behind("", MaxBehindRows, s.now)
-	if len(behind) > 0 || s.queue.jobCount() != 1 || s.deferred.lowestIndex() == noIndex || s.reporter().isComplete(s.now) {
-		t.Fatalf("%d zones behind, %d jobs, deferred %+v", len(behind), s.queue.jobCount(), s.deferred)
-	}
+	s.ignoreFor(time.Hour)
+	require.Empty(t, s.reporter().behind("", MaxBehindRows, s.now))
+	require.Equal(t, 1, s.queue.jobCount())
+	require.NotEqual(t, uint64(noIndex), s.deferred.lowestIndex())
+	require.False(t, s.reporter().isComplete(s.now))
+
 	s.scheduleZones(slices.Values([]record.Name{record.MustName("z9.test.")}), s.now)
-	for end := s.now.Add(time.Minute); s.now.Before(end); {
-		s.nextMessage(end.Sub(s.now))
-	}
-	behind = s.reporter().behind("", MaxBehindRows, s.now)
-	if len(behind) != 1 || behind[0].Zone != "z9.test." || behind[0].Cause != "silent" {
-		t.Fatalf("behind: %+v", behind)
-	}
+	s.ignoreFor(time.Minute)
+	behind := s.reporter().behind("", MaxBehindRows, s.now)
+	require.Len(t, behind, 1)
+	require.Equal(t, "z9.test.", behind[0].Zone)
+	require.Equal(t, "silent", behind[0].Cause)
+
 	asked := map[record.Name]bool{}
 	for end := s.now.Add(time.Hour); s.now.Before(end); {
 		if j := s.nextMessage(time.Second); j != nil {
@@ -154,9 +165,10 @@ func TestSilentSecondaryWithoutLag(t *testing.T) {
 		}
 		s.resumeDeferred(s.now) // called by poll
 	}
-	if len(asked) != zones || s.queue.jobCount() > 0 || s.deferred.lowestIndex() != noIndex || !s.reporter().isComplete(s.now) {
-		t.Errorf("queried %d zones, %d jobs remain, deferred %+v", len(asked), s.queue.jobCount(), s.deferred)
-	}
+	assert.Len(t, asked, zones)
+	assert.Zero(t, s.queue.jobCount())
+	assert.Equal(t, uint64(noIndex), s.deferred.lowestIndex())
+	assert.True(t, s.reporter().isComplete(s.now))
 }
 
 // A new leader first waits until it has applied the changes that the previous one notified, but not
@@ -167,27 +179,26 @@ func TestNewLeaderWaitsForAppliedIndex(t *testing.T) {
 	view := b.store.View()
 	told := view.Index() + 2
 	view.Close()
+
 	s.previousLag = &lag{All: told, Unsent: told}
 	b.leading.Store(true)
 	s.poll(s.now)
-	if s.leading {
-		t.Fatal("started before all changes were applied")
-	}
+	require.False(t, s.leading, "started before all changes were applied")
+
 	b.change(t, "a.third.test.")
 	s.poll(s.now.Add(time.Second))
-	if !s.leading || s.scan == nil || s.scan.Speculative {
-		t.Fatalf("not started: %+v", s.scan)
-	}
+	require.True(t, s.leading, "not started")
+	require.NotNil(t, s.scan)
+	require.False(t, s.scan.Speculative)
+
 	s.leading = false
 	s.previousLag = &lag{All: told + 100, Unsent: told + 100}
 	s.poll(s.now.Add(2 * time.Second))
-	if s.leading {
-		t.Fatal("started from an index that was not applied")
-	}
+	require.False(t, s.leading, "started from an index that was not applied")
+
 	s.poll(s.now.Add(lagInterval))
-	if !s.leading || !s.scan.Speculative {
-		t.Errorf("does not check all zones: %+v", s.scan)
-	}
+	require.True(t, s.leading, "still waits")
+	assert.True(t, s.scan.Speculative, "does not check all zones")
 }
 
 // Repeated NOTIFYs wait only for each other, and not for those whose secondary has the zone by now.
@@ -195,23 +206,24 @@ func TestRepeatedNotifiesHaveOwnQueue(t *testing.T) {
 	const zones = 3000
 	s := newLeader(t, zones)
 	s.takeOver(s.now)
+
 	for s.queue.lanes[typeRepeat].count < maxRepeats {
 		j := s.nextMessage(time.Hour)
-		if j == nil {
-			t.Fatalf("only %d repeated NOTIFYs", s.queue.lanes[typeRepeat].count)
-		}
+		require.NotNil(t, j)
 		s.reply(j, 0, 1)
 	}
-	begin, jobs := s.now, slices.Collect(s.queue.allJobs())
+
+	begin := s.now
+	jobs := slices.Collect(s.queue.allJobs())
 	last := jobs[slices.IndexFunc(jobs, func(j *job) bool { return j.action == actionRepeat })]
 	for _, j := range jobs {
 		if j != last {
 			s.removeJob(j)
 		}
 	}
-	if j := s.nextMessage(time.Hour); j != last || s.now.Sub(begin) > time.Second {
-		t.Errorf("the last NOTIFY was sent after %v", s.now.Sub(begin))
-	}
+
+	assert.Same(t, last, s.nextMessage(time.Hour))
+	assert.LessOrEqual(t, s.now.Sub(begin), time.Second)
 }
 
 // When a secondary that lacked many zones for long has received one of them, the others are queried
@@ -220,31 +232,29 @@ func TestRecheckAfterFirstZoneArrived(t *testing.T) {
 	const zones = 150
 	s := newLeader(t, zones)
 	s.takeOver(s.now)
+
 	for end := s.now.Add(time.Hour); s.now.Before(end); {
 		if j := s.nextMessage(end.Sub(s.now)); j != nil {
 			s.reply(j, uint8(dns.RcodeServerFailure), 0)
 		}
 	}
-	if n := len(s.reporter().behind("", MaxBehindRows, s.now)); n != zones {
-		t.Fatalf("%d zones are behind, want %d", n, zones)
-	}
+	require.Len(t, s.reporter().behind("", MaxBehindRows, s.now), zones)
+
 	for i, j := range slices.Collect(s.queue.allJobs()) { // as if the NOTIFYs had been sent one after the other
 		s.queue.reschedule(j, s.now.Add(time.Duration(i)*time.Second))
 	}
+
 	var first time.Time
 	for s.queue.jobCount() > 0 {
 		j := s.nextMessage(time.Hour)
-		if j == nil {
-			t.Fatalf("no message for %d jobs", s.queue.jobCount())
-		}
+		require.NotNil(t, j)
 		s.reply(j, 0, 11)
 		if first.IsZero() && j.action != actionNotify {
 			first = s.now
 		}
 	}
-	if took := s.now.Sub(first); took > 5*time.Second {
-		t.Errorf("%d zones were confirmed only %v after the first one", zones, took)
-	}
+
+	assert.LessOrEqual(t, s.now.Sub(first), 5*time.Second, "after the first one")
 }
 
 // The first SOA query after a NOTIFY does not depend on the age of the change.
@@ -254,14 +264,12 @@ func TestOldChangesAreConfirmedQuickly(t *testing.T) {
 	s.now = s.now.Add(20 * time.Hour)
 	s.startScan(lag{}, s.now) // no change was notified
 	start := s.now
+
 	for s.queue.jobCount() > 0 || s.scan != nil {
 		j := s.nextMessage(time.Hour)
-		if j == nil {
-			t.Fatalf("no message for %d jobs", s.queue.jobCount())
-		}
+		require.NotNil(t, j)
 		s.reply(j, 0, 11)
 	}
-	if took := s.now.Sub(start); took > 10*time.Second {
-		t.Errorf("notifying and confirming took %v for %d zones", took, zones)
-	}
+
+	assert.LessOrEqual(t, s.now.Sub(start), 10*time.Second)
 }

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/tsig"
@@ -52,10 +54,9 @@ func newTestSender(t *testing.T) *testSender {
 	b := &testSender{store: storetest.New(t)}
 	b.store.LoadText(zoneText, otherText, thirdText)
 	path := filepath.Join(t.TempDir(), "secret.key")
-	if err := access.Init(path); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, access.Init(path))
 	sealed := access.NewSecret(path)
+
 	b.keys = &access.Editor{
 		Secret: sealed,
 		View:   func() access.View { return b.store.View() },
@@ -63,6 +64,7 @@ func newTestSender(t *testing.T) *testSender {
 			return b.store.Apply(c...), nil
 		},
 	}
+
 	b.addKey(t, "k.")
 	cache := access.NewCache(sealed)
 	b.Sender = New(Options{
@@ -81,26 +83,21 @@ func newTestSender(t *testing.T) *testSender {
 	return b
 }
 
-// setTargets sets the NOTIFY targets of a zone.
 func (b *testSender) addKey(t *testing.T, name string) {
 	t.Helper()
 	key := &tsig.Key{Name: record.MustName(name), Algorithm: tsig.SHA256, MinMAC: 32, Secret: keySecret}
-	if _, err := b.keys.AddKey(t.Context(), key); err != nil {
-		t.Fatal(err)
-	}
+	_, err := b.keys.AddKey(t.Context(), key)
+	require.NoError(t, err)
 }
 
+// setTargets sets the NOTIFY targets of a zone.
 func (b *testSender) setTargets(t *testing.T, zone, text string) {
 	t.Helper()
 	s, err := Parse(text)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	value, err := s.Encode()
-	if err != nil {
-		t.Fatal(err)
-	}
-	b.store.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName(zone), Type: record.ZoneNotify, Data: [][]byte{value}})
+	require.NoError(t, err)
+	b.store.Must(record.SetZoneSettingOp(record.MustName(zone), record.ZoneNotify, value))
 }
 
 // change changes a zone.
@@ -127,16 +124,17 @@ type secondary struct {
 func newSecondary(t *testing.T) *secondary {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	return &secondary{PacketConn: conn, t: t}
 }
 
 func (s *secondary) at() string { return strings.Replace(s.LocalAddr().String(), ":", "@", 1) }
 
-// receive returns the next NOTIFY, and answers it with reply unless that is negative.
+// noReply makes receive leave a message unanswered.
+const noReply = -1
+
+// receive returns the next NOTIFY, and answers it with reply unless that is noReply.
 func (s *secondary) receive(within time.Duration, reply int) (*dns.Msg, []byte) {
 	s.t.Helper()
 	buf := make([]byte, 4096)
@@ -145,12 +143,12 @@ func (s *secondary) receive(within time.Duration, reply int) (*dns.Msg, []byte) 
 	if err != nil {
 		return nil, nil
 	}
+
 	s.from = from
 	m := new(dns.Msg)
-	if err := m.Unpack(buf[:n]); err != nil {
-		s.t.Fatal(err)
-	}
-	if reply >= 0 {
+	require.NoError(s.t, m.Unpack(buf[:n]))
+
+	if reply != noReply {
 		r := new(dns.Msg)
 		r.SetReply(m)
 		r.Rcode = reply
@@ -159,22 +157,19 @@ func (s *secondary) receive(within time.Duration, reply int) (*dns.Msg, []byte) 
 			r.SetTsig(ts.Hdr.Name, ts.Algorithm, 300, time.Now().Unix())
 			raw, _, err = dns.TsigGenerate(r, base64.StdEncoding.EncodeToString(keySecret), ts.MAC, false)
 		}
-		if err != nil {
-			s.t.Fatal(err)
-		}
-		if _, err := s.WriteTo(raw, from); err != nil {
-			s.t.Fatal(err)
-		}
+		require.NoError(s.t, err)
+
+		_, err = s.WriteTo(raw, from)
+		require.NoError(s.t, err)
 	}
+
 	return m, buf[:n]
 }
 
 func waitFor(t *testing.T, what string, cond func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(testTimeout); !cond(); {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out: %s", what)
-		}
+		require.False(t, time.Now().After(deadline), "timed out: %s", what)
 		select {
 		case <-t.Context().Done():
 		case <-time.After(2 * time.Millisecond):
@@ -191,67 +186,81 @@ func TestTargets(t *testing.T) {
 	b.routes.find = nil // all addresses have a route, even on a host without IPv6
 	b.routes.mu.Unlock()
 
-	b.setTargets(t, "example.org.", "198.51.100.1,127.0.0.2%k,2001:db8::9@5353")
-	v := b.store.View()
-	defer v.Close()
-	for zone, want := range map[string]string{
-		"example.org.": "198.51.100.1,127.0.0.2%k,2001:db8::9@5353,127.0.0.7,::1",
-		"other.test.":  "", // its name server is the primary
-	} {
-		z, _ := v.FindZone(record.MustName(zone))
-		_, soa := soaOf(v, z)
-		if got := (Setting{Targets: b.targets(v, z, soa)}).String(); got != want {
-			t.Errorf("%s: got %q, want %q", zone, got, want)
-		}
+	tests := []struct{ name, zone, setting, want string }{
+		{
+			name:    "configured targets and name servers",
+			zone:    "example.org.",
+			setting: "198.51.100.1,127.0.0.2%k,2001:db8::9@5353",
+			want:    "198.51.100.1,127.0.0.2%k,2001:db8::9@5353,127.0.0.7,::1",
+		},
+		{name: "only configured targets", zone: "example.org.", setting: "only:198.51.100.1,192.0.2.2%k", want: "198.51.100.1,192.0.2.2%k"},
+		{name: "off", zone: "example.org.", setting: "off"},
+		{name: "the only name server is the primary", zone: "other.test."},
 	}
-	b.setTargets(t, "example.org.", "only:198.51.100.1,192.0.2.2%k")
-	o := b.store.View()
-	defer o.Close()
-	zone, _ := o.FindZone(record.MustName("example.org."))
-	_, data := soaOf(o, zone)
-	if got := (Setting{Targets: b.targets(o, zone, data)}).String(); got != "198.51.100.1,192.0.2.2%k" {
-		t.Errorf("only: %q", got)
-	}
-	b.setTargets(t, "example.org.", "off")
-	w := b.store.View()
-	defer w.Close()
-	z, _ := w.FindZone(record.MustName("example.org."))
-	_, soa := soaOf(w, z)
-	if got := b.targets(w, z, soa); len(got) > 0 {
-		t.Errorf("off: %v", got)
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			if tt.setting != "" {
+				b.setTargets(t, tt.zone, tt.setting)
+			}
+			v := b.store.View()
+			defer v.Close()
+			z, _ := v.FindZone(record.MustName(tt.zone))
+			_, soa := soaOf(v, z)
+
+			assert.Equal(t, tt.want, Setting{Targets: b.targets(v, z, soa)}.String())
+		})
 	}
 }
 
 func TestExcludedAddresses(t *testing.T) {
 	s := &Sender{options: Options{Own: []netip.AddrPort{netip.MustParseAddrPort("10.0.0.1:53")}}}
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, first, last string // excluded range
 		before, after     string // addresses next to it that are not excluded
 	}{
-		{"a node of the cluster", "10.0.0.1", "10.0.0.1", "10.0.0.0", "10.0.0.2"},
-		{"RFC 5737: TEST-NET-1", "192.0.2.0", "192.0.2.255", "192.0.1.255", "192.0.3.0"},
-		{"RFC 5737: TEST-NET-2", "198.51.100.0", "198.51.100.255", "198.51.99.255", "198.51.101.0"},
-		{"RFC 5737: TEST-NET-3", "203.0.113.0", "203.0.113.255", "203.0.112.255", "203.0.114.0"},
-		{"RFC 3849", "2001:db8::", "2001:db8:ffff:ffff:ffff:ffff:ffff:ffff", "2001:db7:ffff::", "2001:db9::"},
-		{"RFC 9637", "3fff::", "3fff:fff:ffff:ffff:ffff:ffff:ffff:ffff", "3ffe:ffff::", "3fff:1000::"},
-		{"RFC 5771: multicast", "224.0.0.0", "239.255.255.255", "127.0.0.1", "::1"},
-	} {
+		{rule: "a node of the cluster", first: "10.0.0.1", last: "10.0.0.1", before: "10.0.0.0", after: "10.0.0.2"},
+		{rule: "RFC 5737: TEST-NET-1", first: "192.0.2.0", last: "192.0.2.255", before: "192.0.1.255", after: "192.0.3.0"},
+		{rule: "RFC 5737: TEST-NET-2", first: "198.51.100.0", last: "198.51.100.255", before: "198.51.99.255", after: "198.51.101.0"},
+		{rule: "RFC 5737: TEST-NET-3", first: "203.0.113.0", last: "203.0.113.255", before: "203.0.112.255", after: "203.0.114.0"},
+		{
+			rule:   "RFC 3849",
+			first:  "2001:db8::",
+			last:   "2001:db8:ffff:ffff:ffff:ffff:ffff:ffff",
+			before: "2001:db7:ffff::",
+			after:  "2001:db9::",
+		},
+		{rule: "RFC 9637", first: "3fff::", last: "3fff:fff:ffff:ffff:ffff:ffff:ffff:ffff", before: "3ffe:ffff::", after: "3fff:1000::"},
+		{rule: "RFC 5771: multicast", first: "224.0.0.0", last: "239.255.255.255", before: "127.0.0.1", after: "::1"},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			for addr, want := range map[string]bool{tt.before: false, tt.first: true, tt.last: true, tt.after: false} {
-				if got := s.isExcluded(netip.AddrPortFrom(netip.MustParseAddr(addr), dnsPort)); got != want {
-					t.Errorf("%s is excluded: %v, want %v", addr, got, want)
-				}
+				assert.Equal(t, want, s.isExcluded(netip.AddrPortFrom(netip.MustParseAddr(addr), dnsPort)), "%s is excluded", addr)
 			}
 		})
 	}
 }
 
-func TestSetting(t *testing.T) {
+func TestSettingSurvivesEncoding(t *testing.T) {
+	for _, text := range []string{"192.0.2.1", "192.0.2.1@5353%k,2001:db8::1", "off", "only:192.0.2.1%k,2001:db8::1"} {
+		t.Run(text, func(t *testing.T) {
+			s, err := Parse(text)
+			require.NoError(t, err)
+			value, err := s.Encode()
+			require.NoError(t, err)
+
+			decoded, err := Decode(value)
+
+			require.NoError(t, err)
+			assert.Equal(t, text, decoded.String())
+		})
+	}
+}
+
+func TestInvalidSettings(t *testing.T) {
 	for text, why := range map[string]string{
-		"192.0.2.1":                      "",
-		"192.0.2.1@5353%k,2001:db8::1":   "",
-		"off":                            "",
-		"only:192.0.2.1%k,2001:db8::1":   "",
 		"only:":                          "invalid target",
 		"only:off":                       "invalid target",
 		"":                               "invalid target",
@@ -264,27 +273,16 @@ func TestSetting(t *testing.T) {
 		"192.0.2.1%a..b":                 "invalid key",
 		strings.Repeat("192.0.2.1,", 40): "duplicate",
 	} {
-		s, err := Parse(text)
-		if why != "" {
-			if err == nil || !strings.Contains(err.Error(), why) {
-				t.Errorf("%q: %v, want %q", text, err, why)
-			}
-			continue
-		}
-		value, encErr := s.Encode()
-		again, decErr := Decode(value)
-		if err != nil || encErr != nil || decErr != nil || again.String() != text {
-			t.Errorf("%q is read back as %q, want it unchanged (parsing: %v, encoding: %v, decoding: %v)",
-				text, again.String(), err, encErr, decErr)
-		}
+		_, err := Parse(text)
+		assert.ErrorContains(t, err, why, "%q", text)
 	}
 }
 
 func TestParseColonPort(t *testing.T) {
 	s, err := Parse("192.0.2.1:5353%k,[2001:db8::1]:53")
-	if got := s.String(); err != nil || got != "192.0.2.1@5353%k,2001:db8::1" {
-		t.Errorf("got %q, %v", got, err)
-	}
+
+	require.NoError(t, err)
+	assert.Equal(t, "192.0.2.1@5353%k,2001:db8::1", s.String())
 }
 
 // A change is notified immediately, signed with the key of the target. Changes in quick succession
@@ -293,33 +291,37 @@ func TestChangesAreNotified(t *testing.T) {
 	b := newTestSender(t)
 	s := newSecondary(t)
 	b.setTargets(t, "other.test.", s.at()+"%k")
+
 	b.startLeading("other.test.")
 	first, raw := s.receive(testTimeout, dns.RcodeSuccess) // a new leader notifies recent changes
-	if first == nil || first.Opcode != dns.OpcodeNotify || !first.Authoritative ||
-		first.Question[0].Qtype != dns.TypeSOA || first.Answer[0].(*dns.SOA).Serial != 10 {
-		t.Fatalf("got\n%v", first)
-	}
-	if err := dns.TsigVerify(raw, base64.StdEncoding.EncodeToString(keySecret), "", false); err != nil {
-		t.Error(err)
-	}
+	require.NotNil(t, first)
+	require.Equal(t, dns.OpcodeNotify, first.Opcode)
+	require.True(t, first.Authoritative)
+	require.Equal(t, dns.TypeSOA, first.Question[0].Qtype)
+	require.EqualValues(t, 10, first.Answer[0].(*dns.SOA).Serial)
+	assert.NoError(t, dns.TsigVerify(raw, base64.StdEncoding.EncodeToString(keySecret), "", false))
+
 	var last uint32
 	begin := time.Now()
 	for range 100 {
 		last = b.change(t, "a.other.test.")
 	}
+
 	for n := 1; ; n++ {
 		m, _ := s.receive(testTimeout, dns.RcodeSuccess)
-		if most := 5 + 3*int(time.Since(begin)/minNotifyInterval); m == nil || n > most { // some may be repeated
-			t.Fatalf("after %d messages, at most %d expected, there was none with serial %d", n, most, last)
-		}
+		require.NotNil(t, m)
+		most := 5 + 3*int(time.Since(begin)/minNotifyInterval) // some may be repeated
+		require.LessOrEqual(t, n, most, "number of NOTIFYs")
 		if m.Answer[0].(*dns.SOA).Serial == last {
 			break
 		}
 	}
+
 	waitFor(t, "no job is waiting", func() bool { return b.Stats().Waiting == 0 })
-	if st := b.Stats(); st.Answered == 0 || st.Refused+st.Failed > 0 {
-		t.Errorf("counted %+v", st)
-	}
+	st := b.Stats()
+	assert.NotZero(t, st.Answered)
+	assert.Zero(t, st.Refused)
+	assert.Zero(t, st.Failed)
 }
 
 // RFC 1996 section 3.6: a NOTIFY is repeated until there is a response, which may be an error.
@@ -328,11 +330,13 @@ func TestRetry(t *testing.T) {
 	s := newSecondary(t)
 	b.setTargets(t, "other.test.", s.at())
 	b.startLeading("other.test.")
-	m, _ := s.receive(testTimeout, -1)
+
+	m, _ := s.receive(testTimeout, noReply)
 	again, _ := s.receive(testTimeout, dns.RcodeRefused)
-	if m == nil || again == nil || again.Question[0].Name != "other.test." {
-		t.Fatalf("got %v, then %v", m, again)
-	}
+	require.NotNil(t, m)
+	require.NotNil(t, again)
+	require.Equal(t, "other.test.", again.Question[0].Name)
+
 	waitFor(t, "the job has ended", func() bool { st := b.Stats(); return st.Refused == 1 && st.Waiting == 0 })
 }
 
@@ -343,6 +347,7 @@ func TestForgedReplies(t *testing.T) {
 	s := newSecondary(t)
 	b.setTargets(t, "other.test.", s.at()+"%k")
 	b.startLeading("other.test.")
+
 	reply := func(m *dns.Msg, rcode int, secret []byte) {
 		r := new(dns.Msg)
 		r.SetReply(m)
@@ -356,15 +361,14 @@ func TestForgedReplies(t *testing.T) {
 		} else {
 			raw, _, err = dns.TsigGenerate(r, base64.StdEncoding.EncodeToString(secret), m.IsTsig().MAC, false)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := s.WriteTo(raw, s.from); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+
+		_, err = s.WriteTo(raw, s.from)
+		require.NoError(t, err)
 	}
+
 	waitFor(t, "the valid response is accepted", func() bool {
-		m, _ := s.receive(firstRetry/10, -1)
+		m, _ := s.receive(firstRetry/10, noReply)
 		if m != nil { // on a busy machine, it may be repeated before the response arrives
 			for range 10 {
 				reply(m, dns.RcodeRefused, []byte("another secret"))
@@ -372,12 +376,15 @@ func TestForgedReplies(t *testing.T) {
 			}
 			reply(m, dns.RcodeSuccess, keySecret)
 		}
+
 		return b.Stats().Answered == 1
 	})
+
 	b.Close()
-	if st := b.Stats(); st.Refused+st.Failed > 0 || b.log.Len() > 0 {
-		t.Errorf("statistics %+v, log %q", st, b.log.String())
-	}
+	st := b.Stats()
+	assert.Zero(t, st.Refused)
+	assert.Zero(t, st.Failed)
+	assert.Empty(t, b.log.String())
 }
 
 // Only the leader sends NOTIFYs. A new leader notifies recent changes, since the previous one may
@@ -387,28 +394,27 @@ func TestNewLeaderNotifiesRecentChanges(t *testing.T) {
 	s := newSecondary(t)
 	b.setTargets(t, "other.test.", s.at())
 	b.setTargets(t, "third.test.", s.at())
+
 	serial := b.change(t, "a.other.test.")
-	if m, _ := s.receive(3*pollInterval, -1); m != nil {
-		t.Fatalf("a node that is not the leader sent\n%v", m)
-	}
+	m, _ := s.receive(3*pollInterval, noReply)
+	require.Nil(t, m, "a follower has sent a NOTIFY")
+
 	b.startLeading("third.test.")
 	told := []string{}
 	for len(told) < 2 {
 		m, _ := s.receive(testTimeout, dns.RcodeSuccess)
-		if m == nil {
-			t.Fatal("no NOTIFY was sent")
-		}
+		require.NotNil(t, m, "no NOTIFY was sent")
 		if !slices.Contains(told, m.Question[0].Name) { // not a repeated one
 			told = append(told, m.Question[0].Name)
 		}
-		if m.Question[0].Name == "other.test." && m.Answer[0].(*dns.SOA).Serial != serial {
-			t.Errorf("received\n%v", m)
+		if m.Question[0].Name == "other.test." {
+			assert.Equal(t, serial, m.Answer[0].(*dns.SOA).Serial)
 		}
 	}
+
 	slices.Sort(told)
-	if !slices.Equal(told, []string{"other.test.", "third.test."}) {
-		t.Errorf("received NOTIFYs for %v", told)
-	}
+	assert.Equal(t, []string{"other.test.", "third.test."}, told)
+
 	b.leading.Store(false)
 	waitFor(t, "all jobs are removed", func() bool { return b.Stats().Waiting == 0 })
 }
@@ -419,10 +425,9 @@ func FuzzAnswer(f *testing.F) {
 	f.Add(notifyMessage(7, record.MustName("example.org."), 60, []byte{0, 0}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		a, ok := parseResponse(b)
-		if ok && (len(b) < headerSize || a.rcode > 15) {
-			t.Fatalf("%x was parsed as a response", b)
-		}
 		if ok {
+			require.GreaterOrEqual(t, len(b), headerSize, "%x was parsed as a response", b)
+			require.LessOrEqual(t, a.rcode, uint8(15), "%x was parsed as a response", b)
 			_ = rcodeText(a.rcode)
 		}
 	})
@@ -440,21 +445,15 @@ func TestNotifyIsSentOnceItsKeyExists(t *testing.T) {
 	view.Close()
 
 	for range 2 {
-		if s.nextMessage(time.Minute) != nil {
-			t.Fatal("a message was sent without its key")
-		}
+		require.Nil(t, s.nextMessage(time.Minute), "a message was sent without its key")
 		s.resumeKeyless(s.now)
 	}
 
 	b.addKey(t, "later.")
 	s.resumeKeyless(s.now)
 	j := s.nextMessage(time.Second)
-	if j == nil {
-		t.Fatal("no message was sent within a second after the key was added")
-	}
-	if j.status.cause == CauseNoKey {
-		t.Error("the status still says that the key is missing")
-	}
+	require.NotNil(t, j, "no message was sent within a second after the key was added")
+	assert.NotEqual(t, CauseNoKey, j.status.cause, "the status still says that the key is missing")
 }
 
 // simulation is a senderState with a simulated clock.
@@ -468,7 +467,7 @@ func (b *testSender) simulate(t *testing.T, from *secondary) *simulation {
 	t.Helper()
 	st := newState(b.Sender)
 	st.sockets[0] = from.socket(t)
-	return &simulation{st, t, time.Now()}
+	return &simulation{senderState: st, t: t, now: time.Now()}
 }
 
 // nextMessage advances the clock to the next message and returns its job, or nil if there is none
@@ -485,6 +484,7 @@ func (s *simulation) nextMessage(within time.Duration) *job {
 			}
 			continue
 		}
+
 		next, found := s.queue.nextDue()
 		if !found || next.After(end) {
 			next = end
@@ -495,6 +495,7 @@ func (s *simulation) nextMessage(within time.Duration) *job {
 			s.scanStep(s.now)
 			continue
 		}
+
 		s.now = latest(s.now, next)
 		if !found {
 			return nil
@@ -517,11 +518,19 @@ func (s *simulation) reply(j *job, rcode uint8, serial uint32) {
 			&dns.SOA{Hdr: dns.RR_Header{Name: j.apex.String(), Rrtype: dns.TypeSOA, Class: 1}, Ns: "ns.", Mbox: "h.", Serial: serial},
 		}
 	}
+
 	b, err := m.Pack()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	s.handleReply(reply{j.to.Addr, b}, s.now)
+	require.NoError(s.t, err)
+	s.handleReply(reply{from: j.to.Addr, msg: b}, s.now)
+}
+
+// between is an inclusive range of counts.
+type between [2]int
+
+func (b between) assertContains(t *testing.T, count int, what string) {
+	t.Helper()
+	assert.GreaterOrEqual(t, count, b[0], what)
+	assert.LessOrEqual(t, count, b[1], what)
 }
 
 // A secondary receives NOTIFYs until it has the change, does not disclose its serial, or should
@@ -532,95 +541,173 @@ func TestNotifyUntilSecondaryIsCurrent(t *testing.T) {
 	at := newSecondary(t)
 	b.store.LoadText("$ORIGIN day.test.\n@ 300 SOA ns admin 10 86400 3 4 5\n@ 300 NS ns\n")
 	b.setTargets(t, "day.test.", at.at())
-	answers := func(told, asked uint8, serial uint32) func(*simulation, *job) {
+
+	answers := func(notifyRcode, queryRcode uint8, serial uint32) func(*simulation, *job) {
 		return func(s *simulation, j *job) {
 			if j.action == actionNotify {
-				s.reply(j, told, 0)
+				s.reply(j, notifyRcode, 0)
 			} else {
-				s.reply(j, asked, serial)
+				s.reply(j, queryRcode, serial)
 			}
 		}
 	}
-	for _, tt := range []struct {
-		rule                string
-		least, most         int // number of NOTIFYs in a day
-		leastAsks, mostAsks int // number of SOA queries in a day
-		cause               Cause
-		why                 string // why it is behind after two days; empty if it is not
-		reply               func(s *simulation, j *job)
+
+	tests := []struct {
+		rule              string
+		notifies, queries between // in a day
+		cause             Cause
+		why               string // why it is behind after two days; empty if it is not
+		reply             func(s *simulation, j *job)
 	}{
-		{"RFC 1996 3.6: no response", 100, 200, 0, 0, CauseNoResponse, "no response", func(*simulation, *job) {}},
-		{"responds and transfers the zone", 1, 1, 1, 1, 0, "", answers(0, 0, 10)},
-		{"responds, but does not transfer the zone", 100, 200, 100, 400, CauseOldSerial, "outdated serial 9", answers(0, 0, 9)},
-		{"transfers the zone after the third NOTIFY", 3, 3, 4, 20, 0, "", func(s *simulation, j *job) {
-			s.reply(j, 0, uint32(8+j.failedRounds))
-			if j.failedRounds > 3 {
-				t.Error("another NOTIFY was sent")
-			}
-		}},
-		{"shows its serial only over TCP", 100, 200, 100, 400, CauseOldSerial, "outdated serial 9", func(s *simulation, j *job) {
-			if j.isNotify() {
-				s.reply(j, 0, 0)
-				return
-			}
-			s.fallbacks++
-			s.handleFallback(fallbackResult{j.jobKey, soaStatus{hasSerial: true, serial: 9}}, s.now)
-		}},
-		{"refuses SOA queries", 8, 8, 150, 200, CauseRefused, "SOA query refused with REFUSED", answers(0, dns.RcodeRefused, 0)},
-		{"its copy has expired", 8, 8, 150, 200, CauseExpired, "SERVFAIL", answers(0, dns.RcodeServerFailure, 0)},
-		{"refuses all messages", 8, 8, 150, 200, CauseRefused, "REFUSED", answers(dns.RcodeRefused, dns.RcodeRefused, 0)},
-		{"NOTAUTH, but it refreshes the zone itself", 1, 1, 1, 1, 0, "", answers(dns.RcodeNotAuth, 0, 10)},
 		{
-			"NOTAUTH, and it stays outdated", 8, 8, 150, 200, CauseOldSerial,
-			"outdated serial 9; NOTIFY refused with NOTAUTH", answers(dns.RcodeNotAuth, 0, 9),
+			rule:     "RFC 1996 3.6: no response",
+			notifies: between{100, 200},
+			queries:  between{0, 0},
+			cause:    CauseNoResponse,
+			why:      "no response",
+			reply:    func(*simulation, *job) {},
+		},
+		{rule: "responds and transfers the zone", notifies: between{1, 1}, queries: between{1, 1}, cause: 0, reply: answers(0, 0, 10)},
+		{
+			rule:     "responds, but does not transfer the zone",
+			notifies: between{100, 200},
+			queries:  between{100, 400},
+			cause:    CauseOldSerial,
+			why:      "outdated serial 9",
+			reply:    answers(0, 0, 9),
 		},
 		{
-			"RFC 1982 3.2: a higher serial", 8, 8, 150, 200, CauseNewerSerial,
-			"the secondary has serial 11, which is later", answers(0, 0, 11),
+			rule:     "transfers the zone after the third NOTIFY",
+			notifies: between{3, 3},
+			queries:  between{4, 20},
+			cause:    0,
+			reply: func(s *simulation, j *job) {
+				s.reply(j, 0, uint32(8+j.failedRounds))
+				assert.LessOrEqual(t, j.failedRounds, 3, "another NOTIFY was sent")
+			},
 		},
 		{
-			"RFC 1982 3.2: a serial that is lower after wrapping around", 100, 200, 100, 400, CauseOldSerial,
-			"outdated serial 4294967295", answers(0, 0, 1<<32-1),
+			rule:     "shows its serial only over TCP",
+			notifies: between{100, 200},
+			queries:  between{100, 400},
+			cause:    CauseOldSerial,
+			why:      "outdated serial 9",
+			reply: func(s *simulation, j *job) {
+				if j.isNotify() {
+					s.reply(j, 0, 0)
+					return
+				}
+				s.fallbacks++
+				s.handleFallback(fallbackResult{jobKey: j.jobKey, soaStatus: soaStatus{hasSerial: true, serial: 9}}, s.now)
+			},
 		},
 		{
-			"RFC 1982 3.2: a serial that differs by 2^31", 8, 8, 150, 200, CauseNewerSerial,
-			"the secondary has serial 2147483658", answers(0, 0, 10+1<<31),
+			rule:     "refuses SOA queries",
+			notifies: between{8, 8},
+			queries:  between{150, 200},
+			cause:    CauseRefused,
+			why:      "SOA query refused with REFUSED",
+			reply:    answers(0, dns.RcodeRefused, 0),
 		},
-	} {
+		{
+			rule:     "its copy has expired",
+			notifies: between{8, 8},
+			queries:  between{150, 200},
+			cause:    CauseExpired,
+			why:      "SERVFAIL",
+			reply:    answers(0, dns.RcodeServerFailure, 0),
+		},
+		{
+			rule:     "refuses all messages",
+			notifies: between{8, 8},
+			queries:  between{150, 200},
+			cause:    CauseRefused,
+			why:      "REFUSED",
+			reply:    answers(dns.RcodeRefused, dns.RcodeRefused, 0),
+		},
+		{
+			rule:     "NOTAUTH, but it refreshes the zone itself",
+			notifies: between{1, 1},
+			queries:  between{1, 1},
+			cause:    0,
+			reply:    answers(dns.RcodeNotAuth, 0, 10),
+		},
+		{
+			rule:     "NOTAUTH, and it stays outdated",
+			notifies: between{8, 8},
+			queries:  between{150, 200},
+			cause:    CauseOldSerial,
+			why:      "outdated serial 9; NOTIFY refused with NOTAUTH",
+			reply:    answers(dns.RcodeNotAuth, 0, 9),
+		},
+		{
+			rule:     "RFC 1982 3.2: a higher serial",
+			notifies: between{8, 8},
+			queries:  between{150, 200},
+			cause:    CauseNewerSerial,
+			why:      "the secondary has serial 11, which is later",
+			reply:    answers(0, 0, 11),
+		},
+		{
+			rule:     "RFC 1982 3.2: a serial that is lower after wrapping around",
+			notifies: between{100, 200},
+			queries:  between{100, 400},
+			cause:    CauseOldSerial,
+			why:      "outdated serial 4294967295",
+			reply:    answers(0, 0, 1<<32-1),
+		},
+		{
+			rule:     "RFC 1982 3.2: a serial that differs by 2^31",
+			notifies: between{8, 8},
+			queries:  between{150, 200},
+			cause:    CauseNewerSerial,
+			why:      "the secondary has serial 2147483658",
+			reply:    answers(0, 0, 10+1<<31),
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := b.simulate(t, at)
 			begin := s.now
-			told := 0
-			asked := 0
+			notifies := 0
+			queries := 0
 			s.scheduleZones(slices.Values([]record.Name{record.MustName("day.test.")}), s.now)
+
 			for s.now.Sub(begin) < 2*maxNotifyTime {
 				j := s.nextMessage(time.Hour)
 				if j == nil {
 					continue
 				}
-				switch first := s.now.Sub(begin) <= maxNotifyTime; {
-				case first && j.action == actionNotify:
-					told++
-				case first:
-					asked++
-				case j.action == actionNotify:
-					t.Fatalf("NOTIFY after %v", s.now.Sub(begin))
+
+				switch isFirstDay := s.now.Sub(begin) <= maxNotifyTime; {
+				case isFirstDay && j.action == actionNotify:
+					notifies++
+				case isFirstDay:
+					queries++
+				default:
+					require.NotEqual(t, actionNotify, j.action, "NOTIFY after %v", s.now.Sub(begin))
 				}
+
 				tt.reply(s, j)
 			}
-			if told < tt.least || told > tt.most || asked < tt.leastAsks || asked > tt.mostAsks {
-				t.Errorf("%d NOTIFYs, want %d to %d; %d SOA queries, want %d to %d",
-					told, tt.least, tt.most, asked, tt.leastAsks, tt.mostAsks)
-			}
+
+			tt.notifies.assertContains(t, notifies, "NOTIFYs")
+			tt.queries.assertContains(t, queries, "SOA queries")
+
 			behind := s.reporter().behind("", MaxBehindRows, s.now)
-			switch {
-			case tt.why == "" && len(s.queue.jobs)+s.queue.jobCount()+len(s.pendingReplies)+len(behind) != 0:
-				t.Errorf("%d jobs remain, behind: %+v", len(s.queue.jobs), behind)
-			case tt.why != "" &&
-				(len(behind) != 1 || behind[0].Cause != tt.cause.String() ||
-					!strings.Contains(behind[0].Why, tt.why) || !behind[0].Since.Equal(begin)):
-				t.Errorf("behind: %+v, want one with cause %v: %s", behind, tt.cause, tt.why)
+			if tt.why == "" {
+				assert.Empty(t, behind)
+				assert.Empty(t, s.queue.jobs)
+				assert.Zero(t, s.queue.jobCount())
+				assert.Empty(t, s.pendingReplies)
+				return
 			}
+
+			require.Len(t, behind, 1)
+			assert.Equal(t, tt.cause.String(), behind[0].Cause)
+			assert.Contains(t, behind[0].Why, tt.why)
+			assert.WithinDuration(t, begin, behind[0].Since, 0)
 		})
 	}
 }
@@ -630,41 +717,43 @@ func TestNotifyUntilSecondaryIsCurrent(t *testing.T) {
 func TestFailingAddressDoesNotDelayOthers(t *testing.T) {
 	b := newTestSender(t)
 	silent := newSecondary(t)
-	well := newSecondary(t)
+	healthy := newSecondary(t)
 	var zones []string
 	var names []record.Name
+
 	for i := range 250 {
 		zones = append(zones, fmt.Sprintf("$ORIGIN z%d.test.\n@ 300 SOA ns admin 10 86400 3 4 5\n@ 300 NS ns\n", i))
 		names = append(names, record.MustName(fmt.Sprintf("z%d.test.", i)))
 	}
+
 	b.store.LoadText(zones...)
 	var ops []record.Op
 	for i, name := range names {
 		to := silent.at()
 		if i == 0 {
-			to = well.at()
+			to = healthy.at()
 		}
 		setting, _ := Parse(to)
 		value, _ := setting.Encode()
-		ops = append(ops, record.Op{Kind: record.OpZoneSetting, Owner: name, Type: record.ZoneNotify, Data: [][]byte{value}})
+		ops = append(ops, record.SetZoneSettingOp(name, record.ZoneNotify, value))
 	}
-	for list := range slices.Chunk(ops, 500) {
-		b.store.Must(list...)
-	}
+	b.store.Must(ops...)
+
 	s := b.simulate(t, silent)
 	s.scheduleZones(slices.Values(names[1:]), s.now)
+
+	// The healthy secondary is notified of each change at once.
 	for i := range 10 {
 		for range 20 {
 			s.nextMessage(50 * time.Millisecond)
 		}
 		begin := s.now
 		s.scheduleZones(slices.Values(names[:1]), s.now)
-		for s.queue.findJob(jobKey{names[0], Target{Addr: netip.MustParseAddrPort(well.LocalAddr().String())}}).tries == 0 {
+		for s.queue.findJob(jobKey{apex: names[0], to: Target{Addr: netip.MustParseAddrPort(healthy.LocalAddr().String())}}).tries == 0 {
 			s.nextMessage(time.Second)
 		}
-		if took := s.now.Sub(begin); took > minNotifyInterval+10*s.queue.interval(typeNotify) {
-			t.Errorf("NOTIFY for change %d after %v", i, took)
-		}
+		assert.LessOrEqual(t, s.now.Sub(begin), minNotifyInterval+10*s.queue.interval(typeNotify), "NOTIFY for change %d", i)
+
 		for j := range s.queue.allJobs() {
 			if j.apex == names[0] {
 				s.reply(j, 0, 0)
@@ -672,6 +761,8 @@ func TestFailingAddressDoesNotDelayOthers(t *testing.T) {
 			}
 		}
 	}
+
+	// The silent one gets only a few messages.
 	n := 0
 	end := s.now.Add(30 * time.Minute)
 	for s.now.Before(end) {
@@ -679,16 +770,15 @@ func TestFailingAddressDoesNotDelayOthers(t *testing.T) {
 			n++
 		}
 	}
-	if n > maxUnanswered+40 {
-		t.Errorf("an address that does not respond got %d messages in half an hour", n)
-	}
+	assert.LessOrEqual(t, n, maxUnanswered+40)
+
 	var last *job
 	for s.queue.jobCount() > 0 && (last == nil || last.apex == names[0]) {
 		last = s.nextMessage(time.Hour)
 	}
-	if last == nil {
-		t.Fatal("no more messages to an address that does not respond")
-	}
+	require.NotNil(t, last, "no more messages to an address that does not respond")
+
+	// After its first response, it receives what it has missed.
 	s.reply(last, 0, 0)
 	begin := s.now
 	reached := map[record.Name]bool{}
@@ -698,9 +788,7 @@ func TestFailingAddressDoesNotDelayOthers(t *testing.T) {
 			s.reply(j, 0, 10)
 		}
 	}
-	if len(reached) < len(names)-2 {
-		t.Errorf("an address that responds again got messages for only %d zones in %v", len(reached), s.now.Sub(begin))
-	}
+	assert.GreaterOrEqual(t, len(reached), len(names)-2)
 }
 
 // A change is notified when all nodes serve it. Changes made in the meantime cause another NOTIFY.
@@ -711,37 +799,37 @@ func TestNotifyAfterNodesServeChange(t *testing.T) {
 	b.options.Served = func(context.Context, uint64) {}
 	s := b.simulate(t, at)
 	other := slices.Values([]record.Name{record.MustName("other.test.")})
+
 	s.scheduleZones(other, s.now)
-	if j := s.nextMessage(time.Minute); j != nil || len(s.held) != 1 {
-		t.Fatalf("NOTIFY for a change that is not served yet: %+v", j)
-	}
+	require.Nil(t, s.nextMessage(time.Minute), "NOTIFY for a change that is not served yet")
+	require.Len(t, s.held, 1)
+
 	view := b.store.View()
 	index := view.Index()
 	view.Close()
+
 	b.change(t, "a.other.test.")
 	s.scheduleZones(other, s.now)
 	s.resumeHeld(index, s.now)
 	j := s.nextMessage(0)
-	if j == nil || j.pendingFrom <= index {
-		t.Fatalf("no NOTIFY for a served change, or the next change is lost: %+v", j)
-	}
+	require.NotNil(t, j, "no NOTIFY for a served change")
+	require.Greater(t, j.pendingFrom, index, "the next change is lost")
+
 	s.reply(j, 0, 0)
-	if j := s.nextMessage(time.Minute); j != nil || len(s.held) != 1 {
-		t.Fatalf("NOTIFY for the second change, which is not served yet: %+v", j)
-	}
+	require.Nil(t, s.nextMessage(time.Minute), "NOTIFY for the second change, which is not served yet")
+	require.Len(t, s.held, 1)
+
 	s.resumeHeld(index+1, s.now)
-	if j := s.nextMessage(0); j == nil || j.pendingFrom != 0 {
-		t.Errorf("second change: %+v", j)
-	}
+	j = s.nextMessage(0)
+	require.NotNil(t, j, "second change")
+	assert.Zero(t, j.pendingFrom)
 }
 
 // socket returns a socket for sending.
 func (s *secondary) socket(t *testing.T) *net.UDPConn {
 	t.Helper()
 	c, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() })
 	return c
 }

@@ -4,22 +4,26 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
 func TestSecondaryOfABusyZoneIsBehindOnlyIfItLacksAnOldChange(t *testing.T) {
 	const duration = 40 * time.Second
-	for _, tt := range []struct {
+	tests := []struct {
 		rule          string
 		interval, lag time.Duration // between changes, and until the secondary has each
 		isBehind      bool
 	}{
-		{"it keeps up with fast changes", 100 * time.Millisecond, 0, false},
-		{"it always lacks the last few", 100 * time.Millisecond, 3 * time.Second, false},
-		{"the same with slow changes", time.Second, 3 * time.Second, false},
-		{"it follows too late", 100 * time.Millisecond, 15 * time.Second, true},
-		{"it never transfers the zone", 100 * time.Millisecond, duration, true},
-	} {
+		{rule: "it keeps up with fast changes", interval: 100 * time.Millisecond, lag: 0},
+		{rule: "it always lacks the last few", interval: 100 * time.Millisecond, lag: 3 * time.Second},
+		{rule: "the same with slow changes", interval: time.Second, lag: 3 * time.Second},
+		{rule: "it follows too late", interval: 100 * time.Millisecond, lag: 15 * time.Second, isBehind: true},
+		{rule: "it never transfers the zone", interval: 100 * time.Millisecond, lag: duration, isBehind: true},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			b := newTestSender(t)
 			at := newSecondary(t)
@@ -36,16 +40,13 @@ func TestSecondaryOfABusyZoneIsBehindOnlyIfItLacksAnOldChange(t *testing.T) {
 				s.scheduleZone(view, zone, s.now, func() bool { return false })
 				view.Close()
 
-				s.respondFor(tt.interval, serials[max(0, len(serials)-1-int(tt.lag/tt.interval))])
+				missedChanges := int(tt.lag / tt.interval)
+				s.respondFor(tt.interval, serials[max(0, len(serials)-1-missedChanges)])
 				wasBehind = wasBehind || len(s.reporter().behind("", 1, s.now)) > 0
 			}
 
-			if wasBehind != tt.isBehind {
-				t.Errorf("reported as behind: %v, want %v", wasBehind, tt.isBehind)
-			}
-			if got, want := int(b.counters.sent.Load()), int(duration/time.Second); got < want {
-				t.Errorf("%d NOTIFYs, want at least %d", got, want)
-			}
+			assert.Equal(t, tt.isBehind, wasBehind, "reported as behind")
+			assert.GreaterOrEqual(t, int(b.counters.sent.Load()), int(duration/time.Second), "at least one message per second")
 		})
 	}
 }

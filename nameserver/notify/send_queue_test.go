@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -22,12 +24,14 @@ func TestSingleChangeOvertakesBulkChange(t *testing.T) {
 	}
 	b.addZones(t, zones+1, "only:"+strings.Join(targets, ","))
 	b.SetRate(rate)
+
 	s := b.simulate(t, silent)
 	s.leading = true
 	var names []record.Name
 	for i := range zones + 1 {
 		names = append(names, record.MustName(fmt.Sprintf("z%d.test.", i)))
 	}
+
 	sent := map[netip.AddrPort]int{}
 	single := 0
 	run := func(d time.Duration) {
@@ -45,34 +49,33 @@ func TestSingleChangeOvertakesBulkChange(t *testing.T) {
 					single++
 				}
 			}
+
 			s.reply(j, 0, 11)
 		}
 	}
+
 	s.scheduleZones(slices.Values(names[:zones]), s.now)
 	run(2 * time.Second)
 	for addr, n := range sent {
-		if n < 2*rate || n > 2*rate+1 {
-			t.Errorf("%v got %d NOTIFYs in 2 s at a rate of %d", addr, n, rate)
-		}
+		assert.GreaterOrEqual(t, n, 2*rate, "NOTIFYs to %v in two seconds", addr)
+		assert.LessOrEqual(t, n, 2*rate+1, "NOTIFYs to %v in two seconds", addr)
 	}
+
 	s.scheduleZones(slices.Values(names[zones:]), s.now)
 	run(3 * time.Second / rate)
-	if single != secondaries-1 {
-		t.Errorf("%d secondaries got the single change among the next messages, want %d", single, secondaries-1)
-	}
+	assert.Equal(t, secondaries-1, single, "secondaries that have heard of the single change")
+
 	run(zones * time.Second / rate)
 	for addr, n := range sent {
-		if n != zones+1 {
-			t.Errorf("%v got %d NOTIFYs, want %d", addr, n, zones+1)
-		}
+		assert.Equal(t, zones+1, n, "NOTIFYs to %v in total", addr)
 	}
 }
 
-// zoneSettings contains the settings of the catalog "cat." (true) and of its member (false).
-type zoneSettings map[bool]map[record.ZoneSetting][]byte
+// zoneSettings contains the settings of zones by their names.
+type zoneSettings map[string]map[record.ZoneSetting][]byte
 
 func (s zoneSettings) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte {
-	return s[apex.String() == "cat."][n]
+	return s[apex.String()][n]
 }
 
 func TestMembersUseTheTargetsOfTheirCatalog(t *testing.T) {
@@ -84,22 +87,26 @@ func TestMembersUseTheTargetsOfTheirCatalog(t *testing.T) {
 		value, _ := setting.Encode()
 		return value
 	}
-	for _, tt := range []struct{ rule, feed, own, want string }{
-		{"not without feed", "", "192.0.2.1", "192.0.2.1"},
-		{"with feed", "notify", "", "192.0.2.7%k"},
-		{"in addition to its own", "all-zones", "192.0.2.1", "192.0.2.1,192.0.2.7%k"},
-		{"its own entry wins", "notify", "192.0.2.7%own", "192.0.2.7%own"},
-		{"an entry without a key gets that of the catalog", "notify", "192.0.2.7", "192.0.2.7%k"},
-		{"also with only", "notify", "only:192.0.2.7", "only:192.0.2.7%k"},
-		{"only wins", "notify", "only:192.0.2.1", "only:192.0.2.1"},
-		{"off wins", "notify", "off", "off"},
-	} {
-		state := zoneSettings{
-			true:  {record.ZoneFeed: []byte(tt.feed), record.ZoneNotify: encode("192.0.2.7%k")},
-			false: {record.ZoneMember: record.Member{Catalog: record.MustName("cat.")}.Encode(), record.ZoneNotify: encode(tt.own)},
-		}
-		if got := Configured(state, record.MustName("a.test.")).String(); got != tt.want {
-			t.Errorf("%s: got %q, want %q", tt.rule, got, tt.want)
-		}
+
+	tests := []struct{ rule, feed, own, want string }{
+		{rule: "not without feed", feed: "", own: "192.0.2.1", want: "192.0.2.1"},
+		{rule: "with feed", feed: "notify", want: "192.0.2.7%k"},
+		{rule: "in addition to its own", feed: "all-zones", own: "192.0.2.1", want: "192.0.2.1,192.0.2.7%k"},
+		{rule: "its own entry wins", feed: "notify", own: "192.0.2.7%own", want: "192.0.2.7%own"},
+		{rule: "an entry without a key gets that of the catalog", feed: "notify", own: "192.0.2.7", want: "192.0.2.7%k"},
+		{rule: "also with only", feed: "notify", own: "only:192.0.2.7", want: "only:192.0.2.7%k"},
+		{rule: "only wins", feed: "notify", own: "only:192.0.2.1", want: "only:192.0.2.1"},
+		{rule: "off wins", feed: "notify", own: "off", want: "off"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			state := zoneSettings{
+				"cat.":    {record.ZoneFeed: []byte(tt.feed), record.ZoneNotify: encode("192.0.2.7%k")},
+				"a.test.": {record.ZoneMember: record.Member{Catalog: record.MustName("cat.")}.Encode(), record.ZoneNotify: encode(tt.own)},
+			}
+
+			assert.Equal(t, tt.want, Configured(state, record.MustName("a.test.")).String())
+		})
 	}
 }

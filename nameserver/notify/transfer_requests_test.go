@@ -5,6 +5,9 @@ import (
 	"net/netip"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // newLeaderOfSilentSecondary returns a leader that has just started a pause of maxProbeDelay.
@@ -13,6 +16,7 @@ func newLeaderOfSilentSecondary(t *testing.T) *simulation {
 	s := newLeader(t, 20)
 	view := s.sender.options.View()
 	defer view.Close()
+
 	for zone := range view.Zones() {
 		s.scheduleZone(view, zone, s.now, func() bool { return false })
 	}
@@ -23,22 +27,24 @@ func newLeaderOfSilentSecondary(t *testing.T) *simulation {
 }
 
 func TestTransferRequestEndsPause(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, from string
 		resumed    bool
 	}{
-		{"the address of the secondary", "127.0.0.1", true},
-		{"the same address on an IPv6 socket", "::ffff:127.0.0.1", true},
-		{"another address", "127.0.0.2", false},
-	} {
+		{rule: "the address of the secondary", from: "127.0.0.1", resumed: true},
+		{rule: "the same address on an IPv6 socket", from: "::ffff:127.0.0.1", resumed: true},
+		{rule: "another address", from: "127.0.0.2", resumed: false},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := newLeaderOfSilentSecondary(t)
 			s.sender = &Sender{options: s.sender.options} // without a goroutine that takes the request
+
 			s.sender.TransferRequested(netip.MustParseAddr(tt.from))
 			s.resumeRequesters(s.sender.takeRequesters(), s.now)
-			if resumed := s.nextMessage(time.Second) != nil; resumed != tt.resumed {
-				t.Errorf("a message within a second: %v, want %v", resumed, tt.resumed)
-			}
+
+			assert.Equal(t, tt.resumed, s.nextMessage(time.Second) != nil, "a message within a second")
 		})
 	}
 }
@@ -47,6 +53,7 @@ func TestTransferRequestEndsPause(t *testing.T) {
 func TestTransferRequestsCauseNoFlood(t *testing.T) {
 	s := newLeaderOfSilentSecondary(t)
 	const seconds = 60
+
 	messages := 0
 	for range seconds {
 		s.resumeRequesters([]netip.Addr{netip.MustParseAddr("127.0.0.1")}, s.now)
@@ -54,9 +61,8 @@ func TestTransferRequestsCauseNoFlood(t *testing.T) {
 			messages++
 		}
 	}
-	if messages > seconds/2 {
-		t.Errorf("%d messages in %d s", messages, seconds)
-	}
+
+	assert.LessOrEqual(t, messages, seconds/2)
 }
 
 // The leader ends the pause after a request at any node.
@@ -68,17 +74,21 @@ func TestTransferRequestReachesLeader(t *testing.T) {
 	options.Leader = func(_ context.Context, query []byte) ([]byte, error) { return leader.HandleLeaderQuery(query) }
 	follower := New(options)
 	t.Cleanup(follower.Close)
+
 	for address, node := range map[string]*Sender{"192.0.2.1:53": leader.Sender, "192.0.2.2:53": follower} {
 		to := netip.MustParseAddrPort(address)
-		pause := func(use func(*addressHealth)) {
-			if err := leader.runTask(t.Context(), func(st *senderState, _ time.Time) { use(st.health(to)) }); err != nil {
-				t.Fatal(err)
-			}
+		withHealth := func(use func(*addressHealth)) {
+			require.NoError(t, leader.runTask(t.Context(), func(st *senderState, _ time.Time) { use(st.health(to)) }))
 		}
-		pause(func(h *addressHealth) { h.unanswered, h.pause = maxUnanswered, maxProbeDelay })
+
+		withHealth(func(h *addressHealth) {
+			h.unanswered = maxUnanswered
+			h.pause = maxProbeDelay
+		})
+
 		node.TransferRequested(to.Addr())
 		waitFor(t, "the pause of "+address+" ends", func() (ended bool) {
-			pause(func(h *addressHealth) { ended = h.pause == 0 })
+			withHealth(func(h *addressHealth) { ended = h.pause == 0 })
 			return ended
 		})
 	}
