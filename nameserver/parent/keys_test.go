@@ -2,43 +2,58 @@ package parent
 
 import (
 	"net/netip"
-	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 	"github.com/eider-dns/eider/store/record"
 )
 
 func TestKeysOfOtherSigners(t *testing.T) {
-	const a, b, other = "z.example. 300 IN DNSKEY 257 3 13 AAAA", "z.example. 300 IN DNSKEY 256 3 13 AAAB",
-		"y.example. 300 IN DNSKEY 257 3 13 AAAA"
+	const (
+		ksk   = "z.example. 300 IN DNSKEY 257 3 13 AAAA"
+		zsk   = "z.example. 300 IN DNSKEY 256 3 13 AAAB"
+		other = "y.example. 300 IN DNSKEY 257 3 13 AAAA"
+	)
 	refuses := resolvertest.Serve(t, func(_ dns.Question, m *dns.Msg) { m.Rcode = dns.RcodeRefused })
 	resolver := resolvertest.Serve(t, func(_ dns.Question, m *dns.Msg) { m.RecursionAvailable = true })
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule    string
 		servers []netip.AddrPort
 		keys    int
 		err     string
 	}{
-		{"two servers with the same keys in a different order", []netip.AddrPort{server(t, a, b), server(t, b, a)}, 2, ""},
-		{"records of another name are ignored", []netip.AddrPort{server(t, a, other)}, 1, ""},
-		{"a server with an additional key", []netip.AddrPort{server(t, a, b), server(t, a)}, 0, "have different DNSKEY records"},
-		{"a server returns REFUSED", []netip.AddrPort{server(t, a), refuses}, 0, "REFUSED"},
-		{"response without authority", []netip.AddrPort{resolver}, 0, "does not have the zone"},
-	} {
+		{
+			rule:    "two servers with the same keys in a different order",
+			servers: []netip.AddrPort{server(t, ksk, zsk), server(t, zsk, ksk)},
+			keys:    2,
+		},
+		{rule: "records of another name are ignored", servers: []netip.AddrPort{server(t, ksk, other)}, keys: 1},
+		{
+			rule:    "a server with an additional key",
+			servers: []netip.AddrPort{server(t, ksk, zsk), server(t, ksk)},
+			keys:    0,
+			err:     "have different DNSKEY records",
+		},
+		{rule: "a server returns REFUSED", servers: []netip.AddrPort{server(t, ksk), refuses}, keys: 0, err: "REFUSED"},
+		{rule: "response without authority", servers: []netip.AddrPort{resolver}, keys: 0, err: "does not have the zone"},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			keys, ttl, err := Keys(t.Context(), record.MustName("z.example."), tt.servers)
 			if tt.err != "" {
-				if err == nil || !strings.Contains(err.Error(), tt.err) {
-					t.Errorf("got %v, want %q", err, tt.err)
-				}
+				assert.ErrorContains(t, err, tt.err)
 				return
 			}
-			if err != nil || len(keys) != tt.keys || ttl != 300 {
-				t.Errorf("got %x %d, %v", keys, ttl, err)
-			}
+
+			require.NoError(t, err)
+			assert.Len(t, keys, tt.keys)
+			assert.EqualValues(t, 300, ttl)
 		})
 	}
 }

@@ -1,12 +1,12 @@
 package parent
 
 import (
-	"errors"
 	"net/netip"
-	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 	"github.com/eider-dns/eider/store/record"
@@ -37,32 +37,46 @@ func server(t *testing.T, rrs ...string) netip.AddrPort {
 func TestConfiguredServers(t *testing.T) {
 	refuses := resolvertest.Serve(t, func(_ dns.Question, m *dns.Msg) { m.Rcode = dns.RcodeRefused })
 	resolver := resolvertest.Serve(t, func(_ dns.Question, m *dns.Msg) { m.RecursionAvailable = true })
-	for _, tt := range []struct {
+	tests := []struct {
 		rule    string
 		servers []netip.AddrPort
 		ds      int
 		ttl     uint32
 		err     string
 	}{
-		{"same records in a different order", []netip.AddrPort{server(t, dsA, dsB), server(t, dsB, dsA)}, 2, 900, ""},
-		{"RFC 2308 5: negative response with the TTL of the SOA", []netip.AddrPort{server(t, noDS)}, 0, 60, ""},
-		{"different records", []netip.AddrPort{server(t, dsA), server(t, dsB)}, 0, 0, "has one DS record"},
-		{"only one server has a DS record", []netip.AddrPort{server(t, dsA), server(t, noDS)}, 0, 0, "has no DS record"},
-		{"a configured server returns REFUSED", []netip.AddrPort{server(t, dsA), refuses}, 0, 0, "REFUSED"},
-		{"response without authority", []netip.AddrPort{resolver}, 0, 0, "does not have the parent zone"},
-		{"name server of the zone itself", []netip.AddrPort{server(t, child)}, 0, 0, "has only the zone itself"},
-	} {
+		{rule: "same records in a different order", servers: []netip.AddrPort{server(t, dsA, dsB), server(t, dsB, dsA)}, ds: 2, ttl: 900},
+		{rule: "RFC 2308 5: negative response with the TTL of the SOA", servers: []netip.AddrPort{server(t, noDS)}, ds: 0, ttl: 60},
+		{rule: "different records", servers: []netip.AddrPort{server(t, dsA), server(t, dsB)}, ds: 0, ttl: 0, err: "has one DS record"},
+		{
+			rule:    "only one server has a DS record",
+			servers: []netip.AddrPort{server(t, dsA), server(t, noDS)},
+			ds:      0,
+			ttl:     0,
+			err:     "has no DS record",
+		},
+		{rule: "a configured server returns REFUSED", servers: []netip.AddrPort{server(t, dsA), refuses}, ds: 0, ttl: 0, err: "REFUSED"},
+		{rule: "response without authority", servers: []netip.AddrPort{resolver}, ds: 0, ttl: 0, err: "does not have the parent zone"},
+		{
+			rule:    "name server of the zone itself",
+			servers: []netip.AddrPort{server(t, child)},
+			ds:      0,
+			ttl:     0,
+			err:     "has only the zone itself",
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			got, err := new(Asker).DS(t.Context(), record.MustName("z.example."), tt.servers)
 			if tt.err != "" {
-				if !errors.Is(err, ErrUnsure) || !strings.Contains(err.Error(), tt.err) {
-					t.Errorf("got %v, want %q", err, tt.err)
-				}
+				assert.ErrorIs(t, err, ErrUnsure)
+				assert.ErrorContains(t, err, tt.err)
 				return
 			}
-			if err != nil || len(got.DS) != tt.ds || got.TTL != tt.ttl {
-				t.Errorf("got %+v, %v", got, err)
-			}
+
+			require.NoError(t, err)
+			assert.Len(t, got.DS, tt.ds)
+			assert.Equal(t, tt.ttl, got.TTL)
 		})
 	}
 }
@@ -70,9 +84,7 @@ func TestConfiguredServers(t *testing.T) {
 // The parent zone is found with resolvers, even if the name directly above is an empty
 // non-terminal, or a minority of its servers does not respond.
 func TestParentLookup(t *testing.T) {
-	var answers *netip.AddrPort
-	one := server(t, dsA)
-	answers = &one
+	parentServer := server(t, dsA)
 	resolver := resolvertest.Serve(t, func(q dns.Question, m *dns.Msg) {
 		add := func(text string) { m.Answer = append(m.Answer, resolvertest.RR(text)) }
 		switch {
@@ -81,24 +93,39 @@ func TestParentLookup(t *testing.T) {
 			add("example. 60 NS ns2.example.")
 			add("example. 60 NS ns3.example.")
 		case q.Qtype == dns.TypeA && q.Name != "ns3.example.":
-			add(q.Name + " 60 A " + answers.Addr().String())
+			add(q.Name + " 60 A " + parentServer.Addr().String())
 		}
 	})
-	a := Asker{Resolvers: []netip.AddrPort{resolver}, Port: answers.Port()}
-	got, err := a.DS(t.Context(), record.MustName("z.example."), nil)
-	if err != nil || got.Parent != record.MustName("example.") || len(got.DS) != 1 || len(got.Servers) != 3 || got.Servers[2].Err == nil {
-		t.Errorf("got %+v, %v", got, err)
-	}
-	apex, names, err := a.Names(t.Context(), record.MustName("a.b.example."))
-	if err != nil || apex != record.MustName("example.") || len(names) != 3 {
-		t.Errorf("parent of an empty non-terminal: %v %v %v", apex, names, err)
-	}
-	if _, err := a.DS(t.Context(), record.MustName("z.other."), nil); err == nil || !strings.Contains(err.Error(), "parent=ADDRESS") {
-		t.Errorf("unknown parent zone: %v", err)
-	}
-	if _, err := a.DS(t.Context(), record.MustName("."), nil); err == nil {
-		t.Error("no error for the root zone")
-	}
+
+	a := Asker{Resolvers: []netip.AddrPort{resolver}, Port: parentServer.Port()}
+
+	t.Run("one of three servers has no address", func(t *testing.T) {
+		got, err := a.DS(t.Context(), record.MustName("z.example."), nil)
+
+		require.NoError(t, err)
+		assert.Equal(t, record.MustName("example."), got.Parent)
+		assert.Len(t, got.DS, 1)
+		require.Len(t, got.Servers, 3)
+		assert.Error(t, got.Servers[2].Err)
+	})
+
+	t.Run("the name above is an empty non-terminal", func(t *testing.T) {
+		apex, names, err := a.Names(t.Context(), record.MustName("a.b.example."))
+
+		require.NoError(t, err)
+		assert.Equal(t, record.MustName("example."), apex)
+		assert.Len(t, names, 3)
+	})
+
+	t.Run("the parent zone is unknown", func(t *testing.T) {
+		_, err := a.DS(t.Context(), record.MustName("z.other."), nil)
+		assert.ErrorContains(t, err, "parent=ADDRESS")
+	})
+
+	t.Run("the root has no parent", func(t *testing.T) {
+		_, err := a.DS(t.Context(), record.MustName("."), nil)
+		assert.Error(t, err)
+	})
 }
 
 func TestAliasAboveTheZoneIsNotItsParent(t *testing.T) {
@@ -110,8 +137,8 @@ func TestAliasAboveTheZoneIsNotItsParent(t *testing.T) {
 	})
 
 	asker := Asker{Resolvers: []netip.AddrPort{resolving}}
-	got, names, err := asker.Names(t.Context(), record.MustName("lab.dev.example."))
-	if err != nil || got.String() != "example." {
-		t.Errorf("got %v with %v, %v; want example.", got, names, err)
-	}
+	got, _, err := asker.Names(t.Context(), record.MustName("lab.dev.example."))
+
+	require.NoError(t, err)
+	assert.Equal(t, "example.", got.String())
 }
