@@ -5,6 +5,9 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func prefixes(list ...string) (out []netip.Prefix) {
@@ -15,34 +18,71 @@ func prefixes(list ...string) (out []netip.Prefix) {
 }
 
 func TestPrefixTable(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule      string
 		yes, no   []netip.Prefix
 		otherwise bool
 		addr      string
 		want      bool
 	}{
-		{"in neither list", prefixes("10.0.0.0/8"), nil, false, "192.0.2.1", false},
-		{"in neither list, default true", nil, prefixes("10.0.0.0/8"), true, "192.0.2.1", true},
-		{"first address", prefixes("10.0.0.0/8"), nil, false, "10.0.0.0", true},
-		{"last address", prefixes("10.0.0.0/8"), nil, false, "10.255.255.255", true},
-		{"the following address", prefixes("10.0.0.0/8"), nil, false, "11.0.0.0", false},
-		{"a prefix written with host bits", prefixes("10.9.9.9/8"), nil, false, "10.0.0.1", true},
-		{"the longest prefix wins, no within yes", prefixes("10.0.0.0/8"), prefixes("10.1.0.0/16"), false, "10.1.2.3", false},
-		{"after a longer prefix", prefixes("10.0.0.0/8"), prefixes("10.1.0.0/16"), false, "10.2.0.0", true},
-		{"the longest prefix wins, yes within no", prefixes("10.1.0.0/16"), prefixes("10.0.0.0/8"), true, "10.1.2.3", true},
-		{"equal prefixes: no wins", prefixes("10.0.0.0/8"), prefixes("10.0.0.0/8"), true, "10.0.0.1", false},
-		{"the last address", prefixes("255.255.255.255/32"), nil, false, "255.255.255.255", true},
-		{"0.0.0.0/0 does not match IPv6", prefixes("0.0.0.0/0"), nil, false, "2001:db8::1", false},
-		{"::/0 does not match IPv4", prefixes("::/0"), nil, false, "192.0.2.1", false},
-		{"IPv4 in IPv6 is IPv4", prefixes("192.0.2.0/24"), nil, false, "::ffff:192.0.2.1", true},
-		{"IPv6", prefixes("2001:db8::/32"), prefixes("2001:db8:1::/48"), false, "2001:db8:2::1", true},
-		{"IPv6, longer", prefixes("2001:db8::/32"), prefixes("2001:db8:1::/48"), false, "2001:db8:1:ffff::1", false},
-	} {
-		if got := FromLists(tt.yes, tt.no, tt.otherwise).Of(netip.MustParseAddr(tt.addr)); got != tt.want {
-			t.Errorf("%s: %s: got %v, want %v", tt.rule, tt.addr, got, tt.want)
+		{rule: "in neither list", yes: prefixes("10.0.0.0/8"), addr: "192.0.2.1", want: false},
+		{rule: "in neither list, default true", yes: nil, no: prefixes("10.0.0.0/8"), otherwise: true, addr: "192.0.2.1", want: true},
+		{rule: "first address", yes: prefixes("10.0.0.0/8"), addr: "10.0.0.0", want: true},
+		{rule: "last address", yes: prefixes("10.0.0.0/8"), addr: "10.255.255.255", want: true},
+		{rule: "the following address", yes: prefixes("10.0.0.0/8"), addr: "11.0.0.0", want: false},
+		{rule: "a prefix written with host bits", yes: prefixes("10.9.9.9/8"), addr: "10.0.0.1", want: true},
+		{
+			rule: "the longest prefix wins, no within yes",
+			yes:  prefixes("10.0.0.0/8"),
+			no:   prefixes("10.1.0.0/16"),
+			addr: "10.1.2.3",
+			want: false,
+		},
+		{rule: "after a longer prefix", yes: prefixes("10.0.0.0/8"), no: prefixes("10.1.0.0/16"), addr: "10.2.0.0", want: true},
+		{
+			rule:      "the longest prefix wins, yes within no",
+			yes:       prefixes("10.1.0.0/16"),
+			no:        prefixes("10.0.0.0/8"),
+			otherwise: true,
+			addr:      "10.1.2.3",
+			want:      true,
+		},
+		{
+			rule:      "equal prefixes: no wins",
+			yes:       prefixes("10.0.0.0/8"),
+			no:        prefixes("10.0.0.0/8"),
+			otherwise: true,
+			addr:      "10.0.0.1",
+			want:      false,
+		},
+		{rule: "the last address", yes: prefixes("255.255.255.255/32"), addr: "255.255.255.255", want: true},
+		{rule: "0.0.0.0/0 does not match IPv6", yes: prefixes("0.0.0.0/0"), addr: "2001:db8::1", want: false},
+		{rule: "::/0 does not match IPv4", yes: prefixes("::/0"), addr: "192.0.2.1", want: false},
+		{rule: "IPv4 in IPv6 is IPv4", yes: prefixes("192.0.2.0/24"), addr: "::ffff:192.0.2.1", want: true},
+		{rule: "IPv6", yes: prefixes("2001:db8::/32"), no: prefixes("2001:db8:1::/48"), addr: "2001:db8:2::1", want: true},
+		{rule: "IPv6, longer", yes: prefixes("2001:db8::/32"), no: prefixes("2001:db8:1::/48"), addr: "2001:db8:1:ffff::1", want: false},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			assert.Equal(t, tt.want, FromLists(tt.yes, tt.no, tt.otherwise).Of(netip.MustParseAddr(tt.addr)))
+		})
+	}
+}
+
+// longestMatch is the model of a table. lists contains the prefixes for false, and those for true.
+func longestMatch(lists [2][]netip.Prefix, otherwise bool, a netip.Addr) bool {
+	want := otherwise
+	longest := -1
+	for i, list := range lists {
+		for _, p := range list {
+			if p.Contains(a) && p.Bits() > longest {
+				want = i == 1
+				longest = p.Bits()
+			}
 		}
 	}
+	return want
 }
 
 // Random tables give the same results as checking every prefix.
@@ -54,6 +94,7 @@ func TestPrefixTableAgainstModel(t *testing.T) {
 		}
 		return netip.AddrFrom16([16]byte{0x20, 1, byte(rnd.IntN(4)), 15: byte(rnd.IntN(4))})
 	}
+
 	for range 500 {
 		var lists [2][]netip.Prefix
 		for range rnd.IntN(8) {
@@ -61,25 +102,34 @@ func TestPrefixTableAgainstModel(t *testing.T) {
 			i := rnd.IntN(2)
 			lists[i] = append(lists[i], netip.PrefixFrom(a, rnd.IntN(a.BitLen()+1)))
 		}
+
 		otherwise := rnd.IntN(2) == 0
 		table := FromLists(lists[1], lists[0], otherwise)
 		for range 50 {
 			a := addr()
-			want := otherwise
-			longest := -1
-			for i, list := range lists {
-				for _, p := range list {
-					if p.Contains(a) && p.Bits() > longest {
-						want = i == 1
-						longest = p.Bits()
-					}
-				}
-			}
-			if got := table.Of(a); got != want {
-				t.Fatalf("yes %v no %v otherwise %v: %v: got %v", lists[1], lists[0], otherwise, a, got)
-			}
+			require.Equal(t, longestMatch(lists, otherwise, a), table.Of(a), "%v in %v", a, lists)
 		}
 	}
+}
+
+// tableOf returns a table with these values for 10.0.0.0/24 and 2001:db8::/120, and 0 elsewhere.
+func tableOf(values [256]uint8) *Table[uint8] {
+	var b Builder[uint8]
+	b.From(netip.IPv4Unspecified(), 0)
+	b.From(netip.IPv6Unspecified(), 0)
+
+	v4 := netip.MustParseAddr("10.0.0.0")
+	v6 := netip.MustParseAddr("2001:db8::")
+	for i := range values {
+		b.From(v4, values[i])
+		b.From(v6, values[i])
+		v4 = v4.Next()
+		v6 = v6.Next()
+	}
+
+	b.From(v4, 0)
+	b.From(v6, 0)
+	return b.Table()
 }
 
 // RFC 7871 section 7.2.1: all addresses of the returned prefix have the same value, and no shorter
@@ -87,31 +137,19 @@ func TestPrefixTableAgainstModel(t *testing.T) {
 func TestAround(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(3, 4))
 	for range 300 {
-		var b Builder[uint8]
 		var values [256]uint8
-		for i := range values { // values for 10.0.0.0/24 and 2001:db8::/120
+		for i := range values {
 			values[i] = uint8(rnd.IntN(20) / 19)
 		}
-		b.From(netip.IPv4Unspecified(), 0)
-		b.From(netip.IPv6Unspecified(), 0)
-		v4 := netip.MustParseAddr("10.0.0.0")
-		v6 := netip.MustParseAddr("2001:db8::")
-		for i := range values {
-			b.From(v4, values[i])
-			b.From(v6, values[i])
-			v4 = v4.Next()
-			v6 = v6.Next()
-		}
-		b.From(v4, 0)
-		b.From(v6, 0)
-		table := b.Table()
+		table := tableOf(values)
 		at := rnd.IntN(256)
+
 		for _, a := range []netip.Addr{
 			netip.AddrFrom4([4]byte{10, 0, 0, byte(at)}),
 			netip.AddrFrom16([16]byte{0x20, 1, 0xd, 0xb8, 15: byte(at)}),
 		} {
 			got, length := table.LookupWithScope(a)
-			same := func(length int) bool {
+			isUniform := func(length int) bool {
 				low := a.BitLen() - length
 				if low > 8 {
 					return !slices.Contains(values[:], 1)
@@ -120,8 +158,12 @@ func TestAround(t *testing.T) {
 				first := at / size * size
 				return !slices.Contains(values[first:first+size], 1-values[at])
 			}
-			if got != values[at] || table.Of(a) != got || !same(length) || (length > 0 && same(length-1)) {
-				t.Fatalf("%v has value %d in /%d; %v", a, got, length, values)
+
+			require.Equal(t, values[at], got, "%v", a)
+			require.Equal(t, got, table.Of(a), "%v", a)
+			require.True(t, isUniform(length), "the scope %v/%d is too wide", a, length)
+			if length > 0 {
+				require.False(t, isUniform(length-1), "the scope %v/%d is too narrow", a, length)
 			}
 		}
 	}
@@ -130,10 +172,11 @@ func TestAround(t *testing.T) {
 // A table with an index returns the value of each range.
 func TestIndexedTable(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(5, 6))
-	var long, short Builder[uint16]
+	var long Builder[uint16]
 	starts := map[netip.Addr]uint16{}
 	at4 := uint32(0)
 	at6 := uint32(0)
+
 	for i := range 3 * minIndexed {
 		value := uint16(i)
 		four := netip.AddrFrom4([4]byte{byte(at4 >> 24), byte(at4 >> 16), byte(at4 >> 8), byte(at4)})
@@ -142,19 +185,27 @@ func TestIndexedTable(t *testing.T) {
 			long.From(a, value)
 			starts[a] = value
 		}
-		at4, at6 = at4+1+uint32(rnd.IntN(300_000)), at6+1+uint32(rnd.IntN(300_000))
+
+		at4 += 1 + uint32(rnd.IntN(300_000))
+		at6 += 1 + uint32(rnd.IntN(300_000))
 	}
-	short.From(netip.IPv4Unspecified(), 1)
-	if table := long.Table(); table.v4.index == nil || table.v6.index == nil || short.Table().v4.index != nil {
-		t.Fatal("no index, or one for a short list")
-	}
+
 	table := long.Table()
+	require.NotNil(t, table.v4.index)
+	require.NotNil(t, table.v6.index)
+
+	table = long.Table()
 	for a, value := range starts {
-		if got := table.Of(a); got != value {
-			t.Fatalf("%v has value %d, want %d", a, got, value)
-		}
-		if before := a.Prev(); value > 0 && table.Of(before) != value-1 {
-			t.Fatalf("%v has value %d, want %d", before, table.Of(before), value-1)
+		require.Equal(t, value, table.Of(a), "%v", a)
+		if value > 0 {
+			require.Equal(t, value-1, table.Of(a.Prev()), "before %v", a)
 		}
 	}
+}
+
+func TestShortTableHasNoIndex(t *testing.T) {
+	var short Builder[uint16]
+	short.From(netip.IPv4Unspecified(), 1)
+
+	assert.Nil(t, short.Table().v4.index)
 }
