@@ -5,50 +5,59 @@ import (
 	"net/netip"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // second is a second in units of the limiter's clock.
 const second = uint64(time.Second / time.Microsecond)
 
-func TestRateLimiter(t *testing.T) {
+// countAllowed returns how many of several simultaneous queries with one key are allowed.
+func countAllowed(l *Limiter, key, now uint64, tries int) (allowed int) {
+	for range tries {
+		if l.allow(key, now) {
+			allowed++
+		}
+	}
+	return allowed
+}
+
+const keyA, keyB = 1 << 50, 2 << 50
+
+func TestRateLimiterAfterABurst(t *testing.T) {
+	tests := []struct {
+		name       string
+		key, pause uint64
+		want       int
+	}{
+		{name: "another key is not affected", key: keyB, pause: 0, want: 10},
+		{name: "half a second allows half the rate", key: keyA, pause: second / 2, want: 5},
+		{name: "a long pause allows only one burst", key: keyA, pause: 100 * second, want: 10},
+		{name: "the time in the bucket wraps around", key: keyA, pause: timeMask + 1 - second/2, want: 10},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			l := New(10)
+			now := 5 * second
+			require.Equal(t, 10, countAllowed(l, keyA, now, 100), "burst of one second")
+
+			assert.Equal(t, tt.want, countAllowed(l, tt.key, now+tt.pause, 100))
+		})
+	}
+}
+
+func TestContinuousQueriesLeaveNoBurst(t *testing.T) {
 	l := New(10)
 	now := 5 * second
-	count := func(key uint64, tries int) (allowed int) {
-		for range tries {
-			if l.allow(key, now) {
-				allowed++
-			}
-		}
-		return allowed
-	}
-	const a, b = 1 << 50, 2 << 50
-	if n := count(a, 100); n != 10 {
-		t.Errorf("burst of one second: %d", n)
-	}
-	if n := count(b, 3); n != 3 {
-		t.Errorf("another key: %d", n)
-	}
-	now += second / 2
-	if n := count(a, 100); n != 5 {
-		t.Errorf("after half a second: %d", n)
-	}
-	now += 100 * second
-	if n := count(a, 100); n != 10 {
-		t.Errorf("burst after a long pause: %d", n)
-	}
-	now += timeMask + 1 - second/2 // the time in the bucket wraps around and appears to be in the future
-	if n := count(a, 100); n != 10 {
-		t.Errorf("after the time wrapped: %d", n)
-	}
-	now += 3 * second
+
 	for range 100 { // 1 query in 50 ms, at a rate of 1 in 100 ms
 		now += second / 20
-		count(a, 1)
+		l.allow(keyA, now)
 	}
-	now += second / 20
-	if n := count(a, 10); n > 1 {
-		t.Errorf("continuous queries exceed the rate: %d", n)
-	}
+
+	assert.LessOrEqual(t, countAllowed(l, keyA, now+second/20, 10), 1)
 }
 
 // A flood of keys that occur once neither displaces a limit nor limits other keys.
@@ -56,25 +65,23 @@ func TestRateLimiterUnderAFlood(t *testing.T) {
 	l := New(10)
 	now := second
 	victim := maphash.Bytes(l.seed, []byte("victim"))
-	allowed := 0
-	refused := 0
+	victimAllowed := 0
+	othersRefused := 0
+
 	for i := range 2_000_000 { // ten seconds, 15 keys per bucket
 		if i%20 == 0 {
 			now += 100
 			if l.allow(victim, now) {
-				allowed++
+				victimAllowed++
 			}
 		}
 		if !l.allow(maphash.Comparable(l.seed, i), now) {
-			refused++
+			othersRefused++
 		}
 	}
-	if allowed > 10+10*10+5 {
-		t.Errorf("%d answers to the victim in ten seconds, at a rate of 10", allowed)
-	}
-	if refused > 0 {
-		t.Errorf("%d keys that came once were refused", refused)
-	}
+
+	assert.LessOrEqual(t, victimAllowed, 10+10*10+5)
+	assert.Zero(t, othersRefused)
 }
 
 func TestPrefixOf(t *testing.T) {
@@ -84,8 +91,6 @@ func TestPrefixOf(t *testing.T) {
 		"2001:db8:1:2345::1": "2001:db8:1:2300::/56",
 		"::1":                "::/56",
 	} {
-		if got := PrefixOf(ClientPrefix(netip.MustParseAddr(addr))); got.String() != want {
-			t.Errorf("%s: got %v, want %s", addr, got, want)
-		}
+		assert.Equal(t, want, PrefixOf(ClientPrefix(netip.MustParseAddr(addr))).String(), addr)
 	}
 }
