@@ -1,6 +1,7 @@
 package reverse
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"maps"
@@ -9,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -43,11 +46,15 @@ func (z *modelZone) has(name record.Name, t record.Type) bool {
 
 // serves reports whether the zone is authoritative for a name.
 func (z *modelZone) serves(all []modelZone, name record.Name) bool {
-	return name.In(z.apex) && !slices.ContainsFunc(all, func(child modelZone) bool {
+	isInChild := slices.ContainsFunc(all, func(child modelZone) bool {
 		return name.In(child.apex) && len(child.apex) > len(z.apex)
-	}) && !slices.ContainsFunc(z.sets, func(s record.RRset) bool {
-		return name.In(s.Owner) && (s.Type == record.TypeNS && !s.Owner.Equal(z.apex) || s.Type == record.TypeDNAME && !s.Owner.Equal(name))
 	})
+	isOccluded := slices.ContainsFunc(z.sets, func(s record.RRset) bool {
+		delegates := s.Type == record.TypeNS && !s.Owner.Equal(z.apex)
+		redirects := s.Type == record.TypeDNAME && !s.Owner.Equal(name)
+		return name.In(s.Owner) && (delegates || redirects)
+	})
+	return name.In(z.apex) && !isInChild && !isOccluded
 }
 
 // ptrRecord identifies a record of a reverse zone.
@@ -63,7 +70,7 @@ func ptrRecords(v *store.View) (automatic map[ptrRecord]uint32, manual map[ptrRe
 				if set.Type != record.TypePTR {
 					break
 				}
-				r := ptrRecord{z.Apex.String(), set.Owner.String(), record.Name(d).Lower().String()}
+				r := ptrRecord{zone: z.Apex.String(), name: set.Owner.String(), target: record.Name(d).Lower().String()}
 				if v.ClaimsOf(z.Apex, set.Owner, set.Type).Of(set.Type, d).Owner == record.OwnerReverse {
 					automatic[r] = set.TTL
 				} else {
@@ -72,18 +79,24 @@ func ptrRecords(v *store.View) (automatic map[ptrRecord]uint32, manual map[ptrRe
 			}
 		}
 	}
+
 	return automatic, manual
 }
 
 // modelHostsOf returns the eligible RRsets with an address, the preferred one first.
 func modelHostsOf(zones []modelZone, addr string) []record.RRset {
+	isAddr := func(d []byte) bool { return bytes.Equal(d, netip.MustParseAddr(addr).AsSlice()) }
+
 	var below, apexes []record.RRset
 	for _, z := range zones {
 		for _, s := range z.sets {
-			if !s.Type.Address() || s.Owner.Wildcard() || z.has(s.Owner, record.TypePool) || !z.serves(zones, s.Owner) ||
-				!slices.ContainsFunc(s.Data, func(d []byte) bool { return string(d) == string(netip.MustParseAddr(addr).AsSlice()) }) {
+			if !s.Type.Address() || !slices.ContainsFunc(s.Data, isAddr) {
 				continue
 			}
+			if s.Owner.Wildcard() || z.has(s.Owner, record.TypePool) || !z.serves(zones, s.Owner) {
+				continue
+			}
+
 			if s.Owner.Equal(z.apex) {
 				apexes = append(apexes, s)
 			} else {
@@ -91,6 +104,7 @@ func modelHostsOf(zones []modelZone, addr string) []record.RRset {
 			}
 		}
 	}
+
 	canonical := func(a, b record.RRset) int { return slices.Compare(a.Owner.Key(), b.Owner.Key()) }
 	slices.SortFunc(below, canonical)
 	slices.SortFunc(apexes, canonical)
@@ -107,6 +121,7 @@ func modelRank(zones []modelZone, name record.Name) int {
 			}
 		}
 	}
+
 	if strings.Contains(name.String(), "_") {
 		return 0
 	}
@@ -128,16 +143,18 @@ func modelChoice(zones []modelZone, hosts []record.RRset, current record.RRset) 
 func expectedRecords(v *store.View) map[ptrRecord]uint32 {
 	var zones []modelZone
 	for z := range v.Zones() {
-		zones = append(zones, modelZone{z.Apex, slices.Collect(v.RRsets(z.ID, ""))})
+		zones = append(zones, modelZone{apex: z.Apex, sets: slices.Collect(v.RRsets(z.ID, ""))})
 	}
 	current, manual := ptrRecords(v)
 	want := maps.Clone(current)
+
 	for _, z := range zones {
 		apex := z.apex.String()
 		if v.ZoneSetting(z.apex, record.ZoneReverse) == nil {
 			continue
 		}
 		maps.DeleteFunc(want, func(r ptrRecord, _ uint32) bool { return r.zone == apex })
+
 		for addr, names := range modelNames {
 			for _, text := range names {
 				name := record.MustName(text)
@@ -146,17 +163,21 @@ func expectedRecords(v *store.View) map[ptrRecord]uint32 {
 				for r := range manual {
 					isManual = isManual || (r.zone == apex && r.name == text)
 				}
-				if isManual || len(hosts) == 0 || !z.serves(zones, name) ||
-					strings.HasSuffix(text, classlessZone) != (apex == classlessZone) {
+				belongsHere := z.serves(zones, name) && strings.HasSuffix(text, classlessZone) == (apex == classlessZone)
+				if isManual || len(hosts) == 0 || !belongsHere {
 					continue
 				}
-				recordOf := func(s record.RRset) ptrRecord { return ptrRecord{apex, text, s.Owner.Lower().String()} }
+
+				recordOf := func(s record.RRset) ptrRecord {
+					return ptrRecord{zone: apex, name: text, target: s.Owner.Lower().String()}
+				}
 				chosen := hosts[max(0, slices.IndexFunc(hosts, func(s record.RRset) bool { return current[recordOf(s)] != 0 }))]
 				chosen = modelChoice(zones, hosts, chosen)
 				want[recordOf(chosen)] = chosen.TTL
 			}
 		}
 	}
+
 	return want
 }
 
@@ -172,15 +193,18 @@ func randomStep(f *fixture, r *rand.Rand) string {
 		}
 		return fmt.Sprintf("%s %s %s %s", name, pick("60", "60", "90"), t, addr)
 	}
+
 	var reverseNames []string
 	for _, addr := range addresses {
 		reverseNames = append(reverseNames, modelNames[addr]...)
 	}
+
 	name := pick(modelHosts...)
 	reverseName := pick(reverseNames...)
 	apex := pick(slices.Concat(modelForward, modelReverse)...)
 	kind := []record.OpKind{record.OpAdd, record.OpRemoveRRset, record.OpRemoveRRset}[r.IntN(3)]
 	var op record.Op
+
 	switch n := r.IntN(28); {
 	case n >= 24:
 		op = storetest.Op(f.t, kind, pick(modelForward...)+" 60 MX 5 "+name)
@@ -193,6 +217,7 @@ func randomStep(f *fixture, r *rand.Rand) string {
 	case n < 16:
 		op = storetest.Op(f.t, kind,
 			reverseName+pick(" 60 PTR manual.", " 60 PTR b.test.", " 60 CNAME other.", " 60 TXT x", " 60 NS ns.other."))
+
 	case n < 17:
 		op = storetest.Op(f.t, kind, "0.192.in-addr.arpa. 60 NS ns.other.")
 	case n < 18:
@@ -200,12 +225,14 @@ func randomStep(f *fixture, r *rand.Rand) string {
 		if kind == record.OpAdd {
 			op, _ = record.NoteOp("", op.Owner, op.Type, 60, nil, [][]byte{[]byte(record.MustName("disabled."))})
 		}
+
 	case n < 19:
-		op = record.Op{Kind: record.OpZoneDelete, Owner: record.MustName(apex)}
+		op = record.DeleteZoneOp(record.MustName(apex))
 	case n < 21:
 		op = record.Op{Kind: record.OpZoneUndelete, Owner: record.MustName(apex)}
 	case n < 23:
 		op = settingOp(pick(modelReverse...), record.ZoneReverse, pick(Auto, Auto, Auto, ""))
+
 	default:
 		var lines []string
 		for _, h := range modelHosts {
@@ -216,6 +243,7 @@ func randomStep(f *fixture, r *rand.Rand) string {
 		f.LoadText(zoneText(apex, lines...))
 		return fmt.Sprint("load ", apex, lines)
 	}
+
 	if op.Kind == record.OpRemoveRRset {
 		op.Data = nil
 		op.TTL = 0
@@ -237,16 +265,20 @@ func TestRecordsMatchModel(t *testing.T) {
 						f.m.round(context.Background(), f.now)
 					}
 				}
+
 				if r.IntN(30) == 0 {
 					t.Log("new leader")
 					f.elect()
 				}
+
 				want := expectedRecords(f.View())
 				_, wantManual := ptrRecords(f.View())
 				f.settle()
-				if got, manual := ptrRecords(f.View()); !maps.Equal(got, want) || !maps.Equal(manual, wantManual) {
-					t.Fatalf("automatic records: %v\nwant: %v\nmanual records: %v\nwant: %v", got, want, manual, wantManual)
-				}
+
+				got, manual := ptrRecords(f.View())
+				require.Equal(t, want, got, "automatic records")
+				require.Equal(t, wantManual, manual, "manual records")
+
 				for z := range f.m.failing {
 					t.Fatalf("a change of %s has failed: %v", z.apex, z.retry.err)
 				}

@@ -13,6 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store"
@@ -43,6 +46,7 @@ func newFixture(t *testing.T, zones ...string) *fixture {
 			f.Must(settingOp(apex, record.ZoneReverse, Auto))
 		}
 	}
+
 	f.elect()
 	return f
 }
@@ -64,6 +68,7 @@ func (f *fixture) propose(_ context.Context, changes []record.Change) ([]record.
 			return nil, err
 		}
 	}
+
 	return f.Apply(changes...), nil
 }
 
@@ -76,6 +81,7 @@ func (f *fixture) settle() int {
 			return n - start
 		}
 	}
+
 	f.t.Fatal("the maintainer does not stop proposing changes")
 	return 0
 }
@@ -96,6 +102,7 @@ func (f *fixture) remove(lines ...string) { f.Must(storetest.Remove(f.t, lines..
 func (f *fixture) wantPTR(name, want string) {
 	f.t.Helper()
 	f.settle()
+
 	v := f.View()
 	key := record.MustName(name).Key()
 	ref, _ := v.Zone(key)
@@ -105,9 +112,7 @@ func (f *fixture) wantPTR(name, want string) {
 			got = append(got, record.Name(it.RData()).String())
 		}
 	}
-	if strings.Join(got, " ") != want {
-		f.t.Fatalf("%s has the PTR records %q, want %q", name, got, want)
-	}
+	require.Equal(f.t, want, strings.Join(got, " "), name)
 }
 
 func zoneText(apex string, lines ...string) string {
@@ -128,42 +133,54 @@ func TestZoneNamesMapToAddresses(t *testing.T) {
 		"8.B.d.0.1.0.0.2.ip6.arpa.": "2001:db8::/32", "d.f.ip6.arpa.": "fd00::/8", "f.ip6.arpa.": "f000::/4",
 		"64/26." + testZone: "64-127", "64-26." + testZone: "64-127", "64-127." + testZone: "64-127", "0-25." + testZone: "0-127",
 		"0-31." + testZone: "0-31", "24-27." + testZone: "24-27", "64-31." + testZone: "64-65", "10-20." + testZone: "10-20",
-		"65/26." + testZone: "", "0/24." + testZone: "", "20-10." + testZone: "", "x." + testZone: "", "0/25.10.in-addr.arpa.": "",
-		"256.in-addr.arpa.": "", "010.in-addr.arpa.": "", "5.1.2.0.192.in-addr.arpa.": "", "db8.ip6.arpa.": "", "home.arpa.": "", ".": "",
 	} {
-		got := ""
-		r, ok := rangeOf(record.MustName(apex))
-		if ok {
+		t.Run(apex, func(t *testing.T) {
+			r, ok := rangeOf(record.MustName(apex))
+			require.True(t, ok)
+
 			addr := r.prefix.Addr()
-			got = r.prefix.String()
+			got := r.prefix.String()
 			if r.classless {
 				got = fmt.Sprintf("%d-%d", r.first, r.last)
 				addr = netip.AddrFrom4([4]byte{192, 0, 2, r.last})
 			}
-			if back, ok := r.addressOf(r.nameOf(addr)); !ok || back != addr || !r.nameOf(addr).In(r.apex) {
-				t.Errorf("%s: %s has the name %s, which is read as %s", apex, addr, r.nameOf(addr), back)
-			}
-		}
-		if got != want {
-			t.Errorf("%s has the addresses %q, want %q", apex, got, want)
-		}
+			assert.Equal(t, want, got)
+
+			back, ok := r.addressOf(r.nameOf(addr))
+			require.True(t, ok)
+			assert.Equal(t, addr, back)
+			assert.True(t, r.nameOf(addr).In(r.apex))
+		})
+	}
+}
+
+func TestZoneNamesWithoutAddresses(t *testing.T) {
+	for _, apex := range []string{
+		"65/26." + testZone, "0/24." + testZone, "20-10." + testZone, "x." + testZone, "0/25.10.in-addr.arpa.",
+		"256.in-addr.arpa.", "010.in-addr.arpa.", "5.1.2.0.192.in-addr.arpa.", "db8.ip6.arpa.", "home.arpa.", ".",
+	} {
+		_, ok := rangeOf(record.MustName(apex))
+		assert.False(t, ok, apex)
 	}
 }
 
 func TestHigherRankDisplacesNameOfSameZone(t *testing.T) {
 	const name = "1." + testZone
 	f := newFixture(t, "test.", "other.", testZone)
-	for _, step := range []struct{ line, want string }{
-		{"gc._msdcs.test. 60 A 192.0.2.1", "gc._msdcs.test."},
-		{"a.other. 60 A 192.0.2.1", "gc._msdcs.test."},
-		{"www.test. 60 A 192.0.2.1", "www.test."},
-		{"mail.test. 60 A 192.0.2.1", "www.test."},
-		{"other. 60 MX 5 a.other.", "www.test."},
-		{"other. 60 MX 5 MAIL.test.", "mail.test."},
-	} {
+	steps := []struct{ line, want string }{
+		{line: "gc._msdcs.test. 60 A 192.0.2.1", want: "gc._msdcs.test."},
+		{line: "a.other. 60 A 192.0.2.1", want: "gc._msdcs.test."},
+		{line: "www.test. 60 A 192.0.2.1", want: "www.test."},
+		{line: "mail.test. 60 A 192.0.2.1", want: "www.test."},
+		{line: "other. 60 MX 5 a.other.", want: "www.test."},
+		{line: "other. 60 MX 5 MAIL.test.", want: "mail.test."},
+	}
+
+	for _, step := range steps {
 		f.add(step.line)
 		f.wantPTR(name, step.want)
 	}
+
 	f.remove("mail.test. A 192.0.2.1")
 	f.wantPTR(name, "a.other.")
 }
@@ -172,8 +189,10 @@ func TestExcludedZoneGetsNoRecords(t *testing.T) {
 	f := newFixture(t, "test.", testZone)
 	f.add("a.test. 60 A 192.0.2.1")
 	f.wantPTR("1."+testZone, "a.test.")
+
 	f.Must(settingOp("test.", record.ZoneReverse, Exclude))
 	f.wantPTR("1."+testZone, "")
+
 	f.Must(settingOp("test.", record.ZoneReverse, ""))
 	f.wantPTR("1."+testZone, "a.test.")
 }
@@ -182,11 +201,13 @@ func TestExcludedZoneNamesNoMailServers(t *testing.T) {
 	f := newFixture(t, "test.", "copy.", testZone)
 	f.add("app.test. 60 A 192.0.2.1", "app.test. 60 A 192.0.2.2", "copy. 60 MX 5 early.test.")
 	f.settle()
+
 	f.Must(settingOp("copy.", record.ZoneReverse, Exclude))
 	f.settle()
 	f.add("early.test. 60 A 192.0.2.1", "late.test. 60 A 192.0.2.2", "late.copy. 60 MX 5 late.test.")
 	f.wantPTR("1."+testZone, "app.test.")
 	f.wantPTR("2."+testZone, "app.test.")
+
 	f.Must(settingOp("copy.", record.ZoneReverse, ""))
 	f.wantPTR("1."+testZone, "early.test.")
 	f.wantPTR("2."+testZone, "late.test.")
@@ -203,18 +224,17 @@ func TestDisabledRecordWinsRace(t *testing.T) {
 			prepare(f)
 			apex := record.MustName(testZone)
 			disable, _ := record.NoteOp(apex, name, record.TypePTR, 60, nil, [][]byte{[]byte(record.MustName("m.test."))})
+
 			f.before = func() error {
 				f.before = nil
 				f.Must(record.Op{Kind: record.OpRemoveRRset, Owner: name, Type: record.TypePTR}, disable)
 				return nil
 			}
+
 			f.wantPTR(name.String(), "")
-			if n := f.wait(time.Minute); n != 0 || f.log.Len() > 0 {
-				t.Errorf("%d more proposals, log: %s", n, &f.log)
-			}
-			if len(f.View().NoteOf(apex, name, record.TypePTR).Disabled) != 1 {
-				t.Error("the disabled record is gone")
-			}
+			assert.Zero(t, f.wait(time.Minute), "further proposals")
+			assert.Empty(t, f.log.String())
+			assert.Len(t, f.View().NoteOf(apex, name, record.TypePTR).Disabled, 1, "the disabled record is gone")
 		})
 	}
 }
@@ -230,12 +250,13 @@ func TestManualRecordWinsRace(t *testing.T) {
 			f := newFixture(t, "test.", testZone)
 			prepare(f)
 			f.add("other.test. 60 A 192.0.2.2")
+
 			f.before = func() error { f.add(name + " 60 PTR m.test."); return nil }
+
 			f.wantPTR(name, "m.test.")
 			f.wantPTR("2."+testZone, "other.test.")
-			if n := f.wait(time.Minute); n != 0 || f.log.Len() > 0 {
-				t.Errorf("%d more proposals, log: %s", n, &f.log)
-			}
+			assert.Zero(t, f.wait(time.Minute), "further proposals")
+			assert.Empty(t, f.log.String())
 		})
 	}
 }
@@ -244,7 +265,9 @@ func TestRecordReturnsIfRemovedBeforeNextRound(t *testing.T) {
 	f := newFixture(t, "test.", testZone)
 	f.add("a.test. 60 A 192.0.2.1")
 	f.m.round(context.Background(), f.now)
+
 	f.remove("1." + testZone + " PTR a.test.")
+
 	f.wantPTR("1."+testZone, "a.test.")
 }
 
@@ -256,24 +279,25 @@ func TestRefusedEditIsReportedAndBlocksNoOther(t *testing.T) {
 	}
 	f.add(lines...)
 	f.settle()
+
 	guard := record.Guard{Keeps: []record.RequiredRRset{{Text: "7 PTR", Name: record.MustName("7."), Types: []record.Type{record.TypePTR}}}}
 	f.Must(settingOp(testZone, record.ZoneGuard, string(guard.Encode())))
 	f.remove(lines...)
 	f.wantPTR("7."+testZone, "h7.test.")
 	f.wantPTR("8."+testZone, "")
-	if n := f.wait(10 * time.Minute); n > 20 {
-		t.Errorf("%d retries in ten minutes", n)
-	}
-	if s := f.m.Stats(); len(s.Failures) != 1 || s.Failures[0].Addresses != 1 || strings.Count(f.log.String(), "\n") != 1 {
-		t.Errorf("stats: %+v, log: %s", s, &f.log)
-	}
+	assert.LessOrEqual(t, f.wait(10*time.Minute), 20, "retries")
+
+	s := f.m.Stats()
+	require.Len(t, s.Failures, 1)
+	assert.Equal(t, 1, s.Failures[0].Addresses)
+	assert.Equal(t, 1, strings.Count(f.log.String(), "\n"), "lines in the log")
+
 	f.add(lines[9])
 	f.wantPTR("9."+testZone, "h9.test.")
+
 	f.Must(settingOp(testZone, record.ZoneGuard, ""))
 	f.wantPTR("7."+testZone, "")
-	if s := f.m.Stats(); len(s.Failures) != 0 {
-		t.Errorf("stats without the guard: %+v", s)
-	}
+	assert.Empty(t, f.m.Stats().Failures, "stats without the guard")
 }
 
 // addMany loads the zone test. with n addresses in 10.0.0.0/8.
@@ -289,22 +313,25 @@ func TestEditsResumeAfterFailedProposals(t *testing.T) {
 	const n = 3 * editsPerRound
 	f := newFixture(t, "10.in-addr.arpa.")
 	f.addMany(n)
+
 	f.before = func() error { return errors.New("no quorum") }
 	f.wait(5 * time.Second)
-	if s := f.m.Stats(); len(s.Failures) != 1 || s.Failures[0].Addresses != n {
-		t.Errorf("stats without a quorum: %+v", s)
-	}
+	s := f.m.Stats()
+	require.Len(t, s.Failures, 1, "stats without a quorum")
+	assert.Equal(t, n, s.Failures[0].Addresses)
+
 	f.before = nil
 	f.wait(maxRetryDelay)
-	if s := f.m.Stats(); s.Updates != n || len(s.Failures) != 0 {
-		t.Errorf("stats: %+v", s)
-	}
+	s = f.m.Stats()
+	assert.EqualValues(t, n, s.Updates)
+	assert.Empty(t, s.Failures)
 }
 
 func TestNewTermRepeatsCanceledProposal(t *testing.T) {
 	f := newFixture(t, testZone, "test.")
 	f.add("www.test. 60 A 192.0.2.1")
 	var leading, hasQuorum atomic.Bool
+
 	waitFor := func(condition func() bool) {
 		for range scheduling.Ticks(t.Context(), time.Millisecond) {
 			if condition() {
@@ -312,6 +339,7 @@ func TestNewTermRepeatsCanceledProposal(t *testing.T) {
 			}
 		}
 	}
+
 	o := f.m.options
 	o.Leading = leading.Load
 	o.Propose = func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
@@ -320,49 +348,50 @@ func TestNewTermRepeatsCanceledProposal(t *testing.T) {
 		}
 		leading.Store(false)
 		<-ctx.Done()
-		if !errors.Is(ctx.Err(), context.Canceled) {
-			t.Errorf("the proposal outlasts the term: %v", ctx.Err())
-		}
+		assert.ErrorIs(t, ctx.Err(), context.Canceled, "the proposal outlasts the term")
+
 		hasQuorum.Store(true)
 		return nil, ctx.Err()
 	}
+
 	leading.Store(true)
 	m := Open(o)
 	defer m.Close()
+
 	waitFor(hasQuorum.Load)
 	leading.Store(true)
 	waitFor(func() bool { return m.Stats().Updates == 1 && m.Stats().Zones == 1 })
+
 	leading.Store(false)
 	waitFor(func() bool { return m.Stats().Zones == 0 })
-	if f.log.Len() > 0 {
-		t.Errorf("the end of a term is logged: %s", &f.log)
-	}
+	assert.Empty(t, f.log.String(), "the end of a term is logged")
 }
 
 func TestBacklogDoesNotDelayNewChange(t *testing.T) {
 	f := newFixture(t, "10.in-addr.arpa.")
 	f.addMany(4 * editsPerRound)
 	f.m.round(context.Background(), f.now)
+
 	f.add("new.test. 60 A 10.9.9.9")
-	if !f.m.round(context.Background(), f.now) || !strings.Contains(storetest.Dump(f.View(), "10.in-addr.arpa."), "new.test.") {
-		t.Error("the new address waits for the backlog")
-	}
+
+	assert.True(t, f.m.round(context.Background(), f.now), "the backlog has ended")
+	assert.Contains(t, storetest.Dump(f.View(), "10.in-addr.arpa."), "new.test.", "the new address waits for the backlog")
 }
 
 func TestWorkDependsOnChange(t *testing.T) {
 	f := newFixture(t, "10.in-addr.arpa.")
 	f.addMany(1000)
 	f.settle()
+
 	f.add("new.test. 60 A 10.9.9.9", "outside.test. 60 A 192.0.2.1", "test. 60 TXT x")
 	f.m.tracker.advance(f.View(), nil)
-	if len(f.m.tracker.tasks) != 1 || len(f.m.tracker.index) != 1001 {
-		t.Errorf("%d tasks, %d addresses in the index", len(f.m.tracker.tasks), len(f.m.tracker.index))
-	}
+	assert.Len(t, f.m.tracker.tasks, 1)
+	assert.Len(t, f.m.tracker.index, 1001)
+
 	f.Must(settingOp("10.in-addr.arpa.", record.ZoneReverse, ""))
 	f.settle()
-	if f.m.tracker.view != nil || f.m.tracker.index != nil {
-		t.Error("the maintainer holds data although no zone has the setting")
-	}
+	assert.Nil(t, f.m.tracker.view, "the maintainer holds data although no zone has the setting")
+	assert.Nil(t, f.m.tracker.index)
 }
 
 func TestMaximalNamesFitInChange(t *testing.T) {
@@ -371,9 +400,9 @@ func TestMaximalNamesFitInChange(t *testing.T) {
 	for i := range editsPerChange {
 		f.add(fmt.Sprintf("%03d.%stest. 60 AAAA 2001:db8::%x", i, long, i))
 	}
-	if n := f.settle(); n != 1 || f.m.Stats().Updates != editsPerChange {
-		t.Errorf("%d proposals, stats: %+v", n, f.m.Stats())
-	}
+
+	assert.Equal(t, 1, f.settle(), "proposals")
+	assert.EqualValues(t, editsPerChange, f.m.Stats().Updates)
 }
 
 func TestRecordStaysWhileItsForwardZoneIsSkipped(t *testing.T) {
