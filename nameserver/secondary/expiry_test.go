@@ -7,6 +7,9 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -26,29 +29,27 @@ func (v searchCounter) Zones() iter.Seq[record.Zone] {
 
 func TestStartSearchesZonesOnce(t *testing.T) {
 	t.Parallel()
-	emptySecondary, emptyPrimary := record.MustName("secondary.test."), record.MustName("Primary.test.")
-	primaries, err := ParsePrimaries("192.0.2.1")
-	must(t, err)
-	setting, err := EncodePrimaries(primaries)
-	must(t, err)
+	emptySecondary := record.MustName("secondary.test.")
+	emptyPrimary := record.MustName("Primary.test.")
+	setting := primariesAt(t, "192.0.2.1:53")
 
 	before := storetest.New(t)
 	before.LoadText("full.test. 60 SOA ns.test. h.test. 1 60 60 60 60\nfull.test. 60 NS ns.test.\n")
 	before.Must(Create(emptySecondary, setting)...)
 	before.Must(Create(emptyPrimary, setting)[0]) // without the settings of a secondary zone
-	must(t, before.Fold(store.LogPosition{}))
+	require.NoError(t, before.Fold(store.LogPosition{}))
 
 	content, err := os.ReadFile(before.Path)
-	must(t, err)
+	require.NoError(t, err)
 	path := filepath.Join(t.TempDir(), "store.db")
-	must(t, os.WriteFile(path, content, 0o600))
+	require.NoError(t, os.WriteFile(path, content, 0o600))
 	restarted, err := store.Open(path, store.Options{NoSync: true})
-	must(t, err)
+	require.NoError(t, err)
 	defer restarted.Close()
 
 	var searches, expired atomic.Int64
 	p := Open(Options{
-		View:    func() View { return searchCounter{restarted.View(), &searches} },
+		View:    func() View { return searchCounter{View: restarted.View(), searches: &searches} },
 		Access:  access.NewCache(access.NewSecret("")),
 		Leading: func() bool { return false },
 		Expired: func(zones map[uint32]struct{}) { expired.Store(int64(len(zones))) },
@@ -58,16 +59,10 @@ func TestStartSearchesZonesOnce(t *testing.T) {
 	defer p.Close()
 
 	p.FindExpired()
-	if got := expired.Load(); got != 2 {
-		t.Errorf("%d zones are expired before the store is loaded, want the 2 without data", got)
-	}
+	assert.EqualValues(t, 2, expired.Load(), "before the store is loaded")
 
-	must(t, restarted.Load(t.Context()))
+	require.NoError(t, restarted.Load(t.Context()))
 	p.FindExpired()
-	if got := p.EmptyPrimaries(); got != 1 {
-		t.Errorf("%d primary zones are empty after the store is loaded, want 1", got)
-	}
-	if got := searches.Load(); got != 1 {
-		t.Errorf("all zones were read %d times, want once", got)
-	}
+	assert.Equal(t, 1, p.EmptyPrimaries(), "after the store is loaded")
+	assert.EqualValues(t, 1, searches.Load())
 }

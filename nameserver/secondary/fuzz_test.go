@@ -5,12 +5,11 @@ import (
 	"bytes"
 	"encoding/binary"
 	"net"
-	"reflect"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
@@ -33,7 +32,7 @@ func framed(t testing.TB, messages ...*dns.Msg) (out []byte) {
 	for _, m := range messages {
 		m.Compress = true
 		b, err := m.Pack()
-		must(t, err)
+		require.NoError(t, err)
 		out = append(binary.BigEndian.AppendUint16(out, uint16(len(b))), b...)
 	}
 	return out
@@ -58,11 +57,13 @@ func FuzzTransferIn(f *testing.F) {
 		f.Add(framed(f, answer(f, q, lines...)), false)
 		q.Question[0].Qtype = dns.TypeIXFR
 	}
+
 	s := storetest.New(f)
 	s.LoadText("z.test. 60 SOA ns.z.test. h.z.test. 5 1 1 60 1\nz.test. 60 NS ns.z.test.\na.z.test. 60 A 192.0.2.1\n")
 	setting, err := EncodePrimaries([]Primary{startPrimary(f, nil).addr()})
-	must(f, err)
-	s.Must(record.Op{Kind: record.OpZoneSetting, Owner: zoneName, Type: record.ZoneSecondary, Data: [][]byte{setting}})
+	require.NoError(f, err)
+	s.Must(record.SetZoneSettingOp(zoneName, record.ZoneSecondary, setting))
+
 	f.Fuzz(func(t *testing.T, octets []byte, incremental bool) {
 		tr := transferReader{
 			apex:          zoneName,
@@ -70,6 +71,7 @@ func FuzzTransferIn(f *testing.F) {
 			incremental:   incremental,
 			currentSerial: 5,
 		}
+
 		x := &exchange{
 			client:   &Client{},
 			r:        bufio.NewReader(bytes.NewReader(octets)),
@@ -79,24 +81,27 @@ func FuzzTransferIn(f *testing.F) {
 			deadline: time.Now().Add(time.Minute),
 			stall:    time.Minute,
 		}
+
 		if incremental {
 			x.qtype = record.TypeIXFR
 		}
 		if x.readRecords(tr.add) != nil {
 			return
 		}
+
+		if tr.content != nil {
+			for set := range tr.content.RRsets() {
+				require.True(t, set.Owner.In(zoneName), "%v %v was accepted", set.Owner, set.Type)
+				require.False(t, set.Type.Meta(), "%v %v was accepted", set.Owner, set.Type)
+			}
+			return
+		}
+
 		view := s.View()
 		zone, _ := view.FindZone(zoneName)
 		view.Close()
 		h := &zoneState{zone: zone, setting: setting}
-		if tr.content != nil {
-			for set := range tr.content.RRsets() {
-				if !set.Owner.In(zoneName) || set.Type.Meta() {
-					t.Fatalf("%v %v was accepted", set.Owner, set.Type)
-				}
-			}
-			return
-		}
+
 		for i := range tr.steps {
 			step := &tr.steps[i]
 			step.From = zone.Serial
@@ -104,17 +109,16 @@ func FuzzTransferIn(f *testing.F) {
 			if err != nil {
 				continue
 			}
+
 			b, err := c.AppendBinary(nil)
-			must(t, err)
+			require.NoError(t, err)
 			again, err := record.DecodeChange(b)
-			if err != nil || !reflect.DeepEqual(again, c) {
-				t.Fatalf("encoded and decoded: %v\n%+v\n%+v", err, again, c)
-			}
+			require.NoError(t, err)
+			require.Equal(t, c, again, "encoded and decoded")
+
 			index := s.Store.Applied() + 1
 			res := s.Store.Apply([]store.Entry{{Index: index, Term: 1, Time: int64(index), Changes: [][]byte{b}}})[0][0]
-			if strings.Contains(res.Reason, "cannot digest") {
-				t.Fatalf("the change made the store panic: %s", res.Reason)
-			}
+			require.NotContains(t, res.Reason, "cannot digest", "the change made the store panic")
 		}
 	})
 }

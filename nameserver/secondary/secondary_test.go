@@ -2,10 +2,10 @@ package secondary
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
 	"github.com/eider-dns/eider/nameserver/tsig"
@@ -26,9 +28,15 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func must(t testing.TB, err error) {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+}
+
+// primariesAt returns the setting of a zone with one primary.
+func primariesAt(t testing.TB, addr string) []byte {
+	t.Helper()
+	setting, err := EncodePrimaries([]Primary{{Addr: netip.MustParseAddrPort(addr)}})
+	require.NoError(t, err)
+	return setting
 }
 
 const testKey = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
@@ -48,7 +56,7 @@ type primary struct {
 
 func startPrimary(t testing.TB, reply func(q *dns.Msg) []*dns.Msg) *primary {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	require.NoError(t, err)
 	return servePrimary(t, l, reply)
 }
 
@@ -87,16 +95,19 @@ func (p *primary) serve(c net.Conn) {
 			p.t.Errorf("invalid query: %v", err)
 			return
 		}
+
 		p.mu.Lock()
 		p.queries = append(p.queries, dns.TypeToString[q.Question[0].Qtype])
 		messages := p.reply(q)
 		signs := p.signs
 		raw := p.raw
 		p.mu.Unlock()
+
 		mac := ""
 		if s := q.IsTsig(); s != nil {
 			mac = s.MAC
 		}
+
 		for i, m := range messages {
 			if m == nil { // wait until the client gives up
 				_, _ = io.Copy(io.Discard, c)
@@ -111,6 +122,7 @@ func (p *primary) serve(c net.Conn) {
 			} else {
 				out, err = m.Pack()
 			}
+
 			if err != nil {
 				p.t.Error(err)
 				return
@@ -133,9 +145,10 @@ func rrs(t testing.TB, lines ...string) (out []dns.RR) {
 			l = "z.test. 60 SOA ns.z.test. h.z.test. " + n + " 1 1 60 1"
 		}
 		r, err := dns.NewRR(l)
-		must(t, err)
+		require.NoError(t, err)
 		out = append(out, r)
 	}
+
 	return out
 }
 
@@ -163,7 +176,8 @@ func TestHostilePrimary(t *testing.T) {
 	for i := range endless {
 		endless[i] = fmt.Sprintf("h%d.z.test. 60 A 192.0.2.1", i)
 	}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule string
 		axfr bool
 		// records of each message; nil stops the response
@@ -176,100 +190,166 @@ func TestHostilePrimary(t *testing.T) {
 		{rule: "AXFR", axfr: true, reply: [][]string{{"SOA 6", ns, "a.z.test. 60 A 192.0.2.1", "SOA 6"}}},
 		{rule: "AXFR, one record per message", axfr: true, reply: [][]string{{"SOA 6"}, {ns}, {"a.z.test. 60 A 192.0.2.1"}, {"SOA 6"}}},
 		{rule: "AXFR, unknown type", axfr: true, reply: [][]string{{"SOA 6", ns, `a.z.test. 60 TYPE65400 \# 3 010203`, "SOA 6"}}},
-		{rule: "later messages without a question", axfr: true, reply: [][]string{{"SOA 6"}, {ns, "SOA 6"}}, edit: func(i int, m *dns.Msg) {
-			if i > 0 {
-				m.Question = nil
-			}
-		}},
 		{
-			rule: "AXFR without a question, one record per message, as sent by djbdns", axfr: true,
-			reply: [][]string{{"SOA 6"}, {ns}, {"SOA 6"}}, edit: func(_ int, m *dns.Msg) { m.Question = nil },
+			rule:  "later messages without a question",
+			axfr:  true,
+			reply: [][]string{{"SOA 6"}, {ns, "SOA 6"}},
+			edit: func(i int, m *dns.Msg) {
+				if i > 0 {
+					m.Question = nil
+				}
+			},
 		},
 		{
-			rule: "IXFR without a question", reply: [][]string{{"SOA 6", ns, "SOA 6"}},
-			edit: func(_ int, m *dns.Msg) { m.Question = nil }, err: errMessage,
+			rule:  "AXFR without a question, one record per message, as sent by djbdns",
+			axfr:  true,
+			reply: [][]string{{"SOA 6"}, {ns}, {"SOA 6"}},
+			edit:  func(_ int, m *dns.Msg) { m.Question = nil },
 		},
 		{
-			rule: "another id", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6"}},
-			edit: func(_ int, m *dns.Msg) { m.Id = 1 }, err: errMessage, says: "id",
+			rule:  "IXFR without a question",
+			reply: [][]string{{"SOA 6", ns, "SOA 6"}},
+			edit:  func(_ int, m *dns.Msg) { m.Question = nil },
+			err:   errMessage,
 		},
 		{
-			rule: "another id in a later message", axfr: true, reply: [][]string{{"SOA 6", ns}, {"SOA 6"}},
-			edit: func(i int, m *dns.Msg) { m.Id = uint16(i) }, err: errMessage, says: "id",
+			rule:  "another id",
+			axfr:  true,
+			reply: [][]string{{"SOA 6", ns, "SOA 6"}},
+			edit:  func(_ int, m *dns.Msg) { m.Id = 1 },
+			err:   errMessage,
+			says:  "id",
 		},
 		{
-			rule: "no QR flag", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6"}},
-			edit: func(_ int, m *dns.Msg) { m.Response = false }, err: errMessage,
+			rule:  "another id in a later message",
+			axfr:  true,
+			reply: [][]string{{"SOA 6", ns}, {"SOA 6"}},
+			edit:  func(i int, m *dns.Msg) { m.Id = uint16(i) },
+			err:   errMessage,
+			says:  "id",
 		},
 		{
-			rule: "another opcode", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6"}},
-			edit: func(_ int, m *dns.Msg) { m.Opcode = dns.OpcodeNotify }, err: errMessage,
+			rule:  "no QR flag",
+			axfr:  true,
+			reply: [][]string{{"SOA 6", ns, "SOA 6"}},
+			edit:  func(_ int, m *dns.Msg) { m.Response = false },
+			err:   errMessage,
 		},
 		{
-			rule: "truncated", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6"}},
-			edit: func(_ int, m *dns.Msg) { m.Truncated = true }, err: errMessage,
+			rule:  "another opcode",
+			axfr:  true,
+			reply: [][]string{{"SOA 6", ns, "SOA 6"}},
+			edit:  func(_ int, m *dns.Msg) { m.Opcode = dns.OpcodeNotify },
+			err:   errMessage,
 		},
 		{
-			rule: "another question", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6"}},
-			edit: func(_ int, m *dns.Msg) { m.Question[0].Name = "y.test." }, err: errMessage,
+			rule:  "truncated",
+			axfr:  true,
+			reply: [][]string{{"SOA 6", ns, "SOA 6"}},
+			edit:  func(_ int, m *dns.Msg) { m.Truncated = true },
+			err:   errMessage,
 		},
 		{
-			rule: "REFUSED", axfr: true, reply: [][]string{{}},
-			edit: func(_ int, m *dns.Msg) { m.Rcode = dns.RcodeRefused }, err: rcodeError(5), says: "REFUSED",
+			rule:  "another question",
+			axfr:  true,
+			reply: [][]string{{"SOA 6", ns, "SOA 6"}},
+			edit:  func(_ int, m *dns.Msg) { m.Question[0].Name = "y.test." },
+			err:   errMessage,
 		},
 		{
-			rule: "SERVFAIL in the middle", axfr: true, reply: [][]string{{"SOA 6", ns}, {}},
-			edit: func(i int, m *dns.Msg) { m.Rcode = 2 * i }, err: rcodeError(2),
+			rule:  "REFUSED",
+			axfr:  true,
+			reply: [][]string{{}},
+			edit:  func(_ int, m *dns.Msg) { m.Rcode = dns.RcodeRefused },
+			err:   rcodeError(5),
+			says:  "REFUSED",
 		},
 		{
-			rule: "the SOA is not the first record", axfr: true, reply: [][]string{{ns, "SOA 6", "SOA 6"}},
-			err: errMessage, says: "the first record is",
+			rule:  "SERVFAIL in the middle",
+			axfr:  true,
+			reply: [][]string{{"SOA 6", ns}, {}},
+			edit:  func(i int, m *dns.Msg) { m.Rcode = 2 * i },
+			err:   rcodeError(2),
+		},
+		{
+			rule:  "the SOA is not the first record",
+			axfr:  true,
+			reply: [][]string{{ns, "SOA 6", "SOA 6"}},
+			err:   errMessage,
+			says:  "the first record is",
 		},
 		{rule: "no records between the SOAs", axfr: true, reply: [][]string{{"SOA 6", "SOA 6"}}, err: errMessage},
 		{rule: "no NS", axfr: true, reply: [][]string{{"SOA 6", "a.z.test. 60 A 192.0.2.1", "SOA 6"}}, err: draft.ErrContent},
 		{
-			rule: "another SOA at the end", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 7"}}, err: errMessage,
-			says: "the last SOA differs",
+			rule:  "another SOA at the end",
+			axfr:  true,
+			reply: [][]string{{"SOA 6", ns, "SOA 7"}},
+			err:   errMessage,
+			says:  "the last SOA differs",
 		},
 		{
-			rule: "records after the end", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6", "a.z.test. 60 A 192.0.2.1"}},
-			err: errMessage, says: "after the last SOA",
+			rule:  "records after the end",
+			axfr:  true,
+			reply: [][]string{{"SOA 6", ns, "SOA 6", "a.z.test. 60 A 192.0.2.1"}},
+			err:   errMessage,
+			says:  "after the last SOA",
 		},
 		{
-			rule: "the SOA of another zone", axfr: true,
-			reply: [][]string{{"SOA 6", ns, "xz.test. 60 SOA a. b. 1 1 1 1 1", "SOA 6"}}, err: errMessage, says: "not in the zone",
+			rule:  "the SOA of another zone",
+			axfr:  true,
+			reply: [][]string{{"SOA 6", ns, "xz.test. 60 SOA a. b. 1 1 1 1 1", "SOA 6"}},
+			err:   errMessage,
+			says:  "not in the zone",
 		},
 		{
-			rule: "a name outside of the zone before the SOA", axfr: true,
-			reply: [][]string{{"xz.test. 60 A 192.0.2.1", "SOA 6", ns, "SOA 6"}}, err: errMessage, says: "not in the zone",
+			rule:  "a name outside of the zone before the SOA",
+			axfr:  true,
+			reply: [][]string{{"xz.test. 60 A 192.0.2.1", "SOA 6", ns, "SOA 6"}},
+			err:   errMessage,
+			says:  "not in the zone",
 		},
 		{
-			rule: "an SOA below the apex", axfr: true,
-			reply: [][]string{{"SOA 6", ns, "a.z.test. 60 SOA a. b. 1 1 1 1 1", "SOA 6"}}, err: errMessage,
+			rule:  "an SOA below the apex",
+			axfr:  true,
+			reply: [][]string{{"SOA 6", ns, "a.z.test. 60 SOA a. b. 1 1 1 1 1", "SOA 6"}},
+			err:   errMessage,
 		},
 		{rule: "class CH", axfr: true, reply: [][]string{{"SOA 6", ns, "a.z.test. 60 CH TXT x", "SOA 6"}}, err: errMessage, says: "class"},
 		{
-			rule: "a meta-type", axfr: true, reply: [][]string{{"SOA 6", ns, `a.z.test. 60 TYPE252 \# 0`, "SOA 6"}},
-			err: errMessage, says: "not a data type",
+			rule:  "a meta-type",
+			axfr:  true,
+			reply: [][]string{{"SOA 6", ns, `a.z.test. 60 TYPE252 \# 0`, "SOA 6"}},
+			err:   errMessage,
+			says:  "not a data type",
 		},
 		{
-			rule: "type 0", axfr: true, reply: [][]string{{"SOA 6", ns, `a.z.test. 60 TYPE0 \# 0`, "SOA 6"}},
-			err: errMessage, says: "not a data type",
+			rule:  "type 0",
+			axfr:  true,
+			reply: [][]string{{"SOA 6", ns, `a.z.test. 60 TYPE0 \# 0`, "SOA 6"}},
+			err:   errMessage,
+			says:  "not a data type",
 		},
 		{rule: "an endless zone", axfr: true, reply: [][]string{{"SOA 6", ns}, endless, endless, endless}, err: draft.ErrTooLarge},
 		{
-			rule: "a ZONEMD record that does not match", axfr: true,
-			reply: [][]string{{"SOA 6", ns, "z.test. 60 ZONEMD 6 1 1 " + strings.Repeat("00", 48), "SOA 6"}}, err: zonemd.ErrMismatch,
+			rule:  "a ZONEMD record that does not match",
+			axfr:  true,
+			reply: [][]string{{"SOA 6", ns, "z.test. 60 ZONEMD 6 1 1 " + strings.Repeat("00", 48), "SOA 6"}},
+			err:   zonemd.ErrMismatch,
 		},
 		{rule: "no progress", axfr: true, reply: [][]string{{"SOA 6", ns}, nil}, says: "timeout"},
 		{
-			rule: "messages without records", axfr: true,
+			rule:  "messages without records",
+			axfr:  true,
 			reply: append([][]string{{"SOA 6", ns}}, slices.Repeat([][]string{{}}, maxEmpty+1)...),
-			err:   errMessage, says: "without a record",
+			err:   errMessage,
+			says:  "without a record",
 		},
 		{
-			rule: "an A of three octets", axfr: true, reply: [][]string{{"SOA 6", ns, "SOA 6"}},
-			raw: func(b []byte) []byte { return b[:len(b)-3] }, err: errMessage,
+			rule:  "an A of three octets",
+			axfr:  true,
+			reply: [][]string{{"SOA 6", ns, "SOA 6"}},
+			raw:   func(b []byte) []byte { return b[:len(b)-3] },
+			err:   errMessage,
 		},
 
 		{rule: "IXFR, nothing newer", reply: [][]string{{"SOA 5"}}},
@@ -292,16 +372,21 @@ func TestHostilePrimary(t *testing.T) {
 		{rule: "IXFR to another SOA", reply: [][]string{{"SOA 6", "SOA 5", "z.test. 60 SOA x. y. 6 1 1 1 1", "SOA 6"}}, err: ErrIncrement},
 		{
 			rule:  "IXFR of a meta-type",
-			reply: [][]string{{"SOA 6", "SOA 5", `a.z.test. 60 TYPE255 \# 0`, "SOA 6", "SOA 6"}}, err: ErrIncrement,
+			reply: [][]string{{"SOA 6", "SOA 5", `a.z.test. 60 TYPE255 \# 0`, "SOA 6", "SOA 6"}},
+			err:   ErrIncrement,
 		},
 		{
-			rule: "IXFR not implemented", reply: [][]string{{}},
-			edit: func(_ int, m *dns.Msg) { m.Rcode = dns.RcodeNotImplemented }, err: ErrIncrement,
+			rule:  "IXFR not implemented",
+			reply: [][]string{{}},
+			edit:  func(_ int, m *dns.Msg) { m.Rcode = dns.RcodeNotImplemented },
+			err:   ErrIncrement,
 		},
 		{rule: "IXFR refused", reply: [][]string{{}}, edit: func(_ int, m *dns.Msg) { m.Rcode = dns.RcodeRefused }, err: ErrIncrement},
 		{rule: "IXFR that stops", reply: [][]string{{"SOA 6", "SOA 5"}, nil}, says: "timeout"},
 		{rule: "RFC 1982 3.2: a serial that differs by 2^31", reply: [][]string{{"SOA 2147483654"}}},
-	} {
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			p := startPrimary(t, func(q *dns.Msg) (out []*dns.Msg) {
 				for i, lines := range tt.reply {
@@ -314,24 +399,31 @@ func TestHostilePrimary(t *testing.T) {
 					}
 					out = append(out, m)
 				}
+
 				return out
 			})
+
 			p.raw = tt.raw
 			limits := patient
 			if tt.says == "timeout" {
 				limits.Stall = 300 * time.Millisecond
 			}
 			c := &Client{Primary: p.addr(), Limits: limits}
+
 			var err error
 			if tt.axfr {
 				_, err = c.AXFR(t.Context(), zoneName)
 			} else {
 				_, _, err = c.IXFR(t.Context(), zoneName, soa5)
 			}
-			switch good := tt.err == nil && tt.says == ""; {
-			case good != (err == nil), tt.err != nil && !errors.Is(err, tt.err),
-				tt.says != "" && !strings.Contains(fmt.Sprint(err), tt.says):
-				t.Errorf("got %v, want %v %q", err, tt.err, tt.says)
+
+			if tt.err == nil && tt.says == "" {
+				assert.NoError(t, err)
+				return
+			}
+			assert.ErrorContains(t, err, tt.says)
+			if tt.err != nil {
+				assert.ErrorIs(t, err, tt.err)
 			}
 		})
 	}
@@ -340,33 +432,43 @@ func TestHostilePrimary(t *testing.T) {
 // Signed queries require a completely signed response.
 func TestSignedTransfers(t *testing.T) {
 	secret, err := tsig.ParseSecret(testKey)
-	must(t, err)
+	require.NoError(t, err)
 	key := &tsig.Key{Name: record.MustName("key."), Algorithm: tsig.SHA256, MinMAC: 32, Secret: secret}
 	other := *key
 	other.Secret = []byte("another secret")
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule  string
 		key   *tsig.Key
 		signs bool
 		raw   func(b []byte) []byte
 		good  bool
 	}{
-		{"signed, three messages", key, true, nil, true},
-		{"unsigned query and response", nil, false, nil, true},
-		{"unsigned response", key, false, nil, false},
-		{"another secret", &other, true, nil, false},
-		{"modified message", key, true, func(b []byte) []byte { b[len(b)/2] ^= 1; return b }, false},
-	} {
-		p := startPrimary(t, func(q *dns.Msg) []*dns.Msg {
-			return []*dns.Msg{answer(t, q, "SOA 6", ns), answer(t, q, "a.z.test. 60 A 192.0.2.1"), answer(t, q, "SOA 6")}
+		{rule: "signed, three messages", key: key, signs: true, good: true},
+		{rule: "unsigned query and response", key: nil, good: true},
+		{rule: "unsigned response", key: key},
+		{rule: "another secret", key: &other, signs: true},
+		{rule: "modified message", key: key, signs: true, raw: func(b []byte) []byte { b[len(b)/2] ^= 1; return b }},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			p := startPrimary(t, func(q *dns.Msg) []*dns.Msg {
+				return []*dns.Msg{answer(t, q, "SOA 6", ns), answer(t, q, "a.z.test. 60 A 192.0.2.1"), answer(t, q, "SOA 6")}
+			})
+			p.signs = tt.signs
+			p.raw = tt.raw
+			c := &Client{Primary: p.addr(), Key: tt.key, Limits: Limits{Stall: testTimeout}}
+
+			content, err := c.AXFR(t.Context(), zoneName)
+
+			if !tt.good {
+				assert.Error(t, err)
+				return
+			}
+			require.NoError(t, err)
+			assert.Equal(t, 3, content.Records())
 		})
-		p.signs = tt.signs
-		p.raw = tt.raw
-		c := &Client{Primary: p.addr(), Key: tt.key, Limits: Limits{Stall: testTimeout}}
-		content, err := c.AXFR(t.Context(), zoneName)
-		if tt.good != (err == nil) || (tt.good && content.Records() != 3) {
-			t.Errorf("%s: got %v", tt.rule, err)
-		}
 	}
 }
 
@@ -381,94 +483,120 @@ func TestPrimaryWithoutEDNS(t *testing.T) {
 		}
 		return []*dns.Msg{answer(t, q, "z.test. 60 SOA ns.z.test. h.z.test. 7 3600 600 604800 60")}
 	})
+
 	c := &Client{Primary: p.addr(), Limits: Limits{Stall: testTimeout}}
-	if soa, expire, err := c.SOA(t.Context(), zoneName); err != nil || soa == nil || expire != 604800 {
-		t.Errorf("got %x, %d, %v", soa, expire, err)
-	}
+	soa, expire, err := c.SOA(t.Context(), zoneName)
+
+	require.NoError(t, err)
+	require.NotNil(t, soa)
+	assert.EqualValues(t, 604800, expire)
 }
 
 func TestSOA(t *testing.T) {
-	for _, tt := range []struct {
+	withExpire := func(seconds uint32) func(*dns.Msg) {
+		return func(m *dns.Msg) {
+			m.Extra = append(m.Extra, &dns.OPT{
+				Hdr:    dns.RR_Header{Name: ".", Rrtype: dns.TypeOPT},
+				Option: []dns.EDNS0{&dns.EDNS0_EXPIRE{Code: dns.EDNS0EXPIRE, Expire: seconds}},
+			})
+		}
+	}
+
+	tests := []struct {
 		rule   string
 		lines  []string
 		edit   func(m *dns.Msg)
 		expire uint32
 		err    error
 	}{
-		{"the EXPIRE of the SOA", []string{"SOA 6"}, func(*dns.Msg) {}, 60, nil},
-		{"RFC 7314: the remaining lifetime at the primary", []string{"SOA 6"}, func(m *dns.Msg) {
-			m.Extra = append(m.Extra, &dns.OPT{
-				Hdr:    dns.RR_Header{Name: ".", Rrtype: dns.TypeOPT},
-				Option: []dns.EDNS0{&dns.EDNS0_EXPIRE{Code: dns.EDNS0EXPIRE, Expire: 7}},
+		{rule: "the EXPIRE of the SOA", lines: []string{"SOA 6"}, edit: func(*dns.Msg) {}, expire: 60, err: nil},
+		{rule: "RFC 7314: the remaining lifetime at the primary", lines: []string{"SOA 6"}, edit: withExpire(7), expire: 7, err: nil},
+		{rule: "at most the EXPIRE of the SOA", lines: []string{"SOA 6"}, edit: withExpire(700), expire: 60, err: nil},
+		{
+			rule:   "not authoritative",
+			lines:  []string{"SOA 6"},
+			edit:   func(m *dns.Msg) { m.Authoritative = false },
+			expire: 0,
+			err:    errMessage,
+		},
+		{
+			rule:   "SOA of another zone",
+			lines:  []string{"y.test. 60 SOA a. b. 1 1 1 1 1"},
+			edit:   func(*dns.Msg) {},
+			expire: 0,
+			err:    errMessage,
+		},
+		{rule: "none", lines: nil, edit: func(*dns.Msg) {}, expire: 0, err: errMessage},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			p := startPrimary(t, func(q *dns.Msg) []*dns.Msg {
+				m := answer(t, q, tt.lines...)
+				tt.edit(m)
+				return []*dns.Msg{m}
 			})
-		}, 7, nil},
-		{"at most the EXPIRE of the SOA", []string{"SOA 6"}, func(m *dns.Msg) {
-			m.Extra = append(m.Extra, &dns.OPT{
-				Hdr:    dns.RR_Header{Name: ".", Rrtype: dns.TypeOPT},
-				Option: []dns.EDNS0{&dns.EDNS0_EXPIRE{Code: dns.EDNS0EXPIRE, Expire: 700}},
-			})
-		}, 60, nil},
-		{"not authoritative", []string{"SOA 6"}, func(m *dns.Msg) { m.Authoritative = false }, 0, errMessage},
-		{"SOA of another zone", []string{"y.test. 60 SOA a. b. 1 1 1 1 1"}, func(*dns.Msg) {}, 0, errMessage},
-		{"none", nil, func(*dns.Msg) {}, 0, errMessage},
-	} {
-		p := startPrimary(t, func(q *dns.Msg) []*dns.Msg {
-			m := answer(t, q, tt.lines...)
-			tt.edit(m)
-			return []*dns.Msg{m}
+
+			c := &Client{Primary: p.addr(), Limits: Limits{Stall: testTimeout}}
+			_, expire, err := c.SOA(t.Context(), zoneName)
+
+			assert.Equal(t, tt.expire, expire)
+			assert.ErrorIs(t, err, tt.err)
 		})
-		c := &Client{Primary: p.addr(), Limits: Limits{Stall: testTimeout}}
-		_, expire, err := c.SOA(t.Context(), zoneName)
-		if expire != tt.expire || !errors.Is(err, tt.err) || (tt.err == nil && err != nil) {
-			t.Errorf("%s: got %d, %v", tt.rule, expire, err)
-		}
 	}
 }
 
 func TestParsePrimaries(t *testing.T) {
-	for _, tt := range []struct {
-		text, want string // "" if the text is invalid
-	}{
-		{"192.0.2.1", "192.0.2.1"},
-		{"192.0.2.1@53", "192.0.2.1"},
-		{"192.0.2.1@5353%Key.example", "192.0.2.1@5353%key.example"},
-		{"2001:db8::1%k, ::ffff:192.0.2.1", "2001:db8::1%k,192.0.2.1"},
-		{"192.0.2.1:5353%k,[2001:db8::1]:5353", "192.0.2.1@5353%k,2001:db8::1@5353"},
-		{"tls://192.0.2.1@853", "tls://192.0.2.1"},
-		{"tls://192.0.2.1@53%K#NS1.Example.", "tls://192.0.2.1@53%k#ns1.example"},
-		{"tls://[2001:db8::1]:8853#2001:DB8::1,192.0.2.1", "tls://2001:db8::1@8853#2001:db8::1,192.0.2.1"},
+	tests := []struct{ text, want string }{
+		{text: "192.0.2.1", want: "192.0.2.1"},
+		{text: "192.0.2.1@53", want: "192.0.2.1"},
+		{text: "192.0.2.1@5353%Key.example", want: "192.0.2.1@5353%key.example"},
+		{text: "2001:db8::1%k, ::ffff:192.0.2.1", want: "2001:db8::1%k,192.0.2.1"},
+		{text: "192.0.2.1:5353%k,[2001:db8::1]:5353", want: "192.0.2.1@5353%k,2001:db8::1@5353"},
+		{text: "tls://192.0.2.1@853", want: "tls://192.0.2.1"},
+		{text: "tls://192.0.2.1@53%K#NS1.Example.", want: "tls://192.0.2.1@53%k#ns1.example"},
+		{text: "tls://[2001:db8::1]:8853#2001:DB8::1,192.0.2.1", want: "tls://2001:db8::1@8853#2001:db8::1,192.0.2.1"},
 		{
-			"tls://192.0.2.1#pin-sha256=47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
-			"tls://192.0.2.1#pin-sha256=47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
+			text: "tls://192.0.2.1#pin-sha256=47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
+			want: "tls://192.0.2.1#pin-sha256=47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=",
 		},
-		{"tls://192.0.2.1#pin-sha256=47DEQpj8", ""},
-		{"tls://192.0.2.1#", ""},
-		{"tls://192.0.2.1#ns1%key", ""},
-		{"tls://ns.example", ""},
-		{"192.0.2.1#ns1.example", ""},
-		{"192.0.2.1@853#ns1.example", ""},
-		{"192.0.2.1:0", ""},
-		{"", ""},
-		{"ns.example", ""},
-		{"192.0.2.1@0", ""},
-		{"192.0.2.1@x", ""},
-		{"192.0.2.1%", ""},
-		{"0.0.0.0", ""},
-		{"224.0.0.1", ""},
-		{"192.0.2.1,", ""},
-		{strings.Repeat("192.0.2.1,", MaxPrimaries) + "192.0.2.1", ""},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.text, func(t *testing.T) {
+			list, err := ParsePrimaries(tt.text)
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, FormatPrimaries(list))
+
+			value, err := EncodePrimaries(list)
+			require.NoError(t, err)
+			again, err := DecodePrimaries(value)
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, FormatPrimaries(again))
+		})
+	}
+}
+
+func TestParsePrimariesRejectsInvalidText(t *testing.T) {
+	for _, text := range []string{
+		"tls://192.0.2.1#pin-sha256=47DEQpj8",
+		"tls://192.0.2.1#",
+		"tls://192.0.2.1#ns1%key",
+		"tls://ns.example",
+		"192.0.2.1#ns1.example",
+		"192.0.2.1@853#ns1.example",
+		"192.0.2.1:0",
+		"",
+		"ns.example",
+		"192.0.2.1@0",
+		"192.0.2.1@x",
+		"192.0.2.1%",
+		"0.0.0.0",
+		"224.0.0.1",
+		"192.0.2.1,",
+		strings.Repeat("192.0.2.1,", MaxPrimaries) + "192.0.2.1",
 	} {
-		list, err := ParsePrimaries(tt.text)
-		if got := FormatPrimaries(list); (err == nil) != (tt.want != "") || (err == nil && got != tt.want) {
-			t.Errorf("%q: got %q, %v", tt.text, got, err)
-		}
-		if err != nil {
-			continue
-		}
-		value, err := EncodePrimaries(list)
-		must(t, err)
-		if again, err := DecodePrimaries(value); err != nil || FormatPrimaries(again) != tt.want {
-			t.Errorf("%q: stored as %s, decoded as %v, %v", tt.text, value, again, err)
-		}
+		_, err := ParsePrimaries(text)
+		assert.Error(t, err, "%q", text)
 	}
 }

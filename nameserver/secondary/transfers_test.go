@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -67,11 +69,14 @@ func newTestSecondary(t *testing.T, ixfr func(b *testSecondary, q *dns.Msg) []*d
 			}
 			return []*dns.Msg{answer(t, q, append(lines, soa)...)}
 		}
+
 		return []*dns.Msg{answer(t, q, whole...)}
 	})
+
 	setting, err := EncodePrimaries([]Primary{b.primary.addr()})
-	must(t, err)
+	require.NoError(t, err)
 	b.store.Must(Create(zoneName, setting)...)
+
 	localTime := func() time.Time {
 		now := time.Now()
 		if at := b.frozenClock.Load(); at != 0 {
@@ -79,6 +84,7 @@ func newTestSecondary(t *testing.T, ixfr func(b *testSecondary, q *dns.Msg) []*d
 		}
 		return now.Add(time.Duration(b.clockOffset.Load()) * time.Second)
 	}
+
 	b.secondary = Open(Options{
 		View:       func() View { return b.store.View() },
 		Access:     access.NewCache(access.NewSecret("")),
@@ -145,24 +151,38 @@ func (b *testSecondary) waitForSerial(serial int) {
 	b.waitFor(fmt.Sprintf("serial %d", serial), func() bool { return b.currentZone().Serial == uint32(serial) })
 	v := b.store.View()
 	defer v.Close()
+
 	var want strings.Builder
 	fmt.Fprintf(&want, "z.test. 60 SOA ns.z.test. h.z.test. %d 1 1 60 1\n%s\n", serial, strings.Join(b.history[serial], "\n"))
 	w := storetest.New(b.t)
 	w.LoadText(want.String())
 	other := w.View()
 	defer other.Close()
-	if got, want := storetest.Dump(v, "z.test."), storetest.Dump(other, "z.test."); got != want {
-		b.t.Errorf("at serial %d:\n%s\nwant\n%s", serial, got, want)
-	}
+
+	assert.Equal(b.t, storetest.Dump(other, "z.test."), storetest.Dump(v, "z.test."), "at serial %d", serial)
+}
+
+func (b *testSecondary) waitUntilServed() {
+	b.t.Helper()
+	b.waitFor("the zone is served", func() bool { return b.expiredZones.Load() == 0 })
+}
+
+// waitUntilLowerSerialIsRefused waits until the zone has refused to go from serial 2 to 1.
+func (b *testSecondary) waitUntilLowerSerialIsRefused() {
+	b.t.Helper()
+	b.waitFor("refused", func() bool {
+		s, _ := b.secondary.Status(zoneName)
+		return strings.Contains(s.Error, "serial 1 is lower than the local serial 2")
+	})
 }
 
 func (b *testSecondary) notify(from string) *dns.Msg {
 	m := new(dns.Msg)
 	m.SetNotify("z.test.")
 	packed, err := m.Pack()
-	must(b.t, err)
+	require.NoError(b.t, err)
 	reply := new(dns.Msg)
-	must(b.t, reply.Unpack(b.secondary.Notify(packed, netip.MustParseAddrPort(from), access.UDP)))
+	require.NoError(b.t, reply.Unpack(b.secondary.Notify(packed, netip.MustParseAddrPort(from), access.UDP)))
 	return reply
 }
 
@@ -170,37 +190,41 @@ func (b *testSecondary) notify(from string) *dns.Msg {
 // serials of the primary.
 func TestRefresh(t *testing.T) {
 	b := newTestSecondary(t, nil)
-	if b.expiredZones.Load() != 1 {
-		t.Error("a zone that was never transferred has not expired")
-	}
+	assert.EqualValues(t, 1, b.expiredZones.Load(), "a zone that was never transferred has not expired")
+
 	b.waitForSerial(1)
-	b.waitFor("the zone is served", func() bool { return b.expiredZones.Load() == 0 })
+	b.waitUntilServed()
+
 	b.addVersions([]string{"a.z.test. 60 A 192.0.2.1", "b.z.test. 60 CNAME a.z.test."},
 		[]string{"a.z.test. 300 A 192.0.2.1", "b.z.test. 60 TXT x"}, []string{"a.z.test. 60 A 192.0.2.2"})
-	if r := b.notify("127.0.0.1:4000"); r.Rcode != dns.RcodeSuccess || !r.Response || !r.Authoritative || r.Opcode != dns.OpcodeNotify {
-		t.Errorf("response to NOTIFY: %v", r)
-	}
+	r := b.notify("127.0.0.1:4000")
+	assert.Equal(t, dns.RcodeSuccess, r.Rcode, "response to NOTIFY")
+	assert.True(t, r.Response)
+	assert.True(t, r.Authoritative)
+	assert.Equal(t, dns.OpcodeNotify, r.Opcode)
+
 	b.waitForSerial(4)
 	v := b.store.View()
+	defer v.Close()
 	diffs, ok := v.Journal(zoneName, 1)
-	steps := 0
+	require.True(t, ok)
+	var steps []string
 	for d := range diffs {
-		steps++
-		if d.To != d.From+1 {
-			t.Errorf("step from %d to %d", d.From, d.To)
-		}
+		steps = append(steps, fmt.Sprint(d.From, " to ", d.To))
 	}
-	v.Close()
-	if !ok || steps != 3 {
-		t.Errorf("%d steps in the journal", steps)
-	}
-	if s := b.secondary.Stats(); s.IXFR != 1 || s.AXFR != 1 || s.Fallback != 0 {
-		t.Errorf("statistics: %+v", s)
-	}
+	assert.Equal(t, []string{"1 to 2", "2 to 3", "3 to 4"}, steps)
+
+	s := b.secondary.Stats()
+	assert.EqualValues(t, 1, s.IXFR)
+	assert.EqualValues(t, 1, s.AXFR)
+	assert.Zero(t, s.Fallback)
+}
+
+func TestNotifyFromAnotherAddressIsRefused(t *testing.T) {
+	b := newTestSecondary(t, nil)
+
 	for _, from := range []string{"127.0.0.2:53", "[::1]:53"} {
-		if r := b.notify(from); r.Rcode != dns.RcodeRefused {
-			t.Errorf("NOTIFY from %s: %v", from, r)
-		}
+		assert.Equal(t, dns.RcodeRefused, b.notify(from).Rcode, "NOTIFY from %s", from)
 	}
 }
 
@@ -217,55 +241,77 @@ func TestSignedZoneUpdates(t *testing.T) {
 		{sig("NS", 3), sig("SOA", 4)},
 		{sig("NS", 5), sig("SOA", 5)},
 	}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule string
 		ixfr func(b *testSecondary, q *dns.Msg) []*dns.Msg
 	}{
-		{"IXFR", nil},
-		{"AXFR", func(b *testSecondary, q *dns.Msg) []*dns.Msg {
-			soa := fmt.Sprintf("SOA %d", b.serial)
-			return []*dns.Msg{answer(b.t, q, append(append([]string{soa}, b.history[b.serial]...), soa)...)}
-		}},
-	} {
+		{rule: "IXFR", ixfr: nil},
+		{
+			rule: "AXFR",
+			ixfr: func(b *testSecondary, q *dns.Msg) []*dns.Msg {
+				soa := fmt.Sprintf("SOA %d", b.serial)
+				return []*dns.Msg{answer(b.t, q, append(append([]string{soa}, b.history[b.serial]...), soa)...)}
+			},
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			b := newTestSecondary(t, tt.ixfr)
 			b.waitForSerial(1)
+
 			for _, content := range contents {
 				b.addVersions(content)
-				must(t, b.secondary.Refresh(t.Context(), zoneName, false))
+				require.NoError(t, b.secondary.Refresh(t.Context(), zoneName, false))
 				b.waitForSerial(b.serial)
 			}
-			if s := b.secondary.Stats(); s.Fallback != 0 {
-				t.Errorf("a change was refused: %+v", s)
-			}
+
+			assert.Zero(t, b.secondary.Stats().Fallback, "a change was refused")
 		})
 	}
 }
 
 // If an IXFR does not match the local zone, the whole zone is transferred, once.
 func TestIXFRFallsBackToAXFR(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule string
 		ixfr func(b *testSecondary, q *dns.Msg) []*dns.Msg
 	}{
-		{"removal of a missing record", func(b *testSecondary, q *dns.Msg) []*dns.Msg {
-			return []*dns.Msg{answer(b.t, q, "SOA 2", "SOA 1", "none.z.test. 60 A 192.0.2.9", "SOA 2", "a.z.test. 60 A 192.0.2.1", "SOA 2")}
-		}},
-		{"wrong initial serial", func(b *testSecondary, q *dns.Msg) []*dns.Msg {
-			return []*dns.Msg{answer(b.t, q, "SOA 2", "SOA 0", "SOA 2", "SOA 2")}
-		}},
-		{"only the first step is valid", func(b *testSecondary, q *dns.Msg) []*dns.Msg {
-			return []*dns.Msg{
-				answer(b.t, q, "SOA 3", "SOA 1", "SOA 2", "a.z.test. 60 A 192.0.2.1", "SOA 2",
-					"none.z.test. 60 A 192.0.2.9", "SOA 3", "SOA 3"),
-			}
-		}},
-		{"IXFR not implemented", func(b *testSecondary, q *dns.Msg) []*dns.Msg {
-			m := answer(b.t, q)
-			m.Rcode = dns.RcodeNotImplemented
-			return []*dns.Msg{m}
-		}},
-	} {
+		{
+			rule: "removal of a missing record",
+			ixfr: func(b *testSecondary, q *dns.Msg) []*dns.Msg {
+				return []*dns.Msg{
+					answer(b.t, q, "SOA 2", "SOA 1", "none.z.test. 60 A 192.0.2.9", "SOA 2", "a.z.test. 60 A 192.0.2.1", "SOA 2"),
+				}
+			},
+		},
+		{
+			rule: "wrong initial serial",
+			ixfr: func(b *testSecondary, q *dns.Msg) []*dns.Msg {
+				return []*dns.Msg{answer(b.t, q, "SOA 2", "SOA 0", "SOA 2", "SOA 2")}
+			},
+		},
+		{
+			rule: "only the first step is valid",
+			ixfr: func(b *testSecondary, q *dns.Msg) []*dns.Msg {
+				return []*dns.Msg{
+					answer(b.t, q, "SOA 3", "SOA 1", "SOA 2", "a.z.test. 60 A 192.0.2.1", "SOA 2",
+						"none.z.test. 60 A 192.0.2.9", "SOA 3", "SOA 3"),
+				}
+			},
+		},
+		{
+			rule: "IXFR not implemented",
+			ixfr: func(b *testSecondary, q *dns.Msg) []*dns.Msg {
+				m := answer(b.t, q)
+				m.Rcode = dns.RcodeNotImplemented
+				return []*dns.Msg{m}
+			},
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			b := newTestSecondary(t, tt.ixfr)
 			b.waitForSerial(1)
@@ -273,32 +319,41 @@ func TestIXFRFallsBackToAXFR(t *testing.T) {
 			if strings.HasPrefix(tt.rule, "only the first step") {
 				contents = append(contents, []string{"a.z.test. 60 A 192.0.2.3"})
 			}
+
 			b.addVersions(contents...)
-			must(t, b.secondary.Refresh(t.Context(), zoneName, false))
+			require.NoError(t, b.secondary.Refresh(t.Context(), zoneName, false))
+
 			b.waitForSerial(b.serial)
-			if s := b.secondary.Stats(); s.Fallback != 1 || s.AXFR != 2 {
-				t.Errorf("statistics: %+v", s)
-			}
+			s := b.secondary.Stats()
+			assert.EqualValues(t, 1, s.Fallback)
+			assert.EqualValues(t, 2, s.AXFR)
 		})
 	}
 }
 
-// A lower serial is accepted only with force.
-func TestLowerSerialNeedsForce(t *testing.T) {
+// newSecondaryAheadOfPrimary returns a zone with serial 2, whose primary has gone back to serial 1.
+func newSecondaryAheadOfPrimary(t *testing.T) *testSecondary {
+	t.Helper()
 	b := newTestSecondary(t, nil)
 	b.addVersions([]string{"a.z.test. 60 A 192.0.2.1"})
-	b.waitFor("pulled", func() bool { return b.currentZone().Serial > 0 })
-	must(t, b.secondary.Refresh(t.Context(), zoneName, false))
+	b.waitFor("the zone is transferred", func() bool { return b.currentZone().Serial > 0 })
+	require.NoError(t, b.secondary.Refresh(t.Context(), zoneName, false))
 	b.waitForSerial(2)
+
 	b.primary.mu.Lock()
 	b.serial = 1
 	b.primary.mu.Unlock()
-	must(t, b.secondary.Refresh(t.Context(), zoneName, false))
-	b.waitFor("refused", func() bool {
-		s, _ := b.secondary.Status(zoneName)
-		return strings.Contains(s.Error, "serial 1 is lower than the local serial 2")
-	})
-	must(t, b.secondary.Refresh(t.Context(), zoneName, true))
+	return b
+}
+
+// A lower serial is accepted only with force.
+func TestLowerSerialNeedsForce(t *testing.T) {
+	b := newSecondaryAheadOfPrimary(t)
+
+	require.NoError(t, b.secondary.Refresh(t.Context(), zoneName, false))
+	b.waitUntilLowerSerialIsRefused()
+
+	require.NoError(t, b.secondary.Refresh(t.Context(), zoneName, true))
 	b.waitForSerial(1)
 }
 
@@ -308,63 +363,55 @@ func TestFormerPrimaryZoneKeepsHigherSerial(t *testing.T) {
 	b := newTestSecondary(t, nil)
 	b.waitForSerial(1)
 	setting, err := EncodePrimaries([]Primary{b.primary.addr()})
-	must(t, err)
-	turn := func(data ...[]byte) {
+	require.NoError(t, err)
+
+	setPrimaries := func(data ...[]byte) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.store.Must(record.Op{Kind: record.OpZoneSetting, Owner: zoneName, Type: record.ZoneSecondary, Data: data})
 	}
-	turn()
+
+	setPrimaries()
 	b.mu.Lock()
 	b.store.Must(storetest.Add(t, "here.z.test. 60 A 192.0.2.9")...)
 	b.mu.Unlock()
-	turn(setting)
-	b.waitFor("refused", func() bool {
-		s, _ := b.secondary.Status(zoneName)
-		return strings.Contains(s.Error, "serial 1 is lower than the local serial 2")
-	})
-	if at := b.currentZone().Serial; at != 2 {
-		t.Errorf("serial %d", at)
-	}
-	must(t, b.secondary.Refresh(t.Context(), zoneName, true))
+	setPrimaries(setting)
+
+	b.waitUntilLowerSerialIsRefused()
+	assert.EqualValues(t, 2, b.currentZone().Serial)
+
+	require.NoError(t, b.secondary.Refresh(t.Context(), zoneName, true))
 	b.waitForSerial(1)
 }
 
 // RFC 1035 section 3.3.13: an expired zone is not served, so a lower serial of its primary is
 // accepted.
 func TestExpiredZoneAcceptsLowerSerial(t *testing.T) {
-	b := newTestSecondary(t, nil)
-	b.addVersions([]string{"a.z.test. 60 A 192.0.2.1"})
-	b.waitFor("pulled", func() bool { return b.currentZone().Serial > 0 })
-	must(t, b.secondary.Refresh(t.Context(), zoneName, false))
-	b.waitForSerial(2)
-	b.primary.mu.Lock()
-	b.serial = 1
-	b.primary.mu.Unlock()
+	b := newSecondaryAheadOfPrimary(t)
+
 	b.clockOffset.Store(1 << 24) // half a year
 	b.waitFor("the zone has expired", func() bool { return b.expiredZones.Load() == 1 || b.currentZone().Serial == 1 })
-	must(t, b.secondary.Refresh(t.Context(), zoneName, false))
+	require.NoError(t, b.secondary.Refresh(t.Context(), zoneName, false))
+
 	b.waitForSerial(1)
-	b.waitFor("the zone is served", func() bool { return b.expiredZones.Load() == 0 })
+	b.waitUntilServed()
 }
 
 // An unreachable primary is tracked only for unreachableTime, even if it is no longer in use.
 func TestUnreachablePrimaryIsForgotten(t *testing.T) {
 	b := newTestSecondary(t, nil)
-	late := Primary{Addr: netip.MustParseAddrPort("192.0.2.1:53")}
-	gone := Primary{Addr: netip.MustParseAddrPort("192.0.2.2:53")}
-	b.secondary.recordReachability(late, os.ErrDeadlineExceeded)
-	b.secondary.unreachableSince.Store(gone, time.Now().Add(-unreachableTime))
+	recent := Primary{Addr: netip.MustParseAddrPort("192.0.2.1:53")}
+	old := Primary{Addr: netip.MustParseAddrPort("192.0.2.2:53")}
+	b.secondary.recordReachability(recent, os.ErrDeadlineExceeded)
+	b.secondary.unreachableSince.Store(old, time.Now().Add(-unreachableTime))
+
 	b.waitFor("the old entry is removed", func() bool {
-		_, known := b.secondary.unreachableSince.Load(gone)
+		_, known := b.secondary.unreachableSince.Load(old)
 		return !known
 	})
-	if !b.secondary.isUnreachable(late) {
-		t.Error("the recent entry was removed")
-	}
-	if other := (Primary{Addr: late.Addr, TLS: true, Server: "ns1.test"}); b.secondary.isUnreachable(other) {
-		t.Error("another configuration of the same address is reported as unreachable")
-	}
+	assert.True(t, b.secondary.isUnreachable(recent), "the recent entry was removed")
+	sameAddress := Primary{Addr: recent.Addr, TLS: true, Server: "ns1.test"}
+	assert.False(t, b.secondary.isUnreachable(sameAddress), "another configuration of the same address")
 }
 
 // A zone that was primary between two polls is transferred immediately instead of at the next
@@ -375,17 +422,14 @@ func TestFormerPrimaryZoneIsTransferredAgain(t *testing.T) {
 	b.waitFor("the transfer has finished", func() bool { s, _ := b.secondary.Status(zoneName); return s.Checked > 0 && !s.Pulling })
 	b.clockOffset.Store(-3600) // so that the next refresh is an hour away
 	silent := record.MustName("silent.test")
-	nobody, err := EncodePrimaries([]Primary{{Addr: netip.MustParseAddrPort("127.0.0.1:1")}})
-	must(t, err)
-	setting := func(apex record.Name, n record.ZoneSetting, data ...[]byte) record.Op {
-		return record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: n, Data: data}
-	}
+	nobody := primariesAt(t, "127.0.0.1:1")
+
 	propose := func(ops ...record.Op) {
 		t.Helper()
-		if res, _ := b.Propose(t.Context(), []record.Change{{Ops: ops}}); res[0].Status != record.OK {
-			t.Fatalf("the change returned %+v, want OK", res)
-		}
+		res, _ := b.Propose(t.Context(), []record.Change{{Ops: ops}})
+		require.Equal(t, record.OK, res[0].Status)
 	}
+
 	propose(Create(silent, nobody)...)
 	b.waitFor("the refresh has failed", func() bool { s, _ := b.secondary.Status(silent); return s.Failures > 0 && !s.Pulling })
 	b.addVersions([]string{"a.z.test. 60 A 192.0.2.1"}, []string{"a.z.test. 60 A 192.0.2.2"})
@@ -396,43 +440,43 @@ func TestFormerPrimaryZoneIsTransferredAgain(t *testing.T) {
 	v := b.store.View()
 	primaries := slices.Clone(v.ZoneSetting(zoneName, record.ZoneSecondary))
 	v.Close()
-	propose(setting(zoneName, record.ZoneSecondary))
-	propose(record.Op{
-		Kind: record.OpAdd, Owner: record.MustName("edit.z.test"), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 9}},
-	})
-	propose(setting(zoneName, record.ZoneSecondary, primaries))
-	if z := b.currentZone(); z.ID != before.ID || z.Serial != 2 {
-		t.Fatalf("after an edit: %+v, before %+v", z, before)
-	}
+
+	propose(record.DeleteZoneSettingOp(zoneName, record.ZoneSecondary))
+	propose(storetest.Add(t, "edit.z.test. 60 A 192.0.2.9")...)
+	propose(record.SetZoneSettingOp(zoneName, record.ZoneSecondary, primaries))
+	z := b.currentZone()
 	b.secondary.mu.Unlock()
+	require.Equal(t, before.ID, z.ID, "after an edit")
+	require.EqualValues(t, 2, z.Serial)
+
 	b.waitForSerial(3)
 	b.secondary.mu.Lock()
 	defer b.secondary.mu.Unlock()
-	if b.secondary.tasks[silent] != waits {
-		t.Error("the zone that was never transferred lost its retry delay")
-	}
+
+	assert.Same(t, waits, b.secondary.tasks[silent], "the zone that was never transferred lost its retry delay")
 }
 
 func TestFailureEndsWithItsPrimaries(t *testing.T) {
 	b := newTestSecondary(t, nil)
 	b.waitForSerial(1)
 	silent := record.MustName("silent.test")
-	nobody, err := EncodePrimaries([]Primary{{Addr: netip.MustParseAddrPort("127.0.0.1:1")}})
-	must(t, err)
-	_, err = b.Propose(t.Context(), []record.Change{{Ops: Create(silent, nobody)}})
-	must(t, err)
+	nobody := primariesAt(t, "127.0.0.1:1")
+	_, err := b.Propose(t.Context(), []record.Change{{Ops: Create(silent, nobody)}})
+	require.NoError(t, err)
+
 	isReported := func() bool {
 		failing, _ := b.secondary.Failing(2)
 		return slices.ContainsFunc(failing, func(f Failure) bool { return f.Zone == silent.String() })
 	}
+
 	b.waitFor("the refresh has failed", isReported)
+
 	b.secondary.Close() // no poll removes the task
-	makePrimary := []record.Op{{Kind: record.OpZoneSetting, Owner: silent, Type: record.ZoneSecondary}}
+	makePrimary := []record.Op{record.DeleteZoneSettingOp(silent, record.ZoneSecondary)}
 	_, err = b.Propose(t.Context(), []record.Change{{Ops: makePrimary}})
-	must(t, err)
-	if isReported() {
-		t.Error("a primary zone is reported as failing")
-	}
+	require.NoError(t, err)
+
+	assert.False(t, isReported(), "a primary zone is reported as failing")
 }
 
 // A zone without a responding primary expires on time on all nodes, and is served again after a
@@ -440,43 +484,43 @@ func TestFailureEndsWithItsPrimaries(t *testing.T) {
 func TestExpiry(t *testing.T) {
 	b := newTestSecondary(t, nil)
 	b.waitForSerial(1)
-	b.waitFor("the zone is served", func() bool { return b.expiredZones.Load() == 0 })
-	if _, ok := b.secondary.Left(b.currentZone().ID + 1); ok {
-		t.Error("unknown content has a lifetime")
-	}
+	b.waitUntilServed()
+	_, ok := b.secondary.Left(b.currentZone().ID + 1)
+	assert.False(t, ok, "unknown content has a lifetime")
+
 	b.waitFor("the zone's secondaries receive an EXPIRE of 60 s",
 		func() bool { left, ok := b.secondary.Left(b.currentZone().ID); return ok && left > 55 && left <= 60 })
+
 	b.frozenClock.Store(time.Now().UnixNano())
 	b.leading.Store(false)
 	b.waitFor("another node is the leader", func() bool { s, _ := b.secondary.Status(zoneName); return !s.Leading })
 	b.clockOffset.Store(30)
-	must(t, b.secondary.Refresh(t.Context(), zoneName, false))
-	if message, _ := b.leaderRequest.Load().(string); message != "r"+string(zoneName) {
-		t.Errorf("request to the leader: %q", message)
-	}
-	if s, _ := b.secondary.Status(zoneName); s.Expired {
-		t.Error("expired too early")
-	}
+	require.NoError(t, b.secondary.Refresh(t.Context(), zoneName, false))
+	message, _ := b.leaderRequest.Load().(string)
+	assert.Equal(t, "r"+string(zoneName), message, "request to the leader")
+
+	s, _ := b.secondary.Status(zoneName)
+	assert.False(t, s.Expired, "expired too early")
+
 	b.waitFor("RFC 7314 4: they receive the remaining lifetime",
 		func() bool { left, ok := b.secondary.Left(b.currentZone().ID); return ok && left > 20 && left <= 30 })
+
 	b.clockOffset.Store(70)
 	b.waitFor("the zone has expired", func() bool { return b.expiredZones.Load() == 1 })
-	if err := b.secondary.Told([]byte("r" + string(zoneName))); err == nil {
-		t.Error("accepted a request although this node is not the leader")
-	}
+	assert.Error(t, b.secondary.Told([]byte("r"+string(zoneName))), "accepted a request although this node is not the leader")
+
 	b.leading.Store(true)
-	b.waitFor("the zone is served again", func() bool { return b.expiredZones.Load() == 0 })
+	b.waitUntilServed()
 }
 
 // Invalid requests, and those of other releases, are rejected.
 func TestToldRejectsInvalidRequests(t *testing.T) {
 	b := newTestSecondary(t, nil)
+
 	for _, message := range []string{"", "r", "x\x00", "r\x01", "r\x00\x00"} {
-		if b.secondary.Told([]byte(message)) == nil {
-			t.Errorf("%q was accepted", message)
-		}
+		assert.Error(t, b.secondary.Told([]byte(message)), "%q was accepted", message)
 	}
-	must(t, b.secondary.Told([]byte("r\x05other\x00")))
+	require.NoError(t, b.secondary.Told([]byte("r\x05other\x00")))
 }
 
 // addZONEMD adds a ZONEMD record (RFC 8976) to the lines of a zone.
@@ -490,6 +534,7 @@ func addZONEMD(t *testing.T, serial int, lines ...string) []string {
 	for set := range v.RRsets(zone.ID, zoneName) {
 		h.Add(set)
 	}
+
 	return append(lines[1:], fmt.Sprintf("z.test. 60 ZONEMD %d 1 1 %x", serial, h.Sum()))
 }
 
@@ -497,14 +542,16 @@ func addZONEMD(t *testing.T, serial int, lines ...string) []string {
 // transferred, once.
 func TestZONEMDAfterIXFR(t *testing.T) {
 	const a, b2, c = "a.z.test. 60 A 192.0.2.1", "b.z.test. 60 A 192.0.2.2", "c.z.test. 60 TXT x"
-	for _, tt := range []struct {
+	tests := []struct {
 		rule     string
 		omits    bool // the IXFR is incomplete
 		fallback uint64
 	}{
-		{"the result matches the ZONEMD record", false, 0},
-		{"the result does not match", true, 1},
-	} {
+		{rule: "the result matches the ZONEMD record", omits: false, fallback: 0},
+		{rule: "the result does not match", omits: true, fallback: 1},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			second := addZONEMD(t, 2, a, b2)
 			third := addZONEMD(t, 3, strings.Replace(a, "60", "300", 1), c)
@@ -517,14 +564,14 @@ func TestZONEMDAfterIXFR(t *testing.T) {
 				}
 				return []*dns.Msg{answer(b.t, q, append(lines, "SOA 3")...)}
 			})
+
 			b.waitForSerial(1)
 			b.addVersions(second, third)
-			must(t, b.secondary.Refresh(t.Context(), zoneName, false))
+			require.NoError(t, b.secondary.Refresh(t.Context(), zoneName, false))
+
 			b.waitForSerial(3)
 			b.waitFor("the transfer is counted", func() bool { s := b.secondary.Stats(); return s.IXFR+s.Fallback == 1 })
-			if s := b.secondary.Stats(); s.Fallback != tt.fallback {
-				t.Errorf("statistics: %+v", s)
-			}
+			assert.Equal(t, tt.fallback, b.secondary.Stats().Fallback)
 		})
 	}
 }
@@ -535,8 +582,10 @@ func TestZonesExpireByAgreedTime(t *testing.T) {
 	b.waitForSerial(1)
 	b.leading.Store(false)
 	b.waitFor("another node is the leader", func() bool { s, _ := b.secondary.Status(zoneName); return !s.Leading })
+
 	b.agreedOffset.Store(40 * 86400) // the local clock is behind
 	b.waitFor("the zone has expired", func() bool { return b.expiredZones.Load() == 1 })
+
 	b.leading.Store(true)
-	b.waitFor("the zone is served again", func() bool { return b.expiredZones.Load() == 0 })
+	b.waitUntilServed()
 }
