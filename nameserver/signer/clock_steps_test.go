@@ -12,6 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
@@ -33,6 +36,7 @@ func openStepped(t *testing.T) *steppedNode {
 		o.Offline = true
 		o.NotBefore = time.Now().AddDate(-1, 0, 0)
 	})
+
 	n.do(n.policyOp("on"))
 	n.waitFor("the zone is scanned and validated", func() bool { s := n.signer.Stats(); return !s.Expires.IsZero() && s.Reviewed > 0 })
 	return n
@@ -47,19 +51,24 @@ func (n *steppedNode) stepTo(ahead time.Duration) {
 func TestSignaturesAreReportedAndRenewedAfterStep(t *testing.T) {
 	t.Parallel()
 	for want, step := range map[string]time.Duration{"expired": 40 * 24 * time.Hour, "not valid before": -40 * 24 * time.Hour} {
-		synctest.Test(t, func(t *testing.T) {
-			n := openStepped(t)
-			n.stepTo(step)
-			n.waitFor("the signatures are reported", func() bool {
-				return slices.ContainsFunc(n.signer.Findings(), func(f signer.Finding) bool { return strings.Contains(f.Text, want) })
-			})
-			n.isFollower.Store(false)
-			n.waitFor("the report ends", func() bool { return len(n.signer.Findings()) == 0 })
-			n.verify("with a new leader")
-			n.stepTo(2 * step)
-			n.waitFor("the same leader renews them", func() bool {
-				r, err := n.signer.Check(apex)
-				return err == nil && len(r.Problems) == 0
+		t.Run(want, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := openStepped(t)
+
+				n.stepTo(step)
+				n.waitFor("the signatures are reported", func() bool {
+					return slices.ContainsFunc(n.signer.Findings(), func(f signer.Finding) bool { return strings.Contains(f.Text, want) })
+				})
+
+				n.isFollower.Store(false)
+				n.waitFor("the report ends", func() bool { return len(n.signer.Findings()) == 0 })
+				n.verify("with a new leader")
+
+				n.stepTo(2 * step)
+				n.waitFor("the same leader renews them", func() bool {
+					r, err := n.signer.Check(apex)
+					return err == nil && len(r.Problems) == 0
+				})
 			})
 		})
 	}
@@ -69,9 +78,11 @@ func TestImpossibleTimeReplacesNoSignature(t *testing.T) {
 	t.Parallel()
 	n := openStepped(t)
 	n.stepTo(time.Until(time.Unix(90000, 0)))
-	if res := n.tryChange(add("www", 1)); res.Status != record.Refused || !strings.Contains(res.Reason, "1970-01-02") {
-		t.Errorf("got the status %v (%s), want a refusal that names the date 1970-01-02", res.Status, res.Reason)
-	}
+
+	res := n.tryChange(add("www", 1))
+	assert.Equal(t, record.Refused, res.Status)
+	assert.Contains(t, res.Reason, "1970-01-02")
+
 	n.stepTo(0)
 	n.verify("after the clock was set")
 }
@@ -99,9 +110,7 @@ func (n *node) zoneKeyTag() uint16 {
 
 func (n *node) reportDS(tags ...uint16) {
 	n.t.Helper()
-	if err := n.signer.SawDS(n.t.Context(), apex, tags, time.Minute); err != nil {
-		n.t.Fatal(err)
-	}
+	require.NoError(n.t, n.signer.SawDS(n.t.Context(), apex, tags, time.Minute))
 }
 
 func TestStepShortensNoWait(t *testing.T) {
@@ -116,7 +125,7 @@ func TestStepShortensNoWait(t *testing.T) {
 		"deletion": func(n *steppedNode) func() bool {
 			n.reportDS(n.status().Keys[0].Tag)
 			n.reportDS()
-			return func() bool { return n.tryChange(record.Op{Kind: record.OpZoneDelete, Owner: apex}).Status == record.OK }
+			return func() bool { return n.tryChange(record.DeleteZoneOp(apex)).Status == record.OK }
 		},
 		"removal of another signer": func(n *steppedNode) func() bool {
 			n.do(n.policyOp("on,propagation=10m,multi-signer=127.0.0.1@1"))
@@ -128,6 +137,7 @@ func TestStepShortensNoWait(t *testing.T) {
 			return func() bool { return n.tryChange(n.policyOp("on,propagation=10m")).Status == record.OK }
 		},
 	}
+
 	for name, begin := range waits {
 		for _, restarts := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s/restart=%t", name, restarts), func(t *testing.T) {
@@ -136,6 +146,7 @@ func TestStepShortensNoWait(t *testing.T) {
 					n.isFollower.Store(false)
 					n.do(n.policyOp("on,propagation=10m"))
 					time.Sleep(25 * time.Minute) // until a DS is requested
+
 					isOver := begin(n)
 					time.Sleep(time.Minute)
 					n.stepTo(40 * 24 * time.Hour)
@@ -143,15 +154,13 @@ func TestStepShortensNoWait(t *testing.T) {
 					if restarts {
 						n.restart()
 					}
+
 					time.Sleep(8 * time.Minute)
 					n.verify("during the wait")
-					if isOver() {
-						t.Fatal("the wait has ended early")
-					}
+					require.False(t, isOver(), "the wait has ended early")
+
 					time.Sleep(20 * time.Minute)
-					if !isOver() {
-						t.Errorf("the wait does not end: %+v", n.status())
-					}
+					assert.True(t, isOver(), "the wait does not end")
 				})
 			})
 		}
@@ -163,15 +172,12 @@ func (n *node) observeOtherSigner() {
 	view := n.store.View()
 	defer view.Close()
 	var st signer.State
-	if err := json.Unmarshal(view.ZoneSetting(apex, record.ZoneSigning), &st); err != nil {
-		n.t.Fatal(err)
-	}
+	require.NoError(n.t, json.Unmarshal(view.ZoneSetting(apex, record.ZoneSigning), &st))
 	st.Roll = st.Roll.ObserveOthers(time.Now().Unix(), st.Roll.Published(), false, 60)
 	value, err := json.Marshal(st)
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	n.do(record.Op{Kind: record.OpZoneSetting, Flags: record.OpSigner, Owner: apex, Type: record.ZoneSigning, Data: [][]byte{value}})
+	require.NoError(n.t, err)
+
+	n.do(record.SetZoneSettingOp(apex, record.ZoneSigning, value).WithFlags(record.OpSigner))
 }
 
 func TestRolloverContinuesAfterStepBack(t *testing.T) {
@@ -182,18 +188,17 @@ func TestRolloverContinuesAfterStepBack(t *testing.T) {
 		n.do(n.policyOp("on,propagation=10m"))
 		time.Sleep(25 * time.Minute)
 		n.stepTo(400 * 24 * time.Hour)
+
 		old := n.zoneKeyTag()
 		n.roll(signer.RolloverRequest{ZSK: true})
 		time.Sleep(time.Minute)
+
 		n.stepTo(0)
 		time.Sleep(8 * time.Minute)
-		if n.zoneKeyTag() != old {
-			t.Error("the new key signs before resolvers know it")
-		}
+		assert.Equal(t, old, n.zoneKeyTag(), "the new key signs before resolvers know it")
+
 		time.Sleep(20 * time.Minute)
-		if n.zoneKeyTag() == old {
-			t.Errorf("the rollover waits for the wrong date: %+v", n.status())
-		}
+		assert.NotEqual(t, old, n.zoneKeyTag(), "the rollover waits for the wrong date")
 	})
 }
 
@@ -207,6 +212,7 @@ func TestFirstComparisonCanBeStep(t *testing.T) {
 		})
 		n.do(n.policyOp("on"))
 		time.Sleep(time.Minute)
+
 		hasPeers.Store(true)
 		n.waitFor("the signatures are renewed", func() bool { return time.Until(n.signer.Stats().Expires) > 40*24*time.Hour })
 	})

@@ -5,8 +5,9 @@ import (
 	"math"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/lookup"
 	"github.com/eider-dns/eider/nameserver/views"
@@ -68,12 +69,14 @@ func signingOutline(c dnssec.Content) (lines []string) {
 		}
 		lines = append(lines, line)
 	}
+
 	for key := c.After(dnssec.OfData, nil, nil); key != nil; key = c.After(dnssec.OfData, key, nil) {
 		for _, ts := range c.Node(key, nil) {
 			add(key, "", ts.Type, ts.Set)
 		}
 		validator.InViews(c, key, func(view string, t record.Type, set record.Set) { add(key, view, t, set) })
 	}
+
 	for of, t := range map[dnssec.Owners]record.Type{dnssec.OfNSEC: record.TypeNSEC, dnssec.OfNSEC3: record.TypeNSEC3} {
 		for key := c.After(of, nil, nil); key != nil; key = c.After(of, key, nil) {
 			add(key, "", t, c.Get(key, t))
@@ -86,20 +89,18 @@ func signingOutline(c dnssec.Content) (lines []string) {
 func (n *node) signedFromScratch(c dnssec.Content, denial dnssec.Denial) dnssec.Content {
 	n.t.Helper()
 	key, err := dnssec.GenerateKey(dnssec.ED25519, 257, nil)
-	if err != nil {
-		n.t.Fatal(err)
-	}
+	require.NoError(n.t, err)
 	key.Signs = dnssec.SignsKeys | dnssec.SignsZone
 	params := dnssec.Zone{Apex: apex, Keys: []dnssec.Key{key}, Published: [][]byte{key.DNSKEY}, Denial: denial}
+
 	unsigned := unsignedContent{c}
 	var all []dnssec.Touched
 	for key := apex.Key(); key != nil; key = c.After(dnssec.OfData, key, nil) {
 		all = append(all, dnssec.Touched{Key: key})
 	}
+
 	ops, err := params.Sign(unsigned, all, time.Now().UnixNano(), math.MaxInt)
-	if err != nil {
-		n.t.Fatal(err)
-	}
+	require.NoError(n.t, err)
 	return validator.After(unsigned, ops)
 }
 
@@ -109,16 +110,15 @@ func (n *node) verifyAsFromScratch(when string, denial dnssec.Denial) {
 	n.t.Helper()
 	view := n.store.View()
 	defer view.Close()
+
 	zone, _ := view.FindZone(apex)
 	content := view.Content(zone.ID)
 	got := signingOutline(content)
 	want := signingOutline(n.signedFromScratch(content, denial))
-	without := func(a, b []string) string {
-		return strings.Join(slices.DeleteFunc(slices.Clone(a), func(line string) bool { return slices.Contains(b, line) }), "\n")
-	}
-	if surplus, missing := without(got, want), without(want, got); surplus+missing != "" {
-		n.t.Fatalf("%s, the zone has:\n%s\nsigned from scratch, it has instead:\n%s", when, surplus, missing)
-	}
+	slices.Sort(got)
+	slices.Sort(want)
+	require.Equal(n.t, slices.Compact(want), slices.Compact(got), when)
+
 	n.verify(when)
 	for key := apex.Key(); key != nil; key = content.After(dnssec.OfData, key, nil) {
 		name, _ := record.NameFromKey(key)
@@ -138,13 +138,18 @@ func (n *node) verifyAnswerIsSigned(when string, view *store.View, name record.N
 		inView.Reset(view, clientView)
 		reader = inView
 	}
+
 	var pools views.PoolReader
 	pools.Reset(reader, view, clientView, from, record.TypeA)
 	var a lookup.Answer
 	lookup.Resolve(&pools, &lookup.Question{Name: []byte(name), Type: record.TypeA, DNSSEC: true}, &a)
+
 	for _, e := range slices.Concat(a.Answer, a.Authority) {
-		if e.Set != nil && e.Type != record.TypeNS && (!e.Sigs || e.Set.SigCount() == 0) {
-			n.t.Fatalf("%s: the response for %v to %v in view %q has an unsigned %v RRset", when, name, from, clientView, e.Type)
+		if e.Set == nil || e.Type == record.TypeNS {
+			continue
+		}
+		if !e.Sigs || e.Set.SigCount() == 0 {
+			require.Failf(n.t, "unsigned RRset", "%s: %v in the response for %v to %v in view %q", when, e.Type, name, from, clientView)
 		}
 	}
 }

@@ -7,6 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -28,40 +31,46 @@ func TestInvalidSignatureIsReplacedOnlyForConfirmedData(t *testing.T) {
 	t.Parallel()
 	office := record.InView{View: "office", Type: record.TypeA, TTL: 60, RData: []byte{192, 0, 2, 9}}
 	inView := add("www", 0)
-	inView.Type, inView.Data = record.TypeView, [][]byte{office.RDataOf()}
-	for _, tt := range []struct {
+	inView.Type = record.TypeView
+	inView.Data = [][]byte{office.RDataOf()}
+
+	tests := []struct {
 		policy  string
 		op      record.Op
 		invalid record.Type
 	}{
-		{"on", add("www", 2), record.TypeA},
-		{"on", add("www", 2), record.TypeSOA},
-		{"on", add("a.b", 1), record.TypeNSEC},
-		{"on,nsec3", add("a.b", 1), record.TypeNSEC3},
-		{"on", inView, record.TypeView},
-	} {
+		{policy: "on", op: add("www", 2), invalid: record.TypeA},
+		{policy: "on", op: add("www", 2), invalid: record.TypeSOA},
+		{policy: "on", op: add("a.b", 1), invalid: record.TypeNSEC},
+		{policy: "on,nsec3", op: add("a.b", 1), invalid: record.TypeNSEC3},
+		{policy: "on", op: inView, invalid: record.TypeView},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.invalid.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var isConfirmed atomic.Bool
 				n := openWith(t, true, 60, func(o *signer.Options) {
-					o.VerifyEvery, o.ConfirmData = 5*time.Second, func(context.Context) bool { return isConfirmed.Load() }
+					o.VerifyEvery = 5 * time.Second
+					o.ConfirmData = func(context.Context) bool { return isConfirmed.Load() }
 				})
-				n.do(record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"office"}`)}})
+
+				n.do(record.SetSettingOp(record.SettingView, []byte(`{"name":"office"}`)))
 				n.do(add("www", 1))
 				n.do(n.policyOp(tt.policy))
 				time.Sleep(3 * time.Second)
+
 				n.applyTampered(tt.op, withInvalidSignatures(tt.invalid))
 				serial := n.status().Serial
 				time.Sleep(10 * time.Second)
-				if st := n.status(); st.Serial != serial || len(n.signer.Findings()) != 1 {
-					t.Fatalf("without confirmation: status %+v, findings %v", st, n.signer.Findings())
-				}
+				require.Equal(t, serial, n.status().Serial, "without confirmation")
+				require.Len(t, n.signer.Findings(), 1)
+
 				isConfirmed.Store(true)
 				time.Sleep(20 * time.Second)
 				n.verify("with confirmation")
-				if st := n.status(); st.Repaired.IsZero() || len(n.signer.Findings()) > 0 {
-					t.Errorf("with confirmation: status %+v, findings %v", st, n.signer.Findings())
-				}
+				assert.NotZero(t, n.status().Repaired)
+				assert.Empty(t, n.signer.Findings())
 			})
 		})
 	}
@@ -77,14 +86,17 @@ func TestConfirmationCoversNoLaterVersionOfRRset(t *testing.T) {
 				return calls.Add(1) == 1
 			}
 		})
+
 		n.do(n.policyOp("on"))
 		n.applyTampered(add("www", 1), withInvalidSignatures(record.TypeA))
 		time.Sleep(4 * time.Second) // the first comparison is running
 		n.applyTampered(add("www", 2), withInvalidSignatures(record.TypeA))
 		time.Sleep(20 * time.Second)
-		if r, _ := n.signer.Check(apex); calls.Load() == 0 || len(r.Problems) == 0 || !n.status().Repaired.IsZero() {
-			t.Errorf("%d comparisons, problems %v, status %+v", calls.Load(), r.Problems, n.status())
-		}
+
+		r, _ := n.signer.Check(apex)
+		assert.NotZero(t, calls.Load(), "no data was compared")
+		assert.NotEmpty(t, r.Problems, "the later version was signed")
+		assert.Zero(t, n.status().Repaired)
 	})
 }
 
@@ -94,17 +106,15 @@ func TestDifferenceStartsRevalidation(t *testing.T) {
 		var differences atomic.Uint64
 		n := openWith(t, true, 60, func(o *signer.Options) { o.Differences = differences.Load })
 		n.do(n.policyOp("on"))
+
 		differences.Add(1)
 		time.Sleep(3 * time.Second)
 		n.applyTampered(add("www", 1), withInvalidSignatures(record.TypeA))
 		time.Sleep(20 * time.Second)
-		if found := n.signer.Findings(); len(found) > 0 {
-			t.Fatalf("one difference caused several passes: %v", found)
-		}
+		require.Empty(t, n.signer.Findings(), "one difference caused several passes")
+
 		differences.Add(1)
 		time.Sleep(3 * time.Second)
-		if len(n.signer.Findings()) == 0 {
-			t.Error("the invalid signature was not found")
-		}
+		assert.NotEmpty(t, n.signer.Findings(), "the invalid signature was not found")
 	})
 }

@@ -4,6 +4,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/dnssec"
 )
@@ -20,17 +23,13 @@ func (n *node) importMidRollover() (tags []uint16) {
 		}
 
 		key, err := dnssec.GenerateKey(dnssec.ECDSAP256SHA256, flags, tags)
-		if err != nil {
-			n.t.Fatal(err)
-		}
+		require.NoError(n.t, err)
 		key.Signs = role
 		keys = append(keys, key)
 		tags = append(tags, key.Tag())
 	}
 
-	if err := n.signer.Import(n.t.Context(), apex, keys); err != nil {
-		n.t.Fatal(err)
-	}
+	require.NoError(n.t, n.signer.Import(n.t.Context(), apex, keys))
 	n.do(n.policyOp("on,ksk+zsk,propagation=1s"))
 	return tags
 }
@@ -38,18 +37,25 @@ func (n *node) importMidRollover() (tags []uint16) {
 func TestImportedKeysStayUntilTheirKindIsRolled(t *testing.T) {
 	t.Parallel()
 
-	for _, tt := range []struct {
+	tests := []struct {
 		action  string
 		do      func(*node)
 		leaving []int // indexes in the result of importMidRollover
 		newKeys int
 	}{
-		{"nothing", func(*node) {}, nil, 0},
-		{"roll --ksk", func(n *node) { n.roll(signer.RolloverRequest{KSK: true}) }, []int{0, 1}, 1},
-		{"roll --zsk", func(n *node) { n.roll(signer.RolloverRequest{ZSK: true}) }, []int{2, 3}, 1},
-		{"roll --algorithm", func(n *node) { n.roll(signer.RolloverRequest{Algorithm: dnssec.ED25519}) }, []int{0, 1, 2, 3}, 2},
-		{"zsk=", func(n *node) { n.do(n.policyOp("on,ksk+zsk,zsk=90d,propagation=1s")) }, []int{3}, 0},
-	} {
+		{action: "nothing", do: func(*node) {}, newKeys: 0},
+		{action: "roll --ksk", do: func(n *node) { n.roll(signer.RolloverRequest{KSK: true}) }, leaving: []int{0, 1}, newKeys: 1},
+		{action: "roll --zsk", do: func(n *node) { n.roll(signer.RolloverRequest{ZSK: true}) }, leaving: []int{2, 3}, newKeys: 1},
+		{
+			action:  "roll --algorithm",
+			do:      func(n *node) { n.roll(signer.RolloverRequest{Algorithm: dnssec.ED25519}) },
+			leaving: []int{0, 1, 2, 3},
+			newKeys: 2,
+		},
+		{action: "zsk=", do: func(n *node) { n.do(n.policyOp("on,ksk+zsk,zsk=90d,propagation=1s")) }, leaving: []int{3}, newKeys: 0},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.action, func(t *testing.T) {
 			t.Parallel()
 
@@ -65,10 +71,12 @@ func TestImportedKeysStayUntilTheirKindIsRolled(t *testing.T) {
 			})
 
 			for _, key := range n.status().Keys {
-				if key.Tag == tags[3] && (key.Signs || key.Kept == key.Leaves) {
-					t.Errorf("the unused ZSK is %+v; want it to sign nothing, and to be kept unless it leaves", key)
+				if key.Tag == tags[3] {
+					assert.False(t, key.Signs, "the unused ZSK signs")
+					assert.Equal(t, !key.Leaves, key.Kept, "the unused ZSK is kept unless it leaves")
 				}
 			}
+
 			n.verify("after " + tt.action)
 		})
 	}

@@ -3,11 +3,14 @@ package signer_test
 import (
 	"context"
 	"fmt"
-	"strings"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/draft"
@@ -25,16 +28,16 @@ func (n *node) zoneWithHosts(hosts int) *draft.Content {
 	n.t.Helper()
 	view := n.store.View()
 	defer view.Close()
+
 	zone, _ := view.FindZone(apex)
 	c := draft.New(apex, draft.Bounds{})
 	put := func(owner record.Name, rt record.Type, data []byte) {
-		if err := c.Add(owner, rt, 60, data); err != nil {
-			n.t.Fatal(err)
-		}
+		require.NoError(n.t, c.Add(owner, rt, 60, data))
 	}
 	for _, rt := range []record.Type{record.TypeSOA, record.TypeNS} {
 		put(apex, rt, view.Get(zone.ID, apex.Key(), rt).First())
 	}
+
 	for i := range hosts {
 		put(record.MustName(fmt.Sprintf("h%d.signed.test.", i)), record.TypeA, []byte{10, 0, byte(i >> 8), byte(i)})
 	}
@@ -45,18 +48,24 @@ func (n *node) zoneWithHosts(hosts int) *draft.Content {
 // leader or the policy changes in the meantime.
 func TestLargeLoadIsSignedInSteps(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, policy string
 		meanwhile    func(n *node, leads *atomic.Bool)
 	}{
-		{"one leader", "on", func(*node, *atomic.Bool) {}},
-		{"another leader", "on,nsec3", func(n *node, leads *atomic.Bool) {
-			leads.Store(false)
-			n.waitFor("the progress is discarded", n.signer.Idle)
-			leads.Store(true)
-		}},
-		{"another policy", "on", func(n *node, _ *atomic.Bool) { n.do(n.policyOp("on,nsec3")) }},
-	} {
+		{rule: "one leader", policy: "on", meanwhile: func(*node, *atomic.Bool) {}},
+		{
+			rule:   "another leader",
+			policy: "on,nsec3",
+			meanwhile: func(n *node, leads *atomic.Bool) {
+				leads.Store(false)
+				n.waitFor("the progress is discarded", n.signer.Idle)
+				leads.Store(true)
+			},
+		},
+		{rule: "another policy", policy: "on", meanwhile: func(n *node, _ *atomic.Bool) { n.do(n.policyOp("on,nsec3")) }},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
@@ -64,20 +73,21 @@ func TestLargeLoadIsSignedInSteps(t *testing.T) {
 				leads.Store(true)
 				n := openWith(t, true, 300, func(o *signer.Options) { o.Leading = leads.Load })
 				n.do(n.policyOp(tt.policy))
-				asked := 0
+
+				progressReports := 0
 				load := draft.Load{Signing: func(how string) {
-					asked++
-					if !strings.Contains(how, "signed.test. is being signed: ") {
-						t.Errorf("progress message: %q", how)
-					}
-					if asked == 1 {
+					progressReports++
+					assert.Contains(t, how, "signed.test. is being signed: ", "progress message")
+					if progressReports == 1 {
 						tt.meanwhile(n, &leads)
 					}
 				}}
+
 				res, err := load.Run(t.Context(), proposer(n.propose), n.zoneWithHosts(1150))
-				if err != nil || res.Status != record.OK || asked == 0 {
-					t.Fatalf("%+v %v, %d progress messages", res, err, asked)
-				}
+				require.NoError(t, err)
+				require.Equal(t, record.OK, res.Status, res.Reason)
+				require.NotZero(t, progressReports)
+
 				n.verify("loaded")
 				n.do(add("more", 1))
 				n.verify("changed")
@@ -92,16 +102,15 @@ func TestCanceledLargeLoadIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := open(t, true, 300)
 		n.do(n.policyOp("on"))
+
 		ctx, cancel := context.WithCancel(t.Context())
 		_, err := draft.Load{Signing: func(string) { cancel() }}.Run(ctx, proposer(n.propose), n.zoneWithHosts(1150))
-		if err == nil {
-			t.Fatal("the canceled load was committed")
-		}
+		require.Error(t, err, "the canceled load was committed")
+
 		view := n.store.View()
 		defer view.Close()
-		for open := range view.OpenLoads() {
-			t.Errorf("left open: %+v", open)
-		}
+		assert.Empty(t, slices.Collect(view.OpenLoads()))
+
 		n.do(add("more", 1))
 		n.verify("changed")
 	})
@@ -116,29 +125,27 @@ func TestKeptAddressesOfLargeLoadAreSignedInSteps(t *testing.T) {
 		n.do(n.policyOp("on"))
 		plain := n.zoneWithHosts(hosts)
 		aliases := n.zoneWithHosts(0)
+
 		for i := range 2 * hosts { // the new names keep the load from being signed in one entry
 			name := record.MustName(fmt.Sprintf("h%d.signed.test.", i))
-			if err := aliases.Add(name, record.TypeAlias, 60, []byte(record.MustName("lb.test"))); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, aliases.Add(name, record.TypeAlias, 60, []byte(record.MustName("lb.test"))))
 		}
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		for _, content := range []*draft.Content{plain, aliases} {
-			if res, err := (draft.Load{}).Run(ctx, proposer(n.propose), content); err != nil || res.Status != record.OK {
-				t.Fatalf("the load returned %+v, %v; want OK", res, err)
-			}
+			res, err := (draft.Load{}).Run(ctx, proposer(n.propose), content)
+			require.NoError(t, err)
+			require.Equal(t, record.OK, res.Status)
 		}
+
 		n.verify("loaded")
 
 		view := n.store.View()
 		defer view.Close()
 		zone, _ := view.FindZone(apex)
 		for set := range plain.RRsets() {
-			if view.Get(zone.ID, set.Owner.Key(), set.Type) == nil {
-				t.Fatalf("%v has lost its %v record", set.Owner, set.Type)
-			}
+			require.NotNil(t, view.Get(zone.ID, set.Owner.Key(), set.Type), "%v has lost its %v record", set.Owner, set.Type)
 		}
 	})
 }

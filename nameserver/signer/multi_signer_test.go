@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 	"github.com/eider-dns/eider/store/dnssec"
@@ -22,9 +24,7 @@ func keysOp(kind record.OpKind, keys ...dnssec.Key) record.Op {
 func newKey(t *testing.T, algorithm uint8) dnssec.Key {
 	t.Helper()
 	k, err := dnssec.GenerateKey(algorithm, dnssec.FlagZone|dnssec.FlagSEP, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return k
 }
 
@@ -44,38 +44,51 @@ func TestMultiSigner(t *testing.T) {
 	otherKey := newKey(t, dnssec.ECDSAP256SHA256)
 	secondKey := newKey(t, dnssec.ECDSAP256SHA256)
 	ed25519Key := newKey(t, dnssec.ED25519)
+
 	refused := func(what, reason string, ops ...record.Op) {
 		t.Helper()
-		if res := n.tryChange(ops...); res.Status != record.Refused || !strings.Contains(res.Reason, reason) {
-			t.Errorf("%s: %v %q, want %q", what, res.Status, res.Reason, reason)
-		}
+		res := n.tryChange(ops...)
+		assert.Equal(t, record.Refused, res.Status, what)
+		assert.Contains(t, res.Reason, reason, what)
 	}
+
 	multiSigner := ",multi-signer=" + refusingServer(t)
 	on := n.policyOp("on" + multiSigner)
+
+	// Signing needs the keys, the address and the algorithm of the other signer.
 	refused("without DNSKEY records", "has no DNSKEY records of its other signers", on)
 	n.do(add("www", 1), keysOp(record.OpAdd, otherKey))
 	refused("without the other signer", "multi-signer=ADDR", n.policyOp("on"))
 	refused("with another algorithm", "must use the same", n.policyOp("on,ed25519"+multiSigner))
+
 	n.do(on)
 	n.verify("with another signer")
 	st := n.status()
-	e := st.Elsewhere
-	if len(st.Keys) != 2 || !st.Keys[1].Other || st.Keys[0].Algorithm != dnssec.ECDSAP256SHA256 || e == nil ||
-		len(e.Missing) != 1 || e.Trusted {
-		t.Errorf("the status is %+v, want an ECDSA key, a key of the other signer, one missing key there, and no trust yet", st)
-	}
+	require.Len(t, st.Keys, 2)
+	assert.True(t, st.Keys[1].Other)
+	assert.EqualValues(t, dnssec.ECDSAP256SHA256, st.Keys[0].Algorithm)
+	require.NotNil(t, st.Elsewhere)
+	assert.Len(t, st.Elsewhere.Missing, 1)
+	assert.False(t, st.Elsewhere.Trusted)
+
+	// Its keys can change.
 	n.do(keysOp(record.OpAdd, secondKey))
 	n.verify("with another key")
 	refused("a key of another algorithm", "has algorithm 15, but the cluster signs", keysOp(record.OpAdd, ed25519Key))
 	n.do(keysOp(record.OpRemove, secondKey))
 	n.verify("without the other key")
+
+	// Neither signer can be removed at once.
 	refused("removing a key of the cluster", "the cluster signs", keysOp(record.OpRemove, dnssec.Key{DNSKEY: st.Keys[0].DNSKEY}))
 	refused("removing the other signer too early", "resolvers would reject", n.policyOp("on"))
+
 	n.do(n.policyOp("off"))
 	n.do(on)
 	n.verify("disabled and enabled again")
-	if st := n.status(); st.Keys[0].Leaves || st.Keys[1].Leaves || st.Elsewhere == nil {
-		t.Errorf("disabled and enabled again: %+v", st)
-	}
+	st = n.status()
+	assert.False(t, st.Keys[0].Leaves)
+	assert.False(t, st.Keys[1].Leaves)
+	assert.NotNil(t, st.Elsewhere)
+
 	n.do(n.policyOp("off,force"))
 }

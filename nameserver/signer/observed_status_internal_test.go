@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/nameserver/parent"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
@@ -29,43 +31,82 @@ func TestStatusSaysOnlyWhatWasObserved(t *testing.T) {
 	defer view.Close()
 	before := time.Unix(1, 0)
 	after := time.Unix(3, 0)
-	for _, tt := range []struct {
+
+	tests := []struct {
 		name      string
 		isQueried bool
 		verified  parent.Observation
 		want      string
 		isSecure  bool
 	}{
-		{"only confirmed", false, parent.Observation{}, "", true},
-		{"polled", true, parent.Observation{}, parent.DSMatches, true},
-		{"found wrong later", true, parent.Observation{Checked: after, DS: parent.DSWrong}, parent.DSWrong, false},
-		{"confirmed although wrong", false, parent.Observation{Checked: before, DS: parent.DSWrong}, parent.DSWrong, false},
-		{"corrected", true, parent.Observation{Checked: before, DS: parent.DSWrong}, parent.DSMatches, true},
-		{"confirmed but missing", false, parent.Observation{Checked: after, DS: parent.DSMissing}, parent.DSMissing, false},
-		{"verified", false, parent.Observation{Checked: before, DS: parent.DSMatches, KeyTag: 7}, parent.DSMatches, true},
-		{"verified for a former key", false, parent.Observation{Checked: before, DS: parent.DSMatches, KeyTag: 6}, "", true},
-	} {
-		z := Status{Secure: true}
-		z.addVerdict(configWithDS(ObservedDS{Keys: 1, At: 2, Queried: tt.isQueried}, tt.verified).judgeParent(view))
-		if z.ParentDS != tt.want || z.Secure != tt.isSecure || z.Checked.IsZero() != (tt.want == "") {
-			t.Errorf("%s: got %+v", tt.name, z)
-		}
+		{name: "only confirmed", isQueried: false, verified: parent.Observation{}, want: "", isSecure: true},
+		{name: "polled", isQueried: true, verified: parent.Observation{}, want: parent.DSMatches, isSecure: true},
+		{
+			name:      "found wrong later",
+			isQueried: true,
+			verified:  parent.Observation{Checked: after, DS: parent.DSWrong},
+			want:      parent.DSWrong,
+		},
+		{
+			name:      "confirmed although wrong",
+			isQueried: false,
+			verified:  parent.Observation{Checked: before, DS: parent.DSWrong},
+			want:      parent.DSWrong,
+		},
+		{
+			name:      "corrected",
+			isQueried: true,
+			verified:  parent.Observation{Checked: before, DS: parent.DSWrong},
+			want:      parent.DSMatches,
+			isSecure:  true,
+		},
+		{
+			name:      "confirmed but missing",
+			isQueried: false,
+			verified:  parent.Observation{Checked: after, DS: parent.DSMissing},
+			want:      parent.DSMissing,
+		},
+		{
+			name:      "verified",
+			isQueried: false,
+			verified:  parent.Observation{Checked: before, DS: parent.DSMatches, KeyTag: 7},
+			want:      parent.DSMatches,
+			isSecure:  true,
+		},
+		{
+			name:      "verified for a former key",
+			isQueried: false,
+			verified:  parent.Observation{Checked: before, DS: parent.DSMatches, KeyTag: 6},
+			want:      "",
+			isSecure:  true,
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			z := Status{Secure: true}
+
+			z.addVerdict(configWithDS(ObservedDS{Keys: 1, At: 2, Queried: tt.isQueried}, tt.verified).judgeParent(view))
+
+			assert.Equal(t, tt.want, z.ParentDS)
+			assert.Equal(t, tt.isSecure, z.Secure)
+			assert.Equal(t, tt.want == "", z.Checked.IsZero(), "only a verdict has a time")
+		})
 	}
 }
 
 func TestDailyPollIsRepeatedWhileDSIsWrong(t *testing.T) {
 	var schedule poll
 	now := time.Now()
-	for hour, tt := range []struct {
-		seen  ObservedDS
-		isDue bool
-	}{{ObservedDS{Keys: 1}, true}, {ObservedDS{Keys: 1}, false}, {ObservedDS{Strange: true}, true}, {ObservedDS{Strange: true}, true}} {
+	isDueAnHourLater := func(seen ObservedDS) bool {
 		now = now.Add(time.Hour)
-		cfg := configWithDS(tt.seen, parent.Observation{})
-		if got := schedule.advanceIfDue(cfg, "auto", false, idlePollInterval, now); got != tt.isDue {
-			t.Errorf("hour %d: due: %v", hour, got)
-		}
+		return schedule.advanceIfDue(configWithDS(seen, parent.Observation{}), "auto", false, idlePollInterval, now)
 	}
+
+	assert.True(t, isDueAnHourLater(ObservedDS{Keys: 1}), "the first poll")
+	assert.False(t, isDueAnHourLater(ObservedDS{Keys: 1}), "the DS is right")
+	assert.True(t, isDueAnHourLater(ObservedDS{Strange: true}), "the DS is wrong")
+	assert.True(t, isDueAnHourLater(ObservedDS{Strange: true}), "the DS is still wrong")
 }
 
 // A user can confirm a DS before the leader knows that all nodes serve the request for it.
@@ -78,6 +119,7 @@ func TestConfirmedDSIsNotRequestedAgain(t *testing.T) {
 		oldKey rollover.Set = 1
 		newKey rollover.Set = 2
 	)
+
 	keys := []rollover.Key{{ID: 0, Algorithm: 13, KSK: true, ZSK: true}, {ID: 1, Algorithm: 13, KSK: true, ZSK: true}}
 
 	firstDS := rollover.State{
@@ -86,12 +128,14 @@ func TestConfirmedDSIsNotRequestedAgain(t *testing.T) {
 		Signing: []rollover.Version{{Keys: newKey}},
 		DS:      []rollover.Version{{}},
 	}
+
 	nextDS := rollover.State{
 		Keys: keys, Want: newKey, Ask: newKey, Asked: []rollover.Set{oldKey},
 		DNSKEY:  []rollover.Version{{Keys: oldKey | newKey}},
 		Signing: []rollover.Version{{Keys: newKey}},
 		DS:      []rollover.Version{{Keys: oldKey}},
 	}
+
 	removal := rollover.State{
 		Keys: keys[:1], Asked: []rollover.Set{oldKey},
 		DNSKEY:  []rollover.Version{{Keys: oldKey}},
@@ -99,29 +143,34 @@ func TestConfirmedDSIsNotRequestedAgain(t *testing.T) {
 		DS:      []rollover.Version{{Keys: oldKey}},
 	}
 
-	for _, tt := range []struct {
+	tests := []struct {
 		name string
 		roll rollover.State
 		seen *ObservedDS
 		want rollover.Reason
 	}{
-		{"first DS", firstDS, &ObservedDS{Keys: newKey, At: now, Early: true}, rollover.Nothing},
-		{"next DS", nextDS, &ObservedDS{Keys: newKey, At: now, Early: true}, rollover.Caches},
-		{"removal", removal, &ObservedDS{At: now, Early: true}, rollover.Caches},
-		{"a node stays behind", nextDS, &ObservedDS{Keys: newKey, At: longAgo, Early: true}, rollover.Nodes},
-		{"no DS, confirmed", nextDS, &ObservedDS{At: now, Early: true, EndsRollover: true}, rollover.Caches},
-		{"no DS, only polled", nextDS, &ObservedDS{At: now, Queried: true}, rollover.Parent},
-		{"not confirmed", firstDS, nil, rollover.Parent},
-		{"another DS", nextDS, &ObservedDS{Keys: oldKey, At: longAgo, Early: true}, rollover.Parent},
-		{"confirmed before the request", nextDS, &ObservedDS{Keys: newKey, At: longAgo}, rollover.Parent},
-	} {
-		state := State{Roll: tt.roll, Parent: tt.seen}
-		_, got, _ := state.nextRolloverStep(rollover.Facts{Now: now, Propagation: propagation})
-		if got != tt.want {
-			t.Errorf("%s: waits for %q, want %q", tt.name, got, tt.want)
-		}
-		if interval := waitScanInterval(&state, got, now); got == rollover.Caches && interval > stallTimeout {
-			t.Errorf("%s: a node that stays behind is noticed only after %v", tt.name, interval)
-		}
+		{name: "first DS", roll: firstDS, seen: &ObservedDS{Keys: newKey, At: now, Early: true}, want: rollover.Nothing},
+		{name: "next DS", roll: nextDS, seen: &ObservedDS{Keys: newKey, At: now, Early: true}, want: rollover.Caches},
+		{name: "removal", roll: removal, seen: &ObservedDS{At: now, Early: true}, want: rollover.Caches},
+		{name: "a node stays behind", roll: nextDS, seen: &ObservedDS{Keys: newKey, At: longAgo, Early: true}, want: rollover.Nodes},
+		{name: "no DS, confirmed", roll: nextDS, seen: &ObservedDS{At: now, Early: true, EndsRollover: true}, want: rollover.Caches},
+		{name: "no DS, only polled", roll: nextDS, seen: &ObservedDS{At: now, Queried: true}, want: rollover.Parent},
+		{name: "not confirmed", roll: firstDS, want: rollover.Parent},
+		{name: "another DS", roll: nextDS, seen: &ObservedDS{Keys: oldKey, At: longAgo, Early: true}, want: rollover.Parent},
+		{name: "confirmed before the request", roll: nextDS, seen: &ObservedDS{Keys: newKey, At: longAgo}, want: rollover.Parent},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			state := State{Roll: tt.roll, Parent: tt.seen}
+
+			_, got, _ := state.nextRolloverStep(rollover.Facts{Now: now, Propagation: propagation})
+			assert.Equal(t, tt.want, got)
+
+			interval := waitScanInterval(&state, got, now)
+			if got == rollover.Caches {
+				assert.LessOrEqual(t, interval, stallTimeout)
+			}
+		})
 	}
 }

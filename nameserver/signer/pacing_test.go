@@ -9,6 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -20,18 +23,30 @@ func TestExtendedSigningYieldsOnlyToQueriesAndChanges(t *testing.T) {
 	}
 	t.Parallel()
 	const hosts, commitTime = 1100, 20 * time.Millisecond
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule      string
 		queries   signer.QueryLoad
 		changeGap time.Duration // 0: no changes
 		pauses    bool
 	}{
-		{"an idle leader does not pause", signer.NoQueries, 0, false},
-		{"a few queries need no pauses", signer.SomeQueries, 0, false},
-		{"nor do a few changes, which do not repeat the signatures of a step", signer.NoQueries, 50 * time.Millisecond, false},
-		{"many queries get half of the time", signer.ManyQueries, 0, true},
-		{"so does a client that sends one change after another", signer.NoQueries, 2 * time.Millisecond, true},
-	} {
+		{rule: "an idle leader does not pause", queries: signer.NoQueries, changeGap: 0},
+		{rule: "a few queries need no pauses", queries: signer.SomeQueries, changeGap: 0},
+		{
+			rule:      "nor do a few changes, which do not repeat the signatures of a step",
+			queries:   signer.NoQueries,
+			changeGap: 50 * time.Millisecond,
+		},
+		{rule: "many queries get half of the time", queries: signer.ManyQueries, changeGap: 0, pauses: true},
+		{
+			rule:      "so does a client that sends one change after another",
+			queries:   signer.NoQueries,
+			changeGap: 2 * time.Millisecond,
+			pauses:    true,
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
@@ -45,26 +60,32 @@ func TestExtendedSigningYieldsOnlyToQueriesAndChanges(t *testing.T) {
 						return propose(ctx, changes)
 					}
 				})
-				if _, err := (draft.Load{}).Run(t.Context(), proposer(n.propose), n.zoneWithHosts(hosts)); err != nil {
-					t.Fatal(err)
-				}
+
+				_, err := (draft.Load{}).Run(t.Context(), proposer(n.propose), n.zoneWithHosts(hosts))
+				require.NoError(t, err)
+
 				n.do(n.policyOp("on,nsec3"))
 				n.waitFor("the first step", func() bool { return steps.Load() > 0 })
 				start := time.Now()
+
 				for n.status().State != signer.StateSigned {
 					if tt.changeGap > 0 {
 						n.do(add(fmt.Sprintf("new%d", changes.Add(1)), 1))
 					}
 					time.Sleep(cmp.Or(tt.changeGap, time.Millisecond))
 				}
+
 				working := time.Duration(steps.Load()) * commitTime
-				if paused := time.Since(start) - working; (paused > working/2) != tt.pauses {
-					t.Errorf("%v of pauses for %v of work", paused, working)
+				paused := time.Since(start) - working
+				if tt.pauses {
+					assert.Greater(t, paused, working/2)
+				} else {
+					assert.LessOrEqual(t, paused, working/2)
 				}
+
 				const perChange = 4 // the address, the SOA and two NSEC3 records
-				if created := n.signer.Stats().Signatures; created > uint64(2*hosts*11/10+perChange*changes.Load()) {
-					t.Errorf("%d signatures for %d hosts and %d changes", created, hosts, changes.Load())
-				}
+				assert.LessOrEqual(t, n.signer.Stats().Signatures, uint64(2*hosts*11/10+perChange*changes.Load()))
+
 				n.verify("signed")
 			})
 		})

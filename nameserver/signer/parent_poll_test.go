@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 	"github.com/eider-dns/eider/store/record"
@@ -17,8 +19,10 @@ import (
 func TestPollWithoutNewsKeepsTheSerial(t *testing.T) {
 	t.Parallel()
 	parent := resolvertest.Serve(t, func(_ dns.Question, m *dns.Msg) {
-		m.Authoritative, m.Ns = true, []dns.RR{resolvertest.RR("test. 60 SOA ns.test. h.test. 1 60 60 60 60")}
+		m.Authoritative = true
+		m.Ns = []dns.RR{resolvertest.RR("test. 60 SOA ns.test. h.test. 1 60 60 60 60")}
 	})
+
 	n := open(t, true, 300)
 	state := func() (serial uint32, isPolled bool) {
 		view := n.store.View()
@@ -26,14 +30,15 @@ func TestPollWithoutNewsKeepsTheSerial(t *testing.T) {
 		zone, _ := view.FindZone(apex)
 		return zone.Serial, bytes.Contains(view.ZoneSetting(apex, record.ZoneSigning), []byte(`"queried"`))
 	}
+
 	n.do(n.policyOp("on"))
 	signed, _ := state()
-	address := strings.Replace(parent.String(), ":", "@", 1)
-	n.do(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneParent, Data: [][]byte{[]byte(address)}})
+
+	n.do(setParent(strings.Replace(parent.String(), ":", "@", 1)))
 	n.waitFor("a poll", func() bool { _, isPolled := state(); return isPolled })
-	if serial, _ := state(); serial != signed {
-		t.Errorf("the serial rose from %d to %d", signed, serial)
-	}
+
+	serial, _ := state()
+	assert.Equal(t, signed, serial)
 }
 
 // serveFailures starts a server that responds with SERVFAIL. It returns its address in the format of the
@@ -56,10 +61,12 @@ func setParent(address string) record.Op {
 
 func TestNewServersArePolledAtOnce(t *testing.T) {
 	t.Parallel()
-	for name, setServer := range map[string]func(n *node, address string){
+	tests := map[string]func(n *node, address string){
 		"parent":       func(n *node, address string) { n.do(setParent(address)) },
 		"multi-signer": func(n *node, address string) { n.do(n.policyOp(idlePolicy + ",multi-signer=" + address)) },
-	} {
+	}
+
+	for name, setServer := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			wrong, _ := serveFailures(t)
@@ -73,9 +80,7 @@ func TestNewServersArePolledAtOnce(t *testing.T) {
 
 				setServer(n, corrected)
 				time.Sleep(reactionTime)
-				if queries.Load() == 0 {
-					t.Errorf("the new server has received no query, want one within %v", reactionTime)
-				}
+				assert.NotZero(t, queries.Load())
 			})
 		})
 	}
@@ -91,10 +96,10 @@ func TestFailedDailyPollIsRepeatedAfterAnHour(t *testing.T) {
 		n.do(setParent(address))
 		time.Sleep(reactionTime)
 		before := queries.Load()
+		require.NotZero(t, before, "the first poll")
 
 		time.Sleep(time.Hour)
-		if got := queries.Load(); before == 0 || got != before+1 {
-			t.Errorf("%d queries at first and %d after an hour, want exactly one more", before, got)
-		}
+
+		assert.Equal(t, before+1, queries.Load())
 	})
 }

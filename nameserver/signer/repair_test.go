@@ -8,7 +8,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -20,24 +24,26 @@ func withoutType(t record.Type) func([]record.Op) []record.Op {
 }
 
 func removeHost(label string) record.Op {
-	return record.Op{Kind: record.OpRemoveName, Owner: record.MustName(label + ".signed.test.")}
+	return record.RemoveNameOp("", record.MustName(label+".signed.test."))
 }
 
 // A new leader repairs a zone at once, and one that stays in office after its next revalidation.
 func TestLeaderRepairsDamage(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, policy string
 		op           record.Op
 		lost         record.Type
 	}{
-		{"NSEC3 records without a name", "on,nsec3", removeHost("a.b"), record.TypeNSEC3},
-		{"the same with opt-out", "on,nsec3-optout", removeHost("a.b"), record.TypeNSEC3},
-		{"an NSEC record without a name", "on", removeHost("a.b"), record.TypeNSEC},
-		{"a name without an NSEC3 record", "on,nsec3", add("c.d", 1), record.TypeNSEC3},
-		{"a name without an NSEC record", "on", add("c.d", 1), record.TypeNSEC},
-		{"an RRset without a signature", "on", add("c.d", 1), record.TypeA},
-	} {
+		{rule: "NSEC3 records without a name", policy: "on,nsec3", op: removeHost("a.b"), lost: record.TypeNSEC3},
+		{rule: "the same with opt-out", policy: "on,nsec3-optout", op: removeHost("a.b"), lost: record.TypeNSEC3},
+		{rule: "an NSEC record without a name", policy: "on", op: removeHost("a.b"), lost: record.TypeNSEC},
+		{rule: "a name without an NSEC3 record", policy: "on,nsec3", op: add("c.d", 1), lost: record.TypeNSEC3},
+		{rule: "a name without an NSEC record", policy: "on", op: add("c.d", 1), lost: record.TypeNSEC},
+		{rule: "an RRset without a signature", policy: "on", op: add("c.d", 1), lost: record.TypeA},
+	}
+
+	for _, tt := range tests {
 		for _, isElected := range []bool{true, false} {
 			t.Run(fmt.Sprintf("%s, new leader: %t", tt.rule, isElected), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
@@ -46,12 +52,14 @@ func TestLeaderRepairsDamage(t *testing.T) {
 					n.do(add("a.b", 1), add("www", 1))
 					n.do(n.policyOp(tt.policy))
 					time.Sleep(5 * time.Second)
+
 					follows.Store(isElected)
 					time.Sleep(time.Second)
 					n.applyTampered(tt.op, withoutType(tt.lost))
-					if r, _ := n.signer.Check(apex); len(r.Problems) == 0 || !n.status().Repaired.IsZero() {
-						t.Fatalf("the zone is intact, or was repaired before: %+v", n.status())
-					}
+					r, _ := n.signer.Check(apex)
+					require.NotEmpty(t, r.Problems, "the zone is intact")
+					require.Zero(t, n.status().Repaired)
+
 					follows.Store(false)
 					if isElected {
 						time.Sleep(2 * time.Second)
@@ -60,13 +68,13 @@ func TestLeaderRepairsDamage(t *testing.T) {
 					}
 					n.verify("after the repair")
 					repaired := n.status()
-					if repaired.Repaired.IsZero() || len(n.signer.Findings()) > 0 {
-						t.Errorf("status %+v, findings %v", repaired, n.signer.Findings())
-					}
+					assert.NotZero(t, repaired.Repaired)
+					assert.Empty(t, n.signer.Findings())
+
 					time.Sleep(11 * time.Minute)
-					if later := n.status(); later.Serial != repaired.Serial || !later.Repaired.Equal(repaired.Repaired) {
-						t.Errorf("the repaired zone was changed again: %+v", later)
-					}
+					later := n.status()
+					assert.Equal(t, repaired.Serial, later.Serial, "the repaired zone was changed again")
+					assert.WithinDuration(t, repaired.Repaired, later.Repaired, 0)
 				})
 			})
 		}
@@ -83,24 +91,26 @@ func TestPlannedSigningIsNoRepair(t *testing.T) {
 				n.do(add("a.b", 1), add("www", 1))
 				n.addParentZone(1)
 				n.do(n.policyOp(policy + ",propagation=1s"))
-				if err := n.signer.Roll(t.Context(), apex, signer.RolloverRequest{Algorithm: 15}); err != nil {
-					t.Fatal(err)
-				}
+
+				require.NoError(t, n.signer.Roll(t.Context(), apex, signer.RolloverRequest{Algorithm: dnssec.ED25519}))
 				for range 30 {
 					time.Sleep(10 * time.Second)
 					n.verify("during the rollover")
 				}
-				if slices.ContainsFunc(n.status().Keys, func(k signer.Key) bool { return k.Algorithm != 15 && (k.Shown || k.Signs) }) {
-					t.Fatalf("the old algorithm is still in use: %+v", n.status())
+				for _, key := range n.status().Keys {
+					if key.Shown || key.Signs {
+						require.EqualValues(t, dnssec.ED25519, key.Algorithm, "the old algorithm is still in use")
+					}
 				}
+
 				for _, next := range []string{"on,nsec3-optout", "on,nsec,validity=62d"} {
 					n.do(n.policyOp(next))
 					time.Sleep(time.Minute)
 					n.verify(next)
 				}
-				if st := n.status(); !st.Repaired.IsZero() || n.signer.Stats().Refused > 0 {
-					t.Errorf("status %+v, findings %v", st, n.signer.Findings())
-				}
+
+				assert.Zero(t, n.status().Repaired)
+				assert.Zero(t, n.signer.Stats().Refused)
 			})
 		})
 	}

@@ -10,6 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
@@ -25,17 +28,39 @@ var zoneParts = []struct {
 	isLocal  bool // no primary sends such records
 	variants []string
 }{
-	{4, false, []string{"", "h% A 192.0.2.1", "h% A 192.0.2.1,h% A 192.0.2.2", "h% 30 A 192.0.2.1", "h% A 192.0.2.1,h% TXT x"}},
-	{2, false, []string{"", "a.b.deep% A 192.0.2.1", "b.deep% TXT x", "*.deep% A 192.0.2.1,a.b.deep% CNAME ns"}},
-	{2, false, []string{"", "sub% A 192.0.2.1", "sub% NS ns", "sub% NS ns,sub% DS 1 15 2 " + strings.Repeat("ab", 32)}},
-	{2, false, []string{"", "www.sub% A 192.0.2.1", "d.e.sub% NS ns", "d.sub% NS ns.d.sub%,ns.d.sub% A 192.0.2.1,z.sub% A 192.0.2.1"}},
-	{1, false, []string{"", "old DNAME example.", "old TXT x,a.old A 192.0.2.1"}},
-	{2, true, []string{"pool% POOL 192.0.2.1*9 192.0.2.2*1", "pool% POOL 192.0.2.1*1 192.0.2.3*1", "pool% POOL 192.0.2.1 192.0.2.2", ""}},
-	{1, true, []string{"", "alias ALIAS target.example.", "alias ALIAS target.example.,alias TXT x"}},
-	{2, true, []string{
-		"", "split% A 192.0.2.1", "split% A 192.0.2.1,split%@office A 10.0.0.1",
-		"split% A 192.0.2.1,split%@office POOL 10.0.0.1*2 10.0.0.2*1", "split% POOL 192.0.2.1*2 192.0.2.2*1,split%@office A 10.0.0.2",
-	}},
+	{
+		count:    4,
+		isLocal:  false,
+		variants: []string{"", "h% A 192.0.2.1", "h% A 192.0.2.1,h% A 192.0.2.2", "h% 30 A 192.0.2.1", "h% A 192.0.2.1,h% TXT x"},
+	},
+	{count: 2, isLocal: false, variants: []string{"", "a.b.deep% A 192.0.2.1", "b.deep% TXT x", "*.deep% A 192.0.2.1,a.b.deep% CNAME ns"}},
+	{
+		count:    2,
+		isLocal:  false,
+		variants: []string{"", "sub% A 192.0.2.1", "sub% NS ns", "sub% NS ns,sub% DS 1 15 2 " + strings.Repeat("ab", 32)},
+	},
+	{
+		count:    2,
+		isLocal:  false,
+		variants: []string{"", "www.sub% A 192.0.2.1", "d.e.sub% NS ns", "d.sub% NS ns.d.sub%,ns.d.sub% A 192.0.2.1,z.sub% A 192.0.2.1"},
+	},
+	{count: 1, isLocal: false, variants: []string{"", "old DNAME example.", "old TXT x,a.old A 192.0.2.1"}},
+	{
+		count:   2,
+		isLocal: true,
+		variants: []string{
+			"pool% POOL 192.0.2.1*9 192.0.2.2*1", "pool% POOL 192.0.2.1*1 192.0.2.3*1", "pool% POOL 192.0.2.1 192.0.2.2", "",
+		},
+	},
+	{count: 1, isLocal: true, variants: []string{"", "alias ALIAS target.example.", "alias ALIAS target.example.,alias TXT x"}},
+	{
+		count:   2,
+		isLocal: true,
+		variants: []string{
+			"", "split% A 192.0.2.1", "split% A 192.0.2.1,split%@office A 10.0.0.1",
+			"split% A 192.0.2.1,split%@office POOL 10.0.0.1*2 10.0.0.2*1", "split% POOL 192.0.2.1*2 192.0.2.2*1,split%@office A 10.0.0.2",
+		},
+	},
 }
 
 // replacedZone is a signed zone whose content is replaced in every possible way.
@@ -56,21 +81,25 @@ func openReplacedZone(t *testing.T, z *replacedZone) *replacedZone {
 	t.Helper()
 	z.node = open(t, true, 60)
 	z.variants = map[[2]int]string{}
-	z.do(record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"office"}`)}})
+	z.do(record.SetSettingOp(record.SettingView, []byte(`{"name":"office"}`)))
 	z.resolveAlias()
 	z.do(append(z.settings(), z.line("child NS ns"))...)
-	soa, ns := z.parse()[0], z.line("child NS ns")
+
+	soa := z.parse()[0]
+	ns := z.line("child NS ns")
 	policy := z.policyOp(z.policy)
 	policy.Owner = child
-	z.do(record.Op{Kind: record.OpZoneCreate, Owner: child, TTL: 1, Data: slices.Concat(soa.Data, ns.Data)}, policy)
+	z.do(record.CreateZoneOp(child, 1, slices.Concat(soa.Data, ns.Data)), policy)
+
 	z.waitFor("the DS of the child zone is added", func() bool {
 		view := z.store.View()
 		defer view.Close()
 		zone, _ := view.FindZone(apex)
 		return view.Get(zone.ID, child.Key(), record.TypeDS) != nil
 	})
+
 	if z.isSecondary {
-		z.do(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneSecondary, Data: [][]byte{[]byte("127.0.0.1")}})
+		z.do(record.SetZoneSettingOp(apex, record.ZoneSecondary, []byte("127.0.0.1")))
 	}
 	return z
 }
@@ -79,7 +108,7 @@ func (z *replacedZone) settings() []record.Op {
 	ops := []record.Op{z.policyOp(z.policy)}
 	if z.journal != (record.JournalBounds{}) {
 		value := z.journal.Append(nil)
-		ops = append(ops, record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneJournal, Data: [][]byte{value}})
+		ops = append(ops, record.SetZoneSettingOp(apex, record.ZoneJournal, value))
 	}
 	return ops
 }
@@ -94,16 +123,14 @@ func (z *replacedZone) parse(lines ...string) []record.RRset {
 func (z *replacedZone) line(text string) record.Op {
 	z.t.Helper()
 	set := z.parse(text)[1]
-	return record.Op{Kind: record.OpAdd, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data}
+	return record.AddOp("", set.Owner, set.Type, set.TTL, set.Data...)
 }
 
 func (z *replacedZone) contentOf(sets []record.RRset) *draft.Content {
 	z.t.Helper()
 	c := draft.New(apex, draft.Bounds{})
 	put := func(r draft.Record) error { return c.Add(r.Owner, r.Type, r.TTL, r.Data) }
-	if err := draft.EachRecord(slices.Values(sets), put); err != nil {
-		z.t.Fatal(err)
-	}
+	require.NoError(z.t, draft.EachRecord(slices.Values(sets), put))
 	return c
 }
 
@@ -120,6 +147,7 @@ func (z *replacedZone) nextContent() *draft.Content {
 			lines = append(lines, strings.Split(z.variants[[2]int{i, n}], ",")...)
 		}
 	}
+
 	return z.contentOf(z.parse(lines...))
 }
 
@@ -132,9 +160,8 @@ func (z *replacedZone) flags() uint8 {
 
 func (z *replacedZone) wantApplied(res record.Result, err error) {
 	z.t.Helper()
-	if err != nil || res.Status == record.Refused {
-		z.t.Fatalf("the change returned %+v, %v; want no refusal", record.FormatReasons([]record.Result{res}), err)
-	}
+	require.NoError(z.t, err)
+	require.NotEqual(z.t, record.Refused, res.Status, record.FormatReasons([]record.Result{res})[0].Reason)
 }
 
 func (z *replacedZone) load(l draft.Load, c *draft.Content) {
@@ -174,6 +201,7 @@ func (z *replacedZone) resolveAlias() {
 func (z *replacedZone) rollBack() {
 	z.proposeTogether(record.Change{Ops: z.edits()}, loadChange(z.nextContent(), z.rand))
 	z.verifyAsFromScratch("after a change and a load that arrived together", z.denial)
+
 	view := z.store.View()
 	versions := slices.DeleteFunc(view.KeptOf(apex), func(v store.ZoneVersion) bool { return v.Deleted })
 	view.Close()
@@ -181,8 +209,9 @@ func (z *replacedZone) rollBack() {
 		z.load(draft.Load{Steps: true}, z.nextContent())
 		return
 	}
+
 	newest := slices.MaxFunc(versions, func(a, b store.ZoneVersion) int { return int(a.Serial) - int(b.Serial) })
-	ops := []record.Op{record.Op{Kind: record.OpZoneReturn, Owner: apex}.WithSerial(newest.Serial), z.edits()[0]}
+	ops := []record.Op{record.ReturnZoneOp(apex, 0).WithSerial(newest.Serial), z.edits()[0]}
 	if res := z.tryChange(ops...); res.Cause != record.CauseSignatures { // the server would load the result instead
 		z.wantApplied(res, nil)
 	}
@@ -191,11 +220,11 @@ func (z *replacedZone) rollBack() {
 // loadChange returns a change that loads a whole zone.
 func loadChange(c *draft.Content, r *rand.Rand) record.Change {
 	id := record.LoadID{1, byte(r.IntN(256))}
-	ops := []record.Op{{Kind: record.OpLoadBegin, Owner: apex, Load: id}}
+	ops := []record.Op{record.BeginLoadOp(id, apex)}
 	for set := range c.RRsets() {
-		ops = append(ops, record.Op{Kind: record.OpLoadAdd, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data, Load: id})
+		ops = append(ops, record.LoadAddOp(id, set.Owner, set.Type, set.TTL, set.Data...))
 	}
-	return record.Change{Ops: append(ops, record.Op{Kind: record.OpLoadCommit, Owner: apex, Load: id})}
+	return record.Change{Ops: append(ops, record.CommitLoadOp(id, apex, 0))}
 }
 
 // proposeTogether proposes changes that arrive at the same time. Each may need too many signatures.
@@ -203,23 +232,22 @@ func (z *replacedZone) proposeTogether(changes ...record.Change) {
 	z.t.Helper()
 	for len(changes) > 0 {
 		results, err := z.proposeEntry(changes)
-		if err != nil {
-			z.t.Fatal(err)
-		}
+		require.NoError(z.t, err)
 		for _, res := range results {
 			if res.Cause != record.CauseSignatures {
 				z.wantApplied(res, nil)
 			}
 		}
+
 		changes = changes[len(results):]
 	}
 }
 
-var deleteZone = record.Op{Kind: record.OpZoneDelete, Flags: record.OpLenient, Owner: apex}
+var deleteZone = record.DeleteZoneOp(apex).WithFlags(record.OpLenient)
 
 func (z *replacedZone) undelete() {
 	z.proposeTogether(record.Change{Ops: z.edits()}, record.Change{Ops: []record.Op{deleteZone}})
-	z.do(record.Op{Kind: record.OpZoneUndelete, Owner: apex})
+	z.do(record.UndeleteZoneOp(apex, 0))
 }
 
 // restore takes a backup, changes the zone, and restores the backup with a function.
@@ -242,10 +270,12 @@ func (z *replacedZone) restoreWithKeys(backup *store.View) {
 	z.t.Helper()
 	z.do(deleteZone)
 	var ops []record.Op
+
 	for _, n := range []record.ZoneSetting{record.ZoneKey, record.ZoneSigning} {
 		value := backup.ZoneSetting(apex, n)
-		ops = append(ops, record.Op{Kind: record.OpZoneSetting, Flags: record.OpSigner, Owner: apex, Type: n, Data: [][]byte{value}})
+		ops = append(ops, record.SetZoneSettingOp(apex, n, value).WithFlags(record.OpSigner))
 	}
+
 	z.loadBackup(backup, append(ops, z.settings()...)...)
 }
 
@@ -262,22 +292,28 @@ func TestExtendedReplacedContentIsSignedAsFromScratch(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds of CPU time")
 	}
+
 	operations := []struct {
 		name       string
 		isTransfer bool // a primary can cause it
 		do         func(z *replacedZone)
 	}{
-		{"a load", true, func(z *replacedZone) { z.load(draft.Load{}, z.nextContent()) }},
-		{"a replacement", true, (*replacedZone).replace},
-		{"a load in parts", true, func(z *replacedZone) { z.load(draft.Load{Steps: true}, z.nextContent()) }},
-		{"a load with further ops", false, func(z *replacedZone) { z.load(draft.Load{Steps: true, More: z.edits()}, z.nextContent()) }},
-		{"new addresses of an ALIAS", false, (*replacedZone).resolveAlias},
-		{"a rollback", false, (*replacedZone).rollBack},
-		{"an undelete", false, (*replacedZone).undelete},
-		{"a restore", false, func(z *replacedZone) { z.restore(func(backup *store.View) { z.loadBackup(backup) }) }},
-		{"a restore with keys", false, func(z *replacedZone) { z.restore(z.restoreWithKeys) }},
-		{"an import", false, (*replacedZone).create},
+		{name: "a load", isTransfer: true, do: func(z *replacedZone) { z.load(draft.Load{}, z.nextContent()) }},
+		{name: "a replacement", isTransfer: true, do: (*replacedZone).replace},
+		{name: "a load in parts", isTransfer: true, do: func(z *replacedZone) { z.load(draft.Load{Steps: true}, z.nextContent()) }},
+		{
+			name:       "a load with further ops",
+			isTransfer: false,
+			do:         func(z *replacedZone) { z.load(draft.Load{Steps: true, More: z.edits()}, z.nextContent()) },
+		},
+		{name: "new addresses of an ALIAS", isTransfer: false, do: (*replacedZone).resolveAlias},
+		{name: "a rollback", isTransfer: false, do: (*replacedZone).rollBack},
+		{name: "an undelete", isTransfer: false, do: (*replacedZone).undelete},
+		{name: "a restore", isTransfer: false, do: func(z *replacedZone) { z.restore(func(backup *store.View) { z.loadBackup(backup) }) }},
+		{name: "a restore with keys", isTransfer: false, do: func(z *replacedZone) { z.restore(z.restoreWithKeys) }},
+		{name: "an import", isTransfer: false, do: (*replacedZone).create},
 	}
+
 	large := signer.Thresholds{ComparedRRsets: 5, WalkedNames: 3, ValidatedNames: 4}
 	steps := large
 	steps.Signatures = 32
@@ -285,7 +321,8 @@ func TestExtendedReplacedContentIsSignedAsFromScratch(t *testing.T) {
 	steps.NamesPerReuseStep = 4
 	huge := steps
 	huge.ReusedRRsets = 5
-	for i, tt := range []struct {
+
+	tests := []struct {
 		rule        string
 		thresholds  signer.Thresholds
 		journal     record.JournalBounds
@@ -297,7 +334,9 @@ func TestExtendedReplacedContentIsSignedAsFromScratch(t *testing.T) {
 		{rule: "too many signatures for an entry", thresholds: steps},
 		{rule: "too large to reuse signatures at once", thresholds: huge},
 		{rule: "transfers", thresholds: steps, isSecondary: true},
-	} {
+	}
+
+	for i, tt := range tests {
 		for denial, option := range []string{dnssec.NSEC: "", dnssec.NSEC3: ",nsec3", dnssec.OptOut: ",nsec3-optout"} {
 			t.Run(tt.rule+option, func(t *testing.T) {
 				tt.thresholds.Apply(t)
@@ -306,6 +345,7 @@ func TestExtendedReplacedContentIsSignedAsFromScratch(t *testing.T) {
 						rand: rand.New(rand.NewPCG(uint64(i), uint64(denial))), policy: "on,propagation=1s" + option,
 						denial: dnssec.Denial(denial), journal: tt.journal, isSecondary: tt.isSecondary,
 					})
+
 					for done := 0; done < len(operations); {
 						for _, op := range operations {
 							if op.isTransfer || !z.isSecondary {
@@ -333,36 +373,51 @@ func TestRestoreWithKeysSignsViewsInSteps(t *testing.T) {
 		}
 		backup := z.store.View()
 		defer backup.Close()
+
 		before := z.signer.Stats().Signatures
 		z.restoreWithKeys(backup)
+
 		z.verifyAsFromScratch("after the restore", dnssec.NSEC3)
-		if n := z.signer.Stats().Signatures - before; n > 30 {
-			t.Errorf("%d new signatures for 20 weighted addresses", n)
-		}
+		assert.LessOrEqual(t, z.signer.Stats().Signatures-before, uint64(30), "for 20 weighted addresses")
 	})
+}
+
+// retainLargeVersion loads 20 hosts and then an empty zone. It returns the op that brings the hosts back.
+func (z *replacedZone) retainLargeVersion() record.Op {
+	lines := []string{"@ NS ns"}
+	for i := range 20 {
+		lines = append(lines, fmt.Sprintf("h%d A 192.0.2.1", i))
+	}
+	z.load(draft.Load{}, z.contentOf(z.parse(lines...)))
+	serial := z.tryChange(add("www", 1)).Zones[0].Serial
+
+	z.load(draft.Load{}, z.contentOf(z.parse("@ NS ns")))
+	return record.ReturnZoneOp(apex, 0).WithSerial(serial)
 }
 
 // A large retained version returns with signatures that are due, but not with expired ones.
 func TestRollbackServesNoExpiredSignatures(t *testing.T) {
 	signer.Thresholds{Signatures: 16, RRsetsPerLoadStep: 5, ComparedRRsets: 5}.Apply(t)
-	for _, tt := range []struct {
+	tests := []struct {
+		name string
 		age  time.Duration
 		want record.Cause
-	}{{5 * time.Minute, 0}, {11 * time.Minute, record.CauseSignatures}} {
-		synctest.Test(t, func(t *testing.T) {
-			z := &replacedZone{node: open(t, true, 60)}
-			z.do(z.policyOp("on,validity=10m"))
-			lines := []string{"@ NS ns"}
-			for i := range 20 {
-				lines = append(lines, fmt.Sprintf("h%d A 192.0.2.1", i))
-			}
-			z.load(draft.Load{}, z.contentOf(z.parse(lines...)))
-			serial := z.tryChange(add("www", 1)).Zones[0].Serial
-			z.load(draft.Load{}, z.contentOf(z.parse("@ NS ns")))
-			time.Sleep(tt.age)
-			if res := z.tryChange(record.Op{Kind: record.OpZoneReturn, Owner: apex}.WithSerial(serial)); res.Cause != tt.want {
-				t.Errorf("after %v: %+v", tt.age, res)
-			}
+	}{
+		{name: "due", age: 5 * time.Minute},
+		{name: "expired", age: 11 * time.Minute, want: record.CauseSignatures},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				z := &replacedZone{node: open(t, true, 60)}
+				z.do(z.policyOp("on,validity=10m"))
+				rollback := z.retainLargeVersion()
+
+				time.Sleep(tt.age)
+
+				assert.Equal(t, tt.want, z.tryChange(rollback).Cause)
+			})
 		})
 	}
 }
@@ -382,23 +437,16 @@ func TestRollbackIsFollowedByAPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		z := &replacedZone{node: open(t, true, 60)}
 		z.do(z.policyOp("on,validity=31m")) // one pass per minute
-		lines := []string{"@ NS ns"}
-		for i := range 20 {
-			lines = append(lines, fmt.Sprintf("h%d A 192.0.2.1", i))
-		}
-		z.load(draft.Load{}, z.contentOf(z.parse(lines...)))
-		serial := z.tryChange(add("www", 1)).Zones[0].Serial
-		z.load(draft.Load{}, z.contentOf(z.parse("@ NS ns")))
+		rollback := z.retainLargeVersion()
 
 		// Between two passes, when most signatures are due and none has expired.
 		time.Sleep(14*time.Minute + 20*time.Second)
-		z.do(record.Op{Kind: record.OpZoneReturn, Owner: apex}.WithSerial(serial))
+		z.do(rollback)
 		returned := z.signedRRset("h0")
 
 		time.Sleep(reactionTime)
-		if z.signedRRset("h0") == returned {
-			t.Errorf("the old signature is still served, want it to be renewed within %v", reactionTime)
-		}
+		assert.NotEqual(t, returned, z.signedRRset("h0"), "the signature was not renewed")
+
 		z.verify("after the rollback")
 	})
 }
@@ -414,7 +462,9 @@ func TestDelegationOccludesNamesAfterMuchGlue(t *testing.T) {
 		for i := range 20 {
 			z.do(z.line(fmt.Sprintf("glue%d.a.sub A 192.0.2.1", i)))
 		}
+
 		z.do(z.line("sub NS ns"))
+
 		z.verifyAsFromScratch("after the delegation", dnssec.NSEC3)
 	})
 }

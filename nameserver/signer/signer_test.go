@@ -13,6 +13,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store"
@@ -54,19 +57,16 @@ func openAt(t testing.TB, level uint16, secret bool, ttl uint32, change func(*si
 	dir := t.TempDir()
 	n.path = filepath.Join(dir, "store.db")
 	var err error
-	if n.store, err = store.Open(n.path, store.Options{}); err != nil {
-		t.Fatal(err)
-	}
+	n.store, err = store.Open(n.path, store.Options{})
+	require.NoError(t, err)
 	t.Cleanup(func() { n.store.Close() })
-	if err := n.store.Load(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, n.store.Load(t.Context()))
+
 	path := filepath.Join(dir, "secret.key")
 	if secret {
-		if err := access.Init(path); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, access.Init(path))
 	}
+
 	n.options = signer.Options{
 		View:    n.store.View,
 		Preview: n.store.PreviewEntry,
@@ -75,13 +75,15 @@ func openAt(t testing.TB, level uint16, secret bool, ttl uint32, change func(*si
 		Secret:  access.NewSecret(path),
 		Applied: func(context.Context, uint64) bool { return true },
 	}
+
 	change(&n.options)
 	n.signer = signer.Open(n.options)
 	t.Cleanup(n.signer.Close)
-	n.do(record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: ttl, Data: [][]byte{
+
+	n.do(record.CreateZoneOp(apex, ttl, [][]byte{
 		storetest.RData(record.TypeSOA, "ns.signed.test. host.signed.test. 1 3600 900 604800 60"),
 		nameServer,
-	}})
+	}))
 	return n
 }
 
@@ -101,6 +103,7 @@ func (n *node) proposeEntry(changes []record.Change) ([]record.Result, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	var entry [][]byte
+
 	for i := range changes {
 		encoded, err := changes[i].AppendBinary(nil)
 		if err != nil {
@@ -108,6 +111,7 @@ func (n *node) proposeEntry(changes []record.Change) ([]record.Result, error) {
 		}
 		entry = append(entry, encoded)
 	}
+
 	now := time.Now().UnixNano()
 	accepted, more, err := n.signer.Complete(entry, now)
 	var refused *record.Refusal
@@ -117,12 +121,11 @@ func (n *node) proposeEntry(changes []record.Change) ([]record.Result, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	n.index++
 	got := n.store.Apply([]store.Entry{{Index: n.index, Term: 1, Time: now, Level: n.level, Changes: append(entry[:accepted], more...)}})[0]
 	for _, res := range got[accepted:] {
-		if res.Status == record.Refused {
-			n.t.Errorf("a signing change was refused: %s", res.Reason)
-		}
+		assert.NotEqual(n.t, record.Refused, res.Status, "a signing change was refused: %s", res.Reason)
 	}
 	return record.FormatReasons(got[:accepted]), nil
 }
@@ -131,57 +134,42 @@ func (n *node) proposeEntry(changes []record.Change) ([]record.Result, error) {
 func (n *node) tryChange(ops ...record.Op) record.Result {
 	n.t.Helper()
 	results, err := n.propose(context.Background(), []record.Change{{Ops: ops}})
-	if err != nil {
-		n.t.Fatal(err)
-	}
+	require.NoError(n.t, err)
 	return results[0]
 }
 
 func (n *node) do(ops ...record.Op) {
 	n.t.Helper()
-	if res := n.tryChange(ops...); res.Status != record.OK {
-		n.t.Fatalf("the change has the status %v (%s), want OK", res.Status, res.Reason)
-	}
+	res := n.tryChange(ops...)
+	require.Equal(n.t, record.OK, res.Status, res.Reason)
 }
 
 func (n *node) policyOp(policy string) record.Op {
 	n.t.Helper()
 	p, err := signer.ParsePolicy(policy)
-	if err != nil {
-		n.t.Fatal(err)
-	}
+	require.NoError(n.t, err)
 	value, err := p.Encode()
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	return record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDNSSEC, Data: [][]byte{value}}
+	require.NoError(n.t, err)
+	return record.SetZoneSettingOp(apex, record.ZoneDNSSEC, value)
 }
 
 func add(label string, last byte) record.Op {
-	return record.Op{
-		Kind:  record.OpAdd,
-		Owner: record.MustName(label + ".signed.test."),
-		Type:  record.TypeA,
-		TTL:   60,
-		Data:  [][]byte{{192, 0, 2, last}},
-	}
+	return record.AddOp("", record.MustName(label+".signed.test."), record.TypeA, 60, []byte{192, 0, 2, last})
 }
 
 // verify fails the test unless the zone validates.
 func (n *node) verify(when string) {
 	n.t.Helper()
 	r, err := n.signer.Check(apex)
-	if err != nil || len(r.Problems) > 0 || r.Signatures == 0 {
-		n.t.Fatalf("%s: Check = %+v, %v; want signatures and no problems", when, r, err)
-	}
+	require.NoError(n.t, err, when)
+	require.Empty(n.t, r.Problems, when)
+	require.NotZero(n.t, r.Signatures, when)
 }
 
 func (n *node) status() signer.Status {
 	n.t.Helper()
 	list, err := n.signer.Status(apex)
-	if err != nil {
-		n.t.Fatal(err)
-	}
+	require.NoError(n.t, err)
 	return list[0]
 }
 
@@ -189,31 +177,52 @@ func (n *node) status() signer.Status {
 func (n *node) waitFor(what string, cond func() bool) {
 	n.t.Helper()
 	for end := time.Now().Add(2 * time.Minute); !cond(); {
-		if time.Now().After(end) {
-			n.t.Fatalf("timed out: %s: %+v", what, n.status())
-		}
+		require.False(n.t, time.Now().After(end), "timed out: %s", what)
 		time.Sleep(10 * time.Millisecond)
 	}
+}
+
+func (n *node) waitUntilUnsigned() {
+	n.t.Helper()
+	n.waitFor("the zone is no longer signed", func() bool {
+		_, err := n.signer.Status(apex)
+		return errors.Is(err, signer.ErrNotSigned)
+	})
+}
+
+// sawDS confirms that the parent zone has the DS records of these keys, with this TTL.
+func (n *node) sawDS(ttl time.Duration, tags ...uint16) {
+	n.t.Helper()
+	require.NoError(n.t, n.signer.SawDS(n.t.Context(), apex, tags, ttl))
 }
 
 func TestEveryChangeIsSigned(t *testing.T) {
 	t.Parallel()
 	n := open(t, true, 300)
 	n.do(add("www", 1), add("a.b.c", 2))
+
 	n.do(n.policyOp("on"))
 	n.verify("signed")
+
 	n.do(add("new", 3))
 	n.verify("a name was added")
-	n.do(record.Op{Kind: record.OpRemoveName, Owner: record.MustName("a.b.c.signed.test.")}, add("b.c", 9))
+
+	n.do(record.RemoveNameOp("", record.MustName("a.b.c.signed.test.")), add("b.c", 9))
 	n.verify("a name was removed")
-	res := n.tryChange(record.Op{Kind: record.OpAdd, Owner: apex, Type: record.TypeNSEC, TTL: 60, Data: [][]byte{{0, 0, 1, 64}}})
-	if res.Status != record.Refused {
-		t.Errorf("an NSEC record from a user: %+v", res)
-	}
-	res = n.tryChange(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDNSSEC})
-	if res.Status != record.Refused || !strings.Contains(res.Reason, "dnssec=off") {
-		t.Errorf("removal of the setting: %+v", res)
-	}
+}
+
+func TestUserCannotChangeTheChainOrRemoveThePolicy(t *testing.T) {
+	t.Parallel()
+	n := open(t, true, 300)
+	n.do(n.policyOp("on"))
+
+	res := n.tryChange(record.AddOp("", apex, record.TypeNSEC, 60, []byte{0, 0, 1, 64}))
+	assert.Equal(t, record.Refused, res.Status, "an NSEC record from a user")
+
+	res = n.tryChange(record.DeleteZoneSettingOp(apex, record.ZoneDNSSEC))
+	assert.Equal(t, record.Refused, res.Status, "removal of the setting")
+	assert.Contains(t, res.Reason, "dnssec=off")
+
 	n.verify("after refusals")
 }
 
@@ -230,15 +239,14 @@ func TestStateChangesKeepSerial(t *testing.T) {
 			zone, _ := view.FindZone(apex)
 			return zone.Serial
 		}
+
 		signed := serial()
 		n.waitFor("the initial state changes", func() bool {
 			view := n.store.View()
 			defer view.Close()
 			return bytes.Contains(view.ZoneSetting(apex, record.ZoneSigning), []byte(`"askedat"`))
 		})
-		if now := serial(); now != signed {
-			t.Errorf("the serial was %d after signing, and is now %d", signed, now)
-		}
+		assert.Equal(t, signed, serial(), "after signing")
 	})
 }
 
@@ -247,28 +255,31 @@ func TestSignaturesDoNotHideTheAuthorOfAChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := open(t, true, 300)
 		n.do(n.policyOp("on"))
-		if _, err := n.propose(t.Context(), []record.Change{{By: "alice", Ops: []record.Op{add("www", 1)}}}); err != nil {
-			t.Fatal(err)
-		}
+
+		_, err := n.propose(t.Context(), []record.Change{{By: "alice", Ops: []record.Op{add("www", 1)}}})
+		require.NoError(t, err)
+
 		view := n.store.View()
 		defer view.Close()
+
 		zone, _ := view.FindZone(apex)
-		if last, _ := view.LastDiff(zone); last.Attribution.String() != "alice" || last.To != zone.Serial {
-			t.Errorf("got %+v", last)
-		}
+		last, _ := view.LastDiff(zone)
+		assert.Equal(t, "alice", last.Attribution.String())
+		assert.Equal(t, zone.Serial, last.To)
 	})
 }
 
 func TestSigningNeedsSecret(t *testing.T) {
 	t.Parallel()
 	n := open(t, false, 300)
-	if res := n.tryChange(n.policyOp("on")); res.Status != record.Refused || !strings.Contains(res.Reason, "eider key init-secret") {
-		t.Errorf("enabling signing returned %+v, want a refusal that suggests key init-secret", res)
-	}
+
+	res := n.tryChange(n.policyOp("on"))
+	assert.Equal(t, record.Refused, res.Status)
+	assert.Contains(t, res.Reason, "eider key init-secret")
+
 	n.do(add("www", 1))
-	if _, err := n.signer.Status(apex); !errors.Is(err, signer.ErrNotSigned) {
-		t.Errorf("the zone is signed: %v", err)
-	}
+	_, err := n.signer.Status(apex)
+	assert.ErrorIs(t, err, signer.ErrNotSigned, "the zone is signed")
 }
 
 // A zone that needs more signatures than one entry may have is signed in steps, and publishes its
@@ -284,29 +295,29 @@ func TestLargeZoneIsSignedInSteps(t *testing.T) {
 			}
 			n.do(ops...)
 		}
+
 		n.do(n.policyOp("on"))
-		if st := n.status(); st.State != signer.StateSigning {
-			t.Errorf("signed in a single step: %+v", st)
-		}
+		assert.Equal(t, signer.StateSigning, n.status().State, "signed in a single step")
+
 		n.do(add("meanwhile", 1))
 		n.waitFor("the whole zone is signed", func() bool { return n.status().State == signer.StateSigned })
 		n.verify("in steps")
 
 		// After two weeks, most signatures of a deleted zone are due when it is restored.
-		n.do(record.Op{Kind: record.OpZoneDelete, Owner: apex})
-		back := record.Change{Ops: []record.Op{{Kind: record.OpZoneUndelete, Owner: apex}}}
+		n.do(record.DeleteZoneOp(apex))
+		back := record.Change{Ops: []record.Op{record.UndeleteZoneOp(apex, 0)}}
 		encoded, err := back.AppendBinary(nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+
 		o := n.options
 		o.Leading = func() bool { return false }
 		o.Ahead = func(context.Context) (time.Duration, bool) { return 14 * 24 * time.Hour, true }
 		later := signer.Open(o)
 		defer later.Close()
-		if _, more, err := later.Complete([][]byte{encoded}, time.Now().Add(14*24*time.Hour).UnixNano()); err != nil || len(more) == 0 {
-			t.Errorf("restored after two weeks: %d signing changes, %v", len(more), err)
-		}
+
+		_, more, err := later.Complete([][]byte{encoded}, time.Now().Add(14*24*time.Hour).UnixNano())
+		require.NoError(t, err)
+		assert.NotEmpty(t, more, "restored after two weeks")
 	})
 }
 
@@ -318,27 +329,29 @@ func TestDisableSigning(t *testing.T) {
 		n := open(t, true, 1)
 		n.do(add("www", 1))
 		n.do(n.policyOp("on,propagation=1s"))
+
 		n.do(n.policyOp("off,propagation=1s"))
 		n.verify("disabled while the parent zone may have a DS")
-		if st := n.status(); st.State != signer.StateLeaving || st.Waits != "parent" {
-			t.Errorf("the status is %+v, want a zone that is leaving and waits for the parent", st)
-		}
-		if err := n.signer.SawDS(t.Context(), apex, nil, time.Second); err != nil {
-			t.Fatal(err)
-		}
-		n.waitFor("no longer signed", func() bool { _, err := n.signer.Status(apex); return errors.Is(err, signer.ErrNotSigned) })
+		st := n.status()
+		assert.Equal(t, signer.StateLeaving, st.State)
+		assert.Equal(t, "parent", st.Waits)
+
+		n.sawDS(time.Second)
+		n.waitUntilUnsigned()
 		view := n.store.View()
 		defer view.Close()
+
 		zone, _ := view.FindZone(apex)
 		for set := range view.RRsets(zone.ID, "") {
-			if len(set.Sigs) > 0 || set.Type == record.TypeNSEC || set.Type == record.TypeDNSKEY || set.Type == record.TypeCDS {
-				t.Errorf("remaining: %v %v", set.Owner, set.Type)
-			}
+			assert.Empty(t, set.Sigs, "remaining: %v", set.Owner)
+			assert.NotContains(t, []record.Type{record.TypeNSEC, record.TypeDNSKEY, record.TypeCDS}, set.Type, "remaining: %v", set.Owner)
 		}
+
 		n.do(n.policyOp("on"))
 		n.verify("enabled again")
+
 		n.do(n.policyOp("off,force"))
-		n.waitFor("no longer signed", func() bool { _, err := n.signer.Status(apex); return errors.Is(err, signer.ErrNotSigned) })
+		n.waitUntilUnsigned()
 	})
 }
 
@@ -349,29 +362,30 @@ func TestKeyRollover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := open(t, true, 1)
 		n.do(n.policyOp("on,propagation=1s"))
-		saw := func(tag uint16) {
+		publishRequestedDS := func(tag uint16) {
 			t.Helper()
 			n.waitFor("a DS is requested", func() bool { return requestedTag(n.status()) == tag })
-			if err := n.signer.SawDS(t.Context(), apex, []uint16{tag}, time.Second); err != nil {
-				t.Fatal(err)
-			}
+			n.sawDS(time.Second, tag)
 		}
+
 		old := n.status().Keys[0].Tag
-		saw(old)
+		publishRequestedDS(old)
 		n.waitFor("secure", func() bool { st := n.status(); return st.Secure && st.Waits == "" })
-		if err := n.signer.Roll(t.Context(), apex, signer.RolloverRequest{KSK: true, ZSK: true, Algorithm: dnssec.ED25519}); err != nil {
-			t.Fatal(err)
-		}
+
+		err := n.signer.Roll(t.Context(), apex, signer.RolloverRequest{KSK: true, ZSK: true, Algorithm: dnssec.ED25519})
+		require.NoError(t, err)
 		n.verify("rolling")
 		n.waitFor("the new key", func() bool { return len(n.status().Keys) == 2 })
 		n.waitFor("waiting for the parent zone", func() bool { _, ok := n.signer.Stats().Waits["parent"]; return ok })
-		saw(n.status().Keys[1].Tag)
+
+		publishRequestedDS(n.status().Keys[1].Tag)
 		n.verify("with both keys")
 		n.waitFor("done", func() bool { st := n.status(); return st.Waits == "" && !st.Keys[0].Shown && !st.Keys[0].Signs })
 		n.verify("with the new key")
-		if st := n.status(); !st.Keys[1].Shown || st.Keys[1].Algorithm != dnssec.ED25519 {
-			t.Errorf("the status is %+v, want the second key published, with Ed25519", st)
-		}
+
+		st := n.status()
+		assert.True(t, st.Keys[1].Shown)
+		assert.EqualValues(t, dnssec.ED25519, st.Keys[1].Algorithm)
 	})
 }
 
@@ -381,17 +395,17 @@ func TestSawDSRejectsUnknownTag(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := open(t, true, 1)
 		n.do(n.policyOp("on,ksk+zsk,propagation=1s"))
-		ksk, zsk := n.status().Keys[0].Tag, n.status().Keys[1].Tag
+		ksk := n.status().Keys[0].Tag
+		zsk := n.status().Keys[1].Tag
+
 		for _, tags := range [][]uint16{{ksk + 1}, {ksk, ksk + 1}, {zsk}} {
 			var refused *record.Refusal
 			err := n.signer.SawDS(t.Context(), apex, tags, time.Second)
-			if !errors.As(err, &refused) || !strings.Contains(refused.Reason, fmt.Sprintf("valid tags: %d.", ksk)) {
-				t.Errorf("tags %v, KSK %d: %v", tags, ksk, err)
-			}
+			require.ErrorAs(t, err, &refused, "tags %v", tags)
+			assert.Contains(t, refused.Reason, fmt.Sprintf("valid tags: %d.", ksk), "tags %v", tags)
 		}
-		if err := n.signer.SawDS(t.Context(), apex, []uint16{ksk, ksk}, time.Second); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, n.signer.SawDS(t.Context(), apex, []uint16{ksk, ksk}, time.Second))
+
 		n.waitFor("no rollover is pending", func() bool { return requestedTag(n.status()) == ksk && len(n.signer.Stats().Waits) == 0 })
 	})
 }
@@ -405,24 +419,20 @@ func TestRemovedDSIsRememberedWhenSigningStops(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				n := open(t, true, 1)
-				saw := func(tags ...uint16) {
-					t.Helper()
-					if err := n.signer.SawDS(t.Context(), apex, tags, time.Second); err != nil {
-						t.Fatal(err)
-					}
-				}
 				n.do(n.policyOp("on,propagation=1s"))
 				n.waitFor("a DS is requested", func() bool { return requestedTag(n.status()) != 0 })
-				saw(requestedTag(n.status()))
+				n.sawDS(time.Second, requestedTag(n.status()))
 				n.waitFor("secure", func() bool { return n.status().Secure })
+
 				if first == "confirmed" {
-					saw()
+					n.sawDS(time.Second)
 					n.do(n.policyOp("off,propagation=1s"))
 				} else {
 					n.do(n.policyOp("off,propagation=1s"))
-					saw()
+					n.sawDS(time.Second)
 				}
-				n.waitFor("no longer signed", func() bool { _, err := n.signer.Status(apex); return errors.Is(err, signer.ErrNotSigned) })
+
+				n.waitUntilUnsigned()
 			})
 		})
 	}
@@ -434,32 +444,27 @@ func TestStatusAfterDSWasConfirmed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := open(t, true, 60)
-		saw := func(tags ...uint16) {
-			t.Helper()
-			if err := n.signer.SawDS(t.Context(), apex, tags, time.Hour); err != nil {
-				t.Fatal(err)
-			}
-		}
 		n.do(n.policyOp("on"))
 		time.Sleep(2 * time.Hour)
 		tag := requestedTag(n.status())
-		if st := n.status(); tag == 0 || st.Waits != "parent" {
-			t.Fatalf("before the DS was confirmed: %+v", st)
-		}
-		saw(tag)
-		if st := n.status(); !st.Secure || st.Waits != "" {
-			t.Errorf("after the DS was confirmed: %+v", st)
-		}
+		st := n.status()
+		require.NotZero(t, tag, "before the DS was confirmed")
+		require.Equal(t, "parent", st.Waits)
+
+		n.sawDS(time.Hour, tag)
+		st = n.status()
+		assert.True(t, st.Secure, "after the DS was confirmed")
+		assert.Empty(t, st.Waits)
+
 		time.Sleep(2 * time.Hour)
 		n.do(n.policyOp("off"))
 		time.Sleep(time.Minute)
-		if st := n.status(); st.Waits != "parent" {
-			t.Errorf("disabled: %+v", st)
-		}
-		saw()
-		if st := n.status(); st.Waits != "caches" || st.Until.Before(time.Now()) {
-			t.Errorf("disabled, without a DS: %+v", st)
-		}
+		assert.Equal(t, "parent", n.status().Waits)
+
+		n.sawDS(time.Hour)
+		st = n.status()
+		assert.Equal(t, "caches", st.Waits, "disabled, without a DS")
+		assert.GreaterOrEqual(t, st.Until, time.Now())
 	})
 }
 
@@ -469,33 +474,32 @@ func TestStatusReportsBogusZone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := open(t, true, 1)
 		n.do(n.policyOp("on,propagation=1s"))
-		saw := func(tag uint16) {
+
+		waitBogus := func(want bool) {
 			t.Helper()
-			if err := n.signer.SawDS(t.Context(), apex, []uint16{tag}, time.Second); err != nil {
-				t.Fatal(err)
-			}
-		}
-		is := func(bogus bool) func() bool {
-			return func() bool {
+			n.waitFor(fmt.Sprint("bogus is ", want), func() bool {
 				st := n.status()
-				return st.Bogus == bogus && st.Secure != bogus && st.WrongDS == bogus && (n.signer.Stats().WrongDS == 1) == bogus
-			}
+				return st.Bogus == want && st.Secure != want && st.WrongDS == want
+			})
+			n.waitFor("the statistics agree", func() bool { return (n.signer.Stats().WrongDS == 1) == want })
 		}
+
 		old := n.status().Keys[0].Tag
 		n.waitFor("a DS is requested", func() bool { return requestedTag(n.status()) == old })
-		saw(old)
-		n.waitFor("secure", is(false))
-		if err := n.signer.Roll(t.Context(), apex, signer.RolloverRequest{KSK: true, ZSK: true}); err != nil {
-			t.Fatal(err)
-		}
+		n.sawDS(time.Second, old)
+		waitBogus(false)
+
+		require.NoError(t, n.signer.Roll(t.Context(), apex, signer.RolloverRequest{KSK: true, ZSK: true}))
 		n.waitFor("another DS is requested", func() bool { return requestedTag(n.status()) != old && requestedTag(n.status()) != 0 })
 		fresh := requestedTag(n.status())
-		saw(fresh)
+		n.sawDS(time.Second, fresh)
 		n.waitFor("the old key is removed", func() bool { return !n.status().Keys[0].Shown })
-		saw(old)
-		n.waitFor("bogus with the old DS", is(true))
-		saw(fresh)
-		n.waitFor("secure with the new DS", is(false))
+
+		n.sawDS(time.Second, old)
+		waitBogus(true)
+
+		n.sawDS(time.Second, fresh)
+		waitBogus(false)
 	})
 }
 
@@ -505,23 +509,27 @@ func TestZSKLifetime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := open(t, true, 1)
 		value, err := signer.Policy{Needs: 1, Split: true, ZSK: 10, Propagation: 1}.Encode()
-		if err != nil {
-			t.Fatal(err)
-		}
-		n.do(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDNSSEC, Data: [][]byte{value}})
-		ksk, zsk := n.status().Keys[0], n.status().Keys[1]
-		if !ksk.KSK || ksk.ZSK || zsk.KSK || !zsk.Signs {
-			t.Fatalf("the keys are %+v and %+v, want a pure KSK and a ZSK that signs", ksk, zsk)
-		}
+		require.NoError(t, err)
+		n.do(record.SetZoneSettingOp(apex, record.ZoneDNSSEC, value))
+
+		ksk := n.status().Keys[0]
+		zsk := n.status().Keys[1]
+		require.True(t, ksk.KSK)
+		require.False(t, ksk.ZSK)
+		require.False(t, zsk.KSK)
+		require.True(t, zsk.Signs)
+
 		n.waitFor("another ZSK signs the zone", func() bool { // possibly already the next but one
 			keys := n.status().Keys
 			return slices.ContainsFunc(keys, func(k signer.Key) bool { return k.ZSK && k.Signs && k.Tag != zsk.Tag }) &&
 				!slices.ContainsFunc(keys, func(k signer.Key) bool { return k.Tag == zsk.Tag && k.Shown })
 		})
+
 		n.verify("with another ZSK")
-		if now := n.status().Keys[0]; now.Tag != ksk.Tag || !now.Shown || now.Leaves {
-			t.Errorf("the KSK: %+v", now)
-		}
+		now := n.status().Keys[0]
+		assert.Equal(t, ksk.Tag, now.Tag, "the KSK")
+		assert.True(t, now.Shown)
+		assert.False(t, now.Leaves)
 	})
 }
 
@@ -534,25 +542,27 @@ func TestDenialChange(t *testing.T) {
 		n.do(add("www", 1), add("a.b.c", 2))
 		n.do(n.policyOp("on,nsec3"))
 		n.verify("with NSEC3")
-		denials := func(t record.Type) bool {
+
+		hasChain := func(t record.Type) bool {
 			view := n.store.View()
 			defer view.Close()
 			zone, _ := view.FindZone(apex)
 			_, set := view.Before(zone.ID, apex.Key(), t, nil)
 			return set != nil
 		}
-		if !denials(record.TypeNSEC3) || denials(record.TypeNSEC) {
-			t.Error("NSEC3 is missing, or there is NSEC")
-		}
+		assert.True(t, hasChain(record.TypeNSEC3))
+		assert.False(t, hasChain(record.TypeNSEC))
+
 		n.do(n.policyOp("on,nsec"))
 		n.waitFor("only NSEC remains", func() bool {
 			n.verify("between")
-			return denials(record.TypeNSEC) && !denials(record.TypeNSEC3)
+			return hasChain(record.TypeNSEC) && !hasChain(record.TypeNSEC3)
 		})
+
 		n.do(n.policyOp("on,nsec3-optout"))
 		n.waitFor("only NSEC3 remains", func() bool {
 			n.verify("between")
-			return denials(record.TypeNSEC3) && !denials(record.TypeNSEC)
+			return hasChain(record.TypeNSEC3) && !hasChain(record.TypeNSEC)
 		})
 	})
 }
@@ -567,25 +577,31 @@ func TestZONEMDOfSignedZone(t *testing.T) {
 			n.verify(when)
 			view := n.store.View()
 			defer view.Close()
+
 			zone, _ := view.FindZone(apex)
-			if got, err := zonemd.Verify(apex, view.RRsets(zone.ID, "")); got != zonemd.Verified {
-				t.Errorf("%s: ZONEMD: %v, %v", when, got, err)
-			}
-			if set := view.Get(zone.ID, apex.Key(), record.TypeZONEMD); set == nil || set.SigCount() != 1 {
-				t.Errorf("%s: no signed ZONEMD", when)
-			}
+			got, _ := zonemd.Verify(apex, view.RRsets(zone.ID, ""))
+			assert.Equal(t, zonemd.Verified, got, when)
+
+			set := view.Get(zone.ID, apex.Key(), record.TypeZONEMD)
+			require.NotNil(t, set, "%s: no signed ZONEMD", when)
+			assert.Equal(t, 1, set.SigCount(), "%s: no signed ZONEMD", when)
 		}
-		n.do(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneZONEMD, Data: [][]byte{[]byte("sha384")}})
+
+		n.do(record.SetZoneSettingOp(apex, record.ZoneZONEMD, []byte("sha384")))
 		n.do(n.policyOp("on"))
 		verified("enabled")
+
 		n.do(add("www", 1))
 		verified("a name was added")
-		n.do(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneZONEMD})
+
+		n.do(record.DeleteZoneSettingOp(apex, record.ZoneZONEMD))
 		n.do(add("www", 2))
 		n.verify("without digest")
-		n.do(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneZONEMD, Data: [][]byte{[]byte("sha512")}})
+
+		n.do(record.SetZoneSettingOp(apex, record.ZoneZONEMD, []byte("sha512")))
 		n.do(add("www", 3))
 		verified("with another algorithm")
+
 		var many []record.Op
 		for i := range 700 { // three records each
 			many = append(many, add(fmt.Sprintf("h%d", i), 1))
@@ -600,15 +616,14 @@ func TestZONEMDOfSignedZone(t *testing.T) {
 		}
 		n.do(many...)
 		verified("small again")
+
 		n.do(n.policyOp("off,force"))
 		n.waitFor("the digest covers the unsigned zone", func() bool {
 			view := n.store.View()
 			defer view.Close()
 			zone, _ := view.FindZone(apex)
 			got, err := zonemd.Verify(apex, view.RRsets(zone.ID, ""))
-			if err != nil {
-				t.Fatalf("disabled: %v", err)
-			}
+			require.NoError(t, err)
 			set := view.Get(zone.ID, apex.Key(), record.TypeZONEMD)
 			return got == zonemd.Verified && set.SigCount() == 0
 		})
@@ -622,12 +637,14 @@ func TestNSEC3RejectsLongApex(t *testing.T) {
 	long := record.MustName(strings.Repeat(strings.Repeat("x", 60)+".", 3) + strings.Repeat("y", 50) + ".")
 	on := n.policyOp("on,nsec3")
 	on.Owner = long
-	n.do(record.Op{Kind: record.OpZoneCreate, Owner: long, TTL: 60, Data: [][]byte{
+	n.do(record.CreateZoneOp(long, 60, [][]byte{
 		storetest.RData(record.TypeSOA, "ns. host. 0 0 0 0 0"), storetest.RData(record.TypeNS, "ns."),
-	}})
-	if res := n.tryChange(on); res.Status != record.Refused || !strings.Contains(res.Reason, "too long for NSEC3") {
-		t.Errorf(`got the status %v (%s), want Refused with "too long for NSEC3"`, res.Status, res.Reason)
-	}
+	}))
+
+	res := n.tryChange(on)
+
+	assert.Equal(t, record.Refused, res.Status)
+	assert.Contains(t, res.Reason, "too long for NSEC3")
 }
 
 // A child zone of a signed zone needs a delegation there.
@@ -639,30 +656,27 @@ func TestChildZoneNeedsDelegation(t *testing.T) {
 	soa := [][]byte{bytes.Clone(v.Get(z.ID, apex.Key(), record.TypeSOA).First()), nameServer}
 	v.Close()
 	for _, name := range []string{"kid.signed.test.", "grand.kid.signed.test.", "a.cut.signed.test.", "unsigned.test."} {
-		n.do(record.Op{Kind: record.OpZoneCreate, Owner: record.MustName(name), TTL: 60, Data: soa})
+		n.do(record.CreateZoneOp(record.MustName(name), 60, soa))
 	}
+
 	delegate := func(label string) record.Op {
-		return record.Op{
-			Kind: record.OpAdd, Zone: apex, Owner: record.MustName(label + ".signed.test."), Type: record.TypeNS, TTL: 60, Data: soa[1:],
-		}
+		return record.AddOp(apex, record.MustName(label+".signed.test."), record.TypeNS, 60, soa[1:]...)
 	}
+
 	n.do(n.policyOp("on"), delegate("cut"))
-	if list := n.status().Undelegated; !slices.Equal(list, []string{"kid.signed.test."}) {
-		t.Errorf("undelegated: %v", list)
-	}
+	assert.Equal(t, []string{"kid.signed.test."}, n.status().Undelegated)
+
 	r, err := n.signer.Check(apex)
-	if err != nil || len(r.Problems) != 1 || !strings.Contains(r.Problems[0], "kid.signed.test. is served as a separate zone") {
-		t.Errorf("Check = %+v, %v; want one problem, about the separate zone kid.signed.test.", r, err)
-	}
+	require.NoError(t, err)
+	require.Len(t, r.Problems, 1)
+	assert.Contains(t, r.Problems[0], "kid.signed.test. is served as a separate zone")
+
 	n.do(delegate("kid"))
 	n.verify("delegated")
+
 	ds := append([]byte{0, 1, 13, 2}, make([]byte, 32)...)
-	n.do(record.Op{
-		Kind: record.OpAdd, Zone: apex, Owner: record.MustName("kid.signed.test."), Type: record.TypeDS, TTL: 60, Data: [][]byte{ds},
-	})
-	if list := n.status().Keyless; !slices.Equal(list, []string{"kid.signed.test."}) {
-		t.Errorf("unsigned with a DS: %v", list)
-	}
+	n.do(record.AddOp(apex, record.MustName("kid.signed.test."), record.TypeDS, 60, ds))
+	assert.Equal(t, []string{"kid.signed.test."}, n.status().Keyless, "unsigned with a DS")
 }
 
 // Signatures are renewed even if the leader is constantly checking for the next rollover step.
@@ -676,6 +690,7 @@ func TestSignaturesAreRenewedDuringRollover(t *testing.T) {
 		}
 		n.do(ops...)
 		n.do(n.policyOp("on,validity=1m,propagation=1s"))
+
 		signatures := func() (all string) {
 			v := n.store.View()
 			defer v.Close()
@@ -685,8 +700,10 @@ func TestSignaturesAreRenewedDuringRollover(t *testing.T) {
 					all += string(it.RData())
 				}
 			}
+
 			return all
 		}
+
 		first := signatures()
 		n.waitFor("a signature is renewed", func() bool { return signatures() != first })
 	})

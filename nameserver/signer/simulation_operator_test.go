@@ -89,6 +89,7 @@ func (w *simulation) disable() {
 			w.resolver.excused[cacheKey(ds)] = true
 		}
 	})
+
 	w.setPolicy("off,force")
 	w.publishDS(nil)
 }
@@ -103,8 +104,12 @@ func (w *simulation) rollAnyKey() {
 // finalDS returns the DS records of the published keys that are to stay.
 func (w *simulation) finalDS() (ds [][]byte) {
 	status, _ := w.statusIfSigned()
+	if status.State != signer.StateSigned {
+		return nil
+	}
+
 	for _, key := range status.Keys {
-		if status.State == signer.StateSigned && key.KSK && key.Shown && !key.Leaves {
+		if key.KSK && key.Shown && !key.Leaves {
 			ds = append(ds, key.DS)
 		}
 	}
@@ -234,6 +239,7 @@ func (w *simulation) deleteZone() {
 		}
 		w.do(record.UndeleteZoneOp(apex, 0))
 	}
+
 	w.changeLeader(0)
 }
 
@@ -266,6 +272,7 @@ func (w *simulation) followAdvice() (isDone bool) {
 			w.handOverDS(&status)
 		}
 	}
+
 	return isDone
 }
 
@@ -286,6 +293,7 @@ func (w *simulation) handOverDS(status *signer.Status) {
 	} else {
 		w.confirm(ds)
 	}
+
 	w.wait(time.Second)
 	w.verifyDelegation()
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -19,9 +21,11 @@ func TestStatusWarnings(t *testing.T) {
 			z.Denial = dnssec.NSEC3
 			z.Param = []byte{1, 0, 0, 60, 0}
 		})
-		if st := n.status(); st.Iterations != 60 || st.SOAExpire != 0 {
-			t.Errorf("imported zone with 60 iterations: %+v", st)
-		}
+
+		st := n.status()
+		assert.Equal(t, 60, st.Iterations)
+		assert.Zero(t, st.SOAExpire)
+
 		n.do(n.policyOp("on,ksk+zsk,nsec3,propagation=1s"))
 		n.waitFor("NSEC3 without iterations", func() bool {
 			view := n.store.View()
@@ -30,9 +34,13 @@ func TestStatusWarnings(t *testing.T) {
 			set := view.Get(zone.ID, apex.Key(), record.TypeNSEC3PARAM)
 			return set != nil && binary.BigEndian.Uint16(set.First()[2:]) == 0
 		})
+
+		// The EXPIRE of a week is too long for signatures that last two weeks.
+		const week = uint32(604800)
 		n.do(n.policyOp("on,ksk+zsk,validity=14d"))
-		if st := n.status(); st.Iterations != 0 || st.SOAExpire != 604800 || st.LeastLeft >= 604800 {
-			t.Errorf("EXPIRE of a week with a validity of two weeks: %+v", st)
-		}
+		st = n.status()
+		assert.Zero(t, st.Iterations)
+		assert.Equal(t, week, st.SOAExpire)
+		assert.Less(t, st.LeastLeft, week)
 	})
 }

@@ -2,11 +2,13 @@ package signer_test
 
 import (
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/record"
@@ -18,10 +20,12 @@ func TestExtendedLargeZoneIsValidatedBeforeItPublishesKeys(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds of CPU time")
 	}
+
 	synctest.Test(t, func(t *testing.T) {
 		var leads atomic.Bool
 		n := openWith(t, true, 60, func(o *signer.Options) { o.Leading = leads.Load })
 		const names, each = 10_500, 3500
+
 		for i := 0; i < names; i += each {
 			var ops []record.Op
 			for j := i; j < min(names, i+each); j++ {
@@ -29,6 +33,7 @@ func TestExtendedLargeZoneIsValidatedBeforeItPublishesKeys(t *testing.T) {
 			}
 			n.do(ops...)
 		}
+
 		n.do(n.policyOp("on"))
 		n.applyTampered(hostWithTTL("www", 60), func(ops []record.Op) []record.Op {
 			for i := range ops {
@@ -38,27 +43,19 @@ func TestExtendedLargeZoneIsValidatedBeforeItPublishesKeys(t *testing.T) {
 			}
 			return ops
 		})
-		state := func() string {
-			list, err := n.signer.Status(apex)
-			if err != nil {
-				t.Fatal(err)
-			}
-			return list[0].State
-		}
+
 		leads.Store(true)
 		time.Sleep(time.Hour)
-		found := fmt.Sprint(n.signer.Findings())
-		if state() != signer.StateSigning || !strings.Contains(found, "www.signed.test. A has an invalid signature") {
-			t.Fatalf("state %s, findings %s", state(), found)
-		}
+		require.Equal(t, signer.StateSigning, n.status().State)
+		require.Contains(t, fmt.Sprint(n.signer.Findings()), "www.signed.test. A has an invalid signature")
+
 		www := hostWithTTL("www", 60)
 		www.Kind = record.OpRemove
 		n.do(www)
-		for i := 0; i < 120 && state() != signer.StateSigned; i++ { // not longer, since the leader revalidates a signed zone
+		for i := 0; i < 120 && n.status().State != signer.StateSigned; i++ { // not longer, since the leader revalidates a signed zone
 			time.Sleep(time.Minute)
 		}
-		if found := n.signer.Findings(); state() != signer.StateSigned || len(found) > 0 {
-			t.Errorf("state %s, findings %v", state(), found)
-		}
+		assert.Equal(t, signer.StateSigned, n.status().State)
+		assert.Empty(t, n.signer.Findings())
 	})
 }
