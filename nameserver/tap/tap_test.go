@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
 	"github.com/eider-dns/eider/nameserver/access"
@@ -32,26 +34,25 @@ func TestMessagesAreUnchanged(t *testing.T) {
 	begin := time.Now()
 	tap := s.Open(Options{})
 	defer tap.Close()
+
+	addresses := []string{"192.0.2.1:53", "[2001:db8::1]:1024", "[::ffff:192.0.2.1]:53"}
+	replySizes := []int{0, 100, 1232, 65535}
 	for i := range 3 * slots / 100 {
-		put := sample([]string{"192.0.2.1:53", "[2001:db8::1]:1024", "[::ffff:192.0.2.1]:53"}[i%3], 12+i%300,
-			[]int{0, 100, 1232, 65535}[i%4])
+		put := sample(addresses[i%3], 12+i%300, replySizes[i%4])
 		put.Took = time.Duration(i)
+
 		s.Put(put, 0)
+
 		var m Message
-		if !tap.Next(&m) {
-			t.Fatalf("message %d is missing", i)
-		}
-		if m.From != netip.AddrPortFrom(put.From.Addr().Unmap(), put.From.Port()) || m.By != put.By || m.Took != put.Took ||
-			m.Size != put.Size || !bytes.Equal(m.Query, put.Query) || !bytes.Equal(m.Reply, put.Reply) {
-			t.Fatalf("message %d: got %v %d %d, want %v %d %d",
-				i, m.From, len(m.Query), len(m.Reply), put.From, len(put.Query), len(put.Reply))
-		}
-		if m.Time.Before(begin.Add(-time.Second)) || m.Time.After(time.Now().Add(time.Second)) {
-			t.Fatalf("message %d has the time %v, the current time is %v", i, m.Time, time.Now())
-		}
-		if tap.Next(&m) {
-			t.Fatal("a message was returned twice")
-		}
+		require.True(t, tap.Next(&m), "message %d is missing", i)
+		require.Equal(t, netip.AddrPortFrom(put.From.Addr().Unmap(), put.From.Port()), m.From)
+		require.Equal(t, put.By, m.By)
+		require.Equal(t, put.Took, m.Took)
+		require.Equal(t, put.Size, m.Size)
+		require.Equal(t, put.Query, m.Query)
+		require.Equal(t, put.Reply, m.Reply)
+		require.WithinRange(t, m.Time, begin.Add(-time.Second), time.Now().Add(time.Second))
+		require.False(t, tap.Next(&m), "a message was returned twice")
 	}
 }
 
@@ -60,35 +61,28 @@ func TestFullRingDropsMessages(t *testing.T) {
 	var s Set
 	tap := s.Open(Options{Reader: "a"})
 	const more = 10
+
 	for i := range slots + more {
 		m := sample("192.0.2.1:53", 12, 100)
 		binary.BigEndian.PutUint32(m.Query, uint32(i))
 		s.Put(m, 0)
 	}
-	if tap.Lost() != more {
-		t.Errorf("%d lost, want %d", tap.Lost(), more)
-	}
+	assert.EqualValues(t, more, tap.Lost())
+
 	var m Message
 	for i := range slots {
-		if !tap.Next(&m) || binary.BigEndian.Uint32(m.Query) != uint32(i) {
-			t.Fatalf("slot %d contains %x", i, m.Query)
-		}
+		require.True(t, tap.Next(&m), "slot %d", i)
+		require.Equal(t, uint32(i), binary.BigEndian.Uint32(m.Query), "slot %d", i)
 	}
-	if tap.Next(&m) {
-		t.Error("a message too many")
-	}
+	assert.False(t, tap.Next(&m), "a message too many")
+
 	s.Put(sample("192.0.2.1:53", 12, 100), 0)
-	if !tap.Next(&m) {
-		t.Error("the ring is still full after everything was read")
-	}
+	assert.True(t, tap.Next(&m), "the ring is still full after everything was read")
+
 	tap.Close()
 	tap.Close()
-	if lost := s.Lost(); lost["a"] != more {
-		t.Errorf("%v lost in total, want %d", lost, more)
-	}
-	if s.HasSubscribers() {
-		t.Error("there are still subscribers")
-	}
+	assert.EqualValues(t, more, s.Lost()["a"])
+	assert.False(t, s.HasSubscribers(), "there are still subscribers")
 }
 
 // With concurrent writers, each message is complete and in the order of its writer, or counted as
@@ -97,9 +91,10 @@ func TestConcurrentWriters(t *testing.T) {
 	var s Set
 	tap := s.Open(Options{Reader: "a"})
 	defer tap.Close()
-	const putters, each = 4, 5000
+
+	const writers, each = 4, 5000
 	var wg sync.WaitGroup
-	for p := range putters {
+	for p := range writers {
 		wg.Go(func() {
 			for i := range each {
 				m := sample(fmt.Sprintf("192.0.2.%d:53", p), 12, 100+i%1000)
@@ -111,62 +106,67 @@ func TestConcurrentWriters(t *testing.T) {
 			}
 		})
 	}
+
 	done := make(chan struct{})
 	go func() { wg.Wait(); close(done) }()
 	next := map[netip.Addr]uint32{}
 	got := 0
+
 	for ended := false; ; {
 		var m Message
 		if !tap.Next(&m) {
 			if ended {
 				break
 			}
+
 			select {
 			case <-done:
 				ended = true // the last messages may have arrived by now
 			case <-time.After(PollInterval):
 			}
+
 			continue
 		}
+
 		got++
 		i := binary.BigEndian.Uint32(m.Query)
-		if i < next[m.From.Addr()] {
-			t.Fatalf("%v: %d after %d", m.From, i, next[m.From.Addr()])
-		}
+		require.GreaterOrEqual(t, i, next[m.From.Addr()], "order of the messages from %v", m.From)
 		next[m.From.Addr()] = i + 1
-		if want := bytes.Repeat([]byte{byte(i)}, 100+int(i)%1000); !bytes.Equal(m.Reply, want) {
-			t.Fatalf("the reply to %d of %v belongs to another query", i, m.From)
-		}
+		require.Equal(t, bytes.Repeat([]byte{byte(i)}, 100+int(i)%1000), m.Reply)
 	}
-	if got+int(tap.Lost()) != putters*each {
-		t.Errorf("%d received and %d lost of %d", got, tap.Lost(), putters*each)
-	}
+
+	assert.Equal(t, writers*each, got+int(tap.Lost()))
 }
 
 func TestOptions(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule string
 		o    Options
 		want int // out of 1000 queries, half of them from each of two addresses
 	}{
-		{"all", Options{}, 1000},
-		{"one in ten", Options{Sample: 10}, 100},
-		{"of one prefix", Options{From: netip.MustParsePrefix("192.0.2.0/24")}, 500},
-		{"of one prefix, one in ten", Options{Sample: 10, From: netip.MustParsePrefix("2001:db8::/32")}, 50},
-	} {
-		var s Set
-		tap := s.Open(tt.o)
-		for i := range 1000 {
-			s.Put(sample([]string{"[::ffff:192.0.2.1]:53", "[2001:db8::1]:53"}[i%2], 12, 0), uint32(i/2))
-		}
-		got := 0
-		for m := (Message{}); tap.Next(&m); {
-			got++
-		}
-		tap.Close()
-		if got != tt.want {
-			t.Errorf("%s: %d, want %d", tt.rule, got, tt.want)
-		}
+		{rule: "all", o: Options{}, want: 1000},
+		{rule: "one in ten", o: Options{Sample: 10}, want: 100},
+		{rule: "of one prefix", o: Options{From: netip.MustParsePrefix("192.0.2.0/24")}, want: 500},
+		{rule: "of one prefix, one in ten", o: Options{Sample: 10, From: netip.MustParsePrefix("2001:db8::/32")}, want: 50},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			var s Set
+			tap := s.Open(tt.o)
+
+			for i := range 1000 {
+				s.Put(sample([]string{"[::ffff:192.0.2.1]:53", "[2001:db8::1]:53"}[i%2], 12, 0), uint32(i/2))
+			}
+
+			got := 0
+			for m := (Message{}); tap.Next(&m); {
+				got++
+			}
+
+			tap.Close()
+			assert.Equal(t, tt.want, got)
+		})
 	}
 }
 
@@ -178,6 +178,7 @@ func BenchmarkPut(b *testing.B) {
 			var s Set
 			tap := s.Open(Options{})
 			defer tap.Close()
+
 			var seen Message
 			b.ReportAllocs()
 			for b.Loop() {
