@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -22,6 +24,7 @@ func normalize(rrs []dns.RR) []string {
 		owner, rest, _ := strings.Cut(s, " ")
 		list[i] = strings.ToLower(owner) + " " + rest
 	}
+
 	slices.Sort(list)
 	return slices.Compact(list)
 }
@@ -40,8 +43,10 @@ func (b *testServer) randomChange(rnd *rand.Rand) {
 		case 1:
 			return fmt.Sprintf("%s %d TXT x%d", owner, ttl, rnd.IntN(3))
 		}
+
 		return fmt.Sprintf("%s %d A 192.0.2.%d", owner, ttl, rnd.IntN(4))
 	}
+
 	apex := record.MustName("example.org.")
 	switch n := rnd.IntN(40); n {
 	case 0:
@@ -52,22 +57,24 @@ func (b *testServer) randomChange(rnd *rand.Rand) {
 		ns := storetest.Op(b.tb, record.OpAdd, "example.org. 300 NS ns1")
 		made.Data = [][]byte{soa.Data[0], ns.Data[0]}
 		if rnd.IntN(2) == 0 {
-			b.store.Must(record.Op{Kind: record.OpZoneDelete, Owner: apex}, made)
+			b.store.Must(record.DeleteZoneOp(apex), made)
 			return
 		}
-		b.store.Must(record.Op{Kind: record.OpZoneDelete, Owner: apex})
+		b.store.Must(record.DeleteZoneOp(apex))
 		b.store.Must(made)
+
 	case 2, 3:
 		b.store.Must(storetest.Add(b.tb, fmt.Sprintf("example.org. %d SOA ns%d admin 1 2 3 86400 5", 300+rnd.IntN(2), rnd.IntN(3)))...)
 	case 4:
 		bounds := record.JournalBounds{Count: uint32(5 + rnd.IntN(60))}.Append(nil)
-		b.store.Must(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneJournal, Data: [][]byte{bounds}})
+		b.store.Must(record.SetZoneSettingOp(apex, record.ZoneJournal, bounds))
+
 	default:
 		var ops []record.Op
 		for range 1 + rnd.IntN(4) {
 			op := storetest.Op(b.tb, []record.OpKind{record.OpAdd, record.OpAdd, record.OpRemove, record.OpReplaceRRset}[rnd.IntN(4)], rr())
 			if rnd.IntN(8) == 0 {
-				op = record.Op{Kind: record.OpRemoveName, Owner: op.Owner}
+				op = record.RemoveNameOp("", op.Owner)
 			}
 			ops = append(ops, op)
 		}
@@ -85,25 +92,24 @@ func TestIXFRFromEverySerial(t *testing.T) {
 		at := map[uint32][]string{}
 		for step := range 80 {
 			if seed%4 == 3 && step%20 == 5 { // a recreated zone is not signed
-				b.store.Must(record.Op{
-					Kind:  record.OpZoneSetting,
-					Owner: record.MustName("example.org."),
-					Type:  record.ZoneDNSSEC,
-					Data:  [][]byte{{byte(step)}},
-				})
+				b.store.Must(record.SetZoneSettingOp(record.MustName("example.org."), record.ZoneDNSSEC, []byte{byte(step)}))
 			}
-			rrs, _, _ := b.query(newQuery(dns.TypeAXFR, 0), localAddr, true)
-			serial, list := rrs[0].(*dns.SOA).Serial, normalize(rrs)
-			if was, again := at[serial]; again && !slices.Equal(was, list) {
-				t.Fatalf("seed %d: different content with the same serial %d:\n%s\n\n%s",
-					seed, serial, strings.Join(was, "\n"), strings.Join(list, "\n"))
+
+			rrs := b.axfr()
+			serial := rrs[0].(*dns.SOA).Serial
+			list := normalize(rrs)
+			if earlier, ok := at[serial]; ok {
+				require.Equal(t, earlier, list, "seed %d: the zone has changed without a new serial", seed)
 			}
 			at[serial] = list
 			b.randomChange(rnd)
 		}
-		rrs, _, _ := b.query(newQuery(dns.TypeAXFR, 0), localAddr, true)
-		newest, want := rrs[0].(*dns.SOA).Serial, normalize(rrs)
+
+		rrs := b.axfr()
+		newest := rrs[0].(*dns.SOA).Serial
+		want := normalize(rrs)
 		at[newest] = want
+
 		for serial, have := range at {
 			for _, tcp := range []bool{true, false} {
 				m := newQuery(dns.TypeIXFR, serial)
@@ -111,28 +117,27 @@ func TestIXFRFromEverySerial(t *testing.T) {
 				rrs, _, _ := b.query(m, localAddr, tcp)
 				switch {
 				case len(rrs) == 1:
-					if (tcp != (serial == newest) && tcp) || rrs[0].(*dns.SOA).Serial != newest {
-						t.Errorf("seed %d: from %d of %d, TCP %v: only the SOA: %v", seed, serial, newest, tcp, rrs)
+					if tcp {
+						assert.Equal(t, newest, serial, "seed %d: an outdated client gets only the SOA", seed)
 					}
+					assert.Equal(t, newest, rrs[0].(*dns.SOA).Serial, "seed %d: from %d", seed, serial)
+
 				case rrs[1].Header().Rrtype != dns.TypeSOA:
 					whole++
-					if !slices.Equal(normalize(rrs), want) || !tcp {
-						t.Errorf("seed %d: from %d: wrong zone content", seed, serial)
-					}
+					assert.Equal(t, want, normalize(rrs), "seed %d: from %d: wrong zone content", seed, serial)
+					assert.True(t, tcp, "seed %d: from %d: the whole zone over UDP", seed, serial)
+
 				default:
 					increments++
 					zone := applyStrict(t, have, rrs)
-					if !slices.Equal(zone, want) {
-						t.Errorf("seed %d: from %d of %d: got\n%s\nwant\n%s\nby\n%s",
-							seed, serial, newest, strings.Join(zone, "\n"), strings.Join(want, "\n"), strings.Join(texts(rrs), "\n"))
-					}
+					assert.Equal(t, want, zone, "seed %d: from %d", seed, serial)
 				}
 			}
 		}
 	}
-	if whole < 100 || increments < 100 {
-		t.Errorf("%d whole zones and %d increments were sent", whole, increments)
-	}
+
+	assert.GreaterOrEqual(t, whole, 100)
+	assert.GreaterOrEqual(t, increments, 100)
 }
 
 func TestIXFRRevealsNoRecordsOfAFormerZone(t *testing.T) {
@@ -141,24 +146,16 @@ func TestIXFRRevealsNoRecordsOfAFormerZone(t *testing.T) {
 		text += fmt.Sprintf("host%d.example.org. 60 A 192.0.2.5\n", i)
 	}
 	b := newTestServer(t, Options{Rate: -1}, text+"former.example.org. 60 TXT private\n")
-	transfer := func(qtype uint16, serial uint32, tcp bool) []dns.RR {
-		rrs, _, _ := b.query(newQuery(qtype, serial), localAddr, tcp)
-		return rrs
-	}
-	formerSerial := transfer(dns.TypeAXFR, 0, true)[0].(*dns.SOA).Serial
+	formerSerial := b.axfr()[0].(*dns.SOA).Serial
 
-	b.store.Must(record.Op{Kind: record.OpZoneDelete, Owner: record.MustName("example.org.")})
+	b.store.Must(record.DeleteZoneOp(record.MustName("example.org.")))
 	b.store.LoadText(text)
-	firstSerial := transfer(dns.TypeAXFR, 0, true)[0].(*dns.SOA).Serial
+	firstSerial := b.axfr()[0].(*dns.SOA).Serial
 	b.store.Must(storetest.Add(t, "later.example.org. 60 A 192.0.2.6")...)
 
 	for _, tcp := range []bool{true, false} {
-		if got := strings.Join(texts(transfer(dns.TypeIXFR, formerSerial, tcp)), "\n"); strings.Contains(got, "private") {
-			t.Errorf("TCP %v: want no record of the former zone, got\n%s", tcp, got)
-		}
-		if rrs := transfer(dns.TypeIXFR, firstSerial, tcp); len(rrs) != 5 {
-			t.Errorf("TCP %v: want an increment with one record for a serial of the new zone, got %v", tcp, rrs)
-		}
+		assert.NotContains(t, strings.Join(texts(b.ixfr(formerSerial, tcp)), "\n"), "private", "TCP %v", tcp)
+		assert.Len(t, b.ixfr(firstSerial, tcp), 5, "TCP %v", tcp)
 	}
 }
 
@@ -170,18 +167,21 @@ func applyStrict(t *testing.T, have []string, rrs []dns.RR) []string {
 		zone[s] = true
 	}
 	soas := 0
+
 	for _, r := range rrs[1 : len(rrs)-1] {
 		s := normalize([]dns.RR{r})[0]
 		if r.Header().Rrtype == dns.TypeSOA {
 			soas++
 		}
-		if goes := soas%2 == 1; zone[s] != goes {
-			t.Fatalf("%s: deleted: %v, but it existed: %v", s, goes, zone[s])
-		} else if goes {
+
+		if isDeletion := soas%2 == 1; isDeletion {
+			require.True(t, zone[s], "deleted record %s does not exist", s)
 			delete(zone, s)
 		} else {
+			require.False(t, zone[s], "added record %s already exists", s)
 			zone[s] = true
 		}
 	}
+
 	return slices.Sorted(maps.Keys(zone))
 }

@@ -1,14 +1,28 @@
 package transfer
 
 import (
+	"encoding/binary"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/eider-dns/eider/store/record"
 )
+
+// packedRecords decodes the records that a packer has written.
+func packedRecords(t require.TestingT, p *packer) []dns.RR {
+	msg := slices.Clone(p.b)
+	binary.BigEndian.PutUint16(msg[6:], uint16(p.count))
+
+	m := new(dns.Msg)
+	require.NoError(t, m.Unpack(msg))
+	return m.Answer
+}
 
 // Messages contain the same records and the same case of names as the input.
 func TestPackerKeepsNames(t *testing.T) {
@@ -17,6 +31,7 @@ func TestPackerKeepsNames(t *testing.T) {
 		{"a", "A", "org", "Longer-than-most"},
 		{"a", "\\001a", "\\001a\\000", "x\\001a"},
 	})
+
 	name := func(t *rapid.T, label *rapid.Generator[string]) string {
 		text := "."
 		for i := range rapid.IntRange(0, 3).Draw(t, "labels") {
@@ -27,6 +42,7 @@ func TestPackerKeepsNames(t *testing.T) {
 		}
 		return text
 	}
+
 	rapid.Check(t, func(t *rapid.T) {
 		p := newPacker()
 		for range rapid.IntRange(1, 3).Draw(t, "messages") {
@@ -34,6 +50,7 @@ func TestPackerKeepsNames(t *testing.T) {
 			var want []string
 			label := rapid.SampledFrom(labels.Draw(t, "set"))
 			limit := rapid.SampledFrom([]int{60, 400, messageSize, maxMessage}).Draw(t, "limit")
+
 			for range rapid.IntRange(1, 40).Draw(t, "records") {
 				owner := name(t, label)
 				target := name(t, label)
@@ -47,33 +64,29 @@ func TestPackerKeepsNames(t *testing.T) {
 						rdata = make([]byte, 9000)
 					}
 				}
+
 				if !p.add([]byte(record.MustName(owner)), kind, 300, rdata, limit) {
 					continue
 				}
 				rr := dns.RR(&dns.NS{Ns: target})
+
 				switch kind {
 				case record.TypeA:
 					rr = &dns.A{A: rdata}
 				case 65280:
 					rr = &dns.RFC3597{Rdata: fmt.Sprintf("%x", rdata)}
 				}
+
 				*rr.Header() = dns.RR_Header{Name: owner, Rrtype: uint16(kind), Class: dns.ClassINET, Ttl: 300}
 				want = append(want, rr.String())
 			}
-			msg := append([]byte(nil), p.b...)
-			msg[6], msg[7] = byte(p.count>>8), byte(p.count)
-			m := new(dns.Msg)
-			if err := m.Unpack(msg); err != nil {
-				t.Fatalf("%v in %x", err, msg)
+
+			var got []string
+			for _, rr := range packedRecords(t, p) {
+				got = append(got, rr.String())
 			}
-			if (len(msg) > limit && len(want) > 0) || len(m.Answer) != len(want) {
-				t.Fatalf("%d bytes of at most %d, %d records of %d", len(msg), limit, len(m.Answer), len(want))
-			}
-			for i, rr := range m.Answer {
-				if rr.String() != want[i] {
-					t.Fatalf("record %d is %s, want %s", i+1, rr, want[i])
-				}
-			}
+			require.Equal(t, want, got)
+			require.LessOrEqual(t, len(p.b), limit)
 		}
 	})
 }
@@ -88,10 +101,12 @@ func TestPackerTakesLabelsThatKeepTheHash(t *testing.T) {
 			fn([half]byte{'a' + byte(i%26), 'a' + byte(i/26%26), 'a' + byte(i/26/26%26), 'a' + byte(i/26/26/26)})
 		}
 	}
+
 	firsts := make(map[uint32][half]byte)
 	start := hashLabel(behind, []byte{2 * half})
 	each(func(letters [half]byte) { firsts[hashLabel(start, letters[:])] = letters })
 	label := ""
+
 	each(func(letters [half]byte) {
 		h := behind
 		for i := half - 1; i >= 0; i-- {
@@ -101,19 +116,15 @@ func TestPackerTakesLabelsThatKeepTheHash(t *testing.T) {
 			label = string(first[:]) + string(letters[:])
 		}
 	})
-	if label == "" || hashLabel(behind, append([]byte{2 * half}, label...)) != behind {
-		t.Fatalf("no matching label found: %q", label)
-	}
+	require.NotEmpty(t, label, "no matching label found")
+	require.Equal(t, behind, hashLabel(behind, append([]byte{2 * half}, label...)))
+
 	target := label + "." + label + ".q."
 	p := newPacker()
 	p.begin(make([]byte, headerSize), nil)
-	if !p.add([]byte(record.MustName("example.")), record.TypeNS, 300, []byte(record.MustName(target)), messageSize) {
-		t.Fatal("the record does not fit")
-	}
-	msg := append([]byte(nil), p.b...)
-	msg[7] = 1
-	m := new(dns.Msg)
-	if err := m.Unpack(msg); err != nil || m.Answer[0].(*dns.NS).Ns != target {
-		t.Errorf("%s was encoded as %v, %v", target, m.Answer, err)
-	}
+
+	fits := p.add([]byte(record.MustName("example.")), record.TypeNS, 300, []byte(record.MustName(target)), messageSize)
+
+	require.True(t, fits)
+	assert.Equal(t, target, packedRecords(t, p)[0].(*dns.NS).Ns)
 }
