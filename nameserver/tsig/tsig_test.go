@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -41,37 +43,43 @@ func signedUpdate(t testing.TB, name, algorithm string, secret []byte, at time.T
 	m.SetUpdate("example.org.")
 	m.Id = 4711
 	rr, err := dns.NewRR("www.example.org. 60 IN A 192.0.2.1")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	m.Insert([]dns.RR{rr})
 	m.SetTsig(name, algorithm, 300, at.Unix())
 	b, _, err := dns.TsigGenerate(m, base64.StdEncoding.EncodeToString(secret), "", false)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return b
 }
 
 func wireName(a Algorithm) string { return algorithmTable[a].name.String() }
+
+func emptyQuery() []byte    { return []byte{0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0} }
+func emptyResponse() []byte { return []byte{0, 7, 0x84, 0, 0, 0, 0, 0, 0, 0, 0, 0} }
+
+// assertLibraryAcceptsMAC verifies a message with the dns package. That checks the time last, with the real clock.
+func assertLibraryAcceptsMAC(t *testing.T, msg []byte, priorMAC string, isLater bool) {
+	t.Helper()
+	err := dns.TsigVerify(bytes.Clone(msg), base64.StdEncoding.EncodeToString(secret), priorMAC, isLater)
+	if !errors.Is(err, dns.ErrTime) {
+		assert.NoError(t, err)
+	}
+}
 
 // Signatures of this package and the dns package are compatible.
 func TestInteroperability(t *testing.T) {
 	for a := SHA1; a < algorithmCount; a++ { // the dns package doesn't support MD5
 		t.Run(a.String(), func(t *testing.T) {
 			msg := signedUpdate(t, "K.Example.", wireName(a), secret, now)
+
 			r, end, err := Verify(msg, keyFinder(key(a)), now)
-			if err != nil || !r.Good() {
-				t.Fatalf("Verify = %v, %v; want a good signature", r, err)
-			}
-			if plain := bytes.Clone(msg[:end]); end >= len(msg) || binary.BigEndian.Uint16(plain[10:]) != 1 {
-				t.Errorf("end %d of %d", end, len(msg))
-			}
+			require.NoError(t, err)
+			require.True(t, r.Good())
+			assert.Less(t, end, len(msg))
+			assert.EqualValues(t, 1, binary.BigEndian.Uint16(msg[10:]), "ARCOUNT")
+
 			reply := r.Sign([]byte{0x12, 0x67, 0xa8, 0, 0, 0, 0, 0, 0, 0, 0, 0}, now)
-			err = dns.TsigVerify(reply, base64.StdEncoding.EncodeToString(secret), hex.EncodeToString(r.mac), false)
-			if err != nil && !errors.Is(err, dns.ErrTime) {
-				t.Errorf("response: %v", err)
-			}
+			assertLibraryAcceptsMAC(t, reply, hex.EncodeToString(r.mac), false)
 		})
 	}
 }
@@ -79,22 +87,23 @@ func TestInteroperability(t *testing.T) {
 func TestMD5(t *testing.T) {
 	k := key(MD5)
 	msg := []byte{0, 1, 0x28, 0, 0, 0, 0, 0, 0, 0, 0, 0}
+
 	// The MAC of a response must not be valid for a request.
 	fake := &Request{Key: k, keyName: k.Name, algorithm: algorithmTable[MD5].name}
 	out := fake.Sign(msg, now)
 	r, _, err := Verify(out, keyFinder(k), now)
-	if err != nil || r.Error != BadSig {
-		t.Errorf("the MAC of a response was accepted for a request: %v, %v", r, err)
-	}
+	require.NoError(t, err)
+	assert.Equal(t, BadSig, r.Error, "the MAC of a response was accepted for a request")
 }
 
 func TestVerify(t *testing.T) {
 	k := key(SHA256)
 	good := signedUpdate(t, "k.example.", dns.HmacSHA256, secret, now)
 	edit := func(f func(b []byte) []byte) []byte { return f(bytes.Clone(good)) }
-	end := func() int { _, end, _ := Verify(good, keyFinder(k), now); return end }()
+	_, end, _ := Verify(good, keyFinder(k), now)
 	rr := end + len("\x01k\x07example\x00")
 	mac := rr + 10 + len(algorithmTable[SHA256].name) + 8 + 2
+
 	cut := func(to int) []byte { // truncates the MAC to this number of bytes
 		return edit(func(b []byte) []byte {
 			b = append(b[:mac+to], b[mac+32:]...)
@@ -103,8 +112,9 @@ func TestVerify(t *testing.T) {
 			return b
 		})
 	}
+
 	short := &Key{Name: k.Name, Algorithm: SHA256, MinMAC: 16, Secret: secret}
-	for _, tt := range []struct {
+	tests := []struct {
 		rule   string
 		msg    []byte
 		keys   KeyFunc
@@ -112,86 +122,158 @@ func TestVerify(t *testing.T) {
 		want   Error
 		format bool
 	}{
-		{"RFC 8945 5.2: valid signature", good, keyFinder(k), now, NoError, false},
-		{"RFC 8945 5.2.1: unknown key", good, keyFinder(), now, BadKey, false},
-		{"RFC 8945 5.2.1: the algorithm belongs to the key", good, keyFinder(key(SHA512)), now, BadKey, false},
-		{"RFC 8945 5.2.2: wrong secret", signedUpdate(t, "k.example.", dns.HmacSHA256, secret[1:], now), keyFinder(k), now, BadSig, false},
-		{"RFC 8945 5.2.2: changed body", edit(func(b []byte) []byte { b[end-1]++; return b }), keyFinder(k), now, BadSig, false},
-		{"RFC 8945 5.2.2: changed flag", edit(func(b []byte) []byte { b[3] ^= 0x10; return b }), keyFinder(k), now, BadSig, false},
-		{"RFC 8945 5.2.2: changed time", edit(func(b []byte) []byte { b[mac-5]++; return b }), keyFinder(k), now, BadSig, false},
-		{"RFC 8945 5.2.2: changed MAC", edit(func(b []byte) []byte { b[mac]++; return b }), keyFinder(k), now, BadSig, false},
+		{rule: "RFC 8945 5.2: valid signature", msg: good, keys: keyFinder(k), at: now, want: NoError},
+		{rule: "RFC 8945 5.2.1: unknown key", msg: good, keys: keyFinder(), at: now, want: BadKey},
+		{rule: "RFC 8945 5.2.1: the algorithm belongs to the key", msg: good, keys: keyFinder(key(SHA512)), at: now, want: BadKey},
 		{
-			"RFC 8945 5.3: a forwarder may change the message ID",
-			edit(func(b []byte) []byte { b[0]++; return b }), keyFinder(k), now, NoError, false,
+			rule: "RFC 8945 5.2.2: wrong secret",
+			msg:  signedUpdate(t, "k.example.", dns.HmacSHA256, secret[1:], now),
+			keys: keyFinder(k),
+			at:   now,
+			want: BadSig,
 		},
-		{"RFC 8945 5.2.3: end of the allowed time", good, keyFinder(k), now.Add(300 * time.Second), NoError, false},
-		{"RFC 8945 5.2.3: too late", good, keyFinder(k), now.Add(301 * time.Second), BadTime, false},
-		{"RFC 8945 5.2.3: too early", good, keyFinder(k), now.Add(-301 * time.Second), BadTime, false},
 		{
-			"RFC 8945 5.2.3: the MAC is checked before the time",
-			signedUpdate(t, "k.example.", dns.HmacSHA256, secret[1:], now.Add(-time.Hour)), keyFinder(k), now, BadSig, false,
+			rule: "RFC 8945 5.2.2: changed body",
+			msg:  edit(func(b []byte) []byte { b[end-1]++; return b }),
+			keys: keyFinder(k),
+			at:   now,
+			want: BadSig,
 		},
-		{"RFC 8945 5.2.2.1: allowed truncation", cut(16), keyFinder(short), now, NoError, false},
-		{"RFC 8945 5.2.2.1: truncation not allowed by the key", cut(16), keyFinder(k), now, BadTrunc, false},
-		{"RFC 8945 5.2: the time is checked before the truncation", cut(16), keyFinder(k), now.Add(2 * time.Hour), BadTime, false},
-		{"RFC 8945 5.2.2.1: truncated to less than half", cut(15), keyFinder(short), now, 0, true},
-		{"RFC 8945 5.2.2.1: empty MAC", cut(0), keyFinder(short), now, 0, true},
-		{"RFC 8945 5.1: trailing data", append(bytes.Clone(good), 0), keyFinder(k), now, 0, true},
-		{"RFC 8945 5.1: not the last record", edit(func(b []byte) []byte {
-			b[11]++
-			return append(b, 0, 0, 1, 0, 1, 0, 0, 0, 0, 0, 0)
-		}), keyFinder(k), now, 0, true},
 		{
-			"RFC 8945 5.1: two TSIG records",
-			edit(func(b []byte) []byte { b[11]++; return append(b, b[end:]...) }), keyFinder(k), now, 0, true,
+			rule: "RFC 8945 5.2.2: changed flag",
+			msg:  edit(func(b []byte) []byte { b[3] ^= 0x10; return b }),
+			keys: keyFinder(k),
+			at:   now,
+			want: BadSig,
 		},
-		{"RFC 8945 4.2: class ANY", edit(func(b []byte) []byte { b[rr+3] = 1; return b }), keyFinder(k), now, 0, true},
-		{"RFC 8945 4.2: TTL 0", edit(func(b []byte) []byte { b[rr+7] = 1; return b }), keyFinder(k), now, 0, true},
-		{"the MAC is longer than the record", edit(func(b []byte) []byte { b[mac-2] = 0xff; return b }), keyFinder(k), now, 0, true},
-		{"truncated message", good[:len(good)-1], keyFinder(k), now, 0, true},
-	} {
+		{
+			rule: "RFC 8945 5.2.2: changed time",
+			msg:  edit(func(b []byte) []byte { b[mac-5]++; return b }),
+			keys: keyFinder(k),
+			at:   now,
+			want: BadSig,
+		},
+		{
+			rule: "RFC 8945 5.2.2: changed MAC",
+			msg:  edit(func(b []byte) []byte { b[mac]++; return b }),
+			keys: keyFinder(k),
+			at:   now,
+			want: BadSig,
+		},
+		{
+			rule: "RFC 8945 5.3: a forwarder may change the message ID",
+			msg:  edit(func(b []byte) []byte { b[0]++; return b }),
+			keys: keyFinder(k),
+			at:   now,
+			want: NoError,
+		},
+		{rule: "RFC 8945 5.2.3: end of the allowed time", msg: good, keys: keyFinder(k), at: now.Add(300 * time.Second), want: NoError},
+		{rule: "RFC 8945 5.2.3: too late", msg: good, keys: keyFinder(k), at: now.Add(301 * time.Second), want: BadTime},
+		{rule: "RFC 8945 5.2.3: too early", msg: good, keys: keyFinder(k), at: now.Add(-301 * time.Second), want: BadTime},
+		{
+			rule: "RFC 8945 5.2.3: the MAC is checked before the time",
+			msg:  signedUpdate(t, "k.example.", dns.HmacSHA256, secret[1:], now.Add(-time.Hour)),
+			keys: keyFinder(k),
+			at:   now,
+			want: BadSig,
+		},
+		{rule: "RFC 8945 5.2.2.1: allowed truncation", msg: cut(16), keys: keyFinder(short), at: now, want: NoError},
+		{rule: "RFC 8945 5.2.2.1: truncation not allowed by the key", msg: cut(16), keys: keyFinder(k), at: now, want: BadTrunc},
+		{
+			rule: "RFC 8945 5.2: the time is checked before the truncation",
+			msg:  cut(16),
+			keys: keyFinder(k),
+			at:   now.Add(2 * time.Hour),
+			want: BadTime,
+		},
+		{rule: "RFC 8945 5.2.2.1: truncated to less than half", msg: cut(15), keys: keyFinder(short), at: now, want: 0, format: true},
+		{rule: "RFC 8945 5.2.2.1: empty MAC", msg: cut(0), keys: keyFinder(short), at: now, want: 0, format: true},
+		{rule: "RFC 8945 5.1: trailing data", msg: append(bytes.Clone(good), 0), keys: keyFinder(k), at: now, want: 0, format: true},
+		{
+			rule: "RFC 8945 5.1: not the last record",
+			msg: edit(func(b []byte) []byte {
+				b[11]++
+				return append(b, 0, 0, 1, 0, 1, 0, 0, 0, 0, 0, 0)
+			}),
+			keys:   keyFinder(k),
+			at:     now,
+			want:   0,
+			format: true,
+		},
+		{
+			rule:   "RFC 8945 5.1: two TSIG records",
+			msg:    edit(func(b []byte) []byte { b[11]++; return append(b, b[end:]...) }),
+			keys:   keyFinder(k),
+			at:     now,
+			want:   0,
+			format: true,
+		},
+		{
+			rule:   "RFC 8945 4.2: class ANY",
+			msg:    edit(func(b []byte) []byte { b[rr+3] = 1; return b }),
+			keys:   keyFinder(k),
+			at:     now,
+			want:   0,
+			format: true,
+		},
+		{
+			rule:   "RFC 8945 4.2: TTL 0",
+			msg:    edit(func(b []byte) []byte { b[rr+7] = 1; return b }),
+			keys:   keyFinder(k),
+			at:     now,
+			want:   0,
+			format: true,
+		},
+		{
+			rule:   "the MAC is longer than the record",
+			msg:    edit(func(b []byte) []byte { b[mac-2] = 0xff; return b }),
+			keys:   keyFinder(k),
+			at:     now,
+			want:   0,
+			format: true,
+		},
+		{rule: "truncated message", msg: good[:len(good)-1], keys: keyFinder(k), at: now, want: 0, format: true},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			r, _, err := Verify(tt.msg, tt.keys, tt.at)
 			if tt.format {
-				if !errors.Is(err, ErrFormat) {
-					t.Fatalf("got %v, %v, want a format error", r, err)
-				}
+				require.ErrorIs(t, err, ErrFormat)
 				return
 			}
-			if err != nil || r == nil || r.Error != tt.want {
-				t.Fatalf("got %v, %v, want %v", r, err, tt.want)
-			}
-			reply := r.Sign([]byte{b0(tt.msg), tt.msg[1], 0xa8, 0, 0, 0, 0, 0, 0, 0, 0, 0}, tt.at)
+
+			require.NoError(t, err)
+			require.NotNil(t, r)
+			require.Equal(t, tt.want, r.Error)
+
+			reply := r.Sign([]byte{tt.msg[0], tt.msg[1], 0xa8, 0, 0, 0, 0, 0, 0, 0, 0, 0}, tt.at)
 			checkReply(t, reply, r, tt.want)
 		})
 	}
 }
 
-func b0(b []byte) byte { return b[0] }
-
 // checkReply checks the TSIG record of a response (RFC 8945 section 5.3.2).
 func checkReply(t *testing.T, reply []byte, r *Request, want Error) {
 	t.Helper()
 	m := new(dns.Msg)
-	if err := m.Unpack(reply); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, m.Unpack(reply))
 	ts := m.IsTsig()
-	if ts == nil || Error(ts.Error) != want {
-		t.Fatalf("the response has %v, want %v", ts, want)
+	require.NotNil(t, ts)
+	require.Equal(t, want, Error(ts.Error))
+
+	if want == BadKey || want == BadSig {
+		assert.Zero(t, ts.MACSize)
+		return
 	}
-	unsigned := want == BadKey || want == BadSig
-	if (ts.MACSize == 0) != unsigned {
-		t.Errorf("%v: MAC of %d bytes", want, ts.MACSize)
+
+	assert.NotZero(t, ts.MACSize)
+	if want == BadTime {
+		assert.EqualValues(t, 6, ts.OtherLen)
+		assert.Equal(t, r.time, ts.TimeSigned)
 	}
-	if want == BadTime && (ts.OtherLen != 6 || ts.TimeSigned != r.time) {
-		t.Errorf("BADTIME with %d bytes of server time, and client time %d as %d", ts.OtherLen, r.time, ts.TimeSigned)
-	}
-	if !unsigned {
-		err := dns.TsigVerify(reply, base64.StdEncoding.EncodeToString(secret), hex.EncodeToString(r.mac), false)
-		if err != nil && !errors.Is(err, dns.ErrTime) && int(ts.MACSize) == SHA256.Size() {
-			t.Errorf("MAC of the response: %v", err)
-		}
+	if int(ts.MACSize) == SHA256.Size() { // the dns package does not support truncation
+		assertLibraryAcceptsMAC(t, reply, hex.EncodeToString(r.mac), false)
 	}
 }
 
@@ -199,40 +281,51 @@ func TestUnsigned(t *testing.T) {
 	m := new(dns.Msg)
 	m.SetUpdate("example.org.")
 	b, _ := m.Pack()
-	if r, end, err := Verify(b, keyFinder(), now); r != nil || end != len(b) || err != nil {
-		t.Errorf("got %v, %d, %v", r, end, err)
-	}
+
+	r, end, err := Verify(b, keyFinder(), now)
+
+	require.NoError(t, err)
+	assert.Nil(t, r)
+	assert.Equal(t, len(b), end)
 }
 
 func TestParseAlgorithm(t *testing.T) {
-	for _, tt := range []struct {
-		text string
-		a    Algorithm
-		min  int
+	tests := []struct {
+		text      string
+		algorithm Algorithm
+		minMAC    int
 	}{
-		{"hmac-sha256", SHA256, 32},
-		{"HMAC-SHA256.", SHA256, 32},
-		{"hmac-sha256-128", SHA256, 16},
-		{"hmac-sha1-80", SHA1, 10},
-		{"hmac-sha1-72", 0, 0},
-		{"hmac-sha256-120", 0, 0},
-		{"hmac-sha256-129", 0, 0},
-		{"hmac-sha256-264", 0, 0},
-		{"hmac-md5.sig-alg.reg.int.", MD5, 16},
-		{"hmac-md5", MD5, 16},
-		{"sha256", 0, 0},
-		{"", 0, 0},
-	} {
-		a, least, err := ParseAlgorithm(tt.text)
-		if a != tt.a || least != tt.min || (err != nil) != (tt.a == 0) {
-			t.Errorf("ParseAlgorithm(%q) = %v, %d, %v; want %v, %d", tt.text, a, least, err, tt.a, tt.min)
-		}
-		k := (Key{Algorithm: a, MinMAC: least})
-		if err == nil {
-			if again, l, _ := ParseAlgorithm(k.AlgorithmText()); again != a || l != least {
-				t.Errorf("%q: formatted as %q", tt.text, k.AlgorithmText())
-			}
-		}
+		{text: "hmac-sha256", algorithm: SHA256, minMAC: 32},
+		{text: "HMAC-SHA256.", algorithm: SHA256, minMAC: 32},
+		{text: "hmac-sha256-128", algorithm: SHA256, minMAC: 16},
+		{text: "hmac-sha1-80", algorithm: SHA1, minMAC: 10},
+		{text: "hmac-md5.sig-alg.reg.int.", algorithm: MD5, minMAC: 16},
+		{text: "hmac-md5", algorithm: MD5, minMAC: 16},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.text, func(t *testing.T) {
+			algorithm, minMAC, err := ParseAlgorithm(tt.text)
+			require.NoError(t, err)
+			assert.Equal(t, tt.algorithm, algorithm)
+			assert.Equal(t, tt.minMAC, minMAC)
+
+			k := Key{Algorithm: algorithm, MinMAC: minMAC}
+			algorithm, minMAC, err = ParseAlgorithm(k.AlgorithmText())
+			require.NoError(t, err)
+			assert.Equal(t, tt.algorithm, algorithm, "after formatting")
+			assert.Equal(t, tt.minMAC, minMAC, "after formatting")
+		})
+	}
+}
+
+func TestParseAlgorithmRejectsInvalidText(t *testing.T) {
+	for _, text := range []string{"hmac-sha1-72", "hmac-sha256-120", "hmac-sha256-129", "hmac-sha256-264", "sha256", ""} {
+		algorithm, minMAC, err := ParseAlgorithm(text)
+
+		require.Error(t, err, text)
+		assert.Zero(t, algorithm, text)
+		assert.Zero(t, minMAC, text)
 	}
 }
 
@@ -243,20 +336,17 @@ func FuzzVerify(f *testing.F) {
 	f.Add(good)
 	f.Add(good[:len(good)-7])
 	f.Add([]byte{0, 1, 0x28, 0, 0, 0, 0, 0, 0, 0, 0, 0})
+
 	f.Fuzz(func(t *testing.T, msg []byte) {
 		r, end, err := Verify(msg, keyFinder(k), now)
-		if end > len(msg) {
-			t.Fatalf("end %d of %d", end, len(msg))
-		}
+		require.LessOrEqual(t, end, len(msg))
 		if err != nil || r == nil {
 			return
 		}
-		if r.Good() && !bytes.Equal(msg[2:end], good[2:end]) {
-			t.Fatalf("%x has no valid signature", msg)
+		if r.Good() {
+			require.Equal(t, good[2:end], msg[2:end], "%x has no valid signature", msg)
 		}
-		if reply := r.Sign(make([]byte, 12, 64), now); len(reply) < 12 {
-			t.Fatal("no response")
-		}
+		require.GreaterOrEqual(t, len(r.Sign(make([]byte, 12, 64), now)), 12, "no response")
 	})
 }
 
@@ -264,31 +354,26 @@ func FuzzVerify(f *testing.F) {
 // package.
 func TestManyMessages(t *testing.T) {
 	k := key(SHA256)
-	text := base64.StdEncoding.EncodeToString(secret)
-	query, asked := SignRequest([]byte{0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, k, now)
+	query, verifier := SignRequest(emptyQuery(), k, now)
 	r, _, err := Verify(query, keyFinder(k), now)
-	if err != nil || !r.Good() {
-		t.Fatalf("request signed by Ask: %v, %v", r, err)
-	}
-	if err := dns.TsigVerify(bytes.Clone(query), text, "", false); err != nil && !errors.Is(err, dns.ErrTime) {
-		t.Errorf("request signed by Ask, verified by the dns package: %v", err)
-	}
+	require.NoError(t, err)
+	require.True(t, r.Good())
+	assertLibraryAcceptsMAC(t, query, "", false)
+
 	signer := r.Signer()
 	prior := hex.EncodeToString(r.mac)
 	for i := range 5 {
-		plain := []byte{0, 7, 0x84, 0, 0, 0, 0, 0, 0, 0, 0, 0}
-		msg := signer.Sign(plain, now)
-		if err := dns.TsigVerify(bytes.Clone(msg), text, prior, i > 0); err != nil && !errors.Is(err, dns.ErrTime) {
-			t.Errorf("message %d, verified by the dns package: %v", i, err)
-		}
+		msg := signer.Sign(emptyResponse(), now)
+
+		assertLibraryAcceptsMAC(t, msg, prior, i > 0)
 		m := new(dns.Msg)
-		if err := m.Unpack(msg); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, m.Unpack(msg))
 		prior = m.IsTsig().MAC
-		if end, err := asked.Check(msg, now); err != nil || end != 12 || !asked.AllVerified() {
-			t.Errorf("message %d: %d, %v", i, end, err)
-		}
+
+		end, err := verifier.Check(msg, now)
+		require.NoError(t, err, "message %d", i)
+		assert.Equal(t, 12, end, "message %d", i)
+		assert.True(t, verifier.AllVerified(), "message %d", i)
 	}
 }
 
@@ -296,128 +381,136 @@ func TestReplyVerification(t *testing.T) {
 	k := key(SHA256)
 	text := base64.StdEncoding.EncodeToString(secret)
 	begin := func() (*ResponseVerifier, string) {
-		query, a := SignRequest([]byte{0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, k, now)
+		query, verifier := SignRequest(emptyQuery(), k, now)
 		r, _, _ := Verify(query, keyFinder(k), now)
-		return a, hex.EncodeToString(r.mac)
+		return verifier, hex.EncodeToString(r.mac)
 	}
+
 	library := func(prior string, later bool, at time.Time) ([]byte, string) {
 		m := new(dns.Msg)
 		m.Id = 7
 		m.Response = true
 		m.SetTsig("k.example.", dns.HmacSHA256, 300, at.Unix())
 		b, mac, err := dns.TsigGenerate(m, text, prior, later)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return b, mac
 	}
-	plain := []byte{0, 7, 0x84, 0, 0, 0, 0, 0, 0, 0, 0, 0}
+
+	plain := emptyResponse()
+
 	t.Run("RFC 8945 5.3.1: two messages", func(t *testing.T) {
-		a, prior := begin()
+		verifier, prior := begin()
 		one, prior := library(prior, false, now)
 		two, _ := library(prior, true, now)
-		if _, err := a.Check(one, now); err != nil {
-			t.Error(err)
-		}
-		if _, err := a.Check(two, now); err != nil || !a.AllVerified() {
-			t.Error(err)
-		}
+
+		_, err := verifier.Check(one, now)
+		assert.NoError(t, err)
+		_, err = verifier.Check(two, now)
+		require.NoError(t, err)
+		assert.True(t, verifier.AllVerified())
 	})
+
 	t.Run("RFC 8945 5.3.1: wrong order", func(t *testing.T) {
-		a, prior := begin()
+		verifier, prior := begin()
 		one, prior := library(prior, false, now)
-		two, prior := library(prior, true, now)
+		_, prior = library(prior, true, now)
 		three, _ := library(prior, true, now)
-		_, err1 := a.Check(one, now)
-		_, err3 := a.Check(three, now)
-		_ = two
-		if err1 != nil || err3 == nil {
-			t.Errorf("checking the first message: %v, the third: %v; want only the third rejected", err1, err3)
-		}
+		_, err := verifier.Check(one, now)
+		require.NoError(t, err)
+
+		_, err = verifier.Check(three, now)
+
+		assert.Error(t, err)
 	})
+
 	t.Run("RFC 8945 5.3.1: a signature covers previous unsigned messages", func(t *testing.T) {
-		a, prior := begin()
+		verifier, prior := begin()
 		one, _ := library(prior, false, now)
-		if _, err := a.Check(one, now); err != nil {
-			t.Fatal(err)
-		}
-		if end, err := a.Check(plain, now); err != nil || end != len(plain) || a.AllVerified() {
-			t.Errorf("%d, %v, complete: %v", end, err, a.AllVerified())
-		}
+		_, err := verifier.Check(one, now)
+		require.NoError(t, err)
+
+		end, err := verifier.Check(plain, now)
+		require.NoError(t, err)
+		assert.Equal(t, len(plain), end)
+		assert.False(t, verifier.AllVerified())
+
 		// The MAC of the last message includes the previous MAC, the unsigned message and the last
 		// message.
 		m, _ := parseRecord(one, 12)
 		mac := k.mac([]byte{0, 32}, m.mac, plain, plain, appendTime(nil, uint64(now.Unix()), fudge))
 		last := appendRecord(bytes.Clone(plain), k.Name, algorithmTable[SHA256].name, uint64(now.Unix()), fudge, mac, NoError, nil)
-		if _, err := a.Check(last, now); err != nil || !a.AllVerified() {
-			t.Errorf("%v, complete: %v", err, a.AllVerified())
-		}
+		_, err = verifier.Check(last, now)
+		require.NoError(t, err)
+		assert.True(t, verifier.AllVerified())
 	})
+
 	t.Run("RFC 8945 5.3.1: more than 99 unsigned", func(t *testing.T) {
-		a, prior := begin()
+		verifier, prior := begin()
 		one, _ := library(prior, false, now)
-		_, err := a.Check(one, now)
+		_, err := verifier.Check(one, now)
 		for i := 0; i < maxUnsigned && err == nil; i++ {
-			_, err = a.Check(plain, now)
+			_, err = verifier.Check(plain, now)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := a.Check(plain, now); !errors.Is(err, ErrNotSigned) {
-			t.Error(err)
-		}
+		require.NoError(t, err)
+
+		_, err = verifier.Check(plain, now)
+		assert.ErrorIs(t, err, ErrNotSigned)
 	})
+
 	t.Run("RFC 8945 5.3: the first message is not signed", func(t *testing.T) {
-		a, _ := begin()
-		if _, err := a.Check(plain, now); !errors.Is(err, ErrNotSigned) {
-			t.Error(err)
-		}
+		verifier, _ := begin()
+
+		_, err := verifier.Check(plain, now)
+		assert.ErrorIs(t, err, ErrNotSigned)
 	})
+
 	t.Run("RFC 8945 5.2.3: signed an hour earlier", func(t *testing.T) {
-		a, prior := begin()
+		verifier, prior := begin()
 		one, _ := library(prior, false, now)
-		if _, err := a.Check(one, now.Add(time.Hour)); err == nil {
-			t.Error("taken")
-		}
+
+		_, err := verifier.Check(one, now.Add(time.Hour))
+		assert.Error(t, err)
 	})
+
 	t.Run("signature of another message", func(t *testing.T) {
-		a, prior := begin()
+		verifier, prior := begin()
 		one, _ := library(prior, false, now)
 		one[3] ^= 5
-		if _, err := a.Check(one, now); err == nil {
-			t.Error("taken")
-		}
+
+		_, err := verifier.Check(one, now)
+		assert.Error(t, err)
 	})
+
 	for a := MD5; a < algorithmCount; a++ {
 		t.Run("RFC 8945 5.3.2: invalid messages are ignored, "+a.String(), func(t *testing.T) {
 			k := key(a)
-			query, asked := SignRequest([]byte{0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, k, now)
+			query, verifier := SignRequest(emptyQuery(), k, now)
 			r, _, err := Verify(query, keyFinder(k), now)
-			if err != nil || !r.Good() {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
+			require.True(t, r.Good())
+
 			signer := r.Signer()
 			for i := range 3 {
 				good := signer.Sign(bytes.Clone(plain), now)
 				forged := bytes.Clone(good)
 				forged[3] ^= 5
 				for range 3 {
-					if _, err := asked.Check(forged, now); err == nil {
-						t.Fatal("taken")
-					}
-					if _, err := asked.Check(good[:len(good)-3], now); err == nil {
-						t.Fatal("a truncated message was accepted")
-					}
+					_, err := verifier.Check(forged, now)
+					require.Error(t, err, "a forged message was accepted")
+					_, err = verifier.Check(good[:len(good)-3], now)
+					require.Error(t, err, "a truncated message was accepted")
 				}
-				if _, err := asked.Check(good, now); err != nil || !asked.AllVerified() {
-					t.Errorf("message %d after invalid ones: %v", i, err)
-				}
+
+				_, err := verifier.Check(good, now)
+				require.NoError(t, err, "message %d after invalid ones", i)
+				assert.True(t, verifier.AllVerified(), "message %d after invalid ones", i)
 			}
 		})
 	}
+
 	for _, code := range []Error{BadKey, BadSig, BadTime} {
 		t.Run("RFC 8945 5.3.2: the server returns "+code.String(), func(t *testing.T) {
-			query, a := SignRequest([]byte{0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, k, now)
+			query, a := SignRequest(emptyQuery(), k, now)
 			at := now
 			keys := keyFinder(k)
 			switch code {
@@ -428,12 +521,14 @@ func TestReplyVerification(t *testing.T) {
 			case BadTime:
 				at = now.Add(time.Hour)
 			}
+
 			r, _, _ := Verify(query, keys, at)
 			_, err := a.Check(r.Sign([]byte{0, 7, 0x80, 9, 0, 0, 0, 0, 0, 0, 0, 0}, at), at)
-			var said *ReplyError
-			if !errors.As(err, &said) || said.Code != code || said.Signed != (code == BadTime) {
-				t.Errorf("got %v", err)
-			}
+
+			var replyErr *ReplyError
+			require.ErrorAs(t, err, &replyErr)
+			assert.Equal(t, code, replyErr.Code)
+			assert.Equal(t, code == BadTime, replyErr.Signed)
 		})
 	}
 }
@@ -441,23 +536,24 @@ func TestReplyVerification(t *testing.T) {
 // Any response can be checked, and only signed ones are valid.
 func FuzzCheck(f *testing.F) {
 	k := key(SHA256)
-	query, _ := SignRequest([]byte{0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, k, now)
+	query, _ := SignRequest(emptyQuery(), k, now)
 	r, _, _ := Verify(query, keyFinder(k), now)
-	good := r.Sign([]byte{0, 7, 0x84, 0, 0, 0, 0, 0, 0, 0, 0, 0}, now)
+	good := r.Sign(emptyResponse(), now)
 	f.Add(good)
 	f.Add(good[:20])
+
 	f.Fuzz(func(t *testing.T, msg []byte) {
-		_, a := SignRequest([]byte{0, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}, k, now)
-		if end, err := a.Check(msg, now); err == nil && (end > len(msg) || !bytes.Equal(msg[2:end], good[2:end])) {
-			t.Fatalf("%x has no valid signature", msg)
+		_, a := SignRequest(emptyQuery(), k, now)
+		end, err := a.Check(msg, now)
+		if err == nil {
+			require.LessOrEqual(t, end, len(msg), "%x has no valid signature", msg)
+			require.Equal(t, good[2:end], msg[2:end], "%x has no valid signature", msg)
 		}
 	})
 }
 
 func TestLongNameWithColonIsNoSecret(t *testing.T) {
 	for _, name := range []string{"site:kubernetesproductioncluster1.", "host:0123456789abcdef0123456789abcdef."} {
-		if err := CheckName(record.MustName(name)); err != nil {
-			t.Errorf("%s: %v", name, err)
-		}
+		assert.NoError(t, CheckName(record.MustName(name)), name)
 	}
 }
