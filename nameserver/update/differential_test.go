@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -35,14 +36,16 @@ type referenceServer struct {
 
 var referenceServers = []referenceServer{
 	{
-		"BIND", others.BIND,
-		others.Setup{Options: "  allow-transfer { any; };\n  notify no;\n"},
-		"allow-update { any; }; check-names ignore; check-integrity no; ",
+		name: "BIND",
+		make: others.BIND,
+		with: others.Setup{Options: "  allow-transfer { any; };\n  notify no;\n"},
+		zone: "allow-update { any; }; check-names ignore; check-integrity no; ",
 	},
 	{
-		"Knot", others.Knot,
-		others.Setup{Config: "acl:\n  - id: home\n    address: 127.0.0.0/8\n    action: [update, transfer]\n"},
-		"    acl: home\n    zonefile-sync: -1\n    semantic-checks: off\n",
+		name: "Knot",
+		make: others.Knot,
+		with: others.Setup{Config: "acl:\n  - id: home\n    address: 127.0.0.0/8\n    action: [update, transfer]\n"},
+		zone: "    acl: home\n    zonefile-sync: -1\n    semantic-checks: off\n",
 	},
 }
 
@@ -52,16 +55,14 @@ func (p *referenceServer) start(t *testing.T) (addr string) {
 	s := p.with
 	s.Dir = t.TempDir()
 	s.Zones = []others.Zone{{Apex: "example.org", File: filepath.Join(s.Dir, "zone"), More: p.zone}}
-	if err := os.WriteFile(s.Zones[0].File, []byte(zoneText), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(s.Zones[0].File, []byte(zoneText), 0o644))
 	addr = p.make.StartForTest(t, s).Addr
-	if err := eidertest.Until(p.name+" serves the zone", func() bool {
+
+	err := eidertest.Until(p.name+" serves the zone", func() bool {
 		r, _, err := new(dns.Client).Exchange(new(dns.Msg).SetQuestion("example.org.", dns.TypeSOA), addr)
 		return err == nil && r.Rcode == dns.RcodeSuccess
-	}); err != nil {
-		t.Fatal(err)
-	}
+	})
+	require.NoError(t, err)
 	return addr
 }
 
@@ -97,6 +98,7 @@ func (g generator) data() string {
 	case 7:
 		return g.pick("NS ns1.example.org.", "NS ns2.example.net.", "NS ns3.example.net.")
 	}
+
 	return g.pick("SRV 0 0 1 www.example.org.", `TYPE65280 \# 1 00`,
 		fmt.Sprintf("SOA ns1.example.org. admin.example.org. %d 1 1 1 60", 1+g.IntN(1<<31)))
 }
@@ -131,6 +133,7 @@ func (g generator) anyUpdate() string {
 	case 11, 12, 13, 14, 15, 16, 17, 18:
 		return g.owner() + " 0 NONE " + g.data()
 	}
+
 	return g.owner() + " " + ttl + " IN " + g.data()
 }
 
@@ -144,6 +147,7 @@ func (g generator) prerequisite(only bool) string {
 	if only && g.IntN(8) == 0 {
 		return g.pick(owner+" 1 ANY A", owner+" 0 ANY A 192.0.2.1", owner+" 0 NONE A 192.0.2.1", owner+" 0 CH A 192.0.2.1")
 	}
+
 	switch g.IntN(6) {
 	case 0:
 		return owner + " 0 ANY ANY"
@@ -154,6 +158,7 @@ func (g generator) prerequisite(only bool) string {
 	case 3:
 		return owner + " 0 NONE " + g.typ()
 	}
+
 	return owner + " 0 IN " + g.data()
 }
 
@@ -166,6 +171,7 @@ func (g generator) message(t *testing.T, id uint16) *dns.Msg {
 	for range g.IntN(5) {
 		updates = append(updates, g.update())
 	}
+
 	return updateMsg(t, id, strings.Join(pre, "|"), strings.Join(updates, "|"))
 }
 
@@ -185,14 +191,11 @@ func transferZone(t *testing.T, addr string) []string {
 	m := new(dns.Msg)
 	m.SetAxfr("example.org.")
 	c, err := (&dns.Transfer{DialTimeout: eidertest.Patience, ReadTimeout: eidertest.Patience}).In(m, addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var out []string
+
 	for e := range c {
-		if e.Error != nil {
-			t.Fatal(e.Error)
-		}
+		require.NoError(t, e.Error)
 		for _, r := range e.RR {
 			out = append(out, storetest.Spaces(r.String()))
 		}
@@ -211,10 +214,9 @@ func compareWith(t *testing.T, p *referenceServer) {
 	addr := p.start(t)
 	b := newTestServer(t, localRule())
 	conn, err := dns.DialTimeout("tcp", addr, eidertest.Patience)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer func() { _ = conn.Close() }()
+
 	seed := *differentialSeed
 	if seed == 0 {
 		seed = uint64(time.Now().UnixNano())
@@ -224,41 +226,37 @@ func compareWith(t *testing.T, p *referenceServer) {
 	codes := map[string]int{}
 	why := map[string]int{}
 	var before []string
+
 	for i := range *differential {
 		m := g.message(t, uint16(i))
 		if rule := p.skipReason(m); rule != "" {
 			why[rule]++
 			continue
 		}
+
 		wire := pack(t, m)
 		theirs, err := exchange(&conn, addr, wire)
-		if err != nil {
-			t.Fatalf("message %d: %v\n%v", i, err, m)
-		}
-		ours := rcodeOf(t, wire, b.Handle(wire, localAddr, true))
+		require.NoError(t, err, "message %d", i)
+
+		ours := b.rcodeFor(t, wire, localAddr, true)
 		codes[dns.RcodeToString[ours]]++
 		if ours != theirs.Rcode {
 			rule := p.explainDifference(m, ours, theirs.Rcode)
-			if rule == "" {
-				t.Fatalf("message %d: got %s, but %s returned %s, for\n%v\nprevious zone:\n%s",
-					i, dns.RcodeToString[ours], p.name, dns.RcodeToString[theirs.Rcode], m, strings.Join(before, "\n"))
-			}
+			require.NotEmpty(t, rule, "eider returns %s and %s %s for\n%v", dns.RcodeToString[ours], p.name,
+				dns.RcodeToString[theirs.Rcode], m)
 			why[rule]++
 		}
+
 		if (ours != dns.RcodeSuccess && theirs.Rcode != dns.RcodeSuccess) || len(m.Ns) == 0 {
 			continue
 		}
+
 		mine := p.normalize(contents(strings.Split(b.dump(), "\n")))
 		its := p.normalize(transferZone(t, addr))
-		if !slices.Equal(mine, its) {
-			less := func(a, b []string) string {
-				return strings.Join(slices.DeleteFunc(slices.Clone(a), func(l string) bool { return slices.Contains(b, l) }), "\n")
-			}
-			t.Fatalf("different zones after message %d\n%v\nonly in eider:\n%s\nonly in %s:\n%s\nprevious zone:\n%s",
-				i, m, less(mine, its), p.name, less(its, mine), strings.Join(before, "\n"))
-		}
+		require.Equal(t, its, mine, "different zones after message %d\n%v\nprevious zone: %q", i, m, before)
 		before = mine
 	}
+
 	t.Logf("%d messages: %v; explained differences: %v", *differential, codes, why)
 }
 
@@ -273,6 +271,7 @@ func exchange(conn **dns.Conn, addr string, wire []byte) (*dns.Msg, error) {
 				return reply, nil
 			}
 		}
+
 		if again == 1 {
 			return nil, err
 		}
@@ -281,8 +280,10 @@ func exchange(conn **dns.Conn, addr string, wire []byte) (*dns.Msg, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		*conn = fresh
 	}
+
 	return nil, nil // unreachable
 }
 
@@ -305,6 +306,7 @@ func (p *referenceServer) skipReason(m *dns.Msg) string {
 	if p.name != "Knot" {
 		return ""
 	}
+
 	for _, rr := range m.Ns {
 		h := rr.Header()
 		switch {
@@ -314,21 +316,28 @@ func (p *referenceServer) skipReason(m *dns.Msg) string {
 			return "RFC 2136 section 3.4.2.2: an SOA outside the apex is ignored; Knot DNS 3.2 crashes"
 		}
 	}
+
 	return ""
 }
 
 // explainDifference returns the reason why different response codes are both acceptable, or "".
 func (p *referenceServer) explainDifference(m *dns.Msg, ours, theirs int) string {
 	format, outside := faults(m)
+	isJustified := func(rcode int) bool {
+		isMalformed := rcode == dns.RcodeFormatError && format
+		isOutside := rcode == dns.RcodeNotZone && outside
+		return isMalformed || isOutside
+	}
+
 	switch {
-	case ours == dns.RcodeFormatError && theirs == dns.RcodeNotZone && format && outside,
-		ours == dns.RcodeNotZone && theirs == dns.RcodeFormatError && format && outside:
+	case isJustified(ours) && isJustified(theirs):
 		return "RFC 2136 sections 3.2.5 and 3.4.1.3: the message has two errors, and either can be reported"
-	case p.name == "Knot" && ((ours == dns.RcodeFormatError && format) || (ours == dns.RcodeNotZone && outside)) &&
-		slices.Contains(unmet, theirs):
+
+	case p.name == "Knot" && isJustified(ours) && slices.Contains(unmet, theirs):
 		return "RFC 2136 sections 3.2 and 3.4.1: Knot DNS checks prerequisites before the format of updates; " +
 			"eider and BIND check the format first"
 	}
+
 	return ""
 }
 
@@ -338,22 +347,26 @@ var unmet = []int{dns.RcodeYXDomain, dns.RcodeYXRrset, dns.RcodeNameError, dns.R
 // faults reports whether a message has a record with an invalid format (RFC 2136 sections 2.4 and
 // 2.5), and whether a name is outside the zone.
 func faults(m *dns.Msg) (format, outside bool) {
-	for i, section := range [][]dns.RR{m.Answer, m.Ns} {
-		for _, rr := range section {
-			h := rr.Header()
-			_, empty := rr.(*dns.ANY)
-			switch h.Class {
-			case dns.ClassANY:
-				format = format || h.Ttl != 0 || !empty
-			case dns.ClassNONE:
-				format = format || h.Ttl != 0 || (i == 0 && !empty) || (i == 1 && h.Rrtype == dns.TypeANY)
-			case dns.ClassINET:
-				format = format || i == 0 && h.Ttl != 0 || h.Rrtype == dns.TypeANY || h.Rrtype == dns.TypeAXFR || h.Rrtype == dns.TypeMAILB
-			default:
-				format = true
-			}
-			outside = outside || !dns.IsSubDomain("example.org.", h.Name)
-		}
+	for i, rr := range slices.Concat(m.Answer, m.Ns) {
+		format = format || hasInvalidFormat(rr, i < len(m.Answer))
+		outside = outside || !dns.IsSubDomain("example.org.", rr.Header().Name)
 	}
 	return format, outside
+}
+
+func hasInvalidFormat(rr dns.RR, isPrerequisite bool) bool {
+	h := rr.Header()
+	_, empty := rr.(*dns.ANY)
+
+	switch {
+	case h.Class == dns.ClassANY, h.Class == dns.ClassNONE && isPrerequisite:
+		return h.Ttl != 0 || !empty
+	case h.Class == dns.ClassNONE:
+		return h.Ttl != 0 || h.Rrtype == dns.TypeANY
+	case h.Class == dns.ClassINET:
+		isMeta := h.Rrtype == dns.TypeANY || h.Rrtype == dns.TypeAXFR || h.Rrtype == dns.TypeMAILB
+		return isMeta || (isPrerequisite && h.Ttl != 0)
+	default:
+		return true
+	}
 }

@@ -1,13 +1,14 @@
 package update
 
 import (
-	"bytes"
 	"encoding/hex"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/access"
 	wire "github.com/eider-dns/eider/nameserver/message"
@@ -26,9 +27,7 @@ func newLeaseServer(t *testing.T) *testServer {
 // withLease adds an Update Lease option with data in hexadecimal.
 func withLease(t *testing.T, m *dns.Msg, data string) *dns.Msg {
 	b, err := hex.DecodeString(data)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	m.SetEdns0(1232, false).IsEdns0().Option = []dns.EDNS0{&dns.EDNS0_LOCAL{Code: wire.OptionLease, Data: b}}
 	return m
 }
@@ -39,33 +38,53 @@ func optionOf(reply []byte, code uint16) []byte {
 	return data
 }
 
+// leaseRequest returns an update that adds a record, with this Update Lease option.
+func leaseRequest(t *testing.T, option string) []byte {
+	return pack(t, withLease(t, updateMsg(t, 1, "", "h.example.org. 60 IN A 192.0.2.1"), option))
+}
+
 func TestLeaseIsGrantedWithinLimits(t *testing.T) {
 	b := newLeaseServer(t)
-	for requested, granted := range map[string]string{
-		"00000064": "00000064", "00000000": "0000001e", "ffffffff": "00000e10",
-		"00000064000000c8": "00000064000000c8", "0000006400000000": "000000640000001e", "ffffffffffffffff": "00000e1000001c20",
-		"": "", "000064": "", "000000640000": "", "000000640000006400": "",
-	} {
-		want := dns.RcodeSuccess
-		if granted == "" {
-			want = dns.RcodeFormatError
-		}
-		reply := b.Handle(pack(t, withLease(t, updateMsg(t, 1, "", "h.example.org. 60 IN A 192.0.2.1"), requested)), localAddr, false)
-		if code, got := int(reply[3]&15), hex.EncodeToString(optionOf(reply, wire.OptionLease)); code != want || got != granted {
-			t.Errorf("requested %q: got %s with %q, want %q", requested, dns.RcodeToString[code], got, granted)
-		}
+	tests := []struct{ name, requested, granted string }{
+		{name: "within the limits", requested: "00000064", granted: "00000064"},
+		{name: "too short", requested: "00000000", granted: "0000001e"},
+		{name: "too long", requested: "ffffffff", granted: "00000e10"},
+		{name: "key lease within the limits", requested: "00000064000000c8", granted: "00000064000000c8"},
+		{name: "key lease too short", requested: "0000006400000000", granted: "000000640000001e"},
+		{name: "both too long", requested: "ffffffffffffffff", granted: "00000e1000001c20"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			reply := b.Handle(leaseRequest(t, tt.requested), localAddr, false)
+
+			assert.Equal(t, dns.RcodeSuccess, int(reply[3]&15))
+			assert.Equal(t, tt.granted, hex.EncodeToString(optionOf(reply, wire.OptionLease)))
+		})
+	}
+}
+
+func TestLeaseOfInvalidLengthIsAFormatError(t *testing.T) {
+	b := newLeaseServer(t)
+
+	for _, requested := range []string{"", "000064", "000000640000", "000000640000006400"} {
+		reply := b.Handle(leaseRequest(t, requested), localAddr, false)
+
+		assert.Equal(t, dns.RcodeFormatError, int(reply[3]&15), "%q", requested)
+		assert.Empty(t, optionOf(reply, wire.OptionLease), "%q", requested)
 	}
 }
 
 func TestTruncatedOptionIsAFormatError(t *testing.T) {
 	b := newLeaseServer(t)
 	before := b.dump()
+
 	for _, claimed := range []byte{2, 8} {
-		msg := pack(t, withLease(t, updateMsg(t, 1, "", "h.example.org. 60 IN A 192.0.2.1"), "00000064"))
+		msg := leaseRequest(t, "00000064")
 		msg[len(msg)-leaseSize-1] = claimed // the length of the option
-		if reply := b.Handle(msg, localAddr, false); reply[3]&15 != dns.RcodeFormatError || b.dump() != before {
-			t.Errorf("length %d: response %x; zone:\n%s", claimed, reply, b.dump())
-		}
+
+		assert.EqualValues(t, dns.RcodeFormatError, b.Handle(msg, localAddr, false)[3]&15, "length %d", claimed)
+		assert.Equal(t, before, b.dump(), "length %d", claimed)
 	}
 }
 
@@ -74,25 +93,24 @@ func TestIdenticalRefreshRenewsLeaseWithoutNewSerial(t *testing.T) {
 	b := newLeaseServer(t)
 	now := time.Unix(1_800_000_000, 0)
 	b.options.Now = func() time.Time { return now }
-	msg := pack(t, withLease(t, updateMsg(t, 1, "", "h.example.org. 60 IN A 192.0.2.1"), "0000001e"))
+	msg := leaseRequest(t, "0000001e")
+
 	id := func() record.RequestID {
 		a := request{server: b.Server, msg: msg, from: localAddr, message: message{lease: lease{records: 30}}}
 		return a.requestID()
 	}
+
 	first := id()
 	b.Handle(msg, localAddr, false)
 	before := b.dump()
+
 	now = now.Add(time.Second)
-	if id() != first {
-		t.Error("a retransmission is not recognized")
-	}
+	assert.Equal(t, first, id(), "a retransmission is not recognized")
+
 	now = now.Add(2 * time.Second)
-	if id() == first {
-		t.Error("a refresh counts as a retransmission")
-	}
-	if reply := b.Handle(msg, localAddr, false); optionOf(reply, wire.OptionLease) == nil || b.dump() != before {
-		t.Errorf("response %x; zone after the refresh:\n%s", reply, b.dump())
-	}
+	assert.NotEqual(t, first, id(), "a refresh counts as a retransmission")
+	require.NotNil(t, optionOf(b.Handle(msg, localAddr, false), wire.OptionLease), "after the refresh")
+	assert.Equal(t, before, b.dump())
 }
 
 func TestConflictFitsIntoSmallestUDPMessage(t *testing.T) {
@@ -101,13 +119,14 @@ func TestConflictFitsIntoSmallestUDPMessage(t *testing.T) {
 	b.Handle(pack(t, updateMsg(t, 1, "", long+" 60 IN A 192.0.2.1")), localAddr, false)
 	m := withLease(t, updateMsg(t, 2, "", long+" 60 IN A 192.0.2.2|h.example.org. 60 IN A 192.0.2.2"), "00000064")
 	msg := sign(t, m, "good.", secret, time.Now())
+
 	reply := b.Handle(msg, localAddr, false)
-	if rcodeOf(t, msg, reply) != dns.RcodeSuccess || len(reply) > wire.MinUDP ||
-		!bytes.Contains(optionOf(reply, wire.OptionEDE), []byte(`\255`)) {
-		t.Errorf("response of %d bytes: %q", len(reply), reply)
-	}
+	assert.Equal(t, dns.RcodeSuccess, rcodeOf(t, msg, reply))
+	assert.LessOrEqual(t, len(reply), wire.MinUDP)
+	assert.Contains(t, string(optionOf(reply, wire.OptionEDE)), `\255`)
+
 	reply = b.Server.Handle([][]byte{msg}, localAddr, access.QUIC)[0]
-	if rcodeOf(t, msg, reply) != dns.RcodeSuccess || len(reply)%wire.PaddingBlock != 0 || optionOf(reply, wire.OptionLease) == nil {
-		t.Errorf("padded response of %d bytes: %q", len(reply), reply)
-	}
+	assert.Equal(t, dns.RcodeSuccess, rcodeOf(t, msg, reply))
+	assert.Zero(t, len(reply)%wire.PaddingBlock)
+	assert.NotNil(t, optionOf(reply, wire.OptionLease))
 }

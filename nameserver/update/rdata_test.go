@@ -3,11 +3,14 @@ package update
 import (
 	"encoding/binary"
 	"encoding/hex"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -18,64 +21,67 @@ var recordExamples = []struct {
 	text string
 	ends []int
 }{
-	{"A 192.0.2.1", nil},
-	{"AAAA 2001:db8::1", nil},
-	{"AFSDB 1 a.", nil},
-	{"TYPE260 \\# 6 01 81 c0000201", nil},
-	{"TYPE260 \\# 5 01 03 016100", nil},
-	{"APL 1:10.0.0.0/8 1:11.0.0.0/8", []int{0, 5}},
-	{"AVC \"ab\" \"c\"", []int{3}},
-	{"CAA 0 issue \"le.org\"", []int{7, 8, 9, 10, 11, 12}},
-	{"CDNSKEY 257 3 13 mdsswUyr3DPW132mOi8V9xESWE8jTo0dxCjjnopKl+GqJxpVXckHAeF+KkxLbxILfDLUT0rAK9iUzy1L53eKGQ==", everyFrom(5, 68)},
-	{"CDS 12345 13 2 3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85", nil},
-	{"CERT PKIX 1 RSASHA256 MxFcby9k/yvedMfQgKzhH5er0Mu/vILz", everyFrom(6, 29)},
-	{"CSYNC 1 3 A", []int{6}},
-	{"DHCID AAIBY2/AuCccgoJbsaxcQc9TUapptP69lOjxfNuVAA2kjEA=", everyFrom(1, 35)},
-	{"DLV 12345 13 1 3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B", nil},
-	{"DS 12345 13 4 3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B3A853A85DE2A5B3A85DE2A5B3A85DE2A5B3A", nil},
-	{"EUI48 00-00-5e-00-53-2a", nil},
-	{"EUI64 00-00-5e-ef-10-00-00-2a", nil},
-	{"GPOS 1.2 1.3 1.4", nil},
-	{"HINFO a b", nil},
+	{text: "A 192.0.2.1", ends: nil},
+	{text: "AAAA 2001:db8::1", ends: nil},
+	{text: "AFSDB 1 a.", ends: nil},
+	{text: "TYPE260 \\# 6 01 81 c0000201", ends: nil},
+	{text: "TYPE260 \\# 5 01 03 016100", ends: nil},
+	{text: "APL 1:10.0.0.0/8 1:11.0.0.0/8", ends: []int{0, 5}},
+	{text: "AVC \"ab\" \"c\"", ends: []int{3}},
+	{text: "CAA 0 issue \"le.org\"", ends: []int{7, 8, 9, 10, 11, 12}},
 	{
-		"HIP 2 200100107B1A74DF365639CC39F1D578 AwEAAbdxyhNuSutc5EMzxTs9LBPCIkOFH8cIvM4p9+LrV4e19WzK00+CI" +
-			"6zBCQTdtWsuxKbWIy87UOoJTwkUs7lBu+Upr1gsNrut79ryra+bSRGQb1slImA8YVJyuIDsj7kwzG7jnERNqnWxZ48AWkskmdHaVDP4BcelrTI3rMXdXF5D rvs.",
-		[]int{152},
+		text: "CDNSKEY 257 3 13 mdsswUyr3DPW132mOi8V9xESWE8jTo0dxCjjnopKl+GqJxpVXckHAeF+KkxLbxILfDLUT0rAK9iUzy1L53eKGQ==",
+		ends: everyFrom(5, 68),
 	},
-	{"IPSECKEY 10 1 2 192.0.2.38 AQNRU3mG7TVTO2BkR47usntb102uFJtugbo6BSGvgqt4AQ==", everyFrom(8, 41)},
-	{"IPSECKEY 10 3 2 gw. AQNRU3mG7TVTO2BkR47usntb102uFJtugbo6BSGvgqt4AQ==", everyFrom(8, 41)},
-	{"ISDN \"150862028003217\" \"004\"", []int{16}},
-	{"KEY 256 3 5 AQNRU3mG7TVTO2Bk", everyFrom(5, 16)},
-	{"KX 1 a.", nil},
-	{"L32 1 10.1.2.0", nil},
-	{"L64 1 2001:0db8:1140:1000", nil},
-	{"LOC 42 21 54 N 71 6 18 W -24m 30m", nil},
-	{"LP 1 a.", nil},
-	{"MX 1 a.b.", []int{}},
-	{"NAPTR 1 2 \"u\" \"E2U+sip\" \"!^.*$!x!\" .", nil},
-	{"NID 1 0014:4fff:ff20:ee64", nil},
-	{"NSEC a. A", nil},
-	{"NSEC3PARAM 1 0 1 AABB", nil},
-	{"OPENPGPKEY mQCNAzIG", everyFrom(1, 6)},
-	{"PX 1 a. b.", nil},
-	{"RP a. b.", nil},
-	{"RRSIG A 8 2 5 20330518033320 20010909014640 5 t. c2ln", []int{22, 23}},
-	{"SMIMEA 3 1 1 D2ABDE240D7CD3EE", everyFrom(4, 11)},
-	{"SRV 1 2 3 a.", nil},
-	{"SSHFP 1 1 3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B", nil},
-	{"SSHFP 4 2 3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85", nil},
-	{"SVCB 1 a. alpn=h2", []int{5}},
-	{"TALINK a. b.", nil},
-	{"TLSA 3 1 1 D2ABDE240D7CD3EE", everyFrom(4, 11)},
-	{"TXT \"abc\" \"de\"", []int{4}},
-	{"URI 10 1 \"ftp://f\"", everyFrom(5, 11)},
-	{"ZONEMD 1 1 1 FEBE3D4CE2EC2FFA4BA99D46CD69D6D29711E55217057BEE7EB1A7B641A47BA7FED2DD5B97AE499FAFA4F22C6BD647DE", nil},
-	{"ZONEMD 1 1 240 E2D523F654B9422A96C5A8F44607BBEE", everyFrom(18, 22)},
-	{"TYPE22 \\# 2 4711", []int{1}},
-	{"TYPE66 \\# 8 003b 01 14ef 016100", nil},
-	{"TYPE259 \\# 13 00000001 00000002 01 026162 ff", []int{12}},
-	{"TYPE32768 \\# 24 0001 08 01 3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B", nil},
-	{"TYPE65300 \\# 3 010203", []int{0, 1, 2}},
+	{text: "CDS 12345 13 2 3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85", ends: nil},
+	{text: "CERT PKIX 1 RSASHA256 MxFcby9k/yvedMfQgKzhH5er0Mu/vILz", ends: everyFrom(6, 29)},
+	{text: "CSYNC 1 3 A", ends: []int{6}},
+	{text: "DHCID AAIBY2/AuCccgoJbsaxcQc9TUapptP69lOjxfNuVAA2kjEA=", ends: everyFrom(1, 35)},
+	{text: "DLV 12345 13 1 3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B", ends: nil},
+	{text: "DS 12345 13 4 3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B3A853A85DE2A5B3A85DE2A5B3A85DE2A5B3A", ends: nil},
+	{text: "EUI48 00-00-5e-00-53-2a", ends: nil},
+	{text: "EUI64 00-00-5e-ef-10-00-00-2a", ends: nil},
+	{text: "GPOS 1.2 1.3 1.4", ends: nil},
+	{text: "HINFO a b", ends: nil},
+	{
+		text: "HIP 2 200100107B1A74DF365639CC39F1D578 AwEAAbdxyhNuSutc5EMzxTs9LBPCIkOFH8cIvM4p9+LrV4e19WzK00+CI" +
+			"6zBCQTdtWsuxKbWIy87UOoJTwkUs7lBu+Upr1gsNrut79ryra+bSRGQb1slImA8YVJyuIDsj7kwzG7jnERNqnWxZ48AWkskmdHaVDP4BcelrTI3rMXdXF5D rvs.",
+		ends: []int{152},
+	},
+	{text: "IPSECKEY 10 1 2 192.0.2.38 AQNRU3mG7TVTO2BkR47usntb102uFJtugbo6BSGvgqt4AQ==", ends: everyFrom(8, 41)},
+	{text: "IPSECKEY 10 3 2 gw. AQNRU3mG7TVTO2BkR47usntb102uFJtugbo6BSGvgqt4AQ==", ends: everyFrom(8, 41)},
+	{text: "ISDN \"150862028003217\" \"004\"", ends: []int{16}},
+	{text: "KEY 256 3 5 AQNRU3mG7TVTO2Bk", ends: everyFrom(5, 16)},
+	{text: "KX 1 a.", ends: nil},
+	{text: "L32 1 10.1.2.0", ends: nil},
+	{text: "L64 1 2001:0db8:1140:1000", ends: nil},
+	{text: "LOC 42 21 54 N 71 6 18 W -24m 30m", ends: nil},
+	{text: "LP 1 a.", ends: nil},
+	{text: "MX 1 a.b.", ends: []int{}},
+	{text: "NAPTR 1 2 \"u\" \"E2U+sip\" \"!^.*$!x!\" .", ends: nil},
+	{text: "NID 1 0014:4fff:ff20:ee64", ends: nil},
+	{text: "NSEC a. A", ends: nil},
+	{text: "NSEC3PARAM 1 0 1 AABB", ends: nil},
+	{text: "OPENPGPKEY mQCNAzIG", ends: everyFrom(1, 6)},
+	{text: "PX 1 a. b.", ends: nil},
+	{text: "RP a. b.", ends: nil},
+	{text: "RRSIG A 8 2 5 20330518033320 20010909014640 5 t. c2ln", ends: []int{22, 23}},
+	{text: "SMIMEA 3 1 1 D2ABDE240D7CD3EE", ends: everyFrom(4, 11)},
+	{text: "SRV 1 2 3 a.", ends: nil},
+	{text: "SSHFP 1 1 3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B", ends: nil},
+	{text: "SSHFP 4 2 3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85", ends: nil},
+	{text: "SVCB 1 a. alpn=h2", ends: []int{5}},
+	{text: "TALINK a. b.", ends: nil},
+	{text: "TLSA 3 1 1 D2ABDE240D7CD3EE", ends: everyFrom(4, 11)},
+	{text: "TXT \"abc\" \"de\"", ends: []int{4}},
+	{text: "URI 10 1 \"ftp://f\"", ends: everyFrom(5, 11)},
+	{text: "ZONEMD 1 1 1 FEBE3D4CE2EC2FFA4BA99D46CD69D6D29711E55217057BEE7EB1A7B641A47BA7FED2DD5B97AE499FAFA4F22C6BD647DE", ends: nil},
+	{text: "ZONEMD 1 1 240 E2D523F654B9422A96C5A8F44607BBEE", ends: everyFrom(18, 22)},
+	{text: "TYPE22 \\# 2 4711", ends: []int{1}},
+	{text: "TYPE66 \\# 8 003b 01 14ef 016100", ends: nil},
+	{text: "TYPE259 \\# 13 00000001 00000002 01 026162 ff", ends: []int{12}},
+	{text: "TYPE32768 \\# 24 0001 08 01 3A85DE2A5B3A85DE2A5B3A85DE2A5B3A85DE2A5B", ends: nil},
+	{text: "TYPE65300 \\# 3 010203", ends: []int{0, 1, 2}},
 }
 
 func everyFrom(first, end int) (all []int) {
@@ -89,27 +95,33 @@ func everyFrom(first, end int) (all []int) {
 // them. Existing ones, for example from a primary, can be removed.
 func TestAddedRDataIsComplete(t *testing.T) {
 	b := newTestServer(t, localRule())
-	for i, w := range recordExamples {
-		qtype, data := packed(t, w.text)
-		ends := map[int]bool{len(data): true}
-		for _, n := range w.ends {
-			ends[n] = true
-		}
-		for n := range len(data) + 1 {
-			for _, remove := range []bool{false, true} {
-				msg := rawUpdate(uint16(i<<8|n), qtype, data[:n], remove)
-				got := rcodeOf(t, msg, b.Handle(msg, localAddr, true))
-				out := got == dns.RcodeFormatError || got == dns.RcodeRefused // REFUSED for a digest that is valid but too short
-				if (ends[n] && got != dns.RcodeSuccess) || (!ends[n] && !remove && !out) {
-					t.Errorf("%s, %d of %d bytes, remove %v: %s", w.text, n, len(data), remove, dns.RcodeToString[got])
+	rejections := []int{dns.RcodeFormatError, dns.RcodeRefused} // REFUSED for a digest that is valid but too short
+
+	for i, example := range recordExamples {
+		t.Run(strings.Fields(example.text)[0], func(t *testing.T) {
+			qtype, data := packed(t, example.text)
+
+			for n := range len(data) + 1 {
+				id := uint16(i<<8 | n)
+				addition := b.rcodeFor(t, rawUpdate(id, qtype, data[:n], false), localAddr, true)
+				removal := b.rcodeFor(t, rawUpdate(id, qtype, data[:n], true), localAddr, true)
+
+				if n == len(data) || slices.Contains(example.ends, n) {
+					assert.Equal(t, dns.RcodeSuccess, addition, "adding %d bytes", n)
+					assert.Equal(t, dns.RcodeSuccess, removal, "removing %d bytes", n)
+				} else {
+					assert.Contains(t, rejections, addition, "adding %d bytes", n)
 				}
 			}
-		}
+		})
 	}
+}
+
+func TestIncompleteRDataCanBeRemoved(t *testing.T) {
+	b := newTestServer(t, localRule())
 	msg := rawUpdate(1, record.Type(dns.TypeLOC), []byte{0}, true)
-	if got := rcodeOf(t, msg, b.Handle(msg, localAddr, true)); got != dns.RcodeSuccess {
-		t.Errorf("incomplete LOC record cannot be removed: %s", dns.RcodeToString[got])
-	}
+
+	assert.Equal(t, dns.RcodeSuccess, b.rcodeFor(t, msg, localAddr, true))
 }
 
 // The owner of an NSEC3 record is a hash (RFC 5155 section 3).
@@ -122,9 +134,7 @@ func TestAddedNSEC3HasAHash(t *testing.T) {
 		"example.org.":     dns.RcodeRefused,
 	} {
 		msg := pack(t, updateMsg(t, 7, "", owner+" 60 IN NSEC3 1 0 0 - 2t7b4g4vsa5smi47k61mv5bv1a22bojr A"))
-		if got := rcodeOf(t, msg, b.Handle(msg, localAddr, true)); got != want {
-			t.Errorf("%s: got %s, want %s", owner, dns.RcodeToString[got], dns.RcodeToString[want])
-		}
+		assert.Equal(t, want, b.rcodeFor(t, msg, localAddr, true), owner)
 	}
 }
 
@@ -134,24 +144,18 @@ func packed(t *testing.T, text string) (record.Type, []byte) {
 	if rest, ok := strings.CutPrefix(text, "TYPE"); ok {
 		f := strings.Fields(rest)
 		n, err := strconv.ParseUint(f[0], 10, 16)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		data, err := hex.DecodeString(strings.Join(f[3:], ""))
-		if err != nil || strconv.Itoa(len(data)) != f[2] {
-			t.Fatalf("%s: %d bytes, %v", text, len(data), err)
-		}
+		require.NoError(t, err, text)
+		require.Equal(t, f[2], strconv.Itoa(len(data)), text)
 		return record.Type(n), data
 	}
+
 	rr, err := dns.NewRR("x.example.org. 60 IN " + text)
-	if err != nil {
-		t.Fatalf("cannot parse %q: %v", text, err)
-	}
+	require.NoError(t, err, "cannot parse %q", text)
 	buf := make([]byte, 1000)
 	end, err := dns.PackRR(rr, buf, 0, nil, false)
-	if err != nil {
-		t.Fatalf("cannot pack %s: %v", text, err)
-	}
+	require.NoError(t, err, "cannot pack %s", text)
 	return record.Type(rr.Header().Rrtype), buf[len(record.MustName("x.example.org."))+10 : end]
 }
 
@@ -163,6 +167,7 @@ func rawUpdate(id uint16, qtype record.Type, data []byte, remove bool) []byte {
 		class = dns.ClassNONE
 		ttl = 0
 	}
+
 	msg := binary.BigEndian.AppendUint16(nil, id)
 	msg = append(msg, 0x28, 0, 0, 1, 0, 0, 0, 1, 0, 0)
 	msg = append(append(msg, record.MustName("example.org.")...), 0, byte(record.TypeSOA), 0, 1)
