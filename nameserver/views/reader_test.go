@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/nameserver/lookup"
 	"github.com/eider-dns/eider/nameserver/views"
 	"github.com/eider-dns/eider/store/record"
@@ -41,49 +43,88 @@ func TestResolveInView(t *testing.T) {
 	s := storetest.New(t)
 	s.LoadText(zone)
 	for i, name := range []string{"office", "home"} {
-		s.Must(record.Op{
-			Kind: record.OpSetting,
-			Type: record.SettingView + record.Setting(i),
-			Data: [][]byte{[]byte(`{"name":"` + name + `"}`)},
-		})
+		s.Must(record.SetSettingOp(record.SettingView+record.Setting(i), []byte(`{"name":"`+name+`"}`)))
 	}
+
 	s.Must(storetest.Add(t, strings.Split(inOffice, "\n")...)...)
 	v := s.View()
 	defer v.Close()
+
 	var r views.Reader
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, qname  string
 		qtype        record.Type
 		office, home lookup.Outcome
 	}{
 		{
-			"a name whose descendants are all hidden does not exist, so the wildcard applies", "hidden.z.test.",
-			record.TypeA, lookup.Success, lookup.NoData,
+			rule:   "a name whose descendants are all hidden does not exist, so the wildcard applies",
+			qname:  "hidden.z.test.",
+			qtype:  record.TypeA,
+			office: lookup.Success,
+			home:   lookup.NoData,
 		},
-		{"a hidden name does not block the wildcard", "x.c.hidden.z.test.", record.TypeA, lookup.Success, lookup.NXDomain},
-		{"a name with a visible descendant exists", "half.z.test.", record.TypeA, lookup.NoData, lookup.NoData},
-		{"a name with a descendant in the view exists only there", "deep.z.test.", record.TypeA, lookup.NoData, lookup.Success},
-		{"a descendant in another view does not matter", "wild.z.test.", record.TypeA, lookup.NoData, lookup.Success},
-		{"the SOA remains if the view hides the apex", "z.test.", record.TypeSOA, lookup.Success, lookup.Success},
-		{"types that the view does not define are hidden", "z.test.", record.TypeMX, lookup.NoData, lookup.Success},
-		{"a hidden delegation", "x.sub.z.test.", record.TypeA, lookup.Success, lookup.Referral},
-		{"a delegation in the view", "x.cut.z.test.", record.TypeA, lookup.Referral, lookup.Success},
-		{"a wildcard in the view", "x.wild.z.test.", record.TypeA, lookup.Success, lookup.Success},
-	} {
+		{
+			rule:   "a hidden name does not block the wildcard",
+			qname:  "x.c.hidden.z.test.",
+			qtype:  record.TypeA,
+			office: lookup.Success,
+			home:   lookup.NXDomain,
+		},
+		{
+			rule:   "a name with a visible descendant exists",
+			qname:  "half.z.test.",
+			qtype:  record.TypeA,
+			office: lookup.NoData,
+			home:   lookup.NoData,
+		},
+		{
+			rule:   "a name with a descendant in the view exists only there",
+			qname:  "deep.z.test.",
+			qtype:  record.TypeA,
+			office: lookup.NoData,
+			home:   lookup.Success,
+		},
+		{
+			rule:   "a descendant in another view does not matter",
+			qname:  "wild.z.test.",
+			qtype:  record.TypeA,
+			office: lookup.NoData,
+			home:   lookup.Success,
+		},
+		{
+			rule:   "the SOA remains if the view hides the apex",
+			qname:  "z.test.",
+			qtype:  record.TypeSOA,
+			office: lookup.Success,
+			home:   lookup.Success,
+		},
+		{
+			rule:   "types that the view does not define are hidden",
+			qname:  "z.test.",
+			qtype:  record.TypeMX,
+			office: lookup.NoData,
+			home:   lookup.Success,
+		},
+		{rule: "a hidden delegation", qname: "x.sub.z.test.", qtype: record.TypeA, office: lookup.Success, home: lookup.Referral},
+		{rule: "a delegation in the view", qname: "x.cut.z.test.", qtype: record.TypeA, office: lookup.Referral, home: lookup.Success},
+		{rule: "a wildcard in the view", qname: "x.wild.z.test.", qtype: record.TypeA, office: lookup.Success, home: lookup.Success},
+	}
+
+	for _, tt := range tests {
 		for view, want := range map[string]lookup.Outcome{"office": tt.office, "home": tt.home} {
-			r.Reset(v, view)
-			q := lookup.Question{Name: []byte(record.MustName(tt.qname)), Type: tt.qtype}
-			var a lookup.Answer
-			lookup.Resolve(&r, &q, &a)
-			if a.Outcome != want {
-				t.Errorf("%s: %s %v in view %s: got %v, want %v", tt.rule, tt.qname, tt.qtype, view, a.Outcome, want)
-			}
-			if want == lookup.NoData && len(a.Authority) == 0 {
-				t.Errorf("%s: %s in view %s: the SOA is missing", tt.rule, tt.qname, view)
-			}
-			if n := testing.AllocsPerRun(20, func() { lookup.Resolve(&r, &q, &a) }); n != 0 {
-				t.Errorf("%s in view %s: %v allocations", tt.qname, view, n)
-			}
+			t.Run(tt.rule+"/"+view, func(t *testing.T) {
+				r.Reset(v, view)
+				q := lookup.Question{Name: []byte(record.MustName(tt.qname)), Type: tt.qtype}
+
+				var a lookup.Answer
+				lookup.Resolve(&r, &q, &a)
+
+				assert.Equal(t, want, a.Outcome)
+				if want == lookup.NoData {
+					assert.NotEmpty(t, a.Authority)
+				}
+				assert.Zero(t, testing.AllocsPerRun(20, func() { lookup.Resolve(&r, &q, &a) }))
+			})
 		}
 	}
 }
