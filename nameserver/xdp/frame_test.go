@@ -3,8 +3,12 @@ package xdp
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"net/netip"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // frame describes a packet from a client.
@@ -22,6 +26,7 @@ func (x frame) bytes() []byte {
 	if x.tag != 0 {
 		f = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(f, etherVLAN), 0x6000|x.tag) // with a priority
 	}
+
 	size := uint16(udpSize + len(x.payload))
 	if from.Addr().Is4() {
 		f = binary.BigEndian.AppendUint16(f, etherIPv4)
@@ -31,6 +36,7 @@ func (x frame) bytes() []byte {
 		f = append(f, 0x60, 0, 0, 0)
 		f = append(binary.BigEndian.AppendUint16(f, size), protocolUDP, 64)
 	}
+
 	f = append(append(f, from.Addr().AsSlice()...), to.Addr().AsSlice()...)
 	f = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(f, from.Port()), to.Port())
 	f = append(binary.BigEndian.AppendUint16(f, size), 0, 0)
@@ -39,6 +45,7 @@ func (x frame) bytes() []byte {
 	if from.Addr().Is4() {
 		header = ipv4Size
 	}
+
 	ip := f[len(f)-len(x.payload)-udpSize-header:]
 	if from.Addr().Is4() {
 		binary.BigEndian.PutUint16(ip[2:], uint16(len(ip)))
@@ -52,6 +59,7 @@ func (x frame) bytes() []byte {
 		u := ip[ipv6Size:]
 		binary.LittleEndian.PutUint16(u[6:], ^fold(add(pseudoHeader(ip[8:40], len(u)), sum(u))))
 	}
+
 	return f
 }
 
@@ -66,24 +74,32 @@ var samples = []frame{
 
 // Replying to a reply restores the original addresses.
 func TestReplies(t *testing.T) {
+	const reply = "a reply of odd length"
+
 	for _, x := range samples {
-		f := x.bytes()
-		padded := append(bytes.Clone(f), 0xee, 0xee, 0xee)
-		h, ok := Read(padded)
-		if !ok || h.From.String() != x.from || h.To.String() != x.to || !bytes.Equal(padded[h.Start:h.End], x.payload) {
-			t.Errorf("%+v: Read = %+v, %v; want the same addresses and payload", x, h, ok)
-			continue
-		}
-		out := make([]byte, 4096)
-		copy(out[h.Start:], "a reply of odd length")
-		out = out[:h.Reply(out, padded, 21)]
-		back, ok := Read(out)
-		if !ok || back.From != h.To || back.To != h.From || string(out[back.Start:back.End]) != "a reply of odd length" {
-			t.Errorf("reply to %+v: %+v %v %x", x, back, ok, out)
-		}
-		if !bytes.Equal(out[:6], f[6:12]) || !bytes.Equal(out[6:12], f[:6]) || !bytes.Equal(out[12:h.ip], f[12:h.ip]) {
-			t.Errorf("Ethernet header %x of the reply to %x", out[:h.ip], f[:h.ip])
-		}
+		t.Run(fmt.Sprintf("from %s with tag %d", x.from, x.tag), func(t *testing.T) {
+			f := x.bytes()
+			padded := append(bytes.Clone(f), 0xee, 0xee, 0xee)
+
+			h, ok := Read(padded)
+			require.True(t, ok)
+			assert.Equal(t, x.from, h.From.String())
+			assert.Equal(t, x.to, h.To.String())
+			assert.Equal(t, x.payload, padded[h.Start:h.End])
+
+			out := make([]byte, 4096)
+			copy(out[h.Start:], reply)
+			out = out[:h.Reply(out, padded, len(reply))]
+
+			back, ok := Read(out)
+			require.True(t, ok)
+			assert.Equal(t, h.To, back.From)
+			assert.Equal(t, h.From, back.To)
+			assert.Equal(t, reply, string(out[back.Start:back.End]))
+			assert.Equal(t, f[6:12], out[:6], "destination MAC address")
+			assert.Equal(t, f[:6], out[6:12], "source MAC address")
+			assert.Equal(t, f[12:h.ip], out[12:h.ip], "VLAN tag and EtherType")
+		})
 	}
 }
 
@@ -95,35 +111,44 @@ func TestDamagedFrames(t *testing.T) {
 		change(f[len(f)-len(x.payload)-udpSize:])
 		return f
 	}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule string
 		f    []byte
 		ok   bool
 	}{
-		{"RFC 768: IPv4 without a checksum", udpOf(v4, func(u []byte) { u[6], u[7] = 0, 0 }), true},
-		{"RFC 8200 8.1: IPv6 without a checksum", udpOf(v6, func(u []byte) { u[6], u[7] = 0, 0 }), false},
-		{"a wrong checksum", udpOf(v6, func(u []byte) { u[10] ^= 1 }), false},
-		{"a checksum that the sending card should have completed", udpOf(v6, func(u []byte) {
-			f := v6.bytes()
-			binary.LittleEndian.PutUint16(u[6:], fold(pseudoHeader(f[22:54], len(u))))
-		}), true},
-		{"longer than the frame", udpOf(v4, func(u []byte) { u[4] = 9 }), false},
-		{"shorter than its header", udpOf(v4, func(u []byte) { u[4], u[5] = 0, 7 }), false},
+		{rule: "RFC 768: IPv4 without a checksum", f: udpOf(v4, func(u []byte) { clear(u[6:8]) }), ok: true},
+		{rule: "RFC 8200 8.1: IPv6 without a checksum", f: udpOf(v6, func(u []byte) { clear(u[6:8]) }), ok: false},
+		{rule: "a wrong checksum", f: udpOf(v6, func(u []byte) { u[10] ^= 1 }), ok: false},
 		{
-			"longer than the IP packet",
-			frame{from: v4.from, to: v4.to, payload: message, change: func(ip []byte) { ip[3]-- }}.bytes(), false,
+			rule: "a checksum that the sending card should have completed",
+			f: udpOf(v6, func(u []byte) {
+				f := v6.bytes()
+				binary.LittleEndian.PutUint16(u[6:], fold(pseudoHeader(f[22:54], len(u))))
+			}),
+			ok: true,
 		},
-		{"a wrong IP checksum", func() []byte { f := v4.bytes(); f[22] = 9; return f }(), false},
-		{"RFC 1122 3.2.1.3: from loopback", frame{from: "127.0.0.1:4000", to: v4.to, payload: message}.bytes(), false},
-		{"RFC 4291 2.5.3: from loopback", frame{from: "[::1]:4000", to: v6.to, payload: message}.bytes(), false},
-		{"from an IPv4-mapped address", frame{from: "[::ffff:192.0.2.2]:4000", to: v6.to, payload: message}.bytes(), false},
-		{"to an IPv4-mapped address", frame{from: v6.from, to: "[::ffff:192.0.2.1]:53", payload: message}.bytes(), false},
-		{"too short", make([]byte, 10), false},
-		{"another protocol", make([]byte, 100), false},
-	} {
-		if _, ok := Read(tt.f); ok != tt.ok {
-			t.Errorf("%s: Read accepts the frame: %v, want %v", tt.rule, ok, tt.ok)
-		}
+		{rule: "longer than the frame", f: udpOf(v4, func(u []byte) { u[4] = 9 }), ok: false},
+		{rule: "shorter than its header", f: udpOf(v4, func(u []byte) { binary.BigEndian.PutUint16(u[4:], udpSize-1) }), ok: false},
+		{
+			rule: "longer than the IP packet",
+			f:    frame{from: v4.from, to: v4.to, payload: message, change: func(ip []byte) { ip[3]-- }}.bytes(),
+			ok:   false,
+		},
+		{rule: "a wrong IP checksum", f: func() []byte { f := v4.bytes(); f[22] = 9; return f }(), ok: false},
+		{rule: "RFC 1122 3.2.1.3: from loopback", f: frame{from: "127.0.0.1:4000", to: v4.to, payload: message}.bytes(), ok: false},
+		{rule: "RFC 4291 2.5.3: from loopback", f: frame{from: "[::1]:4000", to: v6.to, payload: message}.bytes(), ok: false},
+		{rule: "from an IPv4-mapped address", f: frame{from: "[::ffff:192.0.2.2]:4000", to: v6.to, payload: message}.bytes(), ok: false},
+		{rule: "to an IPv4-mapped address", f: frame{from: v6.from, to: "[::ffff:192.0.2.1]:53", payload: message}.bytes(), ok: false},
+		{rule: "too short", f: make([]byte, 10), ok: false},
+		{rule: "another protocol", f: make([]byte, 100), ok: false},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			_, ok := Read(tt.f)
+			assert.Equal(t, tt.ok, ok, "Read accepts the frame")
+		})
 	}
 }
 
@@ -131,15 +156,19 @@ func FuzzRead(f *testing.F) {
 	for _, x := range samples {
 		f.Add(x.bytes())
 	}
+
 	f.Fuzz(func(t *testing.T, frame []byte) {
 		h, ok := Read(frame)
 		if !ok {
 			return
 		}
+
 		out := make([]byte, MaxHeaders+100)
 		n := h.Reply(out, frame, 100)
-		if back, ok := Read(out[:n]); !ok || back.From != h.To || back.To != h.From {
-			t.Errorf("reply to %x: %x", frame, out[:n])
-		}
+
+		back, ok := Read(out[:n])
+		require.True(t, ok)
+		assert.Equal(t, h.To, back.From)
+		assert.Equal(t, h.From, back.To)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"math"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"golang.org/x/sys/unix"
 )
 
@@ -22,6 +23,7 @@ func TestRepliesDoNotOverflowRing(t *testing.T) {
 		producer: &producer, consumer: &consumer, flags: &flags, entries: make([]unix.XDPDesc, ringSize), local: start, remote: start,
 	}
 	q.received.consumer = &received
+
 	fill := func() (n int) {
 		for at, b := q.AllocFrame(); b != nil; at, b = q.AllocFrame() {
 			q.Send(at, 100)
@@ -30,14 +32,11 @@ func TestRepliesDoNotOverflowRing(t *testing.T) {
 		q.Flush(0)
 		return n
 	}
-	if n := fill(); n != ringSize || producer != start+ringSize {
-		t.Errorf("%d replies in a ring of %d; the kernel sees %d", n, ringSize, producer-start)
-	}
-	if n := fill(); n != 0 {
-		t.Errorf("%d more in a full ring", n)
-	}
+
+	assert.Equal(t, ringSize, fill(), "replies that fit into the empty ring")
+	assert.Equal(t, start+ringSize, producer)
+	assert.Zero(t, fill(), "replies that fit into the full ring")
+
 	consumer += 7
-	if n := fill(); n != 7 {
-		t.Errorf("%d more after 7 were sent", n)
-	}
+	assert.Equal(t, 7, fill(), "after 7 were sent")
 }
