@@ -6,10 +6,11 @@ import (
 	"net/netip"
 	"os"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/internal/fairshare"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -36,6 +37,7 @@ func TestFail2banFindsOnlyGuesses(t *testing.T) {
 	const forged = `" level=INFO msg="sign-in failed" node=a client=192.0.2.99 reason=password`
 	m := newTestManager(t)
 	var log strings.Builder
+
 	for _, handler := range []slog.Handler{slog.NewTextHandler(&log, nil), slog.NewJSONHandler(&log, nil)} {
 		log.Reset()
 		m := NewManager(t.Context(), Options{Tokens: m.opts.Tokens, Log: slog.New(handler).With(slog.String("node", "ns1"))})
@@ -44,19 +46,21 @@ func TestFail2banFindsOnlyGuesses(t *testing.T) {
 				origin := fairshare.Origin{Addr: netip.MustParseAddr(addr), IsProxy: isProxy}
 				m.reportFailure(fairshare.WithOrigin(t.Context(), origin), forged, err)
 			}
+
 			for range 100 {
 				fail("192.0.2.1", false, tokens.ErrTooManyAttempts)
 				fail("192.0.2.1", false, errors.New(forged))
 			}
+
 			fail("192.0.2.2", false, tokens.ErrCodeRequired)
 			fail("192.0.2.3", true, tokens.ErrWrongCredentials)
 			fail("192.0.2.4", false, tokens.ErrWrongCredentials)
 			fail("2001:db8::5", false, tokens.ErrWrongCode)
 		})
 		m.opts.Log.Info("another line", slog.String("why", forged))
-		got := bannedBy(t, log.String())
-		if !slices.Equal(got, []string{"192.0.2.4", "2001:db8::5"}) || strings.Count(log.String(), "\n") != 5 || m.FailedSignIns() != 203 {
-			t.Errorf("banned %v, %d failures, log:\n%s", got, m.FailedSignIns(), &log)
-		}
+
+		assert.Equal(t, []string{"192.0.2.4", "2001:db8::5"}, bannedBy(t, log.String()))
+		assert.Equal(t, 5, strings.Count(log.String(), "\n"))
+		assert.EqualValues(t, 203, m.FailedSignIns())
 	}
 }

@@ -2,11 +2,13 @@ package accounts
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -30,65 +32,72 @@ func newTestManager(t *testing.T) *Manager {
 	return m
 }
 
+func TestRedeemedTokenIdentifiesItsCaller(t *testing.T) {
+	m := newTestManager(t)
+	token, err := m.AddToken(t.Context(), NewToken{Name: "ci", Role: tokens.Admin})
+	require.NoError(t, err)
+
+	caller, err := m.Redeem(token.Token, "192.0.2.1:5")
+
+	require.NoError(t, err)
+	assert.Equal(t, "token ci", caller.Who)
+	assert.Equal(t, "ci", caller.Token)
+	assert.Equal(t, tokens.Admin, caller.Role)
+	assert.Equal(t, "192.0.2.1:5", caller.From)
+}
+
 // Removing a token invalidates it, its sessions and the sessions of its sign-in links.
 func TestSessionsEndWithTheirToken(t *testing.T) {
 	m := newTestManager(t)
 	token, err := m.AddToken(t.Context(), NewToken{Name: "ci", Role: tokens.Admin})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	caller, err := m.Redeem(token.Token, "192.0.2.1:5")
-	if err != nil || caller.Who != "token ci" || caller.Token != "ci" || caller.Role != tokens.Admin || caller.From != "192.0.2.1:5" {
-		t.Fatalf("Redeem = %+v, %v; want the admin token ci from 192.0.2.1:5", caller, err)
-	}
+	require.NoError(t, err)
 	link, err := m.NewLink(caller)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	var sessions []string
 	for _, in := range []SignIn{{Token: token.Token}, {Link: strings.TrimPrefix(link.Link, m.WebURL()+signInPath)}} {
 		session, err := m.SignIn(t.Context(), in, "")
-		if err != nil || session.Token != "ci" {
-			t.Fatalf("signed in as %+v, %v; want the token ci", session.Caller, err)
-		}
+		require.NoError(t, err)
+		require.Equal(t, "ci", session.Token)
 		sessions = append(sessions, session.Text)
 	}
-	if _, err := m.RemoveToken(t.Context(), "ci"); err != nil {
-		t.Fatal(err)
-	}
+
+	_, err = m.RemoveToken(t.Context(), "ci")
+	require.NoError(t, err)
+
 	for _, text := range sessions {
-		if _, err := m.Resume(text, ""); !errors.Is(err, ErrInvalidToken) {
-			t.Errorf("a session of the removed token: %v", err)
-		}
+		_, err := m.Resume(text, "")
+		assert.ErrorIs(t, err, ErrInvalidToken, "a session of the removed token")
 	}
-	if _, err := m.Redeem(token.Token, ""); !errors.Is(err, ErrInvalidToken) || m.Refused() != 1 {
-		t.Errorf("the removed token: %v, %d refusals", err, m.Refused())
-	}
+
+	_, err = m.Redeem(token.Token, "")
+	assert.ErrorIs(t, err, ErrInvalidToken, "the removed token")
+	assert.EqualValues(t, 1, m.Refused())
 }
 
 func TestLinkIsBoundToTheTokenInWho(t *testing.T) {
 	m := newTestManager(t)
 	caller := operator.Caller{Who: "token dash"}
-	if _, err := m.NewLink(caller); !errors.Is(err, ErrInvalidToken) {
-		t.Errorf("a link for an unknown token: %v", err)
-	}
-	if _, err := m.AddToken(t.Context(), NewToken{Name: "dash", Role: tokens.Read}); err != nil {
-		t.Fatal(err)
-	}
+
+	_, err := m.NewLink(caller)
+	assert.ErrorIs(t, err, ErrInvalidToken, "a link for an unknown token")
+
+	_, err = m.AddToken(t.Context(), NewToken{Name: "dash", Role: tokens.Read})
+	require.NoError(t, err)
 	link, err := m.NewLink(caller)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	session, err := m.SignIn(t.Context(), SignIn{Link: strings.TrimPrefix(link.Link, m.WebURL()+signInPath)}, "")
-	if err != nil || session.Token != "dash" || session.Role != tokens.Read {
-		t.Fatalf("signed in as %+v, %v; want the token dash with the role read", session.Caller, err)
-	}
-	if _, err := m.RemoveToken(t.Context(), "dash"); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := m.Resume(session.Text, ""); !errors.Is(err, ErrInvalidToken) {
-		t.Errorf("a session of the removed token: %v", err)
-	}
+	require.NoError(t, err)
+	require.Equal(t, "dash", session.Token)
+	require.Equal(t, tokens.Read, session.Role)
+
+	_, err = m.RemoveToken(t.Context(), "dash")
+	require.NoError(t, err)
+	_, err = m.Resume(session.Text, "")
+	assert.ErrorIs(t, err, ErrInvalidToken, "a session of the removed token")
 }
 
 func TestRuleSubjectsNeedTheRoleRules(t *testing.T) {

@@ -5,6 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
@@ -36,46 +39,45 @@ func credentialsOf(t *testing.T, m *Manager, secret string) (isValid func() bool
 
 func TestRotatedSecretsEndWithTheirSessions(t *testing.T) {
 	const never = 11 // hours that the test observes
-	for _, tt := range []struct {
+	tests := []struct {
 		name, life string
 		rotations  []TokenRotation // all one hour after the creation
 		ends       []int           // of each secret, in hours after the rotations
 	}{
-		{"the stated time", "", []TokenRotation{{Keep: "2h"}}, []int{2, never}},
-		{"at once", "", []TokenRotation{{Keep: "0"}}, []int{0, never}},
-		{"no extension of the old secret", "4h", []TokenRotation{{}, {}}, []int{3, 4, 4}},
-		{"an expired token", "1h", []TokenRotation{{Life: "never"}}, []int{0, never}},
-		{"a shorter lifetime", "90d", []TokenRotation{{Life: "2h"}}, []int{2, 2}},
-		{"a repetition", "", []TokenRotation{{Keep: "2h"}, {Keep: "5h"}}, []int{2, 5, never}},
-		{"a leak after a rotation", "", []TokenRotation{{}, {Keep: "0"}}, []int{0, 0, never}},
-		{"too many secrets", "", make([]TokenRotation, 5), []int{0, never, never, never, never, never}},
-	} {
+		{name: "the stated time", life: "", rotations: []TokenRotation{{Keep: "2h"}}, ends: []int{2, never}},
+		{name: "at once", life: "", rotations: []TokenRotation{{Keep: "0"}}, ends: []int{0, never}},
+		{name: "no extension of the old secret", life: "4h", rotations: []TokenRotation{{}, {}}, ends: []int{3, 4, 4}},
+		{name: "an expired token", life: "1h", rotations: []TokenRotation{{Life: "never"}}, ends: []int{0, never}},
+		{name: "a shorter lifetime", life: "90d", rotations: []TokenRotation{{Life: "2h"}}, ends: []int{2, 2}},
+		{name: "a repetition", life: "", rotations: []TokenRotation{{Keep: "2h"}, {Keep: "5h"}}, ends: []int{2, 5, never}},
+		{name: "a leak after a rotation", life: "", rotations: []TokenRotation{{}, {Keep: "0"}}, ends: []int{0, 0, never}},
+		{name: "too many secrets", life: "", rotations: make([]TokenRotation, 5), ends: []int{0, never, never, never, never, never}},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			m := newTestManager(t)
 			now := time.Now()
 			m.opts.Tokens.Now = func() time.Time { return now }
 			token, err := m.AddToken(t.Context(), NewToken{Name: "ci", Role: tokens.Admin, Life: tt.life})
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
+
 			now = now.Add(time.Hour)
 			var secrets []func() bool
 			for _, in := range tt.rotations {
 				old := token.Token
-				if token, err = m.RotateToken(t.Context(), "ci", in); err != nil {
-					t.Fatal(err)
-				}
+				token, err = m.RotateToken(t.Context(), "ci", in)
+				require.NoError(t, err)
 				secrets = append(secrets, credentialsOf(t, m, old))
 			}
 			secrets = append(secrets, credentialsOf(t, m, token.Token))
+
 			for hour := range never + 1 {
 				if hour == never {
 					_, _ = m.RemoveToken(t.Context(), "ci") // checked below
 				}
 				for i, isValid := range secrets {
-					if got := isValid(); got != (hour < tt.ends[i]) {
-						t.Errorf("secret %d after %d hours: valid is %v", i, hour, got)
-					}
+					assert.Equal(t, hour < tt.ends[i], isValid(), "secret %d after %d hours", i, hour)
 				}
 				now = now.Add(time.Hour)
 			}

@@ -7,33 +7,50 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/store/record"
 )
 
-func TestRotateCookies(t *testing.T) {
-	var rotateErr error
+func TestRotateCookiesPassesOnTheDeadlineAndTheResult(t *testing.T) {
 	_, c := newListeningServer(t, newFakeCluster(), func(o *Options) {
 		o.RotateCookies = func(ctx context.Context) (record.Result, error) {
-			if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > testTimeout {
-				t.Error("the client's deadline is missing")
-			}
-			return record.Result{Status: record.OK, Index: 77}, rotateErr
+			deadline, ok := ctx.Deadline()
+			assert.True(t, ok, "the context has a deadline")
+			assert.LessOrEqual(t, time.Until(deadline), testTimeout)
+			return record.Result{Status: record.OK, Index: 77}, nil
 		}
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
-	if result, err := c.RotateCookies(ctx); err != nil || result.Index != 77 {
-		t.Errorf("got %+v, %v", result, err)
-	}
-	rotateErr = errors.New("no quorum")
+
+	result, err := c.RotateCookies(ctx)
+
+	require.NoError(t, err)
+	assert.EqualValues(t, 77, result.Index)
+}
+
+func TestFailedCookieRotationIsUnavailable(t *testing.T) {
+	_, c := newListeningServer(t, newFakeCluster(), func(o *Options) {
+		o.RotateCookies = func(context.Context) (record.Result, error) { return record.Result{}, errors.New("no quorum") }
+	})
+
+	_, err := c.RotateCookies(t.Context())
+
 	var answered *client.RequestError
-	_, err := c.RotateCookies(ctx)
-	if !errors.As(err, &answered) || answered.Status != http.StatusServiceUnavailable || answered.Text != "no quorum" {
-		t.Errorf("without a quorum: %v", err)
-	}
-	_, c = newListeningServer(t, newFakeCluster())
-	if _, err := c.RotateCookies(ctx); !errors.As(err, &answered) || answered.Status != http.StatusNotFound {
-		t.Errorf("without secrets: %v", err)
-	}
+	require.ErrorAs(t, err, &answered)
+	assert.Equal(t, http.StatusServiceUnavailable, answered.Status)
+	assert.Equal(t, "no quorum", answered.Text)
+}
+
+func TestRotateCookiesWithoutSecretsIsNotFound(t *testing.T) {
+	_, c := newListeningServer(t, newFakeCluster())
+
+	_, err := c.RotateCookies(t.Context())
+
+	var answered *client.RequestError
+	require.ErrorAs(t, err, &answered)
+	assert.Equal(t, http.StatusNotFound, answered.Status)
 }

@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store/record"
@@ -15,60 +18,71 @@ import (
 func TestDeletedZoneErrorsAndHistory(t *testing.T) {
 	s, d := newStoreServer(t)
 	apex := record.MustName("example.org")
-	must := func(op record.Op) {
+	apply := func(op record.Op) {
 		t.Helper()
 		res, err := d.Propose(t.Context(), []record.Change{{By: "bob", Ops: []record.Op{op}}})
-		if err != nil || res[0].Status != record.OK {
-			t.Fatalf("Propose: error %v, results %+v; want OK", err, res)
-		}
+		require.NoError(t, err)
+		require.Equal(t, record.OK, res[0].Status)
 	}
+
 	path := socketPath(t)
-	if _, err := s.Listen(path); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.Listen(path)
+	require.NoError(t, err)
 	c := client.New(path)
 	defer c.Close()
+
 	changes := func() (got []string) {
 		t.Helper()
 		for _, zone := range []record.Name{apex, ""} {
-			if _, err := c.Changes(t.Context(), history.Filter{Zone: zone}, func(e history.ChangeEntry) error {
+			_, err := c.Changes(t.Context(), history.Filter{Zone: zone}, func(e history.ChangeEntry) error {
 				got = append(got, fmt.Sprintf("%d deleted=%v again=%v", e.Index, e.Deleted, e.Again))
 				return nil
-			}); err != nil {
-				t.Error(err)
-			}
+			})
+			assert.NoError(t, err)
 		}
+
 		return got
 	}
-	must(record.Op{Kind: record.OpZoneDelete, Owner: apex})
+
+	apply(record.DeleteZoneOp(apex))
 
 	const want = "the zone example.org. was deleted at 1970-01-01T00:00:03Z; to restore it, run: eider zone undelete example.org."
-	for _, line := range []string{"ADD: www.example.org A 192.0.2.1", "SET: a.b.example.org A 192.0.2.1", "REMOVE: www.example.org"} {
-		if got := sendLines(t, s, line+"\n"); got[0] != "REFUSED: "+want {
-			t.Errorf("%s: got %q", line, got[0])
+	t.Run("input lines name the remedy", func(t *testing.T) {
+		for _, line := range []string{"ADD: www.example.org A 192.0.2.1", "SET: a.b.example.org A 192.0.2.1", "REMOVE: www.example.org"} {
+			assert.Equal(t, "REFUSED: "+want, sendLines(t, s, line+"\n")[0], line)
 		}
-	}
-	got := sendLines(t, s, "ADD: www.example.net A 192.0.2.1\n")
-	if !strings.Contains(got[0], "create the zone first: eider zone create example.net.") {
-		t.Errorf("a zone that never existed: %q", got[0])
-	}
-	if _, err := c.History(t.Context(), apex, 0, func(history.ChangeEntry) error { return nil }); err == nil || err.Error() != want {
-		t.Errorf("history: %v", err)
-	}
-	_, err := c.Records(t.Context(), client.Filter{Owner: "\x03www" + apex}, func(history.Record) error { return nil })
-	if err == nil || err.Error() != want {
-		t.Errorf("records: %v", err)
-	}
-	const deletionAndCreation = "3 deleted=true again=false|2 deleted=false again=false"
-	if got := strings.Join(changes(), "|"); got != deletionAndCreation+"|"+deletionAndCreation {
-		t.Errorf("changes while it is deleted: %s", got)
-	}
-	must(record.Op{Kind: record.OpZoneUndelete, Owner: apex})
-	if got := changes(); !strings.HasSuffix(got[0], " deleted=false again=true") || got[0] != got[3] {
-		t.Errorf("changes after it was restored: %q", got)
-	}
-	var first history.ChangeEntry
-	if _, err := c.History(t.Context(), apex, 1, func(e history.ChangeEntry) error { first = e; return nil }); err != nil || !first.Again {
-		t.Errorf("history after it was restored: %v, %+v", err, first)
-	}
+	})
+
+	t.Run("a zone that never existed gets other advice", func(t *testing.T) {
+		got := sendLines(t, s, "ADD: www.example.net A 192.0.2.1\n")
+		assert.Contains(t, got[0], "create the zone first: eider zone create example.net.")
+	})
+
+	t.Run("reads name the remedy", func(t *testing.T) {
+		_, err = c.History(t.Context(), apex, 0, func(history.ChangeEntry) error { return nil })
+		assert.EqualError(t, err, want)
+
+		_, err = c.Records(t.Context(), client.Filter{Owner: "\x03www" + apex}, func(history.Record) error { return nil })
+		assert.EqualError(t, err, want)
+	})
+
+	t.Run("the changes show the deletion", func(t *testing.T) {
+		const deletionAndCreation = "3 deleted=true again=false|2 deleted=false again=false"
+		assert.Equal(t, deletionAndCreation+"|"+deletionAndCreation, strings.Join(changes(), "|"))
+	})
+
+	apply(record.UndeleteZoneOp(apex, 0))
+
+	t.Run("the changes show the return", func(t *testing.T) {
+		got := changes()
+		assert.Contains(t, got[0], " deleted=false again=true")
+		assert.Equal(t, got[0], got[3], "the newest change of all zones")
+	})
+
+	t.Run("the history shows the return", func(t *testing.T) {
+		var first history.ChangeEntry
+		_, err = c.History(t.Context(), apex, 1, func(e history.ChangeEntry) error { first = e; return nil })
+		require.NoError(t, err)
+		assert.True(t, first.Again)
+	})
 }

@@ -76,31 +76,35 @@ func rrsetKeyOf[K string | []byte](owner K, t record.Type) string {
 func (f *fakeCluster) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	f.calls++
 	if f.fail != nil {
 		if err := f.fail(f.calls); err != nil {
 			return nil, err
 		}
 	}
+
 	f.index++
-	var out []record.Result
+	var results []record.Result
 	for _, c := range changes {
 		c, _ = c.AtLevel(3)
-		b, err := c.AppendBinary(nil)
+		encoded, err := c.AppendBinary(nil)
 		if err != nil {
-			return out, err
+			return results, err
 		}
-		if record.Level(b) >= 4 {
-			return out, operator.ErrLevel
+		if record.Level(encoded) >= 4 {
+			return results, operator.ErrLevel
 		}
-		res, again := f.results[c.ID]
-		if !again {
+
+		res, isRepeated := f.results[c.ID]
+		if !isRepeated {
 			res = f.change(c)
 			f.results[c.ID] = res
 		}
-		out = append(out, res)
+		results = append(results, res)
 	}
-	return out, ctx.Err()
+
+	return results, ctx.Err()
 }
 
 func (f *fakeCluster) change(c record.Change) record.Result {

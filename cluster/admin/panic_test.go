@@ -6,8 +6,10 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
 )
@@ -17,25 +19,22 @@ func TestSocketLogsPanics(t *testing.T) {
 	s := newServer(t, newFakeCluster(), func(o *Options) { o.Log = slog.New(slog.NewTextHandler(&log, nil)) })
 	s.Mount("/eider/", http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic("out of range") }))
 	path := socketPath(t)
-	if _, err := s.Listen(path); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.Listen(path)
+	require.NoError(t, err)
+
 	c := http.Client{
 		Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "unix", path)
 		}},
 	}
+
 	res, err := c.Get("http://" + client.Host + "/eider/v1/checks")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	res.Body.Close()
-	if err := s.Close(); err != nil {
-		t.Error(err)
-	}
-	text := log.String()
-	if res.StatusCode != http.StatusInternalServerError ||
-		!strings.Contains(text, `route="GET /eider/v1/checks"`) || !strings.Contains(text, "out of range") {
-		t.Errorf("status %d, log %q", res.StatusCode, text)
-	}
+	assert.NoError(t, s.Close())
+
+	logged := log.String()
+	assert.Equal(t, http.StatusInternalServerError, res.StatusCode)
+	assert.Contains(t, logged, `route="GET /eider/v1/checks"`)
+	assert.Contains(t, logged, "out of range")
 }

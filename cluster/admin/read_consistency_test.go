@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
 )
@@ -17,6 +19,7 @@ func TestReadLevels(t *testing.T) {
 	f := newFakeCluster("example.com")
 	var waited uint64
 	var confirmed int
+
 	_, c := newListeningServer(t, f, func(o *Options) {
 		o.Wait = func(ctx context.Context, index uint64) error {
 			waited = index
@@ -26,6 +29,7 @@ func TestReadLevels(t *testing.T) {
 			}
 			return nil
 		}
+
 		o.ReadIndex = func(context.Context) (uint64, error) {
 			confirmed++
 			if confirmed > 1 {
@@ -34,29 +38,42 @@ func TestReadLevels(t *testing.T) {
 			return 1, nil
 		}
 	})
+
 	read := func(l client.Level) error {
 		_, err := c.WithLevel(l).Zones(t.Context(), func(client.ZoneInfo) error { return nil })
 		return err
 	}
-	if err := read(client.Level{}); err != nil || waited != 0 || confirmed != 0 {
-		t.Errorf("local: %v, waited for %d, confirmed %d", err, waited, confirmed)
-	}
-	if err := read(client.Level{Consistency: client.Session, Index: 7}); err != nil || waited != 7 {
-		t.Errorf("session: %v, waited for %d", err, waited)
-	}
-	if err := read(client.Level{Consistency: client.Linearizable}); err != nil || confirmed != 1 {
-		t.Errorf("linearizable: %v, confirmed %d", err, confirmed)
-	}
 	var reqErr *client.RequestError
-	err := read(client.Level{Consistency: client.Session, Index: 5000, Wait: 10 * time.Millisecond})
-	if !errors.As(err, &reqErr) || reqErr.Status != http.StatusServiceUnavailable {
-		t.Errorf("an index that is never reached: %v", err)
-	}
-	err = read(client.Level{Consistency: client.Linearizable})
-	if !errors.As(err, &reqErr) || !strings.Contains(reqErr.Text, "no leader is known") {
-		t.Errorf("no leader: %v", err)
-	}
-	if err := read(client.Level{Consistency: "strong"}); !errors.As(err, &reqErr) || reqErr.Status != http.StatusBadRequest {
-		t.Errorf("an unknown level: %v", err)
-	}
+
+	t.Run("a read without a level does not wait", func(t *testing.T) {
+		require.NoError(t, read(client.Level{}))
+		assert.Zero(t, waited)
+		assert.Zero(t, confirmed)
+	})
+
+	t.Run("a session waits for its index", func(t *testing.T) {
+		require.NoError(t, read(client.Level{Consistency: client.Session, Index: 7}))
+		assert.EqualValues(t, 7, waited)
+	})
+
+	t.Run("a linearizable read asks the leader", func(t *testing.T) {
+		require.NoError(t, read(client.Level{Consistency: client.Linearizable}))
+		assert.Equal(t, 1, confirmed)
+	})
+
+	t.Run("an index that is never reached", func(t *testing.T) {
+		err := read(client.Level{Consistency: client.Session, Index: 5000, Wait: 10 * time.Millisecond})
+		require.ErrorAs(t, err, &reqErr)
+		assert.Equal(t, http.StatusServiceUnavailable, reqErr.Status)
+	})
+
+	t.Run("no leader", func(t *testing.T) {
+		require.ErrorAs(t, read(client.Level{Consistency: client.Linearizable}), &reqErr)
+		assert.Contains(t, reqErr.Text, "no leader is known")
+	})
+
+	t.Run("an unknown level", func(t *testing.T) {
+		require.ErrorAs(t, read(client.Level{Consistency: "strong"}), &reqErr)
+		assert.Equal(t, http.StatusBadRequest, reqErr.Status)
+	})
 }

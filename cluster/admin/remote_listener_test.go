@@ -11,11 +11,15 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/pki"
@@ -64,33 +68,29 @@ type remoteServer struct {
 func startRemoteServer(t *testing.T) *remoteServer {
 	t.Helper()
 	ca, err := pki.NewCA("eider", time.Now(), time.Hour)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r := &remoteServer{t: t, dir: t.TempDir(), ca: ca}
-	if err := pki.WriteBundle(filepath.Join(r.dir, "ca.pem"), []*x509.Certificate{ca.Cert}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, pki.WriteBundle(filepath.Join(r.dir, "ca.pem"), []*x509.Certificate{ca.Cert}))
 	r.issue(ca, pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "0"})
+
 	keys, err := pki.Open(pki.Options{
 		Self: pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "0"}, Look: -1,
 		Files: pki.Files{CA: filepath.Join(r.dir, "ca.pem"), Cert: filepath.Join(r.dir, "0.pem"), Key: filepath.Join(r.dir, "0.key")},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(keys.Close)
 	r.keys = keys
+
 	state := &settingsStore{values: map[record.Setting][]byte{}}
 	r.tokens = &tokens.Store{View: func() tokens.Reader { return state }, Propose: state.Propose}
 	f := newFakeCluster()
-	if r.server, err = New(Options{Proposer: f, Reader: f.view, Tokens: r.tokens, Keys: keys}); err != nil {
-		t.Fatal(err)
-	}
+	r.server, err = New(Options{Proposer: f, Reader: f.view, Tokens: r.tokens, Keys: keys})
+	require.NoError(t, err)
 	t.Cleanup(func() { r.server.Close() })
-	if r.addr, err = r.server.ListenRemote("127.0.0.1:0", keys); err != nil {
-		t.Fatal(err)
-	}
+
+	r.addr, err = r.server.ListenRemote("127.0.0.1:0", keys)
+	require.NoError(t, err)
+
 	return r
 }
 
@@ -134,46 +134,48 @@ func (r *remoteServer) token(name string, role tokens.Role) string {
 func TestRemoteRoles(t *testing.T) {
 	r := startRemoteServer(t)
 	foreign, err := pki.NewCA("eider", time.Now(), time.Hour)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r.issue(r.ca, pki.Name{Cluster: "eider", Role: pki.RoleOperator, ID: "alice"})
 	r.issue(foreign, pki.Name{Cluster: "eider", Role: pki.RoleOperator, ID: "mallory"})
 	r.issue(r.ca, pki.Name{Cluster: "other", Role: pki.RoleOperator, ID: "bob"})
+
 	admin := r.token("ci", tokens.Admin)
 	read := r.token("dash", tokens.Read)
 	metric := r.token("prom", tokens.Metrics)
 	removed := r.token("gone", tokens.Admin)
-	if _, err := r.tokens.Remove(t.Context(), "gone"); err != nil {
-		t.Fatal(err)
-	}
-	for _, tt := range []struct {
-		rule, cert, token             string
-		readErr, changeErr, secretErr bool
+	_, err = r.tokens.Remove(t.Context(), "gone")
+	require.NoError(t, err)
+
+	tests := []struct {
+		rule, cert, token                 string
+		mayRead, mayChange, mayListTokens bool
 	}{
-		{"an operator's certificate", "alice", "", true, true, true},
-		{"a token of an admin", "", admin, true, true, true},
-		{"a token with the role read", "", read, true, false, false},
-		{"a token with the role metrics", "", metric, false, false, false},
-		{"nothing", "", "", false, false, false},
-		{"an unknown token", "", tokens.New().Text(), false, false, false},
-		{"a removed token", "", removed, false, false, false},
-		{"an invalid token", "", "password", false, false, false},
-		{"an operator of another CA", "mallory", "", false, false, false},
-		{"a valid token does not replace an invalid certificate", "mallory", admin, false, false, false},
-		{"an operator of another cluster", "bob", "", false, false, false},
-		{"a node", "0", "", false, false, false},
-	} {
+		{rule: "an operator's certificate", cert: "alice", mayRead: true, mayChange: true, mayListTokens: true},
+		{rule: "a token of an admin", cert: "", token: admin, mayRead: true, mayChange: true, mayListTokens: true},
+		{rule: "a token with the role read", cert: "", token: read, mayRead: true},
+		{rule: "a token with the role metrics", cert: "", token: metric},
+		{rule: "nothing", cert: ""},
+		{rule: "an unknown token", cert: "", token: tokens.New().Text()},
+		{rule: "a removed token", cert: "", token: removed},
+		{rule: "an invalid token", cert: "", token: "password"},
+		{rule: "an operator of another CA", cert: "mallory"},
+		{rule: "a valid token does not replace an invalid certificate", cert: "mallory", token: admin},
+		{rule: "an operator of another cluster", cert: "bob"},
+		{rule: "a node", cert: "0"},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			c := r.client(tt.cert, tt.token)
 			_, readErr := c.Status(t.Context())
 			results, changeErr := c.Propose(t.Context(),
 				[]record.Change{{Ops: []record.Op{{Kind: record.OpZoneEnsure, Owner: record.MustName("a.test.")}}}})
 			_, secretErr := c.Tokens(t.Context())
-			if (readErr == nil) != tt.readErr || (changeErr == nil && len(results) == 1) != tt.changeErr ||
-				(secretErr == nil) != tt.secretErr {
-				t.Errorf("look %v, change %v, secret %v", readErr, changeErr, secretErr)
-			}
+
+			assert.Equal(t, tt.mayRead, readErr == nil)
+			assert.Equal(t, tt.mayChange, changeErr == nil && len(results) == 1)
+			assert.Equal(t, tt.mayListTokens, secretErr == nil)
+
 			conn, err := c.DialLines(t.Context())
 			if err == nil {
 				defer conn.Close()
@@ -185,14 +187,11 @@ func TestRemoteRoles(t *testing.T) {
 					err = errors.New(line)
 				}
 			}
-			if (err == nil) != tt.changeErr {
-				t.Errorf("lines: %v", err)
-			}
+			assert.Equal(t, tt.mayChange, err == nil)
 		})
 	}
-	if r.server.Refused() == 0 {
-		t.Error("no request was counted as refused")
-	}
+
+	assert.NotZero(t, r.server.Refused(), "no request was counted as refused")
 }
 
 func TestRemoteRequiresTLS13(t *testing.T) {
@@ -240,32 +239,26 @@ func TestRemoteRefusesBrowsers(t *testing.T) {
 func TestRemoteClosesRejectedRequests(t *testing.T) {
 	r := startRemoteServer(t)
 	var closed sync.WaitGroup
-	var fastest atomic.Int64 // on a busy host, some may take longer
-	fastest.Store(int64(testTimeout))
-	for range 8 {
+	durations := make([]time.Duration, 8)
+
+	for i := range durations {
 		conn, err := tls.Dial("tcp", r.addr, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer conn.Close()
+
 		start := time.Now()
 		fmt.Fprint(conn, "POST /v1/x HTTP/1.1\r\nHost: x\r\nContent-Length: 1000\r\n\r\n")
 		closed.Go(func() {
 			_ = conn.SetReadDeadline(start.Add(testTimeout))
-			if answer, err := io.ReadAll(conn); err != nil || !strings.Contains(string(answer), " 401 ") {
-				t.Errorf("got %q, %v", answer, err)
-			}
-			for took := int64(time.Since(start)); ; {
-				if least := fastest.Load(); took >= least || fastest.CompareAndSwap(least, took) {
-					break
-				}
-			}
+			answer, err := io.ReadAll(conn)
+			assert.NoError(t, err)
+			assert.Contains(t, string(answer), " 401 ")
+			durations[i] = time.Since(start)
 		})
 	}
+
 	closed.Wait()
-	if took := time.Duration(fastest.Load()); took >= authTimeout {
-		t.Errorf("the fastest connection was closed after %v", took)
-	}
+	assert.Less(t, slices.Min(durations), authTimeout) // on a busy host, some may take longer
 }
 
 // A request for a token with unknown fields is refused. Otherwise, a misspelled expiration would
@@ -333,64 +326,66 @@ func TestRemoteRechecksOpenConnections(t *testing.T) {
 	open := func(c *client.Client) (net.Conn, *bufio.Reader) {
 		t.Helper()
 		conn, err := c.DialLines(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		t.Cleanup(func() { conn.Close() })
 		conn.SetDeadline(time.Now().Add(testTimeout))
 		in := bufio.NewReader(conn)
 		fmt.Fprintln(conn, "STATUS")
-		if line, err := in.ReadString('\n'); err != nil || !strings.HasPrefix(line, "OK node=") {
-			t.Fatalf(`STATUS returned %q, %v; want "OK node="`, line, err)
-		}
+		line, err := in.ReadString('\n')
+		require.NoError(t, err)
+		require.Regexp(t, "^OK node=", line)
+
 		return conn, in
 	}
+
 	alice := r.client("alice", "")
-	if _, err := alice.Status(t.Context()); err != nil { // keeps the connection open
-		t.Fatal(err)
-	}
+	// keeps the connection open
+	_, err := alice.Status(t.Context())
+	require.NoError(t, err)
+
 	byToken, tokenIn := open(r.client("", token))
 	byCert, certIn := open(alice)
 	pair, err := tls.LoadX509KeyPair(filepath.Join(r.dir, "alice.pem"), filepath.Join(r.dir, "alice.key"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	webRequest := &http.Request{TLS: &tls.ConnectionState{PeerCertificates: []*x509.Certificate{pair.Leaf}}} // a connection to http_loc
 	caller, err := r.server.Operator(webRequest.TLS, "")
-	if err != nil || caller.Who != "operator alice" || r.server.AuthorizeMetrics(webRequest) != nil {
-		t.Errorf("at http_loc: %v, %v", caller, err)
-	}
-	if _, err := r.tokens.Remove(t.Context(), "ci"); err != nil {
-		t.Fatal(err)
-	}
-	fmt.Fprintln(byToken, "STATUS")
-	if line, err := tokenIn.ReadString('\n'); err != nil || !strings.HasPrefix(line, "ERROR: invalid token") {
-		t.Errorf("with a removed token: %q, %v", line, err)
-	}
-	if line, err := tokenIn.ReadString('\n'); err == nil {
-		t.Errorf("next line: %q", line)
-	}
-	newCA, err := pki.NewCA("eider", time.Now(), time.Hour) // replaces the CA that issued alice's certificate
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.issue(newCA, pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "0"})
-	if err := pki.WriteBundle(filepath.Join(r.dir, "ca.pem"), []*x509.Certificate{newCA.Cert}); err != nil {
-		t.Fatal(err)
-	}
-	if err := r.keys.Reload(); err != nil {
-		t.Fatal(err)
-	}
-	fmt.Fprintln(byCert, "STATUS")
-	if line, err := certIn.ReadString('\n'); err != nil || !strings.HasPrefix(line, "ERROR: invalid certificate") {
-		t.Errorf("with a certificate of a removed CA: %q, %v", line, err)
-	}
-	if _, err := alice.Status(t.Context()); err == nil || !strings.Contains(err.Error(), "invalid certificate") {
-		t.Errorf("a request on the open connection: %v", err)
-	}
-	if caller, err := r.server.Operator(webRequest.TLS, ""); err == nil || r.server.AuthorizeMetrics(webRequest) == nil {
-		t.Errorf("still accepted at http_loc: %v", caller)
-	}
+	require.NoError(t, err)
+	assert.Equal(t, "operator alice", caller.Who, "at http_loc")
+	assert.NoError(t, r.server.AuthorizeMetrics(webRequest))
+
+	t.Run("the removal of a token ends its connection", func(t *testing.T) {
+		_, err = r.tokens.Remove(t.Context(), "ci")
+		require.NoError(t, err)
+
+		fmt.Fprintln(byToken, "STATUS")
+		line, err := tokenIn.ReadString('\n')
+		require.NoError(t, err)
+		assert.Regexp(t, "^ERROR: invalid token", line)
+
+		_, err = tokenIn.ReadString('\n')
+		assert.Error(t, err, "next line")
+	})
+
+	t.Run("the replacement of the CA ends the access of its certificates", func(t *testing.T) {
+		newCA, err := pki.NewCA("eider", time.Now(), time.Hour) // replaces the CA that issued alice's certificate
+		require.NoError(t, err)
+		r.issue(newCA, pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "0"})
+		require.NoError(t, pki.WriteBundle(filepath.Join(r.dir, "ca.pem"), []*x509.Certificate{newCA.Cert}))
+		require.NoError(t, r.keys.Reload())
+
+		fmt.Fprintln(byCert, "STATUS")
+		line, err := certIn.ReadString('\n')
+		require.NoError(t, err)
+		assert.Regexp(t, "^ERROR: invalid certificate", line)
+
+		_, err = alice.Status(t.Context())
+		assert.ErrorContains(t, err, "invalid certificate", "a request on the open connection")
+
+		_, err = r.server.Operator(webRequest.TLS, "")
+		require.Error(t, err, "still accepted at http_loc")
+		assert.Error(t, r.server.AuthorizeMetrics(webRequest))
+	})
 }
 
 // testTimeout is long enough for a busy host.
@@ -420,21 +415,23 @@ func TestRemoteAdditionalHandler(t *testing.T) {
 		caller, known, err := r.server.RequestCaller(req)
 		fmt.Fprint(w, caller.Who, " ", caller.Role, " ", known, " ", err, " ", req.TLS != nil)
 		if req.URL.Path == "/more/later" {
-			if _, err := r.tokens.Remove(req.Context(), "ci"); err != nil {
-				t.Error(err)
-			}
-			_, _, err := r.server.RequestCaller(req)
+			_, err := r.tokens.Remove(req.Context(), "ci")
+			assert.NoError(t, err)
+			_, _, err = r.server.RequestCaller(req)
 			recheckErr <- err
 		}
 	}))
+
 	ci := r.token("ci", tokens.Read)
-	for _, tt := range []struct{ rule, cert, token, method, path, want string }{
-		{"an operator", "alice", "", "POST", "/more/x", "operator alice admin true <nil> true"},
-		{"the role read", "", ci, "GET", "/more/x", "token ci read true <nil> true"},
-		{"the role read, for a change", "", ci, "POST", "/more/x", "does not allow this"},
-		{"nobody", "", "", "GET", "/more/x", "authentication required"},
-		{"a token that is removed during the request", "", ci, "GET", "/more/later", "token ci"},
-	} {
+	tests := []struct{ rule, cert, token, method, path, want string }{
+		{rule: "an operator", cert: "alice", method: "POST", path: "/more/x", want: "operator alice admin true <nil> true"},
+		{rule: "the role read", cert: "", token: ci, method: "GET", path: "/more/x", want: "token ci read true <nil> true"},
+		{rule: "the role read, for a change", cert: "", token: ci, method: "POST", path: "/more/x", want: "does not allow this"},
+		{rule: "nobody", cert: "", method: "GET", path: "/more/x", want: "authentication required"},
+		{rule: "a token that is removed during the request", cert: "", token: ci, method: "GET", path: "/more/later", want: "token ci"},
+	}
+
+	for _, tt := range tests {
 		got := ""
 		if resp, err := r.client(tt.cert, tt.token).Request(t.Context(), tt.method, tt.path, nil); err != nil {
 			got = err.Error()
@@ -443,13 +440,10 @@ func TestRemoteAdditionalHandler(t *testing.T) {
 			resp.Body.Close()
 			got = string(b)
 		}
-		if !strings.Contains(got, tt.want) {
-			t.Errorf("%s: %s, want %s", tt.rule, got, tt.want)
-		}
+		assert.Contains(t, got, tt.want, tt.rule)
 	}
-	if err := <-recheckErr; err == nil {
-		t.Error("a removed token is accepted")
-	}
+
+	assert.Error(t, <-recheckErr, "a removed token is accepted")
 }
 
 // Observing queries requires the role admin, since it shows client addresses. The number of
@@ -458,20 +452,27 @@ func TestTailPermissionsAndLimit(t *testing.T) {
 	r := startRemoteServer(t)
 	var set tap.Set
 	var opened atomic.Int32
+
 	r.server.observer.Tap = func(o tap.Options) *tap.Tap {
 		opened.Add(1)
 		return set.Open(o)
 	}
+
 	var reqErr *client.RequestError
-	_, err := r.client("", r.token("dash", tokens.Read)).Tail(t.Context(), tail.Filter{For: time.Millisecond}, nil)
-	if !errors.As(err, &reqErr) || reqErr.Status != http.StatusForbidden {
-		t.Errorf("the role read: %v", err)
-	}
 	c := r.client("", r.token("ci", tokens.Admin))
-	if _, err := c.Tail(t.Context(), tail.Filter{For: time.Millisecond}, nil); err != nil {
-		t.Errorf("an administrator: %v", err)
-	}
-	eventually(t, func() bool { return !set.HasSubscribers() })
+
+	t.Run("the role read is refused", func(t *testing.T) {
+		_, err := r.client("", r.token("dash", tokens.Read)).Tail(t.Context(), tail.Filter{For: time.Millisecond}, nil)
+		require.ErrorAs(t, err, &reqErr)
+		assert.Equal(t, http.StatusForbidden, reqErr.Status)
+	})
+
+	t.Run("an administrator may observe", func(t *testing.T) {
+		_, err := c.Tail(t.Context(), tail.Filter{For: time.Millisecond}, nil)
+		assert.NoError(t, err)
+		eventually(t, func() bool { return !set.HasSubscribers() })
+	})
+
 	results := make(chan error, tail.MaxObservers)
 	for range tail.MaxObservers {
 		go func() {
@@ -480,16 +481,18 @@ func TestTailPermissionsAndLimit(t *testing.T) {
 		}()
 	}
 	eventually(t, func() bool { return opened.Load() == 1+tail.MaxObservers })
-	_, err = c.Tail(t.Context(), tail.Filter{For: time.Millisecond}, nil)
-	if !errors.As(err, &reqErr) || reqErr.Status != http.StatusTooManyRequests {
-		t.Errorf("one more: %v", err)
-	}
-	if _, err := r.tokens.Remove(t.Context(), "ci"); err != nil {
-		t.Fatal(err)
-	}
-	for range tail.MaxObservers { // the token is verified once a second
-		if err := <-results; err == nil {
-			t.Error("a removed token can still observe queries")
+
+	t.Run("a further observer is refused", func(t *testing.T) {
+		_, err := c.Tail(t.Context(), tail.Filter{For: time.Millisecond}, nil)
+		require.ErrorAs(t, err, &reqErr)
+		assert.Equal(t, http.StatusTooManyRequests, reqErr.Status)
+	})
+
+	t.Run("the removal of the token ends all observations", func(t *testing.T) {
+		_, err := r.tokens.Remove(t.Context(), "ci")
+		require.NoError(t, err)
+		for range tail.MaxObservers { // the token is verified once a second
+			assert.Error(t, <-results)
 		}
-	}
+	})
 }

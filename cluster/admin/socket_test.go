@@ -17,9 +17,11 @@ import (
 	"testing"
 	"time"
 
-	_ "github.com/eider-dns/eider/cluster/clustertest/testenv"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
+	_ "github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -53,23 +55,19 @@ func newListeningServer(t testing.TB, f *fakeCluster, change ...func(*Options)) 
 func TestSocketLines(t *testing.T) {
 	_, c := newListeningServer(t, newFakeCluster("example.com"))
 	conn, err := c.DialLines(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
+
 	fmt.Fprint(conn, "ADD: a.example.com A 192.0.2.1\nbogus\n\nSTATUS\n")
-	if err := conn.(*net.UnixConn).CloseWrite(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, conn.(*net.UnixConn).CloseWrite())
 	out, err := io.ReadAll(conn)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	got := strings.Split(strings.TrimSpace(string(out)), "\n")
-	if len(got) != 3 || !strings.HasPrefix(got[0], "OK index=1") || !strings.HasPrefix(got[1], "ERROR") ||
-		!strings.HasPrefix(got[2], "OK node=0") {
-		t.Errorf("got %q", got)
-	}
+	require.Len(t, got, 3)
+	assert.Regexp(t, "^OK index=1", got[0])
+	assert.Regexp(t, "^ERROR", got[1])
+	assert.Regexp(t, "^OK node=0", got[2])
 }
 
 // The protocol is detected from the first bytes, even if they arrive one by one.
@@ -115,38 +113,53 @@ func TestSocketHTTP(t *testing.T) {
 	f := newFakeCluster("example.com", "example.org")
 	_, c := newListeningServer(t, f)
 	ctx := t.Context()
-	st, err := c.Status(ctx)
-	if err != nil || st.ID != "0" || st.Role != "leader" || st.Zones != 2 || st.Version != "test" {
-		t.Errorf("status %+v, %v", st, err)
-	}
-	all, err := c.Cluster(ctx)
-	if err != nil || all.Asked != "0" || len(all.Nodes) != 1 || all.Leader() != "0" {
-		t.Errorf("cluster %+v, %v", all, err)
-	}
-	results, err := c.Propose(ctx, []record.Change{
-		addressChange("a.example.com", "192.0.2.1"),
-		addressChange("a.example.com", "192.0.2.1"),
-		addressChange("x.test", "192.0.2.1"),
-		addressChange("a.example.org", "192.0.2.2"),
+
+	t.Run("status of the node", func(t *testing.T) {
+		st, err := c.Status(ctx)
+		require.NoError(t, err)
+		assert.Equal(t, "0", st.ID)
+		assert.Equal(t, "leader", st.Role)
+		assert.Equal(t, 2, st.Zones)
+		assert.Equal(t, "test", st.Version)
 	})
-	if err != nil || len(results) != 4 {
-		t.Fatalf("propose: %d results, %v", len(results), err)
-	}
-	for i, want := range []record.Status{record.OK, record.Unchanged, record.Refused, record.OK} {
-		if results[i].Status != want {
-			t.Errorf("result %d: %v, want %v", i, results[i].Status, want)
+
+	t.Run("status of the cluster", func(t *testing.T) {
+		all, err := c.Cluster(ctx)
+		require.NoError(t, err)
+		assert.Equal(t, "0", all.Asked)
+		assert.Len(t, all.Nodes, 1)
+		assert.Equal(t, "0", all.Leader())
+	})
+
+	t.Run("each change has its result", func(t *testing.T) {
+		results, err := c.Propose(ctx, []record.Change{
+			addressChange("a.example.com", "192.0.2.1"),
+			addressChange("a.example.com", "192.0.2.1"),
+			addressChange("x.test", "192.0.2.1"),
+			addressChange("a.example.org", "192.0.2.2"),
+		})
+		require.NoError(t, err)
+		require.Len(t, results, 4)
+
+		for i, want := range []record.Status{record.OK, record.Unchanged, record.Refused, record.OK} {
+			assert.Equal(t, want, results[i].Status, "result %d", i)
 		}
-	}
-	var zones []string
-	index, err := c.Zones(ctx, func(z client.ZoneInfo) error { zones = append(zones, z.Zone); return nil })
-	if err != nil || index != 1 || fmt.Sprint(zones) != "[example.com. example.org.]" {
-		t.Errorf("zones %v at %d, %v", zones, index, err)
-	}
-	d, err := c.Digest(ctx)
-	want := f.view().Digest()
-	if err != nil || d.Index != 1 || d.Digest != fmt.Sprintf("%x", want) {
-		t.Errorf("digest %+v, %v; want %x", d, err, want)
-	}
+	})
+
+	t.Run("list of zones", func(t *testing.T) {
+		var zones []string
+		index, err := c.Zones(ctx, func(z client.ZoneInfo) error { zones = append(zones, z.Zone); return nil })
+		require.NoError(t, err)
+		assert.EqualValues(t, 1, index)
+		assert.Equal(t, []string{"example.com.", "example.org."}, zones)
+	})
+
+	t.Run("digest", func(t *testing.T) {
+		d, err := c.Digest(ctx)
+		require.NoError(t, err)
+		assert.EqualValues(t, 1, d.Index)
+		assert.Equal(t, fmt.Sprintf("%x", f.view().Digest()), d.Digest)
+	})
 }
 
 func addressChange(owner, address string) record.Change {
@@ -237,10 +250,12 @@ func TestClientManyChanges(t *testing.T) {
 	largeChange := record.Change{
 		Ops: []record.Op{{Kind: record.OpAdd, Owner: record.MustName("big.example.com"), Type: record.TypeTXT, TTL: 1}},
 	}
+
 	for len(largeChange.Ops[0].Data) < 30 {
 		largeChange.Ops[0].Data = append(largeChange.Ops[0].Data,
 			append([]byte{byte(len(largeChange.Ops[0].Data))}, bytes.Repeat([]byte{1}, 7000)...))
 	}
+
 	var changes []record.Change
 	for i := range 2*1024 + 5 { // more than two requests
 		changes = append(changes, addressChange(fmt.Sprintf("n%d.example.com", i), "192.0.2.1"))
@@ -248,25 +263,20 @@ func TestClientManyChanges(t *testing.T) {
 			changes = append(changes, largeChange)
 		}
 	}
+
 	results, err := c.Propose(t.Context(), changes)
-	if err != nil || len(results) != len(changes) {
-		t.Fatalf("%d results of %d, %v", len(results), len(changes), err)
-	}
-	if f.calls < 4 {
-		t.Errorf("%d requests: their size is not limited", f.calls)
-	}
+	require.NoError(t, err)
+	require.Len(t, results, len(changes))
+	assert.GreaterOrEqual(t, f.calls, 4)
+
 	for i := 1; i < len(results); i++ {
-		if results[i].Index < results[i-1].Index {
-			t.Fatal("wrong order")
-		}
+		require.GreaterOrEqual(t, results[i].Index, results[i-1].Index, "wrong order")
 	}
+
 	largeChange.Ops[0].Data = append(largeChange.Ops[0].Data, bytes.Repeat([]byte{1}, 65000))
-	if _, err := c.Propose(t.Context(), []record.Change{addressChange("last.example.com", "192.0.2.1"), largeChange}); err == nil {
-		t.Error("a change that is too large was sent")
-	}
-	if f.view().(*fakeView).sets()["last.example.com."] == 0 {
-		t.Error("the change before the one that is too large was not sent")
-	}
+	_, err = c.Propose(t.Context(), []record.Change{addressChange("last.example.com", "192.0.2.1"), largeChange})
+	assert.Error(t, err, "a change that is too large was sent")
+	assert.NotZero(t, f.view().(*fakeView).sets()["last.example.com."], "the change before the one that is too large was not sent")
 }
 
 func (v *fakeView) sets() map[string]int {
@@ -284,98 +294,140 @@ func TestHTTPRefuses(t *testing.T) {
 	get := func(method, path string, header map[string]string, body string) int {
 		t.Helper()
 		req, err := http.NewRequestWithContext(t.Context(), method, "http://eider"+path, strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+
 		for k, v := range header {
 			req.Header.Set(k, v)
 			if k == "Host" {
 				req.Host = v
 			}
 		}
+
 		resp, err := c.RoundTrip(req)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer resp.Body.Close()
-		if _, err := io.Copy(io.Discard, resp.Body); err != nil {
-			t.Fatal(err)
-		}
+
+		_, err = io.Copy(io.Discard, resp.Body)
+		require.NoError(t, err)
 		return resp.StatusCode
 	}
+
 	octets := map[string]string{"Content-Type": client.ChangesType}
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, method, path string
 		header             map[string]string
 		body               string
 		want               int
 	}{
-		{"another Host is refused (DNS rebinding)", "GET", "/v1/status", map[string]string{"Host": "evil.example"}, "", 403},
-		{"a web page is refused", "GET", "/v1/status", map[string]string{"Origin": "http://evil.example"}, "", 403},
-		{"a loopback address is accepted", "GET", "/v1/status", map[string]string{"Host": "[::1]:80"}, "", 200},
-		{"an HTML form cannot propose changes", "POST", "/v1/propose", map[string]string{"Content-Type": "text/plain"}, "x", 415},
-		{"an unknown path", "GET", "/v2/status", nil, "", 404},
-		{"another method", "GET", "/v1/propose", nil, "", 405},
-		{"an invalid body", "POST", "/v1/propose", octets, "garbage", 400},
-		{"a length beyond the body", "POST", "/v1/propose", octets, "\xff\xff\xff\xff", 400},
-		{"no changes", "POST", "/v1/propose", octets, "", 200},
-		{"a body too large", "POST", "/v1/propose", octets, strings.Repeat("x", client.MaxProposeBody+1), 413},
-		{"a bad timeout", "POST", "/v1/propose?timeout=soon", octets, "", 400},
-		{"a missing zone", "GET", "/v1/dump?zone=example.net", nil, "", 404},
-		{"an invalid zone name", "GET", "/v1/dump?zone=a..b", nil, "", 400},
-		{"an unknown type", "GET", "/v1/records?type=BOGUS", nil, "", 400},
-		{"an invalid index", "GET", "/v1/wait?index=x", nil, "", 400},
-	} {
+		{
+			rule:   "another Host is refused (DNS rebinding)",
+			method: "GET",
+			path:   "/v1/status",
+			header: map[string]string{"Host": "evil.example"},
+			want:   403,
+		},
+		{
+			rule:   "a web page is refused",
+			method: "GET",
+			path:   "/v1/status",
+			header: map[string]string{"Origin": "http://evil.example"},
+			want:   403,
+		},
+		{
+			rule:   "a loopback address is accepted",
+			method: "GET",
+			path:   "/v1/status",
+			header: map[string]string{"Host": "[::1]:80"},
+			want:   200,
+		},
+		{
+			rule:   "an HTML form cannot propose changes",
+			method: "POST",
+			path:   "/v1/propose",
+			header: map[string]string{"Content-Type": "text/plain"},
+			body:   "x",
+			want:   415,
+		},
+		{rule: "an unknown path", method: "GET", path: "/v2/status", want: 404},
+		{rule: "another method", method: "GET", path: "/v1/propose", want: 405},
+		{rule: "an invalid body", method: "POST", path: "/v1/propose", header: octets, body: "garbage", want: 400},
+		{rule: "a length beyond the body", method: "POST", path: "/v1/propose", header: octets, body: "\xff\xff\xff\xff", want: 400},
+		{rule: "no changes", method: "POST", path: "/v1/propose", header: octets, want: 200},
+		{
+			rule:   "a body too large",
+			method: "POST",
+			path:   "/v1/propose",
+			header: octets,
+			body:   strings.Repeat("x", client.MaxProposeBody+1),
+			want:   413,
+		},
+		{rule: "a bad timeout", method: "POST", path: "/v1/propose?timeout=soon", header: octets, want: 400},
+		{rule: "a missing zone", method: "GET", path: "/v1/dump?zone=example.net", want: 404},
+		{rule: "an invalid zone name", method: "GET", path: "/v1/dump?zone=a..b", want: 400},
+		{rule: "an unknown type", method: "GET", path: "/v1/records?type=BOGUS", want: 400},
+		{rule: "an invalid index", method: "GET", path: "/v1/wait?index=x", want: 400},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			if got := get(tt.method, tt.path, tt.header, tt.body); got != tt.want {
-				t.Errorf("%s %s: %d, want %d", tt.method, tt.path, got, tt.want)
-			}
+			assert.Equal(t, tt.want, get(tt.method, tt.path, tt.header, tt.body))
 		})
 	}
 }
 
-func TestListenUnix(t *testing.T) {
+func TestSocketIsPrivateAndRemovedByClose(t *testing.T) {
 	path := socketPath(t)
 	s := newServer(t, newFakeCluster())
-	if _, err := s.Listen(path); err != nil {
-		t.Fatal(err)
-	}
-	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("mode %v, %v; want 0600", info.Mode(), err)
-	}
+	_, err := s.Listen(path)
+	require.NoError(t, err)
+
+	info, err := os.Stat(path)
+	require.NoError(t, err)
+	assert.EqualValues(t, 0o600, info.Mode().Perm())
+
+	assert.NoError(t, s.Close())
+	_, err = os.Stat(path)
+	assert.ErrorIs(t, err, fs.ErrNotExist)
+}
+
+func TestActiveSocketIsNotReplaced(t *testing.T) {
+	path := socketPath(t)
 	_, err := newServer(t, newFakeCluster()).Listen(path)
-	if err == nil || !strings.Contains(err.Error(), "another process uses the socket") {
-		t.Errorf("an active socket was replaced: %v", err)
-	}
-	if err := s.Close(); err != nil {
-		t.Error(err)
-	}
-	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("the socket is still there after Close: %v", err)
-	}
+	require.NoError(t, err)
+
+	_, err = newServer(t, newFakeCluster()).Listen(path)
+
+	assert.ErrorContains(t, err, "another process uses the socket")
+}
+
+func TestSocketOfADeadProcessIsReplaced(t *testing.T) {
+	path := socketPath(t)
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	l.SetUnlinkOnClose(false) // as after kill -9
 	l.Close()
-	if _, err := newServer(t, newFakeCluster()).Listen(path); err != nil {
-		t.Errorf("the socket of a dead process was not replaced: %v", err)
-	}
-	file := filepath.Join(filepath.Dir(path), "file")
-	if err := os.WriteFile(file, []byte("precious"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := newServer(t, newFakeCluster()).Listen(file); err == nil {
-		t.Error("a file was replaced by a socket")
-	}
-	if b, err := os.ReadFile(file); err != nil || string(b) != "precious" {
-		t.Errorf("the file contains %q, %v", b, err)
-	}
-	_, err = newServer(t, newFakeCluster()).Listen("/tmp/" + strings.Repeat("x", 200))
-	if err == nil || !strings.Contains(err.Error(), "Unix sockets is 107") {
-		t.Errorf("a path too long: %v", err)
-	}
+
+	_, err = newServer(t, newFakeCluster()).Listen(path)
+
+	assert.NoError(t, err)
+}
+
+func TestFileIsNotReplacedByASocket(t *testing.T) {
+	file := socketPath(t)
+	require.NoError(t, os.WriteFile(file, []byte("precious"), 0o600))
+
+	_, err := newServer(t, newFakeCluster()).Listen(file)
+
+	assert.Error(t, err)
+	b, err := os.ReadFile(file)
+	require.NoError(t, err)
+	assert.Equal(t, "precious", string(b))
+}
+
+func TestLongSocketPathNamesTheLimit(t *testing.T) {
+	_, err := newServer(t, newFakeCluster()).Listen("/tmp/" + strings.Repeat("x", 200))
+
+	assert.ErrorContains(t, err, "Unix sockets is 107")
 }
 
 func TestListenTCP(t *testing.T) {
@@ -402,28 +454,25 @@ func TestConnectionCap(t *testing.T) {
 	var conns []net.Conn
 	for range maxConns {
 		conn, err := c.DialLines(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer conn.Close()
+
 		fmt.Fprint(conn, "HELP\n") // the response shows that it is counted
-		if _, err := bufio.NewReader(conn).ReadString('\n'); err != nil {
-			t.Fatal(err)
-		}
+		_, err = bufio.NewReader(conn).ReadString('\n')
+		require.NoError(t, err)
 		conns = append(conns, conn)
 	}
+
 	extraConn, err := net.Dial("unix", c.Addr())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer extraConn.Close()
-	if response, err := bufio.NewReader(extraConn).ReadString('\n'); !strings.HasPrefix(response, "UNAVAILABLE") {
-		t.Errorf("connection beyond the limit: %q, %v", response, err)
-	}
+
+	response, _ := bufio.NewReader(extraConn).ReadString('\n')
+	assert.Regexp(t, "^UNAVAILABLE", response, "the connection beyond the limit")
+
 	fmt.Fprint(conns[0], "ADD: a.example.com A 192.0.2.1\n")
-	if response, err := bufio.NewReader(conns[0]).ReadString('\n'); !strings.HasPrefix(response, "OK") {
-		t.Errorf("the first connection: %q, %v", response, err)
-	}
+	response, _ = bufio.NewReader(conns[0]).ReadString('\n')
+	assert.Regexp(t, "^OK", response, "the first connection")
 }
 
 // Close closes idle and waiting connections of both protocols.
@@ -432,10 +481,9 @@ func TestCloseEndsConnections(t *testing.T) {
 		o.Wait = func(ctx context.Context, _ uint64) error { <-ctx.Done(); return ctx.Err() }
 	})
 	line, err := c.DialLines(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer line.Close()
+
 	waiting := make(chan error, 1)
 	go func() {
 		ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
@@ -443,18 +491,15 @@ func TestCloseEndsConnections(t *testing.T) {
 		_, err := c.Wait(ctx, client.WaitFor{Index: 99})
 		waiting <- err
 	}()
-	if _, err := c.Status(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Close(); err != nil {
-		t.Error(err)
-	}
-	if err := <-waiting; err == nil {
-		t.Error("waiting for an index that is never reached succeeded")
-	}
-	if _, err := line.Read(make([]byte, 1)); err == nil {
-		t.Error("the line connection is still open")
-	}
+
+	_, err = c.Status(t.Context())
+	require.NoError(t, err)
+
+	assert.NoError(t, s.Close())
+
+	assert.Error(t, <-waiting, "the wait for an index")
+	_, err = line.Read(make([]byte, 1))
+	assert.Error(t, err, "the connection for lines")
 }
 
 // Wait with All also waits until all voters have their vote back, so that nodes can be restarted
@@ -486,39 +531,41 @@ func TestWait(t *testing.T) {
 		{ID: "0", Role: "leader", Leader: "0", Term: 2, Applied: 7, Commit: 7},
 		{ID: "1", Role: "follower", Leader: "0", Term: 2, Applied: 5},
 	}
+
 	s, c := newListeningServer(t, newFakeCluster("example.com"), func(o *Options) {
 		o.Nodes = func(context.Context) []monitor.NodeStatus { return append([]monitor.NodeStatus(nil), nodes...) }
 	})
-	for _, tt := range []struct {
+	tests := []struct {
 		rule string
 		f    client.WaitFor
 		want string // part of the error; empty: success
 	}{
-		{"a leader is known", client.WaitFor{Leader: true}, ""},
-		{"an existing zone", client.WaitFor{Zone: record.MustName("example.com")}, ""},
-		{"a missing zone", client.WaitFor{Zone: record.MustName("example.net")}, "no zone example.net."},
-		{"one node lags", client.WaitFor{All: true}, "node 1 has applied 5 of 7"},
-	} {
+		{rule: "a leader is known", f: client.WaitFor{Leader: true}, want: ""},
+		{rule: "an existing zone", f: client.WaitFor{Zone: record.MustName("example.com")}, want: ""},
+		{rule: "a missing zone", f: client.WaitFor{Zone: record.MustName("example.net")}, want: "no zone example.net."},
+		{rule: "one node lags", f: client.WaitFor{All: true}, want: "node 1 has applied 5 of 7"},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			wait := testTimeout
 			if tt.want != "" {
 				wait = 100 * time.Millisecond
 			}
+
 			for ; ; wait *= 2 { // a busy host may need more time
 				ctx, cancel := context.WithTimeout(t.Context(), wait)
 				_, err := c.Wait(ctx, tt.f)
 				cancel()
-				if (tt.want == "" && err == nil) || (tt.want != "" && err != nil && strings.Contains(err.Error(), tt.want)) {
+				if (err != nil) == (tt.want != "") && strings.Contains(fmt.Sprint(err), tt.want) {
 					return
 				}
-				if err == nil || wait >= testTimeout {
-					t.Fatalf("got %v, want %q", err, tt.want)
-				}
+				require.Error(t, err)
+				require.Less(t, wait, testTimeout)
 			}
 		})
 	}
+
 	st := s.Cluster(t.Context())
-	if st.Nodes[1].Lag != 2 {
-		t.Errorf("lag of node 1: %d, want 2", st.Nodes[1].Lag)
-	}
+	assert.EqualValues(t, 2, st.Nodes[1].Lag, "lag of node 1")
 }

@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -26,30 +29,29 @@ func TestLoadDumpLoad(t *testing.T) {
 		fmt.Fprintf(&text, "n%d 60 A 10.0.%d.%d\n", i, i>>8, i&255)
 	}
 	loadZone(t, source, "big.test", smallZone+text.String())
+
 	dumpOf := func(d *zonetest.Proposer) string {
 		t.Helper()
 		s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.View() }})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer s.Close()
+
 		path := socketPath(t)
-		if _, err := s.Listen(path); err != nil {
-			t.Fatal(err)
-		}
+		_, err = s.Listen(path)
+		require.NoError(t, err)
 		c := client.New(path)
 		defer c.Close()
+
 		var out bytes.Buffer
-		if _, err := c.Dump(t.Context(), record.MustName("big.test"), &out); err != nil {
-			t.Fatal(err)
-		}
+		_, err = c.Dump(t.Context(), record.MustName("big.test"), &out)
+		require.NoError(t, err)
 		return out.String()
 	}
+
 	first := dumpOf(source)
 	loadZone(t, target, "big.test", first)
-	if second := dumpOf(target); first != second {
-		t.Errorf("the second dump differs:\n%.500s\n%.500s", first, second)
-	}
+
+	assert.Equal(t, first, dumpOf(target))
 }
 
 // newStoreServer returns a Server on a new store with the zone example.org.

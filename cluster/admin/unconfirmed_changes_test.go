@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -31,26 +34,28 @@ func checkUndoWithDeletedZone(t *testing.T, records int, isManual bool) {
 	reads := 0
 	loadZone(t, d, "a.test", smallZone)
 	loadZone(t, d, "b.test", smallZone)
+
 	s, err := New(Options{
 		Proposer: d, Reader: func() operator.Reader { return d.View() },
 		ReadIndex: func(context.Context) (uint64, error) { reads++; return 0, nil },
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer s.Close()
+
 	apply := func(ops ...record.Op) {
 		t.Helper()
-		if res, err := s.Do(t.Context(), operator.Caller{Who: "user ann"}, record.Change{Ops: ops}); err != nil || res.Status != record.OK {
-			t.Fatalf("Do = %+v, %v; want OK", res, err)
-		}
+		res, err := s.Do(t.Context(), operator.Caller{Who: "user ann"}, record.Change{Ops: ops})
+		require.NoError(t, err)
+		require.Equal(t, record.OK, res.Status)
 	}
+
 	expire := func(want int) {
 		t.Helper()
-		if undone, err := s.UndoOverdueChanges(t.Context(), time.Now().AddDate(50, 0, 0)); err != nil || len(undone) != want {
-			t.Fatalf("undone: %q, want %d; %v", undone, want, err)
-		}
+		undone, err := s.UndoOverdueChanges(t.Context(), time.Now().AddDate(50, 0, 0))
+		require.NoError(t, err)
+		require.Len(t, undone, want)
 	}
+
 	add := func(name string) record.Op { return addressChange(name, "192.0.2.66").Ops[0] }
 	ops := []record.Op{add("wrong.b.test.")}
 	for i := range records {
@@ -58,29 +63,28 @@ func checkUndoWithDeletedZone(t *testing.T, records int, isManual bool) {
 	}
 	apply(append(ops, record.Confirm(time.Minute))...)
 	apply(record.Op{Kind: record.OpZoneDelete, Owner: record.MustName("b.test.")})
+
 	if isManual {
 		view := d.View()
 		defer view.Close()
-		res, left, err := s.UndoUnconfirmedWithOmissions(t.Context(), operator.Caller{Who: "user ann"}, history.UnconfirmedChanges(view)[0].ID)
-		if err != nil || res.Status != record.OK || strings.Join(left.NotUndone, ", ") != "the zone b.test." {
-			t.Fatalf("%+v, %v; left alone: %q", res, err, left.NotUndone)
-		}
+		res, left, err := s.UndoUnconfirmedWithOmissions(t.Context(), operator.Caller{Who: "user ann"},
+			history.UnconfirmedChanges(view)[0].ID)
+		require.NoError(t, err)
+		require.Equal(t, record.OK, res.Status)
+		require.Equal(t, "the zone b.test.", strings.Join(left.NotUndone, ", "))
 	} else {
 		expire(0)
 	}
-	if content := zoneContent(d, record.MustName("a.test.")); strings.Contains(content, "wrong") {
-		t.Errorf("the other zone was not restored:\n%s", content)
-	}
+	assert.NotContains(t, zoneContent(d, record.MustName("a.test.")), "wrong", "the other zone was not restored")
+
 	reads = 0
 	expire(0)
-	if reads > 0 {
-		t.Errorf("%d confirmed reads without anything to undo", reads)
-	}
+	assert.Zero(t, reads, "reads without anything to undo")
+
 	apply(record.Op{Kind: record.OpZoneUndelete, Owner: record.MustName("b.test.")})
 	expire(1)
 	view := d.View()
 	defer view.Close()
-	if partly := history.PartlyUndoneChanges(view); len(partly) > 0 {
-		t.Errorf("reported as not undone: %s", partly[0].Remains)
-	}
+
+	assert.Empty(t, history.PartlyUndoneChanges(view), "reported as not undone")
 }

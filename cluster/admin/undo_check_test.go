@@ -3,9 +3,11 @@ package admin
 import (
 	"context"
 	"slices"
-	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
@@ -24,26 +26,30 @@ func TestUndoLeavesPoolAloneThatIsNoLongerAllowed(t *testing.T) {
 		}
 		return apply.Propose(ctx, list)
 	}
+
 	s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.View() }, DryRun: refusePools})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer s.Close()
+
 	const pool = "pool.a.test. 60 POOL 192.0.2.7"
 	unconfirmed := append(storetest.Remove(t, pool), storetest.Add(t, "new.a.test. 60 A 192.0.2.66")[0], record.Confirm(time.Hour))
 	for _, ops := range [][]record.Op{storetest.Add(t, pool), unconfirmed} {
-		if res, err := s.Do(t.Context(), operator.Caller{Who: "ann"}, record.Change{Ops: ops}); err != nil || res.Status != record.OK {
-			t.Fatalf("Do = %+v, %v; want OK", res, err)
-		}
+		res, err := s.Do(t.Context(), operator.Caller{Who: "ann"}, record.Change{Ops: ops})
+		require.NoError(t, err)
+		require.Equal(t, record.OK, res.Status)
 	}
+
 	v := d.View()
 	id := history.UnconfirmedChanges(v)[0].ID
 	v.Close()
+
 	res, err := s.UndoUnconfirmed(t.Context(), operator.Caller{Who: "ann"}, id)
-	if err != nil || res.Status != record.OK || !strings.Contains(res.Reason, "pool.a.test POOL; the pool is not allowed") {
-		t.Errorf("UndoUnconfirmed = %+v, %v; want OK with a note that the pool is not allowed", res, err)
-	}
-	if content := zoneContent(d, record.MustName("a.test")); strings.Contains(content, "pool.") || strings.Contains(content, "new.") {
-		t.Errorf("after the undo:\n%s", content)
-	}
+
+	require.NoError(t, err)
+	assert.Equal(t, record.OK, res.Status)
+	assert.Contains(t, res.Reason, "pool.a.test POOL; the pool is not allowed")
+
+	content := zoneContent(d, record.MustName("a.test"))
+	assert.NotContains(t, content, "pool.")
+	assert.NotContains(t, content, "new.")
 }

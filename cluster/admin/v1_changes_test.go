@@ -2,31 +2,38 @@ package admin
 
 import (
 	"errors"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
 func TestReservedSettingsAreRefused(t *testing.T) {
-	for _, tt := range []struct {
-		rule string
-		id   record.Setting
-		ok   bool
+	tests := []struct {
+		rule      string
+		id        record.Setting
+		isAllowed bool
 	}{
-		{"the feature level", record.SettingLevel, false},
-		{"the table of members", record.SettingMembers, false},
-		{"its last part", record.SettingMembers + record.MaxMemberParts - 1, false},
-		{"access rules are set by operators", record.SettingRules, true},
-		{"so are keys, for example by a restore", record.SettingKeys, true},
-	} {
+		{rule: "the feature level", id: record.SettingLevel, isAllowed: false},
+		{rule: "the table of members", id: record.SettingMembers, isAllowed: false},
+		{rule: "its last part", id: record.SettingMembers + record.MaxMemberParts - 1, isAllowed: false},
+		{rule: "access rules are set by operators", id: record.SettingRules, isAllowed: true},
+		{rule: "so are keys, for example by a restore", id: record.SettingKeys, isAllowed: true},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			_, c := newListeningServer(t, newFakeCluster())
-			_, err := c.Propose(t.Context(),
-				[]record.Change{{Ops: []record.Op{{Kind: record.OpSetting, Type: tt.id, Data: [][]byte{{0xff, 0xff}}}}}})
-			if (err == nil) != tt.ok || (err != nil && !strings.Contains(err.Error(), "managed by the nodes")) {
-				t.Errorf("got %v", err)
+			op := record.Op{Kind: record.OpSetting, Type: tt.id, Data: [][]byte{{0xff, 0xff}}}
+
+			_, err := c.Propose(t.Context(), []record.Change{{Ops: []record.Op{op}}})
+
+			if tt.isAllowed {
+				assert.NoError(t, err)
+			} else {
+				assert.ErrorContains(t, err, "managed by the nodes")
 			}
 		})
 	}
@@ -37,7 +44,7 @@ func TestReservedSettingsAreRefused(t *testing.T) {
 func TestUnknownCausesAreTranslated(t *testing.T) {
 	signingResult := record.Result{Status: record.Refused, Cause: record.CauseSigning, Reason: "it is being signed"}
 	tooManySignatures := record.Result{Status: record.Refused, Cause: record.CauseSignatures}
-	ok := record.Result{Status: record.OK}
+	isAllowed := record.Result{Status: record.OK}
 	for _, tt := range []struct {
 		rule      string
 		known     record.Cause
@@ -47,12 +54,18 @@ func TestUnknownCausesAreTranslated(t *testing.T) {
 	}{
 		{
 			"all are known", record.KnownCauses,
-			[]record.Result{ok, signingResult, tooManySignatures},
+			[]record.Result{isAllowed, signingResult, tooManySignatures},
 			[]record.Cause{0, record.CauseSigning, record.CauseSignatures},
 			false,
 		},
-		{"a load that is being signed", defaultKnownCauses, []record.Result{ok, signingResult, ok}, []record.Cause{0}, true},
-		{"too many signatures", defaultKnownCauses, []record.Result{tooManySignatures, ok}, []record.Cause{record.CauseRule, 0}, false},
+		{"a load that is being signed", defaultKnownCauses, []record.Result{isAllowed, signingResult, isAllowed}, []record.Cause{0}, true},
+		{
+			"too many signatures",
+			defaultKnownCauses,
+			[]record.Result{tooManySignatures, isAllowed},
+			[]record.Cause{record.CauseRule, 0},
+			false,
+		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			got, err := translateCauses(tt.results, nil, tt.known)

@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/monitor"
@@ -18,33 +21,36 @@ import (
 
 func TestSecretIsExportedOnlyToItsOwner(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "secret.key")
-	if err := access.Init(path); err != nil {
-		t.Fatal(err)
-	}
-	for _, tt := range []struct {
+	require.NoError(t, access.Init(path))
+	tests := []struct {
 		rule      string
 		uid       any
 		isAllowed bool
 	}{
-		{"root", uint32(0), true},
-		{"the user of the node", uint32(os.Geteuid()), true},
-		{"another user", uint32(os.Geteuid() + 2), false},
-		{"an administrator over TCP", nil, false},
-	} {
-		var logged strings.Builder
-		auditLog, err := audit.Open("0", "", slog.New(slog.NewTextHandler(&logged, nil)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		s := newServer(t, newFakeCluster(), func(o *Options) {
-			o.Audit, o.Access = auditLog, &access.Editor{Secret: access.NewSecret(path)}
+		{rule: "root", uid: uint32(0), isAllowed: true},
+		{rule: "the user of the node", uid: uint32(os.Geteuid()), isAllowed: true},
+		{rule: "another user", uid: uint32(os.Geteuid() + 2), isAllowed: false},
+		{rule: "an administrator over TCP", uid: nil, isAllowed: false},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			var logged strings.Builder
+			auditLog, err := audit.Open("0", "", slog.New(slog.NewTextHandler(&logged, nil)))
+			require.NoError(t, err)
+
+			s := newServer(t, newFakeCluster(), func(o *Options) {
+				o.Audit = auditLog
+				o.Access = &access.Editor{Secret: access.NewSecret(path)}
+			})
+
+			w := httptest.NewRecorder()
+			ctx := context.WithValue(t.Context(), peerUIDKey{}, tt.uid)
+			s.mux.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/v1/secret/export", nil))
+
+			assert.Equal(t, tt.isAllowed, w.Code == http.StatusOK)
+			assert.Equal(t, tt.isAllowed, strings.Contains(logged.String(), "secret of the cluster read"))
 		})
-		w := httptest.NewRecorder()
-		ctx := context.WithValue(t.Context(), peerUIDKey{}, tt.uid)
-		s.mux.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/v1/secret/export", nil))
-		if (w.Code == http.StatusOK) != tt.isAllowed || strings.Contains(logged.String(), "secret of the cluster read") != tt.isAllowed {
-			t.Errorf("%s: status %d, audit log %q", tt.rule, w.Code, logged.String())
-		}
 	}
 }
 
@@ -61,30 +67,35 @@ func TestSecretIsAdoptedOnlyIfNoNodeHasAnother(t *testing.T) {
 }
 
 func TestSwitchNeedsEveryMemberWithASecret(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule                 string
 		node                 monitor.NodeStatus
 		maySwitch, isOldLost bool
 	}{
-		{"both files", monitor.NodeStatus{SecretID: "old", SecretFiles: []string{"old", "new"}}, true, false},
-		{"only the old file", monitor.NodeStatus{SecretID: "old", SecretFiles: []string{"old"}}, false, false},
-		{"only in memory", monitor.NodeStatus{SecretID: "new"}, false, true},
-		{"no secret", monitor.NodeStatus{SecretID: access.NoSecret}, true, true},
-		{"unreachable", monitor.NodeStatus{Role: monitor.RoleUnreachable}, false, false},
-	} {
-		nodes := []monitor.NodeStatus{tt.node}
-		if all, none := checkMaySwitch(nodes, "new"), checkNoneHasSecret(nodes, "old"); (all == nil) != tt.maySwitch ||
-			(none == nil) != tt.isOldLost {
-			t.Errorf("%s: checkMaySwitch = %v, checkNoneHasSecret = %v; want success: %t and %t",
-				tt.rule, all, none, tt.maySwitch, tt.isOldLost)
-		}
+		{rule: "both files", node: monitor.NodeStatus{SecretID: "old", SecretFiles: []string{"old", "new"}}, maySwitch: true},
+		{rule: "only the old file", node: monitor.NodeStatus{SecretID: "old", SecretFiles: []string{"old"}}},
+		{rule: "only in memory", node: monitor.NodeStatus{SecretID: "new"}, isOldLost: true},
+		{rule: "no secret", node: monitor.NodeStatus{SecretID: access.NoSecret}, maySwitch: true, isOldLost: true},
+		{rule: "unreachable", node: monitor.NodeStatus{Role: monitor.RoleUnreachable}},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			nodes := []monitor.NodeStatus{tt.node}
+
+			switchErr := checkMaySwitch(nodes, "new")
+			lostErr := checkNoneHasSecret(nodes, "old")
+
+			assert.Equal(t, tt.maySwitch, switchErr == nil)
+			assert.Equal(t, tt.isOldLost, lostErr == nil)
+		})
 	}
 }
 
 func TestSupersededSecretIsRefused(t *testing.T) {
 	files := []string{"stolen", "new"}
 	nodes := []monitor.NodeStatus{{SecretFiles: files}, {SecretFiles: files, Rekey: &cluster.Rekey{Superseded: files[:1]}}}
-	if stolen, next := checkMaySwitch(nodes, "stolen"), checkMaySwitch(nodes, "new"); stolen == nil || next != nil {
-		t.Errorf("the superseded secret: %v; the new one: %v", stolen, next)
-	}
+
+	assert.Error(t, checkMaySwitch(nodes, "stolen"))
+	assert.NoError(t, checkMaySwitch(nodes, "new"))
 }

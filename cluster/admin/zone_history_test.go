@@ -9,6 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
@@ -28,29 +31,23 @@ func newStoreClientAt(t *testing.T, level uint16) (*zonetest.Proposer, *client.C
 	t.Helper()
 	d := zonetest.NewProposerAt(t, level)
 	s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.View() }})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
-		if err := s.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, s.Close())
 	})
+
 	path := socketPath(t)
-	if _, err := s.Listen(path); err != nil {
-		t.Fatal(err)
-	}
+	_, err = s.Listen(path)
+	require.NoError(t, err)
+
 	c := client.New(path)
 	t.Cleanup(c.Close)
+
 	apex := record.MustName("z.test")
 	data, err := zoneconfig.DefaultZoneData(apex)
-	if err != nil {
-		t.Fatal(err)
-	}
-	must := applyOps(t, c, record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: 300, Data: data})
-	if must.Status != record.OK {
-		t.Fatalf("creating the zone: %s; want OK", must.Reason)
-	}
+	require.NoError(t, err)
+	created := applyOps(t, c, record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: 300, Data: data})
+	require.Equal(t, record.OK, created.Status, "creating the zone")
 	return d, c
 }
 
@@ -134,6 +131,7 @@ func TestRollback(t *testing.T) {
 	contents := map[uint32]string{}
 	serial, text := zoneText(t, d)
 	contents[serial] = text
+
 	for range 1000 {
 		ops := []record.Op{randomOp(t, r)}
 		for r.IntN(3) == 0 {
@@ -143,12 +141,12 @@ func TestRollback(t *testing.T) {
 		serial, text = zoneText(t, d)
 		contents[serial] = text
 	}
-	if _, err := c.Rollback(ctx, apex, serial); err != nil {
-		t.Errorf("to the present serial: %v", err)
-	}
-	if now, _ := zoneText(t, d); now != serial {
-		t.Errorf("a rollback to the present serial made serial %d", now)
-	}
+
+	_, err := c.Rollback(ctx, apex, serial)
+	assert.NoError(t, err, "to the present serial")
+	now, _ := zoneText(t, d)
+	assert.Equal(t, serial, now)
+
 	oldest := serial
 	for s := range contents {
 		oldest = min(oldest, s)
@@ -157,18 +155,18 @@ func TestRollback(t *testing.T) {
 	for range 30 {
 		targets = append(targets, oldest+uint32(r.IntN(int(serial-oldest)+1)))
 	}
+
 	for _, target := range targets {
 		result, err := c.Rollback(ctx, apex, target)
-		if err != nil {
-			t.Fatalf("seed %d, to %d: %v", seed, target, err)
-		}
+		require.NoError(t, err, "%d", target)
+
 		now, text := zoneText(t, d)
-		if text != contents[target] {
-			t.Fatalf("seed %d, to %d: got\n%s\nwant\n%s", seed, target, text, contents[target])
+		require.Equal(t, contents[target], text, "%d", target)
+		if result.Status == "OK" {
+			assert.True(t, record.SerialLess(serial, now), "%d", target)
 		}
-		if (result.Status == "OK" && !record.SerialLess(serial, now)) || result.Zones[0].Serial != now {
-			t.Errorf("seed %d, to %d: serial %d after %d, response %+v", seed, target, now, serial, result)
-		}
+		assert.Equal(t, now, result.Zones[0].Serial, "%d", target)
+
 		contents[now] = text
 		serial = now
 	}
@@ -183,27 +181,28 @@ func TestHistoryByHTTP(t *testing.T) {
 		applyOps(t, c, parseOp(t, record.OpAdd, 0, fmt.Sprintf("n%d.z.test. 60 A 192.0.2.1", i)))
 	}
 	applyOps(t, c, parseOp(t, record.OpRemove, 0, "n0.z.test. A 192.0.2.1"))
-	var got []string
-	list := func(limit uint32) []string {
-		t.Helper()
-		got = nil
-		if _, err := c.History(ctx, apex, limit, func(e history.ChangeEntry) error {
+
+	list := func(t *testing.T, limit uint32) (got []string) {
+		_, err := c.History(ctx, apex, limit, func(e history.ChangeEntry) error {
 			got = append(got, fmt.Sprintf("%d>%d start=%v changes=%d", e.From-first, e.To-first, e.Start, len(e.Changes)))
-			if (!strings.HasPrefix(e.By, "user ") && !strings.HasPrefix(e.By, "uid ") && e.By != "admin socket") || e.Index == 0 {
-				t.Errorf("got %+v", e)
-			}
+			assert.Regexp(t, "^(user |uid |admin socket$)", e.By)
+			assert.NotZero(t, e.Index)
 			return nil
-		}); err != nil {
-			t.Fatal(err)
-		}
+		})
+		require.NoError(t, err)
 		return got
 	}
-	if got := strings.Join(list(2), "|"); got != "5>6 start=false changes=3|4>5 start=false changes=3" {
-		t.Errorf("the last two: %s", got)
-	}
-	if got := list(0); len(got) != 7 || !strings.HasSuffix(got[6], "start=true changes=0") {
-		t.Errorf("all: %q", got)
-	}
+
+	t.Run("the last two changes", func(t *testing.T) {
+		assert.Equal(t, []string{"5>6 start=false changes=3", "4>5 start=false changes=3"}, list(t, 2))
+	})
+
+	t.Run("the whole history ends with its start", func(t *testing.T) {
+		all := list(t, 0)
+		require.Len(t, all, 7)
+		assert.Regexp(t, "start=true changes=0$", all[6])
+	})
+
 	diff := func(from uint32, to *uint32) (string, error) {
 		var lines []string
 		_, err := c.Diff(ctx, apex, from, to, func(l history.DiffLine) error {
@@ -214,41 +213,50 @@ func TestHistoryByHTTP(t *testing.T) {
 		})
 		return strings.Join(lines, "|"), err
 	}
+
 	second := first + 2
 	last := first + 6
-	for _, tt := range []struct {
+	tests := []struct {
 		rule string
 		from uint32
 		to   *uint32
 		want string
 		fail string
 	}{
-		{"to now", first + 4, nil, "- n0.z.test. 60 IN A 192.0.2.1|+ n4.z.test. 60 IN A 192.0.2.1", ""},
+		{rule: "to now", from: first + 4, want: "- n0.z.test. 60 IN A 192.0.2.1|+ n4.z.test. 60 IN A 192.0.2.1"},
 		{
-			"records that were added and removed again are omitted", first, nil,
-			"+ n1.z.test. 60 IN A 192.0.2.1|+ n2.z.test. 60 IN A 192.0.2.1|+ n3.z.test. 60 IN A 192.0.2.1|+ n4.z.test. 60 IN A 192.0.2.1",
-			"",
+			rule: "records that were added and removed again are omitted",
+			from: first,
+			want: "+ n1.z.test. 60 IN A 192.0.2.1|+ n2.z.test. 60 IN A 192.0.2.1|+ n3.z.test. 60 IN A 192.0.2.1|+ n4.z.test. 60 IN A 192.0.2.1",
+			fail: "",
 		},
-		{"between two", first, &second, "+ n0.z.test. 60 IN A 192.0.2.1|+ n1.z.test. 60 IN A 192.0.2.1", ""},
-		{"nothing", last, nil, "", ""},
-		{"nothing, in the past", second, &second, "", ""},
-		{"a serial that never existed", last + 7, nil, "", "not among the available serials"},
-		{"backwards", last, &second, "", "is older than"},
-	} {
-		got, err := diff(tt.from, tt.to)
-		if got != tt.want || (err == nil) != (tt.fail == "") || (err != nil && !strings.Contains(err.Error(), tt.fail)) {
-			t.Errorf("%s: got %s, %v\nwant %s %s", tt.rule, got, err, tt.want, tt.fail)
-		}
+		{rule: "between two", from: first, to: &second, want: "+ n0.z.test. 60 IN A 192.0.2.1|+ n1.z.test. 60 IN A 192.0.2.1"},
+		{rule: "nothing", from: last, want: ""},
+		{rule: "nothing, in the past", from: second, to: &second, want: ""},
+		{rule: "a serial that never existed", from: last + 7, want: "", fail: "not among the available serials"},
+		{rule: "backwards", from: last, to: &second, want: "", fail: "is older than"},
 	}
-	applyOps(t, c, record.Op{
-		Kind:  record.OpZoneSetting,
-		Owner: apex,
-		Type:  record.ZoneJournal,
-		Data:  [][]byte{record.JournalBounds{Count: 2}.Append(nil)},
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			got, err := diff(tt.from, tt.to)
+			assert.Equal(t, tt.want, got)
+			if tt.fail == "" {
+				assert.NoError(t, err)
+			} else {
+				assert.ErrorContains(t, err, tt.fail)
+			}
+		})
+	}
+
+	t.Run("a rollback to before the journal names the available serials", func(t *testing.T) {
+		applyOps(t, c, record.SetZoneSettingOp(apex, record.ZoneJournal, record.JournalBounds{Count: 2}.Append(nil)))
+
+		_, err := c.Rollback(ctx, apex, first+1)
+
+		assert.ErrorContains(t, err, fmt.Sprintf("from %d to %d", first+4, last))
 	})
-	if _, err := c.Rollback(ctx, apex, first+1); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("from %d to %d", first+4, last)) {
-		t.Errorf("a serial before the journal: %v", err)
-	}
+
 	for path, status := range map[string]int{
 		"GET /v1/zone/history?zone=none.test":             404,
 		"GET /v1/zone/history?zone=z.test&limit=x":        400,
@@ -263,17 +271,11 @@ func TestHistoryByHTTP(t *testing.T) {
 	} {
 		method, url, _ := strings.Cut(path, " ")
 		req, err := http.NewRequestWithContext(ctx, method, "http://"+client.Host+url, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		resp, err := c.RoundTrip(req)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		resp.Body.Close()
-		if resp.StatusCode != status {
-			t.Errorf("%s: %d, want %d", path, resp.StatusCode, status)
-		}
+		assert.Equal(t, status, resp.StatusCode, path)
 	}
 }
 
@@ -292,41 +294,46 @@ func (r *racingProposer) Propose(ctx context.Context, changes []record.Change) (
 
 // A rollback never reverts a change that it has not seen.
 func TestRollbackDetectsConcurrentChanges(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule      string
 		level     uint16
 		isRefused bool
 	}{
-		{"a change of another name is no conflict", record.LatestLevel(), false},
-		{"at earlier levels, every new serial is a conflict", record.AttributesLevel - 1, true},
-	} {
+		{rule: "a change of another name is no conflict", level: record.LatestLevel(), isRefused: false},
+		{rule: "at earlier levels, every new serial is a conflict", level: record.AttributesLevel - 1, isRefused: true},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			d, c := newStoreClientAt(t, tt.level)
 			first, _ := zoneText(t, d)
 			applyOps(t, c, parseOp(t, record.OpAdd, 0, "a.z.test. 60 A 192.0.2.1"))
 			between := parseOp(t, record.OpAdd, 0, "between.z.test. 60 A 192.0.2.1")
+
 			s, err := New(Options{
-				Proposer: &racingProposer{d, record.Change{Ops: []record.Op{between}}},
+				Proposer: &racingProposer{Proposer: d, competing: record.Change{Ops: []record.Op{between}}},
 				Reader:   func() operator.Reader { return d.View() },
 			})
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			defer s.Close()
+
 			path := socketPath(t)
-			if _, err := s.Listen(path); err != nil {
-				t.Fatal(err)
-			}
+			_, err = s.Listen(path)
+			require.NoError(t, err)
 			racing := client.New(path)
 			defer racing.Close()
+
 			_, err = racing.Rollback(t.Context(), record.MustName("z.test"), first)
-			if (err != nil) != tt.isRefused || (err != nil && !strings.Contains(err.Error(), "has serial")) {
-				t.Errorf("got %v", err)
+
+			if tt.isRefused {
+				assert.ErrorContains(t, err, "has serial")
+			} else {
+				assert.NoError(t, err)
 			}
+
 			_, text := zoneText(t, d)
-			if !strings.Contains(text, "between.z.test.") || strings.Contains(text, "a.z.test.") != tt.isRefused {
-				t.Errorf("the zone now:\n%s", text)
-			}
+			assert.Contains(t, text, "between.z.test.", "the zone now")
+			assert.Equal(t, tt.isRefused, strings.Contains(text, "a.z.test."))
 		})
 	}
 }
@@ -340,14 +347,18 @@ func TestHistoryFromOlderRelease(t *testing.T) {
 		fmt.Fprintln(w, `{"end":true}`)
 	}))
 	defer node.Close()
+
 	var got []history.ChangeEntry
 	_, err := client.New(node.Listener.Addr().String()).History(t.Context(), record.MustName("z.test"), 0,
 		func(e history.ChangeEntry) error {
 			got = append(got, e)
 			return nil
 		})
-	if err != nil || len(got) != 1 || got[0].Zone != "z.test." || got[0].Removed != 0 || got[0].Added != 1 ||
-		strings.Join(got[0].RRsets, "|") != "a.z.test. A" {
-		t.Errorf("got %+v, %v", got, err)
-	}
+
+	require.NoError(t, err)
+	require.Len(t, got, 1)
+	assert.Equal(t, "z.test.", got[0].Zone)
+	assert.Zero(t, got[0].Removed)
+	assert.Equal(t, 1, got[0].Added)
+	assert.Equal(t, []string{"a.z.test. A"}, got[0].RRsets)
 }

@@ -8,6 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
@@ -16,23 +19,21 @@ func TestFailedLinesAreWrittenAfterTheFault(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "audit")
 			l, err := Open("0", path, slog.New(slog.DiscardHandler))
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			defer l.Close()
+
 			var jobs scheduling.Jobs
 			l.ReportTo(&jobs)
 			readOnly, err := os.Open(path)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			defer readOnly.Close()
+
 			writable := l.file
 			l.file = readOnly
 			l.Write([]byte("one\n"))
 			l.Write([]byte("two\n"))
 			time.Sleep(time.Hour + time.Second)
-			during := jobs.Failures()
+			failuresDuringFault := jobs.Failures()
 
 			l.mu.Lock()
 			l.file = writable
@@ -41,10 +42,12 @@ func TestFailedLinesAreWrittenAfterTheFault(t *testing.T) {
 				l.Reopen()
 			}
 			time.Sleep(time.Minute)
+
 			text, _ := os.ReadFile(path)
-			if after := jobs.Failures(); len(during) != 1 || len(after) != 0 || string(text) != "one\ntwo\n" {
-				t.Errorf("reopened: %t; failures %v, then %v; the file has %q", reopens, during, after, text)
-			}
+			failuresAfterwards := jobs.Failures()
+			assert.Len(t, failuresDuringFault, 1, "reopened: %t", reopens)
+			assert.Empty(t, failuresAfterwards, "reopened: %t", reopens)
+			assert.Equal(t, "one\ntwo\n", string(text), "reopened: %t", reopens)
 		})
 	}
 }

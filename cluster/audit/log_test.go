@@ -12,6 +12,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
@@ -20,39 +23,34 @@ import (
 func TestAuditFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "audit.log")
 	l, err := Open("0", path, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer l.Close()
+
 	ctx := operator.WithCaller(t.Context(), operator.Caller{Who: "token ci", Role: tokens.Admin, From: "192.0.2.1:5"})
 	owner := record.MustName("a.test.")
 	manyOps := make([]record.Op, maxNamedOps+3)
 	for i := range manyOps {
 		manyOps[i] = record.Op{Kind: record.OpRemoveName, Owner: owner}
 	}
+
 	l.LogChanges(ctx, []record.Change{
 		{By: "operator alice", Ops: []record.Op{{Kind: record.OpAdd, Owner: owner, Type: 16, Data: [][]byte{[]byte("\x06hidden")}}}},
 		{Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingKeys, Data: [][]byte{[]byte("hidden")}}}},
 		{By: "evil\nname", Ops: manyOps},
 	}, []record.Result{{Status: record.OK, Index: 7}, {Status: record.Refused, Index: 8, Reason: "a rule"}},
 		fmt.Errorf("%w: gone", operator.ErrUnknown))
+
 	l.LogAction(context.Background(), "member remove 2", 9, nil)
-	if err := os.Rename(path, path+".1"); err != nil {
-		t.Fatal(err)
-	}
-	if err := l.Reopen(); err != nil {
-		t.Fatal(err)
-	}
+
+	require.NoError(t, os.Rename(path, path+".1"))
+	require.NoError(t, l.Reopen())
 	l.LogAction(ctx, "leadership transfer", 0, errors.New("no other node"))
-	first, err := os.ReadFile(path + ".1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	second, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	lines := strings.Split(strings.TrimSpace(string(first)+string(second)), "\n")
+
+	rotated, err := os.ReadFile(path + ".1")
+	require.NoError(t, err)
+	current, err := os.ReadFile(path)
+	require.NoError(t, err)
+	lines := strings.Split(strings.TrimSpace(string(rotated)+string(current)), "\n")
 	want := []string{
 		`"who":"operator alice","from":"192.0.2.1:5","what":"ADD a.test. TXT","index":7,"outcome":"OK"`,
 		`"who":"token ci","from":"192.0.2.1:5","what":"SETTING key 1","index":8,"outcome":"REFUSED","reason":"a rule"`,
@@ -60,19 +58,17 @@ func TestAuditFile(t *testing.T) {
 		`"who":"node 0","what":"member remove 2","index":9,"outcome":"OK"`,
 		`"what":"leadership transfer","outcome":"FAILED","reason":"no other node"`,
 	}
-	if len(lines) != len(want) {
-		t.Fatalf("%d lines:\n%s", len(lines), strings.Join(lines, "\n"))
-	}
+	require.Len(t, lines, len(want))
+
 	for i, line := range lines {
-		var fields map[string]any
-		err := json.Unmarshal([]byte(line), &fields)
-		if err != nil || !strings.Contains(line, want[i]) || strings.Contains(line, "hidden") {
-			t.Errorf("got  %s\nwant %s (%v)", line, want[i], err)
-		}
+		assert.NoError(t, json.Unmarshal([]byte(line), new(map[string]any)))
+		assert.Contains(t, line, want[i])
+		assert.NotContains(t, line, "hidden")
 	}
-	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("the audit file is %+v, %v; want the mode 0600", info, err)
-	}
+
+	info, err := os.Stat(path)
+	require.NoError(t, err)
+	assert.EqualValues(t, 0o600, info.Mode().Perm())
 }
 
 // Without a file, record changes are logged at the debug level, and changes of keys and members at

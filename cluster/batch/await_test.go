@@ -5,11 +5,12 @@ import (
 	"errors"
 	"io"
 	"runtime"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // blockedFSM is a state machine whose Apply blocks until the channel is closed.
@@ -30,33 +31,27 @@ func TestAwaitLeavesNoGoroutine(t *testing.T) {
 	log := raft.NewInmemStore()
 	fsm := make(blockedFSM)
 	servers := raft.Configuration{Servers: []raft.Server{{ID: "0", Address: address}}}
-	if err := raft.BootstrapCluster(conf, log, log, raft.NewInmemSnapshotStore(), transport, servers); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, raft.BootstrapCluster(conf, log, log, raft.NewInmemSnapshotStore(), transport, servers))
+
 	r, err := raft.NewRaft(conf, fsm, log, log, raft.NewInmemSnapshotStore(), transport)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer func() {
 		close(fsm)
-		if err := r.Shutdown().Error(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, r.Shutdown().Error())
 	}()
+
 	for leads := range r.LeaderCh() {
 		if leads {
 			break
 		}
 	}
+
 	for range 3 {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
-		if err := Await(ctx, r.Apply([]byte("x"), 0)); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("got %v, want context.DeadlineExceeded", err)
-		}
+		assert.ErrorIs(t, Await(ctx, r.Apply([]byte("x"), 0)), context.DeadlineExceeded)
 		cancel()
 	}
-	b := make([]byte, 1<<20)
-	if stacks := string(b[:runtime.Stack(b, true)]); strings.Contains(stacks, "batch.Await") {
-		t.Errorf("a goroutine is still waiting:\n%s", stacks)
-	}
+
+	stacks := make([]byte, 1<<20)
+	assert.NotContains(t, string(stacks[:runtime.Stack(stacks, true)]), "batch.Await", "a goroutine is still waiting")
 }

@@ -6,54 +6,63 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
-// A change that is abandoned while queued is certainly not made. The outcome of a pending one is
-// unknown.
-func TestAbandonedProposals(t *testing.T) {
+func TestAbandonedPendingChangesHaveAnUnknownOutcome(t *testing.T) {
 	b := New(t.Context(), [16]byte{}, 1, nil)
 	p := &proposal{
 		changes: [][]byte{make([]byte, record.MaxEntry/2), make([]byte, record.MaxEntry/2), make([]byte, 10)},
 		done:    make(chan struct{}),
 	}
-	if err := b.submit(p); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, b.submit(p))
+
 	changes, parts := b.nextEntry()
-	if len(changes) != 1 || len(parts) != 1 {
-		t.Fatalf("the first entry has %d changes of %d proposals", len(changes), len(parts))
-	}
+	require.Len(t, changes, 1)
+	require.Len(t, parts, 1)
+
 	deliverResults(parts, []record.Result{{Status: record.OK}}, 9, nil)
 	_, parts = b.nextEntry()
-	if len(parts) != 1 || parts[0].count != 2 {
-		t.Fatalf("second entry: %v", parts)
-	}
-	if o := p.abandon(context.DeadlineExceeded); o.Unsure != 3 || len(o.Results) != 1 || o.Index != 9 {
-		t.Errorf("pending entry: %+v", o)
-	}
+	require.Len(t, parts, 1, "second entry")
+	require.Equal(t, 2, parts[0].count)
+
+	outcome := p.abandon(context.DeadlineExceeded)
+
+	assert.Equal(t, 3, outcome.Unsure)
+	assert.Len(t, outcome.Results, 1)
+	assert.Zero(t, b.queuedBytes)
+	assert.EqualValues(t, 9, outcome.Index)
+}
+
+func TestAbandonedChangeOfAFailedEntryHasAnUnknownOutcome(t *testing.T) {
+	b := New(t.Context(), [16]byte{}, 1, nil)
 	failed := &proposal{changes: [][]byte{{1}}, done: make(chan struct{})}
-	if err := b.submit(failed); err != nil {
-		t.Fatal(err)
-	}
-	_, parts = b.nextEntry()
+	require.NoError(t, b.submit(failed))
+	_, parts := b.nextEntry()
 	deliverResults(parts, nil, 0, ErrUnknown)
-	if o := failed.abandon(context.Canceled); o.Unsure != 1 {
-		t.Errorf("entry with an unknown outcome: %+v", o)
-	}
+
+	outcome := failed.abandon(context.Canceled)
+
+	assert.Equal(t, 1, outcome.Unsure)
+	assert.Zero(t, b.queuedBytes)
+	assert.Zero(t, b.queuedChanges)
+}
+
+func TestAbandonedQueuedChangeIsNotProposed(t *testing.T) {
+	b := New(t.Context(), [16]byte{}, 1, nil)
 	queued := &proposal{changes: [][]byte{{1}}, done: make(chan struct{})}
-	if err := b.submit(queued); err != nil {
-		t.Fatal(err)
-	}
-	if o := queued.abandon(context.DeadlineExceeded); o.Unsure != 0 {
-		t.Errorf("queued change: %+v", o)
-	}
-	if changes, _ := b.nextEntry(); len(changes) != 0 {
-		t.Error("an abandoned change was proposed")
-	}
-	if b.queuedBytes != 0 || b.queuedChanges != 0 {
-		t.Errorf("the empty queue has %d bytes, %d changes", b.queuedBytes, b.queuedChanges)
-	}
+	require.NoError(t, b.submit(queued))
+
+	outcome := queued.abandon(context.DeadlineExceeded)
+
+	assert.Zero(t, outcome.Unsure)
+	changes, _ := b.nextEntry()
+	assert.Empty(t, changes)
+	assert.Zero(t, b.queuedBytes)
+	assert.Zero(t, b.queuedChanges)
 }
 
 func TestQueueLimit(t *testing.T) {

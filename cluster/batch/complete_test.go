@@ -2,8 +2,10 @@ package batch
 
 import (
 	"errors"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -12,48 +14,52 @@ import (
 // that cannot be signed fails without affecting the others.
 func TestRequeue(t *testing.T) {
 	b := New(t.Context(), [16]byte{}, 1, nil)
-	var list []*proposal
+	var proposals []*proposal
 	for _, names := range []string{"ab", "cde", "f"} {
 		p := &proposal{done: make(chan struct{})}
 		for _, name := range names {
 			p.changes = append(p.changes, []byte{byte(name)})
 		}
-		list = append(list, p)
-		if err := b.submit(p); err != nil {
-			t.Fatal(err)
-		}
+		proposals = append(proposals, p)
+		require.NoError(t, b.submit(p))
 	}
-	taken := func(want string, n int) []entryPart {
+
+	takeFirst := func(want string, n int) []entryPart {
 		t.Helper()
 		changes, parts := b.nextEntry()
 		got := ""
 		for _, c := range changes {
 			got += string(c)
 		}
-		if got != want {
-			t.Fatalf("got %q, want %q", got, want)
-		}
+		require.Equal(t, want, got)
 		return b.requeue(parts, n)
 	}
+
 	ok := []record.Result{{Status: record.OK}, {Status: record.OK}, {Status: record.OK}}
-	deliverResults(taken("abcdef", 3), ok, 5, nil)
-	if len(list[0].results) != 2 || len(list[1].results) != 1 || list[1].inFlight {
-		t.Fatalf("the proposals are %+v and %+v, want 2 results and 1 result, and the second not in flight", list[0], list[1])
-	}
-	taken("def", 0)
+	deliverResults(takeFirst("abcdef", 3), ok, 5, nil)
+	require.Len(t, proposals[0].results, 2)
+	require.Len(t, proposals[1].results, 1)
+	require.False(t, proposals[1].inFlight)
+
+	takeFirst("def", 0)
 	b.refuseFirst(&record.Refusal{Cause: record.CauseRule, Reason: "too large"})
-	taken("ef", 0)
+	takeFirst("ef", 0)
 	b.refuseFirst(errors.New("no key"))
-	if o := list[1].outcome(); len(o.Results) != 2 || o.Results[1].Reason != "too large" || o.Unsure != 0 || o.Err == nil || o.Index != 5 {
-		t.Errorf(`outcome = %+v, want 2 sure results, the second "too large", an error and the index 5`, o)
-	}
-	deliverResults(taken("f", 1), ok, 6, nil)
-	if o := list[2].outcome(); len(o.Results) != 1 || o.Err != nil {
-		t.Errorf("outcome = %+v, want 1 result and no error", o)
-	}
-	if b.queuedBytes != 0 || b.queuedChanges != 0 || len(b.queue) != 0 {
-		t.Errorf("the empty queue has %d bytes, %d changes, %d callers", b.queuedBytes, b.queuedChanges, len(b.queue))
-	}
+
+	outcome := proposals[1].outcome()
+	require.Len(t, outcome.Results, 2)
+	assert.Equal(t, "too large", outcome.Results[1].Reason)
+	assert.Zero(t, outcome.Unsure)
+	require.Error(t, outcome.Err)
+	assert.EqualValues(t, 5, outcome.Index)
+
+	deliverResults(takeFirst("f", 1), ok, 6, nil)
+	outcome = proposals[2].outcome()
+	assert.Len(t, outcome.Results, 1)
+	assert.NoError(t, outcome.Err)
+	assert.Zero(t, b.queuedBytes)
+	assert.Zero(t, b.queuedChanges)
+	assert.Empty(t, b.queue)
 }
 
 // A change that was not made because of missing signatures is retried. Later changes of the same
@@ -61,21 +67,26 @@ func TestRequeue(t *testing.T) {
 func TestUnsignedChangesAreRetried(t *testing.T) {
 	done := record.Result{Status: record.OK}
 	undone := record.Result{Status: record.Refused, Cause: record.CauseSigning, Reason: "missing key"}
-	for _, tt := range []struct {
-		rule             string
-		results          []record.Result
-		results0, unsure int
+	tests := []struct {
+		rule                string
+		results             []record.Result
+		wantResults, unsure int
 	}{
-		{"no later change was made", []record.Result{done, undone, undone}, 1, 0},
-		{"the last change was made", []record.Result{undone, undone, done}, 0, 3},
-	} {
-		p := &proposal{changes: make([][]byte, 3), proposed: 3, inFlight: true, done: make(chan struct{})}
-		deliverResults([]entryPart{{p, 3}}, tt.results, 7, nil)
-		o := p.outcome()
-		if len(o.Results) != tt.results0 || o.Unsure != tt.unsure || !errors.Is(o.Err, ErrUnsigned) ||
-			!strings.Contains(o.Err.Error(), "missing key") {
-			t.Errorf(`%s: outcome = %+v, want %d results, %d unsure, and ErrUnsigned with "missing key"`,
-				tt.rule, o, tt.results0, tt.unsure)
-		}
+		{rule: "no later change was made", results: []record.Result{done, undone, undone}, wantResults: 1, unsure: 0},
+		{rule: "the last change was made", results: []record.Result{undone, undone, done}, wantResults: 0, unsure: 3},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			p := &proposal{changes: make([][]byte, 3), proposed: 3, inFlight: true, done: make(chan struct{})}
+
+			deliverResults([]entryPart{{proposal: p, count: 3}}, tt.results, 7, nil)
+
+			outcome := p.outcome()
+			assert.Len(t, outcome.Results, tt.wantResults)
+			assert.Equal(t, tt.unsure, outcome.Unsure)
+			assert.ErrorIs(t, outcome.Err, ErrUnsigned)
+			assert.ErrorContains(t, outcome.Err, "missing key")
+		})
 	}
 }

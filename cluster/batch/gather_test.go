@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/stretchr/testify/assert"
 )
 
 // submitChanges queues one change for each of the given number of callers.
@@ -92,6 +94,7 @@ func TestGatherBackoffForRemainingCallers(t *testing.T) {
 		b := New(t.Context(), [16]byte{}, 1, nil)
 		const entries, slow = 10_000, 2 * time.Second
 		var waited time.Duration
+
 		for range entries {
 			submitChanges(t, b, 14)
 			start := time.Now()
@@ -99,20 +102,23 @@ func TestGatherBackoffForRemainingCallers(t *testing.T) {
 			waited += time.Since(start)
 			b.nextEntry()
 		}
-		if most := maxGatherTime * (maxGatherFailures + entries>>maxGatherFailures); waited == 0 || waited > most {
-			t.Errorf("waited %v for %d entries, want more than 0 and at most %v", waited, entries, most)
-		}
+
+		limit := maxGatherTime * (maxGatherFailures + entries>>maxGatherFailures)
+		assert.NotZero(t, waited)
+		assert.LessOrEqual(t, waited, limit)
+
+		// Once all callers return, the backoff ends.
 		for b.lastCallersBackoff.skip > 0 {
 			submitChanges(t, b, 14)
 			b.gather(t.Context(), 16, slow)
 			b.nextEntry()
 		}
+
 		time.AfterFunc(time.Microsecond, func() { submitChanges(t, b, 2) })
 		submitChanges(t, b, 14)
 		b.gather(t.Context(), 16, slow)
-		if b.lastCallersBackoff.failures != 0 || b.mostCallersBackoff.failures != 0 {
-			t.Error("all callers returned, but the backoff was not reset")
-		}
+		assert.Zero(t, b.lastCallersBackoff.failures)
+		assert.Zero(t, b.mostCallersBackoff.failures)
 	})
 }
 

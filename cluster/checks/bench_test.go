@@ -42,6 +42,7 @@ func BenchmarkRead(b *testing.B) {
 	for i := range names {
 		s.Must(record.Observe(record.Subject(fmt.Sprintf("127.0.0.1 http:8080/%d", i)), nil, down))
 	}
+
 	view := storeView{s.View()}
 	defer view.Close()
 	p := poolCache{}
@@ -51,6 +52,7 @@ func BenchmarkRead(b *testing.B) {
 			p.buildIndex(view)
 		}
 	})
+
 	b.Run("observations", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {

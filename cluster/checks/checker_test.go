@@ -15,6 +15,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -249,26 +252,23 @@ func TestFailedAddressIsRemoved(t *testing.T) {
 		waitForProbes()
 		w.locked(func() { clear(w.probes) })
 		time.Sleep(5 * time.Minute)
+
 		w.locked(func() {
 			for a, n := range w.probes {
-				if n < 29 || n > 31 {
-					t.Errorf("%v was probed %d times in 5 minutes by three nodes, want one probe every 10 s", a, n)
-				}
+				assert.InDelta(t, 30, n, 1, "probes of %v in five minutes", a)
 			}
 			w.down[addr1] = true
 		})
+
 		time.Sleep(31 * time.Second)
-		if got := w.answer(www); got != two {
-			t.Errorf("31 s after %s failed, the response contains %q, want %s", one, got, two)
-		}
+		assert.Equal(t, two, w.answer(www))
+
 		w.locked(func() { w.down[addr1] = false })
 		time.Sleep(31 * time.Second)
-		if got := w.answer(www); got != one+" "+two {
-			t.Errorf("31 s after %s recovered, the response contains %q", one, got)
-		}
-		if want := []string{"check: 8.8.8.1 down, 3 of 3 nodes", "check: 8.8.8.1 up, 3 of 3 nodes"}; !slices.Equal(w.authors, want) {
-			t.Errorf("changes: %q, want %q", w.authors, want)
-		}
+		assert.Equal(t, one+" "+two, w.answer(www))
+
+		want := []string{"check: 8.8.8.1 down, 3 of 3 nodes", "check: 8.8.8.1 up, 3 of 3 nodes"}
+		assert.Equal(t, want, w.authors)
 	})
 }
 
@@ -282,25 +282,29 @@ func TestRefusedUpdateBlocksNoOther(t *testing.T) {
 		w := newTestCluster(t, pools)
 		w.start("0", "1", "2")
 		waitForProbes()
-		w.locked(func() { w.down[addr1], w.refused = true, "n7.example.org." })
+
+		w.locked(func() {
+			w.down[addr1] = true
+			w.refused = "n7.example.org."
+		})
 		time.Sleep(31 * time.Second)
 		for owner := range pools {
-			if got, refused := w.answer(owner), owner == w.refused; (got == two) == refused {
-				t.Errorf("%s has %q", owner, got)
-			}
+			assert.Equal(t, owner != w.refused, w.answer(owner) == two, "whether %s is updated", owner)
 		}
+
 		first, all := w.checkers["0"].Outdated(5)
-		if all != 1 || first[0].Name != "n7.example.org." || first[0].Reason != "too large" {
-			t.Errorf("%d names are outdated: %+v", all, first)
-		}
-		if _, all := w.checkers["1"].Outdated(5); all != 0 {
-			t.Errorf("a follower reports %d outdated names", all)
-		}
+		assert.Equal(t, 1, all)
+		assert.Equal(t, "n7.example.org.", first[0].Name)
+		assert.Equal(t, "too large", first[0].Reason)
+
+		_, all = w.checkers["1"].Outdated(5)
+		assert.Zero(t, all, "on a follower")
+
 		w.locked(func() { w.refused = "" })
 		time.Sleep(2 * maxRetryDelay)
-		if _, all := w.checkers["0"].Outdated(5); all != 0 || w.answer("n7.example.org.") != two {
-			t.Errorf("%d names are outdated after an update, and the answer is %q", all, w.answer("n7.example.org."))
-		}
+		_, all = w.checkers["0"].Outdated(5)
+		assert.Zero(t, all, "after an update")
+		assert.Equal(t, two, w.answer("n7.example.org."))
 	})
 }
 
@@ -351,7 +355,8 @@ func TestLeaderFailureDuringStateChange(t *testing.T) {
 				w.start("0", "1", "2")
 				waitForProbes()
 				seen := 0
-				next := func(node string, _ []record.Change) error {
+
+				failLeaderAtStep := func(node string, _ []record.Change) error {
 					if node != "0" {
 						return nil
 					}
@@ -364,17 +369,18 @@ func TestLeaderFailureDuringStateChange(t *testing.T) {
 					time.AfterFunc(2*time.Second, func() { w.locked(func() { w.leader = "1" }) })
 					return errors.New("connection lost")
 				}
-				w.locked(func() { w.beforeChange, w.afterChange, w.down[addr1] = next, next, true })
+
+				w.locked(func() {
+					w.beforeChange = failLeaderAtStep
+					w.afterChange = failLeaderAtStep
+					w.down[addr1] = true
+				})
 				time.Sleep(31*time.Second + 15*time.Second) // two nodes may need an additional probe
-				if got := w.answer(www); got != two {
-					t.Errorf("the response contains %q, want %s", got, two)
-				}
-				if len(w.authors) != 1 || !strings.HasPrefix(w.authors[0], "check: 8.8.8.1 down, ") {
-					t.Errorf("changes: %q, want one", w.authors)
-				}
-				if !w.dead["0"] {
-					t.Errorf("the leader made %d proposals and did not fail", seen)
-				}
+
+				assert.Equal(t, two, w.answer(www))
+				require.Len(t, w.authors, 1)
+				assert.Regexp(t, `^check: 8\.8\.8\.1 down, `, w.authors[0])
+				assert.True(t, w.dead["0"])
 			})
 		})
 	}
@@ -385,25 +391,27 @@ func TestNoStateChangeWithoutQuorum(t *testing.T) {
 		w := newTestCluster(t, twoAddresses)
 		w.start("0", "1", "2")
 		waitForProbes()
-		if since, paused := w.checkers["1"].Paused(); paused {
-			t.Errorf("paused since %v although there is a leader", since)
-		}
+		_, paused := w.checkers["1"].Paused()
+		assert.False(t, paused, "although there is a leader")
+
 		lost := time.Now()
-		w.locked(func() { w.leader, w.down[addr1] = "", true })
+		w.locked(func() {
+			w.leader = ""
+			w.down[addr1] = true
+		})
 		time.Sleep(10 * time.Minute)
-		if got := w.answer(www); got != one+" "+two || w.index > 0 {
-			t.Errorf("without a quorum, the response changed to %q", got)
-		}
+		assert.Equal(t, one+" "+two, w.answer(www), "without a quorum")
+		assert.Zero(t, w.index)
+
 		for id, c := range w.checkers {
-			if since, paused := c.Paused(); !paused || since.Sub(lost).Abs() > time.Second {
-				t.Errorf("node %s: paused %t since %v; the quorum was lost at %v", id, paused, since, lost)
-			}
+			since, paused := c.Paused()
+			assert.True(t, paused, "node %s", id)
+			assert.WithinDuration(t, lost, since, time.Second, "node %s", id)
 		}
+
 		w.locked(func() { w.leader = "2" })
 		time.Sleep(32 * time.Second)
-		if got := w.answer(www); got != two {
-			t.Errorf("after the quorum was restored, the response contains %q, want %s", got, two)
-		}
+		assert.Equal(t, two, w.answer(www), "after the quorum was restored")
 	})
 }
 
@@ -414,14 +422,18 @@ func TestFlappingServer(t *testing.T) {
 		w := newTestCluster(t, map[string]string{www: one + " " + two + " check=tcp:443 every=2s"})
 		w.start("0", "1", "2")
 		waitForProbes()
+
 		for hour := range 2 {
 			before := len(w.authors)
 			for range 3600 / 15 {
 				w.locked(func() { w.down[addr1] = !w.down[addr1] })
 				time.Sleep(15 * time.Second)
 			}
-			if n := len(w.authors) - before; n > 20 || (hour == 0 && n == 0) {
-				t.Errorf("%d new serials in hour %d", n, hour)
+
+			changes := len(w.authors) - before
+			assert.LessOrEqual(t, changes, 20, "in hour %d", hour)
+			if hour == 0 {
+				assert.NotZero(t, changes, "in the first hour")
 			}
 			w.locked(func() { w.leader = fmt.Sprint((hour + 1) % 3) })
 		}

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"pgregory.net/rapid"
 )
 
@@ -50,22 +51,25 @@ func TestHoldTime(t *testing.T) {
 	each := func(d time.Duration) func(time.Time) bool {
 		return func(now time.Time) bool { return now.Sub(noon)/d%2 == 1 }
 	}
-	for _, tt := range []struct {
+	tests := []struct {
 		rule       string
 		isDown     func(time.Time) bool
 		hours      int
 		maxChanges int
 		longest    time.Duration
 	}{
-		{"every 15 s, for an hour", each(15 * time.Second), 1, 12, 40 * time.Minute},
-		{"every 15 s, for a day", each(15 * time.Second), 24, 70, maxHold},
-		{"every 5 minutes is not flapping", each(5 * time.Minute), 1, 12, 0},
-	} {
+		{rule: "every 15 s, for an hour", isDown: each(15 * time.Second), hours: 1, maxChanges: 12, longest: 40 * time.Minute},
+		{rule: "every 15 s, for a day", isDown: each(15 * time.Second), hours: 24, maxChanges: 70, longest: maxHold},
+		{rule: "every 5 minutes is not flapping", isDown: each(5 * time.Minute), hours: 1, maxChanges: 12, longest: 0},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			changes, longest := simulateFlapping(noon, noon.Add(time.Duration(tt.hours)*time.Hour), tt.isDown)
-			if len(changes) == 0 || len(changes) > tt.maxChanges || longest != tt.longest {
-				t.Errorf("%d changes, want at most %d; held down for %v, want %v", len(changes), tt.maxChanges, longest, tt.longest)
-			}
+
+			assert.NotEmpty(t, changes)
+			assert.LessOrEqual(t, len(changes), tt.maxChanges)
+			assert.Equal(t, tt.longest, longest)
 		})
 	}
 }

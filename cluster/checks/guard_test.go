@@ -2,13 +2,12 @@ package checks
 
 import (
 	"context"
-	"errors"
 	"net"
 	"net/netip"
-	"strings"
 	"sync/atomic"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"pgregory.net/rapid"
 
 	"github.com/eider-dns/eider/cluster/config"
@@ -48,102 +47,108 @@ func TestGuard(t *testing.T) {
 			Ports:     []uint16{53, 4321, 443},
 		}
 	}
+
 	const probed, healthyResult, rejected = "probed", "healthy without a probe", "refused"
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, at string
 		allow    []string
 		want     string
 	}{
-		{"public address, port 80", "8.8.8.8:80", nil, probed},
-		{"public address, port 443", "[2a00::2]:443", nil, probed},
-		{"other port", "8.8.8.8:8443", nil, rejected},
-		{"other port with an entry", "8.8.8.8:8443", []string{":8443"}, probed},
-		{"an entry for a port allows no other port", "8.8.8.8:22", []string{":8443"}, rejected},
-		{"an entry for a port allows no private address", "10.0.0.1:8443", []string{":8443"}, rejected},
-		{"an entry for a prefix allows all ports", "8.8.8.8:8443", []string{"8.8.8.0/24"}, probed},
-		{"an entry for a prefix and port allows this port", "10.0.0.1:8443", []string{"10.0.0.0/8:8443"}, probed},
-		{"an entry for a prefix and port allows no other port", "10.0.0.1:443", []string{"10.0.0.0/8:8443"}, rejected},
-		{"port 0", "8.8.8.8:0", allAddresses, rejected},
+		{rule: "public address, port 80", at: "8.8.8.8:80", want: probed},
+		{rule: "public address, port 443", at: "[2a00::2]:443", want: probed},
+		{rule: "other port", at: "8.8.8.8:8443", want: rejected},
+		{rule: "other port with an entry", at: "8.8.8.8:8443", allow: []string{":8443"}, want: probed},
+		{rule: "an entry for a port allows no other port", at: "8.8.8.8:22", allow: []string{":8443"}, want: rejected},
+		{rule: "an entry for a port allows no private address", at: "10.0.0.1:8443", allow: []string{":8443"}, want: rejected},
+		{rule: "an entry for a prefix allows all ports", at: "8.8.8.8:8443", allow: []string{"8.8.8.0/24"}, want: probed},
+		{rule: "an entry for a prefix and port allows this port", at: "10.0.0.1:8443", allow: []string{"10.0.0.0/8:8443"}, want: probed},
+		{
+			rule:  "an entry for a prefix and port allows no other port",
+			at:    "10.0.0.1:443",
+			allow: []string{"10.0.0.0/8:8443"},
+			want:  rejected,
+		},
+		{rule: "port 0", at: "8.8.8.8:0", allow: allAddresses, want: rejected},
 
-		{"RFC 1918: 10.0.0.0/8", "10.0.0.1:80", nil, rejected},
-		{"RFC 1918: 172.16.0.0/12", "172.31.0.1:80", nil, rejected},
-		{"RFC 1918: 192.168.0.0/16", "192.168.1.1:443", nil, rejected},
-		{"RFC 1918: with an entry", "192.168.1.1:443", []string{"192.168.1.0/24"}, probed},
-		{"RFC 4193: private address", "[fd12::1]:443", nil, rejected},
-		{"RFC 4193: with an entry", "[fd12::1]:443", []string{"fd12::/16"}, probed},
-		{"RFC 6598: shared address of a provider", "100.64.0.1:443", nil, rejected},
-		{"RFC 1122: loopback", "127.0.0.1:80", nil, rejected},
-		{"RFC 1122: entire loopback prefix", "127.9.9.9:80", nil, rejected},
-		{"RFC 1122: loopback with an entry", "127.0.0.1:8080", []string{"127.0.0.0/8"}, probed},
-		{"RFC 4291: loopback", "[::1]:80", nil, rejected},
+		{rule: "RFC 1918: 10.0.0.0/8", at: "10.0.0.1:80", want: rejected},
+		{rule: "RFC 1918: 172.16.0.0/12", at: "172.31.0.1:80", want: rejected},
+		{rule: "RFC 1918: 192.168.0.0/16", at: "192.168.1.1:443", want: rejected},
+		{rule: "RFC 1918: with an entry", at: "192.168.1.1:443", allow: []string{"192.168.1.0/24"}, want: probed},
+		{rule: "RFC 4193: private address", at: "[fd12::1]:443", want: rejected},
+		{rule: "RFC 4193: with an entry", at: "[fd12::1]:443", allow: []string{"fd12::/16"}, want: probed},
+		{rule: "RFC 6598: shared address of a provider", at: "100.64.0.1:443", want: rejected},
+		{rule: "RFC 1122: loopback", at: "127.0.0.1:80", want: rejected},
+		{rule: "RFC 1122: entire loopback prefix", at: "127.9.9.9:80", want: rejected},
+		{rule: "RFC 1122: loopback with an entry", at: "127.0.0.1:8080", allow: []string{"127.0.0.0/8"}, want: probed},
+		{rule: "RFC 4291: loopback", at: "[::1]:80", want: rejected},
 
-		{"RFC 3927: link-local address", "169.254.169.254:80", allAddresses, rejected},
-		{"RFC 4291: link-local address", "[fe80::1]:80", allAddresses, rejected},
-		{"RFC 4291: link-local address with a zone", "[fe80::1%eth0]:80", allAddresses, rejected},
-		{"RFC 4291: IPv4-mapped link-local address", "[::ffff:169.254.169.254]:80", allAddresses, rejected},
-		{"RFC 6052: through NAT64", "[64:ff9b::169.254.169.254]:80", allAddresses, rejected},
-		{"RFC 8215: through a local NAT64 prefix, /96", "[64:ff9b:1::169.254.169.254]:80", allAddresses, rejected},
-		{"RFC 8215: /48", "[64:ff9b:1:a9fe:a9:fe00::]:80", allAddresses, rejected},
-		{"RFC 3056: through 6to4", "[2002:a9fe:a9fe::1]:80", allAddresses, rejected},
-		{"RFC 4380: through Teredo", "[2001:0:808:808::5601:5601]:80", allAddresses, rejected},
-		{"RFC 5214: through ISATAP", "[2a00::5efe:169.254.169.254]:80", allAddresses, rejected},
-		{"RFC 4291: IPv4-compatible", "[::169.254.169.254]:80", allAddresses, rejected},
-		{"private address of a cloud's credential service", "[fd00:ec2::254]:80", allAddresses, rejected},
-		{"public address of a cloud's credential service", "168.63.129.16:80", allAddresses, rejected},
-		{"IPv4-mapped private address", "[::ffff:10.0.0.1]:80", nil, rejected},
-		{"private address through NAT64", "[64:ff9b::10.0.0.1]:80", nil, rejected},
-		{"loopback through 6to4", "[2002:7f00:1::1]:80", nil, rejected},
-		{"public address through NAT64", "[64:ff9b::8.8.8.8]:80", nil, probed},
+		{rule: "RFC 3927: link-local address", at: "169.254.169.254:80", allow: allAddresses, want: rejected},
+		{rule: "RFC 4291: link-local address", at: "[fe80::1]:80", allow: allAddresses, want: rejected},
+		{rule: "RFC 4291: link-local address with a zone", at: "[fe80::1%eth0]:80", allow: allAddresses, want: rejected},
+		{rule: "RFC 4291: IPv4-mapped link-local address", at: "[::ffff:169.254.169.254]:80", allow: allAddresses, want: rejected},
+		{rule: "RFC 6052: through NAT64", at: "[64:ff9b::169.254.169.254]:80", allow: allAddresses, want: rejected},
+		{rule: "RFC 8215: through a local NAT64 prefix, /96", at: "[64:ff9b:1::169.254.169.254]:80", allow: allAddresses, want: rejected},
+		{rule: "RFC 8215: /48", at: "[64:ff9b:1:a9fe:a9:fe00::]:80", allow: allAddresses, want: rejected},
+		{rule: "RFC 3056: through 6to4", at: "[2002:a9fe:a9fe::1]:80", allow: allAddresses, want: rejected},
+		{rule: "RFC 4380: through Teredo", at: "[2001:0:808:808::5601:5601]:80", allow: allAddresses, want: rejected},
+		{rule: "RFC 5214: through ISATAP", at: "[2a00::5efe:169.254.169.254]:80", allow: allAddresses, want: rejected},
+		{rule: "RFC 4291: IPv4-compatible", at: "[::169.254.169.254]:80", allow: allAddresses, want: rejected},
+		{rule: "private address of a cloud's credential service", at: "[fd00:ec2::254]:80", allow: allAddresses, want: rejected},
+		{rule: "public address of a cloud's credential service", at: "168.63.129.16:80", allow: allAddresses, want: rejected},
+		{rule: "IPv4-mapped private address", at: "[::ffff:10.0.0.1]:80", want: rejected},
+		{rule: "private address through NAT64", at: "[64:ff9b::10.0.0.1]:80", want: rejected},
+		{rule: "loopback through 6to4", at: "[2002:7f00:1::1]:80", want: rejected},
+		{rule: "public address through NAT64", at: "[64:ff9b::8.8.8.8]:80", want: probed},
 
-		{"multicast", "224.0.0.1:80", allAddresses, rejected},
-		{"multicast", "[ff02::1]:80", allAddresses, rejected},
-		{"unspecified", "0.0.0.0:80", allAddresses, rejected},
-		{"unspecified", "[::]:80", allAddresses, rejected},
-		{"IPv4-mapped unspecified address", "[::ffff:0.0.0.0]:80", allAddresses, rejected},
-		{"RFC 1122: this network", "0.1.2.3:80", allAddresses, rejected},
-		{"broadcast", "255.255.255.255:80", allAddresses, rejected},
-		{"reserved", "240.0.0.1:80", allAddresses, rejected},
+		{rule: "multicast", at: "224.0.0.1:80", allow: allAddresses, want: rejected},
+		{rule: "multicast", at: "[ff02::1]:80", allow: allAddresses, want: rejected},
+		{rule: "unspecified", at: "0.0.0.0:80", allow: allAddresses, want: rejected},
+		{rule: "unspecified", at: "[::]:80", allow: allAddresses, want: rejected},
+		{rule: "IPv4-mapped unspecified address", at: "[::ffff:0.0.0.0]:80", allow: allAddresses, want: rejected},
+		{rule: "RFC 1122: this network", at: "0.1.2.3:80", allow: allAddresses, want: rejected},
+		{rule: "broadcast", at: "255.255.255.255:80", allow: allAddresses, want: rejected},
+		{rule: "reserved", at: "240.0.0.1:80", allow: allAddresses, want: rejected},
 
-		{"address of a node", "9.9.9.1:80", nil, rejected},
-		{"IPv4-mapped address of a node", "[::ffff:9.9.9.1]:80", nil, rejected},
-		{"address of a node with an entry", "9.9.9.1:80", []string{"9.9.9.1"}, probed},
-		{"port of a node", "9.9.9.1:4321", allAddresses, rejected},
-		{"port 443 of a node", "[2a00::1]:443", allAddresses, rejected},
-		{"port of a node on loopback", "127.0.0.1:4321", allAddresses, rejected},
-		{"port number of a node at another address", "8.8.8.8:443", nil, probed},
+		{rule: "address of a node", at: "9.9.9.1:80", want: rejected},
+		{rule: "IPv4-mapped address of a node", at: "[::ffff:9.9.9.1]:80", want: rejected},
+		{rule: "address of a node with an entry", at: "9.9.9.1:80", allow: []string{"9.9.9.1"}, want: probed},
+		{rule: "port of a node", at: "9.9.9.1:4321", allow: allAddresses, want: rejected},
+		{rule: "port 443 of a node", at: "[2a00::1]:443", allow: allAddresses, want: rejected},
+		{rule: "port of a node on loopback", at: "127.0.0.1:4321", allow: allAddresses, want: rejected},
+		{rule: "port number of a node at another address", at: "8.8.8.8:443", want: probed},
 
-		{"RFC 5737: documentation", "192.0.2.10:443", nil, healthyResult},
-		{"RFC 5737: documentation at any port", "198.51.100.7:22", nil, healthyResult},
-		{"RFC 3849: documentation", "[2001:db8::10]:443", allAddresses, healthyResult},
-		{"RFC 9637: documentation", "[3fff::10]:443", nil, healthyResult},
-	} {
+		{rule: "RFC 5737: documentation", at: "192.0.2.10:443", want: healthyResult},
+		{rule: "RFC 5737: documentation at any port", at: "198.51.100.7:22", want: healthyResult},
+		{rule: "RFC 3849: documentation", at: "[2001:db8::10]:443", allow: allAddresses, want: healthyResult},
+		{rule: "RFC 9637: documentation", at: "[3fff::10]:443", want: healthyResult},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			at := netip.MustParseAddrPort(tt.at)
 			m := &mockDialer{}
 			g := &Guard{Allow: allow(t, tt.allow...), Own: own}
+
 			shouldProbe, err := g.ShouldProbe(at)
+
 			got := probed
 			switch {
 			case err != nil:
 				got = rejected
-				if !errors.Is(err, ErrForbidden) ||
-					(!strings.Contains(err.Error(), at.Addr().Unmap().WithZone("").String()) &&
-						at.Addr().Zone() == "" && !at.Addr().Is4In6()) {
-					t.Errorf("%s: the error does not contain the address: %v", tt.at, err)
+				assert.ErrorIs(t, err, ErrForbidden)
+				if at.Addr().Zone() == "" && !at.Addr().Is4In6() {
+					assert.ErrorContains(t, err, at.Addr().String())
 				}
 			case !shouldProbe:
 				got = healthyResult
 			}
-			if got != tt.want {
-				t.Errorf("%s with check_allow=%q is %s (%v), want %s", tt.at, tt.allow, got, err, tt.want)
-			}
+			assert.Equal(t, tt.want, got)
+
 			prober := Prober{Guard: g, Dial: m.dial}
 			for _, kind := range []string{record.CheckTCP, record.CheckHTTP, record.CheckHTTPS} {
 				prober.Probe(t.Context(), at.Addr(), &record.Check{Kind: kind, Port: at.Port(), Path: "/"})
 			}
-			if n := m.called.Load(); (n > 0) != (tt.want == probed) {
-				t.Errorf("%s with check_allow=%q, which is %s: %d connections", tt.at, tt.allow, tt.want, n)
-			}
+			assert.Equal(t, tt.want == probed, m.called.Load() > 0, "whether the mock was dialed")
 		})
 	}
 }

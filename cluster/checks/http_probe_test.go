@@ -13,6 +13,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -55,53 +58,62 @@ func TestHTTPSCheckAcceptsOldServers(t *testing.T) {
 func TestCheckFollowsRedirects(t *testing.T) {
 	pages := http.NewServeMux()
 	pages.HandleFunc("/health", func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, "well at "+r.Host) })
-	to := func(path, location string) {
+	redirect := func(path, location string) {
 		pages.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Location", location)
 			w.WriteHeader(http.StatusFound)
 		})
 	}
-	to("/relative", "health")
-	to("/twice", "/relative")
-	to("/loop", "/loop")
-	to("/name", "http://elsewhere.example/health")
-	to("/private", "http://private.example/health")
-	to("/literal", "http://10.0.0.1/health")
-	to("/metadata", "http://169.254.169.254/health")
-	to("/port", "http://www.example.org:25/health")
-	to("/gone", "http://gone.example/")
-	to("/file", "file:///etc/passwd")
+
+	redirect("/relative", "health")
+	redirect("/twice", "/relative")
+	redirect("/loop", "/loop")
+	redirect("/name", "http://elsewhere.example/health")
+	redirect("/private", "http://private.example/health")
+	redirect("/literal", "http://10.0.0.1/health")
+	redirect("/metadata", "http://169.254.169.254/health")
+	redirect("/port", "http://www.example.org:25/health")
+	redirect("/gone", "http://gone.example/")
+	redirect("/file", "file:///etc/passwd")
 	server := httptest.NewServer(pages)
 	t.Cleanup(server.Close)
+
 	names := map[string][]netip.Addr{
 		"elsewhere.example": {netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("8.8.4.4")},
 		"private.example":   {netip.MustParseAddr("192.168.0.1")},
 	}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule, check string
 		want        Outcome
 		last        string // address of the last connection
 	}{
-		{"redirects are not followed by default", "http:/relative", badStatus, "8.8.8.8:80"},
-		{"path on the same server", "http:/relative redirects=1 word=www.example.org", healthy, "8.8.8.8:80"},
-		{"more redirects than allowed", "http:/twice redirects=1", badStatus, "8.8.8.8:80"},
-		{"maximum number of redirects", "http:/twice redirects=2", healthy, "8.8.8.8:80"},
-		{"loop", "http:/loop redirects=10", badStatus, "8.8.8.8:80"},
-		{"other name with an allowed and a private address", "http:/name redirects=1 word=elsewhere.example", healthy, "8.8.4.4:80"},
-		{"name with a private address", "http:/private redirects=1", badRedirect, "8.8.8.8:80"},
-		{"private address", "http:/literal redirects=1", badRedirect, "8.8.8.8:80"},
-		{"link-local address", "http:/metadata redirects=1", badRedirect, "8.8.8.8:80"},
-		{"forbidden port", "http:/port redirects=1", badRedirect, "8.8.8.8:80"},
-		{"name without addresses", "http:/gone redirects=1", badRedirect, "8.8.8.8:80"},
-		{"other scheme", "http:/file redirects=1", badRedirect, "8.8.8.8:80"},
-	} {
+		{rule: "redirects are not followed by default", check: "http:/relative", want: badStatus, last: "8.8.8.8:80"},
+		{rule: "path on the same server", check: "http:/relative redirects=1 word=www.example.org", want: healthy, last: "8.8.8.8:80"},
+		{rule: "more redirects than allowed", check: "http:/twice redirects=1", want: badStatus, last: "8.8.8.8:80"},
+		{rule: "maximum number of redirects", check: "http:/twice redirects=2", want: healthy, last: "8.8.8.8:80"},
+		{rule: "loop", check: "http:/loop redirects=10", want: badStatus, last: "8.8.8.8:80"},
+		{
+			rule:  "other name with an allowed and a private address",
+			check: "http:/name redirects=1 word=elsewhere.example",
+			want:  healthy,
+			last:  "8.8.4.4:80",
+		},
+		{rule: "name with a private address", check: "http:/private redirects=1", want: badRedirect, last: "8.8.8.8:80"},
+		{rule: "private address", check: "http:/literal redirects=1", want: badRedirect, last: "8.8.8.8:80"},
+		{rule: "link-local address", check: "http:/metadata redirects=1", want: badRedirect, last: "8.8.8.8:80"},
+		{rule: "forbidden port", check: "http:/port redirects=1", want: badRedirect, last: "8.8.8.8:80"},
+		{rule: "name without addresses", check: "http:/gone redirects=1", want: badRedirect, last: "8.8.8.8:80"},
+		{rule: "other scheme", check: "http:/file redirects=1", want: badRedirect, last: "8.8.8.8:80"},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			c, err := record.ParseCheck(tt.check + " name=www.example.org")
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			var mu sync.Mutex
 			last := ""
+
 			prober := Prober{Guard: &Guard{}, Dial: func(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 				mu.Lock()
 				defer mu.Unlock()
@@ -109,12 +121,13 @@ func TestCheckFollowsRedirects(t *testing.T) {
 				// All connections go to the local test server.
 				return new(net.Dialer).DialContext(ctx, "tcp", server.Listener.Addr().String())
 			}, Resolve: func(_ context.Context, name string) ([]netip.Addr, error) { return names[name], nil }}
-			if got := prober.Probe(t.Context(), netip.MustParseAddr("8.8.8.8"), &c); got != tt.want || last != tt.last {
-				t.Errorf("%v, connected to %s last; want %v and %s", got, last, tt.want, tt.last)
-			}
-			if up, conclusive := tt.want.health(); !conclusive || up != (tt.want == healthy) {
-				t.Errorf("%v counts as up=%v says=%v", tt.want, up, conclusive)
-			}
+
+			assert.Equal(t, tt.want, prober.Probe(t.Context(), netip.MustParseAddr("8.8.8.8"), &c))
+			assert.Equal(t, tt.last, last)
+
+			up, conclusive := tt.want.health()
+			assert.True(t, conclusive)
+			assert.Equal(t, tt.want == healthy, up)
 		})
 	}
 }

@@ -4,6 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -32,11 +35,12 @@ func TestAliasTargetIsNotListedAsAddress(t *testing.T) {
 		},
 		local: newLocalProbes("0", prober, time.Now, nil),
 	}
+
 	c.state.Store(c.currentState())
-	if got := c.Stats().Members["up"]; got != 2 {
-		t.Errorf("%d addresses are up, want 2", got)
-	}
-	if got := c.Addresses(t.Context()); len(got) != 2 || got[0].Address != "9.9.9.9" || got[1].Address != "9.9.9.10" {
-		t.Errorf("the addresses are %+v", got)
-	}
+	assert.Equal(t, 2, c.Stats().Members["up"])
+
+	got := c.Addresses(t.Context())
+	require.Len(t, got, 2)
+	assert.Equal(t, "9.9.9.9", got[0].Address)
+	assert.Equal(t, "9.9.9.10", got[1].Address)
 }

@@ -16,6 +16,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -31,17 +34,13 @@ func (c countingConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func TestProbe(t *testing.T) {
-	var elsewhere atomic.Int64
-	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { elsewhere.Add(1) }))
-	t.Cleanup(other.Close)
-	for _, key := range []string{"HTTP_PROXY", "http_proxy", "HTTPS_PROXY", "https_proxy", "ALL_PROXY"} {
-		t.Setenv(key, other.URL)
-	}
+// probedPages returns pages that respond in different ways. One redirects to otherURL.
+func probedPages(otherURL string) http.Handler {
 	pages := http.NewServeMux()
 	pages.HandleFunc("/health", func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, "all is well at "+r.Host) })
 	pages.HandleFunc("/busy", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
-	pages.HandleFunc("/moved", func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, other.URL, http.StatusFound) })
+	pages.HandleFunc("/moved", func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, otherURL, http.StatusFound) })
+
 	pages.HandleFunc("/endless", func(w http.ResponseWriter, r *http.Request) {
 		for r.Context().Err() == nil {
 			if _, err := io.WriteString(w, strings.Repeat("x", 1000)); err != nil {
@@ -49,28 +48,29 @@ func TestProbe(t *testing.T) {
 			}
 		}
 	})
+
 	pages.HandleFunc("/late", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, strings.Repeat("x", maxResponse), "well")
 	})
 	pages.HandleFunc("/head", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("X", strings.Repeat("x", maxResponse))
 	})
+
 	pages.HandleFunc("/early", func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusEarlyHints)
 		fmt.Fprint(w, "well")
 	})
+
 	pages.HandleFunc("/hangs", func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
-	plain := httptest.NewServer(pages)
-	secure := httptest.NewUnstartedServer(pages)
-	secure.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError) // one test connects to it without TLS
-	secure.StartTLS()
-	t.Cleanup(plain.Close)
-	t.Cleanup(secure.Close)
+	return pages
+}
+
+// listenLikeSMTP returns a listener that responds in another protocol than HTTP.
+func listenLikeSMTP(t *testing.T) net.Listener {
 	noise, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { noise.Close() })
+
 	go func() {
 		for {
 			c, err := noise.Accept()
@@ -83,55 +83,76 @@ func TestProbe(t *testing.T) {
 			c.Close()
 		}
 	}()
+	return noise
+}
+
+func TestProbe(t *testing.T) {
+	var elsewhere atomic.Int64
+	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { elsewhere.Add(1) }))
+	t.Cleanup(other.Close)
+	for _, key := range []string{"HTTP_PROXY", "http_proxy", "HTTPS_PROXY", "https_proxy", "ALL_PROXY"} {
+		t.Setenv(key, other.URL)
+	}
+
+	pages := probedPages(other.URL)
+	plain := httptest.NewServer(pages)
+	secure := httptest.NewUnstartedServer(pages)
+	secure.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError) // one test connects to it without TLS
+	secure.StartTLS()
+	t.Cleanup(plain.Close)
+	t.Cleanup(secure.Close)
+
 	port := func(l net.Listener) string { return fmt.Sprint(l.Addr().(*net.TCPAddr).Port) }
-	http1, https, smtp := "http:"+port(plain.Listener), "https:"+port(secure.Listener), port(noise)
-	for _, tt := range []struct {
+	http1 := "http:" + port(plain.Listener)
+	https := "https:" + port(secure.Listener)
+	smtp := port(listenLikeSMTP(t))
+
+	tests := []struct {
 		rule, check string
 		want        Outcome
 	}{
-		{"TCP connection", "tcp:" + smtp, healthy},
-		{"HTTP response", http1 + "/health", healthy},
-		{"HTTPS response with any certificate", https + "/health name=www.example.org", healthy},
-		{"Host header with the name of the check", http1 + "/health name=www.example.org word=www.example.org", healthy},
-		{"Host header with the address by default", http1 + "/health word=127.0.0.1", healthy},
-		{"missing text", http1 + "/health word=ill", textMissing},
-		{"unexpected status", http1 + "/busy", badStatus},
-		{"expected status", http1 + "/busy status=500-599", healthy},
-		{"a redirect is unhealthy by default", http1 + "/moved", badStatus},
-		{"an accepted redirect is not followed", http1 + "/moved status=302", healthy},
-		{"interim response", http1 + "/early word=well", healthy},
-		{"endless response", http1 + "/endless word=well", textMissing},
-		{"text after maxResponse bytes", http1 + "/late word=well", textMissing},
-		{"endless header", http1 + "/head", notHTTP},
-		{"no response", http1 + "/hangs every=2s", timedOut},
-		{"HTTP server for an HTTPS check", "https:" + port(plain.Listener), tlsFailed},
-		{"HTTPS server for an HTTP check", "http:" + port(secure.Listener), badStatus},
-		{"other protocol", "http:" + smtp, notHTTP},
-	} {
+		{rule: "TCP connection", check: "tcp:" + smtp, want: healthy},
+		{rule: "HTTP response", check: http1 + "/health", want: healthy},
+		{rule: "HTTPS response with any certificate", check: https + "/health name=www.example.org", want: healthy},
+		{rule: "Host header with the name of the check", check: http1 + "/health name=www.example.org word=www.example.org", want: healthy},
+		{rule: "Host header with the address by default", check: http1 + "/health word=127.0.0.1", want: healthy},
+		{rule: "missing text", check: http1 + "/health word=ill", want: textMissing},
+		{rule: "unexpected status", check: http1 + "/busy", want: badStatus},
+		{rule: "expected status", check: http1 + "/busy status=500-599", want: healthy},
+		{rule: "a redirect is unhealthy by default", check: http1 + "/moved", want: badStatus},
+		{rule: "an accepted redirect is not followed", check: http1 + "/moved status=302", want: healthy},
+		{rule: "interim response", check: http1 + "/early word=well", want: healthy},
+		{rule: "endless response", check: http1 + "/endless word=well", want: textMissing},
+		{rule: "text after maxResponse bytes", check: http1 + "/late word=well", want: textMissing},
+		{rule: "endless header", check: http1 + "/head", want: notHTTP},
+		{rule: "no response", check: http1 + "/hangs every=2s", want: timedOut},
+		{rule: "HTTP server for an HTTPS check", check: "https:" + port(plain.Listener), want: tlsFailed},
+		{rule: "HTTPS server for an HTTP check", check: "http:" + port(secure.Listener), want: badStatus},
+		{rule: "other protocol", check: "http:" + smtp, want: notHTTP},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			c, err := record.ParseCheck(tt.check)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			var octets atomic.Int64
+
 			prober := Prober{
 				Guard: &Guard{Allow: allow(t, "127.0.0.0/8")},
 				Dial: func(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 					conn, err := Dial(ctx, to)
-					return countingConn{conn, &octets}, err
+					return countingConn{Conn: conn, size: &octets}, err
 				},
 			}
-			if got := prober.Probe(t.Context(), netip.MustParseAddr("127.0.0.1"), &c); got != tt.want {
-				t.Errorf("%s: %v, want %v", tt.check, got, tt.want)
-			}
-			if n := octets.Load(); n > maxResponse && c.Kind == record.CheckHTTP {
-				t.Errorf("%s: %d bytes were read, the limit is %d", tt.check, n, maxResponse)
+			assert.Equal(t, tt.want, prober.Probe(t.Context(), netip.MustParseAddr("127.0.0.1"), &c))
+
+			if c.Kind == record.CheckHTTP {
+				assert.LessOrEqual(t, octets.Load(), int64(maxResponse))
 			}
 		})
 	}
-	if n := elsewhere.Load(); n > 0 {
-		t.Errorf("%d requests to a server that only appears in a redirect or the environment", n)
-	}
+
+	assert.Zero(t, elsewhere.Load(), "requests to a proxy, or to the target of a redirect")
 }
 
 // Some connection errors are caused by the address, others by this node.

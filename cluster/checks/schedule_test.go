@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/eider-dns/eider/store/record"
@@ -14,28 +15,24 @@ import (
 // Each due probe is performed by exactly one node, and the nodes alternate.
 func TestNodesAlternate(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		k := subjectKey(record.Subject(rapid.String().Draw(t, "subject")))
-		n := rapid.IntRange(1, maxProbers).Draw(t, "nodes")
+		key := subjectKey(record.Subject(rapid.String().Draw(t, "subject")))
+		nodes := rapid.IntRange(1, maxProbers).Draw(t, "nodes")
 		every := time.Duration(rapid.IntRange(2, 3600).Draw(t, "every")) * time.Second
 		start := rapid.Int64Range(1, 1<<42).Draw(t, "clock")
 		var order []int
-		last := roundAt(k, every, start)
-		for clock := start; len(order) < 2*n; clock += every.Milliseconds() / 10 {
-			if now := roundAt(k, every, clock); now != last {
-				if now != last+1 {
-					t.Fatalf("round %d follows round %d", now, last)
-				}
+		last := roundAt(key, every, start)
+
+		for clock := start; len(order) < 2*nodes; clock += every.Milliseconds() / 10 {
+			if now := roundAt(key, every, clock); now != last {
+				require.Equal(t, last+1, now)
 				last = now
-				order = append(order, assignedNode(k, now, n))
+				order = append(order, assignedNode(key, now, nodes))
 			}
 		}
-		for i, w := range order[n:] {
-			if w != order[i] || w < 0 || w >= n {
-				t.Fatalf("order of %d nodes: %v", n, order)
-			}
-		}
-		if len(slices.Compact(slices.Sorted(slices.Values(order)))) != n {
-			t.Fatalf("not all of the %d nodes take part: %v", n, order)
+
+		require.Equal(t, order[:nodes], order[nodes:], "the second round repeats the first")
+		for want, node := range slices.Sorted(slices.Values(order[:nodes])) {
+			require.Equal(t, want, node, "each node has one turn")
 		}
 	})
 }

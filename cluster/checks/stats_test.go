@@ -2,8 +2,12 @@ package checks
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -53,32 +57,33 @@ func TestBatchSize(t *testing.T) {
 		}
 		return b.String()
 	}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule, pool string
 		want       int // number of names in the first batch
 	}{
-		{"without weights", pool(64, ""), 512},
-		{"two addresses with weights", pool(2, "*1"), 512},
-		{"maximum number of addresses with weights", pool(64, "*1"), 56},
-	} {
-		p, err := parsePool([]byte(tt.pool))
-		if err != nil {
-			t.Fatal(err)
-		}
-		w := &poolState{poolIndex: &poolIndex{pools: map[poolName][]*parsedPool{}}}
-		var names []poolName
-		for i := range 1000 {
-			at := poolName{"z.", record.Name(fmt.Sprint(i))}
-			names = append(names, at)
-			w.pools[at] = []*parsedPool{p}
-		}
-		all := 0
-		list := w.splitBatches(names)
-		for _, batch := range list {
-			all += len(batch)
-		}
-		if len(list[0]) != tt.want || all != len(names) {
-			t.Errorf("%s: %d names in the first batch, want %d; %d of %d in total", tt.rule, len(list[0]), tt.want, all, len(names))
-		}
+		{rule: "without weights", pool: pool(64, ""), want: 512},
+		{rule: "two addresses with weights", pool: pool(2, "*1"), want: 512},
+		{rule: "maximum number of addresses with weights", pool: pool(64, "*1"), want: 56},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			p, err := parsePool([]byte(tt.pool))
+			require.NoError(t, err)
+			w := &poolState{poolIndex: &poolIndex{pools: map[poolName][]*parsedPool{}}}
+			var names []poolName
+
+			for i := range 1000 {
+				at := poolName{zone: "z.", owner: record.Name(fmt.Sprint(i))}
+				names = append(names, at)
+				w.pools[at] = []*parsedPool{p}
+			}
+
+			batches := w.splitBatches(names)
+
+			assert.Len(t, batches[0], tt.want)
+			assert.Equal(t, names, slices.Concat(batches...))
+		})
 	}
 }

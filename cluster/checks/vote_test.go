@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
 
@@ -177,67 +178,19 @@ type simProbe struct {
 	any   bool
 }
 
+// run simulates the probes and the decisions between two times.
 func (s *sim) run(from, to int64) {
-	ids := make([]string, s.nodes)
-	for i := range ids {
-		ids[i] = fmt.Sprint(i)
-	}
 	for clock := from; clock < to; clock += s.step() {
-		at := time.UnixMilli(clock)
 		var all []nodeReport
 		for n := range s.nodes {
-			r := report{AllDown: -1, LastUp: -1}
-			dark := int64(0)
-			anyGood := false
-			anyDown := false
-			for i, k := range s.keys {
-				v := s.results[[2]int{n, i}]
-				if v == nil {
-					v = &simProbe{last: roundAt(k, s.every, clock)}
-					s.results[[2]int{n, i}] = v
-				}
-				if now := roundAt(k, s.every, clock); now != v.last {
-					v.last = now
-					if assignedNode(k, now, s.nodes) == n {
-						down := !s.up(n, i, clock)
-						if !v.any || down != v.down {
-							v.down = down
-							v.runs = 0
-							v.since = clock
-							v.any = true
-						}
-						v.runs++
-						if !down {
-							v.good = clock
-						}
-					}
-				}
-				if !v.any {
-					continue
-				}
-				if v.down {
-					anyDown = true
-					dark = max(dark, v.since)
-				} else {
-					anyGood = true
-				}
-				if v.good > 0 && (r.LastUp < 0 || clock-v.good < r.LastUp) {
-					r.LastUp = clock - v.good
-				}
-				o := map[bool]Outcome{true: refused, false: healthy}[v.down]
-				if v.down != s.down[i] {
-					r.Disagreements = r.Disagreements.add(probeResult{k, o, v.runs})
-				}
-			}
-			if anyDown && !anyGood {
-				r.AllDown = clock - dark
-			}
-			all = append(all, nodeReport{ids[n], at, r})
+			all = append(all, nodeReport{node: fmt.Sprint(n), received: time.UnixMilli(clock), report: s.report(n, clock)})
 		}
+
 		index := map[uint64]int{}
 		for i, k := range s.keys {
 			index[k] = i
 		}
+
 		for k, t := range s.votes.count(s.nodes, all, func(k uint64) (bool, bool) { i, ok := index[k]; return ok && s.down[i], ok }) {
 			if t.isDecided() {
 				i := index[k]
@@ -247,6 +200,71 @@ func (s *sim) run(from, to int64) {
 			}
 		}
 	}
+}
+
+// probeIfDue returns the result of node n for subject i, after the probe that may be due.
+func (s *sim) probeIfDue(n, i int, clock int64) *simProbe {
+	k := s.keys[i]
+	v := s.results[[2]int{n, i}]
+	if v == nil {
+		v = &simProbe{last: roundAt(k, s.every, clock)}
+		s.results[[2]int{n, i}] = v
+	}
+
+	round := roundAt(k, s.every, clock)
+	isDue := round != v.last && assignedNode(k, round, s.nodes) == n
+	v.last = round
+	if !isDue {
+		return v
+	}
+
+	down := !s.up(n, i, clock)
+	if !v.any || down != v.down {
+		v.down = down
+		v.runs = 0
+		v.since = clock
+		v.any = true
+	}
+
+	v.runs++
+	if !down {
+		v.good = clock
+	}
+	return v
+}
+
+// report returns the report of node n.
+func (s *sim) report(n int, clock int64) report {
+	r := report{AllDown: -1, LastUp: -1}
+	dark := int64(0)
+	anyGood := false
+	anyDown := false
+
+	for i, k := range s.keys {
+		v := s.probeIfDue(n, i, clock)
+		if !v.any {
+			continue
+		}
+		if v.down {
+			anyDown = true
+			dark = max(dark, v.since)
+		} else {
+			anyGood = true
+		}
+
+		if v.good > 0 && (r.LastUp < 0 || clock-v.good < r.LastUp) {
+			r.LastUp = clock - v.good
+		}
+		o := map[bool]Outcome{true: refused, false: healthy}[v.down]
+		if v.down != s.down[i] {
+			r.Disagreements = r.Disagreements.add(probeResult{k, o, v.runs})
+		}
+	}
+
+	if anyDown && !anyGood {
+		r.AllDown = clock - dark
+	}
+	return r
 }
 
 func newSim(t *rapid.T) *sim {
@@ -281,22 +299,19 @@ func TestFailureIsDetectedInTime(t *testing.T) {
 		lives := int64(1 << 62)
 		dead := rapid.SliceOfN(rapid.Bool(), len(s.keys), len(s.keys)).Draw(t, "dead")
 		s.up = func(_, i int, clock int64) bool { return !dead[i] || clock < dies || clock >= lives }
+
 		s.run(simStart, dies)
-		if s.changes > 0 {
-			t.Fatalf("%d state changes although all addresses are healthy", s.changes)
-		}
+		require.Zero(t, s.changes, "changes while all addresses are healthy")
+
 		s.run(dies, dies+s.rounds()*every+s.step())
 		for i := range dead {
-			if s.down[i] != dead[i] {
-				t.Fatalf("subject %d of %v: unhealthy %t, %v after the failure", i, dead, s.down[i], time.Duration(s.rounds())*s.every)
-			}
+			require.Equal(t, dead[i], s.down[i], "subject %d", i)
 		}
+
 		lives = dies + s.rounds()*every + 500
 		s.run(lives, lives+s.rounds()*every+s.step())
 		for i := range dead {
-			if s.down[i] {
-				t.Fatalf("subject %d is still unhealthy %v after its recovery", i, time.Duration(s.rounds())*s.every)
-			}
+			require.False(t, s.down[i], "subject %d", i)
 		}
 	})
 }

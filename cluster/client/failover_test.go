@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -10,6 +9,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
@@ -40,7 +42,8 @@ func TestOnlySafeRequestsMoveToAnotherNode(t *testing.T) {
 		return func(c *Client) error { _, err := Call[struct{}](t.Context(), c, method, path, nil); return err }
 	}
 	propose := func(c *Client) error { _, err := c.Propose(t.Context(), []record.Change{{}}); return err }
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule           string
 		level          int
 		send           func(*Client) error
@@ -55,7 +58,9 @@ func TestOnlySafeRequestsMoveToAnotherNode(t *testing.T) {
 		{rule: "a refusal says nothing about the first attempt", level: 7, send: propose, refuses: true, moves: true, unknown: true},
 		{rule: "an unlisted route", level: 7, send: call("POST", "/eider/v1/other"), unknown: true},
 		{rule: "a request about the node", level: 7, send: call("POST", "/v1/members/leave"), unknown: true},
-	} {
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			var hangs, moved atomic.Bool
 			var firstID atomic.Value
@@ -70,9 +75,8 @@ func TestOnlySafeRequestsMoveToAnotherNode(t *testing.T) {
 				}),
 				fakeNode(t, tt.level, new(atomic.Bool), func(w http.ResponseWriter, r *http.Request) {
 					moved.Store(true)
-					if want := strings.Replace(firstID.Load().(string), "/0", "/1", 1); r.Header.Get(RequestHeader) != want {
-						t.Errorf("request ID %q, want %q", r.Header.Get(RequestHeader), want)
-					}
+					assert.Equal(t, strings.Replace(firstID.Load().(string), "/0", "/1", 1), r.Header.Get(RequestHeader))
+
 					switch {
 					case tt.refuses:
 						w.WriteHeader(http.StatusUnauthorized)
@@ -83,11 +87,17 @@ func TestOnlySafeRequestsMoveToAnotherNode(t *testing.T) {
 					}
 				}),
 			}
+
 			c := Select(t.Context(), nodes[:1], KnowsLeader).WithFailover(t.Context(), nodes)
 			defer c.Close()
+
 			err := tt.send(c)
-			if moved.Load() != tt.moves || errors.Is(err, operator.ErrUnknown) != tt.unknown || (err != nil && !tt.unknown) {
-				t.Errorf("moved %t, error %v", moved.Load(), err)
+
+			assert.Equal(t, tt.moves, moved.Load())
+			if tt.unknown {
+				assert.ErrorIs(t, err, operator.ErrUnknown)
+			} else {
+				assert.NoError(t, err)
 			}
 		})
 	}
@@ -99,6 +109,7 @@ func TestWorkOnOneNodeStartsAgainOnAnother(t *testing.T) {
 	nodes := []*Client{fakeNode(t, 7, &hangs, serve), fakeNode(t, 7, new(atomic.Bool), serve)}
 	c := Select(t.Context(), nodes[:1], KnowsLeader).WithFailover(t.Context(), nodes)
 	defer c.Close()
+
 	hangs.Store(true)
 	var used []string
 	err := c.OnOneNode(t.Context(), func(ctx context.Context, node *Client) error {
@@ -106,9 +117,10 @@ func TestWorkOnOneNodeStartsAgainOnAnother(t *testing.T) {
 		_, err := Call[struct{}](ctx, node, http.MethodPost, "/eider/v1/other", nil)
 		return err
 	})
-	if err != nil || used[0] != nodes[0].Addr() || used[len(used)-1] != nodes[1].Addr() {
-		t.Errorf("used %v: %v", used, err)
-	}
+
+	require.NoError(t, err)
+	assert.Equal(t, nodes[0].Addr(), used[0])
+	assert.Equal(t, nodes[1].Addr(), used[len(used)-1])
 }
 
 // A second attempt could not settle the first one, and would turn "not done" into an unknown outcome.
@@ -122,11 +134,14 @@ func TestChangeIsNotRepeatedWithoutALeader(t *testing.T) {
 		fmt.Fprint(w, `{"cluster_level":7}`)
 	}))
 	defer server.Close()
+
 	nodes := []*Client{New(server.Listener.Addr().String()), New(server.Listener.Addr().String())}
 	c := Select(t.Context(), nodes[:1], KnowsLeader).WithFailover(t.Context(), nodes)
 	defer c.Close()
+
 	_, err := Call[struct{}](t.Context(), c, http.MethodPost, "/v1/keys", nil)
-	if err == nil || errors.Is(err, operator.ErrUnknown) || changes.Load() != 1 {
-		t.Errorf("%d attempts: %v", changes.Load(), err)
-	}
+
+	require.Error(t, err)
+	assert.NotErrorIs(t, err, operator.ErrUnknown)
+	assert.EqualValues(t, 1, changes.Load())
 }

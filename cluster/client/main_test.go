@@ -60,8 +60,11 @@ func nodeConfig(dir string) (conf *config.Config, unused string) {
 	conf.Cluster = "examples"
 	conf.CAFile = filepath.Join(dir, "ca.pem")
 	conf.Limits.TuneThreads = false
+
 	self := &conf.Nodes[0]
-	self.RaftLoc, self.OperatorLoc, self.QueryLoc = address(0), address(1), []string{address(2)}
+	self.RaftLoc = address(0)
+	self.OperatorLoc = address(1)
+	self.QueryLoc = []string{address(2)}
 	self.DataDir = filepath.Join(dir, "data")
 	self.AdminLoc = filepath.Join(dir, config.AdminSocketName)
 	self.CertFile = filepath.Join(dir, "node.pem")

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tail"
@@ -77,6 +79,7 @@ func TestNoCallPanicsIfNodesAreDown(t *testing.T) {
 			return err
 		},
 	}
+
 	nodes := []*Client{down(), down()}
 	for _, c := range []*Client{
 		Select(t.Context(), nodes, KnowsLeader).WithFailover(t.Context(), nodes),
@@ -89,6 +92,7 @@ func TestNoCallPanicsIfNodesAreDown(t *testing.T) {
 			if signature.NumIn() == 0 || signature.In(0) != reflect.TypeFor[context.Context]() {
 				continue
 			}
+
 			in := make([]reflect.Value, signature.NumIn())
 			for j := range in {
 				in[j] = reflect.Zero(signature.In(j))
@@ -99,10 +103,11 @@ func TestNoCallPanicsIfNodesAreDown(t *testing.T) {
 			if method.Type().IsVariadic() {
 				in = in[:len(in)-1]
 			}
-			if out := method.Call(in); out[len(out)-1].Interface() == nil {
-				t.Errorf("%s returned no error", reflect.TypeOf(c).Method(i).Name)
-			}
+
+			out := method.Call(in)
+			assert.NotNil(t, out[len(out)-1].Interface(), "%s returned no error", reflect.TypeOf(c).Method(i).Name)
 		}
+
 		c.Close()
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
@@ -25,6 +27,7 @@ func TestOlderNodesGetNoOptionThatTheyLack(t *testing.T) {
 			return err
 		}
 	}
+
 	setReverse := func(value string) func(*Client) error {
 		op := record.Op{Kind: record.OpZoneSetting, Owner: record.Root, Type: record.ZoneReverse, Data: [][]byte{[]byte(value)}}
 		return func(c *Client) error {
@@ -32,55 +35,84 @@ func TestOlderNodesGetNoOptionThatTheyLack(t *testing.T) {
 			return err
 		}
 	}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule  string
 		level int // the first one that gets the request
 		send  func(*Client) error
 	}{
-		{"force", 3, rollback(operator.ChangeOptions{Force: true})},
-		{"force=guard", 7, rollback(operator.ChangeOptions{Force: true, ForceOnly: record.OverrideGuards})},
-		{"force=owner", 7, rollback(operator.ChangeOptions{Force: true, ForceOnly: record.OverrideOwners, Confirm: time.Hour})},
-		{"owner", 6, rollback(operator.ChangeOptions{Owner: "git"})},
-		{"confirm", 5, rollback(operator.ChangeOptions{Confirm: time.Hour})},
-		{"any route", 7, func(c *Client) error {
-			_, err := Call[struct{}](t.Context(), c, "POST", "/eider/v1/changes?force=guard", nil)
-			return err
-		}},
-		{"records of an owner", 6, func(c *Client) error {
-			_, err := c.Records(t.Context(), Filter{OwnerID: "git"}, func(history.Record) error { return nil })
-			return err
-		}},
-		{"records of a name", 3, func(c *Client) error {
-			_, err := c.Records(t.Context(), Filter{Owner: record.Root}, func(history.Record) error { return nil })
-			return err
-		}},
-		{"reverse=auto", 3, setReverse("auto")}, // its encoding states the level
-		{"reverse=exclude", 7, setReverse("exclude")},
-		{"a change with force=guard", 7, func(c *Client) error {
-			ops := []record.Op{{Kind: record.OpTouch, Owner: record.Root}, record.OverrideGuards.Op()}
-			_, err := c.Propose(t.Context(), []record.Change{{Ops: ops}})
-			return err
-		}},
-		{"a transaction", 3, transaction("BEGIN")},
-		{"a transaction with force", 5, transaction("BEGIN force")},
-		{"a transaction with confirm", 5, transaction("BEGIN confirm=1m")},
-		{"a transaction with a lease", 6, transaction("BEGIN expires=1h")},
-		{"a transaction with force=owner", 7, transaction("BEGIN force=owner")},
-	} {
+		{rule: "force", level: 3, send: rollback(operator.ChangeOptions{Force: true})},
+		{rule: "force=guard", level: 7, send: rollback(operator.ChangeOptions{Force: true, ForceOnly: record.OverrideGuards})},
+		{
+			rule:  "force=owner",
+			level: 7,
+			send:  rollback(operator.ChangeOptions{Force: true, ForceOnly: record.OverrideOwners, Confirm: time.Hour}),
+		},
+		{rule: "owner", level: 6, send: rollback(operator.ChangeOptions{Owner: "git"})},
+		{rule: "confirm", level: 5, send: rollback(operator.ChangeOptions{Confirm: time.Hour})},
+		{
+			rule:  "any route",
+			level: 7,
+			send: func(c *Client) error {
+				_, err := Call[struct{}](t.Context(), c, "POST", "/eider/v1/changes?force=guard", nil)
+				return err
+			},
+		},
+		{
+			rule:  "records of an owner",
+			level: 6,
+			send: func(c *Client) error {
+				_, err := c.Records(t.Context(), Filter{OwnerID: "git"}, func(history.Record) error { return nil })
+				return err
+			},
+		},
+		{
+			rule:  "records of a name",
+			level: 3,
+			send: func(c *Client) error {
+				_, err := c.Records(t.Context(), Filter{Owner: record.Root}, func(history.Record) error { return nil })
+				return err
+			},
+		},
+		{rule: "reverse=auto", level: 3, send: setReverse("auto")}, // its encoding states the level
+		{rule: "reverse=exclude", level: 7, send: setReverse("exclude")},
+		{
+			rule:  "a change with force=guard",
+			level: 7,
+			send: func(c *Client) error {
+				ops := []record.Op{{Kind: record.OpTouch, Owner: record.Root}, record.OverrideGuards.Op()}
+				_, err := c.Propose(t.Context(), []record.Change{{Ops: ops}})
+				return err
+			},
+		},
+		{rule: "a transaction", level: 3, send: transaction("BEGIN")},
+		{rule: "a transaction with force", level: 5, send: transaction("BEGIN force")},
+		{rule: "a transaction with confirm", level: 5, send: transaction("BEGIN confirm=1m")},
+		{rule: "a transaction with a lease", level: 6, send: transaction("BEGIN expires=1h")},
+		{rule: "a transaction with force=owner", level: 7, send: transaction("BEGIN force=owner")},
+	}
+
+	for _, tt := range tests {
 		for level := 3; level <= 7; level++ {
-			var received atomic.Bool
-			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				received.Store(r.URL.Path != "/v1/status")
-				fmt.Fprintf(w, `{"id":"ns1","level":%d,"cluster_level":3,"end":true}`, level)
-			}))
-			node := New(server.Listener.Addr().String())
-			err := tt.send(node) // lines end with the response of an HTTP server
-			node.Close()
-			server.Close()
-			isRefused := err != nil && strings.HasPrefix(err.Error(), "node ns1 runs an older release")
-			if isRefused != (level < tt.level) || (isRefused && received.Load()) {
-				t.Errorf("%s at level %d: %v; received: %v", tt.rule, level, err, received.Load())
-			}
+			t.Run(fmt.Sprintf("%s at level %d", tt.rule, level), func(t *testing.T) {
+				var received atomic.Bool
+				server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					received.Store(r.URL.Path != "/v1/status")
+					fmt.Fprintf(w, `{"id":"ns1","level":%d,"cluster_level":3,"end":true}`, level)
+				}))
+
+				node := New(server.Listener.Addr().String())
+				err := tt.send(node) // lines end with the response of an HTTP server
+				node.Close()
+				server.Close()
+
+				if level < tt.level {
+					assert.Regexp(t, "^node ns1 runs an older release", err)
+					assert.False(t, received.Load(), "whether the node got the request")
+				} else {
+					assert.NotContains(t, fmt.Sprint(err), "runs an older release")
+				}
+			})
 		}
 	}
 }

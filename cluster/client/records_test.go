@@ -8,6 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
@@ -23,26 +26,28 @@ func connectAs(t *testing.T, token string) *client.Client {
 func errorOf[T any](_ T, err error) error { return err }
 
 func TestListedRecordsAreValidArguments(t *testing.T) {
-	ctx, c := t.Context(), connectAs(t, prod.Token+"\n") // as read from a file
+	ctx := t.Context()
+	c := connectAs(t, prod.Token+"\n") // as read from a file
 	must(c.AddRecord(ctx, "child.example.org NS ns.example.net"))
+
 	for selector, data := range map[string]string{
 		"Text.example.org TXT":      `"a; b" "\"\255"`,
 		"*.bücher.example.org AAAA": "2001:db8::1",
 		`a\@b.example.org TYPE999`:  `\# 0`,
 		"child.example.org DS":      "1 13 2 " + strings.Repeat("AB", 32),
 	} {
-		must(c.AddRecord(ctx, selector+" "+data))
-		listed := must(c.ListRecords(ctx, selector))
-		if report, err := c.SetRecords(ctx, listed, client.IfUnchanged(selector, listed)); err != nil || report.Status != "UNCHANGED" {
-			t.Errorf("%s: setting %q: %s, %v", selector, listed, report.Status, err)
-		}
-		if all := must(c.ListRecords(ctx, strings.Fields(selector)[0])); !slices.Contains(all, listed[0]) {
-			t.Errorf("the records of the name lack %q: %q", listed[0], all)
-		}
-		must(c.RemoveRecords(ctx, selector))
-		if left := must(c.ListRecords(ctx, selector)); len(left) > 0 {
-			t.Errorf("%q was not removed", left)
-		}
+		t.Run(selector, func(t *testing.T) {
+			must(c.AddRecord(ctx, selector+" "+data))
+			listed := must(c.ListRecords(ctx, selector))
+
+			report, err := c.SetRecords(ctx, listed, client.IfUnchanged(selector, listed))
+			require.NoError(t, err)
+			assert.Equal(t, "UNCHANGED", report.Status)
+			assert.Contains(t, must(c.ListRecords(ctx, strings.Fields(selector)[0])), listed[0])
+
+			must(c.RemoveRecords(ctx, selector))
+			assert.Empty(t, must(c.ListRecords(ctx, selector)))
+		})
 	}
 }
 

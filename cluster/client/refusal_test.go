@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -29,13 +31,16 @@ func TestEveryRefusalIsARefusedError(t *testing.T) {
 		http.StatusForbidden:          {Code: "forbidden", Text: "no"},
 		http.StatusServiceUnavailable: nil,
 	} {
-		c := fakeNode(t, record.Level8, new(atomic.Bool), func(w http.ResponseWriter, _ *http.Request) {
-			http.Error(w, `{"error": "no", "error_code": "conflict"}`, status)
+		t.Run(http.StatusText(status), func(t *testing.T) {
+			c := fakeNode(t, record.Level8, new(atomic.Bool), func(w http.ResponseWriter, _ *http.Request) {
+				http.Error(w, `{"error": "no", "error_code": "conflict"}`, status)
+			})
+
+			_, err := c.Keys(t.Context())
+
+			got, _ := errors.AsType[*RefusedError](err)
+			assert.Equal(t, want, got)
+			assert.ErrorAs(t, err, new(*RequestError))
 		})
-		_, err := c.Keys(t.Context())
-		var got *RefusedError
-		if errors.As(err, &got) != (want != nil) || (want != nil && *got != *want) || !errors.As(err, new(*RequestError)) {
-			t.Errorf("status %d: got %v (%+v), want %+v and a RequestError", status, err, got, want)
-		}
 	}
 }

@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -22,36 +25,57 @@ func (s state) apply(c record.Change, err error) error {
 	return err
 }
 
+func TestValuesAreStoredInCanonicalForm(t *testing.T) {
+	tests := []struct{ key, text, stored string }{
+		{"check_allow", `["10.0.0.0/8", ":80"]`, "10.0.0.0/8,:80"},
+		{"resolvers", "[::1]:5353, ::2", "[::1]:5353,::2"},
+		{"limits.rrl_exempt", "[]", ""},
+		{"stale_limit", `"1h"`, "1h"},
+		{"stale_limit", "7d", "168h"},
+		{"backup.every", "1d12h", "36h0m0s"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.key+"="+tt.text, func(t *testing.T) {
+			s := state{}
+
+			err := s.apply(Change(s, map[string]string{tt.key: tt.text}, nil))
+
+			require.NoError(t, err)
+			assert.Contains(t, Read(s), tt.key)
+			assert.Equal(t, tt.stored, Read(s)[tt.key])
+		})
+	}
+}
+
 func TestValuesHaveTheChecksOfTheFile(t *testing.T) {
-	for _, tt := range []struct{ key, text, stored, refusal string }{
-		{"check_allow", `["10.0.0.0/8", ":80"]`, "10.0.0.0/8,:80", ""},
-		{"resolvers", "[::1]:5353, ::2", "[::1]:5353,::2", ""},
-		{"limits.rrl_exempt", "[]", "", ""},
-		{"stale_limit", `"1h"`, "1h", ""},
-		{"stale_limit", "7d", "168h", ""},
-		{"backup.every", "1d12h", "36h0m0s", ""},
-		{"limits.rrl", "-1", "", "not an integer"},
-		{"limits.rrl", "", "", "not an integer"},
-		{"query_acl.allow", "10.0.0.1/8", "", "host bits"},
-		{"query_acl.allow", `[""]`, "", "invalid prefix"},
-		{"query_acl.allow", "null", "", "invalid prefix"},
-		{"backup.every", "1ms", "", "too short"},
-		{"stale_answer", "servfail", "", `: stale_answer: "servfail" requires stale_limit`},
-		{"top_queries.sample", "1", "", "top_queries.keep: missing"},
-		{"rrl", "1", "", "valid settings: limits.rrl"},
-		{"limits.rll", "1", "", "unknown setting"},
-		{"backup.dir", "b", "", "configuration file"},
-		{"limits.udp_size", "1400", "", "configuration file"},
-		{"timeouts.propose", "1s", "", "configuration file"},
-		{"admin_loc", "a", "", "configuration file"},
-		{"auto_join", "true", "", "configuration file"},
-	} {
-		s := state{}
-		err := s.apply(Change(s, map[string]string{tt.key: tt.text}, nil))
-		got, isStored := Read(s)[tt.key]
-		if got != tt.stored || isStored != (tt.refusal == "") || !strings.Contains(fmt.Sprint(err), tt.refusal) {
-			t.Errorf("%+v: stored %q, error %v; want %q and the refusal %q", tt, got, err, tt.stored, tt.refusal)
-		}
+	tests := []struct{ key, text, refusal string }{
+		{key: "limits.rrl", text: "-1", refusal: "not an integer"},
+		{key: "limits.rrl", text: "", refusal: "not an integer"},
+		{key: "query_acl.allow", text: "10.0.0.1/8", refusal: "host bits"},
+		{key: "query_acl.allow", text: `[""]`, refusal: "invalid prefix"},
+		{key: "query_acl.allow", text: "null", refusal: "invalid prefix"},
+		{key: "backup.every", text: "1ms", refusal: "too short"},
+		{key: "stale_answer", text: "servfail", refusal: `: stale_answer: "servfail" requires stale_limit`},
+		{key: "top_queries.sample", text: "1", refusal: "top_queries.keep: missing"},
+		{key: "rrl", text: "1", refusal: "valid settings: limits.rrl"},
+		{key: "limits.rll", text: "1", refusal: "unknown setting"},
+		{key: "backup.dir", text: "b", refusal: "configuration file"},
+		{key: "limits.udp_size", text: "1400", refusal: "configuration file"},
+		{key: "timeouts.propose", text: "1s", refusal: "configuration file"},
+		{key: "admin_loc", text: "a", refusal: "configuration file"},
+		{key: "auto_join", text: "true", refusal: "configuration file"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.key+"="+tt.text, func(t *testing.T) {
+			s := state{}
+
+			err := s.apply(Change(s, map[string]string{tt.key: tt.text}, nil))
+
+			assert.ErrorContains(t, err, tt.refusal)
+			assert.Empty(t, Read(s))
+		})
 	}
 }
 
@@ -60,9 +84,12 @@ func TestBackupWithDisabledHTTPSKeepsAnOpenListener(t *testing.T) {
 	saved := state{}
 	current.apply(Change(current, map[string]string{"https.serve": "web", "https.allow": "10.0.0.0/8"}, nil))
 	saved.apply(Change(saved, map[string]string{"https.allow": "::/0"}, nil))
-	if change, err := Restore(current, saved, false); err != nil || len(change.Ops) > 0 || len(Read(current)) != 2 {
-		t.Errorf("Restore = %+v, %v; want no ops, and both settings kept", change, err)
-	}
+
+	change, err := Restore(current, saved, false)
+
+	require.NoError(t, err)
+	assert.Empty(t, change.Ops)
+	assert.Len(t, Read(current), 2)
 }
 
 func TestMaximalListIsStoredAndRestored(t *testing.T) {

@@ -8,6 +8,9 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 const minimalFile = `{
@@ -30,31 +33,25 @@ const minimalFile = `{
 
 func TestMinimalFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "dns-config.json")
-	if err := os.WriteFile(path, []byte(minimalFile), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte(minimalFile), 0o600))
+
 	c, err := Load(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	n, err := c.Node("1")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	want := Node{
 		ID: "1", RaftLoc: "127.0.0.1:4322", QueryLoc: []string{"127.0.0.1:10063"},
 		AdminLoc: "eider-data/1/admin.sock", DataDir: "eider-data/1", Voter: true,
 	}
-	if !reflect.DeepEqual(n, want) {
-		t.Errorf("got %+v, want %+v", n, want)
-	}
-	if c.Cluster != "eider" || c.Timeouts != defaultTimeouts() || !reflect.DeepEqual(c.Limits, defaultLimits()) || len(c.Warnings()) != 0 {
-		t.Errorf("got %+v, warnings %v", c, c.Warnings())
-	}
+	assert.Equal(t, want, n)
+	assert.Equal(t, "eider", c.Cluster)
+	assert.Equal(t, defaultTimeouts(), c.Timeouts)
+	assert.Equal(t, defaultLimits(), c.Limits)
+	assert.Empty(t, c.Warnings())
+
 	_, err = c.Node("7")
-	if err == nil || !strings.Contains(err.Error(), `configured nodes: "0", "1", "2"`) {
-		t.Errorf("unknown ID: %v", err)
-	}
+	assert.ErrorContains(t, err, `configured nodes: "0", "1", "2"`, "unknown ID")
 }
 
 // withNode returns a file with a valid first node and a second node with the given keys.
@@ -502,15 +499,13 @@ func TestLogStore(t *testing.T) {
 	c, err := Parse([]byte(`{"log_store": "wal", "nodes": {"0": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}, "1": {`+
 		validKeys+`, "log_store": "bolt", "raft_dir": "log"}}}`),
 		"f")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if c.Nodes[0].LogStore != LogWAL || c.Nodes[1].LogStore != LogBolt {
-		t.Errorf("got %q and %q", c.Nodes[0].LogStore, c.Nodes[1].LogStore)
-	}
-	if a, b := c.Nodes[0].LogDir("here"), c.Nodes[1].LogDir("here"); a != "here" || b != "log" {
-		t.Errorf("the logs are in %q and %q", a, b)
-	}
+
+	require.NoError(t, err)
+	assert.Equal(t, LogWAL, c.Nodes[0].LogStore)
+	assert.Equal(t, LogBolt, c.Nodes[1].LogStore)
+
+	assert.Equal(t, "here", c.Nodes[0].LogDir("here"))
+	assert.Equal(t, "log", c.Nodes[1].LogDir("here"))
 }
 
 // A lease that equals the heartbeat timeout remains valid, and is shortened with a warning.

@@ -3,11 +3,13 @@ package config
 import (
 	"maps"
 	"os"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 const manualPage = "../../docs/reference/configuration.md"
@@ -17,12 +19,12 @@ const manualPage = "../../docs/reference/configuration.md"
 func manualKeys(t *testing.T) map[string]string {
 	t.Helper()
 	text, err := os.ReadFile(manualPage)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	keys := map[string]string{}
 	prefix := ""
 	code := regexp.MustCompile("`([^`]+)`")
+
 	for line := range strings.Lines(string(text)) {
 		if title, ok := strings.CutPrefix(line, "## "); ok {
 			prefix = ""
@@ -30,10 +32,12 @@ func manualKeys(t *testing.T) map[string]string {
 				prefix = "nodes.ID."
 			}
 		}
+
 		cells := strings.Split(line, " | ")
 		if len(cells) < 3 || !strings.HasPrefix(line, "| `") {
 			continue
 		}
+
 		for _, key := range code.FindAllStringSubmatch(cells[0], -1) {
 			keys[prefix+key[1]] = ""
 			if value, ok := strings.CutPrefix(cells[1], "`"); ok {
@@ -41,6 +45,7 @@ func manualKeys(t *testing.T) map[string]string {
 			}
 		}
 	}
+
 	return keys
 }
 
@@ -50,33 +55,24 @@ func TestManualHasEveryKey(t *testing.T) {
 	_, err := Parse([]byte(`{"?": 0, "nodes": {"ID": {"?": 0, "dnstap": `+unknown+`}}, "tls": `+unknown+`, "openid": `+unknown+
 		`, "query_acl": `+unknown+`, "backup": `+unknown+`, "top_queries": `+unknown+`, "timeouts": `+unknown+`, "limits": `+unknown+`}`),
 		"f")
-	if err == nil {
-		t.Fatal("unknown keys were accepted")
-	}
-	read := map[string]bool{}
+	require.Error(t, err, "unknown keys were accepted")
+
+	valid := map[string]bool{}
 	for _, m := range regexp.MustCompile(`(\S*)\?: unknown key.*valid keys: (.*)`).FindAllStringSubmatch(err.Error(), -1) {
 		for _, key := range strings.Split(m[2], ", ") {
-			read[m[1]+key] = true
+			valid[m[1]+key] = true
 		}
 	}
-	for key := range maps.Clone(read) { // the manual lists only the keys inside an object
+
+	for key := range maps.Clone(valid) { // the manual lists only the keys inside an object
 		if parent, _, ok := strings.Cut(key, "."); ok && parent != "nodes" {
-			delete(read, parent)
+			delete(valid, parent)
 		}
 	}
-	delete(read, "nodes.ID.dnstap")
-	got := slices.Sorted(maps.Keys(manualKeys(t)))
-	want := slices.Sorted(maps.Keys(read))
-	for _, key := range want {
-		if !slices.Contains(got, key) {
-			t.Errorf("%s does not explain %s", manualPage, key)
-		}
-	}
-	for _, key := range got {
-		if !slices.Contains(want, key) {
-			t.Errorf("%s explains the unknown key %s", manualPage, key)
-		}
-	}
+
+	delete(valid, "nodes.ID.dnstap")
+
+	assert.ElementsMatch(t, slices.Collect(maps.Keys(valid)), slices.Collect(maps.Keys(manualKeys(t))))
 }
 
 // The anchor of a key is its name. If the cluster has a key of the same name, that of a node starts
@@ -102,18 +98,19 @@ func TestManualHasAnAnchorForEveryKey(t *testing.T) {
 func TestManualHasTheDefaults(t *testing.T) {
 	groups := map[string][]string{}
 	for key, value := range manualKeys(t) {
-		if group, name, ok := strings.Cut(key, "."); ok && (group == "timeouts" || group == "limits" || group == "query_acl") {
+		group, name, isGrouped := strings.Cut(key, ".")
+		if isGrouped && slices.Contains([]string{"timeouts", "limits", "query_acl"}, group) {
 			groups[group] = append(groups[group], `"`+name+`": `+value)
-		} else if !ok && value != "" && key != "nodes" {
+		} else if !isGrouped && value != "" && key != "nodes" {
 			groups[""] = append(groups[""], `"`+key+`": `+value)
 		}
 	}
+
 	file := `{"nodes": {"0": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}}`
 	bare, err := Parse([]byte(file+"}"), "f")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	bare.Nodes[0].LogStore = bare.Nodes[0].LogEngine()
+
 	for group, values := range groups {
 		list := strings.Join(values, ", ")
 		if group == "" {
@@ -122,11 +119,8 @@ func TestManualHasTheDefaults(t *testing.T) {
 			file += `, "` + group + `": {` + list + "}"
 		}
 	}
+
 	full, err := Parse([]byte(file+"}"), manualPage)
-	if err != nil {
-		t.Fatalf("the defaults in the page: %v\n%s", err, file)
-	}
-	if !reflect.DeepEqual(full, bare) {
-		t.Errorf("the defaults of %s give\n%+v\nbut a minimal file gives\n%+v", manualPage, full, bare)
-	}
+	require.NoError(t, err, "the defaults in the page")
+	assert.Equal(t, bare, full)
 }

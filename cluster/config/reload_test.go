@@ -8,6 +8,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // baseConfig is a configuration in which all reloadable features are in use.
@@ -171,71 +174,49 @@ func withValue(t *testing.T, key, value string) *Config {
 // docs/reference/configuration.md lists exactly the keys that Reloaded applies.
 func TestManualListsReloadedKeys(t *testing.T) {
 	page, err := os.ReadFile(manualPage)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, list, ok := strings.Cut(string(page), "<!-- reloaded -->\n")
-	list, _, ok2 := strings.Cut(list, "\n\n")
-	if !ok || !ok2 {
-		t.Fatalf("%s has no list of the keys that are reloaded", manualPage)
-	}
+	require.NoError(t, err)
+	_, list, hasStart := strings.Cut(string(page), "<!-- reloaded -->\n")
+	require.True(t, hasStart)
+	list, _, hasEnd := strings.Cut(list, "\n\n")
+	require.True(t, hasEnd)
+
 	var listed []string
 	for _, name := range regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(list, -1) {
 		listed = append(listed, name[1])
 	}
 	old, err := Parse([]byte(baseConfig), "base")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
+	var known []string // the keys and their groups
 	for key := range manualKeys(t) {
-		value, ok := changedValues[key]
-		if !ok {
-			t.Errorf("%s: add a value to changedValues, to test whether the key is reloaded", key)
-			continue
-		}
-		next := withValue(t, key, value)
-		if len(Differences(old, next, "0")) == 0 {
-			t.Errorf("%s: the value in changedValues makes no difference", key)
-		}
+		require.Contains(t, changedValues, key, "add a value, to test whether the key is reloaded")
+		next := withValue(t, key, changedValues[key])
+		assert.NotEmpty(t, Differences(old, next, "0"), "%s: the value in changedValues makes no difference", key)
+
 		reloaded := len(Differences(old.Reloaded(next, "0"), next, "0")) == 0
 		name := strings.TrimPrefix(key, "nodes.ID.")
 		group, _, _ := strings.Cut(name, ".")
-		if documented := slices.Contains(listed, name) || slices.Contains(listed, group); documented != reloaded {
-			t.Errorf("%s: reloaded is %t, but %s says %t", key, reloaded, manualPage, documented)
-		}
+		assert.Equal(t, reloaded, slices.Contains(listed, name) || slices.Contains(listed, group), key)
+		known = append(known, name, group)
 	}
-	for _, name := range listed {
-		if !slices.ContainsFunc(slices.Collect(func(yield func(string) bool) {
-			for key := range changedValues {
-				if !yield(strings.TrimPrefix(key, "nodes.ID.")) {
-					return
-				}
-			}
-		}), func(key string) bool { return key == name || strings.HasPrefix(key, name+".") }) {
-			t.Errorf("%s lists the unknown key %s", manualPage, name)
-		}
-	}
+	assert.Subset(t, known, listed)
 }
 
 func TestDifferences(t *testing.T) {
 	old, err := Parse([]byte(baseConfig), "base")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	next := withValue(t, "limits.rrl", "9")
 	next.Nodes[1].QueryLoc = []string{"127.0.0.1:99"} // another node's
 	next.Nodes[0].Labels = map[string]string{"site": "b"}
 	next.Nodes[0].CertFile = "b"
 	next.CAFile = "b"
+
 	reloaded := old.Reloaded(next, "0")
-	if got, want := fmt.Sprint(Differences(old, reloaded, "0")), `[{limits.rrl 200 9} {nodes.0.labels  {"site":"b"}}]`; got != want {
-		t.Errorf("now:\n got %s\nwant %s", got, want)
-	}
-	got := fmt.Sprint(Differences(reloaded, next, "0"))
-	want := `[{nodes.0.cert_file "a/node-0.pem" "b"} {tls.ca_file "a/ca.pem" "b"}]`
-	if got != want {
-		t.Errorf("at the next start:\n got %s\nwant %s", got, want)
-	}
+
+	applied := fmt.Sprint(Differences(old, reloaded, "0"))
+	untilNextStart := fmt.Sprint(Differences(reloaded, next, "0"))
+	assert.Equal(t, `[{limits.rrl 200 9} {nodes.0.labels  {"site":"b"}}]`, applied)
+	assert.Equal(t, `[{nodes.0.cert_file "a/node-0.pem" "b"} {tls.ca_file "a/ca.pem" "b"}]`, untilNextStart)
 }
 
 // If "tls" and "auto_join" are added to a running cluster, auto_join waits for the restart that

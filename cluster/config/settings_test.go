@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func loadWithKeys(t *testing.T, top, node string) *Config {
@@ -46,27 +48,40 @@ func TestEverySettingTakesEffect(t *testing.T) {
 }
 
 func TestFileWinsOverStoredSetting(t *testing.T) {
-	for _, tt := range []struct{ top, node, key, stored, want, ignored string }{
-		{`"limits": {"rrl": 200}`, "", "limits.rrl", "5", "200", ""},
-		{`"limits": {"rrl_slip": 1}`, "", "limits.rrl", "5", "5", ""},
-		{`"check_allow": []`, "", "check_allow", ":1", "", ""},
-		{`"second_factor": "optional"`, "", "second_factor", "admins", "optional", ""},
-		{`"proxy_from": ["::1"]`, "", "proxy_from", "::2", "::1/128", ""},
-		{"", `"proxy_from": []`, "proxy_from", "::2", "", ""},
-		{"", `"stale_answer": "answer"`, "stale_limit", "1h", "1h", ""},
-		{`"limits": {"update_lease_min": "2h"}`, "", "limits.update_lease_max", "1h", "24h", "exceeds"},
-		{"", "", "backup.every", "1h", "", "dir"},
-		{"", "", "limits.rrl", "many", "200", "not an integer"},
-	} {
-		c, ignored := loadWithKeys(t, tt.top, tt.node).withStored("a.b", map[string]string{tt.key: tt.stored, "limits.transfers": "3"})
-		got := c.settingTexts("a.b")[tt.key]
-		reason := ignored[tt.key]
-		if got != tt.want || c.Limits.Transfers != 3 {
-			t.Errorf("%+v: got %q and %d transfers", tt, got, c.Limits.Transfers)
-		}
-		if !strings.Contains(reason, tt.ignored) || (tt.ignored == "" && reason != "") {
-			t.Errorf("%+v: ignored because of %q", tt, reason)
-		}
+	tests := []struct{ top, node, key, stored, want, ignored string }{
+		{top: `"limits": {"rrl": 200}`, node: "", key: "limits.rrl", stored: "5", want: "200"},
+		{top: `"limits": {"rrl_slip": 1}`, node: "", key: "limits.rrl", stored: "5", want: "5"},
+		{top: `"check_allow": []`, node: "", key: "check_allow", stored: ":1", want: ""},
+		{top: `"second_factor": "optional"`, node: "", key: "second_factor", stored: "admins", want: "optional"},
+		{top: `"proxy_from": ["::1"]`, node: "", key: "proxy_from", stored: "::2", want: "::1/128"},
+		{top: "", node: `"proxy_from": []`, key: "proxy_from", stored: "::2", want: ""},
+		{top: "", node: `"stale_answer": "answer"`, key: "stale_limit", stored: "1h", want: "1h"},
+		{
+			top:     `"limits": {"update_lease_min": "2h"}`,
+			node:    "",
+			key:     "limits.update_lease_max",
+			stored:  "1h",
+			want:    "24h",
+			ignored: "exceeds",
+		},
+		{top: "", node: "", key: "backup.every", stored: "1h", want: "", ignored: "dir"},
+		{top: "", node: "", key: "limits.rrl", stored: "many", want: "200", ignored: "not an integer"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.key+"="+tt.stored, func(t *testing.T) {
+			stored := map[string]string{tt.key: tt.stored, "limits.transfers": "3"}
+
+			c, ignored := loadWithKeys(t, tt.top, tt.node).withStored("a.b", stored)
+
+			assert.Equal(t, tt.want, c.settingTexts("a.b")[tt.key])
+			assert.Equal(t, 3, c.Limits.Transfers, "an unrelated stored setting")
+			if tt.ignored == "" {
+				assert.Empty(t, ignored[tt.key])
+			} else {
+				assert.Contains(t, ignored[tt.key], tt.ignored)
+			}
+		})
 	}
 }
 

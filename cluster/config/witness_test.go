@@ -5,6 +5,9 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func parseWithWitness(keys, top string) (*Config, error) {
@@ -13,10 +16,22 @@ func parseWithWitness(keys, top string) (*Config, error) {
 		"test.json")
 }
 
-func TestWitnessKey(t *testing.T) {
+func TestWitnessKeySurvivesEncoding(t *testing.T) {
+	for _, keys := range []string{`"witness": true`, `"witness": true, "query_loc": []`} {
+		c, err := parseWithWitness(keys, "")
+		require.NoError(t, err, keys)
+
+		text, _ := json.Marshal(c)
+		again, err := Parse(text, "test.json")
+
+		require.NoError(t, err, keys)
+		assert.Equal(t, c, again, keys)
+		assert.True(t, again.Nodes[1].Witness, keys)
+	}
+}
+
+func TestWitnessKeyExcludesQueriesAndNonVoters(t *testing.T) {
 	for keys, want := range map[string]string{
-		`"witness": true`:                             "",
-		`"witness": true, "query_loc": []`:            "",
 		`"witness": false`:                            "nodes.w.query_loc: missing",
 		`"witness": [], "query_loc": []`:              "neither true nor false",
 		`"query_loc": "[::1]:53", "witness": true`:    `nodes.w.query_loc: ["[::1]:53"] conflicts with "witness"`,
@@ -24,20 +39,9 @@ func TestWitnessKey(t *testing.T) {
 		`"witness": true, "query_xdp": "eth0"`:        "a witness answers no queries",
 		`"witness": true, "query_tls_loc": "[::1]:8"`: "a witness answers no queries",
 	} {
-		c, err := parseWithWitness(keys, "")
-		if want != "" {
-			if err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("%s: got %v, want %s", keys, err, want)
-			}
-			continue
-		}
-		if err != nil {
-			t.Fatalf("%s: want no error, got %v", keys, err)
-		}
-		text, _ := json.Marshal(c)
-		if again, err := Parse(text, "test.json"); err != nil || !reflect.DeepEqual(c, again) || !again.Nodes[1].Witness {
-			t.Errorf("%s does not survive encoding as %s: %v", keys, text, err)
-		}
+		_, err := parseWithWitness(keys, "")
+
+		assert.ErrorContains(t, err, want, keys)
 	}
 }
 

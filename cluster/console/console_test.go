@@ -12,6 +12,9 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile/text"
@@ -114,23 +117,31 @@ func TestServe(t *testing.T) {
 }
 
 func TestServeUnavailable(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule string
 		err  error
 		want string
 	}{
-		{"no leader: not applied", fmt.Errorf("%w: no quorum", operator.ErrNoLeader), "UNAVAILABLE: not done"},
-		{"leadership lost: outcome unknown", fmt.Errorf("%w: leadership lost", operator.ErrUnknown), "UNAVAILABLE: outcome unknown"},
-		{"a timeout: outcome unknown", context.DeadlineExceeded, "UNAVAILABLE: outcome unknown"},
-		{"an error before the proposal", errors.New("cluster name differs"), "ERROR: cluster name differs"},
-	} {
+		{rule: "no leader: not applied", err: fmt.Errorf("%w: no quorum", operator.ErrNoLeader), want: "UNAVAILABLE: not done"},
+		{
+			rule: "leadership lost: outcome unknown",
+			err:  fmt.Errorf("%w: leadership lost", operator.ErrUnknown),
+			want: "UNAVAILABLE: outcome unknown",
+		},
+		{rule: "a timeout: outcome unknown", err: context.DeadlineExceeded, want: "UNAVAILABLE: outcome unknown"},
+		{rule: "an error before the proposal", err: errors.New("cluster name differs"), want: "ERROR: cluster name differs"},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			s, d := newStoreConsole(t, "example.com")
 			d.fail = tt.err
+
 			got := sendLines(t, s, "ADD: a.example.com A 192.0.2.1\nREMOVE: a.example.com\n")
-			if len(got) != 2 || !strings.HasPrefix(got[0], tt.want) || !strings.HasPrefix(got[1], tt.want) {
-				t.Errorf("got %q, want two of %q", got, tt.want)
-			}
+
+			require.Len(t, got, 2)
+			assert.Regexp(t, "^"+tt.want, got[0])
+			assert.Regexp(t, "^"+tt.want, got[1])
 		})
 	}
 }
@@ -143,25 +154,22 @@ func TestServeProposesBatches(t *testing.T) {
 	for i := range lines {
 		fmt.Fprintf(&in, "ADD: n%d.example.com A 192.0.2.1\n", i)
 	}
+
 	got := sendLines(t, s, in.String())
-	if len(got) != lines {
-		t.Fatalf("%d responses, want %d", len(got), lines)
-	}
+	require.Len(t, got, lines)
+
 	previous := 2
 	for i, response := range got {
 		var index, serial int
-		if _, err := fmt.Sscanf(response, "OK index=%d zone=example.com. serial=%d", &index, &serial); err != nil || serial < previous {
-			t.Fatalf("response %d is %q, want OK with a serial of at least %d", i, response, previous)
-		}
+		_, err := fmt.Sscanf(response, "OK index=%d zone=example.com. serial=%d", &index, &serial)
+		require.NoError(t, err, "response %d is %q", i, response)
+		require.GreaterOrEqual(t, serial, previous, "response %d is %q", i, response)
 		previous = serial
 	}
-	if len(d.proposals) > 2*lines/maxBatch {
-		t.Errorf("%d proposals for %d lines, want about %d", len(d.proposals), lines, lines/maxBatch)
-	}
+
+	assert.LessOrEqual(t, len(d.proposals), 2*lines/maxBatch)
 	for _, changes := range d.proposals {
-		if n := len(changes); n > maxBatch {
-			t.Errorf("a batch of %d lines; the maximum is %d", n, maxBatch)
-		}
+		assert.LessOrEqual(t, len(changes), maxBatch)
 	}
 }
 
@@ -285,6 +293,27 @@ func TestAutoZone(t *testing.T) {
 	}
 }
 
+// countRequests returns the number of lines up to QUIT that are neither blank nor comments.
+func countRequests(input string) (want int) {
+	for line := range strings.SplitSeq(input, "\n") {
+		line = strings.TrimSuffix(string(text.TrimBOM([]byte(line))), "\r")
+		if len(line) > MaxLine {
+			want++
+			continue
+		}
+
+		line = strings.TrimSpace(line)
+		if line != "" && line[0] != '#' && line[0] != ';' {
+			want++
+		}
+
+		if cmd, err := parseLine(line); err == nil && cmd.verb == verbQuit {
+			break
+		}
+	}
+	return want
+}
+
 // For any input, each line except blank lines and comments gets one response line.
 func FuzzServeLines(f *testing.F) {
 	for _, seed := range []string{
@@ -296,51 +325,32 @@ func FuzzServeLines(f *testing.F) {
 	} {
 		f.Add(seed)
 	}
+
 	_, d := newStoreConsole(f, "example.com")
 	f.Fuzz(func(t *testing.T, input string) {
 		view := d.View()
 		defer view.Close()
 		preview, err := view.Preview(1) // the store stays the same for all inputs
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		s := newConsole(preview, d.view)
 		s.AutoZone.Store(true)
+
 		var out bytes.Buffer
 		err = s.Serve(t.Context(), StdinAuthor, strings.NewReader(input), &out)
+
 		decoded, damaged := text.Decode([]byte(input))
 		if damaged != nil {
-			if !errors.Is(err, text.ErrInvalidUTF16) || !strings.Contains(out.String(), "invalid UTF-16") {
-				t.Fatalf("damaged text: %v, %q", err, out.String())
-			}
+			require.ErrorIs(t, err, text.ErrInvalidUTF16, "damaged text")
+			require.Contains(t, out.String(), "invalid UTF-16")
 			return
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		input = string(decoded)
-		want := 0
-		for line := range strings.SplitSeq(input, "\n") {
-			line = strings.TrimSuffix(string(text.TrimBOM([]byte(line))), "\r")
-			if len(line) > MaxLine {
-				want++
-				continue
-			}
-			line = strings.TrimSpace(line)
-			if line != "" && line[0] != '#' && line[0] != ';' {
-				want++
-			}
-			if cmd, err := parseLine(line); err == nil && cmd.verb == verbQuit {
-				break
-			}
-		}
-		if got := strings.Count(out.String(), "\n"); got != want {
-			t.Fatalf("%d responses to %d lines: %q -> %q", got, want, input, out.String())
-		}
+		require.NoError(t, err)
+
+		require.Equal(t, countRequests(string(decoded)), strings.Count(out.String(), "\n"), "%q", decoded)
+
 		for line := range strings.SplitSeq(strings.TrimSuffix(out.String(), "\n"), "\n") {
-			if strings.ContainsFunc(line, func(r rune) bool { return r < ' ' || r == 0x7f }) {
-				t.Fatalf("a control character in %q", line)
-			}
+			require.False(t, strings.ContainsFunc(line, func(r rune) bool { return r < ' ' || r == 0x7f }), "a control character in %q",
+				line)
 		}
 	})
 }

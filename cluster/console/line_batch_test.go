@@ -9,6 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
@@ -96,24 +99,21 @@ func TestBatchedLinesEqualSeparateLines(t *testing.T) {
 			input := strings.Join(lines, "\n") + "\n"
 			batchConsole, batched := newBatchConsole(t, record.LatestLevel())
 			separateConsole, separate := newBatchConsole(t, record.LatestLevel())
+
 			// The state machine keeps its rules, but the console sees a level without batches.
 			separate.Must(record.SetSettingOp(record.SettingLevel, []byte{0, record.EachLevel - 1}))
+
 			got := sendLines(t, batchConsole, input)
 			want := sendLines(t, separateConsole, input)
-			if len(got) != len(want) {
-				t.Fatalf("%d answers, want %d", len(got), len(want))
-			}
+
+			require.Len(t, got, len(want))
 			for i := range got {
-				if pending, b := serials.ReplaceAllString(got[i], ""), serials.ReplaceAllString(want[i], ""); pending != b {
-					t.Fatalf("response %d: %q, separately %q", i, got[i], want[i])
-				}
+				require.Equal(t, serials.ReplaceAllString(want[i], ""), serials.ReplaceAllString(got[i], ""), "response %d", i)
 			}
-			if separate.largest > 2 || batched.lines != separate.lines || batched.changes > separate.changes/2 {
-				t.Errorf("%d changes for %d lines, separately %d for %d", batched.changes, batched.lines, separate.changes, separate.lines)
-			}
-			if pending, b := zoneData(batched), zoneData(separate); pending != b {
-				t.Errorf("the zones contain\n%s\nseparately\n%s", pending, b)
-			}
+			assert.LessOrEqual(t, separate.largest, 2)
+			assert.Equal(t, separate.lines, batched.lines)
+			assert.LessOrEqual(t, batched.changes, separate.changes/2)
+			assert.Equal(t, zoneData(separate), zoneData(batched))
 		})
 	}
 }
@@ -227,20 +227,24 @@ func TestRefusedBatchIsSplit(t *testing.T) {
 // After changes without a result, the remaining lines are not proposed. Otherwise, each batch would
 // have to time out.
 func TestLinesAfterMissingResultAreSkipped(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		err         error
 		first, last string
 	}{
-		{operator.ErrNoLeader, "UNAVAILABLE: not done", "UNAVAILABLE: not done"},
-		{operator.ErrUnknown, "UNAVAILABLE: outcome unknown", "UNAVAILABLE: not done"},
-	} {
+		{err: operator.ErrNoLeader, first: "UNAVAILABLE: not done", last: "UNAVAILABLE: not done"},
+		{err: operator.ErrUnknown, first: "UNAVAILABLE: outcome unknown", last: "UNAVAILABLE: not done"},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.err.Error(), func(t *testing.T) {
 			c := &selectiveProposer{err: tt.err}
+
 			answers := sendLines(t, newSelectiveConsole(t, c), addLines(500))
-			if c.calls != 1 || len(answers) != 500 || !strings.HasPrefix(answers[0], tt.first) ||
-				!strings.HasPrefix(answers[499], tt.last) {
-				t.Errorf("%d calls, %d answers from %q to %q", c.calls, len(answers), answers[0], answers[len(answers)-1])
-			}
+
+			assert.Equal(t, 1, c.calls)
+			require.Len(t, answers, 500)
+			assert.Regexp(t, "^"+tt.first, answers[0])
+			assert.Regexp(t, "^"+tt.last, answers[499])
 		})
 	}
 }

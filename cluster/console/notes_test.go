@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -129,23 +131,34 @@ func TestWarningAboutTooManyRecords(t *testing.T) {
 	}
 }
 
+// assertAcceptedWith checks that a response is OK and has a note, or none if that is empty.
+func assertAcceptedWith(t *testing.T, response, note string) {
+	t.Helper()
+
+	assert.Regexp(t, "^OK ", response)
+	if note == "" {
+		assert.NotContains(t, response, "note=")
+	} else {
+		assert.Contains(t, response, note)
+	}
+}
+
 // A POOL provides all addresses of its name. The response warns if it removes all addresses of a
 // family.
 func TestPoolWithoutAddressFamily(t *testing.T) {
 	s, _ := newStoreConsole(t, "example.org")
 	sendLines(t, s, "ADD: www2.example.org A 192.0.2.1\nADD: www2.example.org AAAA 2001:db8::1\n")
-	for _, tt := range []struct{ line, note string }{
-		{"SET: www2.example.org 60 POOL 192.0.2.1 192.0.2.2 2001:db8::1", ""},
+	steps := []struct{ line, note string }{
+		{line: "SET: www2.example.org 60 POOL 192.0.2.1 192.0.2.2 2001:db8::1", note: ""},
 		{
-			"SET: www2.example.org 60 POOL 192.0.2.1 192.0.2.2",
-			`note="www2.example.org. loses its AAAA records: a POOL provides all addresses of its name"`,
+			line: "SET: www2.example.org 60 POOL 192.0.2.1 192.0.2.2",
+			note: `note="www2.example.org. loses its AAAA records: a POOL provides all addresses of its name"`,
 		},
-		{"SET: www2.example.org 60 POOL 192.0.2.1", ""},
-	} {
-		got := sendLines(t, s, tt.line+"\n")[0]
-		if !strings.HasPrefix(got, "OK ") || strings.Contains(got, "note=") != (tt.note != "") || !strings.Contains(got, tt.note) {
-			t.Errorf("%s: got %s, want OK with the note %q", tt.line, got, tt.note)
-		}
+		{line: "SET: www2.example.org 60 POOL 192.0.2.1", note: ""},
+	}
+
+	for _, step := range steps {
+		assertAcceptedWith(t, sendLines(t, s, step.line+"\n")[0], step.note)
 	}
 }
 
@@ -153,25 +166,31 @@ func TestPoolWithoutAddressFamily(t *testing.T) {
 func TestReplacedAddresses(t *testing.T) {
 	s, _ := newStoreConsole(t, "example.org")
 	sendLines(t, s, "ADD: four.example.org A 192.0.2.4\nADD: own.example.org A 192.0.2.1\nADD: own.example.org AAAA 2001:db8::1\n")
-	for _, tt := range []struct{ rule, line, note string }{
+	tests := []struct{ rule, line, note string }{
 		{
-			"an ALIAS to a local name without AAAA records", "SET: own.example.org 60 ALIAS four.example.org",
-			`note="own.example.org. loses its AAAA records unless four.example.org. has some: an ALIAS provides all addresses of its name"`,
+			rule: "an ALIAS to a local name without AAAA records",
+			line: "SET: own.example.org 60 ALIAS four.example.org",
+			note: `note="own.example.org. loses its AAAA records unless four.example.org. has some: an ALIAS provides all addresses of its name"`,
 		},
 		{
-			"an ALIAS to an external name", "SET: four.example.org 60 ALIAS lb.provider.test.",
-			`note="the A records of four.example.org. are replaced by those of lb.provider.test., if it has any"`,
+			rule: "an ALIAS to an external name",
+			line: "SET: four.example.org 60 ALIAS lb.provider.test.",
+			note: `note="the A records of four.example.org. are replaced by those of lb.provider.test., if it has any"`,
 		},
-		{"an ALIAS at a name without addresses", "SET: new.example.org 60 ALIAS lb.provider.test.", ""},
-	} {
-		got := sendLines(t, s, tt.line+"\n")[0]
-		if !strings.HasPrefix(got, "OK ") || strings.Contains(got, "note=") != (tt.note != "") || !strings.Contains(got, tt.note) {
-			t.Errorf("%s: got %s, want OK with the note %q", tt.rule, got, tt.note)
-		}
+		{rule: "an ALIAS at a name without addresses", line: "SET: new.example.org 60 ALIAS lb.provider.test.", note: ""},
 	}
-	sendLines(t, s, "ADD: pool.example.org A 192.0.2.1\nADD: pool.example.org A 192.0.2.2\n")
-	got := sendLines(t, s, "ADD: pool.example.org 60 POOL 192.0.2.1\n")[0]
-	if !strings.Contains(got, "pool.example.org. loses 192.0.2.2: a POOL provides all addresses of its name") {
-		t.Errorf("an address that is not in the POOL: %s", got)
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			assertAcceptedWith(t, sendLines(t, s, tt.line+"\n")[0], tt.note)
+		})
 	}
+
+	t.Run("a POOL without one of the addresses", func(t *testing.T) {
+		sendLines(t, s, "ADD: pool.example.org A 192.0.2.1\nADD: pool.example.org A 192.0.2.2\n")
+
+		got := sendLines(t, s, "ADD: pool.example.org 60 POOL 192.0.2.1\n")[0]
+
+		assert.Contains(t, got, "pool.example.org. loses 192.0.2.2: a POOL provides all addresses of its name")
+	})
 }

@@ -3,6 +3,9 @@ package console
 import (
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // If any line of a transaction is invalid, the transaction changes nothing.
@@ -122,11 +125,14 @@ func TestInvalidLineDoesNotAffectNextLine(t *testing.T) {
 		"berlin A 192.0.2.1", "a.example.org A 192.0.2.1", "begin.example.org A 192.0.2.1",
 		"ERASE: a.example.org", "ADD: bad", "COMMIT", "42",
 	} {
-		s, _ := newStoreConsole(t, "example.org")
-		got := sendLines(t, s, line+"\nADD: www.example.org A 192.0.2.2\n")
-		if len(got) != 2 || !strings.HasPrefix(got[0], "ERROR: ") || !strings.HasPrefix(got[1], "OK index=") ||
-			!strings.HasSuffix(got[0], " (line 1)") {
-			t.Errorf("%q: got %q, want an ERROR for line 1, then OK", line, got)
-		}
+		t.Run(line, func(t *testing.T) {
+			s, _ := newStoreConsole(t, "example.org")
+
+			got := sendLines(t, s, line+"\nADD: www.example.org A 192.0.2.2\n")
+
+			require.Len(t, got, 2)
+			assert.Regexp(t, `^ERROR: .* \(line 1\)$`, got[0])
+			assert.Regexp(t, "^OK index=", got[1])
+		})
 	}
 }

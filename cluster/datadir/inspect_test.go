@@ -7,13 +7,14 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/raftlog"
@@ -47,6 +48,7 @@ func stoppedNode(t *testing.T, id string, c *config.Config) (dir string) {
 	dir = t.TempDir()
 	s, err := OpenIdentity(dir, dir, id, c)
 	must(t, err)
+
 	logs := openLog(t, dir, c.Nodes[0].LogStore)
 	logID := NewToken()
 	boot := NewToken()
@@ -57,7 +59,13 @@ func stoppedNode(t *testing.T, id string, c *config.Config) (dir string) {
 	must(t, logs.SetUint64([]byte(raftlog.KeyCurrentTerm), 1))
 	must(t, logs.StoreLogs(entries(t, 1, 3)))
 	must(t, logs.Close())
-	must(t, s.Change(func(i *Identity) { i.LogID, i.StartMark, i.Admitted = logID, boot, true }))
+
+	must(t, s.Change(func(i *Identity) {
+		i.LogID = logID
+		i.StartMark = boot
+		i.Admitted = true
+	}))
+
 	h, err := raftlog.OpenHint(dir, logID)
 	must(t, err)
 	must(t, h.Write(3))
@@ -105,6 +113,7 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 			must(t, os.WriteFile(filepath.Join(dir, name), b, 0o600))
 		}
 	}
+
 	replace := func(name string) func(t *testing.T, dir string) { // with the file of another node
 		return func(t *testing.T, dir string) {
 			b, err := os.ReadFile(filepath.Join(stoppedNode(t, "1", testConfig(3)), name))
@@ -112,84 +121,113 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 			must(t, os.WriteFile(filepath.Join(dir, name), b, 0o600))
 		}
 	}
-	for _, tt := range []struct {
-		rule  string
-		do    func(t *testing.T, dir string)
-		aside []string
-		known bool // whether the cluster of the state is known
+
+	tests := []struct {
+		rule   string
+		damage func(t *testing.T, dir string)
+		aside  []string
+		known  bool // whether the cluster of the state is known
 	}{
-		{"valid files remain", func(*testing.T, string) {}, nil, true},
-		{"empty directory", func(t *testing.T, dir string) {
-			for _, name := range []string{IdentityFile, raftlog.File, raftlog.HintFile} {
-				must(t, os.Remove(filepath.Join(dir, name)))
-			}
-		}, nil, true},
-		{"log with damaged pages", func(t *testing.T, dir string) {
-			b, err := os.ReadFile(filepath.Join(dir, raftlog.File))
-			must(t, err)
-			clear(b[2*os.Getpagesize():]) // everything except the meta pages
-			must(t, os.WriteFile(filepath.Join(dir, raftlog.File), b, 0o600))
-		}, []string{raftlog.File}, true},
-		{"log with one damaged meta page, which may lack a vote", flip(raftlog.File, 16), []string{raftlog.File}, true},
-		{"log of another node", replace(raftlog.File), []string{raftlog.File}, true},
-		{"log that is a directory", func(t *testing.T, dir string) {
-			must(t, os.Remove(filepath.Join(dir, raftlog.File)))
-			must(t, os.Mkdir(filepath.Join(dir, raftlog.File), 0o700))
-		}, []string{raftlog.File}, true},
+		{rule: "valid files remain", damage: func(*testing.T, string) {}, known: true},
 		{
-			"missing log",
-			func(t *testing.T, dir string) { must(t, os.Remove(filepath.Join(dir, raftlog.File))) }, nil, true,
+			rule: "empty directory",
+			damage: func(t *testing.T, dir string) {
+				for _, name := range []string{IdentityFile, raftlog.File, raftlog.HintFile} {
+					must(t, os.Remove(filepath.Join(dir, name)))
+				}
+			},
 		},
-		{"identity that is not valid JSON", flip(IdentityFile, 0), []string{IdentityFile, raftlog.File}, true},
-		{"identity with a changed digit", flip(IdentityFile, -1), []string{IdentityFile, raftlog.File}, true},
-		{"identity of another node", replace(IdentityFile), []string{IdentityFile, raftlog.File}, true},
-		{"identity of another cluster", func(t *testing.T, dir string) {
-			b, err := os.ReadFile(filepath.Join(stoppedNode(t, "0", testConfig(5)), IdentityFile))
-			must(t, err)
-			must(t, os.WriteFile(filepath.Join(dir, IdentityFile), b, 0o600))
-		}, []string{IdentityFile, raftlog.File}, true},
 		{
-			"log without an identity", func(t *testing.T, dir string) { must(t, os.Remove(filepath.Join(dir, IdentityFile))) },
-			[]string{raftlog.File},
-			true,
+			rule: "log with damaged pages",
+			damage: func(t *testing.T, dir string) {
+				b, err := os.ReadFile(filepath.Join(dir, raftlog.File))
+				must(t, err)
+				clear(b[2*os.Getpagesize():]) // everything except the meta pages
+				must(t, os.WriteFile(filepath.Join(dir, raftlog.File), b, 0o600))
+			},
+			aside: []string{raftlog.File},
+			known: true,
 		},
-		{"commit hint with a wrong checksum", flip(raftlog.HintFile, 7), []string{raftlog.HintFile}, true},
-		{"commit hint of another log", replace(raftlog.HintFile), []string{raftlog.HintFile}, true},
-		{"log restored from an older copy", func(t *testing.T, dir string) {
-			s := &IdentityStore{Path: filepath.Join(dir, IdentityFile)}
-			var err error
-			s.id, err = ReadIdentity(s.Path)
-			must(t, err)
-			must(t, s.Change(func(i *Identity) { i.StartMark = NewToken() }))
-		}, []string{IdentityFile, raftlog.File}, true},
-	} {
+		{
+			rule:   "log with one damaged meta page, which may lack a vote",
+			damage: flip(raftlog.File, 16),
+			aside:  []string{raftlog.File},
+			known:  true,
+		},
+		{rule: "log of another node", damage: replace(raftlog.File), aside: []string{raftlog.File}, known: true},
+		{
+			rule: "log that is a directory",
+			damage: func(t *testing.T, dir string) {
+				must(t, os.Remove(filepath.Join(dir, raftlog.File)))
+				must(t, os.Mkdir(filepath.Join(dir, raftlog.File), 0o700))
+			},
+			aside: []string{raftlog.File},
+			known: true,
+		},
+		{
+			rule:   "missing log",
+			damage: func(t *testing.T, dir string) { must(t, os.Remove(filepath.Join(dir, raftlog.File))) },
+			known:  true,
+		},
+		{rule: "identity that is not valid JSON", damage: flip(IdentityFile, 0), aside: []string{IdentityFile, raftlog.File}, known: true},
+		{rule: "identity with a changed digit", damage: flip(IdentityFile, -1), aside: []string{IdentityFile, raftlog.File}, known: true},
+		{rule: "identity of another node", damage: replace(IdentityFile), aside: []string{IdentityFile, raftlog.File}, known: true},
+		{
+			rule: "identity of another cluster",
+			damage: func(t *testing.T, dir string) {
+				b, err := os.ReadFile(filepath.Join(stoppedNode(t, "0", testConfig(5)), IdentityFile))
+				must(t, err)
+				must(t, os.WriteFile(filepath.Join(dir, IdentityFile), b, 0o600))
+			},
+			aside: []string{IdentityFile, raftlog.File},
+			known: true,
+		},
+		{
+			rule:   "log without an identity",
+			damage: func(t *testing.T, dir string) { must(t, os.Remove(filepath.Join(dir, IdentityFile))) },
+			aside:  []string{raftlog.File},
+			known:  true,
+		},
+		{rule: "commit hint with a wrong checksum", damage: flip(raftlog.HintFile, 7), aside: []string{raftlog.HintFile}, known: true},
+		{rule: "commit hint of another log", damage: replace(raftlog.HintFile), aside: []string{raftlog.HintFile}, known: true},
+		{
+			rule: "log restored from an older copy",
+			damage: func(t *testing.T, dir string) {
+				s := &IdentityStore{Path: filepath.Join(dir, IdentityFile)}
+				var err error
+				s.id, err = ReadIdentity(s.Path)
+				must(t, err)
+				must(t, s.Change(func(i *Identity) { i.StartMark = NewToken() }))
+			},
+			aside: []string{IdentityFile, raftlog.File},
+			known: true,
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			c := testConfig(3)
 			dir := stoppedNode(t, "0", c)
-			tt.do(t, dir)
+			tt.damage(t, dir)
+
 			found, err := Inspect(dir, "0", c, false, nil)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
+
 			var aside []string
 			for _, a := range movedUntilAdmission(t, found) {
 				aside = append(aside, a.File)
-				if _, err := os.Stat(a.To); err != nil || !strings.HasPrefix(a.To, filepath.Join(dir, QuarantineDir)) {
-					t.Errorf("%s is not at %s: %v", a.File, a.To, err)
-				}
-				if _, err := os.Stat(filepath.Join(dir, a.File)); err == nil {
-					t.Errorf("%s was not moved", a.File)
-				}
+				_, err := os.Stat(a.To)
+				assert.NoError(t, err)
+				assert.Contains(t, a.To, filepath.Join(dir, QuarantineDir))
+				_, err = os.Stat(filepath.Join(dir, a.File))
+				assert.ErrorIs(t, err, os.ErrNotExist)
 			}
-			if !slices.Equal(aside, tt.aside) {
-				t.Errorf("quarantined %v, want %v: %+v", aside, tt.aside, found.Aside)
-			}
-			if tt.known != (found.Cluster != Token{}) && tt.rule != "empty directory" {
-				t.Errorf("cluster %x", found.Cluster)
-			}
-			if again, err := Inspect(dir, "0", c, false, nil); err != nil || len(again.Aside) > 0 {
-				t.Errorf("second inspection: %+v, %v", again, err)
-			}
+			assert.Equal(t, tt.aside, aside)
+			assert.Equal(t, tt.known, found.Cluster != Token{}, "whether the cluster is known")
+
+			again, err := Inspect(dir, "0", c, false, nil)
+			require.NoError(t, err)
+			assert.Empty(t, again.Aside, "second inspection")
 		})
 	}
 }
@@ -225,22 +263,31 @@ func TestExplainReadError(t *testing.T) {
 		return fmt.Errorf("%w: read: %w",
 			boltfile.ErrDamaged, &os.PathError{Op: "open", Path: filepath.Join(t.TempDir(), raftlog.File), Err: err})
 	}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule string
 		err  error
 		want bool
 	}{
-		{"file of another user", opening(syscall.EACCES), true},
-		{"too many open files", opening(syscall.EMFILE), true},
-		{"too many open files in the system", opening(syscall.ENFILE), true},
-		{"out of memory", opening(syscall.ENOMEM), true},
-		{"read error of the disk", opening(syscall.EIO), false},
-		{"missing file", opening(syscall.ENOENT), false},
-		{"privileged port", fmt.Errorf("listen: %w", os.NewSyscallError("bind", syscall.EACCES)), false},
-		{"no error", nil, false},
-	} {
-		if got := ExplainReadError(tt.err); (got != nil) != tt.want || (tt.want && !errors.Is(got, tt.err)) {
-			t.Errorf("%s: ExplainReadError = %v, want an explanation that wraps the error: %t", tt.rule, got, tt.want)
-		}
+		{rule: "file of another user", err: opening(syscall.EACCES), want: true},
+		{rule: "too many open files", err: opening(syscall.EMFILE), want: true},
+		{rule: "too many open files in the system", err: opening(syscall.ENFILE), want: true},
+		{rule: "out of memory", err: opening(syscall.ENOMEM), want: true},
+		{rule: "read error of the disk", err: opening(syscall.EIO), want: false},
+		{rule: "missing file", err: opening(syscall.ENOENT), want: false},
+		{rule: "privileged port", err: fmt.Errorf("listen: %w", os.NewSyscallError("bind", syscall.EACCES)), want: false},
+		{rule: "no error", err: nil, want: false},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			got := ExplainReadError(tt.err)
+
+			if tt.want {
+				assert.ErrorIs(t, got, tt.err)
+			} else {
+				assert.NoError(t, got)
+			}
+		})
 	}
 }

@@ -8,39 +8,60 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
-func TestQuarantineIsBounded(t *testing.T) {
-	dir := t.TempDir()
-	var last Aside
+// overfillQuarantine quarantines more files than are kept, and returns the last one.
+func overfillQuarantine(t *testing.T, dir string) (last Aside) {
 	for i := range 3 * quarantineFiles {
 		must(t, os.WriteFile(filepath.Join(dir, "f"), []byte{byte(i)}, 0o600))
 		var err error
 		last, err = Quarantine(dir, "f", errors.New("why"), slog.New(slog.DiscardHandler))
 		must(t, err)
 	}
+	return last
+}
+
+func TestQuarantineIsBounded(t *testing.T) {
+	dir := t.TempDir()
+
+	last := overfillQuarantine(t, dir)
+
 	remaining, err := os.ReadDir(filepath.Join(dir, QuarantineDir))
 	must(t, err)
+	assert.Len(t, remaining, quarantineFiles)
 	b, err := os.ReadFile(last.To)
-	if len(remaining) != quarantineFiles || err != nil || b[0] != 3*quarantineFiles-1 {
-		t.Errorf("%d files, the latest contains %v (%v)", len(remaining), b, err)
-	}
+	require.NoError(t, err)
+	assert.EqualValues(t, 3*quarantineFiles-1, b[0])
+}
+
+func TestOnlyAFullDiskFreesTheOldestQuarantinedFile(t *testing.T) {
+	dir := t.TempDir()
+	last := overfillQuarantine(t, dir)
+
 	FreeQuarantineSpace(dir, errors.New("not a full disk"), slog.New(slog.DiscardHandler))
 	for want := quarantineFiles - 1; want >= 0; want-- {
 		FreeQuarantineSpace(dir, fmt.Errorf("fold: %w", &os.PathError{Op: "write", Err: syscall.ENOSPC}), slog.New(slog.DiscardHandler))
 		remaining, err := os.ReadDir(filepath.Join(dir, QuarantineDir))
 		must(t, err)
-		if len(remaining) != want || (want > 0 && remaining[want-1].Name() != filepath.Base(last.To)) {
-			t.Errorf("%d files, want %d including the newest", len(remaining), want)
+		require.Len(t, remaining, want)
+		if want > 0 {
+			assert.Equal(t, filepath.Base(last.To), remaining[want-1].Name())
 		}
 	}
-	must(t, os.RemoveAll(filepath.Join(dir, QuarantineDir)))
+}
+
+func TestFileIsRenamedWithoutAQuarantineDirectory(t *testing.T) {
+	dir := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(dir, QuarantineDir), nil, 0o600)) // prevents creating the directory
 	must(t, os.WriteFile(filepath.Join(dir, "f"), nil, 0o600))
+
 	a, err := Quarantine(dir, "f", errors.New("why"), slog.New(slog.DiscardHandler))
-	if err != nil || a.To != filepath.Join(dir, "f"+damagedSuffix) {
-		t.Errorf("without a quarantine directory: %+v, %v", a, err)
-	}
+
+	require.NoError(t, err)
+	assert.Equal(t, filepath.Join(dir, "f"+damagedSuffix), a.To)
 }
 
 // Files superseded by a recovery may contain the only copy of a change. Neither the limits nor a

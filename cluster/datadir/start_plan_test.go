@@ -6,6 +6,9 @@ import (
 	"iter"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/raftlog"
 	"github.com/eider-dns/eider/store/boltfile"
 )
@@ -32,9 +35,18 @@ func allStartCases() iter.Seq[startCase] {
 	states := []fileState{current, older, absent, damaged, foreign, unread}
 	return func(yield func(startCase) bool) {
 		for n := range 6 * 6 * 6 * 6 * 8 {
-			c := startCase{states[n%6], states[n/6%6], states[n/36%6], states[n/216%6], n/1296&1 != 0, n/1296&2 != 0, n/1296&4 != 0}
+			c := startCase{
+				identity:          states[n%6],
+				log:               states[n/6%6],
+				hint:              states[n/36%6],
+				store:             states[n/216%6],
+				hasRaftDir:        n/1296&1 != 0,
+				hasPeers:          n/1296&2 != 0,
+				hasStoppedCleanly: n/1296&4 != 0,
+			}
 			// Only a log and a store can be skipped, and only after a clean stop.
-			isPossible := c.identity != unread && c.hint != unread && (c.log != unread || c.identity == current)
+			mayBeSkipped := c.log != unread || c.identity == current
+			isPossible := c.identity != unread && c.hint != unread && mayBeSkipped
 			if isPossible && !yield(c) {
 				return
 			}
@@ -121,46 +133,63 @@ func TestEveryStartKeepsItsInvariants(t *testing.T) {
 	for c := range allStartCases() {
 		f := c.facts()
 		p := planStart(f)
-		starts, waits := p.refusal == nil, p.waitsForAdmission()
+		starts := p.refusal == nil
+		waits := p.waitsForAdmission()
 		hasOwnVotes := c.identity == current && (c.log == current || c.log == unread)
 		usesLog := starts && p.log.action == useFile && c.log != absent
+		hasLateLog := c.hasRaftDir && c.identity == current && c.log == absent
+		knowsCluster := c.hasPeers || c.identity != absent
+
 		for _, rule := range []struct {
 			name           string
 			applies, holds bool
 		}{
-			{"a refused start moves nothing", !starts, max(p.identity.action, p.log.action, p.hint.action, p.store.action) == useFile},
-			{"a log is only used with its own identity", usesLog, hasOwnVotes},
-			{"own files are used", hasOwnVotes && f.logGap == nil, p.identity.action == useFile && p.log.action == useFile},
-			{"no intact log is moved before an admission", isIntact(c.log), p.log.action != moveNow},
-			{"no intact identity is moved before an admission", isIntact(c.identity), p.identity.action != moveNow},
-			{"an absent log may be late", c.hasPeers && c.identity == current && c.log == absent, waits},
-			{"an absent identity may be late", c.hasPeers && c.identity == absent && isIntact(c.log), waits},
-			{"an identity is not moved while its log waits", waits, p.identity.action != moveNow},
-			{"a log does not outlive its identity", p.identity.action != useFile, p.log.action == p.identity.action},
-			{"a node with peers starts, except in a foreign directory", c.hasPeers && c.identity != foreign, starts},
-			{"a whole foreign directory is refused", c.identity == foreign && c.log == foreign, !starts},
-			{"the only node waits for no admission", !c.hasPeers, !waits},
-			{"the only node gives up no file but its hint", !c.hasPeers, max(p.identity.action, p.log.action, p.store.action) == useFile},
 			{
-				"the only node loses no change to a late raft_dir",
-				!c.hasPeers && c.hasRaftDir && !c.hasStoppedCleanly && c.identity == current && c.log == absent, !starts,
+				name:    "a refused start moves nothing",
+				applies: !starts,
+				holds:   max(p.identity.action, p.log.action, p.hint.action, p.store.action) == useFile,
 			},
-			{"an own store is kept", c.store != damaged && c.store != foreign, p.store.action == useFile},
-			{"a damaged store is not served", starts && c.store == damaged, p.store.action == moveNow},
+			{name: "a log is only used with its own identity", applies: usesLog, holds: hasOwnVotes},
 			{
-				"a foreign store is not served", starts && c.store == foreign && (c.hasPeers || c.identity != absent),
-				p.store.action == moveNow,
+				name:    "own files are used",
+				applies: hasOwnVotes && f.logGap == nil,
+				holds:   p.identity.action == useFile && p.log.action == useFile,
+			},
+			{name: "no intact log is moved before an admission", applies: isIntact(c.log), holds: p.log.action != moveNow},
+			{name: "no intact identity is moved before an admission", applies: isIntact(c.identity), holds: p.identity.action != moveNow},
+			{name: "an absent log may be late", applies: c.hasPeers && c.identity == current && c.log == absent, holds: waits},
+			{name: "an absent identity may be late", applies: c.hasPeers && c.identity == absent && isIntact(c.log), holds: waits},
+			{name: "an identity is not moved while its log waits", applies: waits, holds: p.identity.action != moveNow},
+			{name: "a log does not outlive its identity", applies: p.identity.action != useFile, holds: p.log.action == p.identity.action},
+			{name: "a node with peers starts, except in a foreign directory", applies: c.hasPeers && c.identity != foreign, holds: starts},
+			{name: "a whole foreign directory is refused", applies: c.identity == foreign && c.log == foreign, holds: !starts},
+			{name: "the only node waits for no admission", applies: !c.hasPeers, holds: !waits},
+			{
+				name:    "the only node gives up no file but its hint",
+				applies: !c.hasPeers,
+				holds:   max(p.identity.action, p.log.action, p.store.action) == useFile,
+			},
+			{
+				name:    "the only node loses no change to a late raft_dir",
+				applies: !c.hasPeers && !c.hasStoppedCleanly && hasLateLog,
+				holds:   !starts,
+			},
+			{name: "an own store is kept", applies: c.store != damaged && c.store != foreign, holds: p.store.action == useFile},
+			{name: "a damaged store is not served", applies: starts && c.store == damaged, holds: p.store.action == moveNow},
+			{
+				name:    "a foreign store is not served",
+				applies: starts && c.store == foreign && knowsCluster,
+				holds:   p.store.action == moveNow,
 			},
 		} {
-			if rule.applies && !rule.holds {
-				t.Fatalf("%s: %+v has the plan %+v", rule.name, c, p)
+			if rule.applies {
+				require.True(t, rule.holds, "%s: %+v", rule.name, c)
 			}
 			wasChecked[rule.name] = wasChecked[rule.name] || rule.applies
 		}
 	}
+
 	for name, ok := range wasChecked {
-		if !ok {
-			t.Errorf("no case has checked that %s", name)
-		}
+		assert.True(t, ok, "no case has checked that %s", name)
 	}
 }

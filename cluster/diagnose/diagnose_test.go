@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -44,14 +47,20 @@ func TestDelegationProblems(t *testing.T) {
 
 func TestExplainNamesTheSourceOfRecords(t *testing.T) {
 	view := storetest.NewView(t, exampleZone)
-	for name, want := range map[string]string{
+	tests := map[string]string{
 		"ns1.example.org":    "all clients",
 		"a.wild.example.org": "all clients, by *.wild.example.org.",
-	} {
-		got, err := Explain(view, record.MustName(name), netip.MustParseAddr("192.0.2.9"), []record.Type{record.TypeA})
-		if err != nil || len(got.Answers) != 1 || len(got.Answers[0].Records) != 1 || got.Answers[0].Records[0].Why != want {
-			t.Errorf("%s: %+v, %v; want %q", name, got, err, want)
-		}
+	}
+
+	for name, want := range tests {
+		t.Run(name, func(t *testing.T) {
+			got, err := Explain(view, record.MustName(name), netip.MustParseAddr("192.0.2.9"), []record.Type{record.TypeA})
+
+			require.NoError(t, err)
+			require.Len(t, got.Answers, 1)
+			require.Len(t, got.Answers[0].Records, 1)
+			assert.Equal(t, want, got.Answers[0].Records[0].Why)
+		})
 	}
 }
 

@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
@@ -541,9 +544,10 @@ func TestResultDoesNotRepeatTheNotesOfLines(t *testing.T) {
 	}
 
 	found := s.change(WithLineNotes(t.Context(), notes), ops)
-	if len(notes) != 1 || len(found) != 1 || found[0].Code != "too_many_records" {
-		t.Errorf("the lines have %v and the result has %q, want the target in the former and the count in the latter", notes, Texts(found))
-	}
+
+	assert.Len(t, notes, 1)
+	require.Len(t, found, 1)
+	assert.Equal(t, "too_many_records", found[0].Code)
 }
 
 // A new row of checks fails this test until it has a case.

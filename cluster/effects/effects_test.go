@@ -5,6 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
@@ -21,21 +24,23 @@ func reportOf(t *testing.T, level uint16, records string, changes ...record.Chan
 	t.Helper()
 	before := zonetest.NewAt(t, level, records).State()
 	preview, err := before.Preview(int64(time.Minute))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	d := DryRun{Before: before}
+
 	for _, change := range changes {
 		change, _ = change.AtLevel(level)
 		results, err := preview.Propose(t.Context(), []record.Change{change})
-		if err != nil || (results[0].Status == record.Refused && len(preview.Violations()) == 0) {
-			t.Fatalf("the preview returned %+v, %v; want no refusal without a violation", results, err)
-		}
-		if results[0].Status != record.Refused {
+		require.NoError(t, err)
+		if results[0].Status == record.Refused {
+			require.NotEmpty(t, preview.Violations(), "the reasons for the refusal")
+		} else {
 			d.Request.Add(&change)
 		}
 	}
-	d.After, d.Diffs, d.Violations = store.ViewOfPreview(preview), preview.Different(), preview.Violations()
+
+	d.After = store.ViewOfPreview(preview)
+	d.Diffs = preview.Different()
+	d.Violations = preview.Violations()
 	return d.Report()
 }
 
@@ -120,10 +125,12 @@ func TestWarningsConcernOnlyNewRecords(t *testing.T) {
 
 func TestRefusedChangeListsOnlyItsOverrides(t *testing.T) {
 	got := reportOf(t, record.LatestLevel(), one+" +owner=git", zonetest.Change(t, record.OpRemove, one))
-	if len(got.Overrides) != 1 || len(got.RRsets) != 0 {
-		t.Fatalf("got %+v", got)
-	}
-	if o := got.Overrides[0]; o.Kind != "owner" || o.Owner != "git" || o.Subject != (Subject{"z.test.", "a.z.test.", "A"}) {
-		t.Errorf("got %+v", o)
-	}
+
+	require.Len(t, got.Overrides, 1)
+	require.Empty(t, got.RRsets)
+
+	override := got.Overrides[0]
+	assert.Equal(t, "owner", override.Kind)
+	assert.EqualValues(t, "git", override.Owner)
+	assert.Equal(t, Subject{Zone: "z.test.", Name: "a.z.test.", Type: "A"}, override.Subject)
 }

@@ -3,6 +3,9 @@ package history_test
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -18,27 +21,25 @@ func TestAfterWithoutJournal(t *testing.T) {
 	for _, apex := range []record.Name{withoutJournal, other} {
 		s.LoadText("$ORIGIN " + apex.String() + "\n@" + apexData)
 	}
-	before := s.Must(record.Op{
-		Kind:  record.OpZoneSetting,
-		Owner: withoutJournal,
-		Type:  record.ZoneJournal,
-		Data:  [][]byte{record.JournalBounds{Bytes: 1}.Append(nil)},
-	})
-	s.Must(record.Op{Kind: record.OpAdd, Owner: other.Below("www"), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}})
+
+	before := s.Must(record.SetZoneSettingOp(withoutJournal, record.ZoneJournal, record.JournalBounds{Bytes: 1}.Append(nil)))
+	s.Must(storetest.Add(t, "www.other.test. 60 A 192.0.2.1")...)
 	v := s.View()
 	defer v.Close()
-	if z, ok := v.FindZone(withoutJournal); !ok {
-		t.Fatal("zone not found")
-	} else if _, found := v.LastDiff(z); found {
-		t.Fatal("the journal is not empty")
-	}
+	zone, exists := v.FindZone(withoutJournal)
+	require.True(t, exists)
+	_, hasDiff := v.LastDiff(zone)
+	require.False(t, hasDiff)
+
 	list, complete := history.After(v, before.Index)
-	if !complete || len(list) != 1 || list[0].Zone != other.String() || list[0].Added != 1 {
-		t.Errorf("after index %d: %+v, %v", before.Index, list, complete)
-	}
-	if by, at := history.LastChange(v, other.Below("www"), record.TypeA); at.IsZero() {
-		t.Errorf("last change of the RRset: %q, %v", by, at)
-	}
+
+	assert.True(t, complete)
+	require.Len(t, list, 1)
+	assert.Equal(t, other.String(), list[0].Zone)
+	assert.Equal(t, 1, list[0].Added)
+
+	_, at := history.LastChange(v, other.Below("www"), record.TypeA)
+	assert.False(t, at.IsZero(), "last change of the RRset")
 }
 
 // A rollback restores the letter case of a removed name and changes nothing else.

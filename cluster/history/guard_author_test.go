@@ -1,8 +1,10 @@
 package history_test
 
 import (
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -15,19 +17,20 @@ func TestRestoredGuardDoesNotDescribeItsUndo(t *testing.T) {
 		z.mustApply(z.ops("+www.z.test. 60 A 192.0.2.1")...)
 		required := record.RequiredRRset{Text: "www A", Name: record.MustName("www"), Types: []record.Type{record.TypeA}}
 		guard := record.Guard{Keeps: []record.RequiredRRset{required}}
+
 		undo := record.Change{
 			By: "dan", Undoes: "0123abcd", Reason: record.UndoReason("0123abcd", "but for a.hidden.test A (bob: merger), of ann"),
-			Ops: []record.Op{{Kind: record.OpZoneSetting, Owner: z.apex, Type: record.ZoneGuard, Data: [][]byte{guard.Encode()}}},
+			Ops: []record.Op{record.SetZoneSettingOp(z.apex, record.ZoneGuard, guard.Encode())},
 		}
+
 		undo, _ = undo.AtLevel(level)
-		if res := z.Apply(undo)[0]; res.Status != record.OK {
-			t.Fatalf("level %d: the undo failed: %s", level, res.Reason)
-		}
+		require.Equal(t, record.OK, z.Apply(undo)[0].Status, "level %d", level)
+
 		for _, op := range append(z.ops("-www.z.test. 60 A 192.0.2.1"), record.Op{Kind: record.OpZoneDelete, Owner: z.apex}) {
 			res := z.apply(record.Change{Ops: []record.Op{op}})
-			if res.Cause != record.CauseGuard || !strings.Contains(res.Reason, "0123abcd") || strings.Contains(res.Reason, "hidden") {
-				t.Errorf("level %d, %v: %s", level, op.Kind, res.Reason)
-			}
+			assert.Equal(t, record.CauseGuard, res.Cause, "level %d, %v", level, op.Kind)
+			assert.Contains(t, res.Reason, "0123abcd", "level %d, %v", level, op.Kind)
+			assert.NotContains(t, res.Reason, "hidden", "level %d, %v", level, op.Kind)
 		}
 	}
 }

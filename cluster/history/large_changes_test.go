@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -25,68 +28,77 @@ func (z *sharedZone) addTexts(count int) (removals []record.Op) {
 }
 
 func TestLargeRemovalsCanBeReversed(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule            string
 		journal         uint32
 		texts           int
 		byLoad, hasDiff bool
 	}{
-		{"more than the journal", 64 << 10, 4, false, false},
-		{"more than an undo", 16 << 20, 130, false, true},
-		{"more than an undo, by a load", 16 << 20, 130, true, true},
-	} {
+		{rule: "more than the journal", journal: 64 << 10, texts: 4},
+		{rule: "more than an undo", journal: 16 << 20, texts: 130, hasDiff: true},
+		{rule: "more than an undo, by a load", journal: 16 << 20, texts: 130, byLoad: true, hasDiff: true},
+	}
+
+	for _, tt := range tests {
 		for _, way := range []string{"undo", "rollback"} {
-			z := newSharedZone(t)
-			z.limitJournal(z.apex, record.JournalBounds{Bytes: tt.journal})
-			removals := z.addTexts(tt.texts)
-			z.run("add "+a1+"; owner=git; lease=999", "comment www rack 7", "add app 60 POOL 192.0.2.7*2 192.0.2.8*1")
-			before := z.content()
-			entries := len(z.history())
-			if tt.byLoad {
-				z.loadText(apexData)
-			} else {
-				z.mustApply(append(removals, z.change("remove "+a1+"; force").Ops...)...)
-			}
-			list := z.history()
-			if len(list) != entries+1 || list[0].Start == tt.hasDiff {
-				t.Fatalf("%s: after %d entries, the history is %+v", tt.rule, entries, list)
-			}
-			z.run("add zz 60 A 192.0.2.9")
-			var err error
-			if way == "undo" {
-				_, err = z.undo(list[0].Change, "force")
-				before += ", zz 60 192.0.2.9"
-			} else {
-				_, err = z.rollback(list[0].From, "force")
-			}
-			if err != nil || z.content() != before {
-				t.Errorf("%s: the %s does not restore the content: %v", tt.rule, way, err)
-			}
+			t.Run(tt.rule+", "+way, func(t *testing.T) {
+				z := newSharedZone(t)
+				z.limitJournal(z.apex, record.JournalBounds{Bytes: tt.journal})
+				removals := z.addTexts(tt.texts)
+				z.run("add "+a1+"; owner=git; lease=999", "comment www rack 7", "add app 60 POOL 192.0.2.7*2 192.0.2.8*1")
+				before := z.content()
+				entries := len(z.history())
+				if tt.byLoad {
+					z.loadText(apexData)
+				} else {
+					z.mustApply(append(removals, z.change("remove "+a1+"; force").Ops...)...)
+				}
+
+				list := z.history()
+				require.Len(t, list, entries+1)
+				require.Equal(t, !tt.hasDiff, list[0].Start, "whether the history starts again")
+
+				z.run("add zz 60 A 192.0.2.9")
+				var err error
+				if way == "undo" {
+					_, err = z.undo(list[0].Change, "force")
+					before += ", zz 60 192.0.2.9"
+				} else {
+					_, err = z.rollback(list[0].From, "force")
+				}
+
+				require.NoError(t, err)
+				assert.Equal(t, before, z.content())
+			})
 		}
 	}
 }
 
 func TestRemovalThatCannotBeReversedWarns(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule  string
 		level uint16
 		kept  record.KeptBounds
+		warns bool
 	}{
-		{"too little memory", record.Level9, record.KeptBounds{Age: 3600, Octets: 50 << 10}},
-		{"no retention", record.Level9, record.KeptBounds{Octets: 1 << 30}},
-		{"earlier levels empty the journal silently", record.Level8, record.DefaultKept},
-	} {
-		z := newSharedZoneAt(t, tt.level)
-		z.limitJournal(z.apex, record.JournalBounds{Bytes: 64 << 10})
-		z.mustApply(record.Op{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{tt.kept.Append(nil)}})
-		res := z.apply(record.Change{Ops: append(z.addTexts(4), z.ops("+app.z.test. 3600 POOL 192.0.2.7 check=tcp:80")...)})
-		warns := strings.Contains(res.Reason, "cannot be undone")
-		if res.Change != 0 || warns != (tt.level == record.Level9) || !strings.Contains(res.Reason, "clients cache") {
-			t.Errorf(`%s: got %+v, want no change number, a note about caches, and "cannot be undone" only at level 9`, tt.rule, res)
-		}
-		if entries := len(z.history()); warns != (entries > 0) {
-			t.Errorf("%s: the history has %d entries", tt.rule, entries)
-		}
+		{rule: "too little memory", level: record.Level9, kept: record.KeptBounds{Age: 3600, Octets: 50 << 10}, warns: true},
+		{rule: "no retention", level: record.Level9, kept: record.KeptBounds{Octets: 1 << 30}, warns: true},
+		{rule: "earlier levels empty the journal silently", level: record.Level8, kept: record.DefaultKept},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			z := newSharedZoneAt(t, tt.level)
+			z.limitJournal(z.apex, record.JournalBounds{Bytes: 64 << 10})
+			z.mustApply(record.Op{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{tt.kept.Append(nil)}})
+
+			res := z.apply(record.Change{Ops: append(z.addTexts(4), z.ops("+app.z.test. 3600 POOL 192.0.2.7 check=tcp:80")...)})
+
+			assert.Zero(t, res.Change)
+			assert.Contains(t, res.Reason, "clients cache")
+			assert.Equal(t, tt.warns, strings.Contains(res.Reason, "cannot be undone"), res.Reason)
+			assert.Equal(t, tt.warns, len(z.history()) > 0, "whether the history has an entry")
+		})
 	}
 }
 

@@ -2,10 +2,12 @@ package history_test
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store/record"
@@ -189,17 +191,18 @@ func TestUndoKeepsTheLimitOfAnRRset(t *testing.T) {
 		full.Data = append(full.Data, []byte{10, 0, byte(i >> 8), byte(i)})
 	}
 	z.mustApply(full)
+
 	plan, err := z.undo(change, "")
-	if note := plan.Annotate(record.Result{}).Reason; err != nil || !strings.Contains(note, "at most 1000") {
-		t.Errorf(`undo: error %v, note %q; want a note with "at most 1000"`, err, note)
-	}
-	if len(plan.Refused) != 1 || plan.Refused[0].Item != plan.NotUndone[0] || !strings.Contains(plan.Refused[0].Reason, "at most 1000") {
-		t.Errorf("refused: %q; left alone: %q", plan.Refused, plan.NotUndone)
-	}
+
+	require.NoError(t, err)
+	assert.Contains(t, plan.Annotate(record.Result{}).Reason, "at most 1000")
+	require.Len(t, plan.Refused, 1)
+	assert.Equal(t, plan.NotUndone[0], plan.Refused[0].Item)
+	assert.Contains(t, plan.Refused[0].Reason, "at most 1000")
+
 	ownChanges := history.Visibility(func(_ record.Name, owner record.OwnerID) bool { return owner != "" })
-	if refused := ownChanges.Omissions(plan.Omissions).Refused; refused != nil {
-		t.Errorf("a limited writer reads %q", refused)
-	}
+	assert.Nil(t, ownChanges.Omissions(plan.Omissions).Refused)
+
 	z.checkContent("!192.0.2.1", "!TXT")
 }
 
@@ -207,19 +210,41 @@ func TestUndoEndsUnconfirmedChangeOfAZoneThatAcceptsNoChanges(t *testing.T) {
 	z := newSharedZone(t)
 	z.run("add " + a1 + "; confirm")
 	z.mustApply(z.ops("secondary")...)
+
 	plan, err := z.undo(z.history()[0].Change, "force")
-	if status := z.history()[0].Trial; err != nil || subjects(&plan) != "the records of z.test." || status != "partly undone" {
-		t.Errorf("%v; left alone: %q; status %q", err, plan.NotUndone, status)
-	}
+
+	require.NoError(t, err)
+	assert.Equal(t, "the records of z.test.", subjects(&plan))
+	assert.Equal(t, "partly undone", z.history()[0].Trial)
 }
 
 // After a large load, the zone returns to a retained version, of which only some names are compared.
 func TestUndoAndRollbackOfLoadLeaveRefusedRRsetsAlone(t *testing.T) {
-	for _, tt := range []struct{ rule, before, later, left, absent string }{
-		{"a DNAME above a later name", "+a.z.test. 60 DNAME old.test.", "+b.a.z.test. 60 TXT x", "a.z.test DNAME", "!old.test."},
-		{"a name below a later DNAME", "+b.a.z.test. 60 TXT old", "+a.z.test. 60 DNAME x.test.", "b.a.z.test TXT", "!old"},
-		{"a removed view", "view; +a.z.test.@office 60 TXT old", "remove view", "a.z.test@office TXT", "!old"},
-	} {
+	tests := []struct{ rule, before, later, left, absent string }{
+		{
+			rule:   "a DNAME above a later name",
+			before: "+a.z.test. 60 DNAME old.test.",
+			later:  "+b.a.z.test. 60 TXT x",
+			left:   "a.z.test DNAME",
+			absent: "!old.test.",
+		},
+		{
+			rule:   "a name below a later DNAME",
+			before: "+b.a.z.test. 60 TXT old",
+			later:  "+a.z.test. 60 DNAME x.test.",
+			left:   "b.a.z.test TXT",
+			absent: "!old",
+		},
+		{
+			rule:   "a removed view",
+			before: "view; +a.z.test.@office 60 TXT old",
+			later:  "remove view",
+			left:   "a.z.test@office TXT",
+			absent: "!old",
+		},
+	}
+
+	for _, tt := range tests {
 		for _, mode := range []string{"undo, small", "undo, large", "rollback, small", "rollback, large"} {
 			t.Run(tt.rule+", "+mode, func(t *testing.T) {
 				z := newSharedZone(t)
@@ -229,6 +254,7 @@ func TestUndoAndRollbackOfLoadLeaveRefusedRRsetsAlone(t *testing.T) {
 				z.mustApply(z.ops(tt.before + "; +www.z.test. 60 A 192.0.2.9")...)
 				z.load(200)
 				load := z.history()[0]
+
 				later := record.Change{Ops: z.ops(tt.later)}
 				later.SetWriter(record.Writer{ID: "git"})
 				z.mustApply(later.Ops...)
@@ -236,9 +262,13 @@ func TestUndoAndRollbackOfLoadLeaveRefusedRRsetsAlone(t *testing.T) {
 				if strings.HasPrefix(mode, "rollback") {
 					restore = func() (history.Plan, error) { return z.rollback(load.From, "") }
 				}
-				if plan, err := restore(); err != nil || subjects(&plan) != tt.left || load.Start != strings.Contains(mode, "large") {
-					t.Errorf("%v; left alone: %q, want %q; load: %v", err, plan.NotUndone, tt.left, load.Start)
-				}
+
+				plan, err := restore()
+
+				require.NoError(t, err)
+				assert.Equal(t, tt.left, subjects(&plan))
+				assert.Equal(t, strings.Contains(mode, "large"), load.Start)
+
 				z.checkContent("192.0.2.9", "!h1.", tt.absent)
 			})
 		}
@@ -254,13 +284,15 @@ func TestUndoRestoresManyNamesAroundRefusedOnes(t *testing.T) {
 			aliases = append(aliases, fmt.Sprintf("h%d.z.test. 60 CNAME x.test.", i))
 		}
 	}
+
 	z.mustApply(storetest.Add(t, lines...)...)
 	z.mustApply(storetest.Remove(t, lines...)...)
 	change := z.history()[0].Change
 	z.mustApply(storetest.Add(t, aliases...)...)
+
 	plan, err := z.undo(change, "")
-	restored := strings.Count(z.dump(), "192.0.2.1")
-	if err != nil || restored != len(lines)-len(aliases) || !slices.Contains(plan.NotUndone, "h490.z.test A (ann)") {
-		t.Errorf("%v; %d restored, %d left alone", err, restored, len(plan.NotUndone))
-	}
+
+	require.NoError(t, err)
+	assert.Equal(t, len(lines)-len(aliases), strings.Count(z.dump(), "192.0.2.1"), "restored addresses")
+	assert.Contains(t, plan.NotUndone, "h490.z.test A (ann)")
 }

@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -38,6 +41,7 @@ func (z *sharedZone) change(text string) (c record.Change) {
 		verb, line, _ := strings.Cut(step, " ")
 		name, rest, _ := strings.Cut(line, " ")
 		op := func(kind record.OpKind) record.Op { return storetest.Op(z.t, kind, name+".z.test. "+rest) }
+
 		switch key, value, _ := strings.Cut(verb, "="); key {
 		case "owner":
 			w.ID = record.OwnerID(value)
@@ -79,7 +83,10 @@ func (z *sharedZone) change(text string) (c record.Change) {
 			z.t.Fatalf("unknown step %q", step)
 		}
 	}
-	c.Ops, c.By, c.ID = append(c.Ops, markers...), "ann", record.RequestID{byte(z.Current().Index)}
+
+	c.Ops = append(c.Ops, markers...)
+	c.By = "ann"
+	c.ID = record.RequestID{byte(z.Current().Index)}
 	c.SetWriter(w)
 	return c
 }
@@ -110,6 +117,7 @@ func (z *sharedZone) content() string {
 	defer v.Close()
 	zone, _ := record.ZoneAt(v, z.apex)
 	var lines []string
+
 	add := func(set record.RRset, ttl uint32, data [][]byte, state string) {
 		for _, d := range data {
 			c := v.ClaimsOf(z.apex, set.Owner, set.Type).Of(set.Type, d)
@@ -121,17 +129,20 @@ func (z *sharedZone) content() string {
 			lines = append(lines, strings.Join(strings.Fields(line), " "))
 		}
 	}
+
 	for set := range v.RRsets(zone.ID, "") {
 		if !set.Owner.Equal(z.apex) {
 			add(set, set.TTL, set.Data, "")
 		}
 	}
+
 	for set := range v.Notes(z.apex, "") {
 		add(set.RRset, set.Note.TTL, set.Note.Disabled, " disabled")
 		for _, c := range set.Note.Comments {
 			lines = append(lines, "#"+c.Text)
 		}
 	}
+
 	slices.Sort(lines)
 	return strings.Join(lines, ", ")
 }
@@ -199,99 +210,161 @@ func TestUndoRestoresTheExactState(t *testing.T) {
 		"comment www rack 8",
 		"set www 60 POOL 192.0.2.7 192.0.2.8 check=tcp:80; force",
 	} {
-		z := newSharedZone(t)
-		z.run(start...)
-		before := z.content()
-		z.run(change)
-		changed := z.content()
-		if _, err := z.undo(z.history()[0].Change, "force"); err != nil || z.content() != before || changed == before {
-			t.Errorf("%s: %v\n got %s\nwant %s", change, err, z.content(), before)
-		}
-		if status := z.history()[1].Undone; status != "undone" {
-			t.Errorf("%s: the history says %q", change, status)
-		}
-		if _, err := z.undo(z.history()[0].Change, "force"); err != nil || z.content() != changed {
-			t.Errorf("%s, undo of the undo: %v\n got %s\nwant %s", change, err, z.content(), changed)
-		}
+		t.Run(change, func(t *testing.T) {
+			z := newSharedZone(t)
+			z.run(start...)
+			before := z.content()
+			z.run(change)
+			changed := z.content()
+			require.NotEqual(t, before, changed)
+
+			_, err := z.undo(z.history()[0].Change, "force")
+			require.NoError(t, err)
+			assert.Equal(t, before, z.content())
+			assert.Equal(t, "undone", z.history()[1].Undone)
+
+			_, err = z.undo(z.history()[0].Change, "force")
+			require.NoError(t, err)
+			assert.Equal(t, changed, z.content(), "after the undo of the undo")
+		})
 	}
 }
 
 func TestUndoKeepsLaterChanges(t *testing.T) {
 	const pool, pooled = "set www 60 POOL 192.0.2.3", "#b, " + www3 + ", " + www3
 	const mail = "add mail 60 A 192.0.2.9; "
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, before, change string
 		later                []string
 		want, notUndone      string
 	}{
-		{"another record is no conflict", "add " + a1, "set " + a2, []string{"add " + a3}, www1 + ", " + www3, ""},
 		{
-			"the TTL of a later record stays", "add " + a1, "add " + a2,
-			[]string{"add www 5 A 192.0.2.3"},
-			"www 5 192.0.2.1, www 5 192.0.2.3", "",
-		},
-		{"the end of another lease is no conflict", "add " + a1 + "; lease=5", "add " + a2, []string{"wait", "expire www"}, "", ""},
-		{"the end of its own lease is no conflict", "add " + a1, "set " + a2 + "; lease=5", []string{"wait", "expire www"}, www1, ""},
-		{"an ended lease is not revived", "add " + a1 + "; lease=5", "set " + a2, []string{"wait"}, "", ""},
-		{
-			"a renewed lease stays", "add " + a1 + "; lease=5", "add " + a1 + "; owner=x; reassign",
-			[]string{"add " + a1 + "; owner=x; lease=99", "wait"},
-			www1 + " leased", "",
-		},
-		{"a replacement is a conflict", "add " + a1, mail + "set " + a2, []string{"set " + a3}, www3, "www.z.test A (ann)"},
-		{
-			"the replacement of a lease is a conflict", "add " + a1, mail + "set " + a2 + "; lease=5",
-			[]string{"set " + a3, "wait"},
-			www3, "www.z.test A (ann)",
+			rule:   "another record is no conflict",
+			before: "add " + a1,
+			change: "set " + a2,
+			later:  []string{"add " + a3},
+			want:   www1 + ", " + www3,
 		},
 		{
-			"a takeover is a conflict", "add " + a1, mail + "set " + a2,
-			[]string{"add " + a2 + "; owner=git"},
-			www2 + " git", "www.z.test A (ann)",
+			rule:   "the TTL of a later record stays",
+			before: "add " + a1,
+			change: "add " + a2,
+			later:  []string{"add www 5 A 192.0.2.3"},
+			want:   "www 5 192.0.2.1, www 5 192.0.2.3",
 		},
 		{
-			"a new TTL is a conflict", "add " + a1, mail + "set " + a2,
-			[]string{"set www 5 A 192.0.2.2"},
-			"www 5 192.0.2.2", "www.z.test A (ann)",
+			rule:   "the end of another lease is no conflict",
+			before: "add " + a1 + "; lease=5",
+			change: "add " + a2,
+			later:  []string{"wait", "expire www"},
+			want:   "",
 		},
 		{
-			"a CNAME is a conflict", "add " + a1, mail + "remove " + a1,
-			[]string{"add www 60 CNAME x.test."},
-			"www 60 x.test.", "www.z.test A (ann)",
+			rule:   "the end of its own lease is no conflict",
+			before: "add " + a1,
+			change: "set " + a2 + "; lease=5",
+			later:  []string{"wait", "expire www"},
+			want:   www1,
 		},
-		{"the comment of a later pool stays", "add " + a1, mail + "add " + a2, []string{"comment www b", pool}, pooled, ""},
+		{rule: "an ended lease is not revived", before: "add " + a1 + "; lease=5", change: "set " + a2, later: []string{"wait"}, want: ""},
 		{
-			"also if the change created the RRset", "add x 60 TXT x", mail + "add " + a2,
-			[]string{"comment www b", pool},
-			pooled + `, x 60 "x"`, "",
+			rule:   "a renewed lease stays",
+			before: "add " + a1 + "; lease=5",
+			change: "add " + a1 + "; owner=x; reassign",
+			later:  []string{"add " + a1 + "; owner=x; lease=99", "wait"},
+			want:   www1 + " leased",
 		},
 		{
-			"a later comment stays", "add " + a1, "set " + a2 + "; comment www a",
-			[]string{"comment www b"},
-			"#b, " + www1, "the comments of www.z.test A (ann)",
+			rule:      "a replacement is a conflict",
+			before:    "add " + a1,
+			change:    mail + "set " + a2,
+			later:     []string{"set " + a3},
+			want:      www3,
+			notUndone: "www.z.test A (ann)",
 		},
-	} {
-		z := newSharedZone(t)
-		z.run(tt.before, tt.change+"; confirm")
-		number := z.history()[0].Change
-		z.run(tt.later...)
-		plan, err := z.undo(number, "force")
-		if err != nil || z.content() != tt.want || strings.Join(plan.NotUndone, ",") != tt.notUndone {
-			t.Errorf("%s: %v, not undone: %q\n got %s\nwant %s", tt.rule, err, plan.NotUndone, z.content(), tt.want)
-		}
-		want := "undone"
-		reported := 0
-		if tt.notUndone != "" {
-			want = "partly undone"
-			reported = 1
-		}
-		entries := z.history()
-		v := z.View()
-		status := entries[slices.IndexFunc(entries, func(e history.ChangeEntry) bool { return e.Change == number })].Trial
-		if status != want || len(history.PartlyUndoneChanges(v)) != reported || len(history.UnconfirmedChanges(v)) > 0 {
-			t.Errorf("%s: the history says %q, and %d changes are reported", tt.rule, status, len(history.PartlyUndoneChanges(v)))
-		}
-		v.Close()
+		{
+			rule:      "the replacement of a lease is a conflict",
+			before:    "add " + a1,
+			change:    mail + "set " + a2 + "; lease=5",
+			later:     []string{"set " + a3, "wait"},
+			want:      www3,
+			notUndone: "www.z.test A (ann)",
+		},
+		{
+			rule:      "a takeover is a conflict",
+			before:    "add " + a1,
+			change:    mail + "set " + a2,
+			later:     []string{"add " + a2 + "; owner=git"},
+			want:      www2 + " git",
+			notUndone: "www.z.test A (ann)",
+		},
+		{
+			rule:      "a new TTL is a conflict",
+			before:    "add " + a1,
+			change:    mail + "set " + a2,
+			later:     []string{"set www 5 A 192.0.2.2"},
+			want:      "www 5 192.0.2.2",
+			notUndone: "www.z.test A (ann)",
+		},
+		{
+			rule:      "a CNAME is a conflict",
+			before:    "add " + a1,
+			change:    mail + "remove " + a1,
+			later:     []string{"add www 60 CNAME x.test."},
+			want:      "www 60 x.test.",
+			notUndone: "www.z.test A (ann)",
+		},
+		{
+			rule:   "the comment of a later pool stays",
+			before: "add " + a1,
+			change: mail + "add " + a2,
+			later:  []string{"comment www b", pool},
+			want:   pooled,
+		},
+		{
+			rule:   "also if the change created the RRset",
+			before: "add x 60 TXT x",
+			change: mail + "add " + a2,
+			later:  []string{"comment www b", pool},
+			want:   pooled + `, x 60 "x"`,
+		},
+		{
+			rule:      "a later comment stays",
+			before:    "add " + a1,
+			change:    "set " + a2 + "; comment www a",
+			later:     []string{"comment www b"},
+			want:      "#b, " + www1,
+			notUndone: "the comments of www.z.test A (ann)",
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			z := newSharedZone(t)
+			z.run(tt.before, tt.change+"; confirm")
+			number := z.history()[0].Change
+			z.run(tt.later...)
+
+			plan, err := z.undo(number, "force")
+
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, z.content())
+			assert.Equal(t, tt.notUndone, strings.Join(plan.NotUndone, ","))
+
+			want := "undone"
+			reported := 0
+			if tt.notUndone != "" {
+				want = "partly undone"
+				reported = 1
+			}
+			entries := z.history()
+			v := z.View()
+			defer v.Close()
+			status := entries[slices.IndexFunc(entries, func(e history.ChangeEntry) bool { return e.Change == number })].Trial
+			assert.Equal(t, want, status)
+			assert.Len(t, history.PartlyUndoneChanges(v), reported)
+			assert.Empty(t, history.UnconfirmedChanges(v))
+		})
 	}
 }
 
@@ -345,30 +418,38 @@ func TestUndoNeedsForceForOtherOwners(t *testing.T) {
 }
 
 func TestRollbackLeavesOtherOwnersAlone(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		options, want string
 		others        int
 	}{
-		{"", "#rack 7, app 60 192.0.2.6 git, new 60 192.0.2.8 dhcp leased, " + www1, 3},
-		{"owner=git", "#rack 7, app 60 192.0.2.5 git, new 60 192.0.2.8 dhcp leased, " + www1, 1},
-		{"force", "#rack 7, app 60 192.0.2.5 git, " + www1, 0},
-	} {
+		{options: "", want: "#rack 7, app 60 192.0.2.6 git, new 60 192.0.2.8 dhcp leased, " + www1, others: 3},
+		{options: "owner=git", want: "#rack 7, app 60 192.0.2.5 git, new 60 192.0.2.8 dhcp leased, " + www1, others: 1},
+		{options: "force", want: "#rack 7, app 60 192.0.2.5 git, " + www1, others: 0},
+	}
+
+	for _, tt := range tests {
 		for _, large := range []bool{false, true} {
-			z := newSharedZone(t)
-			z.run("add "+a1, "add app 60 A 192.0.2.5; owner=git", "add old 60 A 192.0.2.7; owner=dhcp; lease=5", "comment www rack 7")
-			serial := z.history()[0].To
-			z.run("wait", "expire old")
-			if large { // the journal has no diff for this load
-				z.limitJournal(z.apex, record.JournalBounds{Bytes: 3000})
-				z.load(200)
-			} else {
-				z.run("remove "+a1, "remove app 60 A 192.0.2.5; force")
-			}
-			z.run("add app 60 A 192.0.2.6; owner=git", "add new 60 A 192.0.2.8; owner=dhcp; lease=999")
-			plan, err := z.rollback(serial, tt.options)
-			if err != nil || z.content() != tt.want || plan.OtherOwners != tt.others || plan.EndedLeases != 1 {
-				t.Errorf("%q, large %v: %v, %+v\n got %s\nwant %s", tt.options, large, err, plan.Omissions, z.content(), tt.want)
-			}
+			t.Run(fmt.Sprintf("%q, large %v", tt.options, large), func(t *testing.T) {
+				z := newSharedZone(t)
+				z.run("add "+a1, "add app 60 A 192.0.2.5; owner=git", "add old 60 A 192.0.2.7; owner=dhcp; lease=5", "comment www rack 7")
+				serial := z.history()[0].To
+				z.run("wait", "expire old")
+				if large { // the journal has no diff for this load
+					z.limitJournal(z.apex, record.JournalBounds{Bytes: 3000})
+					z.load(200)
+				} else {
+					z.run("remove "+a1, "remove app 60 A 192.0.2.5; force")
+				}
+
+				z.run("add app 60 A 192.0.2.6; owner=git", "add new 60 A 192.0.2.8; owner=dhcp; lease=999")
+
+				plan, err := z.rollback(serial, tt.options)
+
+				require.NoError(t, err)
+				assert.Equal(t, tt.want, z.content())
+				assert.Equal(t, tt.others, plan.OtherOwners)
+				assert.Equal(t, 1, plan.EndedLeases)
+			})
 		}
 	}
 }
@@ -398,9 +479,12 @@ func TestUndoOfLargeLoadKeepsLaterChanges(t *testing.T) {
 	z.load(200)
 	load := z.history()[0]
 	z.run("add zz 60 A 192.0.2.8; owner=dhcp")
-	if _, err := z.undo(load.Change, "force"); err != nil || !load.Start || z.content() != before+", zz 60 192.0.2.8 dhcp" {
-		t.Errorf("%v\n got %s\nwant %s and the later record", err, z.content(), before)
-	}
+
+	_, err := z.undo(load.Change, "force")
+
+	require.NoError(t, err)
+	assert.True(t, load.Start)
+	assert.Equal(t, before+", zz 60 192.0.2.8 dhcp", z.content())
 }
 
 // The diff of such a load fits into the journal, but its reverse not into an ordinary change.
@@ -588,23 +672,25 @@ func TestAttributeChangesDisplaceNoTransferDiffs(t *testing.T) {
 	first := z.history()[1]
 	entries := len(z.history())
 	z.run("add " + a1 + "; lease=999")
-	if len(z.history()) != entries {
-		t.Error("the history contains a renewal")
-	}
+	assert.Len(t, z.history(), entries, "a renewal adds no entry")
+
 	for i := range 10 {
 		z.run(fmt.Sprint("comment www ", i))
 	}
 	v := z.View()
 	defer v.Close()
-	if last := z.history()[0]; last.To != first.To+1 || last.Annotated != 1 || len(last.Attributes) != 2 {
-		t.Errorf("last entry: %+v", last)
-	}
-	if _, ok := v.Journal(z.apex, first.From); !ok {
-		t.Error("comments have displaced a diff")
-	}
-	if plan, err := z.rollback(first.To, ""); err != nil || !plan.Incomplete {
-		t.Errorf("the rollback does not mention the dropped entries: %v", err)
-	}
+
+	last := z.history()[0]
+	assert.Equal(t, first.To+1, last.To, "last entry")
+	assert.Equal(t, 1, last.Annotated)
+	assert.Len(t, last.Attributes, 2)
+
+	_, ok := v.Journal(z.apex, first.From)
+	assert.True(t, ok, "whether the first diff remains")
+
+	plan, err := z.rollback(first.To, "")
+	require.NoError(t, err)
+	assert.True(t, plan.Incomplete)
 }
 
 func TestRestoreIsRefusedAfterConcurrentChangeOfItsNames(t *testing.T) {
@@ -624,25 +710,40 @@ func TestRestoreIsRefusedAfterConcurrentChangeOfItsNames(t *testing.T) {
 	}
 }
 
+// newChangeOfTwoZones returns a zone whose last change has also added www.y.test.
+func newChangeOfTwoZones(t *testing.T) *sharedZone {
+	z := newSharedZone(t)
+	z.LoadText("$ORIGIN y.test.\n@" + apexData)
+	c := z.change("add " + a1)
+	c.Ops = append(c.Ops, storetest.Add(t, "www.y.test. 60 A 192.0.2.1")...)
+	z.apply(c)
+	return z
+}
+
 func TestUndoCoversAllZonesOfAChange(t *testing.T) {
-	for _, dropped := range []bool{false, true} {
-		z := newSharedZone(t)
-		z.LoadText("$ORIGIN y.test.\n@" + apexData)
-		c := z.change("add " + a1)
-		c.Ops = append(c.Ops, storetest.Add(t, "www.y.test. 60 A 192.0.2.1")...)
-		z.apply(c)
-		if dropped {
-			z.limitJournal(record.MustName("y.test"), record.JournalBounds{Count: 1})
-			z.Must(storetest.Add(t, "x.y.test. 60 A 192.0.2.1")...)
-		}
-		_, err := z.undo(z.history()[0].Change, "")
-		v := z.View()
-		remains := strings.Contains(storetest.Dump(v, "y.test"), "www")
-		v.Close()
-		if errors.Is(err, history.ErrNoChange) != dropped || remains != dropped || (z.content() != "") != dropped {
-			t.Errorf("dropped %v: %v, %q", dropped, err, z.content())
-		}
-	}
+	z := newChangeOfTwoZones(t)
+
+	_, err := z.undo(z.history()[0].Change, "")
+
+	require.NoError(t, err)
+	v := z.View()
+	defer v.Close()
+	assert.NotContains(t, storetest.Dump(v, "y.test"), "www")
+	assert.Empty(t, z.content())
+}
+
+func TestChangeIsNotUndoneIfOneJournalHasDroppedIt(t *testing.T) {
+	z := newChangeOfTwoZones(t)
+	z.limitJournal(record.MustName("y.test"), record.JournalBounds{Count: 1})
+	z.Must(storetest.Add(t, "x.y.test. 60 A 192.0.2.1")...)
+
+	_, err := z.undo(z.history()[0].Change, "")
+
+	assert.ErrorIs(t, err, history.ErrNoChange)
+	v := z.View()
+	defer v.Close()
+	assert.Contains(t, storetest.Dump(v, "y.test"), "www")
+	assert.NotEmpty(t, z.content())
 }
 
 func TestChangeWithoutSerialIsFoundByIndexAndAuthor(t *testing.T) {

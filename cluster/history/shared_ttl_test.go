@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -39,15 +42,16 @@ func TestOwnerProtectsTTLOfDisabledRRset(t *testing.T) {
 	serial := z.history()[0].To
 	z.run("add x 60 TXT x", "disable "+short1+"; owner=git")
 	change := z.history()[0].Change
-	if res := z.apply(z.change("disable " + a2)); res.Status != record.Refused {
-		t.Errorf("another disabled record: %v, %s", res.Status, z.content())
-	}
-	if _, err := z.undo(change, ""); err == nil {
-		t.Errorf("undo: %s", z.content())
-	}
-	if plan, err := z.rollback(serial, ""); err != nil || plan.OtherOwners != 1 || z.content() != want {
-		t.Errorf("rollback: %v, %d records of others, %s", err, plan.OtherOwners, z.content())
-	}
+
+	assert.Equal(t, record.Refused, z.apply(z.change("disable "+a2)).Status, "another disabled record")
+
+	_, err := z.undo(change, "")
+	assert.Error(t, err, "an undo")
+
+	plan, err := z.rollback(serial, "")
+	require.NoError(t, err)
+	assert.Equal(t, 1, plan.OtherOwners)
+	assert.Equal(t, want, z.content())
 }
 
 func TestLaterTTLIsAConflictAlsoAfterDisabling(t *testing.T) {
@@ -55,10 +59,12 @@ func TestLaterTTLIsAConflictAlsoAfterDisabling(t *testing.T) {
 	z.run("add www 300 A 192.0.2.1", "add x 60 TXT x; set "+a1)
 	change := z.history()[0].Change
 	z.run("set "+short1, "disable "+short1)
+
 	plan, err := z.undo(change, "")
-	if err != nil || len(plan.NotUndone) != 1 || z.content() != "www 5 192.0.2.1 disabled" {
-		t.Errorf("%v, not undone: %q, %s", err, plan.NotUndone, z.content())
-	}
+
+	require.NoError(t, err)
+	assert.Len(t, plan.NotUndone, 1)
+	assert.Equal(t, "www 5 192.0.2.1 disabled", z.content())
 }
 
 func TestLimitedWriterIsToldThatItsTTLIsIgnored(t *testing.T) {
@@ -174,8 +180,11 @@ func TestRecordThatIsBackWithOtherAttributesIsReported(t *testing.T) {
 		z.run("add "+a1, "set "+a2)
 		change := z.history()[0].Change
 		z.run("add " + a1 + options)
-		if plan, err := z.undo(change, ""); err != nil || len(plan.NotUndone) != want || strings.Contains(z.content(), www2) {
-			t.Errorf("%q: %v, not undone: %q, %s", options, err, plan.NotUndone, z.content())
-		}
+
+		plan, err := z.undo(change, "")
+
+		require.NoError(t, err, "%q", options)
+		assert.Len(t, plan.NotUndone, want, "%q", options)
+		assert.NotContains(t, z.content(), www2, "%q", options)
 	}
 }

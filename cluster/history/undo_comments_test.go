@@ -5,6 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -20,41 +23,41 @@ func TestUndoRestoresComments(t *testing.T) {
 			data = append(data, []byte{192, 0, 2, last})
 		}
 		op, err := record.NoteOp(apex, www, record.TypeA, 60, []record.Comment{{Time: 1, Text: comment}}, data)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return op
 	}
+
 	for _, before := range [][]record.Op{nil, {commentOp("of before", 7)}} {
 		s := storetest.NewAt(t, record.Level6)
 		s.LoadText("$ORIGIN trial.test.\n@" + apexData + "www 60 A 192.0.2.1\n")
 		if before != nil {
 			s.Must(before...)
 		}
+
 		state := func() string {
 			v := s.View()
 			defer v.Close()
 			zone, _ := v.FindZone(apex)
 			return fmt.Sprint(v.NoteOf(apex, www, record.TypeA), v.Get(zone.ID, www.Key(), record.TypeA).RRset(www, record.TypeA))
 		}
+
 		was := state()
-		disable := record.Op{Kind: record.OpReplaceRRset, Owner: www, Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 9}}}
+		disable := storetest.Op(t, record.OpReplaceRRset, "www.trial.test. 60 A 192.0.2.9")
 		res := s.Apply(record.Change{
 			ID:  record.RequestID{1},
 			By:  "ann",
 			Ops: []record.Op{disable, commentOp("on trial", 1), record.Confirm(time.Minute)},
 		})[0]
-		if res.Status != record.OK || state() == was {
-			t.Fatalf("the change returned %v and left %s, want OK and a different state", res, state())
-		}
+		require.Equal(t, record.OK, res.Status)
+		require.NotEqual(t, was, state())
+
 		v := s.View()
 		c, stays, err := history.Undo(v, &history.UnconfirmedChanges(v)[0], func(record.ZoneSetting) string { return "" })
 		v.Close()
-		if err != nil || len(stays) > 0 {
-			t.Fatalf("stays: %q, %v", stays, err)
-		}
-		if res := s.Apply(c)[0]; res.Status != record.OK || state() != was {
-			t.Errorf("%v %s\ngot  %s\nwant %s", res.Status, res.Reason, state(), was)
-		}
+
+		require.NoError(t, err)
+		require.Empty(t, stays)
+		assert.Equal(t, record.OK, s.Apply(c)[0].Status)
+		assert.Equal(t, was, state())
 	}
 }

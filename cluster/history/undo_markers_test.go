@@ -3,6 +3,9 @@ package history_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestUndoLeavesNoRecordWithoutItsMarker(t *testing.T) {
@@ -18,30 +21,83 @@ func TestUndoLeavesNoRecordWithoutItsMarker(t *testing.T) {
 			hasMarker                   bool
 			notUndone                   int
 		}{
-			{"both are removed", "", both, "", "", false, 0},
-			{"both are restored", both, "remove " + a1 + "; remove " + marker + "; force", "", www1 + " x", true, 0},
-			{"a marker stays with a changed record", "", mail + both, "set " + a2 + own, www2 + " x", true, 1},
-			{"a marker stays with an added record", "", mail + both, "add " + a2 + own, www2 + " x", true, 1},
-			{"it does not stay with records of others", "", mail + both, "add " + a2, www2, false, 0},
-			{"a marker of an older record is removed", "add " + a1 + own, "add " + marker + own, "", www1 + " x", false, 0},
-			{"a record is restored next to its marker", both, "set " + a2 + "; force", "", www1 + " x", true, 0},
-			{"it is not restored without it", both, "set " + a2 + "; force", "remove " + marker + own, "", false, 1},
+			{rule: "both are removed", before: "", change: both, notUndone: 0},
+			{
+				rule:      "both are restored",
+				before:    both,
+				change:    "remove " + a1 + "; remove " + marker + "; force",
+				address:   www1 + " x",
+				hasMarker: true,
+				notUndone: 0,
+			},
+			{
+				rule:      "a marker stays with a changed record",
+				before:    "",
+				change:    mail + both,
+				later:     "set " + a2 + own,
+				address:   www2 + " x",
+				hasMarker: true,
+				notUndone: 1,
+			},
+			{
+				rule:      "a marker stays with an added record",
+				before:    "",
+				change:    mail + both,
+				later:     "add " + a2 + own,
+				address:   www2 + " x",
+				hasMarker: true,
+				notUndone: 1,
+			},
+			{
+				rule:      "it does not stay with records of others",
+				before:    "",
+				change:    mail + both,
+				later:     "add " + a2,
+				address:   www2,
+				notUndone: 0,
+			},
+			{
+				rule:      "a marker of an older record is removed",
+				before:    "add " + a1 + own,
+				change:    "add " + marker + own,
+				address:   www1 + " x",
+				notUndone: 0,
+			},
+			{
+				rule:      "a record is restored next to its marker",
+				before:    both,
+				change:    "set " + a2 + "; force",
+				address:   www1 + " x",
+				hasMarker: true,
+				notUndone: 0,
+			},
+			{
+				rule:      "it is not restored without it",
+				before:    both,
+				change:    "set " + a2 + "; force",
+				later:     "remove " + marker + own,
+				notUndone: 1,
+			},
 		} {
-			z := newSharedZone(t)
-			if tt.before != "" {
-				z.run(tt.before)
-			}
-			z.run(tt.change)
-			number := z.history()[0].Change
-			if tt.later != "" {
-				z.run(tt.later)
-			}
-			plan, err := z.undo(number, "force")
-			address := strings.Trim(strings.Replace(z.content(), listed, "", 1), ", ")
-			if err != nil || address != tt.address || strings.Contains(z.content(), listed) != tt.hasMarker ||
-				len(plan.NotUndone) != tt.notUndone {
-				t.Errorf("%s, %s: %v, not undone: %q, got %s", marker, tt.rule, err, plan.NotUndone, z.content())
-			}
+			t.Run(marker+", "+tt.rule, func(t *testing.T) {
+				z := newSharedZone(t)
+				if tt.before != "" {
+					z.run(tt.before)
+				}
+				z.run(tt.change)
+				number := z.history()[0].Change
+				if tt.later != "" {
+					z.run(tt.later)
+				}
+
+				plan, err := z.undo(number, "force")
+
+				require.NoError(t, err)
+				address := strings.Trim(strings.Replace(z.content(), listed, "", 1), ", ")
+				assert.Equal(t, tt.address, address)
+				assert.Equal(t, tt.hasMarker, strings.Contains(z.content(), listed), "whether the marker exists")
+				assert.Len(t, plan.NotUndone, tt.notUndone)
+			})
 		}
 	}
 }

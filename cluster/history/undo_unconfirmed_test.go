@@ -1,10 +1,10 @@
 package history_test
 
 import (
-	"errors"
-	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store/record"
@@ -23,40 +23,52 @@ func TestUndoWaitsForLaterUnconfirmedChanges(t *testing.T) {
 	policy := func(text string) record.Op {
 		return record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneSerialPolicy, Data: [][]byte{[]byte(text)}}
 	}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule          string
 		first, second record.Op
 		unconfirmed   bool   // the second change must be confirmed as well
 		waits         string // expected description of what changed again
 	}{
-		{"same RRset", set(2), set(3), true, "www.trial.test A (ben)"},
-		{"same RRset, confirmed change", set(2), set(3), false, ""},
-		{"different RRset", set(2), other, true, ""},
-		{"same setting", policy("unixtime"), policy("dateserial"), true, "serial= of trial.test."},
-		{"deleted zone", set(2), record.Op{Kind: record.OpZoneDelete, Owner: apex}, true, "the zone trial.test., which was deleted"},
-	} {
-		s := storetest.New(t)
-		s.LoadText("$ORIGIN trial.test.\n@" + apexData + "www 60 A 192.0.2.1\n")
-		s.Apply(record.Change{ID: record.RequestID{1}, By: "ann", Ops: []record.Op{tt.first, record.Confirm(time.Minute)}})
-		second := record.Change{ID: record.RequestID{2}, By: "ben", Ops: []record.Op{tt.second}}
-		if tt.unconfirmed {
-			second.Ops = append(second.Ops, record.Confirm(time.Hour))
-		}
-		s.Apply(second)
-		v := s.View()
-		open := history.UnconfirmedChanges(v)
-		_, _, err := history.Undo(v, &open[0], func(record.ZoneSetting) string { return "serial" })
-		if errors.Is(err, history.ErrLaterUnconfirmed) != (tt.waits != "") ||
-			(err != nil && !strings.HasPrefix(err.Error(), tt.waits+" was changed again by change 02000000")) {
-			t.Errorf("%s: Undo = %v, want it to wait for a later change of %q (empty: not to wait)", tt.rule, err, tt.waits)
-		}
-		due := time.Unix(0, open[0].Until)
-		if late := history.OverdueChanges(v, due.Add(time.Second)); len(late) > 0 {
-			t.Errorf("%s: immediately overdue: %q", tt.rule, late)
-		}
-		if late := history.OverdueChanges(v, due.Add(2*time.Hour)); len(late) == 0 {
-			t.Errorf("%s: never overdue", tt.rule)
-		}
-		v.Close()
+		{rule: "same RRset", first: set(2), second: set(3), unconfirmed: true, waits: "www.trial.test A (ben)"},
+		{rule: "same RRset, confirmed change", first: set(2), second: set(3)},
+		{rule: "different RRset", first: set(2), second: other, unconfirmed: true},
+		{rule: "same setting", first: policy("unixtime"), second: policy("dateserial"), unconfirmed: true, waits: "serial= of trial.test."},
+		{
+			rule:        "deleted zone",
+			first:       set(2),
+			second:      record.Op{Kind: record.OpZoneDelete, Owner: apex},
+			unconfirmed: true,
+			waits:       "the zone trial.test., which was deleted",
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			s := storetest.New(t)
+			s.LoadText("$ORIGIN trial.test.\n@" + apexData + "www 60 A 192.0.2.1\n")
+			s.Apply(record.Change{ID: record.RequestID{1}, By: "ann", Ops: []record.Op{tt.first, record.Confirm(time.Minute)}})
+			second := record.Change{ID: record.RequestID{2}, By: "ben", Ops: []record.Op{tt.second}}
+			if tt.unconfirmed {
+				second.Ops = append(second.Ops, record.Confirm(time.Hour))
+			}
+			s.Apply(second)
+			v := s.View()
+			defer v.Close()
+			open := history.UnconfirmedChanges(v)
+
+			_, _, err := history.Undo(v, &open[0], func(record.ZoneSetting) string { return "serial" })
+
+			if tt.waits == "" {
+				assert.NoError(t, err)
+			} else {
+				assert.ErrorIs(t, err, history.ErrLaterUnconfirmed)
+				assert.ErrorContains(t, err, tt.waits+" was changed again by change 02000000")
+			}
+
+			due := time.Unix(0, open[0].Until)
+			assert.Empty(t, history.OverdueChanges(v, due.Add(time.Second)))
+			assert.NotEmpty(t, history.OverdueChanges(v, due.Add(2*time.Hour)))
+		})
 	}
 }

@@ -1,12 +1,13 @@
 package history_test
 
 import (
-	"errors"
 	"net/netip"
 	"slices"
-	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store/record"
@@ -25,9 +26,10 @@ func TestUndoAfterZoneChanges(t *testing.T) {
 	for _, set := range made {
 		create.Data = append(create.Data, set.Data...)
 	}
+
 	observe := record.Observe(record.SubjectOfTarget(record.MustName("lb.example.")), nil,
 		&record.Observation{Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.7")}})
-	for _, tt := range []struct {
+	tests := []struct {
 		rule     string
 		exists   bool
 		first    []record.Op
@@ -37,48 +39,70 @@ func TestUndoAfterZoneChanges(t *testing.T) {
 		op       record.OpKind
 	}{
 		{
-			"a zone with an ALIAS", false, append([]record.Op{create}, data("www.trial.test. 60 ALIAS lb.example.")...),
-			[][]record.Op{{observe, record.Remake(apex, www)}},
-			false, "", record.OpZoneDelete,
+			rule:   "a zone with an ALIAS",
+			exists: false,
+			first:  append([]record.Op{create}, data("www.trial.test. 60 ALIAS lb.example.")...),
+			then:   [][]record.Op{{observe, record.Remake(apex, www)}},
+			waits:  false,
+			op:     record.OpZoneDelete,
 		},
 		{
-			"a zone that others changed", false,
-			[]record.Op{create},
-			[][]record.Op{data("x.trial.test. 60 A 192.0.2.1")},
-			false, "but for the zone trial.test.", record.OpTouch,
+			rule:     "a zone that others changed",
+			exists:   false,
+			first:    []record.Op{create},
+			then:     [][]record.Op{data("x.trial.test. 60 A 192.0.2.1")},
+			waits:    false,
+			contains: "but for the zone trial.test.",
+			op:       record.OpTouch,
 		},
-		{"a record of a zone that was deleted", true, data("new.trial.test. 60 A 192.0.2.1"), [][]record.Op{{deleted}}, true, "", 0},
 		{
-			"and undeleted", true, data("new.trial.test. 60 A 192.0.2.1"),
-			[][]record.Op{{deleted}, {{Kind: record.OpZoneUndelete, Owner: apex}}},
-			false, "", record.OpRemoveRRset,
+			rule:   "a record of a zone that was deleted",
+			exists: true,
+			first:  data("new.trial.test. 60 A 192.0.2.1"),
+			then:   [][]record.Op{{deleted}},
+			waits:  true,
+			op:     0,
 		},
-	} {
-		s := storetest.NewAt(t, record.Level6)
-		if tt.exists {
-			s.LoadText("$ORIGIN trial.test.\n@" + apexData + "www 60 A 192.0.2.1\n")
-		}
-		res := s.Apply(record.Change{ID: record.RequestID{1}, By: "ann", Ops: append(tt.first, record.Confirm(time.Minute))})[0]
-		if res.Status != record.OK {
-			t.Fatalf("%s: the first change returned %v, want OK", tt.rule, res)
-		}
-		for _, ops := range tt.then {
-			s.Must(ops...)
-		}
-		v := s.View()
-		c, _, err := history.Undo(v, &history.UnconfirmedChanges(v)[0], func(record.ZoneSetting) string { return "" })
-		v.Close()
-		if errors.Is(err, history.ErrZoneDeleted) != tt.waits || (err != nil && !tt.waits) {
-			t.Errorf("%s: Undo = %v, want no error other than ErrZoneDeleted, and that one: %t", tt.rule, err, tt.waits)
-		}
-		if !strings.Contains(c.Reason, tt.contains) ||
-			(tt.op != 0 && !slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == tt.op })) {
-			t.Errorf("%s: it is undone by %q with %v, want %v", tt.rule, c.Reason, c.Ops, tt.op)
-		}
-		if len(c.Ops) > 0 {
-			if res := s.Apply(c)[0]; res.Status != record.OK {
-				t.Errorf("%s: undoing it: %v", tt.rule, res)
+		{
+			rule:   "and undeleted",
+			exists: true,
+			first:  data("new.trial.test. 60 A 192.0.2.1"),
+			then:   [][]record.Op{{deleted}, {{Kind: record.OpZoneUndelete, Owner: apex}}},
+			waits:  false,
+			op:     record.OpRemoveRRset,
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			s := storetest.NewAt(t, record.Level6)
+			if tt.exists {
+				s.LoadText("$ORIGIN trial.test.\n@" + apexData + "www 60 A 192.0.2.1\n")
 			}
-		}
+			res := s.Apply(record.Change{ID: record.RequestID{1}, By: "ann", Ops: append(tt.first, record.Confirm(time.Minute))})[0]
+			require.Equal(t, record.OK, res.Status)
+
+			for _, ops := range tt.then {
+				s.Must(ops...)
+			}
+
+			v := s.View()
+			c, _, err := history.Undo(v, &history.UnconfirmedChanges(v)[0], func(record.ZoneSetting) string { return "" })
+			v.Close()
+
+			if tt.waits {
+				assert.ErrorIs(t, err, history.ErrZoneDeleted)
+			} else {
+				assert.NoError(t, err)
+			}
+			assert.Contains(t, c.Reason, tt.contains)
+			if tt.op != 0 {
+				assert.True(t, slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == tt.op }))
+			}
+
+			if len(c.Ops) > 0 {
+				assert.Equal(t, record.OK, s.Apply(c)[0].Status, "undoing it")
+			}
+		})
 	}
 }

@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -18,10 +21,9 @@ func TestDescriptionOfUndoIsFilteredForItsReader(t *testing.T) {
 		z.LoadText("$ORIGIN hidden.test.\n@" + apexData)
 		submit := func(c record.Change) {
 			c, _ = c.AtLevel(level)
-			if res := z.Apply(c)[0]; res.Status != record.OK {
-				t.Fatalf("level %d: the change failed: %s", level, res.Reason)
-			}
+			require.Equal(t, record.OK, z.Apply(c)[0].Status, "level %d", level)
 		}
+
 		set := func(by, reason, address string, names ...string) {
 			c := record.Change{By: by, Reason: reason}
 			for _, name := range names {
@@ -29,18 +31,19 @@ func TestDescriptionOfUndoIsFilteredForItsReader(t *testing.T) {
 			}
 			submit(c)
 		}
+
 		undo := func(number uint64) history.Plan {
 			v := z.View()
 			defer v.Close()
 			c, _ := history.FindChange(v, number)
 			plan, err := (&history.Restorer{View: v}).UndoChange(&c)
-			if err != nil {
-				t.Fatalf("level %d: UndoChange: %v", level, err)
-			}
-			plan.Change.By, plan.Change.Reason = "dan", record.JoinReasons(plan.Change.Reason, "oops")
+			require.NoError(t, err, "level %d", level)
+			plan.Change.By = "dan"
+			plan.Change.Reason = record.JoinReasons(plan.Change.Reason, "oops")
 			submit(plan.Change)
 			return plan
 		}
+
 		set("ann", "", "192.0.2.9", "a.z.test.", "b.z.test.", "www.hidden.test.")
 		set("ann", "move", "192.0.2.1", "a.z.test.", "b.z.test.", "www.hidden.test.")
 		change := z.history()[0].Change
@@ -52,11 +55,14 @@ func TestDescriptionOfUndoIsFilteredForItsReader(t *testing.T) {
 		check := func(what, got string, texts ...string) {
 			t.Helper()
 			for _, text := range texts {
-				if text, absent := strings.CutPrefix(text, "!"); strings.Contains(got, text) == absent {
-					t.Errorf("level %d, %s: want present=%t: %q in %s", level, what, !absent, text, got)
+				if unwanted, ok := strings.CutPrefix(text, "!"); ok {
+					assert.NotContains(t, got, unwanted, "level %d, %s", level, what)
+				} else {
+					assert.Contains(t, got, text, "level %d, %s", level, what)
 				}
 			}
 		}
+
 		shown := func(sees history.Visibility) (text string) {
 			for _, e := range z.history()[:2] {
 				sees.Entry(&e)
@@ -64,6 +70,7 @@ func TestDescriptionOfUndoIsFilteredForItsReader(t *testing.T) {
 			}
 			return text
 		}
+
 		oneZone := history.Visibility(func(zone record.Name, _ record.OwnerID) bool { return zone == z.apex })
 		ownChanges := history.Visibility(func(_ record.Name, owner record.OwnerID) bool { return owner == "token:k8s" })
 		check("one zone", shown(oneZone), fmt.Sprint("dan: undo change ", change), "!hidden", "!bob", "!merger")
@@ -72,6 +79,7 @@ func TestDescriptionOfUndoIsFilteredForItsReader(t *testing.T) {
 			check("all zones", shown(nil), "but for b.z.test A (carol: repair), www.hidden.test A (bob: merger), of ann: move: oops")
 			check("the response", fmt.Sprint(oneZone.Omissions(plan.Omissions).NotUndone), "A (carol: repair)", "no access", "!hidden")
 		}
+
 		if level >= record.UndoLevel {
 			check("one zone", shown(oneZone), "b.z.test A (carol: repair)", "of ann: move: oops")
 			check("the stored reason", plan.Change.Reason, "!hidden", "!ann")
@@ -84,16 +92,20 @@ func TestEndedLeasesOfHiddenZonesAreNotCounted(t *testing.T) {
 	z.LoadText("$ORIGIN hidden.test.\n@" + apexData)
 	leased := z.change("lease=5")
 	removal := z.change("force")
+
 	for _, name := range []string{"a.z.test.", "a.hidden.test.", "b.hidden.test."} {
 		leased.Ops = slices.Insert(leased.Ops, 0, storetest.Op(t, record.OpAdd, name+" 60 A 192.0.2.1"))
 		removal.Ops = slices.Insert(removal.Ops, 0, storetest.Op(t, record.OpRemove, name+" 60 A 192.0.2.1"))
 	}
+
 	z.mustApply(leased.Ops...)
 	z.mustApply(removal.Ops...)
 	z.run("wait")
-	plan, err := z.undo(z.history()[0].Change, "force")
 	oneZone := history.Visibility(func(zone record.Name, _ record.OwnerID) bool { return zone == z.apex })
-	if visible := oneZone.Omissions(plan.Omissions).EndedLeases; err != nil || plan.EndedLeases != 3 || visible != 1 {
-		t.Errorf("%v; %d ended leases, %d of them visible; want 3 and 1", err, plan.EndedLeases, visible)
-	}
+
+	plan, err := z.undo(z.history()[0].Change, "force")
+
+	require.NoError(t, err)
+	assert.Equal(t, 3, plan.EndedLeases)
+	assert.Equal(t, 1, oneZone.Omissions(plan.Omissions).EndedLeases)
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/nameserver/parent"
@@ -47,46 +49,110 @@ func TestDelegationIsComparedWithTheZone(t *testing.T) {
 	in.queryKeys = func(context.Context, record.Name, []netip.AddrPort) ([][]byte, uint32, error) {
 		return nil, 0, context.DeadlineExceeded
 	}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule         string
 		isSigned     bool
 		servers      []netip.AddrPort
 		status, text string
 	}{
-		{"all records match, in any case", false, one(ns1, ns2, glue), StatusOK, "delegates to ns1.z.test, ns2.other.test"},
 		{
-			"addresses outside the zone are ignored", false, one(ns1, ns2, glue, "ns2.other.test. A 192.0.2.9"),
-			StatusOK, "addresses in the parent zone match",
+			rule:     "all records match, in any case",
+			isSigned: false,
+			servers:  one(ns1, ns2, glue),
+			status:   StatusOK,
+			text:     "delegates to ns1.z.test, ns2.other.test",
 		},
-		{"not delegated", false, one(), StatusError, "no NS records"},
-		{"delegated to other servers", false, one("z.test. NS old.test."), StatusError, "other name servers: old.test;"},
-		{"partly delegated", false, one(ns1, glue, "z.test. NS old.test."), StatusWarning, "add ns2.other.test and remove old.test"},
-		{"missing glue", false, one(ns1, ns2), StatusError, "no address for ns1.z.test: enter 192.0.2.1"},
-		{"wrong glue", false, one(ns1, ns2, "ns1.z.test. A 192.0.2.9"), StatusError, "has 192.0.2.9 for ns1.z.test"},
-		{"extra glue", false, one(ns1, ns2, glue, "ns1.z.test. AAAA 2001:db8::1"), StatusWarning, "2001:db8::1"},
-		{"DS for an unsigned zone", false, one(ns1, ns2, glue, ds), StatusError, "not signed"},
-		{"signed without a DS", true, one(ns1, ns2, glue), StatusWarning, "do not validate it yet"},
-		{"matching DS", true, one(ns1, ns2, glue, ds), StatusOK, "matches this zone"},
-		{"wrong DS", true, one(ns1, ns2, glue, otherDS), StatusError, "(key tag 7)"},
-		{"extra DS", true, one(ns1, ns2, glue, ds, otherDS), StatusWarning, "key rollover"},
-		{"the worst server decides", false, append(one(ns1, ns2, glue), one()...), StatusError, "may be in progress"},
-		{"one server fails", false, append(one(ns1, ns2, glue), refusing), StatusOK, "REFUSED"},
-		{"all servers fail", false, []netip.AddrPort{refusing}, StatusUnknown, "no name server of the parent zone"},
-		{"a referral to another zone is no result", false, one(". NS root.test."), StatusUnknown, "does not have the parent zone"},
-		{"the resolver fails", false, nil, StatusUnknown, "cannot find the name servers"},
-	} {
-		child := &ChildZone{
-			apex:          apex,
-			parentServers: tt.servers,
-			servers:       map[string][]netip.Addr{"ns1.z.test.": {netip.MustParseAddr("192.0.2.1")}, "ns2.other.test.": nil},
-		}
-		if tt.isSigned {
-			child.signingKeys = [][]byte{key}
-		}
-		got, err := in.VerifyDelegation(t.Context(), child)
-		if err != nil || got.Status != tt.status || !strings.Contains(fmt.Sprint(got), tt.text) {
-			t.Errorf("%s: got %v, %v; want %s and %q", tt.rule, got, err, tt.status, tt.text)
-		}
+		{
+			rule:     "addresses outside the zone are ignored",
+			isSigned: false,
+			servers:  one(ns1, ns2, glue, "ns2.other.test. A 192.0.2.9"),
+			status:   StatusOK,
+			text:     "addresses in the parent zone match",
+		},
+		{rule: "not delegated", isSigned: false, servers: one(), status: StatusError, text: "no NS records"},
+		{
+			rule:     "delegated to other servers",
+			isSigned: false,
+			servers:  one("z.test. NS old.test."),
+			status:   StatusError,
+			text:     "other name servers: old.test;",
+		},
+		{
+			rule:     "partly delegated",
+			isSigned: false,
+			servers:  one(ns1, glue, "z.test. NS old.test."),
+			status:   StatusWarning,
+			text:     "add ns2.other.test and remove old.test",
+		},
+		{
+			rule:     "missing glue",
+			isSigned: false,
+			servers:  one(ns1, ns2),
+			status:   StatusError,
+			text:     "no address for ns1.z.test: enter 192.0.2.1",
+		},
+		{
+			rule:     "wrong glue",
+			isSigned: false,
+			servers:  one(ns1, ns2, "ns1.z.test. A 192.0.2.9"),
+			status:   StatusError,
+			text:     "has 192.0.2.9 for ns1.z.test",
+		},
+		{
+			rule:     "extra glue",
+			isSigned: false,
+			servers:  one(ns1, ns2, glue, "ns1.z.test. AAAA 2001:db8::1"),
+			status:   StatusWarning,
+			text:     "2001:db8::1",
+		},
+		{rule: "DS for an unsigned zone", isSigned: false, servers: one(ns1, ns2, glue, ds), status: StatusError, text: "not signed"},
+		{rule: "signed without a DS", isSigned: true, servers: one(ns1, ns2, glue), status: StatusWarning, text: "do not validate it yet"},
+		{rule: "matching DS", isSigned: true, servers: one(ns1, ns2, glue, ds), status: StatusOK, text: "matches this zone"},
+		{rule: "wrong DS", isSigned: true, servers: one(ns1, ns2, glue, otherDS), status: StatusError, text: "(key tag 7)"},
+		{rule: "extra DS", isSigned: true, servers: one(ns1, ns2, glue, ds, otherDS), status: StatusWarning, text: "key rollover"},
+		{
+			rule:     "the worst server decides",
+			isSigned: false,
+			servers:  append(one(ns1, ns2, glue), one()...),
+			status:   StatusError,
+			text:     "may be in progress",
+		},
+		{rule: "one server fails", isSigned: false, servers: append(one(ns1, ns2, glue), refusing), status: StatusOK, text: "REFUSED"},
+		{
+			rule:     "all servers fail",
+			isSigned: false,
+			servers:  []netip.AddrPort{refusing},
+			status:   StatusUnknown,
+			text:     "no name server of the parent zone",
+		},
+		{
+			rule:     "a referral to another zone is no result",
+			isSigned: false,
+			servers:  one(". NS root.test."),
+			status:   StatusUnknown,
+			text:     "does not have the parent zone",
+		},
+		{rule: "the resolver fails", isSigned: false, status: StatusUnknown, text: "cannot find the name servers"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			child := &ChildZone{
+				apex:          apex,
+				parentServers: tt.servers,
+				servers:       map[string][]netip.Addr{"ns1.z.test.": {netip.MustParseAddr("192.0.2.1")}, "ns2.other.test.": nil},
+			}
+			if tt.isSigned {
+				child.signingKeys = [][]byte{key}
+			}
+
+			got, err := in.VerifyDelegation(t.Context(), child)
+
+			require.NoError(t, err)
+			assert.Equal(t, tt.status, got.Status)
+			assert.Contains(t, fmt.Sprint(got), tt.text)
+		})
 	}
 }
 
@@ -96,6 +162,7 @@ func TestDelegationToOtherServersIsNoMatch(t *testing.T) {
 			m.Answer = append(m.Answer, resolvertest.RR(q.Name+" A "+addr))
 		}
 	})
+
 	var stored string
 	in := Inspector{
 		Resolvers: func() []netip.AddrPort { return []netip.AddrPort{resolving} },
@@ -104,23 +171,31 @@ func TestDelegationToOtherServersIsNoMatch(t *testing.T) {
 		},
 		Verified: func(_ context.Context, _ record.Name, seen parent.Observation) { stored = seen.Delegation },
 	}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		server         string
 		secondaries    []netip.Addr
 		status, stored string
 	}{
-		{"old.test.", nil, StatusWarning, ""},
-		{"old.test.", []netip.Addr{netip.MustParseAddr("203.0.113.1")}, StatusOK, StatusOK},
-		{"own.test.", nil, StatusOK, StatusOK},
-		{"unknown.test.", nil, StatusError, StatusError},
-	} {
-		apex := record.MustName("z.test.")
-		servers := map[string][]netip.Addr{tt.server: nil}
-		child := &ChildZone{apex: apex, servers: servers, local: &parent.Delegation{NS: servers}}
-		child.serverSet = ServerSet{apex: apex, addrs: servers, secondaries: tt.secondaries}
-		if got, err := in.VerifyDelegation(t.Context(), child); err != nil || got.Status != tt.status || stored != tt.stored {
-			t.Errorf("%+v: got %v, %v, and stored %q", tt, got, err, stored)
-		}
+		{server: "old.test.", secondaries: nil, status: StatusWarning},
+		{server: "old.test.", secondaries: []netip.Addr{netip.MustParseAddr("203.0.113.1")}, status: StatusOK, stored: StatusOK},
+		{server: "own.test.", secondaries: nil, status: StatusOK, stored: StatusOK},
+		{server: "unknown.test.", secondaries: nil, status: StatusError, stored: StatusError},
+	}
+
+	for _, tt := range tests {
+		t.Run(fmt.Sprint(tt.server, tt.secondaries), func(t *testing.T) {
+			apex := record.MustName("z.test.")
+			servers := map[string][]netip.Addr{tt.server: nil}
+			child := &ChildZone{apex: apex, servers: servers, local: &parent.Delegation{NS: servers}}
+			child.serverSet = ServerSet{apex: apex, addrs: servers, secondaries: tt.secondaries}
+
+			got, err := in.VerifyDelegation(t.Context(), child)
+
+			require.NoError(t, err)
+			assert.Equal(t, tt.status, got.Status)
+			assert.Equal(t, tt.stored, stored)
+		})
 	}
 }
 
@@ -131,32 +206,39 @@ func TestDelegationIsWrongIfItLeadsElsewhere(t *testing.T) {
 
 	refusing := resolvertest.Serve(t, func(_ dns.Question, m *dns.Msg) { m.Rcode = dns.RcodeRefused })
 
-	for _, tt := range []struct {
+	tests := []struct {
 		rule    string
 		records []string
 		isWrong bool
 	}{
-		{"all records match", []string{ns1, ns2, glue, glue6, "ns2.other.test. A 192.0.2.9"}, false},
-		{"a name server is missing", []string{ns1, glue, glue6}, false},
-		{"an address is missing", []string{ns1, ns2, glue}, false},
-		{"the domain has expired", nil, true},
-		{"one name server is old", []string{ns1, glue, glue6, "z.test. NS old.test."}, true},
-		{"one address is old", []string{ns1, ns2, glue, "ns1.z.test. AAAA 2001:db8::9"}, true},
-		{"there is no glue", []string{ns1, ns2}, true},
-	} {
-		var stored parent.Observation
-		in := Inspector{
-			Resolvers: func() []netip.AddrPort { return []netip.AddrPort{refusing} },
-			Verified:  func(_ context.Context, _ record.Name, seen parent.Observation) { stored = seen },
-		}
-		child := &ChildZone{
-			apex:          record.MustName("z.test."),
-			parentServers: []netip.AddrPort{parentServer(t, tt.records...)},
-			servers:       map[string][]netip.Addr{"ns1.z.test.": addrs, "ns2.other.test.": nil},
-		}
+		{rule: "all records match", records: []string{ns1, ns2, glue, glue6, "ns2.other.test. A 192.0.2.9"}, isWrong: false},
+		{rule: "a name server is missing", records: []string{ns1, glue, glue6}, isWrong: false},
+		{rule: "an address is missing", records: []string{ns1, ns2, glue}, isWrong: false},
+		{rule: "the domain has expired", records: nil, isWrong: true},
+		{rule: "one name server is old", records: []string{ns1, glue, glue6, "z.test. NS old.test."}, isWrong: true},
+		{rule: "one address is old", records: []string{ns1, ns2, glue, "ns1.z.test. AAAA 2001:db8::9"}, isWrong: true},
+		{rule: "there is no glue", records: []string{ns1, ns2}, isWrong: true},
+	}
 
-		if _, err := in.VerifyDelegation(t.Context(), child); err != nil || stored.Delegation == "" || stored.IsWrong != tt.isWrong {
-			t.Errorf("%s: stored %+v, %v; want IsWrong %v", tt.rule, stored, err, tt.isWrong)
-		}
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			var stored parent.Observation
+			in := Inspector{
+				Resolvers: func() []netip.AddrPort { return []netip.AddrPort{refusing} },
+				Verified:  func(_ context.Context, _ record.Name, seen parent.Observation) { stored = seen },
+			}
+
+			child := &ChildZone{
+				apex:          record.MustName("z.test."),
+				parentServers: []netip.AddrPort{parentServer(t, tt.records...)},
+				servers:       map[string][]netip.Addr{"ns1.z.test.": addrs, "ns2.other.test.": nil},
+			}
+
+			_, err := in.VerifyDelegation(t.Context(), child)
+
+			require.NoError(t, err)
+			assert.NotEmpty(t, stored.Delegation)
+			assert.Equal(t, tt.isWrong, stored.IsWrong)
+		})
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/nameserver/parent"
@@ -27,54 +29,81 @@ func TestDelegationIsFollowedToItsServers(t *testing.T) {
 	key := append([]byte{1, 1, 3, 15}, make([]byte, 32)...)
 	ownKey := "z.test. DNSKEY 257 3 15 " + signer.Key{DNSKEY: key}.PublicKey()
 
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, delegated     string
 		resolved            []string // nil: the resolver fails
 		status, leads, keys string
 	}{
-		{"a node", "ns.test.", []string{"ns.test. A 192.0.2.1"}, StatusOK, "", ""},
-		{"a node under another name", "x.test.", []string{"x.test. A 192.0.2.1"}, StatusError, "", ""},
-		{"no address", "ns.test.", []string{}, StatusError, parent.LeadsNowhere, ""},
-		{"no lookup", "ns.test.", nil, StatusWarning, parent.LeadsUnknown, ""},
-		{"a secondary", "ns.test.", []string{"ns.test. A 192.0.2.9", ownKey}, StatusWarning, parent.LeadsToOthers, parent.KeysServed},
-		{"the old provider", "ns.test.", []string{"ns.test. A 192.0.2.9"}, StatusWarning, parent.LeadsToOthers, parent.KeysMissing},
-		{"a new provider", "x.test.", []string{"x.test. A 192.0.2.9"}, StatusError, parent.LeadsElsewhere, parent.KeysMissing},
-	} {
-		resolving := resolvertest.Serve(t, func(q dns.Question, m *dns.Msg) {
-			if tt.resolved == nil {
-				m.Rcode = dns.RcodeServerFailure
-			}
-			for _, text := range tt.resolved {
-				if rr := resolvertest.RR(text); rr.Header().Rrtype == q.Qtype {
-					m.Answer = append(m.Answer, rr)
+		{rule: "a node", delegated: "ns.test.", resolved: []string{"ns.test. A 192.0.2.1"}, status: StatusOK},
+		{rule: "a node under another name", delegated: "x.test.", resolved: []string{"x.test. A 192.0.2.1"}, status: StatusError},
+		{rule: "no address", delegated: "ns.test.", resolved: []string{}, status: StatusError, leads: parent.LeadsNowhere},
+		{rule: "no lookup", delegated: "ns.test.", status: StatusWarning, leads: parent.LeadsUnknown},
+		{
+			rule:      "a secondary",
+			delegated: "ns.test.",
+			resolved:  []string{"ns.test. A 192.0.2.9", ownKey},
+			status:    StatusWarning,
+			leads:     parent.LeadsToOthers,
+			keys:      parent.KeysServed,
+		},
+		{
+			rule:      "the old provider",
+			delegated: "ns.test.",
+			resolved:  []string{"ns.test. A 192.0.2.9"},
+			status:    StatusWarning,
+			leads:     parent.LeadsToOthers,
+			keys:      parent.KeysMissing,
+		},
+		{
+			rule:      "a new provider",
+			delegated: "x.test.",
+			resolved:  []string{"x.test. A 192.0.2.9"},
+			status:    StatusError,
+			leads:     parent.LeadsElsewhere,
+			keys:      parent.KeysMissing,
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			resolving := resolvertest.Serve(t, func(q dns.Question, m *dns.Msg) {
+				if tt.resolved == nil {
+					m.Rcode = dns.RcodeServerFailure
 				}
+
+				for _, text := range tt.resolved {
+					if rr := resolvertest.RR(text); rr.Header().Rrtype == q.Qtype {
+						m.Answer = append(m.Answer, rr)
+					}
+				}
+			})
+
+			var stored parent.Observation
+			in := Inspector{
+				Resolvers: func() []netip.AddrPort { return []netip.AddrPort{resolving} },
+				Nodes: func(context.Context) []monitor.NodeStatus {
+					return []monitor.NodeStatus{{PublicAddrs: []string{"192.0.2.1:53"}}}
+				},
+				Verified: func(_ context.Context, _ record.Name, seen parent.Observation) { stored = seen },
 			}
+
+			in.queryKeys = servingKeys()
+			if slices.Contains(tt.resolved, ownKey) {
+				in.queryKeys = servingKeys(key)
+			}
+
+			child := &ChildZone{
+				apex: record.MustName("z.test."), servers: map[string][]netip.Addr{"ns.test.": nil}, signingKeys: [][]byte{key},
+				parentServers: []netip.AddrPort{parentServer(t, "z.test. NS "+tt.delegated)},
+			}
+
+			got, err := in.VerifyDelegation(t.Context(), child)
+
+			require.NoError(t, err)
+			assert.Equal(t, tt.status, got.Checks[0].Status)
+			assert.Equal(t, tt.leads, stored.Leads)
+			assert.Equal(t, tt.keys, stored.Keys)
 		})
-
-		var stored parent.Observation
-		in := Inspector{
-			Resolvers: func() []netip.AddrPort { return []netip.AddrPort{resolving} },
-			Nodes: func(context.Context) []monitor.NodeStatus {
-				return []monitor.NodeStatus{{PublicAddrs: []string{"192.0.2.1:53"}}}
-			},
-			Verified: func(_ context.Context, _ record.Name, seen parent.Observation) { stored = seen },
-		}
-		in.queryKeys = servingKeys()
-		if slices.Contains(tt.resolved, ownKey) {
-			in.queryKeys = servingKeys(key)
-		}
-		child := &ChildZone{
-			apex: record.MustName("z.test."), servers: map[string][]netip.Addr{"ns.test.": nil}, signingKeys: [][]byte{key},
-			parentServers: []netip.AddrPort{parentServer(t, "z.test. NS "+tt.delegated)},
-		}
-
-		got, err := in.VerifyDelegation(t.Context(), child)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got.Checks[0].Status != tt.status || stored.Leads != tt.leads || stored.Keys != tt.keys {
-			t.Errorf("%s: got %v, and stored %+v", tt.rule, got, stored)
-		}
 	}
 }
 

@@ -3,9 +3,13 @@ package leases
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -23,23 +27,29 @@ func comparison(offsets ...time.Duration) Comparison {
 
 func TestOneWrongClockOnlyLengthensLeases(t *testing.T) {
 	const h = time.Hour
-	for _, tt := range []struct {
+	tests := []struct {
 		offsets          []time.Duration
 		earliest, latest time.Duration
 	}{
-		{[]time.Duration{h, 0, 0}, 0, 0},
-		{[]time.Duration{0, -h, 0}, 0, 0},
-		{[]time.Duration{0, 0, h, 0}, 0, 0},
-		{[]time.Duration{h, 0}, 0, h},
-		{[]time.Duration{0, -h}, -h, 0},
-	} {
-		c := NewClock(nil)
-		cmp := comparison(tt.offsets...)
-		c.Observe(cmp)
-		r := c.last.Load()
-		if r.Earliest.Sub(cmp.End) != tt.earliest || r.Latest.Sub(cmp.End) != tt.latest || r.disputed != (tt.earliest != tt.latest) {
-			t.Errorf("offsets %v: got %+v at %v", tt.offsets, r, cmp.End)
-		}
+		{offsets: []time.Duration{h, 0, 0}, earliest: 0, latest: 0},
+		{offsets: []time.Duration{0, -h, 0}, earliest: 0, latest: 0},
+		{offsets: []time.Duration{0, 0, h, 0}, earliest: 0, latest: 0},
+		{offsets: []time.Duration{h, 0}, earliest: 0, latest: h},
+		{offsets: []time.Duration{0, -h}, earliest: -h, latest: 0},
+	}
+
+	for _, tt := range tests {
+		t.Run(fmt.Sprint(tt.offsets), func(t *testing.T) {
+			c := NewClock(nil)
+			cmp := comparison(tt.offsets...)
+
+			c.Observe(cmp)
+
+			r := c.last.Load()
+			assert.Equal(t, tt.earliest, r.Earliest.Sub(cmp.End))
+			assert.Equal(t, tt.latest, r.Latest.Sub(cmp.End))
+			assert.Equal(t, tt.earliest != tt.latest, r.disputed)
+		})
 	}
 }
 
@@ -142,21 +152,23 @@ func TestAgreedWaitsOnce(t *testing.T) {
 			comparisons++
 			c.Observe(comparison(offsets...))
 		}
+
 		c = NewClock(compare)
 		start := time.Now()
 		for range 3 {
-			if _, ok := c.Agreed(t.Context()); ok || time.Since(start) != maxAgreedWait {
-				t.Errorf("without other nodes: %t after %v", ok, time.Since(start))
-			}
+			_, ok := c.Agreed(t.Context())
+			assert.False(t, ok, "without other nodes")
+			assert.Equal(t, maxAgreedWait, time.Since(start))
 		}
 
 		c = NewClock(compare)
 		offsets = []time.Duration{0, -wrongBy}
 		comparisons = 0
 		for range 3 {
-			if now, ok := c.Agreed(t.Context()); !ok || time.Until(now) != -wrongBy || comparisons != 1 {
-				t.Errorf("got %v, %t after %d comparisons", now, ok, comparisons)
-			}
+			now, ok := c.Agreed(t.Context())
+			require.True(t, ok)
+			assert.Equal(t, -wrongBy, time.Until(now))
+			assert.Equal(t, 1, comparisons)
 			time.Sleep(disputedLifetime) // uses the fake clock
 		}
 	})

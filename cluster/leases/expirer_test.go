@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -77,13 +80,12 @@ func TestOnlyEndedLeasesAreRemoved(t *testing.T) {
 	f := newFixture(t)
 	f.lease("old", maxProposalSets+1, -time.Hour)
 	f.lease("new", 1, time.Hour)
-	if got, want := f.Stats(), (Stats{Leased: maxProposalSets + 2, Overdue: maxProposalSets + 1}); got != want {
-		t.Errorf("before: got %+v, want %+v", got, want)
-	}
+	require.Equal(t, Stats{Leased: maxProposalSets + 2, Overdue: maxProposalSets + 1}, f.Stats())
+
 	f.drain()
-	if got, want := f.Stats(), (Stats{Leased: 1, Expired: maxProposalSets + 1}); got != want || f.proposals != 2 {
-		t.Errorf("got %+v after %d proposals, want %+v after 2", got, f.proposals, want)
-	}
+
+	assert.Equal(t, Stats{Leased: 1, Expired: maxProposalSets + 1}, f.Stats())
+	assert.Equal(t, 2, f.proposals)
 }
 
 func TestRefusedRemovalBlocksNoOtherAndIsRetriedLater(t *testing.T) {
@@ -105,32 +107,38 @@ func TestRefusedRemovalBlocksNoOtherAndIsRetriedLater(t *testing.T) {
 }
 
 func TestGracePeriodSurvivesElections(t *testing.T) {
-	for name, tt := range map[string]struct {
+	tests := map[string]struct {
 		overdue time.Duration
 		outage  func(*fixture)
 	}{
-		"no quorum":                       {time.Hour, func(f *fixture) { f.outages.lastContact = time.Now().Add(-time.Hour) }},
-		"all nodes stopped":               {time.Second, func(f *fixture) { f.elect(time.Now().Add(-time.Hour)) }},
-		"the time of the stop is unknown": {time.Hour, func(f *fixture) { f.elect(time.Time{}) }},
-	} {
-		f := newFixture(t)
-		f.lease("old", 1, -tt.overdue)
-		tt.outage(f)
-		f.step(t.Context())
-		end := f.grace().end
-		if left := time.Until(end); left < MaxGrace-time.Minute {
-			t.Errorf("%s: a grace period of %v", name, left)
-		}
-		f.elect(time.Now())
-		f.step(t.Context())
-		if f.proposals != 1 || !f.grace().end.Equal(end) || f.Stats() != (Stats{Leased: 1}) {
-			t.Errorf("%s: after a restart: %d proposals, %+v", name, f.proposals, f.Stats())
-		}
-		f.store.Must(GraceOp(time.Now().Add(-2 * time.Second)))
-		f.step(t.Context())
-		if f.Stats().Leased != 0 {
-			t.Errorf("%s: the lease did not end after the grace period", name)
-		}
+		"no quorum": {
+			overdue: time.Hour,
+			outage:  func(f *fixture) { f.outages.lastContact = time.Now().Add(-time.Hour) },
+		},
+		"all nodes stopped":               {overdue: time.Second, outage: func(f *fixture) { f.elect(time.Now().Add(-time.Hour)) }},
+		"the time of the stop is unknown": {overdue: time.Hour, outage: func(f *fixture) { f.elect(time.Time{}) }},
+	}
+
+	for name, tt := range tests {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.lease("old", 1, -tt.overdue)
+
+			tt.outage(f)
+			f.step(t.Context())
+			end := f.grace().end
+			assert.GreaterOrEqual(t, time.Until(end), MaxGrace-time.Minute)
+
+			f.elect(time.Now())
+			f.step(t.Context())
+			assert.Equal(t, 1, f.proposals, "after a restart")
+			assert.WithinDuration(t, end, f.grace().end, 0)
+			assert.Equal(t, Stats{Leased: 1}, f.Stats())
+
+			f.store.Must(GraceOp(time.Now().Add(-2 * time.Second)))
+			f.step(t.Context())
+			assert.Zero(t, f.Stats().Leased, "after the grace period")
+		})
 	}
 }
 
@@ -150,9 +158,10 @@ func TestRemovalLosesRaceWithGracePeriod(t *testing.T) {
 	f.lease("old", 2, -time.Hour)
 	outdated := f.grace()
 	f.store.Must(GraceOp(time.Now().Add(time.Minute)))
-	if more := f.removeDue(t.Context(), time.Now(), outdated); more || f.Stats().Leased != 2 || len(f.refused) != 0 {
-		t.Errorf("more: %v, %+v, refused: %v", more, f.Stats(), f.refused)
-	}
+
+	assert.False(t, f.removeDue(t.Context(), time.Now(), outdated))
+	assert.Equal(t, 2, f.Stats().Leased)
+	assert.Empty(t, f.refused)
 }
 
 func TestGracePeriodOfWrongClockIsIgnored(t *testing.T) {

@@ -6,6 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/internal/nodestatus"
 	"github.com/eider-dns/eider/nameserver/secondary"
 )
@@ -43,8 +46,11 @@ func TestOneCauseMakesOneGroup(t *testing.T) {
 		n.PullErrors = append(n.PullErrors, secondary.Failure{Zone: zone})
 		n.Conditions.Affected.Expired.AddIf(true, Affected{Zone: zone})
 	}
-	got := problemsOfLeader(n)
-	if len(got) != 4 || got[0].Group != got[2].Group || got[1].Group != got[3].Group || got[0].Group == got[1].Group {
-		t.Errorf("got %+v", got)
-	}
+
+	problems := problemsOfLeader(n)
+
+	require.Len(t, problems, 4)
+	assert.Equal(t, problems[2].Group, problems[0].Group)
+	assert.Equal(t, problems[3].Group, problems[1].Group)
+	assert.NotEqual(t, problems[1].Group, problems[0].Group)
 }

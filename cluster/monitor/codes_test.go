@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 // findInFile returns the matches of a pattern in a file of the repository.
@@ -42,6 +44,7 @@ func TestAlertsAndCodesCorrespond(t *testing.T) {
 			codesOf[row[1]] = append(codesOf[row[1]], link[1])
 		}
 	}
+
 	for _, rule := range findInFile(t, "examples/alerts.yml", `(?s)alert: (\w+)\n(.*?)labels: \{severity: (\w+)`) {
 		alert := rule[1]
 		expression := rule[2]
@@ -49,16 +52,13 @@ func TestAlertsAndCodesCorrespond(t *testing.T) {
 		if strings.Contains(expression, "eider_problems{severity=") {
 			continue
 		}
+
 		isCritical := false
 		for _, code := range codesOf[alert] {
-			if _, ok := severities[code]; !ok {
-				t.Errorf("docs/alerts.md has the unknown code %s", code)
-			}
+			assert.Contains(t, severities, code)
 			isCritical = isCritical || severities[code] == Critical
 		}
-		if len(codesOf[alert]) == 0 || isPage != isCritical {
-			t.Errorf("docs/alerts.md must link %s to its problems, with a critical one exactly if it pages; it has %v",
-				alert, codesOf[alert])
-		}
+		assert.NotEmpty(t, codesOf[alert], "the problems of %s", alert)
+		assert.Equal(t, isCritical, isPage, "whether %s pages", alert)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/cluster/operator"
 )
 
@@ -17,6 +19,7 @@ func TestRatesCoverTheRateWindow(t *testing.T) {
 			return Traffic{Rcodes: map[string]uint64{"NOERROR": total}, Latency: []uint64{0, total}}
 		},
 	}
+
 	for second := range 2 * latencyWindow {
 		total += 5
 		if second < 2*latencyWindow-rateWindow {
@@ -24,10 +27,13 @@ func TestRatesCoverTheRateWindow(t *testing.T) {
 		}
 		c.addSample(time.Unix(int64(second), 0))
 	}
+
 	var st NodeStatus
 	c.Fill(&st)
-	if st.Queries != total || st.QueriesPerSecond != 5 || st.Rcodes["NOERROR"] != 5 || st.LatencyP50 != 1.5e-6 ||
-		len(c.samples) != latencyWindow+1 {
-		t.Errorf("%d samples, %+v", len(c.samples), st)
-	}
+
+	assert.Equal(t, total, st.Queries)
+	assert.EqualValues(t, 5, st.QueriesPerSecond)
+	assert.EqualValues(t, 5, st.Rcodes["NOERROR"])
+	assert.Equal(t, 1.5e-6, st.LatencyP50)
+	assert.Len(t, c.samples, latencyWindow+1)
 }

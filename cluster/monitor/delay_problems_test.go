@@ -3,6 +3,9 @@ package monitor
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster"
 )
 
@@ -32,21 +35,34 @@ func TestLastingDelaysNameTheNode(t *testing.T) {
 
 func TestLeaderReportsAStalledFollowerThatCannotReportItself(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct {
+	tests := []struct {
 		rule     string
 		seconds  int
 		follower NodeStatus
 		want     int
 	}{
-		{"an older release", 30, NodeStatus{ID: "b", Lag: 4}, 1},
-		{"a short stall", 29, NodeStatus{ID: "b", Lag: 4}, 0},
-		{"the entries are not committed", 30, NodeStatus{ID: "b"}, 0},
-		{"it measures its own progress", 30, NodeStatus{ID: "b", Lag: 4, Delays: cluster.Delays{BehindSeconds: 30}}, 0},
-	} {
-		var l problemList
-		l.addStalledFollowers([]NodeStatus{StatusOf(cluster.Status{ID: "a", StalledSeconds: map[string]int{"b": tt.seconds}}), tt.follower})
-		if len(l) != tt.want || (len(l) > 0 && l[0].Node != "b") {
-			t.Errorf("%s: the problems are %q, want %d, about node b", tt.rule, Texts(l), tt.want)
-		}
+		{rule: "an older release", seconds: 30, follower: NodeStatus{ID: "b", Lag: 4}, want: 1},
+		{rule: "a short stall", seconds: 29, follower: NodeStatus{ID: "b", Lag: 4}, want: 0},
+		{rule: "the entries are not committed", seconds: 30, follower: NodeStatus{ID: "b"}, want: 0},
+		{
+			rule:     "it measures its own progress",
+			seconds:  30,
+			follower: NodeStatus{ID: "b", Lag: 4, Delays: cluster.Delays{BehindSeconds: 30}},
+			want:     0,
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			var l problemList
+			leader := StatusOf(cluster.Status{ID: "a", StalledSeconds: map[string]int{"b": tt.seconds}})
+
+			l.addStalledFollowers([]NodeStatus{leader, tt.follower})
+
+			require.Len(t, l, tt.want)
+			if len(l) > 0 {
+				assert.Equal(t, "b", l[0].Node)
+			}
+		})
 	}
 }

@@ -1,8 +1,10 @@
 package monitor
 
 import (
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestFormerServerIsReplacedOrRemoved(t *testing.T) {
@@ -13,8 +15,9 @@ func TestFormerServerIsReplacedOrRemoved(t *testing.T) {
 	} {
 		var l problemList
 		l.addZones(&NodeStatus{Epoch: uint64(epoch), FormerServers: []FormerServer{{Node: "ns2", Zone: "z.", Server: "ns2.z."}}})
-		if len(l) != 1 || !strings.HasPrefix(l[0].Next, want) || !strings.Contains(l[0].Next, removal) {
-			t.Errorf("epoch %d: got %+v, want %q and %q", epoch, l, want, removal)
-		}
+
+		require.Len(t, l, 1, "epoch %d", epoch)
+		assert.Regexp(t, "^"+want, l[0].Next)
+		assert.Contains(t, l[0].Next, removal, "epoch %d", epoch)
 	}
 }

@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -17,11 +20,10 @@ func TestScannerChecksOnlyChangedZones(t *testing.T) {
 	apex := func(i int) record.Name { return record.MustName(fmt.Sprintf("z%02d.test.", i)) }
 	for i := range zones {
 		ops, err := new(zoneconfig.Template).Zone(apex(i), nil, "")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		s.Must(ops...)
 	}
+
 	addManyRecords := func(i int) { // more records of a type than BIND accepts
 		op := record.Op{Kind: record.OpAdd, Owner: apex(i), Type: record.TypeA, TTL: 60}
 		for n := range 101 {
@@ -29,34 +31,38 @@ func TestScannerChecksOnlyChangedZones(t *testing.T) {
 		}
 		s.Must(op)
 	}
+
 	addManyRecords(7)
-	var i compatibilityScanner
+	var scanner compatibilityScanner
 	scan := func(want int, rule string) {
 		t.Helper()
-		before := i.scanned
-		i.scan(s.View(), func() bool { return (i.scanned-before)%10 == 0 })
-		if got := i.scanned - before; got != want {
-			t.Errorf("%s: %d zones were scanned, want %d", rule, got, want)
-		}
+		before := scanner.scanned
+		scanner.scan(s.View(), func() bool { return (scanner.scanned-before)%10 == 0 })
+		assert.Equal(t, want, scanner.scanned-before, rule)
 	}
+
 	expect := func(want int, first record.Name) {
 		t.Helper()
-		list, n := i.results()
-		if n != want || len(list) != want || (want > 0 && list[0].Zone != first.String()) {
-			t.Errorf("found %d zones, first %v; want %d, first %v", n, list, want, first)
-		}
+		list, n := scanner.results()
+		assert.Equal(t, want, n)
+		require.Len(t, list, want)
+		assert.Equal(t, first.String(), list[0].Zone)
 	}
+
 	scan(10, "the first step")
 	expect(1, apex(7))
+
 	addManyRecords(2)
 	addManyRecords(30)
 	scan(10, "the second step, after a scanned zone has changed")
 	expect(2, apex(2))
+
 	scan(10, "the third")
 	scan(10, "the fourth")
 	scan(1, "the last")
 	expect(3, apex(2))
 	scan(0, "no changes")
+
 	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: apex(2)})
 	addManyRecords(8)
 	scan(1, "one zone was deleted and one changed")

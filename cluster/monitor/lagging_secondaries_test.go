@@ -3,6 +3,9 @@ package monitor
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/nameserver/notify"
 )
 
@@ -10,8 +13,11 @@ func TestSecondaryWithSeveralKeysIsOneCause(t *testing.T) {
 	t.Parallel()
 	var l problemList
 	l.addLaggingSecondaries([]notify.LaggingSecondary{{Secondary: "192.0.2.1%a"}, {Secondary: "192.0.2.1%b"}, {Secondary: "192.0.2.2%a"}})
+
 	l.groupByCause()
-	if len(l) != 3 || l[0].Group != l[1].Group || l[0].Group == l[2].Group || l[0].Subject != "secondary 192.0.2.1" {
-		t.Errorf("got %+v, want one group for each address", l)
-	}
+
+	require.Len(t, l, 3)
+	assert.Equal(t, l[1].Group, l[0].Group)
+	assert.NotEqual(t, l[2].Group, l[0].Group)
+	assert.Equal(t, "secondary 192.0.2.1", l[0].Subject)
 }

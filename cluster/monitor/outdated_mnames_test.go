@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -18,39 +20,61 @@ func TestOutdatedMNAMEs(t *testing.T) {
 	down := node(3, "")
 	down.Role = RoleUnreachable
 	const create, repeat = " eider zone mname a.test update.a.test", " eider zone mname a.test all.a.test"
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule, mname, addresses string
 		nodes                  []NodeStatus
 		want                   string
 	}{
-		{"all nodes", "all", "10.0.0.1 10.0.0.2", []NodeStatus{first, second, node(4, "")}, ""},
-		{"a name server needs a new name", "ns1", "10.0.0.1", []NodeStatus{first, second}, "n2 false" + create},
-		{"a node was added", "all", "10.0.0.2", []NodeStatus{first, second}, "n1 false" + repeat},
-		{"a node has left", "all", "10.0.0.1 10.0.0.9", []NodeStatus{first}, "n9 true" + repeat},
-		{"no address", "all", "", []NodeStatus{first, second}, "n1 false" + repeat},
-		{"the only node of the MNAME is down", "ns1", "10.0.0.3", []NodeStatus{first, down}, "n1 false" + create},
-		{"the addresses of a node that is down are unknown", "all", "10.0.0.1", []NodeStatus{first, down}, ""},
-		{"a load balancer", "all", "192.0.2.1", []NodeStatus{first, second}, ""},
-		{"anycast", "all", "10.0.0.1", []NodeStatus{first, node(2, "10.0.0.2:53 10.0.0.1:53")}, ""},
-		{"other ports", "ns1", "10.0.0.1", []NodeStatus{first, node(2, "10.0.0.2:54")}, ""},
-		{"a name outside the cluster", "ns.example.", "", []NodeStatus{first, second}, ""},
-	} {
-		text := "$ORIGIN a.test.\n$TTL 60\n@ SOA " + tt.mname + " h 1 1 1 1 1\n@ NS ns1\n"
-		for address := range strings.FieldsSeq(tt.addresses) {
-			text += tt.mname + " A " + address + "\n"
-		}
-		view := storetest.NewView(t, text)
-		left := map[string]string{"10.0.0.9": "n9"}
-		got := ""
-		for _, m := range new(MNAMEChecker).Check(view, tt.nodes, left, func(record.Name) bool { return true }) {
-			got += fmt.Sprintf("%s %v %s", m.Node, m.Left, m.Command)
-		}
-		if got != tt.want {
-			t.Errorf("%s: got %q, want %q", tt.rule, got, tt.want)
-		}
-		if list := new(MNAMEChecker).Check(view, tt.nodes, left, func(record.Name) bool { return false }); len(list) > 0 {
-			t.Errorf("%s: a zone without updates is listed: %v", tt.rule, list)
-		}
+		{rule: "all nodes", mname: "all", addresses: "10.0.0.1 10.0.0.2", nodes: []NodeStatus{first, second, node(4, "")}, want: ""},
+		{
+			rule:      "a name server needs a new name",
+			mname:     "ns1",
+			addresses: "10.0.0.1",
+			nodes:     []NodeStatus{first, second},
+			want:      "n2 false" + create,
+		},
+		{rule: "a node was added", mname: "all", addresses: "10.0.0.2", nodes: []NodeStatus{first, second}, want: "n1 false" + repeat},
+		{rule: "a node has left", mname: "all", addresses: "10.0.0.1 10.0.0.9", nodes: []NodeStatus{first}, want: "n9 true" + repeat},
+		{rule: "no address", mname: "all", nodes: []NodeStatus{first, second}, want: "n1 false" + repeat},
+		{
+			rule:      "the only node of the MNAME is down",
+			mname:     "ns1",
+			addresses: "10.0.0.3",
+			nodes:     []NodeStatus{first, down},
+			want:      "n1 false" + create,
+		},
+		{
+			rule:      "the addresses of a node that is down are unknown",
+			mname:     "all",
+			addresses: "10.0.0.1",
+			nodes:     []NodeStatus{first, down},
+			want:      "",
+		},
+		{rule: "a load balancer", mname: "all", addresses: "192.0.2.1", nodes: []NodeStatus{first, second}, want: ""},
+		{rule: "anycast", mname: "all", addresses: "10.0.0.1", nodes: []NodeStatus{first, node(2, "10.0.0.2:53 10.0.0.1:53")}, want: ""},
+		{rule: "other ports", mname: "ns1", addresses: "10.0.0.1", nodes: []NodeStatus{first, node(2, "10.0.0.2:54")}, want: ""},
+		{rule: "a name outside the cluster", mname: "ns.example.", nodes: []NodeStatus{first, second}, want: ""},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			text := "$ORIGIN a.test.\n$TTL 60\n@ SOA " + tt.mname + " h 1 1 1 1 1\n@ NS ns1\n"
+			for address := range strings.FieldsSeq(tt.addresses) {
+				text += tt.mname + " A " + address + "\n"
+			}
+			view := storetest.NewView(t, text)
+			left := map[string]string{"10.0.0.9": "n9"}
+
+			got := ""
+			for _, m := range new(MNAMEChecker).Check(view, tt.nodes, left, func(record.Name) bool { return true }) {
+				got += fmt.Sprintf("%s %v %s", m.Node, m.Left, m.Command)
+			}
+
+			assert.Equal(t, tt.want, got)
+			assert.Empty(t, new(MNAMEChecker).Check(view, tt.nodes, left, func(record.Name) bool { return false }),
+				"for a zone without updates")
+		})
 	}
 }
 

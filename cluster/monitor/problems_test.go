@@ -5,6 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/internal/clusterinfo"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -13,29 +16,44 @@ import (
 // Nodes that cannot decrypt keys are reported with a solution.
 func TestWarningsAboutSecretFiles(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct {
+	tests := []struct {
 		rule   string
 		ids    []string
 		closed int // on the last node
 		want   string
 	}{
-		{"all nodes have the same file", []string{"a", "a", "a"}, 0, ""},
-		{"no node has a file", []string{"none", "none"}, 0, ""},
-		{"missing on one node", []string{"a", "a", "none"}, 2, "node 2: no secret_file"},
-		{"a different file on the first node", []string{"b", "a", "a"}, 0, "node 0: its secret_file differs"},
-		{"different files on the leader and another node", []string{"b", "a"}, 0, "node 0: its secret_file differs"},
-		{"an older release does not report it", []string{"a", ""}, 0, ""},
-		{"replaced on all nodes", []string{"a", "a"}, 3, "node 1: cannot decrypt the keys of 3 signed zones"},
-	} {
-		st := ClusterStatus{}
-		for i, id := range tt.ids {
-			st.Nodes = append(st.Nodes, NodeStatus{ID: string(rune('0' + i)), SecretID: id, Leader: string(rune('0' + len(tt.ids) - 1))})
-		}
-		st.Nodes[len(tt.ids)-1].KeysClosed = tt.closed
-		got := strings.Join(Warnings(st, time.Now()), "\n")
-		if (tt.want == "" && got != "") || !strings.HasPrefix(got, tt.want) || strings.Contains(got, "\n") {
-			t.Errorf("%s: %q, want %q", tt.rule, got, tt.want)
-		}
+		{rule: "all nodes have the same file", ids: []string{"a", "a", "a"}, closed: 0, want: ""},
+		{rule: "no node has a file", ids: []string{"none", "none"}, closed: 0, want: ""},
+		{rule: "missing on one node", ids: []string{"a", "a", "none"}, closed: 2, want: "node 2: no secret_file"},
+		{rule: "a different file on the first node", ids: []string{"b", "a", "a"}, closed: 0, want: "node 0: its secret_file differs"},
+		{
+			rule:   "different files on the leader and another node",
+			ids:    []string{"b", "a"},
+			closed: 0,
+			want:   "node 0: its secret_file differs",
+		},
+		{rule: "an older release does not report it", ids: []string{"a", ""}, closed: 0, want: ""},
+		{rule: "replaced on all nodes", ids: []string{"a", "a"}, closed: 3, want: "node 1: cannot decrypt the keys of 3 signed zones"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			st := ClusterStatus{}
+			for i, id := range tt.ids {
+				st.Nodes = append(st.Nodes,
+					NodeStatus{ID: string(rune('0' + i)), SecretID: id, Leader: string(rune('0' + len(tt.ids) - 1))})
+			}
+			st.Nodes[len(tt.ids)-1].KeysClosed = tt.closed
+
+			warnings := Warnings(st, time.Now())
+
+			if tt.want == "" {
+				assert.Empty(t, warnings)
+				return
+			}
+			require.Len(t, warnings, 1)
+			assert.Regexp(t, "^"+tt.want+".*$", warnings[0])
+		})
 	}
 }
 
@@ -162,52 +180,121 @@ func TestProblemsNameTheCause(t *testing.T) {
 			fail(c, f)
 		}
 	}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule   string
 		change func(a, b, c *NodeStatus)
 		codes  string // in order
 		text   string // part of the texts
 	}{
-		{"a healthy cluster has none", func(_, _, _ *NodeStatus) {}, "", ""},
-		{"a stopped node", func(_, b, _ *NodeStatus) { fail(b, cluster.FailureNotListening) }, "node_unreachable", "systemctl start"},
-		{"a stopped node of a trial", func(_, b, _ *NodeStatus) {
-			fail(b, cluster.FailureNotListening)
-			b.RaftAddr = "127.0.0.1:4322"
-		}, "node_unreachable", "`eider node -n"},
-		{"a node that an older release cannot reach", func(_, b, _ *NodeStatus) { fail(b, "") }, "node_unreachable", "does not respond"},
-		{"recovery is the last resort", isolate(cluster.FailureNoResponse), "no_quorum node_unreachable node_unreachable", "only if"},
-		{"recovery has a price", isolate(cluster.FailureNoResponse), "no_quorum node_unreachable node_unreachable", "can lose"},
+		{rule: "a healthy cluster has none", change: func(_, _, _ *NodeStatus) {}},
 		{
-			"nodes with new disks need a recovery", isolate(cluster.FailureHandshake),
-			"no_quorum node_unreachable node_unreachable", "only if",
-		},
-		{"running nodes rule out a recovery", isolate(cluster.FailureNotYetValid), "no_quorum clock_wrong", "do not recover"},
-		{
-			"expiration depends on the clock", isolate(cluster.FailureExpired),
-			"no_quorum certificate_expired certificate_expired", "clock of node a, which shows 2027-01-02T03:04:05Z",
-		},
-		{"an election is no loss of the quorum", func(a, b, c *NodeStatus) { a.Leader, b.Leader, c.Leader = "", "", "" }, "no_leader", ""},
-		{
-			"a missing leader is worse than a stopped node",
-			func(a, b, c *NodeStatus) { a.Leader, c.Leader = "", ""; fail(b, cluster.FailureNotListening) },
-			"no_leader node_unreachable", "",
-		},
-		{"one node lacks the leader", func(_, b, _ *NodeStatus) { b.Leader = "" }, "no_leader", "node b"},
-		{"a revoked certificate", func(_, b, _ *NodeStatus) { fail(b, clusterinfo.FailureRevoked) }, "node_unreachable", "node b"},
-		{"a peer rejects valid certificates", func(_, b, _ *NodeStatus) { fail(b, cluster.FailurePeerClock) }, "clock_wrong", "node b"},
-		{
-			"the majority has the right time", func(a, _, _ *NodeStatus) { a.Clock = testTime.Add(2 * time.Hour) },
-			"clock_wrong", "node a: its clock is 2h0m0s ahead",
-		},
-		{"a small offset warns", func(_, b, _ *NodeStatus) { b.Clock = testTime.Add(-time.Minute) }, "clock_offset", "1m0s behind"},
-		{"the duration of the request is no offset", func(_, b, _ *NodeStatus) { b.Clock = testTime.Add(2 * time.Second) }, "", ""},
-		{
-			"two clocks blame no node", func(_, b, c *NodeStatus) { b.Clock, c.Clock = testTime.Add(day), time.Time{} },
-			"clock_wrong", "the clocks of the nodes differ",
+			rule:   "a stopped node",
+			change: func(_, b, _ *NodeStatus) { fail(b, cluster.FailureNotListening) },
+			codes:  "node_unreachable",
+			text:   "systemctl start",
 		},
 		{
-			"tokens expire by the clocks of the nodes",
-			func(a, _, _ *NodeStatus) {
+			rule: "a stopped node of a trial",
+			change: func(_, b, _ *NodeStatus) {
+				fail(b, cluster.FailureNotListening)
+				b.RaftAddr = "127.0.0.1:4322"
+			},
+			codes: "node_unreachable",
+			text:  "`eider node -n",
+		},
+		{
+			rule:   "a node that an older release cannot reach",
+			change: func(_, b, _ *NodeStatus) { fail(b, "") },
+			codes:  "node_unreachable",
+			text:   "does not respond",
+		},
+		{
+			rule:   "recovery is the last resort",
+			change: isolate(cluster.FailureNoResponse),
+			codes:  "no_quorum node_unreachable node_unreachable",
+			text:   "only if",
+		},
+		{
+			rule:   "recovery has a price",
+			change: isolate(cluster.FailureNoResponse),
+			codes:  "no_quorum node_unreachable node_unreachable",
+			text:   "can lose",
+		},
+		{
+			rule:   "nodes with new disks need a recovery",
+			change: isolate(cluster.FailureHandshake),
+			codes:  "no_quorum node_unreachable node_unreachable",
+			text:   "only if",
+		},
+		{
+			rule:   "running nodes rule out a recovery",
+			change: isolate(cluster.FailureNotYetValid),
+			codes:  "no_quorum clock_wrong",
+			text:   "do not recover",
+		},
+		{
+			rule:   "expiration depends on the clock",
+			change: isolate(cluster.FailureExpired),
+			codes:  "no_quorum certificate_expired certificate_expired",
+			text:   "clock of node a, which shows 2027-01-02T03:04:05Z",
+		},
+		{
+			rule: "an election is no loss of the quorum",
+			change: func(a, b, c *NodeStatus) {
+				a.Leader = ""
+				b.Leader = ""
+				c.Leader = ""
+			},
+			codes: "no_leader",
+		},
+		{
+			rule: "a missing leader is worse than a stopped node",
+			change: func(a, b, c *NodeStatus) {
+				a.Leader = ""
+				c.Leader = ""
+				fail(b, cluster.FailureNotListening)
+			},
+			codes: "no_leader node_unreachable",
+		},
+		{rule: "one node lacks the leader", change: func(_, b, _ *NodeStatus) { b.Leader = "" }, codes: "no_leader", text: "node b"},
+		{
+			rule:   "a revoked certificate",
+			change: func(_, b, _ *NodeStatus) { fail(b, clusterinfo.FailureRevoked) },
+			codes:  "node_unreachable",
+			text:   "node b",
+		},
+		{
+			rule:   "a peer rejects valid certificates",
+			change: func(_, b, _ *NodeStatus) { fail(b, cluster.FailurePeerClock) },
+			codes:  "clock_wrong",
+			text:   "node b",
+		},
+		{
+			rule:   "the majority has the right time",
+			change: func(a, _, _ *NodeStatus) { a.Clock = testTime.Add(2 * time.Hour) },
+			codes:  "clock_wrong",
+			text:   "node a: its clock is 2h0m0s ahead",
+		},
+		{
+			rule:   "a small offset warns",
+			change: func(_, b, _ *NodeStatus) { b.Clock = testTime.Add(-time.Minute) },
+			codes:  "clock_offset",
+			text:   "1m0s behind",
+		},
+		{rule: "the duration of the request is no offset", change: func(_, b, _ *NodeStatus) { b.Clock = testTime.Add(2 * time.Second) }},
+		{
+			rule: "two clocks blame no node",
+			change: func(_, b, c *NodeStatus) {
+				b.Clock = testTime.Add(day)
+				c.Clock = time.Time{}
+			},
+			codes: "clock_wrong",
+			text:  "the clocks of the nodes differ",
+		},
+		{
+			rule: "tokens expire by the clocks of the nodes",
+			change: func(a, _, _ *NodeStatus) {
 				a.Conditions.Tokens = ExpiringTokens([]tokens.Token{
 					{Name: "soon", Role: tokens.Rules, WaitAll: true, Expires: testTime.Add(time.Hour)},
 					{Name: "late", Expires: testTime.Add(15 * day)},
@@ -215,78 +302,106 @@ func TestProblemsNameTheCause(t *testing.T) {
 					{Name: "never"},
 				}, testTime)
 			},
-			"token_expired token_expiring", "`eider token rotate soon`",
+			codes: "token_expired token_expiring",
+			text:  "`eider token rotate soon`",
 		},
 		{
-			"the rotation of a short-lived token ends the warning",
-			func(a, _, _ *NodeStatus) {
+			rule: "the rotation of a short-lived token ends the warning",
+			change: func(a, _, _ *NodeStatus) {
 				a.Conditions.Tokens = []tokens.Token{{Name: "soon", Made: testTime, Expires: testTime.Add(day)}}
 			},
-			"token_expiring", "`eider token rotate soon --expires 90d`",
+			codes: "token_expiring",
+			text:  "`eider token rotate soon --expires 90d`",
 		},
 		{
-			"the newest certificate of an operator counts",
-			func(a, b, _ *NodeStatus) {
+			rule: "the newest certificate of an operator counts",
+			change: func(a, b, _ *NodeStatus) {
 				a.Conditions.Operators = map[string]time.Time{"renewed": testTime.Add(day), "due": testTime.Add(day)}
 				b.Conditions.Operators = map[string]time.Time{"renewed": testTime.Add(90 * day), "gone": testTime.Add(-day)}
 			},
-			"operator_certificate_expiring", "operator due",
+			codes: "operator_certificate_expiring",
+			text:  "operator due",
 		},
-		{"one node that trusts an old CA is reported", func(_, b, _ *NodeStatus) { b.TrustsOldCA = true }, "ca_not_retired", "retire-ca"},
-		{"several CAs of a company are not reported", func(_, b, _ *NodeStatus) { b.TrustedCAs = 2 }, "", ""},
 		{
-			"a rekey replaces the problems of its steps, and names the hosts that lack its files",
-			func(a, b, c *NodeStatus) {
+			rule:   "one node that trusts an old CA is reported",
+			change: func(_, b, _ *NodeStatus) { b.TrustsOldCA = true },
+			codes:  "ca_not_retired",
+			text:   "retire-ca",
+		},
+		{rule: "several CAs of a company are not reported", change: func(_, b, _ *NodeStatus) { b.TrustedCAs = 2 }},
+		{
+			rule: "a rekey replaces the problems of its steps, and names the hosts that lack its files",
+			change: func(a, b, c *NodeStatus) {
 				rekey := &cluster.Rekey{Host: a.ID, CA: "new"}
-				a.Rekey, b.Rekey, c.Rekey = rekey, rekey, rekey
+				a.Rekey = rekey
+				b.Rekey = rekey
+				c.Rekey = rekey
 				b.CertificateCA = "new"
 				b.TrustsOldCA = true
 				b.NewSecrets = []string{"3fa1"}
 			},
-			"rekey_unfinished", "commands on c (",
+			codes: "rekey_unfinished",
+			text:  "commands on c (",
 		},
 		{
-			"a theft without a new CA is reported after a finished rekey",
-			func(a, _, _ *NodeStatus) { a.Rekey = &cluster.Rekey{Finished: true, NewlyStolen: []string{"d"}} },
-			"rekey_unfinished", "run `eider cluster rekey` on",
+			rule:   "a theft without a new CA is reported after a finished rekey",
+			change: func(a, _, _ *NodeStatus) { a.Rekey = &cluster.Rekey{Finished: true, NewlyStolen: []string{"d"}} },
+			codes:  "rekey_unfinished",
+			text:   "run `eider cluster rekey` on",
 		},
-		{"a finished rekey is not reported", func(a, _, _ *NodeStatus) { a.Rekey = &cluster.Rekey{Finished: true} }, "", ""},
+		{rule: "a finished rekey is not reported", change: func(a, _, _ *NodeStatus) { a.Rekey = &cluster.Rekey{Finished: true} }},
 		{
-			"a superseded secret is not advised",
-			func(a, b, _ *NodeStatus) {
+			rule: "a superseded secret is not advised",
+			change: func(a, b, _ *NodeStatus) {
 				a.Rekey = &cluster.Rekey{Finished: true, Superseded: []string{"3fa1"}}
 				b.NewSecrets = []string{"3fa1"}
 			},
-			"", "",
+			codes: "",
 		},
-		{"a new secret is reported", func(_, b, _ *NodeStatus) { b.NewSecrets = []string{"3fa1"} }, "secret_not_switched", "3fa1"},
 		{
-			"critical problems come first",
-			func(a, _, c *NodeStatus) {
+			rule:   "a new secret is reported",
+			change: func(_, b, _ *NodeStatus) { b.NewSecrets = []string{"3fa1"} },
+			codes:  "secret_not_switched",
+			text:   "3fa1",
+		},
+		{
+			rule: "critical problems come first",
+			change: func(a, _, c *NodeStatus) {
 				a.Asking = []cluster.Asking{{ID: "d"}}
 				c.Conditions.FullDisks = []FullDisk{{Dir: "/data"}}
 				a.CertificateExpires = testTime.Add(day)
 				a.CAExpires = testTime.Add(100 * day)
 			},
-			"disk_full certificate_expiring join_request", "`eider cluster admit d`",
+			codes: "disk_full certificate_expiring join_request",
+			text:  "`eider cluster admit d`",
 		},
 		{
-			"replicated conditions are listed once",
-			func(a, b, c *NodeStatus) { a.Conditions.WrongDS, b.Conditions.WrongDS, c.Conditions.WrongDS = 1, 1, 1 }, "wrong_ds", "",
+			rule: "replicated conditions are listed once",
+			change: func(a, b, c *NodeStatus) {
+				a.Conditions.WrongDS = 1
+				b.Conditions.WrongDS = 1
+				c.Conditions.WrongDS = 1
+			},
+			codes: "wrong_ds",
 		},
-		{"a first transfer is no expiration", func(a, _, _ *NodeStatus) { a.Conditions.ExpiredZones = 1 }, "", ""},
-	} {
-		st := healthyCluster()
-		tt.change(&st.Nodes[0], &st.Nodes[1], &st.Nodes[2])
-		problems := Problems(st, testTime.Add(1000*day)) // the clock of the client is wrong
-		var codes []string
-		for _, p := range problems {
-			codes = append(codes, p.Code)
-		}
-		texts := strings.Join(Texts(problems), "\n")
-		if strings.Join(codes, " ") != tt.codes || !strings.Contains(texts, tt.text) {
-			t.Errorf("%s: got %v, want %s with %q:\n%s", tt.rule, codes, tt.codes, tt.text, texts)
-		}
+		{rule: "a first transfer is no expiration", change: func(a, _, _ *NodeStatus) { a.Conditions.ExpiredZones = 1 }},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			st := healthyCluster()
+			tt.change(&st.Nodes[0], &st.Nodes[1], &st.Nodes[2])
+
+			problems := Problems(st, testTime.Add(1000*day)) // the clock of the client is wrong
+
+			var codes []string
+			for _, p := range problems {
+				codes = append(codes, p.Code)
+			}
+			texts := strings.Join(Texts(problems), "\n")
+			assert.Equal(t, tt.codes, strings.Join(codes, " "))
+			assert.Contains(t, texts, tt.text)
+		})
 	}
 }
 

@@ -5,6 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster"
 )
 
@@ -42,8 +45,10 @@ func TestLostLogOfTheOnlyVoterDoesNotBlameRunningNodes(t *testing.T) {
 
 func TestJoiningNodeDoesNotCallRunningPeerUnreachable(t *testing.T) {
 	nodes := []NodeStatus{{ID: "0", Role: "joining"}, {ID: "1", Role: RoleUnreachable, Failure: cluster.FailureHandshake}}
+
 	got := Problems(ClusterStatus{Asked: "0", Nodes: nodes}, testTime)
-	if len(got) != 2 || got[0].Code != codeNoLeader.name || got[1].Code != codeNodeJoining.name {
-		t.Errorf("got %+v, want no_leader and node_joining", got)
-	}
+
+	require.Len(t, got, 2)
+	assert.Equal(t, codeNoLeader.name, got[0].Code)
+	assert.Equal(t, codeNodeJoining.name, got[1].Code)
 }

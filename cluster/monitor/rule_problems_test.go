@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestUnmatchableRuleIsAProblem(t *testing.T) {
@@ -27,7 +30,8 @@ func TestRuleThatMatchesAProxyIsOneProblem(t *testing.T) {
 
 	var l problemList
 	l.addProxyRules(nodes)
-	if len(l) != 1 || !strings.Contains(l[0].Text, "rule 7") || !strings.Contains(l[0].Next, "http_proxy_from") {
-		t.Errorf("got %+v, want one problem about rule 7", l)
-	}
+
+	require.Len(t, l, 1)
+	assert.Contains(t, l[0].Text, "rule 7")
+	assert.Contains(t, l[0].Next, "http_proxy_from")
 }

@@ -1,8 +1,10 @@
 package monitor
 
 import (
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/access"
 )
@@ -16,27 +18,51 @@ func TestSecretIsCriticalIfKeysNeedIt(t *testing.T) {
 	missing := access.SecretState{Unusable: 1, FileError: "gone"}
 	partial := access.SecretState{Unusable: 1, Remembered: 1, IsPartial: true}
 	right := node("right", "a", fine)
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule  string
 		nodes []NodeStatus
 		want  code // of the first node
 		next  string
 	}{
-		{"no keys", []NodeStatus{node("0", "b", fine), right, right}, codeSecretWrong.asWarning(), "from node right"},
-		{"the majority can be wrong", []NodeStatus{node("0", "b", wrong), node("1", "b", fine), right}, codeSecretWrong, "from node right"},
-		{"a deleted file", []NodeStatus{node("0", "a", missing), right}, codeSecretMissing, "from node right"},
-		{"a witness", []NodeStatus{node("witness", "none", missing), right}, codeSecretMissing.asWarning(), "from node right"},
-		{"in memory", []NodeStatus{node("0", "b", access.SecretState{Unusable: 1, Remembered: 1})}, codeSecretWrong, "export-secret"},
-		{"no file decrypts all keys", []NodeStatus{node("0", "b", partial)}, codeSecretWrong, "keep this file"},
-		{"lost", []NodeStatus{node("0", "b", wrong)}, codeSecretWrong, "adopt-secret"},
-	} {
-		var l problemList
-		l.addSecretMismatches(ClusterStatus{Nodes: tt.nodes})
-		if len(l) == 0 {
-			t.Fatalf("%s: no problem", tt.rule)
-		}
-		if (code{l[0].Code, l[0].Severity}) != tt.want || !strings.Contains(l[0].Next, tt.next) || l[len(l)-1].Node == "right" {
-			t.Errorf(`%s: the problems are %+v, want %v with the advice %q, and none about the node "right"`, tt.rule, l, tt.want, tt.next)
-		}
+		{
+			rule:  "no keys",
+			nodes: []NodeStatus{node("0", "b", fine), right, right},
+			want:  codeSecretWrong.asWarning(),
+			next:  "from node right",
+		},
+		{
+			rule:  "the majority can be wrong",
+			nodes: []NodeStatus{node("0", "b", wrong), node("1", "b", fine), right},
+			want:  codeSecretWrong,
+			next:  "from node right",
+		},
+		{rule: "a deleted file", nodes: []NodeStatus{node("0", "a", missing), right}, want: codeSecretMissing, next: "from node right"},
+		{
+			rule:  "a witness",
+			nodes: []NodeStatus{node("witness", "none", missing), right},
+			want:  codeSecretMissing.asWarning(),
+			next:  "from node right",
+		},
+		{
+			rule:  "in memory",
+			nodes: []NodeStatus{node("0", "b", access.SecretState{Unusable: 1, Remembered: 1})},
+			want:  codeSecretWrong,
+			next:  "export-secret",
+		},
+		{rule: "no file decrypts all keys", nodes: []NodeStatus{node("0", "b", partial)}, want: codeSecretWrong, next: "keep this file"},
+		{rule: "lost", nodes: []NodeStatus{node("0", "b", wrong)}, want: codeSecretWrong, next: "adopt-secret"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			var l problemList
+			l.addSecretMismatches(ClusterStatus{Nodes: tt.nodes})
+
+			require.NotEmpty(t, l)
+			assert.Equal(t, tt.want, code{name: l[0].Code, severity: l[0].Severity})
+			assert.Contains(t, l[0].Next, tt.next)
+			assert.NotEqual(t, "right", l[len(l)-1].Node)
+		})
 	}
 }

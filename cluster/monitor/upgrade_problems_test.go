@@ -1,8 +1,10 @@
 package monitor
 
 import (
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster"
 )
@@ -17,13 +19,11 @@ func TestClusterWithoutALevelNamesTheAbsentNode(t *testing.T) {
 		return l
 	}
 
-	if l := problemsAt("leader", 0); len(l) != 1 || l[0].Node != "c" || !strings.Contains(l[0].Next, "eider cluster remove c") {
-		t.Errorf("the problems are %+v, want one that names node c", l)
-	}
-	if l := problemsAt("leader", cluster.FeatureLevel); len(l) > 0 {
-		t.Errorf("a cluster with a level has the problems %+v", l)
-	}
-	if l := problemsAt("follower", 0); len(l) > 0 {
-		t.Errorf("a cluster without a leader has the problems %+v", l)
-	}
+	l := problemsAt("leader", 0)
+	require.Len(t, l, 1)
+	assert.Equal(t, "c", l[0].Node)
+	assert.Contains(t, l[0].Next, "eider cluster remove c")
+
+	assert.Empty(t, problemsAt("leader", cluster.FeatureLevel))
+	assert.Empty(t, problemsAt("follower", 0))
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -99,6 +101,7 @@ func TestEachFindingIsShownWhereItAppliesUntilItIsFixed(t *testing.T) {
 	apex := record.MustName("z.test.")
 	add := func(lines ...string) []record.Op { return storetest.Add(t, lines...) }
 	remove := func(lines ...string) []record.Op { return storetest.Remove(t, lines...) }
+
 	zone := func(kind record.OpKind, text string) []record.Op {
 		op := record.Op{Kind: kind, Owner: record.MustName(text)}
 		if kind == record.OpZoneCreate {
@@ -106,6 +109,7 @@ func TestEachFindingIsShownWhereItAppliesUntilItIsFixed(t *testing.T) {
 		}
 		return []record.Op{op}
 	}
+
 	guard := record.Guard{Keeps: []record.RequiredRRset{{Text: "shop.eu A", Name: record.MustName("shop.eu."), Types: []record.Type{1}}}}
 	guarded := []record.Op{{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneGuard, Data: [][]byte{guard.Encode()}}}
 	view := record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"v"}`)}}
@@ -118,69 +122,100 @@ func TestEachFindingIsShownWhereItAppliesUntilItIsFixed(t *testing.T) {
 	for i := range 20 {
 		hosts = append(hosts, fmt.Sprintf("h%02d.us.z.test. 60 A 192.0.2.1", i))
 	}
+
 	const cut, address, second = "eu.z.test. 60 NS ns.example.net.", "ns1.z.test. 60 A 192.0.2.1", "z.test. 60 NS ns2.any.z.test."
 	const wildcard = "*.any.z.test. 60 A 192.0.2.2"
 	ds := "kid.z.test. 60 DS 1 13 1 " + strings.Repeat("ab", 20)
 	soon := signedAddress(13, day)
 	expired := signedAddress(13, -day)
 	weak := signedAddress(5, 20*day)
-	for _, tt := range []struct {
+
+	tests := []struct {
 		text, places       string
 		before, cause, fix []record.Op
 	}{
-		{"shop.eu.z.test A is hidden", "change show health file", nil, add(cut), remove(cut)},
+		{text: "shop.eu.z.test A is hidden", places: "change show health file", cause: add(cut), fix: remove(cut)},
 		{
-			"h04.us.z.test A, and 15 more are hidden", "change show health file", add(hosts...),
-			add("us.z.test. 60 NS ns.example.net."), remove("us.z.test. 60 NS ns.example.net."),
+			text:   "h04.us.z.test A, and 15 more are hidden",
+			places: "change show health file",
+			before: add(hosts...),
+			cause:  add("us.z.test. 60 NS ns.example.net."),
+			fix:    remove("us.z.test. 60 NS ns.example.net."),
 		},
-		{"new.far.z.test A is hidden", "change show health file", far, add(belowCut), remove(belowCut)},
-		{"ns.far.z.test A is hidden", "change show health file", far, outside, far},
+		{text: "new.far.z.test A is hidden", places: "change show health file", before: far, cause: add(belowCut), fix: remove(belowCut)},
+		{text: "ns.far.z.test A is hidden", places: "change show health file", before: far, cause: outside, fix: far},
 		{
-			"eu.z.test A is hidden", "show health file",
-			nil, zone(record.OpZoneCreate, "eu.z.test."), zone(record.OpZoneDelete, "eu.z.test."),
+			text:   "eu.z.test A is hidden",
+			places: "show health file",
+			before: nil,
+			cause:  zone(record.OpZoneCreate, "eu.z.test."),
+			fix:    zone(record.OpZoneDelete, "eu.z.test."),
 		},
 		{
-			`the guard "shop.eu A" of z.test. has no effect`, "change show health file",
-			guarded, append(add(cut), record.OverrideAllOp()), remove(cut),
+			text:   `the guard "shop.eu A" of z.test. has no effect`,
+			places: "change show health file",
+			before: guarded,
+			cause:  append(add(cut), record.OverrideAllOp()),
+			fix:    remove(cut),
 		},
-		{"eu.z.test@v hides", "change show health file", append(guarded, view), append(add(viewCut), record.OverrideAllOp()), remove(viewCut)},
-		{"ns1.z.test has no address", "change show health", nil, remove(address), add(address)},
-		{"ns3.z.test has no address", "change show health", nil, add("z.test. 60 NS ns3.z.test."), add("ns3.z.test. 60 AAAA 2001:db8::1")},
-		{"ns2.any.z.test has no address", "change show health", nil, remove(wildcard), add(wildcard)},
-		{"has 1 name server", "show", nil, remove(second), add(second)},
-		{"has no NS records for it", "show", nil, zone(record.OpZoneCreate, "test."), zone(record.OpZoneDelete, "test.")},
-		{"more than half of zone z.test., which keeps 9 of 29", "change", add(hosts...), remove(hosts...), add(hosts...)},
-		{"signs, expire ", "change show health file", nil, add(soon...), add(signedAddress(13, 20*day)...)},
-		{"signs, have expired", "change show health file", nil, add(expired...), add(signedAddress(13, 20*day)...)},
-		{"is signed with SHA-1", "change show health file", nil, add(weak...), remove(weak[2])},
-		{"DS records of kid.z.test use SHA-1 or GOST", "change show health file", nil, add(ds), remove(ds)},
-	} {
+		{
+			text:   "eu.z.test@v hides",
+			places: "change show health file",
+			before: append(guarded, view),
+			cause:  append(add(viewCut), record.OverrideAllOp()),
+			fix:    remove(viewCut),
+		},
+		{text: "ns1.z.test has no address", places: "change show health", cause: remove(address), fix: add(address)},
+		{
+			text:   "ns3.z.test has no address",
+			places: "change show health",
+			cause:  add("z.test. 60 NS ns3.z.test."),
+			fix:    add("ns3.z.test. 60 AAAA 2001:db8::1"),
+		},
+		{text: "ns2.any.z.test has no address", places: "change show health", cause: remove(wildcard), fix: add(wildcard)},
+		{text: "has 1 name server", places: "show", cause: remove(second), fix: add(second)},
+		{
+			text:   "has no NS records for it",
+			places: "show",
+			cause:  zone(record.OpZoneCreate, "test."),
+			fix:    zone(record.OpZoneDelete, "test."),
+		},
+		{
+			text:   "more than half of zone z.test., which keeps 9 of 29",
+			places: "change",
+			before: add(hosts...),
+			cause:  remove(hosts...),
+			fix:    add(hosts...),
+		},
+		{text: "signs, expire ", places: "change show health file", cause: add(soon...), fix: add(signedAddress(13, 20*day)...)},
+		{text: "signs, have expired", places: "change show health file", cause: add(expired...), fix: add(signedAddress(13, 20*day)...)},
+		{text: "is signed with SHA-1", places: "change show health file", cause: add(weak...), fix: remove(weak[2])},
+		{text: "DS records of kid.z.test use SHA-1 or GOST", places: "change show health file", cause: add(ds), fix: remove(ds)},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.text, func(t *testing.T) {
 			s := newFindingSite(t)
 			if tt.before != nil {
 				s.Must(tt.before...)
 			}
 			s.scan()
-			if got := s.health() + s.shown(diagnose.InZone); got != "" {
-				t.Errorf("before the change: %s", got)
-			}
+			assert.Empty(t, s.health()+s.shown(diagnose.InZone), "before the change")
+
 			applied, dry := s.change(t.Context(), record.Change{Ops: tt.cause})
 			s.scan()
 			for place, got := range map[string]string{
 				"change": applied.Reason, "show": s.shown(diagnose.InZone), "health": s.health(), "file": s.shown(diagnose.InFile),
 			} {
-				if strings.Contains(got, tt.text) != strings.Contains(tt.places, place) {
-					t.Errorf("%s shows %q, want %q in exactly these places: %s", place, got, tt.text, tt.places)
-				}
+				assert.Equal(t, strings.Contains(tt.places, place), strings.Contains(got, tt.text), "%s shows %q", place, got)
 			}
+
 			next, _ := s.change(t.Context(), record.Change{Ops: add("next.z.test. 60 NS ns.example.net.")})
-			if dry.Reason != applied.Reason || next.Reason != "" {
-				t.Errorf("the dry run: %q; the next change: %q", dry.Reason, next.Reason)
-			}
+			assert.Equal(t, applied.Reason, dry.Reason, "the dry run")
+			assert.Empty(t, next.Reason)
+
 			fixed, _ := s.change(t.Context(), record.Change{Ops: tt.fix})
-			if got := fixed.Reason + s.health() + s.shown(diagnose.InZone); got != "" { // health needs no scan
-				t.Errorf("after the fix: %s", got)
-			}
+			assert.Empty(t, fixed.Reason+s.health()+s.shown(diagnose.InZone), "after the fix, and before another scan")
 		})
 	}
 }
@@ -195,33 +230,42 @@ func TestWarningsAboutWholeZones(t *testing.T) {
 	primaries := func(text string) record.Op {
 		return record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneSecondary, Data: [][]byte{[]byte(text)}}
 	}
-	for name, tt := range map[string]struct {
+
+	tests := map[string]struct {
 		before []record.Op
 		op     record.Op
 		want   string // the code and the zone
 	}{
-		"a child zone":          {nil, create(record.MustName("eu.z.test.")), "records_hidden z.test."},
-		"an unused name":        {nil, create(record.MustName("us.z.test.")), ""},
-		"a delegated zone":      {[]record.Op{create(kid)}, record.Op{Kind: record.OpZoneDelete, Owner: kid}, "delegation_remains z.test."},
-		"a zone without parent": {nil, record.Op{Kind: record.OpZoneDelete, Owner: apex}, ""},
-		"the first primaries":   {nil, primaries("192.0.2.1"), "becomes_secondary z.test."},
-		"other primaries":       {[]record.Op{primaries("192.0.2.1")}, primaries("192.0.2.2"), ""},
-	} {
-		s := newFindingSite(t)
-		ctx := operator.WithWarnings(t.Context())
-		if tt.before != nil {
-			s.Must(tt.before...)
-		}
-		s.change(ctx, record.Change{Ops: []record.Op{tt.op}})
-		var got []string
-		texts, _ := operator.WarningsOf(ctx).Texts()
-		for _, text := range texts {
-			topic := operator.WarningsOf(ctx).TopicOf(text)
-			got = append(got, topic.Code+" "+topic.Zone)
-		}
-		if strings.Join(got, ", ") != tt.want {
-			t.Errorf("%s: got %q, want %q", name, got, tt.want)
-		}
+		"a child zone":   {before: nil, op: create(record.MustName("eu.z.test.")), want: "records_hidden z.test."},
+		"an unused name": {before: nil, op: create(record.MustName("us.z.test.")), want: ""},
+		"a delegated zone": {
+			before: []record.Op{create(kid)},
+			op:     record.Op{Kind: record.OpZoneDelete, Owner: kid},
+			want:   "delegation_remains z.test.",
+		},
+		"a zone without parent": {before: nil, op: record.Op{Kind: record.OpZoneDelete, Owner: apex}, want: ""},
+		"the first primaries":   {before: nil, op: primaries("192.0.2.1"), want: "becomes_secondary z.test."},
+		"other primaries":       {before: []record.Op{primaries("192.0.2.1")}, op: primaries("192.0.2.2"), want: ""},
+	}
+
+	for name, tt := range tests {
+		t.Run(name, func(t *testing.T) {
+			s := newFindingSite(t)
+			ctx := operator.WithWarnings(t.Context())
+			if tt.before != nil {
+				s.Must(tt.before...)
+			}
+
+			s.change(ctx, record.Change{Ops: []record.Op{tt.op}})
+
+			var got []string
+			texts, _ := operator.WarningsOf(ctx).Texts()
+			for _, text := range texts {
+				topic := operator.WarningsOf(ctx).TopicOf(text)
+				got = append(got, topic.Code+" "+topic.Zone)
+			}
+			assert.Equal(t, tt.want, strings.Join(got, ", "))
+		})
 	}
 }
 
@@ -236,11 +280,13 @@ func TestNewGlueIsNotHidden(t *testing.T) {
 func TestNoteNamesOnlyWhatConcernsItsOpAndCaller(t *testing.T) {
 	ops := storetest.Add(t, "a.z.test. 60 A 192.0.2.1", "eu.z.test. 60 NS ns.example.net.")
 	ctx := operator.WithCaller(t.Context(), operator.Caller{Role: tokens.Rules})
+
 	res, _ := newFindingSite(t).change(ctx, record.Change{Ops: ops, Each: true})
-	first, second := res.ForOp(0, &ops[0]).Reason, res.ForOp(1, &ops[1]).Reason
-	if first != "" || !strings.Contains(second, "hidden") || strings.Contains(second, "shop") {
-		t.Errorf("got the notes %q and %q", first, second)
-	}
+
+	ofDelegation := res.ForOp(1, &ops[1]).Reason
+	assert.Empty(t, res.ForOp(0, &ops[0]).Reason)
+	assert.Contains(t, ofDelegation, "hidden")
+	assert.NotContains(t, ofDelegation, "shop")
 }
 
 func TestSignaturesAgeWithoutAChange(t *testing.T) {

@@ -1,23 +1,33 @@
 package operator
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
 
 func TestStoredAuthorsKeepTheirKind(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		author string
 		kind   CallerKind
 		name   string
 	}{
-		{"token ci", TokenCaller, "ci"},
-		{"operator alice", OperatorCaller, "alice"},
-		{"person alice", UserCaller, "alice"},
-		{"person operator alice", UserCaller, "operator alice"},
-		{"user root", HostCaller, "root"},
-		{"personal", OtherCaller, "personal"},
-		{"", OtherCaller, ""},
-	} {
-		if kind, name := ParseAuthor(tt.author); kind != tt.kind || name != tt.name || kind.Author(name) != tt.author {
-			t.Errorf("%q has the kind %q and the name %q", tt.author, kind, name)
-		}
+		{author: "token ci", kind: TokenCaller, name: "ci"},
+		{author: "operator alice", kind: OperatorCaller, name: "alice"},
+		{author: "person alice", kind: UserCaller, name: "alice"},
+		{author: "person operator alice", kind: UserCaller, name: "operator alice"},
+		{author: "user root", kind: HostCaller, name: "root"},
+		{author: "personal", kind: OtherCaller, name: "personal"},
+		{author: "", kind: OtherCaller, name: ""},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.author, func(t *testing.T) {
+			kind, name := ParseAuthor(tt.author)
+
+			assert.Equal(t, tt.kind, kind)
+			assert.Equal(t, tt.name, name)
+			assert.Equal(t, tt.author, kind.Author(name))
+		})
 	}
 }

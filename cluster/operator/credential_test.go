@@ -2,8 +2,9 @@ package operator
 
 import (
 	"context"
-	"errors"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -35,7 +36,7 @@ func (p *racingProposer) Propose(_ context.Context, changes []record.Change) (re
 
 func TestOnlyHarmlessChangesOfACredentialAreRetried(t *testing.T) {
 	const releasedAttempts = 16 // of 0.5.0, on which a request may be repeated
-	for _, tt := range []struct {
+	tests := []struct {
 		rule                  string
 		races                 int
 		changes               bool // the credential, in each race
@@ -43,25 +44,71 @@ func TestOnlyHarmlessChangesOfACredentialAreRetried(t *testing.T) {
 		applied, results, ids int
 		want                  error
 	}{
-		{"only the refused change is repeated, with a new ID", 2, true, nil, nil, 2, 2, 4, nil},
-		{"a precondition of the caller is final", 1, false, nil, nil, 1, 2, 2, nil},
-		{"a revocation is final", 1, true, ErrRevoked, nil, 1, 1, 2, ErrRevoked},
-		{"an unknown outcome is final", 1, true, nil, ErrUnknown, 1, 1, 2, ErrUnknown},
-		{"the attempts are limited", releasedAttempts, true, nil, nil, 1, 1, 1 + releasedAttempts, ErrNoLeader},
-	} {
-		p := &racingProposer{races: tt.races, err: tt.failure, ids: map[record.RequestID]bool{}}
-		credential := func() ([]record.Precondition, error) {
-			if p.applied == 0 || !tt.changes {
-				return nil, nil
+		{
+			rule:    "only the refused change is repeated, with a new ID",
+			races:   2,
+			changes: true,
+			invalid: nil,
+			failure: nil,
+			applied: 2,
+			results: 2,
+			ids:     4,
+			want:    nil,
+		},
+		{rule: "a precondition of the caller is final", races: 1, invalid: nil, failure: nil, applied: 1, results: 2, ids: 2, want: nil},
+		{
+			rule:    "a revocation is final",
+			races:   1,
+			changes: true,
+			invalid: ErrRevoked,
+			failure: nil,
+			applied: 1,
+			results: 1,
+			ids:     2,
+			want:    ErrRevoked,
+		},
+		{
+			rule:    "an unknown outcome is final",
+			races:   1,
+			changes: true,
+			invalid: nil,
+			failure: ErrUnknown,
+			applied: 1,
+			results: 1,
+			ids:     2,
+			want:    ErrUnknown,
+		},
+		{
+			rule:    "the attempts are limited",
+			races:   releasedAttempts,
+			changes: true,
+			invalid: nil,
+			failure: nil,
+			applied: 1,
+			results: 1,
+			ids:     1 + releasedAttempts,
+			want:    ErrNoLeader,
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			p := &racingProposer{races: tt.races, err: tt.failure, ids: map[record.RequestID]bool{}}
+			credential := func() ([]record.Precondition, error) {
+				if p.applied == 0 || !tt.changes {
+					return nil, nil
+				}
+				return []record.Precondition{{Kind: record.PreSettingIs, Data: [][]byte{{byte(p.races)}}}}, tt.invalid
 			}
-			return []record.Precondition{{Kind: record.PreSettingIs, Data: [][]byte{{byte(p.races)}}}}, tt.invalid
-		}
-		results, err := proposeIfValid(t.Context(), p, credential, []record.Change{{ID: record.RequestID{1}}, {ID: record.RequestID{2}}})
-		if !errors.Is(err, tt.want) {
-			t.Errorf("%s: error %v, want %v", tt.rule, err, tt.want)
-		}
-		if p.applied != tt.applied || len(results) != tt.results || len(p.ids) != tt.ids {
-			t.Errorf("%s: %d applied, %d results, %d IDs", tt.rule, p.applied, len(results), len(p.ids))
-		}
+
+			changes := []record.Change{{ID: record.RequestID{1}}, {ID: record.RequestID{2}}}
+
+			results, err := proposeIfValid(t.Context(), p, credential, changes)
+
+			assert.ErrorIs(t, err, tt.want)
+			assert.Equal(t, tt.applied, p.applied)
+			assert.Len(t, results, tt.results)
+			assert.Len(t, p.ids, tt.ids)
+		})
 	}
 }

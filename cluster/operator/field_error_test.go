@@ -3,23 +3,30 @@ package operator
 import (
 	"errors"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestFieldErrorWithAndWithoutLabel(t *testing.T) {
 	wrong := errors.New("wrong")
-	for _, tt := range []struct {
+	tests := []struct {
 		err          error
 		text, detail string
 	}{
-		{&FieldError{"ttl", wrong}, "wrong", ""}, // unkeyed literals compile as in 0.5.0
-		{InLabeledField("ttl", wrong), "ttl: wrong", "wrong"},
-	} {
-		var got *FieldError
-		if !errors.As(tt.err, &got) || !errors.Is(tt.err, wrong) {
-			t.Fatalf("%#v is not a FieldError that wraps its cause", tt.err)
-		}
-		if got.Field != "ttl" || got.Error() != tt.text || got.Detail() != tt.detail {
-			t.Errorf("got %q with the detail %q in %q, want %q and %q", got, got.Detail(), got.Field, tt.text, tt.detail)
-		}
+		{err: &FieldError{Field: "ttl", Err: wrong}, text: "wrong", detail: ""}, // unkeyed literals compile as in 0.5.0
+		{err: InLabeledField("ttl", wrong), text: "ttl: wrong", detail: "wrong"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.text, func(t *testing.T) {
+			var got *FieldError
+			require.ErrorAs(t, tt.err, &got)
+
+			require.ErrorIs(t, tt.err, wrong)
+			assert.Equal(t, "ttl", got.Field)
+			assert.Equal(t, tt.text, got.Error())
+			assert.Equal(t, tt.detail, got.Detail())
+		})
 	}
 }

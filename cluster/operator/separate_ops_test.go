@@ -2,10 +2,11 @@ package operator
 
 import (
 	"context"
-	"errors"
-	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -77,63 +78,72 @@ func TestIndependentOpsWithCredential(t *testing.T) {
 }
 
 func testIndependentOpsWithCredential(t *testing.T, level uint16) {
-	plain, node, changes := storetest.NewAt(t, level), storeNode{storetest.NewAt(t, level), level}, independentChanges(t)
+	plain := storetest.NewAt(t, level)
+	node := storeNode{Store: storetest.NewAt(t, level), level: level}
+	changes := independentChanges(t)
 	for i := range changes {
 		changes[i], _ = changes[i].AtLevel(level)
 	}
 	want := plain.Apply(changes...)
+
 	for range 2 {
 		got, err := ProposeAsCaller(node.withToken(t.Context()), node, changes)
-		if err != nil || !reflect.DeepEqual(got, want) {
-			t.Fatalf("got %+v, %v\nwant %+v", got, err, want)
-		}
+		require.NoError(t, err)
+		require.Equal(t, want, got)
 	}
+
 	gotView := node.View()
 	wantView := plain.View()
 	defer gotView.Close()
 	defer wantView.Close()
+
 	for wantZone := range wantView.Zones() {
 		zone, _ := gotView.FindZone(wantZone.Apex)
-		if !reflect.DeepEqual(slices.Collect(gotView.RRsets(zone.ID, "")), slices.Collect(wantView.RRsets(wantZone.ID, ""))) {
-			t.Errorf("the records of %s differ", wantZone.Apex)
-		}
+		assert.Equal(t, slices.Collect(wantView.RRsets(wantZone.ID, "")), slices.Collect(gotView.RRsets(zone.ID, "")))
 	}
 }
 
 func TestIndependentOpsWithRevokedCredential(t *testing.T) {
 	for _, level := range []uint16{record.ConditionalEachLevel - 1, record.LatestLevel()} {
-		node := storeNode{storetest.NewAt(t, level), level}
+		node := storeNode{Store: storetest.NewAt(t, level), level: level}
 		node.Must(record.Op{Kind: record.OpSetting, Type: record.SettingToken, Data: [][]byte{{1}}})
+
 		results, err := ProposeAsCaller(node.withToken(t.Context()), node, independentChanges(t))
+
+		assert.ErrorIs(t, err, ErrRevoked, "level %d", level)
+		assert.Equal(t, Failed, OutcomeOf(err), "level %d", level)
+		assert.Empty(t, results, "level %d", level)
 		view := node.View()
 		defer view.Close()
-		if zones := slices.Collect(view.Zones()); len(results)+len(zones) > 0 || !errors.Is(err, ErrRevoked) || OutcomeOf(err) != Failed {
-			t.Errorf("level %d: results %v, error %v, zones %v", level, results, err, zones)
-		}
+		assert.Empty(t, slices.Collect(view.Zones()), "level %d", level)
 	}
 }
 
 // Lines that arrive together share a serial, also for a caller with a credential.
 func TestIndependentOpsWithCredentialShareASerial(t *testing.T) {
-	node, changes := storeNode{storetest.New(t), record.LatestLevel()}, independentChanges(t)
+	node := storeNode{Store: storetest.New(t), level: record.LatestLevel()}
+	changes := independentChanges(t)
 	second := changes[1].Ops[0]
 	second.Data = [][]byte{{192, 0, 2, 9}}
 	changes[1].Ops = []record.Op{changes[1].Ops[0], second}
+
 	results, err := ProposeAsCaller(node.withToken(t.Context()), node, changes)
-	if err != nil || results[1].Zones[0].Serial != 8 {
-		t.Errorf("results %v, error %v", results, err)
-	}
+
+	require.NoError(t, err)
+	assert.EqualValues(t, 8, results[1].Zones[0].Serial)
 }
 
 // The failure of a precondition of the caller remains a result.
 func TestOwnPreconditionWithCredential(t *testing.T) {
 	node := storeNode{Store: storetest.New(t)}
 	before := node.Applied()
+
 	results, err := ProposeAsCaller(node.withToken(t.Context()), node, []record.Change{{
 		Pre: []record.Precondition{{Kind: record.PreSettingIs, Type: record.SettingViews, Data: [][]byte{{1}}}},
 		Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingViews}},
 	}})
-	if err != nil || results[0].Cause != record.CauseSetting || node.Applied() != before+1 {
-		t.Errorf("results %v, error %v, %d entries", results, err, node.Applied()-before)
-	}
+
+	require.NoError(t, err)
+	assert.Equal(t, record.CauseSetting, results[0].Cause)
+	assert.Equal(t, before+1, node.Applied())
 }

@@ -11,6 +11,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // Methods for these tests.
@@ -29,25 +32,24 @@ func TestSilentConnectionIsClosed(t *testing.T) {
 		c := newClient(near, maxRequest, func() { near.Close() })
 		time.Sleep(2 * silenceTimeout)
 		first := make(chan error, 1)
+
 		go func() {
 			_, err := c.call(t.Context(), propose, nil)
 			first <- err
 		}()
+
 		synctest.Wait()
 		for silent := time.Duration(0); silent <= silenceTimeout; silent += silenceTimeout / 4 {
-			if !c.isOpen() {
-				t.Fatalf("closed %v after the call", silent)
-			}
+			require.True(t, c.isOpen(), "closed %v after the call", silent)
 			ctx, cancel := context.WithTimeout(t.Context(), silenceTimeout/4)
 			_, err := c.call(ctx, read, nil)
 			cancel()
-			if !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, errConnLost) {
-				t.Fatal(err)
+			if !errors.Is(err, context.DeadlineExceeded) {
+				require.ErrorIs(t, err, errConnLost)
 			}
 		}
-		if err := <-first; !errors.Is(err, errConnLost) {
-			t.Errorf("first call: %v", err)
-		}
+		assert.ErrorIs(t, <-first, errConnLost, "first call")
+
 		far.Close()
 		synctest.Wait()
 	})
@@ -60,6 +62,7 @@ func TestSilenceAfterLaterResponse(t *testing.T) {
 		near, far := net.Pipe()
 		out := make(chan frame, 1)
 		go func() { _ = writeFrames(far, out, t.Context().Done()) }()
+
 		go func() {
 			in := bufio.NewReader(far)
 			for {
@@ -68,10 +71,11 @@ func TestSilenceAfterLaterResponse(t *testing.T) {
 					return
 				}
 				if Method(q.kind) == read {
-					out <- frame{q.seq, responseOK, nil}
+					out <- frame{seq: q.seq, kind: responseOK, payload: nil}
 				}
 			}
 		}()
+
 		c := newClient(near, maxRequest, func() { near.Close() })
 		lost := make(chan struct{})
 		go func() {
@@ -80,14 +84,13 @@ func TestSilenceAfterLaterResponse(t *testing.T) {
 			defer cancel()
 			_, _ = c.call(ctx, propose, nil)
 		}()
+
 		time.Sleep(silenceTimeout / 2)
-		if _, err := c.call(t.Context(), read, nil); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.call(t.Context(), read, nil)
+		require.NoError(t, err)
 		<-lost
-		if c.isOpen() {
-			t.Error("a silent connection remains in use")
-		}
+		assert.False(t, c.isOpen())
+
 		far.Close()
 		synctest.Wait()
 	})
@@ -107,8 +110,10 @@ func TestCalls(t *testing.T) {
 		case "bad":
 			return nil, errors.New("unknown item")
 		}
+
 		return payload, nil
 	})
+
 	c := newClient(client, maxRequest, func() { client.Close() })
 	slow := make(chan error, 1)
 	go func() {
@@ -118,28 +123,43 @@ func TestCalls(t *testing.T) {
 		}
 		slow <- err
 	}()
-	if b, err := c.call(context.Background(), status, []byte("fast")); err != nil || string(b) != "fast" {
-		t.Errorf("got %q, %v", b, err)
-	}
+
 	var remote RemoteError
-	if _, err := c.call(context.Background(), status, []byte("new")); !IsRemote(err, ErrUnknownCall) || !errors.As(err, &remote) {
-		t.Errorf("an unknown call is not recognized by its code: %v", err)
-	}
-	if _, err := c.call(context.Background(), status, []byte("bad")); !errors.As(err, &remote) || remote.Error() != "unknown item" {
-		t.Errorf("got %v", err)
-	}
-	close(release)
-	if err := <-slow; err != nil {
-		t.Error(err)
-	}
-	if _, err := c.call(context.Background(), status, make([]byte, maxRequest)); !errors.Is(err, ErrNotSent) {
-		t.Errorf("too large: %v", err)
-	}
-	server.Close()
-	<-c.done
-	if _, err := c.call(context.Background(), status, nil); !errors.Is(err, ErrNotSent) {
-		t.Errorf("after closing: %v", err)
-	}
+
+	t.Run("a fast call overtakes a slow one", func(t *testing.T) {
+		b, err := c.call(context.Background(), status, []byte("fast"))
+		require.NoError(t, err)
+		assert.Equal(t, "fast", string(b))
+	})
+
+	t.Run("an unknown call is recognized by its code", func(t *testing.T) {
+		_, err := c.call(context.Background(), status, []byte("new"))
+		assert.True(t, IsRemote(err, ErrUnknownCall))
+		assert.ErrorAs(t, err, &remote)
+	})
+
+	t.Run("another error keeps its text", func(t *testing.T) {
+		_, err := c.call(context.Background(), status, []byte("bad"))
+		require.ErrorAs(t, err, &remote)
+		assert.Equal(t, "unknown item", remote.Error())
+	})
+
+	t.Run("the slow call gets its own response", func(t *testing.T) {
+		close(release)
+		assert.NoError(t, <-slow)
+	})
+
+	t.Run("a call that is too large is not sent", func(t *testing.T) {
+		_, err := c.call(context.Background(), status, make([]byte, maxRequest))
+		assert.ErrorIs(t, err, ErrNotSent)
+	})
+
+	t.Run("no call is sent after the connection is lost", func(t *testing.T) {
+		server.Close()
+		<-c.done
+		_, err := c.call(context.Background(), status, nil)
+		assert.ErrorIs(t, err, ErrNotSent)
+	})
 }
 
 // While a connection to an unreachable host is being established, neither the first caller nor
@@ -150,28 +170,33 @@ func TestCallersDoNotWaitForConnecting(t *testing.T) {
 	other := testPort(t, "b")
 	unreachable := make(chan struct{})
 	dial := p.options.Dial
+
 	p.options.Dial = func(network, address string, timeout time.Duration) (net.Conn, error) {
 		<-unreachable
 		return dial(network, address, timeout)
 	}
-	k := NewClientPool(p)
+
+	pool := NewClientPool(p)
 	address := other.options.Listener.Addr().String()
 	canceled := make(chan struct{})
 	close(canceled)
+
 	for _, first := range []bool{true, false} {
-		if _, err := k.CallUntil(t.Context(), canceled, address, propose, nil); !errors.Is(err, ErrNotSent) {
-			t.Errorf("first call %t, canceled: %v", first, err)
-		}
+		_, err := pool.CallUntil(t.Context(), canceled, address, propose, nil)
+		assert.ErrorIs(t, err, ErrNotSent, "first call %t, canceled", first)
+
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-		if _, err := k.Call(ctx, address, propose, nil); !errors.Is(err, ErrNotSent) || !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("first call %t, timeout: %v", first, err)
-		}
+		_, err = pool.Call(ctx, address, propose, nil)
+		assert.ErrorIs(t, err, ErrNotSent, "first call %t, timeout", first)
+		assert.ErrorIs(t, err, context.DeadlineExceeded, "first call %t, timeout", first)
+
 		cancel()
 	}
+
 	close(unreachable)
-	if c, err := k.connect(t.Context(), nil, address); err != nil || c == nil { // the other side closes it immediately
-		t.Errorf("after the host is reachable again: %v", err)
-	}
+	c, err := pool.connect(t.Context(), nil, address) // the other side closes it immediately
+	require.NoError(t, err)
+	assert.NotNil(t, c, "after the host is reachable again")
 }
 
 // Decoding a frame must not allocate more than was received.

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/store/boltfile"
 )
@@ -25,17 +26,20 @@ func TestDamagedPageCausesNoPanic(t *testing.T) {
 	for i := range uint64(100) {
 		entries = append(entries, &raft.Log{Index: i + 1, Term: 1, Type: raft.LogNoop})
 	}
+
 	must(t, errors.Join(l.SetID([16]byte{1}), l.StoreLogs(entries), l.Close()))
 	info, err := boltfile.Walk(path, func(_, _, _ []byte) error { return nil })
 	must(t, err)
 	intact, err := os.ReadFile(path)
 	must(t, err)
 	intact = intact[:int(info.Pages)*size]
+
 	versions := [][]byte{intact[:1], intact[:2*size], make([]byte, len(intact))}
 	for at := 0; at < len(intact); at += size {
 		versions = append(versions, bytes.Clone(intact))
 		clear(versions[len(versions)-1][at : at+size])
 	}
+
 	for i, damaged := range versions {
 		must(t, os.WriteFile(path, damaged, 0o600))
 		l, openErr := Open(t.Context(), o)
@@ -43,14 +47,17 @@ func TestDamagedPageCausesNoPanic(t *testing.T) {
 			must(t, l.Close())
 			continue // an unused page
 		}
+
 		must(t, os.WriteFile(path, intact, 0o600))
 		l, err = Open(t.Context(), o)
 		must(t, err)
 		must(t, os.WriteFile(path, damaged, 0o600))
 		_, readErr := l.Gap(0)
-		if !errors.Is(openErr, boltfile.ErrDamaged) || !errors.Is(readErr, boltfile.ErrDamaged) || len(l.Failed) == 0 {
-			t.Errorf("version %d: Open: %v; Gap: %v; reported failures: %d", i, openErr, readErr, len(l.Failed))
-		}
+
+		assert.ErrorIs(t, openErr, boltfile.ErrDamaged, "version %d", i)
+		assert.ErrorIs(t, readErr, boltfile.ErrDamaged, "version %d", i)
+		assert.NotEmpty(t, l.Failed, "version %d", i)
+
 		must(t, l.Close())
 	}
 }

@@ -5,54 +5,58 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
-func TestHint(t *testing.T) {
+func TestHintNeverDecreases(t *testing.T) {
+	h, err := OpenHint(t.TempDir(), newID())
+	require.NoError(t, err)
+	defer h.Close()
+	assert.Zero(t, h.Read())
+
+	require.NoError(t, h.Write(42))
+	assert.EqualValues(t, 42, h.Read())
+
+	require.NoError(t, h.Write(41))
+	assert.EqualValues(t, 42, h.Read())
+}
+
+// dirWithHint returns a directory with the commit hint of a log.
+func dirWithHint(t *testing.T, logID [16]byte) string {
 	dir := t.TempDir()
-	logID := newID()
 	h, err := OpenHint(dir, logID)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := h.Read(); got != 0 {
-		t.Errorf("index %d in an empty file", got)
-	}
-	if err := h.Write(42); err != nil {
-		t.Fatal(err)
-	}
-	if got := h.Read(); got != 42 {
-		t.Errorf("got %d, want 42", got)
-	}
-	if err := h.Write(41); err != nil || h.Read() != 42 {
-		t.Errorf("a replay decreased the index to %d (%v)", h.Read(), err)
-	}
-	h.Close()
-	other, err := OpenHint(dir, newID())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := other.Read(); got != 0 {
-		t.Errorf("index %d from the hint of another log", got)
-	}
-	other.Close()
+	require.NoError(t, err)
+	defer h.Close()
+
+	require.NoError(t, h.Write(42))
+	return dir
+}
+
+func TestHintOfAnotherLogIsIgnored(t *testing.T) {
+	other, err := OpenHint(dirWithHint(t, newID()), newID())
+	require.NoError(t, err)
+	defer other.Close()
+
+	assert.Zero(t, other.Read())
+}
+
+func TestDamagedHintIsIgnored(t *testing.T) {
+	logID := newID()
+	dir := dirWithHint(t, logID)
 	path := filepath.Join(dir, HintFile)
 	good, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	for i := range good {
 		bad := bytes.Clone(good)
 		bad[i] ^= 0x10
-		if err := os.WriteFile(path, bad, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(path, bad, 0o600))
+
 		h, err := OpenHint(dir, logID)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := h.Read(); got != 0 {
-			t.Errorf("index %d with byte %d damaged", i, got)
-		}
+		require.NoError(t, err)
+		assert.Zero(t, h.Read(), "byte %d is damaged", i)
 		h.Close()
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/raftlog/segments"
@@ -18,7 +20,8 @@ import (
 func TestMigrationBetweenStorages(t *testing.T) {
 	t.Parallel()
 	const last = 1500
-	dir, other := filepath.Join(t.TempDir(), "log"), t.TempDir()
+	dir := filepath.Join(t.TempDir(), "log")
+	other := t.TempDir()
 	must(t, os.Mkdir(dir, 0o700))
 	l := openTestLogIn(t, dir, config.LogBolt, 0, 0)
 	fill(t, l, 1, last)
@@ -27,74 +30,101 @@ func TestMigrationBetweenStorages(t *testing.T) {
 	must(t, l.Close())
 	boltCopy := filepath.Join(other, "bolt")
 	copyDir(t, boltCopy, dir)
-	check := func(kind string, wal bool) {
+
+	check := func(t *testing.T, kind string, wal bool) {
 		t.Helper()
 		l := openTestLogIn(t, dir, kind, 0, 0)
 		checkEntries(t, l, 1, last)
-		if term, err := l.GetUint64([]byte(KeyCurrentTerm)); term != 7 || err != nil || l.tag.id != id || (l.segments != nil) != wal {
-			t.Fatalf("term %d (%v), log %v, in segments: %v", term, err, l.tag.id, l.segments != nil)
+		term, err := l.GetUint64([]byte(KeyCurrentTerm))
+		require.NoError(t, err)
+		require.EqualValues(t, 7, term)
+		require.Equal(t, id, l.tag.id)
+		require.Equal(t, wal, l.segments != nil)
+
+		if wal {
+			lastInBolt, err := l.bolt.LastIndex()
+			require.NoError(t, err)
+			require.Zero(t, lastInBolt)
+			require.DirExists(t, filepath.Join(dir, SegmentsDir))
+		} else {
+			require.NoDirExists(t, filepath.Join(dir, SegmentsDir))
 		}
-		if n, err := l.bolt.LastIndex(); wal && (n != 0 || err != nil) {
-			t.Fatalf("raft.db still contains entries up to %d (%v)", n, err)
-		}
-		_, err := os.Lstat(filepath.Join(dir, SegmentsDir))
-		if _, newDirErr := os.Lstat(filepath.Join(dir, newSegmentsDir)); (err == nil) != wal || newDirErr == nil {
-			t.Fatalf("segments: %v, %v", err, newDirErr)
-		}
+		require.NoDirExists(t, filepath.Join(dir, newSegmentsDir))
+
 		must(t, l.Close())
 	}
-	check(config.LogWAL, true)
+
+	check(t, config.LogWAL, true)
 	segmentsCopy := filepath.Join(other, "wal")
 	copyDir(t, segmentsCopy, dir)
-	check("", true)
-	check(config.LogBolt, false)
-	check("", false)
-	check(config.LogWAL, true)
+	check(t, "", true)
+	check(t, config.LogBolt, false)
+	check(t, "", false)
+	check(t, config.LogWAL, true)
 
-	for _, tt := range []struct {
-		rule string
-		do   func() // creates the files that a crash would leave
+	tests := []struct {
+		rule  string
+		crash func() // creates the files that a crash would leave
 	}{
-		{"to segments, while copying", func() {
-			copyDir(t, dir, boltCopy)
-			must(t, os.MkdirAll(filepath.Join(dir, newSegmentsDir), 0o700))
-			must(t, os.WriteFile(filepath.Join(dir, newSegmentsDir, "spare.tmp"), []byte("half"), 0o600))
-		}},
-		{"to segments, before writing the tag", func() {
-			copyDir(t, dir, boltCopy)
-			copyDir(t, filepath.Join(dir, SegmentsDir), filepath.Join(segmentsCopy, SegmentsDir))
-		}},
-		{"to segments, before clearing raft.db", func() {
-			copyDir(t, dir, boltCopy)
-			copyDir(t, filepath.Join(dir, SegmentsDir), filepath.Join(segmentsCopy, SegmentsDir))
-			l := openTestLogIn(t, dir, "", 0, 0)
-			// Opening the log removed it.
-			must(t, os.CopyFS(filepath.Join(dir, SegmentsDir), os.DirFS(filepath.Join(segmentsCopy, SegmentsDir))))
-			tag := storageTag{id: id, wal: true, newest: 1, last: last}
-			must(t, l.bolt.Set(keyLogID, tag.encode()))
-			must(t, l.bolt.DeleteRange(1, 700))
-			must(t, l.bolt.Close())
-		}},
-		{"to raft.db, after copying some entries", func() {
-			copyDir(t, dir, segmentsCopy)
-			l := openTestLogIn(t, dir, "", 0, 0)
-			for i := uint64(1); i <= 700; i++ {
-				var e raft.Log
-				must(t, l.segments.GetLog(i, &e))
-				must(t, l.bolt.StoreLog(&e))
-			}
-			must(t, errors.Join(l.segments.Close(), l.bolt.Close()))
-		}},
-		{"to raft.db, before removing the segments", func() {
-			copyDir(t, dir, boltCopy)
-			copyDir(t, filepath.Join(dir, SegmentsDir), filepath.Join(segmentsCopy, SegmentsDir))
-			must(t, os.Remove(segments.Files(filepath.Join(dir, SegmentsDir))[0]))
-		}},
-	} {
+		{
+			rule: "to segments, while copying",
+			crash: func() {
+				copyDir(t, dir, boltCopy)
+				must(t, os.MkdirAll(filepath.Join(dir, newSegmentsDir), 0o700))
+				must(t, os.WriteFile(filepath.Join(dir, newSegmentsDir, "spare.tmp"), []byte("half"), 0o600))
+			},
+		},
+		{
+			rule: "to segments, before writing the tag",
+			crash: func() {
+				copyDir(t, dir, boltCopy)
+				copyDir(t, filepath.Join(dir, SegmentsDir), filepath.Join(segmentsCopy, SegmentsDir))
+			},
+		},
+		{
+			rule: "to segments, before clearing raft.db",
+			crash: func() {
+				copyDir(t, dir, boltCopy)
+				copyDir(t, filepath.Join(dir, SegmentsDir), filepath.Join(segmentsCopy, SegmentsDir))
+				l := openTestLogIn(t, dir, "", 0, 0)
+
+				// Opening the log removed it.
+				must(t, os.CopyFS(filepath.Join(dir, SegmentsDir), os.DirFS(filepath.Join(segmentsCopy, SegmentsDir))))
+				tag := storageTag{id: id, wal: true, newest: 1, last: last}
+				must(t, l.bolt.Set(keyLogID, tag.encode()))
+				must(t, l.bolt.DeleteRange(1, 700))
+				must(t, l.bolt.Close())
+			},
+		},
+		{
+			rule: "to raft.db, after copying some entries",
+			crash: func() {
+				copyDir(t, dir, segmentsCopy)
+				l := openTestLogIn(t, dir, "", 0, 0)
+				for i := uint64(1); i <= 700; i++ {
+					var e raft.Log
+					must(t, l.segments.GetLog(i, &e))
+					must(t, l.bolt.StoreLog(&e))
+				}
+
+				must(t, errors.Join(l.segments.Close(), l.bolt.Close()))
+			},
+		},
+		{
+			rule: "to raft.db, before removing the segments",
+			crash: func() {
+				copyDir(t, dir, boltCopy)
+				copyDir(t, filepath.Join(dir, SegmentsDir), filepath.Join(segmentsCopy, SegmentsDir))
+				must(t, os.Remove(segments.Files(filepath.Join(dir, SegmentsDir))[0]))
+			},
+		},
+	}
+
+	for _, tt := range tests {
 		for _, kind := range []string{config.LogBolt, config.LogWAL} {
 			t.Run(tt.rule+", then "+kind, func(t *testing.T) {
-				tt.do()
-				check(kind, kind == config.LogWAL)
+				tt.crash()
+				check(t, kind, kind == config.LogWAL)
 			})
 		}
 	}
@@ -111,24 +141,29 @@ func TestDamagedEntriesAreNotMigrated(t *testing.T) {
 	}
 	must(t, l.Close())
 	flipBit(t, segments.Files(filepath.Join(dir, SegmentsDir))[0], 30_000)
+
 	l = openTestLogIn(t, dir, config.LogBolt, 0, 0)
-	if last, err := l.LastIndex(); last != 500 || err != nil || l.segments == nil {
-		t.Errorf("last entry %d (%v), in segments: %v", last, err, l.segments != nil)
-	}
+	last, err := l.LastIndex()
+	require.NoError(t, err)
+	assert.EqualValues(t, 500, last)
+	assert.NotNil(t, l.segments)
+
+	_, err = l.Gap(0)
+	assert.Error(t, err)
+
 	bad := uint64(0)
-	if _, err := l.Gap(0); err == nil {
-		t.Error("the damage was not detected")
-	}
 	for i := uint64(1); i <= 500; i++ {
 		if l.entries.GetLog(i, new(raft.Log)) != nil {
 			bad = i
 		}
 	}
+
 	must(t, l.DropDamaged(bad+10))
-	if at, err := l.Gap(bad); at != 0 || err != nil {
-		t.Errorf("gap after the damaged entry: %d, %v", at, err)
-	}
+	at, err := l.Gap(bad)
+	assert.NoError(t, err)
+	assert.Zero(t, at, "gap after the damaged entry")
 	must(t, l.Close())
+
 	l = openTestLogIn(t, dir, config.LogBolt, 0, 0)
 	must(t, l.DropDamaged(bad+10))
 	must(t, l.DeleteRange(1, 400))

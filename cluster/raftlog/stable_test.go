@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/store/record"
@@ -53,27 +54,42 @@ func TestTermAndVoteChecksums(t *testing.T) {
 	l := openTestLog(t, config.LogBolt, 0, 0)
 	must(t, l.SetUint64([]byte(KeyCurrentTerm), 7))
 	must(t, l.Set([]byte("LastVoteCand"), []byte("127.0.0.1:1")))
-	if n, err := l.GetUint64([]byte(KeyCurrentTerm)); n != 7 || err != nil {
-		t.Errorf("term %d, %v", n, err)
-	}
-	if b, err := l.Get([]byte("LastVoteCand")); string(b) != "127.0.0.1:1" || err != nil {
-		t.Errorf("vote %q, %v", b, err)
-	}
-	if n, err := l.bolt.store.GetUint64([]byte(KeyCurrentTerm)); n != 7 || err != nil {
-		t.Errorf("an older release reads term %d, %v", n, err)
-	}
-	raw, err := l.bolt.Get([]byte(KeyCurrentTerm))
-	must(t, err)
-	for i := range len(raw) {
-		bad := bytes.Clone(raw)
-		bad[i] ^= 4
-		must(t, l.bolt.Set([]byte(KeyCurrentTerm), bad))
-		if n, err := l.GetUint64([]byte(KeyCurrentTerm)); err == nil {
-			t.Errorf("byte %d damaged: term %d", i, n)
+
+	t.Run("the values are read back", func(t *testing.T) {
+		term, err := l.GetUint64([]byte(KeyCurrentTerm))
+		assert.NoError(t, err)
+		assert.EqualValues(t, 7, term)
+
+		vote, err := l.Get([]byte("LastVoteCand"))
+		assert.NoError(t, err)
+		assert.Equal(t, "127.0.0.1:1", string(vote))
+	})
+
+	t.Run("an older release can read the term", func(t *testing.T) {
+		term, err := l.bolt.store.GetUint64([]byte(KeyCurrentTerm))
+		assert.NoError(t, err)
+		assert.EqualValues(t, 7, term)
+	})
+
+	t.Run("each damaged byte is detected", func(t *testing.T) {
+		raw, err := l.bolt.Get([]byte(KeyCurrentTerm))
+		must(t, err)
+
+		for i := range len(raw) {
+			bad := bytes.Clone(raw)
+			bad[i] ^= 4
+			must(t, l.bolt.Set([]byte(KeyCurrentTerm), bad))
+			_, err := l.GetUint64([]byte(KeyCurrentTerm))
+			assert.Error(t, err, "byte %d damaged", i)
 		}
-	}
-	must(t, l.bolt.store.SetUint64([]byte(KeyCurrentTerm), 6))
-	if n, err := l.GetUint64([]byte(KeyCurrentTerm)); n != 6 || err != nil {
-		t.Errorf("value of an older release: %d, %v", n, err)
-	}
+	})
+
+	t.Run("the term of an older release is accepted", func(t *testing.T) {
+		must(t, l.bolt.store.SetUint64([]byte(KeyCurrentTerm), 6))
+
+		term, err := l.GetUint64([]byte(KeyCurrentTerm))
+
+		assert.NoError(t, err)
+		assert.EqualValues(t, 6, term)
+	})
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/store/boltfile"
@@ -17,16 +19,18 @@ import (
 // checkEntries fails the test unless the log contains exactly these entries, all with term 1.
 func checkEntries(t *testing.T, l *Store, first, last uint64) {
 	t.Helper()
-	a, err1 := l.FirstIndex()
-	b, err2 := l.LastIndex()
-	if err := errors.Join(err1, err2); err != nil || a != first || b != last {
-		t.Fatalf("entries %d to %d, want %d to %d (%v)", a, b, first, last, err)
-	}
+	gotFirst, firstErr := l.FirstIndex()
+	gotLast, lastErr := l.LastIndex()
+	require.NoError(t, errors.Join(firstErr, lastErr))
+	require.Equal(t, first, gotFirst)
+	require.Equal(t, last, gotLast)
+
 	for i := first; i <= last && last > 0; i++ {
 		var e raft.Log
-		if err := l.entries.GetLog(i, &e); err != nil || e.Index != i || e.Term != 1 || VerifyEntry(&e) != nil {
-			t.Fatalf("entry %d: %+v, %v", i, e, err)
-		}
+		require.NoError(t, l.entries.GetLog(i, &e))
+		require.Equal(t, i, e.Index)
+		require.EqualValues(t, 1, e.Term)
+		require.NoError(t, VerifyEntry(&e))
 	}
 }
 
@@ -47,28 +51,54 @@ func TestLogOperations(t *testing.T) {
 			first, last uint64
 			least       uint64 // lowest possible first index after a crash
 		}{
-			{"new log is empty", func(*Store) error { return nil }, 0, 0, 0},
-			{"append entries", func(l *Store) error { fill(t, l, 1, 300); return nil }, 1, 300, 1},
-			{"delete a conflicting suffix", func(l *Store) error { return l.DeleteRange(250, 300) }, 1, 249, 1},
-			{"replace it", func(l *Store) error { fill(t, l, 250, 260); return nil }, 1, 260, 1},
-			{"delete a prefix", func(l *Store) error { return l.DeleteRange(1, 100) }, 101, 260, 1},
-			{"a snapshot after the end removes all entries", func(l *Store) error { return l.DropStale(500) }, 0, 0, 0},
-			{"append after the snapshot", func(l *Store) error { fill(t, l, 501, 510); return nil }, 501, 510, 501},
-			{"delete all entries because the first one conflicts", func(l *Store) error { return l.DeleteRange(501, 510) }, 0, 0, 0},
+			{rule: "new log is empty", do: func(*Store) error { return nil }, first: 0, last: 0, least: 0},
+			{rule: "append entries", do: func(l *Store) error { fill(t, l, 1, 300); return nil }, first: 1, last: 300, least: 1},
+			{
+				rule:  "delete a conflicting suffix",
+				do:    func(l *Store) error { return l.DeleteRange(250, 300) },
+				first: 1,
+				last:  249,
+				least: 1,
+			},
+			{rule: "replace it", do: func(l *Store) error { fill(t, l, 250, 260); return nil }, first: 1, last: 260, least: 1},
+			{rule: "delete a prefix", do: func(l *Store) error { return l.DeleteRange(1, 100) }, first: 101, last: 260, least: 1},
+			{
+				rule:  "a snapshot after the end removes all entries",
+				do:    func(l *Store) error { return l.DropStale(500) },
+				first: 0,
+				last:  0,
+				least: 0,
+			},
+			{
+				rule:  "append after the snapshot",
+				do:    func(l *Store) error { fill(t, l, 501, 510); return nil },
+				first: 501,
+				last:  510,
+				least: 501,
+			},
+			{
+				rule:  "delete all entries because the first one conflicts",
+				do:    func(l *Store) error { return l.DeleteRange(501, 510) },
+				first: 0,
+				last:  0,
+				least: 0,
+			},
 		} {
 			l := openTestLogIn(t, dir, kind, 0, 1<<60)
 			must(t, step.do(l))
 			checkEntries(t, l, step.first, step.last)
 			must(t, l.Close())
+
 			facts, err := ReadFacts(dir)
-			if err != nil || facts.Last != step.last || facts.InSegments != (kind == config.LogWAL) {
-				t.Fatalf("%s: got %+v, %v", step.rule, facts, err)
-			}
+			require.NoError(t, err, step.rule)
+			require.Equal(t, step.last, facts.Last, step.rule)
+			require.Equal(t, kind == config.LogWAL, facts.InSegments, step.rule)
+
 			l = openTestLogIn(t, dir, kind, 0, 0)
 			first, _ := l.FirstIndex()
-			if first < step.least || first > step.first {
-				t.Fatalf("%s: after reopening, the log starts at %d, want %d to %d", step.rule, first, step.least, step.first)
-			}
+			require.GreaterOrEqual(t, first, step.least, step.rule)
+			require.LessOrEqual(t, first, step.first, step.rule)
+
 			checkEntries(t, l, first, step.last)
 			must(t, l.Close())
 		}
@@ -131,19 +161,19 @@ func TestFullDiskStopsAppends(t *testing.T) {
 // Releases without support for segments must not treat an empty raft.db as a complete log.
 func TestOlderReleasesRejectSegmentsTag(t *testing.T) {
 	tag := storageTag{id: newID(), wal: true, newest: 5, last: 900}
-	b := tag.encode()
-	if len(b) == len(tag.id) {
-		t.Error("older releases would accept the tag as the ID of a log")
-	}
-	if got, there, err := decodeTag(b); err != nil || !there || got != tag {
-		t.Errorf("got %+v, %v, %v", got, there, err)
-	}
-	for i := range b {
-		bad := bytes.Clone(b)
+	encoded := tag.encode()
+	assert.NotEqual(t, len(tag.id), len(encoded), "older releases would accept the tag as the ID of a log")
+
+	got, exists, err := decodeTag(encoded)
+	require.NoError(t, err)
+	assert.True(t, exists)
+	assert.Equal(t, tag, got)
+
+	for i := range encoded {
+		bad := bytes.Clone(encoded)
 		bad[i] ^= 8
-		if _, _, err := decodeTag(bad); !errors.Is(err, boltfile.ErrDamaged) {
-			t.Errorf("byte %d damaged: %v", i, err)
-		}
+		_, _, err := decodeTag(bad)
+		assert.ErrorIs(t, err, boltfile.ErrDamaged, "byte %d damaged", i)
 	}
 }
 

@@ -3,12 +3,13 @@ package raftlog
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"log/slog"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/store/record"
@@ -80,16 +81,14 @@ func TestPlaceholderForLastCheckpointEntry(t *testing.T) {
 		l := openTestLog(t, kind, 0, 0)
 		l.options.Snapshot = func() (uint64, uint64) { return 3, 7 }
 		fill(t, l, 4, 5)
+
 		var e raft.Log
-		if err := l.GetLog(3, &e); err != nil || e.Index != 3 || e.Term != 7 {
-			t.Fatalf("got %+v, %v", e, err)
-		}
-		if err := l.GetLog(2, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
-			t.Errorf("previous entry: %v", err)
-		}
-		if err := CheckSendable(&e); !errors.Is(err, raft.ErrLogNotFound) {
-			t.Errorf("the placeholder is sendable: %v", err)
-		}
+		require.NoError(t, l.GetLog(3, &e))
+		require.EqualValues(t, 3, e.Index)
+		require.EqualValues(t, 7, e.Term)
+
+		assert.ErrorIs(t, l.GetLog(2, new(raft.Log)), raft.ErrLogNotFound, "previous entry")
+		assert.ErrorIs(t, CheckSendable(&e), raft.ErrLogNotFound)
 	})
 }
 
@@ -102,15 +101,18 @@ func TestEarlyIsCalledBeforeWriting(t *testing.T) {
 		fill(t, l, 1, 3)
 		calls := 0
 		written := false
+
 		l.Early = func(last End, entries []*raft.Log) {
-			if last != (End{3, 1}) || len(entries) != 1 || written {
-				t.Errorf("called after %+v with %d entries, written: %t", last, len(entries), written)
-			}
+			assert.Equal(t, End{Index: 3, Term: 1}, last)
+			assert.Len(t, entries, 1)
+			assert.False(t, written)
 			calls++
 		}
+
 		l.LogStore = &observedLog{LogStore: fullDiskLog{l.entries}, onStore: func() { written = true }}
-		if err := l.StoreLog(&raft.Log{Index: 4, Term: 1}); err == nil || calls != 1 || !written {
-			t.Errorf("called %d times, written: %t, %v", calls, written, err)
-		}
+		require.Error(t, l.StoreLog(&raft.Log{Index: 4, Term: 1}))
+
+		assert.Equal(t, 1, calls)
+		assert.True(t, written)
 	})
 }

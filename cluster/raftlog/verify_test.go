@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/store/record"
@@ -88,16 +90,21 @@ func TestSizeAfterRestart(t *testing.T) {
 		l := openTestLogIn(t, dir, kind, 0, 0)
 		fill(t, l, 1, 100)
 		want := l.size.Load()
+		require.NotZero(t, want)
 		must(t, l.Close())
+
 		for _, durable := range []uint64{0, 40, 100} {
 			l = openTestLogIn(t, dir, kind, 0, 0)
 			must(t, l.DropDamaged(durable))
-			if at, err := l.Gap(durable); at != 0 || err != nil {
-				t.Fatalf("Gap = %d, %v; want no gap", at, err)
-			}
-			if got := l.size.Load(); got < want || got > want+8*100 || want == 0 { // in segments, the size includes padding
-				t.Errorf("checkpoint at %d: size %d, want %d", durable, got, want)
-			}
+			at, err := l.Gap(durable)
+			require.NoError(t, err)
+			require.Zero(t, at)
+
+			const maxPadding = 8 * 100 // in segments
+			got := l.size.Load()
+			assert.GreaterOrEqual(t, got, want, "checkpoint at %d", durable)
+			assert.LessOrEqual(t, got, want+maxPadding, "checkpoint at %d", durable)
+
 			must(t, l.Close())
 		}
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/config"
 )
@@ -37,18 +38,19 @@ func TestStalledHintWrite(t *testing.T) {
 	h, err := OpenHint(t.TempDir(), newID())
 	must(t, err)
 	defer h.Close()
+
 	l.Hint = h
-	if _, _, hangs := l.Hanging(); hangs {
-		t.Error("stalled without a write")
-	}
+	_, _, hangs := l.Hanging()
+	assert.False(t, hangs, "without a write")
+
 	h.writeStart.Store(time.Now().Add(-time.Minute).UnixNano())
-	if file, _, _ := l.Hanging(); file != HintFile || !l.Stalled() || !l.Degraded() {
-		t.Errorf("%q is stalled", file)
-	}
+	file, _, _ := l.Hanging()
+	assert.Equal(t, HintFile, file)
+	assert.True(t, l.Stalled())
+	assert.True(t, l.Degraded())
+
 	must(t, h.Write(1))
-	if l.Stalled() {
-		t.Error("still stalled after the write")
-	}
+	assert.False(t, l.Stalled(), "after the write")
 }
 
 // The cache must preserve errors about a full disk, since they trigger the removal of quarantined

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/require"
 )
 
 // fakeFollower accepts the messages that continue its log.
@@ -20,13 +21,15 @@ type fakeFollower struct {
 func startFakeFollower(t *testing.T) (f *fakeFollower, leader *Transport, send func(*raft.AppendEntriesRequest) bool) {
 	t.Helper()
 	f = new(fakeFollower)
-	leader, b := testTransport(t, "a"), testTransport(t, "b")
+	leader = testTransport(t, "a")
+	b := testTransport(t, "b")
 	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 	t.Cleanup(func() {
 		cancel()
 		wg.Wait()
 	})
+
 	leader.ctx = ctx
 	leader.Spawn = wg.Go
 	wg.Go(func() {
@@ -39,6 +42,7 @@ func startFakeFollower(t *testing.T) (f *fakeFollower, leader *Transport, send f
 			}
 		}
 	})
+
 	return f, leader, func(args *raft.AppendEntriesRequest) bool {
 		var resp raft.AppendEntriesResponse
 		must(t, leader.AppendEntries("b", b.LocalAddr(), args, &resp))
@@ -69,26 +73,24 @@ func appendRequest(first, last uint64, size int) *raft.AppendEntriesRequest {
 
 func TestEntriesOfLostDiskAreNotAcknowledged(t *testing.T) {
 	f, leader, send := startFakeFollower(t)
-	if !send(appendRequest(1, 1, 0)) || !send(appendRequest(2, 9, 0)) || !leader.Notifier.HasEntries("b", 1, 9) {
-		t.Fatal("the first entries were not replicated")
-	}
+	require.True(t, send(appendRequest(1, 1, 0)))
+	require.True(t, send(appendRequest(2, 9, 0)))
+	require.True(t, leader.Notifier.HasEntries("b", 1, 9))
+
 	f.mu.Lock()
 	f.last = 0
 	f.mu.Unlock()
-	if send(appendRequest(10, 10, 0)) {
-		t.Fatal("an empty follower accepted entry 10")
-	}
+	require.False(t, send(appendRequest(10, 10, 0)), "an empty follower accepted entry 10")
+
 	for i := uint64(1); i <= 10; i++ {
-		if leader.Notifier.HasEntries("b", 1, i) {
-			t.Fatalf("the leader counts entry %d before it is sent", i)
-		}
+		require.False(t, leader.Notifier.HasEntries("b", 1, i), "the leader counts entry %d before it is sent", i)
+
 		accepted := send(appendRequest(i, i, 0))
 		f.mu.Lock()
 		last := f.last
 		f.mu.Unlock()
-		if !accepted || last != i {
-			t.Fatalf("entry %d: accepted %v, and the follower has %d", i, accepted, last)
-		}
+		require.True(t, accepted)
+		require.Equal(t, i, last)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/internal/raftconfig"
 	"github.com/eider-dns/eider/cluster/raftlog"
@@ -103,9 +104,9 @@ func TestMessagesReachOnlyTheAddressedDisk(t *testing.T) {
 
 			p.counted.Store(diskText(2))
 			err := send(p.leader, p.address(2))
-			if err == nil || !strings.Contains(err.Error(), "different data directory") || p.received.Load() != 1 {
-				t.Errorf("disk 1 has received %d messages, want 1; the one for disk 2 has the result %v", p.received.Load(), err)
-			}
+
+			assert.ErrorContains(t, err, "different data directory")
+			assert.EqualValues(t, 1, p.received.Load())
 		})
 	}
 }

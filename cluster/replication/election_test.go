@@ -11,6 +11,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/port"
 )
@@ -21,33 +23,39 @@ func TestSuccessors(t *testing.T) {
 	now := time.Now()
 	c := &Transport{lastExchange: map[raft.ServerID]exchange{}, Notifier: &CommitNotifier{followers: map[raft.ServerID]*follower{}}}
 	var servers []raft.Server
-	for _, s := range []struct {
+
+	members := []struct {
 		id       raft.ServerID
 		suffrage raft.ServerSuffrage
 		match    uint64
 		ago      time.Duration
 	}{
-		{"self", raft.Voter, 9, 0},
-		{"behind", raft.Voter, 5, 0},
-		{"silent", raft.Voter, 9, time.Hour},
-		{"most", raft.Voter, 8, 0},
-		{"reader", raft.Nonvoter, 9, 0},
-	} {
+		{id: "self", suffrage: raft.Voter, match: 9, ago: 0},
+		{id: "behind", suffrage: raft.Voter, match: 5, ago: 0},
+		{id: "silent", suffrage: raft.Voter, match: 9, ago: time.Hour},
+		{id: "most", suffrage: raft.Voter, match: 8, ago: 0},
+		{id: "reader", suffrage: raft.Nonvoter, match: 9, ago: 0},
+	}
+
+	for _, s := range members {
 		servers = append(servers, raft.Server{ID: s.id, Suffrage: s.suffrage})
 		c.lastExchange[s.id] = exchange{answered: now.Add(-s.ago)}
 		c.Notifier.followers[s.id] = &follower{match: s.match}
 	}
 	servers = append(servers, raft.Server{ID: "never", Suffrage: raft.Voter})
+
 	got := c.Successors(servers, "self", time.Minute)
-	if len(got) != 2 || got[0].ID != "most" || got[1].ID != "behind" {
-		t.Errorf("successors: %v", got)
-	}
+
+	require.Len(t, got, 2)
+	assert.EqualValues(t, "most", got[0].ID)
+	assert.EqualValues(t, "behind", got[1].ID)
 }
 
 // offlineTransport returns a transport that only localTransport reaches, for tests in virtual time.
 func offlineTransport(t *testing.T, o Options) *Transport {
 	c := raft.DefaultConfig()
-	c.LocalID, c.Logger = "a", hclog.NewNullLogger()
+	c.LocalID = "a"
+	c.Logger = hclog.NewNullLogger()
 	trans := NewTransport(t.Context(), port.NewStream(port.New(port.Options{Advertise: "a"})), c, o)
 	t.Cleanup(func() { trans.Close() })
 	return trans

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/raftlog"
 	"github.com/eider-dns/eider/store/record"
@@ -27,7 +29,8 @@ func TestEntriesAreSentWhileTheLeaderWrites(t *testing.T) {
 	must(t, log.StoreLogs([]*raft.Log{entry(5), entry(6)}))
 	accepted := raft.AppendEntriesResponse{Success: true}
 	refused := raft.AppendEntriesResponse{LastLog: 3}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule    string
 		last    uint64      // last index of the leader's log
 		make    []*raft.Log // entries to append, one per write
@@ -37,58 +40,91 @@ func TestEntriesAreSentWhileTheLeaderWrites(t *testing.T) {
 		sent    []int       // number of entries in each message sent
 		counted int         // number of entries that the library may count
 	}{
-		{"once", 5, []*raft.Log{entry(6)}, accepted, false, []*raft.Log{entry(6)}, []int{1}, 1},
+		{rule: "once", last: 5, make: []*raft.Log{entry(6)}, resp: accepted, entries: []*raft.Log{entry(6)}, sent: []int{1}, counted: 1},
 		{
-			"several entries in sequence", 5,
-			[]*raft.Log{entry(6), entry(7), entry(8)},
-			accepted, false,
-			[]*raft.Log{entry(6), entry(7), entry(8)},
-			[]int{1, 1, 1},
-			3,
+			rule:    "several entries in sequence",
+			last:    5,
+			make:    []*raft.Log{entry(6), entry(7), entry(8)},
+			resp:    accepted,
+			entries: []*raft.Log{entry(6), entry(7), entry(8)},
+			sent:    []int{1, 1, 1},
+			counted: 3,
 		},
 		{
-			"the library only counts replicated entries", 5,
-			[]*raft.Log{entry(6)},
-			accepted, false,
-			[]*raft.Log{entry(6), entry(7)},
-			[]int{1},
-			1,
+			rule:    "the library only counts replicated entries",
+			last:    5,
+			make:    []*raft.Log{entry(6)},
+			resp:    accepted,
+			entries: []*raft.Log{entry(6), entry(7)},
+			sent:    []int{1},
+			counted: 1,
 		},
 		{
-			"after a rejection, the library sends the entries", 5,
-			[]*raft.Log{entry(6)},
-			refused, false,
-			[]*raft.Log{entry(6)},
-			[]int{1, 1},
-			1,
+			rule:    "after a rejection, the library sends the entries",
+			last:    5,
+			make:    []*raft.Log{entry(6)},
+			resp:    refused,
+			entries: []*raft.Log{entry(6)},
+			sent:    []int{1, 1},
+			counted: 1,
 		},
-		{"missing entries are sent first", 6, []*raft.Log{entry(7)}, accepted, false, []*raft.Log{entry(6), entry(7)}, []int{1, 1}, 2},
-		{"a follower sends nothing", 5, []*raft.Log{{Index: 6, Term: term + 1}}, accepted, false, []*raft.Log{entry(6)}, []int{1}, 1},
 		{
-			"configuration changes are not sent early", 5,
-			[]*raft.Log{{Index: 6, Term: term, Type: raft.LogConfiguration}},
-			accepted, false,
-			[]*raft.Log{entry(6)},
-			[]int{1},
-			1,
+			rule:    "missing entries are sent first",
+			last:    6,
+			make:    []*raft.Log{entry(7)},
+			resp:    accepted,
+			entries: []*raft.Log{entry(6), entry(7)},
+			sent:    []int{1, 1},
+			counted: 2,
 		},
-		{"an old response is not a sign of life", 5, []*raft.Log{entry(6)}, accepted, true, []*raft.Log{entry(6)}, []int{1, 1}, 1},
-	} {
+		{
+			rule:    "a follower sends nothing",
+			last:    5,
+			make:    []*raft.Log{{Index: 6, Term: term + 1}},
+			resp:    accepted,
+			entries: []*raft.Log{entry(6)},
+			sent:    []int{1},
+			counted: 1,
+		},
+		{
+			rule:    "configuration changes are not sent early",
+			last:    5,
+			make:    []*raft.Log{{Index: 6, Term: term, Type: raft.LogConfiguration}},
+			resp:    accepted,
+			entries: []*raft.Log{entry(6)},
+			sent:    []int{1},
+			counted: 1,
+		},
+		{
+			rule:    "an old response is not a sign of life",
+			last:    5,
+			make:    []*raft.Log{entry(6)},
+			resp:    accepted,
+			old:     true,
+			entries: []*raft.Log{entry(6)},
+			sent:    []int{1, 1},
+			counted: 1,
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			a := testTransport(t, "a")
-			b := testTransport(t, "b")
+			leader := testTransport(t, "a")
+			peer := testTransport(t, "b")
 			ctx, cancel := context.WithCancel(t.Context())
 			var wg sync.WaitGroup
 			defer wg.Wait()
 			defer cancel()
-			a.ctx = ctx
-			a.Spawn = wg.Go
-			a.Entries = log
-			n := a.Notifier
+
+			leader.ctx = ctx
+			leader.Spawn = wg.Go
+			leader.Entries = log
+			notifier := leader.Notifier
+
 			answer := func(resp raft.AppendEntriesResponse) (entries int) {
 				t.Helper()
 				select {
-				case rpc := <-b.Consumer():
+				case rpc := <-peer.Consumer():
 					rpc.Respond(&resp, nil)
 					return len(rpc.Command.(*raft.AppendEntriesRequest).Entries)
 				case <-time.After(patience):
@@ -96,32 +132,33 @@ func TestEntriesAreSentWhileTheLeaderWrites(t *testing.T) {
 					return 0
 				}
 			}
+
 			send := func(prev uint64, entries []*raft.Log) chan *raft.AppendEntriesRequest {
 				done := make(chan *raft.AppendEntriesRequest, 1)
 				wg.Go(func() {
 					args := &raft.AppendEntriesRequest{Term: term, PrevLogEntry: prev, PrevLogTerm: term, Entries: entries}
 					var resp raft.AppendEntriesResponse
-					if err := a.AppendEntries("b", b.LocalAddr(), args, &resp); err != nil || !resp.Success {
-						t.Errorf("response to the library: %+v, %v", resp, err)
-					}
+					assert.NoError(t, leader.AppendEntries("b", peer.LocalAddr(), args, &resp))
+					assert.True(t, resp.Success, "response to the library")
 					done <- args
 				})
+
 				return done
 			}
+
 			until := func(failure string, condition func(f *follower) bool) {
 				t.Helper()
 				for start := time.Now(); ; time.Sleep(time.Millisecond) {
-					n.mu.Lock()
-					ok := condition(n.followers["b"])
-					n.mu.Unlock()
+					notifier.mu.Lock()
+					ok := condition(notifier.followers["b"])
+					notifier.mu.Unlock()
 					if ok {
 						return
 					}
-					if time.Since(start) > patience {
-						t.Fatalf("timed out: %s", failure)
-					}
+					require.LessOrEqual(t, time.Since(start), patience, "timed out: %s", failure)
 				}
 			}
+
 			appended := send(4, []*raft.Log{entry(5)})
 			answer(accepted)
 			<-appended
@@ -129,42 +166,44 @@ func TestEntriesAreSentWhileTheLeaderWrites(t *testing.T) {
 
 			last := tt.last
 			for _, e := range tt.make {
-				n.AppendParallel(raftlog.End{Index: last, Term: term}, []*raft.Log{e})
+				notifier.AppendParallel(raftlog.End{Index: last, Term: term}, []*raft.Log{e})
 				last++
 			}
+
 			var sent []int
-			n.mu.Lock()
-			early := n.followers["b"].sent > 5
-			n.mu.Unlock()
+			notifier.mu.Lock()
+			early := notifier.followers["b"].sent > 5
+			notifier.mu.Unlock()
 			if early {
 				for range int(last) - 5 {
 					sent = append(sent, answer(tt.resp))
 				}
 				until("the responses were not recorded", func(f *follower) bool { return f == nil || f.match == last })
 			}
-			a.mu.Lock()
-			contact := a.lastExchange["b"]
+
+			leader.mu.Lock()
+			contact := leader.lastExchange["b"]
 			contact.heard = time.Now().Add(patience)
 			if tt.old { // independent of the duration of the test
 				contact.heard = time.Now().Add(-2 * maxAnswerAge)
 			}
-			a.lastExchange["b"] = contact
-			a.mu.Unlock()
+			leader.lastExchange["b"] = contact
+			leader.mu.Unlock()
+
 			counted := send(5, slices.Clone(tt.entries))
 			if len(sent) < len(tt.sent) {
 				sent = append(sent, answer(accepted))
 			}
-			if got := <-counted; len(got.Entries) != tt.counted {
-				t.Errorf("the library counts %d entries, want %d", len(got.Entries), tt.counted)
-			}
+
+			got := <-counted
+			assert.Len(t, got.Entries, tt.counted)
+
 			select {
-			case rpc := <-b.Consumer():
+			case rpc := <-peer.Consumer():
 				t.Errorf("unexpected message: %+v", rpc.Command)
 			default:
 			}
-			if !slices.Equal(sent, tt.sent) {
-				t.Errorf("sent messages with %v entries, want %v", sent, tt.sent)
-			}
+			assert.Equal(t, tt.sent, sent)
 		})
 	}
 }

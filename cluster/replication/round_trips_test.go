@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
 )
 
 // The shortest of the latest round trips is used, since the others include delays.
@@ -60,39 +61,45 @@ func TestRoundTripToQuorum(t *testing.T) {
 // Heartbeats to distant nodes are sent without waiting for the previous response. A response
 // completes all waiting calls, and for some time afterwards, no call waits.
 func TestHeartbeatsToDistantNodesOverlap(t *testing.T) {
-	a := testTransport(t, "a")
-	b := testTransport(t, "b")
-	a.RoundTrips.add("b", time.Second)
-	a.heartbeatInterval = time.Millisecond
+	leader := testTransport(t, "a")
+	distant := testTransport(t, "b")
+	leader.RoundTrips.add("b", time.Second)
+	leader.heartbeatInterval = time.Millisecond
+
 	heartbeat := func() chan error {
 		done := make(chan error, 1)
 		go func() {
 			args := raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{Addr: []byte("a")}, Term: 7}
 			var resp raft.AppendEntriesResponse
-			err := a.AppendEntries("b", b.LocalAddr(), &args, &resp)
-			if err == nil && !resp.Success {
-				t.Error("heartbeat failed")
+			err := leader.AppendEntries("b", distant.LocalAddr(), &args, &resp)
+			if err == nil {
+				assert.True(t, resp.Success, "heartbeat failed")
 			}
 			done <- err
 		}()
+
 		return done
 	}
+
 	next := func() raft.RPC {
 		select {
-		case rpc := <-b.Consumer():
+		case rpc := <-distant.Consumer():
 			return rpc
 		case <-time.After(patience):
 			t.Fatal("received no heartbeat")
 			return raft.RPC{}
 		}
 	}
+
 	first := heartbeat()
-	firstRPC, secondRPC := next(), next() // the second heartbeat arrives although the first one was not answered
+	firstRPC := next()
+	secondRPC := next() // the second heartbeat arrives although the first one was not answered
 	select {
 	case err := <-first:
 		t.Fatalf("returned without a response: %v", err)
 	default:
 	}
+
 	secondRPC.Respond(&raft.AppendEntriesResponse{Term: 7, Success: true}, nil)
 	must(t, <-first)
 	must(t, <-heartbeat()) // completes without waiting, since the distant node responded recently

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
 )
 
 // A snapshot arrives complete, and pieces received before a connection broke are not sent again.
@@ -153,9 +154,9 @@ func TestSendWindowAdaptsToLatency(t *testing.T) {
 		}
 		s.adjustWindow(took)
 	}
-	if least, most := int(trip/each), int((trip+2*maxQueueDelay)/each); s.window < least || s.window > most {
-		t.Errorf("%d pieces in flight, want %d to %d", s.window, least, most)
-	}
+
+	assert.GreaterOrEqual(t, s.window, int(trip/each))
+	assert.LessOrEqual(t, s.window, int((trip+2*maxQueueDelay)/each))
 }
 
 func TestSnapshotUsesTheSpeedOfTheLink(t *testing.T) {
@@ -169,10 +170,12 @@ func TestSnapshotUsesTheSpeedOfTheLink(t *testing.T) {
 				n, err := io.Copy(io.Discard, rpc.Reader)
 				rpc.Respond(&raft.InstallSnapshotResponse{Success: n == size}, err)
 			}()
+
 			var mu sync.Mutex
 			var queue time.Duration
 			start := time.Now()
 			free := start
+
 			leader := offlineTransport(t, Options{
 				Log: slog.New(slog.DiscardHandler), IsReplicating: func(raft.ServerID, uint64) bool { return false },
 				CallSnapshot: func(ctx context.Context, _ raft.ServerAddress, payload []byte) ([]byte, error) {
@@ -183,6 +186,7 @@ func TestSnapshotUsesTheSpeedOfTheLink(t *testing.T) {
 						queue = wait
 					}
 					mu.Unlock()
+
 					select {
 					case <-time.After(wait + roundTrip):
 						return follower.ReceiveSnapshot(ctx, payload)
@@ -191,12 +195,15 @@ func TestSnapshotUsesTheSpeedOfTheLink(t *testing.T) {
 					}
 				},
 			})
+
 			var resp raft.InstallSnapshotResponse
 			args := &raft.InstallSnapshotRequest{Size: size, LastLogIndex: 1}
 			must(t, leader.InstallSnapshot("b", "b", args, &resp, bytes.NewReader(make([]byte, size))))
-			if took := time.Since(start); !resp.Success || took > transmit(size)*5/4+time.Second || queue > transportTimeout {
-				t.Errorf("%d kbit/s: success %v after %v, with a queue of %v at the end", kbits, resp.Success, took, queue)
-			}
+			took := time.Since(start)
+
+			assert.True(t, resp.Success, "%d kbit/s", kbits)
+			assert.LessOrEqual(t, took, transmit(size)*5/4+time.Second, "%d kbit/s", kbits)
+			assert.LessOrEqual(t, queue, transportTimeout, "%d kbit/s", kbits)
 		})
 	}
 }

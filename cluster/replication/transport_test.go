@@ -61,8 +61,10 @@ func locatingTransport(t *testing.T, gate openGate, o Options, locate func(id st
 	t.Cleanup(p.Close)
 	s := port.NewStream(p)
 	p.Attach(s)
+
 	c := raft.DefaultConfig()
-	c.LocalID, c.Logger = raft.ServerID(gate.id), hclog.NewNullLogger()
+	c.LocalID = raft.ServerID(gate.id)
+	c.Logger = hclog.NewNullLogger()
 	o.Health = new(fixedHealth)
 	o.RoundTrips = new(RoundTrips)
 	trans := NewTransport(t.Context(), s, c, o)
@@ -70,6 +72,7 @@ func locatingTransport(t *testing.T, gate openGate, o Options, locate func(id st
 		trans.Close()
 		trans.CloseStreams()
 	})
+
 	return trans
 }
 

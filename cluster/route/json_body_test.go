@@ -7,41 +7,54 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 )
 
 func TestJSONReader(t *testing.T) {
-	for _, tt := range []struct{ rule, body, want string }{
-		{"byte order mark", "\ufeff{}", "begins with a byte order mark"},
-		{"UTF-16", "\xff\xfe{\x00}\x00", "begins with a byte order mark"},
-		{"Latin-1", "{\"a\":\n \"Gr\xfc\xdfe\"}", "line 2, column 5: the text is not UTF-8: byte 0xFC, which is ü in ISO 8859-1"},
-		{"incomplete character", "{\"a\": \"\xc3\"}", "line 1, column 8: the text is not UTF-8: byte 0xC3"},
-		{"high surrogate only", `{"a": "\ud83dx"}`, "unpaired surrogate"},
-		{"low surrogate only", `{"a": "\ude00"}`, "unpaired surrogate"},
-		{"high surrogate before another escape", `{"a": "\ud83d\n"}`, "unpaired surrogate"},
-		{"high surrogate at the end", `{"a": "\ud83d"}`, "unpaired surrogate"},
-		{"duplicate member", `{"ttl": 300, "name": "x", "ttl": 60}`, `line 1, column 27: duplicate member "ttl"`},
-		{"in a nested list", `[{"a": 1}, {"b": [1, {"a": 1}], "b": 2}]`, `duplicate member "b"`},
-		{"different case, which the decoder ignores", `{"TTL": 300, "ttl": 60}`, `duplicate member "ttl"`},
-		{"written with an escape", `{"a": 300, "\u0061": 60}`, `duplicate member "a"`},
+	tests := []struct{ rule, body, want string }{
+		{rule: "byte order mark", body: "\ufeff{}", want: "begins with a byte order mark"},
+		{rule: "UTF-16", body: "\xff\xfe{\x00}\x00", want: "begins with a byte order mark"},
 		{
-			"same name in different objects",
-			`{"a": {"a": "a", "b": ["a", "a"]}, "b": [{"a": 1}, {"a": 1}, {}], "c": "\"a\": 1, \"a\": 2"}`, "",
+			rule: "Latin-1",
+			body: "{\"a\":\n \"Gr\xfc\xdfe\"}",
+			want: "line 2, column 5: the text is not UTF-8: byte 0xFC, which is ü in ISO 8859-1",
 		},
-		{"any character", `{"a": "Grüße 😀 \ud83d\ude00 \ufffd � \\ud83d \" \\"}`, ""},
-		{"the decoder reports a syntax error", `}{"a"`, "invalid character"},
-		{"nothing", "", "EOF"},
-	} {
-		var v any
-		for how, err := range map[string]error{
-			"whole":        json.NewDecoder(NewJSONReader(strings.NewReader(tt.body))).Decode(&v),
-			"byte by byte": json.NewDecoder(NewJSONReader(iotest.OneByteReader(strings.NewReader(tt.body)))).Decode(&v),
-		} {
-			if (tt.want == "" && err != nil) || (tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want))) {
-				t.Errorf("%s, %s: got %v, want %q", tt.rule, how, err, tt.want)
+		{rule: "incomplete character", body: "{\"a\": \"\xc3\"}", want: "line 1, column 8: the text is not UTF-8: byte 0xC3"},
+		{rule: "high surrogate only", body: `{"a": "\ud83dx"}`, want: "unpaired surrogate"},
+		{rule: "low surrogate only", body: `{"a": "\ude00"}`, want: "unpaired surrogate"},
+		{rule: "high surrogate before another escape", body: `{"a": "\ud83d\n"}`, want: "unpaired surrogate"},
+		{rule: "high surrogate at the end", body: `{"a": "\ud83d"}`, want: "unpaired surrogate"},
+		{rule: "duplicate member", body: `{"ttl": 300, "name": "x", "ttl": 60}`, want: `line 1, column 27: duplicate member "ttl"`},
+		{rule: "in a nested list", body: `[{"a": 1}, {"b": [1, {"a": 1}], "b": 2}]`, want: `duplicate member "b"`},
+		{rule: "different case, which the decoder ignores", body: `{"TTL": 300, "ttl": 60}`, want: `duplicate member "ttl"`},
+		{rule: "written with an escape", body: `{"a": 300, "\u0061": 60}`, want: `duplicate member "a"`},
+		{
+			rule: "same name in different objects",
+			body: `{"a": {"a": "a", "b": ["a", "a"]}, "b": [{"a": 1}, {"a": 1}, {}], "c": "\"a\": 1, \"a\": 2"}`,
+			want: "",
+		},
+		{rule: "any character", body: `{"a": "Grüße 😀 \ud83d\ude00 \ufffd � \\ud83d \" \\"}`, want: ""},
+		{rule: "the decoder reports a syntax error", body: `}{"a"`, want: "invalid character"},
+		{rule: "nothing", body: "", want: "EOF"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			var v any
+			for how, err := range map[string]error{
+				"whole":        json.NewDecoder(NewJSONReader(strings.NewReader(tt.body))).Decode(&v),
+				"byte by byte": json.NewDecoder(NewJSONReader(iotest.OneByteReader(strings.NewReader(tt.body)))).Decode(&v),
+			} {
+				if tt.want == "" {
+					assert.NoError(t, err, how)
+				} else {
+					assert.ErrorContains(t, err, tt.want, how)
+				}
 			}
-		}
+		})
 	}
 }
 

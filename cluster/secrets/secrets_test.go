@@ -10,6 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
 	"github.com/eider-dns/eider/store/record"
@@ -108,34 +110,32 @@ func TestLeaderCreatesAndRotatesKeys(t *testing.T) {
 	runTest(t, func(t *testing.T, s *testCluster) {
 		leader := open(t, s, always)
 		follower := open(t, s, never)
-		if leader.lastKeys() != (Keys{}) {
-			t.Fatal("keys before the first proposal")
-		}
+		require.Zero(t, leader.lastKeys(), "keys before the first proposal")
+
 		advance(3*pollInterval + time.Millisecond)
 		first := leader.lastKeys()
-		if first.Previous != (Key{}) || first.Current == (Key{}) || first.Next == (Key{}) || first.Current == first.Next {
-			t.Fatalf("first keys: %+v", first)
-		}
-		if follower.lastKeys() != first {
-			t.Error("the follower has other keys")
-		}
+		require.Zero(t, first.Previous, "first keys")
+		require.NotZero(t, first.Current)
+		require.NotZero(t, first.Next)
+		require.NotEqual(t, first.Next, first.Current)
+		assert.Equal(t, first, follower.lastKeys())
+
 		advance(Period - 10*pollInterval)
-		if leader.lastKeys() != first || s.proposed.Load() != 1 {
-			t.Error("rotated too early")
-		}
+		assert.Equal(t, first, leader.lastKeys(), "shortly before the end of the period")
+		assert.EqualValues(t, 1, s.proposed.Load())
+
 		advance(12 * pollInterval)
 		second := leader.lastKeys()
-		if second.Previous != first.Current || second.Current != first.Next || second.Next == first.Next ||
-			second.Next == second.Current || second.Next == (Key{}) {
-			t.Errorf("second keys: %+v after %+v", second, first)
-		}
-		if follower.lastKeys() != second || s.proposed.Load() != 2 {
-			t.Errorf("the follower has other keys, or there were %d proposals", s.proposed.Load())
-		}
+		assert.Equal(t, first.Current, second.Previous, "second keys")
+		assert.Equal(t, first.Next, second.Current)
+		assert.NotEqual(t, first.Next, second.Next)
+		assert.NotEqual(t, second.Current, second.Next)
+		assert.NotZero(t, second.Next)
+		assert.Equal(t, second, follower.lastKeys())
+		assert.EqualValues(t, 2, s.proposed.Load())
+
 		restarted := open(t, s, never)
-		if restarted.lastKeys() != second {
-			t.Error("a new node does not publish the keys immediately")
-		}
+		assert.Equal(t, second, restarted.lastKeys(), "a new node publishes the keys immediately")
 	})
 }
 
@@ -144,10 +144,13 @@ func TestConcurrentLeadersCreateOneKeySet(t *testing.T) {
 		a := open(t, s, always)
 		b := open(t, s, always)
 		s.setBeforeApply(func() { b.rotateIfDue() }) // both nodes have read an empty list of keys
+
 		advance(3*pollInterval + time.Millisecond)
-		if a.lastKeys() != b.lastKeys() || a.lastKeys() == (Keys{}) || a.publishCount() != 1 || b.publishCount() != 1 {
-			t.Errorf("a published %d times, b %d", a.publishCount(), b.publishCount())
-		}
+
+		assert.Equal(t, b.lastKeys(), a.lastKeys())
+		assert.NotZero(t, a.lastKeys())
+		assert.Equal(t, 1, a.publishCount())
+		assert.Equal(t, 1, b.publishCount())
 	})
 }
 

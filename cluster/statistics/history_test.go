@@ -5,9 +5,11 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func answered(n uint64) *Counts {
@@ -30,18 +32,20 @@ func TestEachPeriodCoversItsSpanInBoundedMemory(t *testing.T) {
 		now = midnight.Add(time.Duration(i) * time.Minute)
 		h.add(now, time.Minute, answered(i), answered(i+1))
 	}
+
 	for _, p := range Periods {
-		list := h.intervals(p, now)
-		if len(h[p.Name]) != p.Steps() || total(list) != uint64(p.Span/time.Minute) || !list[0].Start.Equal(p.Start(now)) {
-			t.Errorf("%s: %d intervals with %d queries from %v", p.Name, len(h[p.Name]), total(list), list[0].Start)
-		}
-		if first := list[0]; first.Seconds != p.Step.Seconds() || first.Latency[1] != first.Total() {
-			t.Errorf("%s: the first interval is %+v, want the length %v and all queries in the second latency bucket",
-				p.Name, first, p.Step)
-		}
-		if later := h.intervals(p, now.Add(p.Span)); len(later) != 0 {
-			t.Errorf("%s: %d intervals are older than the period", p.Name, len(later))
-		}
+		t.Run(p.Name, func(t *testing.T) {
+			list := h.intervals(p, now)
+
+			assert.Len(t, h[p.Name], p.Steps())
+			assert.Equal(t, uint64(p.Span/time.Minute), total(list))
+			assert.WithinDuration(t, p.Start(now), list[0].Start, 0)
+
+			first := list[0]
+			assert.Equal(t, p.Step.Seconds(), first.Seconds)
+			assert.Equal(t, first.Total(), first.Latency[1])
+			assert.Empty(t, h.intervals(p, now.Add(p.Span)))
+		})
 	}
 }
 
@@ -63,16 +67,15 @@ func TestStatisticsSurviveARestartAndADamagedFile(t *testing.T) {
 		defer r.Close(t.Context())
 		return total(r.Intervals(Periods[1]))
 	}
-	if first, second := runNode(5), runNode(2); first != 5 || second != 7 || log.Len() != 0 {
-		t.Errorf("got %d and %d queries, want 5 and 7; log: %s", first, second, &log)
-	}
+
+	assert.EqualValues(t, 5, runNode(5))
+	assert.EqualValues(t, 7, runNode(2), "after a restart")
+	assert.Empty(t, log.String())
+
 	for _, text := range []string{`{"day": [{"sta`, `null`} {
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if got := runNode(3); got != 3 || !strings.Contains(log.String(), "failed to load") {
-			t.Errorf("%s: got %d queries; log: %s", text, got, &log)
-		}
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+		assert.EqualValues(t, 3, runNode(3), text)
+		assert.Contains(t, log.String(), "failed to load", text)
 	}
 }
 

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/tap"
@@ -50,47 +52,46 @@ func TestTailMatch(t *testing.T) {
 	update := tapMessage(t, "example.org.", dns.TypeSOA, dns.RcodeRefused, "192.0.2.1:5353")
 	update.Query[2] |= dns.OpcodeUpdate << 3
 	cut := &tap.Message{Query: www.Query[:20], Reply: www.Reply[:12]}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule, ask string
 		m         *tap.Message
 		want      string // type and rcode; empty: no match
 	}{
-		{"all", "", www, "AAAA NOERROR"},
-		{"a name below the zone, in another case", "zone=Example.ORG", www, "AAAA NOERROR"},
-		{"a name that only ends with the same letters", "zone=ample.org", www, ""},
-		{"a type", "type=aaaa", www, "AAAA NOERROR"},
-		{"a type by number", "type=TYPE28", www, "AAAA NOERROR"},
-		{"another type", "type=A", www, ""},
-		{"an rcode", "rcode=noerror", www, "AAAA NOERROR"},
-		{"another rcode", "rcode=NXDOMAIN", www, ""},
-		{"RFC 6891 6.1.3: an extended rcode", "rcode=badcookie", cookie, "A BADCOOKIE"},
-		{"RFC 6891 6.1.3: an rcode with the same lower bits", "rcode=YXRRSET", cookie, ""},
-		{"without a response", "rcode=dropped", dropped, "A DROPPED"},
-		{"with a response", "rcode=dropped", www, ""},
-		{"an UPDATE does not match the type SOA", "type=SOA", update, ""},
-		{"an UPDATE", "type=update", update, "UPDATE REFUSED"},
-		{"a truncated query", "", cut, " NOERROR"},
-		{"a query without a name", "zone=.", cut, ""},
-	} {
-		params, err := url.ParseQuery(tt.ask)
-		if err != nil {
-			t.Fatal(err)
-		}
-		f, err := Parse(params)
-		if err != nil {
-			t.Fatalf("%s: cannot parse the filter: %v", tt.rule, err)
-		}
-		reparsed, err := Parse(f.Params())
-		if err != nil || reparsed != f {
-			t.Errorf("%s: %+v is sent as %+v, %v", tt.rule, f, reparsed, err)
-		}
-		got := ""
-		if q, _, ok := f.match(tt.m); ok {
-			got = q.Type + " " + q.Rcode
-		}
-		if got != tt.want {
-			t.Errorf("%s: got %q, want %q", tt.rule, got, tt.want)
-		}
+		{rule: "all", ask: "", m: www, want: "AAAA NOERROR"},
+		{rule: "a name below the zone, in another case", ask: "zone=Example.ORG", m: www, want: "AAAA NOERROR"},
+		{rule: "a name that only ends with the same letters", ask: "zone=ample.org", m: www, want: ""},
+		{rule: "a type", ask: "type=aaaa", m: www, want: "AAAA NOERROR"},
+		{rule: "a type by number", ask: "type=TYPE28", m: www, want: "AAAA NOERROR"},
+		{rule: "another type", ask: "type=A", m: www, want: ""},
+		{rule: "an rcode", ask: "rcode=noerror", m: www, want: "AAAA NOERROR"},
+		{rule: "another rcode", ask: "rcode=NXDOMAIN", m: www, want: ""},
+		{rule: "RFC 6891 6.1.3: an extended rcode", ask: "rcode=badcookie", m: cookie, want: "A BADCOOKIE"},
+		{rule: "RFC 6891 6.1.3: an rcode with the same lower bits", ask: "rcode=YXRRSET", m: cookie, want: ""},
+		{rule: "without a response", ask: "rcode=dropped", m: dropped, want: "A DROPPED"},
+		{rule: "with a response", ask: "rcode=dropped", m: www, want: ""},
+		{rule: "an UPDATE does not match the type SOA", ask: "type=SOA", m: update, want: ""},
+		{rule: "an UPDATE", ask: "type=update", m: update, want: "UPDATE REFUSED"},
+		{rule: "a truncated query", ask: "", m: cut, want: " NOERROR"},
+		{rule: "a query without a name", ask: "zone=.", m: cut, want: ""},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			params, err := url.ParseQuery(tt.ask)
+			require.NoError(t, err)
+			f, err := Parse(params)
+			require.NoError(t, err)
+			reparsed, err := Parse(f.Params())
+			require.NoError(t, err)
+			assert.Equal(t, f, reparsed)
+
+			got := ""
+			if q, _, ok := f.match(tt.m); ok {
+				got = q.Type + " " + q.Rcode
+			}
+			assert.Equal(t, tt.want, got)
+		})
 	}
 }
 
@@ -122,35 +123,35 @@ func collectTail(t *testing.T, options Filter, total uint64, send func(set *tap.
 	view.LoadText("example.org. 60 SOA ns.example.org. h.example.org. 1 1 1 1 1\nexample.org. 60 NS ns.example.net.")
 	o := Observer{Reader: func() operator.Reader { return view.View() }, Tap: set.Open}
 	options.For = MaxDuration
+
 	r, w := io.Pipe()
 	ctx, cancel := context.WithCancel(t.Context())
 	succeed := func() error { return nil }
 	done := make(chan error)
 	go func() { done <- o.Stream(ctx, options, w, succeed, succeed) }()
 	in := json.NewDecoder(r)
-	if err := in.Decode(&summaryLine{}); err != nil { // the first summary: the tap is open
-		t.Fatal(err)
-	}
+
+	// the first summary: the tap is open
+	require.NoError(t, in.Decode(&summaryLine{}))
 	send(&set)
+
 	for summary.Queries < total {
 		var line struct {
 			Query
 			summaryLine
 		}
-		if err := in.Decode(&line); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, in.Decode(&line))
 		if line.Summary != nil {
 			summary = *line.Summary
 		} else {
 			shown = append(shown, line.Query)
 		}
 	}
+
 	cancel()
 	r.Close()
-	if err := <-done; err != nil || set.HasSubscribers() {
-		t.Errorf("%v; the tap is still open: %t", err, set.HasSubscribers())
-	}
+	require.NoError(t, <-done)
+	assert.False(t, set.HasSubscribers())
 	return shown, summary
 }
 
@@ -163,14 +164,17 @@ func TestTailEscapesNames(t *testing.T) {
 			set.Put(unusual, 0)
 		}
 	})
-	if len(shown) != all || summary.Lost != 0 {
-		t.Errorf("%d are shown, %+v", len(shown), summary)
-	}
+
+	assert.Len(t, shown, all)
+	assert.Zero(t, summary.Lost)
+
 	for _, q := range shown {
-		if q.Name != `\027[2J\010.example.org.` || q.Client.String() != "192.0.2.1" || q.Port != 5353 ||
-			q.Transport != "udp" || q.Size != unusual.Size || time.Since(q.Time).Abs() > time.Hour {
-			t.Fatalf("got %+v", q)
-		}
+		require.Equal(t, `\027[2J\010.example.org.`, q.Name)
+		require.Equal(t, "192.0.2.1", q.Client.String())
+		require.EqualValues(t, 5353, q.Port)
+		require.Equal(t, "udp", q.Transport)
+		require.Equal(t, unusual.Size, q.Size)
+		require.WithinDuration(t, time.Now(), q.Time, time.Hour)
 	}
 }
 
@@ -188,33 +192,39 @@ func TestTailRateLimit(t *testing.T) {
 			flush:   func() error { return nil },
 		}
 		defer v.queries.Close()
+
 		flood := func() {
 			for range all {
 				set.Put(m, 0)
 			}
 		}
+
 		flood()
 		time.AfterFunc(3*time.Second/2, flood)
 		v.run(t.Context(), func() error { return nil })
+
 		shown := strings.Count(out.String(), `"name"`)
-		if shown != 2*MaxRate || v.totals.Queries != 2*all || v.totals.NotShown != 2*all-2*MaxRate || v.totals.Lost != 0 {
-			t.Errorf("%d are shown, %+v", shown, v.totals)
-		}
+		assert.Equal(t, 2*MaxRate, shown)
+		assert.EqualValues(t, 2*all, v.totals.Queries)
+		assert.EqualValues(t, 2*all-2*MaxRate, v.totals.NotShown)
+		assert.Zero(t, v.totals.Lost)
 	})
 }
 
 func TestTailTop(t *testing.T) {
 	shown, summary := collectTail(t, Filter{Top: true}, 100, func(set *tap.Set) {
 		for i := range 100 {
-			set.Put(tapMessage(t, []string{"www.example.org.", "WwW.eXample.org.", fmt.Sprintf("x%d.example.net.", i)}[i%3],
-				dns.TypeA, 0, fmt.Sprintf("192.0.2.%d:53", i%4/2)),
-				0)
+			names := []string{"www.example.org.", "WwW.eXample.org.", fmt.Sprintf("x%d.example.net.", i)}
+			client := fmt.Sprintf("192.0.2.%d:53", i%4/2)
+			set.Put(tapMessage(t, names[i%3], dns.TypeA, dns.RcodeSuccess, client), 0)
 		}
 	})
-	if len(shown) != 0 || len(summary.Names) != maxTopEntries || summary.Names[0] != (TopEntry{"www.example.org.", 67}) ||
-		fmt.Sprint(summary.Clients) != "[{192.0.2.0 50} {192.0.2.1 50}]" || fmt.Sprint(summary.Zones) != "[{example.org. 67} { 33}]" {
-		t.Errorf("%d are shown, %+v", len(shown), summary)
-	}
+
+	assert.Empty(t, shown)
+	require.Len(t, summary.Names, maxTopEntries)
+	assert.Equal(t, TopEntry{Of: "www.example.org.", Queries: 67}, summary.Names[0])
+	assert.Equal(t, []TopEntry{{Of: "192.0.2.0", Queries: 50}, {Of: "192.0.2.1", Queries: 50}}, summary.Clients)
+	assert.Equal(t, []TopEntry{{Of: "example.org.", Queries: 67}, {Of: "", Queries: 33}}, summary.Zones)
 }
 
 // Frequent keys are found among many others in bounded memory.
@@ -226,12 +236,12 @@ func TestFrequencyCounter(t *testing.T) {
 		if i%10 == 0 {
 			f.add("often")
 		}
-		if len(f) > maxTopKeys {
-			t.Fatalf("%d keys are stored", len(f))
-		}
+		require.LessOrEqual(t, len(f), maxTopKeys)
 	}
+
 	top := f.top(func(key string) string { return key })
-	if len(top) == 0 || top[0].Of != "often" || top[0].Queries > all/10 || top[0].Queries < all/10-2*all/maxTopKeys {
-		t.Errorf("got %+v, want about %d of often", top, all/10)
-	}
+	require.NotEmpty(t, top)
+	assert.Equal(t, "often", top[0].Of)
+	assert.LessOrEqual(t, top[0].Queries, uint64(all/10))
+	assert.GreaterOrEqual(t, top[0].Queries, uint64(all/10-2*all/maxTopKeys))
 }

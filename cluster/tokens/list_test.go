@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -19,20 +22,20 @@ func TestListDecodesOnlyChangedTokens(t *testing.T) {
 	settings := &testSettings{values: map[record.Setting]string{}}
 	writer := Store{View: func() Reader { return settings }, Propose: settings.propose}
 	for i := range count {
-		if _, _, err := writer.Add(t.Context(), fmt.Sprint("t", i), Read, 0); err != nil {
-			t.Fatal(err)
-		}
+		_, _, err := writer.Add(t.Context(), fmt.Sprint("t", i), Read, 0)
+		require.NoError(t, err)
 	}
+
 	view := sharedSettings{}
 	for id, value := range settings.values {
 		view[id] = []byte(value)
 	}
 	reader := Store{View: func() Reader { return view }}
-	if allocs := testing.AllocsPerRun(3, func() { _, _ = reader.List() }); allocs >= count/2 {
-		t.Errorf("%.0f allocations for %d unchanged tokens", allocs, count)
-	}
+	assert.Less(t, testing.AllocsPerRun(3, func() { _, _ = reader.List() }), float64(count/2))
+
 	delete(view, tokenList.Setting(0))
-	if list, err := reader.List(); err != nil || len(list) != count-1 || list[0].Name != "t1" {
-		t.Errorf("after the removal of t0: %d tokens, %v", len(list), err)
-	}
+	list, err := reader.List()
+	require.NoError(t, err)
+	require.Len(t, list, count-1, "after the removal of t0")
+	assert.Equal(t, "t1", list[0].Name)
 }

@@ -2,9 +2,11 @@ package tokens
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -28,31 +30,31 @@ func TestRotatedTokensNeedTheirLevelAndAreRestored(t *testing.T) {
 			Propose: func(_ context.Context, c []record.Change) ([]record.Result, error) { return s.Apply(c...), nil },
 		}
 	}
+
 	source := open()
 	target := open()
 	old, _, err := source.Add(t.Context(), "ci", Admin, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	upgrading := &Store{View: func() Reader { return beforeRotationLevel{source.View()} }, Propose: source.Propose}
-	if _, err := upgrading.Rotate(t.Context(), "ci", time.Hour, nil); !errors.Is(err, errRotationLevel) {
-		t.Errorf("during an upgrade: %v", err)
-	}
+	_, err = upgrading.Rotate(t.Context(), "ci", time.Hour, nil)
+	assert.ErrorIs(t, err, errRotationLevel, "during an upgrade")
+
 	done, err := source.Rotate(t.Context(), "ci", time.Hour, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	current := target.View()
 	saved := source.View()
 	defer current.Close()
 	defer saved.Close()
+
 	changes := tokenList.PlanRestore(current, saved, true).Changes
-	if _, err := target.Propose(t.Context(), changes); err != nil || changes[0].Level != record.TokenRotationLevel {
-		t.Errorf("restore at level %d: %v", changes[0].Level, err)
-	}
+	_, err = target.Propose(t.Context(), changes)
+	require.NoError(t, err)
+	assert.EqualValues(t, record.TokenRotationLevel, changes[0].Level)
+
 	for secret, expires := range map[Secret]time.Time{old: done.Token.PreviousExpires, done.Secret: {}} {
-		if found, ok := target.Find(secret); !ok || !found.Expires.Equal(expires) {
-			t.Errorf("restored: %v, %v; want the expiration %v", found, ok, expires)
-		}
+		found, ok := target.Find(secret)
+		require.True(t, ok, "restored %v", expires)
+		assert.WithinDuration(t, expires, found.Expires, 0)
 	}
 }

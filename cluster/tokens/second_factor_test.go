@@ -2,13 +2,14 @@ package tokens
 
 import (
 	"context"
-	"errors"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/pquerna/otp/hotp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/slots"
 )
@@ -45,9 +46,11 @@ func TestRFC6238Codes(t *testing.T) {
 			if at+off < 0 {
 				continue
 			}
+
 			step, ok := findStep(secret, code, time.Unix(at+off, 0))
-			if ok != want || (ok && step != at/codeStep) {
-				t.Errorf("%s, %d s off: step %d, %t", code, off, step, ok)
+			assert.Equal(t, want, ok, "%s, %d s off", code, off)
+			if ok {
+				assert.Equal(t, at/codeStep, step, "%s, %d s off", code, off)
 			}
 		}
 	}
@@ -62,45 +65,44 @@ func newUserWithFactor(t *testing.T) (p *UserStore, s *testSettings, now *time.T
 	p = NewUserStore(k)
 	p.attempts.rounds = 10
 	_, invite, _, err := p.Add(t.Context(), "alice", Admin)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := p.SetPassword(t.Context(), invite, longEnough); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
+	_, err = p.SetPassword(t.Context(), invite, longEnough)
+	require.NoError(t, err)
+
 	enrolment := NewFactor("alice", "Eider test")
-	if want := "otpauth://totp/Eider%20test:alice?issuer=Eider%20test&secret=" + enrolment.Secret; enrolment.URL != want {
-		t.Errorf("the URL is %s, want %s", enrolment.URL, want)
-	}
+	want := "otpauth://totp/Eider%20test:alice?issuer=Eider%20test&secret=" + enrolment.Secret
+	assert.Equal(t, want, enrolment.URL)
+
 	code = func() string {
 		text, err := hotp.GenerateCode(enrolment.Secret, uint64(now.Unix()/codeStep))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return text
 	}
-	if _, _, err := p.SetFactor(t.Context(), "alice", longEnough, enrolment.Secret, "000"); !errors.Is(err, ErrWrongCode) {
-		t.Errorf("a factor was set without a valid code: %v", err)
-	}
+
+	_, _, err = p.SetFactor(t.Context(), "alice", longEnough, enrolment.Secret, "000")
+	assert.ErrorIs(t, err, ErrWrongCode)
+
 	before, _ := p.Named("alice")
 	after, paper, err := p.SetFactor(t.Context(), "alice", longEnough, enrolment.Secret, code())
-	if err != nil || len(paper) != recoveryCodeCount || !after.Factor || after.Mark == before.Mark {
-		t.Fatalf("SetFactor = %+v, %q, %v; want a factor, a new mark and %d recovery codes", after, paper, err, recoveryCodeCount)
-	}
+	require.NoError(t, err)
+	require.Len(t, paper, recoveryCodeCount)
+	require.True(t, after.Factor)
+	require.NotEqual(t, before.Mark, after.Mark)
+
 	var listed []byte
 	view := k.View()
 	EachSealed(view, func(v slots.Sealed) bool {
 		listed, err = k.Secret.Open(v.AdditionalData, v.Ciphertext)
 		return true
 	})
+
 	view.Close()
-	if secretEncoding.EncodeToString(listed) != enrolment.Secret {
-		t.Errorf("the factor is not among the encrypted values: %v", err)
-	}
+	assert.Equal(t, enrolment.Secret, secretEncoding.EncodeToString(listed), "the encrypted value")
+
 	for id, v := range s.values {
-		if strings.Contains(v, enrolment.Secret) || strings.Contains(v, strings.ReplaceAll(paper[0], "-", "")) {
-			t.Errorf("setting %x contains a secret", id)
-		}
+		assert.NotContains(t, v, enrolment.Secret, "setting %x contains a secret", id)
+		assert.NotContains(t, v, strings.ReplaceAll(paper[0], "-", ""), "setting %x contains a secret", id)
 	}
 	return p, s, now, code, paper
 }
@@ -111,41 +113,43 @@ func TestSecondFactor(t *testing.T) {
 	p, _, now, code, paper := newUserWithFactor(t)
 	try := func(rule, shown string, want error) {
 		t.Helper()
-		if _, err := p.SignIn(t.Context(), "alice", longEnough, shown); !errors.Is(err, want) {
-			t.Errorf("%s: %v, want %v", rule, err, want)
-		}
+		_, err := p.SignIn(t.Context(), "alice", longEnough, shown)
+		assert.ErrorIs(t, err, want, rule)
 	}
+
 	try("none", "", ErrCodeRequired)
 	try("the code that enabled the factor", code(), ErrUsedCode)
+
 	*now = now.Add(codeStep * time.Second)
 	old := code()
 	try("the next code", old, nil)
 	try("the same code again", old, ErrUsedCode)
+
 	*now = now.Add(codeStep * time.Second)
 	try("an earlier code", old, ErrUsedCode)
+
 	try("a recovery code", paper[3], nil)
 	try("the same recovery code again", paper[3], ErrWrongCode)
 	try("a recovery code in upper case without dashes", strings.ToUpper(strings.ReplaceAll(paper[4], "-", "")), nil)
-	if user, _ := p.Named("alice"); user.Paper != recoveryCodeCount-2 {
-		t.Errorf("%d recovery codes are left", user.Paper)
-	}
-	if _, err := p.ChangePasswordWithCode(t.Context(), "alice", longEnough, longEnough+" 2", ""); !errors.Is(err, ErrCodeRequired) {
-		t.Errorf("the password was changed without a code: %v", err)
-	}
+	user, _ := p.Named("alice")
+	assert.Equal(t, recoveryCodeCount-2, user.Paper)
+
+	_, err := p.ChangePasswordWithCode(t.Context(), "alice", longEnough, longEnough+" 2", "")
+	assert.ErrorIs(t, err, ErrCodeRequired, "a change of the password")
+
 	_, invite, _, err := p.Reset(t.Context(), "alice")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := p.SetPassword(t.Context(), invite, longEnough); !errors.Is(err, ErrCodeRequired) {
-		t.Errorf("an invitation bypassed the second factor: %v", err)
-	}
-	if _, err := p.SetPasswordWithCode(t.Context(), invite, longEnough, code()); err != nil {
-		t.Error(err)
-	}
+	require.NoError(t, err)
+	_, err = p.SetPassword(t.Context(), invite, longEnough)
+	assert.ErrorIs(t, err, ErrCodeRequired, "an invitation")
+
+	_, err = p.SetPasswordWithCode(t.Context(), invite, longEnough, code())
+	assert.NoError(t, err)
+
 	*now = now.Add(codeStep * time.Second)
-	if user, err := p.DisableFactor(t.Context(), "alice", longEnough, code()); err != nil || user.Factor {
-		t.Errorf("after removing the factor: %+v, %v", user, err)
-	}
+	user, err = p.DisableFactor(t.Context(), "alice", longEnough, code())
+	require.NoError(t, err)
+	assert.False(t, user.Factor, "after removing the factor")
+
 	try("afterwards", "", nil)
 }
 
@@ -157,36 +161,33 @@ func TestWrongCodesCauseLockout(t *testing.T) {
 	other.attempts.rounds = 10
 	for i := range freeFailures {
 		node := []*UserStore{p, other}[i%2]
-		if _, err := node.SignIn(t.Context(), "alice", longEnough, "12345x"); !errors.Is(err, ErrWrongCode) {
-			t.Fatalf("attempt %d: %v", i+1, err)
-		}
+		_, err := node.SignIn(t.Context(), "alice", longEnough, "12345x")
+		require.ErrorIs(t, err, ErrWrongCode, "attempt %d", i+1)
 	}
+
 	for _, wait := range []time.Duration{
 		time.Minute, 2 * time.Minute, 4 * time.Minute, 8 * time.Minute, 16 * time.Minute, 32 * time.Minute, time.Hour, time.Hour,
 	} {
 		for _, node := range []*UserStore{p, other} {
-			if _, err := node.SignIn(t.Context(), "alice", longEnough, code()); !errors.Is(err, ErrTooManyCodes) {
-				t.Fatalf("during the lockout of %v: %v", wait, err)
-			}
+			_, err := node.SignIn(t.Context(), "alice", longEnough, code())
+			require.ErrorIs(t, err, ErrTooManyCodes, "during the lockout of %v", wait)
 		}
+
 		*now = now.Add(wait)
-		if _, err := p.SignIn(t.Context(), "alice", longEnough, "12345x"); !errors.Is(err, ErrWrongCode) {
-			t.Fatalf("after the lockout of %v: %v", wait, err)
-		}
+		_, err := p.SignIn(t.Context(), "alice", longEnough, "12345x")
+		require.ErrorIs(t, err, ErrWrongCode, "after the lockout of %v", wait)
 	}
+
 	*now = now.Add(time.Hour)
-	if _, err := p.SignIn(t.Context(), "alice", longEnough, code()); err != nil {
-		t.Errorf("the correct code after the lockout: %v", err)
-	}
-	if _, err := p.SignIn(t.Context(), "alice", longEnough, "12345x"); !errors.Is(err, ErrWrongCode) {
-		t.Errorf("a correct code did not reset the failures: %v", err)
-	}
-	if _, err := p.RemoveLostFactor(t.Context(), "alice"); err != nil {
-		t.Error(err)
-	}
-	if _, err := p.RemoveLostFactor(t.Context(), "alice"); !errors.Is(err, errNoFactor) {
-		t.Errorf("removed twice: %v", err)
-	}
+	_, err := p.SignIn(t.Context(), "alice", longEnough, code())
+	assert.NoError(t, err, "the correct code after the lockout")
+	_, err = p.SignIn(t.Context(), "alice", longEnough, "12345x")
+	assert.ErrorIs(t, err, ErrWrongCode, "a correct code resets the failures")
+
+	_, err = p.RemoveLostFactor(t.Context(), "alice")
+	assert.NoError(t, err)
+	_, err = p.RemoveLostFactor(t.Context(), "alice")
+	assert.ErrorIs(t, err, errNoFactor, "removed twice")
 }
 
 // If many clients use the same code at the same time, on several nodes, only one of them is
@@ -197,6 +198,7 @@ func TestCodeWorksOnce(t *testing.T) {
 	sharedCode := code()
 	results := make(chan error, 8)
 	var all sync.WaitGroup
+
 	for range cap(results) {
 		all.Go(func() {
 			node := NewUserStore(p.store)
@@ -205,17 +207,17 @@ func TestCodeWorksOnce(t *testing.T) {
 			results <- err
 		})
 	}
+
 	all.Wait()
 	close(results)
-	n := 0
+
+	accepted := 0
 	for err := range results {
 		if err == nil {
-			n++
-		} else if !errors.Is(err, ErrUsedCode) {
-			t.Error(err)
+			accepted++
+		} else {
+			assert.ErrorIs(t, err, ErrUsedCode)
 		}
 	}
-	if n != 1 {
-		t.Errorf("%d sign-ins succeeded with one code", n)
-	}
+	assert.Equal(t, 1, accepted)
 }

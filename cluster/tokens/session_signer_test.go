@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func sharedKey(key byte) func(string) ([]byte, error) {
@@ -21,39 +24,47 @@ func TestSignedSessions(t *testing.T) {
 	b := NewSigner(sharedKey(1))
 	other := NewSigner(sharedKey(2))
 	alone := NewSigner(none)
+
 	text, err := a.Sign(ForSession, want)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	lone, err := alone.Sign(ForSession, want)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, tt := range []struct {
-		rule string
-		s    *Signer
-		use  Purpose
-		text string
-		at   time.Duration
-		ok   bool
+	require.NoError(t, err)
+
+	tests := []struct {
+		rule    string
+		signer  *Signer
+		purpose Purpose
+		text    string
+		at      time.Duration
+		isValid bool
 	}{
-		{"on the same node", a, ForSession, text, 0, true},
-		{"on another node", b, ForSession, text, 0, true},
-		{"with another secret", other, ForSession, text, 0, false},
-		{"on a node without a secret", alone, ForSession, text, 0, false},
-		{"for another purpose", a, ForLink, text, 0, false},
-		{"after its expiration", a, ForSession, text, time.Hour, false},
-		{"changed", a, ForSession, "e" + text, 0, false},
-		{"truncated", a, ForSession, text[:len(text)-1], 0, false},
-		{"nothing", a, ForSession, "", 0, false},
-		{"too long", a, ForSession, strings.Repeat("e", 4000) + ".", 0, false},
-		{"signed without a secret, on the same node", alone, ForSession, lone, 0, true},
-		{"signed without a secret, on another node", NewSigner(none), ForSession, lone, 0, false},
-	} {
-		got, err := tt.s.Verify(tt.use, tt.text, now.Add(tt.at))
-		if (err == nil) != tt.ok || (tt.ok && (got.Name != want.Name || got.Kind != want.Kind || !bytes.Equal(got.Mark, want.Mark))) {
-			t.Errorf("%s: Verify = %+v, %v; want the signed session: %t", tt.rule, got, err, tt.ok)
-		}
+		{rule: "on the same node", signer: a, purpose: ForSession, text: text, at: 0, isValid: true},
+		{rule: "on another node", signer: b, purpose: ForSession, text: text, at: 0, isValid: true},
+		{rule: "with another secret", signer: other, purpose: ForSession, text: text, at: 0},
+		{rule: "on a node without a secret", signer: alone, purpose: ForSession, text: text, at: 0},
+		{rule: "for another purpose", signer: a, purpose: ForLink, text: text, at: 0},
+		{rule: "after its expiration", signer: a, purpose: ForSession, text: text, at: time.Hour},
+		{rule: "changed", signer: a, purpose: ForSession, text: "e" + text, at: 0},
+		{rule: "truncated", signer: a, purpose: ForSession, text: text[:len(text)-1], at: 0},
+		{rule: "nothing", signer: a, purpose: ForSession, at: 0},
+		{rule: "too long", signer: a, purpose: ForSession, text: strings.Repeat("e", 4000) + ".", at: 0},
+		{rule: "signed without a secret, on the same node", signer: alone, purpose: ForSession, text: lone, at: 0, isValid: true},
+		{rule: "signed without a secret, on another node", signer: NewSigner(none), purpose: ForSession, text: lone, at: 0},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			got, err := tt.signer.Verify(tt.purpose, tt.text, now.Add(tt.at))
+
+			if !tt.isValid {
+				assert.Error(t, err)
+				return
+			}
+			require.NoError(t, err)
+			assert.Equal(t, want.Name, got.Name)
+			assert.Equal(t, want.Kind, got.Kind)
+			assert.Equal(t, want.Mark, got.Mark)
+		})
 	}
 }
 

@@ -2,13 +2,14 @@ package tokens
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
 	"github.com/eider-dns/eider/store/record"
@@ -70,51 +71,65 @@ func TestTokens(t *testing.T) {
 	k, s, now := newTestStore()
 	ctx := t.Context()
 	secret, _, err := k.Add(ctx, "ci", Admin, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	short, _, err := k.Add(ctx, "probe", Metrics, time.Hour)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got, ok := k.Find(secret); !ok || got.Name != "ci" || got.Role != Admin {
-		t.Errorf("found %+v, %v", got, ok)
-	}
-	if _, ok := k.Find(New()); ok {
-		t.Error("an unknown token was found")
-	}
-	if _, _, err := k.Add(ctx, "ci", Read, 0); err == nil {
-		t.Error("a name was used twice")
-	}
-	for id, v := range s.values {
-		if strings.Contains(v, secret.Text()) || strings.Contains(v, string(secret[:])) {
-			t.Errorf("setting %x contains the token itself", id)
+	require.NoError(t, err)
+
+	t.Run("a token is found by its secret", func(t *testing.T) {
+		got, ok := k.Find(secret)
+		require.True(t, ok)
+		assert.Equal(t, "ci", got.Name)
+		assert.Equal(t, Admin, got.Role)
+	})
+
+	t.Run("an unknown token is not found", func(t *testing.T) {
+		_, ok := k.Find(New())
+		assert.False(t, ok)
+	})
+
+	t.Run("a name is used only once", func(t *testing.T) {
+		_, _, err = k.Add(ctx, "ci", Read, 0)
+		assert.Error(t, err)
+	})
+
+	t.Run("the secret is not stored", func(t *testing.T) {
+		for _, v := range s.values {
+			assert.NotContains(t, v, secret.Text())
+			assert.NotContains(t, v, string(secret[:]))
 		}
-	}
-	*now = now.Add(time.Hour)
-	if _, ok := k.Find(short); ok {
-		t.Error("an expired token was accepted")
-	}
-	if _, err := k.Remove(ctx, "ci"); err != nil {
-		t.Fatal(err)
-	}
-	if _, ok := k.Find(secret); ok {
-		t.Error("a removed token was accepted")
-	}
-	var missing *NotFoundError
-	if _, err := k.Remove(ctx, "ci"); !errors.As(err, &missing) {
-		t.Errorf("removed twice: %v", err)
-	}
-	if _, _, err := k.Add(ctx, "again", Read, 0); err != nil { // reuses the free slot
-		t.Fatal(err)
-	}
-	list, err := k.List()
-	if err != nil || len(list) != 2 || list[0].Name != "again" || list[1].Name != "probe" {
-		t.Errorf("List = %+v, %v; want the tokens again and probe", list, err)
-	}
-	if len(s.values) != 3 {
-		t.Errorf("%d settings", len(s.values))
-	}
+	})
+
+	t.Run("an expired token is not found", func(t *testing.T) {
+		*now = now.Add(time.Hour)
+		_, ok := k.Find(short)
+		assert.False(t, ok)
+	})
+
+	t.Run("a removed token is not found", func(t *testing.T) {
+		_, err = k.Remove(ctx, "ci")
+		require.NoError(t, err)
+
+		_, ok := k.Find(secret)
+		assert.False(t, ok)
+	})
+
+	t.Run("a token is removed only once", func(t *testing.T) {
+		var missing *NotFoundError
+		_, err = k.Remove(ctx, "ci")
+		assert.ErrorAs(t, err, &missing)
+	})
+
+	t.Run("a new token takes the free slot", func(t *testing.T) {
+		_, _, err = k.Add(ctx, "again", Read, 0)
+		require.NoError(t, err)
+
+		list, err := k.List()
+		require.NoError(t, err)
+		require.Len(t, list, 2)
+		assert.Equal(t, "again", list[0].Name)
+		assert.Equal(t, "probe", list[1].Name)
+		assert.Len(t, s.values, 3)
+	})
 }
 
 func TestConcurrentChanges(t *testing.T) {
@@ -137,31 +152,37 @@ func TestLimits(t *testing.T) {
 	k, s, _ := newTestStore()
 	users := NewUserStore(k)
 	n := 0
-	for _, tt := range []struct {
+	tests := []struct {
 		level  byte
 		limit  int
 		advice string
-	}{{record.CredentialsLevel - 1, record.MaxTokens, "upgrade finish"}, {record.CredentialsLevel, record.MaxTokens + 10, ""}} {
+	}{
+		{level: record.CredentialsLevel - 1, limit: record.MaxTokens, advice: "upgrade finish"},
+		{level: record.CredentialsLevel, limit: record.MaxTokens + 10, advice: ""},
+	}
+
+	for _, tt := range tests {
 		s.values[record.SettingLevel] = string([]byte{0, tt.level})
 		for ; n < tt.limit; n++ {
 			name := fmt.Sprint(n)
 			secret, _, errToken := k.Add(t.Context(), name, Read, 0)
 			_, _, _, errUser := users.Add(t.Context(), name, Read)
+			require.NoError(t, errToken)
+			require.NoError(t, errUser)
+
 			token, _ := k.Find(secret)
 			user, _ := users.Named(name)
-			if errToken != nil || errUser != nil || token.Name != name || user.Name != name {
-				t.Fatalf("entry %d: %v, %v, %+v, %+v", n, errToken, errUser, token, user)
-			}
+			require.Equal(t, name, token.Name)
+			require.Equal(t, name, user.Name)
 		}
+
 		if tt.advice == "" {
 			continue
 		}
 		_, _, errToken := k.Add(t.Context(), "more", Read, 0)
 		_, _, _, errUser := users.Add(t.Context(), "more", Read)
 		for _, err := range []error{errToken, errUser} {
-			if err == nil || !strings.Contains(err.Error(), tt.advice) {
-				t.Errorf("level %d, above the limit: %v", tt.level, err)
-			}
+			assert.ErrorContains(t, err, tt.advice, "level %d, above the limit", tt.level)
 		}
 	}
 }
@@ -171,18 +192,20 @@ func TestIndexFollowsOtherNodes(t *testing.T) {
 	here, _, _ := newTestStore()
 	other := &Store{View: here.View, Propose: here.Propose}
 	old, _, _ := other.Add(t.Context(), "a", Admin, 0)
-	if _, ok := here.Find(old); !ok {
-		t.Fatal("the token was not found")
-	}
-	if _, err := other.Remove(t.Context(), "a"); err != nil {
-		t.Fatal(err)
-	}
+	_, ok := here.Find(old)
+	require.True(t, ok)
+
+	_, err := other.Remove(t.Context(), "a")
+	require.NoError(t, err)
 	secret, _, _ := other.Add(t.Context(), "b", Read, 0)
+
 	_, hasOld := here.Find(old)
 	_, hasName := here.Named("a")
-	if token, ok := here.Find(secret); hasOld || hasName || !ok || token.Name != "b" {
-		t.Errorf("old token: %t, its name: %t, new token: %+v", hasOld, hasName, token)
-	}
+	token, ok := here.Find(secret)
+	assert.False(t, hasOld, "old token")
+	assert.False(t, hasName)
+	require.True(t, ok)
+	assert.Equal(t, "b", token.Name)
 }
 
 func TestInvalidNamesAndRolesAreRejected(t *testing.T) {
@@ -210,13 +233,13 @@ func FuzzParse(f *testing.F) {
 	f.Add(New().Text())
 	f.Add("eider_")
 	f.Add("eider_AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAB")
+
 	f.Fuzz(func(t *testing.T, text string) {
 		s, err := Parse(text)
-		if err == nil && s.Text() != text {
-			t.Fatalf("%q is formatted as %q", text, s.Text())
-		}
-		if err != nil && len(text) > 8 && strings.Contains(err.Error(), text) {
-			t.Fatalf("the error contains %q", text)
+		if err == nil {
+			require.Equal(t, text, s.Text())
+		} else if len(text) > 8 {
+			require.NotContains(t, err.Error(), text)
 		}
 	})
 }

@@ -2,9 +2,11 @@ package tokens
 
 import (
 	"errors"
-	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestUserPasswords(t *testing.T) {
@@ -13,56 +15,75 @@ func TestUserPasswords(t *testing.T) {
 	p.attempts.rounds = 10
 	ctx := t.Context()
 	const good = "correct horse battery"
-	signsIn := func(rule, text string, want bool) {
-		t.Helper()
-		if got, err := p.CheckPassword(ctx, "alice", text); (err == nil) != want || (want && got.Name != "alice") {
-			t.Errorf("%s: CheckPassword = %+v, %v; want alice to be signed in: %t", rule, got, err, want)
-		}
+
+	signIn := func(password string) error {
+		_, err := p.CheckPassword(ctx, "alice", password)
+		return err
 	}
+
 	_, invite, _, err := p.Add(ctx, "alice", Admin)
-	if err != nil {
-		t.Fatal(err)
-	}
-	signsIn("without a password", "", false)
-	if _, err := p.SetPassword(ctx, invite, "too short"); err == nil {
-		t.Error("a short password was accepted")
-	}
-	if _, err := p.SetPassword(ctx, New(), good); err == nil {
-		t.Error("a password was set without an invitation")
-	}
+	require.NoError(t, err)
+
+	t.Run("an invited user cannot sign in yet", func(t *testing.T) {
+		assert.Error(t, signIn(""))
+	})
+
+	t.Run("a short password is refused", func(t *testing.T) {
+		_, err = p.SetPassword(ctx, invite, "too short")
+		assert.Error(t, err)
+	})
+
+	t.Run("a password needs the invitation", func(t *testing.T) {
+		_, err = p.SetPassword(ctx, New(), good)
+		assert.Error(t, err)
+	})
+
 	alice, err := p.SetPassword(ctx, invite, good)
-	if err != nil || !alice.Password {
-		t.Fatalf("SetPassword = %+v, %v; want a user with a password", alice, err)
-	}
-	if _, err := p.SetPassword(ctx, invite, "another password"); err == nil {
-		t.Error("an invitation was used twice")
-	}
-	signsIn("correct password", good, true)
-	signsIn("another", good+"x", false)
-	for id, v := range s.values {
-		if strings.Contains(v, "correct") || strings.Contains(v, invite.Text()) {
-			t.Errorf("setting %x contains a secret", id)
+	require.NoError(t, err)
+	require.True(t, alice.Password)
+
+	t.Run("an invitation works once", func(t *testing.T) {
+		_, err = p.SetPassword(ctx, invite, "another password")
+		assert.Error(t, err)
+	})
+
+	t.Run("only the right password is accepted", func(t *testing.T) {
+		user, err := p.CheckPassword(ctx, "alice", good)
+		require.NoError(t, err)
+		assert.Equal(t, "alice", user.Name)
+		assert.Error(t, signIn(good+"x"))
+	})
+
+	t.Run("no secret is stored", func(t *testing.T) {
+		for _, v := range s.values {
+			assert.NotContains(t, v, "correct")
+			assert.NotContains(t, v, invite.Text())
 		}
-	}
-	_, invite, _, err = p.Reset(ctx, "alice")
-	if err != nil {
-		t.Fatal(err)
-	}
-	signsIn("password from before a reset", good, false)
-	if after, _ := p.Named("alice"); after.Mark == alice.Mark {
-		t.Error("sessions stay valid after a reset")
-	}
-	*now = now.Add(invitationLifetime)
-	if _, err := p.SetPassword(ctx, invite, good); err == nil {
-		t.Error("an expired invitation was accepted")
-	}
-	if _, err := p.Remove(ctx, "alice"); err != nil {
-		t.Fatal(err)
-	}
-	var missing *NoUserError
-	if _, err := p.Remove(ctx, "alice"); !errors.As(err, &missing) {
-		t.Errorf("removed twice: %v", err)
-	}
+	})
+
+	t.Run("a reset ends the password and the sessions", func(t *testing.T) {
+		_, invite, _, err = p.Reset(ctx, "alice")
+		require.NoError(t, err)
+
+		assert.Error(t, signIn(good))
+		after, _ := p.Named("alice")
+		assert.NotEqual(t, alice.Mark, after.Mark)
+	})
+
+	t.Run("an invitation expires", func(t *testing.T) {
+		*now = now.Add(invitationLifetime)
+		_, err = p.SetPassword(ctx, invite, good)
+		assert.Error(t, err)
+	})
+
+	t.Run("a user is removed only once", func(t *testing.T) {
+		_, err = p.Remove(ctx, "alice")
+		require.NoError(t, err)
+
+		var missing *NoUserError
+		_, err = p.Remove(ctx, "alice")
+		assert.ErrorAs(t, err, &missing)
+	})
 }
 
 // The number of wrong passwords per minute is limited for each name, whether the user exists or
@@ -72,26 +93,23 @@ func TestWrongPasswordsAreLimited(t *testing.T) {
 	p := NewUserStore(k)
 	p.attempts.rounds = 10
 	_, invite, _, err := p.Add(t.Context(), "alice", Read)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := p.SetPassword(t.Context(), invite, "correct horse battery"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	_, err = p.SetPassword(t.Context(), invite, "correct horse battery")
+	require.NoError(t, err)
+
 	for range 2 * maxFailures {
-		if _, err := p.CheckPassword(t.Context(), "alice", "correct horse battery"); err != nil {
-			t.Fatal(err)
-		}
+		_, err := p.CheckPassword(t.Context(), "alice", "correct horse battery")
+		require.NoError(t, err)
 	}
+
 	for _, name := range []string{"alice", "nobody"} {
 		for i := range 2 * maxFailures {
-			if _, err := p.CheckPassword(t.Context(), name, "wrong"); errors.Is(err, ErrTooManyAttempts) != (i >= maxFailures) {
-				t.Errorf("%s, attempt %d: %v", name, i+1, err)
-			}
+			_, err := p.CheckPassword(t.Context(), name, "wrong")
+			assert.Equal(t, i >= maxFailures, errors.Is(err, ErrTooManyAttempts), "%s, attempt %d", name, i+1)
 		}
 	}
+
 	*now = now.Add(time.Minute)
-	if _, err := p.CheckPassword(t.Context(), "alice", "correct horse battery"); err != nil {
-		t.Errorf("after a minute: %v", err)
-	}
+	_, err = p.CheckPassword(t.Context(), "alice", "correct horse battery")
+	assert.NoError(t, err, "after a minute")
 }

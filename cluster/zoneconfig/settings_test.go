@@ -1,8 +1,10 @@
 package zoneconfig
 
 import (
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -10,32 +12,40 @@ import (
 
 func TestParseSettings(t *testing.T) {
 	apex := record.MustName("z.test")
-	for _, tt := range []struct {
+	tests := []struct {
 		rule string
 		args []string
 		want string // part of the error
 		ops  int
 	}{
-		{"one", []string{"serial=unixtime"}, "", 1},
-		{"removed", []string{"serial="}, "", 1},
-		{"no value", []string{"serial"}, "KEY=VALUE", 0},
-		{"unknown key", []string{"colour=blue"}, "valid settings: serial", 0},
-		{"bad value", []string{"serial=lunar"}, "unknown serial policy", 0},
-		{"a journal", []string{"journal=count:500,age:30d,bytes:4M"}, "", 1},
-		{"a journal: unknown bound", []string{"journal=records:5"}, "unknown journal limit", 0},
-		{"a journal: no number", []string{"journal=count:"}, "invalid journal limit", 0},
-		{"a journal: zero", []string{"journal=count:0"}, "invalid journal limit", 0},
-		{"a journal: twice", []string{"journal=count:1,count:2"}, "twice", 0},
-		{"a journal: too many", []string{"journal=count:100001"}, "at most 100000", 0},
-		{"a journal: too large", []string{"journal=bytes:65M"}, "at most", 0},
-		{"a journal: too old", []string{"journal=age:4000d"}, "at most", 0},
-		{"a journal: negative age", []string{"journal=age:-5h"}, "invalid journal limit", 0},
-		{"twice", []string{"serial=unixtime", "serial="}, "twice", 0},
-	} {
-		ops, err := ParseSettings(apex, tt.args)
-		if err == nil && tt.want != "" || err != nil && (tt.want == "" || !strings.Contains(err.Error(), tt.want)) || len(ops) != tt.ops {
-			t.Errorf("%s: got %v, %v, want %q", tt.rule, ops, err, tt.want)
-		}
+		{rule: "one", args: []string{"serial=unixtime"}, want: "", ops: 1},
+		{rule: "removed", args: []string{"serial="}, want: "", ops: 1},
+		{rule: "no value", args: []string{"serial"}, want: "KEY=VALUE", ops: 0},
+		{rule: "unknown key", args: []string{"colour=blue"}, want: "valid settings: serial", ops: 0},
+		{rule: "bad value", args: []string{"serial=lunar"}, want: "unknown serial policy", ops: 0},
+		{rule: "a journal", args: []string{"journal=count:500,age:30d,bytes:4M"}, want: "", ops: 1},
+		{rule: "a journal: unknown bound", args: []string{"journal=records:5"}, want: "unknown journal limit", ops: 0},
+		{rule: "a journal: no number", args: []string{"journal=count:"}, want: "invalid journal limit", ops: 0},
+		{rule: "a journal: zero", args: []string{"journal=count:0"}, want: "invalid journal limit", ops: 0},
+		{rule: "a journal: twice", args: []string{"journal=count:1,count:2"}, want: "twice", ops: 0},
+		{rule: "a journal: too many", args: []string{"journal=count:100001"}, want: "at most 100000", ops: 0},
+		{rule: "a journal: too large", args: []string{"journal=bytes:65M"}, want: "at most", ops: 0},
+		{rule: "a journal: too old", args: []string{"journal=age:4000d"}, want: "at most", ops: 0},
+		{rule: "a journal: negative age", args: []string{"journal=age:-5h"}, want: "invalid journal limit", ops: 0},
+		{rule: "twice", args: []string{"serial=unixtime", "serial="}, want: "twice", ops: 0},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			ops, err := ParseSettings(apex, tt.args)
+
+			if tt.want == "" {
+				assert.NoError(t, err)
+			} else {
+				assert.ErrorContains(t, err, tt.want)
+			}
+			assert.Len(t, ops, tt.ops)
+		})
 	}
 }
 
@@ -58,42 +68,40 @@ func TestJournalBoundsText(t *testing.T) {
 }
 
 func TestParseGuard(t *testing.T) {
-	for _, tt := range []struct {
-		text, want string // empty: invalid
+	tests := []struct {
+		text, want string
 	}{
-		{"@ MX, www A|AAAA, removals<30%", "@ MX, www A|AAAA, removals<30%"},
-		{" removals < 30 % ,@  mx", "@ MX, removals<30%"},
-		{"_sip._tcp srv,@ caa", "_sip._tcp SRV, @ CAA"},
-		{"removals A, removals-log TXT", "removals A, removals-log TXT"},
-		{"removals", ""},
-		{"www", ""},
-		{"www A AAAA", ""},
-		{"www.example.org. A", ""},
-		{"www NOTYPE", ""},
-		{"@ ANY", ""},
-		{"@ RRSIG", ""},
-		{"removals<0%", ""},
-		{"removals<101%", ""},
-		{"removals<30", ""},
-		{"removals=30%", ""},
-		{"removals<3%, removals<4%", ""},
-		{"@ MX,", ""},
-		{`a\032b A`, `a\032b A`},
+		{text: "@ MX, www A|AAAA, removals<30%", want: "@ MX, www A|AAAA, removals<30%"},
+		{text: " removals < 30 % ,@  mx", want: "@ MX, removals<30%"},
+		{text: "_sip._tcp srv,@ caa", want: "_sip._tcp SRV, @ CAA"},
+		{text: "removals A, removals-log TXT", want: "removals A, removals-log TXT"},
+		{text: `a\032b A`, want: `a\032b A`},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.text, func(t *testing.T) {
+			g, err := ParseGuard(tt.text)
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, g.String())
+
+			decoded, err := record.DecodeGuard(g.Encode())
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, decoded.String())
+
+			reparsed, err := ParseGuard(g.String())
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, reparsed.String())
+		})
+	}
+}
+
+func TestInvalidGuardIsRefused(t *testing.T) {
+	for _, text := range []string{
+		"www", "www A AAAA", "www.example.org. A", "www NOTYPE", "@ ANY", "@ RRSIG", "@ MX,",
+		"removals", "removals<0%", "removals<101%", "removals<30", "removals=30%", "removals<3%, removals<4%",
 	} {
-		g, err := ParseGuard(tt.text)
-		if tt.want == "" {
-			if err == nil {
-				t.Errorf("%q was accepted as %q", tt.text, &g)
-			}
-			continue
-		}
-		decoded, decodeErr := record.DecodeGuard(g.Encode())
-		if err != nil || decodeErr != nil || g.String() != tt.want || decoded.String() != tt.want {
-			t.Errorf("%q: parsing: %v, decoding: %v, decoded %q; want %q both times", tt.text, err, decodeErr, &decoded, tt.want)
-		}
-		if reparsed, err := ParseGuard(g.String()); err != nil || reparsed.String() != g.String() {
-			t.Errorf("%q is shown as %q, which is read as %q, %v", tt.text, &g, &reparsed, err)
-		}
+		_, err := ParseGuard(text)
+		assert.Error(t, err, text)
 	}
 }
 
@@ -115,23 +123,35 @@ func TestSettingsAreCompletelyDeclared(t *testing.T) {
 }
 
 func TestCheckLevel(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, setting string
 		level         uint16
 		want          string // part of the error
 	}{
-		{"a value above the level", "reverse=exclude", 6, "cannot set reverse: this value needs feature level 7"},
-		{"a value at the level", "reverse=exclude", 7, ""},
-		{"another value", "reverse=auto", 6, ""},
-		{"a removal", "reverse=", 6, ""},
-	} {
-		s := storetest.NewAt(t, tt.level)
-		ops, err := ParseSettings(record.MustName("z.test"), []string{tt.setting})
-		if err == nil {
+		{
+			rule:    "a value above the level",
+			setting: "reverse=exclude",
+			level:   6,
+			want:    "cannot set reverse: this value needs feature level 7",
+		},
+		{rule: "a value at the level", setting: "reverse=exclude", level: 7, want: ""},
+		{rule: "another value", setting: "reverse=auto", level: 6, want: ""},
+		{rule: "a removal", setting: "reverse=", level: 6, want: ""},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			s := storetest.NewAt(t, tt.level)
+			ops, err := ParseSettings(record.MustName("z.test"), []string{tt.setting})
+			require.NoError(t, err)
+
 			err = CheckLevel(s.View, &record.Change{Ops: ops})
-		}
-		if (err == nil) != (tt.want == "") || (err != nil && !strings.Contains(err.Error(), tt.want)) {
-			t.Errorf("%s: got %v, want %q", tt.rule, err, tt.want)
-		}
+
+			if tt.want == "" {
+				assert.NoError(t, err)
+			} else {
+				assert.ErrorContains(t, err, tt.want)
+			}
+		})
 	}
 }

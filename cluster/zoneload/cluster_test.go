@@ -62,30 +62,34 @@ func (f *fakeCluster) Propose(ctx context.Context, changes []record.Change) ([]r
 			return nil, err
 		}
 	}
+
 	f.index++
-	var out []record.Result
+	var results []record.Result
 	for _, c := range changes {
-		b, err := c.AppendBinary(nil)
+		encoded, err := c.AppendBinary(nil)
 		if err != nil {
-			return out, err
+			return results, err
 		}
-		if record.Level(b) >= 4 {
-			return out, operator.ErrLevel
+		if record.Level(encoded) >= 4 {
+			return results, operator.ErrLevel
 		}
-		f.largest = max(f.largest, len(b))
-		res, again := f.results[c.ID]
-		if !again {
+		f.largest = max(f.largest, len(encoded))
+
+		res, isRepeated := f.results[c.ID]
+		if !isRepeated {
 			res = f.change(c)
 			f.results[c.ID] = res
 		}
-		out = append(out, res)
+
+		results = append(results, res)
 	}
+
 	if f.after != nil {
 		if err := f.after(f.calls); err != nil {
 			return nil, err
 		}
 	}
-	return out, ctx.Err()
+	return results, ctx.Err()
 }
 
 func (f *fakeCluster) change(c record.Change) record.Result {

@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
@@ -102,12 +105,15 @@ func TestOrderOfFileAndTypedRecordsDoesNotMatter(t *testing.T) {
 		"ns1.big.test. 77 A 192.0.2.10",
 		"big.test. 3600 NS typed.example.",
 	}
-	for _, tt := range []struct{ rule, prefix, file string }{
-		{"a master file", "", strings.Replace(zoneFileText("big.test."), "NS ns1", "NS ns.example.", 1)},
-		{"ZONE=FILE", "big.test=", zoneFileText("big.test.")},
-		{"a file of several changes", "", largeZoneFile(3000)},
-		{"the original format with two zones and no SOA", "", "www.big.test A 192.0.2.2\nwww.other.test A 192.0.2.3\n"},
-	} {
+
+	tests := []struct{ rule, prefix, file string }{
+		{rule: "a master file", prefix: "", file: strings.Replace(zoneFileText("big.test."), "NS ns1", "NS ns.example.", 1)},
+		{rule: "ZONE=FILE", prefix: "big.test=", file: zoneFileText("big.test.")},
+		{rule: "a file of several changes", prefix: "", file: largeZoneFile(3000)},
+		{rule: "the original format with two zones and no SOA", prefix: "", file: "www.big.test A 192.0.2.2\nwww.other.test A 192.0.2.3\n"},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			want := newImportTest(t)
 			want.start(tt.prefix, tt.file)
@@ -118,14 +124,14 @@ func TestOrderOfFileAndTypedRecordsDoesNotMatter(t *testing.T) {
 				got := newImportTest(t)
 				got.add(typed[:early]...)
 				got.proposer = &editingProposer{Proposer: got.cluster, edit: func() { got.add(typed[early:]...) }}
-				if result := got.start(tt.prefix, tt.file); result.Unchanged || got.records() != want.records() {
-					t.Fatalf("after %d lines (%s):\n%.2000s\nwant:\n%.2000s", early, result.Ignored, got.records(), want.records())
-				}
+
+				require.False(t, got.start(tt.prefix, tt.file).Unchanged, "after %d", early)
+				require.Equal(t, want.records(), got.records(), "after %d", early)
 
 				again := got.start(tt.prefix, tt.file+"later.big.test. A 192.0.2.5\n")
-				if !again.Unchanged || again.Ignored != "" || got.records() != want.records() {
-					t.Errorf("a second start returned %+v, want the file skipped without a warning", again)
-				}
+				assert.True(t, again.Unchanged)
+				assert.Empty(t, again.Ignored)
+				assert.Equal(t, want.records(), got.records())
 			}
 		})
 	}

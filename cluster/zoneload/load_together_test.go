@@ -9,6 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
@@ -92,17 +95,16 @@ func TestLoadingTogetherEqualsSeparateLoads(t *testing.T) {
 			l := Loader{IfAbsent: r.IntN(2) == 0, Lenient: r.IntN(3) == 0}
 			checksVersions := r.IntN(2) == 0
 			var reported [2][]string
+
 			for i, d := range stores {
-				if _, err := loadFiles(t, Loader{Proposer: d}, before...); err != nil {
-					t.Fatal(err)
-				}
+				_, err := loadFiles(t, Loader{Proposer: d}, before...)
+				require.NoError(t, err)
 				for n := range 10 {
 					apex := record.MustName(fmt.Sprintf("z%d.test", n))
 					_, err := d.Propose(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: apex}}}})
-					if err != nil {
-						t.Fatal(err)
-					}
+					require.NoError(t, err)
 				}
+
 				l := l
 				counter := &batchCounter{Proposer: d}
 				l.Proposer = counter
@@ -112,32 +114,20 @@ func TestLoadingTogetherEqualsSeparateLoads(t *testing.T) {
 				if checksVersions {
 					l.Held = versionsIn(d)
 				}
+
 				sources, err := ParseSources(files)
-				if err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, err)
 				err = l.Load(t.Context(), sources, func(o Loaded) {
 					reported[i] = append(reported[i], fmt.Sprintf("%s %v: %d records, serial %d, unchanged %t, %q, %v",
 						filepath.Base(o.Source.Path), o.Zone, o.Records, o.Serial, o.Unchanged, o.Note, o.Err))
 				})
-				if err != nil {
-					t.Fatal(err)
-				}
-				if (counter.batches > 0) != (i == 0) {
-					t.Errorf("%d changes with several zones", counter.batches)
-				}
+				require.NoError(t, err)
+				assert.Equal(t, i == 0, counter.batches > 0, "whether zones have shared a change")
 			}
-			if len(reported[0]) != len(files) {
-				t.Errorf("%d files, %d results", len(files), len(reported[0]))
-			}
-			for i := range reported[1] {
-				if reported[0][i] != reported[1][i] {
-					t.Errorf("together    %s\nseparately  %s", reported[0][i], reported[1][i])
-				}
-			}
-			if got, want := storeContent(stores[0]), storeContent(stores[1]); got != want {
-				t.Errorf("the store contains\n%s\nseparately\n%s", got, want)
-			}
+
+			assert.Len(t, reported[0], len(files))
+			assert.Equal(t, reported[1], reported[0])
+			assert.Equal(t, storeContent(stores[1]), storeContent(stores[0]))
 		})
 	}
 }
@@ -198,10 +188,13 @@ func TestLoadWithOlderNodes(t *testing.T) {
 	}
 	writeFile(t, dir, "big.test.zone", largeZoneFile(3000))
 	d := zonetest.NewProposer(t)
+
 	got, err := loadFiles(t, Loader{Proposer: olderCluster{d}}, dir)
-	if err != nil || len(got) != 201 || !strings.HasPrefix(got[200], "loaded ") || !slices.Contains(got, "loaded big.test. 3005") {
-		t.Errorf(`the load printed %q, %v; want 201 lines, with "loaded big.test. 3005"`, got, err)
-	}
+
+	require.NoError(t, err)
+	require.Len(t, got, 201)
+	assert.Regexp(t, "^loaded ", got[200])
+	assert.Contains(t, got, "loaded big.test. 3005")
 }
 
 // A large zone whose ops contain many RRsets each has the same content and results as with one op
@@ -210,6 +203,7 @@ func TestExtendedLargeLoadEqualsSeparateOps(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds of CPU time")
 	}
+
 	for seed := range uint64(12) {
 		r := rand.New(rand.NewPCG(seed, 5))
 		text := zoneFileText("z.test.")
@@ -219,9 +213,11 @@ func TestExtendedLargeLoadEqualsSeparateOps(t *testing.T) {
 		for range r.IntN(4) {
 			text += unusualRecords[r.IntN(len(unusualRecords))] + "\n"
 		}
+
 		path := writeFile(t, t.TempDir(), "z.test.zone", text)
 		lenient := r.IntN(2) == 0
 		var reported, contents [2]string
+
 		for i := range reported {
 			d := zonetest.NewProposer(t)
 			p := operator.Proposer(d)
@@ -229,10 +225,11 @@ func TestExtendedLargeLoadEqualsSeparateOps(t *testing.T) {
 				p = olderCluster{d}
 			}
 			got, err := loadFiles(t, Loader{Proposer: p, Lenient: lenient}, path)
-			reported[i], contents[i] = fmt.Sprint(got, err), storeContent(d)
+			reported[i] = fmt.Sprint(got, err)
+			contents[i] = storeContent(d)
 		}
-		if reported[0] != reported[1] || contents[0] != contents[1] {
-			t.Errorf("seed %d: together %s\nseparately %s; equal content: %t", seed, reported[0], reported[1], contents[0] == contents[1])
-		}
+
+		assert.Equal(t, reported[1], reported[0], "seed %d", seed)
+		assert.Equal(t, contents[1], contents[0], "seed %d", seed)
 	}
 }

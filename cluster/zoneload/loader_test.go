@@ -3,15 +3,18 @@ package zoneload
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
@@ -79,55 +82,65 @@ func TestLoad(t *testing.T) {
 	writeFile(t, dir, "readme.txt", "no zone")
 	invalid := writeFile(t, t.TempDir(), "bad.zone", zoneFileText("bad.test.")+"www A 192.0.2.999\n")
 	large := writeFile(t, t.TempDir(), "big.zone", largeZoneFile(20000))
-	for _, tt := range []struct {
-		rule string
-		l    Loader
-		args []string
-		want []string
+
+	tests := []struct {
+		rule   string
+		loader Loader
+		args   []string
+		want   []string
 	}{
-		{"a file", Loader{}, []string{a}, []string{"loaded a.test. 5"}},
-		{"ZONE=FILE", Loader{}, []string{"a.test=" + a}, []string{"loaded a.test. 5"}},
-		{"ZONE=FILE with another zone in it", Loader{}, []string{"c.test=" + a}, []string{"bad " + a}},
-		{"a directory stands for its zone files, in order", Loader{}, []string{dir}, []string{"loaded a.test. 5", "loaded b.test. 5"}},
+		{rule: "a file", loader: Loader{}, args: []string{a}, want: []string{"loaded a.test. 5"}},
+		{rule: "ZONE=FILE", loader: Loader{}, args: []string{"a.test=" + a}, want: []string{"loaded a.test. 5"}},
+		{rule: "ZONE=FILE with another zone in it", loader: Loader{}, args: []string{"c.test=" + a}, want: []string{"bad " + a}},
 		{
-			"an invalid file is refused, and the next one is loaded",
-			Loader{},
-			[]string{invalid, a},
-			[]string{"bad " + invalid + ":8:", "loaded a.test. 5"},
+			rule:   "a directory stands for its zone files, in order",
+			loader: Loader{},
+			args:   []string{dir},
+			want:   []string{"loaded a.test. 5", "loaded b.test. 5"},
 		},
-		{"an existing zone is replaced", Loader{}, []string{a, a}, []string{"loaded a.test. 5", "loaded a.test. 5"}},
 		{
-			"IfAbsent: an existing zone is skipped",
-			Loader{IfAbsent: true},
-			[]string{"old.test=" + writeFile(t, dir, "old", zoneFileText("old.test."))},
-			[]string{"there old.test."},
+			rule:   "an invalid file is refused, and the next one is loaded",
+			loader: Loader{},
+			args:   []string{invalid, a},
+			want:   []string{"bad " + invalid + ":8:", "loaded a.test. 5"},
 		},
-		{"a zone that needs several changes", Loader{}, []string{large}, []string{"loaded big.test. 20005"}},
-		{"a large zone between small ones", Loader{}, []string{a, large, a}, []string{
-			"loaded a.test. 5", "loaded big.test. 20005", "loaded a.test. 5",
-		}},
-	} {
+		{
+			rule:   "an existing zone is replaced",
+			loader: Loader{},
+			args:   []string{a, a},
+			want:   []string{"loaded a.test. 5", "loaded a.test. 5"},
+		},
+		{
+			rule:   "IfAbsent: an existing zone is skipped",
+			loader: Loader{IfAbsent: true},
+			args:   []string{"old.test=" + writeFile(t, dir, "old", zoneFileText("old.test."))},
+			want:   []string{"there old.test."},
+		},
+		{rule: "a zone that needs several changes", loader: Loader{}, args: []string{large}, want: []string{"loaded big.test. 20005"}},
+		{
+			rule:   "a large zone between small ones",
+			loader: Loader{},
+			args:   []string{a, large, a},
+			want: []string{
+				"loaded a.test. 5", "loaded big.test. 20005", "loaded a.test. 5",
+			},
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			f := newFakeCluster("old.test")
-			tt.l.Proposer = f
-			got, err := loadFiles(t, tt.l, tt.args...)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if len(got) != len(tt.want) {
-				t.Fatalf("got %q, want %q", got, tt.want)
-			}
+			tt.loader.Proposer = f
+
+			got, err := loadFiles(t, tt.loader, tt.args...)
+
+			require.NoError(t, err)
+			require.Len(t, got, len(tt.want))
 			for i := range got {
-				if !strings.HasPrefix(got[i], tt.want[i]) {
-					t.Errorf("got %q, want %q", got[i], tt.want[i])
-				}
+				assert.Regexp(t, "^"+regexp.QuoteMeta(tt.want[i]), got[i])
 			}
-			if len(f.loads) > 0 {
-				t.Errorf("%d loads are still open", len(f.loads))
-			}
-			if f.largest > record.MaxEntry/2 {
-				t.Errorf("a change of %d bytes; two should fit into an entry", f.largest)
-			}
+			assert.Empty(t, f.loads)
+			assert.LessOrEqual(t, f.largest, record.MaxEntry/2)
 		})
 	}
 }
@@ -166,19 +179,18 @@ func TestLoadManyZonesOfOneFile(t *testing.T) {
 			fmt.Fprintf(&b, "n%d.z%d.test A 192.0.2.%d\n", i, z, i)
 		}
 	}
+
 	f := newFakeCluster()
 	got, err := loadFiles(t, Loader{Proposer: f}, writeFile(t, t.TempDir(), "zf", b.String()))
-	if err != nil || len(got) != zones || len(f.zones) != zones {
-		t.Fatalf("%d results, %d zones, want %d; %v %q", len(got), len(f.zones), zones, err, got[0])
-	}
+
+	require.NoError(t, err)
+	require.Len(t, got, zones)
+	require.Len(t, f.zones, zones)
+
 	for i, line := range got {
-		if want := fmt.Sprintf("loaded z%d.test. 102", i); line != want {
-			t.Errorf("got %q, want %q", line, want)
-		}
+		assert.Equal(t, fmt.Sprintf("loaded z%d.test. 102", i), line)
 	}
-	if f.open > draft.MaxTogether {
-		t.Errorf("%d concurrent loads", f.open)
-	}
+	assert.LessOrEqual(t, f.open, draft.MaxTogether)
 }
 
 // A zone that exists on this node is not proposed again. If the zone of a source is known, the file
@@ -217,13 +229,13 @@ func TestLoadMany(t *testing.T) {
 		writeFile(t, dir, fmt.Sprintf("z%03d.test.zone", i), zoneFileText(fmt.Sprintf("z%03d.test.", i)))
 	}
 	f := newFakeCluster()
+
 	got, err := loadFiles(t, Loader{Proposer: f}, dir)
-	if err != nil || len(got) != 1000 || len(f.zones) != 1000 {
-		t.Fatalf("%d results, %d zones, %v", len(got), len(f.zones), err)
-	}
-	if f.calls > 3 {
-		t.Errorf("%d proposals for 1000 zones", f.calls)
-	}
+
+	require.NoError(t, err)
+	require.Len(t, got, 1000)
+	require.Len(t, f.zones, 1000)
+	assert.LessOrEqual(t, f.calls, 3, "for 1000 zones")
 }
 
 // Versions are first requested one by one, then for all zones at once. A missing zone is not an
@@ -233,6 +245,7 @@ func TestVersionReader(t *testing.T) {
 	for i := range maxZoneRequests + 20 {
 		names = append(names, record.MustName(fmt.Sprintf("z%d.test", i)))
 	}
+
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		enc := json.NewEncoder(w)
 		switch i := slices.IndexFunc(names, func(n record.Name) bool { return n.String() == r.FormValue("zone") }); {
@@ -250,24 +263,26 @@ func TestVersionReader(t *testing.T) {
 		}
 	}))
 	defer node.Close()
+
 	c := client.New(node.Listener.Addr().String())
 	defer c.Close()
 	r := VersionReader{Node: c}
 	for i, name := range names {
-		if got, err := r.Held(t.Context(), name); err != nil || got != (ZoneVersion{true, uint32(i)}) {
-			t.Errorf("Held(%v) = %+v, %v; want the serial %d", name, got, err, i)
-		}
-		if got, err := r.Held(t.Context(), record.MustName("a."+name.String())); err != nil || got.Exists {
-			t.Errorf("Held(a.%v) = %+v, %v; want no zone", name, got, err)
-		}
+		got, err := r.Held(t.Context(), name)
+		require.NoError(t, err, "Held(%v)", name)
+		assert.Equal(t, ZoneVersion{Exists: true, Serial: uint32(i)}, got, "Held(%v)", name)
+
+		got, err = r.Held(t.Context(), record.MustName("a."+name.String()))
+		require.NoError(t, err, "Held(a.%v)", name)
+		assert.False(t, got.Exists, "Held(a.%v)", name)
 	}
-	if r.versions == nil {
-		t.Error("all zones were requested one by one")
-	}
+	assert.NotNil(t, r.versions, "the list of all zones")
+
 	largeReader := VersionReader{Node: c, requests: maxZoneRequests + 1, zoneCount: 1_000_000}
-	if got, err := largeReader.Held(t.Context(), names[3]); err != nil || got != (ZoneVersion{true, 3}) || largeReader.versions != nil {
-		t.Errorf("100 of a million zones: %+v, %v; all were requested: %v", got, err, largeReader.versions != nil)
-	}
+	got, err := largeReader.Held(t.Context(), names[3])
+	require.NoError(t, err)
+	assert.Equal(t, ZoneVersion{Exists: true, Serial: 3}, got, "100 of a million zones")
+	assert.Nil(t, largeReader.versions)
 }
 
 // A load continues after a time without a leader. Changes whose response was lost are not applied
@@ -281,42 +296,62 @@ func TestLoadRetriesWithoutLeader(t *testing.T) {
 		}
 		return nil
 	}
+
 	f.after = func(call int) error {
 		if call%4 == 2 {
 			return fmt.Errorf("%w: leadership lost", operator.ErrUnknown)
 		}
 		return nil
 	}
+
 	waited := 0
 	got, err := loadFiles(t, Loader{Proposer: f, Ready: func(context.Context) error { waited++; return nil }}, path)
-	if err != nil || len(got) != 1 || got[0] != "loaded big.test. 30005" {
-		t.Fatalf("got %q, %v", got, err)
-	}
-	if waited < 3 {
-		t.Errorf("waited for a leader %d times", waited)
-	}
+
+	require.NoError(t, err)
+	assert.Equal(t, []string{"loaded big.test. 30005"}, got)
+	assert.GreaterOrEqual(t, waited, 3)
 }
 
 func TestLoadStopsWithContext(t *testing.T) {
 	dir := t.TempDir()
 	path := writeFile(t, dir, "big.zone", largeZoneFile(30000))
 	small := writeFile(t, dir, "a.zone", zoneFileText("a.test."))
-	for _, tt := range []struct {
+	tests := []struct {
 		rule  string
 		path  string
 		fail  func(call int) error
 		want  error
 		after int // number of loads left open, since the cluster was unreachable
 	}{
-		{"no leader from the start", path, func(int) error { return operator.ErrNoLeader }, operator.ErrNoLeader, 0},
-		{"no leader from the middle", path, func(call int) error {
-			if call > 2 {
-				return operator.ErrNoLeader
-			}
-			return nil
-		}, operator.ErrNoLeader, 1},
-		{"no leader, a small zone", small, func(int) error { return operator.ErrNoLeader }, operator.ErrNoLeader, 0},
-	} {
+		{
+			rule:  "no leader from the start",
+			path:  path,
+			fail:  func(int) error { return operator.ErrNoLeader },
+			want:  operator.ErrNoLeader,
+			after: 0,
+		},
+		{
+			rule: "no leader from the middle",
+			path: path,
+			fail: func(call int) error {
+				if call > 2 {
+					return operator.ErrNoLeader
+				}
+				return nil
+			},
+			want:  operator.ErrNoLeader,
+			after: 1,
+		},
+		{
+			rule:  "no leader, a small zone",
+			path:  small,
+			fail:  func(int) error { return operator.ErrNoLeader },
+			want:  operator.ErrNoLeader,
+			after: 0,
+		},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			f := newFakeCluster()
 			f.fail = tt.fail
@@ -327,22 +362,19 @@ func TestLoadStopsWithContext(t *testing.T) {
 				}
 				return ctx.Err()
 			}
+
 			sources, err := ParseSources([]string{tt.path})
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			var reported []Loaded
 			l := Loader{Proposer: f, Ready: ready}
+
 			err = l.Load(ctx, sources, func(o Loaded) { reported = append(reported, o) })
-			if !errors.Is(err, tt.want) {
-				t.Errorf("got %v, want %v", err, tt.want)
-			}
-			if len(reported) != 1 || !errors.Is(reported[0].Err, err) || !strings.HasPrefix(reported[0].Err.Error(), tt.path+": zone ") {
-				t.Errorf("results: %+v", reported)
-			}
-			if len(f.zones) > 0 {
-				t.Error("a zone is visible")
-			}
+
+			assert.ErrorIs(t, err, tt.want)
+			require.Len(t, reported, 1)
+			assert.ErrorIs(t, reported[0].Err, err)
+			assert.Regexp(t, "^"+regexp.QuoteMeta(tt.path+": zone "), reported[0].Err)
+			assert.Empty(t, f.zones)
 		})
 	}
 }
@@ -352,13 +384,13 @@ func TestLoadRefused(t *testing.T) {
 	path := writeFile(t, t.TempDir(), "big.zone", largeZoneFile(30000))
 	f := newFakeCluster()
 	refusing := &refusingCluster{fakeCluster: f, from: 3}
+
 	got, err := loadFiles(t, Loader{Proposer: refusing}, path)
-	if err != nil || len(got) != 1 || !strings.Contains(got[0], "refused: too much") {
-		t.Errorf("got %q, %v", got, err)
-	}
-	if len(f.loads) > 0 {
-		t.Error("the load was not aborted")
-	}
+
+	require.NoError(t, err)
+	require.Len(t, got, 1)
+	assert.Contains(t, got[0], "refused: too much")
+	assert.Empty(t, f.loads)
 }
 
 // refusingCluster refuses the steps of loads after a number of calls.
@@ -379,26 +411,46 @@ func (r *refusingCluster) Propose(ctx context.Context, changes []record.Change) 
 	return results, err
 }
 
-func TestParseSources(t *testing.T) {
+func TestFileWithAnEqualsSignInItsNameIsASource(t *testing.T) {
+	unusual := writeFile(t, t.TempDir(), "a=b", "")
+
+	got, err := ParseSources([]string{unusual})
+
+	require.NoError(t, err)
+	require.Len(t, got, 1)
+	assert.Equal(t, unusual, got[0].Path)
+}
+
+func TestInvalidSourceIsRefused(t *testing.T) {
 	dir := t.TempDir()
 	unusual := writeFile(t, dir, "a=b", "")
-	if got, err := ParseSources([]string{unusual}); err != nil || len(got) != 1 || got[0].Path != unusual {
-		t.Errorf("a file with = in its name: %v, %v", got, err)
-	}
-	for _, tt := range []struct{ rule, arg, want string }{
+
+	tests := []struct{ rule, arg, want string }{
 		{"a missing file", filepath.Join(dir, "no"), "no such file"},
 		{"ZONE=FILE with a missing file", "a.test=" + filepath.Join(dir, "no"), "no such file"},
 		{"an invalid zone name", "a..b=" + unusual, "label is empty"},
 		{"a directory without zone files", dir, "contains no zone file"},
-	} {
-		if _, err := ParseSources([]string{tt.arg}); err == nil || !strings.Contains(err.Error(), tt.want) {
-			t.Errorf("%s: %v, want %q", tt.rule, err, tt.want)
-		}
 	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			_, err := ParseSources([]string{tt.arg})
+			assert.ErrorContains(t, err, tt.want)
+		})
+	}
+}
+
+func TestAllInvalidSourcesAreReported(t *testing.T) {
+	dir := t.TempDir()
+
 	_, err := ParseSources([]string{filepath.Join(dir, "x"), filepath.Join(dir, "y")})
-	if err == nil || strings.Count(err.Error(), "no such file") != 2 {
-		t.Errorf("two errors are not both reported: %v", err)
-	}
+
+	require.Error(t, err)
+	assert.Equal(t, 2, strings.Count(err.Error(), "no such file"))
+}
+
+func TestNameOfAFileSuggestsItsZone(t *testing.T) {
+	dir := t.TempDir()
 	for file, want := range map[string]string{
 		"example.org.zone":        "example.org.",
 		"arpa.zone":               "arpa.",
@@ -432,14 +484,16 @@ func TestParseSources(t *testing.T) {
 		"1.2.3.4.db":              "",
 		"300.1.zone":              "",
 	} {
-		path := writeFile(t, dir, file, "")
-		got, err := ParseSources([]string{path})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if name := got[0].Origin; (want == "" && name != "") || (want != "" && !name.Equal(record.MustName(want))) {
-			t.Errorf("origin %v of %s; want %q", name, file, want)
-		}
+		t.Run(file, func(t *testing.T) {
+			got, err := ParseSources([]string{writeFile(t, dir, file, "")})
+
+			require.NoError(t, err)
+			if want == "" {
+				assert.Empty(t, got[0].Origin)
+			} else {
+				assert.Equal(t, want, got[0].Origin.Lower().String())
+			}
+		})
 	}
 }
 
@@ -454,37 +508,35 @@ func TestFindSourcesInDirectory(t *testing.T) {
 	} {
 		writeFile(t, dir, name, text)
 	}
+
 	writeFile(t, dir, "five.example", "a list of five examples")
 	writeFile(t, dir, "cache.db", "no zone")
-	if err := os.Mkdir(filepath.Join(dir, "old"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "old"), 0o700))
+
 	found, err := FindSources([]string{dir})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	var got []string
 	for _, src := range found.Sources {
 		got = append(got, filepath.Base(src.Path)+" "+src.Origin.String())
 	}
+
 	want := []string{
 		"1.168.192.zone 1.168.192.in-addr.arpa.", "db.two.example two.example.", "four.example four.example.",
 		"one.example.zone one.example.",
 		"three.example.hosts three.example.",
 	}
-	if !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	assert.Equal(t, want, got)
+
 	skipped := []string{"cache.db", "five.example", "old/", "192.168.1.db (the same as " + filepath.Join(dir, "1.168.192.zone") + ")"}
-	if len(found.LeftOut) != 1 || !slices.Equal(found.LeftOut[0].Files, skipped) ||
-		!slices.Equal(found.LeftOut[0].Backups, []string{"a.example.zone~", "b.example.zone.bak"}) {
-		t.Errorf("skipped: %q, want %q", found.LeftOut, skipped)
-	}
+	require.Len(t, found.LeftOut, 1)
+	assert.Equal(t, skipped, found.LeftOut[0].Files)
+	assert.Equal(t, []string{"a.example.zone~", "b.example.zone.bak"}, found.LeftOut[0].Backups)
+
 	writeFile(t, dir, "one.example.db", text+"www A 192.0.2.1\n")
 	found, err = FindSources([]string{dir})
-	if err == nil || !strings.Contains(err.Error(), "both files of the zone one.example. and differ") || len(found.Sources) != len(want)-1 {
-		t.Errorf("two files of one zone: %d sources, %v", len(found.Sources), err)
-	}
+	assert.ErrorContains(t, err, "both files of the zone one.example. and differ", "two files of one zone")
+	assert.Len(t, found.Sources, len(want)-1)
 }
 
 // A lenient load accepts a CNAME next to other data and emits one warning.
@@ -493,7 +545,8 @@ func TestLenientLoadWarns(t *testing.T) {
 	master := writeFile(t, dir, "master", zoneFileText("a.test.")+"c CNAME www\nc TXT \"beside\"\nc TXT \"again\"\nd CNAME www\n")
 	ancestor := writeFile(t, dir, "ancestor",
 		"b.test A 192.0.2.1\nb.test CNAME x.test\nb.test NS ns.test.\nb.test SOA [\"ns.test\", \"h.test\"]\n")
-	for _, tt := range []struct{ path, where string }{{master, ":9:"}, {ancestor, ":"}} {
+
+	for _, tt := range []struct{ path, where string }{{path: master, where: ":9:"}, {path: ancestor, where: ":"}} {
 		for _, lenient := range []bool{true, false} {
 			var warned []string
 			_, err := loadFiles(t, Loader{
@@ -504,13 +557,14 @@ func TestLenientLoadWarns(t *testing.T) {
 					}
 				},
 			}, tt.path)
-			if err != nil {
-				t.Fatal(err)
+			require.NoError(t, err)
+
+			if !lenient && tt.path != ancestor { // that format is always loaded leniently
+				assert.Empty(t, warned)
+				continue
 			}
-			want := lenient || tt.path == ancestor // always loaded leniently
-			if want != (len(warned) == 1) || (want && !strings.Contains(warned[0], tt.path+tt.where)) {
-				t.Errorf("lenient %t: warnings %q", lenient, warned)
-			}
+			require.Len(t, warned, 1)
+			assert.Contains(t, warned[0], tt.path+tt.where)
 		}
 	}
 }
@@ -521,90 +575,100 @@ func TestLoadOverChanges(t *testing.T) {
 	small := writeFile(t, dir, "small.zone", zoneFileText("big.test."))
 	large := writeFile(t, dir, "big.zone", largeZoneFile(3000))
 	edit := record.MustName("edit.big.test")
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule      string
-		there     bool // the zone exists before the load
+		exists    bool // the zone exists before the load
 		args      []string
 		force     bool
 		want      []string // part of the result for each file
 		preserved bool     // the concurrent change is preserved
 	}{
-		{"a zone that needs several changes", true, []string{large}, false, []string{
-			"zone big.test. has serial 8, not 7: it was changed in the meantime; nothing was done: load it again, or use --force",
-		}, true},
 		{
-			"a zone that fits one change", true,
-			[]string{small},
-			false,
-			[]string{"has serial 8, not 7: it was changed in the meantime"},
-			true,
+			rule:   "a zone that needs several changes",
+			exists: true,
+			args:   []string{large},
+			want: []string{
+				"zone big.test. has serial 8, not 7: it was changed in the meantime; nothing was done: load it again, or use --force",
+			},
+			preserved: true,
 		},
 		{
-			"a zone that is created in the meantime", false,
-			[]string{large},
-			false,
-			[]string{"zone big.test. exists: it was changed in the meantime"},
-			true,
+			rule:      "a zone that fits one change",
+			exists:    true,
+			args:      []string{small},
+			force:     false,
+			want:      []string{"has serial 8, not 7: it was changed in the meantime"},
+			preserved: true,
 		},
 		{
-			"the next file of the same zone is refused, too", true,
-			[]string{large, small},
-			false,
-			[]string{"changed in the meantime", "changed in the meantime"},
-			true,
+			rule:      "a zone that is created in the meantime",
+			exists:    false,
+			args:      []string{large},
+			force:     false,
+			want:      []string{"zone big.test. exists: it was changed in the meantime"},
+			preserved: true,
 		},
-		{"with --force", true, []string{large}, true, []string{"loaded big.test. 3005"}, false},
-	} {
+		{
+			rule:      "the next file of the same zone is refused, too",
+			exists:    true,
+			args:      []string{large, small},
+			force:     false,
+			want:      []string{"changed in the meantime", "changed in the meantime"},
+			preserved: true,
+		},
+		{rule: "with --force", exists: true, args: []string{large}, force: true, want: []string{"loaded big.test. 3005"}},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			d := zonetest.NewProposer(t)
-			if tt.there {
-				if _, err := loadFiles(t, Loader{Proposer: d, Held: versionsIn(d)}, small); err != nil {
-					t.Fatal(err)
-				}
+			if tt.exists {
+				_, err := loadFiles(t, Loader{Proposer: d, Held: versionsIn(d)}, small)
+				require.NoError(t, err)
 			}
+
 			editing := &editingProposer{Proposer: d, edit: func() {
-				if !tt.there {
-					if _, err := loadFiles(t, Loader{Proposer: d}, small); err != nil {
-						t.Fatal(err)
-					}
+				if !tt.exists {
+					_, err := loadFiles(t, Loader{Proposer: d}, small)
+					require.NoError(t, err)
 				}
 				res, err := d.Propose(t.Context(), []record.Change{
 					{Ops: []record.Op{{Kind: record.OpAdd, Owner: edit, Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 9}}}}},
 				})
-				if err != nil || res[0].Status != record.OK {
-					t.Fatalf("the change returned %+v, %v; want OK", res, err)
-				}
+				require.NoError(t, err)
+				require.Equal(t, record.OK, res[0].Status)
 			}}
+
 			l := Loader{Proposer: editing, Held: versionsIn(d)}
 			if tt.force {
 				l.Held = nil
 			}
+
 			got, err := loadFiles(t, l, tt.args...)
-			if err != nil || len(got) != len(tt.want) {
-				t.Fatalf("got %q, %v", got, err)
-			}
+			require.NoError(t, err)
+			require.Len(t, got, len(tt.want))
+
 			for i := range got {
-				if !strings.Contains(got[i], tt.want[i]) {
-					t.Errorf("got %q, want %q", got[i], tt.want[i])
-				}
+				assert.Contains(t, got[i], tt.want[i])
 			}
+
 			v := d.View()
 			defer v.Close()
+
 			z, _ := v.FindZone(record.MustName("big.test"))
-			preserved := false
-			for set := range v.RRsets(z.ID, edit) {
-				preserved = preserved || set.Owner.Equal(edit)
-			}
-			if preserved != tt.preserved {
-				t.Errorf("the concurrent change is preserved: %v", preserved)
-			}
+			assert.Equal(t, tt.preserved, v.Get(z.ID, edit.Key(), record.TypeA) != nil, "whether the concurrent change is preserved")
 		})
 	}
-	d := zonetest.NewProposer(t)
-	got, err := loadFiles(t, Loader{Proposer: d, Held: versionsIn(d)}, small, small, large, small)
-	if err != nil || strings.Contains(strings.Join(got, " "), "bad") {
-		t.Errorf("several files of one zone: %q, %v", got, err)
-	}
+
+	t.Run("several files of one zone are no conflict", func(t *testing.T) {
+		d := zonetest.NewProposer(t)
+
+		got, err := loadFiles(t, Loader{Proposer: d, Held: versionsIn(d)}, small, small, large, small)
+
+		require.NoError(t, err)
+		assert.NotContains(t, strings.Join(got, " "), "bad")
+	})
 }
 
 // editingProposer makes a concurrent change before the first proposal.

@@ -1,8 +1,9 @@
 package zoneload
 
 import (
-	"errors"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 // The preview refuses the files that the state machine refuses, whether they need one change or many.
@@ -18,8 +19,11 @@ func TestPreviewLoadAppliesTheRules(t *testing.T) {
 	} {
 		for _, zone := range []string{zoneFileText("big.test."), largeZoneFile(3000)} {
 			err := PreviewLoad(t.Context(), Source{Path: writeFile(t, t.TempDir(), "zone", zone+lines)}, false)
-			if refused != errors.Is(err, ErrRefused) || (!refused && err != nil) {
-				t.Errorf("%q after %d bytes: %v", lines, len(zone), err)
+
+			if refused {
+				assert.ErrorIs(t, err, ErrRefused, "%q after %d bytes", lines, len(zone))
+			} else {
+				assert.NoError(t, err, "%q after %d bytes", lines, len(zone))
 			}
 		}
 	}

@@ -3,9 +3,10 @@ package zoneload
 import (
 	"fmt"
 	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/store/record"
@@ -34,30 +35,30 @@ func TestReadAheadEqualsSeparateReads(t *testing.T) {
 		case 15:
 			text += fmt.Sprintf("$GENERATE 1-%d h$ A 192.0.2.1\n", 100*i+1)
 		}
+
 		paths = append(paths, writeFile(t, dir, apex+"zone", text))
 	}
+
 	var want, got []string
 	warn := func(dst *[]string) func(zonefile.Warning) {
 		return func(w zonefile.Warning) { *dst = append(*dst, w.String()) }
 	}
+
 	for _, path := range paths {
 		separate, err := loadFiles(t, Loader{Proposer: newFakeCluster(), Check: true, Warn: warn(&want)}, path)
-		if err != nil || len(separate) != 1 {
-			t.Fatalf("the separate load printed %q, %v; want one line", separate, err)
-		}
+		require.NoError(t, err)
+		require.Len(t, separate, 1)
 		want = append(want, separate...)
 	}
+
 	together, err := loadFiles(t, Loader{Proposer: newFakeCluster(), Check: true, Warn: warn(&got)}, paths...)
-	got = append(got, together...)
-	slices.Sort(got) // errors are reported immediately, other results after the proposal
-	slices.Sort(want)
-	if err != nil || !slices.Equal(got, want) {
-		t.Errorf("%v\n got %q\nwant %q", err, got, want)
-	}
+	require.NoError(t, err)
+
+	// Errors are reported immediately, other results after the proposal.
+	assert.ElementsMatch(t, want, append(got, together...))
+
 	_, err = loadFiles(t, Loader{Proposer: newFakeCluster(), Strict: true}, paths...)
-	if err == nil || !strings.Contains(err.Error(), filepath.Base(paths[3])) {
-		t.Errorf("a strict load returned %v", err)
-	}
+	assert.ErrorContains(t, err, filepath.Base(paths[3]))
 }
 
 func TestReadAheadKeepsTheRecordsOfViews(t *testing.T) {

@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -49,51 +52,78 @@ func planFor(t *testing.T, st *zonetest.Store, lines string) (*Syncer, *Plan) {
 
 func TestSyncChangesOnlyManagedRecords(t *testing.T) {
 	const alias = "a 60 CNAME b.test."
-	for _, tt := range []struct{ rule, records, file, want, printed string }{
-		{"equal records", one + git, one, one + git, "1 zone in sync"},
-		{"a new record", "", one, one + git, "1 record to add"},
-		{"a missing line", one + git, "", "", "1 record to remove"},
-		{"other data", one + git, two, two + git, "1 record to add, 1 record to remove"},
-		{"another TTL", one + git, "a 30 A 192.0.2.1", "a 30 A 192.0.2.1" + git, "TTL was 60"},
-		{"an unowned record is adopted", one, one, one + git, "1 record to adopt"},
-		{"adoption next to an addition", one, one + "\n" + two, one + git + "; " + two + git, "to add, 1 record to adopt"},
-		{"an unowned record stays", one, two, one + "; " + two + git, "is not in the file, and stays"},
-		{"a leased record stays", one + git + " +lease", "", one + git + " +lease", "in sync"},
-		{"a line ends a lease", one + git + " +lease", one, one + git, "loses its lease"},
-		{"records of others are not adopted", one + k8s, one, one + k8s, "not managed: 1 record"},
-		{"records of others keep their TTL", one + k8s, "a 30 A 192.0.2.2", one + k8s + "; " + two + git, "keeps the TTL 60"},
-		{"a CNAME replaces managed records", one + git, alias, alias + git, "1 record to remove"},
-		{"a conflict skips the name", one + k8s + "; " + two + git, alias, one + k8s + "; " + two + git, "1 conflict"},
-		{"a disabled record stays so", one + " +disabled", one, one + " +disabled", "is disabled"},
-		{"a marked line adds nothing", "", "; owner=k8s\n" + one, "", "skipped: 1 line"},
-		{"a marked line removes nothing", one + git, "; owner=k8s for 192.0.2.1\n" + one, one + git, "skipped: 1 line"},
-		{"a mark on a managed RRset is a comment", one + git, "; owner=k8s\n" + two, two + git, "1 record to add"},
-	} {
+	tests := []struct{ rule, records, file, want, printed string }{
+		{rule: "equal records", records: one + git, file: one, want: one + git, printed: "1 zone in sync"},
+		{rule: "a new record", records: "", file: one, want: one + git, printed: "1 record to add"},
+		{rule: "a missing line", records: one + git, want: "", printed: "1 record to remove"},
+		{rule: "other data", records: one + git, file: two, want: two + git, printed: "1 record to add, 1 record to remove"},
+		{rule: "another TTL", records: one + git, file: "a 30 A 192.0.2.1", want: "a 30 A 192.0.2.1" + git, printed: "TTL was 60"},
+		{rule: "an unowned record is adopted", records: one, file: one, want: one + git, printed: "1 record to adopt"},
+		{
+			rule:    "adoption next to an addition",
+			records: one,
+			file:    one + "\n" + two,
+			want:    one + git + "; " + two + git,
+			printed: "to add, 1 record to adopt",
+		},
+		{rule: "an unowned record stays", records: one, file: two, want: one + "; " + two + git, printed: "is not in the file, and stays"},
+		{rule: "a leased record stays", records: one + git + " +lease", want: one + git + " +lease", printed: "in sync"},
+		{rule: "a line ends a lease", records: one + git + " +lease", file: one, want: one + git, printed: "loses its lease"},
+		{rule: "records of others are not adopted", records: one + k8s, file: one, want: one + k8s, printed: "not managed: 1 record"},
+		{
+			rule:    "records of others keep their TTL",
+			records: one + k8s,
+			file:    "a 30 A 192.0.2.2",
+			want:    one + k8s + "; " + two + git,
+			printed: "keeps the TTL 60",
+		},
+		{rule: "a CNAME replaces managed records", records: one + git, file: alias, want: alias + git, printed: "1 record to remove"},
+		{
+			rule:    "a conflict skips the name",
+			records: one + k8s + "; " + two + git,
+			file:    alias,
+			want:    one + k8s + "; " + two + git,
+			printed: "1 conflict",
+		},
+		{rule: "a disabled record stays so", records: one + " +disabled", file: one, want: one + " +disabled", printed: "is disabled"},
+		{rule: "a marked line adds nothing", records: "", file: "; owner=k8s\n" + one, want: "", printed: "skipped: 1 line"},
+		{
+			rule:    "a marked line removes nothing",
+			records: one + git,
+			file:    "; owner=k8s for 192.0.2.1\n" + one,
+			want:    one + git,
+			printed: "skipped: 1 line",
+		},
+		{
+			rule:    "a mark on a managed RRset is a comment",
+			records: one + git,
+			file:    "; owner=k8s\n" + two,
+			want:    two + git,
+			printed: "1 record to add",
+		},
+	}
+
+	for _, tt := range tests {
 		for _, asLoad := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s/load=%t", tt.rule, asLoad), func(t *testing.T) {
 				st := zonetest.New(t, tt.records)
 				s, plan := planFor(t, st, tt.file)
 				var printed strings.Builder
-				if err := plan.Print(&printed); err != nil || !strings.Contains(printed.String(), tt.printed) {
-					t.Errorf("the plan lacks %q (%v):\n%s", tt.printed, err, &printed)
-				}
+				require.NoError(t, plan.Print(&printed))
+				assert.Contains(t, printed.String(), tt.printed)
+
 				updates, err := s.prepare(t.Context(), plan)
-				if err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, err)
 				for _, u := range updates {
 					u.tooManySignatures = asLoad
 					propose(t.Context(), draft.Sender{Proposer: st}, []*update{u})
-					if result := u.outcome(); result.Status != "OK" {
-						t.Errorf("result %+v", result)
-					}
+					assert.Equal(t, "OK", u.outcome().Status)
 				}
-				if got := zonetest.Records(st.State()); got != tt.want {
-					t.Errorf("got %q, want %q", got, tt.want)
-				}
-				if pending, err := s.Verify(t.Context(), plan); pending || err != nil {
-					t.Errorf("the applied plan is pending: %t, %v", pending, err)
-				}
+				assert.Equal(t, tt.want, zonetest.Records(st.State()))
+
+				pending, err := s.Verify(t.Context(), plan)
+				require.NoError(t, err)
+				assert.False(t, pending)
 			})
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"go.uber.org/goleak"
 
 	"github.com/eider-dns/eider/checkpoint"
@@ -152,29 +153,33 @@ func TestMetricsAtScrape(t *testing.T) {
 
 func TestPaths(t *testing.T) {
 	notReady := errors.New("no data yet")
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, path, from string
 		ready            error
 		want             int
+		body             string // a regular expression
 	}{
-		{"healthy, even if not ready", "/health", "192.0.2.1:1", notReady, 200},
-		{"ready", "/ready", "192.0.2.1:1", nil, 200},
-		{"not ready", "/ready", "192.0.2.1:1", notReady, 503},
-		{"no profiles, which a reverse proxy on this host could expose", "/debug/pprof/heap", "127.0.0.1:1", nil, 404},
-		{"an unknown path", "/", "127.0.0.1:1", nil, 404},
-	} {
+		{rule: "healthy, even if not ready", path: "/health", from: "192.0.2.1:1", ready: notReady, want: 200},
+		{rule: "ready", path: "/ready", from: "192.0.2.1:1", ready: nil, want: 200, body: `^ready\nbut its disk is full\n$`},
+		{rule: "not ready", path: "/ready", from: "192.0.2.1:1", ready: notReady, want: 503, body: "no data yet"},
+		{
+			rule:  "no profiles, which a reverse proxy on this host could expose",
+			path:  "/debug/pprof/heap",
+			from:  "127.0.0.1:1",
+			ready: nil,
+			want:  404,
+		},
+		{rule: "an unknown path", path: "/", from: "127.0.0.1:1", ready: nil, want: 404},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			code, body := get(t, Handler(Sources{}, func() ([]string, error) { return []string{"its disk is full"}, tt.ready }),
-				tt.path, tt.from)
-			if code != tt.want {
-				t.Errorf("%s: %d, want %d: %s", tt.path, code, tt.want, body)
-			}
-			if code == 200 && tt.path == "/ready" && body != "ready\nbut its disk is full\n" {
-				t.Errorf("%q does not contain the warning", body)
-			}
-			if code == 503 && !strings.Contains(body, notReady.Error()) {
-				t.Errorf("%q does not contain the reason", body)
-			}
+			handler := Handler(Sources{}, func() ([]string, error) { return []string{"its disk is full"}, tt.ready })
+
+			code, body := get(t, handler, tt.path, tt.from)
+
+			assert.Equal(t, tt.want, code)
+			assert.Regexp(t, tt.body, body)
 		})
 	}
 }

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"log/slog"
 	"net/http"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestListenerLogsPanics(t *testing.T) {
@@ -15,21 +17,16 @@ func TestListenerLogsPanics(t *testing.T) {
 	l, err := ListenBeside("127.0.0.1:0", from, nil, nil, map[string]http.Handler{
 		"/eider": http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic("out of range") }),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	res, err := client.Get("http://" + l.Addr().String() + "/eider/v1/checks")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	res.Body.Close()
-	if err := l.Close(); err != nil {
-		t.Error(err)
-	}
-	text := log.String()
-	if res.StatusCode != http.StatusInternalServerError ||
-		!strings.Contains(text, `route="GET /eider/v1/checks"`) || !strings.Contains(text, "out of range") {
-		t.Errorf("status %d, log %q", res.StatusCode, text)
-	}
+	assert.NoError(t, l.Close())
+
+	logged := log.String()
+	assert.Equal(t, http.StatusInternalServerError, res.StatusCode)
+	assert.Contains(t, logged, `route="GET /eider/v1/checks"`)
+	assert.Contains(t, logged, "out of range")
 }

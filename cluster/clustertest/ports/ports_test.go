@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // A port is not returned again before all others, even if nothing is listening on it.
@@ -16,13 +18,11 @@ func TestPortsAreUnique(t *testing.T) {
 	seen := map[int]bool{}
 	for range 3 * blockSize / 4 {
 		list, err := Free(4)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for _, port := range list {
-			if seen[port] || port < firstPort || port >= lastPort {
-				t.Fatalf("port %d is repeated or out of range", port)
-			}
+			require.False(t, seen[port], "whether port %d was returned before", port)
+			require.GreaterOrEqual(t, port, firstPort)
+			require.Less(t, port, lastPort)
 			seen[port] = true
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func listenersOf(text string) []netip.AddrPort { return ParseListeners(strings.Fields(text)) }
@@ -94,7 +96,10 @@ func (m publicMember) StorePublicAddrs(_ context.Context, update func(Stored) St
 
 func (m publicMember) Send(_ context.Context, id string, request []byte) ([]byte, error) {
 	isDown := false
-	m.locked(func() { m.sent, isDown = m.sent+1, m.down == id || m.down == m.id })
+	m.locked(func() {
+		m.sent++
+		isDown = m.down == id || m.down == m.id
+	})
 	if isDown {
 		return nil, errors.New("down")
 	}
@@ -162,17 +167,18 @@ func TestOnlyPortsThatHaveAnsweredAreReported(t *testing.T) {
 		c := &publicCluster{blocked: "1"}
 		c.start(t, 3)
 		for _, step := range []struct{ rule, blocked, down, want string }{
-			{"it has never answered", "1", "", "map[]"},
-			{"it answers", "", "", "map[]"},
-			{"it no longer answers", "1", "", "map[1:[10.0.0.11:53]]"},
-			{"the node is down", "1", "1", "map[]"},
-			{"it returns behind a firewall", "1", "", "map[1:[10.0.0.11:53]]"},
-			{"it answers again", "", "", "map[]"},
+			{rule: "it has never answered", blocked: "1", want: "map[]"},
+			{rule: "it answers", blocked: "", want: "map[]"},
+			{rule: "it no longer answers", blocked: "1", want: "map[1:[10.0.0.11:53]]"},
+			{rule: "the node is down", blocked: "1", down: "1", want: "map[]"},
+			{rule: "it returns behind a firewall", blocked: "1", want: "map[1:[10.0.0.11:53]]"},
+			{rule: "it answers again", blocked: "", want: "map[]"},
 		} {
-			c.change(func() { c.blocked, c.down = step.blocked, step.down })
-			if got := fmt.Sprint(c.nodes["0"].SilentPorts()); got != step.want {
-				t.Errorf("%s: got %s, want %s", step.rule, got, step.want)
-			}
+			c.change(func() {
+				c.blocked = step.blocked
+				c.down = step.down
+			})
+			assert.Equal(t, step.want, fmt.Sprint(c.nodes["0"].SilentPorts()), step.rule)
 		}
 	})
 }

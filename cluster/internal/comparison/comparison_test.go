@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
 
@@ -82,28 +84,33 @@ func TestOnlyAMajorityOfAllVotersDecides(t *testing.T) {
 }
 
 func TestRepairIsCareful(t *testing.T) {
-	for _, tt := range []struct{ rule, previous, current, repaired, obstacle string }{
-		{"confirmed", "A B A", "C D C", "1", ""},
-		{"first comparison", "", "A B A", "", ""},
-		{"first difference", "A A A", "A B A", "", ""},
-		{"another majority", "A B A A -", "A B A - A", "", ""},
-		{"the same majority and one more", "A B A A -", "A B A A A", "1", ""},
-		{"one at a time", "A B A B A", "A B A B A", "1", ""},
-		{"another repair is running", "A B A A B", "A B A A -r", "", ""},
-		{"the leader differs", "B B A A A", "B B A A A", "", ""},
-		{"its chain differs", "A Bc A", "A Bc A", "", "other entries"},
-		{"a chain of the majority differs", "A B Ac", "A B Ac", "", "other entries"},
-		{"another release", "A B Ao", "A B Ao", "", "node 2 runs another release"},
-		{"an unknown release", "A B A -n?", "A B A -n?", "", "node 3 does not respond"},
-		{"its own obstacle", "A Bx A", "A Bx A", "", "it was repaired"},
-	} {
-		r := Judge(parse(tt.current))
-		if got := r.NextRepair(Judge(parse(tt.previous)), "0"); got != tt.repaired {
-			t.Errorf("%s: repairs %q, want %q", tt.rule, got, tt.repaired)
-		}
-		if got := r.Obstacle(r.Members[1]); !strings.Contains(got, tt.obstacle) || (tt.obstacle == "" && got != "") {
-			t.Errorf("%s: obstacle %q, want %q", tt.rule, got, tt.obstacle)
-		}
+	tests := []struct{ rule, previous, current, repaired, obstacle string }{
+		{rule: "confirmed", previous: "A B A", current: "C D C", repaired: "1"},
+		{rule: "first comparison", previous: "", current: "A B A"},
+		{rule: "first difference", previous: "A A A", current: "A B A"},
+		{rule: "another majority", previous: "A B A A -", current: "A B A - A"},
+		{rule: "the same majority and one more", previous: "A B A A -", current: "A B A A A", repaired: "1"},
+		{rule: "one at a time", previous: "A B A B A", current: "A B A B A", repaired: "1"},
+		{rule: "another repair is running", previous: "A B A A B", current: "A B A A -r"},
+		{rule: "the leader differs", previous: "B B A A A", current: "B B A A A"},
+		{rule: "its chain differs", previous: "A Bc A", current: "A Bc A", obstacle: "other entries"},
+		{rule: "a chain of the majority differs", previous: "A B Ac", current: "A B Ac", obstacle: "other entries"},
+		{rule: "another release", previous: "A B Ao", current: "A B Ao", obstacle: "node 2 runs another release"},
+		{rule: "an unknown release", previous: "A B A -n?", current: "A B A -n?", obstacle: "node 3 does not respond"},
+		{rule: "its own obstacle", previous: "A Bx A", current: "A Bx A", obstacle: "it was repaired"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			r := Judge(parse(tt.current))
+			assert.Equal(t, tt.repaired, r.NextRepair(Judge(parse(tt.previous)), "0"))
+
+			if obstacle := r.Obstacle(r.Members[1]); tt.obstacle == "" {
+				assert.Empty(t, obstacle)
+			} else {
+				assert.Contains(t, obstacle, tt.obstacle)
+			}
+		})
 	}
 }
 
@@ -119,6 +126,7 @@ func TestHealthyNodeIsNeverRepaired(t *testing.T) {
 				sums[i] = rapid.Uint64Range(0, 2).Draw(t, "sum") // 0 is right
 			}
 		}
+
 		var previous Result
 		for range 4 {
 			members := make([]Member, len(sums))
@@ -128,16 +136,20 @@ func TestHealthyNodeIsNeverRepaired(t *testing.T) {
 					HasSum: rapid.Bool().Draw(t, "takes part"), IsDamaged: sum != 0 && rapid.Bool().Draw(t, "damaged"),
 				}
 			}
+
 			r := Judge(members)
 			leader := rapid.SampledFrom(members).Draw(t, "leader")
 			repaired := r.NextRepair(previous, leader.ID)
+
 			for _, m := range members {
-				if m.Sum == 0 && (r.Outcomes[m.ID] == Differs || repaired == m.ID) {
-					t.Fatalf("node %s is right, but %s; repaired: %q", m.ID, r.Outcomes[m.ID], repaired)
+				if m.Sum == 0 {
+					require.NotEqual(t, Differs, r.Outcomes[m.ID])
+					require.NotEqual(t, m.ID, repaired)
 				}
 			}
-			if repaired != "" && leader.Sum != 0 {
-				t.Fatalf("node %s gets the wrong data of node %s", repaired, leader.ID)
+
+			if repaired != "" {
+				require.Zero(t, leader.Sum, "only a leader with the right data repairs")
 			}
 			previous = r
 		}

@@ -2,37 +2,45 @@ package fairshare
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestNoClientTakesAllSlots(t *testing.T) {
-	for rule, tt := range map[string]struct {
+	tests := map[string]struct {
 		client func(i int) Client
 		want   int
 	}{
-		"a credential in many networks":   {func(i int) Client { return Client{"a", fmt.Sprint(i)} }, 8},
-		"a network with many credentials": {func(i int) Client { return Client{fmt.Sprint(i), "a"} }, 8},
-		"two credentials":                 {func(i int) Client { return Client{Credential: fmt.Sprint(i / 16)} }, 12},
-		"a proxy with many credentials":   {func(i int) Client { return Client{Credential: fmt.Sprint(i)} }, 16},
-	} {
-		p := NewPool(16, 0)
-		held := []func(){}
-		for i := range 32 {
-			if release, err := p.Acquire(t.Context(), tt.client(i)); err == nil {
-				held = append(held, release, release)
+		"a credential in many networks":   {client: func(i int) Client { return Client{Credential: "a", Network: fmt.Sprint(i)} }, want: 8},
+		"a network with many credentials": {client: func(i int) Client { return Client{Credential: fmt.Sprint(i), Network: "a"} }, want: 8},
+		"two credentials":                 {client: func(i int) Client { return Client{Credential: fmt.Sprint(i / 16)} }, want: 12},
+		"a proxy with many credentials":   {client: func(i int) Client { return Client{Credential: fmt.Sprint(i)} }, want: 16},
+	}
+
+	for rule, tt := range tests {
+		t.Run(rule, func(t *testing.T) {
+			p := NewPool(16, 0)
+			held := []func(){}
+			for i := range 32 {
+				if release, err := p.Acquire(t.Context(), tt.client(i)); err == nil {
+					held = append(held, release)
+				}
 			}
-		}
-		for _, release := range held {
-			release()
-		}
-		if len(held)/2 != tt.want || p.free != 16 || len(p.byCredential)+len(p.byNetwork) > 0 {
-			t.Errorf("%s: %d slots, want %d; afterwards %d are free", rule, len(held)/2, tt.want, p.free)
-		}
+			assert.Len(t, held, tt.want)
+
+			for _, release := range held {
+				release()
+				release() // has no further effect
+			}
+			assert.Equal(t, 16, p.free)
+			assert.Empty(t, p.byCredential)
+			assert.Empty(t, p.byNetwork)
+		})
 	}
 }
 
@@ -66,9 +74,11 @@ func TestCanceledRequestLeavesTheQueue(t *testing.T) {
 	release, _ := p.Acquire(t.Context(), Client{})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
+
 	_, err := p.Acquire(ctx, Client{})
 	release()
-	if !errors.Is(err, context.Canceled) || p.free != 1 || len(p.waiting) > 0 {
-		t.Errorf("%v; %d free, %d waiting", err, p.free, len(p.waiting))
-	}
+
+	assert.ErrorIs(t, err, context.Canceled)
+	assert.Equal(t, 1, p.free)
+	assert.Empty(t, p.waiting)
 }

@@ -12,6 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/internal/memnet"
 )
 
@@ -106,26 +109,30 @@ func TestOnlyEndedInvitationsAreForgotten(t *testing.T) {
 	for range maxEntries - 1 {
 		f.invite(t, "other")
 	}
-	if _, err := f.server.Add(Offer{Lifetime: MaxLifetime}, nil); err == nil {
-		t.Error("the limit was exceeded")
-	}
+	_, err := f.server.Add(Offer{Lifetime: MaxLifetime}, nil)
+	assert.Error(t, err, "beyond the limit")
+
 	f.server.Cancel("other")
 	f.invite(t, "last")
-	if list := f.server.List(); len(list) != 2 || list[0].ID != "first" || f.server.entries[1].offer.Files != nil {
-		t.Errorf("got %v, or a canceled invitation has kept its files", list)
-	}
+
+	list := f.server.List()
+	require.Len(t, list, 2)
+	assert.Equal(t, "first", list[0].ID)
+	assert.Nil(t, f.server.entries[1].offer.Files)
 }
 
 func TestRefusedInvitationsAreListedAsOutdated(t *testing.T) {
 	var s Server
 	for _, err := range []error{nil, errors.New("its CA was retired")} {
-		if _, err := s.Add(Offer{Lifetime: MaxLifetime, Verify: func() error { return err }}, nil); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.Add(Offer{Lifetime: MaxLifetime, Verify: func() error { return err }}, nil)
+		require.NoError(t, err)
 	}
-	if list := s.List(); len(list) != 2 || list[0].State != Open || list[1].State != Outdated {
-		t.Errorf("got %v", list)
-	}
+
+	list := s.List()
+
+	require.Len(t, list, 2)
+	assert.Equal(t, Open, list[0].State)
+	assert.Equal(t, Outdated, list[1].State)
 }
 
 func TestShortenedTokensAreRefused(t *testing.T) {

@@ -10,6 +10,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 var client, server = netip.MustParseAddr("127.0.0.2"), netip.MustParseAddr("127.0.0.3")
@@ -33,19 +36,21 @@ func connect(t *testing.T, n *Network) (dialed, accepted net.Conn) {
 
 func TestLinksDelayDataButLoseNone(t *testing.T) {
 	const outage = time.Minute
-	for _, tt := range []struct {
+	tests := []struct {
 		rule string
 		link Link
 		size int
 		want time.Duration
 	}{
-		{"more than the window", Link{}, 3 * window, 0},
-		{"delay", Link{Delay: 2 * time.Second}, 10, 2 * time.Second},
-		{"rate", Link{Rate: 10_000}, 50_000, 5 * time.Second},
-		{"down", Link{IsDown: true}, 10, outage},
-		{"within the MTU", Link{MTU: 1000}, 1000, 0},
-		{"beyond the MTU", Link{MTU: 1000}, 1001, outage},
-	} {
+		{rule: "more than the window", link: Link{}, size: 3 * window, want: 0},
+		{rule: "delay", link: Link{Delay: 2 * time.Second}, size: 10, want: 2 * time.Second},
+		{rule: "rate", link: Link{Rate: 10_000}, size: 50_000, want: 5 * time.Second},
+		{rule: "down", link: Link{IsDown: true}, size: 10, want: outage},
+		{rule: "within the MTU", link: Link{MTU: 1000}, size: 1000, want: 0},
+		{rule: "beyond the MTU", link: Link{MTU: 1000}, size: 1001, want: outage},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := New()
@@ -53,14 +58,17 @@ func TestLinksDelayDataButLoseNone(t *testing.T) {
 				n.SetLink(client, server, tt.link)
 				time.AfterFunc(outage, n.Heal)
 				start := time.Now()
+
 				go func() {
 					from.Write(make([]byte, tt.size))
 					from.Close()
 				}()
 				got, err := io.ReadAll(to)
-				if took := time.Since(start).Truncate(time.Second); err != nil || len(got) != tt.size || took != tt.want {
-					t.Errorf("%d bytes after %v (%v), want %d after %v", len(got), took, err, tt.size, tt.want)
-				}
+				took := time.Since(start).Truncate(time.Second)
+
+				require.NoError(t, err)
+				assert.Len(t, got, tt.size)
+				assert.Equal(t, tt.want, took)
 			})
 		})
 	}

@@ -6,6 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -75,25 +78,34 @@ func TestRecordKeepsEveryCertificate(t *testing.T) {
 }
 
 func TestCertificateOfMemberIsNotRevoked(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		name, before, selected string
 		members                Members
 		want                   string // empty: refused
 	}{
-		{"in use", "a1 a2*", "a1 a2", Members{"a": "a2"}, ""},
-		{"unreachable", "a1*", "a1", Members{"a": ""}, ""},
-		{"never reported", "", "a1", Members{"a": ""}, ""},
-		{"in use, not yet recorded", "a1*", "a2", Members{"a": "a2"}, ""},
-		{"just replaced", "a1*", "a1", Members{"a": "a2"}, "a1!"},
-		{"earlier one of an unreachable member", "a1 a2*", "a1", Members{"a": ""}, "a1! a2*"},
-		{"just removed", "a1 a2* b1*", "a1 a2", Members{"b": "b1"}, "a1! a2! b1*"},
-		{"never used", "", "a1", nil, "a1!"},
-	} {
-		s := stateWith(certificates(tt.before))
-		err := s.apply(Revoke(s, certificates(tt.selected), tt.members, now, "root"))
-		if (err != nil) != (tt.want == "") || (err == nil && s.String() != tt.want) {
-			t.Errorf("%s: %v, %v; want %q", tt.name, s, err, tt.want)
-		}
+		{name: "in use", before: "a1 a2*", selected: "a1 a2", members: Members{"a": "a2"}, want: ""},
+		{name: "unreachable", before: "a1*", selected: "a1", members: Members{"a": ""}, want: ""},
+		{name: "never reported", before: "", selected: "a1", members: Members{"a": ""}, want: ""},
+		{name: "in use, not yet recorded", before: "a1*", selected: "a2", members: Members{"a": "a2"}, want: ""},
+		{name: "just replaced", before: "a1*", selected: "a1", members: Members{"a": "a2"}, want: "a1!"},
+		{name: "earlier one of an unreachable member", before: "a1 a2*", selected: "a1", members: Members{"a": ""}, want: "a1! a2*"},
+		{name: "just removed", before: "a1 a2* b1*", selected: "a1 a2", members: Members{"b": "b1"}, want: "a1! a2! b1*"},
+		{name: "never used", before: "", selected: "a1", want: "a1!"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			s := stateWith(certificates(tt.before))
+
+			err := s.apply(Revoke(s, certificates(tt.selected), tt.members, now, "root"))
+
+			if tt.want == "" {
+				assert.Error(t, err)
+				return
+			}
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, s.String())
+		})
 	}
 }
 

@@ -4,26 +4,42 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func span(term, first, last uint64) Span { return Span{Term: term, First: first, Last: last} }
 
 func TestTermsOfDifferentLogsConflict(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		name string
 		a, b Terms
 		want uint64
 	}{
-		{"a prefix", Terms{span(2, 1, 8)}, Terms{span(2, 1, 10), span(3, 11, 20)}, 0},
-		{"one replaced entry", Terms{span(2, 1, 11)}, Terms{span(2, 1, 10), span(3, 11, 20)}, 11},
-		{"a later snapshot of an earlier term", Terms{span(5, 11, 15)}, Terms{span(3, 90, 90)}, 90},
-		{"a later snapshot of a later term", Terms{span(2, 1, 15)}, Terms{span(3, 90, 90)}, 0},
-		{"two leaders of a term", Terms{{3, 11, 15, 100}}, Terms{{3, 11, 20, 200}}, 11},
-		{"the start of the term is unknown", Terms{{3, 11, 15, 100}}, Terms{span(3, 12, 20)}, 0},
-	} {
-		if ab, ba := tt.a.Conflict(tt.b), tt.b.Conflict(tt.a); ab != tt.want || ba != tt.want {
-			t.Errorf("%s: %d and %d, want %d", tt.name, ab, ba, tt.want)
-		}
+		{name: "a prefix", a: Terms{span(2, 1, 8)}, b: Terms{span(2, 1, 10), span(3, 11, 20)}, want: 0},
+		{name: "one replaced entry", a: Terms{span(2, 1, 11)}, b: Terms{span(2, 1, 10), span(3, 11, 20)}, want: 11},
+		{name: "a later snapshot of an earlier term", a: Terms{span(5, 11, 15)}, b: Terms{span(3, 90, 90)}, want: 90},
+		{name: "a later snapshot of a later term", a: Terms{span(2, 1, 15)}, b: Terms{span(3, 90, 90)}, want: 0},
+		{
+			name: "two leaders of a term",
+			a:    Terms{{Term: 3, First: 11, Last: 15, Stamp: 100}},
+			b:    Terms{{Term: 3, First: 11, Last: 20, Stamp: 200}},
+			want: 11,
+		},
+		{
+			name: "the start of the term is unknown",
+			a:    Terms{{Term: 3, First: 11, Last: 15, Stamp: 100}},
+			b:    Terms{span(3, 12, 20)},
+			want: 0,
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			assert.Equal(t, tt.want, tt.a.Conflict(tt.b))
+			assert.Equal(t, tt.want, tt.b.Conflict(tt.a))
+		})
 	}
 }
 
@@ -34,14 +50,13 @@ func TestPartsOfOneLogNeverConflict(t *testing.T) {
 		for i, term := uint64(1), uint64(1); i <= 30; i, term = i+1, term+random.Uint64N(4)/3 {
 			log = append(log, Span{Term: term, First: i, Last: i, Stamp: int64(term * random.Uint64N(2))})
 		}
+
 		part := func() Terms {
 			some := slices.DeleteFunc(slices.Clone(log), func(Span) bool { return random.IntN(2) == 0 })
 			snapshot := log[random.IntN(len(log))]
 			return some.Merge(nil).WithSnapshot(snapshot.First, snapshot.Term).UpTo(random.Uint64N(31))
 		}
-		if a, b := part(), part(); a.Conflict(b) != 0 {
-			t.Fatalf("%v conflicts with %v", a, b)
-		}
+		require.Zero(t, part().Conflict(part()))
 	}
 }
 

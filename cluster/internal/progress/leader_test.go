@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"pgregory.net/rapid"
 )
 
@@ -15,36 +16,65 @@ func twoVoters() []Voter {
 }
 
 func TestLeaderYieldsOnlyToAWorkingMajority(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		name   string
 		voters int
 		change func(v []Voter) // each second
 		want   string
 	}{
-		{"no progress", 3, func([]Voter) {}, "a"},
-		{"longer log", 3, func(v []Voter) { v[1].LastIndex = 1 }, "b"},
-		{"witness", 3, func(v []Voter) { v[0].Witness = true }, "b"},
-		{"witness with a longer log", 3, func(v []Voter) { v[0].Witness, v[0].LastIndex = true, 1 }, "a"},
-		{"large entry on a slow link", 3, func(v []Voter) { v[0].Received++ }, ""},
-		{"follower catches up", 3, func(v []Voter) { v[0].LastIndex++ }, ""},
-		{"follower has all entries", 3, func(v []Voter) { v[0].LastTerm, v[0].LastIndex, v[0].Acknowledged = 1, 9, true }, ""},
-		{"only old entries are acknowledged", 3, func(v []Voter) { v[0].Acknowledged = true }, "a"},
-		{"entries arrive without acknowledgment", 3, func(v []Voter) { v[0].LastTerm, v[0].LastIndex = 1, v[0].LastIndex+1 }, "a"},
-		{"follower cannot write", 3, func(v []Voter) { v[0].CanWrite = false }, ""},
-		{"followers do not reach each other", 3, func(v []Voter) { v[0].Reaches = nil }, ""},
-		{"other voters are down or of an older release", 4, func([]Voter) {}, ""},
-	} {
-		var l Leader
-		voters := twoVoters()
-		got := ""
-		for i := 0; i < 60 && got == ""; i++ {
-			tt.change(voters)
-			l.Observe(at(i), 1, Position{Last: 9})
-			got = l.Decide(at(i), timeout, tt.voters, voters)
-		}
-		if got != tt.want {
-			t.Errorf("%s: successor %q, want %q", tt.name, got, tt.want)
-		}
+		{name: "no progress", voters: 3, change: func([]Voter) {}, want: "a"},
+		{name: "longer log", voters: 3, change: func(v []Voter) { v[1].LastIndex = 1 }, want: "b"},
+		{name: "witness", voters: 3, change: func(v []Voter) { v[0].Witness = true }, want: "b"},
+		{
+			name:   "witness with a longer log",
+			voters: 3,
+			change: func(v []Voter) {
+				v[0].Witness = true
+				v[0].LastIndex = 1
+			},
+			want: "a",
+		},
+		{name: "large entry on a slow link", voters: 3, change: func(v []Voter) { v[0].Received++ }, want: ""},
+		{name: "follower catches up", voters: 3, change: func(v []Voter) { v[0].LastIndex++ }, want: ""},
+		{
+			name:   "follower has all entries",
+			voters: 3,
+			change: func(v []Voter) {
+				v[0].LastTerm = 1
+				v[0].LastIndex = 9
+				v[0].Acknowledged = true
+			},
+			want: "",
+		},
+		{name: "only old entries are acknowledged", voters: 3, change: func(v []Voter) { v[0].Acknowledged = true }, want: "a"},
+		{
+			name:   "entries arrive without acknowledgment",
+			voters: 3,
+			change: func(v []Voter) {
+				v[0].LastTerm = 1
+				v[0].LastIndex++
+			},
+			want: "a",
+		},
+		{name: "follower cannot write", voters: 3, change: func(v []Voter) { v[0].CanWrite = false }, want: ""},
+		{name: "followers do not reach each other", voters: 3, change: func(v []Voter) { v[0].Reaches = nil }, want: ""},
+		{name: "other voters are down or of an older release", voters: 4, change: func([]Voter) {}, want: ""},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			var l Leader
+			voters := twoVoters()
+
+			successor := ""
+			for i := 0; i < 60 && successor == ""; i++ {
+				tt.change(voters)
+				l.Observe(at(i), 1, Position{Last: 9})
+				successor = l.Decide(at(i), timeout, tt.voters, voters)
+			}
+
+			assert.Equal(t, tt.want, successor)
+		})
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"pgregory.net/rapid"
 )
 
@@ -121,9 +122,8 @@ func TestIdleNodeSavesAtATenthOfTheLimit(t *testing.T) {
 	for limit, want := range map[time.Duration]time.Duration{
 		0: maxSaveInterval, time.Second: minSaveInterval, 10 * time.Minute: time.Minute, 24 * time.Hour: maxSaveInterval,
 	} {
-		if idle, busy := SaveInterval(limit, true), SaveInterval(limit, false); idle != want || busy != minSaveInterval {
-			t.Errorf("limit %v: %v if idle, %v if busy", limit, idle, busy)
-		}
+		assert.Equal(t, want, SaveInterval(limit, true), "an idle node with the limit %v", limit)
+		assert.Equal(t, minSaveInterval, SaveInterval(limit, false), "a busy node with the limit %v", limit)
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/datadir"
 )
@@ -51,25 +53,28 @@ func (s *simulation) observe(i int, n *cluster.Node) {
 		return
 	default:
 	}
+
 	status := n.Status()
-	if status.Diverged != 0 {
-		s.t.Fatalf("node %d has diverged: %+v", i, status)
-	}
+	require.Zero(s.t, status.Diverged, "node %d has diverged", i)
 	if status.State != "leader" || s.clients.mayBeAlone[i].Load() {
 		return
 	}
-	if founding := knownMembers(n).Founding; founding != "" && s.founding != "" && founding != s.founding {
-		s.t.Fatalf("node %d leads a second cluster", i)
+
+	founding := knownMembers(n).Founding
+	if founding != "" && s.founding != "" {
+		require.Equal(s.t, s.founding, founding, "node %d leads a second cluster", i)
 	}
+
 	if again := n.Status(); again.State != status.State || again.Term != status.Term {
 		return // Status does not read both at once
 	}
-	if other, ok := s.leaders[status.Term]; ok && other != status.ID {
-		s.t.Fatalf("nodes %s and %s lead term %d\n%s", other, status.ID, status.Term, s.describeNodes())
+	if other, ok := s.leaders[status.Term]; ok {
+		require.Equal(s.t, other, status.ID, "the leader of term %d", status.Term)
 	}
 	if s.leaders[status.Term] == "" {
 		s.history.add("  node %d leads term %d with %d voters", i, status.Term, status.Voters)
 	}
+
 	s.leaders[status.Term] = status.ID
 	s.checkComplete(i, status)
 }

@@ -214,10 +214,13 @@ func (c *clients) loadZone(parts int) {
 		begin, commit := c.beginLoad(zone)
 		var loaded []record.Op
 		err := c.propose(begin...)
+
 		for ; err == nil && parts > 0; parts-- {
 			ops := c.newNames(record.Op{Kind: record.OpLoadAdd, Load: commit.Load}, zone, namesPerPart)
-			loaded, err = append(loaded, ops...), c.propose(ops...)
+			loaded = append(loaded, ops...)
+			err = c.propose(ops...)
 		}
+
 		if err != nil {
 			c.remember(loaded, cluster.ErrNoLeader) // an open load is invisible
 			return

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/checkpoint"
 	"github.com/eider-dns/eider/cluster"
@@ -49,6 +51,7 @@ func (s *simulation) found() {
 	}
 	hasTLS := s.random.IntN(4) == 0
 	s.history.add("found a cluster of %d nodes by %s; TLS: %v", size, way, hasTLS)
+
 	s.cluster = clustertest.Start(s.t, clustertest.Options{
 		Nodes: hostCount, Late: hostCount, Network: s.network, Factory: s.openMachine, TLS: hasTLS, Timeouts: config.Default().Timeouts,
 		Tuning: cluster.Tuning{
@@ -56,25 +59,31 @@ func (s *simulation) found() {
 			Poll: cluster.DefaultPoll, Stable: cluster.DefaultStable, Gather: cluster.DefaultGather,
 		},
 	})
+
 	s.cluster.Config.Timeouts.Commit *= pick[time.Duration](s.random, 1, 5, 5) // empty appends take much of the CPU time
 	s.cluster.Config.Limits.VerifyEvery = verifyEvery
 	s.clients = newClients(s.t, s.cluster)
 	for i := range s.hosts {
 		h := &s.hosts[i]
 		node := &s.cluster.Config.Nodes[i]
-		h.logStore, h.trailing = pick(s.random, config.LogWAL, config.LogBolt), pick(s.random, 16, 64, 4096)
-		node.Voter = i < 3 || (size == 5 && i < 5) || s.random.IntN(2) == 0
+		h.logStore = pick(s.random, config.LogWAL, config.LogBolt)
+		h.trailing = pick(s.random, 16, 64, 4096)
+		mustVote := i < 3 || (size == 5 && i < 5)
+		node.Voter = mustVote || s.random.IntN(2) == 0
 		node.Witness = node.Voter && i >= contacts && s.random.IntN(4) == 0
 		if s.random.IntN(3) > 0 {
 			node.RaftDir = s.cluster.Dir(i) + "-log"
 		}
+
 		s.history.add("host %d: voter=%v witness=%v log=%s trailing=%d volumes=%d",
 			i, node.Voter, node.Witness, h.logStore, h.trailing, len(s.volumes(i)))
 	}
+
 	founders := size
 	if way == "growth" {
 		founders = 1
 	}
+
 	for i := range founders {
 		if way == "expect" {
 			s.hosts[i].expect = founders
@@ -92,6 +101,7 @@ func (s *simulation) found() {
 			time.Sleep(pick(s.random, 0, 100*time.Millisecond, 2*time.Second))
 		}
 	}
+
 	s.settle()
 	for range size - founders {
 		s.addMember()
@@ -109,8 +119,10 @@ func (s *simulation) install(i int) {
 }
 
 func (s *simulation) start(i int) {
-	if err := s.tryStart(i); err != nil && (s.hosts[i].isMember || !errors.Is(err, cluster.ErrRemoved)) {
-		s.t.Fatalf("start node %d: %v", i, err)
+	err := s.tryStart(i)
+	if err != nil {
+		require.ErrorIs(s.t, err, cluster.ErrRemoved, "start node %d", i)
+		require.False(s.t, s.hosts[i].isMember, "start node %d", i)
 	}
 }
 
@@ -188,8 +200,9 @@ func (s *simulation) openMachine(dir string) (clustertest.Machine, error) {
 	i, _ := strconv.Atoi(filepath.Base(dir))
 	return openMachine(dir, func(applied uint64, entries []*raft.Log) {
 		s.vacancies.record(entries)
-		if n := s.cluster.Node(i); n != nil && isClosed(n.CaughtUp()) && applied < s.minServed[i].Load() {
-			s.t.Errorf("node %d serves index %d, which was replaced before it lost its data", i, applied)
+		n := s.cluster.Node(i)
+		if n != nil && isClosed(n.CaughtUp()) {
+			assert.GreaterOrEqual(s.t, applied, s.minServed[i].Load(), "node %d serves an older state than before it lost its data", i)
 		}
 	})
 }
@@ -206,8 +219,9 @@ func openMachine(dir string, beforeApply func(applied uint64, entries []*raft.Lo
 	if err != nil {
 		return clustertest.Machine{}, errors.Join(err, st.Close())
 	}
+
 	return clustertest.Machine{
-		StateMachine: machine{fsm, st, beforeApply},
+		StateMachine: machine{FSM: fsm, store: st, beforeApply: beforeApply},
 		Snapshots:    fsm.Snapshots(),
 		Digest: func() [32]byte {
 			v := st.View()

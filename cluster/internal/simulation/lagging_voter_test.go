@@ -100,10 +100,11 @@ func (a *absence) changeMembers() {
 	others := slices.DeleteFunc(a.current(), func(i int) bool { return i == 0 || i == a.voter })
 	if remaining > (a.configuredVoters()-1)/2 && len(others) > 0 {
 		i := pick(a.random, others...)
+		isRemovable := i != a.newest && i >= contacts
 		switch {
 		case a.lag == getsOnlyPolls:
 			choices = append(choices, func() { a.starve(i) })
-		case i != a.newest && i >= contacts && len(a.replaced) > 0 && a.voters() > 3:
+		case isRemovable && len(a.replaced) > 0 && a.voters() > 3:
 			choices = []func(){func() { a.remove(i) }} // so that fewer outdated disks are a majority
 		default:
 			choices = append(choices, func() { a.replace(i) }, func() { a.replace(i) })
@@ -196,7 +197,10 @@ func (a *absence) complete(op cluster.MemberOp) {
 // unknown outcome may achieve that, and each repetition is then refused.
 func (a *absence) hasTakenEffect(op cluster.MemberOp) bool {
 	isMember := slices.ContainsFunc(knownMembers(a.cluster.Node(0)).Nodes, func(m cluster.Member) bool { return m.ID == op.ID && m.In })
-	return (op.Kind == cluster.MemberJoin && isMember) || (op.Kind == cluster.MemberRemove && !isMember)
+	if isMember {
+		return op.Kind == cluster.MemberJoin
+	}
+	return op.Kind == cluster.MemberRemove
 }
 
 func (a *absence) awaitVote(i int) {

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
 	"github.com/eider-dns/eider/cluster/config"
@@ -66,25 +68,30 @@ func (s *simulation) powerFailureWithWrongVolumes() {
 	hosts := slices.DeleteFunc(s.members(), func(i int) bool { return len(s.volumes(i)) == 1 || s.clients.mayBeAlone[i].Load() })
 	isSwapped := s.random.IntN(3) == 0 && len(hosts) > 1
 	s.history.add("kill all nodes, and start %v with wrong volumes; swapped: %v", hosts, isSwapped)
+
 	for i := range s.hosts {
 		s.hosts[i].isStopped = s.hosts[i].isStopped || s.cluster.Node(i) != nil
 		s.cluster.Kill(i)
 	}
+
 	var mounts []func()
 	for k, i := range hosts {
 		dir := pick(s.random, s.volumes(i)...)
 		instead := ""
 		if isSwapped {
-			dir, instead = s.volumes(i)[1], s.volumes(hosts[(k+1)%len(hosts)])[1]
+			dir = s.volumes(i)[1]
+			instead = s.volumes(hosts[(k+1)%len(hosts)])[1]
 		}
 		mounts = append(mounts, s.unmount(dir, instead))
 	}
+
 	for _, i := range hosts {
 		// A node that lists only itself may have no sign of peers, and then does not start.
-		if err := s.tryStart(i); err != nil && s.hosts[i].listed != 1 {
-			s.t.Fatalf("start node %d: %v", i, err)
+		if err := s.tryStart(i); err != nil {
+			require.Equal(s.t, 1, s.hosts[i].listed, "start node %d: %v", i, err)
 		}
 	}
+
 	s.wait(pick(s.random, time.Second, 10*time.Second))
 	for _, i := range hosts {
 		s.stop(i)

@@ -219,7 +219,9 @@ func (s *simulation) changeMember() {
 		return
 	}
 	s.becomeFragile()
-	h, op := &s.hosts[i], cluster.MemberOp{ID: nodeID(i)}
+	h := &s.hosts[i]
+	op := cluster.MemberOp{ID: nodeID(i)}
+
 	switch {
 	case s.random.IntN(2) == 0 || s.cluster.Config.Nodes[i].Witness:
 		op.Kind = cluster.MemberRemove
@@ -231,6 +233,7 @@ func (s *simulation) changeMember() {
 		op.Kind = cluster.MemberPromote
 		h.isVoter = true
 	}
+
 	s.request(op)
 }
 

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/disk/disktest"
 )
@@ -59,6 +61,30 @@ func appendEntries(n, size int) func(l *Log, h logState, term uint64) (logState,
 	}
 }
 
+// runOperations runs all operations, even after an error. It returns the states that the log may have
+// afterwards; the last one is what the log reports.
+func runOperations(l *Log) (possible []logState, errs []error) {
+	possible = []logState{{first: 1}}
+	for i, step := range operations {
+		before := possible[len(possible)-1]
+		after, err := step.do(l, before, uint64(i+1))
+		switch {
+		case err == nil:
+			possible = []logState{after}
+		case len(possible) > 1: // the log rejects all changes until it is reopened
+		case after.first > before.first:
+			possible = []logState{before, after}
+		default:
+			possible = []logState{after, before}
+		}
+
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", step.name, err)) // continue, since the error may have had no effect
+		}
+	}
+	return possible, errs
+}
+
 // If any call to the disk fails while a log is written, the caller gets an error. After reopening
 // the log, all completed operations are preserved, and the failed one is either complete or has no
 // effect.
@@ -74,50 +100,30 @@ func TestDiskErrorsWhileWriting(t *testing.T) {
 			if err != nil {
 				continue // the log does not exist
 			}
-			possible := []logState{{first: 1}} // the last one is what the log reports
-			var errs []error
-			for i, step := range operations {
-				before := possible[len(possible)-1]
-				after, err := step.do(l, before, uint64(i+1))
-				switch {
-				case err == nil:
-					possible = []logState{after}
-				case len(possible) > 1: // the log rejects all changes until it is reopened
-				case after.first > before.first:
-					possible = []logState{before, after}
-				default:
-					possible = []logState{after, before}
-				}
-				if err != nil {
-					errs = append(errs, fmt.Errorf("%s: %w", step.name, err)) // continue, since the error may have had no effect
-				}
-			}
+
+			possible, errs := runOperations(l)
 			failed := d.Disarm()
-			if err := l.Close(); err != nil {
-				t.Errorf("call %d, %s: close: %v", n, failed, err)
-			}
+			assert.NoError(t, l.Close(), "call %d", n)
 			if failed == "" {
 				t.Logf("%d calls", n-1)
-				if len(errs) > 0 {
-					t.Errorf("errors without a failed call: %v", errs)
-				}
+				assert.Empty(t, errs, "errors without a failed call")
 				break
 			}
-			if err := errors.Join(errs...); err != nil && !errors.Is(err, disktest.ErrFault) {
-				t.Errorf("call %d, %s: got %v", n, failed, err)
+
+			err = errors.Join(errs...)
+			if err != nil {
+				assert.ErrorIs(t, err, disktest.ErrFault, "call %d", n)
 			}
+
 			o.Disk = nil
 			reopened, err := Open(dir, o)
-			if err != nil {
-				t.Errorf("call %d, %s: reopen: %v", n, failed, err)
-				continue
-			}
-			if !slices.ContainsFunc(possible, func(h logState) bool { return checkState(reopened, h) == nil }) {
-				t.Errorf("call %d, %s, errors %v: %v", n, failed, errs, checkState(reopened, possible[0]))
-			}
+			require.NoError(t, err, "reopening after call %d, %s", n, failed)
+			assert.True(t, slices.ContainsFunc(possible, func(h logState) bool { return checkState(reopened, h) == nil }), "call %d", n)
+
 			last, _ := reopened.LastIndex()
-			if err := reopened.StoreLog(entry(max(last, possible[0].first-1)+1, 99, 10)); err != nil && last > 0 {
-				t.Errorf("call %d, %s: append after reopening: %v", n, failed, err)
+			err = reopened.StoreLog(entry(max(last, possible[0].first-1)+1, 99, 10))
+			if last > 0 {
+				assert.NoError(t, err, "an append after call %d", n)
 			}
 			closeLog(t, reopened)
 		}
@@ -128,9 +134,11 @@ func TestDiskErrorsWhileWriting(t *testing.T) {
 // deleted from the beginning may have returned.
 func checkState(l *Log, h logState) error {
 	last, err := l.LastIndex()
-	if err != nil || (len(h.terms) > 0 && last != h.nextIndex()-1) || (len(h.terms) == 0 && last >= h.nextIndex()) {
+	isRight := last == h.nextIndex()-1 || (len(h.terms) == 0 && last < h.nextIndex())
+	if err != nil || !isRight {
 		return fmt.Errorf("last entry %d, want %d: %w", last, h.nextIndex()-1, err)
 	}
+
 	for i, term := range h.terms {
 		var e raft.Log
 		if err := l.GetLog(h.first+uint64(i), &e); err != nil || e.Term != term {
@@ -146,6 +154,7 @@ func TestDiskErrorsWhileOpening(t *testing.T) {
 	dir, l := create(t, 4096)
 	fill(t, l, 1, 60, 200)
 	closeLog(t, l)
+
 	for n, lost := 1, false; ; n++ {
 		d := new(disktest.Disk)
 		if lost {
@@ -160,10 +169,9 @@ func TestDiskErrorsWhileOpening(t *testing.T) {
 			}
 			closeLog(t, l)
 		}
+
 		if failed == "" {
-			if err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, err)
 			if lost {
 				break
 			}
@@ -171,9 +179,12 @@ func TestDiskErrorsWhileOpening(t *testing.T) {
 			lost = true
 			continue
 		}
-		if !lost && (errors.Is(err, ErrDamaged) || (err != nil && !errors.Is(err, disktest.ErrFault))) {
-			t.Errorf("call %d, %s: got %v", n, failed, err)
+
+		if !lost && err != nil {
+			assert.NotErrorIs(t, err, ErrDamaged, "call %d", n)
+			assert.ErrorIs(t, err, disktest.ErrFault, "call %d", n)
 		}
+
 		again := reopen(t, dir, 4096)
 		checkRange(t, again, 1, 60)
 		closeLog(t, again)

@@ -7,46 +7,53 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/disk"
 )
 
 func TestSegmentThatIsOverwrittenInPlaceCountsAsReplaced(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct {
+	tests := []struct {
 		rule               string
 		isEmptied, isInUse bool
 	}{
-		{"emptied", true, false},
-		{"emptied before an append", true, true},
-		{"an older copy", false, false},
-		{"an older copy before an append", false, true},
-	} {
-		check := func(errs ...error) {
-			t.Helper()
-			if err := errors.Join(errs...); err != nil {
-				t.Fatalf("%s: a step failed: %v", tt.rule, err)
+		{rule: "emptied", isEmptied: true, isInUse: false},
+		{rule: "emptied before an append", isEmptied: true, isInUse: true},
+		{rule: "an older copy", isEmptied: false, isInUse: false},
+		{rule: "an older copy before an append", isEmptied: false, isInUse: true},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			succeed := func(errs ...error) {
+				t.Helper()
+				require.NoError(t, errors.Join(errs...))
 			}
-		}
-		l, err := Create(filepath.Join(t.TempDir(), "log"), Options{})
-		check(err)
-		add := func(index uint64) error {
-			return l.StoreLog(&raft.Log{Index: index, Term: 1, Data: make([]byte, 8192)})
-		}
-		check(l.CheckPaths(), add(1))
-		path := filepath.Join(l.dir, l.segments[0].name)
-		older, err := os.ReadFile(path)
-		check(err, add(2), l.CheckPaths())
-		if tt.isEmptied {
-			older = nil
-		}
-		check(os.WriteFile(path, older, 0o600))
-		if tt.isInUse {
-			check(add(3))
-		}
-		if err := l.CheckPaths(); !errors.Is(err, disk.ErrReplaced) {
-			t.Errorf("%s: CheckPaths = %v, want ErrReplaced", tt.rule, err)
-		}
-		check(l.Close())
+
+			l, err := Create(filepath.Join(t.TempDir(), "log"), Options{})
+			succeed(err)
+			add := func(index uint64) error {
+				return l.StoreLog(&raft.Log{Index: index, Term: 1, Data: make([]byte, 8192)})
+			}
+
+			succeed(l.CheckPaths(), add(1))
+			path := filepath.Join(l.dir, l.segments[0].name)
+			older, err := os.ReadFile(path)
+			succeed(err, add(2), l.CheckPaths())
+			if tt.isEmptied {
+				older = nil
+			}
+
+			succeed(os.WriteFile(path, older, 0o600))
+			if tt.isInUse {
+				succeed(add(3))
+			}
+
+			assert.ErrorIs(t, l.CheckPaths(), disk.ErrReplaced)
+
+			succeed(l.Close())
+		})
 	}
 }

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 	"pgregory.net/rapid"
 )
@@ -70,21 +72,20 @@ func fill(t testing.TB, l *Log, from, to uint64, length int) {
 // checkRange fails the test unless the log contains exactly the entries first to last.
 func checkRange(t testing.TB, l *Log, first, last uint64) {
 	t.Helper()
-	f, err1 := l.FirstIndex()
-	n, err2 := l.LastIndex()
-	if err := errors.Join(err1, err2); err != nil || f != first || n != last {
-		t.Fatalf("entries %d to %d, want %d to %d (%v)", f, n, first, last, err)
-	}
+	gotFirst, firstErr := l.FirstIndex()
+	gotLast, lastErr := l.LastIndex()
+	require.NoError(t, errors.Join(firstErr, lastErr))
+	require.Equal(t, first, gotFirst)
+	require.Equal(t, last, gotLast)
+
 	for i := first; i <= last && last > 0; i++ {
 		var e raft.Log
-		if err := l.GetLog(i, &e); err != nil || e.Index != i {
-			t.Fatalf("entry %d: %+v, %v", i, e, err)
-		}
+		require.NoError(t, l.GetLog(i, &e))
+		require.Equal(t, i, e.Index)
 	}
+
 	for _, i := range []uint64{first - 1, last + 1} {
-		if err := l.GetLog(i, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
-			t.Fatalf("entry %d: %v", i, err)
-		}
+		require.ErrorIs(t, l.GetLog(i, new(raft.Log)), raft.ErrLogNotFound, "entry %d", i)
 	}
 }
 
@@ -282,10 +283,9 @@ func TestExtendedTornAppend(t *testing.T) {
 	dir, l := create(t, 16<<10)
 	fill(t, l, 1, 5, 100)
 	before := readFiles(t, dir)
-	if err := l.StoreLogs([]*raft.Log{entry(6, 1, 500), entry(7, 2, 600)}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.StoreLogs([]*raft.Log{entry(6, 1, 500), entry(7, 2, 600)}))
 	closeLog(t, l)
+
 	after := readFiles(t, dir)
 	name := after.newest()
 	old := before[name]
@@ -293,14 +293,14 @@ func TestExtendedTornAppend(t *testing.T) {
 	end := len(bytes.TrimRight(complete, "\x00"))
 	from := len(bytes.TrimRight(old, "\x00"))
 	count := 0
+
 	check := func(description string, torn []byte, last uint64) {
 		t.Helper()
 		after.withChange(name, func([]byte) []byte { return torn }).write(t, dir)
 		l, err := Open(dir, Options{ID: testID, Size: 16 << 10})
-		if err != nil {
-			t.Fatalf("%s: cannot open the log: %v", description, err)
-		}
+		require.NoError(t, err, description)
 		defer l.Close()
+
 		checkRange(t, l, 1, last)
 		count++
 		if count%23 != 0 { // syncs are slow
@@ -309,12 +309,12 @@ func TestExtendedTornAppend(t *testing.T) {
 		fill(t, l, last+1, last+2, 30)
 		closeLog(t, l)
 		again, err := Open(dir, Options{ID: testID, Size: 16 << 10})
-		if err != nil {
-			t.Fatalf("%s, after another append: %v", description, err)
-		}
+		require.NoError(t, err, "%s, after another append", description)
 		defer again.Close()
+
 		checkRange(t, again, 1, last+2)
 	}
+
 	step := 1
 	if testing.Short() {
 		step = 37
@@ -323,6 +323,7 @@ func TestExtendedTornAppend(t *testing.T) {
 		check(fmt.Sprintf("interrupted after %d bytes", cut-from), append(bytes.Clone(complete[:cut]), old[cut:]...), 5)
 	}
 	check("whole", complete, 7)
+
 	sectors := (end+sectorSize-1)/sectorSize - from/sectorSize
 	for missing := 1; missing < 1<<sectors; missing++ {
 		torn := bytes.Clone(complete)
@@ -332,6 +333,7 @@ func TestExtendedTornAppend(t *testing.T) {
 				copy(torn[at:at+sectorSize], old[at:])
 			}
 		}
+
 		check(fmt.Sprintf("missing sectors %b", missing), torn, 5)
 	}
 }
@@ -343,21 +345,20 @@ func TestExtendedDamageIsDetected(t *testing.T) {
 	dir, l := create(t, size)
 	fill(t, l, 1, 30, 150)
 	err := errors.Join(l.DeleteRange(28, 30), l.StoreLogs([]*raft.Log{entry(28, 2, 20), entry(29, 2, 20)}), l.DeleteRange(29, 29))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	fill(t, l, 29, 50, 150)
 	closeLog(t, l)
+
 	good := readFiles(t, dir)
 	want := map[uint64]*raft.Log{}
 	l = reopen(t, dir, size)
 	for i := uint64(1); i <= 50; i++ {
 		want[i] = new(raft.Log)
-		if err := l.GetLog(i, want[i]); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, l.GetLog(i, want[i]))
 	}
+
 	closeLog(t, l)
+
 	found := 0
 	harmless := 0
 	check := func(description string) {
@@ -366,46 +367,45 @@ func TestExtendedDamageIsDetected(t *testing.T) {
 			found++
 			return
 		}
-		if err != nil {
-			t.Fatalf("%s: unexpected error: %v", description, err)
-		}
+		require.NoError(t, err, description)
 		defer l.Close()
+
 		first, _ := l.FirstIndex()
 		last, _ := l.LastIndex()
-		if last != 50 {
-			t.Fatalf("%s: last entry %d", description, last)
-		}
+		require.EqualValues(t, 50, last, description)
+
 		for i := first; i <= last; i++ {
 			var e raft.Log
-			switch err := l.GetLog(i, &e); {
-			case errors.Is(err, ErrDamaged):
+			err := l.GetLog(i, &e)
+			if errors.Is(err, ErrDamaged) {
 				found++
 				return
-			case err != nil:
-				t.Fatalf("%s: entry %d: %v", description, i, err)
-			case !reflect.DeepEqual(&e, want[i]):
-				t.Fatalf("%s: entry %d is %+v, want %+v", description, i, e, want[i])
 			}
+			require.NoError(t, err, "%s: entry %d", description, i)
+			require.Equal(t, want[i], &e, description)
 		}
+
 		harmless++
 	}
+
 	step := 5
 	if testing.Short() {
 		step = 61
 	}
+
 	for name, b := range good {
 		end := len(bytes.TrimRight(b, "\x00"))
 		good.write(t, dir)
 		f, err := os.OpenFile(filepath.Join(dir, name), os.O_RDWR, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+
 		for at := 0; at < end; at += step {
 			bit := byte(1) << (at % 8)
 			writeAt(t, f, []byte{b[at] ^ bit}, at)
 			check(fmt.Sprintf("%s, byte %d ^ %#x", name, at, bit))
 			writeAt(t, f, b[at:at+1], at)
 		}
+
 		for at := 0; at < end; at += sectorSize { // replace a sector by random data and, except at the very end, by zeros
 			writeAt(t, f, bytes.Repeat([]byte{0x77}, sectorSize), at)
 			check(fmt.Sprintf("%s, random data at %d", name, at))
@@ -415,12 +415,12 @@ func TestExtendedDamageIsDetected(t *testing.T) {
 			}
 			writeAt(t, f, b[at:at+sectorSize], at)
 		}
+
 		f.Close()
 	}
+
 	t.Logf("detected %d, harmless %d", found, harmless)
-	if found < 10*harmless/100 {
-		t.Error("almost no damage was detected; are the files damaged at all?")
-	}
+	assert.GreaterOrEqual(t, found, 10*harmless/100, "almost no damage was detected; are the files damaged at all?")
 }
 
 func writeAt(t *testing.T, f *os.File, b []byte, at int) {
@@ -498,30 +498,24 @@ func TestDamagedEntriesCanBeDeleted(t *testing.T) {
 	closeLog(t, l)
 	path := Files(dir)[1]
 	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	b[1000] ^= 4
-	if err := os.WriteFile(path, b, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, b, 0o600))
 	l = reopen(t, dir, size)
+
 	bad := uint64(0)
 	for i := uint64(1); i <= 100; i++ {
 		if err := l.GetLog(i, new(raft.Log)); errors.Is(err, ErrDamaged) {
 			bad = i
 		}
 	}
-	if bad == 0 {
-		t.Fatal("no entry is damaged")
-	}
-	if err := l.DeleteRange(1, bad); err != nil {
-		t.Fatal(err)
-	}
+	require.NotZero(t, bad, "the index of the damaged entry")
+
+	require.NoError(t, l.DeleteRange(1, bad))
 	checkRange(t, l, bad+1, 100)
-	if err := l.DeleteRange(bad+1, 60); err != nil {
-		t.Fatal(err)
-	}
+
+	require.NoError(t, l.DeleteRange(bad+1, 60))
 	closeLog(t, l)
 	checkRange(t, reopen(t, dir, size), 52, 100)
 }
@@ -551,6 +545,7 @@ func TestConcurrentReaders(t *testing.T) {
 	_, l := create(t, 16<<10)
 	fill(t, l, 1, 50, 100)
 	var wg sync.WaitGroup
+
 	for range 3 {
 		wg.Go(func() {
 			for {
@@ -560,21 +555,22 @@ func TestConcurrentReaders(t *testing.T) {
 				}
 				last, _ := l.LastIndex()
 				var e raft.Log
-				if err := l.GetLog((first+last)/2, &e); err != nil && !errors.Is(err, raft.ErrLogNotFound) && !errors.Is(err, errClosed) {
-					t.Error(err)
+				err = l.GetLog((first+last)/2, &e)
+				isExpected := errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, errClosed)
+				if !isExpected && !assert.NoError(t, err) {
 					return
 				}
 			}
 		})
 	}
+
 	next := uint64(51)
 	for range 8 {
 		fill(t, l, next, next+30, 100)
-		if err := errors.Join(l.DeleteRange(next+20, next+30), l.DeleteRange(1, next-20)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(l.DeleteRange(next+20, next+30), l.DeleteRange(1, next-20)))
 		next += 20
 	}
+
 	closeLog(t, l)
 	wg.Wait()
 }
@@ -584,20 +580,19 @@ func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		size := rapid.SampledFrom([]int{2048, 4096, 64 << 10}).Draw(t, "size")
 		parent, err := os.MkdirTemp("", "segments")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer os.RemoveAll(parent)
+
 		dir := filepath.Join(parent, "log")
 		l, err := Create(dir, Options{ID: testID, Size: size})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer func() { l.Close() }()
+
 		model := map[uint64]*raft.Log{}
 		first := uint64(0)
 		last := uint64(0)
 		term := uint64(1)
+
 		t.Repeat(map[string]func(*rapid.T){
 			"append": func(t *rapid.T) {
 				next := last + 1
@@ -605,16 +600,16 @@ func TestModel(t *testing.T) {
 					next = rapid.Uint64Range(1, 1000).Draw(t, "next")
 				}
 				var list []*raft.Log
+
 				for range rapid.IntRange(1, 5).Draw(t, "count") {
 					list = append(list, entry(next, term, rapid.IntRange(0, 3000).Draw(t, "length")))
 					next++
 				}
-				if err := l.StoreLogs(list); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, l.StoreLogs(list))
 				for _, e := range list {
 					model[e.Index] = e
 				}
+
 				if last == 0 {
 					first = list[0].Index
 				}
@@ -625,14 +620,13 @@ func TestModel(t *testing.T) {
 					return
 				}
 				low := rapid.Uint64Range(first, last).Draw(t, "low")
-				if err := l.DeleteRange(low, last); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, l.DeleteRange(low, last))
 				for i := low; i <= last; i++ {
 					delete(model, i)
 				}
+
 				last = low - 1
-				term = term + 1
+				term++
 				if low == first {
 					first = 0
 					last = 0
@@ -643,36 +637,32 @@ func TestModel(t *testing.T) {
 					return
 				}
 				high := rapid.Uint64Range(first, last-1).Draw(t, "high")
-				if err := l.DeleteRange(first, high); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, l.DeleteRange(first, high))
 				first = high + 1
 			},
 			"reopen": func(t *rapid.T) {
-				if err := l.Close(); err != nil {
-					t.Fatal(err)
-				}
-				if l, err = Open(dir, Options{ID: testID, Size: size, Last: last}); err != nil {
-					t.Fatal(err)
-				}
-				if f, _ := l.FirstIndex(); f > first {
-					t.Fatalf("first entry %d, want at most %d", f, first)
-				} else if last > 0 {
-					first = f // a deleted prefix may return
+				require.NoError(t, l.Close())
+				l, err = Open(dir, Options{ID: testID, Size: size, Last: last})
+				require.NoError(t, err)
+
+				gotFirst, _ := l.FirstIndex()
+				require.LessOrEqual(t, gotFirst, first)
+				if last > 0 {
+					first = gotFirst // a deleted prefix may return
 				}
 			},
 			"": func(t *rapid.T) {
-				f, _ := l.FirstIndex()
-				n, _ := l.LastIndex()
-				if f != first || n != last {
-					t.Fatalf("entries %d to %d, want %d to %d", f, n, first, last)
-				}
+				gotFirst, _ := l.FirstIndex()
+				gotLast, _ := l.LastIndex()
+				require.Equal(t, first, gotFirst)
+				require.Equal(t, last, gotLast)
+
 				for i := first; i <= last && last > 0; i++ {
 					var e raft.Log
-					err := l.GetLog(i, &e)
-					if err != nil || e.Index != i || e.Term != model[i].Term || !bytes.Equal(e.Data, model[i].Data) {
-						t.Fatalf("entry %d: %v, term %d", i, err, e.Term)
-					}
+					require.NoError(t, l.GetLog(i, &e))
+					require.Equal(t, i, e.Index)
+					require.Equal(t, model[i].Term, e.Term)
+					require.Equal(t, string(model[i].Data), string(e.Data))
 				}
 			},
 		})
@@ -684,41 +674,38 @@ func FuzzOpen(f *testing.F) {
 	const size = 4096
 	dir, l := create(f, size)
 	fill(f, l, 1, 8, 100)
-	if err := l.DeleteRange(7, 8); err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, l.DeleteRange(7, 8))
 	fill(f, l, 7, 9, 50)
 	closeLog(f, l)
 	whole, err := os.ReadFile(Files(dir)[0])
-	if err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, err)
+
 	f.Add(whole, uint16(0), byte(0))
 	f.Add(whole, uint16(700), byte(4))
 	f.Add(whole[:1000], uint16(20), byte(1))
+
 	f.Fuzz(func(t *testing.T, b []byte, at uint16, bits byte) {
 		b = bytes.Clone(b)
 		if len(b) > 0 {
 			b[int(at)%len(b)] ^= bits
 		}
 		dir := t.TempDir()
-		if err := os.WriteFile(filepath.Join(dir, fileName(1)), b, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(dir, fileName(1)), b, 0o600))
+
 		l, err := Open(dir, Options{ID: testID, Size: size, ReadOnly: true})
 		if err != nil {
-			if !errors.Is(err, ErrDamaged) {
-				t.Fatal(err)
-			}
+			require.ErrorIs(t, err, ErrDamaged)
 			return
 		}
 		defer l.Close()
+
 		first, _ := l.FirstIndex()
 		last, _ := l.LastIndex()
 		for i := first; i <= last && last > 0; i++ {
 			var e raft.Log
-			if err := l.GetLog(i, &e); err == nil && e.Index != i {
-				t.Fatalf("entry %d has index %d", i, e.Index)
+			err := l.GetLog(i, &e)
+			if err == nil {
+				require.Equal(t, i, e.Index)
 			}
 		}
 	})
