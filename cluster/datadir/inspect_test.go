@@ -126,9 +126,8 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 		rule   string
 		damage func(t *testing.T, dir string)
 		aside  []string
-		known  bool // whether the cluster of the state is known
 	}{
-		{rule: "valid files remain", damage: func(*testing.T, string) {}, known: true},
+		{rule: "valid files remain", damage: func(*testing.T, string) {}},
 		{
 			rule: "empty directory",
 			damage: func(t *testing.T, dir string) {
@@ -146,15 +145,13 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 				must(t, os.WriteFile(filepath.Join(dir, raftlog.File), b, 0o600))
 			},
 			aside: []string{raftlog.File},
-			known: true,
 		},
 		{
 			rule:   "log with one damaged meta page, which may lack a vote",
 			damage: flip(raftlog.File, 16),
 			aside:  []string{raftlog.File},
-			known:  true,
 		},
-		{rule: "log of another node", damage: replace(raftlog.File), aside: []string{raftlog.File}, known: true},
+		{rule: "log of another node", damage: replace(raftlog.File), aside: []string{raftlog.File}},
 		{
 			rule: "log that is a directory",
 			damage: func(t *testing.T, dir string) {
@@ -162,16 +159,14 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 				must(t, os.Mkdir(filepath.Join(dir, raftlog.File), 0o700))
 			},
 			aside: []string{raftlog.File},
-			known: true,
 		},
 		{
 			rule:   "missing log",
 			damage: func(t *testing.T, dir string) { must(t, os.Remove(filepath.Join(dir, raftlog.File))) },
-			known:  true,
 		},
-		{rule: "identity that is not valid JSON", damage: flip(IdentityFile, 0), aside: []string{IdentityFile, raftlog.File}, known: true},
-		{rule: "identity with a changed digit", damage: flip(IdentityFile, -1), aside: []string{IdentityFile, raftlog.File}, known: true},
-		{rule: "identity of another node", damage: replace(IdentityFile), aside: []string{IdentityFile, raftlog.File}, known: true},
+		{rule: "identity that is not valid JSON", damage: flip(IdentityFile, 0), aside: []string{IdentityFile, raftlog.File}},
+		{rule: "identity with a changed digit", damage: flip(IdentityFile, -1), aside: []string{IdentityFile, raftlog.File}},
+		{rule: "identity of another node", damage: replace(IdentityFile), aside: []string{IdentityFile, raftlog.File}},
 		{
 			rule: "identity of another cluster",
 			damage: func(t *testing.T, dir string) {
@@ -180,16 +175,14 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 				must(t, os.WriteFile(filepath.Join(dir, IdentityFile), b, 0o600))
 			},
 			aside: []string{IdentityFile, raftlog.File},
-			known: true,
 		},
 		{
 			rule:   "log without an identity",
 			damage: func(t *testing.T, dir string) { must(t, os.Remove(filepath.Join(dir, IdentityFile))) },
 			aside:  []string{raftlog.File},
-			known:  true,
 		},
-		{rule: "commit hint with a wrong checksum", damage: flip(raftlog.HintFile, 7), aside: []string{raftlog.HintFile}, known: true},
-		{rule: "commit hint of another log", damage: replace(raftlog.HintFile), aside: []string{raftlog.HintFile}, known: true},
+		{rule: "commit hint with a wrong checksum", damage: flip(raftlog.HintFile, 7), aside: []string{raftlog.HintFile}},
+		{rule: "commit hint of another log", damage: replace(raftlog.HintFile), aside: []string{raftlog.HintFile}},
 		{
 			rule: "log restored from an older copy",
 			damage: func(t *testing.T, dir string) {
@@ -200,7 +193,6 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 				must(t, s.Change(func(i *Identity) { i.StartMark = NewToken() }))
 			},
 			aside: []string{IdentityFile, raftlog.File},
-			known: true,
 		},
 	}
 
@@ -223,7 +215,7 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 				assert.ErrorIs(t, err, os.ErrNotExist)
 			}
 			assert.Equal(t, tt.aside, aside)
-			assert.Equal(t, tt.known, found.Cluster != Token{}, "whether the cluster is known")
+			assert.NotZero(t, found.Cluster, "the cluster of the state")
 
 			again, err := Inspect(dir, "0", c, false, nil)
 			require.NoError(t, err)

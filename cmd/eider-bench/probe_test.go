@@ -9,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -18,32 +21,41 @@ func TestProbe(t *testing.T) {
 		t.Skip("needs kernel packet timestamps")
 	}
 	const slow, silent, takes = 3, 7, 30 * time.Millisecond
+
 	port := serveAnswers(t, func(id uint16) bool {
 		if id == slow {
 			time.Sleep(takes)
 		}
 		return id != silent
 	})
+
 	packets := make([][]byte, 10)
 	for i := range packets {
 		packets[i] = make([]byte, 12)
 		binary.BigEndian.PutUint16(packets[i], uint16(i))
 	}
+
 	var r probeOutput
 	for try := 1; try == 1 || (r.summarize().lost > 1 && try <= 5); try++ { // retry if the server got no CPU for probeTimeout
 		var err error
-		if r, err = probe(port, steadySchedule(len(packets), 10_000), false, packets); err != nil {
-			t.Fatal(err)
-		}
+		r, err = probe(port, steadySchedule(len(packets), 10_000), false, packets)
+		require.NoError(t, err)
 	}
+
+	assert.Zero(t, r.Latency[silent])
+	assert.GreaterOrEqual(t, r.Latency[slow], takes)
 	for i, l := range r.Latency {
-		if (i == silent && l != 0) || (i != silent && l <= 0) || (i == slow && l < takes) {
-			t.Errorf("query %d: %v", i, l)
+		if i != silent {
+			assert.Positive(t, l, "query %d", i)
 		}
 	}
-	if p := r.summarize(); p.sent != 10 || p.lost != 1 || p.dropped != 0 || len(p.latency) != 9 || len(p.late) != 10 {
-		t.Errorf("the summary is %+v, want 10 sent, 1 lost, 0 dropped, 9 latencies and 10 delays", p)
-	}
+
+	p := r.summarize()
+	assert.Equal(t, 10, p.sent)
+	assert.Equal(t, 1, p.lost)
+	assert.Zero(t, p.dropped)
+	assert.Len(t, p.latency, 9)
+	assert.Len(t, p.late, 10)
 }
 
 // The server receives the queries of one system call as separate packets.
@@ -67,12 +79,21 @@ func TestSaturate(t *testing.T) {
 
 // IDs repeat after 65,536 queries.
 func TestResponseBelongsToLatestQueryWithItsID(t *testing.T) {
-	for _, tt := range []struct{ id, sent, want int }{
-		{3, 4, 3}, {4, 4, -1}, {3, 65_539, 3}, {3, 65_540, 65_539}, {65_535, 140_000, 131_071},
-	} {
+	tests := []struct{ id, sent, want int }{
+		{id: 3, sent: 4, want: 3},
+		{id: 4, sent: 4, want: -1},
+		{id: 3, sent: 65_539, want: 3},
+		{id: 3, sent: 65_540, want: 65_539},
+		{id: 65_535, sent: 140_000, want: 131_071},
+	}
+
+	for _, tt := range tests {
 		response := append(binary.BigEndian.AppendUint16(nil, uint16(tt.id)), 0x80, 0, 0, 0, 0, 0, 0, 0, 0, 0)
-		if got, ok := answeredQuery(response, tt.sent); ok != (tt.want >= 0) || (ok && got != tt.want) {
-			t.Errorf("ID %d after %d queries: got %d, %v; want %d", tt.id, tt.sent, got, ok, tt.want)
+
+		got, ok := answeredQuery(response, tt.sent)
+		assert.Equal(t, tt.want >= 0, ok, "ID %d after %d queries", tt.id, tt.sent)
+		if ok {
+			assert.Equal(t, tt.want, got, "ID %d after %d queries", tt.id, tt.sent)
 		}
 	}
 }
@@ -87,9 +108,10 @@ func TestRandomScheduleIsPoisson(t *testing.T) {
 			long++
 		}
 	}
-	if end := due[len(due)-1]; (end-time.Second).Abs() > 30*time.Millisecond || long < 35*rate/100 || long > 39*rate/100 {
-		t.Errorf("the last query is due after %v, and %d intervals are long", end, long)
-	}
+
+	end := due[len(due)-1]
+	assert.LessOrEqual(t, (end - time.Second).Abs(), 30*time.Millisecond)
+	assert.InDelta(t, 37*rate/100, long, 2*rate/100)
 }
 
 // A query is marked if any core stalled before its response, however the stalls overlap.
@@ -116,14 +138,14 @@ func TestSendPaced(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs kernel packet timestamps")
 	}
+
 	p, err := sendPaced(serveAnswers(t, func(uint16) bool { return true }),
 		[]query{{name: "www.bench.test.", qtype: 1}}, false, 1000, 200*time.Millisecond)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if p.sent != 200 || p.lost+len(p.latency) != 200 || len(p.calm) > len(p.latency) {
-		t.Errorf("%d sent, %d lost, %d answered, %d of them calm", p.sent, p.lost, len(p.latency), len(p.calm))
-	}
+
+	require.NoError(t, err)
+	assert.Equal(t, 200, p.sent)
+	assert.Equal(t, 200, p.lost+len(p.latency))
+	assert.LessOrEqual(t, len(p.calm), len(p.latency))
 }
 
 // serveAnswers echoes the queries for whose ID answer returns true, and returns its port.

@@ -4,10 +4,13 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -33,35 +36,33 @@ func records(t *testing.T, path, origin string) map[string]dns.RR {
 
 // The expected records of each query exist in the generated zone.
 func TestQueriesMatchTheZone(t *testing.T) {
-	z := bigZone{"bench.test.", 1000}
+	z := bigZone{apex: "bench.test.", hosts: 1000}
 	path := filepath.Join(t.TempDir(), "zone")
-	if err := z.write(path); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, z.write(path))
 	zone := records(t, path, z.apex)
-	if got, want := len(zone), 2150+wildcards+5; got != want { // SOA, NS twice, A twice
-		t.Errorf("%d records, want %d", got, want)
-	}
+
+	assert.Len(t, zone, 2150+wildcards+5) // SOA, NS twice, A twice
+
 	owners := map[string]bool{}
 	for _, rr := range zone {
 		owners[rr.Header().Name] = true
 	}
-	seen := map[queryKind]int{}
+
 	r := rand.New(rand.NewPCG(5, 6))
 	for k := positive; k <= nxdomain; k++ {
 		for range 500 {
 			q := z.query(r, k)
-			seen[k]++
-			for _, text := range append(append([]string{}, q.answer...), q.referral...) {
-				if zone[text] == nil && k != wildcard {
-					t.Fatalf("kind %d: %s expects %q, which is not in the zone", k, q.name, text)
+			for _, text := range slices.Concat(q.answer, q.referral) {
+				if k != wildcard {
+					require.NotNil(t, zone[text], text)
 				}
 			}
-			if k >= wildcard && owners[q.name] {
-				t.Fatalf("kind %d: %s is in the zone", k, q.name)
+
+			if k >= wildcard {
+				require.False(t, owners[q.name], "kind %d", k)
 			}
-			if len(q.answer)+len(q.referral) == 0 && q.rcode != dns.RcodeNameError {
-				t.Fatalf("kind %d: %s has no expected response", k, q.name)
+			if len(q.answer)+len(q.referral) == 0 {
+				require.Equal(t, dns.RcodeNameError, q.rcode, "kind %d", k)
 			}
 		}
 	}
@@ -78,48 +79,56 @@ func TestMixedSharesAddUpTo100(t *testing.T) {
 }
 
 func TestCheckResponse(t *testing.T) {
-	z := bigZone{"bench.test.", 1000}
+	z := bigZone{apex: "bench.test.", hosts: 1000}
 	r := rand.New(rand.NewPCG(7, 8))
 	host := z.query(r, positive)
 	cut := z.query(r, referral)
 	gone := z.query(r, nxdomain)
+
 	rr := func(text string) dns.RR {
 		rr, err := dns.NewRR(text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return rr
 	}
+
 	all := func(texts []string) (out []dns.RR) {
 		for _, text := range texts {
 			out = append(out, rr(text))
 		}
 		return out
 	}
+
 	soa := rr("bench.test. 300 SOA ns1.bench.test. h.bench.test. 1 2 3 4 5")
-	for _, tt := range []struct {
+	tests := []struct {
 		rule  string
 		q     query
 		m     dns.Msg
 		do    bool
 		right bool
 	}{
-		{"correct answer", host, dns.Msg{Answer: all(host.answer)}, false, true},
-		{"no answer", host, dns.Msg{}, false, false},
-		{"wrong data", host, dns.Msg{Answer: all([]string{host.name + " A 192.0.2.99"})}, false, false},
-		{"extra record", host, dns.Msg{Answer: append(all(host.answer), rr(host.name+" A 192.0.2.99"))}, false, false},
-		{"missing signature", host, dns.Msg{Answer: all(host.answer)}, true, false},
-		{"correct referral", cut, dns.Msg{Ns: all(cut.referral)}, false, true},
-		{"incomplete referral", cut, dns.Msg{Ns: all(cut.referral[:1])}, false, false},
-		{"correct denial", gone, dns.Msg{MsgHdr: dns.MsgHdr{Rcode: dns.RcodeNameError}, Ns: []dns.RR{soa}}, false, true},
-		{"a denial without SOA", gone, dns.Msg{MsgHdr: dns.MsgHdr{Rcode: dns.RcodeNameError}}, false, false},
-		{"NODATA for NXDOMAIN", gone, dns.Msg{Ns: []dns.RR{soa}}, false, false},
-	} {
+		{rule: "correct answer", q: host, m: dns.Msg{Answer: all(host.answer)}, right: true},
+		{rule: "no answer", q: host, m: dns.Msg{}},
+		{rule: "wrong data", q: host, m: dns.Msg{Answer: all([]string{host.name + " A 192.0.2.99"})}},
+		{rule: "extra record", q: host, m: dns.Msg{Answer: append(all(host.answer), rr(host.name+" A 192.0.2.99"))}},
+		{rule: "missing signature", q: host, m: dns.Msg{Answer: all(host.answer)}, do: true},
+		{rule: "correct referral", q: cut, m: dns.Msg{Ns: all(cut.referral)}, right: true},
+		{rule: "incomplete referral", q: cut, m: dns.Msg{Ns: all(cut.referral[:1])}},
+		{rule: "correct denial", q: gone, m: dns.Msg{MsgHdr: dns.MsgHdr{Rcode: dns.RcodeNameError}, Ns: []dns.RR{soa}}, right: true},
+		{rule: "a denial without SOA", q: gone, m: dns.Msg{MsgHdr: dns.MsgHdr{Rcode: dns.RcodeNameError}}},
+		{rule: "NODATA for NXDOMAIN", q: gone, m: dns.Msg{Ns: []dns.RR{soa}}},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			tt.m.Response = true
 			tt.m.Authoritative = tt.q.referral == nil
-			if err := tt.q.checkResponse(&tt.m, tt.do); (err == nil) != tt.right {
-				t.Errorf("checkResponse returned %v", err)
+
+			err := tt.q.checkResponse(&tt.m, tt.do)
+
+			if tt.right {
+				assert.NoError(t, err)
+			} else {
+				assert.Error(t, err)
 			}
 		})
 	}
@@ -143,25 +152,34 @@ Statistics:
 
 func TestParseDnsperf(t *testing.T) {
 	l, err := parseDnsperf(dnsperfOutput)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if l.sent != 300 || l.completed != 298 || l.lost != 2 || l.perSecond != 298 || l.latency != 250*time.Microsecond ||
-		l.rcodes["NOERROR"] != 250 || l.rcodes["NXDOMAIN"] != 45 || l.rcodes["SERVFAIL"] != 3 {
-		t.Errorf("read %+v", l)
-	}
-	if _, err := parseDnsperf("Error: unable to open file\n"); err == nil {
-		t.Error("output without statistics was accepted")
-	}
+
+	require.NoError(t, err)
+	assert.Equal(t, 300, l.sent)
+	assert.Equal(t, 298, l.completed)
+	assert.Equal(t, 2, l.lost)
+	assert.EqualValues(t, 298, l.perSecond)
+	assert.Equal(t, 250*time.Microsecond, l.latency)
+	assert.Equal(t, 250, l.rcodes["NOERROR"])
+	assert.Equal(t, 45, l.rcodes["NXDOMAIN"])
+	assert.Equal(t, 3, l.rcodes["SERVFAIL"])
+}
+
+func TestOutputOfDnsperfWithoutStatisticsIsRefused(t *testing.T) {
+	_, err := parseDnsperf("Error: unable to open file\n")
+
+	assert.Error(t, err)
 }
 
 func TestFinishTakesRatiosWithinRounds(t *testing.T) {
 	eider := &result{cpu: []float64{2, 4, 6}} // the host slows down from round to round
 	other := &result{cpu: []float64{4, 8, 10}}
+
 	other.finish(eider)
-	if other.CPU != 8 || other.Ratio != 0.5 || other.RatioMin != 0.5 || other.RatioMax != 0.6 {
-		t.Errorf("CPU %v, ratio %v (%v..%v)", other.CPU, other.Ratio, other.RatioMin, other.RatioMax)
-	}
+
+	assert.EqualValues(t, 8, other.CPU)
+	assert.Equal(t, 0.5, other.Ratio)
+	assert.Equal(t, 0.5, other.RatioMin)
+	assert.Equal(t, 0.6, other.RatioMax)
 }
 
 func TestPercentile(t *testing.T) {

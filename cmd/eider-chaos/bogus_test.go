@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -98,9 +100,7 @@ type faultyCluster struct {
 // startFaultyCluster starts n nodes with one signed, still valid zone per signing error.
 func startFaultyCluster(t *testing.T, bin string, n int, env ...string) *faultyCluster {
 	c, err := eidertest.New(bin, t.TempDir(), n, map[string]any{"secret_file": "secret.key", "timeouts": map[string]any{"propose": "1m"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r := &faultyCluster{T: t, c: c}
 	t.Cleanup(c.StopAll)
 	for _, node := range c.Nodes {
@@ -109,6 +109,7 @@ func startFaultyCluster(t *testing.T, bin string, n int, env ...string) *faultyC
 	r.run("key", "init-secret")
 	r.must(c.StartAll())
 	r.run("cluster", "wait", "--all")
+
 	file := filepath.Join(c.Dir, "zone")
 	r.must(os.WriteFile(file, []byte(spoilingZone), 0o600))
 	parentFile := filepath.Join(c.Dir, "above")
@@ -117,11 +118,13 @@ func startFaultyCluster(t *testing.T, bin string, n int, env ...string) *faultyC
 	for _, s := range spoiled {
 		load = append(load, s.zone+".test="+file)
 	}
+
 	r.run(load...)
 	for _, s := range spoiled {
 		r.run("zone", "set", s.zone+".test", "parent=off", "dnssec="+cmp.Or(s.policy, "on"))
 		r.addAnchor(s.zone + ".test.")
 	}
+
 	for _, zone := range []string{"ds.test", "load.test"} {
 		r.run("zone", "set", zone, "dnssec=on,propagation=1s")
 		r.addAnchor(zone + ".")
@@ -152,13 +155,12 @@ func (r *faultyCluster) must(err error) {
 func (r *faultyCluster) run(args ...string) string {
 	r.Helper()
 	out, err := r.c.Run(append(args, "-c", r.c.Config)...)
-	for end := time.Now().Add(eidertest.Patience); err != nil &&
-		(strings.Contains(out, "outcome unknown") || strings.Contains(out, "not done")) && time.Now().Before(end); {
+	isUndecided := func() bool { return strings.Contains(out, "outcome unknown") || strings.Contains(out, "not done") }
+	for end := time.Now().Add(eidertest.Patience); err != nil && isUndecided() && time.Now().Before(end); {
 		out, err = r.c.Run(append(args, "-c", r.c.Config)...) // the commands are idempotent
 	}
-	if err != nil {
-		r.Fatalf("%v: %v\n%s", args, err, out)
-	}
+
+	require.NoError(r, err, "%v: %s", args, out)
 	return out
 }
 
@@ -202,10 +204,12 @@ func (r *faultyCluster) resolver(node *eidertest.Node) func(name string, qtype u
 	dir := r.TempDir()
 	free, err := eidertest.FreePorts(1)
 	r.must(err)
+
 	text := fmt.Sprintf("server:\n  interface: 127.0.0.1@%d\n  directory: %q\n  username: \"\"\n  chroot: \"\"\n"+
 		"  pidfile: \"\"\n  use-syslog: no\n  do-daemonize: no\n  do-ip6: no\n"+
 		"  do-not-query-localhost: no\n  local-zone: \"test.\" nodefault\n  num-threads: 1\n  module-config: \"validator iterator\"\n",
 		free[0], dir)
+
 	for _, a := range r.anchors {
 		text += fmt.Sprintf("  trust-anchor: %q\n", a)
 	}
@@ -213,12 +217,14 @@ func (r *faultyCluster) resolver(node *eidertest.Node) func(name string, qtype u
 	for _, a := range r.anchors {
 		text += fmt.Sprintf("stub-zone:\n  name: %q\n  stub-addr: %s\n", strings.Fields(a)[0], strings.Replace(node.Query, ":", "@", 1))
 	}
+
 	config := filepath.Join(dir, "unbound.conf")
 	r.must(os.WriteFile(config, []byte(text), 0o600))
 	server, err := others.Run("unbound", dir, fmt.Sprintf("127.0.0.1:%d", free[0]), path, "-d", "-c", config)
 	r.must(err)
 	r.Cleanup(server.Stop)
 	r.must(server.Await())
+
 	return func(name string, qtype uint16) (answer *dns.Msg) {
 		r.Helper()
 		r.must(eidertest.Until("unbound answers", func() bool {
@@ -228,6 +234,7 @@ func (r *faultyCluster) resolver(node *eidertest.Node) func(name string, qtype u
 			answer = got
 			return err == nil
 		}))
+
 		return answer
 	}
 }
@@ -241,19 +248,16 @@ func TestLongNothingBogusIsAnswered(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
 	bin, err := buildEdited(t.TempDir(), spoiling)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	t.Run("without validation", func(t *testing.T) {
 		r := startFaultyCluster(t, bin, 1, "EIDER_UNPROVED=1")
 		for _, s := range spoiled {
-			if answer := r.change(s.zone, s.change); !strings.HasPrefix(answer, "OK") {
-				t.Errorf("%s: got %s, want OK", s.zone, answer)
-			}
+			assert.Regexp(t, "^OK", r.change(s.zone, s.change), s.zone)
 		}
-		if out, err := r.load(); err != nil {
-			t.Errorf("zone load: %v\n%s", err, out)
-		}
+		_, err := r.load()
+		assert.NoError(t, err, "zone load")
+
 		r.run("zone", "set", "kid.ds.test", "dnssec=on,propagation=1s")
 		r.must(eidertest.Until("a wrong DS", func() bool { return len(r.c.Nodes[0].Data("kid.ds.test.", dns.TypeDS)) > 0 }))
 		query := r.resolver(r.c.Nodes[0])
@@ -262,27 +266,25 @@ func TestLongNothingBogusIsAnswered(t *testing.T) {
 			if s.qtype == 0 {
 				continue
 			}
-			if m := query(name, s.qtype); m.Rcode != dns.RcodeServerFailure {
-				t.Errorf("%s: resolver accepted %s %s: %v", s.zone, name, dns.TypeToString[s.qtype], m)
-			}
+			assert.Equal(t, dns.RcodeServerFailure, query(name, s.qtype).Rcode, s.zone)
 		}
+
 		for _, name := range []string{"a.kid.ds.test.", "spoiled.load.test."} {
-			if m := query(name, dns.TypeA); m.Rcode != dns.RcodeServerFailure {
-				t.Errorf("resolver accepted %s: %v", name, m)
-			}
+			assert.Equal(t, dns.RcodeServerFailure, query(name, dns.TypeA).Rcode, "resolver accepted %s", name)
 		}
 	})
+
 	t.Run("with validation", func(t *testing.T) {
 		r := startFaultyCluster(t, bin, 3)
 		for _, s := range spoiled {
 			answer := r.change(s.zone, s.change)
-			if !strings.Contains(answer, "resolvers would reject "+s.zone+".test. after this change, so it was not applied") {
-				t.Errorf("%s: got %s, want a refusal because resolvers would reject the zone", s.zone, answer)
-			}
+			assert.Contains(t, answer, "resolvers would reject "+s.zone+".test. after this change, so it was not applied", s.zone)
 		}
-		if out, err := r.load(); err == nil || !strings.Contains(out, "resolvers would reject load.test.") {
-			t.Errorf("zone load: %v\n%s", err, out)
-		}
+
+		out, err := r.load()
+		require.Error(t, err, "zone load")
+		assert.Contains(t, out, "resolvers would reject load.test.")
+
 		r.run("zone", "set", "kid.ds.test", "dnssec=on,propagation=1s")
 		r.must(eidertest.Until("the alarms", func() bool {
 			logs := ""
@@ -292,27 +294,32 @@ func TestLongNothingBogusIsAnswered(t *testing.T) {
 			return strings.Contains(logs, "matches none of its keys, so it was not added to ds.test.") &&
 				strings.Contains(r.run("cluster", "status"), "Let another node sign")
 		}))
+
 		for _, node := range r.c.Nodes {
 			query := r.resolver(node)
 			for _, s := range spoiled {
 				for _, q := range []struct {
 					name  string
 					qtype uint16
-				}{{s.name, max(s.qtype, dns.TypeA)}, {"", dns.TypeSOA}, {"spoiled", dns.TypeA}, {"gone", dns.TypeA}, {"n", dns.TypeMX}} {
-					if m := query(testName(q.name, s.zone), q.qtype); m.Rcode == dns.RcodeServerFailure || !m.AuthenticatedData {
-						t.Errorf("node %s, %s: resolver rejected %s %s: %v", node.ID, s.zone, q.name, dns.TypeToString[q.qtype], m)
-					}
+				}{
+					{name: s.name, qtype: max(s.qtype, dns.TypeA)},
+					{name: "", qtype: dns.TypeSOA},
+					{name: "spoiled", qtype: dns.TypeA},
+					{name: "gone", qtype: dns.TypeA},
+					{name: "n", qtype: dns.TypeMX},
+				} {
+					m := query(testName(q.name, s.zone), q.qtype)
+					assert.NotEqual(t, dns.RcodeServerFailure, m.Rcode, "node %s, %s: resolver rejected %s", node.ID, s.zone, q.name)
+					assert.True(t, m.AuthenticatedData, "node %s, %s: resolver rejected %s", node.ID, s.zone, q.name)
 				}
-				if s.change == "" && len(node.Data("spoiled."+s.zone+".test.", dns.TypeA)) > 0 {
-					t.Errorf("node %s serves a rejected change in %s", node.ID, s.zone)
+
+				if s.change == "" {
+					assert.Empty(t, node.Data("spoiled."+s.zone+".test.", dns.TypeA), "node %s serves a rejected change in %s", node.ID,
+						s.zone)
 				}
 			}
-			if data := node.Data("spoiled.load.test.", dns.TypeA); len(data) > 0 {
-				t.Errorf("node %s serves a rejected zone load: %v", node.ID, data)
-			}
-			if ds := node.Data("kid.ds.test.", dns.TypeDS); len(ds) > 0 {
-				t.Errorf("node %s serves a DS that matches no key: %v", node.ID, ds)
-			}
+			assert.Empty(t, node.Data("spoiled.load.test.", dns.TypeA), "node %s serves a rejected zone load", node.ID)
+			assert.Empty(t, node.Data("kid.ds.test.", dns.TypeDS), "node %s serves a DS that matches no key", node.ID)
 		}
 	})
 }

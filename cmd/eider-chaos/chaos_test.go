@@ -13,6 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -62,15 +65,18 @@ func TestLongSilentFaults(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
 	var out strings.Builder
+
 	o := options{
 		bin: buildBinary(t), dir: t.TempDir(), seed: chaosSeed, nodes: 3, once: true, light: true, out: &out,
 		only: []string{"mtu-follower", "blocked-log", "delete-files"},
 	}
-	ok, err := o.runOnce(context.Background())
+
+	hasPassed, err := o.runOnce(context.Background())
 	t.Log(out.String())
-	if want := fmt.Sprintf("%q reported", lacksChange); err != nil || !ok || !strings.Contains(out.String(), want) {
-		t.Fatalf("passed: %t (%v), want %s", ok, err, want)
-	}
+
+	require.NoError(t, err)
+	require.True(t, hasPassed)
+	assert.Contains(t, out.String(), fmt.Sprintf("%q reported", lacksChange))
 }
 
 // No response is bogus while a zone is signed and its key is rolled over, although the leader is
@@ -86,24 +92,33 @@ func TestLongSignedZones(t *testing.T) {
 			t.Skip(err)
 		}
 	}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		mutant, wantOutput string
 		steps              int
 	}{
-		{"", "  green\n", 2},
-		{"no-rule", "is bogus", len(signedSteps)}, // it ends in the first rollover, unless that is slow enough to be safe
-	} {
+		{mutant: "", wantOutput: "  green\n", steps: 2},
+		{
+			mutant:     "no-rule",
+			wantOutput: "is bogus",
+			steps:      len(signedSteps),
+		}, // it ends in the first rollover, unless that is slow enough to be safe
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.mutant, func(t *testing.T) {
 			var out strings.Builder
 			o := options{
 				dir: filepath.Join(t.TempDir(), "run"), seed: chaosSeed, steps: tt.steps, signed: true, mutant: tt.mutant,
 				nodes: 3, out: &out,
 			}
-			ok, err := o.runOnce(context.Background())
+
+			hasPassed, err := o.runOnce(context.Background())
 			t.Log(out.String())
-			if err != nil || ok != (tt.mutant == "") || !strings.Contains(out.String(), tt.wantOutput) {
-				t.Fatalf("passed: %t (%v), want %q", ok, err, tt.wantOutput)
-			}
+
+			require.NoError(t, err)
+			require.Equal(t, tt.mutant == "", hasPassed)
+			require.Contains(t, out.String(), tt.wantOutput)
 		})
 	}
 }
@@ -194,28 +209,29 @@ func TestScheduleIsDeterministicAndCoversAllKinds(t *testing.T) {
 			disks:   &disks{mounted: true},
 		}
 	}
+
 	plan := session(7).plan()
 	again := session(7).plan()
 	other := session(8).plan()
 	seen := map[string]bool{}
+
 	for i, f := range plan {
 		seen[f.kind.name] = true
-		if f.String() != again[i].String() || f.seed != again[i].seed {
-			t.Fatalf("same seed, different schedules: %v and %v", f, again[i])
-		}
+		require.Equal(t, again[i].String(), f.String())
+		require.Equal(t, again[i].seed, f.seed)
+
 		for _, g := range plan[:i] {
 			overlap := f.at < g.at+g.length && g.at < f.at+f.length
-			if overlap && (f.kind.exclusive || g.kind.exclusive || f.kind.network == g.kind.network) {
-				t.Errorf("%v overlaps %v", f, g)
+			if overlap {
+				assert.False(t, f.kind.exclusive, "%v overlaps %v", f, g)
+				assert.False(t, g.kind.exclusive, "%v overlaps %v", f, g)
+				assert.NotEqual(t, g.kind.network, f.kind.network, "%v overlaps %v", f, g)
 			}
 		}
 	}
-	if len(seen) != len(faultKinds) {
-		t.Errorf("%d kinds of %d in 30 minutes", len(seen), len(faultKinds))
-	}
-	if plan[0].seed == other[0].seed {
-		t.Error("different seeds, same schedule")
-	}
+
+	assert.Len(t, seen, len(faultKinds))
+	assert.NotEqual(t, other[0].seed, plan[0].seed)
 }
 
 func TestScheduleOfLastingKinds(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -139,21 +140,23 @@ func (d *deadlineClocks) startAndCheckRecords() {
 		d.retry(d.skewed.Node, "record", "add", name, "A", "192.0.2.1", option, "50m")
 		d.records = append(d.records, name)
 	}
+
 	const within = 2 * time.Second
-	observer, name, start := d.c.Nodes[1], d.newName(".up.test."), time.Now()
+	observer := d.c.Nodes[1]
+	name := d.newName(".up.test.")
+	start := time.Now()
+
 	isRemoved := func(name string) bool {
 		data := observer.Data(name, dns.TypeA)
 		return data != nil && len(data) == 0
 	}
+
 	d.retry(observer, "record", "add", name, "A", "192.0.2.1", "--confirm", within.String())
 	d.must(eidertest.Until("the change of "+name+" is undone", func() bool { return isRemoved(name) }))
-	if elapsed := time.Since(start); elapsed < within/2 { // a comparison of the clocks takes up to a second
-		d.Errorf("a change with --confirm %v was undone after %v", within, elapsed)
-	}
+	assert.GreaterOrEqual(d, time.Since(start), within/2) // a comparison of the clocks takes up to a second
+
 	for _, name := range d.records {
-		if isRemoved(name) {
-			d.Errorf("the record of %s was removed early", name)
-		}
+		assert.False(d, isRemoved(name), "whether %s was removed early", name)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/monitor"
 )
@@ -45,37 +46,67 @@ func TestSymptomsMustBeReported(t *testing.T) {
 			list(when(second), code, node, a, b)
 		}
 	}
+
 	always := func(int) bool { return true }
-	for _, tt := range []struct {
+	tests := []struct {
 		rule   string
 		change func(second int, a, b *sample)
 		want   int
 	}{
-		{"healthy", func(int, *sample, *sample) {}, -1},
-		{"never reported", stuck("", "", func(int) bool { return false }), 60},
-		{"reported just in time", stuck("node_stuck", "b", func(s int) bool { return s >= 60 }), -1},
-		{"reported too late", stuck("node_stuck", "b", func(s int) bool { return s >= 70 }), 60},
-		{"the report ends too early", stuck("node_stuck", "b", func(s int) bool { return s < 100 }), 110},
-		{"one round lacks the report", stuck("node_stuck", "b", func(s int) bool { return s != 100 }), -1},
-		{"another node is named", stuck("node_stuck", "a", always), 60},
-		{"something else is reported", stuck("even_voters", "b", always), 60},
-		{"only the node itself reports it", func(_ int, _, b *sample) { b.serial = 99; list(true, "node_stuck", "b", b) }, 60},
-		{"a stopped node", func(_ int, a, b *sample) { a.asked, b.serial = false, 99; list(true, "node_stuck", "b", b) }, -1},
-		{"always a little behind", func(_ int, _, b *sample) { b.serial -= 5 }, -1},
-		{"too slow to catch up", func(s int, _, b *sample) { b.serial = uint32(100 + s/10) }, 70},
-		{"without the zone", func(_ int, _, b *sample) { b.serial = 0 }, 60},
-		{"no response is no old data", func(_ int, _, b *sample) { b.answered, b.serial = false, 0 }, -1},
-		{"changes always fail", func(_ int, _, b *sample) { b.symptoms = []symptom{failsChanges} }, 60},
-		{"a change succeeds now and then", func(s int, _, b *sample) {
-			if s%60 != 0 {
-				b.symptoms = []symptom{failsChanges}
+		{rule: "healthy", change: func(int, *sample, *sample) {}, want: -1},
+		{rule: "never reported", change: stuck("", "", func(int) bool { return false }), want: 60},
+		{rule: "reported just in time", change: stuck("node_stuck", "b", func(s int) bool { return s >= 60 }), want: -1},
+		{rule: "reported too late", change: stuck("node_stuck", "b", func(s int) bool { return s >= 70 }), want: 60},
+		{rule: "the report ends too early", change: stuck("node_stuck", "b", func(s int) bool { return s < 100 }), want: 110},
+		{rule: "one round lacks the report", change: stuck("node_stuck", "b", func(s int) bool { return s != 100 }), want: -1},
+		{rule: "another node is named", change: stuck("node_stuck", "a", always), want: 60},
+		{rule: "something else is reported", change: stuck("even_voters", "b", always), want: 60},
+		{
+			rule:   "only the node itself reports it",
+			change: func(_ int, _, b *sample) { b.serial = 99; list(true, "node_stuck", "b", b) },
+			want:   60,
+		},
+		{
+			rule: "a stopped node",
+			change: func(_ int, a, b *sample) {
+				a.asked = false
+				b.serial = 99
+				list(true, "node_stuck", "b", b)
+			},
+			want: -1,
+		},
+		{rule: "always a little behind", change: func(_ int, _, b *sample) { b.serial -= 5 }, want: -1},
+		{rule: "too slow to catch up", change: func(s int, _, b *sample) { b.serial = uint32(100 + s/10) }, want: 70},
+		{rule: "without the zone", change: func(_ int, _, b *sample) { b.serial = 0 }, want: 60},
+		{
+			rule: "no response is no old data",
+			change: func(_ int, _, b *sample) {
+				b.answered = false
+				b.serial = 0
+			},
+			want: -1,
+		},
+		{rule: "changes always fail", change: func(_ int, _, b *sample) { b.symptoms = []symptom{failsChanges} }, want: 60},
+		{
+			rule: "a change succeeds now and then",
+			change: func(s int, _, b *sample) {
+				if s%60 != 0 {
+					b.symptoms = []symptom{failsChanges}
+				}
+			},
+			want: -1,
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			got, text := judgeRounds([]excuse{{codes: commonProblems, ended: never}}, tt.change)
+
+			assert.Equal(t, tt.want, got)
+			if got >= 0 {
+				assert.Contains(t, text, "does not report that node b")
 			}
-		}, -1},
-	} {
-		got, text := judgeRounds([]excuse{{codes: commonProblems, ended: never}}, tt.change)
-		if got != tt.want || (got >= 0 && !strings.Contains(text, "does not report that node b")) {
-			t.Errorf("%s: violation at %d s, want %d: %s", tt.rule, got, tt.want, text)
-		}
+		})
 	}
 }
 

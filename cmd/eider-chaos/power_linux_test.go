@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/raftlog"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -24,11 +26,13 @@ func TestPowerCutOfAllNodesLosesNothing(t *testing.T) {
 		bin: buildBinary(t), dir: t.TempDir(), seed: chaosSeed, nodes: 3, duration: 4 * time.Second, light: true, out: &out,
 		only: []string{"power-all"},
 	}
-	ok, err := o.runOnce(t.Context())
+
+	hasPassed, err := o.runOnce(t.Context())
 	t.Log(out.String())
-	if err != nil || !ok || !strings.Contains(out.String(), " power-all") {
-		t.Fatalf("passed: %t (%v), want a power cut without loss", ok, err)
-	}
+
+	require.NoError(t, err)
+	require.True(t, hasPassed)
+	require.Contains(t, out.String(), " power-all")
 }
 
 // A cluster hides most missing syncs: the log repairs the store, and a lost vote matters only in a

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -33,21 +36,19 @@ func TestLongRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	current := buildBinary(t)
 	old, err := buildEdited(t.TempDir(), older)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if other := os.Getenv("EIDER_OLD"); other != "" { // binary of an earlier release
 		old = other
 	}
+
 	c, err := eidertest.New(old, t.TempDir(), 3, map[string]any{"timeouts": map[string]any{"propose": "10s"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(c.StopAll)
 	u := &upgrade{T: t, c: c}
 	for _, n := range c.Nodes {
 		u.must(n.Start())
 	}
+
 	u.run("cluster", "wait", "--all", "-c", c.Config)
 	u.run("zone", "create", "-c", c.Config, "up.test")
 	u.run("zone", "create", "-c", c.Config, "gone.test")
@@ -59,55 +60,67 @@ func TestLongRollingUpgrade(t *testing.T) {
 
 	c.Bin = current // also used for CLI commands
 	token := ""
-	for _, step := range []struct {
+	restarts := []struct {
 		node int
 		bin  string
-	}{{0, current}, {1, current}, {1, old}, {0, old}, {2, current}, {1, current}} {
+	}{
+		{node: 0, bin: current},
+		{node: 1, bin: current},
+		{node: 1, bin: old},
+		{node: 0, bin: old},
+		{node: 2, bin: current},
+		{node: 1, bin: current},
+	}
+
+	for _, step := range restarts {
 		u.restartWith(step.node, step.bin)
 		if step.bin != current {
 			continue
 		}
+
 		out, err := c.Run("zone", "undelete", patiently, "--socket", c.Nodes[step.node].Socket, "gone.test")
-		if err == nil || !strings.Contains(out, "cannot be undeleted") {
-			t.Errorf("undelete was not refused while a node runs the older release: %s", out)
-		}
+		require.Error(t, err, "undelete while a node runs the older release")
+		assert.Contains(t, out, "cannot be undeleted")
+
 		if token == "" {
 			out, err := c.Run("token", "add", patiently, "robot", "--role", "admin", "--socket", c.Nodes[step.node].Socket)
 			u.must(err)
 			token = strings.TrimSpace(out[strings.Index(out, "eider_"):])
 			token, _, _ = strings.Cut(token, "\n")
 		}
+
 		status, text := u.comment(c.Nodes[step.node], token)
-		if status != http.StatusServiceUnavailable || !strings.Contains(text, "an older release is running on node ") {
-			t.Errorf("a comment was not refused while a node runs the older release: %d %s", status, text)
-		}
+		assert.Equal(t, http.StatusServiceUnavailable, status, "a comment while a node runs the older release")
+		assert.Contains(t, text, "an older release is running on node ")
 	}
+
 	out := ""
-	if err := eidertest.Until("status names the node with the older release", func() bool {
+	err = eidertest.Until("status names the node with the older release", func() bool {
 		out, err = c.Run("cluster", "status", "-c", c.Config, "-n", "2") // an older node may not report this
 		return err == nil && strings.Contains(out, "node 0 runs an older release")
-	}); err != nil {
-		t.Errorf(`%v; want "node 0 runs an older release" in: %s`, err, out)
-	}
+	})
+	assert.NoError(t, err)
+
 	u.restartWith(0, current)
-	if err := eidertest.Until("a guard is refused until the upgrade is finished", func() bool { // the cluster must first notice the upgrade
+	u.must(eidertest.Until("a guard is refused until the upgrade is finished", func() bool { // the cluster must first notice the upgrade
 		out, err = c.Run("zone", "set", "-c", c.Config, "up.test", "guard=@ NS")
 		return err == nil || strings.Contains(out, "eider cluster upgrade finish")
-	}); err != nil || !strings.Contains(out, "eider cluster upgrade finish") {
-		t.Errorf("a guard was not refused before the upgrade was finished: %v %s", err, out)
-	}
+	}))
+	assert.Contains(t, out, "eider cluster upgrade finish")
+
 	u.run("cluster", "upgrade", "finish", "-c", c.Config)
+
 	// Zones deleted before the upgrade are not retained.
-	if out, err := c.Run("zone", "undelete", patiently, "-c", c.Config, "gone.test"); err == nil ||
-		!strings.Contains(out, "cannot restore zone gone.test.: no deleted version") {
-		t.Errorf("undelete of a zone that the older release deleted: %s", out)
-	}
+	out, err = c.Run("zone", "undelete", patiently, "-c", c.Config, "gone.test")
+	require.Error(t, err)
+	assert.Contains(t, out, "cannot restore zone gone.test.: no deleted version")
+
 	u.run("zone", "create", "-c", c.Config, "gone.test")
 	u.run("zone", "delete", "-c", c.Config, "gone.test")
 	u.run("zone", "undelete", "-c", c.Config, "gone.test")
-	if status, text := u.comment(c.Nodes[0], token); status != http.StatusNoContent {
-		t.Errorf("a comment after the upgrade: %d %s", status, text)
-	}
+	status, _ := u.comment(c.Nodes[0], token)
+	assert.Equal(t, http.StatusNoContent, status, "a comment after the upgrade")
+
 	stop()
 	u.checkConverged(c.Nodes...)
 
@@ -200,7 +213,8 @@ func (u *upgrade) line(n *eidertest.Node, line string) {
 		attempts++
 		got, err := n.Line(line)
 		wasRemoved := attempts > 1 && strings.HasPrefix(got, "NOT-FOUND")
-		return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED") || wasRemoved)
+		isApplied := strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED") || wasRemoved
+		return err == nil && isApplied
 	}))
 }
 
@@ -241,21 +255,25 @@ func (u *upgrade) checkLateDowngrade(n *eidertest.Node, bin string) {
 	u.must(n.Start())
 	u.line(u.c.Nodes[0], "ADD: after.up.test A 192.0.2.2") // includes its author, which level 1 does not support
 	exited := false
+
 	u.must(eidertest.Until("the downgraded node reports why it halted", func() bool {
 		var st struct {
 			Error string `json:"error"`
 		}
 		exited = !n.Running() && strings.Contains(tail(n.Log()), "the store's file has a format this")
-		return exited ||
-			(n.Get("/v1/status", &st) == nil && strings.Contains(st.Error, fmt.Sprintf("feature level %d", cluster.FeatureLevel)) &&
-				(os.Getenv("EIDER_OLD") != "" || strings.Contains(st.Error, "the state in the data directory uses")))
+		if exited || n.Get("/v1/status", &st) != nil {
+			return exited
+		}
+
+		namesState := os.Getenv("EIDER_OLD") != "" || strings.Contains(st.Error, "the state in the data directory uses")
+		return namesState && strings.Contains(st.Error, fmt.Sprintf("feature level %d", cluster.FeatureLevel))
 	}))
-	switch got := n.Data("fixed.up.test.", dns.TypeA); {
-	case exited && os.Getenv("EIDER_OLD") == "":
-		u.Error("a binary with the same data format did not start")
-	case !exited && len(got) != 1:
-		u.Errorf("the downgraded node stopped answering: %q", got)
+
+	if exited {
+		assert.NotEmpty(u, os.Getenv("EIDER_OLD"), "a binary with the same data format must start")
+		return
 	}
+	assert.Len(u, n.Data("fixed.up.test.", dns.TypeA), 1, "the downgraded node keeps answering")
 }
 
 // load runs one writer and one query client per node until stop is called.
@@ -279,6 +297,7 @@ func (u *upgrade) load() (stop func()) {
 				}
 			}
 		})
+
 		running.Go(func() {
 			for sleep(ctx, 5*time.Millisecond) {
 				r, err := n.Ask("udp", "fixed.up.test.", dns.TypeA)
@@ -286,12 +305,12 @@ func (u *upgrade) load() (stop func()) {
 					continue
 				}
 				u.responses.Add(1)
-				if r.Rcode != dns.RcodeSuccess || len(r.Answer) != 1 {
-					u.Errorf("node %s: %v", n.ID, r)
-				}
+				assert.Equal(u, dns.RcodeSuccess, r.Rcode, "node %s", n.ID)
+				assert.Len(u, r.Answer, 1, "node %s", n.ID)
 			}
 		})
 	}
+
 	return sync.OnceFunc(func() {
 		cancel()
 		running.Wait()
@@ -308,6 +327,7 @@ func (u *upgrade) checkConverged(nodes ...*eidertest.Node) {
 		Index  uint64
 		Digest string
 	}
+
 	digests := make([]digest, len(nodes))
 	err := eidertest.Until("all nodes have the same digest", func() bool {
 		same := true
@@ -324,15 +344,14 @@ func (u *upgrade) checkConverged(nodes ...*eidertest.Node) {
 		}
 		u.Fatalf("%v: %v", err, digests)
 	}
+
 	out, err := u.c.Run("zone", "dump", "-c", u.c.Config, "up.test")
 	u.must(err)
 	for i := range u.next {
 		for k := range u.next[i].Load() {
 			name := fmt.Sprintf("w%d-%d", i, k)
-			if !strings.Contains(out, "\n"+name+"\t") && !strings.Contains(out, "\n"+name+" ") &&
-				!strings.Contains(out, "\n"+name+".up.test.") {
-				u.Fatalf("%s was acknowledged but is missing", name)
-			}
+			startsLine := func(end string) bool { return strings.Contains(out, "\n"+name+end) }
+			require.True(u, slices.ContainsFunc([]string{"\t", " ", ".up.test."}, startsLine), "%s was acknowledged but is missing", name)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -43,17 +44,17 @@ func TestLongWriteErrors(t *testing.T) {
 
 func writeErrors(t *testing.T, bin, logStore string) {
 	c, err := eidertest.New(bin, t.TempDir(), 3, map[string]any{"log_store": logStore})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(c.StopAll)
 	u := &upgrade{T: t, c: c}
 	nodes := make([]*node, len(c.Nodes))
+
 	for i, n := range c.Nodes {
 		nodes[i] = &node{Node: n, controlFile: filepath.Join(c.Dir, n.ID+".orders")}
 		n.Env = []string{"EIDER_CHAOS=" + nodes[i].controlFile}
 		u.must(n.Start())
 	}
+
 	u.run("cluster", "wait", "--all", "-c", c.Config)
 	u.run("zone", "create", "-c", c.Config, "up.test")
 	u.line(c.Nodes[0], "ADD: fixed.up.test A 192.0.2.1")
@@ -73,11 +74,15 @@ func writeErrors(t *testing.T, bin, logStore string) {
 		{file: "store.db", leader: true},
 		{file: "commit-hint"},
 		{file: "commit-hint", leader: true},
-		{file: "identity.json", leader: true, write: func(other *eidertest.Node) { // the leader stores the new incarnation of a wiped peer
-			other.Kill()
-			u.must(os.RemoveAll(other.DataDir))
-			u.must(other.Start())
-		}},
+		{
+			file:   "identity.json",
+			leader: true,
+			write: func(other *eidertest.Node) { // the leader stores the new incarnation of a wiped peer
+				other.Kill()
+				u.must(os.RemoveAll(other.DataDir))
+				u.must(other.Start())
+			},
+		},
 	} {
 		if tt.wal != (logStore == logWAL) {
 			continue // covered with the other log store
@@ -86,12 +91,14 @@ func writeErrors(t *testing.T, bin, logStore string) {
 		if tt.leader {
 			rule = tt.file + " of the leader"
 		}
+
 		t.Run(rule, func(t *testing.T) {
 			u := &upgrade{T: t, c: c}
 			var st struct {
 				Leader string `json:"leader"`
 			}
 			u.must(eidertest.Until("a leader", func() bool { return c.Nodes[0].Get("/v1/status", &st) == nil && st.Leader != "" }))
+
 			at := 0
 			for nodes[at].ID != st.Leader {
 				at++
@@ -105,15 +112,18 @@ func writeErrors(t *testing.T, bin, logStore string) {
 			if third.ID == st.Leader { // do not wipe the leader
 				other, third = third, other
 			}
+
 			pid := n.Pid()
 			probe, err := n.Probe(50, "fixed.up.test.", dns.TypeA, func(m *dns.Msg) bool {
 				return m.Rcode == dns.RcodeSuccess && len(m.Answer) == 1
 			})
 			u.must(err)
+
 			u.must(n.setFaults("fail " + tt.file))
 			if tt.write != nil {
 				tt.write(third)
 			}
+
 			reportsError := func(out string) bool {
 				return strings.Contains(out, "failed to write "+tt.file) || strings.Contains(out, "input/output error")
 			}
@@ -122,22 +132,24 @@ func writeErrors(t *testing.T, bin, logStore string) {
 				code, text := n.readiness()
 				return code == http.StatusOK && reportsError(text)
 			}))
+
 			u.must(eidertest.Until("the status reports the error", func() bool {
 				u.change(other)
 				out, err := c.Run("cluster", "status", "--socket", other.Socket)
 				return err == nil && strings.Contains(out, "node "+n.ID+": ") && reportsError(out)
 			}))
+
 			u.line(other, "ADD: meanwhile.up.test A 192.0.2.2") // the other nodes still accept changes
 			u.must(n.setFaults())
 			u.must(eidertest.Until("the node is ready", func() bool {
 				code, text := n.readiness()
 				return code == http.StatusOK && text == "ready"
 			}))
+
 			u.line(n.Node, "REMOVE: meanwhile.up.test A")
 			u.must(probe.Stop())
-			if n.Pid() != pid {
-				t.Fatalf("the process exited:\n%s", tail(n.Log()))
-			}
+			require.Equal(t, pid, n.Pid(), "the process exited")
+
 			u.checkConverged(c.Nodes...)
 			if t.Failed() {
 				t.Logf("end of the log:\n%s", tail(n.Log()))

@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eider-conformance/diff"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -23,24 +26,21 @@ func TestLongConformance(t *testing.T) {
 	if _, _, err := o.peers(); err != nil {
 		t.Skip(err)
 	}
+
 	var log bytes.Buffer
 	s, err := run(o, &log)
-	if err != nil {
-		t.Fatalf("the conformance run failed: %v\n%s", err, log.String())
-	}
+	require.NoError(t, err, log.String())
+
 	for _, reason := range s.Missing {
 		t.Log(reason)
 	}
-	if s.Unexplained > 0 {
-		t.Errorf("%d unexplained differences\n%s", s.Unexplained, log.String())
-	}
-	if s.Faults > 0 || s.Changed == 0 || s.Unsigned > 0 {
-		t.Errorf("%d zones signed by Eider, %d of them changed; %d are wrong, %d refused\n%s",
-			s.Signed, s.Changed, s.Faults, s.Unsigned, log.String())
-	}
-	if s.Alike < s.Questions/2 { // guards against an empty comparison; on a busy host some responses time out
-		t.Errorf("%d of %d queries were answered identically by all servers", s.Alike, s.Questions)
-	}
+	assert.Zero(t, s.Unexplained, log.String())
+	assert.Zero(t, s.Faults, log.String())
+	assert.Zero(t, s.Unsigned, log.String())
+	assert.NotZero(t, s.Changed)
+
+	// guards against an empty comparison; on a busy host some responses time out
+	assert.GreaterOrEqual(t, s.Alike, s.Questions/2)
 	t.Logf("%d zones, %d queries, %d hostile packets, %d match all, %d explained, in %.0f s",
 		s.Zones, s.Questions, s.Hostile, s.Alike, s.Explained, s.Seconds)
 }

@@ -9,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -61,10 +64,12 @@ func TestPageListsRunsAndFailures(t *testing.T) {
 func TestRepeatedStageUsesNextSeed(t *testing.T) {
 	s := shell("again", "echo did $1")
 	s.repeat = true
+
 	list := s.runs(t.Context(), request{seed: 7, time: 200 * time.Millisecond})
-	if len(list) < 2 || list[0].stats[0] != "did 7" || list[1].stats[0] != "did 8" {
-		t.Errorf("%d runs: %v", len(list), list)
-	}
+
+	require.GreaterOrEqual(t, len(list), 2)
+	assert.Equal(t, "did 7", list[0].stats[0])
+	assert.Equal(t, "did 8", list[1].stats[0])
 }
 
 // Canceling the report stops the running command.
@@ -98,21 +103,20 @@ func TestCancelStopsCommand(t *testing.T) {
 func TestLongReport(t *testing.T) {
 	eidertest.Long(t)
 	bin, err := eidertest.Build(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Chdir("../..")
+
 	o := options{
 		bin: bin, time: time.Second, seed: 1, page: filepath.Join(t.TempDir(), "dist", "report.md"),
 		logs: t.TempDir(), only: "conformance,damage",
 	}
+
 	failed, err := o.report()
-	if err != nil || failed > 0 {
-		t.Errorf("%d runs failed (%v)", failed, err)
-	}
+	require.NoError(t, err)
+	assert.Zero(t, failed)
+
 	text, err := os.ReadFile(o.page)
-	if err != nil || (!strings.Contains(string(text), "match all: ") && !strings.Contains(string(text), "not run: ")) ||
-		!strings.Contains(string(text), "rounds, slowest") {
-		t.Errorf("reading the page: error %v; want the rounds, and \"match all\" or \"not run\", in:\n%s", err, text)
-	}
+	require.NoError(t, err)
+	assert.Regexp(t, "match all: |not run: ", string(text))
+	assert.Contains(t, string(text), "rounds, slowest")
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -23,12 +25,13 @@ func TestAdviceToAddAFileKeepsItsOrigin(t *testing.T) {
 	n := startAdviceNode(t)
 	out, _ := n.paste("eider record add www.a.test A 192.0.2.1")
 	n.must(n.suggestion(out, "eider zone create"))
+
 	for i, command := range []string{"eider zone replace a.test ", "eider zone load a.test="} {
 		before := n.records()
 		out, _ = n.paste(command + n.file(fmt.Sprintf("www%d 60 CNAME web.eu\n", i)))
 		n.must(n.suggestion(out, "eider record add"))
-		if got, want := difference(before, n.records()), fmt.Sprintf("+www%d.a.test. CNAME web.eu.a.test.", i); got != want {
-			t.Errorf("the advice of %s changed %q, want %q", command, got, want)
-		}
+
+		want := fmt.Sprintf("+www%d.a.test. CNAME web.eu.a.test.", i)
+		assert.Equal(t, want, difference(before, n.records()), "the advice of %s", command)
 	}
 }

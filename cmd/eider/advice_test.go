@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/clustertest/ports"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
@@ -191,11 +192,13 @@ func TestAdviceSolvesTheProblemAndChangesNothingElse(t *testing.T) {
 			expand := strings.NewReplacer("$Z", suggest.Word(zone), "$F", n.file(zoneStart), "$P", n.primary).Replace
 			shorten := strings.NewReplacer(zone, "Z", strings.TrimSuffix(zone, "."), "Z").Replace
 			n.must(expand("eider zone load -- $Z=$F"))
+
 			for line := range strings.SplitSeq(tt.setup, "; ") {
 				if line != "" {
 					n.must(expand("eider " + line))
 				}
 			}
+
 			out, _ := n.paste(expand("eider " + tt.trigger))
 			before := n.records()
 			advice := n.suggestion(out, "eider "+tt.advice)
@@ -203,9 +206,8 @@ func TestAdviceSolvesTheProblemAndChangesNothingElse(t *testing.T) {
 				advice = strings.Replace(advice, placeholder, expand(value), 1)
 			}
 			n.must(advice)
-			if got := shorten(difference(before, n.records())); got != tt.changes {
-				t.Errorf("%s changed %q, want %q", advice, got, tt.changes)
-			}
+
+			assert.Equal(t, tt.changes, shorten(difference(before, n.records())))
 			if tt.then != "" {
 				n.must(expand("eider " + strings.Replace(tt.then, "again", tt.trigger, 1)))
 			}
@@ -297,10 +299,10 @@ func TestTransferKeepsPTRRecordsAutomatic(t *testing.T) {
 		"eider zone set "+zone+" reverse=auto")
 	check(t, eidertest.Until("the address has a PTR record", func() bool { return len(n.node.Data("1."+zone+".", dns.TypePTR)) > 0 }))
 	before := n.records()
+
 	n.must("eider zone replace --from-transfer " + zone + " " + n.file(zoneStart+"1 PTR www.a.test.\n9 PTR manual.other.\n"))
-	if got, want := difference(before, n.records()), "+9."+zone+". PTR manual.other."; got != want {
-		t.Errorf("the transfer changed %q, want %q", got, want)
-	}
+
+	assert.Equal(t, "+9."+zone+". PTR manual.other.", difference(before, n.records()))
 }
 
 func TestTransferRemovesOnlyLocalRecordsThatCannotStay(t *testing.T) {
@@ -308,39 +310,48 @@ func TestTransferRemovesOnlyLocalRecordsThatCannotStay(t *testing.T) {
 	n := startAdviceNode(t)
 	n.must("eider view set office 10.0.0.0/8")
 	const address, inView = "www.a A 192.0.2.1\n", "www.a@office A 10.0.0.1\n"
-	for i, tt := range []struct{ dnssec, zone, transfer, want string }{
-		{"dnssec=on", address + inView, "www.a A 192.0.2.2\n", "@office A"},
-		{"dnssec=on", address + inView, "", ""},
-		{"", address + inView, "", "@office A"},
-		{"dnssec=on", address + inView, "www.a CNAME b.other.\n", ""},
-		{"dnssec=on", address + inView + "www.a TXT a\nwww.a@office TXT b\n", address, "@office A"},
-		{"dnssec=on", address + "www.a@office POOL 192.0.2.3\n", address, "@office POOL"},
-		{"dnssec=on", "www.a POOL 192.0.2.1\n" + inView, "", " POOL,@office A"},
-		{"", "www.a POOL 192.0.2.1\n" + inView, "a DNAME b.other.\n", ""},
-	} {
-		zone := fmt.Sprintf("z%d.test", i)
-		n.must("eider zone load "+zone+"="+n.file(zoneStart+tt.zone), "eider zone set "+zone+" parent=off "+tt.dnssec)
-		local := func() (list []string) {
-			for line := range strings.Lines(n.must("eider zone dump " + zone)) {
-				if strings.HasPrefix(line, ";$ ") {
-					fields := strings.Fields(line)
-					list = append(list, strings.TrimPrefix(fields[1], "www.a."+zone+".")+" "+fields[4])
+
+	tests := []struct{ dnssec, zone, transfer, want string }{
+		{dnssec: "dnssec=on", zone: address + inView, transfer: "www.a A 192.0.2.2\n", want: "@office A"},
+		{dnssec: "dnssec=on", zone: address + inView, want: ""},
+		{dnssec: "", zone: address + inView, want: "@office A"},
+		{dnssec: "dnssec=on", zone: address + inView, transfer: "www.a CNAME b.other.\n", want: ""},
+		{dnssec: "dnssec=on", zone: address + inView + "www.a TXT a\nwww.a@office TXT b\n", transfer: address, want: "@office A"},
+		{dnssec: "dnssec=on", zone: address + "www.a@office POOL 192.0.2.3\n", transfer: address, want: "@office POOL"},
+		{dnssec: "dnssec=on", zone: "www.a POOL 192.0.2.1\n" + inView, want: " POOL,@office A"},
+		{dnssec: "", zone: "www.a POOL 192.0.2.1\n" + inView, transfer: "a DNAME b.other.\n", want: ""},
+	}
+
+	for i, tt := range tests {
+		t.Run(fmt.Sprint("zone ", i), func(t *testing.T) {
+			n := n
+			n.inProcess = &inProcess{t: t, config: n.config}
+			zone := fmt.Sprintf("z%d.test", i)
+			n.must("eider zone load "+zone+"="+n.file(zoneStart+tt.zone), "eider zone set "+zone+" parent=off "+tt.dnssec)
+			local := func() (list []string) {
+				for line := range strings.Lines(n.must("eider zone dump " + zone)) {
+					if strings.HasPrefix(line, ";$ ") {
+						fields := strings.Fields(line)
+						list = append(list, strings.TrimPrefix(fields[1], "www.a."+zone+".")+" "+fields[4])
+					}
 				}
+				return list
 			}
-			return list
-		}
-		before := local()
-		transfer := n.file(zoneStart + tt.transfer)
-		var out string
-		check(t, eidertest.Until("the signer does not change the zone at the same time", func() bool {
-			out, _ = n.paste("eider zone replace --from-transfer " + zone + " " + transfer)
-			return !strings.Contains(out, "in the meantime")
-		}))
-		after := local()
-		warned := strings.Contains(out, "removes records of views")
-		if strings.Join(after, ",") != tt.want || warned == slices.Equal(before, after) {
-			t.Errorf("%+v: the zone has %q after: %s", tt, after, out)
-		}
+
+			before := local()
+			transfer := n.file(zoneStart + tt.transfer)
+			var out string
+
+			check(t, eidertest.Until("the signer does not change the zone at the same time", func() bool {
+				out, _ = n.paste("eider zone replace --from-transfer " + zone + " " + transfer)
+				return !strings.Contains(out, "in the meantime")
+			}))
+
+			after := local()
+			warned := strings.Contains(out, "removes records of views")
+			assert.Equal(t, tt.want, strings.Join(after, ","))
+			assert.Equal(t, !slices.Equal(before, after), warned, "whether it warns: %s", out)
+		})
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cmd/eider/internal/completion"
@@ -31,6 +32,7 @@ func TestExtendedCompletionRunsNoCommand(t *testing.T) {
 	t.Setenv("EIDER_SOCKET", filepath.Join(t.TempDir(), "none.sock"))
 	app := newApp(strings.NewReader(""), io.Discard, io.Discard)
 	var line []string
+
 	forbidden := func(*cli.Context) error {
 		t.Errorf("completion ran %q", line)
 		return nil
@@ -38,10 +40,12 @@ func TestExtendedCompletionRunsNoCommand(t *testing.T) {
 	app.Action = forbidden
 	app.Before = forbidden
 	app.After = forbidden
+
 	starts := [][]string{nil, {"--version"}, {"-n", "0", "-c", "none.json"}, {"bogus"}}
 	for _, first := range []string{"help", "--", "--json"} {
 		starts = append(starts, []string{first, "version"}, []string{first, "zone", "delete"})
 	}
+
 	var walk func(path []string, commands []*cli.Command)
 	walk = func(path []string, commands []*cli.Command) {
 		for _, cmd := range commands {
@@ -55,9 +59,11 @@ func TestExtendedCompletionRunsNoCommand(t *testing.T) {
 			for _, f := range cmd.Flags {
 				starts = append(starts, slices.Concat(words, []string{"--" + f.Names()[0]}))
 			}
+
 			walk(words, cmd.Subcommands)
 		}
 	}
+
 	walk(nil, app.Commands)
 	ends := [][]string{nil, {"--"}, {"-"}, {""}, {"--zone"}, {"--bogus"}, {"x"}, {"x", "--"}, {"--", "x"}, {"--", "--"}, {completion.Flag}}
 	for _, start := range starts {
@@ -67,9 +73,7 @@ func TestExtendedCompletionRunsNoCommand(t *testing.T) {
 			if slices.Contains(line, "--") { // it may be meant as an argument
 				want = exit.Usage
 			}
-			if status := runApp(t.Context(), app, line); status != want {
-				t.Errorf("%q: status %d", line, status)
-			}
+			assert.Equal(t, want, runApp(t.Context(), app, line), "%q", line)
 		}
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eider/internal/contexts"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -30,11 +32,13 @@ func startRemoteCluster(t *testing.T) *remoteCluster {
 	if testing.Short() {
 		t.Skip("it starts a cluster")
 	}
+
 	bin, err := exec.LookPath("eider")
 	check(t, err)
 	c, err := eidertest.New(bin, t.TempDir(), 3,
 		map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}, "secret_file": "secret.key"})
 	check(t, err)
+
 	r := &remoteCluster{Cluster: c, t: t, laptop: t.TempDir()}
 	ports, err := eidertest.FreePorts(len(c.Nodes))
 	check(t, err)
@@ -42,11 +46,12 @@ func startRemoteCluster(t *testing.T) *remoteCluster {
 		r.addresses = append(r.addresses, fmt.Sprintf("127.0.0.1:%d", ports[i]))
 		check(t, node.Own(map[string]any{"operator_loc": r.addresses[i]}))
 	}
+
 	for _, line := range []string{"key init-secret", "certificate init", "certificate operator alice", "certificate operator bob"} {
-		if out, err := c.Run(strings.Fields(line)...); err != nil {
-			t.Fatalf("%s failed: %v\n%s", line, err, out)
-		}
+		out, err := c.Run(strings.Fields(line)...)
+		require.NoError(t, err, "%s: %s", line, out)
 	}
+
 	t.Cleanup(c.StopAll)
 	check(t, c.StartAll())
 	r.addContext("all", "alice", r.addresses...)

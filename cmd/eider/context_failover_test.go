@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
@@ -284,23 +285,26 @@ func TestLongChangesDuringKillsApplyOnce(t *testing.T) {
 	const changes, clients = 400, 4
 	r := startRemoteCluster(t)
 	r.run("eider zone create example.test serial=increment")
+
 	serial := func() (n int) {
 		_, err := fmt.Sscan(r.run(`eider zone dump example.test --consistency linearizable | awk '$4 == "SOA" {print $7}'`), &n)
 		check(t, err)
 		return n
 	}
+
 	first := serial()
 	var started, repeated atomic.Int64
 	var running sync.WaitGroup
+
 	for range clients {
 		running.Go(func() {
 			for i := started.Add(2); i <= changes; i = started.Add(2) {
 				for _, verb := range []string{"add", "remove"} {
 					line := fmt.Sprintf("eider record %s h%d.example.test A 192.0.2.1 --timeout 30s", verb, i)
 					start := time.Now()
-					if out, err := r.try(line + " --context all"); err != nil || !strings.HasPrefix(out, "OK ") {
-						t.Errorf("%s: error %v, want OK:\n%s", line, err, out)
-					}
+					out, err := r.try(line + " --context all")
+					assert.NoError(t, err, line)
+					assert.Regexp(t, "^OK ", out, line)
 					if time.Since(start) > 500*time.Millisecond {
 						repeated.Add(1)
 					}
@@ -308,6 +312,7 @@ func TestLongChangesDuringKillsApplyOnce(t *testing.T) {
 			}
 		})
 	}
+
 	kills := 0
 	for ; started.Load() < changes; kills++ {
 		next := started.Load() + 20
@@ -317,12 +322,10 @@ func TestLongChangesDuringKillsApplyOnce(t *testing.T) {
 		check(t, victim.Start())
 		r.waitForAll()
 	}
+
 	running.Wait()
-	if got := serial() - first; got != changes {
-		t.Errorf("the serial rose by %d, want %d", got, changes)
-	}
-	if out := r.run("eider zone dump example.test --consistency linearizable"); strings.Contains(out, "192.0.2.1") {
-		t.Errorf("removed records have returned:\n%s", out)
-	}
+	assert.Equal(t, changes, serial()-first)
+	assert.NotContains(t, r.run("eider zone dump example.test --consistency linearizable"), "192.0.2.1", "removed records have returned")
+
 	t.Logf("%d changes, %d kills, %d changes took more than 500 ms", changes, kills, repeated.Load())
 }

@@ -82,6 +82,7 @@ func (f *failingNode) relay(client net.Conn) {
 	if err != nil {
 		return
 	}
+
 	var failed atomic.Bool
 	lostResponse := make(chan string, 1)
 	go func() {
@@ -96,6 +97,7 @@ func (f *failingNode) relay(client net.Conn) {
 			_, _ = client.Write(buf[:n])
 		}
 	}()
+
 	inSandbox := false
 	for buf := make([]byte, 64<<10); ; {
 		n, err := client.Read(buf)
@@ -105,12 +107,14 @@ func (f *failingNode) relay(client net.Conn) {
 			node.Close()
 			return
 		}
+
 		data := string(buf[:n])
 		inSandbox = inSandbox || withoutEffect.MatchString(data)
 		if inSandbox || !changeInTransit.MatchString(data) || !f.armed.Swap(false) {
 			_, _ = io.WriteString(node, data)
 			continue
 		}
+
 		failed.Store(true)
 		if f.delays.Load() {
 			f.held <- func() string {
@@ -120,6 +124,7 @@ func (f *failingNode) relay(client net.Conn) {
 			}
 			return
 		}
+
 		_, _ = io.WriteString(node, data)
 	}
 }

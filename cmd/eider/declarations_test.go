@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -13,6 +12,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/client"
@@ -68,9 +70,21 @@ func auditLine(t *testing.T, op record.Op) string {
 func TestEverySettingIsDeclared(t *testing.T) {
 	// restoreGeoIP restores the GeoIP database. The others describe the state of one cluster.
 	declared := []record.Setting{
-		record.SettingMap, record.SettingMapParts, record.SettingCluster, record.SettingCookies, record.SettingLevel, record.SettingSerialJump,
-		record.SettingKept, record.SettingUpgrade, record.SettingGrace, record.SettingMembers, record.SettingUnconfirmed,
-		record.SettingPartlyUndone, record.SettingClockGaps, record.SettingSecret, record.SettingAllZones,
+		record.SettingMap,
+		record.SettingMapParts,
+		record.SettingCluster,
+		record.SettingCookies,
+		record.SettingLevel,
+		record.SettingSerialJump,
+		record.SettingKept,
+		record.SettingUpgrade,
+		record.SettingGrace,
+		record.SettingMembers,
+		record.SettingUnconfirmed,
+		record.SettingPartlyUndone,
+		record.SettingClockGaps,
+		record.SettingSecret,
+		record.SettingAllZones,
 	}
 	for kind := range slots.Kinds() {
 		declared = append(declared, kind.First, kind.Counter.Setting)
@@ -113,13 +127,15 @@ func (noSettings) Setting(record.Setting) []byte { return nil }
 
 func TestListsAreCompletelyDeclared(t *testing.T) {
 	for kind := range slots.Kinds() {
-		if kind.Name == "" || kind.Plural == "" || kind.Restore == 0 {
-			t.Errorf("the list at %#x lacks Name, Plural or Restore", uint16(kind.First))
-		}
-		change := addSampleEntry(t, kind, noSettings{})
-		if _, required := change.AtLevel(1); required != kind.Level {
-			t.Errorf("%s declare feature level %d, but need %d", kind.Plural, kind.Level, required)
-		}
+		t.Run(fmt.Sprintf("%#x", uint16(kind.First)), func(t *testing.T) {
+			assert.NotEmpty(t, kind.Name)
+			assert.NotEmpty(t, kind.Plural)
+			assert.NotZero(t, kind.Restore)
+
+			change := addSampleEntry(t, kind, noSettings{})
+			_, required := change.AtLevel(1)
+			assert.Equal(t, kind.Level, required, kind.Plural)
+		})
 	}
 }
 
@@ -211,35 +227,38 @@ func TestBackupAndRestoreFollowDeclarations(t *testing.T) {
 	t.Cleanup(func() { silent.Close() })
 	source := startTestNode(t)
 	target := startTestNode(t)
+
 	for kind := range slots.Kinds() {
 		_, view := source.backUp()
 		source.mustPropose(addSampleEntry(t, kind, view))
 	}
+
 	zones := map[record.ZoneSetting]record.Name{}
 	for _, n := range zoneconfig.RestoredSettings() {
 		apex, ops := sampleZone(t, n, strings.Replace(silent.LocalAddr().String(), ":", "@", 1))
 		source.mustPropose(record.Change{Ops: ops})
 		zones[n] = apex
 	}
+
 	path, saved := source.backUp()
 	target.mustRun("restore", "--with-credentials", "--with-settings", path)
 	_, restored := target.backUp()
 
 	for kind := range slots.Kinds() {
-		if saved.Setting(kind.First) == nil {
-			t.Errorf("the backup lacks %s", kind.Plural)
-		}
-		got := kind.Used(restored) > 0 && restored.Setting(kind.First) != nil
-		if want := kind.Restore != slots.NotRestored; got != want {
-			t.Errorf("%s: restored is %t, want %t", kind.Plural, got, want)
-		}
+		assert.NotNil(t, saved.Setting(kind.First), "the backup lacks %s", kind.Plural)
+		isRestored := kind.Used(restored) > 0 && restored.Setting(kind.First) != nil
+		assert.Equal(t, kind.Restore != slots.NotRestored, isRestored, kind.Plural)
 	}
+
 	for n, apex := range zones {
 		got := restored.ZoneSetting(apex, n)
 		want := saved.ZoneSetting(apex, n)
 		isRewritten := n == record.ZoneRefresh || n == record.ZoneGuard // they contain times or the author
-		if want == nil || got == nil || (!isRewritten && !bytes.Equal(got, want)) {
-			t.Errorf("%s is %q in the backup, and %q after the restore", zoneconfig.SettingKey(n), want, got)
+
+		require.NotNil(t, want, zoneconfig.SettingKey(n))
+		require.NotNil(t, got, zoneconfig.SettingKey(n))
+		if !isRewritten {
+			assert.Equal(t, want, got, zoneconfig.SettingKey(n))
 		}
 	}
 }

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"github.com/stretchr/testify/assert"
 )
 
 const (
@@ -87,25 +89,26 @@ func TestLintLinesAreShort(t *testing.T) {
 			if strings.HasPrefix(strings.TrimSpace(line), "```") {
 				inCodeBlock = !inCodeBlock
 			}
+
 			total++
 			columns := utf8.RuneCountInString(strings.ReplaceAll(line, "\t", "    "))
 			if columns <= maxColumns {
 				continue
 			}
+
 			long++
 			limit := maxUnbreakableColumns
 			if path.Ext(name) == ".md" && !inCodeBlock {
 				limit = maxColumns
 			}
-			if columns > limit && !generatedOrRecorded.MatchString(name) && !unbreakable.MatchString(line) {
-				t.Errorf("%s:%d: the line has %d columns; wrap it within %d", name, i+1, columns, maxColumns)
+			if columns > limit && !generatedOrRecorded.MatchString(name) {
+				assert.Regexp(t, unbreakable, line, "%s:%d has %d columns; wrap it within %d", name, i+1, columns, maxColumns)
 			}
 		}
 	})
+
 	t.Logf("%d of %d lines have more than %d columns", long, total, maxColumns)
-	if long*1000 > total*longLinesPerThousand {
-		t.Errorf("more than %d in 1,000 lines are long; shorten rows of tables, or lines of test data", longLinesPerThousand)
-	}
+	assert.LessOrEqual(t, long*1000, total*longLinesPerThousand, "too many long lines; shorten rows of tables, or lines of test data")
 }
 
 func TestLintNoHiddenAssignments(t *testing.T) {

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -23,27 +25,26 @@ func TestNewSerialDoesNotServeAZoneWithoutTransfer(t *testing.T) {
 		for _, line := range lines {
 			n.must("eider " + strings.ReplaceAll(line, "$Z", zone))
 		}
-		if r, err := n.node.Ask("tcp", "www."+zone+".", dns.TypeA); err != nil || r.Rcode != dns.RcodeServerFailure {
-			t.Errorf("want SERVFAIL in %s, got %v, %v", zone, r, err)
-		}
+
+		r, err := n.node.Ask("tcp", "www."+zone+".", dns.TypeA)
+		require.NoError(t, err, zone)
+		assert.Equal(t, dns.RcodeServerFailure, r.Rcode, zone)
 	}
+
 	check(t, eidertest.Until("cluster health reports the zones", func() bool {
 		out, _ := n.paste("eider cluster health")
 		return strings.Count(out, "before its first transfer or was skipped by a restore, and returns SERVFAIL") == 4
 	}))
-	if out := n.must("eider record add www.undeleted.test A 192.0.2.1"); !strings.Contains(out, "denies all names") {
-		t.Errorf("the first record has no note: %s", out)
-	}
+	assert.Contains(t, n.must("eider record add www.undeleted.test A 192.0.2.1"), "denies all names")
+
 	check(t, eidertest.Until("the signer does not change the zone at the same time", func() bool {
 		out, status := n.paste("eider zone replace signed.test " + n.file(zoneStart+"www A 192.0.2.1\n"))
-		if status != 0 && !strings.Contains(out, "in the meantime") {
-			t.Fatalf("zone replace failed for a reason other than a concurrent change: %s", out)
+		if status != 0 {
+			require.Contains(t, out, "in the meantime")
 		}
 		return status == 0
 	}))
-	if len(n.node.Data("www.signed.test.", dns.TypeA)) == 0 {
-		t.Error("the zone is not served although it has records")
-	}
+	assert.NotEmpty(t, n.node.Data("www.signed.test.", dns.TypeA), "once the zone has records")
 }
 
 func TestUndeleteNotesAZoneWithoutTransfer(t *testing.T) {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
@@ -21,13 +23,13 @@ func TestCommandsEscapeTextButNotJSON(t *testing.T) {
 		output.Line(c, "%s", text)
 		return errors.Join(output.JSON(c, text), errors.New(text))
 	}))
+
 	runApp(t.Context(), app, []string{"eider", "example"})
+
 	line, encoded, _ := strings.Cut(stdout.String(), "\n")
 	var decoded string
-	if err := json.Unmarshal([]byte(encoded), &decoded); err != nil || decoded != text || line != escaped {
-		t.Errorf("standard output %q: %v", &stdout, err)
-	}
-	if !strings.Contains(stderr.String(), escaped) {
-		t.Errorf("standard error %q", &stderr)
-	}
+	require.NoError(t, json.Unmarshal([]byte(encoded), &decoded))
+	assert.Equal(t, text, decoded)
+	assert.Equal(t, escaped, line)
+	assert.Contains(t, stderr.String(), escaped)
 }

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
@@ -105,15 +107,14 @@ func TestServiceDoesNotRestartOnUsageError(t *testing.T) {
 // The unit reloads with the same flags that start the node, so that it finds the socket.
 func TestServiceReloadsItsOwnNode(t *testing.T) {
 	unit, err := os.ReadFile("../../examples/eider.service")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+
 	_, start, started := strings.Cut(string(unit), "\nExecStart=eider node ")
+	require.True(t, started)
 	flags, _, _ := strings.Cut(start, "\n")
-	if !started || strings.Count(string(unit), "\nExecReload=") != 1 ||
-		!strings.Contains(string(unit), "\nExecReload=eider config reload "+flags+"\n") {
-		t.Errorf("examples/eider.service must have exactly one ExecReload, with the flags %q", flags)
-	}
+
+	assert.Equal(t, 1, strings.Count(string(unit), "\nExecReload="))
+	assert.Contains(t, string(unit), "\nExecReload=eider config reload "+flags+"\n")
 }
 
 func TestNormalizeArgs(t *testing.T) {
@@ -214,17 +215,23 @@ func TestMisleadingArgumentsAreReported(t *testing.T) {
 		"record add x TXT v=spf1 -mx -all":           "",
 		"record add x TXT -----BEGIN -1 - ab":        "",
 	} {
-		args := strings.Fields("eider " + line)
-		for i := range args {
-			args[i] = strings.Trim(args[i], "'")
-		}
-		var out strings.Builder
-		if _, err := syntax.Normalize(newApp(nil, nil, &out), args); err != nil {
-			out.WriteString(err.Error())
-		}
-		if got := out.String(); !strings.Contains(got, want) || (want == "" && got != "") {
-			t.Errorf("%s: %q, want %q", line, got, want)
-		}
+		t.Run(line, func(t *testing.T) {
+			args := strings.Fields("eider " + line)
+			for i := range args {
+				args[i] = strings.Trim(args[i], "'")
+			}
+
+			var out strings.Builder
+			if _, err := syntax.Normalize(newApp(nil, nil, &out), args); err != nil {
+				out.WriteString(err.Error())
+			}
+
+			if want == "" {
+				assert.Empty(t, out.String())
+			} else {
+				assert.Contains(t, out.String(), want)
+			}
+		})
 	}
 }
 
@@ -250,16 +257,14 @@ func TestHelp(t *testing.T) {
 	walk = func(path string, commands []*cli.Command) {
 		for _, cmd := range commands {
 			name := path + " " + cmd.Name
-			if cmd.Usage == "" {
-				t.Errorf("%s: no usage", name)
-			}
-			hasExample := strings.Contains(cmd.Description, name+" ") || strings.Contains(cmd.Description+"\n", name+"\n")
-			if len(cmd.Subcommands) == 0 && !cmd.Hidden && !hasExample {
-				t.Errorf("%s: no example in its help", name)
+			assert.NotEmpty(t, cmd.Usage, "the summary of %s", name)
+			if len(cmd.Subcommands) == 0 && !cmd.Hidden {
+				assert.Regexp(t, "(?m)"+name+"( |$)", cmd.Description, "an example of %s", name)
 			}
 			walk(name, cmd.Subcommands)
 		}
 	}
+
 	walk("eider", app.Commands)
 }
 

@@ -6,6 +6,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 var (
@@ -28,9 +31,7 @@ func TestLintManualLinks(t *testing.T) {
 	texts := map[string]string{}
 	for _, page := range pages {
 		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		texts[page] = fencedBlock.ReplaceAllString(string(text), "")
 		anchors[page] = map[string]bool{}
 		for _, h := range markdownHeading.FindAllStringSubmatch(texts[page], -1) {
@@ -40,30 +41,34 @@ func TestLintManualLinks(t *testing.T) {
 			anchors[page][a[1]] = true
 		}
 	}
+
 	linked := map[string]bool{}
 	for _, page := range pages {
 		for _, l := range markdownLink.FindAllStringSubmatch(texts[page], -1) {
 			if strings.Contains(l[1], "://") {
 				continue
 			}
+
 			file, anchor, _ := strings.Cut(l[1], "#")
 			target := page
 			if file != "" {
 				target = filepath.Join(filepath.Dir(page), file)
 			}
-			if _, err := os.Stat(target); err != nil {
-				t.Errorf("%s links to %s: %v", page, l[1], err)
-			} else if anchor != "" && !anchors[target][anchor] {
-				t.Errorf("%s links to %s, but that heading does not exist", page, l[1])
+
+			_, err := os.Stat(target)
+			assert.NoError(t, err, "%s links to %s", page, l[1])
+			if anchor != "" {
+				assert.True(t, anchors[target][anchor], "%s links to %s, but that heading does not exist", page, l[1])
 			}
 			if filepath.Base(page) == "README.md" || page == "../../docs/reference/commands.md" {
 				linked[target] = true
 			}
 		}
 	}
+
 	for _, page := range pages {
-		if !linked[page] && page != "../../README.md" {
-			t.Errorf("docs/README.md does not link to %s", page)
+		if page != "../../README.md" {
+			assert.True(t, linked[page], "docs/README.md must link to %s", page)
 		}
 	}
 }

@@ -76,6 +76,7 @@ func describeCommands(t *testing.T, app *cli.App) map[string]string {
 			"# %s\n\n<!-- `make docs` generates this page from the help of the program. -->\n\nSee also [all commands](commands.md).\n",
 			group.title)
 		fmt.Fprintf(&index, "\n## [%s](%s)\n\n| command | summary |\n|---|---|\n", group.title, page)
+
 		var describe func(parent string, cmd *cli.Command)
 		describe = func(parent string, cmd *cli.Command) {
 			name := parent + " " + cmd.Name
@@ -83,18 +84,22 @@ func describeCommands(t *testing.T, app *cli.App) map[string]string {
 				fmt.Fprintf(&index, "| [`%s`](%s#%s) | %s |\n", name, page, strings.ReplaceAll(name, " ", "-"), escapeCell(cmd.Usage))
 				describeCommand(&sections, name, cmd)
 			}
+
 			for _, sub := range cmd.Subcommands {
 				if !sub.Hidden && sub.Name != "help" {
 					describe(name, sub)
 				}
 			}
 		}
+
 		for _, name := range group.commands {
 			describe("eider", app.Command(name))
 			remaining = slices.DeleteFunc(remaining, func(c *cli.Command) bool { return c.Name == name })
 		}
+
 		pages[page] = sections.String()
 	}
+
 	for _, cmd := range remaining {
 		t.Errorf("eider %s is on no page of the reference: add it to commandGroups", cmd.Name)
 	}
@@ -287,30 +292,28 @@ func TestLintNamedCommands(t *testing.T) {
 	checked := 0
 	for _, page := range manualPages(t) {
 		text, err := os.ReadFile("../../" + page)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+
 		block := ""
 		for line := range strings.Lines(string(text)) {
 			if language, fence := strings.CutPrefix(strings.TrimSpace(line), "```"); fence {
 				block = language
 				continue
 			}
+
 			code := codeInText
 			if block == "sh" {
 				code = codeInBlock
 			}
+
 			for _, m := range code.FindAllStringSubmatch(strings.TrimSpace(line), -1) {
 				checked++
-				if why := commandLineError(app, strings.Fields(quoted.ReplaceAllString(m[1], "TEXT"))); why != "" {
-					t.Errorf("%s: `%s` is not a valid command: %s", page, m[1], why)
-				}
+				words := strings.Fields(quoted.ReplaceAllString(m[1], "TEXT"))
+				assert.Empty(t, commandLineError(app, words), "%s: `%s`", page, m[1])
 			}
 		}
 	}
-	if checked < 200 {
-		t.Errorf("the manual names %d commands, want more", checked)
-	}
+	assert.GreaterOrEqual(t, checked, 200)
 }
 
 // commandLineError describes an unknown command or option in a command line, or returns "".
@@ -320,6 +323,7 @@ func commandLineError(app *cli.App, words []string) string {
 			words = slices.Concat(words[:1], names, rest)
 		}
 	}
+
 	commands := app.Commands
 	flags := []cli.Flag{cli.HelpFlag}
 	at := 1
@@ -331,6 +335,7 @@ func commandLineError(app *cli.App, words []string) string {
 		flags = append(commands[i].Flags, cli.HelpFlag)
 		commands = commands[i].Subcommands
 	}
+
 	switch {
 	case at == 1 && len(words) > 1 && !strings.HasPrefix(words[1], "-"):
 		return "unknown command"
@@ -339,15 +344,18 @@ func commandLineError(app *cli.App, words []string) string {
 	case at < len(words) && len(commands) > 0 && len(flags) == 1:
 		return "unknown command " + words[at]
 	}
+
 	for _, word := range words[at:] {
 		name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
-		if !strings.HasPrefix(word, "-") || name == "" || (name[0] >= '0' && name[0] <= '9') {
+		isOption := strings.HasPrefix(word, "-") && name != ""
+		if !isOption || (name[0] >= '0' && name[0] <= '9') {
 			continue
 		}
 		if !slices.ContainsFunc(flags, func(f cli.Flag) bool { return slices.Contains(f.Names(), name) }) {
 			return "unknown option " + word
 		}
 	}
+
 	return ""
 }
 

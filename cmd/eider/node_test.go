@@ -34,6 +34,7 @@ func nodeForScript(env *testscript.Env) error {
 	if err != nil {
 		return err
 	}
+
 	env.Defer(func() { os.RemoveAll(dir) })
 	socket := filepath.Join(dir, "s")
 	env.Setenv("EIDER_SOCKET", socket)
@@ -44,6 +45,7 @@ func nodeForScript(env *testscript.Env) error {
 	if err != nil {
 		return err
 	}
+
 	env.Setenv("EXAMPLES", examples)
 	conf := filepath.Join(dir, "cluster-config.json")
 	text := fmt.Sprintf(`{"nodes": {"0": {"raft_loc": "127.0.0.1:%d", "query_loc": "127.0.0.1:%d", "admin_loc": %q}}, `+
@@ -52,6 +54,7 @@ func nodeForScript(env *testscript.Env) error {
 	if err := os.WriteFile(conf, []byte(text), 0o644); err != nil {
 		return err
 	}
+
 	env.Setenv("CONFIG", conf)
 	node := exec.Command("eider", "node", "-n", "0", "-c", conf, "-d", filepath.Join(dir, "data"))
 	var stderr bytes.Buffer
@@ -59,10 +62,12 @@ func nodeForScript(env *testscript.Env) error {
 	if err := node.Start(); err != nil {
 		return err
 	}
+
 	env.Defer(func() {
 		_ = node.Process.Kill()
 		_ = node.Wait()
 	})
+
 	for _, args := range [][]string{
 		{"cluster", "wait", "--leader", "--timeout", "2m"},
 		{"zone", "create", "example.org"},
@@ -72,5 +77,6 @@ func nodeForScript(env *testscript.Env) error {
 			return fmt.Errorf("%s: %w\n%s\n%s", args, err, out, stderr.String())
 		}
 	}
+
 	return nil
 }

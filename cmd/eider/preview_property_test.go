@@ -19,6 +19,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/effects"
@@ -60,6 +63,7 @@ func TestPreviewEqualsEffect(t *testing.T) {
 	p := newPreviewTest(t)
 	counts := map[string]int{}
 	before, serials := p.readFacts()
+
 	for step := range *previewSteps {
 		r, kind := p.nextRequest()
 		preview := p.send(r, true)
@@ -68,17 +72,20 @@ func TestPreviewEqualsEffect(t *testing.T) {
 			problem := fmt.Sprintf(format, a...)
 			t.Fatalf("-preview.seed %d, step %d: %v\ndry run: %d %s\n%s", *previewSeed, step, r, preview.status, preview.text, problem)
 		}
+
 		if now, nowSerials := p.readFacts(); !maps.Equal(now, before) || !maps.Equal(nowSerials, serials) {
 			fail("it has changed the data: serials %v, then %v\n%s", serials, nowSerials, before.differences(now))
 		}
 		if missing := p.unlistedOverrides(r, preview); len(missing) > 0 {
 			fail("with the overrides that it lists, it also needs: %v", missing)
 		}
+
 		done := p.send(r, false)
 		after, afterSerials := p.readFacts()
 		if !predicts(r, preview, done) {
 			fail("request: %d %s\npredicted result: %s\nactual result:    %s", done.status, done.text, preview.result, done.result)
 		}
+
 		predicted := before.after(&preview.effect).withoutHiddenComments(before, after)
 		actual := after.withoutHiddenComments(before, after)
 		if r.isLimited() { // its differences have no attributes
@@ -88,25 +95,30 @@ func TestPreviewEqualsEffect(t *testing.T) {
 		if !maps.Equal(predicted, actual) {
 			fail("request: %d %s\npredicted (-) and actual (+) state:\n%s", done.status, done.text, predicted.differences(actual))
 		}
+
 		for _, set := range preview.effect.RRsets {
 			actual := cmp.Or(p.versions[fact{zone: set.Zone, name: set.Name, rrtype: set.Type}], "none")
 			isListed := len(set.Records) > 0 || len(set.Comments) == 0 // not the comments of generated addresses
-			if set.Version != actual && isListed && !r.isLimited() && set.Type != "SOA" {
+			isComparable := isListed && !r.isLimited() && set.Type != "SOA"
+			if isComparable && set.Version != actual {
 				fail("%s %s has the version %s", set.Name, set.Type, actual)
 			}
 		}
+
 		switch {
 		case !maps.Equal(before, after):
 			counts[kind+" changed"]++
 		case done.status == exit.Failed || done.status >= http.StatusBadRequest:
 			counts[kind+" refused"]++
 		}
+
 		before = after
 		serials = afterSerials
 	}
+
 	t.Log(counts)
-	if want := 14; len(counts) < want && *previewSteps >= 300 {
-		t.Errorf("not every kind of request has both changed something and been refused: %v", counts)
+	if *previewSteps >= 300 {
+		assert.GreaterOrEqual(t, len(counts), 14, "each kind of request must have changed something, and have been refused")
 	}
 }
 
@@ -140,6 +152,7 @@ func newPreviewTest(t *testing.T) *previewTest {
 		t.Setenv("TMPDIR", "/dev/shm") // saves the disk syncs
 	}
 	p := &previewTest{t: t, random: rand.New(rand.NewPCG(*previewSeed, 0)), dir: t.TempDir(), tokens: map[string]string{}}
+
 	c, err := eidertest.New("", p.dir, 1, object{
 		"secret_file": filepath.Join(p.dir, "secret.key"), "limits": object{"tune_threads": false, "workers": 1},
 		"timeouts": object{"propose": "1m"},
@@ -149,24 +162,29 @@ func newPreviewTest(t *testing.T) *previewTest {
 	p.must(err)
 	t.Cleanup(func() { unused.Close() })
 	p.forbiddenPool = fmt.Sprintf("127.0.0.1 check=tcp:%d", unused.Addr().(*net.TCPAddr).Port)
-	driver := &inProcess{t, c.Config, map[string]func(){}}
+
+	driver := &inProcess{t: t, config: c.Config, stop: map[string]func(){}}
 	n := c.Nodes[0]
-	if out, status := driver.Run("key", "init-secret", "-c", c.Config); status != exit.OK {
-		t.Fatalf("key init-secret failed: %s", out)
-	}
+	_, status := driver.Run("key", "init-secret", "-c", c.Config)
+	require.Equal(t, exit.OK, status, "key init-secret failed")
+
 	p.must(driver.Start(n))
 	t.Cleanup(func() { driver.Stop(n) })
 	p.node = client.New(n.Socket)
 	p.httpAddr = n.HTTP
 	t.Cleanup(p.node.Close)
+
 	p.must(eidertest.Until("the node is the leader", func() bool {
 		st, err := p.node.Status(t.Context())
-		return err == nil && st.Leader != "" && st.ClusterLevel == st.Level && !st.AnsweringSince.IsZero()
+		hasStarted := st.Leader != "" && !st.AnsweringSince.IsZero()
+		return err == nil && hasStarted && st.ClusterLevel == st.Level
 	}))
+
 	for _, zone := range previewZones {
 		p.mustRun("zone load " + p.writeZoneFile(zone, previewFileHeader))
 		p.mustRun("zone set " + zone + " notify=off")
 	}
+
 	p.mustRun("zone set " + signedZone + " dnssec=on")
 	p.mustRun("view set office 10.0.0.0/8")
 	for name, role := range map[string]string{"admin": "admin", "k8s": "rules", "acme": "rules"} {
@@ -177,6 +195,7 @@ func newPreviewTest(t *testing.T) *previewTest {
 	for range 6 { // recentChange never returns a change of the settings above
 		p.mustRun(fmt.Sprintf("record add mail.%s TXT %d", guardedZone, p.random.Int()))
 	}
+
 	return p
 }
 
@@ -213,10 +232,10 @@ func (p *previewTest) send(r request, isDryRun bool) (out outcome) {
 	} else if isSync {
 		args = append(args, "--yes")
 	}
+
 	stdout, stderr, status := p.run(p.t.Context(), r.stdin, args...)
-	if status == exit.Usage {
-		p.t.Fatalf("%v: unexpected usage error: %s", r, stderr)
-	}
+	require.NotEqual(p.t, exit.Usage, status, "%v: %s", r, stderr)
+
 	out = outcome{status: status, text: stdout + stderr}
 	if isDryRun && (isSync || r.stdin != "") { // their output has no effect in JSON
 		defer func() { out.effect = p.effectOf(r, isSync) }()
@@ -225,6 +244,7 @@ func (p *previewTest) send(r request, isDryRun bool) (out outcome) {
 		out.result = withoutVolatile(strings.Join(answerPattern.FindAllString(stdout, -1), "\n"))
 		return out
 	}
+
 	for decoder := json.NewDecoder(strings.NewReader(stdout)); decoder.More(); {
 		var value json.RawMessage
 		p.must(decoder.Decode(&value))
@@ -235,6 +255,7 @@ func (p *previewTest) send(r request, isDryRun bool) (out outcome) {
 			out.result += p.resultOf(value)
 		}
 	}
+
 	if status == exit.Failed && !isSync {
 		out.result += withoutVolatile(strings.Join(errorPattern.FindAllString(stderr, -1), "\n"))
 	}
@@ -269,6 +290,7 @@ func (p *previewTest) sendHTTP(r request, isDryRun bool) outcome {
 	if isDryRun {
 		q.Set("dry_run", "1")
 	}
+
 	host := client.Host
 	transport := http.RoundTripper(p.node)
 	if r.token != "" {
@@ -281,6 +303,7 @@ func (p *previewTest) sendHTTP(r request, isDryRun bool) outcome {
 	resp, err := transport.RoundTrip(req)
 	p.must(err)
 	defer resp.Body.Close()
+
 	text, err := io.ReadAll(resp.Body)
 	p.must(err)
 	out := outcome{status: resp.StatusCode, text: string(text)}
@@ -290,6 +313,7 @@ func (p *previewTest) sendHTTP(r request, isDryRun bool) outcome {
 	if isDryRun && resp.StatusCode == http.StatusOK {
 		p.must(json.Unmarshal(text, &out.effect))
 	}
+
 	return out
 }
 

@@ -184,10 +184,12 @@ func (p *previewTest) zoneFile(zone string) string {
 			first = r
 		}
 		r.ttl = first.ttl
-		if !seen || (first.rrtype == "A" && (r.rrtype == "A" || r.rrtype == "TXT")) {
+		mayShareName := first.rrtype == "A" && (r.rrtype == "A" || r.rrtype == "TXT")
+		if !seen || mayShareName {
 			text += strings.Join(r.words(), " ") + pick(p, "", "", "", " ; owner=ci") + "\n"
 		}
 	}
+
 	return text
 }
 

@@ -53,38 +53,45 @@ func (p *previewTest) readFacts() (facts, map[string]uint32) {
 	serials := map[string]uint32{}
 	ctx := p.t.Context()
 	_, err := p.node.Zones(ctx, func(z client.ZoneInfo) error {
-		serials[z.Zone], f[fact{zone: z.Zone, kind: zoneFact}] = z.Serial, attributes{}
+		serials[z.Zone] = z.Serial
+		f[fact{zone: z.Zone, kind: zoneFact}] = attributes{}
 		return nil
 	})
 	p.must(err)
+
 	for zone := range serials {
 		apex, _ := record.ParseName(zone)
 		_, err := p.node.Records(ctx, client.Filter{Zone: apex}, func(r history.Record) error { f.addRecord(zone, r); return nil })
 		p.must(err)
 		detail, err := p.node.Zone(ctx, apex)
 		p.must(err)
+
 		for _, s := range detail.Settings {
 			if s.Set {
 				f[fact{zone: zone, kind: settingFact, name: s.Key, data: s.Value}] = attributes{}
 			}
 		}
 	}
+
 	page, err := client.RouteRRsets.Call(ctx, p.node, url.Values{"details": {"1"}, "limit": {"10000"}}, client.NoBody{})
 	p.must(err)
 	p.versions = map[fact]string{}
 	for _, set := range page.RRsets {
 		p.versions[fact{zone: set.Zone, name: set.Name, rrtype: set.Type}] = set.Version
 		for _, c := range set.Comments {
-			f[fact{set.Zone, commentFact, set.Name, set.Type, c.Text}] = attributes{}
+			f[fact{zone: set.Zone, kind: commentFact, name: set.Name, rrtype: set.Type, data: c.Text}] = attributes{}
 		}
+
 		for _, data := range set.Disabled {
 			var c operator.Claim
 			if i := slices.IndexFunc(set.Claims, func(c operator.Claim) bool { return c.Record == data }); i >= 0 {
 				c = set.Claims[i]
 			}
-			f[fact{set.Zone, disabledFact, set.Name, set.Type, data}] = newAttributes(0, c.OwnerID, c.Expires)
+			f[fact{zone: set.Zone, kind: disabledFact, name: set.Name, rrtype: set.Type, data: data}] = newAttributes(0, c.OwnerID,
+				c.Expires)
 		}
 	}
+
 	delete(serials, signedZone) // the signer changes it at any time
 	return f, serials
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -110,27 +112,30 @@ func TestTransferKeepsMoreOwnersThanFitIntoAChange(t *testing.T) {
 func TestTransferNamesTheSignaturesThatItDrops(t *testing.T) {
 	t.Parallel()
 	n := startUpgradedNode(t)
-	for i, tt := range []struct {
+	tests := []struct {
 		serial                 int
 		records, setting, want string
 	}{
-		{1, "", "", "does not renew, since it has no keys for them; the first expires 2037-01-01T00:00:00Z"},
-		{900, "", "", "stays unsigned"},
-		{1, "app 60 POOL 192.0.2.1\n", "", "stays unsigned"},
-		{1, "", "dnssec=on", "drops these DNSKEY records"},
-	} {
+		{serial: 1, records: "", want: "does not renew, since it has no keys for them; the first expires 2037-01-01T00:00:00Z"},
+		{serial: 900, records: "", want: "stays unsigned"},
+		{serial: 1, records: "app 60 POOL 192.0.2.1\n", want: "stays unsigned"},
+		{serial: 1, records: "", setting: "dnssec=on", want: "drops these DNSKEY records"},
+	}
+
+	for i, tt := range tests {
 		const start = "$TTL 60\n@ SOA ns.other. admin.other. %d 3600 900 604800 300\n@ NS ns.other.\n"
 		zone := fmt.Sprintf("z%d.test", i)
 		n.must("eider zone load "+zone+"="+n.file(fmt.Sprintf(start, tt.serial)+tt.records),
 			"eider zone set "+zone+" parent=off "+tt.setting)
+
 		out := n.replace("--from-transfer " + zone + " " + n.file(fmt.Sprintf(start, 100)+"new A 192.0.2.9\n"+
 			"@ DNSKEY 257 3 15 "+strings.Repeat("A", 43)+"=\n"+
 			"@ RRSIG SOA 15 2 60 20370101000000 20200101000000 1040 @ "+strings.Repeat("A", 86)+"==\n"))
+
 		dump := n.must("eider zone dump " + zone)
 		isUnsigned := !strings.Contains(dump, "RRSIG") && !strings.Contains(dump, "DNSKEY")
-		if !strings.Contains(out, tt.want) || !strings.Contains(dump, "192.0.2.9") || isUnsigned != (tt.want == "stays unsigned") {
-			t.Errorf("%+v: want that note, and a zone with 192.0.2.9 that is signed unless the note says otherwise; got:\n%s%s",
-				tt, out, dump)
-		}
+		assert.Contains(t, out, tt.want, "%+v", tt)
+		assert.Contains(t, dump, "192.0.2.9", "%+v", tt)
+		assert.Equal(t, tt.want == "stays unsigned", isUnsigned, "%+v", tt)
 	}
 }

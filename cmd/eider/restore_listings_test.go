@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
@@ -136,6 +138,7 @@ func fillCluster(t *testing.T, n testNode, silent string) {
 	check(t, os.WriteFile(template, []byte("@ NS ns1.plain.test.\n"), 0o600))
 	keytab := filepath.Join(dir, "keytab")
 	check(t, os.WriteFile(keytab, gsstest.Keytab(t, gsstest.Service{Principal: "DNS/ns1.plain.test@TEST", Version: 1}), 0o600))
+
 	for _, line := range []string{
 		"keytab import " + keytab, "acl add --zone signed.test --realm TEST --allow update --name self --own",
 		"key add ddns", "token add ci --role rules", "user add alice --role rules", "cluster cleanup 24h", "certificate revoke bob",
@@ -155,11 +158,13 @@ func fillCluster(t *testing.T, n testNode, silent string) {
 	} {
 		n.output(line)
 	}
+
 	n.mustRun("zone", "set", "plain.test", "guard=@ NS")
 	disable, err := record.NoteOp(record.MustName("plain.test."), record.MustName("www.plain.test."), record.TypeA, 60, nil,
 		[][]byte{{192, 0, 2, 9}})
 	check(t, err)
 	n.mustPropose(record.Change{Ops: []record.Op{disable}})
+
 	_, view := n.backUp()
 	sessions := slots.KindOf(record.SettingSession)
 	until := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
@@ -169,6 +174,7 @@ func fillCluster(t *testing.T, n testNode, silent string) {
 	change, err := edit.Change()
 	check(t, err)
 	n.mustPropose(change)
+
 	check(t, eidertest.Until("the leader has added its records", func() bool {
 		records := n.output("record list")
 		return strings.Count(records, "\tPTR\t") >= 3 && strings.Contains(n.output("zone dump signed.test"), "\tNSEC\t")
@@ -236,39 +242,36 @@ func TestRestoreNamesEveryDifference(t *testing.T) {
 	silent, err := net.ListenPacket("udp", fmt.Sprintf("127.0.0.1:%d", ports[0]))
 	check(t, err)
 	t.Cleanup(func() { silent.Close() })
+
 	secret := filepath.Join(t.TempDir(), "secret.key")
 	check(t, access.Init(secret))
 	keys := map[string]any{"secret_file": secret, "resolvers": []string{silent.LocalAddr().String()}}
 	source := startTestNodeWith(t, keys)
 	fillCluster(t, source, strings.Replace(silent.LocalAddr().String(), ":", "@", 1))
+
 	path, _ := source.backUp()
 	before := runListings(source)
-	if out, status := source.Run("backup", "verify", "--deep", "--secret-file", secret, path); status != exit.OK {
-		t.Errorf("backup verify --deep: %s", out)
-	}
+	_, status := source.Run("backup", "verify", "--deep", "--secret-file", secret, path)
+	assert.Equal(t, exit.OK, status, "backup verify --deep")
 
 	for _, option := range []string{"--with-credentials=false", "--with-credentials"} {
 		t.Run(option, func(t *testing.T) {
 			target := startTestNodeWith(t, keys)
 			preview := target.output("restore --dry-run " + option + " " + path)
-			if out := target.output("zone list") + target.output("key list"); strings.Contains(out, "test") ||
-				strings.Contains(out, "ddns") {
-				t.Fatalf("the dry run has changed the cluster: %s", out)
-			}
-			out := target.output("restore " + option + " " + path)
-			if got, want := notRestoredLine.FindAllString(preview, -1), notRestoredLine.FindAllString(out, -1); !slices.Equal(got, want) {
-				t.Errorf("the dry run names\n%q\nbut the restore\n%q", got, want)
-			}
+			out := target.output("zone list") + target.output("key list")
+			require.NotContains(t, out, "test", "the dry run has changed the cluster")
+			require.NotContains(t, out, "ddns")
+
+			out = target.output("restore " + option + " " + path)
+			assert.Equal(t, notRestoredLine.FindAllString(out, -1), notRestoredLine.FindAllString(preview, -1), "the dry run")
+
 			for _, m := range notRestoredLine.FindAllStringSubmatch(out, -1) {
-				if m[3] == "" {
-					t.Errorf("there is no reason for: %s", m[0])
-				}
+				assert.NotEmpty(t, m[3], "there is no reason for: %s", m[0])
 			}
 			for _, text := range []string{"tokens (ci)", "users (alice)", "token ci does not exist", "user alice does not exist"} {
-				if got, want := strings.Contains(out, text), option != "--with-credentials"; got != want {
-					t.Errorf("the output has %q: %t, want %t", text, got, want)
-				}
+				assert.Equal(t, option != "--with-credentials", strings.Contains(out, text), "the output has %q", text)
 			}
+
 			var differences []string
 			_ = eidertest.Until("the leader has added its records", func() bool { // the differences are the better message
 				differences = nil
@@ -280,11 +283,11 @@ func TestRestoreNamesEveryDifference(t *testing.T) {
 						}
 					}
 				}
+
 				return differences == nil
 			})
-			for _, text := range differences {
-				t.Errorf("the restore does not name a difference: %s", text)
-			}
+
+			assert.Empty(t, differences, "differences that the restore does not name")
 		})
 	}
 }

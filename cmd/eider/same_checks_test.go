@@ -9,9 +9,11 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -103,34 +105,44 @@ func TestCLIAndAPIHaveTheSameChecks(t *testing.T) {
 	peer, err := net.ListenPacket("udp", "127.0.0.1:0") // a primary and secondary that never responds
 	byCLI.must(err)
 	defer peer.Close()
+
 	otherPeer, err := net.ListenPacket("udp", "127.0.0.1:0")
 	byCLI.must(err)
 	defer otherPeer.Close()
+
 	withPeer := strings.NewReplacer("PEER", peer.LocalAddr().String(), "OTHER", otherPeer.LocalAddr().String()).Replace
 	for _, in := range checkedInputs() {
 		before := byAPI.listConfiguration()
 		var first []string
 		for _, isDryRun := range []bool{true, false} {
+			label := fmt.Sprintf("%s (dry run: %v)", in.command, isDryRun)
 			command := byCLI.checkCommand(withPeer(in.command), isDryRun)
 			request := byAPI.checkRequest(withPeer(in.request), isDryRun)
 			if isDryRun {
 				first = command.warnings
 			}
+
 			for _, got := range []checked{command, request} {
 				text := got.refusal + strings.Join(got.warnings, "\n")
-				saysIt := strings.Contains(text, in.says) && (in.says != "" || text == "")
-				if (got.refusal != "") != in.refused || !saysIt || !slices.Equal(got.warnings, first) {
-					t.Errorf("%s (dry run: %v): want %q\nCLI: %q\nAPI: %q", in.command, isDryRun, in.says, command, request)
+				assert.Equal(t, in.refused, got.refusal != "", "%s: %s", label, text)
+				assert.Equal(t, first, got.warnings, label)
+				if in.says == "" {
+					assert.Empty(t, text, label)
+				} else {
+					assert.Contains(t, text, in.says, label)
 				}
 			}
+
 			state := byAPI.listConfiguration()
-			other := byCLI.listConfiguration()
-			isExpected := (isDryRun && state == before) || (!isDryRun && strings.Contains(state, in.stored))
-			if state != other || !isExpected {
-				t.Fatalf("%s (dry run: %v): want %q\nCLI:\n%s\nAPI:\n%s", in.command, isDryRun, in.stored, other, state)
+			require.Equal(t, byCLI.listConfiguration(), state, label)
+			if isDryRun {
+				require.Equal(t, before, state, label)
+			} else {
+				require.Contains(t, state, in.stored, label)
 			}
 		}
 	}
+
 	checkCatalogNote(byCLI)
 	checkRawNames(byAPI)
 	checkHiddenRecords(byCLI, peer.LocalAddr().String())

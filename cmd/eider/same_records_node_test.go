@@ -80,9 +80,11 @@ func (n *recordsNode) start(t *testing.T, flags ...string) {
 		running.Wait()
 		log.Close()
 	}
+
 	check(t, eidertest.Until("the node is the leader", func() bool {
 		st, err := n.client.Status(ctx)
-		return err == nil && st.Leader != "" && st.ClusterLevel == st.Level && !st.AnsweringSince.IsZero()
+		hasStarted := st.Leader != "" && !st.AnsweringSince.IsZero()
+		return err == nil && hasStarted && st.ClusterLevel == st.Level
 	}))
 }
 

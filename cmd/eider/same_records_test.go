@@ -15,10 +15,12 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -146,19 +148,18 @@ func (d *delivery) deliver() bool {
 	got := d.way.send(d)
 
 	if refusal := d.contents[0].refusal; refusal != "" {
-		if !got.isRefused || !regexp.MustCompile(refusal).MatchString(got.text) {
-			d.t.Errorf("want a refusal with %q, got %.600s", refusal, got.text)
-		}
+		assert.True(d.t, got.isRefused, got.text)
+		assert.Regexp(d.t, refusal, got.text)
+
 		after := d.node.listZone(d.t, d.zones[0])
-		if d.way.has(allOrNothing) && !(slices.Equal(before.records, after.records) && after.padding == 0) {
-			d.t.Errorf("the refused request changed the zone to %v", after)
+		if d.way.has(allOrNothing) {
+			assert.Equal(d.t, before.records, after.records)
+			assert.Zero(d.t, after.padding)
 		}
 		return false
 	}
 
-	if got.isRefused {
-		d.t.Fatalf("refused: %.600s", got.text)
-	}
+	require.False(d.t, got.isRefused, got.text)
 	d.checkWarnings(got)
 	d.checkFields(got, before.serial)
 	d.checkState(d.node, "after the request")
@@ -232,26 +233,24 @@ func (d *delivery) checkFields(got reply, oldSerial uint32) {
 	if !d.way.has(jsonResults) {
 		return
 	}
-	if len(got.results) == 0 {
-		d.t.Errorf("no result in %.600s", got.text)
-	}
+	assert.NotEmpty(d.t, got.results, "no result in %.600s", got.text)
 
 	changesServedData := slices.ContainsFunc(d.contents, func(c content) bool { return c.existing == "" || c.isReplaced })
 	if !changesServedData {
 		return
 	}
-	if !slices.ContainsFunc(got.results, func(r jsonResult) bool { return len(r.serials()) > 0 }) {
-		d.t.Errorf("no serial in %+v", got.results)
-	}
+	hasSerial := func(r jsonResult) bool { return len(r.serials()) > 0 }
+	assert.True(d.t, slices.ContainsFunc(got.results, hasSerial), "no serial in %+v", got.results)
 
 	for _, r := range got.results {
-		if r.Status != "OK" || r.Index == 0 || r.Change == 0 {
-			d.t.Errorf("want OK with an index and a change number, got %+v", r)
-		}
+		assert.Equal(d.t, "OK", r.Status)
+		assert.NotZero(d.t, r.Index)
+		assert.NotZero(d.t, r.Change)
+
 		for _, z := range r.serials() {
-			if latest := d.node.serial(d.t, z.Zone); z.Serial <= oldSerial || z.Serial > latest {
-				d.t.Errorf("got serial %d, but the zone went from %d to %d", z.Serial, oldSerial, latest)
-			}
+			latest := d.node.serial(d.t, z.Zone)
+			assert.Greater(d.t, z.Serial, oldSerial)
+			assert.LessOrEqual(d.t, z.Serial, latest)
 		}
 	}
 }
@@ -265,12 +264,10 @@ func (d *delivery) checkState(node *recordsNode, when string) {
 
 	for _, zone := range d.zones {
 		got := node.listResolvedZone(d.t, zone)
-		if !slices.Equal(got.records, want) {
-			d.t.Errorf("%s, %s: missing %q, unexpected %q", d.name, when, without(want, got.records), without(got.records, want))
-		}
-		if got.padding != d.form.names || got.base != len(baseRecords) || got.isSigned != d.form.isSigned {
-			d.t.Errorf("%s, %s: %d padding records, %d base records, signed: %v", d.name, when, got.padding, got.base, got.isSigned)
-		}
+		assert.Equal(d.t, want, got.records, when)
+		assert.Equal(d.t, d.form.names, got.padding, when)
+		assert.Len(d.t, baseRecords, got.base, when)
+		assert.Equal(d.t, d.form.isSigned, got.isSigned, when)
 		if d.form.isSigned && d.form.grouping != onlyCombined { // thousands of signatures take too long
 			node.mustRun(d.t, "", "dnssec", "check", zone)
 		}

@@ -57,17 +57,20 @@ func templateError(app *cli.App, template string) string {
 		return why
 	}
 	command, _, _ := cmdline.FindCommand(app, words[1:])
+
 	for i, word := range words {
 		flag := cmdline.FindFlag(command.Flags, word)
-		switch hasValue := strings.Contains(word, "="); {
+		isFollowedByVerb := !strings.Contains(word, "=") && i+1 < len(words) && formatVerb.MatchString(words[i+1])
+		switch {
 		case slices.ContainsFunc(formatVerb.FindAllString(word, -1), func(verb string) bool { return !strings.HasSuffix(verb, "v") }):
 			return "use %v in " + word
-		case flag != nil && cmdline.NeedsValue(flag) && !hasValue && i+1 < len(words) && formatVerb.MatchString(words[i+1]):
+		case flag != nil && cmdline.NeedsValue(flag) && isFollowedByVerb:
 			return fmt.Sprintf("write %s=%s", word, words[i+1])
 		case flag != nil && !cmdline.NeedsValue(flag) && formatVerb.MatchString(word):
 			return word + " takes no value"
 		}
 	}
+
 	return ""
 }
 

@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/cluster/inspect"
 	"github.com/eider-dns/eider/nameserver/parent"
 	"github.com/eider-dns/eider/store/record"
@@ -88,10 +90,10 @@ func (z *watchedZone) expect(rule string, d time.Duration, checks, writes int, i
 	z.mu.Lock()
 	defer z.mu.Unlock()
 	gotProblem := len(z.findWrong(z.view()).servers) > 0
-	if z.checks != checks || z.writes != writes || gotProblem != isProblem {
-		z.t.Errorf("%s: %d verifications, %d writes, problem %v; want %d, %d, %v",
-			rule, z.checks, z.writes, gotProblem, checks, writes, isProblem)
-	}
+	assert.Equal(z.t, checks, z.checks, "%s: verifications", rule)
+	assert.Equal(z.t, writes, z.writes, "%s: log entries", rule)
+	assert.Equal(z.t, isProblem, gotProblem, "%s: whether it is reported", rule)
+
 	z.checks = 0
 	z.writes = 0
 }

@@ -11,6 +11,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/monitor"
@@ -26,57 +29,74 @@ func (w blockedWriter) Write(p []byte) (int, error) {
 }
 
 func TestHealthReportsJobsWhileConditionsHang(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		code, cause string
 		start       func(t *testing.T, n *Node, out blockedWriter) (repair func())
 	}{
-		{"backup_failed", "no progress", func(t *testing.T, n *Node, out blockedWriter) func() {
-			dir := t.TempDir()
-			n.backups.schedule.Store(&backupSchedule{writer: n.backups, config: config.Backup{Dir: dir}, stopped: out, cancel: func() {}})
-			n.backups.scheduleBackups(config.Backup{Dir: dir, Every: time.Hour, Keep: 1}) // waits for the previous backup
-			return func() {
-				n.backups.scheduleBackups(config.Backup{})
-				synctest.Wait()
-				if n.backups.schedule.Load().failures() == 0 {
-					t.Error("the metric has not counted the backup")
-				}
-			}
-		}},
-		{"job_failed", "log", func(_ *testing.T, n *Node, out blockedWriter) func() {
-			q := &logqueue.Queue{Out: out, Job: n.settings.Jobs.Add("log")}
-			q.Write([]byte("line\n"))
-			return func() {}
-		}},
-		{"job_failed", "audit_file", func(t *testing.T, n *Node, _ blockedWriter) func() {
-			l, err := audit.Open("0", filepath.Join(t.TempDir(), "audit"), n.log)
-			if err != nil {
-				t.Fatal(err)
-			}
-			l.ReportTo(n.settings.Jobs)
-			l.Close()
-			l.LogAction(t.Context(), "test", 0, os.ErrInvalid)
-			return func() { l.Reopen(); l.Close() }
-		}},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			n := newConstructedNode(t)
-			out := make(blockedWriter)
-			n.conditions.sampler.Compute = func() monitor.Conditions { <-out; return monitor.Conditions{} }
-			isReported := func() bool {
-				st := monitor.ClusterStatus{Nodes: []monitor.NodeStatus{{ID: "0", Conditions: n.conditions.current()}}}
-				return slices.ContainsFunc(monitor.Problems(st, time.Now()), func(p monitor.Problem) bool {
-					return p.Code == tt.code && strings.Contains(p.Cause, tt.cause)
+		{
+			code:  "backup_failed",
+			cause: "no progress",
+			start: func(t *testing.T, n *Node, out blockedWriter) func() {
+				dir := t.TempDir()
+				n.backups.schedule.Store(&backupSchedule{
+					writer:  n.backups,
+					config:  config.Backup{Dir: dir},
+					stopped: out,
+					cancel:  func() {},
 				})
-			}
-			repair := tt.start(t, n, out)
-			time.Sleep(50 * time.Second)
-			during := isReported()
-			repair()
-			close(out)
-			synctest.Wait()
-			if after := isReported(); !during || after {
-				t.Errorf("%s (%s): reported during the fault: %t, afterwards: %t", tt.code, tt.cause, during, after)
-			}
+				n.backups.scheduleBackups(config.Backup{Dir: dir, Every: time.Hour, Keep: 1}) // waits for the previous backup
+				return func() {
+					n.backups.scheduleBackups(config.Backup{})
+					synctest.Wait()
+					assert.NotZero(t, n.backups.schedule.Load().failures(), "the metric has not counted the backup")
+				}
+			},
+		},
+		{
+			code:  "job_failed",
+			cause: "log",
+			start: func(_ *testing.T, n *Node, out blockedWriter) func() {
+				q := &logqueue.Queue{Out: out, Job: n.settings.Jobs.Add("log")}
+				q.Write([]byte("line\n"))
+				return func() {}
+			},
+		},
+		{
+			code:  "job_failed",
+			cause: "audit_file",
+			start: func(t *testing.T, n *Node, _ blockedWriter) func() {
+				l, err := audit.Open("0", filepath.Join(t.TempDir(), "audit"), n.log)
+				require.NoError(t, err)
+				l.ReportTo(n.settings.Jobs)
+				l.Close()
+				l.LogAction(t.Context(), "test", 0, os.ErrInvalid)
+				return func() { l.Reopen(); l.Close() }
+			},
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.code+", "+tt.cause, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := newConstructedNode(t)
+				out := make(blockedWriter)
+				n.conditions.sampler.Compute = func() monitor.Conditions { <-out; return monitor.Conditions{} }
+				isReported := func() bool {
+					st := monitor.ClusterStatus{Nodes: []monitor.NodeStatus{{ID: "0", Conditions: n.conditions.current()}}}
+					return slices.ContainsFunc(monitor.Problems(st, time.Now()), func(p monitor.Problem) bool {
+						return p.Code == tt.code && strings.Contains(p.Cause, tt.cause)
+					})
+				}
+
+				repair := tt.start(t, n, out)
+				time.Sleep(50 * time.Second)
+				assert.True(t, isReported())
+
+				repair()
+				close(out)
+				synctest.Wait()
+				assert.False(t, isReported(), "after the repair")
+			})
 		})
 	}
 }

@@ -3,8 +3,10 @@ package node
 import (
 	"net/netip"
 	"slices"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/config"
@@ -15,19 +17,17 @@ import (
 // affected.
 func TestProposeChecked(t *testing.T) {
 	own := parseOwnAddresses([]string{"127.0.0.1:4321", "ns1.example.org:53", "/run/eider.sock"}, func(host string) []netip.Addr {
-		if host != "ns1.example.org" {
-			t.Errorf("unexpected lookup of %q", host)
-		}
+		assert.Equal(t, "ns1.example.org", host)
 		return []netip.Addr{netip.MustParseAddr("9.9.9.9")}
 	})
+
 	loopback, err := config.ParseCheckTarget("127.0.0.0/8")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	g := &checks.Guard{
 		Allow: func() []config.CheckTarget { return []config.CheckTarget{loopback} },
 		Own:   func() checks.NodeAddresses { return *own },
 	}
+
 	pool := func(kind record.OpKind, text string) record.Change {
 		return record.Change{By: text, Ops: []record.Op{{Kind: kind, Type: record.TypePool, Data: [][]byte{[]byte(text)}}}}
 	}
@@ -40,16 +40,19 @@ func TestProposeChecked(t *testing.T) {
 		pool(record.OpAdd, "9.9.9.9 check=http:/"),
 		{By: "others", Ops: []record.Op{{Kind: record.OpAdd, Type: record.TypeA}}},
 	}
+
 	fine := []string{changes[0].By, changes[4].By, changes[6].By}
-	for _, tt := range []struct {
+	tests := []struct {
 		rule    string
 		decided int // number of allowed changes with a result
 		want    int
 	}{
-		{"all have results", 3, 7},
-		{"the last one has no result", 2, 6},
-		{"none has a result", 0, 0},
-	} {
+		{rule: "all have results", decided: 3, want: 7},
+		{rule: "the last one has no result", decided: 2, want: 6},
+		{rule: "none has a result", decided: 0, want: 0},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			check := func(c *record.Change) error { return checkChangedPools(g.CheckPool, c) }
 			refused := refusalsOf(check, changes)
@@ -58,18 +61,17 @@ func TestProposeChecked(t *testing.T) {
 			for _, c := range refused.remove(changes) {
 				got = append(got, c.By)
 			}
-			if !slices.Equal(got, fine) {
-				t.Errorf("proposed %q, want %q", got, fine)
-			}
+			assert.Equal(t, fine, got)
 
 			results := refused.merge(slices.Repeat([]record.Result{{Status: record.OK}}, tt.decided), len(changes))
-			if len(results) != tt.want {
-				t.Fatalf("%d results, want %d", len(results), tt.want)
-			}
+			require.Len(t, results, tt.want)
+
 			for i, r := range results {
-				good := slices.Contains(fine, changes[i].By)
-				if good != (r.Status == record.OK) || (!good && !strings.Contains(r.Reason, checks.ErrForbidden.Error())) {
-					t.Errorf("%s: got %+v, want OK (otherwise ErrForbidden): %t", changes[i].By, r, good)
+				if slices.Contains(fine, changes[i].By) {
+					assert.Equal(t, record.OK, r.Status, changes[i].By)
+				} else {
+					assert.Equal(t, record.Refused, r.Status, changes[i].By)
+					assert.Contains(t, r.Reason, checks.ErrForbidden.Error(), changes[i].By)
 				}
 			}
 		})

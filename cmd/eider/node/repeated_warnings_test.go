@@ -9,6 +9,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestRepeatedWarningsAreCounted(t *testing.T) {
@@ -17,17 +20,17 @@ func TestRepeatedWarningsAreCounted(t *testing.T) {
 		log := slog.New(newRepeatFilter(slog.NewTextHandler(&out,
 			&slog.HandlerOptions{Level: slog.LevelInfo}))).With(slog.String("node", "0"))
 		raft := log.With(slog.String("part", "raft"))
+
 		for i := range 1200 { // ten minutes with a failed node, as logged by the Raft library
 			raft.Warn("failed to heartbeat to", slog.String("peer", "127.0.0.1:4322"), slog.Any("err", fmt.Errorf("attempt %d", i)))
 			time.Sleep(500 * time.Millisecond)
 		}
+
 		lines := strings.Split(strings.TrimSpace(out.String()), "\n")
-		if len(lines) != 10 {
-			t.Errorf("%d lines in ten minutes, want 10", len(lines))
-		}
-		if !strings.Contains(lines[1], "repeated=119") {
-			t.Errorf("the second line has no count: %s", lines[1])
-		}
+		require.Len(t, lines, 10)
+		assert.Contains(t, lines[1], "repeated=119")
+
+		// Other attributes make another warning, and lower levels are not filtered.
 		out.Reset()
 		raft.Warn("failed to heartbeat to", slog.String("peer", "127.0.0.1:4323"), slog.Any("err", errors.New("x")))
 		log.Warn("zone file", slog.String("what", "a"))
@@ -35,9 +38,7 @@ func TestRepeatedWarningsAreCounted(t *testing.T) {
 		for range 3 {
 			log.Info("always logged")
 		}
-		if n := strings.Count(out.String(), "\n"); n != 6 {
-			t.Errorf("%d different lines, want 6:\n%s", n, out.String())
-		}
+		assert.Equal(t, 6, strings.Count(out.String(), "\n"))
 	})
 }
 

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/cluster/monitor"
 )
 
@@ -14,39 +16,64 @@ func TestClockOfMost(t *testing.T) {
 	}
 	away := monitor.NodeStatus{ID: "c", Role: monitor.RoleUnreachable}
 	fresh := monitor.NodeStatus{ID: "a", Role: "leader", Clock: now}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule  string
 		nodes []monitor.NodeStatus // as seen by node a
 		want  time.Duration
 		ok    bool
 	}{
 		{
-			"the median of three clocks is correct",
-			[]monitor.NodeStatus{fresh, node("b", time.Hour, 0), node("c", time.Hour+time.Second, 0)},
-			time.Hour, true,
-		},
-		{"one wrong clock of three is ignored", []monitor.NodeStatus{fresh, node("b", time.Hour, 0), node("c", 0, 0)}, 0, true},
-		{"a single node trusts its clock", []monitor.NodeStatus{fresh}, 0, true},
-		{"two clocks that differ have no median", []monitor.NodeStatus{fresh, node("b", time.Hour, time.Hour)}, 0, true},
-		{
-			"a restarted node uses the estimate of another one while the third is unreachable",
-			[]monitor.NodeStatus{fresh, node("b", time.Hour, time.Minute), away},
-			time.Minute, true,
+			rule:  "the median of three clocks is correct",
+			nodes: []monitor.NodeStatus{fresh, node("b", time.Hour, 0), node("c", time.Hour+time.Second, 0)},
+			want:  time.Hour,
+			ok:    true,
 		},
 		{
-			"a node with an estimate keeps it while the third is unreachable",
-			[]monitor.NodeStatus{node("a", 0, time.Hour), node("b", time.Hour, time.Hour), away},
-			0, false,
+			rule:  "one wrong clock of three is ignored",
+			nodes: []monitor.NodeStatus{fresh, node("b", time.Hour, 0), node("c", 0, 0)},
+			want:  0,
+			ok:    true,
 		},
-		{"two of three clocks were set", []monitor.NodeStatus{node("a", 0, time.Hour), node("b", 0, time.Hour), away}, 0, true},
+		{rule: "a single node trusts its clock", nodes: []monitor.NodeStatus{fresh}, want: 0, ok: true},
 		{
-			"two restarted nodes have no estimate",
-			[]monitor.NodeStatus{fresh, {ID: "b", Role: "follower", Clock: now.Add(time.Hour)}, away},
-			0, false,
+			rule:  "two clocks that differ have no median",
+			nodes: []monitor.NodeStatus{fresh, node("b", time.Hour, time.Hour)},
+			want:  0,
+			ok:    true,
 		},
-	} {
-		if got, ok := medianClockOffset(tt.nodes, "a", now); ok != tt.ok || (ok && got != tt.want) {
-			t.Errorf("%s: %v, %t, want %v, %t", tt.rule, got, ok, tt.want, tt.ok)
-		}
+		{
+			rule:  "a restarted node uses the estimate of another one while the third is unreachable",
+			nodes: []monitor.NodeStatus{fresh, node("b", time.Hour, time.Minute), away},
+			want:  time.Minute,
+			ok:    true,
+		},
+		{
+			rule:  "a node with an estimate keeps it while the third is unreachable",
+			nodes: []monitor.NodeStatus{node("a", 0, time.Hour), node("b", time.Hour, time.Hour), away},
+			want:  0,
+		},
+		{
+			rule:  "two of three clocks were set",
+			nodes: []monitor.NodeStatus{node("a", 0, time.Hour), node("b", 0, time.Hour), away},
+			want:  0,
+			ok:    true,
+		},
+		{
+			rule:  "two restarted nodes have no estimate",
+			nodes: []monitor.NodeStatus{fresh, {ID: "b", Role: "follower", Clock: now.Add(time.Hour)}, away},
+			want:  0,
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			got, ok := medianClockOffset(tt.nodes, "a", now)
+
+			assert.Equal(t, tt.ok, ok)
+			if ok {
+				assert.Equal(t, tt.want, got)
+			}
+		})
 	}
 }

@@ -6,6 +6,9 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // events returns the output of `go test -json` for lines of the form "ACTION TEST OUTPUT". The test
@@ -72,30 +75,38 @@ func TestSummaryNamesEveryFailure(t *testing.T) {
 
 func TestUnlistedSkipsAreReported(t *testing.T) {
 	accepted, err := parseSkips("# comment\n\nTestMeasure.*: needs an idle host\n")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, tt := range []struct {
+	require.NoError(t, err)
+	tests := []struct {
 		rule     string
 		events   []string
 		unlisted int
 		want     string
 	}{
-		{"a skip", []string{"output A no dig", "output A --- SKIP: A", "skip A"}, 1, "p A was skipped: no dig\n"},
-		{"a skipped subtest", []string{"skip A/b", "pass A"}, 1, "p A/b was skipped"},
-		{"a later run", []string{"skip A", "pass A"}, 0, "1 passed, 0 failed, 0 skipped"},
-		{"an earlier run", []string{"pass A", "skip A"}, 0, "1 passed, 0 failed, 0 skipped"},
-		{"a failure is not forgotten", []string{"fail A", "pass A"}, 0, "0 passed, 1 failed"},
-		{"a listed skip", []string{"skip TestMeasureX"}, 0, "skipped p TestMeasureX: needs an idle host"},
-		{"the whole name must match", []string{"skip TestA/TestMeasureX"}, 1, "1 skipped"},
-	} {
-		var results, out bytes.Buffer
-		if err := collect(events(tt.events...), &out, &results); err != nil {
-			t.Fatal(err)
-		}
-		if n, err := reportSkips(&results, accepted, &out); err != nil || n != tt.unlisted || !strings.Contains(out.String(), tt.want) {
-			t.Errorf("%s: %d unlisted (%v), want %d and %q in:\n%s", tt.rule, n, err, tt.unlisted, tt.want, &out)
-		}
+		{
+			rule:     "a skip",
+			events:   []string{"output A no dig", "output A --- SKIP: A", "skip A"},
+			unlisted: 1,
+			want:     "p A was skipped: no dig\n",
+		},
+		{rule: "a skipped subtest", events: []string{"skip A/b", "pass A"}, unlisted: 1, want: "p A/b was skipped"},
+		{rule: "a later run", events: []string{"skip A", "pass A"}, unlisted: 0, want: "1 passed, 0 failed, 0 skipped"},
+		{rule: "an earlier run", events: []string{"pass A", "skip A"}, unlisted: 0, want: "1 passed, 0 failed, 0 skipped"},
+		{rule: "a failure is not forgotten", events: []string{"fail A", "pass A"}, unlisted: 0, want: "0 passed, 1 failed"},
+		{rule: "a listed skip", events: []string{"skip TestMeasureX"}, unlisted: 0, want: "skipped p TestMeasureX: needs an idle host"},
+		{rule: "the whole name must match", events: []string{"skip TestA/TestMeasureX"}, unlisted: 1, want: "1 skipped"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			var results, out bytes.Buffer
+			require.NoError(t, collect(events(tt.events...), &out, &results))
+
+			n, err := reportSkips(&results, accepted, &out)
+
+			require.NoError(t, err)
+			assert.Equal(t, tt.unlisted, n)
+			assert.Contains(t, out.String(), tt.want)
+		})
 	}
 }
 

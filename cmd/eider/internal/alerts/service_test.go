@@ -15,6 +15,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -195,7 +198,7 @@ func TestMessagesFollowProblems(t *testing.T) {
 	t.Parallel()
 	noQuorum := []monitor.Problem{{Code: codeNoQuorum, Severity: monitor.Critical}}
 	poolDown := []monitor.Problem{{Code: "pool_down", Severity: monitor.Critical, Subject: "www.a.test."}}
-	for rule, run := range map[string]func(n *fakeNode){
+	tests := map[string]func(n *fakeNode){
 		"a critical problem is sent after a minute, then daily, and so is its end": func(n *fakeNode) {
 			n.pass(59*time.Second, deadNode("ns2"))
 			n.pass(21*time.Second, deadNode("ns2"), oneCritical)
@@ -280,6 +283,7 @@ func TestMessagesFollowProblems(t *testing.T) {
 				})
 				n.pass(30*time.Second, nil)
 			}
+
 			n.pass(due, nil, oneCritical)
 			n.pass(stableUptime, nil, oneEnded)
 		},
@@ -320,7 +324,10 @@ func TestMessagesFollowProblems(t *testing.T) {
 		},
 		"the problem of a zone does not end while the leader is silent": func(n *fakeNode) {
 			n.pass(due, poolDown, oneCritical)
-			n.locked(func() { n.health.Leader, n.health.SilentNodes = "ns1", []string{"ns1"} })
+			n.locked(func() {
+				n.health.Leader = "ns1"
+				n.health.SilentNodes = []string{"ns1"}
+			})
 			n.pass(time.Hour, nil)
 		},
 		"a problem beyond the limit of a list does not end": func(n *fakeNode) {
@@ -338,9 +345,10 @@ func TestMessagesFollowProblems(t *testing.T) {
 		},
 		"a failed test is reported and retried": func(n *fakeNode) {
 			n.locked(func() { n.isFailing = true })
-			if results, err := n.Test(n.t.Context(), client.AlertSelection{}); err != nil || results[0].Error == "" {
-				n.t.Fatalf("got %v and %v, want a failure", results, err)
-			}
+			results, err := n.Test(n.t.Context(), client.AlertSelection{})
+			require.NoError(n.t, err)
+			require.NotEmpty(n.t, results[0].Error)
+
 			n.wantFailures(1)
 			n.locked(func() { n.isFailing = false })
 			n.pass(time.Hour, nil, "test message")
@@ -352,16 +360,18 @@ func TestMessagesFollowProblems(t *testing.T) {
 			n.pass(due, nil, oneEnded)
 			n.wantFailures(1)
 		},
-	} {
+	}
+
+	for rule, run := range tests {
 		t.Run(rule, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := newFakeNode(t)
 				n.add("https://chat.test/hook", client.AlertText)
 				n.start()
+
 				run(n)
-				if targets := len(n.storedTargets()); n.proposals != targets {
-					t.Errorf("%d log entries for %d targets; a delivery must write none", n.proposals, targets)
-				}
+
+				assert.Equal(t, len(n.storedTargets()), n.proposals)
 			})
 		})
 	}

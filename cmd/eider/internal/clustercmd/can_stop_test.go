@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/monitor"
 )
@@ -38,6 +40,7 @@ func TestNodeCanStopUnlessQuorumNeedsIt(t *testing.T) {
 		nonVoter = node{Leader: "0", Commit: commit}
 		down     = node{Voter: true, Role: monitor.RoleUnreachable}
 	)
+
 	linked := func(link cluster.Link, ids ...string) node {
 		n := healthy
 		n.Links = map[string]cluster.Link{}
@@ -46,43 +49,57 @@ func TestNodeCanStopUnlessQuorumNeedsIt(t *testing.T) {
 		}
 		return n
 	}
+
 	works := cluster.Link{Works: true}
 	cut := cluster.Link{}
 	old := cluster.Link{Works: true, AgeMS: 2000}
-	for _, tt := range []struct {
+	tests := []struct {
 		rule    string
 		nodes   []node // the first one stops
 		canStop bool
 	}{
-		{"all are healthy", []node{healthy, healthy, healthy}, true},
-		{"one of three is down", []node{healthy, healthy, down}, false},
-		{"one of five is down", []node{healthy, healthy, healthy, healthy, down}, true},
-		{"two of five are down", []node{healthy, healthy, healthy, down, down}, false},
-		{"a restarted node has not found the leader", []node{healthy, healthy, noLeader}, false},
-		{"a restarted node is catching up", []node{healthy, healthy, lagging}, false},
-		{"a node has no vote yet", []node{healthy, healthy, nonVoter}, false},
-		{"the others reach each other", []node{healthy, linked(works, "2"), linked(works, "1")}, true},
-		{"one direction is cut", []node{healthy, linked(works, "2"), linked(cut, "1")}, false},
-		{"a cut to an older release", []node{healthy, linked(cut, "2"), healthy}, false},
-		{"the check of a link is old", []node{healthy, linked(old, "2"), healthy}, false},
-		{"only its own link is cut", []node{linked(cut, "1"), linked(cut, "0"), healthy}, true},
-		{"one cut among five", []node{healthy, linked(cut, "2"), healthy, healthy, healthy}, true},
-		{"it connects two sites", []node{healthy, linked(cut, "3", "4"), linked(cut, "3", "4"), healthy, healthy}, false},
-		{"two voters", []node{healthy, healthy}, false},
-		{"an election", []node{noLeader, noLeader, down}, false},
-		{"the leader misses a status", []node{healthy, down, down}, false},
-		{"the quorum is already lost", []node{noLeader, down, down}, true},
-		{"a non-voter", []node{nonVoter, healthy, healthy, down}, true},
-		{"a single node", []node{healthy}, true},
-	} {
-		for i := range tt.nodes {
-			tt.nodes[i].ID = strconv.Itoa(i)
-			if tt.nodes[i].Voter {
-				tt.nodes[0].Voters++
+		{rule: "all are healthy", nodes: []node{healthy, healthy, healthy}, canStop: true},
+		{rule: "one of three is down", nodes: []node{healthy, healthy, down}, canStop: false},
+		{rule: "one of five is down", nodes: []node{healthy, healthy, healthy, healthy, down}, canStop: true},
+		{rule: "two of five are down", nodes: []node{healthy, healthy, healthy, down, down}, canStop: false},
+		{rule: "a restarted node has not found the leader", nodes: []node{healthy, healthy, noLeader}, canStop: false},
+		{rule: "a restarted node is catching up", nodes: []node{healthy, healthy, lagging}, canStop: false},
+		{rule: "a node has no vote yet", nodes: []node{healthy, healthy, nonVoter}, canStop: false},
+		{rule: "the others reach each other", nodes: []node{healthy, linked(works, "2"), linked(works, "1")}, canStop: true},
+		{rule: "one direction is cut", nodes: []node{healthy, linked(works, "2"), linked(cut, "1")}, canStop: false},
+		{rule: "a cut to an older release", nodes: []node{healthy, linked(cut, "2"), healthy}, canStop: false},
+		{rule: "the check of a link is old", nodes: []node{healthy, linked(old, "2"), healthy}, canStop: false},
+		{rule: "only its own link is cut", nodes: []node{linked(cut, "1"), linked(cut, "0"), healthy}, canStop: true},
+		{rule: "one cut among five", nodes: []node{healthy, linked(cut, "2"), healthy, healthy, healthy}, canStop: true},
+		{
+			rule:    "it connects two sites",
+			nodes:   []node{healthy, linked(cut, "3", "4"), linked(cut, "3", "4"), healthy, healthy},
+			canStop: false,
+		},
+		{rule: "two voters", nodes: []node{healthy, healthy}, canStop: false},
+		{rule: "an election", nodes: []node{noLeader, noLeader, down}, canStop: false},
+		{rule: "the leader misses a status", nodes: []node{healthy, down, down}, canStop: false},
+		{rule: "the quorum is already lost", nodes: []node{noLeader, down, down}, canStop: true},
+		{rule: "a non-voter", nodes: []node{nonVoter, healthy, healthy, down}, canStop: true},
+		{rule: "a single node", nodes: []node{healthy}, canStop: true},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			for i := range tt.nodes {
+				tt.nodes[i].ID = strconv.Itoa(i)
+				if tt.nodes[i].Voter {
+					tt.nodes[0].Voters++
+				}
 			}
-		}
-		if err := checkStoppable(monitor.ClusterStatus{Asked: "0", Nodes: tt.nodes}, commit, time.Second); (err == nil) != tt.canStop {
-			t.Errorf("%s: %v, want can stop: %v", tt.rule, err, tt.canStop)
-		}
+
+			err := checkStoppable(monitor.ClusterStatus{Asked: "0", Nodes: tt.nodes}, commit, time.Second)
+
+			if tt.canStop {
+				assert.NoError(t, err)
+			} else {
+				assert.Error(t, err)
+			}
+		})
 	}
 }

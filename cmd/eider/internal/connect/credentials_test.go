@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
@@ -17,7 +19,7 @@ import (
 
 // A flag takes precedence over the environment, and a command never has two identities.
 func TestFlagsSelectTheCredential(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, env, args string
 		cert, key       string
 		hasToken        bool
@@ -35,23 +37,29 @@ func TestFlagsSelectTheCredential(t *testing.T) {
 		{rule: "certificate and token variables", env: "EIDER_CERT=a.pem EIDER_TOKEN=x", cert: "a.pem", key: "a.key"},
 		{rule: "both flags", args: "--cert b.pem --token-file -", err: "use one of them"},
 		{rule: "both variables", env: "EIDER_CERT=a.pem EIDER_TOKEN_FILE=-", err: "unset one"},
-	} {
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			for _, setting := range strings.Fields("EIDER_CERT= EIDER_CERT_KEY= EIDER_TOKEN_FILE= " + tt.env) {
 				name, value, _ := strings.Cut(setting, "=")
 				t.Setenv(name, value)
 			}
+
 			var got Credentials
 			app := &cli.App{Flags: option.RemoteFlags(), Reader: strings.NewReader(tokens.New().Text())}
 			app.Action = func(c *cli.Context) (err error) { got, err = ParseCredentials(c); return err }
-			switch err := app.Run(strings.Fields("eider " + tt.args)); {
-			case tt.err != "":
-				if err == nil || !strings.Contains(err.Error(), tt.err) {
-					t.Errorf("error %v, want %q", err, tt.err)
-				}
-			case err != nil || got.Cert != tt.cert || got.Key != tt.key || (got.Token != "") != tt.hasToken:
-				t.Errorf("got %+v, %v; want the certificate %q, the key %q and a token: %t", got, err, tt.cert, tt.key, tt.hasToken)
+
+			err := app.Run(strings.Fields("eider " + tt.args))
+
+			if tt.err != "" {
+				assert.ErrorContains(t, err, tt.err)
+				return
 			}
+			require.NoError(t, err)
+			assert.Equal(t, tt.cert, got.Cert)
+			assert.Equal(t, tt.key, got.Key)
+			assert.Equal(t, tt.hasToken, got.Token != "", "whether there is a token")
 		})
 	}
 }

@@ -3,6 +3,9 @@ package historycmd
 import (
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestEveryPrintedTimeIsAccepted(t *testing.T) {
@@ -24,12 +27,20 @@ func TestEveryPrintedTimeIsAccepted(t *testing.T) {
 		"2026-12-21 00:30":              true,
 		"00:30:00.000":                  true,
 	} {
-		if got, isLocal, err := parseTime(text, now); err != nil || !got.Equal(want) || isLocal != wantLocal {
-			t.Errorf("%s: got %v, local=%t, %v; want %v, local=%t", text, got, isLocal, err, want, wantLocal)
-		}
-	}
+		t.Run(text, func(t *testing.T) {
+			got, isLocal, err := parseTime(text, now)
 
-	if got, _, err := parseTime("2026-12-20 16:30 CET", now); err == nil {
-		t.Errorf("the abbreviation of another time zone was read as %v", got.UTC())
+			require.NoError(t, err)
+			assert.WithinDuration(t, want, got, 0)
+			assert.Equal(t, wantLocal, isLocal)
+		})
 	}
+}
+
+func TestNameOfAnotherTimeZoneIsRefused(t *testing.T) {
+	now := time.Date(2026, 12, 21, 1, 0, 0, 0, time.FixedZone("JST", 9*3600))
+
+	_, _, err := parseTime("2026-12-20 16:30 CET", now)
+
+	assert.Error(t, err)
 }

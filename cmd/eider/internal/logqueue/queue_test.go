@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestLogLinesAreWrittenInOrderOrCounted(t *testing.T) {
@@ -14,26 +17,26 @@ func TestLogLinesAreWrittenInOrderOrCounted(t *testing.T) {
 	reader, writer := io.Pipe()
 	q := &Queue{Out: writer}
 	q.Resumed = func(dropped uint64) { fmt.Fprintf(q, "dropped %d\n", dropped) }
+
 	for i := range lines { // without a reader
 		fmt.Fprintf(q, "%0*d\n", lineSize-1, i)
 	}
-	if q.Flush(time.Millisecond) {
-		t.Error("a blocked queue was flushed")
-	}
+	assert.False(t, q.Flush(time.Millisecond), "while nobody reads")
+
 	go func() {
 		q.Flush(time.Hour)
 		writer.Close()
 	}()
+
 	text, _ := io.ReadAll(reader)
-	written, ok := strings.CutSuffix(string(text), fmt.Sprintf("dropped %d\n", q.DroppedLines()))
-	if !ok || len(written)/lineSize+int(q.DroppedLines()) != lines {
-		t.Fatalf("of %d lines, %d were written and %d dropped; reported: %t", lines, len(written)/lineSize, q.DroppedLines(), ok)
-	}
+	written, endsWithCount := strings.CutSuffix(string(text), fmt.Sprintf("dropped %d\n", q.DroppedLines()))
+	require.True(t, endsWithCount)
+	require.Equal(t, lines, len(written)/lineSize+int(q.DroppedLines()))
+
 	previous := ""
 	for line := range strings.Lines(written) {
-		if len(line) != lineSize || line <= previous {
-			t.Fatalf("%q follows %q", line, previous)
-		}
+		require.Len(t, line, lineSize)
+		require.Greater(t, line, previous)
 		previous = line
 	}
 }

@@ -1,29 +1,35 @@
 package output
 
 import (
-	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestParseAnswer(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		text string
 		want Answer
 	}{
-		{"OK index=7 zone=a.test. serial=9", Answer{Status: "OK", Index: 7, Zones: []ZoneSerial{{Zone: "a.test.", Serial: 9}}}},
+		{text: "OK index=7 zone=a.test. serial=9", want: Answer{Status: "OK", Index: 7, Zones: []ZoneSerial{{Zone: "a.test.", Serial: 9}}}},
 		{
-			"OK index=7 zone=a.test. serial=9 zone=b.test. serial=1",
-			Answer{Status: "OK", Index: 7, Zones: []ZoneSerial{{Zone: "a.test.", Serial: 9}, {Zone: "b.test.", Serial: 1}}},
+			text: "OK index=7 zone=a.test. serial=9 zone=b.test. serial=1",
+			want: Answer{Status: "OK", Index: 7, Zones: []ZoneSerial{{Zone: "a.test.", Serial: 9}, {Zone: "b.test.", Serial: 1}}},
 		},
-		{`OK index=7 note="a \"b\""`, Answer{Status: "OK", Index: 7, Reason: `a "b"`}},
-		{"NOT-FOUND index=3", Answer{Status: "NOT-FOUND", Index: 3}},
-		{"REFUSED: no zone x=1", Answer{Status: "REFUSED", Reason: "no zone x=1"}},
-		{"UNAVAILABLE: not done", Answer{Status: "UNAVAILABLE", Reason: "not done"}},
-	} {
-		got := ParseAnswer(tt.text)
-		if got.Status != tt.want.Status || got.Index != tt.want.Index || got.Reason != tt.want.Reason ||
-			!slices.Equal(got.Zones, tt.want.Zones) {
-			t.Errorf("%q: got %+v, want %+v", tt.text, got, tt.want)
-		}
+		{text: `OK index=7 note="a \"b\""`, want: Answer{Status: "OK", Index: 7, Reason: `a "b"`}},
+		{text: "NOT-FOUND index=3", want: Answer{Status: "NOT-FOUND", Index: 3}},
+		{text: "REFUSED: no zone x=1", want: Answer{Status: "REFUSED", Reason: "no zone x=1"}},
+		{text: "UNAVAILABLE: not done", want: Answer{Status: "UNAVAILABLE", Reason: "not done"}},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.text, func(t *testing.T) {
+			got := ParseAnswer(tt.text)
+
+			assert.Equal(t, tt.want.Status, got.Status)
+			assert.Equal(t, tt.want.Index, got.Index)
+			assert.Equal(t, tt.want.Reason, got.Reason)
+			assert.Equal(t, tt.want.Zones, got.Zones)
+		})
 	}
 }

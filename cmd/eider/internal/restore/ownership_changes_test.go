@@ -1,8 +1,12 @@
 package restore
 
 import (
+	"fmt"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
@@ -14,49 +18,57 @@ func TestOwnershipIsRestoredWithoutShorteningLeases(t *testing.T) {
 	owned := func(owner record.OwnerID, expires int64) record.Claim {
 		return record.Claim{Owner: owner, Expires: expires}
 	}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule                 string
 		current, saved, want record.Claim
 	}{
-		{"a lost owner", owned("", 0), owned("a", 0), owned("a", 0)},
-		{"a newer owner", owned("b", 0), owned("", 0), owned("", 0)},
-		{"a lost lease", owned("", 0), owned("a", 2000), owned("a", 2000)},
-		{"a renewed lease", owned("a", 3000), owned("a", 2000), owned("a", 3000)},
-		{"a renewed lease of another owner", owned("b", 3000), owned("a", 2000), owned("a", 3000)},
-		{"a permanent record", owned("b", 3000), owned("a", 0), owned("a", 0)},
-	} {
-		for _, level := range []uint16{record.OwnerLevel, record.LatestLevel()} {
-			st := storetest.NewAt(t, level)
-			st.LoadText(zoneText)
-			propose := func(changes []record.Change) ([]record.Result, error) {
-				for i, c := range changes {
-					c.Ops = append(c.Ops, operator.ChangeOptions{Force: true}.Ops()...)
-					changes[i], _ = c.AtLevel(level)
-				}
-				return st.Apply(changes...), nil
-			}
-			op := storetest.Op(t, record.OpAdd, "a.example.org. 60 A 192.0.2.1")
-			add := record.Change{Ops: []record.Op{op}}
-			writer := record.Writer{ID: tt.current.Owner}
-			if tt.current.Expires != 0 {
-				writer.Start = now
-				writer.Lease = uint32(tt.current.Expires - now)
-			}
-			add.SetWriter(writer)
-			if results, _ := propose([]record.Change{add}); results[0].Status != record.OK {
-				t.Fatalf("adding the owned records failed: %s", results[0].Reason)
-			}
+		{rule: "a lost owner", current: owned("", 0), saved: owned("a", 0), want: owned("a", 0)},
+		{rule: "a newer owner", current: owned("b", 0), saved: owned("", 0), want: owned("", 0)},
+		{rule: "a lost lease", current: owned("", 0), saved: owned("a", 2000), want: owned("a", 2000)},
+		{rule: "a renewed lease", current: owned("a", 3000), saved: owned("a", 2000), want: owned("a", 3000)},
+		{rule: "a renewed lease of another owner", current: owned("b", 3000), saved: owned("a", 2000), want: owned("a", 3000)},
+		{rule: "a permanent record", current: owned("b", 3000), saved: owned("a", 0), want: owned("a", 0)},
+	}
 
-			tt.current.RData, tt.saved.RData = op.Data[0], op.Data[0]
-			changes := NewOwnershipChanges(level, time.Unix(now, 0))
-			changes.Add(&OwnedRecord{apex, op.Owner, op.Type, op.TTL, tt.current}, tt.saved)
-			err := changes.Apply(propose)
-			view := st.View()
-			got := view.ClaimsOf(apex, op.Owner, op.Type).Of(op.Type, op.Data[0])
-			view.Close()
-			if err != nil || got.Owner != tt.want.Owner || got.Expires != tt.want.Expires {
-				t.Errorf("%s at level %d: got %+v, %v", tt.rule, level, got, err)
-			}
+	for _, tt := range tests {
+		for _, level := range []uint16{record.OwnerLevel, record.LatestLevel()} {
+			t.Run(fmt.Sprintf("%s at level %d", tt.rule, level), func(t *testing.T) {
+				st := storetest.NewAt(t, level)
+				st.LoadText(zoneText)
+				propose := func(changes []record.Change) ([]record.Result, error) {
+					for i, c := range changes {
+						c.Ops = append(c.Ops, operator.ChangeOptions{Force: true}.Ops()...)
+						changes[i], _ = c.AtLevel(level)
+					}
+					return st.Apply(changes...), nil
+				}
+
+				op := storetest.Op(t, record.OpAdd, "a.example.org. 60 A 192.0.2.1")
+				add := record.Change{Ops: []record.Op{op}}
+				writer := record.Writer{ID: tt.current.Owner}
+				if tt.current.Expires != 0 {
+					writer.Start = now
+					writer.Lease = uint32(tt.current.Expires - now)
+				}
+
+				add.SetWriter(writer)
+				results, _ := propose([]record.Change{add})
+				require.Equal(t, record.OK, results[0].Status)
+
+				tt.current.RData = op.Data[0]
+				tt.saved.RData = op.Data[0]
+				changes := NewOwnershipChanges(level, time.Unix(now, 0))
+				changes.Add(&OwnedRecord{Zone: apex, Name: op.Owner, Type: op.Type, TTL: op.TTL, Claim: tt.current}, tt.saved)
+
+				require.NoError(t, changes.Apply(propose))
+
+				view := st.View()
+				defer view.Close()
+				got := view.ClaimsOf(apex, op.Owner, op.Type).Of(op.Type, op.Data[0])
+				assert.Equal(t, tt.want.Owner, got.Owner)
+				assert.Equal(t, tt.want.Expires, got.Expires)
+			})
 		}
 	}
 }

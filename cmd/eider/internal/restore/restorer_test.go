@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cmd/eider/internal/statediff"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -95,26 +98,35 @@ func TestCopyIsIndependentOfItsOriginal(t *testing.T) {
 }
 
 func TestSerialJumpsUnlessTheLatestOneIsKnown(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, settings string
 		isSameCluster  bool
 		current        *currentZone
 		jumps          bool
 	}{
-		{"a new cluster", "", false, nil, true},
-		{"the serial of another cluster", "", false, &currentZone{serial: 200}, true},
-		{"the cluster has a later serial", "", true, &currentZone{serial: 200}, false},
-		{"the cluster has lost changes", "", true, &currentZone{serial: 99}, true},
-		{"the cluster has lost the zone", "", true, nil, true},
-		{"the serial of a primary", "primaries=192.0.2.1", false, nil, false},
-	} {
-		r := openBackup(t, settingOps(t, tt.settings)...)
-		r.SelectAll()
-		r.isSameCluster = tt.isSameCluster
-		r.currentZones[apex] = tt.current
-		if got := r.decideSerial(r.zones[0]); (tt.jumps && got < 100+1<<16) || (!tt.jumps && got != 100) {
-			t.Errorf("%s: serial 100 becomes %d", tt.rule, got)
-		}
+		{rule: "a new cluster", settings: "", jumps: true},
+		{rule: "the serial of another cluster", settings: "", current: &currentZone{serial: 200}, jumps: true},
+		{rule: "the cluster has a later serial", settings: "", isSameCluster: true, current: &currentZone{serial: 200}},
+		{rule: "the cluster has lost changes", settings: "", isSameCluster: true, current: &currentZone{serial: 99}, jumps: true},
+		{rule: "the cluster has lost the zone", settings: "", isSameCluster: true, jumps: true},
+		{rule: "the serial of a primary", settings: "primaries=192.0.2.1"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			r := openBackup(t, settingOps(t, tt.settings)...)
+			r.SelectAll()
+			r.isSameCluster = tt.isSameCluster
+			r.currentZones[apex] = tt.current
+
+			got := r.decideSerial(r.zones[0])
+
+			if tt.jumps {
+				assert.GreaterOrEqual(t, got, uint32(100+1<<16))
+			} else {
+				assert.EqualValues(t, 100, got)
+			}
+		})
 	}
 }
 
@@ -150,21 +162,34 @@ func TestOnlyIntendedOmissionsHaveAReason(t *testing.T) {
 }
 
 func TestCopyGetsOnlyRulesForQueries(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		rule                string
 		original            access.Rule
 		isCatalog, isCopied bool
 	}{
-		{"queries and updates", access.Rule{Zone: apex, Allow: access.Query | access.Update}, false, true},
-		{"another zone", access.Rule{Zone: record.Root, Allow: access.Query}, false, false},
-		{"transfers", access.Rule{Zone: apex, Allow: access.Transfer}, false, false},
-		{"transfers of a catalog", access.Rule{Zone: access.EveryZone, Allow: access.Transfer}, true, true},
-		{"transfers of own records", access.Rule{Zone: apex, Allow: access.Transfer, Own: true}, true, false},
-	} {
-		got := queryRules([]access.Rule{tt.original}, apex, tt.isCatalog)
-		if (len(got) == 1) != tt.isCopied || (tt.isCopied && got[0].Allow != access.Query) {
-			t.Errorf("%s: got %+v", tt.rule, got)
-		}
+		{rule: "queries and updates", original: access.Rule{Zone: apex, Allow: access.Query | access.Update}, isCopied: true},
+		{rule: "another zone", original: access.Rule{Zone: record.Root, Allow: access.Query}},
+		{rule: "transfers", original: access.Rule{Zone: apex, Allow: access.Transfer}},
+		{
+			rule:      "transfers of a catalog",
+			original:  access.Rule{Zone: access.EveryZone, Allow: access.Transfer},
+			isCatalog: true,
+			isCopied:  true,
+		},
+		{rule: "transfers of own records", original: access.Rule{Zone: apex, Allow: access.Transfer, Own: true}, isCatalog: true},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			got := queryRules([]access.Rule{tt.original}, apex, tt.isCatalog)
+
+			if !tt.isCopied {
+				assert.Empty(t, got)
+				return
+			}
+			require.Len(t, got, 1)
+			assert.Equal(t, access.Query, got[0].Allow)
+		})
 	}
 }
 

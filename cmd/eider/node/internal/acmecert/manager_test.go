@@ -21,6 +21,8 @@ import (
 	"time"
 
 	"github.com/mholt/acmez/v3/acme"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	_ "github.com/eider-dns/eider/cluster/clustertest/testenv"
 )
@@ -105,105 +107,127 @@ func suggestAfter(start time.Duration) func(*x509.Certificate) window {
 
 func TestOrderSchedule(t *testing.T) {
 	refusal := acme.Problem{Type: acme.ProblemTypeMalformed, Detail: "no\n\x1bway", Status: http.StatusBadRequest}
-	for rule, passes := range map[string]func(*testing.T, *world) bool{
-		"without a window, a third of the lifetime is left": func(t *testing.T, w *world) bool {
+	tests := map[string]func(*testing.T, *world){
+		"without a window, a third of the lifetime is left": func(t *testing.T, w *world) {
 			w.run(t, 6*day-time.Second, 1)
-			return w.run(t, time.Minute, 2).IsRequested && w.replaced == 1 && w.records == 0
+			assert.True(t, w.run(t, time.Minute, 2).IsRequested)
+			assert.Equal(t, 1, w.replaced)
+			assert.Zero(t, w.records)
 		},
-		"a window that moves is noticed within a day": func(t *testing.T, w *world) bool {
+		"a window that moves is noticed within a day": func(t *testing.T, w *world) {
 			w.suggest = suggestAfter(7 * day)
 			w.run(t, day+time.Hour, 1)
 			w.suggest = suggestAfter(day)
 			w.run(t, day, 2)
-			return w.checks == 4 && strings.Count(w.log.String(), "https://ca.test/why") == 3
+
+			assert.Equal(t, 4, w.checks)
+			assert.Equal(t, 3, strings.Count(w.log.String(), "https://ca.test/why"))
 		},
-		"a late window does not let the certificate expire": func(t *testing.T, w *world) bool {
+		"a late window does not let the certificate expire": func(t *testing.T, w *world) {
 			w.suggest = suggestAfter(10 * day)
 			w.run(t, 7*day, 1)
-			return w.run(t, day, 2).Error == ""
+			assert.Empty(t, w.run(t, day, 2).Error)
 		},
-		"certificates that are due at once cause no loop": func(t *testing.T, w *world) bool {
+		"certificates that are due at once cause no loop": func(t *testing.T, w *world) {
 			w.suggest = suggestAfter(-day)
-			return w.run(t, time.Hour, 6).IsRequested
+			assert.True(t, w.run(t, time.Hour, 6).IsRequested)
 		},
-		"a failure keeps the certificate, and shows the reason": func(t *testing.T, w *world) bool {
+		"a failure keeps the certificate, and shows the reason": func(t *testing.T, w *world) {
 			w.run(t, time.Second, 1)
 			w.offset = 7 * day
 			w.orderErr = refusal
 			st := w.run(t, time.Hour, 7)
-			return st.IsRequested && st.Error == "the CA reports malformed: no way" && w.replaced == 1 && w.records == 0
+
+			assert.True(t, st.IsRequested)
+			assert.Equal(t, "the CA reports malformed: no way", st.Error)
+			assert.Equal(t, 1, w.replaced)
+			assert.Zero(t, w.records)
 		},
-		"crashes do not end the pause": func(t *testing.T, w *world) bool {
+		"crashes do not end the pause": func(t *testing.T, w *world) {
 			w.crashes = true
 			for range 10 {
 				w.run(t, 5*time.Second, 1)
 			}
-			return w.run(t, time.Second, 1).Error == interrupted && w.records == 0
+
+			assert.Equal(t, interrupted, w.run(t, time.Second, 1).Error)
+			assert.Zero(t, w.records)
 		},
-		"a new revision ends the pause, but not Retry-After": func(t *testing.T, w *world) bool {
+		"a new revision ends the pause, but not Retry-After": func(t *testing.T, w *world) {
 			w.orderErr = refusal
 			w.run(t, time.Second, 1)
+
 			w.request.Revision = 2
 			w.requested = time.Hour
 			w.run(t, time.Second, 2)
+
 			w.request.Revision = 3
 			w.orderErr = nil
-			return w.run(t, 59*time.Minute, 2).Error != "" && w.run(t, time.Hour, 3).Error == ""
+			assert.NotEmpty(t, w.run(t, 59*time.Minute, 2).Error)
+			assert.Empty(t, w.run(t, time.Hour, 3).Error)
 		},
-		"a pause that began at a wrong time ends": func(t *testing.T, w *world) bool {
+		"a pause that began at a wrong time ends": func(t *testing.T, w *world) {
 			w.offset = 999 * day
 			w.orderErr = refusal
 			w.run(t, time.Second, 1)
+
 			w.offset = 0
 			w.orderErr = nil
-			return w.run(t, 2*time.Minute, 2).IsRequested
+			assert.True(t, w.run(t, 2*time.Minute, 2).IsRequested)
 		},
-		"a failed check causes neither an order nor a pause": func(t *testing.T, w *world) bool {
+		"a failed check causes neither an order nor a pause": func(t *testing.T, w *world) {
 			w.checkErr = errors.New("no quorum")
-			st := w.run(t, time.Minute, 0)
+			assert.Equal(t, "no quorum", w.run(t, time.Minute, 0).Error)
+
 			w.checkErr = nil
-			return st.Error == "no quorum" && w.run(t, time.Second, 1).IsRequested
+			assert.True(t, w.run(t, time.Second, 1).IsRequested)
 		},
-		"new options are tried at once, without an order": func(t *testing.T, w *world) bool {
+		"new options are tried at once, without an order": func(t *testing.T, w *world) {
 			w.run(t, time.Second, 1)
+
 			w.request.Revision = 2
 			w.request.CA.Roots = "other"
 			w.accountErr = refusal
 			wrong := w.run(t, time.Second, 1)
+			assert.False(t, wrong.IsRequested)
+			assert.NotEmpty(t, wrong.Error)
+			assert.NotNil(t, wrong.Certificate)
+
 			w.request.Revision = 3
 			w.request.CA.Roots = "right"
 			w.accountErr = nil
-			right := w.run(t, time.Hour, 1)
+			assert.True(t, w.run(t, time.Hour, 1).IsRequested)
+
 			w.request.Revision = 4
 			w.run(t, time.Hour, 1)
-			return !wrong.IsRequested && wrong.Error != "" && wrong.Certificate != nil && right.IsRequested && w.logins == 3
+			assert.Equal(t, 3, w.logins)
 		},
-		"the certificate of the previous name outlasts a restart": func(t *testing.T, w *world) bool {
+		"the certificate of the previous name outlasts a restart": func(t *testing.T, w *world) {
 			w.run(t, time.Second, 1)
 			w.request.Names = []string{"other.test"}
 			w.run(t, time.Second, 2)
-			return w.run(t, time.Second, 2).Previous.Leaf.VerifyHostname("dns.test") == nil
+			assert.NoError(t, w.run(t, time.Second, 2).Previous.Leaf.VerifyHostname("dns.test"))
 		},
-		"no order without a record on disk": func(t *testing.T, w *world) bool {
+		"no order without a record on disk": func(t *testing.T, w *world) {
 			w.file = filepath.Join(w.file, "missing")
-			return strings.Contains(w.run(t, time.Minute, 0).Error, "cannot write")
+			assert.Contains(t, w.run(t, time.Minute, 0).Error, "cannot write")
 		},
-		"another name, another CA and a damaged file need an order": func(t *testing.T, w *world) bool {
+		"another name, another CA and a damaged file need an order": func(t *testing.T, w *world) {
 			w.run(t, time.Second, 1)
 			w.request.Names = []string{"other.test"}
 			w.run(t, time.Second, 2)
 			w.request.CA.Directory = "other"
 			w.run(t, time.Second, 3)
 			os.Truncate(w.file, 100)
-			return w.run(t, time.Second, 4).IsRequested && w.replaced == 0
+			assert.True(t, w.run(t, time.Second, 4).IsRequested)
+			assert.Zero(t, w.replaced)
 		},
-	} {
+	}
+
+	for rule, run := range tests {
 		t.Run(rule, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := &world{file: filepath.Join(t.TempDir(), "state"), request: Request{Names: []string{"dns.test"}}}
-				if !passes(t, w) {
-					t.Errorf("violated: %+v", w)
-				}
+				run(t, w)
 			})
 		})
 	}
@@ -217,12 +241,15 @@ func TestRateLimitOfTheCAIsRecorded(t *testing.T) {
 		w.Write([]byte(`{"type": "urn:ietf:params:acme:error:rateLimited", "detail": "too many"}`))
 	}))
 	defer server.Close()
+
 	roots := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	ca := connect(CA{Directory: server.URL, Roots: string(roots)})
+
 	_, err := ca.account(t.Context(), &accountKeys{}, func() error { return nil })
-	if err == nil || describe(err) != "the CA reports rateLimited: too many" || ca.retryAfter() != 2*time.Hour {
-		t.Errorf("error %v, pause %v", err, ca.retryAfter())
-	}
+
+	require.Error(t, err)
+	assert.Equal(t, "the CA reports rateLimited: too many", describe(err))
+	assert.Equal(t, 2*time.Hour, ca.retryAfter())
 }
 
 func TestOnlyALostAccountIsReplaced(t *testing.T) {
@@ -240,28 +267,34 @@ func TestOnlyALostAccountIsReplaced(t *testing.T) {
 			fmt.Fprintf(w, `{"type": %q}`, acme.ProblemTypeNamespace+<-refusals)
 			return
 		}
+
 		w.Header().Set("Content-Type", "application/json")
 		fmt.Fprintf(w, `{"status": "valid", "newNonce": %[1]q, "newAccount": %[1]q, "newOrder": %[1]q}`, "https://"+r.Host+"/new")
 	}))
 	defer server.Close()
+
 	roots := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
-	for _, tt := range []struct{ refusals, email, eabID, want string }{
-		{"accountDoesNotExist", "", "", "replaced, 0 others, /new /new"},
-		{"unauthorized", "", "", "replaced, 0 others, /new /new"},
-		{"rateLimited", "", "", "failed, kept, 0 others, /new"},
-		{"unauthorized unauthorized", "", "", "failed, kept, 0 others, /new /new"},
-		{"unauthorized", "", "mistyped", "failed, kept, 0 others, /new"},
-		{"", "", "new", "replaced, 1 others, /new"},
-		{"", "new@example.org", "", "kept, 0 others, /new /account"},
-	} {
+	tests := []struct{ refusals, email, eabID, want string }{
+		{refusals: "accountDoesNotExist", email: "", want: "replaced, 0 others, /new /new"},
+		{refusals: "unauthorized", email: "", want: "replaced, 0 others, /new /new"},
+		{refusals: "rateLimited", email: "", want: "failed, kept, 0 others, /new"},
+		{refusals: "unauthorized unauthorized", email: "", want: "failed, kept, 0 others, /new /new"},
+		{refusals: "unauthorized", email: "", eabID: "mistyped", want: "failed, kept, 0 others, /new"},
+		{refusals: "", email: "", eabID: "new", want: "replaced, 1 others, /new"},
+		{refusals: "", email: "new@example.org", want: "kept, 0 others, /new /account"},
+	}
+
+	for _, tt := range tests {
 		ca := CA{Directory: server.URL + "/accounts", Roots: string(roots), Email: tt.email, EABID: tt.eabID} // the library caches by URL
 		ca.EABKey = func() (string, error) { return "a2V5", nil }
 		_, der, _ := newKey()
-		keys := accountKeys{Account: accountKey{[3]string{ca.Directory}, der}}
+		keys := accountKeys{Account: accountKey{For: [3]string{ca.Directory}, Key: der}}
 		for refusal := range strings.FieldsSeq(tt.refusals) {
 			refusals <- refusal
 		}
+
 		_, err := connect(ca).account(t.Context(), &keys, func() error { return nil })
+
 		got := "replaced"
 		if bytes.Equal(keys.Account.Key, der) {
 			got = "kept"
@@ -273,9 +306,7 @@ func TestOnlyALostAccountIsReplaced(t *testing.T) {
 		for len(paths) > 0 {
 			got += " " + <-paths
 		}
-		if got != tt.want {
-			t.Errorf("%+v: requested %s (error %v), want %s", tt, got, err, tt.want)
-		}
+		assert.Equal(t, tt.want, got, "%+v", tt)
 	}
 }
 

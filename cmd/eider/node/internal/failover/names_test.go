@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/clusterconfig"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/store/draft"
@@ -119,18 +122,15 @@ func TestFailedNodeLeavesInTimeAndReturnsLaterIfItFlaps(t *testing.T) {
 	r := newNameRig(t)
 	var returns []int
 	for range 8 {
-		if seconds := r.secondsUntil("1 3", "2"); seconds > 25 {
-			t.Errorf("the node has left after %d s, want 30 s at most, including an election", seconds)
-		}
+		assert.LessOrEqual(t, r.secondsUntil("1 3", "2"), 25)
 		returns = append(returns, r.secondsUntil(allNodes, "")-1)
 	}
+
 	r.run(3600, "")
 	r.secondsUntil("1 3", "2")
 	returns = append(returns, r.secondsUntil(allNodes, "")-1)
 
-	if got, want := fmt.Sprint(returns), "[10 20 40 80 160 320 600 600 10]"; got != want {
-		t.Errorf("the node has returned after %s seconds, want %s", got, want)
-	}
+	assert.Equal(t, []int{10, 20, 40, 80, 160, 320, 600, 600, 10}, returns)
 }
 
 func TestElectionsAndShortRestartsChangeNothing(t *testing.T) {
@@ -248,21 +248,21 @@ func TestAnotherOwnerCannotKeepAFailedNode(t *testing.T) {
 func TestHTTPSNameKeepsItsTTLUntilTheUpgradeIsFinished(t *testing.T) {
 	r := newNameRigAt(t, record.NodesTTLLevel-1)
 	settings, err := clusterconfig.Change(r.store.View(), map[string]string{"https.name": "dns.z.test"}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r.store.Must(settings.Ops...)
 	r.add(record.OwnerHTTPS, "dns.z.test. 300 A 192.0.2.2")
 
-	for _, step := range []struct {
+	steps := []struct {
 		level uint16
 		ttl   uint32
-	}{{record.NodesTTLLevel - 1, 300}, {record.NodesTTLLevel, record.NodesTTL}} {
+	}{{level: record.NodesTTLLevel - 1, ttl: 300}, {level: record.NodesTTLLevel, ttl: record.NodesTTL}}
+
+	for _, step := range steps {
 		r.store.RaiseLevel(step.level)
 		r.run(30, "2")
-		if ttl, addresses := r.rrset("dns", record.TypeA).TTL, r.addresses("dns"); ttl != step.ttl || addresses != "1 3" {
-			t.Errorf("level %d: the addresses %q have the TTL %d, want 1 and 3 with %d", step.level, addresses, ttl, step.ttl)
-		}
+
+		assert.Equal(t, step.ttl, r.rrset("dns", record.TypeA).TTL, "level %d", step.level)
+		assert.Equal(t, "1 3", r.addresses("dns"), "level %d", step.level)
 	}
 }
 

@@ -15,6 +15,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // testResolver returns a resolver on the host 10.0.0.1. Lookups yield the addresses in first, and
@@ -64,52 +67,97 @@ func TestAddressesSurviveRestartsWhileLookupsFail(t *testing.T) {
 }
 
 func TestListenerOpensWithoutDelayingTheStart(t *testing.T) {
-	for _, tt := range []struct {
+	tests := []struct {
 		name, remembered, first, later string
 		hasFallback                    bool
 		atOnce, finally                string // open addresses and number of problems
 	}{
-		{"resolved", "", "2001:db8::1 10.0.0.1", "fail", true, "[10.0.0.1:53] 0", "[10.0.0.1:53] 0"},
-		{"retried", "", "hang", "10.0.0.1", true, "[] 1", "[10.0.0.1:53] 0"},
-		{"remembered", "10.0.0.1", "hang", "fail", false, "[10.0.0.1:53] 0", "[10.0.0.1:53] 0"},
-		{"outdated", "192.0.2.1", "fail", "10.0.0.1", false, "[] 1", "[10.0.0.1:53] 0"},
-		{"NAT", "", "192.0.2.1", "fail", true, "[10.0.0.1:53] 0", "[10.0.0.1:53] 0"},
-		{"NAT without fallback", "", "192.0.2.1", "192.0.2.1", false, "[] 1", "[] 1"},
-		{"Debian", "", "127.0.1.1", "fail", true, "[127.0.1.1:53 10.0.0.1:53] 0", "[127.0.1.1:53 10.0.0.1:53] 0"},
-		{"Debian without fallback", "", "127.0.1.1", "fail", false, "[127.0.1.1:53] 1", "[127.0.1.1:53] 1"},
-		{"other loopback addresses", "", "127.0.0.1", "fail", true, "[127.0.0.1:53] 1", "[127.0.0.1:53] 1"},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			r := testResolver(t, "", tt.first, tt.later)
-			start := time.Now()
-			if tt.remembered != "" {
-				r.remembered["ns1.test"] = []netip.Addr{netip.MustParseAddr(tt.remembered)}
-			}
-			var mu sync.Mutex
-			var open []string
-			l := Listener{Address: "ns1.test:53", Open: func(address string) error {
-				if address == "192.0.2.1:53" {
-					return syscall.EADDRNOTAVAIL
+		{
+			name:        "resolved",
+			remembered:  "",
+			first:       "2001:db8::1 10.0.0.1",
+			later:       "fail",
+			hasFallback: true,
+			atOnce:      "[10.0.0.1:53] 0",
+			finally:     "[10.0.0.1:53] 0",
+		},
+		{name: "retried", remembered: "", first: "hang", later: "10.0.0.1", hasFallback: true, atOnce: "[] 1", finally: "[10.0.0.1:53] 0"},
+		{name: "remembered", remembered: "10.0.0.1", first: "hang", later: "fail", atOnce: "[10.0.0.1:53] 0", finally: "[10.0.0.1:53] 0"},
+		{name: "outdated", remembered: "192.0.2.1", first: "fail", later: "10.0.0.1", atOnce: "[] 1", finally: "[10.0.0.1:53] 0"},
+		{
+			name:        "NAT",
+			remembered:  "",
+			first:       "192.0.2.1",
+			later:       "fail",
+			hasFallback: true,
+			atOnce:      "[10.0.0.1:53] 0",
+			finally:     "[10.0.0.1:53] 0",
+		},
+		{name: "NAT without fallback", remembered: "", first: "192.0.2.1", later: "192.0.2.1", atOnce: "[] 1", finally: "[] 1"},
+		{
+			name:        "Debian",
+			remembered:  "",
+			first:       "127.0.1.1",
+			later:       "fail",
+			hasFallback: true,
+			atOnce:      "[127.0.1.1:53 10.0.0.1:53] 0",
+			finally:     "[127.0.1.1:53 10.0.0.1:53] 0",
+		},
+		{
+			name:       "Debian without fallback",
+			remembered: "",
+			first:      "127.0.1.1",
+			later:      "fail",
+			atOnce:     "[127.0.1.1:53] 1",
+			finally:    "[127.0.1.1:53] 1",
+		},
+		{
+			name:        "other loopback addresses",
+			remembered:  "",
+			first:       "127.0.0.1",
+			later:       "fail",
+			hasFallback: true,
+			atOnce:      "[127.0.0.1:53] 1",
+			finally:     "[127.0.0.1:53] 1",
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := testResolver(t, "", tt.first, tt.later)
+				start := time.Now()
+				if tt.remembered != "" {
+					r.remembered["ns1.test"] = []netip.Addr{netip.MustParseAddr(tt.remembered)}
 				}
-				mu.Lock()
-				defer mu.Unlock()
-				open = append(open, address)
-				return nil
-			}}
-			if tt.hasFallback {
-				l.Fallback = netip.IPv6Unspecified()
-			}
-			if err := r.Bind(l); err != nil || time.Since(start) > grace {
-				t.Errorf("%s: %v after %v", tt.name, err, time.Since(start))
-			}
-			for _, want := range []string{tt.atOnce, tt.finally} {
-				mu.Lock()
-				if got := fmt.Sprint(open, len(r.Problems(true))); got != want {
-					t.Errorf("%s: %s, want %s", tt.name, got, want)
+
+				var mu sync.Mutex
+				var open []string
+				l := Listener{Address: "ns1.test:53", Open: func(address string) error {
+					if address == "192.0.2.1:53" {
+						return syscall.EADDRNOTAVAIL
+					}
+					mu.Lock()
+					defer mu.Unlock()
+
+					open = append(open, address)
+					return nil
+				}}
+
+				if tt.hasFallback {
+					l.Fallback = netip.IPv6Unspecified()
 				}
-				mu.Unlock()
-				time.Sleep(2 * time.Minute)
-			}
+
+				require.NoError(t, r.Bind(l))
+				assert.LessOrEqual(t, time.Since(start), grace)
+
+				for _, want := range []string{tt.atOnce, tt.finally} {
+					mu.Lock()
+					assert.Equal(t, want, fmt.Sprint(open, len(r.Problems(true))))
+					mu.Unlock()
+					time.Sleep(2 * time.Minute)
+				}
+			})
 		})
 	}
 }
@@ -120,18 +168,20 @@ func TestFallbackIncludesLateAddresses(t *testing.T) {
 		start := time.Now()
 		interfaces := r.interfaces
 		opened := make(chan string, 100)
+
 		r.interfaces = func() ([]net.Addr, error) {
 			if time.Since(start) < time.Minute {
 				return nil, nil
 			}
 			return interfaces()
 		}
+
 		open := func(address string) error { opened <- address; return nil }
-		err := r.Bind(Listener{Address: "ns1.test:53", Fallback: netip.IPv6Unspecified(), Open: open})
+		require.NoError(t, r.Bind(Listener{Address: "ns1.test:53", Fallback: netip.IPv6Unspecified(), Open: open}))
 		time.Sleep(5 * time.Minute)
-		if problems := r.Problems(true); err != nil || len(opened) != 2 || problems != nil {
-			t.Errorf("%d open addresses, error %v, problems %q", len(opened), err, problems)
-		}
+
+		assert.Len(t, opened, 2)
+		assert.Empty(t, r.Problems(true))
 	})
 }
 

@@ -19,6 +19,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/clusterconfig"
 	"github.com/eider-dns/eider/cluster/config"
@@ -142,19 +145,19 @@ func TestPreviousNameLastsUntilAllNodesAreReady(t *testing.T) {
 	want := func(when string, names ...string) {
 		t.Helper()
 		for _, name := range []string{"a", "b", "c"} {
-			if s.lacksAddress(name+".z.test") == slices.Contains(names, name) {
-				t.Errorf("%s: want addresses at %v, got\n%s", when, names, storetest.Dump(st.View(), "z.test."))
-			}
+			assert.Equal(t, slices.Contains(names, name), !s.lacksAddress(name+".z.test"), "%s: whether %s has addresses", when, name)
 		}
 	}
+
 	rename := func(name string) {
-		if err := apply(&client.HTTPSRequest{Name: name + ".z.test", AgreeTerms: true, Directory: "https://localhost/a"}); err != nil {
-			t.Fatal(err)
-		}
+		err := apply(&client.HTTPSRequest{Name: name + ".z.test", AgreeTerms: true, Directory: "https://localhost/a"})
+		require.NoError(t, err)
 	}
+
 	rename("a")
 	rename("b")
 	rename("c")
+
 	conf := settingsOf(clusterconfig.Read(st.View()))
 	s.FileCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		return &tls.Certificate{Leaf: new(x509.Certificate)}, nil
@@ -162,14 +165,15 @@ func TestPreviousNameLastsUntilAllNodesAreReady(t *testing.T) {
 	s.active.Store(&activeState{settings: conf, isListening: true})
 	other := monitor.HTTPSStatus{Revision: conf.revisionNumber()}
 	s.ReachableNodes = func(context.Context) []monitor.HTTPSStatus { return []monitor.HTTPSStatus{other} }
+
 	s.finishRename(t.Context(), &conf)
 	want("another node has no certificate", "a", "b", "c")
+
 	other.Ready = true
 	s.finishRename(t.Context(), &conf)
 	want("all nodes are ready", "c")
-	if left := clusterconfig.Read(st.View())[previousKey]; left != "" {
-		t.Errorf("previous names: %s", left)
-	}
+	assert.Empty(t, clusterconfig.Read(st.View())[previousKey], "previous names")
+
 	rename("a")
 	apply(nil)
 	want("disabled")
@@ -179,19 +183,23 @@ func TestAllowWorksInAnyStateAndSurvivesDisable(t *testing.T) {
 	s, st, apply := newPlanner(t)
 	enable := &client.HTTPSRequest{Name: "dns.z.test", AgreeTerms: true, Directory: "https://localhost/a"}
 	apply(enable)
+
 	s.IsClosed = func(record.Name) bool { return true }
 	state := activeState{settings: settingsOf(clusterconfig.Read(st.View()))}
 	state.manager = acmecert.Open(filepath.Join(t.TempDir(), StateFile), time.Now, slog.Default())
 	s.inspectNames(&state)
 	s.active.Store(&state)
-	if got := s.Status(); got.Ready || !strings.Contains(got.OrderError, "closed the zone") || apply(enable) == nil {
-		t.Errorf("in a closed zone: %+v", got)
-	}
-	err := errors.Join(apply(&client.HTTPSRequest{Allow: []string{"10.0.0.0/8"}}), apply(nil))
+
+	got := s.Status()
+	assert.False(t, got.Ready, "in a closed zone")
+	assert.Contains(t, got.OrderError, "closed the zone")
+	assert.Error(t, apply(enable))
+
+	require.NoError(t, apply(&client.HTTPSRequest{Allow: []string{"10.0.0.0/8"}}))
+	require.NoError(t, apply(nil))
 	s.IsClosed = func(record.Name) bool { return false }
-	if err = errors.Join(err, apply(enable)); err != nil || settingsOf(clusterconfig.Read(st.View())).allow != "10.0.0.0/8" {
-		t.Errorf("error %v, settings %v; want 10.0.0.0/8 to stay allowed", err, clusterconfig.Read(st.View()))
-	}
+	require.NoError(t, apply(enable))
+	assert.Equal(t, "10.0.0.0/8", settingsOf(clusterconfig.Read(st.View())).allow)
 }
 
 func TestServeCanBeReducedInAClosedZone(t *testing.T) {
@@ -232,30 +240,34 @@ func TestStatusShowsAnUnusableName(t *testing.T) {
 	encode := func(kind string, der []byte) string {
 		return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
 	}
+
 	file := filepath.Join(t.TempDir(), StateFile)
 	os.WriteFile(file, fmt.Appendf(nil, `{"pem": %q}`, encode("PRIVATE KEY", keyDER)+encode("CERTIFICATE", der)), 0o600)
 	manager := acmecert.Open(file, time.Now, slog.Default())
 	st := storetest.New(t)
 	st.LoadText(zoneText + "old A 192.0.2.1\n")
+
 	for name, isUsable := range map[string]bool{"old.z.test": true, "new.z.test": false} {
-		s := New(Options{Now: time.Now, View: func() view.Reader { return st.View() }}, nil)
-		s.active.Store(&activeState{settings: settings{name: name, serve: serveWeb}, manager: manager, isListening: true})
-		if got := s.Status(); (got.URL != "") != isUsable || got.Expires.IsZero() == isUsable || s.lacksAddress(name) == isUsable {
-			t.Errorf("%s: %+v, lacks an address: %t", name, got, s.lacksAddress(name))
-		}
-		renamed := *s.active.Load()
-		renamed.previous = []string{"typo.z.test", "old.z.test"}
-		if s.active.Load().lacksCertificate() == isUsable || renamed.lacksCertificate() {
-			t.Errorf("%s: the port must be open only with a certificate for the name, or for a previous one", name)
-		}
-		other := New(s.Options, nil)
-		other.active.Store(&renamed)
-		if got := other.Status(); !strings.HasPrefix(got.URL, "https://old.z.test") {
-			t.Errorf("%s, while the previous name has addresses: %+v", name, got)
-		}
-		s.FileCertificate = s.Certificate
-		if got := s.Status(); got.FileLacksName == isUsable {
-			t.Errorf("%s with a file: %+v", name, got)
-		}
+		t.Run(name, func(t *testing.T) {
+			s := New(Options{Now: time.Now, View: func() view.Reader { return st.View() }}, nil)
+			s.active.Store(&activeState{settings: settings{name: name, serve: serveWeb}, manager: manager, isListening: true})
+
+			got := s.Status()
+			assert.Equal(t, isUsable, got.URL != "")
+			assert.Equal(t, !isUsable, got.Expires.IsZero())
+			assert.Equal(t, !isUsable, s.lacksAddress(name))
+			assert.Equal(t, !isUsable, s.active.Load().lacksCertificate())
+
+			// A previous name with a certificate and addresses keeps the port open.
+			renamed := *s.active.Load()
+			renamed.previous = []string{"typo.z.test", "old.z.test"}
+			assert.False(t, renamed.lacksCertificate())
+			other := New(s.Options, nil)
+			other.active.Store(&renamed)
+			assert.Regexp(t, `^https://old\.z\.test`, other.Status().URL)
+
+			s.FileCertificate = s.Certificate
+			assert.Equal(t, !isUsable, s.Status().FileLacksName)
+		})
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
@@ -24,7 +26,7 @@ func TestComparisonOfRecordsDecidesOnAUsedSerial(t *testing.T) {
 		return fmt.Sprintf("$ORIGIN z.test.\n@ 60 SOA a. b. %d 2 3 4 5\n@ 60 NS a.\nwww 60 TXT %q\n", serial, text)
 	}
 
-	for _, tt := range []struct {
+	tests := []struct {
 		rule           string
 		setting        record.ZoneSetting
 		value          uint32 // of the setting; 0: record.UncomparedConnection
@@ -33,22 +35,71 @@ func TestComparisonOfRecordsDecidesOnAUsedSerial(t *testing.T) {
 		wantUsed       uint32
 		wantUncompared bool
 	}{
-		{"equal records end the warning", used, 10, 10, "ours", 0, false},
-		{"other records keep it", used, 10, 10, "theirs", 10, false},
-		{"a refused transfer keeps it", used, 10, 10, "", 10, false},
-		{"a silent secondary keeps it", used, 10, 0, "", 10, false},
-		{"a later serial extends it", used, 10, 12, "ours", 12, false},
-		{"restored, with equal records", uncompared, 10, 10, "ours", 0, false},
-		{"restored, with other records", uncompared, 10, 10, "theirs", 10, false},
-		{"restored, with a later serial", uncompared, 10, 12, "", 12, false},
-		{"restored, with an earlier serial", uncompared, 10, 9, "theirs", 0, true},
-		{"restored, with a refused transfer", uncompared, 10, 10, "", 0, false},
-		{"restored and changed since, with a refused transfer", uncompared, 8, 10, "", 10, false},
-		{"restored, with a silent secondary", uncompared, 10, 0, "", 0, true},
-		{"connected, with equal records", uncompared, 0, 10, "ours", 0, false},
-		{"connected, with other records", uncompared, 0, 10, "theirs", 10, false},
-		{"connected, with a refused transfer", uncompared, 0, 10, "", 0, false},
-	} {
+		{rule: "equal records end the warning", setting: used, value: 10, serial: 10, text: "ours", wantUsed: 0, wantUncompared: false},
+		{rule: "other records keep it", setting: used, value: 10, serial: 10, text: "theirs", wantUsed: 10, wantUncompared: false},
+		{rule: "a refused transfer keeps it", setting: used, value: 10, serial: 10, wantUsed: 10, wantUncompared: false},
+		{rule: "a silent secondary keeps it", setting: used, value: 10, serial: 0, wantUsed: 10, wantUncompared: false},
+		{rule: "a later serial extends it", setting: used, value: 10, serial: 12, text: "ours", wantUsed: 12, wantUncompared: false},
+		{
+			rule:           "restored, with equal records",
+			setting:        uncompared,
+			value:          10,
+			serial:         10,
+			text:           "ours",
+			wantUsed:       0,
+			wantUncompared: false,
+		},
+		{
+			rule:           "restored, with other records",
+			setting:        uncompared,
+			value:          10,
+			serial:         10,
+			text:           "theirs",
+			wantUsed:       10,
+			wantUncompared: false,
+		},
+		{rule: "restored, with a later serial", setting: uncompared, value: 10, serial: 12, wantUsed: 12, wantUncompared: false},
+		{
+			rule:           "restored, with an earlier serial",
+			setting:        uncompared,
+			value:          10,
+			serial:         9,
+			text:           "theirs",
+			wantUsed:       0,
+			wantUncompared: true,
+		},
+		{rule: "restored, with a refused transfer", setting: uncompared, value: 10, serial: 10, wantUsed: 0, wantUncompared: false},
+		{
+			rule:           "restored and changed since, with a refused transfer",
+			setting:        uncompared,
+			value:          8,
+			serial:         10,
+			wantUsed:       10,
+			wantUncompared: false,
+		},
+		{rule: "restored, with a silent secondary", setting: uncompared, value: 10, serial: 0, wantUsed: 0, wantUncompared: true},
+		{
+			rule:           "connected, with equal records",
+			setting:        uncompared,
+			value:          0,
+			serial:         10,
+			text:           "ours",
+			wantUsed:       0,
+			wantUncompared: false,
+		},
+		{
+			rule:           "connected, with other records",
+			setting:        uncompared,
+			value:          0,
+			serial:         10,
+			text:           "theirs",
+			wantUsed:       10,
+			wantUncompared: false,
+		},
+		{rule: "connected, with a refused transfer", setting: uncompared, value: 0, serial: 10, wantUsed: 0, wantUncompared: false},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := newTestStore(t)
 			s.LoadText(zoneText(10, "ours"))
@@ -73,6 +124,7 @@ func TestComparisonOfRecordsDecidesOnAUsedSerial(t *testing.T) {
 					return s.Apply(changes...), nil
 				},
 			}
+
 			c.View = s.View
 			c.Query = func(context.Context, record.Zone, notify.Target) notify.SecondaryStatus {
 				queries++
@@ -81,6 +133,7 @@ func TestComparisonOfRecordsDecidesOnAUsedSerial(t *testing.T) {
 				}
 				return notify.SecondaryStatus{Serial: &tt.serial}
 			}
+
 			c.Transfer = func(context.Context, record.Name, notify.Target) (iter.Seq[record.RRset], error) {
 				if tt.text == "" {
 					return nil, errors.New("refused")
@@ -88,6 +141,7 @@ func TestComparisonOfRecordsDecidesOnAUsedSerial(t *testing.T) {
 				copied, _ := theirs.FindZone(apex)
 				return theirs.RRsets(copied.ID, apex), nil
 			}
+
 			waited := map[record.Name]*attempt{apex: {firstSeen: time.Now().Add(-connectionWait)}}
 			c.compareDue(t.Context(), []record.Zone{zone, zone}, waited) // a zone with both settings is listed twice
 
@@ -95,10 +149,9 @@ func TestComparisonOfRecordsDecidesOnAUsedSerial(t *testing.T) {
 			defer view.Close()
 			gotUsed, _ := record.UsedSerial(view.ZoneSetting(apex, used), 0)
 			gotUncompared := view.ZoneSetting(apex, uncompared) != nil
-			if gotUsed != tt.wantUsed || gotUncompared != tt.wantUncompared || queries != 1 {
-				t.Errorf("used serial %d, uncompared %v, %d queries; want %d, %v, 1",
-					gotUsed, gotUncompared, queries, tt.wantUsed, tt.wantUncompared)
-			}
+			assert.Equal(t, tt.wantUsed, gotUsed)
+			assert.Equal(t, tt.wantUncompared, gotUncompared)
+			assert.Equal(t, 1, queries)
 		})
 	}
 }
@@ -144,6 +197,7 @@ func TestComparisonWaitsUntilAConnectedSecondaryHasItsKey(t *testing.T) {
 	s.set("z.test.", record.ZoneUncompared, []byte(record.UncomparedConnection))
 	view := s.View()
 	defer view.Close()
+
 	zone, _ := view.FindZone(record.MustName("z.test."))
 
 	var c ZoneComparer
@@ -157,8 +211,9 @@ func TestComparisonWaitsUntilAConnectedSecondaryHasItsKey(t *testing.T) {
 	for waited, isAwaited := range map[time.Duration]bool{0: true, connectionWait: false} {
 		a := &attempt{zone: zone, targets: []notify.Target{target}, firstSeen: time.Now().Add(-waited)}
 		found := c.compareCopies(t.Context(), view, a, map[notify.Target]bool{})
-		if found.isAwaited != isAwaited || (len(found.judged) == 0) != isAwaited || found.mayDiffer {
-			t.Errorf("after %v: got %+v, want awaited: %v", waited, found, isAwaited)
-		}
+
+		assert.Equal(t, isAwaited, found.isAwaited, "after %v", waited)
+		assert.Equal(t, isAwaited, len(found.judged) == 0, "after %v", waited)
+		assert.False(t, found.mayDiffer, "after %v", waited)
 	}
 }
