@@ -40,7 +40,7 @@ func TestGuardedRecordsCannotBeHidden(t *testing.T) {
 	}
 
 	const ns, dname, ptr = record.TypeNS, record.TypeDNAME, record.TypePTR
-	force := []record.Op{record.Overrule()}
+	force := []record.Op{record.OverrideAllOp()}
 	const shop = "shop.eu.z.test. 60 A 192.0.2.2"
 
 	tests := []struct {
@@ -126,7 +126,7 @@ func TestGuardedRecordsCannotBeHidden(t *testing.T) {
 				s.LoadText(text)
 				s.Must(guard(apex, 0, tt.guard))
 				for _, op := range tt.before {
-					s.Must(op, record.Overrule())
+					s.Must(op, record.OverrideAllOp())
 				}
 
 				before := digest(s.Store)

@@ -45,7 +45,7 @@ func TestZonesKeepTheirRules(t *testing.T) {
 		return wholeLoad(t, record.LoadID{7}, apex, append(apexLines, lines...)...)
 	}
 
-	force := []record.Op{record.Overrule()}
+	force := []record.Op{record.OverrideAllOp()}
 	const a, aaaa = "www.example.org. 300 IN A 192.0.2.10", "www.example.org. 300 IN AAAA 2001:db8::10"
 	keepWWW := []record.Op{guard(apex, 0, "www A|AAAA")}
 	limit := []record.Op{guard(apex, 30)} // of 11 RRsets
@@ -115,7 +115,7 @@ func TestZonesKeepTheirRules(t *testing.T) {
 		{rule: "an option op before the others", ops: slices.Concat(force, add("x.example.org. 60 A 192.0.2.1")), status: record.OK},
 		{
 			rule:   "an option op with a name",
-			ops:    []record.Op{{Kind: record.OpOverrule, Owner: name(apex)}},
+			ops:    []record.Op{{Kind: record.OpOverride, Owner: name(apex)}},
 			status: record.Refused,
 			cause:  record.CauseFormat,
 		},
@@ -248,7 +248,7 @@ func TestGuardOfIndependentOps(t *testing.T) {
 	}
 	assert.Equal(t, 299, removed)
 
-	forced := s.do(false, append(storetest.Remove(t, host(500)), record.Overrule())...)
+	forced := s.do(false, append(storetest.Remove(t, host(500)), record.OverrideAllOp())...)
 	assert.Equal(t, record.OK, forced.Status)
 }
 

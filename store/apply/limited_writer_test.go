@@ -311,7 +311,7 @@ func TestUpdatesOfLimitedWritersReachTheirDisabledRecords(t *testing.T) {
 		t.Run(tt.steps, func(t *testing.T) {
 			s := openSharedZone(t)
 			disable, _ := record.NoteOp(apex, host, record.TypeA, 60, nil, [][]byte{own, standby})
-			s.Apply(record.Change{Ops: append(ownerOps(t, "clear h A"), disable, record.Overrule())})
+			s.Apply(record.Change{Ops: append(ownerOps(t, "clear h A"), disable, record.OverrideAllOp())})
 			ops := ownerOps(t, tt.steps)
 			for i := range ops {
 				ops[i].Flags = record.OpUpdate
@@ -350,7 +350,7 @@ func TestLimitedWritersRemoveAddressesNextToAPoolOfOthers(t *testing.T) {
 		t.Run(fmt.Sprintf("%s with flags %d", tt.steps, tt.flags), func(t *testing.T) {
 			s := openSharedZone(t)
 			disable, _ := record.NoteOp(apex, host, record.TypeA, 60, nil, [][]byte{{192, 0, 2, 1}})
-			s.Apply(record.Change{Ops: append(ownerOps(t, "clear h A"), disable, record.Overrule())})
+			s.Apply(record.Change{Ops: append(ownerOps(t, "clear h A"), disable, record.OverrideAllOp())})
 			s.Must(ownerOps(t, "add h 60 POOL 192.0.2.7")...)
 			ops := ownerOps(t, tt.steps)
 			ops[0].Flags = tt.flags
@@ -450,7 +450,7 @@ func TestLimitedWritersNeverChangeOthers(t *testing.T) {
 		ops := ownerOps(t, strings.Join(steps, ";"))
 		id := record.OwnerID(pick("", "key:a", "key:b"))
 		if id == "" {
-			s.Apply(record.Change{Ops: append(ops, record.Overrule())})
+			s.Apply(record.Change{Ops: append(ops, record.OverrideAllOp())})
 			continue
 		}
 

@@ -228,7 +228,7 @@ func addApplySeeds(f *testing.F) {
 	catalog.Owner = create.Owner
 	member := set(record.ZoneMember, string(record.Member{Catalog: create.Owner, Group: "g"}.Encode()))
 	pulled := addA("x.a.test.", 3).Ops[0]
-	pulled.Flags = record.OpPulled | record.OpLenient
+	pulled.Flags = record.OpTransferred | record.OpLenient
 	soa := record.AddOp("", apex, record.TypeSOA, 0, soaOf("a.test.", 77)).WithFlags(pulled.Flags)
 
 	for _, ops := range [][]record.Op{
@@ -238,7 +238,7 @@ func addApplySeeds(f *testing.F) {
 		{create, catalog, member, record.DeleteZoneOp(apex)},
 		{set(record.ZoneCatalog, record.CatalogProducer), member},
 		{set(record.ZoneSecondary, "{}"), pulled, soa},
-		{set(record.ZoneSecondary, "{}"), set(record.ZoneRefresh, "{}"), {Kind: record.OpLoadCommit, Flags: record.OpPulled, Load: load}},
+		{set(record.ZoneSecondary, "{}"), set(record.ZoneRefresh, "{}"), {Kind: record.OpLoadCommit, Flags: record.OpTransferred, Load: load}},
 	} {
 		c := record.Change{
 			By:  "someone",

@@ -36,7 +36,7 @@ func TestSerialsJump(t *testing.T) {
 			}
 			before := add("a")
 
-			s.Must(record.SetSettingOp(record.SettingLeap, []byte{1}))
+			s.Must(record.SetSettingOp(record.SettingSerialJump, []byte{1}))
 			after := add("b")
 
 			increase := after - before
@@ -61,7 +61,7 @@ func TestWhereSerialsJump(t *testing.T) {
 	const signed = "@ DNSKEY 257 3 13 AAAA\n@ RRSIG SOA 13 2 300 20270101000000 20260101000000 1 z.test. AAAA\n"
 	const jumped = 4 + 1<<16 + 1
 	apex := record.MustName("z.test.")
-	jump := record.SetSettingOp(record.SettingLeap, []byte{1})
+	jump := record.SetSettingOp(record.SettingSerialJump, []byte{1})
 	remove := record.DeleteZoneOp(apex)
 	transfer := pulled(storetest.Add(t, "z.test. 300 SOA ns.z.test. admin.z.test. 6 2 3 4 5", "a.z.test. 60 A 192.0.2.1")...)
 	transfer[0].Kind = record.OpReplaceRRset
@@ -152,7 +152,7 @@ func TestSerialsJumpOverCurrentDay(t *testing.T) {
 			s.LoadText(zone)
 			s.Must(zoneSet("z.test.", record.ZoneSerialPolicy, string(tt.policy)))
 
-			s.Must(record.SetSettingOp(record.SettingLeap, []byte{1}))
+			s.Must(record.SetSettingOp(record.SettingSerialJump, []byte{1}))
 			res := s.Must(storetest.Add(t, "a.z.test. 60 A 192.0.2.1")...)
 
 			assert.Equal(t, tt.want, res.Zones[0].Serial)

@@ -14,16 +14,16 @@ import (
 )
 
 // unconfirmedIn returns the first unconfirmed change.
-func unconfirmedIn(t *testing.T, s *storetest.Store) (record.Trial, bool) {
+func unconfirmedIn(t *testing.T, s *storetest.Store) (record.Unconfirmed, bool) {
 	t.Helper()
 	v := s.View()
 	defer v.Close()
 
-	value := v.Setting(record.SettingTrials)
+	value := v.Setting(record.SettingUnconfirmed)
 	if value == nil {
-		return record.Trial{}, false
+		return record.Unconfirmed{}, false
 	}
-	unconfirmed, err := record.DecodeTrial(value)
+	unconfirmed, err := record.DecodeUnconfirmed(value)
 	require.NoError(t, err)
 	return unconfirmed, true
 }
@@ -35,54 +35,54 @@ func TestUnconfirmedChanges(t *testing.T) {
 	tests := []struct {
 		rule       string
 		ops        []record.Op
-		want       record.TrialZone // without a zone: it is refused, or needs no confirmation
+		want       record.UnconfirmedZone // without a zone: it is refused, or needs no confirmation
 		wantReason string
 	}{
 		{
 			rule:       "a record",
 			ops:        []record.Op{add("x.example.org. 60 A 192.0.2.1")},
-			want:       record.TrialZone{Zone: apex, From: 100, To: 101},
+			want:       record.UnconfirmedZone{Zone: apex, From: 100, To: 101},
 			wantReason: "will be undone at 1970-01-01T00:0",
 		},
 		{
 			rule:       "a zone is created",
 			ops:        []record.Op{newZone(t, record.OpZoneCreate, "new.test.", 5)},
-			want:       record.TrialZone{Zone: "new.test.", To: 5, Made: true},
+			want:       record.UnconfirmedZone{Zone: "new.test.", To: 5, Made: true},
 			wantReason: "eider confirm 01020304",
 		},
 		{
 			rule:       "a secondary zone is created",
 			ops:        []record.Op{newZone(t, record.OpZoneCreate, "new.test.", 5), zoneSet("new.test.", record.ZoneSecondary, "{}")},
-			want:       record.TrialZone{},
+			want:       record.UnconfirmedZone{},
 			wantReason: "transfers from its primaries cannot be undone",
 		},
 		{
 			rule: "a zone goes",
 			ops:  []record.Op{record.DeleteZoneOp(name(apex))},
-			want: record.TrialZone{Zone: apex, From: 100, Deleted: true},
+			want: record.UnconfirmedZone{Zone: apex, From: 100, Deleted: true},
 		},
 		{
 			rule: "a setting",
 			ops:  []record.Op{zoneSet(apex, record.ZoneSerialPolicy, "unixtime")},
-			want: record.TrialZone{Zone: apex, From: 100, To: 100},
+			want: record.UnconfirmedZone{Zone: apex, From: 100, To: 100},
 		},
-		{rule: "nothing changes", ops: []record.Op{add("www.example.org. 300 A 192.0.2.10")}, want: record.TrialZone{}},
+		{rule: "nothing changes", ops: []record.Op{add("www.example.org. 300 A 192.0.2.10")}, want: record.UnconfirmedZone{}},
 		{
 			rule:       "signing",
 			ops:        []record.Op{zoneSet(apex, record.ZoneDNSSEC, "on")},
-			want:       record.TrialZone{},
+			want:       record.UnconfirmedZone{},
 			wantReason: "signing starts and stops in steps",
 		},
 		{
 			rule:       "a member of a catalog is deleted",
 			ops:        []record.Op{record.DeleteZoneOp(name("member.test."))},
-			want:       record.TrialZone{},
+			want:       record.UnconfirmedZone{},
 			wantReason: "follow a catalog immediately",
 		},
 		{
 			rule:       "a setting without a zone",
 			ops:        []record.Op{record.SetSettingOp(record.SettingKept, record.KeptBounds{Age: 5}.Append(nil))},
-			want:       record.TrialZone{},
+			want:       record.UnconfirmedZone{},
 			wantReason: "it affects no zone",
 		},
 	}
@@ -141,7 +141,7 @@ func TestJournalsKeepUnconfirmedChanges(t *testing.T) {
 	}
 	assert.GreaterOrEqual(t, historyLength(), 5, "before the confirmation")
 
-	s.Must(record.DeleteSettingOp(record.SettingTrials))
+	s.Must(record.DeleteSettingOp(record.SettingUnconfirmed))
 	s.Must(storetest.Add(t, "f.example.org. 60 A 192.0.2.1")...)
 	assert.Equal(t, 2, historyLength(), "after the confirmation")
 }

@@ -75,14 +75,14 @@ func FuzzReleasedText(f *testing.F) {
 		want := Attribution{Author: "token ci", FromText: true}
 		if marked {
 			want.Owner = "git"
-			want.Trial = TrialID(c.ID)
+			want.Trial = UnconfirmedID(c.ID)
 			c.Ops = []Op{Confirm(time.Minute), Writer{ID: want.Owner}.Op()}
 		}
 
 		text := c.ReleasedText()
 		stored := text
 		if marked {
-			stored = TrialBy(OwnerBy(text, want.Owner), want.Trial)
+			stored = MarkUnconfirmed(OwnerBy(text, want.Owner), want.Trial)
 		}
 
 		got := ParseAttribution(stored)

@@ -97,7 +97,7 @@ func TestChangeVersions(t *testing.T) {
 			level:  7,
 		},
 		{rule: "a guard", change: Change{Ops: []Op{{Kind: OpZoneSetting, Type: ZoneGuard}}}, level: 5},
-		{rule: "overriding a guard", change: Change{Ops: []Op{{Kind: OpTouch, Owner: Root}, Overrule()}}, level: 5},
+		{rule: "overriding a guard", change: Change{Ops: []Op{{Kind: OpTouch, Owner: Root}, OverrideAllOp()}}, level: 5},
 		{
 			rule:   "a POOL",
 			change: Change{Ops: []Op{{Kind: OpAdd, Owner: Root, Type: TypePool, Data: [][]byte{[]byte("192.0.2.1")}}}},

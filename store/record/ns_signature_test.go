@@ -29,10 +29,10 @@ func TestNoProposedOpBeginsWithSignatureCoveringNS(t *testing.T) {
 		want string // kinds of the proposed ops; empty: unchanged
 	}{
 		{rule: "added", op: op(OpAdd, 0, ns), want: "ADD REMOVE"},
-		{rule: "added in front of another", op: op(OpAdd, OpPulled, ns, soa), want: "ADD REMOVE"},
+		{rule: "added in front of another", op: op(OpAdd, OpTransferred, ns, soa), want: "ADD REMOVE"},
 		{rule: "set", op: op(OpReplaceRRset, 0, ns), want: "REPLACE REMOVE"},
 		{rule: "removed", op: op(OpRemove, 0, ns), want: "REMOVE"},
-		{rule: "removed by the primary", op: op(OpRemove, OpPulled, ns), want: "ADD REMOVE"},
+		{rule: "removed by the primary", op: op(OpRemove, OpTransferred, ns), want: "ADD REMOVE"},
 		{rule: "after another", op: op(OpAdd, 0, soa, ns), want: ""},
 		{rule: "by the signer", op: op(OpAdd, OpSigner, ns), want: ""},
 		{rule: "all signatures of a name", op: op(OpRemoveRRset, 0), want: ""},

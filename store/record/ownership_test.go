@@ -20,7 +20,7 @@ func TestWriterSurvivesEncoding(t *testing.T) {
 
 	for name, w := range tests {
 		t.Run(name, func(t *testing.T) {
-			c := record.Change{Ops: []record.Op{record.Overrule()}}
+			c := record.Change{Ops: []record.Op{record.OverrideAllOp()}}
 			c.SetWriter(record.Writer{ID: "replaced"})
 			c.SetWriter(w)
 
@@ -33,7 +33,7 @@ func TestWriterSurvivesEncoding(t *testing.T) {
 			require.NoError(t, err)
 			assert.Equal(t, w, got)
 			assert.Len(t, decoded.Ops, 2)
-			assert.True(t, decoded.Marked(record.OpOverrule))
+			assert.True(t, decoded.Marked(record.OpOverride))
 		})
 	}
 }
@@ -49,9 +49,9 @@ func TestLeaseStartIsRoundedUp(t *testing.T) {
 }
 
 func TestAuthorKeepsOwnerAndUnconfirmedID(t *testing.T) {
-	by := record.TrialBy(record.OwnerBy(strings.Repeat("x", record.MaxBy), "git"), "0123abcd")
+	by := record.MarkUnconfirmed(record.OwnerBy(strings.Repeat("x", record.MaxBy), "git"), "0123abcd")
 
-	rest, unconfirmed := record.CutTrial(by)
+	rest, unconfirmed := record.CutUnconfirmed(by)
 	_, owner := record.CutOwner(rest)
 
 	assert.EqualValues(t, "git", owner)
