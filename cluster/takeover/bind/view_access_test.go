@@ -87,6 +87,27 @@ func TestViewByDestinationClosesLaterViews(t *testing.T) {
 	assert.Contains(t, text, "inner.test. z\n  --prefix 255.255.255.255/32 --allow query\n")
 }
 
+func TestViewByDestinationLeavesAnEqualViewOpen(t *testing.T) {
+	const conf = `
+		view first { match-destinations { 192.0.2.1; }; %s zone "z.test" { type master; file "z"; }; };
+		view second { zone "z.test" { type master; file "%s"; }; };`
+	tests := []struct {
+		name, option, file string
+		isClosed           bool
+	}{
+		{name: "equal zones", file: "z"},
+		{name: "another file", file: "inner", isClosed: true},
+		{name: "another access list", option: "allow-query { 10/8; };", file: "z", isClosed: true},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			text := planText(t, fmt.Sprintf(conf, tt.option, tt.file), plan.Options{})
+
+			assert.Equal(t, tt.isClosed, strings.Contains(text, "/32 --allow query\n"), text)
+		})
+	}
+}
+
 func TestKeySelectsTheDefaultRecordsFromAnAddressInAView(t *testing.T) {
 	const conf = keys + `options { allow-transfer { 10.0.0.7; }; };
 		view office { match-clients { !key a; 10/8; }; zone "z.test" { type master; file "inner"; }; };

@@ -66,7 +66,7 @@ func (r *reader) readAllViews(all []statement, views []*statement, global *scope
 		case r.dependsOn(v, "match-destinations"):
 			parts[i].Clients = plan.UnsignedClients(nil)
 			sub.plan.NotImported(v.at, hintSeparateViews,
-				"view %q is selected by the server's address, so its clients are also denied access to later views", o.View)
+				"view %q is selected by the server's address, so its clients are also denied access to later views that differ", o.View)
 		case r.dependsOn(v, "match-recursive-only"):
 			parts[i].Clients = plan.UnsignedClients(nil)
 			sub.plan.NotImported(v.at, hintSeparateViews,
@@ -120,7 +120,8 @@ func (r *reader) computeViewClients(global *scope, views []*statement, view *sta
 		var fallsThrough bool
 		if r.merged {
 			// Any client can clear the RD flag, but it may be unable to reach another address of the server.
-			fallsThrough = r.dependsOn(v, "match-recursive-only")
+			fallsThrough = r.dependsOn(v, "match-recursive-only") ||
+				(r.dependsOn(v, "match-destinations") && r.servesAllOf(v, view, views))
 		} else {
 			fallsThrough = r.ignored(in, "match-destinations", "match-recursive-only")
 		}
@@ -146,6 +147,22 @@ func (r *reader) computeViewClients(global *scope, views []*statement, view *sta
 			return
 		}
 	}
+}
+
+// servesAllOf reports whether a view has all zones of a later one, with the same files and access
+// lists. The later view then reveals nothing new to its clients.
+func (r *reader) servesAllOf(view, later *statement, views []*statement) bool {
+	if newScope(later.block(), r.global).find("allow-new-zones") != nil {
+		return false // the configuration does not list all zones
+	}
+
+	served := map[string]bool{}
+	for _, z := range r.viewZones(views, view, r.global) {
+		served[z.definition()] = true
+	}
+
+	isMissing := func(z scopedZone) bool { return !served[z.definition()] }
+	return !slices.ContainsFunc(r.viewZones(views, later, r.global), isMissing)
 }
 
 // ignored reports whether one of the statements is present and listed in --ignore.
@@ -186,6 +203,17 @@ func (r *reader) viewZones(views []*statement, view *statement, global *scope) (
 type scopedZone struct {
 	*statement
 	enclosing *scope
+}
+
+// definition returns the text of the zone statement, and of the access lists that it inherits.
+func (z scopedZone) definition() string {
+	texts := []string{statementText(z.statement)}
+	for _, option := range []string{"allow-query", "allow-query-on", "allow-transfer", "allow-update", "allow-notify"} {
+		if s := z.enclosing.find(option); s != nil {
+			texts = append(texts, statementText(s))
+		}
+	}
+	return strings.Join(texts, "\n")
 }
 
 func findZone(views []*statement, view, name string, global *scope) (scopedZone, bool) {
