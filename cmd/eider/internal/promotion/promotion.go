@@ -292,10 +292,6 @@ func (p *promotion) addZone(z *Zone) {
 // skipUnlessNamed skips a zone that would stop working as a primary zone. A named one gets a warning.
 func (p *promotion) skipUnlessNamed(ctx context.Context, z *Zone) (err error) {
 	switch {
-	case z.hasOldViews() && !p.named[z.apex]:
-		z.set(Failed, "the old server has several views of it, and a transfer brings only one; "+
-			"add --view if you have imported one view; otherwise delete it, and import it again")
-		return nil
 	case z.old != nil && z.old.Secondary():
 		z.Reason = "the old server is only its secondary"
 	case z.settings["catalog"] != "" || z.settings["from"] != "":
@@ -621,6 +617,8 @@ func (p *promotion) comparePrimaries(ctx context.Context) error {
 		case z.Status == Promoted && z.settings["guard"] != "" && !z.isListed:
 			z.set(Unverified, "it was promoted, but its guard prevented a forced last transfer, and this host may not transfer it; "+
 				"names that the old server got without a new serial would be missed")
+		case z.hasOldViews() && z.Status == Promoted:
+			z.set(Unverified, "it was promoted with only one of the old server's views; for the others, delete it and import it again")
 		case z.hasOldViews():
 			z.set(Unverified, onlyOneView)
 		case z.Status == Promoted: // it is unchanged since its last transfer

@@ -29,8 +29,8 @@ func TestOldConfigurationCanPreventAPromotion(t *testing.T) {
 	}{
 		{name: "a primary zone", old: plan.Zone{File: "z"}, want: Ready},
 		{name: "a secondary zone", want: Skipped},
-		{name: "several views", old: withViews, want: Failed},
-		{name: "several views of a named zone", old: withViews, isNamed: true, want: Ready},
+		{name: "several views", old: withViews, want: Ready},
+		{name: "a named secondary zone", isNamed: true, want: Ready},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
