@@ -31,6 +31,8 @@ func TestFormAcceptsEmailAddressAsMailbox(t *testing.T) {
 	tests := []struct{ name, rrType, data, want string }{
 		{name: "SOA", rrType: "SOA", data: "ns1 j.doe@b.test 1 2 3 4 5", want: `ns1.a.test. j\.doe.b.test. 1 2 3 4 5`},
 		{name: "RP", rrType: "RP", data: "ops@b.test .", want: "ops.b.test. ."},
+		{name: "angle brackets", rrType: "RP", data: "<ops@b.test> .", want: "ops.b.test. ."},
+		{name: "a display name", rrType: "RP", data: "Night Shift <ops@b.test> .", want: "ops.b.test. ."},
 		{name: "the apex is no address", rrType: "RP", data: "@ .", want: "a.test. ."},
 	}
 	for _, tt := range tests {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -205,7 +206,7 @@ func (p *TypedParser) parseDataField(rr *Typed, f *Fields) {
 	}
 
 	if err == nil {
-		convertMailbox(rr.Type, tokens)
+		tokens = convertMailbox(rr.Type, tokens)
 		err = p.parseData(rr, token{line: 1, column: 1}, tokens)
 	}
 	if err == nil {
@@ -438,12 +439,25 @@ func (p *TypedParser) problemAt(line, column int, text string) Problem {
 // mailboxPositions has the index of the mailbox among the fields of a type.
 var mailboxPositions = map[record.Type]int{record.TypeSOA: 1, record.Type(dns.TypeRP): 0}
 
-// convertMailbox replaces an e-mail address in the data of a form by its domain name.
-func convertMailbox(t record.Type, tokens []token) {
+// convertMailbox replaces an e-mail address in the data of a form by its domain name. It also
+// accepts "Name <address>", as mail programs copy it.
+func convertMailbox(t record.Type, tokens []token) []token {
 	i, ok := mailboxPositions[t]
-	if ok && i < len(tokens) && !tokens[i].is("@") {
-		tokens[i].text = []byte(MailboxName(string(tokens[i].text)))
+	if !ok || i >= len(tokens) || tokens[i].is("@") {
+		return tokens
 	}
+
+	if nameWords := slices.IndexFunc(tokens[i:], isBracketedAddress); nameWords >= 0 {
+		tokens = slices.Delete(tokens, i, i+nameWords)
+		tokens[i].text = bytes.Trim(tokens[i].text, "<>")
+	}
+	tokens[i].text = []byte(MailboxName(string(tokens[i].text)))
+	return tokens
+}
+
+func isBracketedAddress(t token) bool {
+	text := string(t.text)
+	return strings.HasPrefix(text, "<") && strings.Contains(text, "@") && strings.HasSuffix(text, ">")
 }
 
 // MailboxName converts an e-mail address to a name whose first label is the local part (RFC 1035
