@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -136,7 +137,23 @@ func createZones(ctx context.Context, c *cli.Context, node *client.Client, zones
 		}
 		ops = append(ops, more...)
 	}
-	return proposeZoneChange(ctx, c, node, ops)
+	if err := proposeZoneChange(ctx, c, node, ops); err != nil {
+		return err
+	}
+
+	if output.IsTerminal(c.App.ErrWriter) && createsManualReverseZone(ops) {
+		output.Notice(c, "to let the PTR records follow your A and AAAA records, run `eider zone set ZONE reverse=auto`")
+	}
+	return nil
+}
+
+// createsManualReverseZone reports whether ops create a reverse zone, and leave the source of its records open.
+func createsManualReverseZone(ops []record.Op) bool {
+	createsReverseZone := func(op record.Op) bool { return op.Kind == record.OpZoneCreate && zonefile.IsReverse(op.Owner) }
+	setsSource := func(op record.Op) bool {
+		return op.Kind == record.OpZoneSetting && (op.Type == record.ZoneReverse || op.Type == record.ZonePrimaries)
+	}
+	return slices.ContainsFunc(ops, createsReverseZone) && !slices.ContainsFunc(ops, setsSource)
 }
 
 // reverseZoneOps returns the operations that create a reverse zone. The zone has the SOA record and
