@@ -164,8 +164,9 @@ func ACL() *cli.Command {
 				option.StringFlag("expires", "with --own: default and maximum lease `DURATION` of the records, for example 8d"),
 				&cli.StringFlag{Name: "name", Aliases: []string{"owner"}, Value: "any", Usage: "`NAMES` that may be updated"},
 				&cli.StringSliceFlag{
-					Name:  "type",
-					Usage: "record `TYPE`s that may be updated, for example A,AAAA; repeatable; default: all",
+					Name: "type",
+					Usage: "record `TYPE`s that may be updated, for example A,AAAA; repeatable; " +
+						"default: all except ALIAS, POOL and the records of views",
 				}),
 			ruleFromFlags, addRule),
 
