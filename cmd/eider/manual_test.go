@@ -21,7 +21,7 @@ import (
 
 var updatePage = flag.Bool("update", false, "update the command reference in docs")
 
-const generatedMarker = "<!-- `make docs` generates the rest of this page from the help of the program. -->\n"
+const generatedMarker = "<!-- `make docs` generates the rest of this page from the program. -->\n"
 
 // The command reference repeats the help of each command. `make docs` updates it.
 func TestCommandsPage(t *testing.T) {

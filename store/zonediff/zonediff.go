@@ -1,4 +1,6 @@
 // Package zonediff is the former name of store/draft. It remains for existing programs.
+//
+// Deprecated: Use store/draft.
 package zonediff
 
 import (
