@@ -151,7 +151,7 @@ func createZones(ctx context.Context, c *cli.Context, node *client.Client, zones
 func createsManualReverseZone(ops []record.Op) bool {
 	createsReverseZone := func(op record.Op) bool { return op.Kind == record.OpZoneCreate && zonefile.IsReverse(op.Owner) }
 	setsSource := func(op record.Op) bool {
-		return op.Kind == record.OpZoneSetting && (op.Type == record.ZoneReverse || op.Type == record.ZonePrimaries)
+		return op.Kind == record.OpZoneSetting && (op.Type == record.ZoneReverse || op.Type == record.ZoneSecondary)
 	}
 	return slices.ContainsFunc(ops, createsReverseZone) && !slices.ContainsFunc(ops, setsSource)
 }
