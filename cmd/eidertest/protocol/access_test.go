@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -76,23 +78,24 @@ func TestQueryRuleTakesEffectAtOnce(t *testing.T) {
 	c := StartCluster(t, 3, nil)
 	Run(t, c, "zone", "create", "hidden.test")
 	WaitRcode(t, c, "hidden.test", dns.RcodeSuccess)
+
 	for i := range 12 {
 		n := c.Nodes[i%3]
 		wantRcode := func(rule string, rcode int) {
 			t.Helper()
 			for _, network := range []string{"udp", "tcp"} {
 				r, err := n.Ask(network, "www.hidden.test.", dns.TypeTXT)
-				if err != nil || r.Rcode != rcode {
-					t.Fatalf("round %d, %s over %s: %v, %v", i, rule, network, r, err)
-				}
+				require.NoError(t, err, "round %d, %s over %s", i, rule, network)
+				require.Equal(t, rcode, r.Rcode, "round %d, %s over %s: %v", i, rule, network, r)
 			}
 		}
+
 		out := Run(t, c, "acl", "add", "--zone", "hidden.test", "--prefix", "192.0.2.0/24", "--allow", "query", "-n", n.ID)
 		wantRcode("after OK", dns.RcodeRefused)
 		id := regexp.MustCompile(`rule=(\d+)`).FindStringSubmatch(out)
-		if id == nil {
-			t.Fatalf("acl add printed %q", out)
-		}
+		require.NotNil(t, id, out)
+
+		// A denied client keeps asking for a secret record.
 		stop := make(chan struct{})
 		leaks := make(chan string, 1)
 		go func() {
@@ -103,19 +106,20 @@ func TestQueryRuleTakesEffectAtOnce(t *testing.T) {
 					querying = false
 				default:
 				}
+
 				if r, err := n.Ask("udp", "www.hidden.test.", dns.TypeTXT); err == nil && strings.Contains(r.String(), "secret") {
 					leak = r.String()
 				}
 			}
 			leaks <- leak
 		}()
+
 		// The record exists only while the rule applies, and each query sees one consistent state.
 		WantLines(t, n, "ADD: www.hidden.test. 60 TXT secret", "REMOVE: www.hidden.test. TXT")
 		Run(t, c, "acl", "remove", id[1], "-n", n.ID)
 		close(stop)
-		if leak := <-leaks; leak != "" {
-			t.Fatalf("round %d: a denied client got %s", i, leak)
-		}
+		require.Empty(t, <-leaks, "round %d: a denied client got the record", i)
+
 		wantRcode("after removing the rule", dns.RcodeNameError)
 	}
 }
@@ -130,6 +134,7 @@ func TestUnauthorizedRequestsFail(t *testing.T) {
 	for _, k := range keys {
 		commands = append(commands, "key add "+k+" --secret "+UpdateSecret)
 	}
+
 	for _, args := range append(commands,
 		"acl add --zone zone.test --key updates --allow update",
 		"acl add --zone zone.test --key transfers --allow transfer",
@@ -138,90 +143,113 @@ func TestUnauthorizedRequestsFail(t *testing.T) {
 	) {
 		Run(t, c, strings.Fields(args)...)
 	}
+
 	for _, n := range c.Nodes {
 		Must(t, eidertest.Until("all access rules are replicated", func() bool {
 			var rules []any
 			return n.Get("/v1/rules", &rules) == nil && len(rules) == 4
 		}))
 	}
+
 	count := 0
 	allowedCount := 0
-	for _, op := range []struct {
+	tests := []struct {
 		name   string
 		make   func(zone, owner string) *dns.Msg
 		allows func(zone, key string) bool
 		udp    bool
 	}{
-		{"UPDATE", func(zone, owner string) *dns.Msg {
-			m := new(dns.Msg).SetUpdate(zone)
-			m.Insert([]dns.RR{&dns.A{
-				Hdr: dns.RR_Header{Name: owner + "." + zone, Rrtype: dns.TypeA, Class: dns.ClassINET, Ttl: 60},
-				A:   net.IPv4(192, 0, 2, 1),
-			}})
-			return m
-		}, func(zone, key string) bool { return zone == "zone.test." && key == "updates" }, true},
 		{
-			"AXFR", func(zone, _ string) *dns.Msg { return new(dns.Msg).SetAxfr(zone) },
-			func(zone, key string) bool { return zone == "zone.test." && key == "transfers" }, false,
+			name: "UPDATE",
+			make: func(zone, owner string) *dns.Msg {
+				m := new(dns.Msg).SetUpdate(zone)
+				m.Insert([]dns.RR{&dns.A{
+					Hdr: dns.RR_Header{Name: owner + "." + zone, Rrtype: dns.TypeA, Class: dns.ClassINET, Ttl: 60},
+					A:   net.IPv4(192, 0, 2, 1),
+				}})
+				return m
+			},
+			allows: func(zone, key string) bool { return zone == "zone.test." && key == "updates" },
+			udp:    true,
 		},
 		{
-			"IXFR", func(zone, _ string) *dns.Msg { return new(dns.Msg).SetIxfr(zone, 0, "ns.", "admin.") },
-			func(zone, key string) bool { return zone == "zone.test." && key == "transfers" }, true,
+			name:   "AXFR",
+			make:   func(zone, _ string) *dns.Msg { return new(dns.Msg).SetAxfr(zone) },
+			allows: func(zone, key string) bool { return zone == "zone.test." && key == "transfers" },
 		},
 		{
-			"NOTIFY", func(zone, _ string) *dns.Msg { return new(dns.Msg).SetNotify(zone) },
-			func(zone, key string) bool { return zone == "pulled.test." && key == "notifies" }, true,
+			name:   "IXFR",
+			make:   func(zone, _ string) *dns.Msg { return new(dns.Msg).SetIxfr(zone, 0, "ns.", "admin.") },
+			allows: func(zone, key string) bool { return zone == "zone.test." && key == "transfers" },
+			udp:    true,
 		},
 		{
-			"query", func(zone, _ string) *dns.Msg { return new(dns.Msg).SetQuestion(zone, dns.TypeSOA) },
-			func(zone, key string) bool {
+			name:   "NOTIFY",
+			make:   func(zone, _ string) *dns.Msg { return new(dns.Msg).SetNotify(zone) },
+			allows: func(zone, key string) bool { return zone == "pulled.test." && key == "notifies" },
+			udp:    true,
+		},
+		{
+			name: "query",
+			make: func(zone, _ string) *dns.Msg { return new(dns.Msg).SetQuestion(zone, dns.TypeSOA) },
+			allows: func(zone, key string) bool {
 				return zone == "zone.test." || (zone == "closed.test." && key == "queries")
-			}, true,
+			},
+			udp: true,
 		},
-	} {
-		for _, node := range c.Nodes {
-			for _, network := range []string{"udp", "tcp"} {
-				for _, zone := range []string{"zone.test.", "closed.test.", "pulled.test.", "nowhere.test."} {
-					for _, s := range tsigSignersFor(keys) {
-						allowed := op.allows(zone, s.name) && !s.invalid && (network == "tcp" || op.udp)
-						count++
-						packet, err := s.pack(op.make(zone, fmt.Sprintf("%v-%d", allowed, count)))
-						Must(t, err)
-						r, err := exchangeRaw(node, network, packet)
-						if err != nil {
-							t.Fatalf("%s of %s over %s signed %+v: %v", op.name, zone, network, s, err)
-						}
-						if allowed {
-							allowedCount++
-						}
-						if (r.Rcode == dns.RcodeSuccess) != allowed || (!allowed && len(r.Answer)+len(r.Ns) > 0) {
-							t.Errorf("%s of %s on node %s over %s, signed %+v, allowed %v: got\n%v",
-								op.name, zone, node.ID, network, s, allowed, r)
-						}
-						ts := r.IsTsig()
-						if (ts != nil) != (s.name != "") ||
-							(s.invalid && ((r.Rcode != dns.RcodeNotAuth && (network == "tcp" || op.udp)) || ts.Error == 0)) {
-							t.Errorf("%s of %s over %s signed %+v: rcode %s, signature %v",
-								op.name, zone, network, s, dns.RcodeToString[r.Rcode], ts)
+	}
+
+	for _, op := range tests {
+		t.Run(op.name, func(t *testing.T) {
+			for _, node := range c.Nodes {
+				for _, network := range []string{"udp", "tcp"} {
+					for _, zone := range []string{"zone.test.", "closed.test.", "pulled.test.", "nowhere.test."} {
+						for _, s := range tsigSignersFor(keys) {
+							usableTransport := network == "tcp" || op.udp
+							allowed := op.allows(zone, s.name) && !s.invalid && usableTransport
+							count++
+							packet, err := s.pack(op.make(zone, fmt.Sprintf("%v-%d", allowed, count)))
+							Must(t, err)
+							r, err := exchangeRaw(node, network, packet)
+							require.NoError(t, err, "%s %s %+v", zone, network, s)
+
+							if allowed {
+								allowedCount++
+							}
+							exchange := fmt.Sprintf("%s of %s on node %s over %s, signed %+v:\n%v", op.name, zone, node.ID, network, s, r)
+							assert.Equal(t, allowed, r.Rcode == dns.RcodeSuccess, exchange)
+							if !allowed {
+								assert.Empty(t, r.Answer, exchange)
+								assert.Empty(t, r.Ns, exchange)
+							}
+
+							signature := r.IsTsig()
+							assert.Equal(t, s.name != "", signature != nil, exchange)
+							if s.invalid {
+								require.NotNil(t, signature, exchange)
+								assert.NotZero(t, signature.Error, exchange)
+								if usableTransport {
+									assert.Equal(t, dns.RcodeNotAuth, r.Rcode, exchange)
+								}
+							}
 						}
 					}
 				}
 			}
-		}
+		})
 	}
+
+	// Only the allowed updates were applied.
 	dump := Run(t, c, "zone", "dump", "zone.test")
-	if strings.Contains(dump, "false-") || len(regexp.MustCompile(`(?m)^true-\S+\s+\d+\s+IN\s+A\s`).FindAllString(dump, -1)) != 6 {
-		t.Errorf("want the six allowed updates of three nodes, got\n%s", dump)
-	}
+	assert.NotContains(t, dump, "false-")
+	assert.Len(t, regexp.MustCompile(`(?m)^true-\S+\s+\d+\s+IN\s+A\s`).FindAllString(dump, -1), 6, dump)
+
 	for _, zone := range []string{"closed.test", "pulled.test"} {
-		if dump := Run(t, c, "zone", "dump", zone); strings.Contains(dump, "false-") {
-			t.Errorf("an unauthorized update was applied:\n%s", dump)
-		}
+		assert.NotContains(t, Run(t, c, "zone", "dump", zone), "false-", "an unauthorized update was applied")
 	}
+
 	for _, node := range c.Nodes {
-		if strings.Contains(node.Log(), UpdateSecret) {
-			t.Errorf("the log of node %s contains a secret", node.ID)
-		}
+		assert.NotContains(t, node.Log(), UpdateSecret, "the log of node %s contains a secret", node.ID)
 	}
 	t.Logf("%d messages, %d of them allowed", count, allowedCount)
 }

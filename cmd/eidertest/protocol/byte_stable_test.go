@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eider-conformance/gen"
@@ -42,6 +43,7 @@ func TestResponsesAreByteStable(t *testing.T) {
 	}
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 1))
+
 	c := StartCluster(t, 3, map[string]any{"limits": map[string]any{"trailing_entries": 50, "snapshot_entries": 100}})
 	families, files := writeFamilies(t, c.Dir, seed)
 	loadZones(t, c, files)
@@ -54,6 +56,8 @@ func TestResponsesAreByteStable(t *testing.T) {
 		var behind, ahead NodeStatus
 		return lagging.Get("/v1/status", &behind) == nil && applied.Get("/v1/status", &ahead) == nil && behind.Applied == ahead.Applied
 	}))
+
+	// One node misses so many changes that it needs a snapshot.
 	lagging.Kill()
 	succeeded := 0
 	for _, line := range randomChangeLines(rnd, families, stableChanges) {
@@ -63,9 +67,8 @@ func TestResponsesAreByteStable(t *testing.T) {
 			succeeded++
 		}
 	}
-	if succeeded < stableChanges/4 {
-		t.Fatalf("of %d changes, only %d succeeded", stableChanges, succeeded)
-	}
+	require.GreaterOrEqual(t, succeeded, stableChanges/4)
+
 	Must(t, eidertest.Until("the log is compacted", func() bool {
 		var s struct {
 			FirstLog uint64 `json:"log_first"`
@@ -76,6 +79,8 @@ func TestResponsesAreByteStable(t *testing.T) {
 	Must(t, eidertest.Until("a snapshot at node "+lagging.ID, func() bool {
 		return strings.Contains(lagging.Log(), "installed a snapshot")
 	}))
+
+	// Another node reads its checkpoint.
 	_, err := restarted.Stop()
 	Must(t, err)
 	Must(t, restarted.Start())
@@ -91,6 +96,7 @@ func TestResponsesAreByteStable(t *testing.T) {
 			dumps = append(dumps, zoneArg(t, filepath.Join(other.Dir, fmt.Sprintf("dump%d", len(dumps))), z.Apex, out))
 		}
 	}
+
 	loadZones(t, other, dumps)
 	// A cookie takes space in a response, so wait until every node has the cookie secret.
 	for _, n := range append(other.Nodes, c.Nodes...) {
@@ -110,13 +116,18 @@ func TestResponsesAreByteStable(t *testing.T) {
 			}
 		}
 	}
+
 	for _, list := range [][]gen.Question{udp, tcp} {
 		packets := stablePackets(rnd, list)
 		want := stableResponses(t, applied, packets, list[0].TCP)
 		for _, tt := range []struct {
 			state string
 			node  *eidertest.Node
-		}{{"restarted", restarted}, {"restored from a snapshot", lagging}, {"in another cluster, loaded from a dump", other.Nodes[0]}} {
+		}{
+			{state: "restarted", node: restarted},
+			{state: "restored from a snapshot", node: lagging},
+			{state: "in another cluster, loaded from a dump", node: other.Nodes[0]},
+		} {
 			differ := 0
 			for i, got := range stableResponses(t, tt.node, packets, list[0].TCP) {
 				if !bytes.Equal(got, want[i]) {

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -126,6 +128,7 @@ func TestCaseIsPreservedInSecondaryZones(t *testing.T) {
 func TestCaseOnlyChangeReachesSecondaries(t *testing.T) {
 	SkipIfShort(t)
 	t.Parallel()
+
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Must(t, os.WriteFile(ZoneFile(c), []byte(mixedCaseZone), 0o644))
 	node := c.Nodes[0]
@@ -135,18 +138,21 @@ func TestCaseOnlyChangeReachesSecondaries(t *testing.T) {
 	Run(t, c, "key", "add", xfrKey, "--secret", UpdateSecret)
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--key", xfrKey, "--allow", "transfer")
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.9", "--allow", "transfer")
+
 	_, primary := HostPort(t, node)
 	products := []string{"nsd", "knot", "bind"}
 	ports, err := eidertest.FreePorts(len(products))
 	Must(t, err)
 	var servers []*secondaryServer
 	var notify []string
+
 	for i, name := range products {
 		servers = append(servers, startSecondary(t, name, strconv.Itoa(ports[i]), UpdateSecret, []string{primary}))
 		notify = append(notify,
 			fmt.Sprintf("%s%%%s", strings.Replace(net.JoinHostPort("127.0.0.1", strconv.Itoa(ports[i])), ":", "@", 1), xfrKey))
 	}
 	Run(t, c, "zone", "set", "zone.test", "notify="+strings.Join(notify, ","))
+
 	waitInSync := func() {
 		t.Helper()
 		now := serialOf(node.Query)
@@ -155,6 +161,7 @@ func TestCaseOnlyChangeReachesSecondaries(t *testing.T) {
 		}
 	}
 	waitInSync()
+
 	axfrsBefore := MetricValue(t, node, `eider_transfers_total{outcome="axfr"}`)
 	changes := []string{
 		"SET: alias.zone.test 300 CNAME WWW.zone.test",
@@ -165,24 +172,26 @@ func TestCaseOnlyChangeReachesSecondaries(t *testing.T) {
 		"ADD: zone.test 300 MX 30 x.zone.test",
 	}
 	for _, text := range changes {
-		if got, err := node.Line(text); err != nil || !strings.HasPrefix(got, "OK") {
-			t.Fatalf("%s returned %q, %v; want OK", text, got, err)
-		}
+		got, err := node.Line(text)
+		require.NoError(t, err, text)
+		require.Regexp(t, "^OK", got, text)
+
 		waitInSync()
 		_, want, err := listZone(node.Query, xfrKey)
 		Must(t, err)
 		for _, s := range servers {
-			if _, got, err := listZone(s.query, ""); err != nil || got != want {
-				t.Errorf("after %s, %s has (ignoring case)\n%s\nwant\n%s\n%v", text, s.name, got, want, err)
-			}
+			_, got, err := listZone(s.query, "")
+			require.NoError(t, err, "after %s, %s", text, s.name)
+			assert.Equal(t, want, got, "after %s, %s", text, s.name)
 		}
 	}
+
 	// The loop above requests one AXFR per change.
-	if n := MetricValue(t, node, `eider_transfers_total{outcome="axfr"}`) - axfrsBefore - len(changes); n > 0 {
-		t.Errorf("secondaries used AXFR instead of IXFR %d times", n)
-	}
+	axfrs := MetricValue(t, node, `eider_transfers_total{outcome="axfr"}`) - axfrsBefore
+	assert.LessOrEqual(t, axfrs, len(changes), "secondaries used AXFR instead of IXFR")
+
 	// NSD and Knot convert names to lower case.
-	if got, want := answerRData(t, servers[2].query, "_ipp._tcp.zone.test.", dns.TypePTR), `FRONT\ Desk._ipp._tcp.zone.test.`; got != want {
-		t.Errorf("BIND answers %s, want %s", got, want)
-	}
+	got := answerRData(t, servers[2].query, "_ipp._tcp.zone.test.", dns.TypePTR)
+	want := `FRONT\ Desk._ipp._tcp.zone.test.`
+	assert.Equal(t, want, got)
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -27,18 +29,22 @@ func TestRacedCatalogConsumer(t *testing.T) {
 	Run(t, c, "zone", "create", "cat.test", primaries, "catalog=consumer")
 	WaitRcode(t, c, "m1.test", dns.RcodeSuccess)
 	o.WaitInSync(t, c, "m1.test")
+
+	// A new member is added, and an existing zone is reported as a clash.
 	o.ChangeCatalog(t, "b.zones PTR m2.test.", `group.b.zones TXT "blue"`)
 	WaitRcode(t, c, "m2.test", dns.RcodeSuccess)
-	if out := Run(t, c, "zone", "show", "m2.test"); !strings.Contains(out, "cat.test.,b,blue") {
-		t.Errorf("zone show does not name the catalog of m2.test:\n%s", out)
-	}
-	if s := CatalogStatus(t, c); s.Members != 3 || s.Zones != 2 || len(s.Clash) != 1 || s.Clash[0] != "zone.test." {
-		t.Errorf("catalog status: %+v", s)
-	}
-	if r, err := c.Nodes[0].Ask("udp", "www.zone.test.", dns.TypeA); err != nil || r.Rcode != dns.RcodeSuccess {
-		t.Errorf("a zone that existed before the catalog was removed: %v", err)
-	}
+	assert.Contains(t, Run(t, c, "zone", "show", "m2.test"), "cat.test.,b,blue", "zone show does not name the catalog of m2.test")
 
+	status := CatalogStatus(t, c)
+	assert.Equal(t, 3, status.Members)
+	assert.Equal(t, 2, status.Zones)
+	assert.Equal(t, []string{"zone.test."}, status.Clash)
+
+	r, err := c.Nodes[0].Ask("udp", "www.zone.test.", dns.TypeA)
+	require.NoError(t, err)
+	assert.Equal(t, dns.RcodeSuccess, r.Rcode, "a zone that existed before the catalog was removed")
+
+	// One member is removed, and the other gets a new label.
 	o.ChangeCatalog(t, "-b.zones PTR m2.test.", `-group.b.zones TXT "blue"`, "-a.zones PTR m1.test.", "again.zones PTR m1.test.")
 	WaitRcode(t, c, "m2.test", dns.RcodeRefused)
 	resets := 0
@@ -51,10 +57,9 @@ func TestRacedCatalogConsumer(t *testing.T) {
 	}))
 	WaitRcode(t, c, "m1.test", dns.RcodeSuccess)
 	o.WaitInSync(t, c, "m1.test")
-	if resets != 1 {
-		t.Errorf("%d resets after a member's label changed, want 1", resets)
-	}
+	assert.Equal(t, 1, resets, "after a member's label changed")
 
+	// The leader dies while it adds many members.
 	const many = 150
 	var lines []string
 	for i := range many {
@@ -62,6 +67,7 @@ func TestRacedCatalogConsumer(t *testing.T) {
 	}
 	leader := c.Nodes[LeaderIndex(t, c)]
 	o.ChangeCatalog(t, lines...)
+
 	Must(t, eidertest.Until("the first new member zone exists", func() bool {
 		r, err := leader.Ask("udp", "k0.test.", dns.TypeSOA)
 		return err == nil && r.Rcode != dns.RcodeRefused
@@ -71,35 +77,30 @@ func TestRacedCatalogConsumer(t *testing.T) {
 	Must(t, leader.Start())
 	WaitRcode(t, c, "m1.test", dns.RcodeSuccess) // node 0 may have been the leader, and gets the next request
 
+	// Their removal needs a confirmation.
 	for i := range lines {
 		lines[i] = "-" + lines[i]
 	}
 	o.ChangeCatalog(t, lines...)
 	Must(t, eidertest.Until("the removals are held", func() bool { s := CatalogStatus(t, c); return s.Held && s.Remove == many }))
-	if out := Run(t, c, "zone", "show", "cat.test"); !strings.Contains(out, "HELD: 150 removals") {
-		t.Errorf("zone show printed\n%s", out)
-	}
-	if s := CatalogStatus(t, c); s.Zones != many+1 {
-		t.Errorf("%d member zones before the removals were confirmed", s.Zones)
-	}
+	assert.Contains(t, Run(t, c, "zone", "show", "cat.test"), "HELD: 150 removals")
+	assert.Equal(t, many+1, CatalogStatus(t, c).Zones, "before the removals were confirmed")
+
 	out := Run(t, c, "zone", "refresh", "cat.test", "--confirm-removals", "-n", FollowerOf(t, c).ID)
-	if !strings.Contains(out, "removals=150") {
-		t.Errorf("confirmed: %q", out)
-	}
+	assert.Contains(t, out, "removals=150")
+
 	Must(t, eidertest.Until("the member zones are removed", func() bool { return CatalogStatus(t, c).Zones == 1 }))
 	WaitRcode(t, c, "k1.test", dns.RcodeRefused)
-	if out := Run(t, c, "zone", "refresh", "cat.test", "--confirm-removals"); !strings.Contains(out, "UNCHANGED") {
-		t.Errorf("confirmed again: %q", out)
-	}
+	assert.Contains(t, Run(t, c, "zone", "refresh", "cat.test", "--confirm-removals"), "UNCHANGED", "confirmed again")
 
+	// An unknown version changes nothing.
 	o.ChangeCatalog(t, `-version TXT "2"`, `version TXT "3"`, "-again.zones PTR m1.test.")
 	Must(t, eidertest.Until("the catalog version is rejected", func() bool {
 		return strings.Contains(CatalogStatus(t, c).Problem, "version")
 	}))
 	WaitRcode(t, c, "m1.test", dns.RcodeSuccess)
-	if out := Run(t, c, "zone", "show", "cat.test"); !strings.Contains(out, "NOT APPLIED") {
-		t.Errorf("zone show printed\n%s", out)
-	}
+	assert.Contains(t, Run(t, c, "zone", "show", "cat.test"), "NOT APPLIED")
+
 	Run(t, c, "zone", "set", "cat.test", "catalog=")
 	WaitRcode(t, c, "m1.test", dns.RcodeSuccess)
 }
@@ -112,6 +113,7 @@ func TestCatalogFromKnot(t *testing.T) {
 	for _, z := range []string{"m1.test", "m2.test"} {
 		Must(t, os.WriteFile(filepath.Join(o.Dir, z+".zone"), fmt.Appendf(nil, ExternalZone, z, 3600), 0o600))
 	}
+
 	original, err := os.ReadFile(o.Config)
 	Must(t, err)
 	setMembers := func(members ...string) {
@@ -126,23 +128,26 @@ func TestCatalogFromKnot(t *testing.T) {
 		Must(t, os.WriteFile(o.Config, []byte(text), 0o600))
 		Must(t, o.Signal(syscall.SIGHUP))
 	}
+
 	setMembers("m1.test")
 	Run(t, c, "zone", "create", "cat.test", "primaries="+strings.Replace(o.Addr, ":", "@", 1)+"%out", "catalog=consumer")
 	WaitRcode(t, c, "m1.test", dns.RcodeSuccess)
+
+	// One member is added, and another is removed.
 	setMembers("m1.test", "m2.test")
 	WaitRcode(t, c, "m2.test", dns.RcodeSuccess)
 	o.WaitInSync(t, c, "m2.test")
 	setMembers("m2.test")
 	WaitRcode(t, c, "m1.test", dns.RcodeRefused)
+
+	// The next leader follows the catalog, too.
 	leader := c.Nodes[LeaderIndex(t, c)]
 	leader.Kill()
 	setMembers("m1.test", "m2.test")
 	WaitRcode(t, c, "m1.test", dns.RcodeSuccess)
 	Must(t, leader.Start())
 	WaitRcode(t, c, "m1.test", dns.RcodeSuccess)
-	if out := Run(t, c, "zone", "show", "m1.test"); !strings.Contains(out, ",blue") {
-		t.Errorf("zone show does not name the catalog group of m1.test:\n%s", out)
-	}
+	assert.Contains(t, Run(t, c, "zone", "show", "m1.test"), ",blue", "zone show does not name the catalog group of m1.test")
 }
 
 // The commands of docs/secondaries.md work with BIND as the primary.
@@ -153,6 +158,7 @@ func TestManualSecondaryZones(t *testing.T) {
 	c := StartSecondaryCluster(t, "example.net", "m1.test")
 	o := StartPrimary(t, others.BIND, c, 3600, "example.net", "example.org", "catalog.net", "m1.test")
 	Run(t, c, "zone", "create", "example.org")
+
 	addr := strings.Replace(o.Addr, ":", "@", 1)
 	replacer := strings.NewReplacer("192.0.2.1%transfer-key",
 		addr+"%out", "192.0.2.7%transfer-key", addr+"%out", "192.0.2.1", addr, "192.0.2.2@5353", addr)
@@ -164,23 +170,24 @@ func TestManualSecondaryZones(t *testing.T) {
 			commands++
 		}
 	}
-	if commands != 11 {
-		t.Errorf("%d commands were run", commands)
-	}
+	assert.Equal(t, 11, commands)
+
+	// The secondary zones are served, and listed in the cluster's own catalog.
 	o.WaitInSync(t, c, "example.net")
 	var state string
 	Must(t, eidertest.Until("the state of the first transfer", func() bool {
 		state = Run(t, c, "zone", "show", "example.net")
 		return strings.Contains(state, "up to date at")
 	}))
+
 	CheckShownOutput(t, "primaries", state)
 	WaitRcode(t, c, "example.org", dns.RcodeSuccess)
 	out := Run(t, c, "zone", "dump", "catalog.example")
 	for _, member := range []string{"example.com.", "example.net."} {
-		if !strings.Contains(out, member) {
-			t.Errorf("%s is not in the catalog:\n%s", member, out)
-		}
+		assert.Contains(t, out, member)
 	}
+
+	// A member of BIND's catalog becomes a zone.
 	o.Update(t, "catalog.net", func(m *dns.Msg) {
 		for _, text := range []string{`version.catalog.net. 0 TXT "2"`, "a.zones.catalog.net. 0 PTR m1.test."} {
 			rr, err := dns.NewRR(text)

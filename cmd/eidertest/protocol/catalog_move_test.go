@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -31,6 +32,7 @@ func TestCatalogMove(t *testing.T) {
 			Run(t, c, "zone", "create", "old.test", "--ns", "invalid", "catalog=producer", notify)
 			Run(t, c, "zone", "create", "new.test", "--ns", "invalid", "catalog=producer", notify)
 			Run(t, c, "zone", "create", "m1.test", "member=old.test", notify)
+
 			addr := startCatalogConsumer(t, m, c, ports[0], "old.test", "new.test")
 			rcode := func(zone string) int {
 				m := new(dns.Msg)
@@ -41,6 +43,8 @@ func TestCatalogMove(t *testing.T) {
 				return r.Rcode
 			}
 			Must(t, eidertest.Until("the consumer serves the zone", func() bool { return rcode("m1.test") == dns.RcodeSuccess }))
+
+			// The zone moves while the consumer is watched.
 			Run(t, c, "zone", "set", "m1.test", "member=new.test")
 			var failures []string
 			watch := func() {
@@ -52,24 +56,28 @@ func TestCatalogMove(t *testing.T) {
 				watch()
 				return !strings.Contains(Run(t, c, "zone", "dump", "old.test"), "m1.test")
 			}))
-			if dump := Run(t, c, "zone", "dump", "new.test"); !strings.Contains(dump, "m1.test") {
-				t.Errorf("the new catalog does not list the zone:\n%s", dump)
-			}
+			assert.Contains(t, Run(t, c, "zone", "dump", "new.test"), "m1.test", "the new catalog does not list the zone")
+
 			Run(t, c, "zone", "create", "m2.test", "member=old.test", notify) // the consumer processes it after the move
 			Must(t, eidertest.Until("the consumer follows the old catalog", func() bool {
 				done := rcode("m2.test") == dns.RcodeSuccess
 				watch()
 				return done
 			}))
-			if len(failures) > 0 && m != others.Knot {
-				t.Errorf("the consumer failed to serve the zone while it moved: %v", failures)
+
+			if m != others.Knot {
+				assert.Empty(t, failures, "the consumer failed to serve the zone while it moved")
 			}
+
+			// The consumer still follows its changes.
 			Must(t, eidertest.Until("the consumer serves the zone", func() bool { return rcode("m1.test") == dns.RcodeSuccess }))
 			Run(t, c, "record", "add", "www.m1.test", "A", "192.0.2.1")
 			Must(t, eidertest.Until("the consumer follows the zone", func() bool {
 				r, err := dns.Exchange(new(dns.Msg).SetQuestion("www.m1.test.", dns.TypeA), addr)
 				return err == nil && len(r.Answer) == 1
 			}))
+
+			// Leaving the new catalog removes the zone.
 			Run(t, c, "zone", "set", "m1.test", "member=")
 			Must(t, eidertest.Until("the new catalog owns the zone", func() bool { return rcode("m1.test") == dns.RcodeRefused }))
 		})

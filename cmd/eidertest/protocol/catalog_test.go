@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -30,6 +32,7 @@ func startCatalogConsumer(t *testing.T, m *others.Make, c *eidertest.Cluster, po
 	if m == others.PowerDNS {
 		return startPowerDNSConsumer(t, c, port, catalogs)
 	}
+
 	s := others.Setup{Dir: t.TempDir(), Port: port, Keys: []others.Key{{Name: "out", Secret: UpdateSecret}}}
 	var addrs []string
 	var primaries strings.Builder
@@ -38,6 +41,7 @@ func startCatalogConsumer(t *testing.T, m *others.Make, c *eidertest.Cluster, po
 		host, p, _ := net.SplitHostPort(n.Query)
 		fmt.Fprintf(&primaries, "%s port %s key out; ", host, p)
 	}
+
 	if m == others.Knot {
 		common := fmt.Sprintf("    storage: %q\n    zonefile-sync: -1\n    zonefile-load: none\n"+
 			"    journal-content: all\n    acl: [n, signed]\n    master: eider\n    semantic-checks: off\n",
@@ -46,6 +50,7 @@ func startCatalogConsumer(t *testing.T, m *others.Make, c *eidertest.Cluster, po
 			"    address: 127.0.0.1\n    action: [notify, transfer]\n"+
 			"  - id: signed\n    key: out\n    action: [notify, transfer]\ntemplate:\n  - id: default\n%s  - id: member\n%szone:\n",
 			strings.Join(addrs, ", "), common, common)
+
 		for _, catalog := range catalogs {
 			s.Config += fmt.Sprintf("  - domain: %s\n    catalog-role: interpret\n    catalog-template: member\n", catalog)
 		}
@@ -77,6 +82,7 @@ func startPowerDNSConsumer(t *testing.T, c *eidertest.Cluster, port int, catalog
 			t.Logf("end of the log of PowerDNS:\n%s", server.LogTail())
 		}
 	})
+
 	var primaries []string
 	for _, n := range c.Nodes {
 		primaries = append(primaries, n.Query)
@@ -90,9 +96,7 @@ func startPowerDNSConsumer(t *testing.T, c *eidertest.Cluster, port int, catalog
 		res, err := http.DefaultClient.Do(req)
 		Must(t, err)
 		Must(t, res.Body.Close())
-		if res.StatusCode != http.StatusCreated {
-			t.Fatalf("create the catalog %s at PowerDNS: %s", catalog, res.Status)
-		}
+		require.Equal(t, http.StatusCreated, res.StatusCode, "create the catalog %s at PowerDNS", catalog)
 	}
 	return server.Addr
 }
@@ -110,11 +114,12 @@ func TestCatalogProducer(t *testing.T) {
 			notify := fmt.Sprintf("notify=127.0.0.1@%d", ports[0])
 			Run(t, c, "zone", "create", "cat.test", "--ns", "invalid", "catalog=producer", notify)
 			Run(t, c, "zone", "create", "m1.test", "member=cat.test", notify)
+
 			addr := startCatTestConsumer(t, m, c, ports[0])
 			waitConsumerRcode := func(zone string, want int) {
 				t.Helper()
 				var rcode int
-				if err := eidertest.Until(zone+" at the consumer", func() bool {
+				err := eidertest.Until(zone+" at the consumer", func() bool {
 					m := new(dns.Msg)
 					m.RecursionDesired = false
 					r, err := dns.Exchange(m.SetQuestion(zone+".", dns.TypeSOA), addr)
@@ -123,24 +128,29 @@ func TestCatalogProducer(t *testing.T) {
 					}
 					rcode = r.Rcode
 					return rcode == want && (want != dns.RcodeSuccess || len(r.Answer) == 1)
-				}); err != nil {
-					t.Fatalf("%v: rcode %d, want %d", err, rcode, want)
-				}
+				})
+				require.NoError(t, err, "rcode %d, want %d", rcode, want)
 			}
 			waitConsumerRcode("m1.test", dns.RcodeSuccess)
+
+			// An existing zone becomes a member.
 			Run(t, c, "zone", "create", "m2.test", notify)
 			Run(t, c, "zone", "set", "m2.test", "member=cat.test,blue", "-n", FollowerOf(t, c).ID)
 			waitConsumerRcode("m2.test", dns.RcodeSuccess)
+
+			// One member is deleted, and the other leaves the catalog.
 			Run(t, c, "zone", "delete", "m1.test")
 			waitConsumerRcode("m1.test", dns.RcodeRefused)
 			Run(t, c, "zone", "set", "m2.test", "member=")
 			waitConsumerRcode("m2.test", dns.RcodeRefused)
+
+			// The deleted member returns.
 			Run(t, c, "zone", "create", "m1.test", "member=cat.test,red", notify)
 			waitConsumerRcode("m1.test", dns.RcodeSuccess)
+
 			out, err := c.Run("zone", "set", "-c", c.Config, "m1.test", "member=m2.test")
-			if err == nil || !strings.Contains(out, "not a catalog") {
-				t.Errorf("member of a zone that is not a catalog: %v, %q", err, out)
-			}
+			require.Error(t, err, "member of a zone that is not a catalog")
+			assert.Contains(t, out, "not a catalog")
 		})
 	}
 }
@@ -153,6 +163,7 @@ func TestCatalogQueriesAreRestricted(t *testing.T) {
 	c := StartSecondaryCluster(t, "made.test", "pulled.test")
 	Run(t, c, "zone", "create", "made.test", "--ns", "invalid", "catalog=producer")
 	Run(t, c, "zone", "create", "pulled.test", "primaries=127.0.0.9@1", "catalog=consumer")
+
 	querySOA := func(n *eidertest.Node, zone, key string) int {
 		t.Helper()
 		m := new(dns.Msg).SetQuestion(zone+".", dns.TypeSOA)
@@ -166,24 +177,24 @@ func TestCatalogQueriesAreRestricted(t *testing.T) {
 		Must(t, err)
 		return r.Rcode
 	}
+
+	// Without a query rule, only clients that may transfer get an answer.
 	WaitRcode(t, c, "made.test", dns.RcodeRefused)
 	WaitRcode(t, c, "pulled.test", dns.RcodeRefused)
 	for _, n := range c.Nodes {
 		Must(t, eidertest.Until("a client that may transfer may also query", func() bool {
 			return querySOA(n, "made.test", "out") == dns.RcodeSuccess && querySOA(n, "pulled.test", "out") == dns.RcodeServerFailure
 		}))
-		if rcode := querySOA(n, "made.test", ""); rcode != dns.RcodeRefused {
-			t.Errorf("node %s: an unauthorized client got rcode %d", n.ID, rcode)
-		}
-		if rcode := querySOA(n, "zone.test", ""); rcode != dns.RcodeSuccess {
-			t.Errorf("node %s: a query for an ordinary zone got rcode %d", n.ID, rcode)
-		}
+		assert.Equal(t, dns.RcodeRefused, querySOA(n, "made.test", ""), "node %s", n.ID)
+		assert.Equal(t, dns.RcodeSuccess, querySOA(n, "zone.test", ""), "node %s", n.ID)
 	}
+
+	// A query rule opens one catalog.
 	n := c.Nodes[1]
 	Run(t, c, "acl", "add", "--zone", "made.test", "--prefix", "127.0.0.0/8", "--allow", "query", "-n", n.ID)
-	if rcode := querySOA(n, "made.test", ""); rcode != dns.RcodeSuccess {
-		t.Errorf("a client with a query rule got rcode %d", rcode)
-	}
+	assert.Equal(t, dns.RcodeSuccess, querySOA(n, "made.test", ""))
+
+	// The other stays restricted for as long as it is a catalog.
 	n.Kill()
 	Must(t, n.Start())
 	WaitRcode(t, c, "pulled.test", dns.RcodeRefused) // also after loading the checkpoint

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -81,6 +83,7 @@ func TestCertbot(t *testing.T) {
 		t.Skip("certbot has no dns-rfc2136 (Debian: python3-certbot-dns-rfc2136)")
 	}
 	RequireProgram(t, "pebble", "make clients")
+
 	c, configure := connectedCluster(t, "certbot", "www.zone.test")
 	WithAndWithoutFailover(t, c, func(t *testing.T, _ int, _ *eidertest.Node) {
 		text, node := configure(t)
@@ -88,14 +91,15 @@ func TestCertbot(t *testing.T) {
 		dir := t.TempDir()
 		ini := filepath.Join(dir, "rfc2136.ini")
 		Must(t, os.WriteFile(ini, []byte(text), 0o600))
+
 		out, err := RunProgram(t, nil, "", certbot, "certonly", "--non-interactive", "--agree-tos",
 			"--register-unsafely-without-email", "--server", directory, "--no-verify-ssl",
 			"--dns-rfc2136", "--dns-rfc2136-credentials", ini, "--dns-rfc2136-propagation-seconds", "0", "-d", "www.zone.test",
 			"--config-dir", filepath.Join(dir, "config"), "--work-dir", filepath.Join(dir, "work"),
 			"--logs-dir", filepath.Join(dir, "logs"))
-		if err != nil || !strings.Contains(out, "Successfully received certificate") {
-			t.Errorf("certbot: %v\n%s", err, out)
-		}
+		require.NoError(t, err, "%s", out)
+		assert.Contains(t, out, "Successfully received certificate")
+
 		WaitNoChallenge(t, node)
 	})
 }
@@ -127,12 +131,14 @@ func TestKea(t *testing.T) {
 	d2 := RequireProgram(t, "kea-dhcp-ddns", "Debian: kea-dhcp-ddns-server")
 	c := StartUpdateCluster(t)
 	WaitRules(t, c)
+
 	WithAndWithoutFailover(t, c, func(t *testing.T, round int, node *eidertest.Node) {
 		host, port := HostPort(t, node)
 		dir := t.TempDir()
 		ports, err := eidertest.FreePorts(1)
 		Must(t, err)
 		listen := ports[0]
+
 		config := fmt.Sprintf(`{"DhcpDdns": {"ip-address": "127.0.0.1", "port": %d, "dns-server-timeout": 500,
  "tsig-keys": [{"name": "ddns.", "algorithm": "HMAC-SHA256", "secret": %q}],
  "forward-ddns": {"ddns-domains": [{"name": "zone.test.", "key-name": "ddns.", "dns-servers": [{"ip-address": %q, "port": %s}]}]},
@@ -141,6 +147,7 @@ func TestKea(t *testing.T) {
 			listen, UpdateSecret, host, port)
 		Must(t, os.WriteFile(filepath.Join(dir, "d2.json"), []byte(config), 0o644))
 		StartDaemon(t, []string{"KEA_PIDFILE_DIR=" + dir, "KEA_LOCKFILE_DIR=" + dir}, dir, d2, "-c", filepath.Join(dir, "d2.json"))
+
 		conn, err := net.Dial("udp", fmt.Sprintf("127.0.0.1:%d", listen))
 		Must(t, err)
 		defer conn.Close()
@@ -150,10 +157,12 @@ func TestKea(t *testing.T) {
 				`"dhcid": "000001%062d", "lease-expires-on": "20301231235959", "lease-length": 600, "use-conflict-resolution": true}`,
 				kind, name, address, round+1)
 			_, err := conn.Write(append([]byte{byte(len(body) >> 8), byte(len(body))}, body...))
-			if err != nil && !strings.Contains(err.Error(), "refused") { // Kea may not be listening yet
-				t.Fatal(err)
+			// Kea may not be listening yet.
+			if err != nil {
+				require.ErrorContains(t, err, "refused")
 			}
 		}
+
 		const added, removed = 0, 1
 		Must(t, eidertest.Until("the lease is in DNS", func() bool {
 			sendLeaseEvent(added, "192.0.2.7")
@@ -198,6 +207,7 @@ func TestExternalDNS(t *testing.T) {
 			return n.Get("/v1/rules", &rules) == nil && len(rules) == 3
 		}))
 	}
+
 	source, list := startConnectorSource(t)
 	WithAndWithoutFailover(t, c, func(t *testing.T, round int, node *eidertest.Node) {
 		host, port := HostPort(t, node)
@@ -210,21 +220,23 @@ func TestExternalDNS(t *testing.T) {
 				"--rfc2136-host="+host, "--rfc2136-port="+port, "--rfc2136-zone=zone.test",
 				"--rfc2136-tsig-keyname=ddns", "--rfc2136-tsig-secret="+UpdateSecret,
 				"--rfc2136-tsig-secret-alg=hmac-sha256", "--rfc2136-tsig-axfr")
-			if err != nil || strings.Contains(out, "level=error") {
-				t.Fatalf("external-dns: %v\n%s", err, out)
-			}
+			require.NoError(t, err, "%s", out)
+			require.NotContains(t, out, "level=error")
 		}
-		a := fmt.Sprintf("a%d.zone.test", round)
-		b := fmt.Sprintf("b%d.zone.test", round)
-		sync(&ExternalDNSEndpoint{DNSName: a, Targets: []string{"192.0.2.1", "192.0.2.2"}, RecordType: "A", RecordTTL: 60},
-			&ExternalDNSEndpoint{DNSName: b, Targets: []string{"www.zone.test"}, RecordType: "CNAME", RecordTTL: 60})
-		WaitData(t, node, a+".", dns.TypeA, "192.0.2.1", "192.0.2.2")
-		WaitData(t, node, b+".", dns.TypeCNAME, "www.zone.test.")
-		sync(&ExternalDNSEndpoint{DNSName: a, Targets: []string{"192.0.2.3"}, RecordType: "A", RecordTTL: 60})
-		WaitData(t, node, a+".", dns.TypeA, "192.0.2.3")
-		WaitData(t, node, b+".", dns.TypeCNAME)
+
+		service := fmt.Sprintf("a%d.zone.test", round)
+		alias := fmt.Sprintf("b%d.zone.test", round)
+		sync(&ExternalDNSEndpoint{DNSName: service, Targets: []string{"192.0.2.1", "192.0.2.2"}, RecordType: "A", RecordTTL: 60},
+			&ExternalDNSEndpoint{DNSName: alias, Targets: []string{"www.zone.test"}, RecordType: "CNAME", RecordTTL: 60})
+		WaitData(t, node, service+".", dns.TypeA, "192.0.2.1", "192.0.2.2")
+		WaitData(t, node, alias+".", dns.TypeCNAME, "www.zone.test.")
+
+		sync(&ExternalDNSEndpoint{DNSName: service, Targets: []string{"192.0.2.3"}, RecordType: "A", RecordTTL: 60})
+		WaitData(t, node, service+".", dns.TypeA, "192.0.2.3")
+		WaitData(t, node, alias+".", dns.TypeCNAME)
+
 		sync()
-		WaitData(t, node, a+".", dns.TypeA)
+		WaitData(t, node, service+".", dns.TypeA)
 	})
 }
 

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -27,6 +29,7 @@ func TestConnectedSecondariesFollowChanges(t *testing.T) {
 		Run(t, c, "zone", "create", zone, "--ns", "ns.example.net.")
 		Run(t, c, "record", "set", zone, "SOA", "ns.example.net. admin.example.net. 100 86400 3600 1209600 60")
 	}
+
 	ports, err := eidertest.FreePorts(3)
 	Must(t, err)
 	var servers []*others.Server
@@ -38,12 +41,14 @@ func TestConnectedSecondariesFollowChanges(t *testing.T) {
 		if name == "knot" {
 			s.Config = fmt.Sprintf("template:\n  - id: default\n    storage: %q\n    dnssec-signing: on\n", s.Dir)
 		}
+
 		for _, zone := range zones {
 			text := Connect(t, c, name, zone, "--address", fmt.Sprint("127.0.0.1@", ports[i]))
 			s.Config += strings.ReplaceAll(text, "/var/lib/nsd", s.Dir)
 		}
 		servers = append(servers, others.Named(name).StartForTest(t, s))
 	}
+
 	for _, text := range []string{"first", "second"} {
 		for _, zone := range zones {
 			Run(t, c, "record", "set", zone, "TXT", text)
@@ -67,6 +72,7 @@ func TestConnectedKeysAreRefusedElsewhere(t *testing.T) {
 		challenge, service, "_acme-challenge.other.zone.test. TXT x", "x._acme-challenge.app.zone.test. TXT x",
 		"_acme-challenge.app.zone.test. MX 0 .", "other.zone.test. A 192.0.2.1", "b.app.zone.test. NS ns.example.net.",
 	}
+
 	for client, allowed := range map[string]string{
 		"certbot": challenge, "lego": challenge, "cert-manager": challenge, "external-dns": service, "bind": "", "knot": "", "nsd": "",
 	} {
@@ -76,6 +82,7 @@ func TestConnectedKeysAreRefusedElsewhere(t *testing.T) {
 		}
 		secret := regexp.MustCompile(`[A-Za-z0-9+/]{43}=`).FindString(Connect(t, c, args...))
 		sender := dns.Client{Net: "tcp", Timeout: time.Minute, TsigSecret: map[string]string{client + ".": secret}}
+
 		for _, text := range records {
 			rr, err := dns.NewRR(strings.Replace(text, "TXT x", "TXT "+client, 1))
 			Must(t, err)
@@ -87,9 +94,7 @@ func TestConnectedKeysAreRefusedElsewhere(t *testing.T) {
 			if text == allowed {
 				want = dns.RcodeSuccess
 			}
-			if got.Rcode != want {
-				t.Errorf("%s adds %s: %s, want %s", client, text, dns.RcodeToString[got.Rcode], dns.RcodeToString[want])
-			}
+			assert.Equal(t, want, got.Rcode, "%s adds %s", client, text)
 		}
 	}
 }
@@ -102,6 +107,7 @@ func TestSecondariesForAllZones(t *testing.T) {
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	RunLines(t, c, "key init-secret", "zone create old.test --ns ns.example.net.", "zone create private.test --ns ns.example.net.",
 		"acl add --zone private.test --prefix 127.0.0.0/8 --allow query")
+
 	ports, err := eidertest.FreePorts(2)
 	Must(t, err)
 	var servers []*others.Server
@@ -111,20 +117,24 @@ func TestSecondariesForAllZones(t *testing.T) {
 		s.Config = strings.Replace(s.Config, "    dnssec-signing:", fmt.Sprintf("    storage: %q\n    dnssec-signing:", s.Dir), 1)
 		servers = append(servers, others.Named(name).StartForTest(t, s))
 	}
+
+	// Changes of an old and of a new zone arrive.
 	Run(t, c, "zone", "create", "new.test", "--ns", "ns.example.net.")
 	for _, zone := range []string{"old.test.", "new.test."} {
 		Run(t, c, "record", "set", zone, "TXT", "changed", "--wait", "2m")
 		for _, s := range servers {
-			if m, err := dns.Exchange(new(dns.Msg).SetQuestion(zone, dns.TypeTXT), s.Addr); err != nil || len(m.Answer) != 1 {
-				t.Errorf("after --wait, %s lacks the change of %s: %v\n%v", s.Name, zone, err, m)
-			}
+			m, err := dns.Exchange(new(dns.Msg).SetQuestion(zone, dns.TypeTXT), s.Addr)
+			require.NoError(t, err, "after --wait, %s lacks the change of %s", s.Name, zone)
+			assert.Len(t, m.Answer, 1, "after --wait, %s lacks the change of %s", s.Name, zone)
 		}
 	}
+
 	for _, s := range servers {
-		if m, err := dns.Exchange(new(dns.Msg).SetQuestion("private.test.", dns.TypeSOA), s.Addr); err != nil || len(m.Answer) > 0 {
-			t.Errorf("%s serves the private zone: %v\n%v", s.Name, err, m)
-		}
+		m, err := dns.Exchange(new(dns.Msg).SetQuestion("private.test.", dns.TypeSOA), s.Addr)
+		require.NoError(t, err, "%s serves the private zone", s.Name)
+		assert.Empty(t, m.Answer, "%s serves the private zone", s.Name)
 	}
+
 	Run(t, c, "zone", "set", "old.test", "notify=off")
 	WantTexts(t, Run(t, c, "connect", "nsd", "--all-zones", "--address", "127.0.0.1@9"), "notify=off or only:", "ignores it: old.test.;")
 }

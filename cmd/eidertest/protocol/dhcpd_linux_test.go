@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -110,6 +111,7 @@ func (l *dhcpClient) exchange(kind, wantReply byte, options ...byte) {
 	copy(m[236:], []byte{0x63, 0x82, 0x53, 0x63})
 	m = append(m, 53, 1, kind, 12, byte(len(l.host)))
 	m = append(append(append(m, l.host...), options...), 255)
+
 	server := &net.UDPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 67}
 	Must(l.t, eidertest.Until(fmt.Sprintf("dhcpd replies to message %d of %s", kind, l.host), func() bool {
 		_, err := l.c.WriteTo(m, server)
@@ -136,12 +138,14 @@ func TestDHCPD(t *testing.T) {
 	const reverse = "2.0.192.in-addr.arpa"
 	Run(t, c, "zone", "create", reverse)
 	Run(t, c, "acl", "add", "--zone", reverse, "--key", "ddns", "--allow", "update")
+
 	for _, n := range c.Nodes {
 		Must(t, eidertest.Until("all access rules are replicated", func() bool {
 			var rules []any
 			return n.Get("/v1/rules", &rules) == nil && len(rules) == 3
 		}))
 	}
+
 	agent := listenUDPInNamespace(t, client, "192.0.2.2:67")
 	WithAndWithoutFailover(t, c, func(t *testing.T, round int, node *eidertest.Node) {
 		go relayDNS(listenUDPInNamespace(t, server, "127.0.0.1:53"), node)
@@ -149,6 +153,7 @@ func TestDHCPD(t *testing.T) {
 		conf := filepath.Join(dir, "conf")
 		leases := filepath.Join(dir, "leases")
 		Must(t, os.WriteFile(leases, nil, 0o644))
+
 		Must(t, os.WriteFile(conf, fmt.Appendf(nil, `ddns-update-style standard;
 ddns-domainname "zone.test.";
 ping-check false;
@@ -161,21 +166,24 @@ subnet 192.0.2.0 netmask 255.255.255.0 { range 192.0.2.%d 192.0.2.%d; }
 `, UpdateSecret, reverse, 10+round, 10+round), 0o644))
 		StartDaemon(t, nil, dir, RequireProgram(t, "ip", "Debian: iproute2"), "netns", "exec", server, dhcpd, "-4",
 			"-f", "-d", "-cf", conf, "-lf", leases, "-pf", filepath.Join(dir, "pid"), "e0")
-		l := &dhcpClient{t: t, c: agent, mac: byte(1 + round), host: fmt.Sprintf("dhcp%d", round)}
-		l.exchange(dhcpDiscover, dhcpOffer)
-		l.exchange(dhcpRequest, dhcpAck, append([]byte{54, 4, 192, 0, 2, 1, 50, 4}, l.addr.To4()...)...)
-		name := l.host + ".zone.test."
+
+		// A lease adds the records.
+		laptop := &dhcpClient{t: t, c: agent, mac: byte(1 + round), host: fmt.Sprintf("dhcp%d", round)}
+		laptop.exchange(dhcpDiscover, dhcpOffer)
+		laptop.exchange(dhcpRequest, dhcpAck, append([]byte{54, 4, 192, 0, 2, 1, 50, 4}, laptop.addr.To4()...)...)
+		name := laptop.host + ".zone.test."
 		ptr := fmt.Sprintf("%d.%s.", 10+round, reverse)
-		WaitData(t, node, name, dns.TypeA, l.addr.String())
+		WaitData(t, node, name, dns.TypeA, laptop.addr.String())
 		WaitData(t, node, ptr, dns.TypePTR, name)
-		if len(node.Data(name, dns.TypeDHCID)) != 1 {
-			t.Error("the name has no DHCID record")
-		}
+		assert.Len(t, node.Data(name, dns.TypeDHCID), 1, "the name has no DHCID record")
+
 		Must(t, eidertest.Until("dhcpd has recorded the reverse update", func() bool { // otherwise it would not remove all records
 			b, err := os.ReadFile(leases)
 			return err == nil && strings.Contains(string(b), "ddns-rev-name")
 		}))
-		l.exchange(dhcpRelease, 0, 54, 4, 192, 0, 2, 1)
+
+		// Its release removes them.
+		laptop.exchange(dhcpRelease, 0, 54, 4, 192, 0, 2, 1)
 		WaitData(t, node, ptr, dns.TypePTR)
 		WaitData(t, node, name, dns.TypeA)
 		WaitData(t, node, name, dns.TypeDHCID)

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -56,6 +58,7 @@ func TestKdigOverTLS(t *testing.T) {
 	cert := NewServerCertificate(t)
 	c, ports := startEncryptedCluster(t, 1, cert)
 	node := c.Nodes[0]
+
 	runKdig := func(transport []string, args ...string) string {
 		port := strconv.Itoa(ports[0])
 		switch {
@@ -64,6 +67,7 @@ func TestKdigOverTLS(t *testing.T) {
 		case strings.HasPrefix(transport[0], "+https"):
 			port = strconv.Itoa(ports[1])
 		}
+
 		out, err := RunProgram(t, nil, "", kdig,
 			append(append([]string{"@127.0.0.1", "-p", port, "+retry=0", "+noidn"}, transport...), args...)...)
 		if err != nil {
@@ -71,11 +75,14 @@ func TestKdigOverTLS(t *testing.T) {
 		}
 		return out
 	}
+
 	// Kdig 3.2 cannot check certificates over QUIC.
 	tls := []string{"+tls", "+tls-ca=" + cert.CA, "+tls-hostname=" + TLSServerName}
 	quic := []string{"+quic"}
 	tcp := []string{"+tcp"}
 	https := [][]string{append([]string{"+https"}, tls[1:]...), append([]string{"+https-get"}, tls[1:]...)}
+
+	// Every transport gives the responses of TCP.
 	for _, query := range [][]string{
 		{"www.zone.test", "A"},
 		{"a.wild.zone.test", "TXT"},
@@ -86,89 +93,88 @@ func TestKdigOverTLS(t *testing.T) {
 		query = append(query, "+noall", "+header", "+answer", "+authority", "+additional", "+noheader")
 		want := runKdig(tcp, query...)
 		for _, transport := range append(https, tls, quic) {
-			if got := runKdig(transport, query...); got != want || !strings.Contains(got, "zone.test.") {
-				t.Errorf("%v %s:\n%s\nover TCP:\n%s", query, transport[0], got, want)
-			}
+			got := runKdig(transport, query...)
+			assert.Equal(t, want, got, "%v %s", query, transport[0])
+			assert.Contains(t, got, "zone.test.", "%v %s", query, transport[0])
 		}
 	}
-	out := runKdig([]string{"+tls", "+tls-ca=" + cert.CA, "+tls-hostname=ns2.example.com"}, "www.zone.test")
-	if strings.Contains(out, "192.0.2.80") {
-		t.Errorf("the certificate was accepted for a wrong name:\n%s", out)
-	}
 
+	out := runKdig([]string{"+tls", "+tls-ca=" + cert.CA, "+tls-hostname=ns2.example.com"}, "www.zone.test")
+	assert.NotContains(t, out, "192.0.2.80", "the certificate was accepted for a wrong name")
+
+	// The commands of docs/proxies.md work.
 	block := strings.NewReplacer(TLSServerName, TLSServerName, "kdig +tls",
 		fmt.Sprintf("%s -p %d +tls +tls-ca=%s", kdig, ports[0], cert.CA), "kdig +quic", fmt.Sprintf("%s -p %d +quic", kdig, ports[0]),
 		"kdig +https", fmt.Sprintf("%s -p %d +https +tls-ca=%s", kdig, ports[1], cert.CA), "192.0.2.1",
 		"127.0.0.1", "example.com", "zone.test",
 		"eider acl add", fmt.Sprintf("%s acl add -c %s", Binary, c.Config)).Replace(ManualBlock(t, "over tls: commands"))
-	if out, err := RunProgram(t, nil, "", "sh", "-euc", block); err != nil ||
-		strings.Count(out, "192.0.2.80") != 3 || !strings.Contains(out, "OK index=") {
-		t.Errorf("the block of docs/proxies.md: %v\n%s", err, out)
-	}
+	out, err := RunProgram(t, nil, "", "sh", "-euc", block)
+	assert.NoError(t, err, out)
+	assert.Equal(t, 3, strings.Count(out, "192.0.2.80"), out)
+	assert.Contains(t, out, "OK index=")
 
+	// Only TLS and QUIC carry transfers.
 	axfr := []string{"zone.test", "AXFR", "-y", "hmac-sha256:" + xfrKey + ":" + UpdateSecret}
 	for _, transport := range [][]string{tls, quic} {
-		if out := runKdig(transport, axfr...); !strings.Contains(out, "192.0.2.80") || strings.Count(out, "\tSOA\t") != 2 {
-			t.Errorf("AXFR %s:\n%s", transport[0], out)
-		}
-		out := runKdig(transport, "zone.test", "IXFR=1", "-y", axfr[3])
-		if !strings.Contains(out, "SOA") || strings.Contains(out, "REFUSED") {
-			t.Errorf("IXFR %s:\n%s", transport[0], out)
-		}
+		out := runKdig(transport, axfr...)
+		assert.Contains(t, out, "192.0.2.80", "AXFR %s", transport[0])
+		assert.Equal(t, 2, strings.Count(out, "\tSOA\t"), "AXFR %s:\n%s", transport[0], out)
+		out = runKdig(transport, "zone.test", "IXFR=1", "-y", axfr[3])
+		assert.Contains(t, out, "SOA", "IXFR %s", transport[0])
+		assert.NotContains(t, out, "REFUSED", "IXFR %s", transport[0])
 	}
 	for _, transport := range append(https, tcp) {
-		if out := runKdig(transport, axfr...); strings.Contains(out, "192.0.2.80") || !strings.Contains(out, "REFUSED") {
-			t.Errorf("AXFR %s:\n%s", transport[0], out)
-		}
+		out := runKdig(transport, axfr...)
+		assert.NotContains(t, out, "192.0.2.80", "AXFR %s", transport[0])
+		assert.Contains(t, out, "REFUSED", "AXFR %s", transport[0])
 	}
-	var st struct {
+
+	// A renewed certificate is loaded, with or without a signal.
+	var status struct {
 		End   time.Time `json:"query_certificate_expires"`
 		Addrs []string  `json:"query_tls_addrs"`
 		QUIC  []string  `json:"query_quic_addrs"`
 		HTTPS []string  `json:"query_https_addrs"`
 	}
+
 	for _, signal := range []bool{false, true} {
 		expires := cert.Renew(t, 24*time.Hour+map[bool]time.Duration{true: time.Hour}[signal])
 		if signal {
 			node.Signal(syscall.SIGHUP)
 		}
 		Must(t, eidertest.Until("the status reports the renewed certificate", func() bool {
-			return node.Get("/v1/status", &st) == nil && st.End.Equal(expires)
+			return node.Get("/v1/status", &status) == nil && status.End.Equal(expires)
 		}))
-		addr := fmt.Sprint([]string{fmt.Sprintf("127.0.0.1:%d", ports[0])})
-		if fmt.Sprint(st.Addrs) != addr || fmt.Sprint(st.QUIC) != addr || len(st.HTTPS) != 1 {
-			t.Errorf("the status reports the addresses %v, %v and %v", st.Addrs, st.QUIC, st.HTTPS)
-		}
+		addrs := []string{fmt.Sprintf("127.0.0.1:%d", ports[0])}
+		assert.Equal(t, addrs, status.Addrs)
+		assert.Equal(t, addrs, status.QUIC)
+		assert.Len(t, status.HTTPS, 1)
+
 		out := runKdig([]string{"+tls", "+tls-pin=" + strings.TrimPrefix(cert.Pin, "pin-sha256=")}, "www.zone.test")
-		if !strings.Contains(out, "192.0.2.80") {
-			t.Errorf("with the pin of the renewed certificate:\n%s", out)
-		}
+		assert.Contains(t, out, "192.0.2.80", "with the pin of the renewed certificate")
+
 		conn, err := newEncryptedClient(t, node, ports, cert, "127.0.0.1").dialQUIC(t.Context())
 		Must(t, err)
-		if got := conn.ConnectionState().TLS.PeerCertificates[0].NotAfter; !got.Equal(expires) {
-			t.Errorf("over QUIC the certificate expires at %v, want %v", got, expires)
-		}
+		assert.WithinDuration(t, expires, conn.ConnectionState().TLS.PeerCertificates[0].NotAfter, 0, "over QUIC")
+
 		_ = conn.CloseWithError(0, "")
 	}
+
 	// Certificates are backdated by an hour.
 	for lifetime, warned := range map[time.Duration]bool{24 * time.Hour: false, 10 * time.Minute: true} {
 		expires := cert.Renew(t, lifetime)
 		node.Signal(syscall.SIGHUP)
 		Must(t, eidertest.Until("the renewed certificate is loaded", func() bool {
-			return node.Get("/v1/status", &st) == nil && st.End.Equal(expires)
+			return node.Get("/v1/status", &status) == nil && status.End.Equal(expires)
 		}))
-		if out := Run(t, c, "cluster", "status"); strings.Contains(out, "the certificate for DNS over TLS expires") != warned {
-			t.Errorf("%v before the certificate expires:\n%s", lifetime, out)
-		}
+		out := Run(t, c, "cluster", "status")
+		assert.Equal(t, warned, strings.Contains(out, "the certificate for DNS over TLS expires"), "%v before the certificate expires:\n%s",
+			lifetime, out)
 	}
-	n := MetricValue(t, node, `eider_dns_tls_connections_total{event="accepted"}`)
-	failed := MetricValue(t, node, `eider_dns_tls_connections_total{event="failed"}`)
-	if n < 9 || failed < 1 {
-		t.Errorf("counted %d connections, %d failed", n, failed)
-	}
-	if n := MetricValue(t, node, `eider_dns_quic_connections_total{event="accepted"}`); n < 9 {
-		t.Errorf("counted %d connections over QUIC", n)
-	}
+
+	assert.GreaterOrEqual(t, MetricValue(t, node, `eider_dns_tls_connections_total{event="accepted"}`), 9)
+	assert.Positive(t, MetricValue(t, node, `eider_dns_tls_connections_total{event="failed"}`))
+	assert.GreaterOrEqual(t, MetricValue(t, node, `eider_dns_quic_connections_total{event="accepted"}`), 9)
 }
 
 // tlsSecondaries are third-party servers that can transfer zones over TLS, with the configuration
@@ -210,6 +216,7 @@ func TestSecondariesOverTLS(t *testing.T) {
 		fmt.Fprintf(&many, "t%d.zone.test. 300 TXT \"%s\"\n", i, strings.Repeat("t", 230))
 	}
 	Run(t, c, "record", "add", "--in-parts", "-f", WriteFile(t, filepath.Join(t.TempDir(), "many"), many.String()))
+
 	for _, tool := range tlsSecondaries {
 		t.Run(tool.Name, func(t *testing.T) {
 			RequireServers(t, tool.Make)
@@ -220,18 +227,21 @@ func TestSecondariesOverTLS(t *testing.T) {
 			} else if out, err := RunProgram(t, nil, "", path, "--version"); err != nil || knotBefore34.MatchString(out) {
 				t.Skipf("%s cannot transfer over TLS; Knot 3.4 can (%v)", strings.TrimSpace(out), err)
 			}
+
 			follower := (LeaderIndex(t, c) + 1) % len(c.Nodes)
 			dir := t.TempDir()
 			replacer := strings.NewReplacer("DIR", dir, TLSServerName, TLSServerName, "192.0.2.1 port 853",
 				fmt.Sprintf("127.0.0.1 port %d", ports[follower]), "AXFR 192.0.2.1", fmt.Sprintf("AXFR 127.0.0.1@%d", ports[follower]),
 				"192.0.2.0/24", "127.0.0.1", "example.com", "zone.test", "/etc/ssl/certs/ca-certificates.crt",
 				cert.CA, "PORT", strconv.Itoa(ports[follower]))
+
 			server := tool.StartForTest(t, others.Setup{
 				Dir:     dir,
 				Keys:    []others.Key{{Name: xfrKey, Secret: UpdateSecret}},
 				Options: replacer.Replace(tool.options),
 				Config:  replacer.Replace(tool.config + block),
 			})
+
 			port := server.Addr[strings.LastIndexByte(server.Addr, ':')+1:]
 			Run(t, c, "zone", "set", "zone.test", "notify=127.0.0.1@"+port+"%"+xfrKey)
 			for i := range 12 { // NSD 4.6 hung in two transfers of seven
@@ -242,9 +252,7 @@ func TestSecondariesOverTLS(t *testing.T) {
 				}
 				WantLine(t, c.Nodes[follower], fmt.Sprintf("ADD: %s%d.zone.test A 192.0.2.1", tool.Name, i), "OK")
 			}
-			if n := MetricValue(t, c.Nodes[follower], `eider_dns_tls_connections_total{event="accepted"}`); n < 2 {
-				t.Errorf("%d connections over TLS", n)
-			}
+			assert.GreaterOrEqual(t, MetricValue(t, c.Nodes[follower], `eider_dns_tls_connections_total{event="accepted"}`), 2)
 		})
 	}
 }
@@ -265,22 +273,30 @@ func TestRacedTransferInOverTLS(t *testing.T) {
 	primary := fmt.Sprintf("tls://127.0.0.1@%d%%%s", ports[0], xfrKey)
 
 	Run(t, c, "zone", "create", "zone.test", "primaries="+primary+"#ns2.example.com")
-	for _, tt := range []struct{ rule, primary, want string }{
-		{"wrong name", primary + "#ns2.example.com", "not ns2.example.com"},
-		{"wrong key", primary + "#" + other.Pin, "wrong server key " + cert.Pin},
-		{"plain text", fmt.Sprintf("%s%%%s", strings.Replace(source.Nodes[0].Query, ":", "@", 1), xfrKey), "REFUSED"},
-	} {
-		Run(t, c, "zone", "set", "zone.test", "primaries="+tt.primary)
-		if err := eidertest.Until("the transfer error is reported", func() bool {
-			return strings.Contains(ZoneDetails(t, c, c.Nodes[LeaderIndex(t, c)], "zone.test").Secondary.Error, tt.want)
-		}); err != nil {
-			t.Errorf("%s: %v: the state is %+v, want the error %q",
-				tt.rule, err, ZoneDetails(t, c, c.Nodes[LeaderIndex(t, c)], "zone.test").Secondary, tt.want)
-		}
-		if r, err := c.Nodes[0].Ask("udp", "www.zone.test.", dns.TypeA); err != nil || r.Rcode != dns.RcodeServerFailure {
-			t.Errorf("%s: error %v, reply %v; want SERVFAIL", tt.rule, err, r)
-		}
+	tests := []struct{ rule, primary, want string }{
+		{rule: "wrong name", primary: primary + "#ns2.example.com", want: "not ns2.example.com"},
+		{rule: "wrong key", primary: primary + "#" + other.Pin, want: "wrong server key " + cert.Pin},
+		{rule: "plain text", primary: fmt.Sprintf("%s%%%s", strings.Replace(source.Nodes[0].Query, ":", "@", 1), xfrKey), want: "REFUSED"},
 	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			Run(t, c, "zone", "set", "zone.test", "primaries="+tt.primary)
+			err := eidertest.Until("the transfer error is reported", func() bool {
+				return strings.Contains(ZoneDetails(t, c, c.Nodes[LeaderIndex(t, c)], "zone.test").Secondary.Error, tt.want)
+			})
+			if err != nil {
+				t.Errorf("%v: the state is %+v, want the error %q",
+					err, ZoneDetails(t, c, c.Nodes[LeaderIndex(t, c)], "zone.test").Secondary, tt.want)
+			}
+
+			r, err := c.Nodes[0].Ask("udp", "www.zone.test.", dns.TypeA)
+			require.NoError(t, err)
+			assert.Equal(t, dns.RcodeServerFailure, r.Rcode)
+		})
+	}
+
+	// The right name, the right pin and no authentication all work.
 	Run(t, source, "zone", "set", "zone.test", "notify="+strings.Replace(FollowerOf(t, c).Query, ":", "@", 1)+"%"+xfrKey)
 	for i, server := range []string{"#" + TLSServerName, "#" + cert.Pin, ""} {
 		Run(t, c, "zone", "set", "zone.test", "primaries="+primary+server)
@@ -291,14 +307,13 @@ func TestRacedTransferInOverTLS(t *testing.T) {
 			WaitData(t, node, name, dns.TypeA, "192.0.2.1") // REFRESH is an hour
 		}
 		out := Run(t, c, "zone", "show", "zone.test")
-		if strings.Contains(out, "is not authenticated") != (server == "") || !strings.Contains(out, primary+server) {
-			t.Errorf("zone show with %q:\n%s", server, out)
-		}
+		assert.Equal(t, server == "", strings.Contains(out, "is not authenticated"), "zone show with %q:\n%s", server, out)
+		assert.Contains(t, out, primary+server, "zone show with %q", server)
 	}
+
 	out, err := c.Run("zone", "load", "-c", c.Config, "copy.test", "--from-primary", primary+"#"+TLSServerName, "--ca-file", cert.CA)
-	if err == nil || !strings.Contains(out, "NOTAUTH") {
-		t.Errorf("zone load of a zone that the primary lacks: %v, %s", err, out)
-	}
+	require.Error(t, err, "zone load of a zone that the primary lacks")
+	assert.Contains(t, out, "NOTAUTH")
 
 	for m, s := range map[*others.Make]others.Setup{
 		others.BIND: {
@@ -325,10 +340,13 @@ func TestRacedTransferInOverTLS(t *testing.T) {
 			s.Zones[0].File = "zone"
 			Must(t, os.WriteFile(filepath.Join(s.Dir, "zone"), fmt.Appendf(nil, ExternalZone, apex, 3600), 0o644))
 			server := m.StartForTest(t, s)
+
 			Run(t, c, "zone", "create", apex, fmt.Sprintf("primaries=tls://127.0.0.1@%d%%%s#%s", free[0], xfrKey, TLSServerName))
 			WaitRcode(t, c, apex, dns.RcodeSuccess)
-			if lines, serial := TransferOf(server.Addr, apex, xfrKey+"."); m == others.BIND && (len(lines) > 0 || serial != 0) {
-				t.Error("the server allows a transfer in plain text, so the test proves nothing")
+			lines, serial := TransferOf(server.Addr, apex, xfrKey+".")
+			if m == others.BIND { // the test proves nothing if the server allows plain text
+				assert.Empty(t, lines, "transfer in plain text")
+				assert.Zero(t, serial, "transfer in plain text")
 			}
 		})
 	}

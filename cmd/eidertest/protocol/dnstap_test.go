@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -40,6 +41,7 @@ func TestDnstap(t *testing.T) {
 	t.Parallel()
 	RequireProgram(t, "fstrm_capture", "Debian: fstrm-bin")
 	RequireProgram(t, "dnstap-ldns", "Debian: dnstap-ldns")
+
 	c := NewCluster(t, 2, nil)
 	port, err := eidertest.FreePorts(1)
 	Must(t, err)
@@ -50,6 +52,7 @@ func TestDnstap(t *testing.T) {
 	}
 	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	Must(t, c.StartAll("-z", ZoneFile(c)))
+
 	for i, node := range c.Nodes {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 		waitConnected := func(want int) {
@@ -58,16 +61,19 @@ func TestDnstap(t *testing.T) {
 				return MetricValue(t, node, "eider_dnstap_connected") == want
 			}))
 		}
+
 		for _, name := range []string{"first", "second"} {
 			waitConnected(0)
 			_, err := node.Ask("udp", name+"-away.zone.test.", dns.TypeMX) // buffered until a reader connects
 			Must(t, err)
+
 			stop := startDnstapCapture(t, readers[i]...)
 			waitConnected(1)
 			before := MetricValue(t, node, "eider_dnstap_sent_total")
 			_, err = node.Ask("tcp", name+".wild.zone.test.", dns.TypeTXT)
 			Must(t, err)
 			Must(t, eidertest.Until("the query is sent", func() bool { return MetricValue(t, node, "eider_dnstap_sent_total") > before }))
+
 			got := stop()
 			for _, want := range []string{
 				"type: AUTH_RESPONSE", `identity: "` + node.ID + `"`, `version: "eider `, "socket_protocol: UDP",
@@ -79,8 +85,7 @@ func TestDnstap(t *testing.T) {
 				}
 			}
 		}
-		if lost := MetricValue(t, node, `eider_tap_lost_total{reader="dnstap"}`); lost != 0 {
-			t.Errorf("node %s: %d messages lost, although the ring buffer was not full", node.ID, lost)
-		}
+
+		assert.Zero(t, MetricValue(t, node, `eider_tap_lost_total{reader="dnstap"}`), "node %s", node.ID)
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"net/netip"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -22,6 +21,8 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/quic-go/quic-go"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -96,91 +97,114 @@ func (a *encryptedClient) dialQUIC(ctx context.Context) (*quic.Conn, error) {
 func (a *encryptedClient) exchange(transport string, packet []byte) (*dns.Msg, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), eidertest.Patience)
 	defer cancel()
+
 	var response []byte
+	var err error
 	switch transport {
 	case "udp":
-		conn, err := (&net.Dialer{LocalAddr: net.UDPAddrFromAddrPort(netip.AddrPortFrom(a.from, 0))}).DialContext(ctx, "udp",
-			a.addrs[transport])
+		response, err = a.exchangeUDP(ctx, packet)
+	case "https":
+		response, err = a.exchangeHTTPS(ctx, packet)
+	default:
+		response, err = a.exchangeStream(ctx, transport, packet)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	m := new(dns.Msg)
+	return m, m.Unpack(response)
+}
+
+func (a *encryptedClient) exchangeUDP(ctx context.Context, packet []byte) ([]byte, error) {
+	dialer := net.Dialer{LocalAddr: net.UDPAddrFromAddrPort(netip.AddrPortFrom(a.from, 0))}
+	conn, err := dialer.DialContext(ctx, "udp", a.addrs["udp"])
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+
+	response := make([]byte, 1500)
+	for n := 0; n == 0; { // a busy host drops packets
+		_ = conn.SetReadDeadline(time.Now().Add(time.Second))
+		if _, err := conn.Write(packet); err != nil {
+			return nil, err
+		}
+		if n, err = conn.Read(response); err != nil && ctx.Err() != nil {
+			return nil, err
+		}
+		response = response[:max(n, 0)]
+		if n == 0 {
+			response = response[:cap(response)]
+		}
+	}
+	return response, nil
+}
+
+func (a *encryptedClient) exchangeHTTPS(ctx context.Context, packet []byte) ([]byte, error) {
+	transport := &http.Transport{
+		TLSClientConfig:   a.tlsConfig,
+		ForceAttemptHTTP2: true,
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return a.dial(ctx, a.addrs["https"], nil)
+		},
+	}
+	defer transport.CloseIdleConnections()
+
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+TLSServerName+"/dns-query", bytes.NewReader(packet))
+	if err != nil {
+		return nil, err
+	}
+	r.Header.Set("Content-Type", "application/dns-message")
+	res, err := transport.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	defer res.Body.Close()
+	return io.ReadAll(res.Body)
+}
+
+// exchangeStream uses TCP, TLS or QUIC, where messages have a length prefix.
+func (a *encryptedClient) exchangeStream(ctx context.Context, transport string, packet []byte) ([]byte, error) {
+	var stream io.ReadWriteCloser
+	if transport == "quic" {
+		conn, err := a.dialQUIC(ctx)
+		if err != nil {
+			return nil, err
+		}
+		defer func() { _ = conn.CloseWithError(0, "") }()
+		st, err := conn.OpenStream()
+		if err != nil {
+			return nil, err
+		}
+		_ = st.SetDeadline(time.Now().Add(eidertest.Patience))
+		stream = st
+	} else {
+		conn, err := a.dial(ctx, a.addrs[transport], map[string]*tls.Config{"tls": a.tlsConfigFor("dot")}[transport])
 		if err != nil {
 			return nil, err
 		}
 		defer conn.Close()
-		response = make([]byte, 1500)
-		for n := 0; n == 0; { // a busy host drops packets
-			_ = conn.SetReadDeadline(time.Now().Add(time.Second))
-			if _, err := conn.Write(packet); err != nil {
-				return nil, err
-			}
-			if n, err = conn.Read(response); err != nil && ctx.Err() != nil {
-				return nil, err
-			}
-			response = response[:max(n, 0)]
-			if n == 0 {
-				response = response[:cap(response)]
-			}
-		}
-	case "https":
-		transport := &http.Transport{
-			TLSClientConfig:   a.tlsConfig,
-			ForceAttemptHTTP2: true,
-			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-				return a.dial(ctx, a.addrs["https"], nil)
-			},
-		}
-		defer transport.CloseIdleConnections()
-		r, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+TLSServerName+"/dns-query", bytes.NewReader(packet))
-		if err != nil {
-			return nil, err
-		}
-		r.Header.Set("Content-Type", "application/dns-message")
-		res, err := transport.RoundTrip(r)
-		if err != nil {
-			return nil, err
-		}
-		defer res.Body.Close()
-		if response, err = io.ReadAll(res.Body); err != nil {
-			return nil, err
-		}
-	default:
-		var stream io.ReadWriteCloser
-		if transport == "quic" {
-			conn, err := a.dialQUIC(ctx)
-			if err != nil {
-				return nil, err
-			}
-			defer func() { _ = conn.CloseWithError(0, "") }()
-			st, err := conn.OpenStream()
-			if err != nil {
-				return nil, err
-			}
-			_ = st.SetDeadline(time.Now().Add(eidertest.Patience))
-			stream = st
-		} else {
-			conn, err := a.dial(ctx, a.addrs[transport], map[string]*tls.Config{"tls": a.tlsConfigFor("dot")}[transport])
-			if err != nil {
-				return nil, err
-			}
-			defer conn.Close()
-			_ = conn.SetDeadline(time.Now().Add(eidertest.Patience))
-			stream = conn
-		}
-		if _, err := stream.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(packet))), packet...)); err != nil {
-			return nil, err
-		}
-		if transport == "quic" {
-			_ = stream.Close()
-		}
-		var length [2]byte
-		if _, err := io.ReadFull(stream, length[:]); err != nil {
-			return nil, err
-		}
-		response = make([]byte, binary.BigEndian.Uint16(length[:]))
-		if _, err := io.ReadFull(stream, response); err != nil {
-			return nil, err
-		}
+		_ = conn.SetDeadline(time.Now().Add(eidertest.Patience))
+		stream = conn
 	}
-	m := new(dns.Msg)
-	return m, m.Unpack(response)
+
+	if _, err := stream.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(packet))), packet...)); err != nil {
+		return nil, err
+	}
+	if transport == "quic" {
+		_ = stream.Close()
+	}
+
+	var length [2]byte
+	if _, err := io.ReadFull(stream, length[:]); err != nil {
+		return nil, err
+	}
+	response := make([]byte, binary.BigEndian.Uint16(length[:]))
+	if _, err := io.ReadFull(stream, response); err != nil {
+		return nil, err
+	}
+	return response, nil
 }
 
 // queryWithCookieAndPadding returns a packed query with the EDNS options that affect a response: a
@@ -214,13 +238,14 @@ func TestFeaturesOnEveryTransport(t *testing.T) {
 		r, err := allowed.exchange("udp", queryWithCookieAndPadding(t, "www.zone.test."))
 		return err == nil && slices.ContainsFunc(r.IsEdns0().Option, func(o dns.EDNS0) bool { return o.Option() == dns.EDNS0COOKIE })
 	}))
+
 	firstResponse := ""
 	for _, transport := range allTransports {
 		r, err := allowed.exchange(transport, queryWithCookieAndPadding(t, "www.zone.test."))
-		if err != nil || r.Rcode != dns.RcodeSuccess || len(r.Answer) != 1 {
-			t.Errorf("over %s: %v, %v", transport, r, err)
-			continue
-		}
+		require.NoError(t, err, transport)
+		require.Equal(t, dns.RcodeSuccess, r.Rcode, "over %s: %v", transport, r)
+		require.Len(t, r.Answer, 1, transport)
+
 		cookie := false
 		padded := false
 		for _, o := range r.IsEdns0().Option {
@@ -231,9 +256,9 @@ func TestFeaturesOnEveryTransport(t *testing.T) {
 				padded = true
 			}
 		}
-		if !cookie || padded != (transport != "udp" && transport != "tcp") {
-			t.Errorf("over %s: cookie %v, padded %v", transport, cookie, padded)
-		}
+		assert.True(t, cookie, "cookie over %s", transport)
+		assert.Equal(t, transport != "udp" && transport != "tcp", padded, "padding over %s", transport)
+
 		m := NewQuery("www.zone.test.", "")
 		m.Id = 0
 		m.SetEdns0(1232, false)
@@ -243,17 +268,17 @@ func TestFeaturesOnEveryTransport(t *testing.T) {
 		if r, err := allowed.exchange(transport, plain); err != nil || (len(r.IsEdns0().Option) == 1) != (transport == "quic") {
 			t.Errorf("a query without padding over %s: %v, %v", transport, r, err)
 		}
+
 		r.Extra = nil
 		if firstResponse == "" {
 			firstResponse = r.String()
 		}
-		if r.String() != firstResponse {
-			t.Errorf("over %s:\n%v\nand over udp:\n%s", transport, r, firstResponse)
-		}
-		if r, err := denied.exchange(transport, queryWithCookieAndPadding(t, "www.zone.test.")); err != nil ||
-			r.Rcode != dns.RcodeRefused || len(r.Answer) > 0 {
-			t.Errorf("a denied client over %s: %v, %v", transport, r, err)
-		}
+		assert.Equal(t, firstResponse, r.String(), "over %s", transport)
+
+		refusal, err := denied.exchange(transport, queryWithCookieAndPadding(t, "www.zone.test."))
+		require.NoError(t, err, transport)
+		assert.Equal(t, dns.RcodeRefused, refusal.Rcode, "a denied client over %s: %v", transport, refusal)
+		assert.Empty(t, refusal.Answer, "a denied client over %s", transport)
 
 		m = new(dns.Msg)
 		m.SetUpdate("zone.test.")
@@ -268,20 +293,24 @@ func TestFeaturesOnEveryTransport(t *testing.T) {
 		if transport == "tls" || transport == "quic" {
 			want = dns.RcodeSuccess
 		}
-		if r, err := allowed.exchange(transport, signed); err != nil || r.Rcode != want || r.IsTsig() == nil {
-			t.Errorf("UPDATE over %s: %v, %v", transport, r, err)
-		}
+
+		r, err = allowed.exchange(transport, signed)
+		require.NoError(t, err, transport)
+		assert.Equal(t, want, r.Rcode, "UPDATE over %s: %v", transport, r)
+		assert.NotNil(t, r.IsTsig(), "UPDATE over %s: %v", transport, r)
 		if want == dns.RcodeSuccess {
 			WaitData(t, node, transport+".zone.test.", dns.TypeA, "192.0.2.9")
 		}
 	}
 
+	// A restarted node resets the QUIC connections of its previous run.
 	kill := func() {
 		node.Signal(syscall.SIGKILL)
 		node.Wait(eidertest.Patience)
 		Must(t, node.Start())
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
+
 	kill() // the first run started without the secret for QUIC stateless resets
 	conn, err := allowed.dialQUIC(t.Context())
 	Must(t, err)
@@ -310,15 +339,15 @@ func TestCurlOverHTTPS(t *testing.T) {
 	Must(t, err)
 	out, err := RunProgram(t, nil, "", curl, "-sS", "--noproxy", "*", "--doh-insecure",
 		"--doh-url", fmt.Sprintf("https://127.0.0.1:%d/dns-query", ports[1]), "http://here.zone.test:"+port+"/health")
-	if err != nil || !strings.Contains(out, "alive") {
-		t.Errorf(`curl returned %v, %s; want "alive"`, err, out)
-	}
+	require.NoError(t, err, "%s", out)
+	assert.Contains(t, out, "alive")
+
 	const soa = "AAABAAABAAAAAAAABHpvbmUEdGVzdAAABgAB" // zone.test
 	out, err = RunProgram(t, nil, "", curl, "-sS", "--noproxy", "*", "--insecure",
 		"--head", fmt.Sprintf("https://127.0.0.1:%d/dns-query?dns=%s", ports[1], soa))
-	if err != nil || !strings.Contains(out, " 200") || !strings.Contains(out, "application/dns-message") {
-		t.Errorf("HEAD: %v: %s", err, out)
-	}
+	require.NoError(t, err, "%s", out)
+	assert.Contains(t, out, " 200")
+	assert.Contains(t, out, "application/dns-message")
 }
 
 // openIdleConnections opens n idle connections, 32 at a time, and returns a function that closes
@@ -330,12 +359,14 @@ func (a *encryptedClient) openIdleConnections(t *testing.T, transport string, n 
 	var failed error
 	var wg sync.WaitGroup
 	semaphore := make(chan struct{}, 32)
+
 	for range n {
 		semaphore <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-semaphore }()
 			ctx, cancel := context.WithTimeout(context.Background(), eidertest.Patience)
 			defer cancel()
+
 			var closeConns func()
 			var err error
 			if transport == "quic" {
@@ -351,6 +382,7 @@ func (a *encryptedClient) openIdleConnections(t *testing.T, transport string, n 
 					closeConns = func() { _ = conn.Close() }
 				}
 			}
+
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
@@ -361,9 +393,9 @@ func (a *encryptedClient) openIdleConnections(t *testing.T, transport string, n 
 		})
 	}
 	wg.Wait()
-	if len(closers) < n*9/10 { // near the limit, some may be refused while others are in the handshake
-		t.Errorf("over %s, only %d of %d connections were established: %v", transport, len(closers), n, failed)
-	}
+
+	// Near the limit, some may be refused while others are in the handshake.
+	assert.GreaterOrEqual(t, len(closers), n*9/10, "connections over %s; last error: %v", transport, failed)
 	return func() {
 		for _, closeConns := range closers {
 			closeConns()
@@ -388,9 +420,9 @@ func testIdleConnections(t *testing.T, n int, extra map[string]any) {
 			for range 5 {
 				start := time.Now()
 				r, err := other.exchange(queryTransport, queryWithCookieAndPadding(t, "www.zone.test."))
-				if err != nil || len(r.Answer) != 1 || r.Answer[0].(*dns.A).A.String() != "192.0.2.80" {
-					t.Errorf("query over %s with %d idle connections over %s, after %v: %v, %v",
-						queryTransport, n, transport, time.Since(start), r, err)
+				query := fmt.Sprintf("over %s with %d idle connections over %s, after %v", queryTransport, n, transport, time.Since(start))
+				if assert.NoError(t, err, query) && assert.Len(t, r.Answer, 1, "%s: %v", query, r) {
+					assert.Equal(t, "192.0.2.80", r.Answer[0].(*dns.A).A.String(), query)
 				}
 			}
 		}

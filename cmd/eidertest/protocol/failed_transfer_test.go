@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -21,6 +22,7 @@ func TestFailedTransferIsReported(t *testing.T) {
 	for i := range 7 {
 		Run(t, c, "zone", "create", fmt.Sprintf("out%d.test", i), fmt.Sprintf("primaries=127.0.0.1@%d%%out", free[0]))
 	}
+
 	leader := LeaderIndex(t, c)
 	other := c.Nodes[(leader+1)%3]
 	Must(t, eidertest.Until("cluster status reports the failed transfers", func() bool {
@@ -28,23 +30,20 @@ func TestFailedTransferIsReported(t *testing.T) {
 		return err == nil && strings.Contains(out, "node "+c.Nodes[leader].ID+": transfer of zone out0.test. failed ") &&
 			strings.Contains(out, "connection refused") && strings.Contains(out, "transfers of 2 more secondary zones failed")
 	}))
-	if got := MetricValue(t, c.Nodes[leader], "eider_secondary_zones_failing"); got != 7 {
-		t.Errorf("the metrics report %d failing zones, want 7", got)
-	}
+	assert.Equal(t, 7, MetricValue(t, c.Nodes[leader], "eider_secondary_zones_failing"))
+
 	list := Run(t, c, "zone", "list")
 	for _, want := range []string{
 		"out0.test.\t0\texpired\n",
 		fmt.Sprintf("zone.test.\t%d\tprimary\n", ZoneSerial(t, other, "zone.test.")),
 	} {
-		if !strings.Contains(list, want) {
-			t.Errorf("the list of zones lacks %q:\n%s", want, list)
-		}
+		assert.Contains(t, list, want)
 	}
+
 	client := dns.Client{Net: "tcp"}
 	r, _, err := client.Exchange(new(dns.Msg).SetNotify("out0.test."), other.Query)
 	Must(t, err)
-	if r.Rcode != dns.RcodeRefused {
-		t.Errorf("an unsigned NOTIFY from a primary with a key: %s", dns.RcodeToString[r.Rcode])
-	}
+	assert.Equal(t, dns.RcodeRefused, r.Rcode, "an unsigned NOTIFY from a primary with a key")
+
 	WaitLog(t, other, "must be signed with the key out.")
 }

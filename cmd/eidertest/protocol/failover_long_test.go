@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -62,6 +63,7 @@ func runFailovers(t *testing.T, deaths int, late func(format string, args ...any
 	Run(t, c, "key", "init-secret")
 	Run(t, c, "zone", "set", "zone.test", "dnssec=on")
 	secondaries := startFourSecondaries(t, c)
+
 	web, port := startWebServers(t, 1+deaths)
 	const name = "pool.zone.test."
 	setPool := func(addresses ...string) {
@@ -74,6 +76,7 @@ func runFailovers(t *testing.T, deaths int, late func(format string, args ...any
 	for _, node := range c.Nodes {
 		WaitData(t, node, name, dns.TypeA, healthy)
 	}
+
 	stop := startValidatingClient(t, unbound, c, name)
 	var slowest, slowestWithElection, secondary, secondaryWithElection time.Duration
 	for i, victim := range web[1:] {
@@ -82,6 +85,8 @@ func runFailovers(t *testing.T, deaths int, late func(format string, args ...any
 		for _, node := range c.Nodes {
 			WaitData(t, node, name, dns.TypeA, healthy, failing)
 		}
+
+		// A web server fails. Every third time, so does the leader.
 		time.Sleep(rand.N(probeInterval)) // a random moment between two probes
 		start := time.Now()
 		limit := failoverLimit
@@ -97,6 +102,8 @@ func runFailovers(t *testing.T, deaths int, late func(format string, args ...any
 			latest = &secondaryWithElection
 			c.Nodes[killed].Signal(syscall.SIGKILL)
 		}
+
+		// The nodes remove its address.
 		for k, node := range c.Nodes {
 			if k != killed {
 				WaitData(t, node, name, dns.TypeA, healthy)
@@ -107,6 +114,8 @@ func runFailovers(t *testing.T, deaths int, late func(format string, args ...any
 		if took > limit {
 			late("failure %d: the last node removed %s after %v, want at most %v", i, failing, took, limit)
 		}
+
+		// The secondaries follow.
 		for _, s := range secondaries {
 			at := eidertest.Node{Query: s.query}
 			WaitData(t, &at, name, dns.TypeA, healthy)
@@ -116,11 +125,13 @@ func runFailovers(t *testing.T, deaths int, late func(format string, args ...any
 		if delay > secondaryDelayLimit && killed < 0 { // otherwise the secondaries try the dead node first
 			late("failure %d: the last secondary followed %v later, want at most %v", i, delay, secondaryDelayLimit)
 		}
+
 		if killed >= 0 {
 			c.Nodes[killed].Wait(eidertest.Patience)
 			Must(t, c.Nodes[killed].Start())
 		}
 	}
+
 	responses, wrong := stop()
 	t.Logf("%d failures: nodes took at most %v, secondaries %v more; with a leader failure %v and %v; %d validated responses",
 		deaths,
@@ -193,6 +204,7 @@ func TestMeasureSiteFailure(t *testing.T) {
 		var file strings.Builder
 		apex := fmt.Sprintf("z%d.test.", z)
 		fmt.Fprintf(&file, "%[1]s 60 SOA ns.%[1]s h.%[1]s 1 3600 600 86400 60\n%[1]s 60 NS ns.%[1]s\nns.%[1]s 60 A 192.0.2.1\n", apex)
+
 		for i := range poolsPerZone {
 			fmt.Fprintf(&file, ";$ h%d.%s 60 POOL 127.0.0.1 else 192.0.2.7 check=http:%d/%d every=%v\n",
 				i, apex, port, z*poolsPerZone+i, interval)
@@ -201,6 +213,7 @@ func TestMeasureSiteFailure(t *testing.T) {
 		Must(t, os.WriteFile(path, []byte(file.String()), 0o600))
 		RunEider(t, c, "zone", "load", apex+"="+path)
 	}
+
 	remaining := func(node *eidertest.Node) (n int) {
 		for z := range zones {
 			n += countAddresses(t, node, fmt.Sprintf("z%d.test.", z), "127.")
@@ -219,29 +232,25 @@ func TestMeasureSiteFailure(t *testing.T) {
 	start := time.Now()
 	web[0].stop()
 	time.Sleep(3 * interval)
+
 	var delay [3]time.Duration
 	var watching sync.WaitGroup
 	for i, node := range c.Nodes {
 		watching.Go(func() {
 			err := eidertest.Until("node "+node.ID+" returns no address of the failed site", func() bool { return remaining(node) == 0 })
-			if err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, err)
 			delay[i] = time.Since(start) - 3*interval
 		})
 	}
 	watching.Wait()
 	busy := stop()
+
 	t.Logf("%d pools lost a site: nodes failed over %v after the third probe; "+
 		"other changes took at most %v (p99 %v) during and %v (p99 %v) before the failure",
 		zones*poolsPerZone,
 		delay, busy[len(busy)-1], busy[len(busy)*99/100], idle[len(idle)-1], idle[len(idle)*99/100])
-	if slices.Max(delay[:]) > failoverDeadline {
-		t.Errorf("the last node failed over after %v, want at most %v", slices.Max(delay[:]), failoverDeadline)
-	}
-	if got := busy[len(busy)*99/100]; got > maxWriteLatency {
-		t.Errorf("other changes took %v, want at most %v", got, maxWriteLatency)
-	}
+	assert.LessOrEqual(t, slices.Max(delay[:]), failoverDeadline)
+	assert.LessOrEqual(t, busy[len(busy)*99/100], maxWriteLatency)
 }
 
 // countAddresses counts the A records of a zone whose address starts with prefix.

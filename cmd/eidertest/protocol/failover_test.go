@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -130,53 +131,66 @@ func TestFailover(t *testing.T) {
 		}
 	}
 	waitAnswers(one, two)
+
+	// A server fails. The history and the API say why its address is gone.
 	web[1].stop()
 	waitAnswers(one)
 	history := RunEider(t, c, "zone", "history", "zone.test")
-	if !regexp.MustCompile(`by="check: 127\.0\.0\.2 down, [23] of [23] nodes" -1`).MatchString(history) {
-		t.Errorf("the history does not explain why the address was removed:\n%s", history)
-	}
+	assert.Regexp(t, `by="check: 127\.0\.0\.2 down, [23] of [23] nodes" -1`, history)
+
 	CheckShownOutput(t, "failover", history+RunEider(t, c, "check"))
+
 	a := APIClient{T: t, Node: c.Nodes[2], Token: token}
 	for _, s := range healthChecks(a) {
 		want := map[string]string{one: "up", two: "down"}[s.Address]
-		if s.State != want || (s.Error != "connection refused") != (s.Address == one) {
-			t.Errorf("GET checks: %+v, want %s", s, want)
-		}
+		assert.Equal(t, want, s.State, "GET checks: %+v", s)
+		assert.Equal(t, s.Address == one, s.Error != "connection refused", "GET checks: %+v", s)
 	}
 	status, body, _ := a.Do("GET", "/eider/v1/zones/zone.test/pools", "")
-	if status != 200 || !strings.Contains(body, `"answers":["127.0.0.1"]`) {
-		t.Errorf("GET pools: %d %s", status, body)
-	}
+	assert.Equal(t, 200, status, "GET pools")
+	assert.Contains(t, body, `"answers":["127.0.0.1"]`)
+
+	// It recovers.
 	Must(t, web[1].start())
 	waitAnswers(one, two)
 
+	// Operators and monitoring override the checks.
 	RunEider(t, c, "check", "drain", one, "--for", "1h")
 	waitAnswers(two)
 	RunEider(t, c, "check", "undrain", one)
 	waitAnswers(one, two)
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule, method, path, body string
 		status                   int
 		then                     []string
 	}{
-		{"monitoring marks an address as down", "PUT", two, `{"state":"down","for":"1s"}`, 200, []string{one}},
-		{"an address that is in no pool", "PUT", "127.0.0.9", `{"state":"down"}`, 404, nil},
-		{"an unknown state", "PUT", two, `{"state":"ill"}`, 422, nil},
-		{"an invalid duration", "PUT", two, `{"state":"down","for":"soon"}`, 422, nil},
-		{"an invalid address", "DELETE", "www", "", 422, nil},
-		{"the override is removed", "DELETE", two, "", 200, []string{one, two}},
-	} {
-		if status, body, _ := a.Do(tt.method, "/eider/v1/checks/"+tt.path, tt.body); status != tt.status {
-			t.Errorf("%s: %d %s, want %d", tt.rule, status, body, tt.status)
-		}
+		{
+			rule:   "monitoring marks an address as down",
+			method: "PUT",
+			path:   two,
+			body:   `{"state":"down","for":"1s"}`,
+			status: 200,
+			then:   []string{one},
+		},
+		{rule: "an address that is in no pool", method: "PUT", path: "127.0.0.9", body: `{"state":"down"}`, status: 404},
+		{rule: "an unknown state", method: "PUT", path: two, body: `{"state":"ill"}`, status: 422},
+		{rule: "an invalid duration", method: "PUT", path: two, body: `{"state":"down","for":"soon"}`, status: 422},
+		{rule: "an invalid address", method: "DELETE", path: "www", status: 422},
+		{rule: "the override is removed", method: "DELETE", path: two, status: 200, then: []string{one, two}},
+	}
+
+	for _, tt := range tests {
+		status, body, _ := a.Do(tt.method, "/eider/v1/checks/"+tt.path, tt.body)
+		assert.Equal(t, tt.status, status, "%s: %s", tt.rule, body)
 		if tt.then != nil && tt.method == "DELETE" { // the one-second override may already have expired
 			waitAnswers(tt.then...)
 		}
 	}
-	if out := RunEider(t, c, "check"); !strings.Contains(out, name) || !strings.Contains(out, "0:up") {
-		t.Errorf("eider check printed\n%s", out)
-	}
+
+	out := RunEider(t, c, "check")
+	assert.Contains(t, out, name)
+	assert.Contains(t, out, "0:up")
 }
 
 // failoverCluster starts three nodes that may probe loopback and returns them with an admin token.
@@ -210,30 +224,32 @@ func TestForbiddenCheckTargetsAreRefused(t *testing.T) {
 	c, token := failoverCluster(t)
 	_, raft, err := net.SplitHostPort(c.Nodes[2].Raft)
 	Must(t, err)
-	for _, tt := range []struct{ rule, pool string }{
-		{"a private address that is not listed", "10.0.0.1 check=http:/"},
-		{"a public address with a port other than 80 or 443", "9.9.9.9 check=tcp:22"},
-		{"a node's own port", "127.0.0.1 check=tcp:" + raft},
-		{"a link-local address", "169.254.1.1 check=http:/"},
-		{"a link-local address through NAT64", "64:ff9b::a9fe:101 check=http:/"},
-		{"one of several", "192.0.2.1 else 172.16.0.1 check=http:/"},
-	} {
-		got, err := c.Nodes[0].Line("ADD: bad.zone.test. 60 POOL " + tt.pool)
-		if err != nil || (!strings.HasPrefix(got, "REFUSED: ") && !strings.HasPrefix(got, "ERROR: ")) {
-			t.Errorf("%s, as a line: %q %v", tt.rule, got, err)
-		}
-		body := fmt.Sprintf(`{"ops":[{"do":"replace","name":"bad.zone.test.","type":"POOL","ttl":60,"records":[%q]}]}`, tt.pool)
-		status, response, _ := (APIClient{T: t, Node: c.Nodes[1], Token: token}).Do("POST", "/eider/v1/changes", body)
-		if status/100 != 4 || !strings.Contains(response, "check") {
-			t.Errorf("%s, over HTTP: %d %s", tt.rule, status, response)
-		}
-		if out, err := c.Run("record", "set", "bad.zone.test", "60", "POOL", tt.pool); err == nil {
-			t.Errorf("%s, with record set: %s", tt.rule, out)
-		}
+
+	tests := []struct{ rule, pool string }{
+		{rule: "a private address that is not listed", pool: "10.0.0.1 check=http:/"},
+		{rule: "a public address with a port other than 80 or 443", pool: "9.9.9.9 check=tcp:22"},
+		{rule: "a node's own port", pool: "127.0.0.1 check=tcp:" + raft},
+		{rule: "a link-local address", pool: "169.254.1.1 check=http:/"},
+		{rule: "a link-local address through NAT64", pool: "64:ff9b::a9fe:101 check=http:/"},
+		{rule: "one of several", pool: "192.0.2.1 else 172.16.0.1 check=http:/"},
 	}
-	if got := healthChecks(APIClient{T: t, Node: c.Nodes[0], Token: token}); len(got) > 0 {
-		t.Errorf("refused records have health checks: %+v", got)
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			got, err := c.Nodes[0].Line("ADD: bad.zone.test. 60 POOL " + tt.pool)
+			assert.NoError(t, err)
+			assert.Regexp(t, "^(REFUSED|ERROR): ", got)
+
+			body := fmt.Sprintf(`{"ops":[{"do":"replace","name":"bad.zone.test.","type":"POOL","ttl":60,"records":[%q]}]}`, tt.pool)
+			status, response, _ := (APIClient{T: t, Node: c.Nodes[1], Token: token}).Do("POST", "/eider/v1/changes", body)
+			assert.Equal(t, 4, status/100, "over HTTP: %d %s", status, response)
+			assert.Contains(t, response, "check")
+
+			out, err := c.Run("record", "set", "bad.zone.test", "60", "POOL", tt.pool)
+			assert.Error(t, err, "with record set: %s", out)
+		})
 	}
+	assert.Empty(t, healthChecks(APIClient{T: t, Node: c.Nodes[0], Token: token}), "refused records have health checks")
 }
 
 // Failed probes of a single node, leader or not, do not change the responses.
@@ -242,6 +258,7 @@ func TestOneNodeCannotFailAddress(t *testing.T) {
 	c, token := failoverCluster(t)
 	web, port := startWebServers(t, 2)
 	WantLine(t, c.Nodes[0], fmt.Sprintf("ADD: pool.zone.test. 60 POOL 127.0.0.1 127.0.0.2 check=http:%d/ every=2s", port), "OK")
+
 	a := APIClient{T: t, Node: c.Nodes[0], Token: token}
 	for _, node := range c.Nodes {
 		for _, s := range web {
@@ -259,12 +276,11 @@ func TestOneNodeCannotFailAddress(t *testing.T) {
 			return down == 2
 		}))
 	}
+
 	for _, node := range c.Nodes {
 		WaitData(t, node, "pool.zone.test.", dns.TypeA, "127.0.0.1", "127.0.0.2")
 	}
-	if history := RunEider(t, c, "zone", "history", "zone.test"); strings.Contains(history, "check: ") {
-		t.Errorf("the failed probes of one node changed the responses:\n%s", history)
-	}
+	assert.NotContains(t, RunEider(t, c, "zone", "history", "zone.test"), "check: ", "the failed probes of one node changed the responses")
 }
 
 // If the leader dies while an address is being marked as down, the change is committed exactly
@@ -307,10 +323,12 @@ func TestNoFailoverWithoutQuorum(t *testing.T) {
 		out, _ := c.Run("check")
 		return strings.Contains(out, "0:up")
 	}))
+
 	lost := time.Now().Truncate(time.Second)
 	c.Nodes[1].Kill()
 	c.Nodes[2].Kill()
 	web[1].stop()
+
 	since := regexp.MustCompile(`node 0: health checks cannot update pools since (\S+): `)
 	var reported time.Time
 	Must(t, eidertest.Until("cluster status reports the time of the quorum loss", func() bool {
@@ -324,12 +342,10 @@ func TestNoFailoverWithoutQuorum(t *testing.T) {
 		Must(t, err)
 		return true
 	}))
-	if reported.Before(lost.Add(-2*time.Second)) || reported.After(time.Now()) {
-		t.Errorf("the quorum was lost at %v, but cluster status reports %v", lost, reported)
-	}
-	if got := c.Nodes[0].Data("pool.zone.test.", dns.TypeA); len(got) != 2 {
-		t.Errorf("without a quorum, the answer changed to %v", got)
-	}
+	assert.WithinRange(t, reported, lost.Add(-2*time.Second), time.Now())
+	assert.Len(t, c.Nodes[0].Data("pool.zone.test.", dns.TypeA), 2, "without a quorum")
+
+	// The failover happens when the quorum returns.
 	Must(t, c.Nodes[1].Start())
 	Must(t, c.Nodes[2].Start())
 	for _, node := range c.Nodes {

@@ -100,6 +100,8 @@ func (m *zoneModel) answer(name, qtype, view string) (rcode int, data []string, 
 				return dns.RcodeSuccess, data, false
 			}
 		}
+
+		// A name that does not exist may match a wildcard.
 		owner := name
 		types := m.node(owner, view)
 		if len(types) == 0 && !m.exists(name, view) {
@@ -113,6 +115,7 @@ func (m *zoneModel) answer(name, qtype, view string) (rcode int, data []string, 
 				return dns.RcodeNameError, data, false
 			}
 		}
+
 		if list, generated := m.addresses(owner, qtype, view); generated {
 			data = append(data, list...)
 			slices.Sort(data)
@@ -124,6 +127,7 @@ func (m *zoneModel) answer(name, qtype, view string) (rcode int, data []string, 
 			slices.Sort(data)
 			return dns.RcodeSuccess, data, false
 		}
+
 		data = append(data, target[0])
 		name = target[0]
 		if !dns.IsSubDomain(m.apex, name) {

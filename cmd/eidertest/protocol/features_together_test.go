@@ -133,6 +133,7 @@ func (f *featureFixture) startSecondaries() {
 	var primaries []string
 	f.servers = map[string]string{}
 	f.secondaries = map[string]bool{"bind": true, "secondary": true}
+
 	for _, n := range f.c.Nodes {
 		primaries = append(primaries, n.Query)
 		f.servers["node "+n.ID] = n.Query
@@ -354,6 +355,7 @@ func (f *featureFixture) waitConverged() {
 		status, _ := f.c.Run("cluster", "status", "-c", f.c.Config)
 		f.Fatalf("the nodes did not converge: %v: %s\n%s\n%s", err, last, status, dump)
 	}
+
 	if f.signed {
 		Run(f.T, f.c, "dnssec", "check", "zone.test")
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -30,6 +31,7 @@ func TestLongFlapping(t *testing.T) {
 		Must(t, err)
 		return r.Answer[0].(*dns.SOA).Serial
 	}
+
 	first := serial()
 	flips := 0
 	for deadline := time.Now().Add(*flappingDuration); time.Now().Before(deadline); flips++ {
@@ -40,9 +42,9 @@ func TestLongFlapping(t *testing.T) {
 		}
 		time.Sleep(period)
 	}
+
 	n := serial() - first
 	t.Logf("%d state changes in %v caused %d serial changes", flips, *flappingDuration, n)
-	if n == 0 || n > maxSerials {
-		t.Errorf("%d serials, want 1 to %d", n, maxSerials)
-	}
+	assert.NotZero(t, n)
+	assert.LessOrEqual(t, n, uint32(maxSerials))
 }

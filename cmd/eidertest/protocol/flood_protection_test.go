@@ -4,13 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -47,6 +48,8 @@ func TestCookiesAreValidOnEveryNode(t *testing.T) {
 			return len(cookie) == 48
 		}))
 	}
+
+	// All nodes accept the cookie of one.
 	fetchCookie(c.Nodes[0])
 	for _, n := range c.Nodes[1:] {
 		Must(t, eidertest.Until("the secret is replicated to node "+n.ID, func() bool {
@@ -54,42 +57,45 @@ func TestCookiesAreValidOnEveryNode(t *testing.T) {
 			return accepted && got == cookie
 		}))
 	}
+
+	// It survives one rotation.
 	first := cookie
 	rotate := func(id string) {
 		t.Helper()
 		out, err := c.Run("cluster", "rotate-cookies", "-c", c.Config, "-n", id)
-		if err != nil || !strings.HasPrefix(out, "OK index=") {
-			t.Fatalf("cluster rotate-cookies returned %v, %s; want OK", err, out)
-		}
+		require.NoError(t, err, "%s", out)
+		require.Regexp(t, "^OK index=", out)
 	}
+
 	rotate("1") // leader or follower
 	fetchCookie(c.Nodes[1])
 	for _, n := range c.Nodes { // without waiting for the rotation to reach all nodes
 		for _, issued := range []string{first, cookie} {
-			if _, accepted := queryWithCookie(n, issued); !accepted {
-				t.Errorf("node %s rejects a cookie from before or after the rotation", n.ID)
-			}
+			_, accepted := queryWithCookie(n, issued)
+			assert.True(t, accepted, "node %s rejects a cookie from before or after the rotation", n.ID)
 		}
 	}
+
+	// It expires with the second.
 	rotate("2")
 	for _, n := range c.Nodes {
 		Must(t, eidertest.Until("the first secret expires on node "+n.ID, func() bool {
 			_, accepted := queryWithCookie(n, first)
 			return !accepted
 		}))
-		if _, accepted := queryWithCookie(n, cookie); !accepted {
-			t.Errorf("node %s rejects a cookie from one rotation ago", n.ID)
-		}
+		_, accepted := queryWithCookie(n, cookie)
+		assert.True(t, accepted, "node %s rejects a cookie from one rotation ago", n.ID)
 	}
+
+	// A node that restarts alone still has the secret.
 	for _, n := range c.Nodes {
 		n.Kill()
 	}
 	single := c.Nodes[2]
 	Must(t, single.Start()) // the secret must be loaded by the first response
 	WaitData(t, single, "www.zone.test.", dns.TypeA, "192.0.2.80")
-	if _, accepted := queryWithCookie(single, cookie); !accepted {
-		t.Error("a node without a quorum rejects an earlier cookie")
-	}
+	_, accepted := queryWithCookie(single, cookie)
+	assert.True(t, accepted, "a node without a quorum rejects an earlier cookie")
 }
 
 // burstResult counts the outcomes of a burst of queries.
@@ -137,45 +143,47 @@ func TestResponseRateLimit(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, map[string]any{"limits": map[string]any{"rrl": 5, "rrl_exempt": []string{}}})
 	node := c.Nodes[0]
+
 	start := time.Now()
 	flood := DialFrom(t, node, "127.0.9.1")
 	got := sendQueryBurst(t, node, flood, NewQuery("www.zone.test.", ""), 100)
-	if limit := 5 + 5*int(time.Since(start)/time.Second+1); got.full < 5 || got.full > limit || got.truncated == 0 || got.dropped == 0 {
-		t.Errorf("of 100 queries, %d were answered (want at most %d), %d truncated, %d dropped",
-			got.full, limit, got.truncated, got.dropped)
-	}
-	if got := sendQueryBurst(t, node, DialFrom(t, node, "127.0.10.1"), NewQuery("www.zone.test.", ""), 5); got.full != 5 {
-		t.Errorf("5 queries from another prefix: %+v", got)
-	}
+	limit := 5 + 5*int(time.Since(start)/time.Second+1)
+	assert.GreaterOrEqual(t, got.full, 5, "%+v", got)
+	assert.LessOrEqual(t, got.full, limit, "%+v", got)
+	assert.NotZero(t, got.truncated, "%+v", got)
+	assert.NotZero(t, got.dropped, "%+v", got)
+
+	// Other prefixes, TCP and queries with a valid cookie are not limited.
+	got = sendQueryBurst(t, node, DialFrom(t, node, "127.0.10.1"), NewQuery("www.zone.test.", ""), 5)
+	assert.Equal(t, 5, got.full, "5 queries from another prefix")
+
 	r, _, err := (&dns.Client{Net: "tcp", Timeout: 5 * time.Second}).Exchange(NewQuery("www.zone.test.", ""), node.Query)
-	if err != nil || len(r.Answer) != 1 {
-		t.Errorf("over TCP: %v, %v", r, err)
-	}
+	require.NoError(t, err)
+	assert.Len(t, r.Answer, 1, "over TCP")
+
 	var cookie string
 	Must(t, eidertest.Until("a cookie", func() bool {
 		cookie = cookieOf(ExchangeOnce(t, flood, NewQuery("www.zone.test.", "0102030405060708"), 100*time.Millisecond))
 		return len(cookie) == 48
 	}))
-	if got := sendQueryBurst(t, node, flood, NewQuery("www.zone.test.", cookie), 50); got.full != 50 {
-		t.Errorf("50 queries with a valid cookie: %+v", got)
-	}
-	if MetricValue(t, node, "eider_dns_rate_limited_replies_total") == 0 {
-		t.Error("rate-limited responses were not counted")
-	}
+	assert.Equal(t, 50, sendQueryBurst(t, node, flood, NewQuery("www.zone.test.", cookie), 50).full, "50 queries with a valid cookie")
+
+	assert.NotZero(t, MetricValue(t, node, "eider_dns_rate_limited_replies_total"), "rate-limited responses were not counted")
 }
 
 func TestNodeQueryACL(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, map[string]any{"query_acl": map[string]any{"deny": []string{"127.0.9.0/24"}}})
 	node := c.Nodes[0]
+
 	r := ExchangeUntilAnswered(t, DialFrom(t, node, "127.0.9.1"), NewQuery("www.zone.test.", ""))
-	if r.Rcode != dns.RcodeRefused || len(r.IsEdns0().Option) != 1 ||
-		r.IsEdns0().Option[0].(*dns.EDNS0_EDE).InfoCode != dns.ExtendedErrorCodeProhibited {
-		t.Errorf("denied client: %v", r)
-	}
-	if r := ExchangeUntilAnswered(t, DialFrom(t, node, "127.0.8.1"), NewQuery("www.zone.test.", "")); r.Rcode != dns.RcodeSuccess {
-		t.Errorf("allowed client: %v", r)
-	}
+	assert.Equal(t, dns.RcodeRefused, r.Rcode, "denied client: %v", r)
+	options := r.IsEdns0().Option
+	require.Len(t, options, 1)
+	assert.Equal(t, dns.ExtendedErrorCodeProhibited, options[0].(*dns.EDNS0_EDE).InfoCode)
+
+	r = ExchangeUntilAnswered(t, DialFrom(t, node, "127.0.8.1"), NewQuery("www.zone.test.", ""))
+	assert.Equal(t, dns.RcodeSuccess, r.Rcode, "allowed client")
 }
 
 // After the first second of a flood from one prefix, at least 95% of the queries from another
@@ -185,6 +193,7 @@ func TestMeasureFloodFromOnePrefix(t *testing.T) {
 	c := StartCluster(t, 1, map[string]any{"limits": map[string]any{"rrl_exempt": []string{}}})
 	node := c.Nodes[0]
 	const queries, rate = 600, 200 // three seconds
+
 	for _, name := range []string{"r%d.zone.test.", "r%d.wild.zone.test.", "www.zone.test."} {
 		t.Run(name, func(t *testing.T) {
 			var packets [][]byte
@@ -197,6 +206,7 @@ func TestMeasureFloodFromOnePrefix(t *testing.T) {
 				Must(t, err)
 				packets = append(packets, p)
 			}
+
 			lost := 0
 			for range FloodAttempts {
 				// The filter samples four times per second and engages after two samples. How long
@@ -230,6 +240,7 @@ func lostDuringFlood(t *testing.T, node *eidertest.Node, packets [][]byte, queri
 			}
 		}
 	})
+
 	control := DialFrom(t, node, "127.0.10.1")
 	answers := make(chan []bool) // indexed by query ID
 	go func() {
@@ -246,6 +257,7 @@ func lostDuringFlood(t *testing.T, node *eidertest.Node, packets [][]byte, queri
 			}
 		}
 	}()
+
 	start := time.Now()
 	tick := time.NewTicker(time.Second / time.Duration(rate))
 	defer tick.Stop()
@@ -260,6 +272,7 @@ func lostDuringFlood(t *testing.T, node *eidertest.Node, packets [][]byte, queri
 	}
 	took := time.Since(start)
 	held := MetricValue(t, node, "eider_dns_held_off_prefixes")
+
 	close(stop)
 	flooding.Wait()
 	Must(t, control.SetReadDeadline(time.Now().Add(time.Second)))
@@ -291,6 +304,7 @@ func overloadCluster(t *testing.T, maxConns int) {
 	const halfOpen = 5000
 	c := StartCluster(t, 3, map[string]any{"limits": map[string]any{"rrl_exempt": []string{}, "tcp_connections": maxConns}})
 	DialFrom(t, c.Nodes[0], "127.0.9.1") // skips the test if the address is unavailable
+
 	var o *eidertest.Overload
 	for try := 1; ; try++ {
 		var err error
@@ -300,9 +314,10 @@ func overloadCluster(t *testing.T, maxConns int) {
 		}
 		Must(t, err)
 		t.Logf("%+v", *o)
-		if maxConns > halfOpen && o.Connections > halfOpen && o.Seconds < 9 { // the idle timeout is 10 s
-			t.Fatalf("the attack opened %d connections: the node closed some of the %d that are within its limit", o.Connections, halfOpen)
+		if maxConns > halfOpen && o.Seconds < 9 { // the idle timeout is 10 s
+			require.LessOrEqual(t, o.Connections, halfOpen, "the node closed connections that are within its limit")
 		}
+
 		// The client should have sent 500 UDP and 50 TCP queries. Far fewer queries or connections
 		// mean that it was starved of CPU.
 		if o.UDP.Asked < 100 || o.TCP.Asked < 10 || o.HalfOpen.Most < min(halfOpen, maxConns)/2 {
@@ -311,6 +326,7 @@ func overloadCluster(t *testing.T, maxConns int) {
 			}
 			continue
 		}
+
 		served := o.UDP.Share() >= 0.95 && o.TCP.Share() >= 0.95
 		sameLeader := o.TermAfter == o.TermBefore && o.LeaderAfter == o.Leader
 		if served && sameLeader {
@@ -327,15 +343,15 @@ func overloadCluster(t *testing.T, maxConns int) {
 		}
 		break
 	}
-	if o.AtNode.Most > maxConns {
-		t.Errorf("the node held %d connections, want at most %d", o.AtNode.Most, maxConns)
-	}
+
+	assert.LessOrEqual(t, o.AtNode.Most, maxConns)
 	for _, n := range o.Nodes {
 		// Allow 192 MB for garbage and live data. An evicted connection keeps its descriptor until its worker runs.
 		evicted := min(maxConns, max(0, halfOpen-maxConns))
-		if (n.MemoryMost > n.Memory+192 && !RaceEnabled) || n.FilesMost > n.Files+maxConns+evicted+64 {
-			t.Errorf("node %s grew from %d to %d MB and from %d to %d descriptors", n.ID, n.Memory, n.MemoryMost, n.Files, n.FilesMost)
+		if !RaceEnabled {
+			assert.LessOrEqual(t, n.MemoryMost, n.Memory+192, "megabytes of node %s", n.ID)
 		}
+		assert.LessOrEqual(t, n.FilesMost, n.Files+maxConns+evicted+64, "descriptors of node %s", n.ID)
 	}
 	WantLine(t, c.Nodes[0], "ADD: after.zone.test A 192.0.2.9", "OK")
 }

@@ -6,11 +6,12 @@ import (
 	"net"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -22,15 +23,17 @@ func TestGeoIPViews(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "TestSignedViews covers signed views")
 	c, token := APICluster(t)
-	if out, err := c.Run("view", "map", "-c", c.Config); err == nil || !strings.Contains(out, "eider view geoip FILE.mmdb") {
-		t.Errorf("view map without a database: %v %s", err, out)
-	}
-	if out := Run(t, c, "view", "set", "dach", "country=de,AT"); !strings.Contains(out, "without a GeoIP database") {
-		t.Errorf("a country view without a database: %s", out)
-	}
+
+	// Views can name countries before there is a database.
+	out, err := c.Run("view", "map", "-c", c.Config)
+	require.Error(t, err, "view map without a database")
+	assert.Contains(t, out, "eider view geoip FILE.mmdb")
+	assert.Contains(t, Run(t, c, "view", "set", "dach", "country=de,AT"), "without a GeoIP database", "a country view without a database")
+
 	Run(t, c, "view", "set", "europe", "continent=EU")
 	Run(t, c, "record", "set", "www.zone.test@dach", "A", "192.0.2.2")
 	Run(t, c, "record", "set", "www.zone.test@europe", "A", "192.0.2.3")
+
 	waitAnswer := func(what, from, want string, client string) {
 		t.Helper()
 		for _, node := range c.Nodes {
@@ -50,25 +53,25 @@ func TestGeoIPViews(t *testing.T) {
 	waitAnswer("without a database, all clients get the default records", german, "192.0.2.80", "")
 
 	smallDB := [][3]string{{german + "/32", "DE", "EU"}, {french + "/32", "FR", "EU"}, {"198.51.100.0/24", "AT", "EU"}}
-	out := Run(t, c, "view", "map", WriteGeoIPDatabase(t, c.Dir, smallDB))
-	if !strings.Contains(out, "GeoLite2-Country of 2026-09-") || !strings.Contains(out, "countries: AT DE FR") {
-		t.Errorf("view map printed %s", out)
-	}
+	out = Run(t, c, "view", "map", WriteGeoIPDatabase(t, c.Dir, smallDB))
+	assert.Contains(t, out, "GeoLite2-Country of 2026-09-")
+	assert.Contains(t, out, "countries: AT DE FR")
+
 	waitAnswer("the country selects the view", german, "192.0.2.2", "")
 	waitAnswer("the continent is the fallback", french, "192.0.2.3", "")
 	waitAnswer("other clients get the default records", OutsideIP, "192.0.2.80", "")
 	waitAnswer("the client subnet selects the view", OutsideIP, "192.0.2.2", "198.51.100.0")
-	if out, err := c.Run("view", "set", "uk", "country=UK", "-c", c.Config); err == nil || !strings.Contains(out, "no address in UK") {
-		t.Errorf("an unknown country: %v %s", err, out)
-	}
-	if out, err := c.Run("view", "set", "other", "country=AT", "-c", c.Config); err == nil ||
-		!strings.Contains(out, "already in view dach") {
-		t.Errorf("a country in two views: %v %s", err, out)
-	}
+
+	out, err = c.Run("view", "set", "uk", "country=UK", "-c", c.Config)
+	require.Error(t, err, "an unknown country")
+	assert.Contains(t, out, "no address in UK")
+
+	out, err = c.Run("view", "set", "other", "country=AT", "-c", c.Config)
+	require.Error(t, err, "a country in two views")
+	assert.Contains(t, out, "already in view dach")
+
 	out = Run(t, c, "record", "explain", "www.zone.test", "--from", french)
-	if !strings.Contains(out, "is in view europe (continent=EU)") {
-		t.Errorf("record explain printed %s", out)
-	}
+	assert.Contains(t, out, "is in view europe (continent=EU)")
 
 	// A backup contains the database and restores it.
 	saved := filepath.Join(c.Dir, "saved")
@@ -89,15 +92,18 @@ func TestGeoIPViews(t *testing.T) {
 	Run(t, c, "view", "map", WriteGeoIPDatabase(t, c.Dir, largeDB))
 	t.Logf("loaded 20,000 networks in %v", time.Since(start))
 	waitAnswer("the new database is in use", german, "192.0.2.2", "")
+
 	a := APIClient{T: t, Node: c.Nodes[1], Token: token}
-	if status, text, _ := a.Do("GET", "/eider/v1/countries", ""); status != 200 || !strings.Contains(text, `"kind":"GeoLite2-Country"`) {
-		t.Errorf("GET the database: %d %s", status, text)
-	}
-	if status, text, _ := a.Do("PUT", "/eider/v1/countries", "country,prefix"); status != 422 || !strings.Contains(text, "MaxMind DB") {
-		t.Errorf("PUT an invalid database: %d %s", status, text)
-	}
-	if status, text, _ := a.Do("DELETE", "/eider/v1/countries", ""); status != 204 {
-		t.Errorf("DELETE the database: %d %s", status, text)
-	}
+	status, text, _ := a.Do("GET", "/eider/v1/countries", "")
+	assert.Equal(t, 200, status, "GET the database")
+	assert.Contains(t, text, `"kind":"GeoLite2-Country"`)
+
+	status, text, _ = a.Do("PUT", "/eider/v1/countries", "country,prefix")
+	assert.Equal(t, 422, status, "PUT an invalid database")
+	assert.Contains(t, text, "MaxMind DB")
+
+	status, text, _ = a.Do("DELETE", "/eider/v1/countries", "")
+	assert.Equal(t, 204, status, text)
+
 	waitAnswer("the database is removed again", german, "192.0.2.80", "")
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -129,30 +131,32 @@ func TestRacedNsupdateWithMITKerberos(t *testing.T) {
 	t.Parallel()
 	k, c := startMITCluster(t)
 	Run(t, c, strings.Fields("acl add --zone zone.test --realm ZONE.TEST --allow update --name self --type A --own --expires 7d")...)
+
+	// A machine updates its own name on every node, and no other name.
 	k.signIn("host/pc1.zone.test")
 	for i, node := range c.Nodes {
 		k.wantUpdate(node, "-g", fmt.Sprintf("192.0.2.1%d", i))
 		k.wantUpdate(node, "-o", fmt.Sprintf("192.0.2.2%d", i))
 	}
 	out, err := k.nsupdate(c.Nodes[0], "-g", "update add pc2.zone.test 60 A 192.0.2.9")
-	if err == nil || !strings.Contains(out, "REFUSED") {
-		t.Errorf("the name of another machine: %v, %s", err, out)
-	}
-	if out := Run(t, c, "changes"); !strings.Contains(out, "principal host/pc1.zone.test@ZONE.TEST") {
-		t.Errorf("the history lacks the principal:\n%s", out)
-	}
+	require.Error(t, err, "the name of another machine")
+	assert.Contains(t, out, "REFUSED")
+	assert.Contains(t, Run(t, c, "changes"), "principal host/pc1.zone.test@ZONE.TEST", "the history lacks the principal")
+
+	// The service key changes to each other type.
 	for i, keyType := range []string{"aes128-cts", "aes256-sha2", "aes128-sha2"} {
 		Run(t, c, "keytab", "import", k.export("DNS/ns1.zone.test", keyType))
 		k.wantUpdate(c.Nodes[i], "-g", fmt.Sprintf("192.0.2.3%d", i)) // with the ticket for the previous key
 		k.signIn("host/pc1.zone.test")
 		k.wantUpdate(c.Nodes[i], "-g", fmt.Sprintf("192.0.2.4%d", i))
 	}
+
+	// An RC4 session key works.
 	k.run("kadmin.local", "setstr", "DNS/ns1.zone.test", "session_enctypes", "rc4-hmac")
 	k.signIn("host/pc1.zone.test")
 	k.wantUpdate(c.Nodes[0], "-g", "192.0.2.50")
-	if out, _ := k.command("klist", "-e").CombinedOutput(); !strings.Contains(string(out), "arcfour-hmac") {
-		t.Errorf("the session key is not RC4:\n%s", out)
-	}
+	tickets, _ := k.command("klist", "-e").CombinedOutput()
+	assert.Contains(t, string(tickets), "arcfour-hmac", "the session key is not RC4")
 }
 
 // splitRelay returns the address of a TCP relay that passes UPDATE messages to the server that
@@ -163,6 +167,7 @@ func splitRelay(t *testing.T, node string, updatesTo func() string) string {
 	listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", ports[0]))
 	Must(t, err)
 	t.Cleanup(func() { listener.Close() })
+
 	relay := func(client *dns.Conn) {
 		defer client.Close()
 		for {
@@ -175,6 +180,7 @@ func splitRelay(t *testing.T, node string, updatesTo func() string) string {
 			if header.Bits>>11&15 == dns.OpcodeUpdate {
 				to = updatesTo()
 			}
+
 			server, err := dns.Dial("tcp", to)
 			if err != nil {
 				return
@@ -185,6 +191,7 @@ func splitRelay(t *testing.T, node string, updatesTo func() string) string {
 			_, _ = client.Write(packet)
 		}
 	}
+
 	go func() {
 		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
 			go relay(&dns.Conn{Conn: conn})
@@ -201,7 +208,8 @@ func TestRacedNsupdateContextSurvivesTheLeader(t *testing.T) {
 	k.signIn("alice")
 	leader := LeaderIndex(t, c)
 	for i, kills := range []bool{false, true} {
-		other, name := c.Nodes[(leader+1+i)%3], fmt.Sprintf("n%d.zone.test.", i)
+		other := c.Nodes[(leader+1+i)%3]
+		name := fmt.Sprintf("n%d.zone.test.", i)
 		relay := splitRelay(t, c.Nodes[leader].Query, func() string {
 			if kills {
 				c.Nodes[leader].Kill()
@@ -212,12 +220,14 @@ func TestRacedNsupdateContextSurvivesTheLeader(t *testing.T) {
 			}
 			return other.Query
 		})
+
 		cmd := k.command("nsupdate", "-g", "-v")
 		cmd.Stdin = strings.NewReader(fmt.Sprintf("server %s\nzone zone.test\nupdate add %s 60 A 192.0.2.1\nsend\n",
 			strings.Replace(relay, ":", " ", 1), name))
-		if out, err := cmd.CombinedOutput(); err != nil || strings.Contains(string(out), "TSIG error") {
-			t.Fatalf("killed leader: %t: %v\n%s", kills, err, out)
-		}
+		out, err := cmd.CombinedOutput()
+		require.NoError(t, err, "killed leader: %t:\n%s", kills, out)
+		require.NotContains(t, string(out), "TSIG error", "killed leader: %t", kills)
+
 		WaitData(t, other, name, dns.TypeA, "192.0.2.1")
 	}
 }
@@ -230,6 +240,7 @@ func TestExternalDNSWithKerberos(t *testing.T) {
 	Run(t, c, "keytab", "import", k.export("DNS/localhost", "aes256-cts"))
 	Run(t, c, strings.Fields("acl add --zone zone.test --principal external-dns@ZONE.TEST --allow update --own")...)
 	Run(t, c, strings.Fields("acl add --zone zone.test --prefix 127.0.0.1 --allow transfer")...)
+
 	source, list := startConnectorSource(t)
 	for i, addresses := range [][]string{{"192.0.2.1", "192.0.2.2"}, {"192.0.2.3"}, nil} {
 		Run(t, c, "cluster", "wait", "--all")
@@ -238,15 +249,16 @@ func TestExternalDNSWithKerberos(t *testing.T) {
 			records = append(records, &ExternalDNSEndpoint{DNSName: "app.zone.test", Targets: addresses, RecordType: "A", RecordTTL: 60})
 		}
 		list.Store(&records)
+
 		_, port := HostPort(t, c.Nodes[i])
 		out, err := RunProgram(t, k.environment(), "", externalDNS, "--provider=rfc2136", "--source=connector",
 			"--connector-source-server="+source, "--once", "--policy=sync", "--registry=txt", "--txt-owner-id=test",
 			"--domain-filter=zone.test", "--metrics-address=127.0.0.1:0", "--rfc2136-host=localhost", "--rfc2136-port="+port,
 			"--rfc2136-zone=zone.test", "--rfc2136-tsig-axfr", "--rfc2136-gss-tsig", "--rfc2136-kerberos-realm=ZONE.TEST",
 			"--rfc2136-kerberos-username=external-dns", "--rfc2136-kerberos-password=password")
-		if err != nil || strings.Contains(out, "level=error") {
-			t.Fatalf("external-dns: %v\n%s", err, out)
-		}
+		require.NoError(t, err, "%s", out)
+		require.NotContains(t, out, "level=error")
+
 		WaitData(t, c.Nodes[i], "app.zone.test.", dns.TypeA, addresses...)
 	}
 }

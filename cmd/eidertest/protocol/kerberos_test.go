@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -264,31 +265,123 @@ func TestMachinesWriteOnlyTheirPTRRecords(t *testing.T) {
 	c := startKerberosCluster(t, 1, rule+"--realm ZONE.TEST", rule+"--principal "+pc2+" --replace-ptr")
 	node := c.Nodes[0]
 	Run(t, c, "zone", "create", zone)
-	for _, tt := range []struct{ rule, principal, network, steps, want, name, target string }{
-		{"its own name", pc1, "tcp", "clear 1 PTR; add 1 PTR PC1.zone.test.", "NOERROR", "1", "PC1.zone.test."},
-		{"again", pc1, "udp", "clear 1; add 1 PTR pc1.zone.test.", "NOERROR", "1", "pc1.zone.test."},
-		{"any address", pc1, "udp", "add 2 PTR pc1.zone.test.", "NOERROR", "2", "pc1.zone.test."},
-		{"no other target", pc1, "tcp", "add 3 PTR pc2.zone.test.", "REFUSED", "3", ""},
-		{"no wildcard", pc1, "tcp", "add * PTR pc1.zone.test.", "REFUSED", "3", ""},
-		{"no other type", pc1, "tcp", "add 3 TXT x", "REFUSED", "3", ""},
-		{"replacing needs the option", pc3, "tcp", "clear 1 PTR; add 1 PTR pc3.zone.test.", "REFUSED", "1", "pc1.zone.test."},
-		{"so does removing", pc3, "tcp", "remove 1 PTR pc1.zone.test.", "REFUSED", "1", "pc1.zone.test."},
-		{"replacing needs TCP", pc2, "udp", "clear 1 PTR; add 1 PTR pc2.zone.test.", "REFUSED", "1", "pc1.zone.test."},
-		{"replacing needs the address", pc2, "tcp", "clear 2 PTR; add 2 PTR pc2.zone.test.", "REFUSED", "2", "pc1.zone.test."},
-		{"replacing needs its own name", pc2, "tcp", "clear 1 PTR; add 1 PTR pc3.zone.test.", "REFUSED", "1", "pc1.zone.test."},
-		{"the new holder replaces it", pc2, "tcp", "clear 1 PTR; add 1 PTR pc2.zone.test.", "NOERROR", "1", "pc2.zone.test."},
-		{"and refreshes it", pc2, "tcp", "add 1 PTR pc2.zone.test.", "NOERROR", "1", "pc2.zone.test."},
-		{"the previous one cannot remove it", pc1, "tcp", "clear 1 PTR", "REFUSED", "1", "pc2.zone.test."},
-		{"it removes its own", pc1, "tcp", "clear 2 PTR", "NOERROR", "2", ""},
-	} {
+
+	tests := []struct{ rule, principal, network, steps, want, name, target string }{
+		{
+			rule:      "its own name",
+			principal: pc1,
+			network:   "tcp",
+			steps:     "clear 1 PTR; add 1 PTR PC1.zone.test.",
+			want:      "NOERROR",
+			name:      "1",
+			target:    "PC1.zone.test.",
+		},
+		{
+			rule:      "again",
+			principal: pc1,
+			network:   "udp",
+			steps:     "clear 1; add 1 PTR pc1.zone.test.",
+			want:      "NOERROR",
+			name:      "1",
+			target:    "pc1.zone.test.",
+		},
+		{
+			rule:      "any address",
+			principal: pc1,
+			network:   "udp",
+			steps:     "add 2 PTR pc1.zone.test.",
+			want:      "NOERROR",
+			name:      "2",
+			target:    "pc1.zone.test.",
+		},
+		{rule: "no other target", principal: pc1, network: "tcp", steps: "add 3 PTR pc2.zone.test.", want: "REFUSED", name: "3"},
+		{rule: "no wildcard", principal: pc1, network: "tcp", steps: "add * PTR pc1.zone.test.", want: "REFUSED", name: "3"},
+		{rule: "no other type", principal: pc1, network: "tcp", steps: "add 3 TXT x", want: "REFUSED", name: "3"},
+		{
+			rule:      "replacing needs the option",
+			principal: pc3,
+			network:   "tcp",
+			steps:     "clear 1 PTR; add 1 PTR pc3.zone.test.",
+			want:      "REFUSED",
+			name:      "1",
+			target:    "pc1.zone.test.",
+		},
+		{
+			rule:      "so does removing",
+			principal: pc3,
+			network:   "tcp",
+			steps:     "remove 1 PTR pc1.zone.test.",
+			want:      "REFUSED",
+			name:      "1",
+			target:    "pc1.zone.test.",
+		},
+		{
+			rule:      "replacing needs TCP",
+			principal: pc2,
+			network:   "udp",
+			steps:     "clear 1 PTR; add 1 PTR pc2.zone.test.",
+			want:      "REFUSED",
+			name:      "1",
+			target:    "pc1.zone.test.",
+		},
+		{
+			rule:      "replacing needs the address",
+			principal: pc2,
+			network:   "tcp",
+			steps:     "clear 2 PTR; add 2 PTR pc2.zone.test.",
+			want:      "REFUSED",
+			name:      "2",
+			target:    "pc1.zone.test.",
+		},
+		{
+			rule:      "replacing needs its own name",
+			principal: pc2,
+			network:   "tcp",
+			steps:     "clear 1 PTR; add 1 PTR pc3.zone.test.",
+			want:      "REFUSED",
+			name:      "1",
+			target:    "pc1.zone.test.",
+		},
+		{
+			rule:      "the new holder replaces it",
+			principal: pc2,
+			network:   "tcp",
+			steps:     "clear 1 PTR; add 1 PTR pc2.zone.test.",
+			want:      "NOERROR",
+			name:      "1",
+			target:    "pc2.zone.test.",
+		},
+		{
+			rule:      "and refreshes it",
+			principal: pc2,
+			network:   "tcp",
+			steps:     "add 1 PTR pc2.zone.test.",
+			want:      "NOERROR",
+			name:      "1",
+			target:    "pc2.zone.test.",
+		},
+		{
+			rule:      "the previous one cannot remove it",
+			principal: pc1,
+			network:   "tcp",
+			steps:     "clear 1 PTR",
+			want:      "REFUSED",
+			name:      "1",
+			target:    "pc2.zone.test.",
+		},
+		{rule: "it removes its own", principal: pc1, network: "tcp", steps: "clear 2 PTR", want: "NOERROR", name: "2"},
+	}
+
+	for _, tt := range tests {
 		if tt.principal == pc3 { // a comment must not prevent the later replacement
 			Run(t, c, "record", "comment", "1."+zone, "PTR", tt.rule)
 		}
 		client := dns.Client{Net: tt.network}
 		got, err := negotiateAs(t, node, tt.principal).Exchange(client, updateFromSteps(t, zone, tt.steps), node.Query)
-		if target := strings.Join(node.Data(tt.name+"."+zone, dns.TypePTR), " "); err != nil || got != tt.want || target != tt.target {
-			t.Errorf("%s: got %s (%v) and %q, want %s and %q", tt.rule, got, err, target, tt.want, tt.target)
-		}
+		target := strings.Join(node.Data(tt.name+"."+zone, dns.TypePTR), " ")
+		assert.NoError(t, err, tt.rule)
+		assert.Equal(t, tt.want, got, tt.rule)
+		assert.Equal(t, tt.target, target, tt.rule)
 	}
 	WaitOutput(t, "owner=principal:"+pc2, func() string { return Run(t, c, "record", "list", "1."+zone) })
 }
@@ -298,38 +391,39 @@ func TestKeytabAPI(t *testing.T) {
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	node := c.Nodes[0]
 	admin := APIClient{T: t, Node: node, Token: APIToken(t, c, "admin", "admin")}
-	ask := func() *dns.Msg {
+	negotiateOverUDP := func() *dns.Msg {
 		client := gsstest.New(t, gsstest.Ticket{Service: dnsService, Client: pc1})
 		reply, _, err := (&dns.Client{Timeout: eidertest.Patience}).Exchange(client.Query(), node.Query)
 		Must(t, err)
 		return reply
 	}
+
 	body := func(file []byte) string { return `{"keytab":"` + base64.StdEncoding.EncodeToString(file) + `"}` }
-	want := func(method, path, body string, status int, text string) {
+	wantResponse := func(method, path, body string, status int, text string) {
 		t.Helper()
 		got, response, _ := admin.DoWithRetry(method, "/eider/v1/keytabs"+path, body)
-		if got != status || !strings.Contains(response, text) {
-			t.Errorf("%s %s: got %d %s, want %d %s", method, path, got, response, status, text)
-		}
+		assert.Equal(t, status, got, "%s %s", method, path)
+		assert.Contains(t, response, text, "%s %s", method, path)
 	}
-	if reply := ask(); reply.Rcode != dns.RcodeRefused {
-		t.Errorf("without a keytab, TKEY is an ordinary type: %v", reply)
-	}
+
+	assert.Equal(t, dns.RcodeRefused, negotiateOverUDP().Rcode, "without a keytab, TKEY is an ordinary type")
 	if !eidertest.Signed() {
-		want("POST", "", body(gsstest.Keytab(t, dnsService)), http.StatusUnprocessableEntity, "init-secret")
+		wantResponse("POST", "", body(gsstest.Keytab(t, dnsService)), http.StatusUnprocessableEntity, "init-secret")
 	}
+
+	// A keytab is imported and replaced.
 	Run(t, c, "key", "init-secret")
 	changed := dnsService
 	changed.Password = "other"
-	want("POST", "", body([]byte("text")), http.StatusUnprocessableEntity, "not a keytab")
-	want("POST", "", body(gsstest.Keytab(t, dnsService)), http.StatusOK, `"outcome":"added"`)
-	want("POST", "", body(gsstest.Keytab(t, dnsService)), http.StatusOK, `"outcome":"unchanged"`)
-	want("POST", "", body(gsstest.Keytab(t, changed)), http.StatusOK, `"outcome":"replaced"`)
-	want("GET", "", "", http.StatusOK, `"kvno":2,"encryption_types":["aes256-cts-hmac-sha1-96"],"usable":true`)
-	if reply := ask(); !reply.Truncated {
-		t.Errorf("a negotiation needs TCP: %v", reply)
-	}
-	want("POST", "/remove", `{"principal":"`+dnsService.Principal+`","kvno":1}`, http.StatusNotFound, "key version 1")
-	want("POST", "/remove", `{"principal":"`+dnsService.Principal+`"}`, http.StatusOK, "index")
-	want("GET", "", "", http.StatusOK, "[]")
+	wantResponse("POST", "", body([]byte("text")), http.StatusUnprocessableEntity, "not a keytab")
+	wantResponse("POST", "", body(gsstest.Keytab(t, dnsService)), http.StatusOK, `"outcome":"added"`)
+	wantResponse("POST", "", body(gsstest.Keytab(t, dnsService)), http.StatusOK, `"outcome":"unchanged"`)
+	wantResponse("POST", "", body(gsstest.Keytab(t, changed)), http.StatusOK, `"outcome":"replaced"`)
+	wantResponse("GET", "", "", http.StatusOK, `"kvno":2,"encryption_types":["aes256-cts-hmac-sha1-96"],"usable":true`)
+	assert.True(t, negotiateOverUDP().Truncated, "a negotiation needs TCP")
+
+	// It is removed.
+	wantResponse("POST", "/remove", `{"principal":"`+dnsService.Principal+`","kvno":1}`, http.StatusNotFound, "key version 1")
+	wantResponse("POST", "/remove", `{"principal":"`+dnsService.Principal+`"}`, http.StatusOK, "index")
+	wantResponse("GET", "", "", http.StatusOK, "[]")
 }

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -105,6 +107,7 @@ func countIncrements(t *testing.T, c *eidertest.Cluster) (sent, received int) {
 func TestMatrix(t *testing.T) {
 	eidertest.Matrix(t)
 	SkipIfSigned(t, "it has signed and unsigned zones")
+
 	zones := matrixZones()
 	primary := matrixNode(t)
 	for _, z := range zones {
@@ -118,19 +121,21 @@ func TestMatrix(t *testing.T) {
 			Run(t, primary, "zone", "set", "--timeout", "2m", z.apex(), "dnssec="+z.signing)
 		}
 	}
+
 	relays := matrixRelays(t, primary, zones)
-	same := func(when string, zones []matrixZone) {
+	requireSame := func(when string, zones []matrixZone) {
 		t.Helper()
 		for _, z := range zones {
 			sameAtRelays(t, when, primary, relays, z.apex())
 		}
 	}
+
 	for _, z := range zones {
 		if z.signing != "" {
 			Must(t, eidertest.Until(z.apex()+" is signed", func() bool { return firstExpiration(primary, z.apex()) != "" }))
 		}
 	}
-	same("at first", zones)
+	requireSame("at first", zones)
 
 	for _, history := range []bool{false, true} {
 		group := slices.DeleteFunc(slices.Clone(zones), func(z matrixZone) bool { return z.history != history })
@@ -139,19 +144,20 @@ func TestMatrix(t *testing.T) {
 		for _, r := range relays {
 			_, receivedBefore[r.name] = countIncrements(t, r.cluster)
 		}
+
 		for _, change := range []struct{ name, lines string }{
-			{"an added name", "ADD: new.ZONE. 60 A 192.0.2.7"},
-			{"an added name server", "ADD: ZONE. 300 NS ns2.example.net."},
-			{"a removed name and a changed address", "REMOVE: h1.ZONE. A\nSET: h2.ZONE. 60 A 192.0.2.8"},
-			{"a removed name server", "REMOVE: ZONE. NS ns2.example.net."},
+			{name: "an added name", lines: "ADD: new.ZONE. 60 A 192.0.2.7"},
+			{name: "an added name server", lines: "ADD: ZONE. 300 NS ns2.example.net."},
+			{name: "a removed name and a changed address", lines: "REMOVE: h1.ZONE. A\nSET: h2.ZONE. 60 A 192.0.2.8"},
+			{name: "a removed name server", lines: "REMOVE: ZONE. NS ns2.example.net."},
 		} {
 			for _, z := range group {
 				WantLines(t, primary.Nodes[0], strings.Split(strings.ReplaceAll(change.lines, "ZONE", z.apex()), "\n")...)
 			}
-			same(change.name, group)
+			requireSame(change.name, group)
 		}
 		resignZones(t, primary, group)
-		same("signed again", group)
+		requireSame("signed again", group)
 
 		sent, _ := countIncrements(t, primary)
 		if (sent > sentBefore) != history {
@@ -189,11 +195,10 @@ func matrixRelays(t *testing.T, primary *eidertest.Cluster, zones []matrixZone) 
 		if m.Make == others.PowerDNS { // it needs a database to serve signed zones
 			db := filepath.Join(s.Dir, "dnssec.db")
 			out, err := RunProgram(t, nil, "", RequireProgram(t, "pdnsutil", m.Debian), "--config-dir="+s.Dir, "create-bind-db", db)
-			if err != nil {
-				t.Fatalf("pdnsutil create-bind-db failed: %v: %s", err, out)
-			}
+			require.NoError(t, err, "pdnsutil create-bind-db failed:\n%s", out)
 			s.Options += "bind-dnssec-db=" + db + "\n"
 		}
+
 		for _, z := range zones {
 			s.Zones = append(s.Zones, others.Zone{
 				Apex:      z.apex(),
@@ -202,6 +207,7 @@ func matrixRelays(t *testing.T, primary *eidertest.Cluster, zones []matrixZone) 
 				More:      m.zone,
 			})
 		}
+
 		r := &matrixRelay{name: m.Name, out: m.out, server: m.StartForTest(t, s), cluster: matrixNode(t)}
 		notify = append(notify, strings.Replace(r.server.Addr, ":", "@", 1))
 		relays = append(relays, r)
@@ -209,6 +215,7 @@ func matrixRelays(t *testing.T, primary *eidertest.Cluster, zones []matrixZone) 
 	if relays == nil {
 		t.Skip("none of the other servers is installed")
 	}
+
 	for _, z := range zones {
 		Run(t, primary, "zone", "set", z.apex(), "notify=only:"+strings.Join(notify, ","))
 		for _, r := range relays {
@@ -227,7 +234,7 @@ func sameAtRelays(t *testing.T, when string, primary *eidertest.Cluster, relays 
 			for _, to := range []struct {
 				name,
 				addr string
-			}{{r.name, r.server.Addr}, {"the node behind " + r.name, r.cluster.Nodes[0].Query}} {
+			}{{name: r.name, addr: r.server.Addr}, {name: "the node behind " + r.name, addr: r.cluster.Nodes[0].Query}} {
 				var want, got []string
 				var wanted, serial uint32
 				if err := eidertest.Until("the serial of the primary", func() bool {
@@ -236,16 +243,18 @@ func sameAtRelays(t *testing.T, when string, primary *eidertest.Cluster, relays 
 					return wanted == serial && serial != 0
 				}); err != nil {
 					t.Errorf("%s, %s, %s: %v: it has %d, the primary %d", zone, when, to.name, err, serial, wanted)
-				} else {
-					got, want = withoutParamTTL(got), withoutParamTTL(want)
-					if !slices.Equal(got, want) {
-						t.Errorf("%s, %s, %s: at serial %d it lacks %q and has %q",
-							zone, when, to.name, serial, missingLines(want, got), missingLines(got, want))
-					}
+					continue
+				}
+
+				got, want = withoutParamTTL(got), withoutParamTTL(want)
+				if !slices.Equal(got, want) {
+					t.Errorf("%s, %s, %s: at serial %d it lacks %q and has %q",
+						zone, when, to.name, serial, missingLines(want, got), missingLines(got, want))
 				}
 			}
 		})
 	}
+
 	wg.Wait()
 	if t.Failed() {
 		t.FailNow()

@@ -22,26 +22,31 @@ func TestNameWithoutAddressAtSecondaries(t *testing.T) {
 	Must(t, c.Nodes[0].Start("-z", ZoneFile(c)))
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 	Run(t, c, "key", "init-secret")
+
 	servers := map[string]string{"eider": c.Nodes[0].Query}
 	for _, s := range startFourSecondaries(t, c) {
 		servers[s.name] = s.query
 	}
-	for _, step := range []struct {
+
+	steps := []struct {
 		change []string
 		want   int // number of addresses of the name
 	}{
-		{[]string{"record", "set", "lb.zone.test", "60", "ALIAS", "none.child.zone.test"}, 0},
-		{[]string{"zone", "set", "zone.test", "dnssec=on"}, 0},
-		{[]string{"zone", "set", "zone.test", "dnssec=nsec3"}, 0},
-		{[]string{"record", "set", "lb.zone.test", "60", "ALIAS", "www.zone.test"}, 1},
-		{[]string{"record", "remove", "lb.zone.test", "ALIAS"}, 1},
-	} {
+		{change: []string{"record", "set", "lb.zone.test", "60", "ALIAS", "none.child.zone.test"}, want: 0},
+		{change: []string{"zone", "set", "zone.test", "dnssec=on"}, want: 0},
+		{change: []string{"zone", "set", "zone.test", "dnssec=nsec3"}, want: 0},
+		{change: []string{"record", "set", "lb.zone.test", "60", "ALIAS", "www.zone.test"}, want: 1},
+		{change: []string{"record", "remove", "lb.zone.test", "ALIAS"}, want: 1},
+	}
+
+	for _, step := range steps {
 		Run(t, c, step.change...)
 		for name, addr := range servers {
 			Must(t, eidertest.Until(name+" has the change "+step.change[2], func() bool {
 				if serialOf(addr) != serialOf(c.Nodes[0].Query) {
 					return false
 				}
+
 				m := new(dns.Msg)
 				m.SetQuestion("lb.zone.test.", dns.TypeA)
 				m.SetEdns0(1232, true)
@@ -50,6 +55,7 @@ func TestNameWithoutAddressAtSecondaries(t *testing.T) {
 				if err != nil || r.Rcode != dns.RcodeSuccess {
 					return false
 				}
+
 				n := 0
 				for _, rr := range r.Answer {
 					if _, is := rr.(*dns.A); is {

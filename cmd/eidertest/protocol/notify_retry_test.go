@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -110,6 +111,7 @@ func TestOneShotSecondaryGetsEveryChange(t *testing.T) {
 	}
 	s := startOneShotSecondary(t, "zone.test", nodes)
 	Run(t, c, "zone", "set", "zone.test", "notify=only:"+strings.Replace(s.addr, ":", "@", 1))
+
 	count := 0
 	change := func(node *eidertest.Node) (start time.Time) {
 		t.Helper()
@@ -129,6 +131,8 @@ func TestOneShotSecondaryGetsEveryChange(t *testing.T) {
 		return start
 	}
 	change(c.Nodes[0]) // initial transfer
+
+	// A change needs about one NOTIFY.
 	const changes = 30
 	_, before := s.state()
 	for i := range changes {
@@ -136,19 +140,18 @@ func TestOneShotSecondaryGetsEveryChange(t *testing.T) {
 	}
 	_, notifies := s.state()
 	t.Logf("%d NOTIFYs for %d changes", notifies-before, changes)
-	if notifies-before > changes*3/2 {
-		t.Errorf("%d NOTIFYs for %d changes: they are sent before all nodes serve the change", notifies-before, changes)
-	}
+	assert.LessOrEqual(t, notifies-before, changes*3/2, "NOTIFY is sent before all nodes serve the change")
 
+	// An ignored NOTIFY is repeated.
 	s.mu.Lock()
 	first := s.notifies + 1
 	s.ignore = func(n int) bool { return n <= first+1 }
 	s.mu.Unlock()
 	change(c.Nodes[0])
-	if _, notifies := s.state(); notifies < first+2 {
-		t.Errorf("the secondary caught up after %d NOTIFYs, although it ignored the first two", notifies-first+1)
-	}
+	_, notifies = s.state()
+	assert.GreaterOrEqual(t, notifies, first+2, "the secondary ignores the first two NOTIFYs")
 
+	// A hung node does not hold it back.
 	follower := RunningFollower(t, c)
 	s.mu.Lock()
 	s.nodes = nil
@@ -157,6 +160,7 @@ func TestOneShotSecondaryGetsEveryChange(t *testing.T) {
 			s.nodes = append(s.nodes, n.Query)
 		}
 	}
+
 	s.mu.Unlock()
 	follower.Signal(syscall.SIGSTOP)
 	leader := c.Nodes[LeaderIndex(t, c)]

@@ -4,12 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -29,11 +30,13 @@ func TestPoolThroughEveryInterface(t *testing.T) {
 			WaitData(t, node, name, dns.TypeA, want...)
 		}
 	}
+
+	// Commands and input lines.
 	Run(t, c, append([]string{"record", "set", "www.zone.test", "60", "POOL"}, strings.Fields(poolData)...)...)
 	waitOnAllNodes("www.zone.test.", "192.0.2.10", "192.0.2.11")
-	if out := Run(t, c, "record", "list", "www.zone.test", "--type", "POOL"); !strings.Contains(out, "60\tIN\tPOOL\t"+poolData) {
-		t.Errorf("record list: %s", out)
-	}
+	out := Run(t, c, "record", "list", "www.zone.test", "--type", "POOL")
+	assert.Contains(t, out, "60\tIN\tPOOL\t"+poolData, "record list")
+
 	Run(t, c, "record", "ttl", "www.zone.test", "POOL", "30")
 	WantLine(t, c.Nodes[1], "ADD: www.zone.test A 192.0.2.9",
 		"REFUSED: cannot set addresses of www.zone.test.: its POOL record generates them")
@@ -42,23 +45,24 @@ func TestPoolThroughEveryInterface(t *testing.T) {
 	WantLine(t, c.Nodes[2], "REMOVE: line.zone.test", "OK")
 	waitOnAllNodes("line.zone.test.")
 
+	// The PowerDNS API.
 	const path = "/api/v1/servers/localhost/zones/zone.test"
 	a := APIClient{T: t, Node: c.Nodes[1], Token: token}
 	alias := func(name, changetype string) string {
 		return `{"rrsets":[{"name":"` + name + `","type":"ALIAS","ttl":60,"changetype":"` + changetype +
 			`","records":[{"content":"lb.provider.example."}]}]}`
 	}
+
 	for range 2 { // clients resend it on each run
-		if status, text, _ := a.Do("PATCH", path, alias("gone.zone.test.", "REPLACE")); status != 204 {
-			t.Fatalf("PATCH of an ALIAS: %d %s", status, text)
-		}
+		status, text, _ := a.Do("PATCH", path, alias("gone.zone.test.", "REPLACE"))
+		require.Equal(t, 204, status, "PATCH of an ALIAS: %s", text)
 	}
 	waitOnAllNodes("gone.zone.test.", "192.0.2.99") // keeps its addresses until the target is resolved
 	status, text, _ := a.Do("PATCH", path,
 		strings.NewReplacer("ALIAS", "A", "lb.provider.example.", "192.0.2.9").Replace(alias("www.zone.test.", "REPLACE")))
-	if status != 422 || !strings.Contains(text, "POOL") {
-		t.Errorf("PATCH of addresses at a POOL name: %d %s", status, text)
-	}
+	assert.Equal(t, 422, status, "PATCH of addresses at a POOL name")
+	assert.Contains(t, text, "POOL")
+
 	var shown struct {
 		RRsets []struct {
 			Name, Type string
@@ -67,6 +71,7 @@ func TestPoolThroughEveryInterface(t *testing.T) {
 			Answered   []string
 		}
 	}
+
 	_, text, _ = a.Do("GET", path, "")
 	Must(t, json.Unmarshal([]byte(text), &shown))
 	var got []string
@@ -79,33 +84,32 @@ func TestPoolThroughEveryInterface(t *testing.T) {
 		"gone.zone.test. 60 ALIAS lb.provider.example. [192.0.2.99]",
 		"www.zone.test. 30 POOL " + poolData + " [192.0.2.10 192.0.2.11]",
 	}
-	if !slices.Equal(got, want) {
-		t.Errorf("GET shows %q, want %q", got, want)
-	}
-	if status, text, _ := a.Do("PATCH", path, alias("gone.zone.test.", "DELETE")); status != 204 {
-		t.Errorf("DELETE of an ALIAS: %d %s", status, text)
-	}
+	assert.Equal(t, want, got)
+
+	status, text, _ = a.Do("PATCH", path, alias("gone.zone.test.", "DELETE"))
+	assert.Equal(t, 204, status, "DELETE of an ALIAS: %s", text)
+
 	waitOnAllNodes("gone.zone.test.")
 
+	// Eider's own API.
 	step := `{"ops":[{"do":"replace","name":"own.zone.test.","type":"POOL","ttl":60,"records":["192.0.2.13 else nothing"]}]}`
-	if status, text, _ := a.Do("POST", "/eider/v1/changes", step); status != 200 || !strings.Contains(text, "192.0.2.13 else nothing") {
-		t.Errorf("changes: %d %s", status, text)
-	}
+	status, text, _ = a.Do("POST", "/eider/v1/changes", step)
+	assert.Equal(t, 200, status)
+	assert.Contains(t, text, "192.0.2.13 else nothing")
+
 	waitOnAllNodes("own.zone.test.", "192.0.2.13")
 	_, text, _ = a.Do("GET", "/eider/v1/zones/zone.test/rrsets", "")
-	if !strings.Contains(text, `"records":["192.0.2.13 else nothing"],"answered":["192.0.2.13"]`) {
-		t.Errorf("rrsets: %s", text)
-	}
+	assert.Contains(t, text, `"records":["192.0.2.13 else nothing"],"answered":["192.0.2.13"]`)
 
+	// Rollback and history.
 	serial := ZoneSerial(t, c.Nodes[0], "zone.test.")
 	Run(t, c, "record", "remove", "www.zone.test", "POOL")
 	waitOnAllNodes("www.zone.test.")
 	Run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.80")
 	Run(t, c, "zone", "rollback", "zone.test", fmt.Sprint(serial))
 	waitOnAllNodes("www.zone.test.", "192.0.2.10", "192.0.2.11")
-	if out := Run(t, c, "changes", "--name", "www.zone.test", "--diff"); !strings.Contains(out, "+ www.zone.test. 30 IN POOL "+poolData) {
-		t.Errorf("the history does not name the POOL:\n%s", out)
-	}
+	out = Run(t, c, "changes", "--name", "www.zone.test", "--diff")
+	assert.Contains(t, out, "+ www.zone.test. 30 IN POOL "+poolData, "the history does not name the POOL")
 }
 
 // An unconfirmed POOL change is rolled back to the previous records. Undeleting a zone restores its
@@ -174,6 +178,7 @@ func TestPoolsInZoneFiles(t *testing.T) {
 	Run(t, c, "zone", "load", "--lenient", WriteFile(t, filepath.Join(t.TempDir(), "pool.test.zone"), poolZone))
 	dump := Run(t, c, "zone", "dump", "pool.test")
 	file := WriteFile(t, filepath.Join(t.TempDir(), "dump.zone"), dump)
+
 	for _, m := range []*others.Make{others.NSD, others.Knot, others.BIND, others.PowerDNS} {
 		t.Run(m.Name, func(t *testing.T) {
 			RequireServers(t, m)
@@ -182,14 +187,12 @@ func TestPoolsInZoneFiles(t *testing.T) {
 				return FirstAnswer(s.Addr, "text.pool.test", dns.TypeTXT) != ""
 			}))
 			out := Run(t, c, "compare", "@"+s.Addr, "@"+c.Nodes[0].Query, "--zone", "pool.test", "--rate", "0")
-			if !strings.Contains(out, " 0 differences") {
-				t.Errorf("got\n%s", out)
-			}
+			assert.Contains(t, out, " 0 differences")
 		})
 	}
-	if out := Run(t, c, "zone", "replace", "--dry-run", "pool.test", file); out != "" {
-		t.Errorf("the dump differs from the zone: %s", out)
-	}
+
+	// Eider finds no difference in the dump, and reloads it.
+	assert.Empty(t, Run(t, c, "zone", "replace", "--dry-run", "pool.test", file), "the dump differs from the zone")
 	Run(t, c, "zone", "delete", "pool.test")
 	Run(t, c, "zone", "load", "pool.test="+file)
 	reloaded := Run(t, c, "zone", "dump", "pool.test")
@@ -201,9 +204,8 @@ func TestPoolsInZoneFiles(t *testing.T) {
 		}
 		return out
 	}
-	if !slices.Equal(records(reloaded), records(dump)) || strings.Count(reloaded, "\n;$ ") != 3 {
-		t.Errorf("dump after reloading:\n%s\nwant\n%s", reloaded, dump)
-	}
+	assert.Equal(t, records(dump), records(reloaded), "dump after reloading")
+	assert.Equal(t, 3, strings.Count(reloaded, "\n;$ "), reloaded)
 }
 
 // No response or transfer contains a POOL or ALIAS record, and ZONEMD covers only the served
@@ -218,17 +220,19 @@ func TestPoolRecordsAreNeverServed(t *testing.T) {
 	Run(t, c, append([]string{"record", "set", "pool.example.org", "60", "POOL"}, strings.Fields(poolData)...)...)
 	Run(t, c, "record", "set", "alias.example.org", "60", "ALIAS", "lb.provider.example")
 	WaitData(t, node, "pool.example.org.", dns.TypeA, "192.0.2.10", "192.0.2.11")
+
 	for _, name := range []string{"pool.example.org.", "alias.example.org."} {
 		for _, qtype := range []uint16{240, 241, dns.TypeANY, dns.TypeNSEC, dns.TypeTXT} {
 			r, err := node.Ask("tcp", name, qtype)
 			Must(t, err)
 			r.Question = nil
 			text := r.String()
-			if strings.Contains(text, "TYPE24") || strings.Contains(text, "health") || strings.Contains(text, "provider") {
-				t.Errorf("query for type %d of %s returned\n%s", qtype, name, text)
-			}
+			assert.NotContains(t, text, "TYPE24", "query for type %d of %s", qtype, name)
+			assert.NotContains(t, text, "health", "query for type %d of %s", qtype, name)
+			assert.NotContains(t, text, "provider", "query for type %d of %s", qtype, name)
 		}
 	}
+
 	VerifyZone(t, c, "with pools")
 	for _, from := range []uint32{0, serial} {
 		m := new(dns.Msg)
@@ -240,6 +244,7 @@ func TestPoolRecordsAreNeverServed(t *testing.T) {
 		in, err := tr.In(m, node.Query)
 		Must(t, err)
 		addresses := 0
+
 		for part := range in {
 			Must(t, part.Error)
 			for _, rr := range part.RR {
@@ -251,9 +256,7 @@ func TestPoolRecordsAreNeverServed(t *testing.T) {
 				}
 			}
 		}
-		if addresses != 2 {
-			t.Errorf("a transfer from %d has %d addresses of the pool", from, addresses)
-		}
+		assert.Equal(t, 2, addresses, "a transfer from %d", from)
 	}
 
 	backup := filepath.Join(t.TempDir(), "backup")
@@ -261,8 +264,7 @@ func TestPoolRecordsAreNeverServed(t *testing.T) {
 	Run(t, c, "zone", "delete", "--force", "example.org")
 	Run(t, c, "restore", "--zone", "example.org", backup)
 	WaitData(t, node, "pool.example.org.", dns.TypeA, "192.0.2.10", "192.0.2.11")
-	if out := Run(t, c, "record", "list", "pool.example.org", "--type", "POOL"); !strings.Contains(out, poolData) {
-		t.Errorf("records after a restore: %q", out)
-	}
+	assert.Contains(t, Run(t, c, "record", "list", "pool.example.org", "--type", "POOL"), poolData, "records after a restore")
+
 	VerifyZone(t, c, "after a restore")
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -59,6 +60,7 @@ func TestBehindDnsdist(t *testing.T) {
 	_, err := config.Parse([]byte(ManualBlock(t, "proxy: config")), "docs/proxies.md")
 	Must(t, err)
 	RequireProgram(t, "dnsdist", "Debian: dnsdist")
+
 	const proxy, client, denied = "127.0.0.53", "127.0.0.9", "127.0.0.66"
 	c := StartCluster(t, 1, map[string]any{"proxy_from": []string{proxy}, "query_acl": map[string]any{"deny": []string{denied}}})
 	node := c.Nodes[0]
@@ -73,14 +75,15 @@ func TestBehindDnsdist(t *testing.T) {
 			r, err = exchangeFromAddress(client, network, proxyAddr, NewQuery("www.zone.test.", ""), 5*time.Second)
 			return err == nil && r.Rcode == dns.RcodeSuccess && len(r.Answer) == 1
 		}))
+
 		Must(t, eidertest.Until("a response to the denied client", func() bool {
 			r, err = exchangeFromAddress(denied, network, proxyAddr, NewQuery("www.zone.test.", ""), 5*time.Second)
 			return err == nil
 		}))
-		if r.Rcode != dns.RcodeRefused {
-			t.Errorf("%s: a denied client got %s through dnsdist", network, dns.RcodeToString[r.Rcode])
-		}
+		assert.Equal(t, dns.RcodeRefused, r.Rcode, network)
 	}
+
+	// The update rule sees the client's address, too.
 	for address, want := range map[string]int{client: dns.RcodeSuccess, "127.0.0.10": dns.RcodeRefused} {
 		m := new(dns.Msg)
 		m.SetUpdate("zone.test.")
@@ -88,13 +91,12 @@ func TestBehindDnsdist(t *testing.T) {
 		Must(t, err)
 		m.Insert([]dns.RR{rr})
 		var r *dns.Msg
+
 		Must(t, eidertest.Until("a response to the UPDATE", func() bool {
 			r, err = exchangeFromAddress(address, "tcp", proxyAddr, m, 10*time.Second)
 			return err == nil && r.Rcode != dns.RcodeServerFailure
 		}))
-		if r.Rcode != want {
-			t.Errorf("UPDATE from %s: %s, want %s", address, dns.RcodeToString[r.Rcode], dns.RcodeToString[want])
-		}
+		assert.Equal(t, want, r.Rcode, "UPDATE from %s", address)
 	}
 
 	if r, err := exchangeFromAddress(proxy, "udp", node.Query, NewQuery("www.zone.test.", ""), 100*time.Millisecond); err == nil {

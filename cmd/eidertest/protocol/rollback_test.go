@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -25,6 +27,7 @@ func TestSecondariesFollowRollback(t *testing.T) {
 	t.Parallel()
 	names := []string{"nsd", "knot"}
 	RequireServers(t, others.NSD, others.Knot)
+
 	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	large := secondaryZone // large enough that the rollback is smaller than the zone
 	for i := range 200 {
@@ -37,6 +40,8 @@ func TestSecondariesFollowRollback(t *testing.T) {
 	for _, node := range c.Nodes {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
+
+	// The commands of the manual allow transfers and NOTIFY.
 	ports, err := eidertest.FreePorts(len(names))
 	Must(t, err)
 	Run(t, c, "key", "init-secret")
@@ -44,20 +49,20 @@ func TestSecondariesFollowRollback(t *testing.T) {
 	var notifyCommand []string // the last command, which sets the NOTIFY targets
 	replacer := strings.NewReplacer("example.com", "zone.test", "198.51.100.7%",
 		fmt.Sprintf("127.0.0.1@%d%%", ports[0]), "198.51.100.8%", fmt.Sprintf("127.0.0.1@%d%%", ports[1]))
+
 	for line := range strings.Lines(ManualBlock(t, "transfers:")) {
 		line, _, _ = strings.Cut(line, "#")
 		args := strings.Fields(replacer.Replace(strings.TrimPrefix(line, "eider ")))
 		out := Run(t, c, args...)
 		if strings.HasPrefix(line, "eider key export") {
 			found := regexp.MustCompile(`secret "?([A-Za-z0-9+/=]+)`).FindStringSubmatch(out)
-			if found == nil {
-				t.Fatalf("key export printed %q", out)
-			}
+			require.NotNil(t, found, out)
 			secret = found[1]
 		}
 		notifyCommand = args
 	}
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.1", "--allow", "transfer") // for listZone
+
 	var primaries []string
 	for _, node := range c.Nodes {
 		_, port := HostPort(t, node)
@@ -68,7 +73,8 @@ func TestSecondariesFollowRollback(t *testing.T) {
 		servers = append(servers,
 			startSecondary(t, name, strconv.Itoa(ports[i]), secret, append(primaries[i:len(primaries):len(primaries)], primaries[:i]...)))
 	}
-	// WaitInSync waits until all secondaries match node 0, and returns the zone.
+
+	// waitInSync waits until all secondaries match node 0, and returns the zone.
 	waitInSync := func(what string) (serial uint32, content string) {
 		t.Helper()
 		serial, content, err := listZone(c.Nodes[0].Query, "")
@@ -79,18 +85,18 @@ func TestSecondariesFollowRollback(t *testing.T) {
 				if serialOf(s.query) != serial {
 					return false
 				}
+
 				// An NSD process from before the last reload may still accept this connection while
 				// its successor answers UDP.
 				gotSerial, list, err := listZone(s.query, "")
 				got = list
 				return err == nil && gotSerial == serial
 			}))
-			if got != content {
-				t.Fatalf("%s, %s at serial %d has\n%s\nand the cluster\n%s", what, s.name, serial, got, content)
-			}
+			require.Equal(t, content, got, "%s, %s", what, s.name)
 		}
 		return serial, content
 	}
+
 	transferCount := func(outcome string) (n int) {
 		for _, node := range c.Nodes {
 			n += MetricValue(t, node, `eider_transfers_total{outcome="`+outcome+`"}`)
@@ -102,6 +108,7 @@ func TestSecondariesFollowRollback(t *testing.T) {
 	}
 	first, original := waitInSync("at first")
 
+	// The secondaries follow random changes.
 	const changes = 1000
 	rnd := rand.New(rand.NewPCG(20261121, 1))
 	for batch := range 10 {
@@ -116,18 +123,17 @@ func TestSecondariesFollowRollback(t *testing.T) {
 				"REMOVE: " + owner,
 			}[rnd.IntN(4)])
 		}
+
 		lines = append(lines, fmt.Sprintf("ADD: batch%d.zone.test 60 A 192.0.2.1", batch))
 		for part := range slices.Chunk(lines, 50) { // larger batches may share a serial
 			responses, err := node.Lines(part...)
 			Must(t, err)
 			for i, response := range responses {
-				if !strings.HasPrefix(response, "OK") && !strings.HasPrefix(response, "UNCHANGED") &&
-					!strings.HasPrefix(response, "NOT-FOUND") {
-					t.Fatalf("%s: got %s, want OK, UNCHANGED or NOT-FOUND", part[i], response)
-				}
+				require.Regexp(t, "^(OK|UNCHANGED|NOT-FOUND)", response, part[i])
 			}
 		}
 	}
+
 	waitSerial := func(serial uint32) {
 		t.Helper()
 		Must(t, eidertest.Until("all nodes have the serial", func() bool {
@@ -136,42 +142,36 @@ func TestSecondariesFollowRollback(t *testing.T) {
 	}
 	waitSerial(max(serialOf(c.Nodes[0].Query), serialOf(c.Nodes[1].Query), serialOf(c.Nodes[2].Query)))
 	changed, modified := waitInSync("after the changes")
-	if changed < first+changes/4 || modified == original {
-		t.Fatalf("from serial %d to %d", first, changed)
-	}
+	require.GreaterOrEqual(t, changed, first+changes/4)
+	require.NotEqual(t, original, modified)
 
+	// The rollback reaches them by IXFR.
 	axfrBefore := transferCount("axfr")
 	ixfrBefore := transferCount("ixfr")
-	listed := 0
 	out := Run(t, c, "zone", "rollback", "zone.test", strconv.Itoa(int(first)), "-n", FollowerOf(t, c).ID)
 	_, text, _ := strings.Cut(out, "serial=")
 	rollbackSerial, err := strconv.ParseUint(strings.Fields(text)[0], 10, 32)
 	Must(t, err)
 	waitSerial(uint32(rollbackSerial))
 	serial, content := waitInSync("after the rollback")
-	listed += 1 // waitInSync transferred the zone from node 0
-	if serial != uint32(rollbackSerial) || serial <= changed || withoutSOASignature(content) != withoutSOASignature(original) {
-		t.Errorf("rollback from serial %d to %d, now serial %d:\n%s\nwant\n%s", changed, first, serial, content, original)
-	}
-	if n := transferCount("ixfr") - ixfrBefore; n < len(servers) {
-		t.Errorf("%d IXFRs for %d secondaries", n, len(servers))
-	}
-	if n := transferCount("axfr") - axfrBefore; n != listed {
-		t.Errorf("%d AXFRs in addition to the %d of this test", n-listed, listed)
-	}
+	assert.Equal(t, uint32(rollbackSerial), serial)
+	assert.Greater(t, serial, changed)
+	assert.Equal(t, withoutSOASignature(original), withoutSOASignature(content))
+	assert.GreaterOrEqual(t, transferCount("ixfr")-ixfrBefore, len(servers), "IXFRs")
+	assert.Equal(t, 1, transferCount("axfr")-axfrBefore, "only waitInSync uses AXFR")
 
+	// They follow a zone that is deleted and created again.
 	Run(t, c, "zone", "delete", "zone.test")
 	Run(t, c, "zone", "create", "zone.test")
-	if len(notifyCommand) != 4 || notifyCommand[0] != "zone" || notifyCommand[1] != "set" {
-		t.Fatalf("the block of docs/secondaries.md does not end with eider zone set ZONE notify=...: %q", notifyCommand)
-	}
+	require.Len(t, notifyCommand, 4, "the block of docs/secondaries.md must end with eider zone set ZONE notify=...")
+	require.Equal(t, []string{"zone", "set"}, notifyCommand[:2])
 	Run(t, c, notifyCommand...) // the setting was deleted with the zone
 	Run(t, c, "record", "add", "new.zone.test", "60", "A", "192.0.2.99")
 	waitSerial(max(serialOf(c.Nodes[0].Query), serialOf(c.Nodes[1].Query), serialOf(c.Nodes[2].Query)))
 	recreated, content := waitInSync("after re-creation")
-	if recreated <= serial || !strings.Contains(content, "new.zone.test.") || strings.Contains(content, "www.zone.test.") {
-		t.Errorf("zone re-created after serial %d has serial %d:\n%s", serial, recreated, content)
-	}
+	assert.Greater(t, recreated, serial)
+	assert.Contains(t, content, "new.zone.test.")
+	assert.NotContains(t, content, "www.zone.test.")
 }
 
 // The response to an unauthorized NOTIFY does not reveal whether a zone exists or is a secondary

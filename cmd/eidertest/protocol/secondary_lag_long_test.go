@@ -95,6 +95,7 @@ func lagTestSerials(addr string, zones []int) map[int]uint32 {
 				return
 			}
 			defer conn.Close()
+
 			client := dns.Client{Timeout: time.Second}
 			timeouts := 0
 			for _, i := range list {
@@ -106,6 +107,7 @@ func lagTestSerials(addr string, zones []int) map[int]uint32 {
 					timeouts++
 					continue
 				}
+
 				if len(r.Answer) == 1 {
 					mu.Lock()
 					out[i] = r.Answer[0].(*dns.SOA).Serial
@@ -114,6 +116,7 @@ func lagTestSerials(addr string, zones []int) map[int]uint32 {
 			}
 		})
 	}
+
 	wg.Wait()
 	return out
 }
@@ -181,12 +184,14 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 	}
 	notify := "only:" + strings.Join(targets, ",")
 	Run(t, c, "zone", "create", "cat.test", "--ns", "invalid", "catalog=producer", "notify=only:"+targets[1]+","+targets[2])
+
 	token := APIToken(t, c, "robot", "admin")
 	all := make([]int, n)
 	for i := range all {
 		all[i] = i
 	}
 	start := time.Now()
+
 	changeLagTestZones(t, APIClient{T: t, Node: c.Nodes[LeaderIndex(t, c)], Token: token}, all, func(zone string) string {
 		return fmt.Sprintf(`{"do":"create-zone","name":%q,"servers":["ns1.zone.test."]},`+
 			`{"do":"set-zone","name":%q,"settings":{"member":"cat.test","notify":%q}}`,
@@ -200,7 +205,9 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 		servers[targets[i]] = startLagTestSecondary(t, m, c, ports[i], n)
 	}
 	start = time.Now()
-	incomplete, loadedZones := maps.Clone(servers), map[string]int{} // number of leading zones that each server has
+	incomplete := maps.Clone(servers)
+	loadedZones := map[string]int{} // number of leading zones that each server has
+
 	for len(incomplete) > 0 && time.Since(start) < *lagTestTimeout && Pause(t.Context(), 50*time.Millisecond) {
 		for target, s := range incomplete {
 			batch := all[loadedZones[target]:min(n, loadedZones[target]+2000)] // a slow server must not delay the others
@@ -216,6 +223,7 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 	for target, s := range incomplete {
 		t.Logf("%s lacks zone %d of %d after %v", s.Name, loadedZones[target], n, time.Since(start).Round(time.Second))
 	}
+
 	reportedLag := func(node *eidertest.Node) (got map[string]bool, complete bool) {
 		got = map[string]bool{}
 		for after := ""; ; {
@@ -224,6 +232,7 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 				Next     string
 				Complete bool
 			}
+
 			client := APIClient{T: t, Node: node, Token: token}
 			status, body, _ := client.Do("GET", "/eider/v1/behind?limit=10000&after="+url.QueryEscape(after), "")
 			if status != http.StatusOK || json.Unmarshal([]byte(body), &page) != nil {
@@ -232,12 +241,14 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 			for _, row := range page.Behind {
 				got[row.Zone+" "+row.Secondary] = true
 			}
+
 			after = page.Next
 			if after == "" {
 				return got, page.Complete
 			}
 		}
 	}
+
 	waitNoLag := func(node *eidertest.Node) {
 		t.Helper()
 		for deadline := time.Now().Add(*lagTestTimeout); ; {
@@ -254,11 +265,13 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 			}
 		}
 	}
+
 	waitNoLag(c.Nodes[0])
 	t.Logf("the cluster confirmed all transfers after %v", time.Since(start).Round(time.Second))
 	known := time.Now() // nodes poll the leader every 5 s and report too many zones until then
 	Must(t, eidertest.Until("all nodes have polled the leader", func() bool { return time.Since(known) > 8*time.Second }))
 
+	// One secondary is down while zones change and the leader dies.
 	down := targets[0]
 	servers[down].Stop()
 	changed := all[:min(lagTestChanges, n*5/6)]
@@ -288,6 +301,7 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 		}
 		return out
 	}
+
 	Must(t, eidertest.Until("exactly the lagging zones are reported", func() bool {
 		before := actualLag()
 		reported, complete := reportedLag(survivor)
@@ -298,6 +312,7 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 			late("missed: %.300s; false reports: %.300s; list complete: %v", fmt.Sprint(missed), fmt.Sprint(falseReports), complete)
 			return t.Failed()
 		}
+
 		out, err := c.Run("cluster", "status", SocketOption(survivor))
 		if err != nil || !strings.Contains(out, fmt.Sprintf("secondary %s is behind on %d zones", down, len(changed))) {
 			late("cluster status does not report the number of lagging zones of %s: %v\n%s", down, err, out)
@@ -305,6 +320,8 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 		}
 		return true
 	}))
+
+	// The lag ends when both return.
 	Must(t, c.Nodes[leader].Start())
 	Must(t, servers[down].Restart())
 	waitNoLag(survivor)

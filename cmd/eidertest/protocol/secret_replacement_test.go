@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -20,6 +22,7 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	original := filepath.Join(c.Dir, "secret.key")
 	Run(t, c, "key", "init-secret")
+
 	fileOf := func(node *eidertest.Node) string { return filepath.Join(c.Dir, "host"+node.ID, "secret.key") }
 	startAll := func() {
 		for _, node := range c.Nodes {
@@ -29,6 +32,7 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 		}
 		Run(t, c, "cluster", "wait", "--all", "--timeout", "2m")
 	}
+
 	distribute := func(file string, nodes ...*eidertest.Node) {
 		for _, node := range nodes {
 			RunEider(t, c, "key", "new-secret", "--from", file, "-d", filepath.Dir(fileOf(node)))
@@ -38,12 +42,12 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 		t.Helper()
 		WaitOutput(t, reason, func() string { // on a busy host, a slow node may be the reason at first
 			out, err := c.Run(append(strings.Fields(line), "-c", c.Config)...)
-			if err == nil {
-				t.Fatalf("%s succeeded, want a refusal: %s", line, out)
-			}
+			require.Error(t, err, "%s succeeded, want a refusal: %s", line, out)
 			return out
 		})
 	}
+
+	// The old secret protects a keytab, TSIG keys and signing keys.
 	for _, node := range c.Nodes {
 		Must(t, access.InitFrom(fileOf(node), original))
 	}
@@ -54,6 +58,7 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 		"key add rolled", "cluster wait --all", "backup older", "zone delete --force deleted.test")
 	_, dnskey := TrustAnchor(t, c, "zone.test")
 	machine := negotiateAs(t, c.Nodes[0], pc1)
+
 	at := LeaderIndex(t, c)
 	leader := c.Nodes[at]
 	others := []*eidertest.Node{c.Nodes[(at+1)%3], c.Nodes[(at+2)%3]}
@@ -61,6 +66,7 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 	Must(t, err)
 	stopUpdates := UpdateContinuously(t, others)
 
+	// The switch needs the new secret on every node, and survives the leader.
 	RunEider(t, c, "key", "new-secret", "-d", c.Dir)
 	next := access.SecretFiles(original)[1]
 	oldID := access.NewSecret(original).Fingerprint()
@@ -70,6 +76,7 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 	distribute(next, leader)
 	admin := client.New(leader.Socket)
 	defer admin.Close()
+
 	Must(t, eidertest.Until("the switch", func() bool {
 		_, err := admin.SwitchSecret(t.Context(), newID)
 		return err == nil
@@ -81,6 +88,7 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 	Must(t, probe.Stop())
 	t.Logf("%d updates and %d queries", len(names), probe.Sent)
 
+	// Everything works without the old secret.
 	for _, node := range c.Nodes {
 		node.Kill()
 		Must(t, os.Remove(fileOf(node)))
@@ -94,31 +102,28 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 	RunLines(t, c, "zone undelete deleted.test", "record add new.deleted.test A 192.0.2.1", "dnssec check zone.test",
 		"backup newer", "zone delete --force zone.test")
 	RunEider(t, c, "backup", "verify", "--deep", "--secret-file", next, "newer")
-	if out := Run(t, c, "changes", "--all"); !strings.Contains(out, "current="+newID) || strings.Contains(out, "(new secret)") {
-		t.Errorf("the history: %s", out)
-	}
+	out := Run(t, c, "changes", "--all")
+	assert.Contains(t, out, "current="+newID, "the history")
+	assert.NotContains(t, out, "(new secret)")
+
 	for file, id := range map[string]string{"older": oldID, "newer": newID} {
-		if out := RunEider(t, c, "backup", "verify", file); !strings.Contains(out, "need the secret "+id+"\n") {
-			t.Errorf("the %s backup: %s", file, out)
-		}
+		assert.Contains(t, RunEider(t, c, "backup", "verify", file), "need the secret "+id+"\n", "the %s backup", file)
 	}
 
-	if out := Run(t, c, "restore", "--zone", "zone.test", "--as", "copy.test", "older"); strings.Contains(out, oldID) {
-		t.Errorf("a copy has no keys: %s", out)
-	}
+	// Only the keys of the older backup still need it.
+	assert.NotContains(t, Run(t, c, "restore", "--zone", "zone.test", "--as", "copy.test", "older"), oldID, "a copy has no keys")
 	wantRefused("restore --yes older", "need the secret "+oldID)
 	distribute(original, c.Nodes...)
 	RunLines(t, c, "key rotate rolled")
-	if out := Run(t, c, "restore", "--dry-run", "older"); strings.Contains(out, "keys: ddns") || !strings.Contains(out, "~ keys: rolled") {
-		t.Errorf("only the key rolled differs from the backup: %s", out)
-	}
-	if out := Run(t, c, "restore", "--yes", "older"); !strings.Contains(out, "eider key rotate") {
-		t.Errorf("no warning about the old keys: %s", out)
-	}
+	out = Run(t, c, "restore", "--dry-run", "older")
+	assert.NotContains(t, out, "keys: ddns", "only the key rolled differs from the backup")
+	assert.Contains(t, out, "~ keys: rolled")
+	assert.Contains(t, Run(t, c, "restore", "--yes", "older"), "eider key rotate", "no warning about the old keys")
+
 	WaitOutput(t, oldID+"\tretired\tvalues=0", func() string { return Run(t, c, "key", "list-secrets") })
-	if _, restored := TrustAnchor(t, c, "zone.test"); restored != dnskey {
-		t.Errorf("the zone has the key %s, want %s", restored, dnskey)
-	}
+	_, restored := TrustAnchor(t, c, "zone.test")
+	assert.Equal(t, dnskey, restored)
+
 	KeyClient{T: t, Node: leader, Key: "ddns"}.Update(nil, dns.RcodeSuccess, "", "+last A 192.0.2.1")
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -66,22 +67,47 @@ func TestLimitedTokenSkipsAliasesAndHasNoNotesOfOthers(t *testing.T) {
 			name, typ, content)
 	}
 	patch := func(sets ...string) string { return `{"rrsets":[` + strings.Join(sets, ",") + `]}` }
+
 	withAlias := patch(set("k", "ALIAS", "www.zone.test."), set("a.k", "A", "192.0.2.1"))
 	limited.CheckOwnerRequests(
-		OwnerRequest{"an ALIAS", "PATCH", OwnersZonePath, withAlias, 204, "--type ALIAS"},
-		OwnerRequest{"an ALIAS at another name", "PATCH", OwnersZonePath, patch(set("x", "ALIAS", "www.zone.test.")), 403, ""},
-		OwnerRequest{"a POOL", "PATCH", OwnersZonePath, patch(set("k", "POOL", "192.0.2.1")), 403, ""},
+		OwnerRequest{Rule: "an ALIAS", Method: "PATCH", Path: OwnersZonePath, Body: withAlias, Status: 204, Want: "--type ALIAS"},
+		OwnerRequest{
+			Rule:   "an ALIAS at another name",
+			Method: "PATCH",
+			Path:   OwnersZonePath,
+			Body:   patch(set("x", "ALIAS", "www.zone.test.")),
+			Status: 403,
+			Want:   "",
+		},
+		OwnerRequest{
+			Rule:   "a POOL",
+			Method: "PATCH",
+			Path:   OwnersZonePath,
+			Body:   patch(set("k", "POOL", "192.0.2.1")),
+			Status: 403,
+			Want:   "",
+		},
 	)
+
+	// The token replaces an RRset to which another has added a disabled record and a comment.
 	standby := patch(`{"name":"a.k.zone.test.","type":"A","ttl":60,"changetype":"EXTEND",` +
 		`"records":[{"content":"192.0.2.50","disabled":true}],"comments":[{"content":"standby","account":"all"}]}`)
-	admin.CheckOwnerRequests(OwnerRequest{"a standby", "PATCH", OwnersZonePath, standby, 204, ""})
-	limited.CheckOwnerRequests(OwnerRequest{"a replacement", "PATCH", OwnersZonePath, patch(set("a.k", "A", "192.0.2.2")), 204, ""})
+	admin.CheckOwnerRequests(OwnerRequest{Rule: "a standby", Method: "PATCH", Path: OwnersZonePath, Body: standby, Status: 204, Want: ""})
+	limited.CheckOwnerRequests(OwnerRequest{
+		Rule:   "a replacement",
+		Method: "PATCH",
+		Path:   OwnersZonePath,
+		Body:   patch(set("a.k", "A", "192.0.2.2")),
+		Status: 204,
+		Want:   "",
+	})
+
 	_, own, _ := limited.Do("GET", OwnersZonePath, "")
 	_, all, _ := admin.Do("GET", OwnersZonePath, "")
 	for _, text := range []string{"192.0.2.50", "standby"} {
-		if strings.Contains(own, text) || !strings.Contains(all, text) || !strings.Contains(own, "192.0.2.2") ||
-			strings.Contains(all, "ALIAS") {
-			t.Errorf("%s: the token sees %s\nthe zone is %s", text, own, all)
-		}
+		assert.NotContains(t, own, text)
+		assert.Contains(t, all, text)
 	}
+	assert.Contains(t, own, "192.0.2.2")
+	assert.NotContains(t, all, "ALIAS")
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -28,6 +30,7 @@ func TestCoreSecondaryFollowsPrimary(t *testing.T) {
 			o := StartPrimary(t, m, c, 3600, "out.test")
 			Run(t, c, "zone", "create", "out.test", "primaries="+strings.Replace(o.Addr, ":", "@", 1)+"%out")
 			o.WaitInSync(t, c, "out.test")
+
 			rnd := rand.New(rand.NewPCG(1, uint64(len(m.Program))))
 			for round := range 60 {
 				o.Update(t, "out.test", func(m *dns.Msg) {
@@ -38,6 +41,7 @@ func TestCoreSecondaryFollowsPrimary(t *testing.T) {
 							name + " 300 TXT \"" + strconv.Itoa(rnd.IntN(5)) + "\"",
 							name + " 60 MX 5 www.out.test.",
 						}[rnd.IntN(3)])
+
 						Must(t, err)
 						switch rnd.IntN(4) {
 						case 0:
@@ -49,6 +53,7 @@ func TestCoreSecondaryFollowsPrimary(t *testing.T) {
 						}
 					}
 				})
+
 				if round%20 == 10 {
 					leader := c.Nodes[LeaderIndex(t, c)]
 					leader.Kill()
@@ -56,6 +61,7 @@ func TestCoreSecondaryFollowsPrimary(t *testing.T) {
 						rr, _ := dns.NewRR(fmt.Sprintf("k%d.out.test. 60 A 192.0.2.1", round))
 						m.Insert([]dns.RR{rr})
 					})
+
 					o.WaitInSync(t, c, "out.test")
 					Must(t, leader.Start())
 				}
@@ -63,18 +69,17 @@ func TestCoreSecondaryFollowsPrimary(t *testing.T) {
 					o.WaitInSync(t, c, "out.test")
 				}
 			}
+
 			o.WaitInSync(t, c, "out.test")
 			ixfr := 0
 			for _, n := range c.Nodes {
 				ixfr += MetricValue(t, n, `eider_secondary_transfers_total{by="ixfr"}`)
 			}
-			if ixfr == 0 {
-				t.Error("no IXFR was used")
-			}
+			assert.NotZero(t, ixfr, "no IXFR was used")
+
 			out, err := c.Run("record", "add", "-c", c.Config, "x.out.test", "60", "A", "192.0.2.1")
-			if err == nil || !strings.Contains(out, "secondary zone") {
-				t.Errorf("direct change to a secondary zone: %v, %q", err, out)
-			}
+			require.Error(t, err, "direct change to a secondary zone")
+			assert.Contains(t, out, "secondary zone")
 		})
 	}
 }
@@ -89,6 +94,7 @@ func TestRacedSecondaryExpires(t *testing.T) {
 	primaryAddr := strings.Replace(o.Addr, ":", "@", 1) + "%out"
 	Run(t, c, "zone", "create", "out.test", "primaries="+primaryAddr)
 	Run(t, c, "zone", "create", "never.test", "primaries="+primaryAddr)
+
 	query := func(n *eidertest.Node, zone string) (rcode int, ede bool) {
 		r, err := n.Ask("udp", "www."+zone+".", dns.TypeA)
 		if err != nil {
@@ -100,35 +106,37 @@ func TestRacedSecondaryExpires(t *testing.T) {
 		}
 		return r.Rcode, ede
 	}
+
 	o.WaitInSync(t, c, "out.test")
 	for _, n := range c.Nodes {
-		if rcode, ede := query(n, "never.test"); rcode != dns.RcodeServerFailure || !ede {
-			t.Errorf("zone that was never transferred: rcode %d, EDE %v", rcode, ede)
-		}
-		if rcode, _ := query(n, "out.test"); rcode != dns.RcodeSuccess {
-			t.Errorf("transferred zone: rcode %d", rcode)
-		}
+		rcode, ede := query(n, "never.test")
+		assert.Equal(t, dns.RcodeServerFailure, rcode, "zone that was never transferred")
+		assert.True(t, ede, "extended error")
+		rcode, _ = query(n, "out.test")
+		assert.Equal(t, dns.RcodeSuccess, rcode, "transferred zone")
 	}
+
+	// The zone expires without its primary.
 	o.Stop()
 	for _, n := range c.Nodes {
 		Must(t, eidertest.Until("the zone has expired", func() bool {
 			rcode, ede := query(n, "out.test")
 			return rcode == dns.RcodeServerFailure && ede
 		}))
-		if lines, _ := TransferOf(n.Query, "out.test", "out."); len(lines) > 0 {
-			t.Errorf("node %s transfers an expired zone", n.ID)
-		}
-		if !ZoneDetails(t, c, n, "out.test").Secondary.Expired {
-			t.Errorf("node %s does not report the zone as expired", n.ID)
-		}
+
+		lines, _ := TransferOf(n.Query, "out.test", "out.")
+		assert.Empty(t, lines, "node %s transfers an expired zone", n.ID)
+		assert.True(t, ZoneDetails(t, c, n, "out.test").Secondary.Expired, "node %s does not report the zone as expired", n.ID)
 	}
+
+	// It stays expired after a restart.
 	c.Nodes[0].Kill()
 	Must(t, c.Nodes[0].Start())
 	Must(t, eidertest.Until("node 0 answers", func() bool { rcode, _ := query(c.Nodes[0], "zone.test"); return rcode == dns.RcodeSuccess }))
-	if rcode, _ := query(c.Nodes[0], "out.test"); rcode != dns.RcodeServerFailure {
-		t.Errorf("after a restart: rcode %d", rcode)
-	}
+	rcode, _ := query(c.Nodes[0], "out.test")
+	assert.Equal(t, dns.RcodeServerFailure, rcode, "after a restart")
 
+	// The primary returns with a lower serial.
 	newZone := strings.Replace(fmt.Sprintf(ExternalZone, "out.test", 3600), " 100 ", " 50 ", 1) + "anew 60 A 192.0.2.50\n"
 	Must(t, os.WriteFile(filepath.Join(o.Dir, "out.test.zone"), []byte(newZone), 0o644))
 	Must(t, o.Restart())

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -134,22 +135,24 @@ func listZone(addr string, key string) (serial uint32, content string, err error
 	if err != nil {
 		return 0, "", err
 	}
-	var list []string
+
+	var records []string
 	for e := range envelopes {
 		if e.Error != nil {
 			err = e.Error
 			continue
 		}
+
 		for _, rr := range e.RR {
 			if soa, ok := rr.(*dns.SOA); ok {
 				serial = soa.Serial
 				continue
 			}
-			list = append(list, strings.ToLower(strings.Join(strings.Fields(rr.String()), " ")))
+			records = append(records, strings.ToLower(strings.Join(strings.Fields(rr.String()), " ")))
 		}
 	}
-	slices.Sort(list)
-	return serial, strings.Join(list, "\n"), err
+	slices.Sort(records)
+	return serial, strings.Join(records, "\n"), err
 }
 
 // serialOf returns a server's serial of zone.test, or 0 on failure.
@@ -242,6 +245,7 @@ func (w *zoneWriter) step() {
 	if !add {
 		verb = "REMOVE: "
 	}
+
 	response := ""
 	Must(w.t, eidertest.Until(verb+text, func() bool {
 		var err error
@@ -254,6 +258,7 @@ func (w *zoneWriter) step() {
 		w.abandoned[text] = true
 		return false
 	}))
+
 	_, after, ok := strings.Cut(response, "serial=")
 	serial, err := strconv.ParseUint(strings.Fields(after + " x")[0], 10, 32)
 	if !ok || err != nil { // an earlier attempt succeeded
@@ -279,12 +284,14 @@ func TestLongSecondaries(t *testing.T) {
 	Must(t, c.Nodes[0].Start("-z", ZoneFile(c)))
 	Must(t, c.Nodes[1].Start())
 	Must(t, c.Nodes[2].Start())
+
 	for _, node := range c.Nodes {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 		WaitVoters(t, node, "0 1 2")
 	}
 	Run(t, c, "key", "init-secret")
 	servers := startFourSecondaries(t, c)
+
 	w := &zoneWriter{t: t, c: c, abandoned: map[string]bool{}, contentBySerial: map[uint32]string{}}
 	w.resync(nil)
 	waitInSync := func() {
@@ -300,6 +307,7 @@ func TestLongSecondaries(t *testing.T) {
 	for _, s := range servers {
 		background.Go(func() { s.watch(stop) })
 	}
+
 	kills := 0
 	background.Go(func() {
 		for {
@@ -308,6 +316,7 @@ func TestLongSecondaries(t *testing.T) {
 				return
 			case <-time.After(2*time.Second + rand.N(4*time.Second)):
 			}
+
 			leader := c.Nodes[LeaderIndex(t, c)]
 			leader.Signal(syscall.SIGKILL)
 			leader.Wait(eidertest.Patience)
@@ -322,6 +331,7 @@ func TestLongSecondaries(t *testing.T) {
 			}
 		}
 	})
+
 	for end := time.Now().Add(*secondariesTime); time.Now().Before(end); {
 		w.step()
 		select {
@@ -331,12 +341,14 @@ func TestLongSecondaries(t *testing.T) {
 	}
 	close(stop)
 	background.Wait()
+
 	for _, node := range c.Nodes {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
 	w.resync(nil)
 	w.step() // makes the current leader notify all secondaries
 	waitInSync()
+
 	serials := 0
 	for _, s := range servers {
 		Must(t, eidertest.Until(s.name+" transfers the zone", func() bool {
@@ -346,9 +358,8 @@ func TestLongSecondaries(t *testing.T) {
 			}
 			return err == nil
 		}))
-		if s.conflict != "" {
-			t.Errorf("%s: want no conflict, got %s", s.name, s.conflict)
-		}
+		assert.Empty(t, s.conflict, s.name)
+
 		for serial, content := range s.seen {
 			if want, ok := w.contentBySerial[serial]; ok && content != want {
 				t.Errorf("%s at serial %d has\n%s\nand the cluster had\n%s", s.name, serial, content, want)
@@ -366,6 +377,7 @@ func TestLongSecondaries(t *testing.T) {
 		}
 		return n
 	}
+
 	axfrBefore := transferCount("axfr")
 	ixfrBefore := transferCount("ixfr")
 	const rounds = 3
@@ -418,6 +430,7 @@ func TestTransferMatchesOtherServers(t *testing.T) {
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.1", "--allow", "transfer")
 	_, want, err := listZone(c.Nodes[0].Query, "")
 	Must(t, err)
+
 	for _, m := range []*others.Make{others.Knot, others.BIND} {
 		t.Run(m.Name, func(t *testing.T) {
 			s := others.Setup{
@@ -425,21 +438,21 @@ func TestTransferMatchesOtherServers(t *testing.T) {
 				Options: "notify no; allow-transfer { 127.0.0.1; };\n",
 				Zones:   []others.Zone{{Apex: "zone.test", File: ZoneFile(c)}},
 			}
+
 			if m == others.Knot {
 				s.Options = ""
 				s.Config = "acl:\n  - id: all\n    address: 127.0.0.1\n    action: transfer\n"
 				s.Zones[0].More = "    acl: all\n    zonefile-sync: -1\n"
 			}
 			server := m.StartForTest(t, s)
+
 			got := ""
 			Must(t, eidertest.Until(m.Name+" sends the zone", func() bool {
 				_, content, err := listZone(server.Addr, "")
 				got = content
 				return err == nil
 			}))
-			if got != want {
-				t.Errorf("%s sends\n%s\nand eider\n%s", m.Name, got, want)
-			}
+			assert.Equal(t, want, got)
 		})
 	}
 }

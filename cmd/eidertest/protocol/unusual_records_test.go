@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eider-conformance/peer"
@@ -71,6 +72,7 @@ func TestOddRecordsReachSecondaries(t *testing.T) {
 			t.Skip(err)
 		}
 	}
+
 	c := NewCluster(t, 1, map[string]any{"limits": map[string]any{"transfers": 1000}})
 	node := c.Nodes[0]
 	zones := oddZones(t, c)
@@ -87,12 +89,14 @@ func TestOddRecordsReachSecondaries(t *testing.T) {
 			raw[z.apex] = peer.Raw{Owner: z.owner.String(), Type: uint16(z.form.Type), Data: z.data}
 		}
 	}
+
 	t.Logf("%d of %d unusual records were accepted", len(zones)-len(raw), len(zones))
 	ports, err := eidertest.FreePorts(1)
 	Must(t, err)
 	other, err := peer.StartPrimary(ports[0], raw)
 	Must(t, err)
 	t.Cleanup(other.Stop)
+
 	loaded := make([][]bool, len(peer.Secondaries))
 	var wg sync.WaitGroup
 	for i, k := range peer.Secondaries {
@@ -100,16 +104,19 @@ func TestOddRecordsReachSecondaries(t *testing.T) {
 		wg.Go(func() { loaded[i] = transferOddZones(t, k, dir, zones, node.Query, other) })
 	}
 	wg.Wait()
+
+	// No record is refused without need.
 	for zoneIndex, z := range zones {
 		everywhere := true
 		for i, h := range loaded {
 			everywhere = everywhere && h != nil && (h[zoneIndex] || peer.Secondaries[i].Name == others.PowerDNS.Name)
 		}
 		refusedByWireCheck := wire.Check(z.owner, z.form.Type, z.data) != nil // rather than by the state machine
-		if !z.accepted && everywhere && refusedByWireCheck &&
-			!slices.ContainsFunc(stricterRefusals, func(s string) bool { return strings.Contains(z.response, s) }) {
-			t.Errorf("%v is refused, but NSD, Knot and BIND accept it: %s", z.form, z.response)
+		isDeliberate := slices.ContainsFunc(stricterRefusals, func(s string) bool { return strings.Contains(z.response, s) })
+		if z.accepted || !refusedByWireCheck || isDeliberate {
+			continue
 		}
+		assert.False(t, everywhere, "%v is refused, but NSD, Knot and BIND accept it: %s", z.form, z.response)
 	}
 }
 
@@ -144,6 +151,7 @@ func addOddRecords(t *testing.T, node *eidertest.Node, zones []*oddZone) {
 			typed = append(typed, z)
 		}
 	}
+
 	responses, err := node.Lines(lines...)
 	Must(t, err)
 	for i, z := range typed {
@@ -152,6 +160,7 @@ func addOddRecords(t *testing.T, node *eidertest.Node, zones []*oddZone) {
 			z.accepted = true
 		}
 	}
+
 	conn, err := net.Dial("tcp", node.Query)
 	Must(t, err)
 	defer conn.Close()
@@ -167,8 +176,8 @@ func addOddRecords(t *testing.T, node *eidertest.Node, zones []*oddZone) {
 		r, err := client.ReadMsg()
 		Must(t, err)
 		ok := r.Rcode == dns.RcodeSuccess
-		if z.sentAsLine && ok != z.accepted {
-			t.Errorf("%v: UPDATE returned %s, but the line returned %s", z.form, dns.RcodeToString[r.Rcode], z.response)
+		if z.sentAsLine {
+			assert.Equal(t, z.accepted, ok, "%v: UPDATE returned %s, the line %s", z.form, dns.RcodeToString[r.Rcode], z.response)
 		}
 		z.accepted = z.accepted || ok
 	}
@@ -197,21 +206,28 @@ func transferOddZones(t *testing.T, k peer.Kind, dir string, zones []*oddZone, n
 			list[i].Primary = other.Addr
 		}
 	}
+
 	s, err := k.Start(dir, list)
 	if err != nil {
 		t.Error(err)
 		return nil
 	}
 	defer s.Stop()
+
 	var loaded []bool
+	isMissing := func(i int) bool {
+		mayReject := zones[i].powerDNSMayReject && k.Name == others.PowerDNS.Name
+		return zones[i].accepted && !loaded[i] && !mayReject
+	}
 	missing := func() (n int) {
-		for i, z := range zones {
-			if z.accepted && !loaded[i] && !(z.powerDNSMayReject && k.Name == others.PowerDNS.Name) {
+		for i := range zones {
+			if isMissing(i) {
 				n++
 			}
 		}
 		return n
 	}
+
 	last := len(zones) + 1
 	progress := time.Now()
 	for time.Since(progress) < eidertest.Patience {
@@ -223,6 +239,7 @@ func transferOddZones(t *testing.T, k peer.Kind, dir string, zones []*oddZone, n
 		if n == 0 {
 			return loaded
 		}
+
 		if n < last {
 			last = n
 			progress = time.Now()
@@ -233,8 +250,9 @@ func transferOddZones(t *testing.T, k peer.Kind, dir string, zones []*oddZone, n
 		case <-time.After(200 * time.Millisecond):
 		}
 	}
+
 	for i, z := range zones {
-		if z.accepted && !loaded[i] && !(z.powerDNSMayReject && k.Name == others.PowerDNS.Name) {
+		if isMissing(i) {
 			t.Errorf("%s rejects the zone with %v\n%s", k.Name, z.form, logLinesForZone(s.Log(), strings.TrimSuffix(z.apex, ".")))
 		}
 	}

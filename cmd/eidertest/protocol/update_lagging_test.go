@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -22,6 +24,7 @@ func TestUpdateOnLaggingNode(t *testing.T) {
 	leader := LeaderIndex(t, c)
 	at := c.Nodes[leader]
 	lagging := c.Nodes[(leader+1)%3]
+
 	message := func() []byte {
 		msg, _ := signedUpdate(t, time.Now(), func(m *dns.Msg) {
 			m.Insert([]dns.RR{
@@ -30,36 +33,41 @@ func TestUpdateOnLaggingNode(t *testing.T) {
 		})
 		return msg
 	}
+
+	// The rule changes while the node is paused.
 	for i := range 4 {
 		for _, step := range []struct {
 			args []string
 			want int
 		}{
-			{[]string{"acl", "remove", "1"}, dns.RcodeRefused},
-			{[]string{"acl", "add", "--zone", "zone.test", "--key", "ddns", "--allow", "update"}, dns.RcodeSuccess},
+			{args: []string{"acl", "remove", "1"}, want: dns.RcodeRefused},
+			{args: []string{"acl", "add", "--zone", "zone.test", "--key", "ddns", "--allow", "update"}, want: dns.RcodeSuccess},
 		} {
 			lagging.Signal(syscall.SIGSTOP)
 			Run(t, c, append(step.args, "-n", at.ID)...)
 			msg := message()
 			responses := make(chan *dns.Msg, 1)
+
 			go func() {
 				reply, _ := sendUDP(lagging.Query, msg, eidertest.Patience)
 				responses <- reply
 			}()
 			lagging.Signal(syscall.SIGCONT)
-			if reply := <-responses; reply == nil || reply.Rcode != step.want {
-				t.Errorf("round %d, after %v: want %s, got\n%v", i, step.args, dns.RcodeToString[step.want], reply)
-			}
+			reply := <-responses
+			require.NotNil(t, reply, "round %d, after %v", i, step.args)
+			assert.Equal(t, step.want, reply.Rcode, "round %d, after %v", i, step.args)
 		}
 	}
+
+	// The node gets an update while it starts without data.
 	lagging.Kill()
 	Must(t, os.RemoveAll(lagging.DataDir))
 	started := make(chan error, 1)
 	go func() { started <- lagging.Start() }()
 	Must(t, eidertest.Until("a response from the wiped node", func() bool {
 		reply, _ := sendUDP(lagging.Query, message(), 500*time.Millisecond)
-		if reply != nil && reply.Rcode != dns.RcodeSuccess {
-			t.Errorf("the wiped node responded with %s", dns.RcodeToString[reply.Rcode])
+		if reply != nil {
+			assert.Equal(t, dns.RcodeSuccess, reply.Rcode)
 		}
 		return reply != nil
 	}))

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -77,35 +79,30 @@ func TestLimitedKeyTransfersOnlyItsOwnRecords(t *testing.T) {
 	Run(t, c, "zone", "set", "zone.test", "dnssec=on")
 	Run(t, c, "acl", "add", "--zone", "*", "--prefix", "127.0.0.0/8", "--allow", "transfer")
 	out := Run(t, c, "acl", "add", "--zone", "zone.test", "--key", "one", "--allow", "transfer", "--view", "office")
-	if !strings.Contains(out, "also limits rule") {
-		t.Errorf("no warning for a rule of a limited key: %s", out)
-	}
+	assert.Contains(t, out, "also limits rule", "no warning for a rule of a limited key")
+
 	axfr := func() *dns.Msg { return new(dns.Msg).SetAxfr("zone.test.") }
 	Must(t, eidertest.Until("the zone is signed", func() bool { return strings.Contains(all.Transfer(axfr()), "www.RRSIG") }))
-	if got := one.Transfer(axfr()); got != "SOA NS SOA" {
-		t.Errorf("without records: %s", got)
-	}
+	assert.Equal(t, "SOA NS SOA", one.Transfer(axfr()), "without records")
+
+	// Three keys add records. A limited key gets only its own, by AXFR and IXFR.
 	before := ZoneSerial(t, node, "zone.test.")
 	one.Update(nil, dns.RcodeSuccess, "", "+MiXed A 192.0.2.1", "+a A 192.0.2.1", `+a TXT "text"`)
 	two.Update(nil, dns.RcodeSuccess, "", "+b A 192.0.2.2")
 	all.Update(nil, dns.RcodeSuccess, "", "+a A 192.0.2.3")
 	now := ZoneSerial(t, node, "zone.test.")
 	const want = "SOA NS a.A=192.0.2.1 a.TXT MiXed.A=192.0.2.1 SOA"
-	if got := one.Transfer(axfr()); got != want {
-		t.Errorf("AXFR: got %s, want %s", got, want)
-	}
+	assert.Equal(t, want, one.Transfer(axfr()))
+
 	for _, serial := range []uint32{before, now, now + 1} {
 		ixfr := new(dns.Msg).SetIxfr("zone.test.", serial, "ns1.zone.test.", "hostmaster.zone.test.")
-		if r := one.Exchange(ixfr); !r.Truncated || len(r.Answer) > 0 {
-			t.Errorf("IXFR from %d over UDP: want a truncated response\n%v", serial, r)
-		}
-		if got := one.Transfer(ixfr); got != want {
-			t.Errorf("IXFR from %d: got %s, want %s", serial, got, want)
-		}
+		r := one.Exchange(ixfr)
+		assert.True(t, r.Truncated, "IXFR from %d over UDP", serial)
+		assert.Empty(t, r.Answer, "IXFR from %d over UDP", serial)
+		assert.Equal(t, want, one.Transfer(ixfr), "IXFR from %d", serial)
 	}
-	if got := all.Transfer(axfr()); !strings.Contains(got, "b.A=192.0.2.2 b.RRSIG") {
-		t.Errorf("unlimited key: %s", got)
-	}
+
+	assert.Contains(t, all.Transfer(axfr()), "b.A=192.0.2.2 b.RRSIG", "unlimited key")
 	Run(t, c, "dnssec", "check", "zone.test")
 }
 
@@ -157,21 +154,26 @@ func TestUpdateLease(t *testing.T) {
 	node := FollowerOf(t, c)
 	one := KeyClient{T: t, Node: node, Key: "one"}
 	all := KeyClient{T: t, Node: node, Key: "all"}
+
 	const hour, key = 3600, "+host KEY 512 3 13 AAAA"
 	got := one.Update(&dns.EDNS0_UL{Lease: 1 << 31}, dns.RcodeSuccess, "", "+long A 192.0.2.1")
-	if got == nil || got.Lease != 24*hour || got.KeyLease != 0 {
-		t.Errorf("granted %v, want the maximum", got)
-	}
+	require.NotNil(t, got)
+	assert.Equal(t, uint32(24*hour), got.Lease, "the maximum")
+	assert.Zero(t, got.KeyLease)
+
 	got = one.Update(&dns.EDNS0_UL{Lease: 1, KeyLease: hour}, dns.RcodeSuccess, "", "+host A 192.0.2.1", key)
-	if got == nil || got.Lease != 1 || got.KeyLease != hour {
-		t.Errorf("granted %v, want the requested leases", got)
-	}
+	require.NotNil(t, got)
+	assert.Equal(t, uint32(1), got.Lease)
+	assert.Equal(t, uint32(hour), got.KeyLease)
+
+	// A renewal can shorten a lease. Permanent records and those of others get none.
 	all.Update(&dns.EDNS0_UL{Lease: hour}, dns.RcodeSuccess, "", "+renewed A 192.0.2.1")
 	all.Update(&dns.EDNS0_UL{Lease: 1}, dns.RcodeSuccess, "", "+renewed A 192.0.2.1")
-	if got := all.Update(&dns.EDNS0_UL{Lease: 1}, dns.RcodeRefused, "are permanent", "+@ NS ns.other.test."); got != nil {
-		t.Errorf("granted %v for a refused update", got)
-	}
+	got = all.Update(&dns.EDNS0_UL{Lease: 1}, dns.RcodeRefused, "are permanent", "+@ NS ns.other.test.")
+	assert.Nil(t, got, "for a refused update")
+
 	all.Update(&dns.EDNS0_UL{Lease: 1}, dns.RcodeRefused, `belongs to "key:one"`, "+long A 192.0.2.1")
+
 	for _, n := range append([]*eidertest.Node{node}, c.Nodes...) {
 		WaitData(t, n, "long.zone.test.", dns.TypeA, "192.0.2.1")
 		WaitData(t, n, "host.zone.test.", dns.TypeKEY, "512 3 13 AAAA")
@@ -194,6 +196,7 @@ func TestUpdateLeaseNeedsFinishedUpgrade(t *testing.T) {
 		Must(t, node.Start())
 	}
 	Run(t, c, "cluster", "wait", "--all")
+
 	upgrade := func(node *eidertest.Node) {
 		_, err := node.Stop()
 		Must(t, err)
@@ -201,6 +204,7 @@ func TestUpdateLeaseNeedsFinishedUpgrade(t *testing.T) {
 		Must(t, node.Start())
 		Run(t, c, "cluster", "wait", "--all", "-n", node.ID)
 	}
+
 	upgrade(c.Nodes[0])
 	Run(t, c, "zone", "load", ZoneFile(c))
 	Run(t, c, "key", "add", "all", "--secret", UpdateSecret)
@@ -208,18 +212,18 @@ func TestUpdateLeaseNeedsFinishedUpgrade(t *testing.T) {
 	client := KeyClient{T: t, Node: c.Nodes[0], Key: "all"}
 	lease := &dns.EDNS0_UL{Lease: 3600}
 	ownRule := []string{"acl", "add", "--zone", "other.test", "--key", "all", "--allow", "update", "--own", "-c", c.Config}
+
+	// No lease is granted while old nodes run or could return.
 	for i, node := range c.Nodes[1:] {
 		address := fmt.Sprint("192.0.2.", i)
-		if got := client.Update(lease, dns.RcodeSuccess, "", "+a"+node.ID+" A "+address); got != nil {
-			t.Errorf("granted %v before node %s was upgraded", got, node.ID)
-		}
+		assert.Nil(t, client.Update(lease, dns.RcodeSuccess, "", "+a"+node.ID+" A "+address), "lease before the upgrade of node %s",
+			node.ID)
 		WaitData(t, node, "a"+node.ID+".zone.test.", dns.TypeA, address)
 		MustFail(t, c, "release", ownRule...)
 		upgrade(node)
 	}
-	if got := client.Update(lease, dns.RcodeSuccess, "", "+b A 192.0.2.1"); got != nil {
-		t.Errorf("granted %v while a downgrade is possible", got)
-	}
+	assert.Nil(t, client.Update(lease, dns.RcodeSuccess, "", "+b A 192.0.2.1"), "while a downgrade is possible")
+
 	Must(t, eidertest.Until("the upgrade has finished", func() bool {
 		_, err := c.Run("cluster", "upgrade", "finish", "-c", c.Config)
 		return err == nil
@@ -239,6 +243,7 @@ func TestExternalDNSInstancesShareAZone(t *testing.T) {
 	c := StartOwnKeysCluster(t, 1)
 	node := c.Nodes[0]
 	host, port := HostPort(t, node)
+
 	for _, registry := range []string{"noop", "txt"} {
 		sync := func(key, address string, names ...string) {
 			t.Helper()
@@ -248,6 +253,7 @@ func TestExternalDNSInstancesShareAZone(t *testing.T) {
 					DNSName: name + ".zone.test", Targets: []string{address}, RecordType: "A", RecordTTL: 60,
 				})
 			}
+
 			source, err := net.Listen("tcp", "127.0.0.1:0")
 			Must(t, err)
 			defer source.Close()
@@ -257,32 +263,39 @@ func TestExternalDNSInstancesShareAZone(t *testing.T) {
 					_ = conn.Close()
 				}
 			}()
+
 			out, err := RunProgram(t, nil, "", externalDNS, "--provider=rfc2136", "--source=connector",
 				"--connector-source-server="+source.Addr().String(), "--once", "--policy=sync",
 				"--registry="+registry, "--txt-owner-id=default", "--domain-filter=zone.test",
 				"--metrics-address=127.0.0.1:0", "--rfc2136-host="+host, "--rfc2136-port="+port, "--rfc2136-zone=zone.test",
 				"--rfc2136-tsig-keyname="+key, "--rfc2136-tsig-secret="+UpdateSecret,
 				"--rfc2136-tsig-secret-alg=hmac-sha256", "--rfc2136-tsig-axfr")
-			if err != nil || strings.Contains(out, "level=error") {
-				t.Fatalf("external-dns with the registry %s: %v\n%s", registry, err, out)
-			}
+			require.NoError(t, err, "external-dns with the registry %s:\n%s", registry, out)
+			require.NotContains(t, out, "level=error", "external-dns with the registry %s", registry)
 		}
-		want := func(addresses map[string][]string) {
+
+		waitAddresses := func(addresses map[string][]string) {
 			t.Helper()
 			for name, list := range addresses {
 				WaitData(t, node, name+".zone.test.", dns.TypeA, list...)
 			}
 		}
+
+		// The first instance to claim a name keeps it.
 		sync("one", "192.0.2.1", "a", "shared")
 		sync("two", "192.0.2.2", "b", "shared", "www")
 		sync("two", "192.0.2.2", "b", "shared", "www") // only conflicts remain
-		want(map[string][]string{"a": {"192.0.2.1"}, "shared": {"192.0.2.1"}, "b": {"192.0.2.2"}, "www": {"192.0.2.80"}})
+		waitAddresses(map[string][]string{"a": {"192.0.2.1"}, "shared": {"192.0.2.1"}, "b": {"192.0.2.2"}, "www": {"192.0.2.80"}})
+
+		// The other gets the name once it is released.
 		sync("one", "192.0.2.11", "a")
 		sync("two", "192.0.2.2", "b", "shared")
-		want(map[string][]string{"a": {"192.0.2.11"}, "shared": {"192.0.2.2"}, "b": {"192.0.2.2"}})
+		waitAddresses(map[string][]string{"a": {"192.0.2.11"}, "shared": {"192.0.2.2"}, "b": {"192.0.2.2"}})
+
+		// Each removes only its own records.
 		sync("one", "")
-		want(map[string][]string{"a": nil, "shared": {"192.0.2.2"}})
+		waitAddresses(map[string][]string{"a": nil, "shared": {"192.0.2.2"}})
 		sync("two", "")
-		want(map[string][]string{"b": nil, "shared": nil, "www": {"192.0.2.80"}, "gone": {"192.0.2.99"}})
+		waitAddresses(map[string][]string{"b": nil, "shared": nil, "www": {"192.0.2.80"}, "gone": {"192.0.2.99"}})
 	}
 }

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -74,6 +76,7 @@ func TestRacedNsupdate(t *testing.T) {
 	c := StartUpdateCluster(t)
 	WaitRules(t, c)
 	node := FollowerOf(t, c)
+
 	keys := map[string]string{"": ""}
 	for _, name := range []string{"ddns", "acme"} {
 		keys[name] = filepath.Join(c.Dir, name+".key")
@@ -84,13 +87,15 @@ func TestRacedNsupdate(t *testing.T) {
 		[]byte(`key "ddns" { algorithm hmac-sha256; secret "d3Jvbmd3cm9uZ3dyb25nd3Jvbmd3cm9uZ3dyb25nd3I="; };`), 0o600))
 	keys["unknown"] = filepath.Join(c.Dir, "unknown.key")
 	Must(t, os.WriteFile(keys["unknown"], []byte(`key "nobody" { algorithm hmac-sha256; secret "`+UpdateSecret+`"; };`), 0o600))
+
 	var many strings.Builder
 	for i := range 500 {
 		fmt.Fprintf(&many, "update add n%d.many.zone.test 60 A 10.0.%d.%d\n", i, i/256, i%256)
 	}
 	host, port, err := net.SplitHostPort(node.Query)
 	Must(t, err)
-	for _, tt := range []struct {
+
+	tests := []struct {
 		name, key, script string
 		wantError         string // in the output of nsupdate; empty on success
 		owner             string
@@ -98,67 +103,174 @@ func TestRacedNsupdate(t *testing.T) {
 		data              []string
 	}{
 		{
-			"add", "ddns", "update add a.zone.test 60 A 192.0.2.1\nupdate add a.zone.test 60 A 192.0.2.2", "", "a.zone.test.", dns.TypeA,
-			[]string{"192.0.2.1", "192.0.2.2"},
-		},
-		{"delete one record", "ddns", "update delete a.zone.test A 192.0.2.1", "", "a.zone.test.", dns.TypeA, []string{"192.0.2.2"}},
-		{"delete an RRset", "ddns", "update delete a.zone.test A", "", "a.zone.test.", dns.TypeA, nil},
-		{"delete a name", "ddns", "update delete gone.zone.test", "", "gone.zone.test.", dns.TypeA, nil},
-		{
-			"delete and add in one message", "ddns",
-			"update delete www.zone.test A\nupdate add www.zone.test 60 A 192.0.2.81", "", "www.zone.test.", dns.TypeA,
-			[]string{"192.0.2.81"},
+			name:   "add",
+			key:    "ddns",
+			script: "update add a.zone.test 60 A 192.0.2.1\nupdate add a.zone.test 60 A 192.0.2.2",
+			owner:  "a.zone.test.",
+			qtype:  dns.TypeA,
+			data:   []string{"192.0.2.1", "192.0.2.2"},
 		},
 		{
-			"replace data with a CNAME", "ddns", "update delete www.zone.test\nupdate add www.zone.test 60 CNAME ns1.zone.test.",
-			"", "www.zone.test.", dns.TypeCNAME,
-			[]string{"ns1.zone.test."},
+			name:   "delete one record",
+			key:    "ddns",
+			script: "update delete a.zone.test A 192.0.2.1",
+			owner:  "a.zone.test.",
+			qtype:  dns.TypeA,
+			data:   []string{"192.0.2.2"},
 		},
 		{
-			"yxdomain holds", "ddns", "prereq yxdomain ns1.zone.test\nupdate add b.zone.test 60 A 192.0.2.3", "", "b.zone.test.", dns.TypeA,
-			[]string{"192.0.2.3"},
+			name:   "delete an RRset",
+			key:    "ddns",
+			script: "update delete a.zone.test A",
+			owner:  "a.zone.test.",
+			qtype:  dns.TypeA,
 		},
 		{
-			"yxdomain fails", "ddns", "prereq yxdomain none.zone.test\nupdate add c.zone.test 60 A 192.0.2.3",
-			"NXDOMAIN", "c.zone.test.", dns.TypeA, nil,
+			name:   "delete a name",
+			key:    "ddns",
+			script: "update delete gone.zone.test",
+			owner:  "gone.zone.test.",
+			qtype:  dns.TypeA,
 		},
 		{
-			"nxdomain fails", "ddns", "prereq nxdomain ns1.zone.test\nupdate add c.zone.test 60 A 192.0.2.3",
-			"YXDOMAIN", "c.zone.test.", dns.TypeA, nil,
+			name:   "delete and add in one message",
+			key:    "ddns",
+			script: "update delete www.zone.test A\nupdate add www.zone.test 60 A 192.0.2.81",
+			owner:  "www.zone.test.",
+			qtype:  dns.TypeA,
+			data:   []string{"192.0.2.81"},
 		},
 		{
-			"yxrrset fails", "ddns", "prereq yxrrset ns1.zone.test TXT\nupdate add c.zone.test 60 A 192.0.2.3",
-			"NXRRSET", "c.zone.test.", dns.TypeA, nil,
+			name:   "replace data with a CNAME",
+			key:    "ddns",
+			script: "update delete www.zone.test\nupdate add www.zone.test 60 CNAME ns1.zone.test.",
+			owner:  "www.zone.test.",
+			qtype:  dns.TypeCNAME,
+			data:   []string{"ns1.zone.test."},
 		},
 		{
-			"yxrrset with data fails", "ddns", "prereq yxrrset ns1.zone.test A 192.0.2.9\nupdate add c.zone.test 60 A 192.0.2.3",
-			"NXRRSET", "c.zone.test.", dns.TypeA, nil,
+			name:   "yxdomain holds",
+			key:    "ddns",
+			script: "prereq yxdomain ns1.zone.test\nupdate add b.zone.test 60 A 192.0.2.3",
+			owner:  "b.zone.test.",
+			qtype:  dns.TypeA,
+			data:   []string{"192.0.2.3"},
 		},
 		{
-			"yxrrset with data holds", "ddns",
-			"prereq yxrrset ns1.zone.test A 192.0.2.1\nupdate add c.zone.test 60 A 192.0.2.3", "", "c.zone.test.", dns.TypeA,
-			[]string{"192.0.2.3"},
+			name:      "yxdomain fails",
+			key:       "ddns",
+			script:    "prereq yxdomain none.zone.test\nupdate add c.zone.test 60 A 192.0.2.3",
+			wantError: "NXDOMAIN",
+			owner:     "c.zone.test.",
+			qtype:     dns.TypeA,
 		},
 		{
-			"nxrrset fails", "ddns", "prereq nxrrset ns1.zone.test A\nupdate add d.zone.test 60 A 192.0.2.3",
-			"YXRRSET", "d.zone.test.", dns.TypeA, nil,
-		},
-		{"500 records in one message", "ddns", many.String(), "", "n499.many.zone.test.", dns.TypeA, []string{"10.0.1.243"}},
-		{"wrong secret", "wrong", "update add e.zone.test 60 A 192.0.2.3", "BADSIG", "e.zone.test.", dns.TypeA, nil},
-		{"unknown key", "unknown", "update add e.zone.test 60 A 192.0.2.3", "BADKEY", "e.zone.test.", dns.TypeA, nil},
-		{"no key", "", "update add e.zone.test 60 A 192.0.2.3", "REFUSED", "e.zone.test.", dns.TypeA, nil},
-		{
-			"a key for TXT adds a TXT", "acme", `update add _acme-challenge.zone.test 60 TXT "x"`, "",
-			"_acme-challenge.zone.test.", dns.TypeTXT,
-			[]string{`"x"`},
+			name:      "nxdomain fails",
+			key:       "ddns",
+			script:    "prereq nxdomain ns1.zone.test\nupdate add c.zone.test 60 A 192.0.2.3",
+			wantError: "YXDOMAIN",
+			owner:     "c.zone.test.",
+			qtype:     dns.TypeA,
 		},
 		{
-			"a key for TXT adds an SRV", "acme", "update add _acme-challenge.zone.test 60 SRV 0 0 1 ns1.zone.test.",
-			"REFUSED", "_acme-challenge.zone.test.", dns.TypeSRV, nil,
+			name:      "yxrrset fails",
+			key:       "ddns",
+			script:    "prereq yxrrset ns1.zone.test TXT\nupdate add c.zone.test 60 A 192.0.2.3",
+			wantError: "NXRRSET",
+			owner:     "c.zone.test.",
+			qtype:     dns.TypeA,
 		},
-		{"a key for another name", "acme", `update add e.zone.test 60 TXT "x"`, "REFUSED", "e.zone.test.", dns.TypeTXT, nil},
-		{"another zone", "ddns", "zone other.test\nupdate add e.other.test 60 A 192.0.2.3", "NOTAUTH", "e.zone.test.", dns.TypeA, nil},
-	} {
+		{
+			name:      "yxrrset with data fails",
+			key:       "ddns",
+			script:    "prereq yxrrset ns1.zone.test A 192.0.2.9\nupdate add c.zone.test 60 A 192.0.2.3",
+			wantError: "NXRRSET",
+			owner:     "c.zone.test.",
+			qtype:     dns.TypeA,
+		},
+		{
+			name:   "yxrrset with data holds",
+			key:    "ddns",
+			script: "prereq yxrrset ns1.zone.test A 192.0.2.1\nupdate add c.zone.test 60 A 192.0.2.3",
+			owner:  "c.zone.test.",
+			qtype:  dns.TypeA,
+			data:   []string{"192.0.2.3"},
+		},
+		{
+			name:      "nxrrset fails",
+			key:       "ddns",
+			script:    "prereq nxrrset ns1.zone.test A\nupdate add d.zone.test 60 A 192.0.2.3",
+			wantError: "YXRRSET",
+			owner:     "d.zone.test.",
+			qtype:     dns.TypeA,
+		},
+		{
+			name:   "500 records in one message",
+			key:    "ddns",
+			script: many.String(),
+			owner:  "n499.many.zone.test.",
+			qtype:  dns.TypeA,
+			data:   []string{"10.0.1.243"},
+		},
+		{
+			name:      "wrong secret",
+			key:       "wrong",
+			script:    "update add e.zone.test 60 A 192.0.2.3",
+			wantError: "BADSIG",
+			owner:     "e.zone.test.",
+			qtype:     dns.TypeA,
+		},
+		{
+			name:      "unknown key",
+			key:       "unknown",
+			script:    "update add e.zone.test 60 A 192.0.2.3",
+			wantError: "BADKEY",
+			owner:     "e.zone.test.",
+			qtype:     dns.TypeA,
+		},
+		{
+			name:      "no key",
+			key:       "",
+			script:    "update add e.zone.test 60 A 192.0.2.3",
+			wantError: "REFUSED",
+			owner:     "e.zone.test.",
+			qtype:     dns.TypeA,
+		},
+		{
+			name:   "a key for TXT adds a TXT",
+			key:    "acme",
+			script: `update add _acme-challenge.zone.test 60 TXT "x"`,
+			owner:  "_acme-challenge.zone.test.",
+			qtype:  dns.TypeTXT,
+			data:   []string{`"x"`},
+		},
+		{
+			name:      "a key for TXT adds an SRV",
+			key:       "acme",
+			script:    "update add _acme-challenge.zone.test 60 SRV 0 0 1 ns1.zone.test.",
+			wantError: "REFUSED",
+			owner:     "_acme-challenge.zone.test.",
+			qtype:     dns.TypeSRV,
+		},
+		{
+			name:      "a key for another name",
+			key:       "acme",
+			script:    `update add e.zone.test 60 TXT "x"`,
+			wantError: "REFUSED",
+			owner:     "e.zone.test.",
+			qtype:     dns.TypeTXT,
+		},
+		{
+			name:      "another zone",
+			key:       "ddns",
+			script:    "zone other.test\nupdate add e.other.test 60 A 192.0.2.3",
+			wantError: "NOTAUTH",
+			owner:     "e.zone.test.",
+			qtype:     dns.TypeA,
+		},
+	}
+
+	for _, tt := range tests {
 		for _, transport := range []string{"", "-v"} { // UDP; failing cases also run over TCP
 			if transport == "-v" && tt.wantError == "" {
 				continue
@@ -177,16 +289,16 @@ func TestRacedNsupdate(t *testing.T) {
 				cmd := exec.CommandContext(ctx, nsupdate, args...)
 				cmd.Stdin = strings.NewReader(script)
 				out, err := cmd.CombinedOutput()
-				if (err != nil) != (tt.wantError != "") || !strings.Contains(string(out), tt.wantError) {
-					t.Errorf("nsupdate printed %q (%v), want %q", out, err, tt.wantError)
-				}
+
+				assert.Equal(t, tt.wantError != "", err != nil, "nsupdate printed %q (%v)", out, err)
+				assert.Contains(t, string(out), tt.wantError)
+
 				got := node.Data(tt.owner, tt.qtype) // visible immediately on the responding node
-				if strings.Join(got, " ") != strings.Join(tt.data, " ") {
-					t.Errorf("%s: got %q, want %q", tt.owner, got, tt.data)
-				}
+				assert.Equal(t, strings.Join(tt.data, " "), strings.Join(got, " "))
 			})
 		}
 	}
+
 	for _, n := range c.Nodes { // secrets never appear in logs or on disk
 		if strings.Contains(n.Log(), UpdateSecret) {
 			t.Errorf("the log of node %s contains a secret", n.ID)
@@ -202,9 +314,7 @@ func TestRacedNsupdate(t *testing.T) {
 			return err
 		}))
 	}
-	if accepted := MetricValue(t, node, `eider_dns_updates_total{event="taken"}`); accepted == 0 {
-		t.Error("no UPDATE is counted")
-	}
+	assert.NotZero(t, MetricValue(t, node, `eider_dns_updates_total{event="taken"}`), "no UPDATE is counted")
 }
 
 // signedUpdate returns an UPDATE of zone.test, signed with the key ddns at the given time, and its
@@ -271,17 +381,21 @@ func TestUpdateWithClockSkew(t *testing.T) {
 	WaitRules(t, c)
 	node := FollowerOf(t, c)
 	for _, ago := range []time.Duration{time.Hour, -time.Hour} {
-		msg, mac := signedUpdate(t, time.Now().Add(-ago), func(m *dns.Msg) {
+		msg, _ := signedUpdate(t, time.Now().Add(-ago), func(m *dns.Msg) {
 			m.Insert([]dns.RR{
 				&dns.A{Hdr: dns.RR_Header{Name: "late.zone.test.", Rrtype: dns.TypeA, Class: 1, Ttl: 60}, A: net.IPv4(192, 0, 2, 1)},
 			})
 		})
-		reply, raw := sendUDP(node.Query, msg, eidertest.Patience)
-		if reply == nil || reply.Rcode != dns.RcodeNotAuth || reply.IsTsig() == nil ||
-			reply.IsTsig().Error != dns.RcodeBadTime || reply.IsTsig().OtherLen != 6 || reply.IsTsig().MACSize != 32 {
-			t.Fatalf("signed %v ago: got\n%v", ago, reply)
-		}
-		_, _ = raw, mac
+		reply, _ := sendUDP(node.Query, msg, eidertest.Patience)
+
+		response := fmt.Sprintf("signed %v ago: got\n%v", ago, reply)
+		require.NotNil(t, reply, response)
+		assert.Equal(t, dns.RcodeNotAuth, reply.Rcode, response)
+		signature := reply.IsTsig()
+		require.NotNil(t, signature, response)
+		assert.Equal(t, uint16(dns.RcodeBadTime), signature.Error, response)
+		assert.Equal(t, uint16(6), signature.OtherLen, response)
+		assert.Equal(t, uint16(32), signature.MACSize, response)
 	}
 	WaitData(t, node, "late.zone.test.", dns.TypeA)
 }
@@ -293,6 +407,7 @@ func TestUpdateIsExactlyOnceAcrossFailovers(t *testing.T) {
 	c := StartUpdateCluster(t)
 	WaitRules(t, c)
 	first := ZoneSerial(t, c.Nodes[0], "zone.test.")
+
 	const clients, perClient, kills = 4, 25, 4
 	var done atomic.Int64
 	var sent, unanswered atomic.Int64
@@ -307,18 +422,21 @@ func TestUpdateIsExactlyOnceAcrossFailovers(t *testing.T) {
 				case <-time.After(2 * time.Millisecond):
 				}
 			}
+
 			leader := c.Nodes[LeaderIndex(t, c)]
 			leader.Kill()
 			select {
 			case <-stop:
 			case <-time.After(time.Duration(rand.IntN(1500)) * time.Millisecond):
 			}
+
 			if err := leader.Start(); err != nil {
 				t.Error(err)
 				return
 			}
 		}
 	})
+
 	for client := range clients {
 		socket, err := net.ListenPacket("udp", "127.0.0.1:0")
 		Must(t, err)
@@ -334,6 +452,7 @@ func TestUpdateIsExactlyOnceAcrossFailovers(t *testing.T) {
 					m.NameNotUsed([]dns.RR{&dns.ANY{Hdr: dns.RR_Header{Name: name}}})
 					m.Insert([]dns.RR{a})
 				})
+
 				deadline := time.Now().Add(eidertest.Patience)
 				for {
 					sent.Add(1)
@@ -346,27 +465,28 @@ func TestUpdateIsExactlyOnceAcrossFailovers(t *testing.T) {
 						}
 						continue
 					}
-					if reply.Rcode != dns.RcodeSuccess {
-						t.Errorf("%s: answered %s", name, dns.RcodeToString[reply.Rcode])
-					}
+					assert.Equal(t, dns.RcodeSuccess, reply.Rcode, name)
+
 					break
 				}
 				done.Add(1)
 			}
 		})
 	}
+
 	senders.Wait()
 	close(stop)
 	killer.Wait()
+
 	node := c.Nodes[LeaderIndex(t, c)]
 	for client := range clients {
 		for i := range perClient {
 			WaitData(t, node, fmt.Sprintf("c%d-%d.zone.test.", client, i), dns.TypeA, fmt.Sprintf("10.0.%d.%d", client, i))
 		}
 	}
-	if serial, want := ZoneSerial(t, node, "zone.test."), first+uint32(clients*perClient); serial != want { // one increment per message
-		t.Errorf("the serial is %d, want %d", serial, want)
-	}
+
+	// Each message increments the serial once.
+	assert.Equal(t, first+uint32(clients*perClient), ZoneSerial(t, node, "zone.test."))
 	t.Logf("%d messages in %d packets, %d unanswered after 500 ms, %d kills", clients*perClient, sent.Load(), unanswered.Load(), kills)
 }
 
@@ -383,12 +503,14 @@ func TestUpdatePrerequisitesAreSerializable(t *testing.T) {
 		return &dns.TXT{Hdr: dns.RR_Header{Name: name, Rrtype: dns.TypeTXT, Class: dns.ClassINET, Ttl: 60}, Txt: []string{fmt.Sprint(n)}}
 	}
 	msg, _ := signedUpdate(t, time.Now(), func(m *dns.Msg) { m.Insert([]dns.RR{txt(0)}) })
-	if reply, _ := sendUDP(c.Nodes[0].Query, msg, eidertest.Patience); reply == nil || reply.Rcode != dns.RcodeSuccess {
-		t.Fatalf("the first value: %v", reply)
-	}
+	reply, _ := sendUDP(c.Nodes[0].Query, msg, eidertest.Patience)
+	require.NotNil(t, reply, "the first value")
+	require.Equal(t, dns.RcodeSuccess, reply.Rcode)
+
 	for _, n := range c.Nodes {
 		WaitData(t, n, name, dns.TypeTXT, `"0"`)
 	}
+
 	const clients = 6
 	var done, conflicts atomic.Int64
 	var wg sync.WaitGroup
@@ -401,6 +523,7 @@ func TestUpdatePrerequisitesAreSerializable(t *testing.T) {
 				return
 			}
 			defer func() { _ = conn.Close() }()
+
 			for done.Load() < int64(*counterIncrements) {
 				data := node.Data(name, dns.TypeTXT)
 				n := 0
@@ -415,6 +538,7 @@ func TestUpdatePrerequisitesAreSerializable(t *testing.T) {
 				if n >= *counterIncrements {
 					return
 				}
+
 				msg, _ := signedUpdate(t, time.Now(), func(m *dns.Msg) {
 					m.Used([]dns.RR{txt(n)})
 					m.Remove([]dns.RR{txt(n)})
@@ -430,6 +554,7 @@ func TestUpdatePrerequisitesAreSerializable(t *testing.T) {
 					t.Error(err)
 					return
 				}
+
 				switch reply.Rcode {
 				case dns.RcodeSuccess:
 					done.Add(1)
@@ -443,12 +568,12 @@ func TestUpdatePrerequisitesAreSerializable(t *testing.T) {
 		})
 	}
 	wg.Wait()
+
 	for _, n := range c.Nodes {
 		WaitData(t, n, name, dns.TypeTXT, fmt.Sprintf("%q", fmt.Sprint(*counterIncrements)))
 	}
-	if done.Load() != int64(*counterIncrements) {
-		t.Errorf("%d increments succeeded, but the counter is %d", done.Load(), *counterIncrements)
-	}
+	assert.Equal(t, int64(*counterIncrements), done.Load())
+
 	t.Logf("%d increments by %d clients, %d conflicts", done.Load(), clients, conflicts.Load())
 }
 
@@ -462,32 +587,32 @@ func TestMissingOrWrongSecret(t *testing.T) {
 	path := filepath.Join(filepath.Dir(c.Config), "secret.key")
 	original, err := os.ReadFile(path)
 	Must(t, err)
+
+	// The node restarts without its secret.
 	Must(t, os.Remove(path))
 	_, err = c.Nodes[0].Stop()
 	Must(t, err)
 	Must(t, c.Nodes[0].Start())
 	LeaderIndex(t, c)
 	out, err := c.Run("key", "init-secret", "-c", c.Config)
-	if err == nil || !strings.Contains(out, "the cluster already has 1 TSIG key encrypted with another secret; copy") {
-		t.Errorf("init-secret with existing encrypted keys: %v %s", err, out)
-	}
+	require.Error(t, err, "init-secret with existing encrypted keys")
+	assert.Contains(t, out, "the cluster already has 1 TSIG key encrypted with another secret; copy")
+
 	file := filepath.Join(t.TempDir(), "eider.backup")
-	if out := Run(t, c, "backup", file); !strings.Contains(out, " zones=1 tsig_keys=1 entries=") {
-		t.Errorf("a backup of one zone and one key: %s", out)
-	}
-	if out := RunEider(t, c, "backup", "verify", "--json", file); !strings.Contains(out, `"tsig_keys":1`) ||
-		!strings.Contains(out, `"keys":`) {
-		t.Errorf("backup verify --json: %s", out)
-	}
+	assert.Contains(t, Run(t, c, "backup", file), " zones=1 tsig_keys=1 entries=", "a backup of one zone and one key")
+
+	out = RunEider(t, c, "backup", "verify", "--json", file)
+	assert.Contains(t, out, `"tsig_keys":1`, "backup verify --json")
+	assert.Contains(t, out, `"keys":`)
+
+	// A wrong secret is replaced with the right one.
 	Must(t, os.WriteFile(path, []byte(strings.Repeat("0f", 32)), 0o600))
 	out, err = c.Run("key", "export", "k1", "-c", c.Config)
-	if err == nil || !strings.Contains(out, "copy the secret_file of the cluster that made its keys to ") {
-		t.Errorf("export with the wrong secret: %v %s", err, out)
-	}
+	require.Error(t, err, "export with the wrong secret")
+	assert.Contains(t, out, "copy the secret_file of the cluster that made its keys to ")
+
 	Must(t, os.WriteFile(path, original, 0o600))
-	if out := Run(t, c, "key", "export", "k1"); !strings.Contains(out, UpdateSecret) {
-		t.Errorf("with the right secret: %s", out)
-	}
+	assert.Contains(t, Run(t, c, "key", "export", "k1"), UpdateSecret, "with the right secret")
 }
 
 // The key and ACL commands print the expected output and errors.
@@ -634,6 +759,7 @@ func TestSignedQueriesWithoutQuorum(t *testing.T) {
 	c.Nodes[leader].Kill()
 	c.Nodes[(leader+1)%3].Kill()
 	node := c.Nodes[(leader+2)%3]
+
 	shared, err := net.Dial("tcp", node.Query)
 	Must(t, err)
 	defer shared.Close()
@@ -648,13 +774,11 @@ func TestSignedQueriesWithoutQuorum(t *testing.T) {
 		Must(t, conn.WriteMsg(m))
 		r, err := conn.ReadMsg()
 		Must(t, err)
-		if r.Rcode != dns.RcodeSuccess || len(r.Answer) != 1 {
-			t.Fatalf("query %d: %v", i, r)
-		}
+		require.Equal(t, dns.RcodeSuccess, r.Rcode, "query %d", i)
+		require.Len(t, r.Answer, 1, "query %d", i)
 	}
-	if elapsed := time.Since(start); elapsed > queries*time.Second/2 {
-		t.Errorf("%d queries took %v", queries, elapsed)
-	}
+
+	assert.LessOrEqual(t, time.Since(start), queries*time.Second/2)
 	Must(t, c.Nodes[leader].Start())
 	Must(t, c.Nodes[(leader+1)%3].Start())
 }

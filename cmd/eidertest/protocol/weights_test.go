@@ -5,11 +5,13 @@ import (
 	"maps"
 	"math"
 	"path/filepath"
+	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -50,6 +52,7 @@ func TestWeights(t *testing.T) {
 			fmt.Sprintf("%s*%d", middle, weights[1]), fmt.Sprintf("%s*%d", light, weights[2]), check)
 	}
 	set(6, 3, 1)
+
 	waitOnAllNodes := func(what, from string, is func(address string) bool) {
 		t.Helper()
 		for _, node := range c.Nodes {
@@ -69,10 +72,9 @@ func TestWeights(t *testing.T) {
 	for address, weight := range map[string]float64{heavy: 0.6, middle: 0.3, light: 0.1} {
 		n := float64(len(share[address]))
 		tolerance := 4 * math.Sqrt(1000*weight*(1-weight))
-		if math.Abs(n-1000*weight) > tolerance {
-			t.Errorf("%s has %.0f of 1000 clients, want %.0f, give or take %.0f", address, n, 1000*weight, tolerance)
-		}
+		assert.InDelta(t, 1000*weight, n, tolerance, "clients of %s", address)
 	}
+
 	wantMovedOnly := func(when string, was, is map[string]string, changed string) {
 		t.Helper()
 		moved := 0
@@ -81,13 +83,11 @@ func TestWeights(t *testing.T) {
 				continue
 			}
 			moved++
-			if address != changed && is[from] != changed {
-				t.Errorf("%s: %s went from %s to %s", when, from, address, is[from])
+			if address != changed {
+				assert.Equal(t, changed, is[from], "%s: %s went from %s", when, from, address)
 			}
 		}
-		if moved == 0 {
-			t.Errorf("%s: no client moved", when)
-		}
+		assert.NotZero(t, moved, "%s: no client moved", when)
 	}
 
 	web[1].stop()
@@ -95,9 +95,7 @@ func TestWeights(t *testing.T) {
 	wantMovedOnly("after a failure", first, addressesByClient(t, c, name), middle)
 	Must(t, web[1].start())
 	waitOnAllNodes("the client returns to the recovered server", share[middle][0], func(a string) bool { return a == middle })
-	if again := addressesByClient(t, c, name); !maps.Equal(again, first) {
-		t.Error("not all clients returned to their original address")
-	}
+	assert.Equal(t, first, addressesByClient(t, c, name), "not all clients returned to their original address")
 
 	Run(t, c, "check", "drain", light)
 	waitOnAllNodes("the client of the drained server gets another address", share[light][0], func(a string) bool { return a != light })
@@ -107,22 +105,21 @@ func TestWeights(t *testing.T) {
 	// Zone transfers contain only the address with the highest weight.
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.4", "--allow", "transfer")
 	got := transferFrom(t, c.Nodes[2], "127.0.0.4")
-	if !strings.Contains(got, "app A "+heavy) || strings.Contains(got, middle) || strings.Contains(got, light) {
-		t.Errorf("a transfer has %s", got)
-	}
+	assert.Contains(t, got, "app A "+heavy)
+	assert.NotContains(t, got, middle)
+	assert.NotContains(t, got, light)
+
 	for address, clients := range share {
 		out := Run(t, c, "record", "explain", name, "--from", clients[0])
-		if !strings.Contains(out, "\tA\t"+address+"\t") || !strings.Contains(out, "selected by the hash of "+clients[0]) {
-			t.Errorf("record explain for %s, which gets %s:\n%s", clients[0], address, out)
-		}
+		assert.Contains(t, out, "\tA\t"+address+"\t", "record explain for %s, which gets %s", clients[0], address)
+		assert.Contains(t, out, "selected by the hash of "+clients[0], "record explain for %s, which gets %s", clients[0], address)
 	}
 	_, text, _ := (APIClient{T: t, Node: c.Nodes[1], Token: token}).Do("GET", "/eider/v1/zones/zone.test/rrsets?name="+name, "")
-	if !strings.Contains(text, `"answered":["127.0.0.1","127.0.0.2","127.0.0.3"]`) {
-		t.Errorf("the API does not list the served addresses: %s", text)
-	}
-	if out := Run(t, c, "check"); !strings.Contains(out, name+"*6") || !strings.Contains(out, name+"*1") {
-		t.Errorf("eider check shows no weights:\n%s", out)
-	}
+	assert.Contains(t, text, `"answered":["127.0.0.1","127.0.0.2","127.0.0.3"]`, "the API does not list the served addresses")
+
+	out := Run(t, c, "check")
+	assert.Contains(t, out, name+"*6", "eider check shows no weights")
+	assert.Contains(t, out, name+"*1")
 
 	serial := ZoneSerial(t, c.Nodes[0], "zone.test.")
 	set(6, 3, 5)
@@ -131,17 +128,14 @@ func TestWeights(t *testing.T) {
 	wantOriginal := func(how string) {
 		t.Helper()
 		RequireSameStores(t, c)
-		if again := addressesByClient(t, c, name); !maps.Equal(again, first) {
-			t.Errorf("%s: not all clients have their original address", how)
-		}
+		assert.Equal(t, first, addressesByClient(t, c, name), "%s: not all clients have their original address", how)
 	}
 	Run(t, c, "zone", "rollback", "zone.test", fmt.Sprint(serial))
 	wantOriginal("a rollback")
 
 	dump := Run(t, c, "zone", "dump", "zone.test")
-	if !strings.Contains(dump, fmt.Sprintf("POOL\t%s*6 %s*3 %s*1 check=", heavy, middle, light)) {
-		t.Errorf("the dump has no weights:\n%s", dump)
-	}
+	assert.Contains(t, dump, fmt.Sprintf("POOL\t%s*6 %s*3 %s*1 check=", heavy, middle, light), "the dump has no weights")
+
 	Run(t, c, "zone", "delete", "--force", "zone.test")
 	Run(t, c, "zone", "load", "zone.test="+WriteFile(t, filepath.Join(t.TempDir(), "zone.test.zone"), dump))
 	wantOriginal("a dump")
@@ -162,6 +156,7 @@ func TestSignedWeights(t *testing.T) {
 	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
 	const one, two = "192.0.2.7", "192.0.2.8"
+
 	set := func(name string, a, b int, extraArgs ...string) {
 		t.Helper()
 		Run(t, c,
@@ -171,6 +166,7 @@ func TestSignedWeights(t *testing.T) {
 	for _, name := range []string{"a", "b", "c", "d", "e", "*.f"} { // resolvers cache, so each name is queried once
 		set(name, 5, 5)
 	}
+
 	Run(t, c, "zone", "set", "zone.test", "dnssec=on")
 	_, dnskey := TrustAnchor(t, c, "zone.test")
 	RequireSameStores(t, c)
@@ -181,40 +177,45 @@ func TestSignedWeights(t *testing.T) {
 			clients[data[0]] = from
 		}
 	}
+
 	type resolver struct{ name, at, address string }
 	var resolvers []resolver
 	for i, address := range []string{one, two} {
 		for name, at := range StartValidatorsFrom(t, clients[address], c.Nodes[i+1].Query, dnskey) {
-			resolvers = append(resolvers, resolver{name, at, address})
+			resolvers = append(resolvers, resolver{name: name, at: at, address: address})
 		}
 	}
+
 	wantValidated := func(name, when string, of func(address string) string) {
 		t.Helper()
 		RequireSameStores(t, c)
 		for _, r := range resolvers {
 			m, err := QueryValidated(r.at, name+".zone.test.", dns.TypeA)
-			if err != nil || !m.AuthenticatedData || len(m.Answer) == 0 || !strings.HasSuffix(m.Answer[0].String(), "\t"+of(r.address)) {
-				t.Errorf("%s: %s, whose address is %s: %v\n%v", when, r.name, r.address, err, m)
-			}
+			response := fmt.Sprintf("%s: %s, whose address is %s:\n%v", when, r.name, r.address, m)
+			require.NoError(t, err, response)
+			assert.True(t, m.AuthenticatedData, response)
+			require.NotEmpty(t, m.Answer, response)
+			assert.Regexp(t, "\t"+regexp.QuoteMeta(of(r.address))+"$", m.Answer[0].String(), response)
 		}
 	}
+
 	same := func(address string) string { return address }
 	wantValidated("a", "at first", same)
 	Run(t, c, "check", "drain", two)
 	wantValidated("b", "one is drained", func(string) string { return one })
 	Run(t, c, "check", "undrain", two)
 	wantValidated("c", "undrained", same)
+
 	set("d", 0, 5)
 	wantValidated("d", "weight 0", func(string) string { return two })
 	set("e", 5, 5, "192.0.2.9*0")
 	wantValidated("e", "a third address with weight 0", same)
 	wantValidated("x.f", "wildcard", same)
+
 	Run(t, c, "dnssec", "roll", "--algorithm", "ed25519", "zone.test") // a new algorithm signs before it is published
 	Must(t, eidertest.Until("another key signs", func() bool {
 		r, err := QueryValidated(c.Nodes[0].Query, "a.zone.test.", dns.TypeA)
 		return err == nil && len(r.Answer) == 3 // one address and two signatures
 	}))
-	if out := Run(t, c, "dnssec", "check", "zone.test"); !strings.HasPrefix(out, "OK") {
-		t.Errorf("dnssec check: %s", out)
-	}
+	assert.Regexp(t, "^OK", Run(t, c, "dnssec", "check", "zone.test"), "dnssec check")
 }

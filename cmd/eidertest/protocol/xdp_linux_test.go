@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"golang.org/x/sys/unix"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -65,6 +66,7 @@ func startXDP(t *testing.T) *xdpNode {
 	Must(t, os.WriteFile(filepath.Join(dir, "cluster-config.json"), []byte(config), 0o600))
 	zone, err := filepath.Abs("../../../examples/example.org.zone")
 	Must(t, err)
+
 	n.cmd = exec.Command("ip", "netns", "exec", server, Binary, "node", "-n", "0", "-c", "cluster-config.json", "-z", zone)
 	n.cmd.Dir = dir
 	n.cmd.Stdout = n.log
@@ -78,6 +80,7 @@ func startXDP(t *testing.T) *xdpNode {
 			t.Log(n.log)
 		}
 	})
+
 	Must(t, eidertest.Until("the node answers", func() bool {
 		reply, err := n.exchange(server, "udp", "192.0.2.1:53", packedQuery("www.example.org.", dns.TypeA))
 		return err == nil && len(reply) > 12 && reply[3]&15 == 0
@@ -190,6 +193,7 @@ func TestXDPMatchesSockets(t *testing.T) {
 			return n.xdpPackets() > before
 		}))
 	}
+
 	names := []string{"example.org.", "www.example.org.", "nothing.example.org.", "a.b.c.example.org.", "example.net.", "WwW.eXample.ORG."}
 	qtypes := []uint16{dns.TypeA, dns.TypeAAAA, dns.TypeMX, dns.TypeTXT, dns.TypeSOA, dns.TypeNS, dns.TypeANY, dns.TypeDS, 65280}
 	before := n.xdpPackets()
@@ -199,23 +203,21 @@ func TestXDPMatchesSockets(t *testing.T) {
 			m := packedQuery(name, qtype)
 			want := n.exchangeWithRetry(n.server, "udp", v4, m) // loopback uses the socket
 			for _, to := range []string{v4, v6} {
-				if got := n.exchangeWithRetry(n.client, "udp", to, m); !bytes.Equal(got, want) {
-					t.Errorf("%s %s to %s:\n%x\nover the socket:\n%x", name, dns.TypeToString[qtype], to, got, want)
-				}
+				assert.Equal(t, want, n.exchangeWithRetry(n.client, "udp", to, m), "%s %s to %s", name, dns.TypeToString[qtype], to)
 				sent++
 			}
 		}
 	}
-	if got := n.xdpPackets() - before; got < sent {
-		t.Errorf("%d of %d queries arrived over AF_XDP", got, sent)
-	}
+	assert.GreaterOrEqual(t, n.xdpPackets()-before, sent)
+
 	for cut := range 30 { // truncated messages
 		m := packedQuery("www.example.org.", dns.TypeA)[:12+cut]
-		if got, want := n.exchangeWithRetry(n.client, "udp", v4, m), n.exchangeWithRetry(n.server, "udp", v4, m); !bytes.Equal(got, want) {
-			t.Errorf("%d bytes: %x, over the socket %x", len(m), got, want)
-		}
+		got := n.exchangeWithRetry(n.client, "udp", v4, m)
+		want := n.exchangeWithRetry(n.server, "udp", v4, m)
+		assert.Equal(t, want, got, "%d bytes", len(m))
 	}
 
+	// Updates, transfers and TCP fall back to the sockets.
 	update := new(dns.Msg)
 	update.SetUpdate("example.org.")
 	b, err := update.Pack()

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -45,6 +47,7 @@ func startFakeSecondary(t *testing.T, key string) *fakeSecondary {
 			m.Rcode = dns.RcodeRefused
 		case s.rcode.Load() != 0:
 			m.Rcode = int(s.rcode.Load())
+
 		default:
 			m.Answer = []dns.RR{&dns.SOA{
 				Hdr:    dns.RR_Header{Name: q.Question[0].Name, Rrtype: dns.TypeSOA, Class: dns.ClassINET, Ttl: 60},
@@ -53,6 +56,7 @@ func startFakeSecondary(t *testing.T, key string) *fakeSecondary {
 				Serial: s.serial.Load(),
 			}}
 		}
+
 		if signed != nil && w.TsigStatus() == nil && !(s.unsignedErrors.Load() && m.Rcode != 0) {
 			m.SetTsig(signed.Hdr.Name, signed.Algorithm, 300, time.Now().Unix())
 		}
@@ -95,6 +99,7 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
 	Run(t, c, "key", "add", xfrKey, "--secret", UpdateSecret)
+
 	free, err := eidertest.FreePorts(1)
 	Must(t, err)
 	catalog := startFakeSecondary(t, "")
@@ -110,6 +115,7 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 		current.target(), catalog.target(), keyed.target() + "%" + xfrKey, refusing.target(), old.target(),
 		ahead.target(), expired.target(), unreachable,
 	}, ","))
+
 	first := ZoneSerial(t, c.Nodes[0], "zone.test.")
 	for i := range 3 {
 		Run(t, c, "record", "add", fmt.Sprintf("w%d.zone.test", i), "A", "192.0.2.9")
@@ -133,24 +139,31 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 		expired.target():              "expired",
 		unreachable:                   "silent",
 	}
+
 	for _, node := range c.Nodes {
-		var w zoneWhereJSON
-		Must(t, json.Unmarshal([]byte(RunEider(t, c, "zone", "where", "--json", "zone.test", SocketOption(node))), &w))
-		if len(w.Secondaries) != len(want) || len(w.Nodes) != 3 || w.Serial != now {
-			t.Fatalf("node %s: %+v", node.ID, w)
+		var where zoneWhereJSON
+		Must(t, json.Unmarshal([]byte(RunEider(t, c, "zone", "where", "--json", "zone.test", SocketOption(node))), &where))
+		require.Len(t, where.Secondaries, len(want), "node %s", node.ID)
+		require.Len(t, where.Nodes, 3, "node %s", node.ID)
+		require.Equal(t, now, where.Serial, "node %s", node.ID)
+
+		for _, n := range where.Nodes {
+			report := fmt.Sprintf("node %s reports %+v", node.ID, n)
+			assert.True(t, n.Has, report)
+			require.NotNil(t, n.Serial, report)
+			assert.Equal(t, now, *n.Serial, report)
 		}
-		for _, n := range w.Nodes {
-			if !n.Has || n.Serial == nil || *n.Serial != now {
-				t.Errorf("node %s reports for node %s: %+v", node.ID, n.Node, n)
-			}
-		}
-		for _, s := range w.Secondaries {
-			cause, known := want[s.Secondary]
-			if !known || s.Cause != cause || s.Has != (cause == "") || s.Has != (s.Why == "") {
-				t.Errorf("node %s: %+v, want cause %q", node.ID, s, cause)
-			}
-			if s.Cause == "old" && (s.Changes != 3 || s.Since.IsZero() || *s.Serial != first) {
-				t.Errorf("node %s: %+v, want it to be 3 changes behind", node.ID, s)
+
+		for _, s := range where.Secondaries {
+			report := fmt.Sprintf("node %s reports %+v", node.ID, s)
+			assert.Contains(t, want, s.Secondary, report)
+			assert.Equal(t, want[s.Secondary], s.Cause, report)
+			assert.Equal(t, s.Cause == "", s.Has, report)
+			assert.Equal(t, s.Why == "", s.Has, report)
+			if s.Cause == "old" {
+				assert.Equal(t, 3, s.Changes, report)
+				assert.False(t, s.Since.IsZero(), report)
+				assert.Equal(t, first, *s.Serial, report)
 			}
 		}
 	}
@@ -164,6 +177,7 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 				got[row.Secondary] = row.Cause
 			}
 		}
+
 		for secondary, cause := range want {
 			if got[secondary] != cause {
 				return false
@@ -171,59 +185,59 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 		}
 		return err == nil && len(got) == 5
 	}))
+
 	Must(t, eidertest.Until("the status names the lagging secondaries", func() bool {
 		out, err := c.Run("cluster", "status", SocketOption(FollowerOf(t, c)))
 		return err == nil && strings.Contains(out, "secondary "+unreachable+" is behind on 1 zone since ") &&
 			strings.Contains(out, "zone.test.: no response") &&
 			strings.Count(out, " is behind on ") == 5
 	}))
+
 	leader := c.Nodes[LeaderIndex(t, c)]
 	for _, cause := range []string{"refused", "old", "ahead", "expired", "silent"} {
-		if n := MetricValue(t, leader, `eider_notify_behind{cause="`+cause+`"}`); n != 1 {
-			t.Errorf("the metrics count %d zones behind for %s", n, cause)
-		}
+		assert.Equal(t, 1, MetricValue(t, leader, `eider_notify_behind{cause="`+cause+`"}`), cause)
 	}
 
 	a := APIClient{T: t, Node: FollowerOf(t, c), Token: APIToken(t, c, "watcher", "read")}
 	status, body, _ := a.Do("GET", "/eider/v1/zones/zone.test./where", "")
-	if status != http.StatusOK || strings.Count(body, `"has":false`) != 5 {
-		t.Errorf("got %d %s, want 200 with 5 servers that lack the version", status, body)
-	}
+	assert.Equal(t, http.StatusOK, status, body)
+	assert.Equal(t, 5, strings.Count(body, `"has":false`), body)
+
 	status, body, _ = a.Do("GET", "/eider/v1/behind?limit=2", "")
 	var advice struct {
 		Behind []struct{ Secondary string }
 		Next   string
 	}
 	Must(t, json.Unmarshal([]byte(body), &advice))
-	if status != http.StatusOK || len(advice.Behind) != 2 || advice.Next == "" {
-		t.Errorf("got %d %s, want 200 with 2 secondaries that are behind, and advice", status, body)
-	}
+	assert.Equal(t, http.StatusOK, status, body)
+	assert.Len(t, advice.Behind, 2, body)
+	assert.NotEmpty(t, advice.Next, body)
 
 	// A --wait timeout reports that the change succeeded, and lists the lagging secondaries.
 	out, err := c.Run("record", "add", "waits.zone.test", "A", "192.0.2.9", "--wait", "1s", SocketOption(leader))
-	if err == nil || !strings.Contains(out, "OK index=") ||
-		!strings.Contains(out, "the change succeeded, but some secondaries are still behind after 1s: ") ||
-		!strings.Contains(out, "zone.test. at "+unreachable+" (no response)") {
-		t.Errorf("got %v, %s; want OK, then a failure that names the unreachable secondary", err, out)
-	}
+	assert.Error(t, err, out)
+	assert.Contains(t, out, "OK index=")
+	assert.Contains(t, out, "the change succeeded, but some secondaries are still behind after 1s: ")
+	assert.Contains(t, out, "zone.test. at "+unreachable+" (no response)")
+
 	a.Token = APIToken(t, c, "writer", "admin")
 	change := `{"ops":[{"do":"replace","name":"api.zone.test.","type":"A","ttl":60,"records":["192.0.2.%d"]}]}`
 	status, body, header := a.Do("POST", "/eider/v1/changes?wait=secondaries&within=1s", fmt.Sprintf(change, 1))
-	if status != http.StatusOK || !strings.Contains(body, `"secondaries":{"arrived":false,"lacking":[{"zone":"zone.test."`) ||
-		header.Get("Eider-Arrived") != "false" {
-		t.Errorf("got %d %s, want 200 with the lacking secondaries and Eider-Arrived: false", status, body)
-	}
+	assert.Equal(t, http.StatusOK, status, body)
+	assert.Contains(t, body, `"secondaries":{"arrived":false,"lacking":[{"zone":"zone.test."`)
+	assert.Equal(t, "false", header.Get("Eider-Arrived"))
 	for _, invalid := range []string{"wait=some", "wait=secondaries&within=1", "wait=secondaries&within=11m"} {
-		if status, body, _ := a.Do("POST", "/eider/v1/changes?"+invalid, fmt.Sprintf(change, 2)); status != http.StatusUnprocessableEntity {
-			t.Errorf("%s: got %d %s, want 422", invalid, status, body)
-		}
+		status, body, _ := a.Do("POST", "/eider/v1/changes?"+invalid, fmt.Sprintf(change, 2))
+		assert.Equal(t, http.StatusUnprocessableEntity, status, "%s: %s", invalid, body)
 	}
 
+	// All secondaries catch up.
 	now = ZoneSerial(t, leader, "zone.test.")
 	for _, s := range []*fakeSecondary{refusing, old, ahead, expired} {
 		s.rcode.Store(0)
 		s.serial.Store(now + 1)
 	}
+
 	current.serial.Store(now + 1)
 	keyed.serial.Store(now + 1)
 	Run(t, c, "zone", "set", "zone.test", "notify=only:"+strings.Join([]string{
@@ -231,9 +245,9 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 	}, ","))
 	Run(t, c, "record", "add", "last.zone.test", "A", "192.0.2.9", "--wait", "2m")
 	status, body, _ = a.Do("GET", "/eider/v1/zones/zone.test./arrived?within=0s", "")
-	if status != http.StatusOK || body != `{"arrived":true}` {
-		t.Errorf("got %d %s, want 200 and that the zone has arrived", status, body)
-	}
+	assert.Equal(t, http.StatusOK, status)
+	assert.JSONEq(t, `{"arrived":true}`, body)
+
 	Must(t, eidertest.Until("no secondary is behind", func() bool {
 		out, err := c.Run("zone", "where", SocketOption(leader))
 		return err == nil && strings.Contains(out, "no secondary is known to be behind")
@@ -253,16 +267,17 @@ func TestManualSecondaryIsBehind(t *testing.T) {
 	Run(t, c, "key", "add", xfrKey, "--secret", UpdateSecret)
 	ports, err := eidertest.FreePorts(1)
 	Must(t, err)
+
 	waitWhere := func(want string) {
 		t.Helper()
 		out := ""
-		if err := eidertest.Until("`zone where` prints "+want, func() bool {
+		err := eidertest.Until("`zone where` prints "+want, func() bool {
 			out, err = c.Run("zone", "where", "zone.test", SocketOption(node))
 			return err == nil && strings.Contains(strings.Join(strings.Fields(out), " "), want)
-		}); err != nil {
-			t.Fatalf("%v; the last output was:\n%s", err, out)
-		}
+		})
+		require.NoError(t, err, "the last output was:\n%s", out)
 	}
+
 	advice := func(symptom string) string {
 		t.Helper()
 		return strings.NewReplacer("example.com", "zone.test").Replace(ManualRow(t, "secondaries", symptom))
@@ -292,9 +307,8 @@ func TestManualSecondaryIsBehind(t *testing.T) {
 	keyed.serial.Store(ZoneSerial(t, node, "zone.test."))
 	Run(t, c, "zone", "set", "zone.test", "notify=only:"+keyed.target())
 	waitWhere("SOA query refused with REFUSED")
-	if !strings.Contains(advice("`SOA query refused with REFUSED`"), "notify=ADDR%KEY") {
-		t.Error("the manual does not explain the key syntax")
-	}
+	assert.Contains(t, advice("`SOA query refused with REFUSED`"), "notify=ADDR%KEY", "the manual does not explain the key syntax")
+
 	Run(t, c, "zone", "set", "zone.test", "notify=only:"+keyed.target()+"%other")
 	waitWhere("the TSIG key does not exist")
 	Run(t, c, "zone", "set", "zone.test", "notify=only:"+keyed.target()+"%"+xfrKey)
@@ -318,31 +332,35 @@ func TestArrivedUsesFreshSerials(t *testing.T) {
 	knot.tcpOnly.Store(true)
 	knot.unsignedErrors.Store(true)
 	s.rcode.Store(dns.RcodeRefused)
+
 	out, err := c.Run("zone", "set", "-c", c.Config, "zone.test", "notify=only:"+s.target()+","+knot.target()+"%"+xfrKey, "--wait", "1s")
-	if err == nil || !strings.Contains(out, "are still behind after 1s: zone.test. at "+s.target()) {
-		t.Errorf("a new secondary that lacks the zone: %v\n%s", err, out)
-	}
+	require.Error(t, err, "a new secondary that lacks the zone")
+	assert.Contains(t, out, "are still behind after 1s: zone.test. at "+s.target())
+
 	serial := ZoneSerial(t, c.Nodes[0], "zone.test.")
 	s.rcode.Store(0)
 	a := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "watcher", "admin")}
 	knot.serial.Store(serial)
-	for _, tt := range []struct {
+
+	tests := []struct {
 		name   string
 		serial uint32
 		want   string
 	}{
-		{"both are current, one only over TCP", serial, `"arrived":true`},
-		{"one is ahead, as after a zone was re-created", serial + 100, `"arrived":false`},
-		{"both are current again", serial, `"arrived":true`},
-	} {
+		{name: "both are current, one only over TCP", serial: serial, want: `"arrived":true`},
+		{name: "one is ahead, as after a zone was re-created", serial: serial + 100, want: `"arrived":false`},
+		{name: "both are current again", serial: serial, want: `"arrived":true`},
+	}
+
+	for _, tt := range tests {
 		s.serial.Store(tt.serial)
 		Must(t, eidertest.Until(tt.name, func() bool { // results are cached for a few seconds
 			status, body, _ := a.Do("GET", "/eider/v1/zones/zone.test./arrived?within=1s", "")
 			return status == http.StatusOK && strings.Contains(body, tt.want)
 		}))
 	}
+
 	status, body, _ := a.Do("POST", "/eider/v1/changes?wait=secondaries", `{"ops":[{"do":"delete-zone","name":"zone.test."}]}`)
-	if status != http.StatusOK || !strings.Contains(body, `"arrived":false,"error":"the zone was deleted`) {
-		t.Errorf("a deleted zone: %d %s", status, body)
-	}
+	assert.Equal(t, http.StatusOK, status, "a deleted zone")
+	assert.Contains(t, body, `"arrived":false,"error":"the zone was deleted`)
 }
