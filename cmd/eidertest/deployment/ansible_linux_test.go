@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -59,6 +61,7 @@ func TestLongManualAnsible(t *testing.T) {
 	if !RunInNamespaces(t, packagesEnv+"="+dist) {
 		return
 	}
+
 	hostsScript, err := filepath.Abs("testdata/machines.sh")
 	Must(t, err)
 	examples, err := filepath.Abs("../../../examples")
@@ -66,6 +69,7 @@ func TestLongManualAnsible(t *testing.T) {
 	Must(t, os.Symlink(examples, filepath.Join(dist, "examples")))
 	block := strings.ReplaceAll(ManualBlock(t, "ansible:"), "amd64", runtime.GOARCH)
 	files, play, _ := strings.Cut(strings.TrimSpace(block), "\n")
+
 	cmd := exec.Command("bash", hostsScript)
 	cmd.Dir = dist
 	cmd.Env = ansibleEnv(dist)
@@ -88,6 +92,7 @@ func TestLongManualAnsible(t *testing.T) {
 		"tr 0-9a-f a-f0-9 < right.key > prod/secret.key", "! " + play,
 		"ssh ns1 'cat /etc/eider/secret.key.*~' | cmp right.key", "ssh ns2 cat /etc/eider/secret.key | cmp right.key",
 	}, "\n"))
+
 	out, err := cmd.CombinedOutput()
 	t.Logf("%s", out)
 	Must(t, err)
@@ -98,8 +103,6 @@ func TestLongManualAnsible(t *testing.T) {
 		"auto_zoen: unknown key":     1,
 		"unreachable=0    failed=1 ": 3,
 	} {
-		if strings.Count(string(out), want) < times {
-			t.Errorf("want at least %d occurrences of %q", times, want)
-		}
+		assert.GreaterOrEqual(t, strings.Count(string(out), want), times, "occurrences of %q", want)
 	}
 }

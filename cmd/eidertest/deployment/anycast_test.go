@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -23,6 +25,7 @@ func TestAnycast(t *testing.T) {
 	dir := t.TempDir()
 	ports, err := eidertest.FreePorts(2)
 	Must(t, err)
+
 	text, err := os.ReadFile("../../../examples/anycast/bird.conf")
 	Must(t, err)
 	const bgpOptions = "; multihop; strict bind; connect delay time 1; connect retry time 1;"
@@ -32,6 +35,7 @@ func TestAnycast(t *testing.T) {
 		cmd := exec.Command("bird", "-f", "-c", path+".conf", "-s", path+".ctl", "-P", path+".pid")
 		startUntilCleanup(t, cmd)
 	}
+
 	start("node", strings.NewReplacer(
 		"local 192.0.2.1 as", fmt.Sprintf("local 127.0.0.1 port %d as", ports[0]),
 		"neighbor 192.0.2.254 as 65000;", fmt.Sprintf("neighbor 127.0.0.2 port %d as 65000", ports[1])+bgpOptions,
@@ -40,15 +44,15 @@ func TestAnycast(t *testing.T) {
 protocol device {}
 protocol bgp node { local 127.0.0.2 port %d as 65000; neighbor 127.0.0.1 port %d as 65001%s ipv4 { import all; export none; }; }
 `, ports[1], ports[0], bgpOptions))
+
 	waitAnnounced := func(want bool, why string) {
 		t.Helper()
 		var out []byte
-		if err := eidertest.Until(why, func() bool {
+		err := eidertest.Until(why, func() bool {
 			out, err = exec.Command("birdc", "-s", filepath.Join(dir, "router.ctl"), "show", "route").CombinedOutput()
 			return err == nil && strings.Contains(string(out), "198.51.100.53/32") == want
-		}); err != nil {
-			t.Fatalf("%v: the router has\n%s", err, out)
-		}
+		})
+		require.NoError(t, err, "the router has\n%s", out)
 	}
 
 	bin := filepath.Join(dir, "bin") // contains a birdc wrapper for the node's BIRD
@@ -60,14 +64,17 @@ protocol bgp node { local 127.0.0.2 port %d as 65000; neighbor 127.0.0.1 port %d
 	announcer.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"))
 	startUntilCleanup(t, announcer)
 	waitAnnounced(true, "the node is ready")
+
 	node.Signal(syscall.SIGSTOP)
 	waitAnnounced(false, "the node hangs")
 	node.Signal(syscall.SIGCONT)
 	waitAnnounced(true, "the node resumes")
+
 	node.Kill()
 	waitAnnounced(false, "the node is killed")
 	Must(t, node.Start())
 	waitAnnounced(true, "the node is restarted")
+
 	Must(t, announcer.Process.Signal(syscall.SIGTERM))
 	waitAnnounced(false, "announce.sh is stopped")
 }

@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -64,28 +67,38 @@ func TestChart(t *testing.T) {
 	t.Parallel()
 	out, err := exec.Command(chartTool(t, "helm"), "lint", "--strict", chartDir,
 		"--set", "image.repository=eider,certificates.nodes=x").CombinedOutput()
-	if err != nil {
-		t.Errorf("helm lint: %v\n%s", err, out)
-	}
-	for _, tt := range []struct {
+	assert.NoError(t, err, "helm lint:\n%s", out)
+
+	tests := []struct {
 		name, values string
 		wants        []string
 	}{
-		{"minimal values", minimalChartValues, []string{
-			"replicas: 3", "whenScaled: Retain", "startupProbe:", "targetPort: dns-tls", "targetPort: dns-quic",
-			`image: "registry.example.org/eider:0.0.0"`,
-		}},
-		{"a proxy and a private CA", `
+		{
+			name:   "minimal values",
+			values: minimalChartValues,
+			wants: []string{
+				"replicas: 3", "whenScaled: Retain", "startupProbe:", "targetPort: dns-tls", "targetPort: dns-quic",
+				`image: "registry.example.org/eider:0.0.0"`,
+			},
+		},
+		{
+			name: "a proxy and a private CA",
+			values: `
 image: {repository: registry.example.org/eider}
 certificates: {nodes: eider-nodes, extraCA: company-ca}
 env: [{name: HTTPS_PROXY, value: "http://proxy.example.org:3128"}]
-`, []string{"name: HTTPS_PROXY", "name: EIDER_EXTRA_CA_FILE", `secretName: "company-ca"`}},
-		{"one node", minimalChartValues + "replicas: 1\nnetworkPolicy: false\n", nil},
-		{
-			"public addresses as in the manual", minimalChartValues + ManualBlocks(t, "kubernetes: addresses")[0],
-			[]string{`name: "eider-2"`, "metallb.io/loadBalancerIPs: 192.0.2.3"},
+`,
+			wants: []string{"name: HTTPS_PROXY", "name: EIDER_EXTRA_CA_FILE", `secretName: "company-ca"`},
 		},
-		{"all certificates, a port for each protocol", `
+		{name: "one node", values: minimalChartValues + "replicas: 1\nnetworkPolicy: false\n", wants: nil},
+		{
+			name:   "public addresses as in the manual",
+			values: minimalChartValues + ManualBlocks(t, "kubernetes: addresses")[0],
+			wants:  []string{`name: "eider-2"`, "metallb.io/loadBalancerIPs: 192.0.2.3"},
+		},
+		{
+			name: "all certificates, a port for each protocol",
+			values: `
 image: {repository: registry.example.org/eider, tag: "1.0", pullPolicy: Always, pullSecrets: [{name: registry}]}
 certificates: {nodes: eider-nodes, dns: ns-example-org, http: ns-example-org}
 dnsOver: [tls, quic, https]
@@ -93,9 +106,14 @@ service: {type: LoadBalancer, perNode: true, split: true, externalTrafficPolicy:
   spec: {loadBalancerClass: example.org/internal}}
 api: {type: LoadBalancer, annotations: {a: b}}
 metrics: {annotations: false, serviceMonitor: {enabled: true, labels: {release: prometheus}, endpoint: {interval: 10s}}}
-`, []string{`name: "eider-2-tcp"`, "name: dns-quic", "query_https_loc", "port: 853", "scheme: HTTPS", "insecureSkipVerify: true"}},
+`,
+			wants: []string{
+				`name: "eider-2-tcp"`, "name: dns-quic", "query_https_loc", "port: 853", "scheme: HTTPS", "insecureSkipVerify: true",
+			},
+		},
 		{
-			"configuration keys, a backup volume and pod placement", minimalChartValues + `
+			name: "configuration keys, a backup volume and pod placement",
+			values: minimalChartValues + `
 replicas: 5
 config:
   cluster: prod
@@ -118,33 +136,31 @@ affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution:
 priorityClassName: system-cluster-critical
 fullnameOverride: "no"
 `,
-			[]string{
+			wants: []string{
 				"no-4.json: |", `"cluster": "prod"`, `"auto_join": false`, `"dir": "/var/backups/eider"`,
 				`"transfer_rate": 67108864`, `storageClassName: "on"`,
 			},
 		},
-	} {
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			objects, helmError := renderChart(t, "eider", tt.values)
-			if helmError != "" {
-				t.Fatal(helmError)
-			}
+			require.Empty(t, helmError)
+
 			t.Run("kubecheck", func(t *testing.T) {
-				if problems := kubecheckErrors(t, objects); problems != "" {
-					t.Errorf("kubecheck rejects the chart: %s\n%s", problems, objects)
-				}
+				assert.Empty(t, kubecheckErrors(t, objects), "kubecheck rejects the chart:\n%s", objects)
 			})
+
 			for _, want := range tt.wants {
-				if !strings.Contains(objects, want) {
-					t.Errorf("no %q in\n%s", want, objects)
-				}
+				assert.Contains(t, objects, want)
 			}
+
 			for pod, config := range podConfigs(t, objects) {
 				path := filepath.Join(t.TempDir(), pod+".json")
 				Must(t, os.WriteFile(path, []byte(config), 0o600))
-				if out, err := exec.Command(Binary, "config", "check", "-c", path).CombinedOutput(); err != nil {
-					t.Errorf("config check failed: %v: %s\n%s", err, out, config)
-				}
+				out, err := exec.Command(Binary, "config", "check", "-c", path).CombinedOutput()
+				assert.NoError(t, err, "config check failed %s:\n%s", config, out)
 			}
 		})
 	}
@@ -293,17 +309,17 @@ func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 	if out, err := exec.Command("unshare", append(namespaces, "mount", "-t", "tmpfs", "tmpfs", "/run")...).CombinedOutput(); err != nil {
 		t.Skipf("namespaces are unavailable: %v: %s", err, out)
 	}
+
 	dir := t.TempDir()
-	if out, err := exec.Command("make", "-C", "../../..", "chart", "VERSION=v1.4.0", "DIST="+dir).CombinedOutput(); err != nil {
-		t.Fatalf("make chart: %v\n%s", err, out)
-	}
+	out, err := exec.Command("make", "-C", "../../..", "chart", "VERSION=v1.4.0", "DIST="+dir).CombinedOutput()
+	require.NoError(t, err, "make chart:\n%s", out)
+
 	block := func(name string) string {
 		found := ManualBlocks(t, "kubernetes: "+name)
-		if len(found) != 1 {
-			t.Fatalf("the manual has %d blocks %q", len(found), name)
-		}
+		require.Len(t, found, 1, "%q", name)
 		return found[0]
 	}
+
 	grow := block("more nodes")
 	upgrade := strings.Join(strings.SplitAfter(grow, "\n")[:2], "")
 	script := strings.Join([]string{
@@ -334,22 +350,20 @@ func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 		"wc -l added",
 		"kubectl -n dns exec eider-0 -- eider cluster members",
 	}, "\n")
+
 	path, err := filepath.Abs("testdata/kubernetes/" + hostsScript)
 	Must(t, err)
 	cmd := exec.Command("unshare", append(namespaces, "bash", path)...)
 	cmd.Dir = dir
 	cmd.Stdin = strings.NewReader(script)
 	cmd.Env = append(append(os.Environ(), "EIDER="+Binary), env...)
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("the commands of the manual failed: %v\n%s", err, out)
-	}
+	out, err = cmd.CombinedOutput()
+	require.NoError(t, err, "the commands of the manual failed:\n%s", out)
+
 	for _, want := range []string{
 		"OK /etc/eider/nodes/eider-0.json: 0 changes applied, 0 pending a restart", "five: 1", "eider-0 misses 0",
 		"eider-1 misses 0", "eider-2 misses 0",
 	} {
-		if !strings.Contains("\n"+string(out), "\n"+want+"\n") {
-			t.Errorf("no line %q in\n%s", want, out)
-		}
+		assert.Contains(t, "\n"+string(out), "\n"+want+"\n")
 	}
 }

@@ -9,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -20,6 +23,7 @@ func TestManualInit(t *testing.T) {
 	if _, err := exec.LookPath("dig"); err != nil {
 		t.Skip("dig is not installed")
 	}
+
 	block := ManualBlock(t, "init:")
 	ports, err := eidertest.FreePorts(9)
 	Must(t, err)
@@ -31,6 +35,7 @@ func TestManualInit(t *testing.T) {
 		"127.0.0.1:8053", "127.0.0.1:"+p(2), "127.0.0.1:8054", "127.0.0.1:"+p(5), "127.0.0.1:8055", "127.0.0.1:"+p(8),
 		"-p 10053", "-p "+p(1),
 	).Replace(block)
+
 	dir := t.TempDir()
 	Must(t, os.Mkdir(filepath.Join(dir, "bin"), 0o755))
 	Must(t, os.Symlink(Binary, filepath.Join(dir, "bin", "eider")))
@@ -38,16 +43,13 @@ func TestManualInit(t *testing.T) {
 	cmd.Dir = dir
 	cmd.WaitDelay = 10 * time.Second
 	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("the commands of the manual failed: %v\n%s", err, out)
-	}
-	if !strings.Contains(string(out), "IN\tA\t192.0.2.10\n") {
-		t.Errorf("dig did not return 192.0.2.10:\n%s", out)
-	}
+	require.NoError(t, err, "the commands of the manual failed:\n%s", out)
+	assert.Contains(t, string(out), "IN\tA\t192.0.2.10\n", "dig did not return 192.0.2.10")
+
+	// The printed commands are those of the manual.
 	_, next, _ := strings.Cut(string(out), "\nnext:\n")
 	next, _, _ = strings.Cut(next, "\n\n")
 	_, lines, _ := strings.Cut(block, "\ncd ")
-	if want := "cd " + strings.TrimSpace(lines); strings.TrimSpace(strings.ReplaceAll("\n"+next, "\n  ", "\n")) != want {
-		t.Errorf("cluster init printed\n%s\nbut the manual has\n%s", next, want)
-	}
+	want := "cd " + strings.TrimSpace(lines)
+	assert.Equal(t, want, strings.TrimSpace(strings.ReplaceAll("\n"+next, "\n  ", "\n")))
 }

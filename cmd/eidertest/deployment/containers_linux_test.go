@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -18,10 +21,10 @@ func TestLongManualContainers(t *testing.T) {
 	t.Parallel()
 	RequireTools(t, "podman", "podman-compose", "dig")
 	RequireNamespaces(t)
+
 	blocks := ManualBlocks(t, "containers:")
-	if len(blocks) != 6 {
-		t.Fatalf("docs/containers.md has %d blocks, want 6", len(blocks))
-	}
+	require.Len(t, blocks, 6)
+
 	load := blocks[0]
 	singleNode := blocks[1]
 	compose := blocks[2]
@@ -30,12 +33,14 @@ func TestLongManualContainers(t *testing.T) {
 	upgrade := ManualBlock(t, "upgrade containers:")
 	remove := blocks[5]
 	files := strings.Join(ManualBlocks(t, "container files:"), "")
+
 	dir := t.TempDir()
 	makeImage(t, dir, "1.4.0")
 	makeImage(t, dir, "1.4.1")
 	examples, err := filepath.Abs("../../../examples")
 	Must(t, err)
 	Must(t, os.Symlink(examples, filepath.Join(dir, "examples")))
+
 	script := strings.Join([]string{
 		// Another node serves a change a moment after it was acknowledged.
 		`dig() { for _ in $(seq 600); do answer=$(command dig "$@") && [ -n "$answer" ] && break; sleep 0.2; done; echo "$answer"; }`,
@@ -60,23 +65,19 @@ func TestLongManualContainers(t *testing.T) {
 		"podman exec ns1 eider record add more.example.org A 192.0.2.78",
 		"echo removed $(dig @127.0.0.1 -p 5302 +short more.example.org A)",
 	}, "\n")
+
 	hostScript, err := filepath.Abs("testdata/containers.sh")
 	Must(t, err)
 	cmd := exec.Command("unshare", append(UnshareFlags, "bash", hostScript)...)
 	cmd.Dir = dir
 	cmd.Stdin = strings.NewReader(script)
 	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("the commands of the manual failed: %v\n%s", err, out)
-	}
+	require.NoError(t, err, "the commands of the manual failed:\n%s", out)
+
 	output := "\n" + string(out)
 	for _, want := range []string{"keys of the CA: ./eider-ca/_data/tls/ca.key", "untouched", "images 3"} {
-		if !strings.Contains(output, "\n"+want+"\n") {
-			t.Errorf("no line %q in\n%s", want, out)
-		}
+		assert.Contains(t, output, "\n"+want+"\n")
 	}
-	n := strings.Count(output, "\n192.0.2.77\n")
-	if n != 2 || !strings.Contains(output, "\n192.0.2.10\n") || !strings.Contains(output, "\nremoved 192.0.2.78\n") {
-		t.Errorf("some queries got a wrong response:\n%s", out)
-	}
+	assert.Equal(t, 2, strings.Count(output, "\n192.0.2.77\n"), output)
+	WantTexts(t, output, "\n192.0.2.10\n", "\nremoved 192.0.2.78\n")
 }

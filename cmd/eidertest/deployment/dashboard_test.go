@@ -10,11 +10,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -45,6 +45,7 @@ func TestDashboard(t *testing.T) {
 	for _, m := range regexp.MustCompile(`(?m)^(\w+)(\{.*\})? `).FindAllStringSubmatch(metrics, -1) {
 		known[m[1]] += m[2]
 	}
+
 	selector := regexp.MustCompile(`(\w+)\{job="\$job", instance=~"\$instance"`)
 	legend := regexp.MustCompile(`\{\{(\w+)\}\}`)
 	queries := 0
@@ -52,23 +53,18 @@ func TestDashboard(t *testing.T) {
 		for _, query := range p.Targets {
 			queries++
 			names := selector.FindAllStringSubmatch(query.Expr, -1)
-			if len(names) == 0 {
-				t.Errorf("%s: %s does not filter by job and instance", p.Title, query.Expr)
-			}
+			assert.NotEmpty(t, names, "%s: %s does not filter by job and instance", p.Title, query.Expr)
+
 			for _, name := range names {
 				labels, ok := known[name[1]]
 				for _, label := range legend.FindAllStringSubmatch(query.LegendFormat, -1) {
 					ok = ok && (label[1] == "instance" || strings.Contains(labels, label[1]+"="))
 				}
-				if !ok {
-					t.Errorf("%s: the node does not export %s with the labels of %q", p.Title, name[1], query.LegendFormat)
-				}
+				assert.True(t, ok, "%s: the node does not export %s with the labels of %q", p.Title, name[1], query.LegendFormat)
 			}
 		}
 	}
-	if queries < 20 {
-		t.Errorf("%d queries in the dashboard", queries)
-	}
+	assert.GreaterOrEqual(t, queries, 20)
 
 	prometheus, err := exec.LookPath("prometheus")
 	if err != nil {
@@ -79,18 +75,18 @@ func TestDashboard(t *testing.T) {
 		for _, query := range p.Targets {
 			expr := strings.NewReplacer("$job", "eider", "$instance", ".*", "$__rate_interval", "1m").Replace(query.Expr)
 			var response string
-			if err := eidertest.Until("the query returns data", func() bool {
+			err := eidertest.Until("the query returns data", func() bool {
 				response = httpBody(api + "/query?query=" + url.QueryEscape(expr))
 				return strings.Contains(response, `"value":[`) || strings.Contains(response, `"status":"error"`)
-			}); err != nil || !strings.Contains(response, `"status":"success"`) {
-				t.Errorf("%s: %s returned %s", p.Title, expr, response)
-			}
+			})
+			assert.NoError(t, err, "%s: %s returned %s", p.Title, expr, response)
+			assert.Contains(t, response, `"status":"success"`, p.Title)
 		}
 	}
+
 	rules := httpBody(api + "/rules")
-	if n := strings.Count(rules, `"health":"ok"`); n < 20 || strings.Contains(rules, `"health":"err"`) {
-		t.Errorf("Prometheus accepted %d rules of examples/alerts.yml: %s", n, rules)
-	}
+	assert.GreaterOrEqual(t, strings.Count(rules, `"health":"ok"`), 20, rules)
+	assert.NotContains(t, rules, `"health":"err"`)
 }
 
 // checkPanelLayout checks that panels have unique titles and do not overlap.
@@ -98,14 +94,18 @@ func checkPanelLayout(t *testing.T, panels []grafanaPanel) {
 	t.Helper()
 	for i, p := range panels {
 		a := p.GridPos
-		if p.Title == "" || a.W == 0 || a.H == 0 || a.X+a.W > 24 || (len(p.Targets) == 0) != (p.Type == "row") {
-			t.Errorf("panel %d is invalid: %+v", i, p)
-		}
-		if slices.ContainsFunc(panels[:i], func(q grafanaPanel) bool {
-			b := q.GridPos
-			return q.Title == p.Title || (a.X < b.X+b.W && b.X < a.X+a.W && a.Y < b.Y+b.H && b.Y < a.Y+a.H)
-		}) {
-			t.Errorf("panel %q overlaps another panel or has its title", p.Title)
+		assert.NotEmpty(t, p.Title, "panel %d", i)
+		assert.NotZero(t, a.W, "width of %q", p.Title)
+		assert.NotZero(t, a.H, "height of %q", p.Title)
+		assert.LessOrEqual(t, a.X+a.W, 24, "right edge of %q", p.Title)
+		assert.Equal(t, p.Type == "row", len(p.Targets) == 0, "rows, and only rows, have no queries: %+v", p)
+
+		for _, earlier := range panels[:i] {
+			b := earlier.GridPos
+			sharesColumns := a.X < b.X+b.W && b.X < a.X+a.W
+			sharesRows := a.Y < b.Y+b.H && b.Y < a.Y+a.H
+			assert.NotEqual(t, earlier.Title, p.Title)
+			assert.False(t, sharesColumns && sharesRows, "%q overlaps %q", p.Title, earlier.Title)
 		}
 	}
 }

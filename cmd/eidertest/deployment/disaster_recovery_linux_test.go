@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -24,11 +26,11 @@ func TestManualDisasterRecovery(t *testing.T) {
 	if h == nil {
 		return
 	}
+
 	install := ManualBlocks(t, "install:")
 	lost := slices.Concat(ManualBlocks(t, "lost:"), ManualBlocks(t, "saved by hand:"), ManualBlocks(t, "lost with an offline CA:"))
-	if len(lost) != 7 {
-		t.Fatalf("the manual has %d blocks, want 7", len(lost))
-	}
+	require.Len(t, lost, 7)
+
 	restore := lost[0]
 	applyScript := strings.ReplaceAll(lost[1], "1234567", "*")
 	verify := lost[2]
@@ -44,9 +46,8 @@ func TestManualDisasterRecovery(t *testing.T) {
 		"eider record set app.example.org 60 POOL 192.0.2.10 192.0.2.11",
 		"eider zone set example.org dnssec=on", "eider key add xfr-key", "eider acl add --zone example.org --key xfr-key --allow transfer")
 	secret := regexp.MustCompile(`secret "?([A-Za-z0-9+/=]+)`).FindStringSubmatch(run("eider key export xfr-key"))
-	if secret == nil {
-		t.Fatal("key export printed no secret")
-	}
+	require.NotNil(t, secret, "key export printed no secret")
+
 	secondaries := []string{"198.51.100.7", "198.51.100.8"}
 	for i, m := range []*others.Make{others.NSD, others.Knot} {
 		run("ip addr add " + secondaries[i] + "/32 dev switch")
@@ -56,6 +57,7 @@ func TestManualDisasterRecovery(t *testing.T) {
 			Primaries: []string{"192.0.2.1:53", "192.0.2.2:53", "192.0.2.3:53"},
 			Key:       "xfr-key",
 		}
+
 		if m == others.NSD {
 			z.More = "  provide-xfr: 0.0.0.0/0 xfr-key\n"
 		}
@@ -67,6 +69,7 @@ func TestManualDisasterRecovery(t *testing.T) {
 			Zones: []others.Zone{z},
 		})
 	}
+
 	waitSecondaries := func(stage, name string) {
 		t.Helper()
 		for _, addr := range secondaries {
@@ -82,10 +85,9 @@ func TestManualDisasterRecovery(t *testing.T) {
 	// The manual's check tells a refused transfer from a saved zone.
 	const saved, notSaved = "\n;; XFR size", "\nFAILED"
 	run(`echo 'key "other" { algorithm hmac-sha256; secret "AAAA"; };' > transfer.key`)
-	if out := run(save); !strings.Contains(out, notSaved) {
-		t.Errorf("want a visible failure with a wrong key, got\n%s", out)
-	}
+	assert.Contains(t, run(save), notSaved, "with a wrong key")
 
+	// All hosts are lost twice, after a change that is not in the backup.
 	run("eider zone set example.org notify=" + secondaries[0] + "%xfr-key")
 	run("eider backup ../eider.backup", "cp secret.key ..", "eider key export xfr-key > ../transfer.key")
 	for i, start := range []string{strings.TrimSpace(files) + runPrinted, reuseFiles} {
@@ -98,17 +100,17 @@ func TestManualDisasterRecovery(t *testing.T) {
 			wipe += "; rm -r prod"
 		}
 		run(wipe)
+
 		newer := []string{applyScript, applyByHand}[i]
 		out := run(save, install[0], start, restore, newer, verify)
-		if !strings.Contains(out, saved) || !strings.Contains(out, "OK zone=example.org.") {
-			t.Errorf("the commands of the manual printed\n%s", out)
-		}
-		if out := run("eider record list app.example.org"); !strings.Contains(out, "POOL") {
-			t.Errorf("the pool is lost:\n%s", out)
-		}
+		assert.Contains(t, out, saved)
+		assert.Contains(t, out, "OK zone=example.org.")
+		assert.Contains(t, run("eider record list app.example.org"), "POOL", "the pool is lost")
+
 		waitSecondaries("restored", name)
-		if i == 1 && FirstAnswer("192.0.2.3:53", "newer0.example.org", dns.TypeA) == "" {
-			t.Error("a record added after the first restore is lost")
+		if i == 1 {
+			assert.NotEmpty(t, FirstAnswer("192.0.2.3:53", "newer0.example.org", dns.TypeA),
+				"a record added after the first restore is lost")
 		}
 	}
 

@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -29,6 +32,7 @@ func TestFirstStartShowsNextSteps(t *testing.T) {
 	if l, err := net.Listen("tcp", "127.0.0.1:10083"); err == nil {
 		defer l.Close()
 	}
+
 	ptmx, terminal := OpenTerminal(t)
 	node := exec.Command(Binary, "node")
 	node.Dir = t.TempDir()
@@ -36,36 +40,39 @@ func TestFirstStartShowsNextSteps(t *testing.T) {
 	node.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	Must(t, node.Start())
 	defer func() { _ = node.Process.Kill(); _ = node.Wait() }()
+
 	Must(t, ptmx.SetReadDeadline(time.Now().Add(2*time.Minute)))
 	var screen, commands string
 	for lines := bufio.NewScanner(ptmx); !strings.Contains(screen, "Ctrl-C"); screen += lines.Text() + "\n" {
-		if !lines.Scan() {
-			t.Fatalf("%v after:\n%s", lines.Err(), screen)
-		}
+		scanned := lines.Scan()
+		require.True(t, scanned, "%v after:\n%s", lines.Err(), screen)
 		if strings.Contains(lines.Text(), Binary) {
 			commands += lines.Text() + "\n"
 		}
 	}
+
+	// The link leads to the web interface.
 	page := regexp.MustCompile(`(http://127\.0\.0\.1:\d+/ui/)#link=\S+`).FindStringSubmatch(screen)
-	if page == nil || strings.Contains(screen, "level=INFO") {
-		t.Fatalf("want a sign-in link, and no log:\n%s", screen)
-	}
+	require.NotNil(t, page, "no sign-in link in\n%s", screen)
+	require.NotContains(t, screen, "level=INFO")
+
 	response, err := http.Get(page[1])
 	Must(t, err)
 	response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		t.Errorf("%s: got %s, want 200", page[1], response.Status)
-	}
+	assert.Equal(t, http.StatusOK, response.StatusCode)
+
+	// The suggested commands work.
 	shell := exec.Command("sh", "-ec", commands)
 	shell.Dir = node.Dir
-	if out, err := shell.CombinedOutput(); err != nil || !strings.Contains(string(out), "192.0.2.1\n") {
-		t.Errorf("the suggested commands\n%sreturned %v, want 192.0.2.1 in:\n%s", commands, err, out)
-	}
+	out, err := shell.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	assert.Contains(t, string(out), "192.0.2.1\n", commands)
+
 	// The node has created its secret, and scripts that create one still work.
 	shell = exec.Command("sh", "-ec", `"$0" zone create signed.test dnssec=on; cp eider-data/secret.key first
 		"$0" key init-secret; cmp first eider-data/secret.key; stat -c mode=%a eider-data/secret.key`, Binary)
 	shell.Dir = node.Dir
-	if out, err := shell.CombinedOutput(); err != nil || !strings.Contains(string(out), "mode=600") {
-		t.Errorf("signing a zone: %v\n%s", err, out)
-	}
+	out, err = shell.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	assert.Contains(t, string(out), "mode=600", "signing a zone")
 }

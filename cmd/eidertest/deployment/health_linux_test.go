@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -49,7 +51,7 @@ func TestManualProblems(t *testing.T) {
 }
 
 func startHealthSite(t *testing.T) healthSite {
-	s := healthSite{t, t.TempDir()}
+	s := healthSite{T: t, dir: t.TempDir()}
 	hosts, err := filepath.Abs("testdata/machines.sh")
 	Must(t, err)
 	unit, err := filepath.Abs("../../../examples/eider.service")
@@ -57,6 +59,7 @@ func startHealthSite(t *testing.T) healthSite {
 	s.run("bash "+hosts, "ip addr add 10.77.0.254/24 dev switch") // pools do not check documentation addresses
 	s.run(s.shiftedBinary(-10*24*time.Hour) + " cluster init --node ns1=" + ns1 + " --node ns2=" + ns2 + " --node ns3=" + ns3)
 	s.run(`sed -i '1s|{|{ "check_allow": ["10.77.0.0/24"],|' cluster-config.json`)
+
 	for i, host := range []string{ns1, ns2, ns3} {
 		s.installBinary(host, Binary)
 		s.run("ssh " + host + " 'install -D /dev/stdin /usr/lib/systemd/system/eider.service' < " + unit)
@@ -65,15 +68,14 @@ func startHealthSite(t *testing.T) healthSite {
 		s.run(fmt.Sprintf("eider cluster files ns%d | ssh %s 'tar -C /etc/eider -xpf - && chown -R eider: /etc/eider'", i+1, host))
 		s.on(host, "systemctl start eider")
 	}
+
 	s.run("eider cluster wait --all --timeout 2m",
 		"eider zone create example.org --ns ns1.example.org="+ns1, "eider zone set example.org dnssec=on",
 		"eider record add shop.example.org 300 A 192.0.2.20",
 		"eider key add dhcp", "eider key export dhcp > dhcp.key", "eider acl add --zone example.org --key dhcp --allow update --own",
 		"eider zone mname example.org update.example.org")
 	s.waitHealthy()
-	if out := s.run("eider cluster health"); out != "OK: no problems\n" {
-		t.Errorf("a healthy cluster: %q", out)
-	}
+	assert.Equal(t, "OK: no problems\n", s.run("eider cluster health"), "a healthy cluster")
 	return s
 }
 

@@ -10,10 +10,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -70,31 +72,29 @@ type ociDescriptor struct {
 func readImage(t *testing.T, archive string) (conf imageConfig, layer string) {
 	t.Helper()
 	dir := t.TempDir()
-	if out, err := exec.Command("tar", "-C", dir, "-xf", archive).CombinedOutput(); err != nil {
-		t.Fatalf("cannot unpack the image: %v: %s", err, out)
-	}
+	out, err := exec.Command("tar", "-C", dir, "-xf", archive).CombinedOutput()
+	require.NoError(t, err, "cannot unpack the image:\n%s", out)
 	blob := func(d ociDescriptor) string {
 		return filepath.Join(dir, "blobs", strings.ReplaceAll(d.Digest, ":", "/"))
 	}
+
 	read := func(path string, v any) {
 		t.Helper()
 		text, err := os.ReadFile(path)
 		Must(t, err)
 		Must(t, json.Unmarshal(text, v))
 	}
+
 	var desc ociDescriptor
 	read(filepath.Join(dir, "index.json"), &desc)
 	for desc.Config == nil {
-		if len(desc.Manifests) != 1 {
-			t.Fatalf("%s lists %d images, want 1", archive, len(desc.Manifests))
-		}
+		require.Len(t, desc.Manifests, 1, archive)
 		path := blob(desc.Manifests[0])
 		desc = ociDescriptor{}
 		read(path, &desc)
 	}
-	if len(desc.Layers) != 1 {
-		t.Fatalf("the image has %d layers", len(desc.Layers))
-	}
+	require.Len(t, desc.Layers, 1)
+
 	read(blob(*desc.Config), &conf)
 	return conf, blob(desc.Layers[0])
 }
@@ -117,17 +117,17 @@ func TestImageContents(t *testing.T) {
 	t.Parallel()
 	conf, layer := readImage(t, sharedImage(t))
 	labels := conf.Config.Labels
-	if labels["org.opencontainers.image.version"] != "1.2.3" || labels["org.opencontainers.image.licenses"] != "Apache-2.0" {
-		t.Errorf("labels: %v", labels)
-	}
-	if conf.Architecture != runtime.GOARCH || conf.Config.User != "65532:65532" {
-		t.Errorf("architecture %s, user %s", conf.Architecture, conf.Config.User)
-	}
+	assert.Equal(t, "1.2.3", labels["org.opencontainers.image.version"])
+	assert.Equal(t, "Apache-2.0", labels["org.opencontainers.image.licenses"])
+	assert.Equal(t, runtime.GOARCH, conf.Architecture)
+	assert.Equal(t, "65532:65532", conf.Config.User)
+
 	packed, err := os.Open(layer)
 	Must(t, err)
 	defer packed.Close()
 	plain, err := gzip.NewReader(packed)
 	Must(t, err)
+
 	var files []string
 	hasTmpDir := false
 	for r := tar.NewReader(plain); ; {
@@ -141,18 +141,18 @@ func TestImageContents(t *testing.T) {
 			files = append(files, name)
 		}
 		hasTmpDir = hasTmpDir || (name == "tmp" && h.Mode&0o7777 == 0o1777)
-		isDataDir := name == "var/lib/eider"
-		if isDataDir != (h.Uid == imageUID) || (isDataDir && h.Mode&0o777 != 0o750) || len(h.PAXRecords) > 0 {
-			t.Errorf("%s: owner %d, mode %o, %v", name, h.Uid, h.Mode, h.PAXRecords)
+
+		if name == "var/lib/eider" {
+			assert.Equal(t, imageUID, h.Uid, name)
+			assert.Equal(t, int64(0o750), h.Mode&0o777, name)
+		} else {
+			assert.NotEqual(t, imageUID, h.Uid, name)
 		}
+		assert.Empty(t, h.PAXRecords, name)
 	}
-	if !hasTmpDir {
-		t.Errorf("the image has no /tmp with mode 1777")
-	}
-	slices.Sort(files)
-	if !slices.Equal(files, []string{
+
+	assert.True(t, hasTmpDir, "the image has no /tmp with mode 1777")
+	assert.ElementsMatch(t, []string{
 		"etc/eider/cluster-config.json", "usr/bin/eider", "usr/share/doc/eider/LICENSE", "usr/share/doc/eider/THIRD-PARTY",
-	}) {
-		t.Errorf("files: %v", files)
-	}
+	}, files)
 }

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -33,10 +35,10 @@ func TestManualInstall(t *testing.T) {
 	if !RunInNamespaces(t, packagesEnv+"="+dist) {
 		return
 	}
+
 	blocks := slices.Concat(ManualBlocks(t, "install:"), ManualBlocks(t, "upgrade packages:"), ManualBlocks(t, "offline CA:"))
-	if len(blocks) != 5 {
-		t.Fatalf("the manual has %d blocks, want 5", len(blocks))
-	}
+	require.Len(t, blocks, 5)
+
 	for i := range blocks {
 		blocks[i] = strings.ReplaceAll(blocks[i], "amd64", runtime.GOARCH)
 	}
@@ -45,6 +47,7 @@ func TestManualInstall(t *testing.T) {
 	upgrade := blocks[2]
 	files := blocks[3]
 	change := blocks[4]
+
 	hostsScript, err := filepath.Abs("testdata/machines.sh")
 	Must(t, err)
 	c := &eidertest.Cluster{Bin: Binary, Dir: dist}
@@ -56,9 +59,8 @@ func TestManualInstall(t *testing.T) {
 		cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(Binary)+":"+os.Getenv("PATH"),
 			"EIDER_CONTEXTS_FILE="+filepath.Join(dist, "contexts.json"))
 		out, err := cmd.CombinedOutput()
-		if err != nil {
-			t.Fatalf("the script failed: %v\n%s", err, out)
-		}
+		require.NoError(t, err, "the script failed:\n%s", out)
+
 		return "\n" + string(out)
 	}
 	const sameShell = "set -euo pipefail; . ./env; cd prod; set -x; . /dev/stdin"
@@ -82,44 +84,55 @@ func TestManualInstall(t *testing.T) {
 	load.WaitAckedBy(c.Nodes...)
 	stopQueries := startResolverLoad(t, c.Nodes)
 	minRunning := trackMinRunning(hosts)
-	for _, tt := range []struct{ rule, breakScript, wantOutput, starts, repairScript string }{
+
+	// An upgrade that cannot succeed stops at the first node.
+	tests := []struct{ rule, breakScript, wantOutput, starts, repairScript string }{
 		{
-			"the new release rejects the configuration: the old one keeps running",
-			`for host in ` + strings.Join(hosts, " ") +
+			rule: "the new release rejects the configuration: the old one keeps running",
+			breakScript: `for host in ` + strings.Join(hosts, " ") +
 				`; do ssh $host "sed -i 's/\"cluster\"/\"auto_zoen\": true, &/' /etc/eider/cluster-config.json"; done`,
-			"the node was not restarted", "1 1 1",
-			`for host in ` + strings.Join(hosts, " ") +
+			wantOutput: "the node was not restarted",
+			starts:     "1 1 1",
+			repairScript: `for host in ` + strings.Join(hosts, " ") +
 				`; do ! ssh $host systemctl reload eider; ssh $host "sed -i 's/\"auto_zoen\": true, //' /etc/eider/cluster-config.json"; ` +
 				`ssh $host systemctl reload eider; done`,
 		},
 		{
-			"a node cannot start: the others are not touched",
-			"ssh 192.0.2.1 mv /etc/eider/tls/node-ns1.key /root/", "Job for eider.service failed", "1 1 1",
-			"ssh 192.0.2.1 'mv /root/node-ns1.key /etc/eider/tls/ && systemctl start eider'",
+			rule:         "a node cannot start: the others are not touched",
+			breakScript:  "ssh 192.0.2.1 mv /etc/eider/tls/node-ns1.key /root/",
+			wantOutput:   "Job for eider.service failed",
+			starts:       "1 1 1",
+			repairScript: "ssh 192.0.2.1 'mv /root/node-ns1.key /etc/eider/tls/ && systemctl start eider'",
 		},
 		{
-			"a node is already down: nothing is installed", "ssh 192.0.2.2 systemctl disable --now eider",
-			"node ns2 does not answer", "2 1 1", "ssh 192.0.2.2 systemctl enable --now eider",
+			rule:         "a node is already down: nothing is installed",
+			breakScript:  "ssh 192.0.2.2 systemctl disable --now eider",
+			wantOutput:   "node ns2 does not answer",
+			starts:       "2 1 1",
+			repairScript: "ssh 192.0.2.2 systemctl enable --now eider",
 		},
-	} {
+	}
+
+	for _, tt := range tests {
 		run(sameShell, tt.breakScript)
 		out := run(newShell, strings.ReplaceAll(upgrade, "2m", "20s")+"echo starts: $(for host in "+strings.Join(hosts, " ")+
 			"; do ssh $host grep -c msg=answering /var/log/eider.log; done)")
-		if strings.Count(out, "+ ssh 192.0.2.") > 1+len(hosts) || !strings.Contains(out, tt.wantOutput) ||
-			!strings.Contains(out, "\nstarts: "+tt.starts+"\n") {
-			t.Errorf("%s: want the upgrade to stop at the first node with %q:\n%s", tt.rule, tt.wantOutput, out)
-		}
+		assert.LessOrEqual(t, strings.Count(out, "+ ssh 192.0.2."), 1+len(hosts), "%s:\n%s", tt.rule, out)
+		assert.Contains(t, out, tt.wantOutput, tt.rule)
+		assert.Contains(t, out, "\nstarts: "+tt.starts+"\n", tt.rule)
+
 		out = run(sameShell, tt.repairScript)
-		if strings.Contains(tt.repairScript, "reload") &&
-			(strings.Count(out, "auto_zoen") < len(hosts) ||
-				strings.Count(out, "\nOK /etc/eider/cluster-config.json: 0 changes applied") != len(hosts)) {
-			t.Errorf("systemctl reload does not distinguish an invalid configuration from a valid one:\n%s", out)
+		if strings.Contains(tt.repairScript, "reload") { // it tells an invalid configuration from a valid one
+			assert.GreaterOrEqual(t, strings.Count(out, "auto_zoen"), len(hosts), out)
+			reloads := strings.Count(out, "\nOK /etc/eider/cluster-config.json: 0 changes applied")
+			assert.Equal(t, 3, reloads, out)
 		}
 	}
+
+	// After the repairs, the upgrade succeeds without a loss.
 	run(newShell, upgrade)
-	if n := minRunning(); n < 2 {
-		t.Errorf("at one point only %d nodes were running", n)
-	}
+	assert.GreaterOrEqual(t, minRunning(), 2, "fewest running nodes")
+
 	load.WaitAckedBy(c.Nodes...)
 	stopQueries()
 	load.StopAndVerify(c.Nodes...)
@@ -137,14 +150,13 @@ func TestManualInstall(t *testing.T) {
 		"ssh 192.0.2.3 '" + strings.TrimSpace(remove) + "\nls /etc/eider/secret.key /var/lib/eider/store.db && id eider'",
 		"eider record add more.example.org 300 A 192.0.2.78",
 	}, "\n"))
+
 	WaitData(t, c.Nodes[1], "more.example.org.", dns.TypeA, "192.0.2.78")
 	for _, want := range []string{
 		"joined 192.0.2.77", "after 192.0.2.1 192.0.2.77 192.0.2.10, starts: 4", "after 192.0.2.2 192.0.2.77 192.0.2.10, starts: 3",
 		"after 192.0.2.3 192.0.2.77 192.0.2.10, starts: 2", "unit: ", "/var/lib/eider/store.db",
 	} {
-		if !strings.Contains(out, "\n"+want+"\n") {
-			t.Errorf("no line %q in\n%s", want, out)
-		}
+		assert.Contains(t, out, "\n"+want+"\n")
 	}
 }
 
@@ -197,6 +209,7 @@ func startResolverLoad(t *testing.T, nodes []*eidertest.Node) func() {
 			}
 			tries++
 		}
+
 		mu.Lock()
 		defer mu.Unlock()
 		queries++
@@ -207,6 +220,7 @@ func startResolverLoad(t *testing.T, nodes []*eidertest.Node) func() {
 			lost++
 		}
 	}
+
 	wg.Go(func() {
 		tick := time.NewTicker(20 * time.Millisecond)
 		defer tick.Stop()
@@ -219,13 +233,13 @@ func startResolverLoad(t *testing.T, nodes []*eidertest.Node) func() {
 			}
 		}
 	})
+
 	return func() {
 		t.Helper()
 		close(stop)
 		wg.Wait()
 		t.Logf("%d queries, %d of them retried", queries, retried)
-		if queries == 0 || lost > 0 {
-			t.Errorf("no node answered %d of %d queries", lost, queries)
-		}
+		assert.NotZero(t, queries)
+		assert.Zero(t, lost, "queries that no node answered")
 	}
 }

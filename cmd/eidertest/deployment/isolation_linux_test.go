@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"golang.org/x/sys/unix"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -29,6 +30,7 @@ func TestNetworkIsolation(t *testing.T) {
 	if os.Getenv(NamespaceBinaryEnv) != "" || unix.Geteuid() != 0 {
 		t.Skip("only root gets a separate network namespace")
 	}
+
 	own := childNetworkNamespace(t)
 	outside := ""
 	eidertest.Fetching(func() { outside = childNetworkNamespace(t) })
@@ -38,13 +40,15 @@ func TestNetworkIsolation(t *testing.T) {
 		}
 		t.Fatalf("the tests run in the host's network namespace %s", own)
 	}
+
+	// Only loopback is up.
 	devices, err := net.Interfaces()
 	Must(t, err)
 	for _, d := range devices {
-		if up := d.Flags&net.FlagUp != 0; up != (d.Flags&net.FlagLoopback != 0) {
-			t.Errorf("%s is up: %t", d.Name, up)
-		}
+		assert.Equal(t, d.Flags&net.FlagLoopback != 0, d.Flags&net.FlagUp != 0, "%s is up", d.Name)
 	}
+
+	// It carries connections.
 	addresses := []string{"127.0.0.1:0"}
 	if _, err := os.Stat("/proc/net/if_inet6"); err == nil {
 		addresses = append(addresses, "[::1]:0")
@@ -63,7 +67,6 @@ func TestNetworkIsolation(t *testing.T) {
 		}
 		l.Close()
 	}
-	if again := childNetworkNamespace(t); again != own {
-		t.Errorf("network namespace is %s before and %s after fetching modules", own, again)
-	}
+
+	assert.Equal(t, own, childNetworkNamespace(t), "after fetching modules")
 }

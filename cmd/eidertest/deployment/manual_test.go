@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -54,6 +57,7 @@ func exampleWorkspace(t *testing.T) (dir string, remapPorts func(string) string)
 	ports, err := eidertest.FreePorts(48) // enough for all examples
 	Must(t, err)
 	mapped := map[string]string{}
+
 	remapPorts = func(text string) string {
 		return regexp.MustCompile(`127\.0\.0\.1:\d+`).ReplaceAllStringFunc(text, func(addr string) string {
 			if mapped[addr] == "" {
@@ -62,12 +66,14 @@ func exampleWorkspace(t *testing.T) (dir string, remapPorts func(string) string)
 			return mapped[addr]
 		})
 	}
+
 	dir = t.TempDir()
 	Must(t, os.MkdirAll(filepath.Join(dir, "bin"), 0o755))
 	Must(t, os.Symlink(Binary, filepath.Join(dir, "bin", "eider")))
 	Must(t, os.Mkdir(filepath.Join(dir, "examples"), 0o755))
 	examples, err := os.ReadDir(filepath.Join(root, "examples"))
 	Must(t, err)
+
 	for _, e := range examples {
 		if e.IsDir() { // examples for other environments
 			continue
@@ -87,22 +93,26 @@ func TestManualQuickStart(t *testing.T) {
 	if err != nil {
 		t.Skip("dig is not installed")
 	}
+
 	workspace, remapPorts := exampleWorkspace(t)
 	config, err := os.ReadFile("../../../cluster-config.json")
 	Must(t, err)
 	Must(t, os.WriteFile(filepath.Join(workspace, "cluster-config.json"), []byte(remapPorts(string(config))), 0o644))
+
 	cmd := exec.Command("sh", "examples/run.sh", "bin/eider")
 	cmd.Dir = workspace
 	cmd.WaitDelay = 10 * time.Second
 	out, err := os.Create(filepath.Join(workspace, "output"))
 	Must(t, err)
 	defer out.Close()
+
 	printed := func(text string) func() bool {
 		return func() bool {
 			all, err := os.ReadFile(out.Name())
 			return err == nil && strings.Contains(string(all), text)
 		}
 	}
+
 	cmd.Stdout = out
 	cmd.Stderr = out
 	stdin, err := cmd.StdinPipe()
@@ -110,10 +120,10 @@ func TestManualQuickStart(t *testing.T) {
 	Must(t, cmd.Start())
 	defer func() {
 		Must(t, cmd.Process.Signal(syscall.SIGTERM)) // stops the nodes
-		if err := cmd.Wait(); err != nil {
-			t.Errorf("make run exited with %v", err)
-		}
+		assert.NoError(t, cmd.Wait())
 	}()
+
+	// A typed line reaches another node.
 	Must(t, eidertest.Until("three nodes", printed("Three nodes are running")))
 	_, err = stdin.Write([]byte("ADD: new.example.org A 192.0.2.77\n"))
 	Must(t, err)
@@ -175,18 +185,18 @@ func TestManualWalkthrough(t *testing.T) {
 	wants := []string{"192.0.2.10", "OK leader=", "OK index="}
 	if _, err := exec.LookPath("curl"); err == nil {
 		block += ManualBlock(t, "with curl:")
-	}
-	if _, err := exec.LookPath("curl"); err == nil {
 		tasks = apiTasks(t)
 		block += strings.ReplaceAll(ManualBlock(t, "api:")+apiTaskScript(tasks), ":8080", ":10081") // the port of the trial
 		wants = append(wants, `"object_type":"record"`, `"name":"example.net."`)
 	}
+
 	config, err := os.ReadFile(filepath.Join(root, "cluster-config.json"))
 	Must(t, err)
 	ports, err := eidertest.FreePorts(10)
 	Must(t, err)
 	port := regexp.MustCompile(`127\.0\.0\.1[: ]\d+`) // nsupdate separates the port with a space
 	mapped := map[string]string{}
+
 	remapPorts := func(text string) string {
 		return port.ReplaceAllStringFunc(text, func(addr string) string {
 			host := addr[:len("127.0.0.1:")]
@@ -197,19 +207,20 @@ func TestManualWalkthrough(t *testing.T) {
 			return host + mapped[number]
 		})
 	}
+
 	dir := t.TempDir()
 	Must(t, os.WriteFile(filepath.Join(dir, "cluster-config.json"), []byte(remapPorts(string(config))), 0o644))
 	Must(t, os.Symlink(filepath.Join(root, "examples"), filepath.Join(dir, "examples")))
 	Must(t, os.Mkdir(filepath.Join(dir, "bin"), 0o755))
 	Must(t, os.Symlink(Binary, filepath.Join(dir, "bin", "eider")))
+
 	script := "set -eu\ntrap 'kill -9 $(jobs -p) 2>/dev/null' EXIT\n" + remapPorts(block)
 	cmd := exec.Command("bash", "-c", script)
 	cmd.Dir = dir
 	cmd.WaitDelay = 10 * time.Second
 	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("the commands of the manual failed: %v\n%s", err, out)
-	}
+	require.NoError(t, err, "the commands of the manual failed:\n%s", out)
+
 	t.Logf("%s", out)
 	CheckShownOutput(t, "runs", string(out))
 	if tasks != nil {
@@ -217,8 +228,6 @@ func TestManualWalkthrough(t *testing.T) {
 		CheckShownOutput(t, "api", string(out))
 	}
 	for _, want := range wants {
-		if !strings.Contains(string(out), want) {
-			t.Errorf("walkthrough output lacks %q:\n%s", want, out)
-		}
+		assert.Contains(t, string(out), want)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -25,16 +26,18 @@ func TestMetricsAndReadiness(t *testing.T) {
 		Must(t, err)
 		return r.StatusCode, string(b)
 	}
+
 	for _, path := range []string{"/health", "/ready"} {
-		if code, body := get(path); code != http.StatusOK {
-			t.Errorf("GET %s: %d %s", path, code, body)
-		}
+		code, body := get(path)
+		assert.Equal(t, http.StatusOK, code, "GET %s: %s", path, body)
 	}
+
 	_, err := node.Ask("udp", "nobody.zone.test.", dns.TypeMX)
 	Must(t, err)
 	_, err = node.Ask("tcp", "www.zone.test.", dns.TypeA)
 	Must(t, err)
 	WantLine(t, node, "ADD: m.zone.test A 192.0.2.1", "OK")
+
 	// The numbers of checkpoints and of retried queries depend on timing.
 	wants := []string{
 		`eider_dns_replies_total\{rcode="NXDOMAIN",transport="udp",type="MX"\} [1-9]`,
@@ -45,6 +48,7 @@ func TestMetricsAndReadiness(t *testing.T) {
 		`eider_checkpoint_folds_total\{outcome="ok"\} [1-9]`,
 		"eider_build_info",
 	}
+
 	has := func(body, want string) bool { return regexp.MustCompile("(?m)^" + want).MatchString(body) }
 	var body string
 	if err := eidertest.Until("all metrics are present", func() bool {
@@ -57,9 +61,7 @@ func TestMetricsAndReadiness(t *testing.T) {
 		return true
 	}); err != nil {
 		for _, want := range wants {
-			if !has(body, want) {
-				t.Errorf("/metrics has no %s", want)
-			}
+			assert.True(t, has(body, want), "/metrics has no %s", want)
 		}
 		t.Log(body)
 	}

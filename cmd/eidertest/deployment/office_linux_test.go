@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -86,13 +88,14 @@ func TestManualOffice(t *testing.T) {
 	SkipIfShort(t)
 	t.Parallel()
 	RequireTools(t, "dpkg", "dig", "nsupdate", "setpriv", "nsenter", "unbound", "dnsmasq", "kea-dhcp4", "kea-dhcp-ddns", "dhclient")
-	o := office{t, os.Getenv(packagesEnv)}
+	o := office{t: t, dir: os.Getenv(packagesEnv)}
 	if o.dir == "" {
 		o.dir = makePackages(t)
 	}
 	if !RunInNamespaces(t, packagesEnv+"="+o.dir) {
 		return
 	}
+
 	testdata, err := filepath.Abs("testdata")
 	Must(t, err)
 	defer func() {
@@ -101,6 +104,7 @@ func TestManualOffice(t *testing.T) {
 			t.Log(out)
 		}
 	}()
+
 	adapt := strings.NewReplacer("amd64", runtime.GOARCH, ": 3600,", ": 10,", "--expires 2h", "--expires 12s", "ttl=60", "ttl=1")
 	page := adapt.Replace(strings.Join([]string{
 		"export -p > env", ". " + testdata + "/office.sh",
@@ -115,9 +119,9 @@ func TestManualOffice(t *testing.T) {
 		"PATH=" + filepath.Dir(Binary) + ":" + os.Getenv("PATH"), "EIDER_CONTEXTS_FILE=" + filepath.Join(o.dir, "contexts.json"),
 		"HOSTS=" + strings.Join([]string{officeServers[0].host, officeServers[1].host, officeWitness, officeLaptop, officeDesktop}, " "),
 	}
-	if out, err := RunProgram(t, env, "cd "+o.dir+"; . ./page", "bash", testdata+"/machines.sh"); err != nil {
-		t.Fatalf("machines.sh failed: %v\n%s", err, out)
-	}
+
+	out, err := RunProgram(t, env, "cd "+o.dir+"; . ./page", "bash", testdata+"/machines.sh")
+	require.NoError(t, err, "machines.sh failed:\n%s", out)
 
 	allResolvers := []string{officeServers[0].resolver, officeServers[1].resolver, officeWitness}
 	address := o.waitResolved("", allResolvers...)
@@ -127,9 +131,8 @@ func TestManualOffice(t *testing.T) {
 		return name == "laptop.home.arpa.\n"
 	}))
 	CheckShownOutput(t, "office check", name)
-	if !resolves(officeServers[0].resolver+":53", "12.2.168.192.in-addr.arpa.", dns.TypePTR, "ns2.home.arpa.") {
-		t.Error("the address of ns2 does not have its name")
-	}
+	assert.True(t, resolves(officeServers[0].resolver+":53", "12.2.168.192.in-addr.arpa.", dns.TypePTR, "ns2.home.arpa."),
+		"the address of ns2 does not have its name")
 
 	checkMNAMENotice(o)
 
@@ -142,16 +145,17 @@ func TestManualOffice(t *testing.T) {
 			done <- out
 		}()
 		return func() {
-			if out := <-done; !strings.Contains(out, "succeeded") {
-				t.Errorf("nsupdate for %s: %s", name, out)
-			}
+			assert.Contains(t, <-done, "succeeded", "nsupdate for %s", name)
 		}
 	}
+
+	// Each host fails in turn.
 	leasing := officeServers[0]
 	other := officeServers[1]
 	if strings.HasPrefix(address, other.poolPrefix) {
 		leasing, other = other, leasing
 	}
+
 	for range officeServers {
 		o.kill(leasing.host)
 		checkDnsmasqNeedsNoRetry(t, leasing.host)
@@ -171,6 +175,7 @@ func TestManualOffice(t *testing.T) {
 	o.run("kill -9 $(cat /run/machines/*/root/run/kea/*dhcp4.pid)")
 	reverse, err := dns.ReverseAddr(address)
 	Must(t, err)
+
 	for _, resolver := range allResolvers {
 		for _, name := range []string{"laptop.home.arpa.", reverse} {
 			Must(t, eidertest.Until(name+" disappears at "+resolver, func() bool {

@@ -6,10 +6,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -102,12 +104,14 @@ func TestLongPackagesPassLinters(t *testing.T) {
 	RequireTools(t, "lintian", "rpm")
 	requireStaticBinary(t)
 	dist := makePackages(t)
+
 	expected := []string{
 		"statically-linked-binary",          // no dependencies on the host
 		"non-standard-dir-perm",             // keys are in /etc/eider
 		"syntax-error-in-debian-changelog",  // ours is Markdown
 		"maintainer-script-calls-systemctl", // the rpm has the same scripts
 	}
+
 	// The expected findings also cause a nonzero status.
 	out, _ := exec.Command("lintian", "--no-cfg",
 		"--allow-root", filepath.Join(dist, "eider_1.4.0_"+runtime.GOARCH+".deb")).CombinedOutput()
@@ -118,19 +122,16 @@ func TestLongPackagesPassLinters(t *testing.T) {
 			t.Errorf("lintian: %s", line)
 		} else {
 			found++
-			if !slices.Contains(expected, words[2]) {
-				t.Errorf("lintian: %s", line)
-			}
+			assert.Contains(t, expected, words[2], "lintian: %s", line)
 		}
 	}
-	if found == 0 {
-		t.Errorf("lintian found none of %v", expected)
-	}
+	assert.NotZero(t, found, "lintian found none of %v", expected)
+
 	rpms, err := filepath.Glob(filepath.Join(dist, "*.rpm"))
-	if err != nil || len(rpms) != 1 {
-		t.Fatalf("found %v, %v; want one RPM package", rpms, err)
-	}
-	if out, err := exec.Command("rpm", "-K", rpms[0]).CombinedOutput(); err != nil || !strings.Contains(string(out), "digests OK") {
-		t.Errorf("rpm -K: %v\n%s", err, out)
-	}
+	require.NoError(t, err)
+	require.Len(t, rpms, 1)
+
+	out, err = exec.Command("rpm", "-K", rpms[0]).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	assert.Contains(t, string(out), "digests OK", "rpm -K")
 }

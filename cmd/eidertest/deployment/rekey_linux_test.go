@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -25,6 +26,8 @@ func TestLongRekeyLocksHostOut(t *testing.T) {
 	const asThief = "ssh ns4 eider token list --ca /ca.pem --cert /etc/eider/tls/operator-thief.pem --socket "
 	h.run("ssh ns4 'eider certificate operator thief && cp /etc/eider/tls/ca.pem /ca.pem && eider token add backdoor --timeout 1m'",
 		asThief+ns2+":8053", "ssh ns1 eider backup /before.backup")
+
+	// Mistakes and a dry run change nothing.
 	h.wantRefusal("ssh ns1 eider cluster rekey finish", "no rekey has started")
 	h.wantRefusal("ssh ns1 eider cluster rekey --stolen ns5", "unknown node")
 	h.wantRefusal("ssh ns1 eider cluster rekey --stolen ns1", "of this host")
@@ -36,10 +39,10 @@ func TestLongRekeyLocksHostOut(t *testing.T) {
 	for _, want := range []string{
 		"off-site", "token backdoor added", "eider dnssec roll example.org", "eider key rotate dhcp", "token rotate backdoor", "\nOK\n",
 	} {
-		if !strings.Contains(out, want) {
-			t.Errorf("no %q in\n%s", want, out)
-		}
+		assert.Contains(t, out, want)
 	}
+
+	// The thief stays locked out after restarts and the loss of a data directory.
 	names := stop()
 	h.run("ssh ns4 systemctl disable --now eider", "ssh ns2 cat /etc/eider/tls/ca.pem | ssh ns4 'cat > /ca.pem'")
 	wantLockedOut := func() {
@@ -48,6 +51,7 @@ func TestLongRekeyLocksHostOut(t *testing.T) {
 			h.waitOutput(asThief+host+":8053", "rejects the client certificate")
 		}
 	}
+
 	wantLockedOut()
 	for _, host := range threeHosts {
 		h.run("ssh " + host + ` 'test "$(ls /var/lib/eider-ca)" = ca.key && test -z "$(find /etc/eider ! -user root)"'`)
@@ -64,18 +68,17 @@ func TestLongRekeyLocksHostOut(t *testing.T) {
 	h.waitOutput("ssh ns2 eider cluster health", "WARNING keys_stolen")
 	h.run("ssh ns1 eider key rotate dhcp --timeout 1m", "ssh ns1 eider token rotate backdoor --keep 0 --timeout 1m")
 	out = h.run("ssh ns1 eider cluster rekey finish")
-	if !strings.Contains(out, "eider dnssec roll example.org") || strings.Contains(out, " rotate ") {
-		t.Errorf("a repeated finish must list only the zone:\n%s", out)
-	}
+	assert.Contains(t, out, "eider dnssec roll example.org", "a repeated finish must list only the zone")
+	assert.NotContains(t, out, " rotate ")
+
 	h.wantOutput("ssh ns2 eider zone list --problem keys_stolen", "example.org.")
 	out = ""
 	for line := range strings.Lines(ManualBlock(t, "stolen zone keys:")) {
 		host, command, _ := strings.Cut(strings.TrimSpace(line), "$ ")
 		out += h.run("ssh " + host + " '" + command + "'") // both ends of the pipe run on the host
 	}
-	if !strings.Contains(out, "example.org.  signed") {
-		t.Errorf("the commands of the manual must start a rollover of example.org:\n%s", out)
-	}
+	assert.Contains(t, out, "example.org.  signed", "the commands of the manual must start a rollover of example.org")
+
 	h.run("ssh ns1 eider key accept-stolen --all --timeout 1m")
 	h.waitOutput("ssh ns2 eider cluster health && echo healthy", "healthy\n")
 	h.run("ssh ns1 'eider backup verify --deep --secret-file /etc/eider/secret.key.* /var/backups/eider/rekey-*.backup'",
@@ -100,12 +103,16 @@ func TestLongRekeyContinuesAfterInterruptions(t *testing.T) {
 	killNS1 := func() {
 		h.run("ssh ns1 'kill -9 $(cat /run/eider.pid); systemctl restart eider && eider cluster wait --leader --timeout 2m'")
 	}
+
+	// An interrupted start is repeated.
 	h.run("ssh ns1 eider key add k --timeout 1m", "ssh ns3 systemctl disable --now eider", "ssh ns1 eider cluster rekey",
 		"ssh ns1 'rm /etc/eider/secret.key.*'") // as if it was killed before its last write
 	killNS1()
 	h.wantRefusal("ssh ns1 eider cluster rekey finish", "start over")
 	h.wantOutput("ssh ns1 eider cluster rekey", "starts over")
 	killNS1()
+
+	// While the rekey waits for other hosts, conflicting commands are refused.
 	h.waitOutput("ssh ns2 eider cluster health", "commands on ns2, ns3 (")
 	h.wantRefusal("ssh ns1 eider cluster rekey finish", "too few voters")
 	h.wantOutput("ssh ns1 eider cluster rekey --stolen ns2 --dry-run 2>&1", "too few voters respond for these steps")
@@ -113,6 +120,8 @@ func TestLongRekeyContinuesAfterInterruptions(t *testing.T) {
 	h.run("ssh ns2 rm /var/lib/eider-ca/ca.key") // like a witness
 	h.wantRefusal("ssh ns2 eider cluster rekey finish", "on the host of node ns1")
 	h.wantRefusal("ssh ns1 eider cluster invite ns4=192.0.2.4", "rekey finish")
+
+	// It finishes without ns3, which then needs an invitation.
 	tokens := tokenPattern.FindAllString(h.run("ssh ns1 eider cluster rekey"), -1)
 	h.run("ssh ns2 eider setup --join " + tokens[0])
 	h.wantRefusal("ssh ns2 eider cluster rekey finish", "would lock it out")

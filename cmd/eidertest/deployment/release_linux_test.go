@@ -9,6 +9,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -23,6 +26,7 @@ func TestLongReleaseIsReproducible(t *testing.T) {
 	nfpm := releaseTool(t, "nfpm")
 	var checksums []string
 	source := "../../.."
+
 	for _, path := range []string{"here", "some/where/else"} {
 		tree := filepath.Join(t.TempDir(), path)
 		if out, err := exec.Command("git", "clone", "-q", source, tree).CombinedOutput(); err != nil {
@@ -34,29 +38,27 @@ func TestLongReleaseIsReproducible(t *testing.T) {
 		cmd := exec.Command("unshare", "--net", "--uts", "sh", "-c", `hostname "$0" && exec "$@"`, filepath.Base(path),
 			"make", "archives", "packages", "image", "chart", "sums",
 			"VERSION=v1.2.3", "SYSTEMS=linux-"+runtime.GOARCH, "LINUX="+runtime.GOARCH)
-		cmd.Dir, cmd.Env = tree, append(os.Environ(), "GOPROXY=off")
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("building the release failed: %v\n%s", err, out)
-		}
+
+		cmd.Dir = tree
+		cmd.Env = append(os.Environ(), "GOPROXY=off")
+		out, err := cmd.CombinedOutput()
+		require.NoError(t, err, "building the release failed:\n%s", out)
 		sums, err := os.ReadFile(filepath.Join(tree, "dist", "SHA256SUMS"))
 		Must(t, err)
 		checksums = append(checksums, string(sums))
 
 		binary, err := elf.Open(filepath.Join(tree, "dist", "linux-"+runtime.GOARCH, "eider"))
 		Must(t, err)
-		if slices.ContainsFunc(binary.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }) {
-			t.Error("the binary is not static")
-		}
+		assert.False(t, slices.ContainsFunc(binary.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }),
+			"the binary is not static")
+
 		binary.Close()
 
 		trial := exec.Command("sh", "-ec", "tar xf eider-1.2.3-linux-*.tar.gz; cd eider-1.2.3-linux-*/; bin/eider version; "+
 			"ls docs/README.md cmd/eider/README.md; ! find . -name '*.go' | grep .")
 		trial.Dir = filepath.Join(tree, "dist")
-		if out, err := trial.CombinedOutput(); err != nil {
-			t.Errorf("the archive must have bin/eider, the manual and no Go files: %v\n%s", err, out)
-		}
+		out, err = trial.CombinedOutput()
+		assert.NoError(t, err, "the archive must have bin/eider, the manual and no Go files:\n%s", out)
 	}
-	if checksums[0] != checksums[1] {
-		t.Errorf("releases built in two directories differ:\n%s\n%s", checksums[0], checksums[1])
-	}
+	assert.Equal(t, checksums[1], checksums[0], "releases built in two directories differ")
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -170,6 +172,7 @@ func TestResolverConfigurations(t *testing.T) {
 	if !RunInNamespaces(t) {
 		return
 	}
+
 	addLoopbackAddresses(t, "198.18.0.1 192.168.2.11 192.168.2.12 fd00::12 "+childServer)
 	anchor := startSignedRoot(t)
 	RunLines(t, startWithListeners(t, childServer+":53"),
@@ -180,16 +183,20 @@ func TestResolverConfigurations(t *testing.T) {
 		"Sub.office.lan", "signed.lan", "zone.test",
 		`+a\"b\\c\032d\010e#f=g,h\;i]]j'k/l%s\.m\200.zz`,
 	}
-	for rule, listeners := range map[string][]string{
+
+	tests := map[string][]string{
 		"port 53":                     {"192.168.2.11:53", "192.168.2.12:53", ""},
 		"other ports, wildcard, IPv6": {":5301", "[fd00::12]:5302", ""},
-	} {
+	}
+
+	for rule, listeners := range tests {
 		t.Run(rule, func(t *testing.T) {
 			c := startWithListeners(t, listeners...)
 			for _, zone := range zones {
 				Run(t, c, "zone", "create", zone, "--ns", "ns1.home.arpa")
 				WantLine(t, c.Nodes[0], "ADD: *."+zone+" A 10.0.0.1", "OK")
 			}
+
 			Run(t, c, "zone", "set", "signed.lan", "dnssec=on")
 			Run(t, c, "record", "add", "alias.office.lan", "CNAME", "outside.public.")
 			RunLines(t, c, "record add ns.lab.office.lan A "+childServer, "record add lab.office.lan NS ns.lab.office.lan.")
@@ -197,6 +204,8 @@ func TestResolverConfigurations(t *testing.T) {
 				return strings.Contains(Run(t, c, "record", "list", "--zone", "signed.lan"), "RRSIG")
 			}))
 			Run(t, c, "cluster", "wait", "--all")
+
+			// Each resolver starts with its generated configuration.
 			var resolvers []string
 			for _, s := range resolverSetups {
 				served := zones
@@ -210,31 +219,32 @@ func TestResolverConfigurations(t *testing.T) {
 					r, err := dns.Exchange(new(dns.Msg).SetQuestion("outside.public.", dns.TypeA).SetEdns0(1232, true), resolver)
 					return err == nil && r.AuthenticatedData
 				}))
+
 				resolves(resolver, "lan.", dns.TypeA, "") // caches the proof that the parent zone does not exist
 				for _, zone := range served {
 					Must(t, eidertest.Until(s.format+" resolves "+zone, func() bool {
 						return resolves(resolver, "1."+zone+".", dns.TypeA, "10.0.0.1")
 					}))
 				}
-				if got := resolves(resolver, "alias.office.lan.", dns.TypeA, "198.18.0.9"); got != s.followsCNAME {
-					t.Errorf("%s follows a CNAME record to another zone: %v, want %v", s.format, got, s.followsCNAME)
-				}
-				if !resolves(resolver, "outside.public.", dns.TypeA, "198.18.0.9") {
-					t.Errorf("%s does not resolve a public name after a query for a CNAME record that points to it", s.format)
-				}
+				assert.Equal(t, s.followsCNAME, resolves(resolver, "alias.office.lan.", dns.TypeA, "198.18.0.9"),
+					"%s follows a CNAME record to another zone", s.format)
+				assert.True(t, resolves(resolver, "outside.public.", dns.TypeA, "198.18.0.9"),
+					"%s does not resolve a public name after a query for a CNAME record that points to it", s.format)
 				if s.format == "pdns-recursor" {
 					Must(t, eidertest.Until(s.format+" follows a delegation to a private address", func() bool {
 						return resolves(resolver, "pc.lab.office.lan.", dns.TypeA, "10.0.0.7")
 					}))
 				}
 			}
+
+			// The configuration and the answers stay the same while a node is down.
 			complete := Run(t, c, "zone", "list", "--format", "bind", SocketOption(c.Nodes[2]))
 			for i, n := range c.Nodes[:2] {
 				n.Kill()
 				out, err := c.Run("zone", "list", "--format", "bind", SocketOption(c.Nodes[2]))
-				if err != nil || out != complete {
-					t.Errorf("configuration while node %s is down: %v: %s", n.ID, err, out)
-				}
+				require.NoError(t, err, "configuration while node %s is down:\n%s", n.ID, out)
+				assert.Equal(t, complete, out, "configuration while node %s is down", n.ID)
+
 				for j, resolver := range resolvers {
 					Must(t, eidertest.Until(resolverSetups[j].format+" resolves without node "+n.ID, func() bool {
 						return resolves(resolver, fmt.Sprintf("down%d.home.arpa.", i), dns.TypeA, "10.0.0.1")

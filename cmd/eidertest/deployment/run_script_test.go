@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -54,20 +57,21 @@ func TestRunScriptWithPortInUse(t *testing.T) {
 	other, err := net.Listen("tcp", addrs[1][1])
 	Must(t, err)
 	defer other.Close()
+
 	cmd := exec.Command("sh", "examples/run.sh", "bin/eider")
 	cmd.Dir = workspace
 	cmd.WaitDelay = 10 * time.Second
 	start := time.Now()
 	out, err := cmd.CombinedOutput()
 	elapsed := time.Since(start)
+
 	want := "run: another program uses " + addrs[1][1] + "; stop it, or change that port in cluster-config.json\n"
-	if err == nil || elapsed > 50*time.Second || string(out) != want {
-		t.Errorf("after %v: %v\n%s", elapsed, err, out)
-	}
+	assert.Error(t, err)
+	assert.LessOrEqual(t, elapsed, 50*time.Second)
+	assert.Equal(t, want, string(out))
 	log, err := os.ReadFile(filepath.Join(workspace, "eider-data", "2.log"))
-	if err != nil || !strings.Contains(string(log), "node=2") {
-		t.Errorf("the log of a node: %q, %v", log, err)
-	}
+	require.NoError(t, err)
+	assert.Contains(t, string(log), "node=2", "the log of a node")
 
 	dataDir := filepath.Join(workspace, "eider-data", "2")
 	Must(t, os.Mkdir(dataDir, 0o700)) // fails if the first run has left it

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -208,12 +210,13 @@ var runbooks = map[string]string{
 func TestManualRunbooksHaveTests(t *testing.T) {
 	t.Parallel()
 	pages := ManualPages(t)
-	var found []string
+	var symptoms []string
 	for _, page := range pages {
 		text, err := os.ReadFile(page)
 		Must(t, err)
-		found = append(found, symptomsInPage(t, strings.TrimSuffix(filepath.Base(page), ".md"), string(text))...)
+		symptoms = append(symptoms, symptomsInPage(t, strings.TrimSuffix(filepath.Base(page), ".md"), string(text))...)
 	}
+
 	testNames := ""
 	tests := regexp.MustCompile(`(?m)^func (Test\w+)\(t \*testing\.T\)`)
 	for _, dir := range []string{
@@ -230,22 +233,22 @@ func TestManualRunbooksHaveTests(t *testing.T) {
 			}
 		}
 	}
+
 	for prefix, test := range runbooks {
-		if !slices.ContainsFunc(found, func(s string) bool { return strings.HasPrefix(s, prefix) }) {
+		if !slices.ContainsFunc(symptoms, func(s string) bool { return strings.HasPrefix(s, prefix) }) {
 			t.Errorf("the manual has no symptom %q", prefix)
 		}
 		if !strings.HasPrefix(test, "- ") && !strings.Contains(testNames, " "+test+" ") {
 			t.Errorf("%q: there is no test %s", prefix, test)
 		}
 	}
-	for _, symptom := range found {
+
+	for _, symptom := range symptoms {
 		covered := false
 		for prefix := range runbooks {
 			covered = covered || strings.HasPrefix(symptom, prefix)
 		}
-		if !covered {
-			t.Errorf("no test covers the symptom %q: write one and add it to runbooks", symptom)
-		}
+		assert.True(t, covered, "no test covers the symptom %q: write one and add it to runbooks", symptom)
 	}
 }
 
@@ -260,6 +263,7 @@ func symptomsInPage(t *testing.T, page, text string) (list []string) {
 		head := cells[0]
 		last := cells[len(cells)-1]
 		title := strings.TrimLeft(line, "#")
+
 		switch {
 		case strings.HasPrefix(line, "##"):
 			title = strings.TrimSpace(title)
@@ -270,6 +274,7 @@ func symptomsInPage(t *testing.T, page, text string) (list []string) {
 			if (strings.HasPrefix(title, "When ") && page != "README") || (inRecovery && !isSection) || page == "faults" {
 				list = append(list, page+": "+title)
 			}
+
 		case !strings.HasPrefix(line, "|"):
 			inRunbook = false
 		case inRunbook && !strings.HasPrefix(line, "|--"):

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -40,6 +42,7 @@ func TestLongSetupSurvivesKills(t *testing.T) {
 	if h == nil {
 		return
 	}
+
 	stepsOf := func(id string, more ...string) []string {
 		if os.Getenv("EIDER_TEST_ALL_STEPS") == "" {
 			return []string{"/etc/eider/cluster-config.json"}
@@ -47,12 +50,16 @@ func TestLongSetupSurvivesKills(t *testing.T) {
 		return append(more, setupSteps(id)...)
 	}
 	h.run(installPackage(t, "ns1 ns2 ns3 ns4"))
+
+	// The set-up of a new cluster is killed.
 	for _, step := range stepsOf("ns1", "/var/lib/eider/new-cluster") {
 		h.destroy("ns1")
 		h.killSetupAt("ns1", step, "ns1=192.0.2.1")
 		h.wantOutput("ssh ns1 eider setup ns1=192.0.2.1", "is ready")
 		h.token("ns1", "ns2=192.0.2.2")
 	}
+
+	// The set-up from old data is killed.
 	h.run("ssh ns1 'eider zone create example.org && systemctl disable --now eider && cp -r /var/lib/eider /old'",
 		"ssh ns1 cp /etc/eider/secret.key /old")
 	for _, step := range stepsOf("first", "/var/lib/eider/store.db", "/var/lib/eider/identity.json.tmp") {
@@ -60,6 +67,8 @@ func TestLongSetupSurvivesKills(t *testing.T) {
 		h.killSetupAt("ns1", step, "first=192.0.2.1 --from /old")
 		h.run("ssh ns1 'eider setup first=192.0.2.1 --from /old && eider zone show example.org'")
 	}
+
+	// A join is killed, together with another node.
 	h.invite("ns1", "ns2", "ns2=192.0.2.2")
 	h.invite("ns2", "ns3", "ns3=192.0.2.3")
 	for _, step := range stepsOf("ns4", "/etc/eider/.invitation") {
@@ -68,13 +77,13 @@ func TestLongSetupSurvivesKills(t *testing.T) {
 			join := "--join " + h.token("ns1", "ns4=192.0.2.4")
 			h.killSetupAt("ns4", step, join)
 			h.run("ssh " + victim + " 'kill -9 $(cat /run/eider.pid); systemctl disable --now eider'")
+
 			out := h.run("ssh ns4 eider setup " + join + " || true")
 			if victim == "ns1" && strings.Contains(out, "get a new token with `eider cluster invite`") {
 				out = h.invite("ns3", "ns4", "ns4=192.0.2.4")
 			}
-			if !strings.Contains(out, "node ns4 is ready") {
-				t.Fatalf("%s killed at %s:\n%s", victim, step, out)
-			}
+			require.Contains(t, out, "node ns4 is ready", "%s killed at %s", victim, step)
+
 			h.run("ssh "+victim+" systemctl start eider", "ssh ns3 eider cluster wait --all --timeout 2m")
 			h.destroy("ns4")
 			h.waitOutput("ssh ns3 eider cluster remove --force ns4", `there is no node "ns4"`)

@@ -37,7 +37,8 @@ func (h *installedHosts) runConsole(block string) (all string) {
 			continue
 		}
 		out := h.run("ssh " + host + " " + command)
-		all, tokens = all+out, append(tokens, tokenPattern.FindAllString(out, -1)...)
+		all += out
+		tokens = append(tokens, tokenPattern.FindAllString(out, -1)...)
 	}
 	return all
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -80,6 +81,7 @@ func (h *installedHosts) startTraffic() (stop func() []string) {
 	h.run("ssh ns1 eider key add dhcp --timeout 1m --secret "+secret,
 		"ssh ns1 eider acl add --zone example.org --key dhcp --allow update --timeout 1m", "ssh ns1 eider cluster wait --all --timeout 2m")
 	h.run("ssh ns1 eider zone mname example.org update.example.org --timeout 1m")
+
 	ctx, cancel := context.WithCancel(h.t.Context())
 	var running sync.WaitGroup
 	h.t.Cleanup(running.Wait)
@@ -91,6 +93,7 @@ func (h *installedHosts) startTraffic() (stop func() []string) {
 			}
 		})
 	}
+
 	client := &dns.Client{Timeout: eidertest.Patience, TsigSecret: map[string]string{"dhcp.": secret}}
 	var names []string
 	queries := 0
@@ -102,6 +105,7 @@ func (h *installedHosts) startTraffic() (stop func() []string) {
 			h.t.Errorf("no signed answer from %s: %v\n%v", server, err, r)
 		}
 	})
+
 	repeat(200*time.Millisecond, func(server string) {
 		name := fmt.Sprintf("host%d.example.org.", len(names))
 		m := new(dns.Msg).SetUpdate("example.org.")
@@ -116,13 +120,12 @@ func (h *installedHosts) startTraffic() (stop func() []string) {
 			h.t.Errorf("update at %s: %v\n%v", server, err, r)
 		}
 	})
+
 	return func() []string {
 		cancel()
 		running.Wait()
 		h.t.Logf("%d queries, %d updates, %d failed updates", queries, len(names), failedUpdates)
-		if len(names) <= failedUpdates {
-			h.t.Error("most updates have failed")
-		}
+		assert.Greater(h.t, len(names), failedUpdates, "most updates have failed")
 		return names
 	}
 }

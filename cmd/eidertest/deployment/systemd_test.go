@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -19,33 +21,35 @@ func TestSystemdNotify(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("Windows has no systemd")
 	}
+
 	dir, err := os.MkdirTemp("", "eider") // socket paths must be short
 	Must(t, err)
 	defer os.RemoveAll(dir)
 	systemd, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: filepath.Join(dir, "s"), Net: "unixgram"})
 	Must(t, err)
 	defer systemd.Close()
+
 	waitNotification := func(want string) {
 		t.Helper()
 		Must(t, systemd.SetReadDeadline(time.Now().Add(eidertest.Patience)))
 		b := make([]byte, 4096)
 		for text := ""; ; {
 			n, err := systemd.Read(b)
-			if err != nil {
-				t.Fatalf("%v; wanted %q after %q", err, want, text)
-			}
+			require.NoError(t, err, "wanted %q after %q", want, text)
 			text = string(b[:n])
 			if strings.Contains(text+"\n", want+"\n") {
 				return
 			}
 		}
 	}
+
 	c := NewCluster(t, 1, nil)
 	node := c.Nodes[0]
 	node.Env = append(node.Env, "NOTIFY_SOCKET="+filepath.Join(dir, "s"))
 	Must(t, node.Start())
 	waitNotification("READY=1")
 	waitNotification("STATUS=ready")
+
 	_, err = node.Stop()
 	Must(t, err)
 	waitNotification("STOPPING=1")

@@ -61,6 +61,7 @@ func runWithoutMaintenance(t *testing.T, steps []timeStep) {
 	if h == nil {
 		return
 	}
+
 	anchor := h.signZone()
 	patch := newClockPatch(t)
 	start := time.Now()
@@ -73,6 +74,7 @@ func runWithoutMaintenance(t *testing.T, steps []timeStep) {
 			h.waitOutput("ssh "+host+" eider cluster health", "OK: no problems")
 			h.waitBackup(host, start.Add(offset))
 		}
+
 		isValid := t.Run(name, func(t *testing.T) {
 			server := h.node(threeHosts[(i+1)%3])
 			WaitData(t, server, name, dns.TypeA, "192.0.2.10")
