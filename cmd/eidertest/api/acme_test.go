@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"golang.org/x/crypto/acme"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -30,6 +31,7 @@ func TestACMEWithoutDelay(t *testing.T) {
 	t.Parallel()
 	RequireProgram(t, "pebble", "make clients")
 	c, token := APICluster(t)
+
 	var cas []*acme.Client // each CA queries one node
 	for _, node := range c.Nodes {
 		directory, root := StartPebble(t, node)
@@ -39,28 +41,32 @@ func TestACMEWithoutDelay(t *testing.T) {
 		pool.AppendCertsFromPEM(pem)
 		key, err := ecdsa.GenerateKey(elliptic.P256(), crand.Reader)
 		Must(t, err)
+
 		ca := &acme.Client{
 			Key:          key,
 			DirectoryURL: directory,
 			HTTPClient:   &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}}},
 		}
+
 		_, err = ca.Register(t.Context(), &acme.Account{}, acme.AcceptTOS)
 		Must(t, err)
 		cas = append(cas, ca)
 	}
+
 	const concurrency = 12
 	start := time.Now()
 	var clients sync.WaitGroup
+
 	for worker := range concurrency {
 		clients.Go(func() {
 			for i := worker; i < *acmeIssuances; i += concurrency {
 				a := APIClient{T: t, Node: c.Nodes[i%3], Token: token}
-				if err := issueCertificate(t.Context(), a, cas[(i+1+i/3%2)%3], fmt.Sprintf("h%d.zone.test", i)); err != nil {
-					t.Errorf("certificate %d: %v", i, err)
-				}
+				assert.NoError(t, issueCertificate(t.Context(), a, cas[(i+1+i/3%2)%3], fmt.Sprintf("h%d.zone.test", i)), "certificate %d",
+					i)
 			}
 		})
 	}
+
 	clients.Wait()
 	t.Logf("%d certificates in %v", *acmeIssuances, time.Since(start).Round(time.Millisecond))
 }
@@ -70,6 +76,7 @@ func TestACMEWithoutDelay(t *testing.T) {
 func issueCertificate(ctx context.Context, a APIClient, ca *acme.Client, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, eidertest.Patience)
 	defer cancel()
+
 	order, err := ca.AuthorizeOrder(ctx, acme.DomainIDs(name))
 	if err != nil {
 		return fmt.Errorf("create order: %w", err)
@@ -78,6 +85,7 @@ func issueCertificate(ctx context.Context, a APIClient, ca *acme.Client, name st
 	if err != nil {
 		return fmt.Errorf("get authorization: %w", err)
 	}
+
 	for _, challenge := range authz.Challenges {
 		if challenge.Type != "dns-01" {
 			continue
@@ -91,6 +99,7 @@ func issueCertificate(ctx context.Context, a APIClient, ca *acme.Client, name st
 		if status, text, _ := a.DoWithRetry("PATCH", path, fmt.Sprintf(format, "REPLACE", name, value)); status != http.StatusNoContent {
 			return fmt.Errorf("add challenge record: %d %s", status, text)
 		}
+
 		if _, err := ca.Accept(ctx, challenge); err != nil {
 			return fmt.Errorf("accept challenge: %w", err)
 		}
@@ -101,6 +110,7 @@ func issueCertificate(ctx context.Context, a APIClient, ca *acme.Client, name st
 			return fmt.Errorf("delete challenge record: %d %s", status, text)
 		}
 	}
+
 	if _, err = ca.WaitOrder(ctx, order.URI); err != nil {
 		return fmt.Errorf("wait for order: %w", err)
 	}
@@ -112,6 +122,7 @@ func issueCertificate(ctx context.Context, a APIClient, ca *acme.Client, name st
 	if err != nil {
 		return err
 	}
+
 	certs, _, err := ca.CreateCertFromOrder(ctx, order, request, true)
 	if err != nil {
 		return fmt.Errorf("finalize order: %w", err)
@@ -120,5 +131,6 @@ func issueCertificate(ctx context.Context, a APIClient, ca *acme.Client, name st
 	if err != nil {
 		return err
 	}
+
 	return cert.VerifyHostname(name)
 }

@@ -3,8 +3,10 @@ package api_test
 import (
 	"encoding/json"
 	"fmt"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -15,28 +17,36 @@ func TestAPIDNSSEC(t *testing.T) {
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	api := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
 	const zone = "/api/v1/servers/localhost/zones/zone.test."
+
 	want := func(method, path, body string, status int, text string) string {
 		t.Helper()
 		got, response, _ := api.Do(method, path, body)
-		if got != status || !strings.Contains(response, text) {
-			t.Errorf("%s %s %s: %d %s, want %d and %s", method, path, body, got, response, status, text)
-		}
+		assert.Equal(t, status, got, "%s %s %s: %s", method, path, body, response)
+		assert.Contains(t, response, text, "%s %s %s", method, path, body)
 		return response
 	}
+
+	// Signing needs the secret of the cluster.
 	want("PUT", zone, `{"dnssec":true}`, 422, "eider key init-secret")
 	want("GET", zone, "", 200, `"dnssec":false`)
 	want("GET", "/eider/v1/zones/zone.test/dnssec", "", 200, `"state":"unsigned"`)
 	want("POST", "/eider/v1/zones/zone.test/dnssec/roll", `{"ksk":true}`, 422, "does not sign the zone")
+
 	Run(t, c, "key", "init-secret")
 	want("PUT", zone, `{"dnssec":true}`, 204, "")
 	want("PUT", zone, `{"dnssec":true,"account":"again"}`, 204, "")
 	want("GET", zone, "", 200, `"dnssec":true`)
-	for path, own := range map[string]string{zone: "www.zone.test.", "/eider/v1/zones/zone.test/rrsets": "www.zone.test."} {
-		if response := want("GET", path, "", 200, own); strings.Contains(response, "NSEC") || strings.Contains(response, "DNSKEY") {
-			t.Errorf("the response contains generated DNSSEC records: %s", response)
-		}
+
+	// Generated records are listed only on request.
+	for _, path := range []string{zone, "/eider/v1/zones/zone.test/rrsets"} {
+		response := want("GET", path, "", 200, "www.zone.test.")
+		assert.NotContains(t, response, "NSEC", path)
+		assert.NotContains(t, response, "DNSKEY", path)
 	}
+
 	want("GET", "/eider/v1/zones/zone.test/rrsets?type=NSEC", "", 200, `"type":"NSEC"`)
+
+	// The API shows the same key as the command.
 	var keys []struct {
 		ID      int
 		KeyType string
@@ -44,13 +54,16 @@ func TestAPIDNSSEC(t *testing.T) {
 		DNSKEY  string
 		DS      []string
 	}
+
 	Must(t, json.Unmarshal([]byte(want("GET", zone+"/cryptokeys", "", 200, `"algorithm":"ECDSAP256SHA256"`)), &keys))
-	if len(keys) != 1 || keys[0].KeyType != "csk" || !keys[0].Active || len(keys[0].DS) != 2 {
-		t.Fatalf("keys: %+v", keys)
-	}
-	if ds := Run(t, c, "dnssec", "ds", "zone.test"); !strings.Contains(ds, keys[0].DS[0]) || !strings.Contains(ds, keys[0].DNSKEY) {
-		t.Errorf("`eider dnssec ds` printed\n%s\nbut the API returned %+v", ds, keys[0])
-	}
+	require.Len(t, keys, 1)
+	require.Equal(t, "csk", keys[0].KeyType)
+	require.True(t, keys[0].Active)
+	require.Len(t, keys[0].DS, 2)
+
+	ds := Run(t, c, "dnssec", "ds", "zone.test")
+	assert.Contains(t, ds, keys[0].DS[0])
+	assert.Contains(t, ds, keys[0].DNSKEY)
 
 	// The native API reports the next step and accepts confirmations from the operator.
 	const own = "/eider/v1/zones/zone.test"
@@ -69,18 +82,20 @@ func TestAPIDNSSEC(t *testing.T) {
 		want("GET", zone, "", 200, `"dnssec":false`)
 		want("GET", zone+"/cryptokeys", "", 200, "[]")
 		want("DELETE", key, "", 404, "no such key")
-		if status := Run(t, c, "dnssec", "status", "zone.test"); !strings.Contains(status, fmt.Sprint(keys[0].ID)) {
-			t.Errorf("the key was removed while the parent zone has its DS record: %s", status)
-		}
+		assert.Contains(t, Run(t, c, "dnssec", "status", "zone.test"), fmt.Sprint(keys[0].ID),
+			"the key was removed while the parent zone has its DS record")
+
 		want("POST", zone+"/cryptokeys", `{"keytype":"ksk","active":true}`, 201,
 			fmt.Sprintf(`"id":%d,"keytype":"csk","active":true`, keys[0].ID))
 	}
+
+	// Clients cannot add or deactivate a key.
 	want("POST", zone+"/cryptokeys", `{"keytype":"csk"}`, 422, "signed already")
 	want("PUT", key, `{"active":true,"published":true}`, 204, "")
 	want("PUT", key, `{"active":false}`, 422, "DELETE")
+
+	// They can choose NSEC3.
 	want("PUT", zone, `{"nsec3param":"1 0 0 -"}`, 204, "")
 	want("GET", zone, "", 200, `"nsec3param":"1 0 0 -"`)
-	if policy := Run(t, c, "zone", "show", "zone.test"); !strings.Contains(policy, "on,nsec3") {
-		t.Errorf("zone show printed %s, want the policy on,nsec3", policy)
-	}
+	assert.Contains(t, Run(t, c, "zone", "show", "zone.test"), "on,nsec3")
 }

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -201,30 +203,32 @@ func TestAPICommentsAndDisabledRecords(t *testing.T) {
 	c, token := APICluster(t)
 	const path = "/api/v1/servers/localhost/zones/zone.test"
 	turn := 0
+
 	request := func(method, path, body string, want int) string {
 		t.Helper()
 		turn++
 		status, text, _ := APIClient{T: t, Node: c.Nodes[turn%3], Token: token}.Do(method, path, body)
-		if status != want {
-			t.Fatalf("%s %s %s: %d %s, want %d", method, path, body, status, text, want)
-		}
+		require.Equal(t, want, status, "%s %s %s: %s", method, path, body, text)
 		return text
 	}
+
 	patch := func(name, rest string) {
 		t.Helper()
 		request("PATCH", path, `{"rrsets":[{"changetype":"REPLACE","name":"`+name+`.zone.test.","type":"A",`+rest+`}]}`, 204)
 	}
+
 	wantRRset := func(rule, name, want string) {
 		t.Helper()
-		if got := request("GET", path+"?rrset_name="+name+".zone.test.", "", 200); !strings.Contains(got, `"rrsets":[`+want+`]`) {
-			t.Errorf("%s: %s, want %s", rule, got, want)
-		}
+		got := request("GET", path+"?rrset_name="+name+".zone.test.", "", 200)
+		assert.Contains(t, got, `"rrsets":[`+want+`]`, rule)
 	}
+
 	serial := func() string {
 		t.Helper()
 		_, _, header := APIClient{T: t, Node: c.Nodes[0], Token: token}.Do("GET", path+"?rrsets=false", "")
 		return header.Get("ETag")
 	}
+
 	patch("kept", `"ttl":60,"records":[{"content":"192.0.2.1"},{"content":"192.0.2.2","disabled":true}],`+
 		`"comments":[{"content":"CHG-7 ü","account":"ann","modified_at":1700000000}]`)
 	before := serial()
@@ -233,36 +237,43 @@ func TestAPICommentsAndDisabledRecords(t *testing.T) {
 		`{"content":"192.0.2.2","disabled":true}],` +
 		comment + `}`
 	wantRRset("as sent", "kept", kept)
+
+	// Disabled records change neither the serial nor the responses.
 	patch("off", `"ttl":90,"records":[{"content":"192.0.2.3","disabled":true}]`)
 	const off = `{"name":"off.zone.test.","type":"A","ttl":90,"records":[{"content":"192.0.2.3","disabled":true}],"comments":[]}`
 	wantRRset("all disabled", "off", off)
-	if now := serial(); now != before {
-		t.Errorf("serial is %s after adding only disabled records, want %s", now, before)
-	}
+	assert.Equal(t, before, serial(), "after adding only disabled records")
+
 	for _, n := range c.Nodes {
 		WaitData(t, n, "kept.zone.test.", dns.TypeA, "192.0.2.1")
 		WaitData(t, n, "off.zone.test.", dns.TypeA)
 	}
+
 	text := request("GET", path+"?include_disabled=false", "", 200)
-	if strings.Contains(text, "192.0.2.2") || strings.Contains(text, "off.zone") {
-		t.Errorf("without disabled records: %s", text)
-	}
-	if text := request("GET", path+"/export", "", 200); strings.Contains(text, "192.0.2.2") || strings.Contains(text, "CHG-7") {
-		t.Errorf("exported: %s", text)
-	}
+	assert.NotContains(t, text, "192.0.2.2", "without disabled records")
+	assert.NotContains(t, text, "off.zone")
+
+	exported := request("GET", path+"/export", "", 200)
+	assert.NotContains(t, exported, "192.0.2.2")
+	assert.NotContains(t, exported, "CHG-7")
+
+	// A search finds comments and disabled records.
 	for query, want := range map[string]string{"CHG-*&object_type=comment": `"content":"CHG-7 ü"`, "192.0.2.3": `"disabled":true`} {
-		if text := request("GET", "/api/v1/servers/localhost/search-data?q="+query, "", 200); !strings.Contains(text, want) {
-			t.Errorf("search for %s: %s, want %s", query, text, want)
-		}
+		text := request("GET", "/api/v1/servers/localhost/search-data?q="+query, "", 200)
+		assert.Contains(t, text, want, "search for %s", query)
 	}
 
 	saved := filepath.Join(t.TempDir(), "eider.backup")
 	RunEider(t, c, "backup", "-c", c.Config, "-n", "0", saved)
+
+	// Comments and records change independently.
 	patch("kept", `"comments":[]`)
 	wantRRset("changing only comments keeps the records", "kept", strings.Replace(kept, comment, `"comments":[]`, 1))
 	patch("kept", `"ttl":60,"records":[{"content":"192.0.2.2"}]`)
 	wantRRset("a disabled record is enabled", "kept",
 		`{"name":"kept.zone.test.","type":"A","ttl":60,"records":[{"content":"192.0.2.2","disabled":false}],"comments":[]}`)
+
+	// A restore, a load and an undeletion keep them.
 	patch("later", `"comments":[{"content":"now"}]`)
 	RunEider(t, c, "restore", "-c", c.Config, "-n", "1", saved)
 	wantRRset("restored", "kept", kept)
@@ -272,24 +283,25 @@ func TestAPICommentsAndDisabledRecords(t *testing.T) {
 	request("DELETE", path, "", 204)
 	RunEider(t, c, "zone", "undelete", "-c", c.Config, "-n", "2", "zone.test")
 	wantRRset("undeleted", "off", off)
+
+	// They are deleted with their RRset.
 	request("PATCH", path, `{"rrsets":[{"changetype":"DELETE","name":"kept.zone.test.","type":"A"}]}`, 204)
 	wantRRset("deleted", "kept", "")
 
+	// Another cluster gets them from the backup.
 	fresh := NewCluster(t, 1, nil)
 	Must(t, fresh.StartAll())
 	WaitLeaderKnown(t, fresh)
 	RunEider(t, fresh, "restore", "-c", fresh.Config, saved)
-	if _, text, _ := (APIClient{T: t, Node: fresh.Nodes[0], Token: APIToken(t, fresh, "robot", "admin")}).Do("GET", path,
-		""); !strings.Contains(text, kept) || !strings.Contains(text, off) {
-		t.Errorf("restored into another cluster: %s", text)
-	}
+	freshAPI := APIClient{T: t, Node: fresh.Nodes[0], Token: APIToken(t, fresh, "robot", "admin")}
+	_, restored, _ := freshAPI.Do("GET", path, "")
+	assert.Contains(t, restored, kept)
+	assert.Contains(t, restored, off)
 
 	long := strings.Repeat("x", 17<<10)
 	text = request("PATCH", path,
 		`{"rrsets":[{"changetype":"REPLACE","name":"long.zone.test.","type":"A","comments":[{"content":"`+long+`"}]}]}`, 422)
-	if !strings.Contains(text, "at most 16384") {
-		t.Errorf("a long comment: %s", text)
-	}
+	assert.Contains(t, text, "at most 16384", "a long comment")
 }
 
 // Of several changes that are conditional on one serial, only one is applied. Without a quorum,
@@ -302,34 +314,36 @@ func TestAPIConditionalWrites(t *testing.T) {
 	second := APIClient{T: t, Node: c.Nodes[1], Token: token}
 	_, _, header := first.Do("GET", path, "")
 	body := `{"rrsets":[{"changetype":"REPLACE","name":"once.zone.test.","type":"A","ttl":60,"records":[{"content":"192.0.2.1"}]}]}`
-	if status, text, _ := first.Do("PATCH", path, body, "If-Match", header.Get("ETag")); status != http.StatusNoContent {
-		t.Fatalf("with the current serial: %d %s", status, text)
-	}
-	if status, text, _ := second.Do("PATCH", path, strings.Replace(body, "192.0.2.1", "192.0.2.2", 1), "If-Match",
-		header.Get("ETag")); status != http.StatusPreconditionFailed {
-		t.Errorf("with an outdated serial: %d %s", status, text)
-	}
+
+	status, text, _ := first.Do("PATCH", path, body, "If-Match", header.Get("ETag"))
+	require.Equal(t, http.StatusNoContent, status, "with the current serial: %s", text)
+
+	status, text, _ = second.Do("PATCH", path, strings.Replace(body, "192.0.2.1", "192.0.2.2", 1), "If-Match",
+		header.Get("ETag"))
+	assert.Equal(t, http.StatusPreconditionFailed, status, "with an outdated serial: %s", text)
+
 	WaitData(t, c.Nodes[1], "once.zone.test.", dns.TypeA, "192.0.2.1")
 
 	c.Nodes[1].Kill()
 	c.Nodes[2].Kill()
 	start := time.Now()
-	status, text, header := first.Do("PATCH", path, body)
-	if status != http.StatusServiceUnavailable && status != http.StatusGatewayTimeout {
-		t.Errorf("without a quorum: %d %s", status, text)
+	status, text, header = first.Do("PATCH", path, body)
+	assert.Contains(t, []int{http.StatusServiceUnavailable, http.StatusGatewayTimeout}, status, "without a quorum: %s", text)
+	if status == http.StatusServiceUnavailable {
+		assert.Equal(t, "1", header.Get("Retry-After"), "Retry-After is missing")
 	}
-	if status == http.StatusServiceUnavailable && header.Get("Retry-After") != "1" {
-		t.Error("Retry-After is missing")
-	}
+
 	t.Logf("response after %v", time.Since(start).Round(time.Millisecond))
+
 	status, text, header = first.Do("PATCH", path+"?dry_run=1", strings.Replace(body, "192.0.2.1", "192.0.2.7", 1))
-	if status != http.StatusOK || !strings.Contains(text, `"rdata":"192.0.2.7"`) || header.Get("ETag") == "" {
-		t.Errorf("dry run without a quorum: %d %s, ETag %q", status, text, header.Get("ETag"))
-	}
+	assert.Equal(t, http.StatusOK, status, "dry run without a quorum: %s", text)
+	assert.Contains(t, text, `"rdata":"192.0.2.7"`)
+	assert.NotEmpty(t, header.Get("ETag"))
+
 	status, text, header = first.Do("GET", path+"?rrset_name=once.zone.test", "")
-	if status != http.StatusOK || !strings.Contains(text, "192.0.2.1") || header.Get("Eider-Stale") == "" {
-		t.Errorf("read without a quorum: %d %s, Eider-Stale %q", status, text, header.Get("Eider-Stale"))
-	}
+	assert.Equal(t, http.StatusOK, status, "read without a quorum: %s", text)
+	assert.Contains(t, text, "192.0.2.1")
+	assert.NotEmpty(t, header.Get("Eider-Stale"))
 }
 
 // lego obtains a certificate with its PowerDNS provider through a follower.
@@ -404,6 +418,7 @@ func TestAPIWaitForAll(t *testing.T) {
 	c, token := APICluster(t)
 	const path = "/api/v1/servers/localhost/zones/zone.test?wait=all"
 	var late atomic.Int64 // counts nodes that missed the 2 seconds that a change waits
+
 	step := func(client, i int, nodes []*eidertest.Node) (behind string) {
 		name := fmt.Sprintf("all%d.zone.test.", client)
 		want := fmt.Sprintf("%q", fmt.Sprint(i))
@@ -413,6 +428,7 @@ func TestAPIWaitForAll(t *testing.T) {
 			t.Errorf("client %d, step %d: %d %s", client, i, status, text)
 			return ""
 		}
+
 		serving := strings.Split(header.Get("Eider-Serving"), ",")
 		for _, n := range nodes {
 			if !slices.Contains(serving, n.ID) {
@@ -421,8 +437,10 @@ func TestAPIWaitForAll(t *testing.T) {
 				t.Errorf("client %d, step %d: node %s serves %s, but Eider-Serving is %s", client, i, n.ID, got, serving)
 			}
 		}
+
 		return header.Get("Eider-Behind")
 	}
+
 	var clients sync.WaitGroup
 	for client := range c.Nodes {
 		clients.Go(func() {
@@ -431,22 +449,21 @@ func TestAPIWaitForAll(t *testing.T) {
 			}
 		})
 	}
+
 	clients.Wait()
 	t.Logf("%d changes; a node was late %d times", 3**apiStepCount, late.Load())
 
 	c.Nodes[2].Kill()
 	shortest := time.Hour
 	const limit = 1500 * time.Millisecond
+
 	for i := 0; i < 5+*apiStepCount/100 || (shortest > limit && i < 50); i++ {
 		start := time.Now() // an election or other tests may delay single changes
-		if behind := step(i%2, *apiStepCount+i, c.Nodes[:2]); !strings.Contains(behind, "2") {
-			t.Errorf("node 2 is dead, but Eider-Behind is %q", behind)
-		}
+		behind := step(i%2, *apiStepCount+i, c.Nodes[:2])
+		assert.Contains(t, behind, "2", "Eider-Behind must name the dead node")
 		shortest = min(shortest, time.Since(start))
 	}
-	if shortest > limit {
-		t.Errorf("a dead node delays changes: the fastest took %v", shortest)
-	}
+	assert.LessOrEqual(t, shortest, limit, "a dead node delays changes")
 }
 
 // A request that is sent to all nodes with one idempotency key while the leader dies is applied
@@ -455,12 +472,14 @@ func TestAPIIdempotencyKey(t *testing.T) {
 	t.Parallel()
 	c, token := APICluster(t)
 	const path = "/api/v1/servers/localhost/zones/zone.test"
+
 	for round := range 1 + *apiStepCount/100 {
 		name := fmt.Sprintf("again%d.zone.test.", round)
 		body := fmt.Sprintf(`{"rrsets":[{"changetype":"EXTEND","name":%q,"type":"A","ttl":60,"records":[{"content":"192.0.2.1"}]}]}`, name)
 		leader := c.Nodes[LeaderIndex(t, c)]
 		answered := make(chan struct{}, 3)
 		var senders sync.WaitGroup
+
 		for _, node := range c.Nodes {
 			senders.Go(func() {
 				err := eidertest.Until("node "+node.ID+" responds", func() bool {
@@ -473,21 +492,20 @@ func TestAPIIdempotencyKey(t *testing.T) {
 					res, err := http.DefaultClient.Do(req)
 					return err == nil && res.Body.Close() == nil && res.StatusCode == http.StatusNoContent
 				})
-				if err != nil {
-					t.Error(err)
-				}
+				assert.NoError(t, err)
+
 				answered <- struct{}{}
 			})
 		}
+
 		leader.Kill()
 		<-answered
 		RunEider(t, c, "record", "remove", "-c", c.Config, name, "A", "-n", c.Nodes[(slices.Index(c.Nodes, leader)+1)%3].ID)
 		Must(t, leader.Start())
 		senders.Wait() // a late copy would add a second history entry
+
 		history := RunEider(t, c, "zone", "history", "zone.test", "-c", c.Config, "--diff", "--limit", "0",
 			"--consistency", "linearizable", "-n", leader.ID)
-		if n := strings.Count(history, "+ "+strings.TrimSuffix(name, ".")); n != 1 {
-			t.Fatalf("round %d: the change was applied %d times:\n%s", round, n, history)
-		}
+		require.Equal(t, 1, strings.Count(history, "+ "+strings.TrimSuffix(name, ".")), "round %d: %s", round, history)
 	}
 }

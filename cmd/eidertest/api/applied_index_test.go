@@ -19,13 +19,15 @@ func TestAppliedIndexIsTheSameOnAllNodes(t *testing.T) {
 			c := StartCluster(t, 3, nil)
 			leader := LeaderIndex(t, c)
 			index := changeIndex(t, WantLine(t, c.Nodes[leader], "ADD: a.zone.test A 192.0.2.1", "OK"))
+
 			restartNode(t, c.Nodes[leader]) // starts a term
 			Run(t, c, "cluster", "wait", "--all")
 			restartNode(t, c.Nodes[(LeaderIndex(t, c)+offset)%3])
 			RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config)
 			RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config, "--index", index)
+
 			var status monitor.ClusterStatus
-			if err := eidertest.Until("all nodes report the same index", func() bool {
+			err := eidertest.Until("all nodes report the same index", func() bool {
 				status = monitor.ClusterStatus{} // decoding keeps the fields that a response omits
 				if c.Nodes[0].Get("/v1/cluster", &status) != nil {
 					return false
@@ -34,7 +36,8 @@ func TestAppliedIndexIsTheSameOnAllNodes(t *testing.T) {
 				return !slices.ContainsFunc(status.Nodes, func(n monitor.NodeStatus) bool {
 					return n.Applied != first || n.Commit != first || n.Checkpointed > first || n.Lag != 0
 				})
-			}); err != nil {
+			})
+			if err != nil {
 				t.Error(err)
 				for _, n := range status.Nodes {
 					t.Errorf("node %s: applied %d, committed %d, in the checkpoint %d, lag %d",

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -26,41 +28,46 @@ func TestMembershipOperationsAreAudited(t *testing.T) {
 	for id, keys := range conf["nodes"].(map[string]any) {
 		keys.(map[string]any)["audit_file"] = filepath.Join(c.Dir, "audit-"+id)
 	}
+
 	text, err = json.Marshal(conf)
 	Must(t, err)
 	Must(t, os.WriteFile(c.Config, text, 0o644))
+
 	Must(t, c.StartAll())
 	leader := c.Nodes[LeaderIndex(t, c)]
 	Must(t, eidertest.Until("three nodes are voters", func() bool { return VoterIDs(leader) == "0 1 2" }))
-	target, other := c.Nodes[(LeaderIndex(t, c)+1)%3], c.Nodes[(LeaderIndex(t, c)+2)%3]
+	target := c.Nodes[(LeaderIndex(t, c)+1)%3]
+	other := c.Nodes[(LeaderIndex(t, c)+2)%3]
+
 	operations := []struct {
 		what, outcome string
 		args          []string
 	}{
-		{"member join 9", "OK", []string{"cluster", "join", "9", "--no-vote"}},
-		{"member remove 9", "OK", []string{"cluster", "remove", "9"}},
-		{"member remove 7", "FAILED", []string{"cluster", "remove", "7"}},
-		{"member demote " + other.ID, "OK", []string{"cluster", "demote", other.ID}},
-		{"member promote " + other.ID, "OK", []string{"cluster", "promote", other.ID}},
-		{"member cleanup", "OK", []string{"cluster", "cleanup", "24h"}},
-		{"recover anyway=false", "FAILED", []string{"cluster", "recover", "--yes"}},
-		{"leadership transfer " + other.ID, "OK", []string{"cluster", "transfer", other.ID}},
-		{"member leave", "OK", []string{"cluster", "leave"}},
+		{what: "member join 9", outcome: "OK", args: []string{"cluster", "join", "9", "--no-vote"}},
+		{what: "member remove 9", outcome: "OK", args: []string{"cluster", "remove", "9"}},
+		{what: "member remove 7", outcome: "FAILED", args: []string{"cluster", "remove", "7"}},
+		{what: "member demote " + other.ID, outcome: "OK", args: []string{"cluster", "demote", other.ID}},
+		{what: "member promote " + other.ID, outcome: "OK", args: []string{"cluster", "promote", other.ID}},
+		{what: "member cleanup", outcome: "OK", args: []string{"cluster", "cleanup", "24h"}},
+		{what: "recover anyway=false", outcome: "FAILED", args: []string{"cluster", "recover", "--yes"}},
+		{what: "leadership transfer " + other.ID, outcome: "OK", args: []string{"cluster", "transfer", other.ID}},
+		{what: "member leave", outcome: "OK", args: []string{"cluster", "leave"}},
 	}
-	for _, a := range operations {
-		out, err := c.Run(append(a.args, SocketOption(target))...)
-		if (err == nil) != (a.outcome == "OK") {
-			t.Fatalf("eider %s: %v\n%s", strings.Join(a.args, " "), err, out)
-		}
+
+	for _, op := range operations {
+		out, err := c.Run(append(op.args, SocketOption(target))...)
+		require.Equal(t, op.outcome == "OK", err == nil, "eider %s: %s: %+v", strings.Join(op.args, " "), out, err)
 	}
+
 	file := filepath.Join(c.Dir, "audit-"+target.ID)
 	Must(t, eidertest.Until("the last operation is in the audit log", func() bool {
 		b, err := os.ReadFile(file)
 		return err == nil && strings.Contains(string(b), `"what":"member leave"`)
 	}))
+
 	b, err := os.ReadFile(file)
 	Must(t, err)
-	for _, a := range operations {
+	for _, op := range operations {
 		found := false
 		for line := range strings.Lines(string(b)) {
 			var entry struct {
@@ -68,14 +75,13 @@ func TestMembershipOperationsAreAudited(t *testing.T) {
 				What    string `json:"what"`
 				Outcome string `json:"outcome"`
 			}
+
 			Must(t, json.Unmarshal([]byte(line), &entry))
 			found = found ||
-				(strings.HasPrefix(entry.What, a.what) && entry.Outcome == a.outcome && entry.Who != "" &&
+				(strings.HasPrefix(entry.What, op.what) && entry.Outcome == op.outcome && entry.Who != "" &&
 					!strings.HasPrefix(entry.Who, "node "))
 		}
-		if !found {
-			t.Errorf("no entry %q with outcome %s and an actor in\n%s", a.what, a.outcome, b)
-		}
+		assert.True(t, found, "no entry %q with outcome %s and an actor in\n%s", op.what, op.outcome, b)
 	}
 }
 

@@ -4,9 +4,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -24,11 +25,12 @@ func TestBulkChangesStayInTheZonesOfTheCaller(t *testing.T) {
 	send := func(method, path, body, want string) string {
 		t.Helper()
 		status, response, _ := robot.DoWithRetry(method, "/eider/v1"+path, body)
-		if status != http.StatusOK || !strings.Contains(response, want) || strings.Contains(response, "hidden") {
-			t.Fatalf("%s %s: got %d %s, want %s and nothing about the other zone", method, path, status, response, want)
-		}
+		require.Equal(t, http.StatusOK, status, "%s %s: %s", method, path, response)
+		require.Contains(t, response, want, "%s %s", method, path)
+		require.NotContains(t, response, "hidden", "%s %s", method, path)
 		return response
 	}
+
 	send("GET", "/replacements?old=192.0.2.80&new=192.0.2.81", "", `"name":"www.zone.test."`)
 
 	// One change has both zones, and the other only the hidden one.

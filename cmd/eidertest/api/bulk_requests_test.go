@@ -6,6 +6,9 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -24,10 +27,13 @@ func TestInterruptedDryRunIsNotDone(t *testing.T) {
 	for _, line := range []string{
 		"zone rollback --dry-run zone.test 1", "zone create --dry-run new.test", "api /eider/v1/changes?dry_run=1 {}",
 	} {
-		out, err := c.Run(append(strings.Fields(line), "--socket", socket)...)
-		if err == nil || !strings.Contains(out, "not done") || strings.Contains(out, "unknown") {
-			t.Errorf("%s: %v\n%s", line, err, out)
-		}
+		t.Run(line, func(t *testing.T) {
+			out, err := c.Run(append(strings.Fields(line), "--socket", socket)...)
+
+			require.Error(t, err, out)
+			assert.Contains(t, out, "not done")
+			assert.NotContains(t, out, "unknown")
+		})
 	}
 }
 

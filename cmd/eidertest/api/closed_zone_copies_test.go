@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -61,37 +63,45 @@ func TestTokenForReverseZoneSeesNoClosedNames(t *testing.T) {
 	Run(t, c, "acl", "add", "--zone", AutoZone, "--token", "ipam", "--allow", "update")
 	const zone, name = "/eider/v1/zones/" + AutoZone, "7." + AutoZone + "."
 	serial := ZoneSerial(t, node, AutoZone+".")
+
 	change := func(do, expect string) string {
 		return fmt.Sprintf(`{"ops":[{"do":%q,"name":%q,"type":"PTR","ttl":5,"records":["manual.test."]}],`+
 			`"expect":[{"name":%[2]q,"type":"PTR","records":[%s]}]}`, do, name, expect)
 	}
+
 	type request struct {
 		method, path, body string
-		status             int
+		status             int // 0: any
 	}
+
 	checkHidden := func(requests ...request) {
 		t.Helper()
 		for _, r := range requests {
-			if status, body, _ := a.Do(r.method, r.path, r.body); r.status != 0 && status != r.status || strings.Contains(body, "payroll") {
-				t.Errorf("%s %s: got %d %s, want the status %d (0: any) and no closed name", r.method, r.path, status, body, r.status)
+			status, body, _ := a.Do(r.method, r.path, r.body)
+			if r.status != 0 {
+				assert.Equal(t, r.status, status, "%s %s: %s", r.method, r.path, body)
 			}
+			assert.NotContains(t, body, "payroll", "%s %s", r.method, r.path)
 		}
 	}
+
 	reads := []request{
-		{"GET", "/eider/v1/rrsets", "", http.StatusOK},
-		{"GET", zone + "/history?diff=1", "", http.StatusOK},
-		{"GET", fmt.Sprint(zone, "/diff?from=", serial-1), "", http.StatusOK},
-		{"GET", "/eider/v1/lookup?type=PTR&name=" + name, "", http.StatusOK},
-		{"GET", "/api/v1/servers/localhost/zones/" + AutoZone + ".", "", http.StatusOK},
-		{"GET", "/api/v1/servers/localhost/zones/" + AutoZone + "./export", "", http.StatusOK},
-		{"GET", "/api/v1/servers/localhost/search-data?q=*", "", http.StatusOK},
+		{method: "GET", path: "/eider/v1/rrsets", status: http.StatusOK},
+		{method: "GET", path: zone + "/history?diff=1", status: http.StatusOK},
+		{method: "GET", path: fmt.Sprint(zone, "/diff?from=", serial-1), status: http.StatusOK},
+		{method: "GET", path: "/eider/v1/lookup?type=PTR&name=" + name, status: http.StatusOK},
+		{method: "GET", path: "/api/v1/servers/localhost/zones/" + AutoZone + ".", status: http.StatusOK},
+		{method: "GET", path: "/api/v1/servers/localhost/zones/" + AutoZone + "./export", status: http.StatusOK},
+		{method: "GET", path: "/api/v1/servers/localhost/search-data?q=*", status: http.StatusOK},
 	}
+
 	checkHidden(reads...)
 	checkHidden(
-		request{"POST", "/eider/v1/changes?dry_run=1", change("add", ""), http.StatusOK},
-		request{"POST", "/eider/v1/changes?dry_run=1", change("replace", ""), http.StatusOK},
-		request{"POST", "/eider/v1/changes", change("replace", `"other.test."`), http.StatusPreconditionFailed},
+		request{method: "POST", path: "/eider/v1/changes?dry_run=1", body: change("add", ""), status: http.StatusOK},
+		request{method: "POST", path: "/eider/v1/changes?dry_run=1", body: change("replace", ""), status: http.StatusOK},
+		request{method: "POST", path: "/eider/v1/changes", body: change("replace", `"other.test."`), status: http.StatusPreconditionFailed},
 	)
+
 	WaitPTR(t, c.Nodes, closedAddress, closedHost)
 
 	// Neither an undo nor a rollback restores the record as a visible one.
@@ -100,16 +110,17 @@ func TestTokenForReverseZoneSeesNoClosedNames(t *testing.T) {
 	var history struct{ Changes []struct{ Change uint64 } }
 	_, body, _ := a.Do("GET", zone+"/history", "")
 	Must(t, json.Unmarshal([]byte(body), &history))
+
 	checkHidden(
-		request{"POST", fmt.Sprint("/eider/v1/changes/", history.Changes[0].Change, "/undo"), "", 0},
-		request{"POST", fmt.Sprint(zone, "/rollback?serial=", serial), "", 0},
+		request{method: "POST", path: fmt.Sprint("/eider/v1/changes/", history.Changes[0].Change, "/undo"), status: 0},
+		request{method: "POST", path: fmt.Sprint(zone, "/rollback?serial=", serial), status: 0},
 	)
+
 	checkHidden(reads...)
 
 	Run(t, c, "acl", "add", "--zone", "closed.test", "--token", "ipam", "--allow", "update", "--type", "TXT")
-	if _, body, _ := a.Do("GET", zone+"/history?diff=1", ""); !strings.Contains(body, closedHost) {
-		t.Errorf("with a rule for the forward zone: %s", body)
-	}
+	_, body, _ = a.Do("GET", zone+"/history?diff=1", "")
+	assert.Contains(t, body, closedHost, "with a rule for the forward zone")
 }
 
 func TestIXFRListsNoClosedData(t *testing.T) {
@@ -118,40 +129,42 @@ func TestIXFRListsNoClosedData(t *testing.T) {
 	node := c.Nodes[0]
 	const secondary = "127.0.0.2"
 	serials := map[string]uint32{}
+
 	for _, zone := range []string{"copy.test.", AutoZone + "."} {
 		// Longer than an IXFR.
 		WantLine(t, node, fmt.Sprintf("ADD: %s 60 TXT %s", zone, strings.Repeat(strings.Repeat("x", 200)+" ", 5)), "OK")
 		serials[zone] = ZoneSerial(t, node, zone)
 		Run(t, c, "acl", "add", "--zone", zone, "--prefix", secondary, "--allow", "transfer")
 	}
+
 	WaitPTR(t, c.Nodes, closedAddress)
 	WaitData(t, node, "www.copy.test.", dns.TypeA)
+
 	ixfr := func(network, zone string, serial uint32) string {
 		t.Helper()
 		client := dns.Client{Net: network, Timeout: eidertest.Patience, Dialer: dialerFrom(network, secondary)}
 		r, _, err := client.Exchange(new(dns.Msg).SetIxfr(zone, serial, "ns.", "h."), node.Query)
 		Must(t, err)
-		if r.Rcode != dns.RcodeSuccess {
-			t.Fatalf("IXFR returned %v, want NOERROR", r)
-		}
+		require.Equal(t, dns.RcodeSuccess, r.Rcode, "%+v", r)
 		return fmt.Sprint(r.Answer)
 	}
+
 	for zone, serial := range serials {
 		for _, network := range []string{"udp", "tcp"} {
 			got := ixfr(network, zone, serial)
-			if strings.Contains(got, closedHost) || strings.Contains(got, closedAddress) ||
-				(network == "tcp" && !strings.Contains(got, "xxx")) {
-				t.Errorf("%s over %s: %s", zone, network, got)
+			assert.NotContains(t, got, closedHost, "%s over %s", zone, network)
+			assert.NotContains(t, got, closedAddress, "%s over %s", zone, network)
+			if network == "tcp" {
+				assert.Contains(t, got, "xxx", "%s over %s", zone, network)
 			}
 		}
 	}
 
+	// Other changes stay incremental.
 	WantLine(t, node, "ADD: plain.copy.test. 60 A 192.0.2.1", "OK")
 	serial := ZoneSerial(t, node, "copy.test.")
 	WantLine(t, node, "REMOVE: plain.copy.test. A", "OK")
-	if got := ixfr("tcp", "copy.test.", serial); !strings.Contains(got, "plain") {
-		t.Errorf("other changes are not incremental: %s", got)
-	}
+	assert.Contains(t, ixfr("tcp", "copy.test.", serial), "plain")
 }
 
 // dialerFrom returns a dialer with a source address.

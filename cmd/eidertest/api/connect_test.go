@@ -5,9 +5,10 @@ import (
 	"net"
 	"net/url"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -21,66 +22,210 @@ func TestConnectMakesAllChangesOrNone(t *testing.T) {
 	for i := range 32 {
 		targets = append(targets, fmt.Sprintf("127.0.1.%d@9", i+1))
 	}
+
 	Run(t, c, "zone", "create", "full.test", "notify="+strings.Join(targets, ","))
 	Run(t, c, "zone", "set", "zone.test", "notify=off")
 	RunLines(t, c, "record add _acme-challenge.other.zone.test CNAME x.example.net.", "record add away.zone.test NS ns.example.net.")
 	const path, rules = "/eider/v1/connect", "/eider/v1/rules"
 	const certbot = `{"client":"certbot","names":["zone.test","*.zone.test","www.zone.test"]}`
 	const rule = `{"zone":"zone.test","key":"certbot-zone-test","allow":["update"],"owner":"any"}`
+
 	RunAPISteps(t, c, APIToken(t, c, "robot", "admin"), []APIStep{
-		{"the table", "GET", path, "", 200, `"id":"knot"`},
-		{"an unknown client", "POST", path, `{"client":"acme","names":["zone.test"]}`, 422, "valid clients: certbot"},
-		{"no zone", "POST", path, `{"client":"lego","names":["zone.test","example.net"]}`, 422, "no zone contains"},
-		{"an alias", "POST", path, `{"client":"lego","names":["other.zone.test"]}`, 422, "is an alias"},
-		{"a delegation", "POST", path, `{"client":"lego","names":["a.away.zone.test"]}`, 422, "is delegated"},
-		{"keys do not expire", "POST", path, `{"client":"lego","names":["zone.test"],"life":"9d"}`, 422, "only tokens"},
-		{"a name with syntax", "POST", path, `{"client":"lego","names":["zone.test"],"credential":"a;b"}`, 422, `"field":"credential"`},
-		{"no HTTPS", "POST", path, `{"client":"router","names":["zone.test"]}`, 422, "eider https enable"},
-		{"a list as a name", "POST", path, `{"client":"lego","names":["a.zone.test,b.zone.test"]}`, 422, "separated by spaces"},
-		{"below a wildcard", "POST", path, `{"client":"external-dns","names":["*.zone.test"]}`, 422, "all names below"},
-		{"no host name", "POST", path, `{"client":"router","names":["a'b.zone.test"]}`, 422, "not a host name"},
-		{"no address", "POST", path, `{"client":"nsd","names":["zone.test"]}`, 422, `"field":"address"`},
-		{"the last step fails", "POST", path, `{"client":"nsd","names":["full.test"],"address":"127.0.0.1@9"}`, 422, "too many targets"},
-		{"a dry run", "POST", path + "?dry_run=1", certbot, 200, "certbot-zone-test"},
-		{"no key is left", "GET", "/eider/v1/keys", "", 200, "[]"},
-		{"a rule for each challenge", "POST", path, certbot, 200, `"existed":false,"rules":[1,2]`},
-		{"a repetition", "POST", path, certbot, 200, `"existed":true,"rules":[1,2]`},
-		{"certbot renews only with an absolute path", "POST", path, certbot, 200, "$PWD/rfc2136.ini"},
-		{"a secondary", "POST", path, `{"client":"nsd","names":["zone.test"],"address":"127.0.0.1@9"}`, 200, "request-xfr"},
-		{"a colleague", "POST", path, `{"client":"colleague","names":["zone.test"],"credential":"bob"}`, 200, "/ui/"},
+		{Rule: "the table", Method: "GET", Path: path, Status: 200, Want: `"id":"knot"`},
 		{
-			"a colleague gets further zones, and no new link", "POST", path,
-			`{"client":"colleague","names":["zone.test","full.test"],"credential":"bob"}`, 200, `{"text":"","usage":"the user signs in`,
+			Rule:   "an unknown client",
+			Method: "POST",
+			Path:   path,
+			Body:   `{"client":"acme","names":["zone.test"]}`,
+			Status: 422,
+			Want:   "valid clients: certbot",
 		},
-		{"the further rule", "GET", rules, "", 200, `"zone":"full.test."`},
-		{"an edit of another rule", "PUT", rules + "/2?expect=" + url.QueryEscape(rule), rule, 412, "differs"},
-		{"an edit of no rule", "PUT", rules + "/9", rule, 404, "rule 9"},
-		{"an edit has warnings", "PUT", rules + "/2?dry_run=1", strings.Replace(rule, "update", "query", 1), 200, "queries_closed"},
-		{"the last administrator", "DELETE", "/eider/v1/tokens/robot?dry_run=1", "", 200, "last_administrator"},
-		{"an edit", "PUT", rules + "/2", rule, 204, ""},
-		{"a key that can do more is not passed on", "POST", path, certbot, 422, "rule 2 gives"},
+		{
+			Rule:   "no zone",
+			Method: "POST",
+			Path:   path,
+			Body:   `{"client":"lego","names":["zone.test","example.net"]}`,
+			Status: 422,
+			Want:   "no zone contains",
+		},
+		{
+			Rule:   "an alias",
+			Method: "POST",
+			Path:   path,
+			Body:   `{"client":"lego","names":["other.zone.test"]}`,
+			Status: 422,
+			Want:   "is an alias",
+		},
+		{
+			Rule:   "a delegation",
+			Method: "POST",
+			Path:   path,
+			Body:   `{"client":"lego","names":["a.away.zone.test"]}`,
+			Status: 422,
+			Want:   "is delegated",
+		},
+		{
+			Rule:   "keys do not expire",
+			Method: "POST",
+			Path:   path,
+			Body:   `{"client":"lego","names":["zone.test"],"life":"9d"}`,
+			Status: 422,
+			Want:   "only tokens",
+		},
+		{
+			Rule:   "a name with syntax",
+			Method: "POST",
+			Path:   path,
+			Body:   `{"client":"lego","names":["zone.test"],"credential":"a;b"}`,
+			Status: 422,
+			Want:   `"field":"credential"`,
+		},
+		{
+			Rule:   "no HTTPS",
+			Method: "POST",
+			Path:   path,
+			Body:   `{"client":"router","names":["zone.test"]}`,
+			Status: 422,
+			Want:   "eider https enable",
+		},
+		{
+			Rule:   "a list as a name",
+			Method: "POST",
+			Path:   path,
+			Body:   `{"client":"lego","names":["a.zone.test,b.zone.test"]}`,
+			Status: 422,
+			Want:   "separated by spaces",
+		},
+		{
+			Rule:   "below a wildcard",
+			Method: "POST",
+			Path:   path,
+			Body:   `{"client":"external-dns","names":["*.zone.test"]}`,
+			Status: 422,
+			Want:   "all names below",
+		},
+		{
+			Rule:   "no host name",
+			Method: "POST",
+			Path:   path,
+			Body:   `{"client":"router","names":["a'b.zone.test"]}`,
+			Status: 422,
+			Want:   "not a host name",
+		},
+		{
+			Rule:   "no address",
+			Method: "POST",
+			Path:   path,
+			Body:   `{"client":"nsd","names":["zone.test"]}`,
+			Status: 422,
+			Want:   `"field":"address"`,
+		},
+		{
+			Rule:   "the last step fails",
+			Method: "POST",
+			Path:   path,
+			Body:   `{"client":"nsd","names":["full.test"],"address":"127.0.0.1@9"}`,
+			Status: 422,
+			Want:   "too many targets",
+		},
+		{Rule: "a dry run", Method: "POST", Path: path + "?dry_run=1", Body: certbot, Status: 200, Want: "certbot-zone-test"},
+		{Rule: "no key is left", Method: "GET", Path: "/eider/v1/keys", Status: 200, Want: "[]"},
+		{Rule: "a rule for each challenge", Method: "POST", Path: path, Body: certbot, Status: 200, Want: `"existed":false,"rules":[1,2]`},
+		{Rule: "a repetition", Method: "POST", Path: path, Body: certbot, Status: 200, Want: `"existed":true,"rules":[1,2]`},
+		{
+			Rule:   "certbot renews only with an absolute path",
+			Method: "POST",
+			Path:   path,
+			Body:   certbot,
+			Status: 200,
+			Want:   "$PWD/rfc2136.ini",
+		},
+		{
+			Rule:   "a secondary",
+			Method: "POST",
+			Path:   path,
+			Body:   `{"client":"nsd","names":["zone.test"],"address":"127.0.0.1@9"}`,
+			Status: 200,
+			Want:   "request-xfr",
+		},
+		{
+			Rule:   "a colleague",
+			Method: "POST",
+			Path:   path,
+			Body:   `{"client":"colleague","names":["zone.test"],"credential":"bob"}`,
+			Status: 200,
+			Want:   "/ui/",
+		},
+		{
+			Rule:   "a colleague gets further zones, and no new link",
+			Method: "POST",
+			Path:   path,
+			Body:   `{"client":"colleague","names":["zone.test","full.test"],"credential":"bob"}`,
+			Status: 200,
+			Want:   `{"text":"","usage":"the user signs in`,
+		},
+		{Rule: "the further rule", Method: "GET", Path: rules, Status: 200, Want: `"zone":"full.test."`},
+		{
+			Rule:   "an edit of another rule",
+			Method: "PUT",
+			Path:   rules + "/2?expect=" + url.QueryEscape(rule),
+			Body:   rule,
+			Status: 412,
+			Want:   "differs",
+		},
+		{Rule: "an edit of no rule", Method: "PUT", Path: rules + "/9", Body: rule, Status: 404, Want: "rule 9"},
+		{
+			Rule:   "an edit has warnings",
+			Method: "PUT",
+			Path:   rules + "/2?dry_run=1",
+			Body:   strings.Replace(rule, "update", "query", 1),
+			Status: 200,
+			Want:   "queries_closed",
+		},
+		{
+			Rule:   "the last administrator",
+			Method: "DELETE",
+			Path:   "/eider/v1/tokens/robot?dry_run=1",
+			Status: 200,
+			Want:   "last_administrator",
+		},
+		{Rule: "an edit", Method: "PUT", Path: rules + "/2", Body: rule, Status: 204},
+		{Rule: "a key that can do more is not passed on", Method: "POST", Path: path, Body: certbot, Status: 422, Want: "rule 2 gives"},
 	})
+
 	WantTexts(t, Run(t, c, "zone", "show", "zone.test"), "only:127.0.0.1@9%nsd-")
-	if out := Connect(t, c, "lego", "zone.test", "--dry-run"); strings.Contains(out, "SECRET") || !strings.Contains(out, "lego-zone-test") {
-		t.Errorf("a dry run printed\n%s", out)
-	}
-	invitation := Run(t, c, "connect", "colleague", "zone.test", "--credential", "carol")
-	if strings.Contains(invitation, "warning") {
-		t.Errorf("a new user with a new rule caused a warning:\n%s", invitation)
-	}
-	WantTexts(t, invitation, "to open it on another computer, first run there")
-	WantTexts(t, Run(t, c, "connect", "colleague", "full.test", "--credential", "carol"), "kept the existing user carol")
-	Run(t, c, "user", "add", "dave", "--role", "read")
-	MustFail(t, c, "with the role read", "connect", "colleague", "zone.test", "--credential", "dave")
+
+	t.Run("a dry run shows no secret", func(t *testing.T) {
+		out := Connect(t, c, "lego", "zone.test", "--dry-run")
+		assert.NotContains(t, out, "SECRET")
+		assert.Contains(t, out, "lego-zone-test")
+	})
+
+	t.Run("invitations of colleagues", func(t *testing.T) {
+		invitation := Run(t, c, "connect", "colleague", "zone.test", "--credential", "carol")
+		assert.NotContains(t, invitation, "warning", "a new user with a new rule caused a warning")
+
+		WantTexts(t, invitation, "to open it on another computer, first run there")
+		WantTexts(t, Run(t, c, "connect", "colleague", "full.test", "--credential", "carol"), "kept the existing user carol")
+		Run(t, c, "user", "add", "dave", "--role", "read")
+		MustFail(t, c, "with the role read", "connect", "colleague", "zone.test", "--credential", "dave")
+	})
+
+	// A name that exists only through a wildcard causes a warning.
 	RunLines(t, c, "record add *.w.zone.test A 192.0.2.1", "record add a.b.w.zone.test A 192.0.2.1")
+
 	for name, want := range map[string]bool{"x.w": true, "x.y.w": true, "*.w": false, "b.w": false, "a.b.w": false, "x.b.w": false} {
-		if out := Run(t, c, "connect", "lego", name+".zone.test", "--dry-run"); strings.Contains(out, "through a wildcard") != want {
-			t.Errorf("%s: want a warning: %v, got\n%s", name, want, out)
-		}
+		t.Run(name, func(t *testing.T) {
+			out := Run(t, c, "connect", "lego", name+".zone.test", "--dry-run")
+			assert.Equal(t, want, strings.Contains(out, "through a wildcard"), out)
+		})
 	}
-	if first, second := Connect(t, c, "lego", "zone.test"), Connect(t, c, "lego", "zone.test"); first != second {
-		t.Errorf("a repetition printed\n%s\nafter\n%s", second, first)
-	}
+
+	t.Run("a repetition prints the same", func(t *testing.T) {
+		first := Connect(t, c, "lego", "zone.test")
+		second := Connect(t, c, "lego", "zone.test")
+		assert.Equal(t, first, second)
+	})
 }
 
 func TestConnectAllZonesAndDisconnect(t *testing.T) {
@@ -122,16 +267,19 @@ func TestMembersOfTheCatalogOfAllZones(t *testing.T) {
 	silent, err := net.ListenPacket("udp", "127.0.0.1:0")
 	Must(t, err)
 	defer silent.Close()
+
 	const catalog = "all-zones.invalid."
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key", "auto_zone": true})
-	before, after := filepath.Join(t.TempDir(), "before"), filepath.Join(t.TempDir(), "after")
+	before := filepath.Join(t.TempDir(), "before")
+	after := filepath.Join(t.TempDir(), "after")
 	run := func(line string) string { return Run(t, c, strings.Fields(line)...) }
+
 	wantMember := func(zone string, want bool) {
 		t.Helper()
-		if out := run("zone dump " + catalog); strings.Contains(out, zone) != want {
-			t.Errorf("%s: want a member: %v, got\n%s", zone, want, out)
-		}
+		dump := run("zone dump " + catalog)
+		assert.Equal(t, want, strings.Contains(dump, zone), "membership of %s in\n%s", zone, dump)
 	}
+
 	RunLines(t, c, "key init-secret", "zone create cat.test --ns invalid catalog=producer", "zone create moved.test member=cat.test",
 		"zone create closed.test", "acl add --zone closed.test --prefix 10.0.0.0/8 --allow query", "zone create private.test")
 	Run(t, c, "backup", before)
@@ -144,6 +292,7 @@ func TestMembersOfTheCatalogOfAllZones(t *testing.T) {
 	run("zone delete private.test")
 	deletion := LastChange(t, c)
 	run("acl add --zone private.test --prefix 10.0.0.0/8 --allow query")
+
 	for _, args := range [][]string{{"undo", deletion}, {"restore", "--zone", "private.test", after}} {
 		WantTexts(t, Run(t, c, args...), "private.test. is left out")
 		wantMember("private.test", false)
@@ -155,16 +304,16 @@ func TestMembersOfTheCatalogOfAllZones(t *testing.T) {
 		run("zone create new.test"), run("zone delete new.test"), run("undo " + LastChange(t, c)), run("zone delete new.test"),
 		run("zone undelete new.test"), WantLine(t, c.Nodes[0], "ADD: www.auto.example. 60 A 192.0.2.1", "OK"),
 	} {
-		if regexp.MustCompile(`(?m)^OK .*zone=` + catalog).MatchString(out) {
-			t.Errorf("a response names the catalog: %s", out)
-		}
+		assert.NotRegexp(t, `(?m)^OK .*zone=`+catalog, out)
 	}
+
 	wantMember("new.test", true)
 	wantMember("auto.example", true)
 	MustFail(t, c, catalog+" at ", "zone", "create", "awaited.test", "--wait", "1ms")
 
 	// PowerDNS clients send an empty catalog without knowing of it.
-	RunAPISteps(t, c, APIToken(t, c, "robot", "admin"), []APIStep{{"an empty catalog", "PUT", OwnersZonePath, `{"catalog":""}`, 204, ""}})
+	RunAPISteps(t, c, APIToken(t, c, "robot", "admin"),
+		[]APIStep{{Rule: "an empty catalog", Method: "PUT", Path: OwnersZonePath, Body: `{"catalog":""}`, Status: 204}})
 	wantMember("zone.test", true)
 
 	// --wait includes a zone that joins, and `zone show` names the secondaries that it would ignore.
@@ -176,9 +325,7 @@ func TestMembersOfTheCatalogOfAllZones(t *testing.T) {
 	// A forced rule for queries names the rule that the secondary lacks.
 	const missingRule = "acl add --zone zone.test. --key edge. --allow query"
 	WantTexts(t, run("acl add --zone zone.test --prefix 10.0.0.0/8 --allow query --force"), "eider "+missingRule)
-	if out := run(missingRule); strings.Contains(out, "Knot") {
-		t.Errorf("the warning remains:\n%s", out)
-	}
+	assert.NotContains(t, run(missingRule), "Knot", "the warning remains")
 
 	// A restore warns of the zones that it takes from the secondaries.
 	RunLines(t, c, "zone set moved.test member=", "zone set moved.test member="+catalog)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -78,46 +79,65 @@ func TestPendingChangeNeedsCurrentRules(t *testing.T) {
 	Run(t, c, "zone", "set", "zone.test", "dnssec=on", "-n", "0")
 	Must(t, eidertest.Until("the zone is signed", func() bool { return len(c.Nodes[0].Data("zone.test.", dns.TypeDNSKEY)) > 0 }))
 	a := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "rules")}
+
 	start := func(step string) (path string) {
 		t.Helper()
-		a.CheckOwnerRequests(OwnerRequest{"a pending change", "POST", "/eider/v1/changes?confirm=1h", step, 200, ""})
+		a.CheckOwnerRequests(OwnerRequest{
+			Rule:   "a pending change",
+			Method: "POST",
+			Path:   "/eider/v1/changes?confirm=1h",
+			Body:   step,
+			Status: 200,
+		})
 		var trials []struct{ ID string }
 		_, text, _ := a.Do("GET", "/eider/v1/trials", "")
 		Must(t, json.Unmarshal([]byte(text), &trials))
-		if len(trials) != 1 {
-			t.Fatalf("pending changes: %s", text)
-		}
+		require.Len(t, trials, 1, "pending changes")
 		return "/eider/v1/trials/" + trials[0].ID
 	}
+
 	rule := allowUpdates(t, c, "--type", "A")
 	path := start(recordStep("replace", "www", "A", "192.0.2.9"))
-	for _, tt := range []struct{ rule, want string }{
-		{"", "to change zone.test"},
-		{"--type TXT", "to change www.zone.test. A"},
-		{"--type A --own", "limited to its own records"},
-	} {
+
+	insufficientRules := []struct{ rule, want string }{
+		{rule: "", want: "to change zone.test"},
+		{rule: "--type TXT", want: "to change www.zone.test. A"},
+		{rule: "--type A --own", want: "limited to its own records"},
+	}
+
+	for _, tt := range insufficientRules {
 		Run(t, c, "acl", "remove", rule, "-n", "0")
 		if tt.rule != "" {
 			rule = allowUpdates(t, c, strings.Fields(tt.rule)...)
 		}
+
 		a.CheckOwnerRequests(
-			OwnerRequest{tt.rule, "POST", path + "/undo", "", 403, tt.want},
-			OwnerRequest{tt.rule, "POST", path + "/confirm", "", 403, tt.want},
+			OwnerRequest{Rule: tt.rule, Method: "POST", Path: path + "/undo", Status: 403, Want: tt.want},
+			OwnerRequest{Rule: tt.rule, Method: "POST", Path: path + "/confirm", Status: 403, Want: tt.want},
 		)
+
 		if tt.rule == "" {
 			rule = allowUpdates(t, c, "--type", "MX")
 		}
 	}
+
+	// With its rule back, the token can undo the change.
 	Run(t, c, "acl", "remove", rule, "-n", "0")
 	rule = allowUpdates(t, c, "--type", "A")
-	a.CheckOwnerRequests(OwnerRequest{"the rule is back", "POST", path + "/undo", "", 200, ""})
+	a.CheckOwnerRequests(OwnerRequest{Rule: "the rule is back", Method: "POST", Path: path + "/undo", Status: 200})
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 
+	// A rule for pools covers the addresses that a pool has replaced.
 	Run(t, c, "acl", "remove", rule, "-n", "0")
 	allowUpdates(t, c, "--type", "POOL")
 	for _, action := range []string{"/undo", "/confirm"} {
 		path = start(recordStep("replace", "www", "POOL", "192.0.2.1"))
-		a.CheckOwnerRequests(OwnerRequest{"a pool that replaced addresses", "POST", path + action, "", 200, ""})
+		a.CheckOwnerRequests(OwnerRequest{
+			Rule:   "a pool that replaced addresses",
+			Method: "POST",
+			Path:   path + action,
+			Status: 200,
+		})
 	}
 }
 

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -30,12 +32,15 @@ func TestDynDNSClients(t *testing.T) {
 	}
 	c := NewCluster(t, 3, nil)
 	cert := NewServerCertificate(t)
+
 	shell := func(script string) (string, error) {
 		cmd := exec.CommandContext(t.Context(), "sh", "-ec", script)
-		cmd.Dir, cmd.Env = c.Dir, []string{"PATH=" + os.Getenv("PATH"), "HOME=" + c.Dir}
+		cmd.Dir = c.Dir
+		cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + c.Dir}
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}
+
 	Must(t, withOutput(shell(`ip link set lo up
 		ip address add 192.0.2.0/24 dev lo
 		ip link add eth0 type veth peer name peer0
@@ -46,11 +51,13 @@ func TestDynDNSClients(t *testing.T) {
 		mount --bind hosts /etc/hosts
 		mount -t tmpfs tmpfs /etc/ssl/certs
 		cp `+cert.CA+` /etc/ssl/certs/ca-certificates.crt`)))
+
 	leaf, key, err := cert.Authority.Issue(pki.Name{Cluster: "anyone", Role: pki.RoleNode, ID: "ns1"},
 		[]string{"ns.example.com"}, time.Now(), time.Hour)
 	Must(t, err)
 	Must(t, pki.WritePair(cert.Cert, cert.Key, []*x509.Certificate{leaf}, key, true))
 	addresses := []string{"192.0.2.1", "192.0.2.2", "192.0.2.3"}
+
 	for i, node := range c.Nodes {
 		text := strings.NewReplacer(addresses[0], addresses[i], "/etc/eider", filepath.Dir(cert.Cert)).
 			Replace(ManualBlock(t, "routers config:"))
@@ -58,20 +65,24 @@ func TestDynDNSClients(t *testing.T) {
 		Must(t, json.Unmarshal([]byte(text), &keys))
 		Must(t, node.Own(keys))
 	}
+
 	Must(t, c.StartAll())
 	Run(t, c, "cluster", "wait", "--all")
 	prelude := fmt.Sprintf("eider() { %q \"$@\" -c %q; }\n", c.Bin, c.Config)
 	Must(t, withOutput(shell(prelude+ManualBlock(t, "routers commands:"))))
 	token, err := os.ReadFile(filepath.Join(c.Dir, "token"))
 	Must(t, err)
+
 	clients := map[string]string{
 		"inadyn":   `inadyn --loglevel debug --once --force --foreground --no-pidfile --config "$PWD/inadyn.conf" --cache-dir "$PWD"`,
 		"ddclient": `rm -f ddclient.cache; ddclient -verbose -daemon 0 -file ddclient.conf -cache "$PWD/ddclient.cache"`,
 	}
+
 	for name := range clients {
 		text := strings.Replace(ManualBlock(t, "routers "+name+":"), "TOKEN", strings.TrimSpace(string(token)), 1)
 		Must(t, os.WriteFile(filepath.Join(c.Dir, name+".conf"), []byte(text), 0o600))
 	}
+
 	update := func(command, address string) {
 		t.Helper()
 		var out string
@@ -79,12 +90,15 @@ func TestDynDNSClients(t *testing.T) {
 			out, err = shell(command)
 			return strings.TrimSpace(out) != "911" && !strings.Contains(out, "503 Service Unavailable")
 		}))
+
 		t.Logf("%s", out)
 		Must(t, err)
 		for _, node := range c.Nodes {
 			WaitData(t, node, "home.dyn.example.com.", dns.TypeA, address)
 		}
 	}
+
+	// Each client updates the name through each node.
 	for _, address := range addresses {
 		Must(t, os.WriteFile("/etc/hosts", []byte(address+" ns.example.com\n"), 0o644))
 		for _, command := range clients {
@@ -93,9 +107,12 @@ func TestDynDNSClients(t *testing.T) {
 		}
 	}
 
+	// The configuration from `eider connect` works.
 	Must(t, os.WriteFile(filepath.Join(c.Dir, "inadyn.conf"), []byte(Connect(t, c, "router", "cabin.dyn.example.com")), 0o600))
 	update(clients["inadyn"]+" --iface eth0", "203.0.113.9")
 	WaitData(t, c.Nodes[0], "cabin.dyn.example.com.", dns.TypeA, "203.0.113.9")
+
+	// It refuses names that a router cannot change, and quotes wildcards.
 	RunLines(t, c, "record add pool.dyn.example.com POOL 192.0.2.1", "record add --owner ci ci.dyn.example.com A 192.0.2.1")
 	MustFail(t, c, "its POOL record", "connect", "router", "pool.dyn.example.com")
 	MustFail(t, c, "eider owner release", "connect", "router", "ci.dyn.example.com")
@@ -104,10 +121,13 @@ func TestDynDNSClients(t *testing.T) {
 	curl := strings.TrimSpace(ManualBlock(t, "routers curl:"))
 	update(curl+" --http1.0", "198.51.100.7")
 
+	// Without a quorum, even an unchanged address fails.
 	c.Nodes[0].Kill()
 	c.Nodes[1].Kill()
-	if out, err := shell(curl + " -i"); err != nil || !strings.HasPrefix(out, "HTTP/1.1 503") || !strings.HasSuffix(out, "\n911\n") {
-		t.Errorf("an unchanged address without a quorum: %v: %s", err, out)
-	}
+	out, err := shell(curl + " -i")
+	require.NoError(t, err, out)
+	assert.Regexp(t, `^HTTP/1\.1 503`, out)
+	assert.Regexp(t, `\n911\n$`, out)
+
 	c.StopAll()
 }

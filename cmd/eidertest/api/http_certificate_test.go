@@ -10,6 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -21,6 +24,7 @@ func TestHTTPCertificate(t *testing.T) {
 	cert := NewServerCertificate(t)
 	c := NewCluster(t, 1, nil)
 	node := c.Nodes[0]
+
 	b, err := os.ReadFile(c.Config)
 	Must(t, err)
 	var conf map[string]any
@@ -30,6 +34,7 @@ func TestHTTPCertificate(t *testing.T) {
 	b, err = json.Marshal(conf)
 	Must(t, err)
 	Must(t, os.WriteFile(c.Config, b, 0o644))
+
 	Must(t, node.Start())
 	RunEider(t, c, "cluster", "wait", "-c", c.Config)
 
@@ -37,11 +42,13 @@ func TestHTTPCertificate(t *testing.T) {
 	ca, err := os.ReadFile(cert.CA)
 	Must(t, err)
 	roots.AppendCertsFromPEM(ca)
+
 	type response struct {
 		status  int
 		cookies []*http.Cookie
 		cert    *x509.Certificate
 	}
+
 	request := func(method, path, body string) response {
 		t.Helper()
 		client := http.Client{Timeout: eidertest.Patience, Transport: &http.Transport{
@@ -52,34 +59,38 @@ func TestHTTPCertificate(t *testing.T) {
 		res, err := client.Do(req)
 		Must(t, err)
 		defer res.Body.Close()
-		return response{res.StatusCode, res.Cookies(), res.TLS.PeerCertificates[0]}
+
+		return response{status: res.StatusCode, cookies: res.Cookies(), cert: res.TLS.PeerCertificates[0]}
 	}
+
 	for path, status := range map[string]int{"/health": 200, "/metrics": 200, "/ui/": 200, "/api/v1/servers": 401} {
-		if got := request("GET", path, "").status; got != status {
-			t.Errorf("GET %s: %d, want %d", path, got, status)
-		}
+		assert.Equal(t, status, request("GET", path, "").status, "GET %s", path)
 	}
+
+	// The link has the address, because the name in the certificate does not lead to loopback.
 	var created struct{ Link string }
 	Must(t, json.Unmarshal([]byte(Run(t, c, "web", "--json")), &created))
 	base, link, _ := strings.Cut(created.Link, "/ui/#link=")
-	if base != "https://"+node.HTTP { // the name in the certificate does not lead to loopback
-		t.Errorf("the link is %s", created.Link)
-	}
+	assert.Equal(t, "https://"+node.HTTP, base, created.Link)
+
 	cookies := request("POST", "/eider/v1/session", `{"link":"`+link+`"}`).cookies
-	if len(cookies) != 1 || cookies[0].Name != "__Host-eider" || !cookies[0].Secure {
-		t.Errorf("cookies over TLS: %v", cookies)
-	}
-	if res, err := http.Get("http://" + node.HTTP + "/metrics"); err == nil {
-		res.Body.Close()
-		if res.StatusCode == http.StatusOK {
-			t.Error("the node responded to plain HTTP")
+	require.Len(t, cookies, 1, "cookies over TLS")
+	assert.Equal(t, "__Host-eider", cookies[0].Name)
+	assert.True(t, cookies[0].Secure)
+
+	t.Run("plain HTTP is refused", func(t *testing.T) {
+		if res, err := http.Get("http://" + node.HTTP + "/metrics"); err == nil {
+			res.Body.Close()
+			assert.NotEqual(t, http.StatusOK, res.StatusCode, "the node responded to plain HTTP")
 		}
-	}
+	})
+
 	expires := cert.Renew(t, 6*time.Hour)
 	Must(t, eidertest.Until("the node presents the renewed certificate", func() bool {
 		return request("GET", "/health", "").cert.NotAfter.Equal(expires)
 	}))
 
+	// A reload reports a broken certificate.
 	Must(t, os.WriteFile(cert.Cert, []byte("broken"), 0o600))
 	WantTexts(t, Run(t, c, "config", "reload", "-n", node.ID), "cannot reload http_cert_file")
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/quic-go/quic-go"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -116,13 +117,17 @@ func TestLongHTTPSWithRealClients(t *testing.T) {
 	eidertest.Long(t)
 	RequireTools(t, "curl", "inadyn", "kdig", "certutil", "chromium-headless-shell")
 	const eabKey = "c2VjcmV0LW9mLXRoZS1leHRlcm5hbC1hY2NvdW50LTEyMzQ1"
+
 	c := startACMECluster(t, map[string]any{
 		"externalAccountBindingRequired": true, "externalAccountMACKeys": map[string]string{"id": eabKey},
 		"caaIdentities": []string{"ca.test"},
 	})
+
 	if c == nil {
 		return
 	}
+
+	// Orders fail until CAA allows the CA and the external account is given.
 	WaitOutput(t, "encrypted DNS have no certificate", healthOutput(c.Cluster))
 	c.run("record add example.com. CAA 0 issue other.test")
 	advice := strings.Split(c.enable("do not allow this CA"), "`")[1]
@@ -132,9 +137,8 @@ func TestLongHTTPSWithRealClients(t *testing.T) {
 	c.enable("NEXT ORDER", "--eab-id", "id", "--eab-key-file", WriteFile(t, filepath.Join(c.Dir, "eab"), eabKey+"\n"))
 	c.waitNoChallenge()
 	WaitData(t, c.Nodes[0], sharedName+".", dns.TypeA, "192.0.2.10", "192.0.2.11", "192.0.2.12")
-	if text := c.run("config show --origin") + c.run("changes --all") + c.Nodes[0].Log(); strings.Contains(text, eabKey) {
-		t.Errorf("the key of the external account is visible:\n%s", text)
-	}
+	text := c.run("config show --origin") + c.run("changes --all") + c.Nodes[0].Log()
+	assert.NotContains(t, text, eabKey, "the key of the external account is visible")
 
 	token := APIToken(t, c.Cluster, "router", "admin")
 	WriteFile(t, filepath.Join(c.Dir, "inadyn.conf"), strings.Replace(ManualBlock(t, "routers inadyn:"), "TOKEN", token, 1))
@@ -142,17 +146,21 @@ func TestLongHTTPSWithRealClients(t *testing.T) {
 		touch hosts; mount --bind hosts /etc/hosts
 		mount -t tmpfs tmpfs /etc/ssl/certs; cp %[1]s /etc/ssl/certs/ca-certificates.crt
 		mkdir -p .pki/nssdb; certutil -d sql:.pki/nssdb -A -t C,, -n test -i %[1]s`, c.pebble.Root)
+
+	// Real clients accept the certificate of each node.
 	for _, node := range c.Nodes {
 		Must(t, c.served(node).VerifyHostname(node.ID+"."+sharedName))
 		c.shell("echo %s %s > hosts", publicHost(node), sharedName)
 		WantTexts(t, c.shell("curl -fsSL --cacert %s https://%s/", c.pebble.Root, sharedName), "<title>Eider")
 		WantTexts(t, c.shell("chromium-headless-shell --no-sandbox --dump-dom https://%s/", sharedName), "<title>", "Eider</title>")
+
 		for _, transport := range []string{"+tls", "+https -p 8443"} {
 			WaitOutput(t, "NOERROR", func() string {
 				return c.shell("kdig %s +tls-ca=%s +tls-hostname=%s @%s example.com || true",
 					transport, c.pebble.Root, sharedName, publicHost(node))
 			})
 		}
+
 		conf := trusting(t, c.pebble.Root) // kdig 3.2 cannot check certificates over QUIC
 		conf.ServerName = sharedName
 		conf.NextProtos = []string{"doq"}
@@ -160,10 +168,12 @@ func TestLongHTTPSWithRealClients(t *testing.T) {
 			conn, err := quic.DialAddr(t.Context(), publicHost(node)+":853", conf, nil)
 			return err == nil && conn.CloseWithError(0, "") == nil
 		}))
+
 		WaitOutput(t, "203.0.113.9", func() string {
 			t.Log(c.shell(`inadyn --once --force --foreground --no-pidfile --config "$PWD/inadyn.conf" --cache-dir "$PWD" || true`))
 			return fmt.Sprint(node.Data("home.dyn.example.com.", dns.TypeA))
 		})
+
 		c.run("record remove home.dyn.example.com. A")
 		c.run("cluster wait --all")
 	}
@@ -172,22 +182,25 @@ func TestLongHTTPSWithRealClients(t *testing.T) {
 	for _, verb := range []string{"switch-secret", "retire-secret"} {
 		Must(t, eidertest.Until(verb, func() bool { _, err := c.Run("key", verb, "-c", c.Config); return err == nil }))
 	}
+
+	// A node that joins later orders its certificate once.
 	later, err := c.Add("3", nil)
 	Must(t, err)
 	c.configure(later)
 	Must(t, later.Start("--join", c.Nodes[0].Raft))
+
 	Must(t, eidertest.Until("admission", func() bool {
 		c.Run("cluster", "admit", "3", "-c", c.Config)
 		return ServedSerial(later, "example.com.") > 0
 	}))
+
 	WaitOutput(t, "public certificate", later.Log) // it has ordered without a command
 	c.enable("NEXT ORDER")
 	first := c.served(later)
 	later.Kill()
 	Must(t, later.Start())
-	if !c.served(later).Equal(first) {
-		t.Error("the node has ordered again after a restart")
-	}
+	assert.True(t, c.served(later).Equal(first), "the node has ordered again after a restart")
+
 	c.waitNoChallenge()
 }
 

@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -50,6 +53,7 @@ func TestIdentityChecksAgreeInAllInterfaces(t *testing.T) {
 	RunEider(t, c, "cluster", "wait", "-c", c.Config, "--timeout", "2m")
 	Run(t, c, "zone", "create", "a.test")
 	api := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
+
 	command := func(line, name string) (ok bool, out string, warnings []string) {
 		out, err := c.Run(append(strings.Fields(strings.ReplaceAll(line, "%", name)), "-c", c.Config, "--timeout", "1m")...)
 		for _, line := range strings.Split(WithoutTarget(out), "\n") {
@@ -59,6 +63,7 @@ func TestIdentityChecksAgreeInAllInterfaces(t *testing.T) {
 		}
 		return err == nil, out, warnings
 	}
+
 	request := func(s identityStep, query string) (ok bool, out string, warnings []string) {
 		named := strings.NewReplacer("%", "bob").Replace
 		status, out, header := api.DoWithRetry(s.method, "/eider/v1/"+named(s.path)+query, named(s.body))
@@ -68,29 +73,33 @@ func TestIdentityChecksAgreeInAllInterfaces(t *testing.T) {
 		for _, w := range preview.Warnings {
 			warnings = append(warnings, w.Text)
 		}
+
 		return status < 300, out, warnings
 	}
+
 	differing := regexp.MustCompile(`(?m)alice|bob|\d+$`) // the names, and the numbers of their rules
 	for _, s := range identitySteps {
 		var seen []string
 		check := func(ok bool, out string, warnings []string) {
 			got := differing.ReplaceAllString(strings.Join(warnings, "\n"), "%")
 			seen = append(seen, got)
-			if ok != (s.refusal == "") || !strings.Contains(out, s.refusal) {
-				t.Fatalf("%s, run %d: want the refusal %q:\n%s", s.command, len(seen), s.refusal, out)
-			}
-			if got != seen[0] || (got == "") != (s.warning == "") || !regexp.MustCompile(s.warning).MatchString(got) {
-				t.Errorf("%s: warnings %q, want %q", s.command, seen, s.warning)
-			}
-			if len(seen) <= 2 && strings.Contains(out, "eider_") {
-				t.Errorf("%s: a dry run shows a secret: %s", s.command, out)
+
+			require.Equal(t, s.refusal == "", ok, "%s, run %d: want the refusal %q:\n%s", s.command, len(seen), s.refusal, out)
+			require.Contains(t, out, s.refusal, s.command)
+			assert.Equal(t, seen[0], got, s.command)
+			assert.Equal(t, s.warning == "", got == "", "%s: warnings %q, want %q", s.command, seen, s.warning)
+			assert.Regexp(t, s.warning, got, s.command)
+			if len(seen) <= 2 {
+				assert.NotContains(t, out, "eider_", "%s: a dry run shows a secret", s.command)
 			}
 		}
+
 		if s.method == "" {
 			check(command(s.command, "alice"))
 			check(command(s.command, "bob"))
 			continue
 		}
+
 		check(command(s.command+" --dry-run", "alice"))
 		check(request(s, "?dry_run=1"))
 		check(command(s.command, "alice"))

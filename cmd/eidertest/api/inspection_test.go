@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/inspect"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -55,32 +57,42 @@ func TestQueryStatistics(t *testing.T) {
 	c, token := APICluster(t)
 	admin := APIClient{T: t, Node: c.Nodes[0], Token: token}
 	reader := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "reader", "read")}
+
 	waitInspected(admin, "statistics?period=year", 422, "valid periods")
 	waitInspected(reader, "statistics/top", 403, "requires the role admin")
-	if top := inspected[inspect.TopQueries](admin, "statistics/top"); top.Queries != 0 || len(top.Nodes) != 3 || top.Nodes[1].Enabled {
-		t.Errorf("without top_queries: %+v", top)
-	}
+
+	disabled := inspected[inspect.TopQueries](admin, "statistics/top")
+	assert.Zero(t, disabled.Queries)
+	require.Len(t, disabled.Nodes, 3)
+	assert.False(t, disabled.Nodes[1].Enabled)
+
 	setTopQueries := func(value any) {
 		for _, n := range c.Nodes[1:] {
 			Must(t, n.Top(map[string]any{"top_queries": value}))
 			Run(t, c, "config", "reload", "-n", n.ID)
 		}
 	}
+
+	// Two of the three nodes count names and clients.
 	setTopQueries(map[string]any{"keep": "2h", "sample": 1})
 	for _, n := range c.Nodes {
 		for range 4 {
 			n.Data("Missing.zone.test.", dns.TypeMX)
 		}
 	}
+
 	var top inspect.TopQueries
 	Must(t, eidertest.Until("the queries are counted", func() bool {
 		top = inspected[inspect.TopQueries](admin, "statistics/top?period=week")
 		return top.Queries >= 8
 	}))
-	if top.Names[0].Of != "missing.zone.test." || top.Names[0].Queries < 8 || top.Clients[0].Of != "127.0.0.1" ||
-		top.Zones[0].Of != "zone.test." || top.Nodes[0].Enabled {
-		t.Errorf("with top_queries on two nodes: %+v", top)
-	}
+	assert.Equal(t, "missing.zone.test.", top.Names[0].Of, "with top_queries on two nodes: %+v", top)
+	assert.GreaterOrEqual(t, top.Names[0].Queries, uint64(8))
+	assert.Equal(t, "127.0.0.1", top.Clients[0].Of)
+	assert.Equal(t, "zone.test.", top.Zones[0].Of)
+	assert.False(t, top.Nodes[0].Enabled)
+
+	// Other settings discard the counts.
 	setTopQueries(map[string]any{"keep": "1h"})
 	waitInspected(admin, "statistics/top", 200, `"names":[]`)
 
@@ -88,15 +100,20 @@ func TestQueryStatistics(t *testing.T) {
 		all := inspected[inspect.QueryStatistics](reader, "statistics?period="+period)
 		return all.Types["MX"] >= 12 && all.Rcodes["NXDOMAIN"] >= 12 && all.Transports["udp"] > 0 && len(all.Nodes[2].Intervals) > 0
 	}
+
 	Must(t, eidertest.Until("the statistics of all nodes", func() bool { return hasAllQueries("hour") }))
+
+	// Without a quorum, the remaining node reports its own queries.
 	for _, n := range c.Nodes[1:] {
 		_, err := n.Stop()
 		Must(t, err)
 	}
+
 	all := inspected[inspect.QueryStatistics](reader, "statistics")
-	if all.Nodes[0].Queries < 4 || all.Nodes[1].Error == "" || all.Queries != all.Nodes[0].Queries {
-		t.Errorf("without a quorum: %+v", all)
-	}
+	assert.GreaterOrEqual(t, all.Nodes[0].Queries, uint64(4), "without a quorum: %+v", all)
+	assert.NotEmpty(t, all.Nodes[1].Error)
+	assert.Equal(t, all.Nodes[0].Queries, all.Queries)
+
 	for _, n := range c.Nodes[1:] {
 		Must(t, n.Start())
 	}
@@ -110,6 +127,7 @@ func TestLookupAtEachNode(t *testing.T) {
 	c := signInCluster(t)
 	admin := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "root", "admin")}
 	restricted := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "rules")}
+
 	for _, command := range []string{
 		"zone create other.test",
 		"record add www.other.test A 192.0.2.77",
@@ -124,10 +142,12 @@ func TestLookupAtEachNode(t *testing.T) {
 	} {
 		Run(t, c, append(strings.Fields(command), "-n", "0")...)
 	}
+
 	for _, n := range c.Nodes {
 		waitInspected(admin, "lookup?name=guarded.test&type=SOA&from=10.1.1.1&dnssec=1&node="+n.ID, 200, `"type":"RRSIG"`)
 		waitInspected(admin, "lookup?name=guarded.test&type=SOA&node="+n.ID, 200, `"rcode":"REFUSED"`)
 	}
+
 	waitInspected(admin, "lookup?name=www.zone.test&node=2", 200,
 		`"nodes":[{"node":"2","rcode":"NOERROR","authoritative":true,"records":[{"section":"answer","owner":"www.zone.test."`)
 	waitInspected(admin, "lookup?name=www.zone.test", 200, `"rdata":"192.0.2.80"`)
@@ -137,28 +157,26 @@ func TestLookupAtEachNode(t *testing.T) {
 	waitInspected(admin, "lookup?name=zone.test&node="+c.Nodes[1].HTTP, 422, "not a member")
 	waitInspected(admin, "lookup?name=zone.test&type=AXFR", 422, "zone transfer")
 	waitInspected(admin, "lookup?name=a..b", 422, "name: ")
-	if all := inspected[inspect.QueryStatistics](admin, "statistics"); all.Types["other"] != 0 {
-		t.Errorf("a lookup was counted: %v", all.Types)
-	}
+	assert.Zero(t, inspected[inspect.QueryStatistics](admin, "statistics").Types["other"], "a lookup was counted")
 
 	waitInspected(admin, "lookup?name=guarded.test", 200, `"refusal":{"zone":"guarded.test.","rules":[1]`)
 	waitInspected(restricted, "lookup?name=guarded.test", 200, `"rcode":"REFUSED"`)
-	if got := inspected[map[string]any](restricted, "lookup?name=guarded.test"); got["refusal"] != nil {
-		t.Errorf("a restricted token sees an access rule: %v", got)
-	}
+	assert.Nil(t, inspected[map[string]any](restricted, "lookup?name=guarded.test")["refusal"], "a restricted token sees an access rule")
+
+	// A restricted token learns nothing about other zones and clients.
 	waitInspected(restricted, "lookup?name=www.other.test", 404, "no zone contains")
 	waitInspected(restricted, "lookup?name=www.zone.test&from=10.1.1.1", 403, "client address")
 	got := inspected[inspect.LookupResult](restricted, "lookup?name=link.zone.test&node=0")
-	if got.Nodes[0].Hidden == 0 || got.Nodes[0].Records[0].Type != "CNAME" || strings.Contains(fmt.Sprint(got), "192.0.2.77") {
-		t.Errorf("a CNAME to a hidden zone: %+v", got)
-	}
+	assert.NotZero(t, got.Nodes[0].Hidden, "a CNAME to a hidden zone: %+v", got)
+	assert.Equal(t, "CNAME", got.Nodes[0].Records[0].Type)
+	assert.NotContains(t, fmt.Sprint(got), "192.0.2.77")
 
 	c.Nodes[1].Kill()
 	c.Nodes[2].Kill()
 	got = inspected[inspect.LookupResult](admin, "lookup?name=www.zone.test")
-	if got.Nodes[0].Rcode != "NOERROR" || got.Nodes[1].Error == "" || got.Nodes[2].Error == "" {
-		t.Errorf("without a quorum: %+v", got)
-	}
+	assert.Equal(t, "NOERROR", got.Nodes[0].Rcode, "without a quorum: %+v", got)
+	assert.NotEmpty(t, got.Nodes[1].Error)
+	assert.NotEmpty(t, got.Nodes[2].Error)
 }
 
 // The delegation of a signed zone is verified in a parent zone of the cluster, and at the servers of
@@ -190,16 +208,19 @@ func TestVerifyDelegation(t *testing.T) {
 		}
 		return ds != nil
 	}))
+
 	parent := resolvertest.Serve(t, func(q dns.Question, m *dns.Msg) {
 		m.Authoritative = q.Qtype == dns.TypeDS
 		if m.Authoritative {
 			m.Answer = []dns.RR{dns.Copy(ds)}
 			return
 		}
-		m.Ns, m.Extra = []dns.RR{resolvertest.RR("child.zone.test. NS ns1.child.zone.test.")}, []dns.RR{
+		m.Ns = []dns.RR{resolvertest.RR("child.zone.test. NS ns1.child.zone.test.")}
+		m.Extra = []dns.RR{
 			resolvertest.RR("ns1.child.zone.test. A 192.0.2.53"),
 		}
 	})
+
 	Run(t, c, "zone", "set", "child.zone.test", fmt.Sprintf("parent=%v@%d", parent.Addr(), parent.Port()))
 	waitInspected(a, path, 200, `{"subject":"ds","status":"ok","text":"the DS record with key tag`)
 	waitInspected(a, path, 200, `{"status":"ok","checks"`)
@@ -209,7 +230,9 @@ func TestVerifyDelegation(t *testing.T) {
 func TestRoleChangeAppliesToSessions(t *testing.T) {
 	t.Parallel()
 	c := signInCluster(t)
-	admin, alice := APIClient{T: t, Node: c.Nodes[1], Token: APIToken(t, c, "root", "admin")}, signInNewUser(t, c, "alice", "read")
+	admin := APIClient{T: t, Node: c.Nodes[1], Token: APIToken(t, c, "root", "admin")}
+	alice := signInNewUser(t, c, "alice", "read")
+
 	waitStatus := func(path string, want int) {
 		t.Helper()
 		for _, n := range c.Nodes {
@@ -219,29 +242,38 @@ func TestRoleChangeAppliesToSessions(t *testing.T) {
 			}))
 		}
 	}
-	if status, text := alice.do(c.Nodes[0], "POST", "/eider/v1/people/alice/role", `{"role":"admin"}`); status != http.StatusForbidden {
-		t.Errorf("a user raised their own role: %d %s", status, text)
-	}
-	for _, tt := range []struct {
+
+	status, text := alice.do(c.Nodes[0], "POST", "/eider/v1/people/alice/role", `{"role":"admin"}`)
+	assert.Equal(t, http.StatusForbidden, status, "a user raised their own role: %s", text)
+
+	roleChanges := []struct {
 		name, role string
 		status     int
-	}{{"alice", "metrics", 422}, {"alice", "", 422}, {"nobody", "read", 404}, {"alice", "admin", 200}} {
+	}{
+		{name: "alice", role: "metrics", status: 422},
+		{name: "alice", status: 422},
+		{name: "nobody", role: "read", status: 404},
+		{name: "alice", role: "admin", status: 200},
+	}
+
+	for _, tt := range roleChanges {
 		status, text, _ := admin.DoWithRetry("POST", "/eider/v1/people/"+tt.name+"/role", `{"role":"`+tt.role+`"}`)
-		if status != tt.status {
-			t.Errorf("role %q for %s: %d %s", tt.role, tt.name, status, text)
-		}
+		assert.Equal(t, tt.status, status, "role %q for %s: %s", tt.role, tt.name, text)
 	}
+
 	waitStatus("people", http.StatusOK)
-	if out := Run(t, c, "user", "set-role", "alice", "rules", "-n", "0"); !strings.Contains(out, "alice has no access rules") {
-		t.Errorf("no warning: %s", out)
-	}
+
+	// With the role rules, the session has only the zones of its rules.
+	out := Run(t, c, "user", "set-role", "alice", "rules", "-n", "0")
+	assert.Contains(t, out, "alice has no access rules", "no warning")
+
 	waitStatus("people", http.StatusForbidden)
 	waitStatus("zones/zone.test.", http.StatusNotFound)
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--user", "alice", "--allow", "update", "-n", "0")
 	waitStatus("zones/zone.test.", http.StatusOK)
-	out := Run(t, c, "user", "set-role", "alice", "read", "-n", "0")
-	if !strings.Contains(out, "1 access rule for alice will have no effect") {
-		t.Errorf("no warning: %s", out)
-	}
+
+	out = Run(t, c, "user", "set-role", "alice", "read", "-n", "0")
+	assert.Contains(t, out, "1 access rule for alice will have no effect", "no warning")
+
 	waitStatus("statistics", http.StatusOK)
 }

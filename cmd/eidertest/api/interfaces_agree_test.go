@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -192,27 +194,29 @@ func (d *zoneInterfaces) testDryRun(t *testing.T) {
 	Must(t, eidertest.Until("the zone is signed", func() bool {
 		return strings.Contains(Run(t, d.c, "record", "list", "www.signed.test"), "RRSIG")
 	}))
-	for _, tt := range []struct{ path, body string }{
+
+	tests := []struct{ path, body string }{
 		{
-			"changes",
-			`{"ops":[{"do":"replace","name":"www.signed.test.","type":"A","ttl":77,"records":["192.0.2.2"]},{"do":"delete",` +
+			path: "changes",
+			body: `{"ops":[{"do":"replace","name":"www.signed.test.","type":"A","ttl":77,"records":["192.0.2.2"]},{"do":"delete",` +
 				`"name":"gone.signed.test.","type":"A"},{"do":"add","name":"new.signed.test.","type":"A","records":["192.0.2.9"]}]}`,
 		},
-		{"zones/signed.test/import", strings.ReplaceAll(text, "192.0.2.2", "192.0.2.22")},
-		{"zones/signed.test/import?mode=merge", "www 500 A 192.0.2.33\n"},
-		{"zones/signed.test/rollback?serial=1", ""},
-	} {
+		{path: "zones/signed.test/import", body: strings.ReplaceAll(text, "192.0.2.2", "192.0.2.22")},
+		{path: "zones/signed.test/import?mode=merge", body: "www 500 A 192.0.2.33\n"},
+		{path: "zones/signed.test/rollback?serial=1"},
+	}
+
+	for _, tt := range tests {
 		separator := "?"
 		if strings.Contains(tt.path, "?") {
 			separator = "&"
 		}
 		predicted := d.change(t, tt.path+separator+"dry_run=1", tt.body)
 		applied := d.change(t, tt.path, tt.body)
-		a := fmt.Sprintf("%+v", predicted)
-		b := fmt.Sprintf("%+v", applied)
-		if a != b || len(applied.Diff) != 1 || len(applied.Diff[0].Changes) < 3 {
-			t.Errorf("%s: the dry run predicted\n%s\nbut the change was\n%s", tt.path, a, b)
-		}
+
+		assert.Equal(t, fmt.Sprintf("%+v", applied), fmt.Sprintf("%+v", predicted), tt.path)
+		require.Len(t, applied.Diff, 1, tt.path)
+		assert.GreaterOrEqual(t, len(applied.Diff[0].Changes), 3, tt.path)
 	}
 }
 

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -19,14 +21,17 @@ import (
 func TestWrongPasswordsDoNotLockOutAKnownBrowser(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
-	n, known := c.Nodes[0], signInNewUser(t, c, "alice", "admin")
+	n := c.Nodes[0]
+	known := signInNewUser(t, c, "alice", "admin")
 	delete(known.cookies, "eider-browser") // as in a session of an earlier release
 	known.do(n, "GET", "/eider/v1/session", "")
 	known.do(n, "DELETE", "/eider/v1/session", "")
+
 	signIn := func(b *browser, password string) int {
 		status, _ := b.do(n, "POST", "/eider/v1/session", `{"name":"alice","password":"`+password+`"}`)
 		return status
 	}
+
 	failures := 1
 	for ; ; failures++ {
 		status, _, header := APIClient{T: t, Node: n}.Do("POST", "/eider/v1/session", `{"name":"alice","password":"wrong"}`)
@@ -34,17 +39,16 @@ func TestWrongPasswordsDoNotLockOutAKnownBrowser(t *testing.T) {
 			WantTexts(t, header.Get("Retry-After"), "60")
 			break
 		}
-		if failures > 20 { // on a busy host, a minute can end in between
-			t.Fatal("wrong passwords are not limited")
-		}
+
+		// on a busy host, a minute can end in between
+		require.LessOrEqual(t, failures, 20, "wrong passwords are not limited")
 	}
-	if status := signIn(known, goodPassword); status != http.StatusOK || failures < 6 {
-		t.Errorf("the known browser gets %d after %d failures", status, failures)
-	}
+
+	assert.Equal(t, http.StatusOK, signIn(known, goodPassword))
+	assert.GreaterOrEqual(t, failures, 6)
+
 	WaitOutput(t, `level=INFO msg="sign-in failed" node=0 client=127.0.0.1 reason=password user=alice`, n.Log)
-	if got := MetricValue(t, n, "eider_sign_in_failures_total"); got != failures {
-		t.Errorf("%d failures, want %d", got, failures)
-	}
+	assert.Equal(t, failures, MetricValue(t, n, "eider_sign_in_failures_total"))
 }
 
 // The token of a router requests every route. No response has another name, or that of an administrator.
@@ -60,6 +64,7 @@ func TestRouterReadsOnlyItsName(t *testing.T) {
 	secondary, err := net.ListenPacket("udp", "127.0.0.1:0") // it never responds, so it lacks every change
 	Must(t, err)
 	defer secondary.Close()
+
 	RunLines(t, c, "view set in 10.0.0.0/8", "zone delete zone.test --reason "+secretWord, "zone undelete zone.test",
 		"record add home.zone.test A 192.0.2.7", "record add "+secretWord+".home.zone.test CNAME home.zone.test.",
 		"record add zone.test TXT "+secretWord, "record add mx.zone.test@in TXT "+secretWord,
@@ -70,44 +75,72 @@ func TestRouterReadsOnlyItsName(t *testing.T) {
 		"token add old --role rules", "acl add --zone zone.test --token old --allow update --name home.zone.test --type A,AAAA",
 		"token remove old", "key add "+secretWord, "acl add --zone zone.test --key "+secretWord+" --allow transfer",
 		"zone set zone.test notify="+strings.Replace(secondary.LocalAddr().String(), ":", "@", 1)+"%"+secretWord)
+
+	// The router gets the name of a removed token.
 	out := Run(t, c, "connect", "router", "home.zone.test", "--credential", "old")
 	router := APIClient{T: t, Node: n, Token: regexp.MustCompile(`eider_[\w-]+`).FindString(out)}
-	if rules := Run(t, c, "acl", "list"); strings.Count(rules, "--token old") != 1 || !strings.Contains(rules, "--narrow") {
-		t.Errorf("the rule of the removed token was not replaced:\n%s", rules)
-	}
+	rules := Run(t, c, "acl", "list")
+	assert.Equal(t, 1, strings.Count(rules, "--token old"), "the rule of the removed token was not replaced: %s", rules)
+	assert.Contains(t, rules, "--narrow")
+
+	// The administrator leaves traces at the name of the router.
 	Run(t, c, "record", "add", "home.zone.test", "AAAA", "2001:db8::1", "--owner", "user:"+secretWord)
 	const comment = `{"ops":[{"do":"comment","name":"home.zone.test.","type":"A","comments":["branch"%s]}]}`
 	admin.do(n, "POST", "/eider/v1/changes", fmt.Sprintf(comment, ""))
 	router.Do("POST", "/eider/v1/changes", fmt.Sprintf(comment, `,"added"`))
 	_, stored := admin.do(n, "GET", "/eider/v1/zones/zone.test/rrsets?name=home.zone.test.&type=A", "")
 	WantTexts(t, stored, "added", secretWord)
+
 	const removeOwned = `{"ops":[{"do":"delete","name":"home.zone.test.","type":"AAAA"}]}`
 	const replace = `{"ops":[{"do":"replace","name":"home.zone.test.","type":"A","records":["192.0.2.8"]}]`
 	const remove = `{"ops":[{"do":"delete","name":"home.zone.test.","type":"A"}]}`
 	const condition = `,"expect":[{"name":"mx.zone.test.","type":"A","records":[]}]}`
 	const zone = "/api/v1/servers/localhost/zones/zone.test."
+
 	steps := []APIStep{
-		{"its name", "GET", "/eider/v1/zones/zone.test/rrsets", "", 200, "192.0.2.7"},
-		{"its name in a view", "GET", zone + ".in", "", 200, "192.0.2.7"},
-		{"comments", "GET", "/eider/v1/rrsets", "", 200, "branch"},
-		{"comments in PowerDNS", "GET", zone, "", 200, "branch"},
-		{"a record of another owner", "POST", "/eider/v1/changes", removeOwned, 409, "another owner"},
-		{"its preview", "POST", "/eider/v1/changes?dry_run=1", removeOwned, 409, "another owner"},
-		{"a preview", "POST", "/eider/v1/changes?dry_run=1", remove, 200, "192.0.2.7"},
-		{"an earlier address", "POST", "/eider/v1/changes", replace + "}", 200, "192.0.2.8"},
-		{"a wait", "POST", "/eider/v1/changes?wait=secondaries&within=100ms", replace + "}", 200, `"secondaries"`},
-		{"a condition", "POST", "/eider/v1/changes", replace + condition, 403, "read"},
-		{"a lookup", "GET", "/eider/v1/lookup?name=mx.zone.test.&type=TXT", "", 403, "read"},
-		{"a denial", "GET", "/eider/v1/lookup?name=home.zone.test.&type=TXT&dnssec=1", "", 200, ""},
-		{"an export of a view", "GET", zone + ".in/export", "", 200, "192.0.2.8"},
-		{"a removal", "POST", "/eider/v1/changes", remove, 200, ""},
-		{"PowerDNS", "PATCH", zone, `{"rrsets":[{"changetype":"REPLACE","name":"home.zone.test.","type":"A","ttl":60,` +
-			`"records":[{"content":"192.0.2.9"}]}]}`, 204, ""},
+		{Rule: "its name", Method: "GET", Path: "/eider/v1/zones/zone.test/rrsets", Status: 200, Want: "192.0.2.7"},
+		{Rule: "its name in a view", Method: "GET", Path: zone + ".in", Status: 200, Want: "192.0.2.7"},
+		{Rule: "comments", Method: "GET", Path: "/eider/v1/rrsets", Status: 200, Want: "branch"},
+		{Rule: "comments in PowerDNS", Method: "GET", Path: zone, Status: 200, Want: "branch"},
+		{
+			Rule:   "a record of another owner",
+			Method: "POST",
+			Path:   "/eider/v1/changes",
+			Body:   removeOwned,
+			Status: 409,
+			Want:   "another owner",
+		},
+		{Rule: "its preview", Method: "POST", Path: "/eider/v1/changes?dry_run=1", Body: removeOwned, Status: 409, Want: "another owner"},
+		{Rule: "a preview", Method: "POST", Path: "/eider/v1/changes?dry_run=1", Body: remove, Status: 200, Want: "192.0.2.7"},
+		{Rule: "an earlier address", Method: "POST", Path: "/eider/v1/changes", Body: replace + "}", Status: 200, Want: "192.0.2.8"},
+		{
+			Rule:   "a wait",
+			Method: "POST",
+			Path:   "/eider/v1/changes?wait=secondaries&within=100ms",
+			Body:   replace + "}",
+			Status: 200,
+			Want:   `"secondaries"`,
+		},
+		{Rule: "a condition", Method: "POST", Path: "/eider/v1/changes", Body: replace + condition, Status: 403, Want: "read"},
+		{Rule: "a lookup", Method: "GET", Path: "/eider/v1/lookup?name=mx.zone.test.&type=TXT", Status: 403, Want: "read"},
+		{Rule: "a denial", Method: "GET", Path: "/eider/v1/lookup?name=home.zone.test.&type=TXT&dnssec=1", Status: 200},
+		{Rule: "an export of a view", Method: "GET", Path: zone + ".in/export", Status: 200, Want: "192.0.2.8"},
+		{Rule: "a removal", Method: "POST", Path: "/eider/v1/changes", Body: remove, Status: 200},
+		{
+			Rule:   "PowerDNS",
+			Method: "PATCH",
+			Path:   zone,
+			Body: `{"rrsets":[{"changetype":"REPLACE","name":"home.zone.test.","type":"A","ttl":60,` +
+				`"records":[{"content":"192.0.2.9"}]}]}`,
+			Status: 204,
+		},
 	}
+
 	query := map[string]string{
 		"/api/v1/servers/{server}/search-data": "?q=*", "/eider/v1/zones/{zone}/diff": "?from=1", "/eider/v1/zones": "?states=1",
 		"/eider/v1/changes": "?diff=1&all=1", "/eider/v1/zones/{zone}/history": "?diff=1&all=1", "/eider/v1/rrsets": "?q=e",
 	}
+
 	routes := APIContractOf(t, n).Paths
 	fill := strings.NewReplacer("{zone}", "zone.test", "{server}", "localhost", "{", "", "}", "")
 	for _, pattern := range slices.Sorted(maps.Keys(routes)) {
@@ -118,15 +151,18 @@ func TestRouterReadsOnlyItsName(t *testing.T) {
 			}
 		}
 	}
+
 	for _, s := range steps {
 		status, text, header := router.Do(s.Method, s.Path, s.Body)
 		text += strings.Join(slices.Concat(slices.Collect(maps.Values(header))...), " ")
-		if status != cmp.Or(s.Status, status) || !strings.Contains(text, s.Want) || strings.Contains(text, secretWord) {
-			t.Errorf("%s %s: got %d %s, want the status %d (0: any), %q and no secret", s.Method, s.Path, status, text, s.Status, s.Want)
-		}
+		assert.Equal(t, cmp.Or(s.Status, status), status, "%s %s: %s", s.Method, s.Path, text)
+		assert.Contains(t, text, s.Want, "%s %s", s.Method, s.Path)
+		assert.NotContains(t, text, secretWord, "%s %s", s.Method, s.Path)
 	}
+
 	WaitData(t, n, "home.zone.test.", dns.TypeA, "192.0.2.9")
 
+	// A rule without --narrow reveals the zone.
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--token", "old", "--allow", "update", "--name", "other.zone.test")
 	_, text, _ := router.Do("GET", zone, "")
 	WantTexts(t, text, secretWord)

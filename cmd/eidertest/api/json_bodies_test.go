@@ -9,6 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -21,9 +24,11 @@ func TestJSONBodies(t *testing.T) {
 	node := c.Nodes[0]
 	Run(t, c, "key", "init-secret")
 	RunEider(t, c, "zone", "set", "-c", c.Config, "zone.test", "dnssec=on")
+
 	overSocket := &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return (&net.Dialer{}).DialContext(ctx, "unix", strings.TrimPrefix(SocketOption(node), "--socket="))
 	}}}
+
 	send := func(client *http.Client, method, url, body string) (int, string) {
 		req, err := http.NewRequest(method, url, strings.NewReader(body))
 		Must(t, err)
@@ -31,19 +36,23 @@ func TestJSONBodies(t *testing.T) {
 		res, err := client.Do(req)
 		Must(t, err)
 		defer res.Body.Close()
+
 		b, err := io.ReadAll(res.Body)
 		Must(t, err)
 		return res.StatusCode, string(b)
 	}
+
 	parameters := strings.NewReplacer("{server}", "localhost", "{zone}", "zone.test.", "{name}", "robot", "{kind}",
 		"ALLOW-AXFR-FROM", "{ip}/{prefixlen}", "10.0.0.0/8")
-	for _, endpoint := range []struct {
+	endpoints := []struct {
 		client            *http.Client
 		base, spec, query string
 	}{
-		{http.DefaultClient, "http://" + node.HTTP, "/eider/v1/openapi.json", ""},
-		{overSocket, "http://eider", "/v1/openapi.json", "?zone=zone.test"},
-	} {
+		{client: http.DefaultClient, base: "http://" + node.HTTP, spec: "/eider/v1/openapi.json"},
+		{client: overSocket, base: "http://eider", spec: "/v1/openapi.json", query: "?zone=zone.test"},
+	}
+
+	for _, endpoint := range endpoints {
 		_, text := send(endpoint.client, "GET", endpoint.base+endpoint.spec, "")
 		var spec struct {
 			Paths map[string]map[string]struct {
@@ -52,9 +61,8 @@ func TestJSONBodies(t *testing.T) {
 				}
 			}
 		}
-		if err := json.Unmarshal([]byte(text), &spec); err != nil {
-			t.Fatalf("%s is not valid JSON: %v: %.200s", endpoint.spec, err, text)
-		}
+		require.NoError(t, json.Unmarshal([]byte(text), &spec), "%s is not valid JSON: %.200s", endpoint.spec, text)
+
 		requests := 0
 		for path, methods := range spec.Paths {
 			for method, route := range methods {
@@ -62,6 +70,7 @@ func TestJSONBodies(t *testing.T) {
 				if route.RequestBody.Content["application/json"] == nil || strings.Contains(path, "/account/factor") {
 					continue
 				}
+
 				for body, want := range map[string]string{
 					"\ufeff{}":             "byte order mark",
 					`{"a": "1", "a": "2"}`: "duplicate member",
@@ -70,14 +79,12 @@ func TestJSONBodies(t *testing.T) {
 					requests++
 					status, response := send(endpoint.client, strings.ToUpper(method),
 						endpoint.base+parameters.Replace(path)+endpoint.query, body)
-					if status < 400 || status >= 500 || !strings.Contains(response, want) {
-						t.Errorf("%s %s %q: %d %s, want %q", method, path, body, status, response, want)
-					}
+					assert.GreaterOrEqual(t, status, 400, "%s %s %q: %s", method, path, body, response)
+					assert.Less(t, status, 500, "%s %s %q: %s", method, path, body, response)
+					assert.Contains(t, response, want, "%s %s %q", method, path, body)
 				}
 			}
 		}
-		if requests == 0 {
-			t.Errorf("%s: no route accepts JSON: %.200s", endpoint.spec, text)
-		}
+		assert.NotZero(t, requests, "%s: no route accepts JSON: %.200s", endpoint.spec, text)
 	}
 }

@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -33,18 +34,20 @@ func TestMeasureLeaseRenewals(t *testing.T) {
 	} {
 		Run(t, c, strings.Fields(args)...)
 	}
+
 	RequireSameStores(t, c)
 	node := FollowerOf(t, c)
 	client := dns.Client{Timeout: eidertest.Patience, TsigSecret: map[string]string{"dhcp.": UpdateSecret}}
 	update := func(host int, lease uint32) *dns.Msg {
 		return leaseUpdate(fmt.Sprintf("host%06d.zone.test.", host), fmt.Sprintf("10.%d.%d.%d", host>>16, host>>8&255, host&255), lease)
 	}
+
 	renew := func(host int) {
 		r, _, err := client.Exchange(update(host, day).SetTsig("dhcp.", dns.HmacSHA256, 300, time.Now().Unix()), node.Query)
-		if err != nil || r.Rcode != dns.RcodeSuccess {
-			t.Fatalf("host %d: %v, %v", host, r, err)
-		}
+		require.NoError(t, err, "host %d", host)
+		require.Equal(t, dns.RcodeSuccess, r.Rcode, "host %d: %+v", host, r)
 	}
+
 	figures := func(name string) (values []float64) {
 		for _, node := range c.Nodes {
 			value, err := node.Figure(name)
@@ -70,28 +73,30 @@ func TestMeasureLeaseRenewals(t *testing.T) {
 		}
 		Must(t, sendWithKey(node, "dhcp", m))
 	}
+
 	RequireSameStores(t, c)
 	soa := node.Data("zone.test.", dns.TypeSOA)
 	loaded := figures("process_resident_memory_bytes")
 	cpu := figures("process_cpu_seconds_total")
 	entries := figures("eider_applied_index")
+
 	start := time.Now()
 	for host := range *leasedRecords {
 		renew(host)
 	}
+
 	t.Logf("%d renewals through node %s in %v; leader: node %d",
 		*leasedRecords, node.ID, time.Since(start).Round(time.Second), LeaderIndex(t, c))
 	cpuAfter := figures("process_cpu_seconds_total")
 	entriesAfter := figures("eider_applied_index")
 	memory := figures("process_resident_memory_bytes")
+
 	for i, node := range c.Nodes {
 		t.Logf("node %s: %.1f s of CPU time, %.0f entries; "+
 			"resident memory: %.0f MB empty, %.0f MB with the records, %.0f MB after the renewals",
 			node.ID, cpuAfter[i]-cpu[i], entriesAfter[i]-entries[i], empty[i]/1e6, loaded[i]/1e6, memory[i]/1e6)
 		waitLeases(t, node, float64(*leasedRecords))
-		if got := node.Data("zone.test.", dns.TypeSOA); !slices.Equal(got, soa) {
-			t.Errorf("node %s: the SOA changed from %q to %q", node.ID, soa, got)
-		}
+		assert.Equal(t, soa, node.Data("zone.test.", dns.TypeSOA), "node %s", node.ID)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -68,6 +69,7 @@ func TestLongLeasesGetGracePeriod(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
 	const lease, outage = 5 * time.Second, 20 * time.Second
+
 	for name, stopped := range map[string]int{"no quorum": 2, "all nodes stopped": 3} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -75,6 +77,7 @@ func TestLongLeasesGetGracePeriod(t *testing.T) {
 			node := c.Nodes[2]
 			AddLeased(t, node, lease.String(), "renewed.zone.test 60 A 192.0.2.1")
 			AddLeased(t, node, lease.String(), "abandoned.zone.test 60 A 192.0.2.2")
+
 			for _, node := range c.Nodes[:stopped] {
 				node.Kill()
 			}
@@ -84,14 +87,11 @@ func TestLongLeasesGetGracePeriod(t *testing.T) {
 				Must(t, node.Start())
 			}
 			LeaderIndex(t, c)
+
 			AddLeased(t, node, "1h", "renewed.zone.test 60 A 192.0.2.1")
 			WaitData(t, node, "abandoned.zone.test.", dns.TypeA)
-			if elapsed := time.Since(restarted); elapsed < outage/2 {
-				t.Errorf("the lease ended %v after an outage of %v", elapsed, outage)
-			}
-			if out := Run(t, c, "changes", "--by", "lease expired"); strings.Contains(out, "renewed") {
-				t.Errorf("a renewed record was removed:\n%s", out)
-			}
+			assert.GreaterOrEqual(t, time.Since(restarted), outage/2, "the lease ended too soon after the outage")
+			assert.NotContains(t, Run(t, c, "changes", "--by", "lease expired"), "renewed", "a renewed record was removed")
 		})
 	}
 }

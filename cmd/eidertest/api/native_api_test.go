@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -62,19 +63,22 @@ func (o *nativeAPI) concurrentEdits(t *testing.T) {
 	edit := func(to, from string) string {
 		return strings.Replace(strings.Replace(www, "%%", from, 1), "%", to, 1)
 	}
+
 	var result struct {
 		Zones []struct{ Serial uint32 }
 		Diff  []struct{ By string }
 	}
+
 	o.request(t, 200, "POST", "changes", edit("192.0.2.1", "null"), nil)
 	o.request(t, 200, "POST", "changes?wait=all", edit("192.0.2.2", `["192.0.2.1"]`), &result, "Eider-Reason", "CHG-1")
-	if len(result.Diff) != 1 || result.Diff[0].By != "token robot: CHG-1" {
-		t.Errorf("result of the change: %+v", result)
-	}
+	require.Len(t, result.Diff, 1, "result of the change")
+	assert.Equal(t, "token robot: CHG-1", result.Diff[0].By)
+
 	o.request(t, 200, "POST", "changes",
 		`{"ops":[{"do":"add","name":"post.zone.test.","type":"A","records":["192.0.2.9"]}],`+
 			`"expect":[{"name":"post.zone.test.","type":"A","records":[]}]}`,
 		nil)
+
 	type refusal struct {
 		Errors []string
 		Now    struct {
@@ -88,28 +92,36 @@ func (o *nativeAPI) concurrentEdits(t *testing.T) {
 			}
 		}
 	}
+
+	// The loser of a conflict receives the current records.
 	for _, dry := range []string{"", "?dry_run=1"} {
 		var rejected refusal
 		o.request(t, 412, "POST", "changes"+dry, edit("192.0.2.3", `["192.0.2.1"]`), &rejected)
 		now := rejected.Now.RRsets
-		if len(now) != 1 || now[0].Name != "desk.zone.test." || now[0].Records[0] != "192.0.2.2" || now[0].By != "token robot: CHG-1" {
-			t.Errorf("conflict response: %+v", rejected)
-		}
+		require.Len(t, now, 1, "conflict response")
+		assert.Equal(t, "desk.zone.test.", now[0].Name)
+		assert.Equal(t, "192.0.2.2", now[0].Records[0])
+		assert.Equal(t, "token robot: CHG-1", now[0].By)
 	}
+
+	// A conflict on the serial returns the current one.
 	var rejected refusal
 	o.request(t, 412, "POST", "changes",
 		`{"ops":[{"do":"delete","name":"desk.zone.test.","type":"A"}],"expect":[{"zone":"zone.test.","serial":1}]}`, &rejected)
-	if now := rejected.Now.Zones; len(now) != 1 || now[0].Serial != result.Zones[0].Serial+1 {
-		t.Errorf("conflict on an old serial: %+v, after %+v", rejected, result)
-	}
+	now := rejected.Now.Zones
+	require.Len(t, now, 1, "conflict on an old serial")
+	assert.Equal(t, result.Zones[0].Serial+1, now[0].Serial)
+
+	// All errors are reported with their positions.
 	o.request(t, 422, "POST", "changes",
 		`{"ops":[{"do":"add","name":"a.zone.test.","type":"A","records":["192.0.2.300"]},`+
 			`{"do":"delete","name":"b.zone.test.","type":"A"},{"do":"swap","name":"c.zone.test."}],"expect":[{"zone":"zone.test."}]}`,
 		&rejected)
-	if len(rejected.Errors) != 3 || !strings.HasPrefix(rejected.Errors[0], "expect[0]: ") ||
-		!strings.HasPrefix(rejected.Errors[1], "ops[0]: ") || !strings.HasPrefix(rejected.Errors[2], "ops[2]: ") {
-		t.Errorf("want all errors with their positions, got %q", rejected.Errors)
-	}
+	require.Len(t, rejected.Errors, 3)
+	assert.Regexp(t, `^expect\[0\]: `, rejected.Errors[0])
+	assert.Regexp(t, `^ops\[0\]: `, rejected.Errors[1])
+	assert.Regexp(t, `^ops\[2\]: `, rejected.Errors[2])
+
 	o.request(t, 200, "POST", "changes",
 		`{"ops":[{"do":"replace","name":"post.zone.test.","type":"CNAME","records":["desk.zone.test."]},`+
 			`{"do":"delete","name":"post.zone.test.","type":"A"}]}`,
@@ -126,109 +138,129 @@ func (o *nativeAPI) pagination(t *testing.T) {
 				`{"do":"add","name":%[1]q,"type":"TXT","records":["\"Some text\""]}`,
 				name))
 	}
+
 	o.request(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"create-zone","name":"page.test."},`+strings.Join(ops, ",")+`]}`, nil)
-	type page struct {
-		Total  int
-		RRsets []struct {
-			Name, Type string
-			Records    []string
-		}
-		Next string
-	}
-	walk := func(query string) (names []string) {
-		for after := ""; ; {
-			var p page
-			o.request(t, 200, "GET", "zones/page.test/rrsets?"+query+"&after="+url.QueryEscape(after), "", &p)
-			if p.Total != 12 {
-				t.Fatalf("total is %d RRsets", p.Total)
-			}
-			for _, set := range p.RRsets {
-				names = append(names, set.Name+" "+set.Type)
-			}
-			after = p.Next
-			if after == "" {
-				return names
-			}
-		}
-	}
-	unpaged := walk("")
-	want := "page.test. SOA,page.test. A,page.test. NS,page.test. TXT,*.page.test. A,*.page.test. " +
-		"TXT,a.page.test. A,a.page.test. TXT,x.a.page.test. A,x.a.page.test. TXT,b.page.test. A,b.page.test. TXT"
-	if got := strings.Join(unpaged, ","); got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-	for limit := 1; limit <= 5; limit += 2 {
-		if got := walk("limit=" + strconv.Itoa(limit)); !slices.Equal(got, unpaged) {
-			t.Errorf("%d at a time: %q", limit, got)
-		}
-	}
-	for _, tt := range []struct {
-		query string
-		want  int
-	}{{"q=x.a", 2}, {"q=SOME", 5}, {"q=192.0.2.1&limit=2", 5}, {"type=A,SOA", 6}, {"q=some*&type=TXT", 0}, {"q=a.page*", 2}} {
-		if got := walk(tt.query); len(got) != tt.want {
-			t.Errorf("%s: %q, want %d", tt.query, got, tt.want)
-		}
-	}
-	var types []struct {
-		Type, Example string
-		Parts         []struct{ What string }
-	}
-	o.request(t, 200, "GET", "types", "", &types)
-	for _, kind := range types {
-		if kind.Type == "MX" && (len(kind.Parts) != 2 || kind.Parts[0].What != "a preference from 0 to 65535" || kind.Example == "") {
-			t.Errorf("MX is described as %+v, want two parts, the preference first, and an example", kind)
-		}
-	}
-	if len(types) < 60 {
-		t.Errorf("only %d types are listed", len(types))
-	}
-	var zones []string
-	for after := ""; ; {
-		var p struct {
-			Zones []struct {
-				Name, By string
-				RRsets   int
+
+	t.Run("RRsets of a zone", func(t *testing.T) {
+		type page struct {
+			Total  int
+			RRsets []struct {
+				Name, Type string
+				Records    []string
 			}
 			Next string
 		}
-		o.request(t, 200, "GET", "zones?limit=1&after="+after, "", &p)
-		for _, z := range p.Zones {
-			zones = append(zones, z.Name)
-			if z.RRsets == 0 || z.By == "" {
-				t.Errorf("the zone is listed as %+v, want RRsets and an author", z)
+
+		walk := func(query string) (names []string) {
+			for after := ""; ; {
+				var p page
+				o.request(t, 200, "GET", "zones/page.test/rrsets?"+query+"&after="+url.QueryEscape(after), "", &p)
+				require.Equal(t, 12, p.Total)
+
+				for _, set := range p.RRsets {
+					names = append(names, set.Name+" "+set.Type)
+				}
+				after = p.Next
+				if after == "" {
+					return names
+				}
 			}
 		}
-		after = p.Next
-		if after == "" {
-			break
+
+		unpaged := walk("")
+		want := "page.test. SOA,page.test. A,page.test. NS,page.test. TXT,*.page.test. A,*.page.test. " +
+			"TXT,a.page.test. A,a.page.test. TXT,x.a.page.test. A,x.a.page.test. TXT,b.page.test. A,b.page.test. TXT"
+		assert.Equal(t, want, strings.Join(unpaged, ","))
+
+		for limit := 1; limit <= 5; limit += 2 {
+			assert.Equal(t, unpaged, walk("limit="+strconv.Itoa(limit)), "%d at a time", limit)
 		}
-	}
-	if !slices.Equal(zones, []string{"page.test.", "zone.test."}) {
-		t.Errorf("zones %q", zones)
-	}
-	searchAllZones := func(limit int) (found []string) { // page.test and zone.test
+
+		for _, tt := range []struct {
+			query string
+			want  int
+		}{
+			{query: "q=x.a", want: 2},
+			{query: "q=SOME", want: 5},
+			{query: "q=192.0.2.1&limit=2", want: 5},
+			{query: "type=A,SOA", want: 6},
+			{query: "q=some*&type=TXT", want: 0},
+			{query: "q=a.page*", want: 2},
+		} {
+			assert.Len(t, walk(tt.query), tt.want, tt.query)
+		}
+	})
+
+	t.Run("record types", func(t *testing.T) {
+		var types []struct {
+			Type, Example string
+			Parts         []struct{ What string }
+		}
+
+		o.request(t, 200, "GET", "types", "", &types)
+		for _, kind := range types {
+			if kind.Type == "MX" {
+				require.Len(t, kind.Parts, 2)
+				assert.Equal(t, "a preference from 0 to 65535", kind.Parts[0].What)
+				assert.NotEmpty(t, kind.Example)
+			}
+		}
+		assert.GreaterOrEqual(t, len(types), 60)
+	})
+
+	t.Run("zones", func(t *testing.T) {
+		var zones []string
 		for after := ""; ; {
 			var p struct {
-				RRsets []struct{ Zone, Name, Type string }
-				Next   string
+				Zones []struct {
+					Name, By string
+					RRsets   int
+				}
+				Next string
 			}
-			o.request(t, 200, "GET", fmt.Sprintf("rrsets?type=SOA,NS&limit=%d&after=%s", limit, url.QueryEscape(after)), "", &p)
-			for _, set := range p.RRsets {
-				found = append(found, set.Zone+set.Name+set.Type)
+
+			o.request(t, 200, "GET", "zones?limit=1&after="+after, "", &p)
+			for _, z := range p.Zones {
+				zones = append(zones, z.Name)
+				assert.NotZero(t, z.RRsets, "zone %+v", z)
+				assert.NotEmpty(t, z.By, "zone %+v", z)
 			}
+
 			after = p.Next
 			if after == "" {
-				return found
+				break
 			}
 		}
-	}
-	if all := searchAllZones(100); len(all) != 4 || !slices.Equal(searchAllZones(1), all) || !slices.Equal(searchAllZones(2), all) {
-		t.Errorf("across zones: %q, with limit 1: %q", all, searchAllZones(1))
-	}
-	if header := o.request(t, 200, "GET", "zones/page.test", "", nil); header.Get("ETag") == "" {
-		t.Error("a zone has no ETag")
-	}
+		assert.Equal(t, []string{"page.test.", "zone.test."}, zones)
+	})
+
+	t.Run("RRsets of all zones", func(t *testing.T) {
+		searchAllZones := func(limit int) (found []string) { // page.test and zone.test
+			for after := ""; ; {
+				var p struct {
+					RRsets []struct{ Zone, Name, Type string }
+					Next   string
+				}
+
+				o.request(t, 200, "GET", fmt.Sprintf("rrsets?type=SOA,NS&limit=%d&after=%s", limit, url.QueryEscape(after)), "", &p)
+				for _, set := range p.RRsets {
+					found = append(found, set.Zone+set.Name+set.Type)
+				}
+				after = p.Next
+				if after == "" {
+					return found
+				}
+			}
+		}
+
+		all := searchAllZones(100)
+		assert.Len(t, all, 4, "across zones")
+		assert.Equal(t, all, searchAllZones(1))
+		assert.Equal(t, all, searchAllZones(2))
+	})
+
+	assert.NotEmpty(t, o.request(t, 200, "GET", "zones/page.test", "", nil).Get("ETag"), "a zone has no ETag")
+
 	o.request(t, 404, "GET", "zones/none.test/rrsets", "", nil)
 	o.request(t, 422, "GET", "zones/page.test/rrsets?limit=none", "", nil)
 }
@@ -249,10 +281,12 @@ func (o *nativeAPI) history(t *testing.T) {
 		Changes []zoneChange
 		Next    uint64
 	}
+
 	type result struct {
 		Zones []struct{ Serial uint32 }
 		Diff  []zoneChange
 	}
+
 	o.request(t, 200, "POST", "changes", `{"ops":[{"do":"create-zone","name":"past.test."}]}`, nil)
 	serials := []uint32{}
 	for i := range 4 {
@@ -262,74 +296,95 @@ func (o *nativeAPI) history(t *testing.T) {
 				`"reason":"step %[1]d"}`,
 				i+1),
 			&d)
+
 		serials = append(serials, d.Zones[0].Serial)
 	}
-	for _, path := range []string{
-		"zones/past.test/history?",
-		"changes?since=2026-01-01T00:00:00Z&by=ROBOT&",
-		"changes?name=WWW.past.test&type=a&until=2200-01-01T00:00:00Z&",
-	} {
-		var all []zoneChange
-		for before := uint64(0); ; {
-			var p page
-			o.request(t, 200, "GET", path+fmt.Sprintf("limit=1&diff=1&before=%d", before), "", &p)
-			all = append(all, p.Changes...)
-			before = p.Next
-			if before == 0 || len(all) == 4 {
-				break
+
+	t.Run("changes are listed page by page", func(t *testing.T) {
+		for _, path := range []string{
+			"zones/past.test/history?",
+			"changes?since=2026-01-01T00:00:00Z&by=ROBOT&",
+			"changes?name=WWW.past.test&type=a&until=2200-01-01T00:00:00Z&",
+		} {
+			var all []zoneChange
+			for before := uint64(0); ; {
+				var p page
+				o.request(t, 200, "GET", path+fmt.Sprintf("limit=1&diff=1&before=%d", before), "", &p)
+				all = append(all, p.Changes...)
+				before = p.Next
+				if before == 0 || len(all) == 4 {
+					break
+				}
+			}
+
+			for i, e := range all[:4] {
+				want := fmt.Sprintf("token robot: step %d", 4-i)
+				assert.Equal(t, "past.test.", e.Zone, "%s: change %d is %+v", path, i, e)
+				assert.Equal(t, want, e.By, "%s: change %d is %+v", path, i, e)
+				assert.Equal(t, serials[3-i], e.To, "%s: change %d is %+v", path, i, e)
+				assert.GreaterOrEqual(t, len(e.Changes), 3, "%s: change %d is %+v", path, i, e)
 			}
 		}
-		for i, e := range all[:4] {
-			want := fmt.Sprintf("token robot: step %d", 4-i)
-			if e.Zone != "past.test." || e.By != want || e.To != serials[3-i] || len(e.Changes) < 3 {
-				t.Errorf("%s: change %d is %+v, want %s", path, i, e, want)
-			}
+	})
+
+	t.Run("difference between two serials", func(t *testing.T) {
+		var diff zoneChange
+		o.request(t, 200, "GET", fmt.Sprintf("zones/past.test/diff?from=%d&to=%d", serials[0], serials[2]), "", &diff)
+		assert.Equal(t, 1, diff.Removed)
+		assert.Equal(t, 1, diff.Added)
+		assert.Equal(t, serials[0], diff.From)
+		assert.Equal(t, serials[2], diff.To)
+	})
+
+	t.Run("invalid parameters", func(t *testing.T) {
+		o.request(t, 422, "GET", "zones/past.test/diff?from=77", "", nil)
+		o.request(t, 422, "GET", "changes?type=CHEESE", "", nil)
+	})
+
+	t.Run("a dry run includes the warnings of zone check", func(t *testing.T) {
+		var warned struct{ Diff []struct{ Warnings []string } }
+		o.request(t, 200, "POST", "changes?dry_run=1",
+			`{"ops":[{"do":"add","name":"past.test.","type":"MX","records":["10 nobody.past.test."]}]}`, &warned)
+		require.Len(t, warned.Diff, 1, "MX target without an address")
+		require.Len(t, warned.Diff[0].Warnings, 1)
+		assert.Contains(t, warned.Diff[0].Warnings[0], "which has no A or AAAA")
+	})
+
+	t.Run("rollback", func(t *testing.T) {
+		rollback := fmt.Sprintf("zones/past.test/rollback?serial=%d", serials[1])
+		for _, dry := range []string{"&dry_run=1", "&wait=all"} {
+			var d result
+			o.request(t, 200, "POST", rollback+dry, "", &d, "Eider-Reason", "was better", "If-Match", fmt.Sprintf(`"%d"`, serials[3]))
+			require.Len(t, d.Diff, 1, "rollback%s", dry)
+			assert.Equal(t, 1, d.Diff[0].Added, "rollback%s", dry)
+			assert.Equal(t, fmt.Sprintf("token robot: rollback to %d: was better", serials[1]), d.Diff[0].By, "rollback%s", dry)
 		}
-	}
-	var diff zoneChange
-	o.request(t, 200, "GET", fmt.Sprintf("zones/past.test/diff?from=%d&to=%d", serials[0], serials[2]), "", &diff)
-	if diff.Removed != 1 || diff.Added != 1 || diff.From != serials[0] || diff.To != serials[2] {
-		t.Errorf("diff is %+v", diff)
-	}
-	o.request(t, 422, "GET", "zones/past.test/diff?from=77", "", nil)
-	o.request(t, 422, "GET", "changes?type=CHEESE", "", nil)
-	var warned struct{ Diff []struct{ Warnings []string } } // a dry run includes the warnings of `eider zone check`
-	o.request(t, 200, "POST", "changes?dry_run=1",
-		`{"ops":[{"do":"add","name":"past.test.","type":"MX","records":["10 nobody.past.test."]}]}`, &warned)
-	if len(warned.Diff) != 1 || len(warned.Diff[0].Warnings) != 1 ||
-		!strings.Contains(warned.Diff[0].Warnings[0], "which has no A or AAAA") {
-		t.Errorf("MX target without an address: %+v", warned)
-	}
-	rollback := fmt.Sprintf("zones/past.test/rollback?serial=%d", serials[1])
-	for _, dry := range []string{"&dry_run=1", "&wait=all"} {
-		var d result
-		o.request(t, 200, "POST", rollback+dry, "", &d, "Eider-Reason", "was better", "If-Match", fmt.Sprintf(`"%d"`, serials[3]))
-		if len(d.Diff) != 1 || d.Diff[0].Added != 1 || d.Diff[0].By != fmt.Sprintf("token robot: rollback to %d: was better", serials[1]) {
-			t.Errorf("rollback%s: %+v", dry, d)
-		}
-	}
-	o.request(t, 412, "POST", rollback, "", nil, "If-Match", `"1"`)
-	var p struct{ RRsets []struct{ Records []string } }
-	o.request(t, 200, "GET", "zones/past.test/rrsets?type=A", "", &p)
-	if p.RRsets[0].Records[0] != "192.0.2.2" {
-		t.Errorf("after the rollback: %+v", p)
-	}
-	o.request(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"delete-zone","name":"past.test."}]}`, nil)
-	var deleted []struct{ Zone string }
-	o.request(t, 200, "GET", "deleted", "", &deleted)
-	if len(deleted) != 1 || deleted[0].Zone != "past.test." {
-		t.Errorf("deleted zones: %+v", deleted)
-	}
-	var deletedHistory page
-	o.request(t, 200, "GET", "zones/past.test/history?limit=1", "", &deletedHistory)
-	if !deletedHistory.Changes[0].Deleted {
-		t.Errorf("last change of a deleted zone: %+v", deletedHistory)
-	}
-	o.request(t, 200, "POST", "zones/past.test/undelete?dry_run=1", "", nil)
-	o.request(t, 404, "GET", "zones/past.test", "", nil)
-	o.request(t, 200, "POST", "zones/past.test/undelete?wait=all", "", nil)
-	o.request(t, 200, "GET", "zones/past.test", "", nil)
-	o.request(t, 409, "POST", "zones/past.test/undelete", "", nil)
+
+		o.request(t, 412, "POST", rollback, "", nil, "If-Match", `"1"`)
+		var p struct{ RRsets []struct{ Records []string } }
+		o.request(t, 200, "GET", "zones/past.test/rrsets?type=A", "", &p)
+		assert.Equal(t, "192.0.2.2", p.RRsets[0].Records[0], "after the rollback")
+	})
+
+	t.Run("a deleted zone keeps its history", func(t *testing.T) {
+		o.request(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"delete-zone","name":"past.test."}]}`, nil)
+		var deleted []struct{ Zone string }
+		o.request(t, 200, "GET", "deleted", "", &deleted)
+		require.Len(t, deleted, 1, "deleted zones")
+		assert.Equal(t, "past.test.", deleted[0].Zone)
+
+		var deletedHistory page
+		o.request(t, 200, "GET", "zones/past.test/history?limit=1", "", &deletedHistory)
+		assert.True(t, deletedHistory.Changes[0].Deleted, "last change of a deleted zone: %+v", deletedHistory)
+	})
+
+	t.Run("undelete", func(t *testing.T) {
+		o.request(t, 200, "POST", "zones/past.test/undelete?dry_run=1", "", nil)
+		o.request(t, 404, "GET", "zones/past.test", "", nil)
+		o.request(t, 200, "POST", "zones/past.test/undelete?wait=all", "", nil)
+		o.request(t, 200, "GET", "zones/past.test", "", nil)
+		o.request(t, 409, "POST", "zones/past.test/undelete", "", nil)
+	})
 }
 
 // Zone settings and cluster members can be managed as with the commands.
@@ -339,37 +394,36 @@ func (o *nativeAPI) settings(t *testing.T) {
 			Settings []struct{ Key, Value, Help string }
 		}
 		o.request(t, 200, "GET", "zones/zone.test/settings", "", &z)
+
 		for _, s := range z.Settings {
 			if s.Key == key {
 				found = s.Value
 			}
-			if s.Help == "" {
-				t.Errorf("setting %s has no help text", s.Key)
-			}
+			assert.NotEmpty(t, s.Help, "setting %s has no help text", s.Key)
 		}
 		return found
 	}
+
 	o.request(t, 200, "PATCH", "zones/zone.test/settings?dry_run=1", `{"serial":"unixtime"}`, nil)
-	if got := value("serial"); got != "increment" {
-		t.Errorf("setting after a dry run: %q", got)
-	}
+	assert.Equal(t, "increment", value("serial"), "setting after a dry run")
+
 	o.request(t, 200, "PATCH", "zones/zone.test/settings?wait=all", `{"serial":"unixtime","journal":"count:5"}`, nil)
 	o.request(t, 200, "PATCH", "zones/zone.test/settings?wait=all", `{"journal":null}`, nil)
-	if got := value("serial"); got != "unixtime" {
-		t.Errorf("the setting is %q", got)
-	}
-	if got := value("journal"); strings.Contains(got, "count:5,") {
-		t.Errorf("setting after a reset: %q", got)
-	}
+	assert.Equal(t, "unixtime", value("serial"))
+	assert.NotContains(t, value("journal"), "count:5,", "setting after a reset")
+
 	o.request(t, 422, "PATCH", "zones/zone.test/settings", `{"serials":"unixtime"}`, nil)
 	o.request(t, 404, "PATCH", "zones/none.test/settings", `{"serial":"unixtime"}`, nil)
-	var m struct{ Nodes []struct{ Voter bool } }
-	o.request(t, 200, "GET", "members", "", &m)
-	if len(m.Nodes) != 3 || !m.Nodes[0].Voter {
-		t.Errorf("members are %+v", m)
-	}
-	o.request(t, 200, "POST", "members/transfer?id=1", "", nil)
-	o.request(t, 404, "POST", "members/sing", "", nil)
+
+	t.Run("members", func(t *testing.T) {
+		var m struct{ Nodes []struct{ Voter bool } }
+		o.request(t, 200, "GET", "members", "", &m)
+		require.Len(t, m.Nodes, 3)
+		assert.True(t, m.Nodes[0].Voter)
+
+		o.request(t, 200, "POST", "members/transfer?id=1", "", nil)
+		o.request(t, 404, "POST", "members/sing", "", nil)
+	})
 }
 
 // An import preview lists the warnings. The import is conditional on the previewed serial, whether
@@ -385,24 +439,27 @@ func (o *nativeAPI) imports(t *testing.T) {
 		}
 		Errors []string
 	}
+
 	file := func(records ...string) string {
 		return "$TTL 300\n@ SOA ns.in.test. h.in.test. 7 3600 600 86400 300\n@ NS ns.in.test.\nns A 192.0.2.1\n" +
 			strings.Join(records, "\n") + "\n"
 	}
+
 	large := make([]string, 12000)
 	for i := range large {
 		large[i] = fmt.Sprintf("h%d A 192.0.2.1", i)
 	}
+
 	for _, tt := range []struct {
 		name, mode, file      string
 		removed, added, total int
 		whole                 bool
 	}{
-		{"new zone", "replace", file("www A 192.0.2.2", "www A 192.0.2.3"), 0, 4, 4, true},
-		{"replace with a difference", "replace", file("www A 192.0.2.2"), 1, 0, 4, false},
-		{"merge", "merge", "www 60 A 192.0.2.9\nmail A 192.0.2.5\n", 1, 3, 5, false},
-		{"merge without changes", "merge", "mail A 192.0.2.5\n", 0, 0, 5, false},
-		{"too large for one change", "replace", file(large...), 3, 12000, 12003, true},
+		{name: "new zone", mode: "replace", file: file("www A 192.0.2.2", "www A 192.0.2.3"), removed: 0, added: 4, total: 4, whole: true},
+		{name: "replace with a difference", mode: "replace", file: file("www A 192.0.2.2"), removed: 1, added: 0, total: 4},
+		{name: "merge", mode: "merge", file: "www 60 A 192.0.2.9\nmail A 192.0.2.5\n", removed: 1, added: 3, total: 5},
+		{name: "merge without changes", mode: "merge", file: "mail A 192.0.2.5\n", removed: 0, added: 0, total: 5},
+		{name: "too large for one change", mode: "replace", file: file(large...), removed: 3, added: 12000, total: 12003, whole: true},
 	} {
 		before := ""
 		path := "zones/in.test/import?mode=" + tt.mode
@@ -412,57 +469,69 @@ func (o *nativeAPI) imports(t *testing.T) {
 			before = header.Get("ETag")
 		}
 		o.request(t, 200, "POST", path+"&wait=all", tt.file, &applied, "If-Match", before)
-		if !preview.DryRun || applied.DryRun || preview.Whole != tt.whole || applied.Whole != tt.whole {
-			t.Errorf("%s: dry run has whole=%+v", tt.name, preview.Whole)
-		}
+		assert.True(t, preview.DryRun, tt.name)
+		assert.False(t, applied.DryRun, tt.name)
+		assert.Equal(t, tt.whole, preview.Whole, tt.name)
+		assert.Equal(t, tt.whole, applied.Whole, tt.name)
+
 		removed := 0
 		added := 0
 		for _, d := range preview.Diff {
-			removed = removed + d.Removed
-			added = added + d.Added
+			removed += d.Removed
+			added += d.Added
 		}
-		if removed != tt.removed || added != tt.added {
-			t.Errorf("%s: -%d +%d, want -%d +%d", tt.name, removed, added, tt.removed, tt.added)
-		}
+		assert.Equal(t, tt.removed, removed, tt.name)
+		assert.Equal(t, tt.added, added, tt.name)
+
 		var p struct{ Total int }
 		o.request(t, 200, "GET", "zones/in.test/rrsets?limit=1", "", &p)
-		if p.Total != tt.total {
-			t.Errorf("%s: %d RRsets, want %d", tt.name, p.Total, tt.total)
+		assert.Equal(t, tt.total, p.Total, tt.name)
+	}
+
+	t.Run("warnings have positions", func(t *testing.T) {
+		var warned result
+		o.request(t, 200, "POST", "zones/in.test/import?dry_run=1", file("a 60 A 192.0.2.1", "a 90 A 192.0.2.2"), &warned)
+		require.Len(t, warned.Warnings, 2)
+		assert.Equal(t, 6, warned.Warnings[0].Line)
+		assert.NotZero(t, warned.Warnings[0].Column)
+		assert.Contains(t, warned.Warnings[1].Text, "more than half")
+	})
+
+	t.Run("errors have positions", func(t *testing.T) {
+		var rejected result
+		o.request(t, 422, "POST", "zones/in.test/import", file("a A 192.0.2.300", "b A 192.0.2.1", "c MX mail"), &rejected)
+		require.Len(t, rejected.Errors, 2)
+		assert.Regexp(t, "^line 5:", rejected.Errors[0])
+		assert.Regexp(t, "^line 7:", rejected.Errors[1])
+
+		o.request(t, 422, "POST", "zones/in.test/import", file("$INCLUDE /etc/hosts"), &rejected)
+	})
+
+	t.Run("a retry is not applied again", func(t *testing.T) {
+		for _, records := range [][]string{large[:3], large} { // applied as a difference, and as a full load
+			var first, retried struct{ Index uint64 }
+			key := []string{"Idempotency-Key", fmt.Sprint(len(records))}
+			o.request(t, 200, "POST", "zones/in.test/import", file(records...), &first, key...)
+			o.request(t, 200, "POST", "changes", `{"ops":[{"do":"delete","name":"h1.in.test.","type":"A"}]}`, nil)
+			o.request(t, 200, "POST", "zones/in.test/import", file(records...), &retried, key...)
+			assert.Equal(t, first.Index, retried.Index)
 		}
-	}
-	var warned result
-	o.request(t, 200, "POST", "zones/in.test/import?dry_run=1", file("a 60 A 192.0.2.1", "a 90 A 192.0.2.2"), &warned)
-	if w := warned.Warnings; len(w) != 2 || w[0].Line != 6 || w[0].Column == 0 || !strings.Contains(w[1].Text, "more than half") {
-		t.Errorf("warnings are %+v", warned.Warnings)
-	}
-	o.request(t, 422, "POST", "zones/in.test/import", file("a A 192.0.2.300", "b A 192.0.2.1", "c MX mail"), &warned)
-	if len(warned.Errors) != 2 || !strings.HasPrefix(warned.Errors[0], "line 5:") || !strings.HasPrefix(warned.Errors[1], "line 7:") {
-		t.Errorf("errors are %q", warned.Errors)
-	}
-	o.request(t, 422, "POST", "zones/in.test/import", file("$INCLUDE /etc/hosts"), &warned)
-	for _, records := range [][]string{large[:3], large} { // applied as a difference, and as a full load
-		var first, retried struct{ Index uint64 }
-		key := []string{"Idempotency-Key", fmt.Sprint(len(records))}
-		o.request(t, 200, "POST", "zones/in.test/import", file(records...), &first, key...)
-		o.request(t, 200, "POST", "changes", `{"ops":[{"do":"delete","name":"h1.in.test.","type":"A"}]}`, nil)
-		o.request(t, 200, "POST", "zones/in.test/import", file(records...), &retried, key...)
-		if retried.Index != first.Index {
-			t.Errorf("retry committed at index %d, want %d", retried.Index, first.Index)
-		}
-	}
-	o.request(t, 412, "POST", "zones/in.test/import", file("a A 192.0.2.1"), nil, "If-Match", `"1"`)
-	o.request(t, 404, "POST", "zones/none.test/import?mode=merge", "a 60 A 192.0.2.1\n", nil)
-	o.request(t, 409, "POST", "zones/in.test/import?mode=create", file(), nil)
-	o.request(t, 422, "POST", "zones/in.test/import?mode=mix", file(), nil)
+	})
+
+	t.Run("unmet conditions and unknown modes are refused", func(t *testing.T) {
+		o.request(t, 412, "POST", "zones/in.test/import", file("a A 192.0.2.1"), nil, "If-Match", `"1"`)
+		o.request(t, 404, "POST", "zones/none.test/import?mode=merge", "a 60 A 192.0.2.1\n", nil)
+		o.request(t, 409, "POST", "zones/in.test/import?mode=create", file(), nil)
+		o.request(t, 422, "POST", "zones/in.test/import?mode=mix", file(), nil)
+	})
 }
 
 // An export is one archive with a valid zone file for each zone.
 func (o *nativeAPI) exports(t *testing.T) {
 	files := func(method, path, body string) (names []string) {
 		status, text, _ := APIClient{T: t, Node: o.c.Nodes[0], Token: o.token}.Do(method, "/eider/v1/"+path, body)
-		if status != 200 {
-			t.Fatalf("%s %s: got %d %s, want 200", method, path, status, text)
-		}
+		require.Equal(t, 200, status, "%s %s: %s", method, path, text)
+
 		archive, err := zip.NewReader(strings.NewReader(text), int64(len(text)))
 		Must(t, err)
 		for _, f := range archive.File {
@@ -470,23 +539,25 @@ func (o *nativeAPI) exports(t *testing.T) {
 			r, err := f.Open()
 			Must(t, err)
 			sum, err := zonefile.Read(r, zonefile.Options{}, nil)
-			if err != nil || sum.Records < 2 {
-				t.Errorf("%s has %d records: %v", f.Name, sum.Records, err)
-			}
+			require.NoError(t, err, f.Name)
+			assert.GreaterOrEqual(t, sum.Records, 2, f.Name)
 		}
+
 		return names
 	}
+
 	o.request(t, 200, "POST", "changes?wait=all",
 		`{"ops":[{"do":"create-zone","name":"a_b.export.test."},{"do":"create-zone","name":"a\\/b.export.test."}]}`, nil)
 	got := files("GET", "export?q=export.test", "")
-	if !slices.Equal(got, []string{"a_b.export.test.zone", "a_b.export.test-2.zone"}) &&
-		!slices.Equal(got, []string{"a_b.export.test.zone", "a__b.export.test.zone"}) {
-		t.Errorf("export by search: %q", got)
+	distinctNames := [][]string{
+		{"a_b.export.test.zone", "a_b.export.test-2.zone"},
+		{"a_b.export.test.zone", "a__b.export.test.zone"},
 	}
+	assert.Contains(t, distinctNames, got, "export by search")
+
 	got = files("POST", "export", `{"zones":["zone.test.","page.test"]}`)
-	if !slices.Equal(got, []string{"zone.test.zone", "page.test.zone"}) {
-		t.Errorf("export by name: %q", got)
-	}
+	assert.Equal(t, []string{"zone.test.zone", "page.test.zone"}, got, "export by name")
+
 	o.request(t, 404, "POST", "export", `{"zones":["none.test."]}`, nil)
 }
 
@@ -501,6 +572,7 @@ func (o *nativeAPI) queries(t *testing.T) {
 				Queries uint64
 			}
 		}
+
 		sent := make(chan struct{})
 		go func() {
 			defer close(sent)
@@ -512,6 +584,7 @@ func (o *nativeAPI) queries(t *testing.T) {
 				}
 			}
 		}()
+
 		o.request(t, 200, "GET", "zones/zone.test/queries?for=1s", "", &got)
 		<-sent
 		return got.Queries > 0 && len(got.Names) == 1 && got.Names[0].Of == "www.zone.test. AAAA" &&

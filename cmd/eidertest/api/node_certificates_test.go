@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -41,40 +44,44 @@ func TestRevokedNodeCertificate(t *testing.T) {
 	for i, n := range c.Nodes {
 		Must(t, n.Own(map[string]any{"operator_loc": fmt.Sprintf("127.0.0.1:%d", ports[i])}))
 	}
+
 	remote := func(node int, args ...string) string {
 		args = append(args, "--socket", fmt.Sprintf("127.0.0.1:%d", ports[node]),
 			"--ca", filepath.Join(c.Dir, "tls/ca.pem"), "--cert", filepath.Join(c.Dir, "tls/operator-alice.pem"))
 		out, _ := RunProgram(t, []string{"EIDER_CONTEXTS_FILE=" + filepath.Join(c.Dir, "laptop.json")}, "", Binary, args...)
 		return out
 	}
+
 	RunLines(t, c, "certificate init", "certificate operator alice")
 	Must(t, c.StartAll())
 	waitCertificatesInUse(t, c, 3)
 	admin := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "admin", "admin")}
 	stolen := c.Nodes[2]
 	const path = "/eider/v1/node-certificates"
+
 	for body, want := range map[string]int{
 		`{"node":"2"}`: http.StatusConflict, `{"node":"7"}`: http.StatusNotFound, `{"node":"2","serial":"0"}`: http.StatusNotFound,
 		`{}`: http.StatusBadRequest, `{"certificate":"AAAA"}`: http.StatusBadRequest,
 	} {
-		if status, text, _ := admin.DoWithRetry("POST", path+"/revoke", body); status != want {
-			t.Errorf("%s: status %d, want %d: %s", body, status, want, text)
-		}
+		status, text, _ := admin.DoWithRetry("POST", path+"/revoke", body)
+		assert.Equal(t, want, status, "%s: %s", body, text)
 	}
+
 	wantInOutput(t, Run(t, c, "certificate", "revoke", "2"), "--node-id")
 
+	// The certificate can be revoked after the removal of its node.
 	_, _ = stolen.Stop()
 	wantInOutput(t, Run(t, c, "cluster", "remove", "2"), "eider certificate revoke")
 	wantInOutput(t, Run(t, c, "certificate", "revoke", "--node-id", "2", "--dry-run"), "DRY-RUN node=2 revoked=")
-	if out := Run(t, c, "certificate", "list"); strings.Contains(out, " revoked ") {
-		t.Errorf("the dry run has revoked a certificate:\n%s", out)
-	}
+	assert.NotContains(t, Run(t, c, "certificate", "list"), " revoked ", "the dry run has revoked a certificate")
+
 	wantInOutput(t, Run(t, c, "certificate", "revoke", "--node-id", "2"), "OK node=2 revoked=")
 	_, text, _ := admin.DoWithRetry("GET", path, "")
 	var list []client.NodeCertificate
-	if err := json.Unmarshal([]byte(text), &list); err != nil || len(list) != 3 || !list[2].IsRevoked() {
-		t.Fatalf("listed %s, error %v; want 3 certificates, the last one revoked", text, err)
-	}
+	require.NoError(t, json.Unmarshal([]byte(text), &list), text)
+	require.Len(t, list, 3)
+	require.True(t, list[2].IsRevoked(), text)
+
 	_, text, _ = admin.DoWithRetry("POST", path+"/revoke", fmt.Sprintf(`{"node":"2","serial":%q}`, strings.ToUpper(list[2].Serial)))
 	wantInOutput(t, text, list[2].Serial)
 	wantInOutput(t, Run(t, c, "changes", "--all"), "node 2 serial "+list[2].Serial)
@@ -82,20 +89,18 @@ func TestRevokedNodeCertificate(t *testing.T) {
 	Run(t, c, "backup", "revoked.backup")
 
 	Must(t, stolen.Start()) // it still counts itself as a member
-	if !stolen.Wait(eidertest.Patience) {
-		t.Fatal("the removed node keeps running")
-	}
+	require.True(t, stolen.Wait(eidertest.Patience), "the removed node keeps running")
+
 	wantInOutput(t, stolen.Log(), "removed from the cluster")
 	WaitOutput(t, " revoked ", func() string { return remote(0, "certificate", "list") })
 
+	// With an empty disk, the node cannot join again.
 	_, _ = stolen.Stop()
 	Must(t, os.RemoveAll(stolen.DataDir))
 	Must(t, stolen.Start())
 	WaitOutput(t, "which is revoked", func() string { out, _ := c.Run("cluster", "health", "--socket", stolen.Socket); return out })
 	WaitOutput(t, list[2].Serial+" is revoked", func() string { return remote(2, "zone", "list") })
-	if out := Run(t, c, "cluster", "members"); strings.Contains(out, stolen.Raft) {
-		t.Errorf("the revoked node has connected:\n%s", out)
-	}
+	assert.NotContains(t, Run(t, c, "cluster", "members"), stolen.Raft, "the revoked node has connected")
 
 	c.StopAll() // a new cluster with the same files
 	for _, n := range c.Nodes {
@@ -111,9 +116,7 @@ func TestRevokedNodeCertificate(t *testing.T) {
 	Run(t, c, "cluster", "wait", "--all", "--timeout", "2m")
 
 	Run(t, c, "cluster", "remove", "--force", "2")
-	if out := remote(2, "certificate", "revoke", "--node-id", "2"); strings.Contains(out, "is a member") {
-		t.Errorf("at the removed node: %s", out)
-	}
+	assert.NotContains(t, remote(2, "certificate", "revoke", "--node-id", "2"), "is a member", "at the removed node")
 }
 
 func TestCommandsNameExpiringCertificates(t *testing.T) {
@@ -129,19 +132,25 @@ func TestCommandsNameExpiringCertificates(t *testing.T) {
 	ca, err := pki.LoadCA(file("ca.pem"), file("ca.key"))
 	Must(t, err)
 	const day = 24 * time.Hour
+
 	for role, life := range map[pki.Role]time.Duration{pki.RoleNode: 365 * day, pki.RoleOperator: 90 * day} {
 		cert, key, err := ca.Issue(pki.Name{Cluster: "eider", Role: role, ID: "0"}, nil, time.Now().Add(-336*day), life)
 		Must(t, err)
 		Must(t, pki.WritePair(file(string(role)+"-0.pem"), file(string(role)+"-0.key"), []*x509.Certificate{cert}, key, true))
 	}
+
 	Must(t, c.StartAll())
 	WaitLeaderKnown(t, c)
-	out, err := RunProgram(t, nil, "", script, "-qec", Binary+" zone list --socket "+c.Nodes[0].Socket, "/dev/null")
-	Must(t, err)
-	wantInOutput(t, out, "warning: node 0: its certificate expires")
-	if out := Run(t, c, "zone", "list"); strings.Contains(out, "expires") {
-		t.Errorf("without a terminal: %s", out)
-	}
-	out, _ = c.Run("zone", "list", "--socket", addr, "--ca", file("ca.pem"), "--cert", file("operator-0.pem"))
-	wantInOutput(t, out, "operator-0.pem expired")
+
+	t.Run("only a terminal gets the warning about a node", func(t *testing.T) {
+		out, err := RunProgram(t, nil, "", script, "-qec", Binary+" zone list --socket "+c.Nodes[0].Socket, "/dev/null")
+		Must(t, err)
+		wantInOutput(t, out, "warning: node 0: its certificate expires")
+		assert.NotContains(t, Run(t, c, "zone", "list"), "expires", "without a terminal")
+	})
+
+	t.Run("an expired operator certificate is named", func(t *testing.T) {
+		out, _ := c.Run("zone", "list", "--socket", addr, "--ca", file("ca.pem"), "--cert", file("operator-0.pem"))
+		wantInOutput(t, out, "operator-0.pem expired")
+	})
 }

@@ -3,7 +3,6 @@ package api_test
 import (
 	"crypto/tls"
 	"encoding/json"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -13,6 +12,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -38,9 +40,9 @@ func TestOpenIDProviders(t *testing.T) {
 	blocks := regexp.MustCompile("(?s)<!-- openid: (\\w+) -->\n```json\n(.*?)```").FindAllStringSubmatch(string(page), -1)
 	files, err := filepath.Glob("testdata/openid/*.json")
 	Must(t, err)
-	if len(blocks) != len(files) || len(files) == 0 {
-		t.Fatalf("%d providers in the manual, %d with recorded claims", len(blocks), len(files))
-	}
+	require.Len(t, blocks, len(files), "each provider in the manual needs recorded claims")
+	require.NotEmpty(t, files)
+
 	for _, block := range blocks {
 		name := block[1]
 		text := block[2]
@@ -53,6 +55,7 @@ func TestOpenIDProviders(t *testing.T) {
 		for _, key := range []string{"issuer", "client_id", "secret_file"} { // replaced by those of the test provider
 			settings.OpenID[key] = openid[key]
 		}
+
 		Must(t, n.Top(map[string]any{"openid": settings.OpenID}))
 		Run(t, c, "config", "reload", "-n", "0")
 
@@ -64,19 +67,16 @@ func TestOpenIDProviders(t *testing.T) {
 		v := newRedirectClient(t)
 		v.get(n, openIDSignInPath)
 		var session struct{ Who, Role string }
-		if _, status, text := v.get(n, "/eider/v1/session"); status != http.StatusOK ||
-			json.Unmarshal([]byte(text), &session) != nil || session.Who != claims.Who || session.Role != claims.Role {
-			t.Errorf("%s: signed in as %+v, want %s with the role %s: %d %s\n%s",
-				name, session, claims.Who, claims.Role, status, text, Tail(n.Log(), 1000))
-		}
+		_, status, text := v.get(n, "/eider/v1/session")
+		assert.Equal(t, http.StatusOK, status, "%s: %s\n%s", name, text, Tail(n.Log(), 1000))
+		require.NoError(t, json.Unmarshal([]byte(text), &session), "%s: %s", name, text)
+		assert.Equal(t, claims.Who, session.Who, "%s: %s", name, text)
+		assert.Equal(t, claims.Role, session.Role, "%s: %s", name, text)
 
 		p.Is(claims.Refused)
-		if at, _, _ := newRedirectClient(t).get(n, openIDSignInPath); !strings.HasPrefix(at.Fragment, "refused=") {
-			t.Errorf("%s: a user without a role signed in: %s", name, at)
-		}
-		if !logsUnescaped(n, claims.Log) {
-			t.Errorf("%s: the log lacks %q:\n%s", name, claims.Log, Tail(n.Log(), 1000))
-		}
+		at, _, _ := newRedirectClient(t).get(n, openIDSignInPath)
+		assert.Regexp(t, "^refused=", at.Fragment, "%s: a user without a role signed in: %s", name, at)
+		assert.True(t, logsUnescaped(n, claims.Log), "%s: the log lacks %q:\n%s", name, claims.Log, Tail(n.Log(), 1000))
 	}
 
 	// The log has each text that the manual quotes.
@@ -86,9 +86,7 @@ func TestOpenIDProviders(t *testing.T) {
 	newRedirectClient(t).get(n, openIDSignInPath)
 	_, section, _ := strings.Cut(string(page), "## If a user cannot sign in")
 	for _, m := range regexp.MustCompile("(?m)(?:^\\| |logs )`([^`]+)`").FindAllStringSubmatch(section, -1) {
-		if !logsUnescaped(n, m[1]) {
-			t.Errorf("docs/access.md quotes %s, which is not in the log:\n%s", m[1], Tail(n.Log(), 2000))
-		}
+		assert.True(t, logsUnescaped(n, m[1]), "docs/access.md quotes %s, which is not in the log: %s", m[1], Tail(n.Log(), 2000))
 	}
 }
 
@@ -108,14 +106,17 @@ func TestExternalURL(t *testing.T) {
 		r.Out.Host = r.In.Host
 	}})
 	defer proxy.Close()
+
 	external := strings.Replace(proxy.URL, "127.0.0.1", "localhost", 1)
 	Must(t, n.Top(map[string]any{"external_url": external}))
 	Run(t, c, "config", "reload", "-n", "0")
-	for _, args := range [][]string{{"web"}, {"person", "add", "alice"}} {
-		if out := Run(t, c, append(args, "-n", "0")...); !strings.HasPrefix(out, external+"/ui/#") {
-			t.Errorf("eider %s prints %s", strings.Join(args, " "), out)
+
+	t.Run("links", func(t *testing.T) {
+		for _, args := range [][]string{{"web"}, {"person", "add", "alice"}} {
+			out := Run(t, c, append(args, "-n", "0")...)
+			assert.True(t, strings.HasPrefix(out, external+"/ui/#"), "eider %s prints %s", strings.Join(args, " "), out)
 		}
-	}
+	})
 
 	p.Is(map[string]any{"preferred_username": "alice", "groups": "staff"})
 	for _, start := range []string{external, "http://" + n.HTTP} {
@@ -126,28 +127,22 @@ func TestExternalURL(t *testing.T) {
 		res, err := v.Get(start + openIDSignInPath)
 		Must(t, err)
 		res.Body.Close()
-		if at := res.Request.URL.String(); at != external+"/ui/" {
-			t.Errorf("signing in at %s led to %s", start, at)
-		}
+		assert.Equal(t, external+"/ui/", res.Request.URL.String(), "signing in at %s", start)
+
 		at, err := url.Parse(external)
 		Must(t, err)
-		cookies := maps.Collect(func(yield func(string, string) bool) {
-			for _, c := range v.Jar.Cookies(at) {
-				if !yield(c.Name, c.Value) {
-					return
-				}
-			}
-		})
-		if cookies["__Host-eider"] == "" {
-			t.Errorf("the cookies behind the proxy are %v", cookies)
+		cookies := map[string]string{}
+		for _, cookie := range v.Jar.Cookies(at) {
+			cookies[cookie.Name] = cookie.Value
 		}
-		if res, err = v.Get(external + "/eider/v1/session"); err == nil {
-			res.Body.Close()
-		}
-		if err != nil || res.StatusCode != http.StatusOK {
-			t.Errorf("the session behind the proxy: %v, %+v", err, res)
-		}
+		assert.NotEmpty(t, cookies["__Host-eider"], "cookies: %v", cookies)
+
+		res, err = v.Get(external + "/eider/v1/session")
+		require.NoError(t, err)
+		res.Body.Close()
+		assert.Equal(t, http.StatusOK, res.StatusCode, "the session behind the proxy")
 	}
+
 	Must(t, eidertest.Until("the session is listed", func() bool {
 		return strings.Contains(Run(t, c, "session", "list", "-n", "0"), "person sso/alice")
 	}))

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -67,80 +69,97 @@ func TestOpenIDSignIn(t *testing.T) {
 	c, p, _ := openIDCluster(t, 1)
 	n := c.Nodes[0]
 	alice := map[string]any{"preferred_username": "alice", "groups": []string{"other", "dns admins"}}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		name    string
 		set     func()
 		refusal string // reason in the URL fragment; empty on success
 		role    string
 	}{
-		{"a group with a role", func() {}, "", "admin"},
+		{name: "a group with a role", set: func() {}, role: "admin"},
 		{
-			"two groups, one takes precedence",
-			func() { p.Is(map[string]any{"preferred_username": "alice", "groups": []string{"staff", "web"}}) }, "", "rules",
+			name: "two groups, one takes precedence",
+			set:  func() { p.Is(map[string]any{"preferred_username": "alice", "groups": []string{"staff", "web"}}) },
+			role: "rules",
 		},
-		{"one group as a string", func() { p.Is(map[string]any{"preferred_username": "alice", "groups": "staff"}) }, "", "read"},
-		{"claims from the UserInfo endpoint", func() { p.Is(nil); p.TellsLater(alice) }, "", "admin"},
 		{
-			"no group that has a role",
-			func() { p.Is(map[string]any{"preferred_username": "alice", "groups": []string{"other"}}) }, "nobody", "",
+			name: "one group as a string",
+			set:  func() { p.Is(map[string]any{"preferred_username": "alice", "groups": "staff"}) },
+			role: "read",
 		},
-		{"no group at all", func() { p.Is(map[string]any{"preferred_username": "alice"}) }, "nobody", ""},
-		{"no name", func() { p.Is(map[string]any{"groups": "staff"}) }, "wrong", ""},
+		{name: "claims from the UserInfo endpoint", set: func() { p.Is(nil); p.TellsLater(alice) }, role: "admin"},
 		{
-			"name that could forge an author",
-			func() { p.Is(map[string]any{"preferred_username": "alice: x", "groups": "staff"}) }, "wrong", "",
+			name:    "no group that has a role",
+			set:     func() { p.Is(map[string]any{"preferred_username": "alice", "groups": []string{"other"}}) },
+			refusal: "nobody",
 		},
-		{"provider denies access", func() { p.Denies("access_denied") }, "denied", ""},
-		{"wrong audience", func() { p.Spoils(false, func(c map[string]any) { c["aud"] = "other" }) }, "wrong", ""},
-		{"wrong issuer", func() { p.Spoils(false, func(c map[string]any) { c["iss"] = "https://other.test" }) }, "wrong", ""},
-		{"wrong nonce", func() { p.Spoils(false, func(c map[string]any) { c["nonce"] = "other" }) }, "wrong", ""},
-		{"expired token", func() { p.Spoils(false, func(c map[string]any) { c["exp"] = 1 }) }, "wrong", ""},
-		{"unknown signing key", func() { p.Spoils(true, nil) }, "wrong", ""},
-	} {
-		p.Is(alice)
-		tt.set()
-		v := newRedirectClient(t)
-		finalURL, _, _ := v.get(n, openIDSignInPath)
-		if finalURL.Host != n.HTTP || finalURL.Path != "/ui/" ||
-			finalURL.Fragment != strings.TrimSuffix("refused="+tt.refusal, "refused=") {
-			t.Errorf("%s: redirected to %s", tt.name, finalURL)
-		}
-		_, status, text := v.get(n, "/eider/v1/session")
-		var session struct{ Who, Role string }
-		if tt.refusal != "" {
-			if status != http.StatusUnauthorized {
-				t.Errorf("%s: signed in despite the refusal: %d %s", tt.name, status, text)
+		{name: "no group at all", set: func() { p.Is(map[string]any{"preferred_username": "alice"}) }, refusal: "nobody"},
+		{name: "no name", set: func() { p.Is(map[string]any{"groups": "staff"}) }, refusal: "wrong"},
+		{
+			name:    "name that could forge an author",
+			set:     func() { p.Is(map[string]any{"preferred_username": "alice: x", "groups": "staff"}) },
+			refusal: "wrong",
+		},
+		{name: "provider denies access", set: func() { p.Denies("access_denied") }, refusal: "denied"},
+		{name: "wrong audience", set: func() { p.Spoils(false, func(c map[string]any) { c["aud"] = "other" }) }, refusal: "wrong"},
+		{
+			name:    "wrong issuer",
+			set:     func() { p.Spoils(false, func(c map[string]any) { c["iss"] = "https://other.test" }) },
+			refusal: "wrong",
+		},
+		{name: "wrong nonce", set: func() { p.Spoils(false, func(c map[string]any) { c["nonce"] = "other" }) }, refusal: "wrong"},
+		{name: "expired token", set: func() { p.Spoils(false, func(c map[string]any) { c["exp"] = 1 }) }, refusal: "wrong"},
+		{name: "unknown signing key", set: func() { p.Spoils(true, nil) }, refusal: "wrong"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			p.Is(alice)
+			tt.set()
+			v := newRedirectClient(t)
+			finalURL, _, _ := v.get(n, openIDSignInPath)
+			assert.Equal(t, n.HTTP, finalURL.Host)
+			assert.Equal(t, "/ui/", finalURL.Path)
+			assert.Equal(t, strings.TrimSuffix("refused="+tt.refusal, "refused="), finalURL.Fragment)
+
+			_, status, text := v.get(n, "/eider/v1/session")
+			var session struct{ Who, Role string }
+			if tt.refusal != "" {
+				assert.Equal(t, http.StatusUnauthorized, status, "signed in despite the refusal: %s", text)
+				return
 			}
-			continue
-		}
-		Must(t, json.Unmarshal([]byte(text), &session))
-		if session.Who != "person sso/alice" || session.Role != tt.role {
-			t.Errorf("%s: the session is %+v, want person sso/alice with the role %v", tt.name, session, tt.role)
-		}
+			Must(t, json.Unmarshal([]byte(text), &session))
+			assert.Equal(t, "person sso/alice", session.Who)
+			assert.Equal(t, tt.role, session.Role)
+		})
 	}
 
 	p.Is(alice)
-	for _, path := range []string{openIDSignInPath + "/back?code=a&state=b", openIDSignInPath + "/back"} {
-		if finalURL, _, _ := newRedirectClient(t).get(n, path); finalURL.Fragment != "refused=late" {
-			t.Errorf("callback without a pending sign-in redirects to %s", finalURL)
+
+	t.Run("a callback needs a pending sign-in", func(t *testing.T) {
+		for _, path := range []string{openIDSignInPath + "/back?code=a&state=b", openIDSignInPath + "/back"} {
+			finalURL, _, _ := newRedirectClient(t).get(n, path)
+			assert.Equal(t, "refused=late", finalURL.Fragment, "redirected to %s", finalURL)
 		}
-	}
-	v := newRedirectClient(t)
-	callback := ""
-	v.CheckRedirect = func(r *http.Request, _ []*http.Request) error {
-		if strings.HasSuffix(r.URL.Path, "/back") {
-			callback = r.URL.RequestURI()
+	})
+
+	t.Run("a callback cannot be replayed", func(t *testing.T) {
+		v := newRedirectClient(t)
+		callback := ""
+		v.CheckRedirect = func(r *http.Request, _ []*http.Request) error {
+			if strings.HasSuffix(r.URL.Path, "/back") {
+				callback = r.URL.RequestURI()
+			}
+			return nil
 		}
-		return nil
-	}
-	v.get(n, openIDSignInPath)
-	if finalURL, _, _ := v.get(n, callback); finalURL.Fragment != "refused=late" {
-		t.Errorf("the callback can be replayed: %s", finalURL)
-	}
+
+		v.get(n, openIDSignInPath)
+		finalURL, _, _ := v.get(n, callback)
+		assert.Equal(t, "refused=late", finalURL.Fragment, "redirected to %s", finalURL)
+	})
+
 	WaitLog(t, n, "no group of this user has a role")
-	if log := n.Log(); strings.Contains(log, p.Secret) {
-		t.Errorf("the log contains the secret:\n%s", log)
-	}
+	assert.NotContains(t, n.Log(), p.Secret, "the log contains the secret")
 }
 
 // Access rules define the permissions of a group. A session is valid on every node until the group
@@ -151,53 +170,54 @@ func TestOpenIDGroups(t *testing.T) {
 	Run(t, c, "zone", "create", secretWord+".test", "-n", "0")
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--group", "web", "--allow", "update",
 		"--owner", "www.zone.test", "--type", "A", "-n", "0")
+
 	p.Is(map[string]any{"preferred_username": "bob", "groups": []string{"web"}})
 	v := newRedirectClient(t)
 	v.get(c.Nodes[0], openIDSignInPath)
-	b := &browser{t, map[string]string{}}
+	b := &browser{T: t, cookies: map[string]string{}}
 	for _, cookie := range v.Jar.Cookies(&url.URL{Scheme: "http", Host: c.Nodes[0].HTTP, Path: "/"}) {
 		b.cookies[cookie.Name] = cookie.Value
 	}
+
 	change := func(name string) string {
 		return `{"ops":[{"do":"replace","name":"` + name + `","type":"A","records":["192.0.2.9"]}]}`
 	}
-	for _, tt := range []struct {
+	tests := []struct {
 		name, method, path, body string
 		status                   int
 	}{
-		{"change allowed for the group", "POST", "/eider/v1/changes", change("www.zone.test."), 200},
-		{"another name", "POST", "/eider/v1/changes", change("other.zone.test."), 403},
-		{"another zone", "GET", "/eider/v1/zones/" + secretWord + ".test", "", 404},
-		{"second factor of an OpenID user", "GET", "/eider/v1/account/factor", "", 403},
-	} {
-		if status, text := b.do(c.Nodes[1], tt.method, tt.path, tt.body); status != tt.status {
-			t.Errorf("%s: %d %s, want %d", tt.name, status, text, tt.status)
-		}
-	}
-	token := APIToken(t, c, "robot", "admin")
-	client := APIClient{T: t, Node: c.Nodes[0], Token: token}
-	if _, text, _ := client.Do("GET", "/eider/v1/session", ""); !strings.Contains(text, `"groups":["web"]`) {
-		t.Errorf("the session response does not list the groups: %s", text)
-	}
-	if text := Run(t, c, "zone", "history", "zone.test", "-n", "0"); !strings.Contains(text, "person sso/bob") {
-		t.Errorf("the history does not name the user:\n%s", text)
+		{name: "change allowed for the group", method: "POST", path: "/eider/v1/changes", body: change("www.zone.test."), status: 200},
+		{name: "another name", method: "POST", path: "/eider/v1/changes", body: change("other.zone.test."), status: 403},
+		{name: "another zone", method: "GET", path: "/eider/v1/zones/" + secretWord + ".test", status: 404},
+		{name: "second factor of an OpenID user", method: "GET", path: "/eider/v1/account/factor", status: 403},
 	}
 
+	for _, tt := range tests {
+		status, text := b.do(c.Nodes[1], tt.method, tt.path, tt.body)
+		assert.Equal(t, tt.status, status, "%s: %s", tt.name, text)
+	}
+
+	token := APIToken(t, c, "robot", "admin")
+	client := APIClient{T: t, Node: c.Nodes[0], Token: token}
+	_, text, _ := client.Do("GET", "/eider/v1/session", "")
+	assert.Contains(t, text, `"groups":["web"]`, "the session response does not list the groups")
+	assert.Contains(t, Run(t, c, "zone", "history", "zone.test", "-n", "0"), "person sso/bob", "the history does not name the user")
+
+	// The session ends when the group loses its role.
 	openid["roles"] = map[string]any{"staff": "read"}
 	Must(t, c.Nodes[1].Top(map[string]any{"openid": openid}))
 	Run(t, c, "config", "reload", "-n", "1")
-	if status, text := b.do(c.Nodes[1], "GET", "/eider/v1/session", ""); status != http.StatusUnauthorized {
-		t.Errorf("after the group lost its role: %d %s", status, text)
-	}
+	status, text := b.do(c.Nodes[1], "GET", "/eider/v1/session", "")
+	assert.Equal(t, http.StatusUnauthorized, status, "after the group lost its role: %s", text)
+
+	// Local accounts do not need the provider.
 	signInNewUser(t, c, "carol", "read")
 	p.Close()
 	Must(t, c.Nodes[0].Top(map[string]any{"openid": openid}))
 	Run(t, c, "config", "reload", "-n", "0") // discards the cached discovery document
-	if finalURL, _, _ := newRedirectClient(t).get(c.Nodes[0], openIDSignInPath); finalURL.Fragment != "refused=away" {
-		t.Errorf("with the provider down, redirected to %s", finalURL)
-	}
-	status, text, _ := APIClient{T: t, Node: c.Nodes[0]}.Do("POST", "/eider/v1/session", `{"name":"carol","password":"`+goodPassword+`"}`)
-	if status != http.StatusOK {
-		t.Errorf("a local account without the provider: %d %s", status, text)
-	}
+	finalURL, _, _ := newRedirectClient(t).get(c.Nodes[0], openIDSignInPath)
+	assert.Equal(t, "refused=away", finalURL.Fragment, "with the provider down")
+
+	status, text, _ = APIClient{T: t, Node: c.Nodes[0]}.Do("POST", "/eider/v1/session", `{"name":"carol","password":"`+goodPassword+`"}`)
+	assert.Equal(t, http.StatusOK, status, "a local account without the provider: %s", text)
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -33,96 +35,175 @@ func TestLimitedTokenHasOnlyItsOwnRecords(t *testing.T) {
 		}
 		return `{"rrsets":[` + strings.Join(labels, ",") + `]}`
 	}
+
 	a.CheckOwnerRequests(
-		OwnerRequest{"a new name", "PATCH", OwnersZonePath, replace("shop"), 204, ""},
+		OwnerRequest{Rule: "a new name", Method: "PATCH", Path: OwnersZonePath, Body: replace("shop"), Status: 204},
 		OwnerRequest{
-			"the rest is applied", "PATCH", OwnersZonePath, replace("foreign", "blog"), 204, "foreign.zone.test. has records of others",
+			Rule:   "the rest is applied",
+			Method: "PATCH",
+			Path:   OwnersZonePath,
+			Body:   replace("foreign", "blog"),
+			Status: 204,
+			Want:   "foreign.zone.test. has records of others",
 		},
 		OwnerRequest{
-			"PowerDNS clients continue after a conflict", "PATCH", OwnersZonePath, replace("foreign2"), 204, "has records of others",
+			Rule:   "PowerDNS clients continue after a conflict",
+			Method: "PATCH",
+			Path:   OwnersZonePath,
+			Body:   replace("foreign2"),
+			Status: 204,
+			Want:   "has records of others",
 		},
-		OwnerRequest{"only a conflict", "POST", changes, AddressStep("replace", "foreign", "192.0.2.1"), 409, "has records of others"},
 		OwnerRequest{
-			"a dry run of a conflict", "POST", changes + "?dry_run=1",
-			AddressStep("replace", "foreign", "192.0.2.1"), 409, "has records of others",
+			Rule:   "only a conflict",
+			Method: "POST",
+			Path:   changes,
+			Body:   AddressStep("replace", "foreign", "192.0.2.1"),
+			Status: 409,
+			Want:   "has records of others",
 		},
 		OwnerRequest{
-			"a partial conflict", "POST", changes,
-			`{"ops":[{"do":"delete","name":"foreign.zone.test.","type":"A"},` +
+			Rule: "a dry run of a conflict", Method: "POST", Path: changes + "?dry_run=1",
+			Body: AddressStep("replace", "foreign", "192.0.2.1"), Status: 409, Want: "has records of others",
+		},
+		OwnerRequest{
+			Rule: "a partial conflict", Method: "POST", Path: changes,
+			Body: `{"ops":[{"do":"delete","name":"foreign.zone.test.","type":"A"},` +
 				`{"do":"add","name":"wiki.zone.test.","type":"A","records":["192.0.2.2"]}]}`,
-			200, `"conflict":true`,
+			Status: 200, Want: `"conflict":true`,
 		},
 		OwnerRequest{
-			"a lease", "POST", changes + "?expires=1h&owner=self", AddressStep("add", "demo", "192.0.2.3"), 200, `"owned_by":"token:k8s"`,
+			Rule:   "a lease",
+			Method: "POST",
+			Path:   changes + "?expires=1h&owner=self",
+			Body:   AddressStep("add", "demo", "192.0.2.3"),
+			Status: 200,
+			Want:   `"owned_by":"token:k8s"`,
 		},
 		OwnerRequest{
-			"another owner", "POST", changes + "?owner=git", AddressStep("remove", "foreign2", "203.0.113.2"), 403,
-			"cannot choose an owner",
+			Rule:   "another owner",
+			Method: "POST",
+			Path:   changes + "?owner=git",
+			Body:   AddressStep("remove", "foreign2", "203.0.113.2"),
+			Status: 403,
+			Want:   "cannot choose an owner",
 		},
-		OwnerRequest{"force", "POST", changes + "?force=1", AddressStep("remove", "foreign2", "203.0.113.2"), 409, "has records of others"},
 		OwnerRequest{
-			"limited and unlimited zones", "POST", changes,
-			`{"ops":[{"do":"delete","name":"a.zone.test.","type":"A"},{"do":"delete","name":"a.other.test.","type":"A"}]}`,
-			422, "separate requests",
+			Rule:   "force",
+			Method: "POST",
+			Path:   changes + "?force=1",
+			Body:   AddressStep("remove", "foreign2", "203.0.113.2"),
+			Status: 409,
+			Want:   "has records of others",
 		},
-		OwnerRequest{"a rollback", "POST", "/eider/v1/zones/zone.test/rollback?serial=1", "", 403, "limited to its own records"},
-		OwnerRequest{"a diff", "GET", "/eider/v1/zones/zone.test/diff?from=1", "", 403, "limited to its own records"},
-		OwnerRequest{"taking records", "POST", "/eider/v1/owners", `{"zone":"zone.test.","to":"self"}`, 403, ""},
-		OwnerRequest{"the count", "GET", "/eider/v1/zones/zone.test", "", 200, `"rrsets":6`},
 		OwnerRequest{
-			"owners", "GET", "/eider/v1/zones/zone.test/owners", "", 200,
-			`[{"zone":"zone.test.","owner":"token:k8s","records":4,"leased":1}]`,
+			Rule: "limited and unlimited zones", Method: "POST", Path: changes,
+			Body:   `{"ops":[{"do":"delete","name":"a.zone.test.","type":"A"},{"do":"delete","name":"a.other.test.","type":"A"}]}`,
+			Status: 422, Want: "separate requests",
 		},
-		OwnerRequest{"the SOA", "GET", OwnersZonePath, "", 200, `"type":"SOA"`},
-		OwnerRequest{"the name servers", "GET", OwnersZonePath, "", 200, `"type":"NS"`},
+		OwnerRequest{
+			Rule:   "a rollback",
+			Method: "POST",
+			Path:   "/eider/v1/zones/zone.test/rollback?serial=1",
+			Status: 403,
+			Want:   "limited to its own records",
+		},
+		OwnerRequest{
+			Rule:   "a diff",
+			Method: "GET",
+			Path:   "/eider/v1/zones/zone.test/diff?from=1",
+			Status: 403,
+			Want:   "limited to its own records",
+		},
+		OwnerRequest{
+			Rule:   "taking records",
+			Method: "POST",
+			Path:   "/eider/v1/owners",
+			Body:   `{"zone":"zone.test.","to":"self"}`,
+			Status: 403,
+		},
+		OwnerRequest{Rule: "the count", Method: "GET", Path: "/eider/v1/zones/zone.test", Status: 200, Want: `"rrsets":6`},
+		OwnerRequest{
+			Rule: "owners", Method: "GET", Path: "/eider/v1/zones/zone.test/owners", Status: 200,
+			Want: `[{"zone":"zone.test.","owner":"token:k8s","records":4,"leased":1}]`,
+		},
+		OwnerRequest{Rule: "the SOA", Method: "GET", Path: OwnersZonePath, Status: 200, Want: `"type":"SOA"`},
+		OwnerRequest{Rule: "the name servers", Method: "GET", Path: OwnersZonePath, Status: 200, Want: `"type":"NS"`},
 	)
 
+	// Each listing shows exactly the own records.
 	Run(t, c, "record", "add", "-n", "0", "shop.zone.test", "A", "203.0.113.3")
 	for _, path := range []string{
 		OwnersZonePath, OwnersZonePath + "/export", "/api/v1/servers/localhost/search-data?q=*",
 		"/eider/v1/rrsets", "/eider/v1/zones/zone.test/rrsets", "/eider/v1/changes?diff=1", "/eider/v1/zones/zone.test/history?diff=1",
 	} {
 		_, text, _ := a.Do("GET", path, "")
-		if !strings.Contains(text, "shop.zone.test.") || strings.Contains(text, "foreign") || strings.Contains(text, "203.0.113.") {
-			t.Errorf("GET %s does not show exactly the own records: %s", path, text)
-		}
+		assert.Contains(t, text, "shop.zone.test.", path)
+		assert.NotContains(t, text, "foreign", path)
+		assert.NotContains(t, text, "203.0.113.", path)
 	}
 
 	expecting := func(address string) string {
 		return strings.TrimSuffix(AddressStep("replace", "shop", "192.0.2.9"), "}") +
 			`,"expect":[{"name":"shop.zone.test.","type":"A","records":["` + address + `"]}]}`
 	}
+
 	a.CheckOwnerRequests(
-		OwnerRequest{"a wrong expectation", "POST", changes, expecting("192.0.2.7"), 412, `"records":["192.0.2.1"]`},
-		OwnerRequest{"expecting the own part of a shared RRset", "POST", changes, expecting("192.0.2.1"), 200, ""},
+		OwnerRequest{
+			Rule:   "a wrong expectation",
+			Method: "POST",
+			Path:   changes,
+			Body:   expecting("192.0.2.7"),
+			Status: 412,
+			Want:   `"records":["192.0.2.1"]`,
+		},
+		OwnerRequest{
+			Rule:   "expecting the own part of a shared RRset",
+			Method: "POST",
+			Path:   changes,
+			Body:   expecting("192.0.2.1"),
+			Status: 200,
+		},
 	)
-	for name, want := range map[string][]string{
+
+	served := map[string][]string{
 		"shop":     {"192.0.2.9", "203.0.113.3"},
 		"blog":     {"192.0.2.1"},
 		"foreign":  {"203.0.113.1"},
 		"foreign2": {"203.0.113.2"},
-	} {
-		if got := slices.Sorted(slices.Values(c.Nodes[0].Data(name+".zone.test.", dns.TypeA))); !slices.Equal(got, want) {
-			t.Errorf("%s has %v, want %v", name, got, want)
-		}
 	}
-	if !Logs(c.Nodes[0], "WRITER owner=token:k8s limited") || !Logs(c.Nodes[0], "has records of others") {
-		t.Error("the audit log does not report the conflicts")
+
+	for name, want := range served {
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, want, slices.Sorted(slices.Values(c.Nodes[0].Data(name+".zone.test.", dns.TypeA))))
+		})
 	}
+
+	assert.True(t, Logs(c.Nodes[0], "WRITER owner=token:k8s limited"), "the audit log does not report the conflicts")
+	assert.True(t, Logs(c.Nodes[0], "has records of others"))
 
 	// Undoing a removal returns the record to its owner.
 	a.CheckOwnerRequests(OwnerRequest{
-		"a pending removal", "POST", changes + "?confirm=1h", AddressStep("remove", "blog", "192.0.2.1"), 200, "",
+		Rule:   "a pending removal",
+		Method: "POST",
+		Path:   changes + "?confirm=1h",
+		Body:   AddressStep("remove", "blog", "192.0.2.1"),
+		Status: 200,
 	})
 	var trials []struct{ ID string }
 	_, text, _ := a.Do("GET", "/eider/v1/trials", "")
 	Must(t, json.Unmarshal([]byte(text), &trials))
-	if len(trials) != 1 {
-		t.Fatalf("pending changes: %s", text)
-	}
+	require.Len(t, trials, 1, "pending changes")
+
 	a.CheckOwnerRequests(
-		OwnerRequest{"the undo", "POST", "/eider/v1/trials/" + trials[0].ID + "/undo", "", 200, ""},
-		OwnerRequest{"the restored record", "GET", "/eider/v1/rrsets?name=blog.zone.test.", "", 200, `"owned_by":"token:k8s"`},
+		OwnerRequest{Rule: "the undo", Method: "POST", Path: "/eider/v1/trials/" + trials[0].ID + "/undo", Status: 200},
+		OwnerRequest{
+			Rule:   "the restored record",
+			Method: "GET",
+			Path:   "/eider/v1/rrsets?name=blog.zone.test.",
+			Status: 200,
+			Want:   `"owned_by":"token:k8s"`,
+		},
 	)
 }
 
@@ -135,36 +216,103 @@ func TestTokensCannotOverrideOwners(t *testing.T) {
 	Run(t, c, "record", "add", "-n", "0", "--owner", "key:dhcp", "pc.zone.test", "A", "192.0.2.1")
 	const changes, owners = "/eider/v1/changes", "/eider/v1/owners"
 	removal := AddressStep("remove", "pc", "192.0.2.1")
+
 	a.CheckOwnerRequests(
-		OwnerRequest{"a foreign record", "POST", changes, removal, 409, `"rule":true`},
-		OwnerRequest{"force", "POST", changes + "?force=1", removal, 403, "only users"},
-		OwnerRequest{"another identity", "POST", changes + "?owner=key:dhcp", removal, 403, "only users"},
-		OwnerRequest{"another identity in a dry run", "POST", changes + "?owner=key:dhcp&dry_run=1", removal, 403, "only users"},
-		OwnerRequest{"an owner of the cluster", "POST", changes + "?owner=auto:reverse", removal, 422, "invalid name"},
-		OwnerRequest{"an invalid lease", "POST", changes + "?expires=soon", removal, 422, "invalid duration"},
-		OwnerRequest{"taking a record", "POST", owners + "?force=1", `{"from":"key:dhcp","to":"self"}`, 403, "only users"},
+		OwnerRequest{Rule: "a foreign record", Method: "POST", Path: changes, Body: removal, Status: 409, Want: `"rule":true`},
+		OwnerRequest{Rule: "force", Method: "POST", Path: changes + "?force=1", Body: removal, Status: 403, Want: "only users"},
 		OwnerRequest{
-			"self in a dry run", "POST", changes + "?owner=self&dry_run=1", AddressStep("add", "a", "192.0.2.2"),
-			200, `"owned_by":"token:robot"`,
-		},
-		OwnerRequest{"self", "POST", changes + "?owner=self&expires=7d", AddressStep("add", "a", "192.0.2.2"), 200, ""},
-		OwnerRequest{
-			"claims", "GET", "/eider/v1/rrsets?owned_by=self", "", 200,
-			`"claims":[{"record":"192.0.2.2","owned_by":"token:robot","expires":"`,
+			Rule:   "another identity",
+			Method: "POST",
+			Path:   changes + "?owner=key:dhcp",
+			Body:   removal,
+			Status: 403,
+			Want:   "only users",
 		},
 		OwnerRequest{
-			"a reason that imitates an owner", "POST", changes,
-			`{"reason":"x [owner: git]",` + AddressStep("add", "b", "192.0.2.3")[1:], 200, `"reason":"x [owner: git]"`,
+			Rule:   "another identity in a dry run",
+			Method: "POST",
+			Path:   changes + "?owner=key:dhcp&dry_run=1",
+			Body:   removal,
+			Status: 403,
+			Want:   "only users",
 		},
-		OwnerRequest{"a record without an owner", "POST", owners, `{"name":"b.zone.test.","to":"git"}`, 200, `"records":1`},
-		OwnerRequest{"a plain name", "POST", changes + "?owner=git", AddressStep("remove", "b", "192.0.2.3"), 200, ""},
-		OwnerRequest{"owners", "GET", owners, "", 200, `"owner":"key:dhcp","records":1`},
-		OwnerRequest{"a key", "POST", "/eider/v1/keys", `{"name":"dhcp","algorithm":"hmac-sha256"}`, 201, ""},
-		OwnerRequest{"removing an owner", "DELETE", "/eider/v1/keys/dhcp", "", 204, "key:dhcp still owns 1 record"},
+		OwnerRequest{
+			Rule:   "an owner of the cluster",
+			Method: "POST",
+			Path:   changes + "?owner=auto:reverse",
+			Body:   removal,
+			Status: 422,
+			Want:   "invalid name",
+		},
+		OwnerRequest{
+			Rule:   "an invalid lease",
+			Method: "POST",
+			Path:   changes + "?expires=soon",
+			Body:   removal,
+			Status: 422,
+			Want:   "invalid duration",
+		},
+		OwnerRequest{
+			Rule:   "taking a record",
+			Method: "POST",
+			Path:   owners + "?force=1",
+			Body:   `{"from":"key:dhcp","to":"self"}`,
+			Status: 403,
+			Want:   "only users",
+		},
+		OwnerRequest{
+			Rule: "self in a dry run", Method: "POST", Path: changes + "?owner=self&dry_run=1", Body: AddressStep("add", "a", "192.0.2.2"),
+			Status: 200, Want: `"owned_by":"token:robot"`,
+		},
+		OwnerRequest{
+			Rule:   "self",
+			Method: "POST",
+			Path:   changes + "?owner=self&expires=7d",
+			Body:   AddressStep("add", "a", "192.0.2.2"),
+			Status: 200,
+		},
+		OwnerRequest{
+			Rule: "claims", Method: "GET", Path: "/eider/v1/rrsets?owned_by=self", Status: 200,
+			Want: `"claims":[{"record":"192.0.2.2","owned_by":"token:robot","expires":"`,
+		},
+		OwnerRequest{
+			Rule: "a reason that imitates an owner", Method: "POST", Path: changes,
+			Body: `{"reason":"x [owner: git]",` + AddressStep("add", "b", "192.0.2.3")[1:], Status: 200, Want: `"reason":"x [owner: git]"`,
+		},
+		OwnerRequest{
+			Rule:   "a record without an owner",
+			Method: "POST",
+			Path:   owners,
+			Body:   `{"name":"b.zone.test.","to":"git"}`,
+			Status: 200,
+			Want:   `"records":1`,
+		},
+		OwnerRequest{
+			Rule:   "a plain name",
+			Method: "POST",
+			Path:   changes + "?owner=git",
+			Body:   AddressStep("remove", "b", "192.0.2.3"),
+			Status: 200,
+		},
+		OwnerRequest{Rule: "owners", Method: "GET", Path: owners, Status: 200, Want: `"owner":"key:dhcp","records":1`},
+		OwnerRequest{
+			Rule:   "a key",
+			Method: "POST",
+			Path:   "/eider/v1/keys",
+			Body:   `{"name":"dhcp","algorithm":"hmac-sha256"}`,
+			Status: 201,
+		},
+		OwnerRequest{
+			Rule:   "removing an owner",
+			Method: "DELETE",
+			Path:   "/eider/v1/keys/dhcp",
+			Status: 204,
+			Want:   "key:dhcp still owns 1 record",
+		},
 	)
-	if status, text, _ := a.Do("GET", owners+"?zone=none.test.", ""); status != http.StatusNotFound {
-		t.Errorf("owners of an unknown zone: %d %s", status, text)
-	}
+
+	status, text, _ := a.Do("GET", owners+"?zone=none.test.", "")
+	assert.Equal(t, http.StatusNotFound, status, "owners of an unknown zone: %s", text)
 }
 
 // In a signed zone, owners apply to rollbacks, unconfirmed changes, and changes that are so large

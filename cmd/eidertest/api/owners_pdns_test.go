@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -17,11 +18,13 @@ func TestLimitedPowerDNSClientsShareZone(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
 	var clients []APIClient
+
 	for _, name := range []string{"one", "two"} {
 		clients = append(clients, APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, name, "rules")})
 		Run(t, c, "acl", "add", "--zone", "zone.test", "--token", name, "--allow", "update", "--own", "-n", "0")
 		Run(t, c, "acl", "add", "--zone", "zone.test", "--token", name, "--allow", "update", "--own", "--type", "ALIAS", "-n", "0")
 	}
+
 	records := func() (text string) {
 		for line := range strings.Lines(Run(t, c, "record", "list", "--zone", "zone.test", "-n", "0")) {
 			if !strings.Contains(line, "\tSOA\t") {
@@ -30,11 +33,13 @@ func TestLimitedPowerDNSClientsShareZone(t *testing.T) {
 		}
 		return text
 	}
+
 	before := records()
 	for round, wants := range [][2]map[string]string{
 		{
 			{
-				"app.zone.test. A": "192.0.2.1", "app.zone.test. TXT": `"v=DKIM1\; k=rsa"`,
+				"app.zone.test. A":   "192.0.2.1",
+				"app.zone.test. TXT": `"v=DKIM1\; k=rsa"`,
 				"app.zone.test. LOC": "31 58 52.100 S 115 49 11.700 E 20.00m 10.00m 10.00m 2.00m",
 			},
 			{"shop.zone.test. ALIAS": "app.zone.test.", "web.zone.test. HTTPS": "1 . alpn=h3,h2 ipv4hint=192.0.2.1"},
@@ -43,19 +48,19 @@ func TestLimitedPowerDNSClientsShareZone(t *testing.T) {
 		{{}, {}},
 	} {
 		for i, client := range clients {
-			if changed, warning := client.SyncLikeOctoDNS(wants[i]); changed == 0 || strings.Contains(warning, "records of others") {
-				t.Errorf("round %d, client %d: %d changes, warning %q", round, i, changed, warning)
-			}
+			changed, warning := client.SyncLikeOctoDNS(wants[i])
+			assert.NotZero(t, changed, "round %d, client %d: %s", round, i, warning)
+			assert.NotContains(t, warning, "records of others", "round %d, client %d", round, i)
 		}
+
+		// A second run finds nothing to change.
 		for i, client := range clients {
-			if changed, _ := client.SyncLikeOctoDNS(wants[i]); changed != 0 {
-				t.Errorf("round %d, client %d: %d changes in the second run", round, i, changed)
-			}
+			changed, _ := client.SyncLikeOctoDNS(wants[i])
+			assert.Zero(t, changed, "round %d, client %d", round, i)
 		}
 	}
-	if after := records(); after != before {
-		t.Errorf("the zone has changed from\n%s\nto\n%s", before, after)
-	}
+
+	assert.Equal(t, before, records())
 }
 
 // Unless it is told to ignore them, dnscontrol deletes the SOA and NS records in every run.

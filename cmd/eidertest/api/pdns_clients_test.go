@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/joeig/go-powerdns/v3"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -68,14 +69,14 @@ func runPDNSClients(t *testing.T, url, key string, httpClient *http.Client, conc
 			}
 		})
 	}
+
 	wg.Go(func() {
 		slots <- struct{}{}
 		defer func() { <-slots }()
 		err := runGoPowerDNS(t.Context(), powerdns.New(url, "localhost", powerdns.WithAPIKey(key), powerdns.WithHTTPClient(httpClient)))
-		if err != nil {
-			t.Errorf("go-powerdns: %v", err)
-		}
+		assert.NoError(t, err, "go-powerdns")
 	})
+
 	wg.Wait()
 }
 
@@ -94,6 +95,7 @@ func (s retryTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		if err != nil || (!unknown && (res.StatusCode != http.StatusServiceUnavailable || elapsed < 4*time.Second)) {
 			return res, err
 		}
+
 		s.Logf("%s %s: no leader for %v", req.Method, req.URL.Path, elapsed)
 		_ = res.Body.Close()
 		if req.GetBody != nil {
@@ -117,6 +119,7 @@ func (r pdnsRequest) send(ctx context.Context, httpClient *http.Client, url, key
 	if err != nil {
 		return err.Error()
 	}
+
 	req.Header.Set("X-API-Key", key)
 	req.Header.Set(header[0], header[1])
 	res, err := httpClient.Do(req)
@@ -124,6 +127,7 @@ func (r pdnsRequest) send(ctx context.Context, httpClient *http.Client, url, key
 		return err.Error()
 	}
 	defer res.Body.Close()
+
 	text, err := io.ReadAll(res.Body)
 	if err != nil {
 		return err.Error()
@@ -134,6 +138,7 @@ func (r pdnsRequest) send(ctx context.Context, httpClient *http.Client, url, key
 	if res.StatusCode != r.status {
 		return fmt.Sprintf("%d, want %d: %s", res.StatusCode, r.status, text)
 	}
+
 	if contentType := res.Header.Get("Content-Type"); r.status < 300 && len(text) > 0 && contentType != "application/json" {
 		return "unexpected content type " + contentType
 	}
@@ -199,6 +204,7 @@ func runGoPowerDNS(ctx context.Context, client *powerdns.Client) error {
 	if _, err := client.Zones.AddNative(ctx, zone, false, "", false, "", "", true, []string{"ns1.library.test."}); err != nil {
 		return fmt.Errorf("create a zone: %w", err)
 	}
+
 	for _, data := range [][]string{{"192.0.2.1"}, {"192.0.2.1", "192.0.2.2"}} {
 		if err := client.Records.Change(ctx, zone, name, powerdns.RRTypeA, 300, data); err != nil {
 			return fmt.Errorf("change: %w", err)
@@ -209,6 +215,7 @@ func runGoPowerDNS(ctx context.Context, client *powerdns.Client) error {
 			return fmt.Errorf("after a change to %v: %+v, %w", data, sets, err)
 		}
 	}
+
 	if err := client.Records.Delete(ctx, zone, name, powerdns.RRTypeA); err != nil {
 		return fmt.Errorf("delete: %w", err)
 	}
@@ -219,6 +226,7 @@ func runGoPowerDNS(ctx context.Context, client *powerdns.Client) error {
 	if err != nil || len(full.RRsets) != 2 {
 		return fmt.Errorf("zone with only SOA and NS: %+v, %w", full, err)
 	}
+
 	if err := client.Zones.Change(ctx, zone, &powerdns.Zone{Kind: powerdns.ZoneKindPtr(powerdns.MasterZoneKind)}); err != nil {
 		return fmt.Errorf("change the zone: %w", err)
 	}
@@ -228,6 +236,7 @@ func runGoPowerDNS(ctx context.Context, client *powerdns.Client) error {
 	if text, err := client.Zones.Export(ctx, zone); err != nil {
 		return fmt.Errorf("export: %q, %w", text, err)
 	}
+
 	if servers, err := client.Servers.List(ctx); err != nil || len(servers) != 1 {
 		return fmt.Errorf("servers: %v, %w", servers, err)
 	}

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -266,53 +268,83 @@ func TestDNSControlViews(t *testing.T) {
 	patch := func(sets ...string) string {
 		return `{"name":"","type":"Zone","rrsets":[` + strings.Join(sets, ",") + `],"nameservers":null}`
 	}
+
 	sendViewSteps(t, c, token, []viewStep{
-		{"PATCH", "/zones/zone.test.", patch(replaceRRsetJSON("zone.test.", "ALIAS", "www.zone.test.")), 204, ""},
-		{"GET", "/zones/zone.test..inside", "", 404, ""},
 		{
-			"POST", "/zones",
-			`{"name":"zone.test..inside","type":"Zone","kind":"Native","soa_edit_api":"DEFAULT","nameservers":["ns1.zone.test."]}`,
-			201, `"name":"zone.test..inside"`,
+			method:   "PATCH",
+			path:     "/zones/zone.test.",
+			body:     patch(replaceRRsetJSON("zone.test.", "ALIAS", "www.zone.test.")),
+			status:   204,
+			wantBody: "",
 		},
-		{"GET", "/zones/zone.test..inside", "", 200, `"type":"ALIAS"`}, // inherited, so dnscontrol deletes what is not in its configuration
+		{method: "GET", path: "/zones/zone.test..inside", status: 404, wantBody: ""},
 		{
-			"PATCH", "/zones/zone.test..inside",
-			patch(deleted("zone.test.", "ALIAS"), deleted("gone.zone.test.", "A"),
+			method: "POST",
+			path:   "/zones",
+			body: `{"name":"zone.test..inside","type":"Zone","kind":"Native","soa_edit_api":"DEFAULT",` +
+				`"nameservers":["ns1.zone.test."]}`,
+			status:   201,
+			wantBody: `"name":"zone.test..inside"`,
+		},
+		{
+			method:   "GET",
+			path:     "/zones/zone.test..inside",
+			status:   200,
+			wantBody: `"type":"ALIAS"`,
+		}, // inherited, so dnscontrol deletes what is not in its configuration
+		{
+			method: "PATCH",
+			path:   "/zones/zone.test..inside",
+			body: patch(deleted("zone.test.", "ALIAS"), deleted("gone.zone.test.", "A"),
 				deleted("*.wild.zone.test.", "TXT"), deleted("www.zone.test.", "A")),
-			204, "",
+			status:   204,
+			wantBody: "",
 		},
 		{
-			"PATCH", "/zones/zone.test..inside",
-			patch(replaceRRsetJSON("zone.test.", "A", "10.0.0.1"), replaceRRsetJSON("www.zone.test.", "CNAME", "zone.test.")), 204, "",
+			method:   "PATCH",
+			path:     "/zones/zone.test..inside",
+			body:     patch(replaceRRsetJSON("zone.test.", "A", "10.0.0.1"), replaceRRsetJSON("www.zone.test.", "CNAME", "zone.test.")),
+			status:   204,
+			wantBody: "",
 		},
-		{"GET", "/zones/zone.test..inside/cryptokeys", "", 200, `[]`},
-		{"PUT", "/networks/127.0.0.2/32", `{"view":"inside"}`, 204, ""},
-		{"GET", "/zones/zone.test.", "", 200, `!VIEW`}, // dnscontrol fails on this type
+		{method: "GET", path: "/zones/zone.test..inside/cryptokeys", status: 200, wantBody: `[]`},
+		{method: "PUT", path: "/networks/127.0.0.2/32", body: `{"view":"inside"}`, status: 204, wantBody: ""},
+		{method: "GET", path: "/zones/zone.test.", status: 200, wantBody: `!VIEW`}, // dnscontrol fails on this type
 	})
-	_, text, _ := APIClient{T: t, Node: c.Nodes[0], Token: token}.Do("GET", "/api/v1/servers/localhost/zones/zone.test..inside", "")
-	var zone struct {
-		RRsets []struct {
-			Name, Type string
-			Records    []struct{ Content string }
+
+	t.Run("the variant has exactly the configured records", func(t *testing.T) {
+		_, text, _ := APIClient{T: t, Node: c.Nodes[0], Token: token}.Do("GET", "/api/v1/servers/localhost/zones/zone.test..inside", "")
+		var zone struct {
+			RRsets []struct {
+				Name, Type string
+				Records    []struct{ Content string }
+			}
 		}
-	}
-	Must(t, json.Unmarshal([]byte(text), &zone))
-	var got []string
-	for _, s := range zone.RRsets {
-		if s.Type != "SOA" {
-			got = append(got, s.Name+" "+s.Type+" "+s.Records[0].Content)
+
+		Must(t, json.Unmarshal([]byte(text), &zone))
+		var got []string
+		for _, s := range zone.RRsets {
+			if s.Type != "SOA" {
+				got = append(got, s.Name+" "+s.Type+" "+s.Records[0].Content)
+			}
 		}
-	}
-	want := "zone.test. A 10.0.0.1, zone.test. NS ns1.zone.test., ns1.zone.test. A 192.0.2.1, www.zone.test. CNAME zone.test."
-	if strings.Join(got, ", ") != want {
-		t.Errorf("got\n%s, want\n%s", strings.Join(got, ", "), want)
-	}
+
+		want := "zone.test. A 10.0.0.1, zone.test. NS ns1.zone.test., ns1.zone.test. A 192.0.2.1, www.zone.test. CNAME zone.test."
+		assert.Equal(t, want, strings.Join(got, ", "))
+	})
+
 	WaitAddressesFrom(t, c, OfficeIP, "zone.test.", "10.0.0.1")
 	WaitAddressesFrom(t, c, OfficeIP, "www.zone.test.", "10.0.0.1", "zone.test.")
 	WaitAddressesFrom(t, c, OfficeIP, "gone.zone.test.")
+
 	sendViewSteps(t, c, token, []viewStep{
-		{"GET", "/zones/zone.test..inside/export", "", 200, "www.zone.test.\t300\tIN\tCNAME\tzone.test."},
-		{"GET", "/zones/zone.test..inside/export", "", 200, "!192.0.2.80"},
+		{
+			method:   "GET",
+			path:     "/zones/zone.test..inside/export",
+			status:   200,
+			wantBody: "www.zone.test.\t300\tIN\tCNAME\tzone.test.",
+		},
+		{method: "GET", path: "/zones/zone.test..inside/export", status: 200, wantBody: "!192.0.2.80"},
 	})
 }
 
@@ -393,30 +425,30 @@ func TestVariantConcurrentChanges(t *testing.T) {
 	c, token := APICluster(t)
 	const zones = "/api/v1/servers/localhost/zones"
 	client := APIClient{T: t, Node: c.Nodes[0], Token: token}
-	if status, text, _ := client.Do("POST", zones, `{"name":"zone.test..office"}`); status != 201 {
-		t.Fatalf("creating the variant: got %d %s, want 201", status, text)
-	}
+	status, text, _ := client.Do("POST", zones, `{"name":"zone.test..office"}`)
+	require.Equal(t, 201, status, "creating the variant: %s", text)
+
 	var wg sync.WaitGroup
-	want := 0
-	for i := range 30 {
+	const changes = 30
+	for i := range changes {
 		name := fmt.Sprintf("h%d.zone.test.", i)
 		rrtype := "A"
 		data := "10.0.0.1"
 		if i%5 == 0 {
-			name, rrtype, data = "many.zone.test.", fmt.Sprintf("TYPE%d", 65300+i), `\# 1 00`
+			name = "many.zone.test."
+			rrtype = fmt.Sprintf("TYPE%d", 65300+i)
+			data = `\# 1 00`
 		}
-		want++
+
 		wg.Go(func() {
 			a := APIClient{T: t, Node: c.Nodes[i%3], Token: token}
 			status, text, _ := a.Do("PATCH", zones+"/zone.test..office", rrsetPatch(replaceRRsetJSON(name, rrtype, data)))
-			if status != 204 {
-				t.Errorf("replacing %s %s: got %d %s, want 204", name, rrtype, status, text)
-			}
+			assert.Equal(t, 204, status, "replacing %s %s: %s", name, rrtype, text)
 		})
 	}
+
 	wg.Wait()
-	_, text, _ := APIClient{T: t, Node: c.Nodes[0], Token: token}.Do("GET", zones+"/zone.test..office", "")
-	if got := strings.Count(text, `"content":"10.0.0.1"`) + strings.Count(text, `"content":"\\# 1 00"`); got != want {
-		t.Errorf("%d of %d changes were applied:\n%s", got, want, text)
-	}
+	_, text, _ = APIClient{T: t, Node: c.Nodes[0], Token: token}.Do("GET", zones+"/zone.test..office", "")
+	applied := strings.Count(text, `"content":"10.0.0.1"`) + strings.Count(text, `"content":"\\# 1 00"`)
+	assert.Equal(t, changes, applied, text)
 }

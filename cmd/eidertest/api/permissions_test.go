@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -52,9 +54,10 @@ func TestRoutePermissions(t *testing.T) {
 	} {
 		Run(t, c, append(args, "-n", "0")...)
 	}
+
 	reader := signInNewUser(t, c, "bob", "read")
 	restricted := signInNewUser(t, c, "carol", "rules")
-	anonymous := &browser{t, map[string]string{}}
+	anonymous := &browser{T: t, cookies: map[string]string{}}
 	signInNewUser(t, c, "alice", "admin")
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--person", "carol", "--allow", "update",
 		"--owner", "www.zone.test", "--type", "A", "-n", "0")
@@ -63,11 +66,12 @@ func TestRoutePermissions(t *testing.T) {
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--token", "robot", "--allow", "update",
 		"--owner", "www.zone.test", "--type", "A", "-n", "0")
 
+	// The role read sees settings, but nothing about access.
 	for _, path := range []string{"/eider/v1/changes?all=1", "/eider/v1/zones/zone.test/history?all=1"} {
 		_, text := reader.do(n, "GET", path, "")
-		if !strings.Contains(text, `"kind":"setting"`) || strings.Contains(text, "robot") || strings.Contains(text, "carol") {
-			t.Errorf("%s: the role read must see settings, but nothing about access: %s", path, text)
-		}
+		assert.Contains(t, text, `"kind":"setting"`, path)
+		assert.NotContains(t, text, "robot", path)
+		assert.NotContains(t, text, "carol", path)
 	}
 
 	query := map[string]string{ // required query parameters by route
@@ -80,12 +84,14 @@ func TestRoutePermissions(t *testing.T) {
 		"/eider/v1/changes":                    "?diff=1&all=1",
 		"/eider/v1/zones/{zone}/history":       "?diff=1&all=1",
 	}
+
 	body := map[string]string{
 		"POST /eider/v1/changes": `{"ops":[{"do":"replace","name":"www.{zone}.","type":"A",` +
 			`"records":["192.0.2.1"]}],"expect":[{"name":"www.{zone}.","type":"A","records":["192.0.2.1"]}]}`,
 		"PATCH /api/v1/servers/{server}/zones/{zone}": `{"rrsets":[{"changetype":"REPLACE","name":"www.{zone}.",` +
 			`"type":"A","ttl":3600,"records":[{"content":"192.0.2.1"}]}]}`,
 	}
+
 	var lines []string
 	routes := APIContractOf(t, n).Paths
 	for _, pattern := range slices.Sorted(maps.Keys(routes)) {
@@ -98,11 +104,13 @@ func TestRoutePermissions(t *testing.T) {
 			if method != "GET" && pattern == "/eider/v1/changes" {
 				q = ""
 			}
+
 			request := func(do func(method, path, body string) (int, string), zone string) (int, string) {
 				replacer := strings.NewReplacer("{zone}", zone, "{server}", "localhost", "{act}", "leave", "{kind}",
 					"X-A", "{id}", "1", "{name}", "none", "{view}", "none", "{ip}", "10.0.0.0", "{prefixlen}", "8")
 				return do(method, replacer.Replace(pattern+q), strings.ReplaceAll(cmp.Or(body[method+" "+pattern], "{}"), "{zone}", zone))
 			}
+
 			asBrowser := func(b *browser) func(method, path, body string) (int, string) {
 				return func(method, path, body string) (int, string) { return b.do(n, method, path, body) }
 			}
@@ -110,38 +118,41 @@ func TestRoutePermissions(t *testing.T) {
 				status, text, _ := APIClient{T: t, Node: n, Token: token}.Do(method, path, body)
 				return status, text
 			}
+
 			row := []string{method + " " + pattern}
 			status, _ := request(asBrowser(reader), "zone.test")
 			row = append(row, fmt.Sprint("read=", status))
 			for _, client := range []struct {
 				name string
 				do   func(method, path, body string) (int, string)
-			}{{"rules", asBrowser(restricted)}, {"token", asToken}} {
+			}{{name: "rules", do: asBrowser(restricted)}, {name: "token", do: asToken}} {
 				status, text := request(client.do, "zone.test")
-				if strings.Contains(text, secretWord) {
-					t.Errorf("%s %s, %s: the response reveals the secret: %s", method, pattern, client.name, text)
-				}
-				if status == http.StatusForbidden && !strings.Contains(pattern, "/account/") &&
-					!strings.Contains(text, "alice or the operator of the nodes can grant the permission") {
-					t.Errorf("%s %s, %s: the response does not name an admin who can grant access: %s", method, pattern, client.name, text)
+				assert.NotContains(t, text, secretWord, "%s %s, %s", method, pattern, client.name)
+				if status == http.StatusForbidden && !strings.Contains(pattern, "/account/") {
+					assert.Contains(t, text, "alice or the operator of the nodes can grant the permission", "%s %s, %s", method, pattern,
+						client.name)
 				}
 				if !strings.Contains(pattern+q+body[method+" "+pattern], "{zone}") {
 					row = append(row, fmt.Sprintf("%s=%d", client.name, status))
 					continue
 				}
+
 				hidden, hiddenBody := request(client.do, secretWord+".test")
 				absent, absentBody := request(client.do, "nowhere.test")
 				normalized := strings.ReplaceAll(hiddenBody, secretWord+".test", "nowhere.test")
-				if hidden != absent || (normalized != absentBody && strings.Contains(pattern, "{zone}")) {
-					t.Errorf("%s %s, %s: hidden zone: %d %s\nmissing zone: %d %s",
-						method, pattern, client.name, hidden, hiddenBody, absent, absentBody)
+				assert.Equal(t, absent, hidden, "%s %s, %s: hidden zone: %s\nmissing zone: %s", method, pattern, client.name, hiddenBody,
+					absentBody)
+				if strings.Contains(pattern, "{zone}") {
+					assert.Equal(t, absentBody, normalized, "%s %s, %s", method, pattern, client.name)
 				}
 				row = append(row, fmt.Sprintf("%s=%d,%d", client.name, status, hidden))
 			}
+
 			status, _ = request(asBrowser(anonymous), "zone.test")
 			lines = append(lines, strings.Join(append(row, fmt.Sprint("nobody=", status)), " "))
 		}
 	}
+
 	got := strings.Join(lines, "\n") + "\n"
 	file := filepath.Join("testdata", "who-may.txt")
 	if os.Getenv("UPDATE") != "" {
@@ -149,9 +160,7 @@ func TestRoutePermissions(t *testing.T) {
 	}
 	want, err := os.ReadFile(file)
 	Must(t, err)
-	if got != string(want) {
-		t.Errorf("permissions differ from %s; if that is intended, run this test with UPDATE=1:\n%s", file, got)
-	}
+	assert.Equal(t, string(want), got, "permissions differ from %s; if that is intended, run this test with UPDATE=1", file)
 }
 
 // A restricted token gets watch events only for the zones in its rules, and no statistics about

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -48,11 +50,14 @@ func readComparedRequests(t *testing.T, path string) (list []comparedRequest) {
 	zone := ""
 	cases := 0
 	lines := strings.Split(string(text), "\n")
+
 	for i := 0; i < len(lines); i++ {
-		line, position := lines[i], fmt.Sprintf("%s:%d", path, i+1)
+		line := lines[i]
+		position := fmt.Sprintf("%s:%d", path, i+1)
 		for ; i+1 < len(lines) && strings.HasPrefix(lines[i+1], "\t"); i++ {
 			line += lines[i+1][1:]
 		}
+
 		switch {
 		case strings.TrimSpace(line) == "" || line[0] == '#':
 		case strings.HasPrefix(line, "== "):
@@ -63,6 +68,7 @@ func readComparedRequests(t *testing.T, path string) (list []comparedRequest) {
 				position: position, rule: rule, zone: zone, method: "POST", path: "/zones?rrsets=false",
 				body: `{"name":"` + zone + `","kind":"Native","nameservers":["ns1.example.net."]}`,
 			})
+
 		case line[0] == '~':
 			status, why, _ := strings.Cut(strings.TrimSpace(line[1:]), " ")
 			last := &list[len(list)-1]
@@ -75,9 +81,8 @@ func readComparedRequests(t *testing.T, path string) (list []comparedRequest) {
 				last.want = strings.ReplaceAll(last.want, "{z}", zone)
 			}
 			last.reason = strings.TrimSpace(why)
-			if last.reason == "" {
-				t.Fatalf("%s: the deviation has no reason", position)
-			}
+			require.NotEmpty(t, last.reason, "%s: the deviation has no reason", position)
+
 		default:
 			line = strings.ReplaceAll(line, "{z}", zone)
 			method, rest, _ := strings.Cut(line, " ")
@@ -91,6 +96,7 @@ func readComparedRequests(t *testing.T, path string) (list []comparedRequest) {
 			list = append(list, r)
 		}
 	}
+
 	return list
 }
 
@@ -108,19 +114,17 @@ type comparedServer struct {
 }
 
 func (s comparedServer) send(r *comparedRequest) (a comparedResponse, err error) {
-	url := s.url
-	key := s.key
-	id := s.id
 	path := "/api/v1/servers/localhost" + r.path
 	if strings.HasPrefix(r.path, "/api") {
 		path = r.path
 	}
-	req, err := http.NewRequest(r.method, url+strings.ReplaceAll(path, "{key}", *id),
-		strings.NewReader(strings.ReplaceAll(r.body, "{key}", *id)))
+	req, err := http.NewRequest(r.method, s.url+strings.ReplaceAll(path, "{key}", *s.id),
+		strings.NewReader(strings.ReplaceAll(r.body, "{key}", *s.id)))
 	if err != nil {
 		return a, err
 	}
-	req.Header.Set("X-API-Key", key)
+
+	req.Header.Set("X-API-Key", s.key)
 	if r.accept != "" {
 		req.Header.Set("Accept", r.accept)
 	}
@@ -130,11 +134,12 @@ func (s comparedServer) send(r *comparedRequest) (a comparedResponse, err error)
 		return a, err
 	}
 	defer res.Body.Close()
+
 	b, err := io.ReadAll(res.Body)
 	if m := pdnsKeyIDPattern.FindSubmatch(b); m != nil {
-		*id = string(m[1])
+		*s.id = string(m[1])
 	}
-	return comparedResponse{res.StatusCode, res.Header.Get("Content-Type"), string(b)}, err
+	return comparedResponse{status: res.StatusCode, contentType: res.Header.Get("Content-Type"), body: string(b)}, err
 }
 
 // serverSpecificMembers lists the JSON members whose values may differ between the servers.
@@ -199,6 +204,7 @@ func (a comparedResponse) diff(b comparedResponse) string {
 		strings.Split(a.contentType, ";")[0] != strings.Split(b.contentType, ";")[0] {
 		return "different Content-Type"
 	}
+
 	if a.contentType != "application/json" {
 		return ""
 	}
@@ -213,43 +219,48 @@ func (a comparedResponse) diff(b comparedResponse) string {
 func diffJSON(path string, a, b any) string {
 	if x, ok := a.(map[string]any); ok {
 		if y, ok := b.(map[string]any); ok {
-			var out []string
-			for name := range x {
-				if _, exists := y[name]; !exists {
-					out = append(out, path+"."+name+" is missing")
-				} else if d := diffJSON(path+"."+name, x[name], y[name]); d != "" {
-					out = append(out, d)
-				}
-			}
-			for name := range y {
-				if _, exists := x[name]; !exists {
-					out = append(out, path+"."+name+" exists only in Eider")
-				}
-			}
-			slices.Sort(out)
-			return strings.Join(out, "; ")
+			return diffJSONObjects(path, x, y)
 		}
 	}
 	if x, ok := a.([]any); ok {
 		if y, ok := b.([]any); ok {
-			var out []string
-			for _, only := range []struct {
-				in, from []any
-				server   string
-			}{{x, y, "PowerDNS"}, {y, x, "Eider"}} {
-				for _, item := range only.in {
-					if !slices.ContainsFunc(only.from, func(other any) bool { return asJSON(item) == asJSON(other) }) {
-						out = append(out, fmt.Sprintf("%s contains %s only in %s", path, asJSON(item), only.server))
-					}
-				}
-			}
-			return strings.Join(out, "; ")
+			return strings.Join(append(itemsOnlyIn("PowerDNS", path, x, y), itemsOnlyIn("Eider", path, y, x)...), "; ")
 		}
 	}
+
 	if asJSON(a) != asJSON(b) {
 		return fmt.Sprintf("%s is %s, but %s in PowerDNS", path, asJSON(b), asJSON(a))
 	}
 	return ""
+}
+
+func diffJSONObjects(path string, theirs, ours map[string]any) string {
+	var out []string
+	for name := range theirs {
+		if _, exists := ours[name]; !exists {
+			out = append(out, path+"."+name+" is missing")
+		} else if d := diffJSON(path+"."+name, theirs[name], ours[name]); d != "" {
+			out = append(out, d)
+		}
+	}
+	for name := range ours {
+		if _, exists := theirs[name]; !exists {
+			out = append(out, path+"."+name+" exists only in Eider")
+		}
+	}
+
+	slices.Sort(out)
+	return strings.Join(out, "; ")
+}
+
+// itemsOnlyIn describes the items of a server that the other one lacks.
+func itemsOnlyIn(server, path string, items, otherItems []any) (out []string) {
+	for _, item := range items {
+		if !slices.ContainsFunc(otherItems, func(other any) bool { return asJSON(item) == asJSON(other) }) {
+			out = append(out, fmt.Sprintf("%s contains %s only in %s", path, asJSON(item), server))
+		}
+	}
+	return out
 }
 
 // PowerDNS and Eider return the same responses to the same requests, except where the table gives a

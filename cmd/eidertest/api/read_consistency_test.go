@@ -5,6 +5,9 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -17,38 +20,53 @@ func TestReadConsistencyLevels(t *testing.T) {
 	old := c.Nodes[leader]
 	next := c.Nodes[(leader+1)%3]
 	index := changeIndex(t, WantLine(t, old, "ADD: a.zone.test A 192.0.2.1", "OK"))
-	for _, node := range c.Nodes {
-		out, err := c.Run("record", "list", "--socket", node.Socket, "--index", index, "--show-index", "a.zone.test")
-		if err != nil || !strings.Contains(out, "192.0.2.1") || !strings.Contains(out, "; index=") {
-			t.Errorf("session at node %s: %v\n%s", node.ID, err, out)
+
+	t.Run("session at each node", func(t *testing.T) {
+		for _, node := range c.Nodes {
+			out, err := c.Run("record", "list", "--socket", node.Socket, "--index", index, "--show-index", "a.zone.test")
+			require.NoError(t, err, "session at node %s: %s", node.ID, out)
+			assert.Contains(t, out, "192.0.2.1", "session at node %s", node.ID)
+			assert.Contains(t, out, "; index=", "session at node %s", node.ID)
 		}
-	}
+	})
+
 	old.Signal(syscall.SIGSTOP)
 	WantLine(t, next, "ADD: a.zone.test A 192.0.2.2", "OK")
-	out, err := c.Run("record", "list", "--socket", next.Socket, "--consistency", "linearizable", "a.zone.test")
-	if err != nil || !strings.Contains(out, "192.0.2.2") {
-		t.Errorf("linearizable on another node: %v\n%s", err, out)
-	}
+
+	t.Run("linearizable while the leader is paused", func(t *testing.T) {
+		out, err := c.Run("record", "list", "--socket", next.Socket, "--consistency", "linearizable", "a.zone.test")
+		require.NoError(t, err, out)
+		assert.Contains(t, out, "192.0.2.2")
+	})
+
 	old.Signal(syscall.SIGCONT)
-	out, err = c.Run("record", "list", "--socket", old.Socket, "--consistency", "linearizable", "a.zone.test")
-	if err != nil || !strings.Contains(out, "192.0.2.2") {
-		t.Errorf("linearizable at the old leader: %v\n%s", err, out)
-	}
+
+	t.Run("linearizable at the old leader", func(t *testing.T) {
+		out, err := c.Run("record", "list", "--socket", old.Socket, "--consistency", "linearizable", "a.zone.test")
+		require.NoError(t, err, out)
+		assert.Contains(t, out, "192.0.2.2")
+	})
 
 	next.Kill()
 	c.Nodes[(leader+2)%3].Kill()
-	out, err = c.Run("record", "list", "--socket", old.Socket, "--consistency", "linearizable", "--wait", "300ms", "a.zone.test")
-	if err == nil || !strings.Contains(out, "cannot read at level linearizable") {
-		t.Errorf("linearizable without a quorum: %v\n%s", err, out)
-	}
-	out, err = c.Run("record", "list", "--socket", old.Socket, "--index", "1000000", "--wait", "100ms", "a.zone.test")
-	if err == nil || !strings.Contains(out, "cannot read at level session") {
-		t.Errorf("an index that does not exist: %v\n%s", err, out)
-	}
-	out, err = c.Run("record", "list", "--socket", old.Socket, "a.zone.test")
-	if err != nil || !strings.Contains(out, "192.0.2.2") {
-		t.Errorf("local without a quorum: %v\n%s", err, out)
-	}
+
+	t.Run("linearizable without a quorum", func(t *testing.T) {
+		out, err := c.Run("record", "list", "--socket", old.Socket, "--consistency", "linearizable", "--wait", "300ms", "a.zone.test")
+		require.Error(t, err, out)
+		assert.Contains(t, out, "cannot read at level linearizable")
+	})
+
+	t.Run("an index that does not exist", func(t *testing.T) {
+		out, err := c.Run("record", "list", "--socket", old.Socket, "--index", "1000000", "--wait", "100ms", "a.zone.test")
+		require.Error(t, err, out)
+		assert.Contains(t, out, "cannot read at level session")
+	})
+
+	t.Run("local without a quorum", func(t *testing.T) {
+		out, err := c.Run("record", "list", "--socket", old.Socket, "a.zone.test")
+		require.NoError(t, err, out)
+		assert.Contains(t, out, "192.0.2.2")
+	})
 }
 
 // changeIndex returns the index in a response line.

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -31,29 +33,33 @@ func TestRevocationOnLaggingFollower(t *testing.T) {
 	WaitLeaderKnown(t, c)
 	Run(t, c, "zone", "create", "zone.test", "-n", "0")
 	Run(t, c, "key", "add", "transfer", "-n", "0")
+
 	callers := []struct {
 		header, value string
 		want          int
 	}{
-		{"X-API-Key", APIToken(t, c, "robot", "admin"), http.StatusUnauthorized},
-		{"Cookie", "eider=" + signInNewUser(t, c, "alice", "admin").cookies["eider"], http.StatusUnauthorized},
-		{"Cookie", "eider=" + signInNewUser(t, c, "bob", "admin").cookies["eider"], http.StatusForbidden},
+		{header: "X-API-Key", value: APIToken(t, c, "robot", "admin"), want: http.StatusUnauthorized},
+		{header: "Cookie", value: "eider=" + signInNewUser(t, c, "alice", "admin").cookies["eider"], want: http.StatusUnauthorized},
+		{header: "Cookie", value: "eider=" + signInNewUser(t, c, "bob", "admin").cookies["eider"], want: http.StatusForbidden},
 	}
+
 	remaining := APIToken(t, c, "remaining", "admin") // all nodes have applied it, and thus the users
+
+	// The follower stops receiving entries.
 	leader := LeaderIndex(t, c)
 	lagging := (leader + 1) % 3
 	other := (leader + 2) % 3
 	network.Shut(leader, lagging)
 	network.Shut(other, lagging)
 	defer network.Heal()
+
 	at := c.Nodes[leader]
 	Run(t, c, "token", "remove", "robot", "-n", at.ID)
 	Run(t, c, "user", "remove", "alice", "-n", at.ID)
 	status, text, _ := APIClient{T: t, Node: at, Token: remaining}.DoWithRetry("POST", "/eider/v1/people/bob/role", `{"role":"read"}`)
-	if status != http.StatusOK {
-		t.Fatalf("changing the role: got %d %s, want 200", status, text)
-	}
+	require.Equal(t, http.StatusOK, status, "changing the role: %s", text)
 
+	// The requests reach the follower before it catches up.
 	var sent, answered sync.WaitGroup
 	for i, caller := range callers {
 		for _, r := range [][3]string{
@@ -70,6 +76,7 @@ func TestRevocationOnLaggingFollower(t *testing.T) {
 			markSent := sync.OnceFunc(sent.Done)
 			trace := &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { markSent() }}
 			url := "http://" + c.Nodes[lagging].HTTP + r[1]
+
 			answered.Go(func() {
 				defer markSent()
 				status := 0
@@ -81,27 +88,25 @@ func TestRevocationOnLaggingFollower(t *testing.T) {
 						return false
 					}
 					defer res.Body.Close()
+
 					_, _ = io.Copy(io.Discard, res.Body)
 					status = res.StatusCode
 					return status != http.StatusServiceUnavailable && status != http.StatusGatewayTimeout
 				})
-				if err != nil || status != caller.want {
-					t.Errorf("caller %d, %s %s: status %d, want %d (%v)", i, r[0], r[1], status, caller.want, err)
-				}
+				assert.NoError(t, err, "caller %d, %s %s", i, r[0], r[1])
+				assert.Equal(t, caller.want, status, "caller %d, %s %s", i, r[0], r[1])
 			})
 		}
 	}
+
 	sent.Wait()
 	status, text, _ = APIClient{T: t, Node: c.Nodes[lagging], Token: callers[0].value}.Do("GET", "/eider/v1/zones", "")
-	if status != http.StatusOK {
-		t.Errorf("the follower does not lag: %d %s", status, text)
-	}
+	assert.Equal(t, http.StatusOK, status, "the follower does not lag: %s", text)
+
 	network.Heal()
 	answered.Wait()
 	out := Run(t, c, "token", "list", "-n", at.ID) + Run(t, c, "zone", "dump", "zone.test", "-n", at.ID)
-	if strings.Contains(out, "forbidden") {
-		t.Errorf("a change was committed:\n%s", out)
-	}
+	assert.NotContains(t, out, "forbidden", "a change was committed")
 }
 
 // Small zones are sent in changes that cannot have preconditions. They are loaded with a token, too.

@@ -11,6 +11,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/pki"
@@ -59,6 +62,7 @@ func TestRevokedCertificateOnLaggingFollower(t *testing.T) {
 	for i, node := range c.Nodes {
 		Must(t, node.Own(map[string]any{"operator_loc": addr(i)}))
 	}
+
 	Run(t, c, "certificate", "init")
 	Run(t, c, "certificate", "operator", "alice")
 	const leader, lagging = 0, 2
@@ -70,36 +74,40 @@ func TestRevokedCertificateOnLaggingFollower(t *testing.T) {
 	token := APIToken(t, c, "admin", "admin")
 	Run(t, c, "cluster", "transfer-leader", c.Nodes[leader].ID)
 	Run(t, c, "cluster", "wait", "--all")
+
+	// The follower misses the revocation.
 	replication.Lock()
 	heal := sync.OnceFunc(replication.Unlock)
 	defer heal()
+
 	admin := APIClient{T: t, Node: c.Nodes[leader], Token: token}
-	if status, text, _ := admin.DoWithRetry("POST", "/eider/v1/revocations", `{"operator":"alice"}`); status != http.StatusOK {
-		t.Fatalf("revoking the certificate: got %d %s, want 200", status, text)
-	}
-	if _, text, _ := admin.Do("GET", "/eider/v1/revocations", ""); !strings.Contains(text, `"operator":"alice"`) {
-		t.Errorf("revocations: %s", text)
-	}
+	status, text, _ := admin.DoWithRetry("POST", "/eider/v1/revocations", `{"operator":"alice"}`)
+	require.Equal(t, http.StatusOK, status, "revoking the certificate: %s", text)
+
+	_, text, _ = admin.Do("GET", "/eider/v1/revocations", "")
+	assert.Contains(t, text, `"operator":"alice"`)
 
 	file := func(name string) string { return filepath.Join(c.Dir, "tls", name) }
 	conf, err := pki.Client{CA: file("ca.pem"), Cert: file("operator-alice.pem"), Key: file("operator-alice.key")}.Config()
 	Must(t, err)
 	alice := client.NewRemote(addr(lagging), conf, "")
 	defer alice.Close()
-	if _, err := alice.Status(t.Context()); err != nil {
-		t.Fatalf("the follower does not lag: %v", err)
-	}
+
+	_, err = alice.Status(t.Context())
+	require.NoError(t, err, "the follower does not lag")
+
+	// It catches up only after the change was sent.
 	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { heal() }})
 	apex, err := record.ParseName("zone.test.")
 	Must(t, err)
 	deletion := []record.Change{{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: apex}}}}
+
 	Must(t, eidertest.Until("the follower has a leader", func() bool {
 		_, err = alice.Propose(ctx, deletion)
 		return err == nil || operator.OutcomeOf(err) == operator.Failed
 	}))
-	if err == nil || !strings.Contains(err.Error(), "revoked") {
-		t.Errorf("the change of a revoked operator: %v", err)
-	}
+	assert.ErrorContains(t, err, "revoked", "the change of a revoked operator")
+
 	Run(t, c, "zone", "show", "zone.test", "--consistency", "linearizable", "-n", c.Nodes[leader].ID)
 }
 

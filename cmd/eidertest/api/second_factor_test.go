@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/pquerna/otp/totp"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -27,11 +29,13 @@ func TestSecondFactor(t *testing.T) {
 		Secret, URL string
 		QR          []string
 	}
+
 	status, text := b.do(c.Nodes[0], "GET", "/eider/v1/account/factor", "")
 	Must(t, json.Unmarshal([]byte(text), &offer))
-	if status != http.StatusOK || len(offer.QR) < 21 || len(offer.QR) != len(offer.QR[0]) {
-		t.Fatalf("the offer of a factor is %d %s, want 200 with a square QR code", status, text)
-	}
+	require.Equal(t, http.StatusOK, status, text)
+	require.GreaterOrEqual(t, len(offer.QR), 21)
+	require.Len(t, offer.QR, len(offer.QR[0]), "the QR code must be square")
+
 	last := ""
 	code := func() string {
 		t.Helper()
@@ -42,53 +46,59 @@ func TestSecondFactor(t *testing.T) {
 			last = otp
 			return fresh
 		}))
+
 		return last
 	}
+
 	body := func(fields string) string {
 		return `{"password":"` + goodPassword + `","secret":"` + offer.Secret + `",` + fields + `}`
 	}
+
+	// The setup needs a valid code.
 	status, text = b.do(c.Nodes[0], "POST", "/eider/v1/account/factor", body(`"code":"12345x"`))
-	if status != http.StatusForbidden || !strings.Contains(text, `"code":true`) {
-		t.Errorf("setup with a wrong code: %d %s", status, text)
-	}
+	assert.Equal(t, http.StatusForbidden, status, "setup with a wrong code: %s", text)
+	assert.Contains(t, text, `"code":true`)
+
 	status, text = b.do(c.Nodes[0], "POST", "/eider/v1/account/factor", body(`"code":"`+code()+`"`))
 	var enrolled struct{ Paper []string }
 	Must(t, json.Unmarshal([]byte(text), &enrolled))
-	if status != http.StatusOK || len(enrolled.Paper) != 10 {
-		t.Fatalf("enrolling returned %d %s, want 200 with 10 recovery codes", status, text)
-	}
+	require.Equal(t, http.StatusOK, status, text)
+	require.Len(t, enrolled.Paper, 10)
+
 	status, text = b.do(c.Nodes[1], "GET", "/eider/v1/session", "")
-	if status != http.StatusOK || !strings.Contains(text, `"factor":true`) {
-		t.Errorf("the session that set it up: %d %s", status, text)
-	}
+	assert.Equal(t, http.StatusOK, status, "the session that set it up: %s", text)
+	assert.Contains(t, text, `"factor":true`)
+
 	signIn := func(rule string, node int, otp string, want int) {
 		t.Helper()
 		status, text, _ := APIClient{T: t, Node: c.Nodes[node]}.DoWithRetry("POST", "/eider/v1/session",
 			`{"name":"alice","password":"`+goodPassword+`","code":"`+otp+`"}`)
-		if status != want {
-			t.Errorf("%s: %d %s, want %d", rule, status, text, want)
-		}
+		assert.Equal(t, want, status, "%s: %s", rule, text)
 	}
+
 	signIn("without a code", 1, "", 401)
 	signIn("the code that set it up", 1, last, 401)
+
 	Run(t, c, "key", "new-secret") // the factor survives its replacement, and the session does not
 	WaitOutput(t, "OK index=", func() string { out, _ := c.Run("key", "switch-secret", "-c", c.Config, "-n", "1"); return out })
 	Run(t, c, "key", "retire-secret")
-	if status, text := b.do(c.Nodes[1], "GET", "/eider/v1/account/factor", ""); status != http.StatusUnauthorized {
-		t.Errorf("a session of the previous secret: %d %s", status, text)
-	}
+	status, text = b.do(c.Nodes[1], "GET", "/eider/v1/account/factor", "")
+	assert.Equal(t, http.StatusUnauthorized, status, "a session of the previous secret: %s", text)
+
+	// Each code works once in the cluster.
 	next := code()
 	signIn("the next code", 1, next, 200)
 	signIn("the same code on another node", 2, next, 401)
 	signIn("a recovery code", 2, enrolled.Paper[0], 200)
 	signIn("the same recovery code on another node", 0, enrolled.Paper[0], 401)
+
+	// Wrong codes are counted across the nodes.
 	for i := range 4 {
 		signIn("a wrong code", i%3, "12345x", 401)
 	}
 	signIn("a valid code after five wrong ones across the nodes", 1, enrolled.Paper[1], 429)
-	if out := Run(t, c, "person", "list", "-n", "2"); !strings.Contains(out, "yes, 9 recovery codes") {
-		t.Errorf("the list does not show the second factor:\n%s", out)
-	}
+	assert.Contains(t, Run(t, c, "person", "list", "-n", "2"), "yes, 9 recovery codes", "the list does not show the second factor")
+
 	Run(t, c, "person", "forget-factor", "alice", "-n", "2")
 	signIn("after the second factor is removed", 2, "", 200)
 
@@ -101,27 +111,22 @@ func TestSecondFactor(t *testing.T) {
 		Must(t, json.Unmarshal([]byte(text), &offer))
 		status, text := b.do(c.Nodes[0], "POST", "/eider/v1/account/factor", body(`"code":"`+code()+`"`))
 		Must(t, json.Unmarshal([]byte(text), &enrolled))
-		if status != http.StatusOK {
-			t.Fatalf("setting up another factor: %d %s", status, text)
-		}
-	}
-	enroll()
-	status, text = b.do(c.Nodes[0], "POST", "/eider/v1/account/factor/remove", body(`"code":"12345x"`))
-	if status != http.StatusForbidden {
-		t.Errorf("removal with a wrong code: %d %s", status, text)
-	}
-	status, text = b.do(c.Nodes[0], "POST", "/eider/v1/account/factor/remove", body(`"code":"`+enrolled.Paper[0]+`"`))
-	if status != http.StatusNoContent {
-		t.Errorf("removal with a recovery code: %d %s", status, text)
-	}
-	enroll()
-	if status, text := b.do(c.Nodes[1], "DELETE", "/eider/v1/people/carol/factor", ""); status != http.StatusOK {
-		t.Errorf("removal by an admin: %d %s", status, text)
-	}
-	if out := Run(t, c, "person", "list", "-n", "1"); strings.Contains(out, "recovery codes") {
-		t.Errorf("a user still has a second factor:\n%s", out)
+		require.Equal(t, http.StatusOK, status, "setting up another factor: %s", text)
 	}
 
+	enroll()
+	status, text = b.do(c.Nodes[0], "POST", "/eider/v1/account/factor/remove", body(`"code":"12345x"`))
+	assert.Equal(t, http.StatusForbidden, status, "removal with a wrong code: %s", text)
+
+	status, text = b.do(c.Nodes[0], "POST", "/eider/v1/account/factor/remove", body(`"code":"`+enrolled.Paper[0]+`"`))
+	assert.Equal(t, http.StatusNoContent, status, "removal with a recovery code: %s", text)
+
+	enroll()
+	status, text = b.do(c.Nodes[1], "DELETE", "/eider/v1/people/carol/factor", "")
+	assert.Equal(t, http.StatusOK, status, "removal by an admin: %s", text)
+	assert.NotContains(t, Run(t, c, "person", "list", "-n", "1"), "recovery codes", "a user still has a second factor")
+
+	// No file or log contains a secret.
 	c.StopAll()
 	secrets := []string{offer.Secret, goodPassword, enrolled.Paper[0], strings.ReplaceAll(enrolled.Paper[0], "-", "")}
 	Must(t, filepath.WalkDir(c.Dir, func(path string, d os.DirEntry, err error) error {
@@ -130,17 +135,15 @@ func TestSecondFactor(t *testing.T) {
 		}
 		b, err := os.ReadFile(path)
 		for _, secret := range secrets {
-			if strings.Contains(string(b), secret) {
-				t.Errorf("%s contains a secret", path)
-			}
+			leaked := strings.Contains(string(b), secret) // NotContains would print the whole store
+			assert.False(t, leaked, "%s contains a secret", path)
 		}
 		return err
 	}))
+
 	for _, n := range c.Nodes {
 		for _, secret := range secrets {
-			if strings.Contains(n.Log(), secret) {
-				t.Errorf("the log of node %s contains a secret", n.ID)
-			}
+			assert.NotContains(t, n.Log(), secret, "the log of node %s contains a secret", n.ID)
 		}
 	}
 }

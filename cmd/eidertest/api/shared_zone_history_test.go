@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/leases"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -40,10 +42,12 @@ func (s *sharedZone) checkHistory(initial []string, systems []*zoneSystem) {
 		}
 		names[name][key] = writer
 	}
+
 	for _, key := range initial {
 		add(key, "the zone file")
 	}
 	counts := map[string]int{}
+
 	for _, change := range s.changesOf(s.cluster.Nodes[0]) {
 		writer := string(change.OwnerID)
 		network := 0
@@ -51,10 +55,9 @@ func (s *sharedZone) checkHistory(initial []string, systems []*zoneSystem) {
 			network = systems[i].network
 		} else {
 			writer = change.By
-			if writer != leases.Author {
-				t.Errorf("index %d: unknown writer: %+v", change.Index, change)
-			}
+			assert.Equal(t, leases.Author, writer, "index %d: unknown writer: %+v", change.Index, change)
 		}
+
 		counts[writer]++
 		for _, line := range change.Changes {
 			key := recordKey(line.Owner, line.Type, line.RData)
@@ -64,38 +67,38 @@ func (s *sharedZone) checkHistory(initial []string, systems []*zoneSystem) {
 			case line.Sign == "-":
 				if writer == leases.Author {
 					s.checkLeaseEnd(line.Owner, change.Time)
-				} else if writer != previous {
-					t.Errorf("index %d: %s removed %s of %q", change.Index, writer, key, previous)
+				} else {
+					assert.Equal(t, previous, writer, "index %d: another system removed %s", change.Index, key)
 				}
 				delete(names[line.Owner], key)
+
 			default:
-				if line.Type == "A" && !strings.HasPrefix(line.RData, fmt.Sprintf("10.%d.", network)) {
-					t.Errorf("index %d: %s added %s of another system", change.Index, writer, key)
+				if line.Type == "A" {
+					isOwnAddress := strings.HasPrefix(line.RData, fmt.Sprintf("10.%d.", network))
+					assert.True(t, isOwnAddress, "index %d: %s added %s of another system", change.Index, writer, key)
 				}
 				for other, otherWriter := range names[line.Owner] {
-					if otherWriter != writer {
-						t.Errorf("index %d: %s added %s next to %s of %s", change.Index, writer, key, other, otherWriter)
-					}
+					assert.Equal(t, writer, otherWriter, "index %d: %s was added next to %s", change.Index, key, other)
 				}
 				add(key, writer)
 			}
 		}
 	}
+
 	var replayed []string
 	for _, records := range names {
 		for key := range records {
 			replayed = append(replayed, key)
 		}
 	}
+
 	slices.Sort(replayed)
-	if got := s.records(s.cluster.Nodes[0], "zone.test."); !slices.Equal(got, replayed) {
-		t.Errorf("the history is incomplete: it leads to\n%q\ninstead of\n%q", replayed, got)
-	}
+	assert.Equal(t, replayed, s.records(s.cluster.Nodes[0], "zone.test."), "the history is incomplete")
+
 	for _, system := range systems {
-		if counts[system.owner] == 0 {
-			t.Errorf("%s changed nothing", system.owner)
-		}
+		assert.NotZero(t, counts[system.owner], "%s changed nothing", system.owner)
 		t.Logf("%s: %d changes; %d steps, of which %d failed", system.owner, counts[system.owner], system.steps, system.failures)
 	}
+
 	t.Logf("%s: %d changes", leases.Author, counts[leases.Author])
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -113,12 +114,10 @@ func (s *sharedZone) watchLeaseEnd(name string, earliest time.Time) {
 // checkLeaseEnd requires that a name had a lease, and that all leases that were acknowledged before
 // its removal had ended.
 func (s *sharedZone) checkLeaseEnd(name string, removed time.Time) {
-	if len(s.grants[name]) == 0 {
-		s.t.Errorf("%s expired without a lease", name)
-	}
+	assert.NotEmpty(s.t, s.grants[name], "%s expired without a lease", name)
 	for _, grant := range s.grants[name] {
-		if !grant.acknowledged.IsZero() && grant.acknowledged.Before(removed) && removed.Before(grant.end) {
-			s.t.Errorf("the lease of %s ended %v early", name, grant.end.Sub(removed))
+		if !grant.acknowledged.IsZero() && grant.acknowledged.Before(removed) {
+			assert.False(s.t, removed.Before(grant.end), "the lease of %s ended %v early", name, grant.end.Sub(removed))
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -119,7 +120,8 @@ func startAdministeredZone(t *testing.T) *administeredZone {
 	z.run("zone", "replace", "zone.test", ZoneFile(c))
 	z.run("key", "add", "observer", "--secret", UpdateSecret)
 	z.run("acl", "add", "--zone", "zone.test", "--key", "observer", "--allow", "transfer")
-	z.unowned, z.programs = z.list(), startZonePrograms(t, c)
+	z.unowned = z.list()
+	z.programs = startZonePrograms(t, c)
 	return z
 }
 
@@ -268,9 +270,11 @@ func (z *administeredZone) requireConverged(after string, wanted func(*zoneProgr
 			z.t.Logf("%s: %s: %v", after, z.programs[i].owner, err)
 		}
 	}
+
 	got := z.list()
 	want := slices.Clone(z.unowned)
 	z.requireServed(after, got)
+
 	for _, p := range z.programs {
 		want = append(want, wanted(p)...)
 		markers := 0
@@ -279,21 +283,23 @@ func (z *administeredZone) requireConverged(after string, wanted func(*zoneProgr
 			if r.Owner != p.owner {
 				continue
 			}
-			if (r.Expires != "") != p.isDHCP {
-				z.t.Errorf("%s: wrong lease: %+v", after, *r)
-			}
+			assert.Equal(z.t, p.isDHCP, r.Expires != "", "%s: wrong lease: %+v", after, *r)
 			if p.isDHCP {
-				r.TTL, r.Expires = 300, "" // Kea and the cluster choose them
+				r.TTL = 300
+				r.Expires = "" // Kea and the cluster choose them
 			}
+
 			if r.isMarker() && p.hasMarkers && markers < len(wanted(p)) {
 				want = append(want, *r)
-				markers = markers + 1
+				markers++
 			}
 		}
-		if p.hasMarkers && markers < len(wanted(p)) {
-			z.t.Errorf("%s: %s has only %d markers", after, p.owner, markers)
+
+		if p.hasMarkers {
+			assert.GreaterOrEqual(z.t, markers, len(wanted(p)), "%s: markers of %s", after, p.owner)
 		}
 	}
+
 	z.requireRecords(after, want, got)
 }
 
@@ -322,7 +328,7 @@ func (z *administeredZone) requireRecords(after string, want, got []listedRecord
 		}
 		return text
 	}
-	if missing, extra := without(want, got), without(got, want); missing+extra != "" {
-		z.t.Errorf("%s:\nmissing:%s\nunexpected:%s", after, missing, extra)
-	}
+
+	assert.Empty(z.t, without(want, got), "%s: missing records", after)
+	assert.Empty(z.t, without(got, want), "%s: unexpected records", after)
 }

@@ -87,6 +87,7 @@ func startZonePrograms(t *testing.T, c *eidertest.Cluster) (programs []*zoneProg
 		p.network = len(programs) + 1
 		programs = append(programs, &p)
 	}
+
 	const own = "--allow update --own"
 	add(zoneProgram{owner: "key:kea", isDHCP: true, hasMarkers: true, apply: keaProgram(t, c)}, own+" --expires 8d")
 	control := APIToken(t, c, "control", "rules")
@@ -104,20 +105,25 @@ func startZonePrograms(t *testing.T, c *eidertest.Cluster) (programs []*zoneProg
 		}
 		token := APIToken(t, c, "api-"+registry, "rules")
 		key := "update-" + registry
-		p.owner, p.apply = "token:api-"+registry, externalDNSProgram(t, program, registry, func(node *eidertest.Node) []string {
+		p.owner = "token:api-" + registry
+		p.apply = externalDNSProgram(t, program, registry, func(node *eidertest.Node) []string {
 			return []string{"--provider=pdns", "--pdns-server=http://" + node.HTTP, "--pdns-api-key=" + token}
 		})
+
 		if program == "" {
 			p.apply = imitatedAPIProgram(t, token)
 			add(p, append(apexRule, own)...)
 			break
 		}
 		add(p, append(apexRule, own)...)
-		p.owner, p.apply = "key:"+key, externalDNSProgram(t, program, registry, func(node *eidertest.Node) []string {
+		p.owner = "key:" + key
+		p.apply = externalDNSProgram(t, program, registry, func(node *eidertest.Node) []string {
 			return rfc2136Options(t, node, key)
 		})
+
 		add(p, append(apexRule, "--allow update,transfer --own")...)
 	}
+
 	return programs
 }
 

@@ -76,6 +76,7 @@ func (s *sharedZone) externalDNS(n int) *zoneSystem {
 	if program := optionalProgram(s.t, "external-dns"); program != "" {
 		apply = s.realExternalDNS(program, key)
 	}
+
 	z.step = func(node *eidertest.Node) error {
 		want := map[string]string{"www.zone.test.": z.address(0)}
 		for i := range 4 {
@@ -85,12 +86,15 @@ func (s *sharedZone) externalDNS(n int) *zoneSystem {
 				}
 			}
 		}
+
 		return apply(node, want)
 	}
+
 	final := map[string]string{key + "-0.zone.test.": z.address(1), fmt.Sprintf("shared%d.zone.test.", n): z.address(2)}
 	for name, address := range final {
 		z.final = append(z.final, recordKey(name, "A", address), recordKey("a-"+name, "TXT", ""))
 	}
+
 	z.finish = func(node *eidertest.Node) error {
 		if err := apply(node, final); err != nil && !strings.Contains(err.Error(), "REFUSED") {
 			return err
@@ -212,33 +216,40 @@ func startKea(t *testing.T, c *eidertest.Cluster) func(node *eidertest.Node, nam
 	if program == "" {
 		return imitateKea
 	}
+
 	dir := t.TempDir()
 	logFile := filepath.Join(dir, "kea.log")
 	ports, err := eidertest.FreePorts(1)
 	Must(t, err)
 	var servers []string
+
 	for _, node := range c.Nodes {
 		host, port := HostPort(t, node)
 		servers = append(servers, fmt.Sprintf(`{"ip-address": %q, "port": %s}`, host, port))
 	}
+
 	config := fmt.Sprintf(`{"DhcpDdns": {"ip-address": "127.0.0.1", "port": %d, "dns-server-timeout": 500,
  "tsig-keys": [{"name": "kea.", "algorithm": "HMAC-SHA256", "secret": %q}],
  "forward-ddns": {"ddns-domains": [{"name": "zone.test.", "key-name": "kea.", "dns-servers": [%s]}]},
  "loggers": [{"name": "kea-dhcp-ddns", "output_options": [{"output": %q}], "severity": "DEBUG"}]}}`,
 		ports[0], UpdateSecret, strings.Join(servers, ","), logFile)
+
 	Must(t, os.WriteFile(filepath.Join(dir, "d2.json"), []byte(config), 0o644))
 	env := []string{"KEA_PIDFILE_DIR=" + dir, "KEA_LOCKFILE_DIR=" + dir, "KEA_LOG_FILE_DIR=" + dir}
 	StartDaemon(t, env, dir, program, "-c", filepath.Join(dir, "d2.json"))
+
 	logged := func(pattern *regexp.Regexp) []string {
 		text, _ := os.ReadFile(logFile) // it does not exist at first
 		return pattern.FindAllString(string(text), -1)
 	}
+
 	started := regexp.MustCompile(`DHCP_DDNS_QUEUE_MGR_STARTED`)
 	outcome := regexp.MustCompile(`DHCP_DDNS_(ADD|REMOVE)_(SUCCEEDED|FAILED).*`)
 	Must(t, eidertest.Until("Kea is listening", func() bool { return len(logged(started)) > 0 }))
 	conn, err := net.Dial("udp", fmt.Sprintf("127.0.0.1:%d", ports[0]))
 	Must(t, err)
 	t.Cleanup(func() { conn.Close() })
+
 	return func(_ *eidertest.Node, name, address string, add, checkConflicts bool) error {
 		kind := 1
 		if add {
@@ -251,6 +262,7 @@ func startKea(t *testing.T, c *eidertest.Cluster) func(node *eidertest.Node, nam
 		if _, err := conn.Write(append([]byte{byte(len(body) >> 8), byte(len(body))}, body...)); err != nil {
 			return err
 		}
+
 		if err := eidertest.Until("Kea has finished", func() bool { return len(logged(outcome)) > earlier }); err != nil {
 			return err
 		}
@@ -298,6 +310,7 @@ func (s *sharedZone) lego(network int) *zoneSystem {
 		cleanUp.Remove(parseRecords(challenge))
 		return errors.Join(sendWithKey(node, "lego", present), sendWithKey(node, "lego", cleanUp))
 	}
+
 	if program := optionalProgram(s.t, "lego"); program != "" && optionalProgram(s.t, "pebble") != "" {
 		runs := map[*eidertest.Node]func() error{} // each CA queries one node
 		for _, node := range s.cluster.Nodes {
@@ -307,6 +320,7 @@ func (s *sharedZone) lego(network int) *zoneSystem {
 				"RFC2136_TSIG_SECRET=" + UpdateSecret,
 				"RFC2136_TSIG_ALGORITHM=hmac-sha256.", "RFC2136_PROPAGATION_TIMEOUT=30", "RFC2136_POLLING_INTERVAL=1",
 			}
+
 			path := s.t.TempDir()
 			runs[node] = func() error {
 				return withOutput(RunProgram(s.t, env, "", program, "--server", directory, "--accept-tos",
@@ -314,8 +328,10 @@ func (s *sharedZone) lego(network int) *zoneSystem {
 					"--dns.resolvers", node.Query, "--dns.disable-cp", "--domains", "www.zone.test", "--path", path, "run"))
 			}
 		}
+
 		obtain = func(node *eidertest.Node) error { return runs[node]() }
 	}
+
 	obtained := false
 	return &zoneSystem{owner: "key:lego", network: network, step: obtain, finish: func(node *eidertest.Node) error {
 		if obtained && len(node.Data("_acme-challenge.www.zone.test.", dns.TypeTXT)) == 0 {

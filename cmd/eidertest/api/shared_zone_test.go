@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -168,14 +169,17 @@ func (s *sharedZone) killLeaders(ctx context.Context) (kills int) {
 		LeaderIndex(s.t, s.cluster)
 		Pause(ctx, s.pace.kill/12)
 		Must(s.t, node.Start())
+
 		Must(s.t, eidertest.Until("the killed node has caught up", func() bool {
 			var own, leader NodeStatus
 			return s.cluster.Nodes[LeaderIndex(s.t, s.cluster)].Get("/v1/status", &leader) == nil &&
 				node.Get("/v1/status", &own) == nil && own.Leader != "" && own.Applied >= leader.Applied &&
 				node.Data("zone.test.", dns.TypeSOA) != nil
 		}))
+
 		s.epochs[i].Add(1)
 	}
+
 	return kills
 }
 
@@ -235,6 +239,7 @@ func (s *sharedZone) requireFinalRecords(initial []string) {
 			}
 		}
 	}
+
 	var problem string
 	matches := func() bool {
 		for apex, keys := range want {
@@ -246,16 +251,19 @@ func (s *sharedZone) requireFinalRecords(initial []string) {
 				}
 			}
 		}
+
 		return true
 	}
+
 	// A second round is needed if a system wants a name that another one gives up later.
-	if err := eidertest.Until("the final records", func() bool {
+	err := eidertest.Until("the final records", func() bool {
 		for _, system := range s.systems {
 			if err := system.finish(s.cluster.Nodes[0]); err != nil {
 				problem = fmt.Sprintf("%s: %v", system.owner, err)
 				return false
 			}
 		}
+
 		for range 10 {
 			if matches() {
 				return true
@@ -263,7 +271,6 @@ func (s *sharedZone) requireFinalRecords(initial []string) {
 			Pause(s.t.Context(), 100*time.Millisecond)
 		}
 		return false
-	}); err != nil {
-		s.t.Errorf("%v; the last difference was: %s", err, problem)
-	}
+	})
+	assert.NoError(s.t, err, "the last difference was: %s", problem)
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -56,56 +58,58 @@ func TestSignInByLink(t *testing.T) {
 	var created struct{ Link, Who string }
 	Must(t, json.Unmarshal([]byte(Run(t, c, "web", "-n", "0", "--json")), &created))
 	baseURL, link, ok := strings.Cut(created.Link, "/ui/#link=")
-	if !ok || baseURL != "http://"+c.Nodes[0].HTTP {
-		t.Fatalf("the link is %q", created.Link)
-	}
+	require.True(t, ok, created.Link)
+	require.Equal(t, "http://"+c.Nodes[0].HTTP, baseURL)
+
 	const session = "/eider/v1/session"
-	b := &browser{t, map[string]string{}}
-	if status, text := b.do(c.Nodes[0], "GET", session, ""); status != http.StatusUnauthorized {
-		t.Errorf("before signing in: %d %s", status, text)
-	}
-	status, text := b.do(c.Nodes[0], "POST", session, `{"link": "`+link+`"}`, "Sec-Fetch-Site", "cross-site")
-	if status != http.StatusForbidden {
-		t.Errorf("cross-site sign-in: %d %s", status, text)
-	}
+	b := &browser{T: t, cookies: map[string]string{}}
+	status, text := b.do(c.Nodes[0], "GET", session, "")
+	assert.Equal(t, http.StatusUnauthorized, status, "before signing in: %s", text)
+
+	status, text = b.do(c.Nodes[0], "POST", session, `{"link": "`+link+`"}`, "Sec-Fetch-Site", "cross-site")
+	assert.Equal(t, http.StatusForbidden, status, "cross-site sign-in: %s", text)
+
 	status, text = b.do(c.Nodes[1], "POST", session, `{"link": "`+link+`"}`)
-	if status != http.StatusOK || !strings.Contains(text, `"role":"admin"`) {
-		t.Fatalf("the link: %d %s", status, text)
-	}
+	require.Equal(t, http.StatusOK, status, "the link: %s", text)
+	require.Contains(t, text, `"role":"admin"`)
+
+	// Only requests from the same origin make changes.
 	const zone = "/api/v1/servers/localhost/zones/zone.test"
 	patch := `{"rrsets":[{"changetype":"REPLACE","name":"web.zone.test.","type":"A","ttl":60,"records":[{"content":"192.0.2.9"}]}]}`
-	for _, tt := range []struct {
+	tests := []struct {
 		name   string
 		site   string
 		origin string
 		status int
 	}{
-		{"cross-site", "cross-site", "https://elsewhere.test", http.StatusForbidden},
-		{"same host, other port", "same-site", "http://127.0.0.1:1", http.StatusForbidden},
-		{"cross-site without Sec-Fetch-Site", "", "https://elsewhere.test", http.StatusForbidden},
-		{"same origin", "same-origin", "http://" + c.Nodes[2].HTTP, http.StatusNoContent},
-	} {
-		if status, text := b.do(c.Nodes[2], "PATCH", zone, patch, "Sec-Fetch-Site", tt.site, "Origin", tt.origin); status != tt.status {
-			t.Errorf("%s: %d %s, want %d", tt.name, status, text, tt.status)
-		}
-	}
-	WaitData(t, c.Nodes[0], "web.zone.test.", dns.TypeA, "192.0.2.9")
-	if text := Run(t, c, "zone", "history", "zone.test", "-n", "2"); !strings.Contains(text, created.Who) {
-		t.Errorf("the history does not name %s:\n%s", created.Who, text)
+		{name: "cross-site", site: "cross-site", origin: "https://elsewhere.test", status: http.StatusForbidden},
+		{name: "same host, other port", site: "same-site", origin: "http://127.0.0.1:1", status: http.StatusForbidden},
+		{name: "cross-site without Sec-Fetch-Site", site: "", origin: "https://elsewhere.test", status: http.StatusForbidden},
+		{name: "same origin", site: "same-origin", origin: "http://" + c.Nodes[2].HTTP, status: http.StatusNoContent},
 	}
 
+	for _, tt := range tests {
+		status, text := b.do(c.Nodes[2], "PATCH", zone, patch, "Sec-Fetch-Site", tt.site, "Origin", tt.origin)
+		assert.Equal(t, tt.status, status, "%s: %s", tt.name, text)
+	}
+
+	WaitData(t, c.Nodes[0], "web.zone.test.", dns.TypeA, "192.0.2.9")
+	assert.Contains(t, Run(t, c, "zone", "history", "zone.test", "-n", "2"), created.Who)
+
+	// Sessions and links need no quorum.
 	c.Nodes[1].Kill()
 	c.Nodes[2].Kill()
-	if status, text := b.do(c.Nodes[0], "GET", session, ""); status != http.StatusOK || !strings.Contains(text, created.Who) {
-		t.Errorf("without a quorum: %d %s", status, text)
-	}
-	second := &browser{t, map[string]string{}}
-	if status, text := second.do(c.Nodes[0], "POST", session, `{"link": "`+link+`"}`); status != http.StatusOK {
-		t.Errorf("signing in without a quorum: %d %s", status, text)
-	}
-	if status, _ := b.do(c.Nodes[0], "DELETE", session, ""); status != http.StatusNoContent || len(b.cookies) != 0 {
-		t.Errorf("signing out: %d, left %v", status, b.cookies)
-	}
+	status, text = b.do(c.Nodes[0], "GET", session, "")
+	assert.Equal(t, http.StatusOK, status, "without a quorum: %s", text)
+	assert.Contains(t, text, created.Who)
+
+	second := &browser{T: t, cookies: map[string]string{}}
+	status, text = second.do(c.Nodes[0], "POST", session, `{"link": "`+link+`"}`)
+	assert.Equal(t, http.StatusOK, status, "signing in without a quorum: %s", text)
+
+	status, _ = b.do(c.Nodes[0], "DELETE", session, "")
+	assert.Equal(t, http.StatusNoContent, status, "signing out")
+	assert.Empty(t, b.cookies)
 }
 
 // Removing a token ends its sessions.
@@ -140,51 +144,77 @@ func TestSignInByToken(t *testing.T) {
 func TestSignInByPassword(t *testing.T) {
 	t.Parallel()
 	c := signInCluster(t)
-	b := &browser{t, map[string]string{}}
+	b := &browser{T: t, cookies: map[string]string{}}
 	const session, good = "/eider/v1/session", "correct horse battery"
 	var created struct{ Link string }
 	Must(t, json.Unmarshal([]byte(Run(t, c, "person", "add", "alice", "-n", "0", "--json")), &created))
 	_, invite, ok := strings.Cut(created.Link, "/ui/#invite=")
-	if !ok {
-		t.Fatalf("the link is %q", created.Link)
-	}
+	require.True(t, ok, created.Link)
+
 	const change = `{"ops":[{"do":"add","name":"hers.zone.test.","type":"A","records":["192.0.2.7"]}]}`
-	for _, tt := range []struct {
+	steps := []struct {
 		name, method, path, body string
 		status                   int
 	}{
-		{"no password set yet", "POST", session, `{"name":"alice","password":"` + good + `"}`, 401},
-		{"a short password", "POST", session, `{"invite":"` + invite + `","password":"short"}`, 422},
-		{"accept the invitation", "POST", session, `{"invite":"` + invite + `","password":"` + good + `"}`, 200},
-		{"reuse the invitation", "POST", session, `{"invite":"` + invite + `","password":"` + good + `"}`, 401},
-		{"signing out", "DELETE", session, "", 204},
-		{"signed out", "POST", "/eider/v1/changes", change, 401},
-		{"a wrong password", "POST", session, `{"name":"alice","password":"wrong"}`, 401},
-		{"the correct password", "POST", session, `{"name":"alice","password":"` + good + `"}`, 200},
-		{"a change", "POST", "/eider/v1/changes", change, 200},
+		{name: "no password set yet", method: "POST", path: session, body: `{"name":"alice","password":"` + good + `"}`, status: 401},
+		{name: "a short password", method: "POST", path: session, body: `{"invite":"` + invite + `","password":"short"}`, status: 422},
 		{
-			"password change with a wrong old password", "POST", session,
-			`{"name":"alice","password":"wrong","new_password":"` + good + ` staple"}`, 401,
+			name:   "accept the invitation",
+			method: "POST",
+			path:   session,
+			body:   `{"invite":"` + invite + `","password":"` + good + `"}`,
+			status: 200,
 		},
-		{"new password too short", "POST", session, `{"name":"alice","password":"` + good + `","new_password":"short"}`, 422},
-		{"password change", "POST", session, `{"name":"alice","password":"` + good + `","new_password":"` + good + ` staple"}`, 200},
-		{"the old password", "POST", session, `{"name":"alice","password":"` + good + `"}`, 401},
-		{"the session that changed it", "GET", session, "", 200},
-	} {
-		if status, text := b.do(c.Nodes[1], tt.method, tt.path, tt.body); status != tt.status {
-			t.Fatalf("%s: %d %s, want %d", tt.name, status, text, tt.status)
-		}
+		{
+			name:   "reuse the invitation",
+			method: "POST",
+			path:   session,
+			body:   `{"invite":"` + invite + `","password":"` + good + `"}`,
+			status: 401,
+		},
+		{name: "signing out", method: "DELETE", path: session, status: 204},
+		{name: "signed out", method: "POST", path: "/eider/v1/changes", body: change, status: 401},
+		{name: "a wrong password", method: "POST", path: session, body: `{"name":"alice","password":"wrong"}`, status: 401},
+		{name: "the correct password", method: "POST", path: session, body: `{"name":"alice","password":"` + good + `"}`, status: 200},
+		{name: "a change", method: "POST", path: "/eider/v1/changes", body: change, status: 200},
+		{
+			name:   "password change with a wrong old password",
+			method: "POST",
+			path:   session,
+			body:   `{"name":"alice","password":"wrong","new_password":"` + good + ` staple"}`,
+			status: 401,
+		},
+		{
+			name:   "new password too short",
+			method: "POST",
+			path:   session,
+			body:   `{"name":"alice","password":"` + good + `","new_password":"short"}`,
+			status: 422,
+		},
+		{
+			name:   "password change",
+			method: "POST",
+			path:   session,
+			body:   `{"name":"alice","password":"` + good + `","new_password":"` + good + ` staple"}`,
+			status: 200,
+		},
+		{name: "the old password", method: "POST", path: session, body: `{"name":"alice","password":"` + good + `"}`, status: 401},
+		{name: "the session that changed it", method: "GET", path: session, status: 200},
 	}
+
+	for _, tt := range steps {
+		status, text := b.do(c.Nodes[1], tt.method, tt.path, tt.body)
+		require.Equal(t, tt.status, status, "%s: %s", tt.name, text)
+	}
+
 	WaitData(t, c.Nodes[0], "hers.zone.test.", dns.TypeA, "192.0.2.7")
-	if text := Run(t, c, "zone", "history", "zone.test", "-n", "0"); !strings.Contains(text, "person alice") {
-		t.Errorf("the history does not name the user:\n%s", text)
-	}
-	if text := Run(t, c, "person", "list", "-n", "0"); !strings.Contains(text, "alice") {
-		t.Errorf("the user is not listed:\n%s", text)
-	}
+	assert.Contains(t, Run(t, c, "zone", "history", "zone.test", "-n", "0"), "person alice", "the history does not name the user")
+	assert.Contains(t, Run(t, c, "person", "list", "-n", "0"), "alice", "the user is not listed")
+
+	// A reset ends the session.
 	Run(t, c, "person", "reset", "alice", "-n", "1")
-	if status, text := b.do(c.Nodes[1], "GET", session, ""); status != http.StatusUnauthorized {
-		t.Errorf("after a reset: %d %s", status, text)
-	}
+	status, text := b.do(c.Nodes[1], "GET", session, "")
+	assert.Equal(t, http.StatusUnauthorized, status, "after a reset: %s", text)
+
 	Run(t, c, "person", "remove", "alice", "-n", "1")
 }

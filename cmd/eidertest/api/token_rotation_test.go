@@ -8,6 +8,9 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -19,6 +22,7 @@ func TestWritesContinueThroughRotations(t *testing.T) {
 	Run(t, c, "zone", "create", "rotation.test")
 	first := APIToken(t, c, "program", "rules")
 	Run(t, c, "acl", "add", "--zone", "rotation.test", "--token", "program", "--allow", "update", "--own")
+
 	waitStatus := func(secret string, want int) {
 		for _, n := range c.Nodes {
 			Must(t, eidertest.Until("the access is replicated", func() bool {
@@ -27,51 +31,55 @@ func TestWritesContinueThroughRotations(t *testing.T) {
 			}))
 		}
 	}
+
 	waitStatus(first, http.StatusOK)
 
 	var secret atomic.Pointer[string]
 	var writes atomic.Int64
 	var writers sync.WaitGroup
 	secret.Store(&first)
+
 	stop := func() {
 		secret.Store(nil)
 		writers.Wait()
 	}
 	defer stop()
+
 	for _, n := range c.Nodes {
-		writers.Add(1)
-		go func() {
-			defer writers.Done()
+		writers.Go(func() {
 			for s := secret.Load(); s != nil; s = secret.Load() {
 				body := fmt.Sprintf(`{"ops":[{"do":"replace","name":"n%s.rotation.test.","type":"AAAA","ttl":60,"records":["fd00::%x"]}]}`,
 					n.ID, uint16(writes.Add(1)))
 				client := APIClient{T: t, Node: n, Token: *s}
-				if status, response, _ := client.DoWithRetry("POST", "/eider/v1/changes", body); status != http.StatusOK {
-					t.Errorf("node %s: %d %s", n.ID, status, response)
-				}
+				status, response, _ := client.DoWithRetry("POST", "/eider/v1/changes", body)
+				assert.Equal(t, http.StatusOK, status, "node %s: %s", n.ID, response)
 			}
-		}()
+		})
 	}
+
 	waitWrites := func() {
 		target := writes.Load() + 15
 		Must(t, eidertest.Until("further writes", func() bool { return writes.Load() >= target }))
 	}
+
 	waitWrites()
 	for _, n := range c.Nodes[:2] { // at least one is a follower
 		status, response, header := APIClient{T: t, Node: n, Token: admin}.DoWithRetry("POST", "/eider/v1/tokens/program/rotate", "{}")
 		var rotated struct{ Token string }
-		if err := json.Unmarshal([]byte(response), &rotated); err != nil || status != http.StatusOK {
-			t.Fatalf("rotation: %d %s", status, response)
-		}
+		require.NoError(t, json.Unmarshal([]byte(response), &rotated), response)
+		require.Equal(t, http.StatusOK, status, response)
 		if header.Get("Eider-Warning") != "" { // a node lags
 			waitStatus(rotated.Token, http.StatusOK)
 		}
 		if n == c.Nodes[0] {
 			waitWrites() // with the old secret
 		}
+
 		secret.Store(&rotated.Token)
 		waitWrites()
 	}
+
+	// Removing the token ends all its secrets.
 	last := *secret.Load()
 	stop()
 	Run(t, c, "token", "remove", "program")

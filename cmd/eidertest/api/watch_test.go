@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -104,33 +106,40 @@ func (o *nativeAPI) watches(t *testing.T) {
 				zone, n),
 			nil)
 	}
+
 	wantChanges := func(events chan serverSentEvent, from int) {
 		t.Helper()
 		for i := from; i <= n; i++ {
 			var c zoneChange
 			Must(t, json.Unmarshal([]byte(nextEvent(t, events, "change", &lastID).Data), &c))
-			if want := fmt.Sprintf("token robot: step %d", i); c.Zone != "seen.test." || c.By != want || c.Added != 1 {
-				t.Fatalf("event for change %d: %+v", i, c)
-			}
+			want := fmt.Sprintf("token robot: step %d", i)
+			require.Equal(t, "seen.test.", c.Zone, "event for change %d", i)
+			require.Equal(t, want, c.By, "event for change %d", i)
+			require.Equal(t, 1, c.Added, "event for change %d", i)
 		}
 	}
+
 	events, stop := o.watch(t, o.c.Nodes[0], "")
 	for range 3 {
 		step("seen.test.")
 	}
 	wantChanges(events, 1)
+
 	var nodes struct {
 		Nodes []struct {
 			ID, Role string
 			Rcodes   map[string]float64
 		}
 	}
+
 	Must(t, eidertest.Until("the nodes event has rcode counts", func() bool {
 		o.c.Nodes[0].Data("www.seen.test.", dns.TypeA)
 		Must(t, json.Unmarshal([]byte(nextEvent(t, events, "nodes", &lastID).Data), &nodes))
 		return len(nodes.Nodes) == 3 && nodes.Nodes[0].Rcodes["NOERROR"] > 0
 	}))
 	stop()
+
+	// Another node continues after the last event.
 	for range 4 {
 		step("seen.test.")
 	}
@@ -139,6 +148,8 @@ func (o *nativeAPI) watches(t *testing.T) {
 	step("seen.test.")
 	wantChanges(events, n)
 	stop()
+
+	// A journal that is too short causes a gap event.
 	o.request(t, 200, "PATCH", "zones/seen.test/settings?wait=all", `{"journal":"count:2"}`, nil)
 	for range 4 {
 		step("seen.test.")
@@ -148,12 +159,14 @@ func (o *nativeAPI) watches(t *testing.T) {
 	step("seen.test.")
 	wantChanges(events, n)
 	stop()
+
 	o.request(t, 422, "GET", "watch?after=now", "", nil)
+
+	// The number of streams is limited.
 	for range 16 {
 		o.watch(t, o.c.Nodes[0], "")
 	}
 	client := APIClient{T: t, Node: o.c.Nodes[0], Token: o.token}
-	if status, body, _ := client.Do("GET", "/eider/v1/watch", ""); status != http.StatusTooManyRequests {
-		t.Errorf("stream beyond the limit: %d %s", status, body)
-	}
+	status, body, _ := client.Do("GET", "/eider/v1/watch", "")
+	assert.Equal(t, http.StatusTooManyRequests, status, "stream beyond the limit: %s", body)
 }
