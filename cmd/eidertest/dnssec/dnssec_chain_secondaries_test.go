@@ -35,17 +35,21 @@ func TestSecondariesFollowNSECChainChanges(t *testing.T) {
 	RequireServers(t, products...)
 	c := StartSigningCluster(t, 1, "on,propagation=1s")
 	node := c.Nodes[0]
+
 	var many strings.Builder
 	many.WriteString("$ORIGIN many.test.\n$TTL 300\n@ SOA ns1 admin 1 3600 1 86400 60\n@ NS ns1\nns1 A 192.0.2.1\n")
 	for i := range 500 {
 		fmt.Fprintf(&many, "h%d A 192.0.2.2\nh%[1]d AAAA 2001:db8::1\nh%[1]d TXT \"%0100[1]d\"\n", i)
 	}
+
 	file := filepath.Join(t.TempDir(), "many")
 	Must(t, os.WriteFile(file, []byte(many.String()), 0o600))
 	Run(t, c, "zone", "load", "many.test="+file)
+
 	zones := []string{"example.org", "many.test"}
 	var servers []*others.Server
 	var notify []string
+
 	for _, m := range products {
 		s := others.Setup{Dir: t.TempDir()}
 		for _, z := range zones {
@@ -58,11 +62,14 @@ func TestSecondariesFollowNSECChainChanges(t *testing.T) {
 		servers = append(servers, server)
 		notify = append(notify, strings.Replace(server.Addr, ":", "@", 1))
 	}
+
 	for _, z := range zones {
 		Run(t, c, "acl", "add", "--zone", z, "--prefix", "127.0.0.1", "--allow", "transfer")
 		Run(t, c, "zone", "set", z, "notify="+strings.Join(notify, ","))
 	}
+
 	Run(t, c, "zone", "set", "many.test", "dnssec=on,propagation=1s")
+
 	waitInSync := func(stage string) {
 		t.Helper()
 		for _, z := range zones {
@@ -76,7 +83,10 @@ func TestSecondariesFollowNSECChainChanges(t *testing.T) {
 			}
 		}
 	}
+
 	waitInSync("initially")
+
+	// The secondaries follow each new chain, and a change after it.
 	for i, chain := range []string{"nsec3", "nsec", "nsec3-optout"} {
 		for _, z := range zones {
 			Run(t, c, "zone", "set", z, "dnssec=on,"+chain+",propagation=1s")
@@ -87,10 +97,12 @@ func TestSecondariesFollowNSECChainChanges(t *testing.T) {
 		}
 		waitInSync(chain + " and a change")
 	}
+
 	for _, s := range servers {
 		s.Stop()
 		Must(t, s.Restart())
 		Must(t, s.Await())
 	}
+
 	waitInSync("after a restart")
 }

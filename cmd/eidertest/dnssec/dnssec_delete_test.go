@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -18,54 +20,92 @@ func TestDeleteWithDSInParent(t *testing.T) {
 	c := StartSigningCluster(t, 1, "on,propagation=1s")
 	token := APIToken(t, c, "robot", "admin")
 	m := regexp.MustCompile(`IN DS (\d+) `).FindStringSubmatch(Run(t, c, "dnssec", "ds", "example.org"))
-	if m == nil {
-		t.Fatal("dnssec ds printed no DS")
-	}
+	require.NotNil(t, m, "dnssec ds printed no DS")
+
 	Run(t, c, "dnssec", "ds-seen", "--ttl", "2s", "example.org", m[1])
+
 	const step = `{"ops":[{"do":"delete-zone","name":"example.org."`
 	wantRefused := func(reason string) {
 		t.Helper()
 		out, err := c.Run("zone", "delete", "example.org", "-c", c.Config)
-		if err == nil || !strings.Contains(out, reason) || !strings.Contains(out, "--force") {
-			t.Errorf("CLI: %v %s", err, out)
-		}
+		require.Error(t, err, out)
+		assert.Contains(t, out, reason)
+		assert.Contains(t, out, "--force")
+
 		out, err = c.Run("zone", "delete", "--dry-run", "example.org", "-c", c.Config)
-		if err == nil || !strings.Contains(out, reason) || !strings.Contains(out, "--force") {
-			t.Errorf("CLI dry run: %v %s", err, out)
-		}
+		require.Error(t, err, "CLI dry run: %s", out)
+		assert.Contains(t, out, reason)
+		assert.Contains(t, out, "--force")
+
 		RunAPISteps(t, c, token, []APIStep{
-			{"dry run in the PowerDNS API", "DELETE", "/api/v1/servers/localhost/zones/example.org.?dry_run=1", "", 422, reason},
-			{"dry run of a transaction", "POST", "/eider/v1/changes?dry_run=1", step + `}]}`, 422, reason},
-			{"PowerDNS API", "DELETE", "/api/v1/servers/localhost/zones/example.org.", "", 422, reason},
-			{"transaction", "POST", "/eider/v1/changes", step + `}]}`, 422, reason},
+			{
+				Rule:   "dry run in the PowerDNS API",
+				Method: "DELETE",
+				Path:   "/api/v1/servers/localhost/zones/example.org.?dry_run=1",
+				Status: 422,
+				Want:   reason,
+			},
+			{
+				Rule:   "dry run of a transaction",
+				Method: "POST",
+				Path:   "/eider/v1/changes?dry_run=1",
+				Body:   step + `}]}`,
+				Status: 422,
+				Want:   reason,
+			},
+			{
+				Rule:   "PowerDNS API",
+				Method: "DELETE",
+				Path:   "/api/v1/servers/localhost/zones/example.org.",
+				Status: 422,
+				Want:   reason,
+			},
+			{Rule: "transaction", Method: "POST", Path: "/eider/v1/changes", Body: step + `}]}`, Status: 422, Want: reason},
 		})
 	}
-	wantRefused("dnssec=off")
-	RunAPISteps(t, c, token, []APIStep{
-		{"forced", "DELETE", "/api/v1/servers/localhost/zones/example.org.?force=1", "", 204, ""},
-		{"undelete", "POST", "/eider/v1/zones/example.org./undelete", "", 200, ""},
-		{"forced in a transaction", "POST", "/eider/v1/changes", step + `,"force":true}]}`, 200, ""},
-	})
-	Run(t, c, "zone", "undelete", "example.org")
-	VerifyZone(t, c, "undeleted")
-	Run(t, c, "zone", "delete", "--force", "example.org")
-	Run(t, c, "zone", "undelete", "example.org")
 
+	wantRefused("dnssec=off")
+
+	t.Run("force deletes the zone", func(t *testing.T) {
+		RunAPISteps(t, c, token, []APIStep{
+			{
+				Rule:   "forced",
+				Method: "DELETE",
+				Path:   "/api/v1/servers/localhost/zones/example.org.?force=1",
+				Status: 204,
+			},
+			{Rule: "undelete", Method: "POST", Path: "/eider/v1/zones/example.org./undelete", Status: 200},
+			{
+				Rule:   "forced in a transaction",
+				Method: "POST",
+				Path:   "/eider/v1/changes",
+				Body:   step + `,"force":true}]}`,
+				Status: 200,
+			},
+		})
+
+		Run(t, c, "zone", "undelete", "example.org")
+		VerifyZone(t, c, "undeleted")
+		Run(t, c, "zone", "delete", "--force", "example.org")
+		Run(t, c, "zone", "undelete", "example.org")
+	})
+
+	// Resolvers keep a removed DS record for its TTL.
 	Run(t, c, "dnssec", "ds-seen", "--ttl", "30s", "example.org", "none")
 	wantRefused("resolvers may have the DS")
+
+	// An unsigned zone needs no force.
 	Run(t, c, "dnssec", "ds-seen", "--ttl", "1s", "example.org", m[1])
 	Run(t, c, "zone", "set", "example.org", "dnssec=off,force")
 	Must(t, eidertest.Until("the zone is unsigned", func() bool { return len(c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)) == 0 }))
-	for _, args := range [][]string{{"--dry-run"}, {"--dry-run", "--json"}, nil} { // the dry runs predict the real deletion
-		out := Run(t, c, append([]string{"zone", "delete", "example.org"}, args...)...)
-		if (args != nil && !strings.Contains(out, "DRY-RUN")) || (args == nil && !strings.HasPrefix(out, "OK ")) {
-			t.Errorf("zone delete %v printed %s, want DRY-RUN for a dry run, otherwise OK", args, out)
-		}
-	}
+
+	assert.Contains(t, Run(t, c, "zone", "delete", "example.org", "--dry-run"), "DRY-RUN")
+	assert.Contains(t, Run(t, c, "zone", "delete", "example.org", "--dry-run", "--json"), "DRY-RUN")
+	assert.Regexp(t, "^OK ", Run(t, c, "zone", "delete", "example.org"))
+
 	out, err := c.Run("zone", "delete", "--dry-run", "example.org", "-c", c.Config)
-	if err == nil || !strings.Contains(out, "no such zone") {
-		t.Errorf("a deleted zone: %v %s", err, out)
-	}
+	require.Error(t, err, "a deleted zone: %s", out)
+	assert.Contains(t, out, "no such zone")
 }
 
 // If the cluster also serves the parent zone, the DS record that it added is deleted and undeleted
@@ -78,6 +118,7 @@ func TestDSIsDeletedWithItsZone(t *testing.T) {
 	loadNestedZones(t, c)
 	Run(t, c, "zone", "set", "top.test", "dnssec=on,propagation=1s")
 	Run(t, c, "zone", "set", "sub.top.test", "dnssec=on,propagation=1s")
+
 	waitDSCount := func(n int) {
 		t.Helper()
 		Must(t, eidertest.Until("every node has the expected DS records", func() bool {
@@ -88,19 +129,22 @@ func TestDSIsDeletedWithItsZone(t *testing.T) {
 			}
 			return true
 		}))
+
 		Run(t, c, "dnssec", "check", "top.test")
 	}
+
 	waitDSCount(1)
-	if out := Run(t, c, "zone", "delete", "--force", "sub.top.test"); !strings.Contains(out, "zone=top.test.") {
-		t.Errorf("the output does not name the changed parent zone: %s", out)
-	}
+
+	assert.Contains(t, Run(t, c, "zone", "delete", "--force", "sub.top.test"), "zone=top.test.",
+		"the output does not name the changed parent zone")
 	waitDSCount(0)
+
 	Run(t, c, "zone", "undelete", "sub.top.test")
 	waitDSCount(1)
+
+	// A foreign DS record stays.
 	Run(t, c, append([]string{"record", "add", "sub.top.test", "1", "DS"}, strings.Fields("1 13 2 "+strings.Repeat("AB", 32))...)...)
 	out := Run(t, c, "zone", "delete", "--force", "sub.top.test")
-	if !strings.Contains(out, "still has DS records for sub.top.test., of keys 1:") {
-		t.Errorf("the output does not name the foreign DS record: %s", out)
-	}
+	assert.Contains(t, out, "still has DS records for sub.top.test., of keys 1:", "the output does not name the foreign DS record")
 	waitDSCount(1)
 }

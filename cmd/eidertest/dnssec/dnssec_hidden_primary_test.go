@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -37,23 +38,25 @@ func TestSecondaryZoneIsSigned(t *testing.T) {
 			m.Insert([]dns.RR{rr})
 		})
 	}
+
 	for i := range 9 {
 		update(fmt.Sprintf("a%d.example.org. 60 A 192.0.2.%d", i, i))
 		if i%3 == 0 {
 			WaitData(t, c.Nodes[i/3], fmt.Sprintf("a%d.example.org.", i), dns.TypeA, fmt.Sprintf("192.0.2.%d", i))
 		}
 	}
+
 	for _, n := range c.Nodes {
 		WaitData(t, n, "a8.example.org.", dns.TypeA, "192.0.2.8")
 	}
 	VerifyZone(t, c, "changed")
-	ixfr := 0
+
+	ixfr := 0 // not all transfers: BIND sends the whole zone if that is shorter
 	for _, n := range c.Nodes {
 		ixfr += MetricValue(t, n, `eider_secondary_transfers_total{by="ixfr"}`)
 	}
-	if ixfr == 0 { // BIND sends the whole zone if that is shorter
-		t.Error("no transfer used IXFR")
-	}
+	assert.NotZero(t, ixfr, "no transfer used IXFR")
+
 	Run(t, c, "zone", "refresh", "--force", "example.org")
 	VerifyZone(t, c, "full transfer")
 
@@ -61,6 +64,7 @@ func TestSecondaryZoneIsSigned(t *testing.T) {
 	m := regexp.MustCompile(`IN DS (\d+) `).FindStringSubmatch(Run(t, c, "dnssec", "ds", "example.org"))
 	Run(t, c, "dnssec", "ds-seen", "--ttl", "1s", "example.org", m[1])
 	o.ChangeCatalog(t, "-a.zones PTR example.org.")
+
 	Must(t, eidertest.Until("deleting the zone is refused", func() bool {
 		failed := 0
 		for _, n := range c.Nodes {
@@ -68,6 +72,7 @@ func TestSecondaryZoneIsSigned(t *testing.T) {
 		}
 		return failed > 0
 	}))
+
 	WaitRcode(t, c, "example.org", dns.RcodeSuccess)
 	o.ChangeCatalog(t, "a.zones PTR example.org.")
 

@@ -3,10 +3,11 @@ package dnssec_test
 import (
 	"encoding/json"
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -19,44 +20,60 @@ func TestAPIChangeWithManySignatures(t *testing.T) {
 	c := StartSigningCluster(t, 1, "on")
 	token := APIToken(t, c, "robot", "admin")
 	serial := exampleSOA(t, c.Nodes[0]).Serial
-	var ops []map[string]any
-	for i := range 3000 {
-		ops = append(ops, map[string]any{
-			"do":      "add",
-			"name":    fmt.Sprintf("h%d.example.org.", i),
-			"type":    "A",
-			"records": []string{"192.0.2.1"},
+
+	t.Run("a large change", func(t *testing.T) {
+		var ops []map[string]any
+
+		for i := range 3000 {
+			ops = append(ops, map[string]any{
+				"do":      "add",
+				"name":    fmt.Sprintf("h%d.example.org.", i),
+				"type":    "A",
+				"records": []string{"192.0.2.1"},
+			})
+		}
+
+		body, err := json.Marshal(map[string]any{"ops": ops})
+		Must(t, err)
+		RunAPISteps(t, c, token, []APIStep{
+			{Rule: "dry run", Method: "POST", Path: "/eider/v1/changes?dry_run=1", Body: string(body), Status: 200, Want: `"dry_run":true`},
+			{Rule: "apply", Method: "POST", Path: "/eider/v1/changes", Body: string(body), Status: 200, Want: `"OK"`},
 		})
-	}
-	body, err := json.Marshal(map[string]any{"ops": ops})
-	Must(t, err)
-	RunAPISteps(t, c, token, []APIStep{
-		{"dry run", "POST", "/eider/v1/changes?dry_run=1", string(body), 200, `"dry_run":true`},
-		{"apply", "POST", "/eider/v1/changes", string(body), 200, `"OK"`},
+		assert.Len(t, c.Nodes[0].Data("h2999.example.org.", dns.TypeA), 1, "after the change")
 	})
-	if got := c.Nodes[0].Data("h2999.example.org.", dns.TypeA); len(got) != 1 {
-		t.Errorf("after the change: %q", got)
-	}
-	largeSerial := exampleSOA(t, c.Nodes[0]).Serial
-	Run(t, c, "zone", "load", "--force", "example.org="+ExampleZoneFile(t))
-	if len(c.Nodes[0].Data("h2999.example.org.", dns.TypeA)) != 0 {
-		t.Error("the load did not remove the added names")
-	}
-	RunAPISteps(t, c, token, []APIStep{
-		{
-			"roll back to the large zone", "POST",
-			fmt.Sprintf("/eider/v1/zones/example.org/rollback?serial=%d", largeSerial), "", 200, `"OK"`,
-		},
-		{"roll back to the small zone", "POST", fmt.Sprintf("/eider/v1/zones/example.org/rollback?serial=%d", serial), "", 200, `"OK"`},
-		{
-			"roll back to the large zone again", "POST",
-			fmt.Sprintf("/eider/v1/zones/example.org/rollback?serial=%d", largeSerial), "", 200, `"OK"`,
-		},
+
+	t.Run("large rollbacks", func(t *testing.T) {
+		largeSerial := exampleSOA(t, c.Nodes[0]).Serial
+		Run(t, c, "zone", "load", "--force", "example.org="+ExampleZoneFile(t))
+		assert.Empty(t, c.Nodes[0].Data("h2999.example.org.", dns.TypeA), "the load did not remove the added names")
+
+		RunAPISteps(t, c, token, []APIStep{
+			{
+				Rule:   "roll back to the large zone",
+				Method: "POST",
+				Path:   fmt.Sprintf("/eider/v1/zones/example.org/rollback?serial=%d", largeSerial),
+				Status: 200,
+				Want:   `"OK"`,
+			},
+			{
+				Rule:   "roll back to the small zone",
+				Method: "POST",
+				Path:   fmt.Sprintf("/eider/v1/zones/example.org/rollback?serial=%d", serial),
+				Status: 200,
+				Want:   `"OK"`,
+			},
+			{
+				Rule:   "roll back to the large zone again",
+				Method: "POST",
+				Path:   fmt.Sprintf("/eider/v1/zones/example.org/rollback?serial=%d", largeSerial),
+				Status: 200,
+				Want:   `"OK"`,
+			},
+		})
+		assert.Len(t, c.Nodes[0].Data("h0.example.org.", dns.TypeA), 1, "after the rollback")
 	})
-	if got := c.Nodes[0].Data("h0.example.org.", dns.TypeA); len(got) != 1 {
-		t.Errorf("after the rollback: %q", got)
-	}
-	if out, err := c.Run("dnssec", "check", "example.org", "-c", c.Config); err != nil || !strings.HasPrefix(out, "OK ") {
-		t.Errorf("dnssec check returned %v, %s; want OK", err, out)
-	}
+
+	out, err := c.Run("dnssec", "check", "example.org", "-c", c.Config)
+	require.NoError(t, err, out)
+	assert.Regexp(t, "^OK ", out)
 }

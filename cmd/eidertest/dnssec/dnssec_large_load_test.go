@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -33,22 +36,25 @@ func TestLargeLoadOfSignedZone(t *testing.T) {
 	signatureCount := func() float64 { n, _ := leader.Figure("eider_dnssec_signatures_total"); return n }
 	before := signatureCount()
 	loaded := make(chan string, 1)
+
 	go func() {
 		out, err := c.Run("zone", "load", "example.org="+path, "-n", node.ID, "-c", c.Config)
 		loaded <- fmt.Sprint(out, err)
 	}()
+
 	Must(t, eidertest.Until("the load is being signed", func() bool { return signatureCount() > before+1000 || len(loaded) > 0 }))
 	leader.Kill()
-	if out := <-loaded; !strings.Contains(out, "OK index=") || !strings.Contains(out, "example.org. is being signed") {
-		t.Errorf("zone load printed %s", out)
-	}
+	out := <-loaded
+	assert.Contains(t, out, "OK index=")
+	assert.Contains(t, out, "example.org. is being signed")
+
 	WantLine(t, node, "ADD: more.example.org A 192.0.2.1", "OK")
 	for _, n := range c.Nodes { // only with Eider: third-party tools take seconds for this many signatures
 		if n == leader {
 			continue
 		}
-		if out, err := c.Run("dnssec", "check", "example.org", "-n", n.ID, "-c", c.Config); err != nil || !strings.HasPrefix(out, "OK ") {
-			t.Errorf("node %s: %v %s", n.ID, err, out)
-		}
+		out, err := c.Run("dnssec", "check", "example.org", "-n", n.ID, "-c", c.Config)
+		require.NoError(t, err, "node %s: %s", n.ID, out)
+		assert.Regexp(t, "^OK ", out, "node %s", n.ID)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -34,12 +35,14 @@ func TestNSEC3AndBackToNSEC(t *testing.T) {
 	SkipIfShort(t)
 	c := StartSigningCluster(t, 1, "on,nsec3,propagation=1s")
 	node := c.Nodes[0]
+
 	denialType := func() uint16 {
 		m := new(dns.Msg)
 		m.SetQuestion("nowhere.example.org.", dns.TypeA)
 		m.SetEdns0(1232, true)
 		r, _, err := (&dns.Client{Net: "tcp", Timeout: eidertest.Patience}).Exchange(m, node.Query)
 		Must(t, err)
+
 		for _, rr := range r.Ns {
 			if t := rr.Header().Rrtype; t == dns.TypeNSEC || t == dns.TypeNSEC3 {
 				return t
@@ -47,23 +50,24 @@ func TestNSEC3AndBackToNSEC(t *testing.T) {
 		}
 		return 0
 	}
+
 	file, _ := TrustAnchor(t, c, "example.org")
 	Run(t, c, "zone", "set", "example.org", "zonemd=sha384")
 	WantLine(t, node, "ADD: new.deep.er.example.org 300 A 192.0.2.9", "OK")
-	if got := denialType(); got != dns.TypeNSEC3 {
-		t.Errorf("denial of existence uses type %d, want NSEC3", got)
-	}
+	assert.Equal(t, dns.TypeNSEC3, denialType())
+
 	VerifyZone(t, c, "with NSEC3")
 	validateWithDelv(t, node, file, "with NSEC3")
-	path := WriteFile(t, filepath.Join(t.TempDir(), "zone"), Run(t, c, "zone", "dump", "example.org"))
-	if text, _ := os.ReadFile(path); !strings.Contains(string(text), "ZONEMD") {
-		t.Error("the zone has no digest")
-	}
-	if verifier, err := exec.LookPath("ldns-verify-zone"); err == nil {
-		if out, err := exec.Command(verifier, "-Z", path).CombinedOutput(); err != nil {
-			t.Errorf("verifying the digest: %v %s", err, out)
+
+	t.Run("the digest is valid", func(t *testing.T) {
+		path := WriteFile(t, filepath.Join(t.TempDir(), "zone"), Run(t, c, "zone", "dump", "example.org"))
+		text, _ := os.ReadFile(path)
+		assert.Contains(t, string(text), "ZONEMD", "the zone has no digest")
+		if verifier, err := exec.LookPath("ldns-verify-zone"); err == nil {
+			out, err := exec.Command(verifier, "-Z", path).CombinedOutput()
+			assert.NoError(t, err, "verifying the digest: %s", out)
 		}
-	}
+	})
 
 	Run(t, c, "zone", "set", "example.org", "dnssec=on,nsec,propagation=1s")
 	Must(t, eidertest.Until("responses use NSEC", func() bool { return denialType() == dns.TypeNSEC }))

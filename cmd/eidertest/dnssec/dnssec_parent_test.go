@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -44,51 +46,62 @@ func TestDSInLocalParentZone(t *testing.T) {
 			m.SetEdns0(1232, true)
 			m.AuthenticatedData = true
 			r, _, err := (&dns.Client{Timeout: eidertest.Patience}).Exchange(m, resolver)
-			if err != nil || r.Rcode != dns.RcodeSuccess || (secure && !r.AuthenticatedData) {
-				t.Fatalf("before %s: %v %v", what, err, r)
+			require.NoError(t, err, "before %s", what)
+			require.Equal(t, dns.RcodeSuccess, r.Rcode, "before %s: %+v", what, r)
+			if secure {
+				require.True(t, r.AuthenticatedData, "before %s: %+v", what, r)
 			}
+
 			return cond()
 		}))
 	}
+
 	status := func(cond func(st dnssecStatus) bool) func() bool {
 		return func() bool {
 			var list []dnssecStatus
 			return c.Nodes[0].Get("/v1/dnssec?zone=sub.top.test", &list) == nil && cond(list[0])
 		}
 	}
+
 	ds := func() []string { return c.Nodes[1].Data("sub.top.test.", dns.TypeDS) }
 	waitValid("the DS record is published and secure", false, status(func(st dnssecStatus) bool { return st.Secure && st.Waits == "" }))
+
 	// Another node than the one that is queried could acknowledge the removal while the record is served.
 	Run(t, c, "record", "remove", "sub.top.test", "DS", "-n", c.Nodes[1].ID)
 	waitValid("the DS record is restored", false, func() bool { return len(ds()) == 1 })
 
+	// A rollover replaces the DS record.
 	serial := strings.Fields(c.Nodes[1].Data("top.test.", dns.TypeSOA)[0])[2]
 	Run(t, c, "dnssec", "roll", "sub.top.test", "--algorithm", "ed25519")
 	waitValid("the old key is removed", false, status(func(st dnssecStatus) bool {
 		return st.Waits == "" && len(st.Keys) == 2 && !st.Keys[0].Shown && st.Keys[1].Shown && st.Keys[1].Algorithm == dns.ED25519
 	}))
+
+	// The zone stays signed while the parent has a foreign DS record.
 	other := "1 13 2 " + strings.Repeat("AB", 32)
 	Run(t, c, append([]string{"record", "add", "sub.top.test", "1", "DS"}, strings.Fields(other)...)...)
 	Run(t, c, "zone", "set", "sub.top.test", "dnssec=off,propagation=1s")
 	waitValid("dnssec status names the foreign DS record", true, func() bool {
 		return strings.Contains(Run(t, c, "dnssec", "status", "sub.top.test"), "remove the DS records 1 from top.test.")
 	})
+
 	Run(t, c, append([]string{"record", "remove", "sub.top.test", "DS"}, strings.Fields(other)...)...)
 	waitValid("the zone is unsigned", false, func() bool {
 		return len(ds()) == 0 && len(c.Nodes[0].Data("sub.top.test.", dns.TypeDNSKEY)) == 0
 	})
-	if out, _ := c.Run("zone", "rollback", "top.test", serial, "--force", "-c", c.Config); !strings.Contains(out, "sub.top.test DS") {
-		t.Errorf("the rollback does not skip the DS record of the old key: %s", out)
-	}
+
+	out, _ := c.Run("zone", "rollback", "top.test", serial, "--force", "-c", c.Config)
+	assert.Contains(t, out, "sub.top.test DS", "the rollback does not skip the DS record of the old key")
+
 	Run(t, c, "zone", "delete", "sub.top.test")
 
+	// With force, the DS record is removed at once.
 	Run(t, c, "zone", "undelete", "sub.top.test")
 	Run(t, c, "zone", "set", "sub.top.test", "dnssec=on,propagation=1s")
 	Must(t, eidertest.Until("the DS record is published", func() bool { return len(ds()) == 1 }))
 	serial = strings.Fields(c.Nodes[1].Data("top.test.", dns.TypeSOA)[0])[2]
 	Run(t, c, "zone", "set", "sub.top.test", "dnssec=off,force")
 	Must(t, eidertest.Until("the DS record is removed with the signatures", func() bool { return len(ds()) == 0 }))
-	if out, _ := c.Run("zone", "rollback", "top.test", serial, "-c", c.Config); !strings.Contains(out, "sub.top.test DS") {
-		t.Errorf("the rollback does not skip the DS record that was removed with its key: %s", out)
-	}
+	out, _ = c.Run("zone", "rollback", "top.test", serial, "-c", c.Config)
+	assert.Contains(t, out, "sub.top.test DS", "the rollback does not skip the DS record that was removed with its key")
 }

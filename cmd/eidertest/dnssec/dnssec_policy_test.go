@@ -26,16 +26,21 @@ func TestPolicySurvivesDNSSECOff(t *testing.T) {
 			return false
 		}))
 	}
+
 	Run(t, c, "zone", "set", "example.org", "dnssec=off")
 	waitPolicy("off,ksk+zsk,propagation=2s")
 	Run(t, c, "zone", "set", "example.org", "dnssec=on")
 	waitPolicy("on,ksk+zsk,propagation=2s")
+
+	// The options also survive force.
 	Run(t, c, "zone", "set", "example.org", "dnssec=off,force")
 	waitPolicy("off")
 	Run(t, c, "zone", "set", "example.org", "dnssec=on")
 	waitPolicy("on,ksk+zsk,propagation=2s")
 	Must(t, eidertest.Until("the zone has two keys", func() bool { return len(c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)) == 2 }))
 	VerifyZone(t, c, "signed again")
+
+	// New options replace the old ones.
 	Run(t, c, "zone", "set", "example.org", "dnssec=on,ed25519")
 	waitPolicy("on,ed25519")
 }

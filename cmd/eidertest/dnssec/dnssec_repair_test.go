@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -23,27 +25,33 @@ func signedResponse(t *testing.T, node *eidertest.Node, apex, name string, qtype
 		Must(t, err)
 		return r
 	}
-	keys, r := ask(apex, dns.TypeDNSKEY).Answer, ask(name, qtype)
+
+	keys := ask(apex, dns.TypeDNSKEY).Answer
+	r = ask(name, qtype)
 	sets := map[rrsetID][]dns.RR{}
 	sigs := map[rrsetID][]*dns.RRSIG{}
+
 	for _, rr := range slices.Concat(r.Answer, r.Ns) {
 		if sig, isSig := rr.(*dns.RRSIG); isSig {
-			id := rrsetID{sig.Hdr.Name, sig.TypeCovered}
+			id := rrsetID{owner: sig.Hdr.Name, t: sig.TypeCovered}
 			sigs[id] = append(sigs[id], sig)
 			continue
 		}
-		id := rrsetID{rr.Header().Name, rr.Header().Rrtype}
+		id := rrsetID{owner: rr.Header().Name, t: rr.Header().Rrtype}
 		sets[id] = append(sets[id], rr)
 	}
+
 	for id, set := range sets {
 		verifies := func(rr dns.RR) bool {
 			key, isKey := rr.(*dns.DNSKEY)
 			return isKey && slices.ContainsFunc(sigs[id], func(sig *dns.RRSIG) bool { return sig.Verify(key, set) == nil })
 		}
+
 		if !slices.ContainsFunc(keys, verifies) {
 			return r, false
 		}
 	}
+
 	return r, len(sets) > 0
 }
 
@@ -68,15 +76,18 @@ func TestUpgradeRepairsSignedZones(t *testing.T) {
 	old := ReleasedBinary(t, "d73e73e3")
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	node := c.Nodes[0]
-	c.Bin, node.Bin = old, old
+	c.Bin = old
+	node.Bin = old
 	Run(t, c, "key", "init-secret")
 	Must(t, node.Start())
 	Run(t, c, "cluster", "wait")
+
 	load := func(apex, records string) {
 		t.Helper()
 		text := "$TTL 300\n@ SOA ns1 admin 7 3600 600 86400 300\n@ NS ns1\nns1 A 192.0.2.1\n" + records
 		Run(t, c, "zone", "load", apex+"="+WriteFile(t, filepath.Join(t.TempDir(), "zone"), text))
 	}
+
 	var all, rest strings.Builder
 	var removed []string
 	for i := range 10_400 {
@@ -88,11 +99,14 @@ func TestUpgradeRepairsSignedZones(t *testing.T) {
 			rest.WriteString(line)
 		}
 	}
+
 	const pool = ";$ app 60 POOL 192.0.2.10*9 192.0.2.11*1\n"
 	for _, apex := range []string{"large.test", "pool.test", "roll.test"} {
 		load(apex, pool)
 		Run(t, c, "zone", "set", apex, "notify=off", "dnssec=on,nsec3")
 	}
+
+	// The old release damages the zones.
 	Run(t, c, "dnssec", "roll", "roll.test", "--algorithm", "ed25519")
 	Must(t, eidertest.Until("the rollover is stuck", func() bool {
 		return strings.Contains(node.Log(), "new signatures failed validation")
@@ -114,31 +128,31 @@ func TestUpgradeRepairsSignedZones(t *testing.T) {
 			return ok && len(r.Answer) == 3 && r.Answer[2].(*dns.RRSIG).Algorithm == dns.ED25519
 		},
 	}
+
 	for what, holds := range conditions {
-		if holds() {
-			t.Fatalf("before the upgrade, %s", what)
-		}
+		require.False(t, holds(), "before the upgrade, %s", what)
 	}
+
+	// The current release repairs them.
 	_, err := node.Stop()
 	Must(t, err)
-	c.Bin, node.Bin = Binary, Binary
+	c.Bin = Binary
+	node.Bin = Binary
 	Must(t, node.Start())
 	Run(t, c, "cluster", "wait")
 	for what, holds := range conditions {
 		Must(t, eidertest.Until(what, holds))
 	}
+
 	for apex, wasDamaged := range map[string]bool{"large.test": true, "pool.test": true, "roll.test": false} {
 		Must(t, eidertest.Until("the status of "+apex+" shows whether it was repaired", func() bool {
 			return strings.Contains(Run(t, c, "dnssec", "status", apex), "repaired at") == wasDamaged
 		}))
 		Run(t, c, "dnssec", "check", apex)
 	}
+
 	repairs := func() int { return strings.Count(node.Log(), "repairing a signed zone") }
 	Must(t, eidertest.Until("both repairs are logged", func() bool { return repairs() >= 2 }))
-	if n := repairs(); n != 2 {
-		t.Errorf("the log has %d repairs, want 2", n)
-	}
-	if out := Run(t, c, "cluster", "upgrade"); !strings.Contains(out, "each node can go back") {
-		t.Errorf("the upgrade is finished: %s", out)
-	}
+	assert.Equal(t, 2, repairs())
+	assert.Contains(t, Run(t, c, "cluster", "upgrade"), "each node can go back", "the upgrade is finished")
 }

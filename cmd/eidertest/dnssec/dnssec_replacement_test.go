@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -21,6 +22,7 @@ func TestReplacedZoneStaysSigned(t *testing.T) {
 	t.Parallel()
 	c := StartSigningCluster(t, 1, "on,nsec3")
 	Run(t, c, "zone", "set", "example.org", "journal=bytes:4k")
+
 	versionWith := func(hosts int) string {
 		var zone strings.Builder
 		zone.WriteString("$ORIGIN example.org.\n$TTL 60\n@ SOA ns1 admin 1 3600 600 86400 60\n@ NS ns1\nns1 A 192.0.2.1\n")
@@ -30,23 +32,22 @@ func TestReplacedZoneStaysSigned(t *testing.T) {
 		}
 		return "example.org=" + WriteFile(t, filepath.Join(t.TempDir(), "zone"), zone.String())
 	}
+
 	wantSigned := func(c *eidertest.Cluster, hosts int, args ...string) {
 		t.Helper()
-		if out := Run(t, c, args...); strings.Contains(out, "unsigned") {
-			t.Errorf("%q printed %s", args, out)
-		}
+		assert.NotContains(t, Run(t, c, args...), "unsigned", "%q", args)
+
 		Run(t, c, "dnssec", "check", "example.org")
 		chain := regexp.MustCompile(`(?m)^\S+\s+\d+\s+IN\s+NSEC3\s`).FindAllString(Run(t, c, "zone", "dump", "example.org"), -1)
-		if got, want := len(chain), hosts+3; got != want {
-			t.Errorf("after %q: %d NSEC3 records for %d names", args, got, want)
-		}
+		assert.Len(t, chain, hosts+3, "NSEC3 records after %q", args)
+
 		m := new(dns.Msg).SetQuestion("app.example.org.", dns.TypeA).SetEdns0(1232, true)
 		r, _, err := (&dns.Client{Net: "tcp", Timeout: eidertest.Patience}).Exchange(m, c.Nodes[0].Query)
 		Must(t, err)
-		if !slices.ContainsFunc(r.Answer, func(rr dns.RR) bool { return rr.Header().Rrtype == dns.TypeRRSIG }) {
-			t.Errorf("after %q, the pool is served without a signature: %v", args, r.Answer)
-		}
+		isSigned := slices.ContainsFunc(r.Answer, func(rr dns.RR) bool { return rr.Header().Rrtype == dns.TypeRRSIG })
+		assert.True(t, isSigned, "after %q, the pool is served without a signature: %v", args, r.Answer)
 	}
+
 	backup := filepath.Join(t.TempDir(), "eider.backup")
 	wantSigned(c, 60, "zone", "load", versionWith(60))
 	serial := exampleSOA(t, c.Nodes[0]).Serial

@@ -3,11 +3,11 @@ package dnssec_test
 import (
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -24,6 +24,7 @@ func TestRestoredZoneIsSignedAtOnce(t *testing.T) {
 	for i := range 300 { // these are restored after the signed zone
 		load = append(load, fmt.Sprintf("z%d.test=%s", i, unsigned))
 	}
+
 	Run(t, c, load...)
 	file := filepath.Join(t.TempDir(), "eider.backup")
 	Run(t, c, "backup", file)
@@ -32,6 +33,7 @@ func TestRestoredZoneIsSignedAtOnce(t *testing.T) {
 	Must(t, other.StartAll())
 	LeaderIndex(t, other)
 	done := make(chan error, 1)
+
 	go func() {
 		out, err := other.Run("restore", file, "-c", other.Config)
 		if err != nil {
@@ -39,22 +41,17 @@ func TestRestoredZoneIsSignedAtOnce(t *testing.T) {
 		}
 		done <- err
 	}()
-	var first struct {
-		Settings []struct {
-			Key string `json:"key"`
-			Set bool   `json:"set"`
-		} `json:"settings"`
-	}
-	Must(t, eidertest.Until("the zone exists", func() bool { return other.Nodes[0].Get("/v1/zone?zone=example.org", &first) == nil }))
-	if i := slices.IndexFunc(first.Settings, func(s struct {
+
+	type setting struct {
 		Key string `json:"key"`
 		Set bool   `json:"set"`
-	},
-	) bool {
-		return s.Key == "dnssec" && s.Set
-	}); i < 0 {
-		t.Errorf("the zone first appeared unsigned: %+v", first)
 	}
+	var first struct {
+		Settings []setting `json:"settings"`
+	}
+	Must(t, eidertest.Until("the zone exists", func() bool { return other.Nodes[0].Get("/v1/zone?zone=example.org", &first) == nil }))
+	assert.Contains(t, first.Settings, setting{Key: "dnssec", Set: true}, "the zone first appeared unsigned")
+
 	Must(t, <-done)
 	VerifyZone(t, other, "restored")
 
@@ -64,29 +61,30 @@ func TestRestoredZoneIsSignedAtOnce(t *testing.T) {
 	Must(t, withoutSecret.StartAll())
 	LeaderIndex(t, withoutSecret)
 	Run(t, withoutSecret, "key", "init-secret")
+
 	out, err := withoutSecret.Run("restore", "--zone", "example.org", file, "-c", withoutSecret.Config)
-	if err == nil || !strings.Contains(out, "copy the secret_file") || !strings.Contains(out, "--without-keys") {
-		t.Errorf("without the secret: %v %s", err, out)
-	} else if strings.Contains(out, "`secret_file`") {
-		t.Errorf("the error also contains the advice of the leader: %s", out)
-	}
-	if out := Run(t, withoutSecret, "zone", "list"); strings.Contains(out, "example.org") {
-		t.Errorf("the failed restore created zones: %s", out)
-	}
+	assert.Error(t, err, out)
+	assert.Contains(t, out, "copy the secret_file")
+	assert.Contains(t, out, "--without-keys")
+	assert.NotContains(t, out, "`secret_file`", "the error also contains the advice of the leader")
+	assert.NotContains(t, Run(t, withoutSecret, "zone", "list"), "example.org", "the failed restore created zones")
+
 	var old []string
 	for i, block := range append(ManualBlocks(t, "without secret:"), ManualBlocks(t, "lost keys:")...) {
 		out := ""
 		for line := range strings.Lines(strings.Replace(block, "eider.backup", file, 1)) {
 			out = Run(t, withoutSecret, strings.Fields(line)[1:]...)
 		}
-		if i == 0 && !strings.Contains(out, "which are not renewed") {
-			t.Errorf("the output does not mention the remaining steps: %s", out)
+		if i == 0 {
+			assert.Contains(t, out, "which are not renewed", "the output does not mention the remaining steps")
 		}
 		VerifyZone(t, withoutSecret, fmt.Sprintf("without the secret, after step %d", i+1))
 		keys := withoutSecret.Nodes[0].Data("example.org.", dns.TypeDNSKEY)
-		if len(keys) == 0 || (i == 1 && slices.Equal(keys, old)) {
-			t.Errorf("unexpected keys: %s", keys)
+		assert.NotEmpty(t, keys, "after step %d", i+1)
+		if i == 1 {
+			assert.NotEqual(t, old, keys)
 		}
+
 		old = keys
 	}
 }

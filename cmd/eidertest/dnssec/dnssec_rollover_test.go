@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -23,11 +24,13 @@ func TestAlgorithmRolloverStaysValid(t *testing.T) {
 	unbound := RequireProgram(t, "unbound", "Debian: unbound")
 	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
+
 	for apex, records := range map[string]string{"top.test": "sub NS ns.sub\nns.sub A 127.0.0.1\n", "sub.top.test": "www A 192.0.2.1\n"} {
 		file := WriteFile(t, filepath.Join(t.TempDir(), apex),
 			fmt.Sprintf("$ORIGIN %s.\n$TTL 1\n@ SOA ns host 1 60 60 3600 1\n@ NS ns\nns A 127.0.0.1\n%s", apex, records))
 		Run(t, c, "zone", "load", apex+"="+file)
 	}
+
 	Run(t, c, "zone", "set", "top.test", "dnssec=on,propagation=1s")
 	Run(t, c, "zone", "set", "sub.top.test", "dnssec=on,propagation=1s", "parent="+strings.Replace(c.Nodes[1].Query, ":", "@", 1))
 	_, dnskey := TrustAnchor(t, c, "top.test")
@@ -41,6 +44,7 @@ func TestAlgorithmRolloverStaysValid(t *testing.T) {
 			Run(t, c, append(args, want...)...)
 		}
 	}
+
 	queries := 0
 	authenticated := false
 	waitValid := func(what string, cond func(st dnssecStatus) bool) {
@@ -52,15 +56,19 @@ func TestAlgorithmRolloverStaysValid(t *testing.T) {
 			m.SetEdns0(1232, true)
 			m.AuthenticatedData = true
 			r, _, err := (&dns.Client{Timeout: eidertest.Patience}).Exchange(m, resolver)
-			if err != nil || r.Rcode != dns.RcodeSuccess || (authenticated && !r.AuthenticatedData) {
-				t.Fatalf("before %s: %v %v", what, err, r)
+			require.NoError(t, err, "before %s", what)
+			require.Equal(t, dns.RcodeSuccess, r.Rcode, "before %s: %+v", what, r)
+			if authenticated {
+				require.True(t, r.AuthenticatedData, "before %s: %+v", what, r)
 			}
+
 			queries++
 			authenticated = r.AuthenticatedData // once authenticated, always authenticated
 			var list []dnssecStatus
 			return c.Nodes[0].Get("/v1/dnssec?zone=sub.top.test", &list) == nil && cond(list[0])
 		}))
 	}
+
 	waitValid("the DS record is published and secure", func(st dnssecStatus) bool { return authenticated && st.Secure && st.Waits == "" })
 	Run(t, c, "dnssec", "roll", "sub.top.test", "--algorithm", "ed25519")
 	waitValid("the old key is removed", func(st dnssecStatus) bool {
@@ -91,18 +99,20 @@ func TestLongSignaturesOutlastQuorumLoss(t *testing.T) {
 	survivor := c.Nodes[0]
 	addr, port, err := net.SplitHostPort(survivor.Query)
 	Must(t, err)
+
 	for _, node := range c.Nodes[1:] {
 		node.Kill()
 	}
+
 	deadline := time.Now().Add(validity * 4 / 10)
 	for queries := 0; time.Now().Before(deadline); queries++ {
 		q := validationQueries[queries%len(validationQueries)]
 		out, err := RunProgram(t, nil, "", delv, "@"+addr, "-p", port, "-a", file, "+root=example.org", q.name, q.qtype)
-		if err != nil || !strings.Contains(out, "fully validated") {
-			t.Fatalf("%s, %v before the deadline: %v %s", q.description, time.Until(deadline), err, out)
-		}
+		require.NoError(t, err, "%s, %v before the deadline: %s", q.description, time.Until(deadline), out)
+		require.Contains(t, out, "fully validated", "%s, %v before the deadline", q.description, time.Until(deadline))
 		Pause(t.Context(), 250*time.Millisecond)
 	}
+
 	before := SignatureOver(t, survivor, "www.example.org.", dns.TypeA).Expiration
 	for _, node := range c.Nodes[1:] {
 		Must(t, node.Start())

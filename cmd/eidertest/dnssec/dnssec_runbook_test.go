@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -23,12 +25,14 @@ func corruptSignatures(t *testing.T, path, zone string, sigs ...*dns.RRSIG) {
 	s, err := store.Open(path, store.Options{})
 	Must(t, err)
 	defer s.Close()
+
 	Must(t, s.Load(context.Background()))
 	apex := record.MustName(zone)
 	v := s.View()
 	z, _ := v.FindZone(apex)
 	v.Close()
 	signed := record.Change{By: record.SignedBy, Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: z.Serial + 1}}}
+
 	for _, sig := range sigs {
 		sig.Signature = "AAAA" + sig.Signature[4:]
 		wire := make([]byte, dns.Len(sig)+1)
@@ -36,6 +40,7 @@ func corruptSignatures(t *testing.T, path, zone string, sigs ...*dns.RRSIG) {
 		Must(t, err)
 		_, head, err := dns.UnpackDomainName(wire, 0)
 		Must(t, err)
+
 		signed.Ops = append(signed.Ops, record.Op{
 			Kind:  record.OpSign,
 			Zone:  apex,
@@ -44,17 +49,17 @@ func corruptSignatures(t *testing.T, path, zone string, sigs ...*dns.RRSIG) {
 			Data:  [][]byte{wire[head+10 : end]},
 		})
 	}
+
 	var changes [][]byte
 	for _, c := range []record.Change{{Ops: []record.Op{{Kind: record.OpTouch, Owner: apex}}}, signed} {
 		b, err := c.AppendBinary(nil)
 		Must(t, err)
 		changes = append(changes, b)
 	}
+
 	at := s.Durable()
 	for _, res := range s.Apply([]store.Entry{{Index: at.Index + 1, Term: at.Term, Cluster: s.Cluster(), Changes: changes}})[0] {
-		if res.Status != record.OK {
-			t.Fatalf("corrupting the signatures returned %+v, want OK", res)
-		}
+		require.Equal(t, record.OK, res.Status, "corrupting the signatures returned %+v, want OK", res)
 	}
 	Must(t, s.Fold(store.LogPosition{}))
 }
@@ -68,6 +73,7 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	node := c.Nodes[0]
 	RunShell(t, c, "eider key init-secret -c "+c.Config)
+
 	waitMetric := func(alert, metric string, want float64) {
 		t.Helper()
 		Must(t, eidertest.Until(fmt.Sprintf("%s: %v zones", alert, want), func() bool {
@@ -75,17 +81,25 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 			return err == nil && n == want
 		}))
 	}
+
 	zones := []string{"long.test", "lost.top.test", "top.test"}
-	for _, z := range []struct{ apex, expire, more string }{
-		{zones[0], "9999999", ""},
-		{zones[1], "3600", ""},
-		{"plain.top.test", "3600", ""},
-		{zones[2], "3600", "plain NS ns.plain\nns.plain A 127.0.0.1\nplain DS 1 13 2 " + strings.Repeat("00", 32) + "\n"},
-	} {
+	zoneFiles := []struct{ apex, expire, more string }{
+		{apex: zones[0], expire: "9999999", more: ""},
+		{apex: zones[1], expire: "3600", more: ""},
+		{apex: "plain.top.test", expire: "3600", more: ""},
+		{
+			apex:   zones[2],
+			expire: "3600",
+			more:   "plain NS ns.plain\nns.plain A 127.0.0.1\nplain DS 1 13 2 " + strings.Repeat("00", 32) + "\n",
+		},
+	}
+
+	for _, z := range zoneFiles {
 		file := WriteFile(t, filepath.Join(c.Dir, z.apex),
 			fmt.Sprintf("$ORIGIN %s.\n$TTL 1\n@ SOA ns host 1 60 60 %s 1\n@ NS ns\nns A 127.0.0.1\n%s", z.apex, z.expire, z.more))
 		RunShell(t, c, "eider zone load "+z.apex+"="+file)
 	}
+
 	for _, zone := range zones {
 		RunShell(t, c, "eider zone set "+zone+" dnssec=on")
 	}
@@ -93,12 +107,14 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 
 	// Fixes that `dnssec status` suggests.
 	for _, tt := range []struct{ symptom, zone, word, editor string }{
-		{"`status` asks for a lower EXPIRE", "long.test", "reduce the EXPIRE", "sed -i s/9999999/604800/"},
-		{"`status` warns about NSEC3 iterations", "iterated.test", "without iterations", ""},
-		{"resolvers reject an unsigned zone", "top.test", "remove the DS of plain.top.test.", ""},
+		{symptom: "`status` asks for a lower EXPIRE", zone: "long.test", word: "reduce the EXPIRE", editor: "sed -i s/9999999/604800/"},
+		{symptom: "`status` warns about NSEC3 iterations", zone: "iterated.test", word: "without iterations"},
+		{symptom: "resolvers reject an unsigned zone", zone: "top.test", word: "remove the DS of plain.top.test."},
 		{
-			"resolvers reject a child zone", "top.test", "NS records for lost.top.test.",
-			`sed -i "\$a lost.top.test. 60 NS ns.lost.top.test."`,
+			symptom: "resolvers reject a child zone",
+			zone:    "top.test",
+			word:    "NS records for lost.top.test.",
+			editor:  `sed -i "\$a lost.top.test. 60 NS ns.lost.top.test."`,
 		},
 	} {
 		ManualRow(t, "dnssec", tt.symptom)
@@ -111,6 +127,7 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 			}
 			return fix != ""
 		}))
+
 		if tt.editor != "" {
 			fix += " --yes"
 		}
@@ -119,12 +136,13 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 			return !strings.Contains(RunShell(t, c, "eider dnssec status "+tt.zone), tt.word)
 		}))
 	}
+
 	ManualRow(t, "dnssec", "`ds-seen` refuses a tag")
 	out, err := TryShell(t, c, "eider dnssec ds-seen long.test 1")
 	tag := regexp.MustCompile(`valid tags: (\d+)`).FindStringSubmatch(out)
-	if err == nil || tag == nil {
-		t.Fatalf("ds-seen with an unknown key tag: %v %s", err, out)
-	}
+	require.Error(t, err, "ds-seen with an unknown key tag: %s", out)
+	require.NotNil(t, tag, out)
+
 	RunShell(t, c, "eider dnssec ds-seen long.test "+tag[1])
 	RunShell(t, c, "eider dnssec ds-seen long.test none")
 
@@ -137,6 +155,7 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 		whileStopped()
 		Must(t, node.Start())
 	}
+
 	ManualRow(t, "dnssec", "a node cannot decrypt the keys of zones")
 	restart(func() { Must(t, os.Rename(secret, secret+".away")) })
 	waitMetric("EiderZoneKeysClosed", "eider_dnssec_zones_closed", 4)
@@ -144,6 +163,7 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 	waitMetric("EiderZoneKeysClosed", "eider_dnssec_zones_closed", 0)
 	restart(func() { Must(t, os.Remove(secret)) })
 	waitMetric("EiderZoneKeysClosed", "eider_dnssec_zones_closed", 4)
+
 	for i, zone := range append(zones, "iterated.test") {
 		for _, line := range CommandsIn(ManualRow(t, "dnssec", "the `secret_file` is lost on all nodes")) {
 			if strings.Contains(line, "ZONE") || i == 0 {
@@ -151,6 +171,7 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 			}
 		}
 	}
+
 	waitMetric("EiderZoneKeysClosed", "eider_dnssec_zones_closed", 0)
 
 	// An invalid signature in the stores of all nodes.
@@ -160,9 +181,9 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 	waitMetric("EiderZoneFaulty", "eider_dnssec_zones_faulty", 1)
 	fix := CommandsIn(ManualRow(t, "dnssec", "`cluster status` reports that responses"))
 	out, err = TryShell(t, c, strings.NewReplacer("ZONE", "top.test", "NODE", "0").Replace(fix[0]))
-	if err == nil || !strings.Contains(out, "ns.top.test. A has an invalid signature") {
-		t.Errorf("%s returned %v, %s; want a failure that names the invalid signature of ns.top.test. A", fix[0], err, out)
-	}
+	require.Error(t, err, "%s: %s", fix[0], out)
+	assert.Contains(t, out, "ns.top.test. A has an invalid signature")
+
 	RunShell(t, c, strings.ReplaceAll(fix[len(fix)-1], "ZONE", "top.test"))
 
 	waitMetric("EiderZoneFaulty", "eider_dnssec_zones_faulty", 0)

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -37,17 +39,20 @@ func TestStatusOfBogusZone(t *testing.T) {
 			}
 			return ds != "" && ds != previous
 		}))
+
 		return ds
 	}
+
 	publishDS := func(ds string) { // the registry publishes it, and the operator confirms
 		t.Helper()
 		Run(t, c, append([]string{"record", "set", "sub.top.test", "--ttl", "1", "DS"}, strings.Fields(ds)...)...)
 		Run(t, c, "dnssec", "ds-seen", "--ttl", "1s", "sub.top.test", strings.Fields(ds)[0])
 	}
+
 	waitStatus := func(rcode int, want string, wrongDSCount int) {
 		t.Helper()
 		var out string
-		if err := eidertest.Until(want, func() bool {
+		err := eidertest.Until(want, func() bool {
 			m := new(dns.Msg)
 			m.SetQuestion("www.sub.top.test.", dns.TypeA)
 			m.SetEdns0(1232, true)
@@ -55,19 +60,22 @@ func TestStatusOfBogusZone(t *testing.T) {
 			out = Run(t, c, "dnssec", "status", "sub.top.test")
 			return err == nil && (r.Rcode == rcode || rcode < 0) && strings.Contains(out, want) &&
 				MetricValue(t, c.Nodes[0], "eider_dnssec_zones_wrong_ds") == wrongDSCount
-		}); err != nil {
-			t.Fatalf("%v; the last output was:\n%s", err, out)
-		}
+		})
+		require.NoError(t, err, "the last output was:\n%s", out)
 	}
+
 	old := waitNewDS("")
 	publishDS(old)
 	waitStatus(dns.RcodeSuccess, "signed, secure", 0)
+
+	// A rollover retires the first key.
 	Run(t, c, "dnssec", "roll", "sub.top.test")
 	fresh := waitNewDS(old)
 	publishDS(fresh)
 	Must(t, eidertest.Until("the old key is removed", func() bool { return len(c.Nodes[0].Data("sub.top.test.", dns.TypeDNSKEY)) == 1 }))
 	waitStatus(dns.RcodeSuccess, "signed, secure", 0)
 
+	// The registry restores its DS record, and then corrects the mistake.
 	publishDS(old)
 	waitStatus(dns.RcodeServerFailure, "signed, BOGUS", 1)
 	publishDS(fresh)
@@ -95,29 +103,37 @@ func TestStatusByDSAlgorithm(t *testing.T) {
 	keys := DNSKEYsAt(c.Nodes[0].Query, "sub.top.test.")
 	Must(t, eidertest.Until("the CDS record is published", func() bool { return len(c.Nodes[0].Data("sub.top.test.", dns.TypeCDS)) > 0 }))
 	sha1 := keys[0].ToDS(dns.SHA1)
-	for _, tt := range []struct {
+
+	tests := []struct {
 		ds, wantStatus string
 		rcode          int
 		authenticated  bool
 	}{
-		{fmt.Sprintf("%d 13 2 %064d", sha1.KeyTag, 1), "signed, BOGUS", dns.RcodeServerFailure, false},
-		{fmt.Sprintf("%d 13 200 abcd", sha1.KeyTag), "signed  key", dns.RcodeSuccess, false},
-		{fmt.Sprintf("%d 99 2 %064d", sha1.KeyTag, 1), "signed  key", dns.RcodeSuccess, false},
-		{fmt.Sprintf("%d 13 1 %s", sha1.KeyTag, sha1.Digest), "signed, secure", dns.RcodeSuccess, true},
-	} {
+		{ds: fmt.Sprintf("%d 13 2 %064d", sha1.KeyTag, 1), wantStatus: "signed, BOGUS", rcode: dns.RcodeServerFailure},
+		{ds: fmt.Sprintf("%d 13 200 abcd", sha1.KeyTag), wantStatus: "signed  key", rcode: dns.RcodeSuccess},
+		{ds: fmt.Sprintf("%d 99 2 %064d", sha1.KeyTag, 1), wantStatus: "signed  key", rcode: dns.RcodeSuccess},
+		{
+			ds:            fmt.Sprintf("%d 13 1 %s", sha1.KeyTag, sha1.Digest),
+			wantStatus:    "signed, secure",
+			rcode:         dns.RcodeSuccess,
+			authenticated: true,
+		},
+	}
+
+	for _, tt := range tests {
 		Run(t, c, append([]string{"record", "set", "sub.top.test", "--ttl", "1", "DS"}, strings.Fields(tt.ds)...)...)
 		out := ""
-		if err := eidertest.Until(tt.wantStatus, func() bool {
+		err := eidertest.Until(tt.wantStatus, func() bool {
 			out = Run(t, c, "dnssec", "status", "sub.top.test")
 			return strings.Contains(out, tt.wantStatus)
-		}); err != nil {
-			t.Errorf("DS %s: %v\n%s", tt.ds, err, out)
-		}
+		})
+		assert.NoError(t, err, "DS %s: %s", tt.ds, out)
+
 		m := new(dns.Msg).SetQuestion("www.sub.top.test.", dns.TypeA)
 		m.AuthenticatedData = true
 		r, _, err := (&dns.Client{Timeout: eidertest.Patience}).Exchange(m, startResolverFor(t, unbound, c.Nodes[0], "top.test", anchor))
-		if err != nil || r.Rcode != tt.rcode || r.AuthenticatedData != tt.authenticated {
-			t.Errorf("DS %s: the validator returned %v %v", tt.ds, err, r)
-		}
+		require.NoError(t, err, "DS %s", tt.ds)
+		assert.Equal(t, tt.rcode, r.Rcode, "DS %s: %+v", tt.ds, r)
+		assert.Equal(t, tt.authenticated, r.AuthenticatedData, "DS %s: %+v", tt.ds, r)
 	}
 }

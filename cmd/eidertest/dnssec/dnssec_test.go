@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -33,13 +35,12 @@ func TestCoreZoneStaysSigned(t *testing.T) {
 	addr, port, err := net.SplitHostPort(FollowerOf(t, c).Query)
 	Must(t, err)
 	key := WriteFile(t, filepath.Join(t.TempDir(), "key"), Run(t, c, "key", "export", "ddns"))
+
 	out, err := RunProgram(t, nil, "server "+addr+" "+port+
 		"\nzone example.org\nupdate add dyn.example.org 60 TXT \"by UPDATE\"\n"+
 		"update delete www.example.org AAAA\nupdate delete mail.example.org\nsend\n",
 		RequireProgram(t, "nsupdate", "Debian: bind9-dnsutils"), "-k", key)
-	if err != nil {
-		t.Fatalf("nsupdate: %v %s", err, out)
-	}
+	require.NoError(t, err, "nsupdate: %s", out)
 	VerifyZone(t, c, "an UPDATE")
 
 	WantLines(t, FollowerOf(t, c), "BEGIN", "ADD: a.example.org 60 A 192.0.2.1",
@@ -61,10 +62,10 @@ func TestCoreZoneStaysSigned(t *testing.T) {
 	Run(t, c, "zone", "delete", "--force", "example.org")
 	Run(t, c, "zone", "create", "example.org")
 	Run(t, c, "zone", "rollback", "example.org", fmt.Sprint(serial))
-	if out := Run(t, c, "zone", "dump", "example.org"); !strings.Contains(out, "a.example.org.") ||
-		strings.Contains(out, "RRSIG") || strings.Contains(out, "DNSKEY") {
-		t.Errorf("recreated without DNSSEC and rolled back: %s", out)
-	}
+	out = Run(t, c, "zone", "dump", "example.org")
+	assert.Contains(t, out, "a.example.org.", "recreated without DNSSEC and rolled back")
+	assert.NotContains(t, out, "RRSIG")
+	assert.NotContains(t, out, "DNSKEY")
 }
 
 // exampleSOA returns the SOA record that a node serves for example.org.
@@ -101,15 +102,16 @@ func TestValidatorsAcceptResponses(t *testing.T) {
 	file, dnskey := TrustAnchor(t, c, "example.org")
 	delv := RequireProgram(t, "delv", "Debian: bind9-dnsutils")
 	unbound := RequireProgram(t, "unbound", "Debian: unbound")
+
 	for _, node := range c.Nodes {
 		addr, port, err := net.SplitHostPort(node.Query)
 		Must(t, err)
 		for _, q := range validationQueries {
 			out, err := RunProgram(t, nil, "", delv, "@"+addr, "-p", port, "-a", file, "+root=example.org", q.name, q.qtype)
-			if err != nil || !strings.Contains(out, "fully validated") {
-				t.Errorf("node %s, %s, delv: %v %s", node.ID, q.description, err, out)
-			}
+			require.NoError(t, err, "node %s, %s, delv: %s", node.ID, q.description, out)
+			assert.Contains(t, out, "fully validated", "node %s, %s, delv", node.ID, q.description)
 		}
+
 		resolver := startResolverFor(t, unbound, node, "example.org", dnskey)
 		for _, q := range validationQueries {
 			m := new(dns.Msg)
@@ -117,9 +119,9 @@ func TestValidatorsAcceptResponses(t *testing.T) {
 			m.SetEdns0(1232, true)
 			m.AuthenticatedData = true
 			r, _, err := (&dns.Client{Timeout: eidertest.Patience}).Exchange(m, resolver)
-			if err != nil || r.Rcode == dns.RcodeServerFailure || !r.AuthenticatedData {
-				t.Errorf("node %s, %s, unbound: %v %v", node.ID, q.description, err, r)
-			}
+			require.NoError(t, err, "node %s, %s, unbound", node.ID, q.description)
+			assert.NotEqual(t, dns.RcodeServerFailure, r.Rcode, "node %s, %s, unbound: %+v", node.ID, q.description, r)
+			assert.True(t, r.AuthenticatedData, "node %s, %s, unbound: %+v", node.ID, q.description, r)
 		}
 	}
 }
@@ -158,51 +160,57 @@ func TestImportSignedZoneWithKeys(t *testing.T) {
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
 	dir := t.TempDir()
-	args := []string{"zone", "load", "example.org=" + filepath.Join(dir, "signed")}
+	load := []string{"zone", "load", "example.org=" + filepath.Join(dir, "signed")}
 	imports := []string{"dnssec", "import", "example.org"}
+
 	for _, kind := range [][]string{{"-f", "KSK"}, nil} {
 		out, err := exec.Command(keygen, append(kind, "-q", "-K", dir, "-a", "ECDSAP256SHA256", "example.org")...).Output()
 		Must(t, err)
 		imports = append(imports, filepath.Join(dir, strings.TrimSpace(string(out))+".private"))
 	}
-	if out, err := exec.Command(signzone, "-S", "-K", dir, "-d", dir, "-o", "example.org",
-		"-f", filepath.Join(dir, "signed"), ExampleZoneFile(t)).CombinedOutput(); err != nil {
-		t.Fatalf("dnssec-signzone: %v %s", err, out)
-	}
-	Run(t, c, args...)
+
+	output, err := exec.Command(signzone, "-S", "-K", dir, "-d", dir, "-o", "example.org",
+		"-f", filepath.Join(dir, "signed"), ExampleZoneFile(t)).CombinedOutput()
+	require.NoError(t, err, "dnssec-signzone: %s", output)
+	Run(t, c, load...)
 	before := c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)
-	if out, err := c.Run("zone", "set", "example.org", "dnssec=on", "-c", c.Config); err == nil ||
-		!strings.Contains(out, "eider dnssec import") {
-		t.Errorf("signing without importing the keys: %v %s", err, out)
-	}
-	if out, err := c.Run(append(imports[:4:4], "-c", c.Config)...); err != nil {
-		t.Errorf("importing one of two keys: %v %s", err, out)
-	}
-	if out, err := c.Run("zone", "set", "example.org", "dnssec=on", "-c", c.Config); err == nil ||
-		!strings.Contains(out, "publishes keys that were not imported") {
-		t.Errorf("signing with one of two keys: %v %s", err, out)
-	}
-	Run(t, c, imports...)
-	Run(t, c, "zone", "set", "example.org", "dnssec=on")
-	VerifyZone(t, c, "moved")
-	after := c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)
-	if !slices.Equal(slices.Sorted(slices.Values(before)), slices.Sorted(slices.Values(after))) {
-		t.Errorf("the keys changed from %q to %q", before, after)
-	}
-	WantLine(t, c.Nodes[0], "ADD: new.example.org 300 A 192.0.2.9", "OK")
-	VerifyZone(t, c, "moved and changed")
-	out := filepath.Join(dir, "out")
-	Run(t, c, "dnssec", "export", "example.org", out)
-	for _, path := range imports[3:] {
-		imported, err := os.ReadFile(path)
-		Must(t, err)
-		exported, err := os.ReadFile(filepath.Join(out, filepath.Base(path)))
-		Must(t, err)
-		key := regexp.MustCompile(`(?m)^PrivateKey: .*$`)
-		if key.FindString(string(imported)) != key.FindString(string(exported)) {
-			t.Errorf("the exported key %s differs from the imported one", filepath.Base(path))
+
+	t.Run("signing needs all published keys", func(t *testing.T) {
+		out, err := c.Run("zone", "set", "example.org", "dnssec=on", "-c", c.Config)
+		require.Error(t, err, "signing without importing the keys: %s", out)
+		assert.Contains(t, out, "eider dnssec import")
+
+		out, err = c.Run(append(imports[:4:4], "-c", c.Config)...)
+		assert.NoError(t, err, "importing one of two keys: %s", out)
+		out, err = c.Run("zone", "set", "example.org", "dnssec=on", "-c", c.Config)
+		require.Error(t, err, "signing with one of two keys: %s", out)
+		assert.Contains(t, out, "publishes keys that were not imported")
+	})
+
+	t.Run("the zone is signed with the imported keys", func(t *testing.T) {
+		Run(t, c, imports...)
+		Run(t, c, "zone", "set", "example.org", "dnssec=on")
+		VerifyZone(t, c, "moved")
+		after := c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)
+		assert.ElementsMatch(t, before, after)
+
+		WantLine(t, c.Nodes[0], "ADD: new.example.org 300 A 192.0.2.9", "OK")
+		VerifyZone(t, c, "moved and changed")
+	})
+
+	t.Run("the exported keys equal the imported ones", func(t *testing.T) {
+		exportDir := filepath.Join(dir, "out")
+		Run(t, c, "dnssec", "export", "example.org", exportDir)
+
+		for _, path := range imports[3:] {
+			imported, err := os.ReadFile(path)
+			Must(t, err)
+			exported, err := os.ReadFile(filepath.Join(exportDir, filepath.Base(path)))
+			Must(t, err)
+			key := regexp.MustCompile(`(?m)^PrivateKey: .*$`)
+			assert.Equal(t, key.FindString(string(imported)), key.FindString(string(exported)), filepath.Base(path))
 		}
-	}
+	})
 }
 
 // A signed zone keeps its keys when a backup is restored into another cluster.
@@ -263,28 +271,32 @@ func transferExampleZone(t *testing.T, n *eidertest.Node, serial uint32, records
 	} else {
 		m.SetIxfr("example.org.", serial, "ns1.example.org.", "hostmaster.example.org.")
 	}
+
 	in, err := new(dns.Transfer).In(m, n.Query)
 	Must(t, err)
 	var list []dns.RR
+
 	for e := range in {
 		Must(t, e.Error)
 		list = append(list, e.RR...)
 	}
+
 	last := list[0].(*dns.SOA).Serial
 	if records == nil {
 		records = make(map[string]bool)
 		for _, rr := range list {
 			records[rr.String()] = true
 		}
-		return transferredZone{last, records}
+		return transferredZone{serial: last, records: records}
 	}
+
 	if len(list) > 1 {
-		if _, isIncremental := list[1].(*dns.SOA); !isIncremental {
-			t.Fatalf("node %s sent the whole zone for an IXFR from serial %d", n.ID, serial)
-		}
+		_, isIncremental := list[1].(*dns.SOA)
+		require.True(t, isIncremental, "node %s sent the whole zone for an IXFR from serial %d", n.ID, serial)
 	}
 	records = maps.Clone(records)
 	adding := true
+
 	for _, rr := range list[1 : len(list)-1] {
 		if rr.Header().Rrtype == dns.TypeSOA {
 			adding = !adding
@@ -295,5 +307,6 @@ func transferExampleZone(t *testing.T, n *eidertest.Node, serial uint32, records
 			delete(records, rr.String())
 		}
 	}
-	return transferredZone{last, records}
+
+	return transferredZone{serial: last, records: records}
 }

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -159,6 +161,7 @@ func TestEnforceRefusesSigningErrors(t *testing.T) {
 	SkipIfShort(t)
 	SkipIfSigned(t, "another server signs the zones")
 	t.Parallel()
+
 	for _, source := range []string{"axfr", "ixfr", "file"} {
 		t.Run(source, func(t *testing.T) {
 			t.Parallel()
@@ -166,6 +169,7 @@ func TestEnforceRefusesSigningErrors(t *testing.T) {
 			primary := startVersionServer(t)
 			node := c.Nodes[0]
 			zones := map[string][3]*signedVersion{} // valid, broken, corrected
+
 			for name, damage := range signingErrors {
 				s := newExternalSigner(name + ".test.")
 				lines := spoiledLines
@@ -181,6 +185,7 @@ func TestEnforceRefusesSigningErrors(t *testing.T) {
 					primary.setDS(s.ksk)
 					args = append(args, "parent="+primary.addr)
 				}
+
 				if source != "file" {
 					primary.locked(func() { primary.wholeOnly[s.apex] = source == "axfr" })
 					primary.publish(versions[0])
@@ -188,6 +193,7 @@ func TestEnforceRefusesSigningErrors(t *testing.T) {
 				}
 				Run(t, c, args...)
 			}
+
 			for step := range 3 {
 				load := []string{"zone", "load", "-c", c.Config}
 				for _, versions := range zones {
@@ -198,11 +204,12 @@ func TestEnforceRefusesSigningErrors(t *testing.T) {
 						primary.publish(v)
 					}
 				}
+
 				if source == "file" {
-					if out, err := c.Run(load...); (err != nil) != (step == 1) {
-						t.Fatalf("step %d: %v\n%s", step, err, out)
-					}
+					out, err := c.Run(load...)
+					require.Equal(t, step == 1, err != nil, "step %d: %+v: %s", step, err, out)
 				}
+
 				for _, versions := range zones {
 					v := versions[step]
 					if step == 1 {
@@ -213,8 +220,10 @@ func TestEnforceRefusesSigningErrors(t *testing.T) {
 					}
 				}
 			}
-			if n := MetricValue(t, node, `eider_secondary_transfers_total{by="fallback"}`); source == "ixfr" && n > 0 {
-				t.Errorf("%d incremental transfers failed", n)
+
+			fallbacks := MetricValue(t, node, `eider_secondary_transfers_total{by="fallback"}`)
+			if source == "ixfr" {
+				assert.Zero(t, fallbacks, "incremental transfers failed")
 			}
 		})
 	}
@@ -237,12 +246,14 @@ func TestIncrementalValidationEqualsComplete(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
 	var all []string
+
 	for _, owner := range []string{"a", "b", "x.b", "y.b", "p.x.b", "*.c", "q.r.d", "s.r.d", "d"} {
 		all = append(all, owner+" A 192.0.2.1", owner+" TXT t")
 		if owner[0] != '*' {
 			all = append(all, owner+" NS ns.test.", owner+" NS ns.test.\n"+owner+" DS 1 15 2 "+strings.Repeat("00", 32))
 		}
 	}
+
 	toggle := func(lines []string, n int) []string {
 		lines = slices.Clone(lines)
 		for range n {
@@ -254,8 +265,10 @@ func TestIncrementalValidationEqualsComplete(t *testing.T) {
 				lines = append(lines, line)
 			}
 		}
+
 		return lines
 	}
+
 	s := newExternalSigner("z.test.")
 	outcomes := map[bool]int{}
 	for round := range 1500 {
@@ -271,6 +284,7 @@ func TestIncrementalValidationEqualsComplete(t *testing.T) {
 			s.optOut = s.optOut != (damage == 4)
 			other = s.sign(2, toggle(nextLines, random.IntN(3))...)
 		}
+
 		ids := slices.SortedFunc(maps.Keys(next.sets), compareRRsetIDs)
 		for _, id := range append(ids, slices.SortedFunc(maps.Keys(other.sets), compareRRsetIDs)...) {
 			isChain := id.t == dns.TypeNSEC || id.t == dns.TypeNSEC3
@@ -278,23 +292,28 @@ func TestIncrementalValidationEqualsComplete(t *testing.T) {
 				next.copyRRset(other, id)
 			}
 		}
+
 		before := previous.content(t)
 		after := next.content(t)
 		zone := validator.External{Content: after.Indexed(), Apex: after.Apex(), Now: time.Now(), Previous: before.Indexed(), Limit: 5}
 		complete, err := zone.Validate(t.Context())
 		Must(t, err)
-		zone.Incremental, zone.Touched = true, draft.Compare(after.Apex(), before.RRsets(), after.RRsets(), 0, true).Touched()
+		zone.Incremental = true
+		zone.Touched = draft.Compare(after.Apex(), before.RRsets(), after.RRsets(), 0, true).Touched()
 		incremental, err := zone.Validate(t.Context())
 		Must(t, err)
 		outcomes[complete.Errors > 0]++
-		if (complete.Errors > 0) != (incremental.Errors > 0) || (damage == 0 && len(complete.Problems) > 0) {
+
+		disagree := (complete.Errors > 0) != (incremental.Errors > 0)
+		falseAlarm := damage == 0 && len(complete.Problems) > 0
+		if disagree || falseAlarm { // the zones are formatted only after a failure
 			t.Fatalf("round %d: complete: %v\nincremental: %v\nfrom:\n%s\nto:\n%s",
 				round, complete.Problems, incremental.Problems, previous.text(), next.text())
 		}
 	}
-	if outcomes[true] < 300 || outcomes[false] < 300 {
-		t.Errorf("%d invalid and %d valid versions; want enough of both", outcomes[true], outcomes[false])
-	}
+
+	assert.GreaterOrEqual(t, outcomes[true], 300, "invalid versions")
+	assert.GreaterOrEqual(t, outcomes[false], 300, "valid versions")
 }
 
 // Mixed opt-out flags are only a warning while BIND rebuilds the chain, or if they are served already.
@@ -307,27 +326,33 @@ func TestMixedOptOutFlags(t *testing.T) {
 		signingErrors["hash-flag"](v, nil)
 		return v
 	}
+
 	uniform := s.sign(1, spoiledLines...)
-	for _, tt := range []struct {
+	tests := []struct {
 		rule           string
 		previous, next *signedVersion
 		warning        bool
 	}{
-		{"a stray flag", uniform, mixed(), false},
-		{"BIND rebuilds the chain", uniform, mixed(`@ TYPE65534 \# 6 000181000000`), true},
-		{"BIND builds another chain", uniform, mixed(`@ TYPE65534 \# 7 000181000001AB`), false},
-		{"BIND has signed with a key", uniform, mixed(`@ TYPE65534 \# 5 0D08E30001`), false},
-		{"it is served already", mixed(), mixed("new A 192.0.2.1"), true},
-	} {
-		next := tt.next.content(t)
-		zone := validator.External{
-			Content: next.Indexed(), Apex: next.Apex(), Now: time.Now(), Previous: tt.previous.content(t).Indexed(), Limit: 5,
-		}
-		report, err := zone.Validate(t.Context())
-		Must(t, err)
-		if p := report.Problems; len(p) != 1 || p[0].Kind != validator.KindOptOut || p[0].Warning != tt.warning {
-			t.Errorf("%s: %d errors in %v", tt.rule, report.Errors, p)
-		}
+		{rule: "a stray flag", previous: uniform, next: mixed()},
+		{rule: "BIND rebuilds the chain", previous: uniform, next: mixed(`@ TYPE65534 \# 6 000181000000`), warning: true},
+		{rule: "BIND builds another chain", previous: uniform, next: mixed(`@ TYPE65534 \# 7 000181000001AB`)},
+		{rule: "BIND has signed with a key", previous: uniform, next: mixed(`@ TYPE65534 \# 5 0D08E30001`)},
+		{rule: "it is served already", previous: mixed(), next: mixed("new A 192.0.2.1"), warning: true},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			next := tt.next.content(t)
+			zone := validator.External{
+				Content: next.Indexed(), Apex: next.Apex(), Now: time.Now(), Previous: tt.previous.content(t).Indexed(), Limit: 5,
+			}
+			report, err := zone.Validate(t.Context())
+			Must(t, err)
+
+			require.Len(t, report.Problems, 1)
+			assert.Equal(t, validator.KindOptOut, report.Problems[0].Kind)
+			assert.Equal(t, tt.warning, report.Problems[0].Warning)
+		})
 	}
 }
 
@@ -361,6 +386,7 @@ func TestOccludedNameInNSECChain(t *testing.T) {
 	plain := func(lines ...string) *signedVersion {
 		return s.sign(1, append(lines, "sub NS ns.test.", "lab.sub NS ns.test.", "www A 192.0.2.1")...)
 	}
+
 	linked := func(next string, lines ...string) *signedVersion {
 		v := plain(lines...)
 		editRecord(v, cut, dns.TypeNSEC, func(r *dns.NSEC) { r.NextDomain = below })
@@ -369,38 +395,49 @@ func TestOccludedNameInNSECChain(t *testing.T) {
 			NextDomain: s.name(next),
 			TypeBitMap: typeBitmap(dns.TypeNS, dns.TypeRRSIG, dns.TypeNSEC),
 		})
+
 		v.resign(below, dns.TypeNSEC, nil)
 		return v
 	}
+
 	unsigned := linked("www")
 	missing := linked("www")
-	delete(unsigned.sigs, rrsetID{below, dns.TypeNSEC})
-	missing.copyRRset(plain(), rrsetID{below, dns.TypeNSEC})
-	for _, tt := range []struct {
+	delete(unsigned.sigs, rrsetID{owner: below, t: dns.TypeNSEC})
+	missing.copyRRset(plain(), rrsetID{owner: below, t: dns.TypeNSEC})
+
+	tests := []struct {
 		rule           string
 		previous, next *signedVersion
 		valid          bool
 	}{
-		{"the link is added", plain(), linked("www"), true},
-		{"the link is removed", linked("www"), plain(), true},
-		{"a new name follows it", linked("www"), linked("t", "t A 192.0.2.1"), true},
-		{"it denies a new name", linked("www"), linked("www", "t A 192.0.2.1"), false},
-		{"it has no signature", plain(), unsigned, false},
-		{"the chain points to a missing link", linked("www"), missing, false},
-	} {
-		before := tt.previous.content(t)
-		after := tt.next.content(t)
-		touched := draft.Compare(after.Apex(), before.RRsets(), after.RRsets(), 0, true).Touched()
-		for _, incremental := range []bool{false, true} {
-			zone := validator.External{Content: after.Indexed(), Apex: after.Apex(), Now: time.Now(), Previous: before.Indexed(), Limit: 5}
-			zone.Incremental = incremental
-			zone.Touched = touched
-			report, err := zone.Validate(t.Context())
-			Must(t, err)
-			if (report.Errors == 0) != tt.valid {
-				t.Errorf("%s, incremental=%v: %d errors in %v", tt.rule, incremental, report.Errors, report.Problems)
+		{rule: "the link is added", previous: plain(), next: linked("www"), valid: true},
+		{rule: "the link is removed", previous: linked("www"), next: plain(), valid: true},
+		{rule: "a new name follows it", previous: linked("www"), next: linked("t", "t A 192.0.2.1"), valid: true},
+		{rule: "it denies a new name", previous: linked("www"), next: linked("www", "t A 192.0.2.1")},
+		{rule: "it has no signature", previous: plain(), next: unsigned},
+		{rule: "the chain points to a missing link", previous: linked("www"), next: missing},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			before := tt.previous.content(t)
+			after := tt.next.content(t)
+			touched := draft.Compare(after.Apex(), before.RRsets(), after.RRsets(), 0, true).Touched()
+			for _, incremental := range []bool{false, true} {
+				zone := validator.External{
+					Content:  after.Indexed(),
+					Apex:     after.Apex(),
+					Now:      time.Now(),
+					Previous: before.Indexed(),
+					Limit:    5,
+				}
+				zone.Incremental = incremental
+				zone.Touched = touched
+				report, err := zone.Validate(t.Context())
+				Must(t, err)
+				assert.Equal(t, tt.valid, report.Errors == 0, "incremental=%v: %+v", incremental, report.Problems)
 			}
-		}
+		})
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -48,18 +50,21 @@ func millionNames(s *externalSigner) (whole *signedVersion, change []*signedVers
 			lines = append(lines, fmt.Sprintf("d%06d DS 1 15 2 %064x", i, i))
 		}
 	}
+
 	whole = s.sign(10, lines...)
 	for _, serial := range []uint32{10, 11} {
 		v := &signedVersion{externalSigner: s, serial: serial, sets: map[rrsetID][]dns.RR{}, sigs: map[rrsetID][]dns.RR{}}
-		v.add(whole.sets[rrsetID{s.apex, dns.TypeSOA}]...)
+		v.add(whole.sets[rrsetID{owner: s.apex, t: dns.TypeSOA}]...)
 		editRecord(v, s.apex, dns.TypeSOA, func(soa *dns.SOA) { soa.Serial = serial })
+
 		for i := 0; i < 1_000_000; i += 2000 {
 			secure := s.name(fmt.Sprintf("d%06d", i))
 			neighbor := s.name(fmt.Sprintf("d%06d", i+1001))
 			added := s.name(fmt.Sprintf("d%06dx", i+1001))
-			v.add(whole.sets[rrsetID{secure, dns.TypeDS}]...)
+			v.add(whole.sets[rrsetID{owner: secure, t: dns.TypeDS}]...)
 			editRecord(v, secure, dns.TypeDS, func(ds *dns.DS) { ds.KeyTag += uint16(serial - 10) })
-			v.add(whole.sets[rrsetID{neighbor, dns.TypeNSEC}]...)
+			v.add(whole.sets[rrsetID{owner: neighbor, t: dns.TypeNSEC}]...)
+
 			editRecord(v, neighbor, dns.TypeNSEC, func(nsec *dns.NSEC) {
 				if serial > 10 {
 					v.add(&dns.NS{Hdr: shortHeader(added, dns.TypeNS), Ns: s.name("ns")},
@@ -69,8 +74,10 @@ func millionNames(s *externalSigner) (whole *signedVersion, change []*signedVers
 				}
 			})
 		}
+
 		change = append(change, v)
 	}
+
 	return whole, change
 }
 
@@ -81,6 +88,7 @@ func TestMeasureIncrementalValidation(t *testing.T) {
 	SkipIfSigned(t, "another server signs the zone")
 	s := newExternalSigner("large.test.")
 	whole, change := millionNames(s)
+
 	measure := func(
 		t *testing.T, name string, start func(primary string) (addr string, pid int), beforeChange func(),
 	) (took time.Duration) {
@@ -88,17 +96,17 @@ func TestMeasureIncrementalValidation(t *testing.T) {
 		primary.publish(whole)
 		begin := time.Now()
 		addr, pid := start(strings.Replace(primary.addr, "@", ":", 1))
+
 		waitSerial := func(serial uint32, interval time.Duration) { // Until is too coarse, and too impatient
 			for deadline := time.Now().Add(30 * time.Minute); ; time.Sleep(interval) {
 				r, err := dns.Exchange(new(dns.Msg).SetQuestion(s.apex, dns.TypeSOA), addr)
 				if err == nil && len(r.Answer) > 0 && r.Answer[0].(*dns.SOA).Serial == serial {
 					return
 				}
-				if time.Now().After(deadline) {
-					t.Fatalf("%s does not serve serial %d", name, serial)
-				}
+				require.False(t, time.Now().After(deadline), "%s does not serve serial %d", name, serial)
 			}
 		}
+
 		waitSerial(10, 250*time.Millisecond)
 		t.Logf("%s: first transfer in %v, CPU %v; %s", name, time.Since(begin), processorTime(pid), residentMemory(pid))
 		Must(t, eidertest.Until(name+" is idle", func() bool {
@@ -106,19 +114,19 @@ func TestMeasureIncrementalValidation(t *testing.T) {
 			primary.waitRefreshes(t, s.apex)
 			return processorTime(pid)-before < 50*time.Millisecond
 		}))
+
 		beforeChange()
 		before := processorTime(pid)
 		primary.locked(func() { primary.versions[s.apex] = change })
 		waitSerial(11, 5*time.Millisecond)
 		primary.locked(func() { took = time.Since(primary.lastIXFR) })
 		t.Logf("%s: change served %v after the IXFR query, CPU %v; %s", name, took, processorTime(pid)-before, residentMemory(pid))
-		if n := primary.count(s.apex, dns.TypeAXFR); n != 1 {
-			t.Errorf("%s: %d whole transfers, want only the first", name, n)
-		}
+		assert.Equal(t, 1, primary.count(s.apex, dns.TypeAXFR), "%s: whole transfers", name)
 		return took
 	}
 
 	var ours, theirs time.Duration
+
 	t.Run("eider", func(t *testing.T) {
 		c := StartCluster(t, 1, nil)
 		node := c.Nodes[0]
@@ -128,17 +136,19 @@ func TestMeasureIncrementalValidation(t *testing.T) {
 			Must(t, err)
 			return v
 		}
+
 		ours = measure(t, "Eider", func(primary string) (string, int) {
 			Run(t, c, "zone", "create", s.apex, "primaries="+primary, "dnssec-validation=enforce", "notify=off")
 			return node.Query, node.Pid()
 		}, func() { before = seconds() })
+
 		took := seconds() - before
 		t.Logf("Eider: validation of the zone took %.2f s, of the change %.3f s", before, took)
-		if took > 1 {
-			t.Error("validating the change took more than a second")
-		}
+		assert.LessOrEqual(t, took, float64(1), "validating the change took more than a second")
+
 		c.StopAll()
 	})
+
 	t.Run("knot", func(t *testing.T) {
 		theirs = measure(t, "Knot", func(primary string) (string, int) {
 			dir := t.TempDir()
@@ -149,10 +159,12 @@ func TestMeasureIncrementalValidation(t *testing.T) {
 					{Apex: s.apex, File: filepath.Join(dir, "zone"), Primaries: []string{primary}, More: "    dnssec-validation: on\n"},
 				},
 			})
+
 			return knot.Addr, knot.Pid()
 		}, func() {})
 	})
-	if theirs > 0 && ours >= theirs {
-		t.Error("Knot DNS served the change sooner")
+
+	if theirs > 0 {
+		assert.Less(t, ours, theirs, "Knot DNS served the change sooner")
 	}
 }

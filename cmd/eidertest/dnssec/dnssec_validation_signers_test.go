@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -128,6 +130,7 @@ func TestMatrixValidZonesOfOtherSigners(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
 			var cases []signerCase
+
 			for _, algorithm := range []string{
 				"RSASHA1", "RSASHA256", "RSASHA512", "ECDSAP256SHA256", "ECDSAP384SHA384", "ED25519", "ED448",
 			} {
@@ -135,11 +138,15 @@ func TestMatrixValidZonesOfOtherSigners(t *testing.T) {
 					apex := strings.ToLower(algorithm) + "-" + denial + ".test."
 					if algorithm != "RSASHA1" || denial == "nsec" {
 						cases = append(cases, signerCase{
-							apex, algorithm, denial, WriteFile(t, filepath.Join(dir, apex+"zone"), "$ORIGIN "+apex+"\n"+zoneForSigners),
+							apex:      apex,
+							algorithm: algorithm,
+							denial:    denial,
+							file:      WriteFile(t, filepath.Join(dir, apex+"zone"), "$ORIGIN "+apex+"\n"+zoneForSigners),
 						})
 					}
 				}
 			}
+
 			primary := sign(t, dir, cases)
 			c := StartCluster(t, 1, nil)
 			for _, z := range cases {
@@ -149,28 +156,28 @@ func TestMatrixValidZonesOfOtherSigners(t *testing.T) {
 					Run(t, c, create...)
 					Run(t, c, "zone", "load", z.apex+"="+z.file+".signed")
 					check = append(check, "--file", z.file+".signed")
+
 					signed, err := os.ReadFile(z.file + ".signed")
 					Must(t, err)
 					forged := WriteFile(t, z.file+".forged", strings.Replace(string(signed), "192.0.2.2", "192.0.2.3", 1))
 					out, err := c.Run("dnssec", "check", z.apex, "--file", forged)
-					if err == nil || !strings.Contains(out, "A has an invalid signature") {
-						t.Errorf("%s with a forged address: %v\n%s", z.apex, err, out)
-					}
+					require.Error(t, err, "%s with a forged address: %s", z.apex, out)
+					assert.Contains(t, out, "A has an invalid signature", "%s with a forged address", z.apex)
 				} else {
 					Run(t, c, append(create, "primaries="+primary)...)
 					check = append(check, "--from-primary", primary)
 				}
+
 				Must(t, eidertest.Until(z.apex+" is served or refused", func() bool {
 					return len(c.Nodes[0].Data(z.apex, dns.TypeDNSKEY)) > 0 || strings.Contains(c.Nodes[0].Log(), "zone="+z.apex+" serial")
 				}))
-				if out, err := c.Run(check...); err != nil {
-					t.Errorf("checking %s failed: %v\n%s", z.apex, err, out)
-				}
+				out, err := c.Run(check...)
+				assert.NoError(t, err, "checking %s failed: %s", z.apex, out)
 			}
+
 			valid := MetricValue(t, c.Nodes[0], `eider_dnssec_validations_total{outcome="valid"}`)
-			if valid < len(cases) || strings.Contains(c.Nodes[0].Log(), "failed DNSSEC validation") {
-				t.Errorf("%d of %d zones are valid", valid, len(cases))
-			}
+			assert.GreaterOrEqual(t, valid, len(cases))
+			assert.NotContains(t, c.Nodes[0].Log(), "failed DNSSEC validation")
 		})
 	}
 }
@@ -182,19 +189,24 @@ func TestValidUpdatesOfOtherSigners(t *testing.T) {
 	t.Parallel()
 	const bindPolicy = "dnssec-policy %s { keys { csk lifetime unlimited algorithm ecdsap256sha256; }; " +
 		"nsec3param iterations 0 optout %s salt-length 0; };\n"
-	for _, tt := range []struct {
+
+	tests := []struct {
 		signer         *others.Make
 		config, signed string
 	}{
 		{
-			others.BIND, fmt.Sprintf(bindPolicy, "nsec3", "no") + fmt.Sprintf(bindPolicy, "optout", "yes"),
-			"dnssec-policy %s; inline-signing yes; ",
+			signer: others.BIND,
+			config: fmt.Sprintf(bindPolicy, "nsec3", "no") + fmt.Sprintf(bindPolicy, "optout", "yes"),
+			signed: "dnssec-policy %s; inline-signing yes; ",
 		},
 		{
-			others.Knot, "policy:\n  - id: default\n  - id: nsec3\n    nsec3: on\n  - id: optout\n    nsec3: on\n    nsec3-opt-out: on\n",
-			"    dnssec-signing: on\n    dnssec-policy: %s\n",
+			signer: others.Knot,
+			config: "policy:\n  - id: default\n  - id: nsec3\n    nsec3: on\n  - id: optout\n    nsec3: on\n    nsec3-opt-out: on\n",
+			signed: "    dnssec-signing: on\n    dnssec-policy: %s\n",
 		},
-	} {
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.signer.Name, func(t *testing.T) {
 			t.Parallel()
 			zones := []string{"default.test", "nsec3.test", "optout.test"}
@@ -205,15 +217,18 @@ func TestValidUpdatesOfOtherSigners(t *testing.T) {
 			c := StartSecondaryCluster(t, zones...)
 			primary := StartPrimaryWith(t, tt.signer, c, 3600, tt.config, zoneConfig, zones...)
 			keyFile := WriteFile(t, filepath.Join(c.Dir, "out.key"), "out:"+UpdateSecret+"\n")
+
 			for _, z := range zones {
 				Must(t, eidertest.Until("the primary has signed "+z, func() bool {
 					_, err := c.Run("dnssec", "check", z, "--from-primary", primary.Addr, "--key-file", keyFile)
 					return err == nil
 				}))
+
 				Run(t, c, "dnssec", "check", z, "--from-primary", primary.Addr, "--key", "out")
 				Run(t, c, "zone", "create", z, "primaries="+primary.Addr+"%out", "dnssec-validation=enforce", "notify=off")
 				primary.WaitInSync(t, c, z)
 			}
+
 			ds := "DS 1 13 2 " + strings.Repeat("00", 32)
 			for _, line := range []string{
 				"+a.b.c A 192.0.2.1", "+*.c TXT any", "+kid.x.y NS ns.test.", "+kid.x.y " + ds, "+c NS ns.test.", "-kid.x.y " + ds,
@@ -226,13 +241,12 @@ func TestValidUpdatesOfOtherSigners(t *testing.T) {
 						map[byte]func([]dns.RR){'+': m.Insert, '-': m.Remove}[line[0]]([]dns.RR{rr})
 					})
 				}
+
 				for _, z := range zones {
 					Must(t, eidertest.Until(z+" is up to date", func() bool {
 						_, serial := primary.Transfer(z)
 						return slices.ContainsFunc(c.Nodes, func(n *eidertest.Node) bool {
-							if strings.Contains(n.Log(), "failed DNSSEC validation") {
-								t.Fatalf("false alarm after %q", line)
-							}
+							require.NotContains(t, n.Log(), "failed DNSSEC validation", "false alarm after %q", line)
 							return ServedSerial(n, z+".") == serial
 						})
 					}))
@@ -373,15 +387,18 @@ func TestLongCollidingKeysAreNotServed(t *testing.T) {
 	ksk := newSigningKey(apex, 257)
 	zsks := collidingKeys(apex)
 	dir := t.TempDir()
+
 	writeZone := func(serial int, zsks []signingKey) {
 		text := fmt.Sprintf("$TTL 1\n@ SOA ns host %d 1 1 86400 1\n@ NS ns\nns A 127.0.0.1\n%s\n",
 			serial, strings.Join(manyHosts("h", 300), "\n"))
 		var signed [][]dns.RR
+
 		for _, zsk := range zsks {
 			records := signWithBIND(t, text, ksk, zsk)
 			slices.SortFunc(records, func(a, b dns.RR) int { return strings.Compare(a.String(), b.String()) })
 			signed = append(signed, records)
 		}
+
 		var b strings.Builder
 		for i, rr := range signed[0] {
 			if sig, ok := rr.(*dns.RRSIG); ok && sig.TypeCovered != dns.TypeDNSKEY {
@@ -389,8 +406,10 @@ func TestLongCollidingKeysAreNotServed(t *testing.T) {
 			}
 			b.WriteString(rr.String() + "\n")
 		}
+
 		WriteFile(t, filepath.Join(dir, "zone"), b.String())
 	}
+
 	writeZone(10, zsks[:1])
 	primary := others.BIND.StartForTest(t,
 		others.Setup{Dir: dir, Options: "  notify no;\n", Zones: []others.Zone{{Apex: apex, File: "zone"}}})
@@ -398,31 +417,32 @@ func TestLongCollidingKeysAreNotServed(t *testing.T) {
 	Run(t, c, "acl", "add", "--zone", apex, "--prefix", "127.0.0.1/32", "--allow", "transfer")
 	Run(t, c, "zone", "create", apex, "primaries="+primary.Addr, "dnssec-validation=enforce", "notify=off")
 	waitServedSerial(t, c.Nodes[0], apex, 10)
+
 	secondary := others.Knot.StartForTest(t, others.Setup{
 		Dir:   t.TempDir(),
 		Zones: []others.Zone{{Apex: apex, File: filepath.Join(dir, "copy"), Primaries: []string{c.Nodes[0].Query}}},
 	})
+
 	Must(t, eidertest.Until("the secondary has the zone", func() bool {
 		_, serial := TransferOf(secondary.Addr, "de.test", "")
 		return serial == 10
 	}))
 
+	// The primary publishes the broken version.
 	writeZone(11, zsks)
 	primary.Stop()
 	Must(t, primary.Restart())
 	waitRefused(t, c, apex, 11)
+
 	for name, resolver := range startForwarders(t, ksk, primary.Addr) {
 		secure := countSecure(resolver, apex, 100, 0)
 		t.Logf("%s querying the primary: %d of 100 responses are secure", name, secure)
-		if secure > 70 {
-			t.Errorf("%s does not reject the broken version", name)
-		}
+		assert.LessOrEqual(t, secure, 70, "%s does not reject the broken version", name)
 	}
+
 	for _, server := range []string{c.Nodes[1].Query, secondary.Addr} {
 		for name, resolver := range startForwarders(t, ksk, server) {
-			if secure := countSecure(resolver, apex, 2500, eidertest.Patience); secure != 2500 {
-				t.Errorf("%s querying %s: %d of 2500 responses are secure", name, server, secure)
-			}
+			assert.Equal(t, 2500, countSecure(resolver, apex, 2500, eidertest.Patience), "%s querying %s", name, server)
 		}
 	}
 }

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -299,28 +301,32 @@ func TestEnforceProtectsPrimaryZone(t *testing.T) {
 	SkipIfSigned(t, "another server signs the zone")
 	c := StartCluster(t, 3, nil)
 	s := newExternalSigner("signed.test.")
-	path, follower := filepath.Join(c.Dir, "signed.test.zone"), FollowerOf(t, c)
+	path := filepath.Join(c.Dir, "signed.test.zone")
+	follower := FollowerOf(t, c)
 	Run(t, c, "zone", "load", WriteFile(t, path, s.sign(10).text()))
 	Run(t, c, "zone", "set", s.apex, "dnssec-validation=enforce", "notify=off", "-n", follower.ID)
-	for _, step := range []struct {
+
+	refused := []struct {
 		file *signedVersion
 		args []string
 	}{
-		{s.sign(10), []string{"record", "add", "www.signed.test", "A", "192.0.2.2"}},
-		{s.sign(9, "www A 192.0.2.2"), []string{"zone", "load", path}}, // Eider would raise the serial
-		{s.brokenVersion(11), []string{"zone", "load", "--force", path}},
-		{s.brokenVersion(11), []string{"zone", "replace", s.apex, path}},
-	} {
+		{file: s.sign(10), args: []string{"record", "add", "www.signed.test", "A", "192.0.2.2"}},
+		{file: s.sign(9, "www A 192.0.2.2"), args: []string{"zone", "load", path}}, // Eider would raise the serial
+		{file: s.brokenVersion(11), args: []string{"zone", "load", "--force", path}},
+		{file: s.brokenVersion(11), args: []string{"zone", "replace", s.apex, path}},
+	}
+
+	for _, step := range refused {
 		WriteFile(t, path, step.file.text())
 		out, err := c.Run(append(step.args, "-c", c.Config, "-n", follower.ID)...)
-		if err == nil || !strings.Contains(out, "failed DNSSEC validation") {
-			t.Errorf("%v returned %v, want \"failed DNSSEC validation\":\n%s", step.args, err, out)
-		}
+		require.Error(t, err, "%v: %s", step.args, out)
+		assert.Contains(t, out, "failed DNSSEC validation", "%v", step.args)
 	}
+
 	out, err := c.Run("zone", "replace", s.apex, WriteFile(t, path, s.sign(11).text()), "--confirm", "1h", "-c", c.Config)
-	if err == nil || !strings.Contains(out, "could not be reverted") {
-		t.Errorf("a change that cannot be reverted: %v\n%s", err, out)
-	}
+	require.Error(t, err, "a change that cannot be reverted: %s", out)
+	assert.Contains(t, out, "could not be reverted")
+
 	waitServedSerial(t, follower, s.apex, 10)
 	waitValidationZones(t, c, "refused", 1)
 	Run(t, c, "zone", "replace", s.apex, WriteFile(t, path, s.sign(11, "www A 192.0.2.2").text()), "-n", follower.ID)
@@ -356,6 +362,7 @@ func TestLoadOutlastsSlowValidation(t *testing.T) {
 	load := exec.CommandContext(t.Context(), Binary, "zone", "load", path, "-c", c.Config)
 	progress, err := load.StderrPipe()
 	Must(t, err)
+
 	parent.locked(func() { // it does not respond in the meantime
 		Must(t, load.Start())
 		for lines := bufio.NewScanner(progress); lines.Scan(); {
@@ -363,13 +370,13 @@ func TestLoadOutlastsSlowValidation(t *testing.T) {
 				return
 			}
 		}
+
 		t.Error("the load did not report that it waits")
 	})
+
 	Must(t, load.Wait())
 	waitServedSerial(t, c.Nodes[0], s.apex, 10)
-	if n := MetricValue(t, c.Nodes[0], `eider_dnssec_validations_total{outcome="valid"}`); n != 1 {
-		t.Errorf("the zone was validated %d times", n)
-	}
+	assert.Equal(t, 1, MetricValue(t, c.Nodes[0], `eider_dnssec_validations_total{outcome="valid"}`))
 }
 
 // An edit that was validated against the unsigned zone is not applied to a signed version.
@@ -385,6 +392,7 @@ func TestEditCannotOvertakeFirstSignedVersion(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	Must(t, err)
 	defer silent.Close()
+
 	Run(t, c, "zone", "set", s.apex, "parent="+strings.Replace(silent.Addr().String(), ":", "@", 1))
 	edit := exec.CommandContext(t.Context(), Binary, "record", "add", "www.signed.test", "A", "192.0.2.2", "-c", c.Config)
 	Must(t, edit.Start())
@@ -394,9 +402,13 @@ func TestEditCannotOvertakeFirstSignedVersion(t *testing.T) {
 	Run(t, c, "zone", "set", s.apex, "parent="+parent.addr)
 	_, loadErr := c.Run("zone", "load", WriteFile(t, filepath.Join(c.Dir, "signed.test.zone"), s.sign(10).text()), "-c", c.Config)
 	Must(t, errors.Join(silent.Close(), query.Close()))
+
 	// On a slow host, the edit may come first.
-	if editErr := edit.Wait(); (editErr != nil && loadErr != nil) || (loadErr == nil && ServedSerial(c.Nodes[0], s.apex) != 10) {
-		t.Errorf("the signed version is not served unchanged; edit: %v, load: %v", editErr, loadErr)
+	editErr := edit.Wait()
+	if loadErr != nil {
+		assert.NoError(t, editErr, "the load failed too: %v", loadErr)
+	} else {
+		assert.EqualValues(t, 10, ServedSerial(c.Nodes[0], s.apex), "the signed version is not served unchanged; edit: %+v", editErr)
 	}
 }
 

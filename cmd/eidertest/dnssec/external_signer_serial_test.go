@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -45,23 +47,28 @@ func TestSignedFileCanBeRepeated(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
 	s := newExternalSigner("signed.test.")
+
 	want := func(text string, succeeds bool, args ...string) {
 		t.Helper()
-		if out, err := c.Run(append(args, "-c", c.Config)...); (err == nil) != succeeds || !strings.Contains(out, text) {
-			t.Fatalf("%v: %v, want %q\n%s", args, err, text, out)
-		}
+		out, err := c.Run(append(args, "-c", c.Config)...)
+		require.Equal(t, succeeds, err == nil, "%v: %v\n%s", args, err, out)
+		require.Contains(t, out, text, "%v", args)
 	}
+
 	for i, names := range []int{1, 1000} { // one change, and several
 		serial := uint32(10 + i)
 		lines := []string{fmt.Sprintf("$GENERATE 1-%d h$ 1 A 192.0.2.1", names)}
 		file := WriteFile(t, filepath.Join(c.Dir, "signed.test.zone"), s.sign(serial, lines...).text())
 		other := WriteFile(t, filepath.Join(c.Dir, "other"), s.sign(serial, append(lines, "new A 192.0.2.2")...).text())
+
 		want("OK ", true, "zone", "load", file)
 		want("UNCHANGED", true, "zone", "load", file)
 		want("with a later serial", false, "zone", "sync", "--check", s.apex+"="+other)
 		if names == 1 {
 			want("with a later serial", false, "zone", "replace", "--dry-run", s.apex, other)
 		}
+
+		// The same holds after the zone was deleted.
 		want("OK ", true, "zone", "delete", s.apex, "--force")
 		want("with a later serial", false, "zone", "load", s.apex+"="+other)
 		want(fmt.Sprintf("serial=%d ", serial), true, "zone", "load", file)

@@ -91,6 +91,7 @@ func (s *externalSigner) sign(serial uint32, lines ...string) *signedVersion {
 	if err := parser.Err(); err != nil {
 		panic(err)
 	}
+
 	v.add(s.ksk.DNSKEY, s.zsk.DNSKEY)
 	if s.nsec3 {
 		v.add(&dns.NSEC3PARAM{
@@ -100,9 +101,10 @@ func (s *externalSigner) sign(serial uint32, lines ...string) *signedVersion {
 			SaltLength: uint8(len(s.salt) / 2),
 		})
 	}
+
 	types := map[string][]uint16{} // of the names in the chain
 	for id := range v.sets {
-		isCut := id.owner != s.apex && v.sets[rrsetID{id.owner, dns.TypeNS}] != nil
+		isCut := id.owner != s.apex && v.sets[rrsetID{owner: id.owner, t: dns.TypeNS}] != nil
 		if v.isOccluded(id.owner) || (isCut && id.t != dns.TypeNS && id.t != dns.TypeDS) {
 			continue
 		}
@@ -112,6 +114,7 @@ func (s *externalSigner) sign(serial uint32, lines ...string) *signedVersion {
 			v.resign(id.owner, id.t, nil)
 		}
 	}
+
 	if s.nsec3 {
 		v.addNSEC3(types)
 	} else {
@@ -338,7 +341,7 @@ func (s *versionServer) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
 
 func (s *versionServer) answer(query *dns.Msg) []dns.RR {
 	q := query.Question[0]
-	s.queries[rrsetID{q.Name, q.Qtype}]++
+	s.queries[rrsetID{owner: q.Name, t: q.Qtype}]++
 	if q.Qtype == dns.TypeIXFR {
 		s.lastIXFR = time.Now()
 	}
@@ -346,14 +349,16 @@ func (s *versionServer) answer(query *dns.Msg) []dns.RR {
 	if q.Qtype == dns.TypeDS && s.ds[q.Name] != nil {
 		return []dns.RR{s.ds[q.Name]}
 	}
+
 	if q.Qtype == dns.TypeDS || len(versions) == 0 {
 		return nil
 	}
 	last := versions[len(versions)-1]
-	soa := last.sets[rrsetID{q.Name, dns.TypeSOA}]
+	soa := last.sets[rrsetID{owner: q.Name, t: dns.TypeSOA}]
 	if q.Qtype == dns.TypeSOA {
 		return soa
 	}
+
 	from := slices.IndexFunc(versions, func(v *signedVersion) bool {
 		return q.Qtype == dns.TypeIXFR && v.serial == query.Ns[0].(*dns.SOA).Serial
 	})
@@ -364,5 +369,6 @@ func (s *versionServer) answer(query *dns.Msg) []dns.RR {
 	for i := from + 1; i < len(versions); i++ {
 		answer = slices.Concat(answer, versions[i-1].without(versions[i]), versions[i].without(versions[i-1]))
 	}
+
 	return append(answer, soa...)
 }

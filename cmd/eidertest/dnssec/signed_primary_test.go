@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -19,29 +21,37 @@ import (
 func TestSecondaryOfSignedZone(t *testing.T) {
 	SkipIfShort(t)
 	t.Parallel()
-	for _, tt := range []struct {
+	tests := []struct {
 		signer     *others.Make
 		config     string
 		zoneConfig map[string]string // by apex
 		ixfr       bool              // whether IXFR is expected
 	}{
 		{
-			others.BIND,
-			"dnssec-policy nsec3 { keys { csk lifetime unlimited algorithm ecdsap256sha256; }; " +
+			signer: others.BIND,
+			config: "dnssec-policy nsec3 { keys { csk lifetime unlimited algorithm ecdsap256sha256; }; " +
 				"nsec3param iterations 0 optout no salt-length 0; };\n",
-			map[string]string{
+			zoneConfig: map[string]string{
 				"nsec.test":  "dnssec-policy default; inline-signing yes; ",
 				"nsec3.test": "dnssec-policy nsec3; inline-signing yes; ",
 			},
-			true,
+			ixfr: true,
 		},
-		{others.Knot, "policy:\n  - id: nsec3\n    nsec3: on\n", map[string]string{
-			"nsec.test":  "    dnssec-signing: on\n",
-			"nsec3.test": "    dnssec-signing: on\n    dnssec-policy: nsec3\n",
-		}, true},
-		{others.Knot, "", map[string]string{"whole.test": "    dnssec-signing: on\n    provide-ixfr: off\n"}, false},
-	} {
+		{
+			signer: others.Knot,
+			config: "policy:\n  - id: nsec3\n    nsec3: on\n",
+			zoneConfig: map[string]string{
+				"nsec.test":  "    dnssec-signing: on\n",
+				"nsec3.test": "    dnssec-signing: on\n    dnssec-policy: nsec3\n",
+			},
+			ixfr: true,
+		},
+		{signer: others.Knot, config: "", zoneConfig: map[string]string{"whole.test": "    dnssec-signing: on\n    provide-ixfr: off\n"}},
+	}
+
+	for _, tt := range tests {
 		zones := slices.Sorted(maps.Keys(tt.zoneConfig))
+
 		t.Run(fmt.Sprintf("%s, IXFR %t", tt.signer.Name, tt.ixfr), func(t *testing.T) {
 			t.Parallel()
 			c := StartSecondaryCluster(t, zones...)
@@ -49,23 +59,23 @@ func TestSecondaryOfSignedZone(t *testing.T) {
 			for _, z := range zones {
 				Run(t, c, "zone", "create", z, "primaries="+strings.Replace(primary.Addr, ":", "@", 1)+"%out")
 			}
+
 			requireSigned := func(zone string) {
 				t.Helper()
 				primary.WaitInSync(t, c, zone)
-				if !primary.Signs(zone) {
-					t.Fatalf("%s does not sign %s", tt.signer.Name, zone)
-				}
+				require.True(t, primary.Signs(zone), "%s does not sign %s", tt.signer.Name, zone)
 			}
+
 			for _, z := range zones {
 				requireSigned(z)
 				for _, change := range []struct {
 					apply func(*dns.Msg, []dns.RR)
 					line  string
 				}{
-					{(*dns.Msg).Insert, "a.%s. 60 A 192.0.2.1"},
-					{(*dns.Msg).Insert, "%s. 60 NS ns2.example.net."},
-					{(*dns.Msg).Insert, "b.%s. 60 A 192.0.2.2"},
-					{(*dns.Msg).Remove, "%s. 60 NS ns2.example.net."},
+					{apply: (*dns.Msg).Insert, line: "a.%s. 60 A 192.0.2.1"},
+					{apply: (*dns.Msg).Insert, line: "%s. 60 NS ns2.example.net."},
+					{apply: (*dns.Msg).Insert, line: "b.%s. 60 A 192.0.2.2"},
+					{apply: (*dns.Msg).Remove, line: "%s. 60 NS ns2.example.net."},
 				} {
 					primary.Update(t, z, func(m *dns.Msg) {
 						rr, err := dns.NewRR(fmt.Sprintf(change.line, z))
@@ -75,15 +85,15 @@ func TestSecondaryOfSignedZone(t *testing.T) {
 					requireSigned(z)
 				}
 			}
+
 			ixfr := 0
 			refused := 0
 			for _, n := range c.Nodes {
 				ixfr += MetricValue(t, n, `eider_secondary_transfers_total{by="ixfr"}`)
 				refused += MetricValue(t, n, `eider_secondary_transfers_total{by="fallback"}`)
 			}
-			if (ixfr > 0) != tt.ixfr || refused > 0 {
-				t.Errorf("%d incremental transfers, %d of them refused", ixfr, refused)
-			}
+			assert.Equal(t, tt.ixfr, ixfr > 0, "%d incremental transfers", ixfr)
+			assert.Zero(t, refused, "refused incremental transfers")
 		})
 	}
 }
@@ -95,10 +105,13 @@ func TestSignedZoneDuringUpgrade(t *testing.T) {
 	SkipIfShort(t)
 	t.Parallel()
 	const zone = "nsec.test"
-	for _, tt := range []struct {
+
+	tests := []struct {
 		release string
 		follows bool
-	}{{"f154247", true}, {"f4d0e8bb", false}} {
+	}{{release: "f154247", follows: true}, {release: "f4d0e8bb", follows: false}}
+
+	for _, tt := range tests {
 		t.Run(tt.release, func(t *testing.T) {
 			t.Parallel()
 			old := ReleasedBinary(t, tt.release)
@@ -113,6 +126,7 @@ func TestSignedZoneDuringUpgrade(t *testing.T) {
 				map[string]string{zone: "dnssec-policy default; inline-signing yes; "}, zone)
 			Must(t, eidertest.Until("the primary has signed the zone", func() bool { return primary.Signs(zone) }))
 			RunEider(t, c, "zone", "create", "-c", c.Config, zone, "primaries="+strings.Replace(primary.Addr, ":", "@", 1)+"%out")
+
 			addServer := func(name string) {
 				primary.Update(t, zone, func(m *dns.Msg) {
 					rr, err := dns.NewRR(zone + ". 60 NS " + name)
@@ -120,6 +134,7 @@ func TestSignedZoneDuringUpgrade(t *testing.T) {
 					m.Insert([]dns.RR{rr})
 				})
 			}
+
 			for _, node := range c.Nodes {
 				addServer("ns" + node.ID + ".example.net.")
 				if tt.follows {
@@ -131,6 +146,7 @@ func TestSignedZoneDuringUpgrade(t *testing.T) {
 				Must(t, node.Start())
 				RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config, "-n", node.ID)
 			}
+
 			c.Bin = Binary
 			addServer("last.example.net.")
 			primary.WaitInSync(t, c, zone)

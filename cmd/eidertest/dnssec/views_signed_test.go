@@ -5,10 +5,13 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -26,22 +29,23 @@ func TestSignedViews(t *testing.T) {
 	Run(t, c, "record", "set", "*.many.zone.test", "A", "192.0.2.7")
 	Run(t, c, "record", "set", "*.many.zone.test@office", "A", "10.0.0.1")
 	Run(t, c, "zone", "set", "zone.test", "dnssec=on")
+
 	for _, refused := range [][]string{
 		{"www.zone.test@office", "MX", "5 mail.zone.test"}, {"www.zone.test@office", "NOTHING"}, {"new.zone.test@office", "A", "10.0.0.1"},
 	} {
 		out, err := c.Run(append(append([]string{"record", "set"}, refused...), "-c", c.Config)...)
-		if err == nil || !strings.Contains(out, "is signed") {
-			t.Errorf("%q: %v %s, want a refusal, since the zone is signed", refused, err, out)
-		}
+		require.Error(t, err, "%q: %s", refused, out)
+		assert.Contains(t, out, "is signed", "%q", refused)
 	}
+
 	_, dnskey := TrustAnchor(t, c, "zone.test")
 	inside := StartValidatorsFrom(t, OfficeIP, c.Nodes[1].Query, dnskey)
 	outside := StartValidatorsFrom(t, OutsideIP, c.Nodes[2].Query, dnskey)
 
 	stop := make(chan struct{})
-	validated := 0
-	var mu sync.Mutex
+	var validated atomic.Int64
 	var clients sync.WaitGroup
+
 	startQueries := func(resolvers map[string]string, prefix string) {
 		for name, at := range resolvers {
 			clients.Go(func() {
@@ -51,28 +55,33 @@ func TestSignedViews(t *testing.T) {
 						return
 					default:
 					}
+
 					r, err := QueryValidated(at, fmt.Sprintf("n%d.many.zone.test.", n), dns.TypeA)
-					mu.Lock()
-					validated++
-					if err != nil || !r.AuthenticatedData || len(r.Answer) == 0 || !strings.Contains(r.Answer[0].String(), "\t"+prefix) {
-						t.Errorf("%s: query %d: %v\n%v", name, n, err, r)
-						mu.Unlock()
+					validated.Add(1)
+					if !assert.NoError(t, err, "%s: query %d", name, n) {
 						return
 					}
-					mu.Unlock()
+
+					isOfView := len(r.Answer) > 0 && strings.Contains(r.Answer[0].String(), "\t"+prefix)
+					if !r.AuthenticatedData || !isOfView {
+						t.Errorf("%s: query %d: want an authenticated address in %s, got\n%v", name, n, prefix, r)
+						return
+					}
 				}
 			})
 		}
 	}
+
 	startQueries(inside, "10.0.0.")
 	startQueries(outside, "192.0.2.")
 	for i := range 20 {
 		Run(t, c, "record", "set", "*.many.zone.test@office", "A", fmt.Sprintf("10.0.0.%d", i+2))
 		time.Sleep(50 * time.Millisecond) // let resolvers query between changes
 	}
+
 	close(stop)
 	clients.Wait()
-	t.Logf("%d responses validated by %d resolvers", validated, len(inside)+len(outside))
+	t.Logf("%d responses validated by %d resolvers", validated.Load(), len(inside)+len(outside))
 
 	// A new key also signs the records of views. The check verifies every signature.
 	Run(t, c, "dnssec", "roll", "--algorithm", "ed25519", "zone.test") // a new algorithm signs before it is published
@@ -80,14 +89,10 @@ func TestSignedViews(t *testing.T) {
 		r, err := QueryValidated(c.Nodes[0].Query, "www.zone.test.", dns.TypeA)
 		return err == nil && len(r.Answer) == 3 // one address and two signatures
 	}))
-	if out := Run(t, c, "dnssec", "check", "zone.test"); !strings.HasPrefix(out, "OK") {
-		t.Errorf("dnssec check: %s", out)
-	}
+	assert.Regexp(t, "^OK", Run(t, c, "dnssec", "check", "zone.test"))
 
 	// Loading a zone also signs the records of an unchanged view.
 	file := WriteFile(t, filepath.Join(c.Dir, "dumped.zone"), Run(t, c, "zone", "dump", "zone.test")+"new.zone.test. 60 A 192.0.2.1\n")
 	Run(t, c, "zone", "load", "zone.test="+file)
-	if out := Run(t, c, "dnssec", "check", "zone.test"); !strings.HasPrefix(out, "OK") {
-		t.Errorf("dnssec check after a load: %s", out)
-	}
+	assert.Regexp(t, "^OK", Run(t, c, "dnssec", "check", "zone.test"))
 }
