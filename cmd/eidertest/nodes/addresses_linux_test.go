@@ -82,11 +82,13 @@ func cutPower(t *testing.T, hosts []*Host) (slowest time.Duration) {
 	Must(t, named.Own(map[string]any{"query_loc": "ns3.a.test:53", "http_loc": "ns3.a.test:8080"}))
 	StartHosts(t, hosts...)
 	named.Eider("zone", "create", "a.test", "--ns", "ns1.a.test=192.0.2.1", "--ns", "ns2.a.test=192.0.2.2", "--ns", "ns3.a.test=192.0.2.3")
+
 	for _, h := range hosts {
 		WaitData(t, h.Node, "ns1.a.test", dns.TypeA, "192.0.2.1")
 		WaitOutput(t, h.ID+".a.test", func() string { return h.Shell("cat eider-data/*/host-addresses.json || true") })
 		h.Shell(": >hosts; for i in 1 2 3; do echo nameserver 192.0.2.$i; done >resolv.conf")
 	}
+
 	for _, remembers := range []bool{true, false} {
 		for _, h := range hosts {
 			h.Kill()
@@ -94,6 +96,8 @@ func cutPower(t *testing.T, hosts []*Host) (slowest time.Duration) {
 				Must(t, os.Remove(filepath.Join(h.DataDir, "host-addresses.json")))
 			}
 		}
+
+		// The node that listens on a name starts alone.
 		start := time.Now()
 		startAnswering(t, named)
 		if remembers {
@@ -101,21 +105,27 @@ func cutPower(t *testing.T, hosts []*Host) (slowest time.Duration) {
 		} else {
 			WaitOutput(t, `"ns3.a.test:53" is not open`, func() string { return hostHealth(named) })
 		}
+
 		for _, h := range hosts[:2] {
 			startAnswering(t, h)
 			WaitData(t, h.Node, "ns1.a.test", dns.TypeA, "192.0.2.1")
 		}
+
 		t.Logf("answers after %v", time.Since(start))
+
+		// With all nodes back, changes work and every listener opens.
 		StartHosts(t, hosts...)
 		WantLine(t, named.Node, fmt.Sprintf("ADD %v.a.test A 192.0.2.9", remembers), "OK")
 		t.Logf("changes after %v", time.Since(start))
 		slowest = max(slowest, time.Since(start))
 		Must(t, eidertest.Until("all listeners are open", func() bool { return !strings.Contains(hostHealth(named), "is not open") }))
+
 		for _, network := range []string{"udp", "tcp"} {
 			_, err := named.Ask(network, "a.test", dns.TypeSOA)
 			Must(t, err)
 		}
 	}
+
 	return slowest
 }
 

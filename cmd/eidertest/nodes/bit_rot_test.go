@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -30,17 +32,22 @@ func TestStoreCorruptionIsRepaired(t *testing.T) {
 			return m.Rcode == dns.RcodeSuccess && len(m.Answer) == 1 && strings.Contains(m.Answer[0].String(), rotText)
 		})
 		Must(t, err)
+
+		// The running node replaces the damaged file.
 		storetest.Rot(t, storeFile(n), []byte(rotText))
 		Must(t, eidertest.Until("store.db is rewritten", func() bool { return MetricValue(t, n, "eider_store_rewrites_total") >= 1 }))
-		if MetricValue(t, n, "eider_files_set_aside") != 1 || countQuarantined(t, n, "store.db") != 1 {
-			t.Error("the damaged file was not quarantined or not reported")
-		}
+		assert.Equal(t, 1, MetricValue(t, n, "eider_files_set_aside"))
+		assert.Equal(t, 1, countQuarantined(t, n, "store.db"))
+
 		WantLine(t, n, "ADD: after.zone.test A 192.0.2.1", "OK")
 		Must(t, probe.Stop())
+
+		// The new file survives a crash.
 		n.Kill()
-		if m, err := store.Verify(storeFile(n)); err != nil || m.Index == 0 {
-			t.Errorf("the new file: %+v, %v", m, err)
-		}
+		verified, err := store.Verify(storeFile(n))
+		require.NoError(t, err)
+		assert.NotZero(t, verified.Index, "the new file")
+
 		Must(t, n.Start())
 		WaitData(t, n, "after.zone.test.", dns.TypeA, "192.0.2.1")
 		WaitData(t, n, "rots.zone.test.", dns.TypeTXT, `"`+rotText+`"`)
@@ -60,6 +67,7 @@ func TestLeaderRepairsStoreBeforeSnapshot(t *testing.T) {
 	for i := range 250 { // one at a time: one log entry each
 		WantLine(t, others[0], fmt.Sprintf("ADD: r%d.zone.test A 192.0.2.1", i), "OK")
 	}
+
 	for _, n := range others { // either may be the leader by now
 		Must(t, eidertest.Until("the log is compacted", func() bool {
 			var s struct {
@@ -68,20 +76,20 @@ func TestLeaderRepairsStoreBeforeSnapshot(t *testing.T) {
 			return n.Get("/v1/status", &s) == nil && s.FirstLog > 50
 		}))
 	}
+
+	// The wiped node needs a snapshot, and both possible sources are corrupt.
 	wiped.Kill()
 	Must(t, os.RemoveAll(wiped.DataDir))
 	for _, n := range others {
 		waitRotTextOnDisk(t, n)
 		storetest.Rot(t, storeFile(n), []byte(rotText))
 	}
+
 	Must(t, wiped.Start())
 	WaitData(t, wiped, "rots.zone.test.", dns.TypeTXT, `"`+rotText+`"`)
-	if MetricValue(t, others[0], "eider_store_rewrites_total")+MetricValue(t, others[1], "eider_store_rewrites_total") == 0 {
-		t.Error("the node caught up, but no corrupt file was rewritten")
-	}
-	if strings.Contains(wiped.Log(), "removed a damaged snapshot") {
-		t.Error("a corrupt snapshot was sent")
-	}
+	rewrites := MetricValue(t, others[0], "eider_store_rewrites_total") + MetricValue(t, others[1], "eider_store_rewrites_total")
+	assert.NotZero(t, rewrites, "the node caught up, but no corrupt file was rewritten")
+	assert.NotContains(t, wiped.Log(), "removed a damaged snapshot", "a corrupt snapshot was sent")
 }
 
 // rotText is the record data that storetest.Rot corrupts in the file.

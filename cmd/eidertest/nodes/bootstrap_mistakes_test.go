@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -25,31 +27,40 @@ func TestBootstrapWithExpectedCount(t *testing.T) {
 		Must(t, err)
 		joinAddrs = append(joinAddrs, node.Raft)
 	}
+
 	for _, n := range c.Nodes {
 		Must(t, n.Top(map[string]any{"join": joinAddrs, "expect": 3, "auto_zone": true}))
 	}
-	Must(t, c.Nodes[2].Start())
-	Must(t, c.Nodes[1].Start())
-	WaitLog(t, c.Nodes[1], "found 2 of 3 nodes")
-	Must(t, c.Nodes[0].Start())
-	Must(t, eidertest.Until("a change", func() bool {
-		got, err := c.Nodes[2].Line("ADD: www.zone.test A 192.0.2.80")
-		return err == nil && strings.HasPrefix(got, "OK")
-	}))
-	WaitVoters(t, c.Nodes[0], "0 1 2")
-	Must(t, c.Nodes[3].Start())
-	WaitLog(t, c.Nodes[3], "eider cluster admit 3")
-	RunEider(t, c, "cluster", "join", "3", "--wait", SocketOption(c.Nodes[1]))
-	WaitData(t, c.Nodes[3], "www.zone.test.", dns.TypeA, "192.0.2.80")
-	c.StopAll() // after a restart, they do not need the join addresses
-	for _, n := range c.Nodes {
-		Must(t, n.Top(map[string]any{"join": []string{"127.0.0.1:9"}}))
-		Must(t, n.Start())
-	}
-	Must(t, eidertest.Until("a change after the restart", func() bool {
-		got, err := c.Nodes[3].Line("ADD: again.zone.test A 192.0.2.80")
-		return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
-	}))
+
+	t.Run("the cluster forms when the third node starts", func(t *testing.T) {
+		Must(t, c.Nodes[2].Start())
+		Must(t, c.Nodes[1].Start())
+		WaitLog(t, c.Nodes[1], "found 2 of 3 nodes")
+		Must(t, c.Nodes[0].Start())
+
+		Must(t, eidertest.Until("a change", func() bool {
+			got, err := c.Nodes[2].Line("ADD: www.zone.test A 192.0.2.80")
+			return err == nil && strings.HasPrefix(got, "OK")
+		}))
+		WaitVoters(t, c.Nodes[0], "0 1 2")
+	})
+
+	t.Run("the fourth node has to be admitted", func(t *testing.T) {
+		Must(t, c.Nodes[3].Start())
+		WaitLog(t, c.Nodes[3], "eider cluster admit 3")
+		RunEider(t, c, "cluster", "join", "3", "--wait", SocketOption(c.Nodes[1]))
+		WaitData(t, c.Nodes[3], "www.zone.test.", dns.TypeA, "192.0.2.80")
+	})
+
+	t.Run("a restart does not need the join addresses", func(t *testing.T) {
+		c.StopAll()
+		for _, n := range c.Nodes {
+			Must(t, n.Top(map[string]any{"join": []string{"127.0.0.1:9"}}))
+			Must(t, n.Start())
+		}
+
+		waitWritable(t, c.Nodes[3], "ADD: again.zone.test A 192.0.2.80")
+	})
 }
 
 // Two nodes that were bootstrapped as separate clusters are never merged.
@@ -114,6 +125,8 @@ func TestCopiedDataDirStartsFirst(t *testing.T) {
 	leader := LeaderIndex(t, c)
 	node := c.Nodes[(leader+1)%3]
 	join := c.Nodes[leader].Raft
+
+	// The copy takes the place of the stopped node.
 	node.Stop()
 	copied := filepath.Join(t.TempDir(), "copied")
 	Must(t, os.CopyFS(copied, os.DirFS(node.DataDir)))
@@ -121,20 +134,24 @@ func TestCopiedDataDirStartsFirst(t *testing.T) {
 	duplicate, err := c.Add(node.ID, map[string]any{"data_dir": copied})
 	Must(t, err)
 	Must(t, duplicate.Start("--join", join))
-	Must(t, eidertest.Until("the copy accepts changes", func() bool {
-		got, err := duplicate.Line("ADD: copy.zone.test A 192.0.2.1")
-		return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
-	}))
+
+	waitWritable(t, duplicate, "ADD: copy.zone.test A 192.0.2.1")
+
 	WaitOutput(t, duplicate.Raft, func() string { return RunEider(t, c, "cluster", "members", SocketOption(duplicate)) })
+
+	// The original returns and is rejected.
 	Must(t, node.Start())
 	WaitLog(t, node, "copied data directory")
+
 	WaitOutput(t, "CRITICAL duplicate_node", func() string {
 		out, _ := c.Run("cluster", "health", SocketOption(duplicate))
 		return out
 	})
-	if got, err := node.Line("ADD: original.zone.test A 192.0.2.1"); err != nil || !strings.HasPrefix(got, "UNAVAILABLE") {
-		t.Errorf("change on the original: %q, %v", got, err)
-	}
+
+	got, err := node.Line("ADD: original.zone.test A 192.0.2.1")
+	require.NoError(t, err)
+	assert.Regexp(t, "^UNAVAILABLE", got, "change on the original")
+
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	WantLine(t, duplicate, "ADD: more.zone.test A 192.0.2.1", "OK")
 	node.Kill()
@@ -151,6 +168,7 @@ func TestWipedMajorityFormsSeparateCluster(t *testing.T) {
 		out, err := c.Run("cluster", "members", "--json", SocketOption(survivor))
 		return err == nil && strings.Contains(out, "founding")
 	}))
+
 	c.StopAll()
 	for _, n := range c.Nodes {
 		if n != survivor {
@@ -158,24 +176,25 @@ func TestWipedMajorityFormsSeparateCluster(t *testing.T) {
 			Must(t, n.Start())
 		}
 	}
+
 	fresh := c.Nodes[LeaderIndex(t, c)]
-	Must(t, eidertest.Until("a new cluster", func() bool {
-		got, err := fresh.Line("ADD: www.new.test A 192.0.2.80")
-		return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
-	}))
+	waitWritable(t, fresh, "ADD: www.new.test A 192.0.2.80")
+
 	Must(t, eidertest.Until("the leader creates the member table", func() bool {
 		return slices.ContainsFunc(c.Nodes, func(n *eidertest.Node) bool {
 			return n != survivor && strings.Contains(n.Log(), "the member list is not initialized yet")
 		})
 	}))
+
+	// The survivor keeps its data and stays out of the new cluster.
 	Must(t, survivor.Start())
 	WaitLog(t, survivor, "another cluster that was started from the same list")
 	WaitData(t, survivor, "www.zone.test.", dns.TypeA, "192.0.2.80")
-	if got := survivor.Data("www.new.test.", dns.TypeA); len(got) > 0 {
-		t.Error("the old node replicated data of the new cluster")
-	}
-	if got, err := survivor.Line("ADD: old.zone.test A 192.0.2.1"); err != nil || !strings.HasPrefix(got, "UNAVAILABLE") {
-		t.Errorf("change on the old node: %q, %v", got, err)
-	}
+	assert.Empty(t, survivor.Data("www.new.test.", dns.TypeA), "the old node replicated data of the new cluster")
+
+	got, err := survivor.Line("ADD: old.zone.test A 192.0.2.1")
+	require.NoError(t, err)
+	assert.Regexp(t, "^UNAVAILABLE", got, "change on the old node")
+
 	survivor.Kill()
 }

@@ -19,6 +19,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -50,25 +52,16 @@ func instrumentedPackages(t *testing.T) string {
 // test logs the files on the change's path.
 func TestLongChangeEncodingCost(t *testing.T) {
 	eidertest.Long(t)
-	dir := t.TempDir()
-	root, err := filepath.Abs("../../..")
-	Must(t, err)
-	hook := filepath.Join(dir, "counters.go")
-	Must(t, os.WriteFile(hook, countersSource, 0o644))
-	overlay, err := json.Marshal(map[string]any{"Replace": map[string]string{filepath.Join(root, counterHookPackage, "counters.go"): hook}})
-	Must(t, err)
-	Must(t, os.WriteFile(filepath.Join(dir, "overlay.json"), overlay, 0o644))
-	bin, err := eidertest.Build(dir, "-cover", "-covermode=atomic", "-coverpkg="+instrumentedPackages(t),
-		"-overlay="+filepath.Join(dir, "overlay.json"))
-	Must(t, err)
-
+	bin := buildWithCounters(t)
 	c := NewCluster(t, 3, nil)
 	c.Bin = bin
 	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+
 	for i, node := range c.Nodes {
 		node.Env = []string{"GOCOVERDIR=" + t.TempDir(), "COUNTERS=" + counterDirPrefix(node)}
 		Must(t, node.Start([][]string{{"-z", ZoneFile(c)}, nil, nil}[i]...))
 	}
+
 	leader := LeaderIndex(t, c)
 	follower := (leader + 1) % 3
 	WaitData(t, c.Nodes[follower], "www.zone.test.", 1, "192.0.2.80")
@@ -85,6 +78,7 @@ func TestLongChangeEncodingCost(t *testing.T) {
 		for _, w := range paths {
 			w.addChangeSample(w.readCounters(t))
 		}
+
 		start = time.Now()
 		Must(t, eidertest.Until("the cluster has been idle for longer than the change took", func() bool {
 			return time.Since(start) > 2*elapsed
@@ -93,9 +87,51 @@ func TestLongChangeEncodingCost(t *testing.T) {
 			w.addIdleSample(w.readCounters(t))
 		}
 	}
+
 	if LeaderIndex(t, c) != leader {
 		t.Skip("the leader changed")
 	}
+
+	logFilesOnPaths(t, paths)
+
+	encode := codecBlock(t, "Change.AppendBinary")
+	decode := codecBlock(t, "DecodeChange")
+
+	tests := []struct {
+		role             string
+		encoded, decoded int
+	}{{role: "follower", encoded: 1, decoded: 1}, {role: "leader", encoded: 0, decoded: 2}}
+
+	for i, tt := range tests {
+		encoded := paths[i].minCounts[encode]
+		decoded := paths[i].minCounts[decode]
+		t.Logf("the %s encodes it %d times and decodes it %d times", tt.role, encoded, decoded)
+		assert.LessOrEqual(t, encoded, tt.encoded, "the %s", tt.role)
+		assert.LessOrEqual(t, decoded, tt.decoded, "the %s", tt.role)
+	}
+}
+
+// buildWithCounters builds a binary that reports its coverage counters while it runs.
+func buildWithCounters(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	root, err := filepath.Abs("../../..")
+	Must(t, err)
+
+	hook := filepath.Join(dir, "counters.go")
+	Must(t, os.WriteFile(hook, countersSource, 0o644))
+	overlay, err := json.Marshal(map[string]any{"Replace": map[string]string{filepath.Join(root, counterHookPackage, "counters.go"): hook}})
+	Must(t, err)
+	Must(t, os.WriteFile(filepath.Join(dir, "overlay.json"), overlay, 0o644))
+
+	bin, err := eidertest.Build(dir, "-cover", "-covermode=atomic", "-coverpkg="+instrumentedPackages(t),
+		"-overlay="+filepath.Join(dir, "overlay.json"))
+	Must(t, err)
+	return bin
+}
+
+func logFilesOnPaths(t *testing.T, paths []*changePath) {
+	t.Helper()
 	files := map[string]bool{}
 	for _, w := range paths {
 		for block := range w.minCounts {
@@ -105,22 +141,9 @@ func TestLongChangeEncodingCost(t *testing.T) {
 			}
 		}
 	}
+
 	t.Logf("a change sent to a follower runs through %d files on the follower and the leader:\n%s",
 		len(files), strings.Join(slices.Sorted(maps.Keys(files)), "\n"))
-	encode := codecBlock(t, "Change.AppendBinary")
-	decode := codecBlock(t, "DecodeChange")
-	for i, tt := range []struct {
-		role             string
-		encoded, decoded int
-	}{{"follower", 1, 1}, {"leader", 0, 2}} {
-		encoded := paths[i].minCounts[encode]
-		decoded := paths[i].minCounts[decode]
-		t.Logf("the %s encodes it %d times and decodes it %d times", tt.role, encoded, decoded)
-		if encoded > tt.encoded || decoded > tt.decoded {
-			t.Errorf("the %s encodes it %d times and decodes it %d times, more than %d and %d",
-				tt.role, encoded, decoded, tt.encoded, tt.decoded)
-		}
-	}
 }
 
 // blockCounts maps the position of a code block to its execution count.

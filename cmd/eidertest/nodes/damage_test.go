@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -40,10 +41,7 @@ func TestDamagedLog(t *testing.T) {
 	zeroPages(t, filepath.Join(node.DataDir, "raft.db"), 2, 3, 4, 5, 6, 7)
 	Must(t, node.Start())
 	WaitData(t, node, "two.zone.test.", dns.TypeA, "192.0.2.2")
-	Must(t, eidertest.Until("the node accepts changes again", func() bool {
-		response, err := node.Line("ADD: three.zone.test A 192.0.2.3")
-		return err == nil && (strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED"))
-	}))
+	waitWritable(t, node, "ADD: three.zone.test A 192.0.2.3")
 	if !Logs(node, "file moved to quarantine") {
 		t.Errorf("the quarantine is not logged:\n%s", Tail(node.Log(), 2000))
 	}
@@ -68,23 +66,26 @@ func corruptSilently(t *testing.T, path string, offset int64, data []byte) {
 func TestSilentCorruptionWhileStopped(t *testing.T) {
 	t.Parallel()
 	segment := filepath.Join("raft.wal", "0000000000000001.seg")
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, file string
 		nodes      int
 		data       []byte
 	}{
-		{"a segment of a node of three", segment, 3, []byte{0xff}},
-		{"the file with terms and votes", "raft.db", 3, make([]byte, 16<<10)},
-		{"one of its meta pages", "raft.db", 3, []byte{0xff}},
-		{"a segment of the only node", segment, 1, []byte{0xff}},
-		{"the store of the only node", "store.db", 1, nil},
-	} {
+		{rule: "a segment of a node of three", file: segment, nodes: 3, data: []byte{0xff}},
+		{rule: "the file with terms and votes", file: "raft.db", nodes: 3, data: make([]byte, 16<<10)},
+		{rule: "one of its meta pages", file: "raft.db", nodes: 3, data: []byte{0xff}},
+		{rule: "a segment of the only node", file: segment, nodes: 1, data: []byte{0xff}},
+		{rule: "the store of the only node", file: "store.db", nodes: 1},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			c := StartCluster(t, tt.nodes, map[string]any{"log_store": "wal"})
 			node := c.Nodes[0]
 			WantLine(t, node, "ADD: one.zone.test A 192.0.2.1", "OK")
 			_, err := node.Stop()
 			Must(t, err)
+
 			offset := int64(20)
 			if tt.data == nil { // within a record
 				b, err := os.ReadFile(filepath.Join(node.DataDir, tt.file))
@@ -92,23 +93,22 @@ func TestSilentCorruptionWhileStopped(t *testing.T) {
 				offset = int64(bytes.LastIndex(b, []byte{192, 0, 2, 1}))
 				tt.data = []byte{193}
 			}
+
 			corruptSilently(t, filepath.Join(node.DataDir, tt.file), offset, tt.data)
 			err = node.Start()
 			if tt.nodes > 1 {
 				Must(t, err)
-				Must(t, eidertest.Until("the node accepts changes again", func() bool {
-					response, err := node.Line("ADD: two.zone.test A 192.0.2.2")
-					return err == nil && (strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED"))
-				}))
+				waitWritable(t, node, "ADD: two.zone.test A 192.0.2.2")
+
 				WaitData(t, node, "one.zone.test.", dns.TypeA, "192.0.2.1")
 				return
 			}
+
 			Must(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
 			log := node.Log()
-			if !strings.Contains(log, "this is the only node of its cluster") ||
-				!strings.Contains(log, "eider restore") || strings.Contains(log, "goroutine ") {
-				t.Errorf("unexpected log:\n%s", Tail(log, 1500))
-			}
+			assert.Contains(t, log, "this is the only node of its cluster", "unexpected log")
+			assert.Contains(t, log, "eider restore")
+			assert.NotContains(t, log, "goroutine ")
 		})
 	}
 }
@@ -140,45 +140,63 @@ func TestCorruptEntryOnSingleNode(t *testing.T) {
 
 func TestDamagedFilesOnSingleNode(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct {
+	tests := []struct {
 		rule, file string
 		damage     func(t *testing.T, path string)
 		wantLog    string // empty if the node starts
 	}{
 		{
-			"a log with zeroed pages", "raft.db", func(t *testing.T, path string) { zeroPages(t, path, 2, 3, 4, 5, 6, 7) },
-			"if you move it away, the node continues from its checkpoint",
+			rule:    "a log with zeroed pages",
+			file:    "raft.db",
+			damage:  func(t *testing.T, path string) { zeroPages(t, path, 2, 3, 4, 5, 6, 7) },
+			wantLog: "if you move it away, the node continues from its checkpoint",
 		},
-		{"a truncated log", "raft.db", func(t *testing.T, path string) { Must(t, os.Truncate(path, 8192)) }, "only node of its cluster"},
-		{"a truncated store", "store.db", func(t *testing.T, path string) { Must(t, os.Truncate(path, 8192)) }, "move store.db away"},
-		{"no store", "store.db", func(t *testing.T, path string) { Must(t, os.Remove(path)) }, ""},
-		{"no log", "raft.db", func(t *testing.T, path string) { Must(t, os.Remove(path)) }, ""},
 		{
-			"an empty log", "raft.db", func(t *testing.T, path string) { Must(t, os.Truncate(path, 0)) },
-			"if you move it away, the node continues from its checkpoint",
+			rule:    "a truncated log",
+			file:    "raft.db",
+			damage:  func(t *testing.T, path string) { Must(t, os.Truncate(path, 8192)) },
+			wantLog: "only node of its cluster",
 		},
-		{"no commit hint", "commit-hint", func(t *testing.T, path string) { Must(t, os.Remove(path)) }, ""},
-	} {
+		{
+			rule:    "a truncated store",
+			file:    "store.db",
+			damage:  func(t *testing.T, path string) { Must(t, os.Truncate(path, 8192)) },
+			wantLog: "move store.db away",
+		},
+		{rule: "no store", file: "store.db", damage: func(t *testing.T, path string) { Must(t, os.Remove(path)) }, wantLog: ""},
+		{rule: "no log", file: "raft.db", damage: func(t *testing.T, path string) { Must(t, os.Remove(path)) }, wantLog: ""},
+		{
+			rule:    "an empty log",
+			file:    "raft.db",
+			damage:  func(t *testing.T, path string) { Must(t, os.Truncate(path, 0)) },
+			wantLog: "if you move it away, the node continues from its checkpoint",
+		},
+		{rule: "no commit hint", file: "commit-hint", damage: func(t *testing.T, path string) { Must(t, os.Remove(path)) }, wantLog: ""},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			c := StartCluster(t, 1, nil)
 			node := c.Nodes[0]
 			WantLine(t, node, "ADD: one.zone.test A 192.0.2.1", "OK")
 			_, err := node.Stop()
 			Must(t, err)
+
 			path := filepath.Join(node.DataDir, tt.file)
 			tt.damage(t, path)
 			if tt.wantLog != "" {
 				if err := node.Start(); err == nil {
 					Must(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
 				}
-				if log := node.Log(); !strings.Contains(log, tt.wantLog) || strings.Contains(log, "goroutine ") {
-					t.Errorf("log:\n%s\nwant %q and no stack trace", Tail(log, 1500), tt.wantLog)
-				}
-				if log := node.Log(); strings.Count(log, "with a new data directory and the same secret_file") != 1 {
-					t.Errorf("log:\n%s\nwant the steps of a restore once", Tail(log, 1500))
-				}
+				log := node.Log()
+				assert.Contains(t, log, tt.wantLog)
+				assert.NotContains(t, log, "goroutine ")
+				assert.Equal(t, 1, strings.Count(node.Log(), "with a new data directory and the same secret_file"),
+					"want the steps of a restore once:\n%s", Tail(log, 1500))
+
 				Must(t, os.Remove(path))
 			}
+
 			Must(t, node.Start())
 			LeaderIndex(t, c)
 			WantLine(t, node, "ADD: two.zone.test A 192.0.2.2", "OK")

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -23,72 +25,94 @@ func TestCheckDataDir(t *testing.T) {
 	for _, line := range []string{"ADD: one.zone.test A 192.0.2.1", "ADD: two.zone.test A 192.0.2.2"} {
 		WantLine(t, node, line, "OK")
 	}
-	if out, err := c.Run("check", node.DataDir); err == nil || !strings.Contains(out, "a node is running on it") {
-		t.Errorf("while the node runs: %v\n%s", err, out)
-	}
-	node.Kill()
-	out, err := c.Run("check", node.DataDir)
-	if err != nil || !strings.Contains(out, "the next start verifies all files first") || strings.Contains(out, "BAD") {
-		t.Errorf("killed: %v\n%s", err, out)
-	}
+
+	t.Run("the directory of a running node is refused", func(t *testing.T) {
+		out, err := c.Run("check", node.DataDir)
+		require.Error(t, err, out)
+		assert.Contains(t, out, "a node is running on it")
+	})
+
+	t.Run("a crash is no damage", func(t *testing.T) {
+		node.Kill()
+		out, err := c.Run("check", node.DataDir)
+		require.NoError(t, err, out)
+		assert.Contains(t, out, "the next start verifies all files first")
+		assert.NotContains(t, out, "BAD")
+	})
+
 	Must(t, node.Start())
 	WaitData(t, node, "two.zone.test.", dns.TypeA, "192.0.2.2")
 	WantLine(t, c.Nodes[LeaderIndex(t, c)], "ADD: three.zone.test A 192.0.2.3", "OK")
 	RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config) // a node answers queries before it has read all its files
-	_, err = node.Stop()
+	_, err := node.Stop()
 	Must(t, err)
 	before := fileDigests(t, node.DataDir)
-	out, err = c.Run("check", node.DataDir)
-	if err != nil || !strings.Contains(out, "1 zone,") || !strings.Contains(out, "stopped cleanly") ||
-		!strings.Contains(out, "node "+node.ID+" of cluster") {
-		t.Errorf("stopped: %v\n%s", err, out)
-	}
+
+	t.Run("a clean stop and the contents are reported", func(t *testing.T) {
+		out, err := c.Run("check", node.DataDir)
+		require.NoError(t, err, out)
+		assert.Contains(t, out, "1 zone,")
+		assert.Contains(t, out, "stopped cleanly")
+		assert.Contains(t, out, "node "+node.ID+" of cluster")
+	})
+
 	other := c.Nodes[(LeaderIndex(t, c)+1)%3]
 	if other == node {
 		other = c.Nodes[(LeaderIndex(t, c)+2)%3]
 	}
 	_, err = other.Stop()
 	Must(t, err)
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule, file string
 		damage     func(path string) error
 		want       string
 	}{
-		{"a flipped bit in the store", "store.db", flipBit, "damaged"},
+		{rule: "a flipped bit in the store", file: "store.db", damage: flipBit, want: "damaged"},
 		{
-			"a truncated store", "store.db", func(p string) error { return os.Truncate(p, 8192) },
-			"the next start moves it to quarantine; the node refuses queries",
+			rule:   "a truncated store",
+			file:   "store.db",
+			damage: func(p string) error { return os.Truncate(p, 8192) },
+			want:   "the next start moves it to quarantine; the node refuses queries",
 		},
-		{"a truncated log", "raft.db", func(p string) error { return os.Truncate(p, 8192) }, "as a non-voter until it has caught up"},
-		{"no log", "raft.db", os.Remove, "its terms and votes are lost"},
 		{
-			"the log of another node", "raft.db", func(p string) error { return copyFile(filepath.Join(other.DataDir, "raft.db"), p) },
-			"it does not match this directory's identity.json",
+			rule:   "a truncated log",
+			file:   "raft.db",
+			damage: func(p string) error { return os.Truncate(p, 8192) },
+			want:   "as a non-voter until it has caught up",
 		},
-		{"a missing store is harmless if the log is complete", "store.db", os.Remove, ""},
-		{"no identity", "identity.json", os.Remove, "the owner of the other files is unknown"},
-		{"a flipped bit in the identity", "identity.json", flipBit, "BAD"},
-		{"a flipped bit in the commit hint", "commit-hint", flipBit, "wrong checksum"},
-	} {
+		{rule: "no log", file: "raft.db", damage: os.Remove, want: "its terms and votes are lost"},
+		{
+			rule:   "the log of another node",
+			file:   "raft.db",
+			damage: func(p string) error { return copyFile(filepath.Join(other.DataDir, "raft.db"), p) },
+			want:   "it does not match this directory's identity.json",
+		},
+		{rule: "a missing store is harmless if the log is complete", file: "store.db", damage: os.Remove, want: ""},
+		{rule: "no identity", file: "identity.json", damage: os.Remove, want: "the owner of the other files is unknown"},
+		{rule: "a flipped bit in the identity", file: "identity.json", damage: flipBit, want: "BAD"},
+		{rule: "a flipped bit in the commit hint", file: "commit-hint", damage: flipBit, want: "wrong checksum"},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			path := filepath.Join(node.DataDir, tt.file)
 			good, err := os.ReadFile(path)
 			Must(t, err)
 			Must(t, tt.damage(path))
 			damaged := fileDigests(t, node.DataDir)
+
 			out, err := c.Run("check", node.DataDir)
-			if (err != nil) != (tt.want != "") || !strings.Contains(out, tt.want) || strings.Contains(out, "goroutine ") {
-				t.Errorf("check returned %v, want the failure %q (empty: none) and no stack trace:\n%s", err, tt.want, out)
-			}
-			if fileDigests(t, node.DataDir) != damaged {
-				t.Error("the check changed the data directory")
-			}
+			assert.Equal(t, tt.want != "", err != nil, "check returned %v:\n%s", err, out)
+			assert.Contains(t, out, tt.want)
+			assert.NotContains(t, out, "goroutine ")
+			assert.Equal(t, damaged, fileDigests(t, node.DataDir), "the check changed the data directory")
+
 			Must(t, os.WriteFile(path, good, 0o600))
 		})
 	}
-	if fileDigests(t, node.DataDir) != before {
-		t.Fatal("the data directory was not restored")
-	}
+	require.Equal(t, before, fileDigests(t, node.DataDir), "the data directory was not restored")
+
 	Must(t, node.Start())
 	Must(t, other.Start())
 	LeaderIndex(t, c)

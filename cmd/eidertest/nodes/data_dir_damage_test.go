@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -54,6 +55,7 @@ func damageCandidates(dir string) []string {
 func TestLongDamagedDataDirs(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
+
 	// Data directories of another cluster with the same node IDs and zone name.
 	foreign := StartCluster(t, 3, nil)
 	WantLine(t, foreign.Nodes[0], "REMOVE: www.zone.test A 192.0.2.80", "OK")
@@ -63,15 +65,18 @@ func TestLongDamagedDataDirs(t *testing.T) {
 	for _, node := range foreign.Nodes {
 		WaitData(t, node, "stranger.zone.test.", dns.TypeA, "198.51.100.66")
 	}
+
 	for _, node := range foreign.Nodes {
 		_, err := node.Stop()
 		Must(t, err)
 		foreignDirs[node.ID] = filepath.Join(t.TempDir(), "other")
 		Must(t, copyDataDir(foreignDirs[node.ID], node.DataDir))
 	}
+
 	for _, node := range foreign.Nodes {
 		Must(t, node.Start()) // the cleanup compares the stores of running nodes
 	}
+
 	for shard := range *damageClusters {
 		t.Run(fmt.Sprintf("cluster=%d", shard), func(t *testing.T) {
 			t.Parallel()
@@ -79,12 +84,14 @@ func TestLongDamagedDataDirs(t *testing.T) {
 			if shard == *damageClusters-1 {
 				config["log_store"] = "bolt"
 			}
+
 			b := &damageFixture{
 				t:           t,
 				foreignDirs: foreignDirs,
 				rand:        rand.New(rand.NewPCG(*damageSeed, uint64(shard))),
 				c:           StartCluster(t, 3, config),
 			}
+
 			b.earlierDirs = map[string]string{}
 			b.quarantined = map[string]int{}
 			for round := shard; round < *damageRounds; round += *damageClusters {
@@ -92,6 +99,7 @@ func TestLongDamagedDataDirs(t *testing.T) {
 					break
 				}
 			}
+
 			t.Logf("%d rounds, slowest recovery %v; quarantined: %v", b.done, b.slowest.Round(time.Millisecond), b.quarantined)
 		})
 	}
@@ -111,7 +119,8 @@ type damageFixture struct {
 }
 
 func (b *damageFixture) round(n int) bool {
-	t, victim := b.t, b.c.Nodes[b.rand.IntN(3)]
+	t := b.t
+	victim := b.c.Nodes[b.rand.IntN(3)]
 	for range 1 + b.rand.IntN(60) {
 		b.counter++
 		if !b.change(b.c.Nodes[b.rand.IntN(3)],
@@ -119,6 +128,7 @@ func (b *damageFixture) round(n int) bool {
 			return false
 		}
 	}
+
 	description := ""
 	kind := b.rand.IntN(8)
 	switch kind {
@@ -127,6 +137,7 @@ func (b *damageFixture) round(n int) bool {
 	case 1:
 		RequireSameStores(t, b.c) // a reverted node could elect one that lags, which loses changes
 	}
+
 	if b.rand.IntN(4) == 0 {
 		victim.Kill()
 	} else if _, err := victim.Stop(); err != nil {
@@ -134,15 +145,18 @@ func (b *damageFixture) round(n int) bool {
 	}
 	snapshot := filepath.Join(t.TempDir(), fmt.Sprint(n))
 	Must(t, copyDataDir(snapshot, victim.DataDir))
+
 	switch earlier := b.earlierDirs[victim.ID]; {
 	case kind == 0:
 	case kind == 1 && earlier != "":
 		Must(t, os.RemoveAll(victim.DataDir))
 		Must(t, copyDataDir(victim.DataDir, earlier))
 		description = "reverted to an earlier round"
+
 	default:
 		description = b.damage(victim)
 	}
+
 	b.earlierDirs[victim.ID] = snapshot
 
 	stop := make(chan struct{})
@@ -157,6 +171,7 @@ func (b *damageFixture) round(n int) bool {
 	took := time.Since(start)
 	b.slowest = max(b.slowest, took)
 	b.done++
+
 	switch log := victim.Log(); {
 	case !victim.Running():
 		t.Errorf("round %d (%s): the process exited:\n%s", n, description, Tail(log, 2000))
@@ -166,18 +181,18 @@ func (b *damageFixture) round(n int) bool {
 		t.Errorf("round %d (%s): %s", n, description, wrong)
 	case strings.Contains(log, "goroutine "):
 		t.Errorf("round %d (%s): the log has a stack trace:\n%s", n, description, Tail(log, 2000))
+
 	default:
 		var st struct {
 			SetAside []struct{ File string } `json:"set_aside"`
 		}
-		if err := victim.Get("/v1/status", &st); err != nil {
-			t.Errorf("round %d: %v", n, err)
-		}
+		assert.NoError(t, victim.Get("/v1/status", &st), "round %d", n)
 		for _, a := range st.SetAside {
 			b.quarantined[a.File]++
 		}
 		return !t.Failed()
 	}
+
 	return false
 }
 
@@ -234,11 +249,13 @@ func (b *damageFixture) damage(node *eidertest.Node) string {
 		info, err := os.Stat(path)
 		Must(b.t, err)
 		description := ""
+
 		switch kind := b.rand.IntN(9); kind {
 		case 0:
 			offset := b.rand.IntN(len(data))
 			Must(b.t, os.Truncate(path, int64(offset)))
 			description = fmt.Sprintf("truncated at %d", offset)
+
 		case 1, 2:
 			for range 1 + b.rand.IntN(8) {
 				offset := b.rand.IntN(len(data))
@@ -251,11 +268,13 @@ func (b *damageFixture) damage(node *eidertest.Node) string {
 				description += fmt.Sprintf(" bit %d of %d", bit, offset)
 			}
 			Must(b.t, os.WriteFile(path, data, 0o600))
+
 		case 3:
 			offset := b.rand.IntN(len(data)) / 512 * 512
 			clear(data[offset:min(offset+512<<b.rand.IntN(5), len(data))])
 			Must(b.t, os.WriteFile(path, data, 0o600))
 			description = fmt.Sprintf("zeros at %d", offset)
+
 		case 4:
 			Must(b.t, os.Remove(path))
 			description = "removed"
@@ -263,12 +282,14 @@ func (b *damageFixture) damage(node *eidertest.Node) string {
 				Must(b.t, os.RemoveAll(dir))
 				description = "removed with its directory"
 			}
+
 		case 5:
 			for i := range data {
 				data[i] = byte(b.rand.Uint32())
 			}
 			Must(b.t, os.WriteFile(path, data, 0o600))
 			description = "noise"
+
 		default:
 			from, origin := b.source(node, kind)
 			if from == "" || (name == "identity.json" && foreign["raft.db"] == origin) ||
@@ -282,12 +303,14 @@ func (b *damageFixture) damage(node *eidertest.Node) string {
 			Must(b.t, os.WriteFile(path, other, 0o600))
 			foreign[name], description = origin, "replaced with the file from "+origin
 		}
+
 		// Like rot. A start after a clean stop does not verify such a file in advance.
 		if b.rand.IntN(2) == 0 && os.Chtimes(path, time.Time{}, info.ModTime()) == nil {
 			description += ", with the same modification time"
 		}
 		actions = append(actions, name+": "+description)
 	}
+
 	return strings.Join(actions, "; ")
 }
 
@@ -336,6 +359,7 @@ func (b *damageFixture) checkResponse(name string, r *dns.Msg) string {
 	if len(r.Answer) == 1 {
 		text = strings.Trim(strings.TrimPrefix(r.Answer[0].String(), r.Answer[0].Header().String()), `"`)
 	}
+
 	switch count, err := strconv.Atoi(text); {
 	case name == "www.zone.test." && text != "192.0.2.80",
 		name == "stranger.zone.test." && r.Rcode != dns.RcodeNameError,
@@ -356,9 +380,11 @@ func (b *damageFixture) waitRecovered(n int, node *eidertest.Node) error {
 		}
 		return !node.Running() || (node.Get("/v1/status", &st) == nil && (st.Role == "follower" || st.Role == "leader"))
 	})
+
 	if err != nil || !node.Running() {
 		return err
 	}
+
 	// A reverted node runs Raft before it is admitted, so only the second change is certain to follow.
 	writer := b.c.Nodes[b.rand.IntN(3)]
 	if err := b.waitVoterWith(node, writer, fmt.Sprintf("192.0.2.%d", 1+n%250)); err != nil || !node.Running() {

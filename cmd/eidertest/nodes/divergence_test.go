@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -45,6 +47,7 @@ func TestDivergedNodeIsReported(t *testing.T) {
 	node := c.Nodes[follower]
 	other := c.Nodes[(follower+1)%3]
 	WantLine(t, node, "ADD: one.zone.test A 192.0.2.1", "OK")
+
 	_, err := node.Stop()
 	Must(t, err)
 	makeStoreDiverge(t, filepath.Join(node.DataDir, "store.db"))
@@ -52,32 +55,40 @@ func TestDivergedNodeIsReported(t *testing.T) {
 	WantLine(t, other, "ADD: three.zone.test A 192.0.2.3", "OK")
 	Must(t, node.Start())
 	WaitData(t, node, "three.zone.test.", dns.TypeA, "192.0.2.3")
-	warning := "node " + node.ID + " has diverged"
-	Must(t, eidertest.Until("cluster status reports the divergence", func() bool {
-		out, err := c.Run("cluster", "status", "--socket", other.Socket)
-		return err != nil && strings.Contains(out, warning) && strings.Contains(out, "follower,diverged")
-	}))
-	Must(t, eidertest.Until("the metrics report the divergence", func() bool { return MetricValue(t, node, "eider_diverged") == 1 }))
-	if others := MetricValue(t, other, "eider_diverged"); others != 0 {
-		t.Errorf("eider_diverged of another node is %d, want 0", others)
-	}
-	Must(t, eidertest.Until("the log reports the divergence", func() bool {
-		return strings.Contains(node.Log(), "state of this node differs from that of the other nodes")
-	}))
-	if log := node.Log(); strings.Count(log, "state of this node differs from that of the other nodes") != 1 {
-		t.Errorf("want the divergence logged exactly once:\n%s", Tail(log, 2000))
-	}
-	_, err = node.Stop()
-	Must(t, err)
-	Must(t, os.RemoveAll(node.DataDir))
-	Must(t, node.Start())
-	WaitData(t, node, "two.zone.test.", dns.TypeA, "192.0.2.2")
-	Must(t, eidertest.Until("the divergence is resolved", func() bool {
-		out, err := c.Run("cluster", "status", "--socket", other.Socket)
-		return err == nil && !strings.Contains(out, "diverged")
-	}))
-	r, err := node.Ask("udp", "planted.zone.test.", dns.TypeA)
-	if err != nil || r.Rcode != dns.RcodeNameError {
-		t.Errorf("the injected record still exists: %v %v", r, err)
-	}
+
+	t.Run("the status reports it", func(t *testing.T) {
+		warning := "node " + node.ID + " has diverged"
+		Must(t, eidertest.Until("cluster status reports the divergence", func() bool {
+			out, err := c.Run("cluster", "status", "--socket", other.Socket)
+			return err != nil && strings.Contains(out, warning) && strings.Contains(out, "follower,diverged")
+		}))
+	})
+
+	t.Run("only the metrics of that node report it", func(t *testing.T) {
+		Must(t, eidertest.Until("the metrics report the divergence", func() bool { return MetricValue(t, node, "eider_diverged") == 1 }))
+		assert.Zero(t, MetricValue(t, other, "eider_diverged"))
+	})
+
+	t.Run("the log reports it once", func(t *testing.T) {
+		const message = "state of this node differs from that of the other nodes"
+		Must(t, eidertest.Until("the log reports the divergence", func() bool { return strings.Contains(node.Log(), message) }))
+		assert.Equal(t, 1, strings.Count(node.Log(), message), Tail(node.Log(), 2000))
+	})
+
+	t.Run("an empty data directory repairs the node", func(t *testing.T) {
+		_, err := node.Stop()
+		Must(t, err)
+		Must(t, os.RemoveAll(node.DataDir))
+		Must(t, node.Start())
+		WaitData(t, node, "two.zone.test.", dns.TypeA, "192.0.2.2")
+
+		Must(t, eidertest.Until("the divergence is resolved", func() bool {
+			out, err := c.Run("cluster", "status", "--socket", other.Socket)
+			return err == nil && !strings.Contains(out, "diverged")
+		}))
+
+		r, err := node.Ask("udp", "planted.zone.test.", dns.TypeA)
+		require.NoError(t, err)
+		assert.Equal(t, dns.RcodeNameError, r.Rcode, "the injected record still exists: %v", r)
+	})
 }

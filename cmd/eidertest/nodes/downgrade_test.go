@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -47,12 +49,15 @@ func testDowngrade(t *testing.T, release record.PastRelease) {
 			RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config, "-n", node.ID)
 		}
 	}
+
+	// The release creates the cluster.
 	c.Bin = old // also for CLI commands
 	RunEider(t, c, "key", "init-secret", "-c", c.Config)
 	for _, node := range c.Nodes {
 		node.Bin = old
 		Must(t, node.Start())
 	}
+
 	RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config)
 	for _, zone := range []string{"load.test", "signed.test", "deleted.test"} {
 		RunEider(t, c, "zone", "create", "-c", c.Config, zone)
@@ -63,9 +68,9 @@ func testDowngrade(t *testing.T, release record.PastRelease) {
 	load := startClientLoad(t, c)
 
 	c.Bin = Binary
-	if out := RunEider(t, c, "cluster", "status", "-c", c.Config); !strings.Contains(out, " v"+version+"\n") {
-		t.Errorf("cluster status does not show version %s:\n%s", version, out)
-	}
+	assert.Contains(t, RunEider(t, c, "cluster", "status", "-c", c.Config), " v"+version+"\n")
+
+	// Upgrade without finishing.
 	c.Bin = old
 	restartWith(Binary)
 	c.Bin = Binary
@@ -74,21 +79,23 @@ func testDowngrade(t *testing.T, release record.PastRelease) {
 			return strings.Contains(RunEider(t, c, "cluster", "status", "-c", c.Config), "each node can go back to release "+version)
 		}))
 	}
+
 	backup := useSharedFeatures(t, c, release.Commit)
 
+	// After the downgrade, the release has every change and can work with it.
 	restartWith(old)
 	c.Bin = old
 	load.stop()
 	RunEider(t, c, "backup", "verify", backup)
+
 	for _, node := range c.Nodes {
 		for _, name := range load.acknowledged {
-			if got := node.Data(name, dns.TypeA); len(got) != 1 {
-				t.Fatalf("node %s lacks %s, which was acknowledged", node.ID, name)
-			}
+			require.Len(t, node.Data(name, dns.TypeA), 1, "node %s lacks %s, which was acknowledged", node.ID, name)
 		}
 		WaitData(t, node, "after.signed.test.", dns.TypeA, "192.0.2.20")
 		WaitData(t, node, "www.loaded.test.", dns.TypeA, "192.0.2.80")
 	}
+
 	RunEider(t, c, "dnssec", "check", "-c", c.Config, "signed.test")
 	RunEider(t, c, "zone", "history", "-c", c.Config, "loaded.test")
 	RunEider(t, c, "zone", "delete", "-c", c.Config, "loaded.test")
@@ -154,6 +161,7 @@ func startClientLoad(t *testing.T, c *eidertest.Cluster) *clientLoad {
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	var queries atomic.Int64
+
 	running.Go(func() {
 		for i := 0; ctx.Err() == nil; i++ {
 			name := fmt.Sprintf("w%d.load.test.", i)
@@ -170,6 +178,7 @@ func startClientLoad(t *testing.T, c *eidertest.Cluster) *clientLoad {
 			}
 		}
 	})
+
 	running.Go(func() {
 		for i := 0; ctx.Err() == nil; i++ {
 			answered := false
@@ -180,9 +189,8 @@ func startClientLoad(t *testing.T, c *eidertest.Cluster) *clientLoad {
 					break
 				}
 			}
-			if !answered {
-				t.Errorf("query %d: no node answered", i)
-			}
+			assert.True(t, answered, "query %d: no node answered", i)
+
 			queries.Add(1)
 			select {
 			case <-ctx.Done():
@@ -190,6 +198,7 @@ func startClientLoad(t *testing.T, c *eidertest.Cluster) *clientLoad {
 			}
 		}
 	})
+
 	l.stop = sync.OnceFunc(func() {
 		cancel()
 		running.Wait()

@@ -5,11 +5,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -70,6 +71,7 @@ func TestFilesOwnedByRoot(t *testing.T) {
 	_, node := startWithServiceUser(t)
 	segments, err := filepath.Glob(filepath.Join(node.DataDir, "raft.wal", "*"))
 	Must(t, err)
+
 	for _, path := range append(segments, filepath.Join(node.DataDir, "identity.json"), filepath.Join(node.DataDir, "raft.db"),
 		filepath.Join(node.DataDir, "store.db"), filepath.Join(node.DataDir, "commit-hint")) {
 		name := filepath.Base(path)
@@ -79,18 +81,19 @@ func TestFilesOwnedByRoot(t *testing.T) {
 			} else if _, err := node.Stop(); err != nil {
 				t.Fatal(err)
 			}
+			scenario := name + " owned by root, node " + shutdown + " before"
 			Must(t, os.Chown(path, 0, 0))
 			logOffset := len(node.Log())
 			Must(t, node.Start())
-			if !node.Wait(eidertest.Patience) {
-				t.Fatalf("%s owned by root, node %s before: it keeps running", name, shutdown)
-			}
-			if got := node.Log()[logOffset:]; !strings.Contains(got, name+" belongs to root") || !strings.Contains(got, "chown -R") {
-				t.Errorf("%s owned by root, node %s before: log is\n%s", name, shutdown, got)
-			}
-			if _, err := os.Stat(filepath.Join(node.DataDir, "quarantine")); err == nil {
-				t.Fatalf("%s owned by root, node %s before: files were quarantined", name, shutdown)
-			}
+			require.True(t, node.Wait(eidertest.Patience), "%s: it keeps running", scenario)
+
+			got := node.Log()[logOffset:]
+			assert.Contains(t, got, name+" belongs to root", scenario)
+			assert.Contains(t, got, "chown -R", scenario)
+
+			_, err := os.Stat(filepath.Join(node.DataDir, "quarantine"))
+			require.Error(t, err, "%s: files were quarantined", scenario)
+
 			Must(t, os.Chown(path, serviceUID, serviceUID))
 			Must(t, node.Start())
 			WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -76,6 +78,7 @@ func TestFlippedBitIsRepairedOnce(t *testing.T) {
 	for _, node := range c.Nodes { // the others no longer need the entry from its memory
 		WaitData(t, node, "flips.zone.test.", dns.TypeTXT, `"`+rightText+`"`)
 	}
+
 	RunEider(t, c, "acl", "add", "--socket", n.Socket, "--allow", "transfer", "--prefix", "127.0.0.0/8", "--zone", "zone.test")
 	incarnation := func() string {
 		var identity struct{ Incarnation string }
@@ -83,31 +86,36 @@ func TestFlippedBitIsRepairedOnce(t *testing.T) {
 		Must(t, errors.Join(err, json.Unmarshal(text, &identity)))
 		return identity.Incarnation
 	}
+
+	// The first flip is repaired.
 	before := incarnation()
 	flipInMemory(t, n)
 	probe, err := n.Probe(50, "flips.zone.test.", dns.TypeTXT, func(m *dns.Msg) bool { return len(m.Answer) == 1 })
 	Must(t, err)
 	added := 0
+
 	waitComparison(t, n, "the store is replaced", func(st monitor.NodeStatus) bool {
 		added++
 		WantLine(t, other, fmt.Sprintf("ADD: h%d.zone.test A 192.0.2.1", added), "OK")
 		return strings.Contains(n.Log(), "store replaced by that of the majority") && st.Diverged == 0
 	})
+
 	WaitData(t, n, "flips.zone.test.", dns.TypeTXT, `"`+rightText+`"`)
 	Must(t, probe.Stop())
 	RequireSameStores(t, c)
 	waitHealthReports(t, c, other, "node "+n.ID, "differed from that of the majority")
-	saved, _ := filepath.Glob(filepath.Join(n.DataDir, "quarantine", "left-behind", "*"))
-	if len(saved) != 1 {
-		t.Fatalf("saved files: %v", saved)
-	}
-	if _, err := store.Verify(saved[0]); err != nil {
-		t.Error(err)
-	}
-	if after := incarnation(); after != before || after == "" {
-		t.Errorf("the incarnation has changed from %q to %q", before, after)
-	}
 
+	// The node keeps the old store in quarantine, and its incarnation.
+	saved, _ := filepath.Glob(filepath.Join(n.DataDir, "quarantine", "left-behind", "*"))
+	require.Len(t, saved, 1, "saved files")
+
+	_, err = store.Verify(saved[0])
+	assert.NoError(t, err)
+	after := incarnation()
+	assert.Equal(t, before, after)
+	assert.NotEmpty(t, after)
+
+	// The second flip is left to the operator.
 	_, err = n.Stop()
 	Must(t, err)
 	Must(t, n.Start())
@@ -116,12 +124,14 @@ func TestFlippedBitIsRepairedOnce(t *testing.T) {
 	waitHealthReports(t, c, other, "CRITICAL", "node "+n.ID+": its data differs", "it was already repaired")
 	waitComparison(t, n, "the node is stale", func(st monitor.NodeStatus) bool { return st.Staleness > 4 })
 	WaitData(t, n, "flips.zone.test.", dns.TypeTXT, `"`+flippedText+`"`)
-	if r, err := n.Ask("tcp", "zone.test.", dns.TypeAXFR); err != nil || r.Rcode != dns.RcodeServerFailure {
-		t.Errorf("the diverged node transfers the zone: %v %v", r, err)
-	}
-	if out, err := c.Run("cluster", "transfer-leader", n.ID, "--socket", other.Socket); err == nil {
-		t.Errorf("the diverged node became the leader: %s", out)
-	}
+
+	r, err := n.Ask("tcp", "zone.test.", dns.TypeAXFR)
+	require.NoError(t, err)
+	assert.Equal(t, dns.RcodeServerFailure, r.Rcode, "the diverged node transfers the zone")
+
+	out, err := c.Run("cluster", "transfer-leader", n.ID, "--socket", other.Socket)
+	assert.Error(t, err, "the diverged node became the leader: %s", out)
+
 	n.Kill() // its store differs
 }
 

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -83,6 +84,7 @@ func TestFullDisks(t *testing.T) {
 	mountSmallDisks(t, c)
 	t.Cleanup(c.StopAll) // runs before the file systems are unmounted
 	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+
 	for i, node := range c.Nodes {
 		args := []string{}
 		if i == 0 {
@@ -90,9 +92,11 @@ func TestFullDisks(t *testing.T) {
 		}
 		Must(t, node.Start(args...))
 	}
+
 	for _, node := range c.Nodes {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
+
 	isCorrect := func(m *dns.Msg) bool {
 		return m.Rcode == dns.RcodeSuccess && len(m.Answer) == 1 && strings.HasSuffix(m.Answer[0].String(), "192.0.2.80")
 	}
@@ -102,6 +106,7 @@ func TestFullDisks(t *testing.T) {
 		Must(t, err)
 		probes = append(probes, p)
 	}
+
 	waitAccepted := func(what string, node *eidertest.Node, name string) {
 		t.Helper()
 		Must(t, eidertest.Until(what, func() bool {
@@ -110,6 +115,7 @@ func TestFullDisks(t *testing.T) {
 		}))
 	}
 
+	// The disk of a follower is full.
 	leader := LeaderIndex(t, c)
 	full := c.Nodes[(leader+1)%3]
 	other := c.Nodes[(leader+2)%3]
@@ -118,29 +124,35 @@ func TestFullDisks(t *testing.T) {
 	Must(t, os.Remove(ballastPath(full)))
 	waitAccepted("a change on the follower after space was freed", full, "one-after")
 
+	// The disk of the leader is full.
 	leader = LeaderIndex(t, c)
 	full = c.Nodes[leader]
 	other = c.Nodes[(leader+1)%3]
 	fillDisk(t, full)
+
 	Must(t, eidertest.Until("another leader", func() bool {
 		_, _, err := growRaftLog(other)
 		return err == nil && LeaderIndex(t, c) != leader
 	}))
+
 	waitAccepted("a change while the former leader's disk is full", other, "leader")
 	Must(t, os.Remove(ballastPath(full)))
 	waitAccepted("a change on the former leader", full, "leader-after")
 
+	// All disks are full.
 	quarantine := filepath.Join(c.Nodes[0].DataDir, datadir.QuarantineDir)
 	Must(t, os.MkdirAll(quarantine, 0o700))
 	for _, node := range c.Nodes {
 		fillDisk(t, node)
 	}
+
 	for _, node := range c.Nodes {
 		Must(t, eidertest.Until("a change is refused with a reason", func() bool {
 			added, removed, err := growRaftLog(node)
 			return err == nil && (strings.HasPrefix(added, "UNAVAILABLE: ") || strings.HasPrefix(removed, "UNAVAILABLE: "))
 		}))
 	}
+
 	// On one node, a quarantined file occupies the space. The node deletes it automatically.
 	Must(t, os.Rename(ballastPath(c.Nodes[0]), filepath.Join(quarantine, "store.db-20260101T000000.000000")))
 	for _, node := range c.Nodes[1:] {
@@ -149,20 +161,21 @@ func TestFullDisks(t *testing.T) {
 	for _, node := range c.Nodes {
 		waitAccepted("a change after space was freed on all nodes", node, "all-"+node.ID)
 	}
+
 	for i, node := range c.Nodes {
 		for _, name := range []string{"one", "one-after", "leader", "leader-after", "all-0", "all-1", "all-2"} {
 			WaitData(t, node, name+".zone.test.", dns.TypeA, "192.0.2.9")
 		}
 		Must(t, probes[i].Stop())
-		if !node.Running() {
-			t.Errorf("node %s exited:\n%s", node.ID, Tail(node.Log(), 2000))
-		}
+		assert.True(t, node.Running(), "node %s exited:\n%s", node.ID, Tail(node.Log(), 2000))
 	}
+
 	Must(t, eidertest.Until("the quarantined file is deleted", func() bool { // as soon as a write needs the space
 		_, _, _ = growRaftLog(c.Nodes[0])
 		entries, err := os.ReadDir(quarantine)
 		return err == nil && len(entries) == 0
 	}))
+
 	RequireSameStores(t, c)
 }
 
@@ -187,9 +200,11 @@ func TestFullRaftDir(t *testing.T) {
 			for _, node := range c.Nodes {
 				Must(t, node.Start("-z", ZoneFile(c)))
 			}
+
 			for _, node := range c.Nodes {
 				WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 			}
+
 			leader := LeaderIndex(t, c)
 			full := c.Nodes[leader]
 			other := c.Nodes[(leader+1)%3]
@@ -198,6 +213,7 @@ func TestFullRaftDir(t *testing.T) {
 				return m.Rcode == dns.RcodeSuccess && len(m.Answer) == 1 && strings.HasSuffix(m.Answer[0].String(), "192.0.2.80")
 			})
 			Must(t, err)
+
 			pid := full.Pid()
 			t.Cleanup(func() {
 				if t.Failed() {
@@ -205,32 +221,37 @@ func TestFullRaftDir(t *testing.T) {
 				}
 			})
 
+			// The leader steps down when the disk of its log is full.
 			quarantine := filepath.Join(dir, datadir.QuarantineDir)
 			Must(t, os.MkdirAll(quarantine, 0o700))
 			fillDiskWith(t, filepath.Join(dir, "ballast"))
+
 			Must(t, eidertest.Until("another leader", func() bool {
 				_, _, err := growRaftLog(other)
 				var s NodeStatus
 				return err == nil && other.Get("/v1/status", &s) == nil && s.Leader != "" && s.Leader != full.ID
 			}))
+
 			waitWritable(t, other, "ADD: one.zone.test A 192.0.2.9")
 
+			// It frees the space that a quarantined file occupies, and catches up.
 			Must(t, os.Rename(filepath.Join(dir, "ballast"), filepath.Join(quarantine, "raft.db-20260101T000000.000000")))
 			WaitData(t, full, "one.zone.test.", dns.TypeA, "192.0.2.9")
 			waitWritable(t, full, "ADD: two.zone.test A 192.0.2.9")
+
 			Must(t, eidertest.Until("the quarantine directory is empty", func() bool {
 				list, err := os.ReadDir(quarantine)
 				return err == nil && len(list) == 0
 			}))
+
 			Must(t, probe.Stop())
-			if full.Pid() != pid {
-				t.Errorf("the process exited:\n%s", Tail(full.Log(), 2000))
-			}
+			assert.Equal(t, pid, full.Pid(), "the process exited")
+
 			for _, name := range []string{"raft.db", "raft.wal", datadir.QuarantineDir} {
-				if _, err := os.Lstat(filepath.Join(full.DataDir, name)); !errors.Is(err, os.ErrNotExist) {
-					t.Errorf("%s is in the data directory (%v)", name, err)
-				}
+				_, err := os.Lstat(filepath.Join(full.DataDir, name))
+				assert.ErrorIs(t, err, os.ErrNotExist, name)
 			}
+
 			RequireSameStores(t, c)
 		})
 	}

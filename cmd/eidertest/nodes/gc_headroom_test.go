@@ -7,6 +7,9 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -16,7 +19,7 @@ import (
 func TestGCHeadroom(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
-	percent := regexp.MustCompile(`(?m)^go_gc_gogc_percent (\S+)$`)
+	metric := regexp.MustCompile(`(?m)^go_gc_gogc_percent (\S+)$`)
 	get := func(path string) string {
 		r, err := http.Get("http://" + c.Nodes[0].HTTP + path)
 		Must(t, err)
@@ -25,21 +28,21 @@ func TestGCHeadroom(t *testing.T) {
 		Must(t, err)
 		return string(b)
 	}
-	read := func() float64 {
-		m := percent.FindStringSubmatch(get("/metrics"))
-		if m == nil {
-			t.Fatal("/metrics has no go_gc_gogc_percent")
-		}
+
+	gcPercent := func() float64 {
+		m := metric.FindStringSubmatch(get("/metrics"))
+		require.NotNil(t, m, "/metrics has no go_gc_gogc_percent")
 		p, err := strconv.ParseFloat(m[1], 64)
 		Must(t, err)
 		return p
 	}
-	if p := read(); p <= 100 {
-		t.Errorf("GOGC is %v at the start, want more than 100", p)
-	}
+
+	assert.Greater(t, gcPercent(), float64(100))
+
 	for range 3 {
 		_, err := c.Nodes[0].Fetch("/debug/pprof/heap?gc=1", eidertest.Patience) // runs the garbage collector
 		Must(t, err)
 	}
-	Must(t, eidertest.Until("GOGC stays above 100", func() bool { return read() > 100 }))
+
+	Must(t, eidertest.Until("GOGC stays above 100", func() bool { return gcPercent() > 100 }))
 }

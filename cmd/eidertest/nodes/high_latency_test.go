@@ -5,13 +5,11 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/miekg/dns"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/mesh"
 )
@@ -31,36 +29,44 @@ func TestHighLatencyCluster(t *testing.T) {
 	network.Each(func(from, to int) {
 		network.Set(from, to, mesh.Conditions{Delay: *nodeRoundTrip / 2, Jitter: *nodeRoundTrip / 10, Loss: 0.005})
 	})
+
 	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	Must(t, c.StartAll("-z", ZoneFile(c)))
 	for _, node := range c.Nodes {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
 	leader := LeaderIndex(t, c)
-	for i, node := range c.Nodes {
-		var took []time.Duration
-		for k := range 5 {
-			start := time.Now()
-			WantLine(t, node, fmt.Sprintf("ADD: far%d-%s.zone.test A 192.0.2.1", k, node.ID), "OK")
-			took = append(took, time.Since(start))
+
+	t.Run("every node accepts and receives changes", func(t *testing.T) {
+		for i, node := range c.Nodes {
+			var took []time.Duration
+			for k := range 5 {
+				start := time.Now()
+				WantLine(t, node, fmt.Sprintf("ADD: far%d-%s.zone.test A 192.0.2.1", k, node.ID), "OK")
+				took = append(took, time.Since(start))
+			}
+
+			slices.Sort(took)
+			t.Logf("a change on node %s (leader: %t) takes %v", node.ID, i == leader, took[len(took)/2].Round(time.Millisecond))
 		}
-		slices.Sort(took)
-		t.Logf("a change on node %s (leader: %t) takes %v", node.ID, i == leader, took[len(took)/2].Round(time.Millisecond))
-	}
-	for _, node := range c.Nodes {
-		WaitData(t, node, "far4-2.zone.test.", dns.TypeA, "192.0.2.1")
-	}
-	oldLeader := c.Nodes[leader]
-	oldLeader.Kill()
-	survivor := c.Nodes[(leader+1)%3]
-	start := time.Now()
-	Must(t, eidertest.Until("a change is accepted without the old leader", func() bool {
-		response, err := survivor.Line("ADD: after.zone.test A 192.0.2.2")
-		return err == nil && (strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED"))
-	}))
-	t.Logf("a change was accepted %v after the leader died", time.Since(start).Round(time.Millisecond))
-	Must(t, oldLeader.Start())
-	for _, node := range c.Nodes {
-		WaitData(t, node, "after.zone.test.", dns.TypeA, "192.0.2.2")
-	}
+
+		for _, node := range c.Nodes {
+			WaitData(t, node, "far4-2.zone.test.", dns.TypeA, "192.0.2.1")
+		}
+	})
+
+	t.Run("a failed leader is replaced", func(t *testing.T) {
+		oldLeader := c.Nodes[leader]
+		oldLeader.Kill()
+		survivor := c.Nodes[(leader+1)%3]
+		start := time.Now()
+
+		waitWritable(t, survivor, "ADD: after.zone.test A 192.0.2.2")
+
+		t.Logf("a change was accepted %v after the leader died", time.Since(start).Round(time.Millisecond))
+		Must(t, oldLeader.Start())
+		for _, node := range c.Nodes {
+			WaitData(t, node, "after.zone.test.", dns.TypeA, "192.0.2.2")
+		}
+	})
 }

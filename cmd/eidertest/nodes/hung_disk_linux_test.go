@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -185,6 +187,7 @@ func hangLeaderDisk(t *testing.T, c *eidertest.Cluster) time.Duration {
 			}
 		}
 	}()
+
 	thaw := freezeDisk(t, leader.DataDir)
 	start := time.Now()
 	change := make(chan bool, 1)
@@ -192,48 +195,48 @@ func hangLeaderDisk(t *testing.T, c *eidertest.Cluster) time.Duration {
 		got, err := other.Line("ADD: hung.zone.test A 192.0.2.9")
 		change <- err == nil && strings.HasPrefix(got, "OK")
 	}()
+
 	Must(t, eidertest.Until("another leader", func() bool {
 		var s NodeStatus
 		return other.Get("/v1/status", &s) == nil && s.Leader != "" && s.Leader != leader.ID
 	}))
+
 	took := time.Since(start)
 	close(stop)
 	<-stopped
 	acknowledged := <-change
-	Must(t, eidertest.Until("a change while the disk hangs", func() bool {
-		got, err := other.Line("ADD: meanwhile.zone.test A 192.0.2.9")
-		return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
-	}))
+
+	waitWritable(t, other, "ADD: meanwhile.zone.test A 192.0.2.9")
+
+	// Readiness, status and metrics report the hung disk.
 	var code int
 	var text string
-	if err := eidertest.Until("/ready returns 200 and names the blocked write", func() bool {
+	err = eidertest.Until("/ready returns 200 and names the blocked write", func() bool {
 		code, text = Readiness(leader)
 		return code == http.StatusOK && hungDiskWarning.MatchString(text)
-	}); err != nil {
-		t.Fatalf("%v: got %d, %s", err, code, text)
-	}
+	})
+	require.NoError(t, err, "got %d, %s", code, text)
+
 	Must(t, eidertest.Until("cluster status reports the blocked write", func() bool {
 		out, err := c.Run("cluster", "status", "--socket", other.Socket)
 		return err == nil && hungDiskWarning.MatchString(out) && strings.Contains(out, "node "+leader.ID+": a write to ")
 	}))
-	if MetricValue(t, leader, "eider_disk_troubles") == 0 {
-		t.Error("the metrics do not report the hung disk")
-	}
+	assert.NotZero(t, MetricValue(t, leader, "eider_disk_troubles"), "the metrics do not report the hung disk")
 
+	// The same process continues when the disk responds again.
 	thaw()
 	WaitData(t, leader, "meanwhile.zone.test.", dns.TypeA, "192.0.2.9")
 	Must(t, eidertest.Until("the node is ready", func() bool {
 		code, text := Readiness(leader)
 		return code == http.StatusOK && text == "ready"
 	}))
+
 	WantLine(t, leader, "ADD: after.zone.test A 192.0.2.9", "OK")
 	Must(t, probe.Stop())
 	if acknowledged {
 		WaitData(t, leader, "hung.zone.test.", dns.TypeA, "192.0.2.9")
 	}
-	if leader.Pid() != pid {
-		t.Errorf("the process exited:\n%s", Tail(leader.Log(), 2000))
-	}
+	assert.Equal(t, pid, leader.Pid(), "the process exited:\n%s", Tail(leader.Log(), 2000))
 	return took
 }
 

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -28,6 +30,7 @@ func TestRacedGarbageOnEveryInput(t *testing.T) {
 	var before Digest
 	Must(t, node.Get("/v1/digest", &before))
 	rnd := rand.New(rand.NewPCG(1, 2))
+
 	junk := func(n int) []byte {
 		b := make([]byte, n)
 		for i := range b {
@@ -43,11 +46,13 @@ func TestRacedGarbageOnEveryInput(t *testing.T) {
 		} {
 			WantLine(t, node, line, "ERROR: ")
 		}
+
 		WantLine(t, node, "ADD: else.where A 1.2.3.4", "REFUSED: ")
 		WantLine(t, node, "ADD: www.zone.test CNAME x.zone.test", "REFUSED: ")
 		Must(t, node.Type(string(junk(10_000))+"\nGARBAGE\n"))
 		Must(t, eidertest.Until("a response after the garbage", func() bool { return strings.Contains(node.Output(), "GARBAGE") }))
 	})
+
 	t.Run("streams", func(t *testing.T) {
 		for network, addr := range map[string]string{"unix": node.Socket, "tcp": node.Raft} {
 			for i := range 50 {
@@ -60,26 +65,31 @@ func TestRacedGarbageOnEveryInput(t *testing.T) {
 				if i == 1 {
 					b = []byte("GET /" + strings.Repeat("y", 1<<20) + " HTTP/1.1\r\n\r\n")
 				}
+
 				Must(t, conn.SetDeadline(time.Now().Add(time.Second)))
 				_, _ = conn.Write(b)
 				_, _ = conn.Read(make([]byte, 100))
 				conn.Close()
 			}
 		}
+
 		conn, err := net.Dial("tcp", node.Query)
 		Must(t, err)
 		_, _ = conn.Write(junk(5000))
 		conn.Close()
 	})
+
 	t.Run("packets", func(t *testing.T) {
 		conn, err := net.Dial("udp", node.Query)
 		Must(t, err)
 		defer conn.Close()
+
 		m := new(dns.Msg)
 		m.SetQuestion("www.zone.test.", dns.TypeA)
 		m.SetEdns0(1232, true)
 		good, err := m.Pack()
 		Must(t, err)
+
 		for range 20_000 {
 			b := junk(rnd.IntN(100))
 			if rnd.IntN(2) == 0 { // a valid query with a few bytes changed
@@ -88,9 +98,11 @@ func TestRacedGarbageOnEveryInput(t *testing.T) {
 					b[rnd.IntN(len(b))] = byte(rnd.Uint32())
 				}
 			}
+
 			_, _ = conn.Write(b)
 		}
 	})
+
 	t.Run("zone files", func(t *testing.T) {
 		dir := t.TempDir()
 		for i, text := range []string{
@@ -98,12 +110,13 @@ func TestRacedGarbageOnEveryInput(t *testing.T) {
 		} {
 			file := filepath.Join(dir, fmt.Sprintf("bad%d.test.zone", i))
 			Must(t, os.WriteFile(file, []byte(text), 0o644))
+
 			out, err := c.Run("zone", "load", "--socket", node.Socket, file)
-			if err == nil || !strings.Contains(out, "eider: zone load: ") {
-				t.Errorf("zone load of %.40q: %v %s", text, err, out)
-			}
+			require.Error(t, err, "zone load of %.40q: %s", text, out)
+			assert.Contains(t, out, "eider: zone load: ", "zone load of %.40q", text)
 		}
 	})
+
 	t.Run("config", func(t *testing.T) {
 		for _, text := range []string{
 			"", "{", `{"nodes": {}}`, `{"nodes": {"0": {"raft_loc": "x", "query_loc": 5, "huh": 1}}}`,
@@ -111,10 +124,11 @@ func TestRacedGarbageOnEveryInput(t *testing.T) {
 		} {
 			file := filepath.Join(t.TempDir(), "c.json")
 			Must(t, os.WriteFile(file, []byte(text), 0o644))
+
 			out, err := exec.Command(Binary, "node", "-n", "0", "-c", file).CombinedOutput()
-			if err == nil || !strings.HasPrefix(string(out), "eider: ") || strings.Contains(string(out), "goroutine") {
-				t.Errorf("config %.60q: %v, %s", text, err, out)
-			}
+			require.Error(t, err, "config %.60q: %s", text, out)
+			assert.Regexp(t, "^eider: ", string(out), "config %.60q", text)
+			assert.NotContains(t, string(out), "goroutine", "config %.60q", text)
 		}
 	})
 
@@ -124,13 +138,10 @@ func TestRacedGarbageOnEveryInput(t *testing.T) {
 		// The digest includes the IDs of refused changes, so check the zone itself.
 		out, err := c.Run("zone", "dump", "--socket", node.Socket, "zone.test")
 		Must(t, err)
-		if !strings.Contains(out, "serial 10\n") {
-			t.Errorf("garbage changed the zone:\n%s", out)
-		}
+		assert.Contains(t, out, "serial 10\n", "garbage changed the zone")
 	}
-	if !node.Running() {
-		t.Fatal("garbage stopped the process")
-	}
+	require.True(t, node.Running(), "garbage stopped the process")
+
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	WantLine(t, node, "ADD: still.zone.test A 192.0.2.7", "OK")
 }
@@ -143,12 +154,14 @@ func TestClusterSizes(t *testing.T) {
 		if n == 12 && (testing.Short() || RaceEnabled) {
 			continue // twelve processes with the race detector are too much for two cores
 		}
+
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			c := NewCluster(t, n, nil)
 			Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 			for _, i := range rand.Perm(n) {
 				Must(t, c.Nodes[i].Start("-z", ZoneFile(c)))
 			}
+
 			want := []string{}
 			for i, node := range c.Nodes {
 				WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
@@ -157,8 +170,10 @@ func TestClusterSizes(t *testing.T) {
 					got, err := node.Line("ADD: sizes.zone.test A " + addr)
 					return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
 				}))
+
 				want = append(want, addr)
 			}
+
 			for _, node := range c.Nodes {
 				WaitData(t, node, "sizes.zone.test.", dns.TypeA, want...)
 			}

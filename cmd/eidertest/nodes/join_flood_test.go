@@ -1,7 +1,6 @@
 package nodes_test
 
 import (
-	"errors"
 	"io"
 	"net"
 	"os"
@@ -10,6 +9,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -23,6 +24,7 @@ func TestIdleJoinConnectionsAreLimited(t *testing.T) {
 	down := c.Nodes[(LeaderIndex(t, c)+1)%3]
 	target := c.Nodes[(LeaderIndex(t, c)+2)%3]
 	down.Kill()
+
 	const clients, connsPerClient = 10, 30 // more than the join service accepts; concurrent, because it times out quickly
 	var held []net.Conn
 	defer func() {
@@ -30,6 +32,7 @@ func TestIdleJoinConnectionsAreLimited(t *testing.T) {
 			conn.Close()
 		}
 	}()
+
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for i := range clients {
@@ -44,28 +47,31 @@ func TestIdleJoinConnectionsAreLimited(t *testing.T) {
 					conn.Close()
 					continue
 				}
+
 				mu.Lock()
 				held = append(held, conn)
 				mu.Unlock()
 			}
 		})
 	}
+
 	wg.Wait()
 	if len(held) == 0 {
 		t.Skip("no additional loopback addresses are available")
 	}
+
+	// The cluster works while the connections are held.
 	Must(t, down.Start())
 	WaitData(t, down, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	WantLine(t, target, "ADD: flooded.zone.test A 192.0.2.1", "OK")
+
 	start := time.Now()
 	for _, conn := range held { // the node must close each idle connection
 		conn.SetReadDeadline(start.Add(eidertest.Patience))
-		if _, err := io.Copy(io.Discard, conn); errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Fatalf("an idle connection is still open after %v: %v", time.Since(start), err)
-		}
+		_, err := io.Copy(io.Discard, conn)
+		require.NotErrorIs(t, err, os.ErrDeadlineExceeded, "an idle connection is still open after %v", time.Since(start))
 	}
-	if refused := MetricValue(t, target, `eider_cluster_port_refused_total{reason="crowd"}`); refused == 0 {
-		t.Error("no connection was refused")
-	}
+	assert.NotZero(t, MetricValue(t, target, `eider_cluster_port_refused_total{reason="crowd"}`), "no connection was refused")
+
 	WaitData(t, down, "flooded.zone.test.", dns.TypeA, "192.0.2.1")
 }

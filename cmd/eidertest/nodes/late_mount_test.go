@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -96,10 +97,12 @@ func TestSingleNodeLosesNothingToALateRaftDir(t *testing.T) {
 	node := c.Nodes[0]
 	dir := filepath.Join(c.Dir, "log")
 	volume := t.TempDir()
+
 	stop := func() {
 		_, err := node.Stop()
 		Must(t, err)
 	}
+
 	var names []string
 	startAndAdd := func(name string) {
 		Must(t, node.Start())
@@ -109,6 +112,8 @@ func TestSingleNodeLosesNothingToALateRaftDir(t *testing.T) {
 			WaitData(t, node, name+".zone.test.", dns.TypeA, "192.0.2.1")
 		}
 	}
+
+	// The log moves to a volume.
 	stop()
 	for _, name := range []string{"raft.db", "raft.wal"} {
 		Must(t, os.RemoveAll(filepath.Join(node.DataDir, name)))
@@ -117,6 +122,7 @@ func TestSingleNodeLosesNothingToALateRaftDir(t *testing.T) {
 	redirectPath(t, dir, volume)
 	startAndAdd("before-crash")
 
+	// After a crash, the node does not start without the volume.
 	node.Kill()
 	redirectPath(t, dir, t.TempDir())
 	_ = node.Start() // the node may already have exited
@@ -126,16 +132,17 @@ func TestSingleNodeLosesNothingToALateRaftDir(t *testing.T) {
 	redirectPath(t, dir, volume)
 	startAndAdd("before-stop")
 
+	// After a clean stop it does, and sets the outdated log aside when the volume returns.
 	stop()
 	redirectPath(t, dir, t.TempDir())
 	startAndAdd("before-mount")
 	redirectPath(t, dir, volume)
 	stop()
 	startAndAdd("after-mount")
-	if kept, _ := filepath.Glob(filepath.Join(volume, "quarantine", "left-behind", "raft.db-*")); len(kept) != 1 {
-		t.Errorf("kept logs: %v", kept)
-	}
+	kept, _ := filepath.Glob(filepath.Join(volume, "quarantine", "left-behind", "raft.db-*"))
+	assert.Len(t, kept, 1, "kept logs")
 
+	// The volume never returns.
 	node.Kill()
 	redirectPath(t, dir, t.TempDir())
 	Must(t, os.Mkdir(filepath.Join(dir, "raft.wal"), 0o700)) // the advice for a log that is lost for good

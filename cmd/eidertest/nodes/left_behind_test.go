@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -53,16 +54,20 @@ func TestLeftBehindNodeRejoins(t *testing.T) {
 	b, err = json.Marshal(config)
 	Must(t, err)
 	Must(t, os.WriteFile(c.Config, b, 0o644))
+
 	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	for _, n := range c.Nodes {
 		Must(t, n.Start("-z", ZoneFile(c)))
 	}
+
 	recovered := c.Nodes[0]
 	second := c.Nodes[1]
 	absent := c.Nodes[2]
 	for _, n := range c.Nodes {
 		WaitData(t, n, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
+
+	// One node misses a change and the recovery.
 	WantLine(t, recovered, "ADD: one.zone.test A 192.0.2.1", "OK")
 	WaitData(t, absent, "one.zone.test.", dns.TypeA, "192.0.2.1")
 	_, err = absent.Stop()
@@ -74,48 +79,60 @@ func TestLeftBehindNodeRejoins(t *testing.T) {
 	RunEider(t, c, "cluster", "recover", "--yes", recovered.DataDir)
 	Must(t, recovered.Start())
 	WaitLeader(t, recovered)
-	Must(t, second.Start()) // it has the complete recovered history
-	Must(t, eidertest.Until("the second node rejoins as a voter", func() bool { return VoterIDs(second) == "0 1" && epochOf(second) == 1 }))
-	if countQuarantined(t, second, "store.db") != 0 || countQuarantined(t, second, "raft.db") != 1 {
-		t.Errorf("want only the log in quarantine:\n%s", Tail(second.Log(), 2000))
-	}
 
-	second.Kill() // now there is no leader to admit nodes
-	Must(t, eidertest.Until("no leader is left", func() bool {
-		var s NodeStatus
-		return recovered.Get("/v1/status", &s) == nil && s.Leader == ""
-	}))
-	Must(t, absent.Start())
-	Must(t, eidertest.Until("the absent node reports why it is not ready", func() bool {
-		code, text := Readiness(absent)
-		return code == http.StatusServiceUnavailable && strings.Contains(text, "left behind by a recovery")
-	}))
-	Must(t, eidertest.Until("the absent node is stale and follows stale_answer", func() bool {
-		r, err := absent.Ask("udp", "one.zone.test", dns.TypeA)
-		var st struct {
-			Stale bool   `json:"stale"`
-			Left  uint64 `json:"left_behind"`
-		}
-		return err == nil && r.Rcode == dns.RcodeServerFailure && absent.Get("/v1/status", &st) == nil && st.Stale && st.Left == 1
-	}))
-	got, err := absent.Line("ADD: none.zone.test A 192.0.2.9")
-	Must(t, err)
-	if !strings.HasPrefix(got, "UNAVAILABLE") || !strings.Contains(got, "left behind by a recovery") {
-		t.Errorf("a change at a node left behind: %s", got)
-	}
-	pid := absent.Pid()
-	Must(t, second.Start())
-	Must(t, eidertest.Until("three nodes are voters again", func() bool { return VoterIDs(absent) == "0 1 2" && epochOf(absent) == 1 }))
-	WaitData(t, absent, "two.zone.test.", dns.TypeA, "192.0.2.2")
-	if absent.Pid() != pid || countQuarantined(t, absent, "store.db") != 0 ||
-		!Logs(absent, "rejoining the recovered cluster with the existing checkpoint") {
-		t.Errorf("the node did not keep its data:\n%s", Tail(absent.Log(), 2000))
-	}
-	Must(t, eidertest.Until("the node is ready", func() bool {
-		code, text := Readiness(absent)
-		return code == http.StatusOK && text == "ready"
-	}))
-	WantLine(t, absent, "ADD: three.zone.test A 192.0.2.3", "OK")
+	t.Run("a node with the complete history discards only its log", func(t *testing.T) {
+		Must(t, second.Start())
+		Must(t, eidertest.Until("the second node rejoins as a voter", func() bool {
+			return VoterIDs(second) == "0 1" && epochOf(second) == 1
+		}))
+		assert.Zero(t, countQuarantined(t, second, "store.db"), "want only the log in quarantine:\n%s", Tail(second.Log(), 2000))
+		assert.Equal(t, 1, countQuarantined(t, second, "raft.db"), "log:\n%s", Tail(second.Log(), 2000))
+	})
+
+	t.Run("without a leader, the absent node is stale and reports why", func(t *testing.T) {
+		second.Kill()
+		Must(t, eidertest.Until("no leader is left", func() bool {
+			var s NodeStatus
+			return recovered.Get("/v1/status", &s) == nil && s.Leader == ""
+		}))
+
+		Must(t, absent.Start())
+		Must(t, eidertest.Until("the absent node reports why it is not ready", func() bool {
+			code, text := Readiness(absent)
+			return code == http.StatusServiceUnavailable && strings.Contains(text, "left behind by a recovery")
+		}))
+
+		Must(t, eidertest.Until("the absent node is stale and follows stale_answer", func() bool {
+			r, err := absent.Ask("udp", "one.zone.test", dns.TypeA)
+			var st struct {
+				Stale bool   `json:"stale"`
+				Left  uint64 `json:"left_behind"`
+			}
+			return err == nil && r.Rcode == dns.RcodeServerFailure && absent.Get("/v1/status", &st) == nil && st.Stale && st.Left == 1
+		}))
+
+		got, err := absent.Line("ADD: none.zone.test A 192.0.2.9")
+		Must(t, err)
+		assert.Regexp(t, "^UNAVAILABLE", got, "a change at a node left behind")
+		assert.Contains(t, got, "left behind by a recovery")
+	})
+
+	t.Run("with a leader, it rejoins and keeps its data", func(t *testing.T) {
+		pid := absent.Pid()
+		Must(t, second.Start())
+		Must(t, eidertest.Until("three nodes are voters again", func() bool { return VoterIDs(absent) == "0 1 2" && epochOf(absent) == 1 }))
+		WaitData(t, absent, "two.zone.test.", dns.TypeA, "192.0.2.2")
+		assert.Equal(t, pid, absent.Pid(), "the process exited:\n%s", Tail(absent.Log(), 2000))
+		assert.Zero(t, countQuarantined(t, absent, "store.db"), "log:\n%s", Tail(absent.Log(), 2000))
+		assert.True(t, Logs(absent, "rejoining the recovered cluster with the existing checkpoint"), "log:\n%s", Tail(absent.Log(), 2000))
+
+		Must(t, eidertest.Until("the node is ready", func() bool {
+			code, text := Readiness(absent)
+			return code == http.StatusOK && text == "ready"
+		}))
+
+		WantLine(t, absent, "ADD: three.zone.test A 192.0.2.3", "OK")
+	})
 }
 
 // A node with changes that the recovered history lacks moves its files to quarantine and rejoins
@@ -128,18 +145,22 @@ func TestRacedLeftBehindNodeDiscardsDivergentState(t *testing.T) {
 	WaitData(t, recovered, "one.zone.test.", dns.TypeA, "192.0.2.1")
 	_, err := recovered.Stop()
 	Must(t, err)
+
 	for i := range 20 {
 		Must(t, eidertest.Until("the other two nodes commit a change", func() bool {
 			got, err := c.Nodes[1].Line(fmt.Sprintf("ADD: left%d.zone.test A 192.0.2.2", i))
 			return err == nil && strings.HasPrefix(got, "OK")
 		}))
 	}
+
 	for _, n := range c.Nodes[1:] {
 		WaitData(t, n, "left19.zone.test.", dns.TypeA, "192.0.2.2")
 	}
 	for _, n := range c.Nodes[1:] { // only now: the follower learns of the commit from the leader
 		n.Kill()
 	}
+
+	// The cluster is recovered from the node that lacks these changes.
 	RunEider(t, c, "cluster", "recover", "--yes", recovered.DataDir)
 	Must(t, recovered.Start())
 	WaitLeader(t, recovered)
@@ -147,26 +168,26 @@ func TestRacedLeftBehindNodeDiscardsDivergentState(t *testing.T) {
 	for _, n := range c.Nodes[1:] {
 		Must(t, n.Start())
 	}
+
 	for _, n := range c.Nodes[1:] {
 		Must(t, eidertest.Until("three nodes are voters again", func() bool { return VoterIDs(n) == "0 1 2" && epochOf(n) == 1 }))
 		WaitData(t, n, "new.zone.test.", dns.TypeA, "192.0.2.3")
 		WaitData(t, n, "left0.zone.test.", dns.TypeA)
-		if len(quarantinedFiles(t, n, "store.db", datadir.LeftBehindDir)) != 1 ||
-			len(quarantinedFiles(t, n, "raft.db", datadir.LeftBehindDir)) != 1 ||
-			!Logs(n, "not part of the recovered history") {
-			t.Errorf("node %s did not move its files to quarantine:\n%s", n.ID, Tail(n.Log(), 3000))
-		}
+		assert.Len(t, quarantinedFiles(t, n, "store.db", datadir.LeftBehindDir), 1, "node %s:\n%s", n.ID, Tail(n.Log(), 3000))
+		assert.Len(t, quarantinedFiles(t, n, "raft.db", datadir.LeftBehindDir), 1, "node %s:\n%s", n.ID, Tail(n.Log(), 3000))
+		assert.True(t, Logs(n, "not part of the recovered history"), "node %s:\n%s", n.ID, Tail(n.Log(), 3000))
+
 		Must(t, eidertest.Until("the node is ready", func() bool {
 			code, text := Readiness(n)
 			return code == http.StatusOK && text == "ready"
 		}))
 	}
+
 	WantLine(t, c.Nodes[1], "ADD: all.zone.test A 192.0.2.4", "OK")
 
 	health, _ := c.Run("cluster", "health", SocketOption(c.Nodes[1]))
 	_, advice, _ := strings.Cut(health, "sudo eider restore --dry-run ")
 	backup, _, _ := strings.Cut(advice, "`")
-	if out, _ := c.Run("restore", "--dry-run", backup, SocketOption(c.Nodes[1])); !strings.Contains(out, "left0") {
-		t.Errorf("the advice does not show the discarded changes:\n%s\n%s", health, out)
-	}
+	out, _ := c.Run("restore", "--dry-run", backup, SocketOption(c.Nodes[1]))
+	assert.Contains(t, out, "left0", "the advice does not show the discarded changes:\n%s", health)
 }

@@ -61,12 +61,14 @@ var recordModel = porcupine.NondeterministicModel{
 func TestCoreRacedHistoryIsLinearizable(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
+
 	const clients, records = 6, 4
 	start := time.Now()
 	stop := make(chan struct{})
 	var mu sync.Mutex
 	var history []porcupine.Operation
 	var wg sync.WaitGroup
+
 	for client := range clients {
 		wg.Go(func() {
 			rnd := rand.New(rand.NewPCG(1, uint64(client)))
@@ -77,16 +79,19 @@ func TestCoreRacedHistoryIsLinearizable(t *testing.T) {
 					return
 				default:
 				}
+
 				in := recordChange{record: rnd.IntN(records), add: rnd.IntN(2) == 0}
 				verb := "REMOVE:"
 				if in.add {
 					verb = "ADD:"
 				}
+
 				call := time.Since(start)
 				response, err := node.Line(fmt.Sprintf("%s hist.zone.test A 10.1.1.%d", verb, in.record))
 				end := time.Since(start)
 				word, _, _ := strings.Cut(response, " ")
 				var opErr *net.OpError
+
 				switch {
 				case errors.As(err, &opErr) && opErr.Op == "dial":
 					// The connection failed, so the line was never sent.
@@ -98,6 +103,7 @@ func TestCoreRacedHistoryIsLinearizable(t *testing.T) {
 						return
 					}
 					continue
+
 				case err != nil: // the node died while it processed the line
 					word = "unknown"
 					end = 1 << 62
@@ -107,6 +113,7 @@ func TestCoreRacedHistoryIsLinearizable(t *testing.T) {
 					word = "unknown"
 					end = 1 << 62
 				}
+
 				mu.Lock()
 				history = append(history,
 					porcupine.Operation{ClientId: len(history), Input: in, Output: word, Call: int64(call), Return: int64(end)})
@@ -114,6 +121,7 @@ func TestCoreRacedHistoryIsLinearizable(t *testing.T) {
 			}
 		})
 	}
+
 	countKnown := func() (n int) { // counts operations with a known outcome
 		mu.Lock()
 		defer mu.Unlock()
@@ -124,6 +132,7 @@ func TestCoreRacedHistoryIsLinearizable(t *testing.T) {
 		}
 		return n
 	}
+
 	for range 2 {
 		n := countKnown()
 		Must(t, eidertest.Until("100 more changes", func() bool { return countKnown() >= n+100 }))
@@ -132,10 +141,12 @@ func TestCoreRacedHistoryIsLinearizable(t *testing.T) {
 		LeaderIndex(t, c)
 		Must(t, leader.Start())
 	}
+
 	n := countKnown()
 	Must(t, eidertest.Until("100 more changes", func() bool { return countKnown() >= n+100 }))
 	close(stop)
 	wg.Wait()
+
 	t.Logf("%d of %d changes had a known outcome", countKnown(), len(history))
 	if result := porcupine.CheckOperationsTimeout(recordModel.ToModel(), history, eidertest.Patience); result != porcupine.Ok {
 		t.Errorf("the history of %d changes is %v", len(history), result)

@@ -1,7 +1,6 @@
 package nodes_test
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -59,6 +60,7 @@ func TestSwitchLogStore(t *testing.T) {
 	c := StartCluster(t, 3, map[string]any{"log_store": "bolt"})
 	forAll := func(v string) []string { return []string{v, v, v} }
 	total := 0
+
 	for round, kinds := range [][]string{
 		{"wal", "", ""}, {"wal", "wal", ""}, forAll("wal"), {"bolt", "wal", "wal"}, forAll(""), forAll("wal"),
 	} {
@@ -66,6 +68,7 @@ func TestSwitchLogStore(t *testing.T) {
 			waitWritable(t, c.Nodes[i%3], fmt.Sprintf("ADD: r%d.zone.test A 192.0.2.9", total))
 			total++
 		}
+
 		setLogStores(t, c, kinds, forAll(""))
 		if round%2 == 0 {
 			c.StopAll() // kill -9
@@ -79,6 +82,7 @@ func TestSwitchLogStore(t *testing.T) {
 				Must(t, node.Start())
 			}
 		}
+
 		LeaderIndex(t, c)
 		for i, node := range c.Nodes {
 			kind := kinds[i]
@@ -86,10 +90,11 @@ func TestSwitchLogStore(t *testing.T) {
 				kind = "bolt"
 			}
 			wantLogStore(t, node, kind)
-			if log := node.Log(); strings.Contains(log, "moved to quarantine") || strings.Contains(log, "log lost") {
-				t.Fatalf("node %s lost its log:\n%s", node.ID, Tail(log, 2000))
-			}
+			log := node.Log()
+			require.NotContains(t, log, "moved to quarantine", "node %s lost its log", node.ID)
+			require.NotContains(t, log, "log lost", "node %s lost its log", node.ID)
 		}
+
 		for i := range total {
 			WaitData(t, c.Nodes[(i+round)%3], fmt.Sprintf("r%d.zone.test.", i), dns.TypeA, "192.0.2.9")
 		}
@@ -107,53 +112,56 @@ func TestRaftDir(t *testing.T) {
 			kinds := []string{kind, kind, kind}
 			node := c.Nodes[1]
 			dir := filepath.Join(c.Dir, "logs", "of-1")
+
 			stop := func() {
 				t.Helper()
 				_, err := node.Stop()
 				Must(t, err)
 			}
+
+			// The node exits until its log is moved to raft_dir.
 			stop()
 			setLogStores(t, c, kinds, []string{"", dir, ""})
 			_ = node.Start() // the node may already have exited
 			Must(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
-			if log := node.Log(); !strings.Contains(log, "move raft.db there") {
-				t.Fatalf("unexpected log:\n%s", Tail(log, 1000))
-			}
+			require.Contains(t, node.Log(), "move raft.db there", "unexpected log")
+
 			for _, name := range []string{"raft.db", "raft.wal"} {
 				err := os.Rename(filepath.Join(node.DataDir, name), filepath.Join(dir, name))
-				if err != nil && (kind == "wal" || name == "raft.db") {
-					t.Fatal(err)
+				if kind == "wal" || name == "raft.db" {
+					require.NoError(t, err)
 				}
 			}
+
 			Must(t, node.Start())
 			WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 			waitWritable(t, node, "ADD: one.zone.test A 192.0.2.1")
-			if _, err := os.Stat(filepath.Join(node.DataDir, "raft.db")); !errors.Is(err, os.ErrNotExist) {
-				t.Errorf("the data directory contains a log: %v", err)
-			}
+			_, err := os.Stat(filepath.Join(node.DataDir, "raft.db"))
+			assert.ErrorIs(t, err, os.ErrNotExist, "the data directory contains a log")
+
 			stop()
-			if strings.Contains(node.Log(), "log lost") {
-				t.Errorf("the node lost its log and rejoined:\n%s", Tail(node.Log(), 2000))
-			}
+			assert.NotContains(t, node.Log(), "log lost", "the node lost its log and rejoined")
+
+			// The offline commands find the log.
 			out, err := c.Run("check", node.DataDir)
-			if err != nil || !strings.Contains(out, filepath.Join(dir, "raft.db")) || !strings.Contains(out, "stopped cleanly") {
-				t.Errorf("check: %v\n%s", err, out)
-			}
+			require.NoError(t, err, out)
+			assert.Contains(t, out, filepath.Join(dir, "raft.db"))
+			assert.Contains(t, out, "stopped cleanly")
+
 			out, err = c.Run("cluster", "recover", "--raft-dir", dir, node.DataDir)
-			if err != nil || !strings.Contains(out, "most recent") {
-				t.Errorf("recover: %v\n%s", err, out)
-			}
+			require.NoError(t, err, out)
+			assert.Contains(t, out, "most recent")
+
 			Must(t, os.RemoveAll(dir)) // simulate the loss of that disk
 			out, err = c.Run("check", node.DataDir)
-			if err == nil || !strings.Contains(out, "its terms and votes are lost") {
-				t.Errorf("check without the log: %v\n%s", err, out)
-			}
+			require.Error(t, err, "check without the log:\n%s", out)
+			assert.Contains(t, out, "its terms and votes are lost")
+
 			Must(t, node.Start())
 			WaitData(t, node, "one.zone.test.", dns.TypeA, "192.0.2.1")
 			waitWritable(t, node, "ADD: two.zone.test A 192.0.2.2")
-			if !Logs(node, "log lost") {
-				t.Errorf("the node did not detect the loss of its log:\n%s", Tail(node.Log(), 2000))
-			}
+			assert.True(t, Logs(node, "log lost"), "the node did not detect the loss of its log:\n%s", Tail(node.Log(), 2000))
+
 			wantLogStore(t, node, kind)
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -17,14 +18,16 @@ import (
 func TestFilesLostUnderRunningNodeAreWrittenAgain(t *testing.T) {
 	t.Parallel()
 	const segment = "raft.wal/0000000000000001.seg"
-	for _, tt := range []struct {
+	tests := []struct {
 		nodes             int
 		deleted, replaced []string // the latter by an older copy, with a byte appended
 	}{
 		{nodes: 1, deleted: []string{"store.db", "identity.json", "commit-hint", "raft.db", "raft.wal"}},
 		{nodes: 1, deleted: []string{segment}},
 		{nodes: 3, replaced: []string{"store.db", "identity.json", "raft.db"}},
-	} {
+	}
+
+	for _, tt := range tests {
 		t.Run(fmt.Sprint(tt.nodes, len(tt.deleted)), func(t *testing.T) {
 			t.Parallel()
 			c := StartCluster(t, tt.nodes, map[string]any{"limits": map[string]any{"verify_every": "1s"}})
@@ -32,11 +35,13 @@ func TestFilesLostUnderRunningNodeAreWrittenAgain(t *testing.T) {
 			path := func(name string) string { return filepath.Join(node.DataDir, name) }
 			before, err := datadir.ReadIdentity(path("identity.json"))
 			Must(t, err)
+
 			for _, name := range tt.replaced {
 				content, err := os.ReadFile(path(name))
 				Must(t, err)
 				Must(t, os.WriteFile(filepath.Join(c.Dir, name), append(content, 0), 0o600))
 			}
+
 			WantLine(t, node, "ADD: one.zone.test A 192.0.2.1", "OK")
 			for _, name := range tt.deleted {
 				Must(t, os.RemoveAll(path(name)))
@@ -44,6 +49,7 @@ func TestFilesLostUnderRunningNodeAreWrittenAgain(t *testing.T) {
 			for _, name := range tt.replaced {
 				Must(t, os.Rename(filepath.Join(c.Dir, name), path(name)))
 			}
+
 			Must(t, eidertest.Until("the node accepts changes with a new incarnation", func() bool {
 				if id, _ := datadir.ReadIdentity(path("identity.json")); !id.Admitted || id.Incarnation == before.Incarnation {
 					return false
@@ -51,6 +57,7 @@ func TestFilesLostUnderRunningNodeAreWrittenAgain(t *testing.T) {
 				response, _ := node.Line("ADD: two.zone.test A 192.0.2.2")
 				return strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED")
 			}))
+
 			for _, name := range tt.replaced {
 				Must(t, eidertest.Until(name+" is in the quarantine", func() bool {
 					if name == datadir.IdentityFile { // the appended byte damages only this file
@@ -59,10 +66,13 @@ func TestFilesLostUnderRunningNodeAreWrittenAgain(t *testing.T) {
 					return len(quarantinedFiles(t, node, name, datadir.LeftBehindDir)) > 0
 				}))
 			}
+
 			Must(t, eidertest.Until("the commit hint exists", func() bool {
 				_, err := os.Stat(path("commit-hint"))
 				return err == nil
 			}))
+
+			// The new files survive a crash.
 			node.Kill()
 			Must(t, node.Start())
 			WaitData(t, node, "one.zone.test.", dns.TypeA, "192.0.2.1")
@@ -78,6 +88,7 @@ func TestNodeContinuesWhenItsDirectoryReturns(t *testing.T) {
 			t.Parallel()
 			c := StartCluster(t, 1, map[string]any{"limits": map[string]any{"verify_every": "1s"}})
 			node := c.Nodes[0]
+
 			Must(t, os.Mkdir(filepath.Join(c.Dir, "empty"), 0o700))
 			Must(t, os.CopyFS(filepath.Join(c.Dir, "older", "raft.wal"), os.DirFS(filepath.Join(node.DataDir, "raft.wal"))))
 			votes, err := os.ReadFile(filepath.Join(node.DataDir, "raft.db"))
@@ -85,11 +96,14 @@ func TestNodeContinuesWhenItsDirectoryReturns(t *testing.T) {
 			Must(t, os.WriteFile(filepath.Join(c.Dir, "older", "raft.db"), votes, 0o600))
 			before, err := datadir.ReadIdentity(filepath.Join(node.DataDir, datadir.IdentityFile))
 			Must(t, err)
+
+			// The directory disappears under the running node.
 			WantLine(t, node, "ADD: one.zone.test A 192.0.2.1", "OK")
 			Must(t, os.Rename(node.DataDir, filepath.Join(c.Dir, "original")))
 			Must(t, eidertest.Until("the node names the remedy", func() bool {
 				return strings.Contains(node.Log(), "move the directory back")
 			}))
+
 			if returns == "older" { // it is never used, so the original has to follow
 				Must(t, os.Rename(filepath.Join(c.Dir, "older"), node.DataDir))
 				Must(t, eidertest.Until("the node asks for a restart", func() bool {
@@ -98,21 +112,22 @@ func TestNodeContinuesWhenItsDirectoryReturns(t *testing.T) {
 				Must(t, os.Rename(node.DataDir, filepath.Join(c.Dir, "older")))
 				returns = "original"
 			}
+
 			Must(t, os.Rename(filepath.Join(c.Dir, "original", "admin.sock"), filepath.Join(c.Dir, returns, "admin.sock")))
 			Must(t, os.Rename(filepath.Join(c.Dir, returns), node.DataDir))
 			hasExpectedLog := func() bool {
 				after, err := datadir.ReadIdentity(filepath.Join(node.DataDir, datadir.IdentityFile))
 				return err == nil && after.Admitted && (after.LogID == before.LogID) == (returns == "original")
 			}
+
 			// The node names the remedy before it has stopped Raft, so an early change could reach the old log.
 			Must(t, eidertest.Until("only the original log is kept", hasExpectedLog))
 			Must(t, eidertest.Until("the node accepts changes", func() bool {
 				response, _ := node.Line("ADD: two.zone.test A 192.0.2.2")
 				return strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED")
 			}))
-			if !hasExpectedLog() {
-				t.Error("the node has changed its log after the directory returned")
-			}
+			assert.True(t, hasExpectedLog(), "the node has changed its log after the directory returned")
+
 			node.Kill()
 			Must(t, node.Start())
 			WaitData(t, node, "one.zone.test.", dns.TypeA, "192.0.2.1")
@@ -126,6 +141,7 @@ func TestRecoveryIsNotAdvisedFromALostLog(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
 	WantLine(t, c.Nodes[0], "ADD: kept.zone.test A 192.0.2.1", "OK")
+
 	for _, n := range c.Nodes[1:] {
 		_, err := n.Stop()
 		Must(t, err)
@@ -134,9 +150,11 @@ func TestRecoveryIsNotAdvisedFromALostLog(t *testing.T) {
 			waitWritable(t, c.Nodes[0], "ADD: later.zone.test A 192.0.2.1")
 		}
 	}
+
 	for _, n := range c.Nodes[1:] {
 		Must(t, n.Start())
 	}
+
 	const want = "to recover from node 0"
 	for _, n := range c.Nodes {
 		out := ""
@@ -144,10 +162,9 @@ func TestRecoveryIsNotAdvisedFromALostLog(t *testing.T) {
 			out, _ = c.Run("cluster", "recover", "--socket", n.Socket)
 			return strings.Contains(out, want)
 		})
-		if err != nil {
-			t.Errorf("node %s: %v\n%s", n.ID, err, out)
-		}
+		assert.NoError(t, err, "node %s:\n%s", n.ID, out)
 	}
+
 	c.Nodes[1].Kill() // their stores may be behind
 	c.Nodes[2].Kill()
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -28,14 +30,14 @@ func TestGrowAndShrink(t *testing.T) {
 	SkipIfShort(t)
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
-	l := startWorkload(t, c.Nodes[0])
+	load := startWorkload(t, c.Nodes[0])
+
 	for i := 1; i < 5; i++ {
 		id := fmt.Sprint(i)
 		if i%2 == 1 { // approve before the join request; otherwise after it
 			out := RunEider(t, c, "cluster", "join", id, SocketOption(c.Nodes[0]))
-			if !strings.Contains(out, "node "+id+" has not requested to join yet; start it with --join "+c.Nodes[0].Raft) {
-				t.Errorf("approval before the join request: %s", out)
-			}
+			assert.Contains(t, out, "node "+id+" has not requested to join yet; start it with --join "+c.Nodes[0].Raft,
+				"approval before the join request")
 		}
 		node := AddNode(t, c, id, nil, c.Nodes[i/2])
 		if i%2 == 0 {
@@ -45,54 +47,60 @@ func TestGrowAndShrink(t *testing.T) {
 			}))
 			RunEider(t, c, "cluster", "join", id, "--wait", SocketOption(c.Nodes[i-1]))
 		}
+
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
-		l.Add(node)
+		load.Add(node)
 		Must(t, eidertest.Until("all nodes are voters", func() bool { return len(strings.Fields(VoterIDs(node))) == i+1 }))
-		l.WaitProgress()
+		load.WaitProgress()
 	}
+
+	// The leader leaves.
 	leader := c.Nodes[LeaderIndex(t, c)]
 	remaining := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *eidertest.Node) bool { return n == leader })
-	l.Remove(leader)
+	load.Remove(leader)
 	RunEider(t, c, "cluster", "leave", SocketOption(leader)) // the leader can leave, even right after a promotion
-	if !leader.Wait(eidertest.Patience) {
-		t.Fatal("the node that left is still running")
-	}
-	if _, err := leader.Stop(); err != nil {
-		t.Errorf("the node that left exited with %v", err)
-	}
-	l.WaitProgress()
-	l.Remove(remaining[0])
+	require.True(t, leader.Wait(eidertest.Patience), "the node that left is still running")
+
+	_, err := leader.Stop()
+	assert.NoError(t, err)
+	load.WaitProgress()
+
+	// A dead node is removed.
+	load.Remove(remaining[0])
 	remaining[0].Kill()
 	RunEider(t, c, "cluster", "remove", remaining[0].ID, SocketOption(remaining[1]))
 	remaining = remaining[1:]
-	l.WaitProgress()
+	load.WaitProgress()
 	for _, n := range remaining {
 		Must(t, eidertest.Until("node "+n.ID+" reports three voters", func() bool { return len(strings.Fields(VoterIDs(n))) == 3 }))
 	}
-	if _, err := c.Run("cluster", "wait", "--all", SocketOption(remaining[0])); err != nil {
-		t.Errorf("cluster wait --all waits for removed nodes: %v", err)
-	}
+
+	_, err = c.Run("cluster", "wait", "--all", SocketOption(remaining[0]))
+	assert.NoError(t, err, "cluster wait --all waits for removed nodes")
+
 	before := len(leader.Log())
 	Must(t, leader.Start()) // its data directory can never rejoin
-	if !leader.Wait(eidertest.Patience) || !strings.Contains(leader.Log(), "removed from cluster") ||
-		strings.Contains(leader.Log()[before:], "msg=answering") {
-		t.Errorf("the node that left started again:\n%s", Tail(leader.Log(), 1000))
-	}
-	if _, err := leader.Stop(); err == nil || err.Error() != "exit status 2" { // examples/eider.service does not restart on this status
-		t.Errorf("the restarted node exited with %v, want status 2", err)
-	}
-	l.StopAndVerify(remaining...)
+	assert.True(t, leader.Wait(eidertest.Patience), "the node that left started again:\n%s", Tail(leader.Log(), 1000))
+	assert.Contains(t, leader.Log(), "removed from cluster")
+	assert.NotContains(t, leader.Log()[before:], "msg=answering")
+
+	// examples/eider.service does not restart on this status
+	_, err = leader.Stop()
+	assert.EqualError(t, err, "exit status 2")
+
+	load.StopAndVerify(remaining...)
 }
 
 // One command replaces a dead node, whose data directory can never rejoin.
 func TestReplaceDeadNode(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
-	l := startWorkload(t, c.Nodes...)
-	l.WaitProgress()
+	load := startWorkload(t, c.Nodes...)
+	load.WaitProgress()
+
 	dead := c.Nodes[(LeaderIndex(t, c)+1)%3]
 	others := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *eidertest.Node) bool { return n == dead })
-	l.Remove(dead)
+	load.Remove(dead)
 	dead.Kill()
 	replacement := AddNode(t, c, "9", nil, others...)
 	RunEider(t, c, "cluster", "replace", dead.ID, "9", SocketOption(others[0]))
@@ -100,67 +108,72 @@ func TestReplaceDeadNode(t *testing.T) {
 	for _, n := range append(others, replacement) {
 		Must(t, eidertest.Until("the new node has replaced the old one", func() bool { return VoterIDs(n) == want }))
 	}
-	l.WaitProgress()
+
+	load.WaitProgress()
 	Must(t, dead.Start())
-	if !dead.Wait(eidertest.Patience) || !strings.Contains(dead.Log(), "removed") {
-		t.Errorf("the replaced node started again:\n%s", Tail(dead.Log(), 1000))
-	}
+	assert.True(t, dead.Wait(eidertest.Patience), "the replaced node started again:\n%s", Tail(dead.Log(), 1000))
+	assert.Contains(t, dead.Log(), "removed")
+
 	Must(t, os.RemoveAll(dead.DataDir)) // even an empty node needs approval
 	Must(t, dead.Start())
 	Must(t, eidertest.Until("the log suggests the join command", func() bool {
 		return strings.Contains(dead.Log(), "eider cluster admit "+dead.ID)
 	}))
 	dead.Kill()
-	l.StopAndVerify(append(others, replacement)...)
+	load.StopAndVerify(append(others, replacement)...)
 }
 
 // Nodes are promoted and demoted under load. A non-voter accepts changes and answers queries.
 func TestPromoteDemoteTransfer(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
-	l := startWorkload(t, c.Nodes...)
+	load := startWorkload(t, c.Nodes...)
+
 	nonVoter := AddNode(t, c, "read", nil, c.Nodes[0])
 	RunEider(t, c, "cluster", "join", "read", "--no-vote", "--wait", SocketOption(c.Nodes[1]))
 	WaitData(t, nonVoter, "www.zone.test.", dns.TypeA, "192.0.2.80")
-	l.Add(nonVoter)
+	load.Add(nonVoter)
 	WantLine(t, nonVoter, "ADD: at-reader.zone.test A 192.0.2.3", "OK")
 	WaitVoters(t, nonVoter, "0 1 2")
+
+	// The leader is demoted, then promoted and made the leader again.
 	leader := LeaderIndex(t, c)
 	RunEider(t, c, "cluster", "demote", c.Nodes[leader].ID, SocketOption(nonVoter)) // the leader transfers leadership first
 	Must(t, eidertest.Until("two voters after the demotion", func() bool { return len(strings.Fields(VoterIDs(nonVoter))) == 2 }))
 	out := RunEider(t, c, "cluster", "status", SocketOption(nonVoter))
-	if !strings.Contains(out, "2 voters tolerate no more failures than 1") {
-		t.Errorf("no warning about two voters:\n%s", out)
-	}
-	l.WaitProgress()
+	assert.Contains(t, out, "2 voters tolerate no more failures than 1", "no warning about two voters")
+
+	load.WaitProgress()
 	RunEider(t, c, "cluster", "promote", c.Nodes[leader].ID, SocketOption(nonVoter))
 	RunEider(t, c, "cluster", "transfer", c.Nodes[leader].ID, SocketOption(nonVoter))
+
 	Must(t, eidertest.Until("the former leader is elected again", func() bool {
 		var s NodeStatus
 		return nonVoter.Get("/v1/status", &s) == nil && s.Leader == c.Nodes[leader].ID
 	}))
-	l.WaitProgress()
+	load.WaitProgress()
+
+	// Requests that make no sense change nothing.
 	MustFail(t, c, "there is no node", "cluster", "promote", "nobody", SocketOption(nonVoter))
 	MustFail(t, c, "node read is not a voter", "cluster", "transfer", "read", SocketOption(nonVoter))
 	out = RunEider(t, c, "cluster", "join", "1", SocketOption(nonVoter))
-	if !strings.HasPrefix(out, "UNCHANGED: node 1 is already a member") {
-		t.Errorf("joining an existing member: %s", out)
-	}
+	assert.Regexp(t, "^UNCHANGED: node 1 is already a member", out)
 	MustFail(t, c, "invalid node ID", "cluster", "join", "a/b", SocketOption(nonVoter))
-	l.StopAndVerify(c.Nodes...)
+	load.StopAndVerify(c.Nodes...)
+
+	// A node that does not respond cannot become the leader.
 	paused := c.Nodes[(leader+1)%3]
 	paused.Signal(syscall.SIGSTOP)
 	MustFail(t, c, "node "+paused.ID+" does not respond", "cluster", "transfer", paused.ID, SocketOption(nonVoter))
 	WantLine(t, nonVoter, "ADD: after-transfer.zone.test A 192.0.2.3", "OK")
 	paused.Signal(syscall.SIGCONT)
+
 	// With one voter dead, demotion is refused even before the failure is detected. The remaining
 	// nodes would have no quorum.
 	c.Nodes[(leader+1)%3].Kill()
 	Must(t, eidertest.Until("demotion is refused with a reason", func() bool {
 		out, err := c.Run("cluster", "demote", c.Nodes[(leader+2)%3].ID, SocketOption(nonVoter))
-		if err == nil {
-			t.Fatalf("demoted a voter that the quorum needs: %s", out)
-		}
+		require.Error(t, err, "demoted a voter that the quorum needs: %s", out)
 		return strings.Contains(out, "voters is not reachable")
 	}))
 }
@@ -181,10 +194,7 @@ func TestNodeChangesAddress(t *testing.T) {
 	Must(t, os.WriteFile(c.Config, []byte(strings.ReplaceAll(string(b), oldAddr, newAddr)), 0o644))
 	node.Raft = newAddr
 	Must(t, node.Start())
-	Must(t, eidertest.Until("the moved node accepts a change", func() bool {
-		got, err := node.Line("ADD: moved.zone.test A 192.0.2.1")
-		return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
-	}))
+	waitWritable(t, node, "ADD: moved.zone.test A 192.0.2.1")
 	WaitOutput(t, newAddr, func() string { return RunEider(t, c, "cluster", "members", SocketOption(node)) })
 }
 
@@ -224,10 +234,7 @@ func TestTieBreaker(t *testing.T) {
 		t.Error("the tie-breaker answers queries")
 	}
 	c.Nodes[0].Kill()
-	Must(t, eidertest.Until("a change commits with the tie-breaker's vote", func() bool {
-		got, err := second.Line("ADD: tie.zone.test A 192.0.2.1")
-		return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
-	}))
+	waitWritable(t, second, "ADD: tie.zone.test A 192.0.2.1")
 	WaitData(t, second, "tie.zone.test.", dns.TypeA, "192.0.2.1")
 }
 
@@ -236,16 +243,20 @@ func TestTieBreaker(t *testing.T) {
 func TestRemoveHealthyNodeRequiresForce(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
-	leader, dead, healthy := c.Nodes[LeaderIndex(t, c)], c.Nodes[(LeaderIndex(t, c)+1)%3], c.Nodes[(LeaderIndex(t, c)+2)%3]
+	leader := c.Nodes[LeaderIndex(t, c)]
+	dead := c.Nodes[(LeaderIndex(t, c)+1)%3]
+	healthy := c.Nodes[(LeaderIndex(t, c)+2)%3]
 	Must(t, eidertest.Until("three voters", func() bool { return VoterIDs(leader) == "0 1 2" }))
+
 	out, err := c.Run("cluster", "remove", healthy.ID, SocketOption(leader))
-	if err == nil || !strings.Contains(out, "eider cluster leave -n "+healthy.ID) || !strings.Contains(out, "--force") {
-		t.Errorf("removing a healthy node: %v\n%s", err, out)
-	}
+	require.Error(t, err, out)
+	assert.Contains(t, out, "eider cluster leave -n "+healthy.ID)
+	assert.Contains(t, out, "--force")
+
 	out, err = c.Run("cluster", "leave", healthy.ID, SocketOption(leader))
-	if err == nil || !strings.Contains(out, "connected to node "+leader.ID+",") {
-		t.Errorf("leave sent to the wrong node: %v\n%s", err, out)
-	}
+	require.Error(t, err, out)
+	assert.Contains(t, out, "connected to node "+leader.ID+",")
+
 	dead.Kill()
 	RunEider(t, c, "cluster", "remove", dead.ID, SocketOption(leader))
 	RunEider(t, c, "cluster", "remove", "--force", healthy.ID, SocketOption(leader))

@@ -404,12 +404,14 @@ func (d *changeGenerator) apexData(apex string) (data [][]byte) {
 func (d *changeGenerator) loadOps(id record.LoadID) (ops []record.Op) {
 	if d.apex == "" || d.chance(50) {
 		apex := pickRandom(d, generatedApexes...)
-		d.load, d.apex = id, record.MustName(apex)
+		d.load = id
+		d.apex = record.MustName(apex)
 		data := d.apexData(apex)
 		ops = append(ops, record.Op{Kind: record.OpLoadBegin, Owner: d.apex, Load: id, Flags: d.flags()},
 			record.Op{Kind: record.OpLoadAdd, Owner: d.apex, Load: id, Type: record.TypeSOA, TTL: 60, Data: data[:1]},
 			record.Op{Kind: record.OpLoadAdd, Owner: d.apex, Load: id, Type: record.TypeNS, TTL: 60, Data: data[1:]})
 	}
+
 	for range d.IntN(20) {
 		op := record.Op{Kind: record.OpLoadAdd, Load: d.load, TTL: d.ttl()}
 		op.Owner, op.Type, op.Data = d.rrset()
@@ -418,6 +420,7 @@ func (d *changeGenerator) loadOps(id record.LoadID) (ops []record.Op) {
 		}
 		ops = append(ops, op)
 	}
+
 	if len(ops) == 0 || d.chance(60) {
 		ops = append(ops, record.Op{
 			Kind: pickRandom(d, record.OpLoadCommit, record.OpLoadCommit, record.OpLoadCommit, record.OpLoadAbort),
@@ -437,6 +440,7 @@ func (d *changeGenerator) precondition() record.Precondition {
 		p.Owner = record.MustName(apex)
 		p.Type = 0
 		p.Data = nil
+
 	case record.PreZoneSettingIs:
 		p.Owner, p.Type, p.Data = record.MustName(apex), record.ZoneSerialPolicy, pickRandom(d, nil, [][]byte{[]byte("dateserial")})
 	case record.PreSettingIs:
@@ -444,5 +448,6 @@ func (d *changeGenerator) precondition() record.Precondition {
 		p.Type = 0x900
 		p.Data = nil
 	}
+
 	return p
 }

@@ -97,16 +97,19 @@ func startMixedCluster(t *testing.T, level int, oldest string, bin func(node int
 	RunEider(t, c, "key", "init-secret", "-c", c.Config)
 	Must(t, c.StartAll())
 	RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config)
+
 	for _, apex := range generatedApexes {
 		RunEider(t, c, "zone", "create", "-c", c.Config, apex)
 		RunEider(t, c, "acl", "add", "-c", c.Config, "--zone", apex, "--prefix", "127.0.0.1", "--allow", "update")
 	}
+
 	if level >= 4 {
 		RunEider(t, c, "zone", "set", "-c", c.Config, generatedApexes[0], "dnssec=on")
 	}
 	if level >= 5 {
 		RunEider(t, c, "view", "set", "-c", c.Config, generatedView, "10.0.0.0/8")
 	}
+
 	for i, node := range c.Nodes {
 		node.Bin = bin(i)
 		if node.Bin == oldest {
@@ -117,6 +120,7 @@ func startMixedCluster(t *testing.T, level int, oldest string, bin func(node int
 		Must(t, node.Start())
 		RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config)
 	}
+
 	return &mixedCluster{T: t, c: c, outcomes: map[string]int{}}
 }
 

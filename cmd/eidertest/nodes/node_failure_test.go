@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -44,6 +46,7 @@ func TestConcurrentAddsToOneRRset(t *testing.T) {
 	c := StartCluster(t, 3, nil)
 	var wg sync.WaitGroup
 	want := []string{}
+
 	for i := range 90 {
 		addr := fmt.Sprintf("10.0.%d.%d", i/10, i%10)
 		want = append(want, addr)
@@ -60,11 +63,16 @@ func TestConcurrentAddsToOneRRset(t *testing.T) {
 				}
 				return true
 			})
-			if err != nil || (!strings.HasPrefix(got, "OK") && !(retried && strings.HasPrefix(got, "UNCHANGED"))) {
-				t.Errorf("%s: got %s (%v), want OK, or UNCHANGED after a retry", line, got, err)
+			assert.NoError(t, err, "%s: got %s", line, got)
+
+			wantResponse := "^OK"
+			if retried {
+				wantResponse = "^(OK|UNCHANGED)"
 			}
+			assert.Regexp(t, wantResponse, got, line)
 		})
 	}
+
 	wg.Wait()
 	for _, node := range c.Nodes {
 		WaitData(t, node, "many.zone.test.", dns.TypeA, want...)
@@ -82,12 +90,14 @@ func TestCoreKillTwoOfThree(t *testing.T) {
 	isCorrect := func(m *dns.Msg) bool {
 		return m.Rcode == dns.RcodeSuccess && m.Authoritative && len(m.Answer) == 1 && strings.HasSuffix(m.Answer[0].String(), "192.0.2.80")
 	}
+
 	var probes []*eidertest.Probe
 	for _, node := range []*eidertest.Node{second, survivor} {
 		p, err := node.Probe(200, "www.zone.test.", dns.TypeA, isCorrect)
 		Must(t, err)
 		probes = append(probes, p)
 	}
+
 	c.Nodes[leader].Kill()
 	LeaderIndex(t, c)
 	WantLine(t, survivor, "ADD: two.zone.test A 192.0.2.2", "OK")
@@ -96,16 +106,15 @@ func TestCoreKillTwoOfThree(t *testing.T) {
 
 	WantLine(t, survivor, "ADD: lost.zone.test A 192.0.2.3", "UNAVAILABLE")
 	WantLine(t, survivor, "REMOVE: www.zone.test A", "UNAVAILABLE")
-	if r, err := survivor.Ask("udp", "lost.zone.test.", dns.TypeA); err != nil || r.Rcode != dns.RcodeNameError {
-		t.Errorf("an uncommitted change is visible: %v %v", r, err)
-	}
+	r, err := survivor.Ask("udp", "lost.zone.test.", dns.TypeA)
+	require.NoError(t, err)
+	assert.Equal(t, dns.RcodeNameError, r.Rcode, "an uncommitted change is visible")
+
 	Must(t, probes[1].Stop())
 
 	Must(t, c.Nodes[leader].Start())
-	Must(t, eidertest.Until("a change after a quorum is back", func() bool {
-		got, err := survivor.Line("ADD: back.zone.test A 192.0.2.4")
-		return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
-	}))
+	waitWritable(t, survivor, "ADD: back.zone.test A 192.0.2.4")
+
 	WaitData(t, c.Nodes[leader], "back.zone.test.", dns.TypeA, "192.0.2.4")
 	Must(t, second.Start())
 	WaitData(t, second, "back.zone.test.", dns.TypeA, "192.0.2.4")
@@ -129,6 +138,7 @@ func killAllInTheMiddle(t *testing.T, logStore string) {
 	var count atomic.Int64
 	half := make(chan struct{})
 	var wg sync.WaitGroup
+
 	for w := range 6 {
 		wg.Go(func() {
 			for i := w; i < changes; i += 6 {
@@ -140,6 +150,7 @@ func killAllInTheMiddle(t *testing.T, logStore string) {
 				if err != nil {
 					return // the node was killed
 				}
+
 				if strings.HasPrefix(responses[3], "OK") {
 					acked[i].Store(true)
 					if count.Add(1) == changes/2 {
@@ -149,29 +160,34 @@ func killAllInTheMiddle(t *testing.T, logStore string) {
 			}
 		})
 	}
+
 	select {
 	case <-half:
 	case <-time.After(2 * eidertest.Patience):
 		t.Fatal("timed out waiting for 500 changes")
 	}
+
 	var applied NodeStatus
 	Must(t, c.Nodes[0].Get("/v1/status", &applied))
 	c.StopAll()
 	wg.Wait()
 
+	// Alone, a node gets back to where it was.
 	Must(t, c.Nodes[0].Start())
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 	var restarted NodeStatus
-	if err := eidertest.Until("the node has reapplied its log", func() bool { // on a slow host it answers queries before that
+	err := eidertest.Until("the node has reapplied its log", func() bool { // on a slow host it answers queries before that
 		return c.Nodes[0].Get("/v1/status", &restarted) == nil && restarted.Applied >= applied.Applied
-	}); err != nil || restarted.Role == "leader" {
-		t.Errorf("restarted alone, the node is a %s at index %d; before the kill it had applied %d",
-			restarted.Role, restarted.Applied, applied.Applied)
-	}
+	})
+	require.NoError(t, err, "the node is a %s at index %d; before the kill it had applied %d", restarted.Role, restarted.Applied,
+		applied.Applied)
+	assert.NotEqual(t, "leader", restarted.Role)
+
 	Must(t, c.Nodes[1].Start())
 	Must(t, c.Nodes[2].Start())
 	LeaderIndex(t, c)
 	RequireSameStores(t, c)
+
 	lost := 0
 	partial := 0
 	for i := range changes {
@@ -184,9 +200,8 @@ func killAllInTheMiddle(t *testing.T, logStore string) {
 			lost++
 		}
 	}
-	if lost > 0 || partial > 0 {
-		t.Errorf("of %d acknowledged changes, %d are lost; %d are partially applied", count.Load(), lost, partial)
-	}
+	assert.Zero(t, lost, "lost changes, of %d that were acknowledged", count.Load())
+	assert.Zero(t, partial, "partially applied changes")
 }
 
 // A zone file is imported only once: a removed record stays removed when the node restarts with the
@@ -217,6 +232,7 @@ func TestCoreWipedAndLaggingNodes(t *testing.T) {
 	wiped := c.Nodes[(leader+1)%3]
 	lagging := c.Nodes[(leader+2)%3]
 	lagging.Kill()
+
 	for round := range 20 {
 		lines := make([]string, 20)
 		for i := range lines {
@@ -226,6 +242,7 @@ func TestCoreWipedAndLaggingNodes(t *testing.T) {
 			WantLine(t, c.Nodes[leader], line, "OK")
 		}
 	}
+
 	for _, node := range []*eidertest.Node{c.Nodes[leader], wiped} { // either may be the leader by now
 		Must(t, eidertest.Until("the log is compacted", func() bool {
 			var s struct {
@@ -234,6 +251,7 @@ func TestCoreWipedAndLaggingNodes(t *testing.T) {
 			return node.Get("/v1/status", &s) == nil && s.FirstLog > 100
 		}))
 	}
+
 	Must(t, lagging.Start())
 	WaitData(t, lagging, "r19-19.zone.test.", dns.TypeA, "192.0.2.1")
 	Must(t, eidertest.Until("the lagging node installs a snapshot", func() bool {
@@ -247,20 +265,17 @@ func TestCoreWipedAndLaggingNodes(t *testing.T) {
 	WaitData(t, wiped, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	WantLine(t, c.Nodes[leader], "ADD: after.zone.test A 192.0.2.1", "OK")
 	WaitData(t, wiped, "after.zone.test.", dns.TypeA, "192.0.2.1")
+
+	type member struct {
+		ID    string `json:"id"`
+		Voter bool   `json:"voter"`
+	}
+	isNonVoter := func(m member) bool { return !m.Voter }
 	Must(t, eidertest.Until("the wiped node is a voter again", func() bool {
 		var s struct {
-			Nodes []struct {
-				ID    string `json:"id"`
-				Voter bool   `json:"voter"`
-			} `json:"nodes"`
+			Nodes []member `json:"nodes"`
 		}
-		return c.Nodes[leader].Get("/v1/cluster", &s) == nil && len(s.Nodes) == 3 && !slices.ContainsFunc(s.Nodes, func(n struct {
-			ID    string `json:"id"`
-			Voter bool   `json:"voter"`
-		},
-		) bool {
-			return !n.Voter
-		})
+		return c.Nodes[leader].Get("/v1/cluster", &s) == nil && len(s.Nodes) == 3 && !slices.ContainsFunc(s.Nodes, isNonVoter)
 	}))
 }
 

@@ -11,6 +11,7 @@ import (
 	"unsafe"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"golang.org/x/sys/unix"
 
 	"github.com/eider-dns/eider/cluster/monitor"
@@ -252,20 +253,21 @@ func TestLongOlderReleaseCausesNoNetworkProblem(t *testing.T) {
 	if hosts == nil {
 		return
 	}
+
 	for _, h := range hosts {
 		h.Install(old)
 	}
 	startPrivateCluster(t, hosts)
 	runAt(hosts[0], "zone create a.test --ns ns1.a.test=10.0.0.1 --ns ns3.a.test=10.0.0.3 --mname all.a.test")
 	runAt(hosts[0], "acl add --zone a.test --prefix 10.0.0.0/24 --allow update")
+
 	for _, h := range hosts {
 		h.Install(Binary)
 		runAt(h, "cluster wait --can-stop --timeout 2m")
 		h.Stop()
 		StartHosts(t, h)
 		waitPublicAddrs(t, h, "[10.0.0.1:53][10.0.0.2:53][10.0.0.3:53]")
-		if out := outputAt(h, "cluster health")(); regexp.MustCompile("voters_disc|dns_port|_name_server|mname_").MatchString(out) {
-			t.Errorf("after the upgrade of %s: %s", h.ID, out)
-		}
+		out := outputAt(h, "cluster health")()
+		assert.NotRegexp(t, "voters_disc|dns_port|_name_server|mname_", out, "after the upgrade of %s", h.ID)
 	}
 }

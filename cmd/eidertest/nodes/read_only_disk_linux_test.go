@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -93,21 +95,23 @@ func TestBackupOfReadOnlyDisk(t *testing.T) {
 				node.Socket = node.DataDir + ".sock"
 				Must(t, node.Own(map[string]any{"admin_loc": node.Socket}))
 			}
+
 			Must(t, c.StartAll("-z", ZoneFile(c)))
 			WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 			_, err = node.Stop()
 			Must(t, err)
+
 			Must(t, syscall.Mount("", node.DataDir, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
 			Must(t, node.Start())
 			WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+
 			var out string
 			err = eidertest.Until("the node has started", func() bool {
 				out, _ = c.Run("backup", "-c", c.Config, filepath.Join(t.TempDir(), "eider.backup"))
 				return strings.Contains(out, " zones=1 ") && strings.Contains(out, "reading its checkpoint") != hasSocket
 			})
-			if err != nil || strings.Contains(out, "warning") {
-				t.Errorf("the backup returned %v, want success without a warning:\n%s", err, out)
-			}
+			require.NoError(t, err, out)
+			assert.NotContains(t, out, "warning")
 		})
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -22,55 +23,64 @@ import (
 // every change it acknowledged. The lost nodes rejoin automatically.
 func TestRecoverFromLostQuorum(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct {
+	tests := []struct {
 		name string
 		live bool
 	}{
-		{"online recovery", true},
-		{"offline recovery", false},
-	} {
+		{name: "online recovery", live: true},
+		{name: "offline recovery", live: false},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			c := StartCluster(t, 3, nil)
-			l := startWorkload(t, c.Nodes...)
-			l.WaitProgress()
+			load := startWorkload(t, c.Nodes...)
+			load.WaitProgress()
 			survivor := c.Nodes[(LeaderIndex(t, c)+1)%3]
 			lost := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *eidertest.Node) bool { return n == survivor })
 			MustFail(t, c, "there is nothing to recover", "cluster", "recover", "--yes", SocketOption(survivor))
-			l.Remove(lost...)
+
+			load.Remove(lost...)
 			for _, n := range lost {
 				n.Kill()
 			}
-			l.DiscardAcksOf(lost...)
+			load.DiscardAcksOf(lost...)
+
 			if tt.live {
 				recoverLive(t, c, survivor, lost[0])
 			} else {
-				l.Remove(survivor)
+				load.Remove(survivor)
 				survivor.Kill()
 				recoverOffline(t, c, survivor)
 				Must(t, survivor.Start())
 				WaitData(t, survivor, "www.zone.test.", dns.TypeA, "192.0.2.80")
-				l.Add(survivor)
+				load.Add(survivor)
 			}
+
 			Must(t, eidertest.Until("the survivor is the only voter", func() bool { return VoterIDs(survivor) == survivor.ID }))
-			l.WaitProgress()
+			load.WaitProgress()
 			for _, n := range lost { // a majority of the old configuration, which must not take effect
 				Must(t, n.Start())
 			}
+
 			for _, n := range lost {
 				Must(t, eidertest.Until("node "+n.ID+" learns of the recovery", func() bool {
 					return strings.Contains(n.Log(), "left behind by a recovery")
 				}))
+
 				Must(t, eidertest.Until("node "+n.ID+" has rejoined", func() bool {
 					var m MemberList
 					return n.Get("/v1/members", &m) == nil && m.Epoch == 1
 				}))
+
 				WaitData(t, n, "www.zone.test.", dns.TypeA, "192.0.2.80")
-				l.Add(n)
+				load.Add(n)
 			}
+
 			Must(t, eidertest.Until("three voters again", func() bool { return VoterIDs(survivor) == "0 1 2" }))
-			l.WaitProgress()
-			l.StopAndVerify(c.Nodes...)
+			load.WaitProgress()
+			load.StopAndVerify(c.Nodes...)
 		})
 	}
 }
@@ -108,6 +118,7 @@ func TestRecoverShowsChecksums(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, map[string]any{"auto_zone": true})
 	WantLine(t, c.Nodes[0], "ADD: state.zone.test A 192.0.2.1", "OK")
+
 	sums := func(args ...string) map[string]int {
 		t.Helper()
 		out := RunEider(t, c, append([]string{"cluster", "recover", "--json"}, args...)...)
@@ -115,6 +126,7 @@ func TestRecoverShowsChecksums(t *testing.T) {
 			Checkpoint uint64 `json:"checkpoint"`
 			Sum        uint64 `json:"state_sum"`
 		}
+
 		Must(t, json.Unmarshal([]byte(out), &disks))
 		seen := map[string]int{}
 		for _, d := range disks {
@@ -124,6 +136,7 @@ func TestRecoverShowsChecksums(t *testing.T) {
 		}
 		return seen
 	}
+
 	for _, n := range c.Nodes {
 		n.Stop() // writes a checkpoint
 	}
@@ -132,6 +145,7 @@ func TestRecoverShowsChecksums(t *testing.T) {
 		Must(t, n.Start())
 	}
 	LeaderIndex(t, c)
+
 	changed := time.Time{}
 	Must(t, eidertest.Until("all running nodes show one checksum", func() bool {
 		// Nodes write checkpoints at different times, possibly between two entries of an election.
@@ -143,20 +157,18 @@ func TestRecoverShowsChecksums(t *testing.T) {
 		seen := sums(SocketOption(c.Nodes[0]))
 		return len(seen) == 1 && slices.Contains(slices.Collect(maps.Values(seen)), 3)
 	}))
-	if out := RunEider(t, c, "cluster", "recover", SocketOption(c.Nodes[0])); strings.Contains(out, "differs at index") {
-		t.Errorf("equal content is reported as different:\n%s", out)
-	}
+
+	out := RunEider(t, c, "cluster", "recover", SocketOption(c.Nodes[0]))
+	assert.NotContains(t, out, "differs at index", "equal content is reported as different")
+
 	checksumsAtIndex := map[string]int{}
 	for k, n := range stopped { // nodes may stop at different indexes, but each index has one checksum
 		index, _, _ := strings.Cut(k, " ")
 		checksumsAtIndex[index]++
-		if checksumsAtIndex[index] > 1 || n < 1 {
-			t.Errorf("stopped nodes show %v", stopped)
-		}
+		assert.LessOrEqual(t, checksumsAtIndex[index], 1, "stopped nodes show %v", stopped)
+		assert.Positive(t, n, "stopped nodes show %v", stopped)
 	}
-	if len(stopped) == 0 {
-		t.Error("stopped nodes show no checksum")
-	}
+	assert.NotEmpty(t, stopped, "stopped nodes show no checksum")
 }
 
 // Secondaries may hold serials that the lost nodes issued, so a recovered cluster never reuses

@@ -11,6 +11,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -29,9 +32,44 @@ var versionKeywords = []string{
 func TestReleasedCodecs(t *testing.T) {
 	t.Parallel()
 	SkipIfShort(t)
+	encodings, proposedFrom := randomEncodings(t)
+
+	decodes := map[uint16][]byte{} // by feature level
+	for _, release := range record.PastReleases() {
+		decodes[release.Level] = decodeWithRelease(t, release.Commit, encodings)
+	}
+
+	disputed := 0
+	for i, encoded := range encodings {
+		version := record.Level(encoded)
+		_, err := record.DecodeChange(encoded)
+		require.Equal(t, decodes[max(version, 5)][i] == '1', err == nil, "%q: this release returns %v", encoded, err)
+		if err == nil && version <= 6 {
+			require.Equal(t, decodes[6][i] == '0', record.IsDisputed(encoded), "IsDisputed(%q)", encoded)
+		}
+		if err == nil && record.IsDisputed(encoded) {
+			disputed++
+		}
+
+		for _, release := range record.PastReleases() {
+			from, ok := proposedFrom[i]
+			if ok && from <= release.Level {
+				isRefused := decodes[release.Level][i] == '0'
+				require.False(t, isRefused, "%q is proposed at level %d, but %s refuses it", encoded, release.Level, release.Commit)
+			}
+		}
+	}
+
+	assert.NotZero(t, disputed, "the releases agreed on all changes, so the test misses the interesting ones")
+}
+
+// randomEncodings encodes random changes in every version. proposedFrom has the lowest level at which
+// an encoding is proposed, by index.
+func randomEncodings(t *testing.T) (encodings [][]byte, proposedFrom map[int]uint16) {
+	t.Helper()
 	d := newChangeGenerator(1, 6)
-	var encodings [][]byte
-	proposedFrom := map[int]uint16{} // the lowest level at which an encoding is proposed, by index
+	proposedFrom = map[int]uint16{}
+
 	for range 20_000 {
 		c := d.changeOfAnyKind()
 		_, required := c.AtLevel(6)
@@ -43,6 +81,7 @@ func TestReleasedCodecs(t *testing.T) {
 		for version := byte(1); version <= 6; version++ {
 			encodings = append(encodings, withVersion(proposed, version))
 		}
+
 		for level := uint16(record.FirstStatedLevel); record.Release(level) != ""; level++ {
 			if stated, required := c.AtLevel(level); required == level {
 				proposed, err = stated.AppendBinary(nil)
@@ -52,32 +91,7 @@ func TestReleasedCodecs(t *testing.T) {
 			}
 		}
 	}
-	decodes := map[uint16][]byte{} // by feature level
-	for _, release := range record.PastReleases() {
-		decodes[release.Level] = decodeWithRelease(t, release.Commit, encodings)
-	}
-	disputed := 0
-	for i, encoded := range encodings {
-		version := record.Level(encoded)
-		_, err := record.DecodeChange(encoded)
-		if want := decodes[max(version, 5)][i] == '1'; want != (err == nil) {
-			t.Fatalf("%q: the release decodes it: %t; this one returns %v", encoded, want, err)
-		}
-		if err == nil && version <= 6 && record.IsDisputed(encoded) != (decodes[6][i] == '0') {
-			t.Fatalf("%q: IsDisputed returns %t", encoded, record.IsDisputed(encoded))
-		}
-		if err == nil && record.IsDisputed(encoded) {
-			disputed++
-		}
-		for _, release := range record.PastReleases() {
-			if from, ok := proposedFrom[i]; ok && from <= release.Level && decodes[release.Level][i] == '0' {
-				t.Fatalf("%q is proposed at level %d, but %s refuses it", encoded, release.Level, release.Commit)
-			}
-		}
-	}
-	if disputed == 0 {
-		t.Error("the releases agreed on all changes, so the test misses the interesting ones")
-	}
+	return encodings, proposedFrom
 }
 
 // withVersion returns an encoded change with another version. Version 1 loses the author.

@@ -3,10 +3,10 @@ package nodes_test
 import (
 	"encoding/json"
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/history"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -26,18 +26,22 @@ func TestReleasedHistoryCanBeRestored(t *testing.T) {
 			LeaderIndex(t, c)
 			var removal history.ChangeEntry
 			Must(t, json.Unmarshal([]byte(Run(t, c, "changes", "--name", "one.zone.test", "--limit", "1", "--json")), &removal))
+
 			for _, finished := range []bool{false, true} {
 				if finished {
 					Run(t, c, "cluster", "upgrade", "finish")
 				}
+
 				Run(t, c, "undo", fmt.Sprint(removal.Change))
 				WaitData(t, node, "one.zone.test.", dns.TypeA, "192.0.2.11")
 				WaitData(t, node, "two.zone.test.", dns.TypeTXT, `"Two"`)
+
 				current := ZoneSerial(t, node, "zone.test.")
 				Run(t, c, "zone", "rollback", "zone.test", fmt.Sprint(removal.To))
-				if out := Run(t, c, "zone", "dump", "zone.test"); strings.Contains(out, "192.0.2.11") || strings.Contains(out, "Two") {
-					t.Errorf("upgrade finished: %v; the zone after the rollback:\n%s", finished, out)
-				}
+				out := Run(t, c, "zone", "dump", "zone.test")
+				assert.NotContains(t, out, "192.0.2.11", "upgrade finished: %v; the zone after the rollback", finished)
+				assert.NotContains(t, out, "Two", "upgrade finished: %v; the zone after the rollback", finished)
+
 				Run(t, c, "zone", "rollback", "zone.test", fmt.Sprint(current))
 				Run(t, c, "record", "remove", "one.zone.test", "A")
 			}

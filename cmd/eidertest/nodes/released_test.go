@@ -19,6 +19,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -70,11 +71,13 @@ func writeReleasedDataDir(t *testing.T) {
 	Must(t, err)
 	defer primary.StopAll()
 	defer c.StopAll()
+
 	for _, cluster := range []*eidertest.Cluster{primary, c} {
 		Must(t, os.WriteFile(ZoneFile(cluster), []byte(ZoneText), 0o644))
 		Must(t, cluster.Nodes[0].Start("-z", ZoneFile(cluster)))
 		WaitData(t, cluster.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
+
 	RunEider(t, primary, "zone", "create", "-c", primary.Config, "pulled.test")
 	WantLine(t, primary.Nodes[0], "ADD: www.pulled.test A 192.0.2.5", "OK")
 	RunEider(t, primary, "acl", "add", "-c", primary.Config, "--zone", "pulled.test", "--prefix", "127.0.0.1", "--allow", "transfer")
@@ -94,14 +97,17 @@ func writeReleasedDataDir(t *testing.T) {
 	} {
 		RunEider(t, c, append(args, "-c", c.Config)...)
 	}
+
 	for _, line := range []string{
 		"ADD: Big.second.test MX 5 Mail.Example.", "ADD: one.zone.test A 192.0.2.11", "REMOVE: one.zone.test A",
 		`ADD: two.zone.test TXT "Two"`, "ADD: old.deleted.test A 192.0.2.12",
 	} {
 		WantLine(t, node, line, "OK")
 	}
+
 	RunEider(t, c, "zone", "delete", "-c", c.Config, "deleted.test")
 	WaitData(t, node, "www.pulled.test.", dns.TypeA, "192.0.2.5")
+
 	RunEider(t, c, "zone", "create", "-c", c.Config, "signed.test")
 	WantLine(t, node, "ADD: www.signed.test A 192.0.2.13", "OK")
 	supportsDNSSEC := false
@@ -111,12 +117,14 @@ func writeReleasedDataDir(t *testing.T) {
 			return strings.Contains(RunEider(t, c, "record", "list", "-c", c.Config, "www.signed.test"), "RRSIG")
 		}))
 	}
+
 	hasLaterFeatures := writeLaterFeatures(t, c)
 	for _, q := range slices.Concat(releasedCommands, laterCommands) {
 		if hasLaterFeatures || (slices.Contains(q, "signed.test") && supportsDNSSEC) || !isLaterCommand(q) {
 			Must(t, os.WriteFile(filepath.Join(c.Dir, outputFileName(q)), []byte(RunEider(t, c, append(q, "-c", c.Config)...)), 0o644))
 		}
 	}
+
 	RunEider(t, c, "backup", "-c", c.Config, filepath.Join(c.Dir, releasedBackup))
 	_, err = node.Stop()
 	Must(t, err)
@@ -195,13 +203,16 @@ func isCompatibleJSON(want, got any) bool {
 			}
 			rest = rest[at+1:]
 		}
+
 		return ok
 	}
+
 	wantValue, ok := want.(map[string]any)
 	if !ok {
 		return reflect.DeepEqual(want, got)
 	}
 	gotValue, ok := got.(map[string]any)
+
 	for key, value := range wantValue {
 		if reworded, found := rewordedDefaults[fmt.Sprint(value)]; found && key == "value" {
 			value = reworded
@@ -210,10 +221,12 @@ func isCompatibleJSON(want, got any) bool {
 			value = suggestedCommands(value)
 			gotValue[key] = suggestedCommands(gotValue[key])
 		}
+
 		if key != "secondary" && (key != "index" || wantValue["settings"] == nil) && !isCompatibleJSON(value, gotValue[key]) {
 			return false
 		}
 	}
+
 	return ok
 }
 
@@ -287,6 +300,7 @@ func checkReleasedDeletedZone(t *testing.T, commit string) {
 	unpackTarGz(t, releasedArchive(commit), c.Dir)
 	s := storetest.Reopen(t, filepath.Join(c.Nodes[0].DataDir, "store.db"))
 	defer func() { Must(t, s.Close()) }()
+
 	apex := record.MustName("deleted.test.")
 	undelete := record.Change{Level: record.AttributionLevel, Ops: []record.Op{{Kind: record.OpZoneUndelete, Owner: apex}}}
 	encoded, err := undelete.AppendBinary(nil)
@@ -295,9 +309,11 @@ func checkReleasedDeletedZone(t *testing.T, commit string) {
 	res := record.FormatReasons(s.Apply([]store.Entry{entry})[0])[0]
 	v := s.View()
 	defer v.Close()
+
 	_, restored := v.FindZone(apex)
-	if restored != (commit != "28f9352") || (restored && !strings.Contains(storetest.Dump(v, "deleted.test."), "192.0.2.12")) {
-		t.Errorf("undelete a zone that %s deleted: %v %s", commit, res.Status, res.Reason)
+	assert.Equal(t, commit != "28f9352", restored, "undelete a zone that %s deleted: %v %s", commit, res.Status, res.Reason)
+	if restored {
+		assert.Contains(t, storetest.Dump(v, "deleted.test."), "192.0.2.12", "undelete a zone that %s deleted", commit)
 	}
 }
 
@@ -320,6 +336,7 @@ func checkReleasedDataDir(t *testing.T, release record.PastRelease) {
 	Must(t, node.Start())
 	WaitData(t, node, "two.zone.test.", dns.TypeTXT, `"Two"`)
 	LeaderIndex(t, c)
+
 	for _, q := range slices.Concat(releasedCommands, laterCommands) {
 		want, err := os.ReadFile(filepath.Join(c.Dir, outputFileName(q)))
 		if errors.Is(err, fs.ErrNotExist) && isLaterCommand(q) {
@@ -327,10 +344,10 @@ func checkReleasedDataDir(t *testing.T, release record.PastRelease) {
 		}
 		Must(t, err)
 		got := RunEider(t, c, append(q, "-c", c.Config)...)
-		if !isCompatibleOutput(stripTimeDependent(string(want)), stripTimeDependent(got)) {
-			t.Errorf("%s printed\n%s\nthe release printed\n%s", strings.Join(q, " "), got, want)
-		}
+		isCompatible := isCompatibleOutput(stripTimeDependent(string(want)), stripTimeDependent(got))
+		assert.True(t, isCompatible, "%s printed\n%s\nthe release printed\n%s", strings.Join(q, " "), got, want)
 	}
+
 	if release.Level >= 5 {
 		verifyLaterFeatures(t, c)
 	}
@@ -340,12 +357,13 @@ func checkReleasedDataDir(t *testing.T, release record.PastRelease) {
 	if release.Level == cluster.FeatureLevel-1 {
 		CheckShownOutput(t, "upgrade", RunEider(t, c, "cluster", "upgrade", "-c", c.Config))
 	}
+
+	// After the upgrade, the history of the release survives a deletion of its zone.
 	RunEider(t, c, "cluster", "upgrade", "finish", "-c", c.Config)
 	before := RunEider(t, c, "zone", "history", "--limit", "0", "-c", c.Config, "zone.test")
 	RunEider(t, c, "zone", "delete", "-c", c.Config, "zone.test")
 	RunEider(t, c, "zone", "undelete", "-c", c.Config, "zone.test")
 	WaitData(t, node, "two.zone.test.", dns.TypeTXT, `"Two"`)
-	if after := RunEider(t, c, "zone", "history", "--limit", "0", "-c", c.Config, "zone.test"); !strings.HasSuffix(after, before) {
-		t.Errorf("history before:\n%s\nafter delete and undelete:\n%s", before, after)
-	}
+	after := RunEider(t, c, "zone", "history", "--limit", "0", "-c", c.Config, "zone.test")
+	assert.True(t, strings.HasSuffix(after, before), "history before:\n%s\nafter delete and undelete:\n%s", before, after)
 }

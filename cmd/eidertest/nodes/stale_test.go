@@ -21,6 +21,7 @@ func TestStaleLimit(t *testing.T) {
 	Must(t, err)
 	var config map[string]any
 	Must(t, json.Unmarshal(b, &config))
+
 	nodes := config["nodes"].(map[string]any)
 	nodes["1"].(map[string]any)["stale_limit"] = "2s"
 	nodes["1"].(map[string]any)["labels"] = map[string]string{"site": "north", "rack": "3"}
@@ -28,18 +29,22 @@ func TestStaleLimit(t *testing.T) {
 	b, err = json.Marshal(config)
 	Must(t, err)
 	Must(t, os.WriteFile(c.Config, b, 0o644))
+
 	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	for _, node := range c.Nodes {
 		Must(t, node.Start("-z", ZoneFile(c)))
 	}
+
 	for _, node := range c.Nodes {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
+
 	Must(t, eidertest.Until("another node shows the labels", func() bool {
 		out, err := c.Run("cluster", "status", "--socket", c.Nodes[2].Socket)
 		return err == nil && strings.Contains(out, " rack=3,site=north ")
 	}))
-	waitState := func(node *eidertest.Node, rcode int, ede uint16, stale bool) {
+
+	waitState := func(t *testing.T, node *eidertest.Node, rcode int, ede uint16, stale bool) {
 		t.Helper()
 		Must(t, eidertest.Until("node "+node.ID+" answers "+dns.RcodeToString[rcode], func() bool {
 			r, err := node.Ask("udp", "www.zone.test", dns.TypeA)
@@ -49,24 +54,34 @@ func TestStaleLimit(t *testing.T) {
 			return err == nil && r.Rcode == rcode && extendedErrorCode(r) == ede && node.Get("/v1/status", &st) == nil && st.Stale == stale
 		}))
 	}
+
 	Must(t, eidertest.Until("the last leader contact is stored", func() bool {
 		_, err := os.Stat(c.Nodes[2].DataDir + "/leader-contact")
 		return err == nil
 	}))
-	c.Nodes[0].Kill()
-	c.Nodes[1].Kill()
-	waitState(c.Nodes[2], dns.RcodeServerFailure, dns.ExtendedErrorCodeInvalidData, true)
-	c.Nodes[2].Kill()
-	Must(t, c.Nodes[2].Start())
-	waitState(c.Nodes[2], dns.RcodeServerFailure, dns.ExtendedErrorCodeInvalidData, true)
-	c.Nodes[2].Kill()
-	Must(t, c.Nodes[1].Start())
-	waitState(c.Nodes[1], dns.RcodeSuccess, dns.ExtendedErrorCodeStaleAnswer, true)
-	Must(t, c.Nodes[0].Start())
-	waitState(c.Nodes[0], dns.RcodeSuccess, 0, false)
-	waitState(c.Nodes[1], dns.RcodeSuccess, 0, false)
-	Must(t, c.Nodes[2].Start())
-	waitState(c.Nodes[2], dns.RcodeSuccess, 0, false)
+
+	t.Run("an isolated node follows stale_answer, also after a restart", func(t *testing.T) {
+		c.Nodes[0].Kill()
+		c.Nodes[1].Kill()
+		waitState(t, c.Nodes[2], dns.RcodeServerFailure, dns.ExtendedErrorCodeInvalidData, true)
+		c.Nodes[2].Kill()
+		Must(t, c.Nodes[2].Start())
+		waitState(t, c.Nodes[2], dns.RcodeServerFailure, dns.ExtendedErrorCodeInvalidData, true)
+	})
+
+	t.Run("by default, it marks its answers as stale", func(t *testing.T) {
+		c.Nodes[2].Kill()
+		Must(t, c.Nodes[1].Start())
+		waitState(t, c.Nodes[1], dns.RcodeSuccess, dns.ExtendedErrorCodeStaleAnswer, true)
+	})
+
+	t.Run("with a leader, no node is stale", func(t *testing.T) {
+		Must(t, c.Nodes[0].Start())
+		waitState(t, c.Nodes[0], dns.RcodeSuccess, 0, false)
+		waitState(t, c.Nodes[1], dns.RcodeSuccess, 0, false)
+		Must(t, c.Nodes[2].Start())
+		waitState(t, c.Nodes[2], dns.RcodeSuccess, 0, false)
+	})
 }
 
 func extendedErrorCode(r *dns.Msg) uint16 {

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -38,33 +40,40 @@ func TestCoreLegacyInterface(t *testing.T) {
 #testing.com  TXT    one long value: IICIjANBgkqhkiG9w0BAQEFAAOCAg8AMIICCgKCAg
 #    FWZUed1qcBziAsqZ
 `, apex, i)
+
 		file := filepath.Join(c.Dir, fmt.Sprintf("zf%d.txt", i))
 		Must(t, os.WriteFile(file, []byte(text), 0o644))
 		Must(t, c.Nodes[i].Start("-z", file, "-s"))
 	}
+
 	for _, node := range c.Nodes {
 		for i, apex := range []string{"one.test.", "two.test.", "three.test."} {
 			WaitData(t, node, apex, dns.TypeMX, "5 elsewhere.example.", "20 mx2.elsewhere.example.")
 			WaitData(t, node, apex, dns.TypeA, fmt.Sprintf("1.2.3.%d", i))
 			WaitData(t, node, apex, dns.TypeCNAME, "elsewhere.example.")
 			WaitData(t, node, apex, dns.TypeTXT, `"hello this is some text"`)
+
 			for _, network := range []string{"udp", "tcp"} {
 				r, err := node.Ask(network, strings.ToUpper(apex), dns.TypeNS)
 				Must(t, err)
-				if !r.Authoritative || r.RecursionAvailable || r.Rcode != dns.RcodeSuccess || len(r.Answer) != 2 ||
-					r.Question[0].Name != strings.ToUpper(apex) {
-					t.Errorf("node %s, %s NS over %s: %v", node.ID, apex, network, r)
-				}
+				exchange := fmt.Sprintf("node %s, %s NS over %s: %v", node.ID, apex, network, r)
+				assert.True(t, r.Authoritative, exchange)
+				assert.False(t, r.RecursionAvailable, exchange)
+				assert.Equal(t, dns.RcodeSuccess, r.Rcode, exchange)
+				assert.Len(t, r.Answer, 2, exchange)
+				assert.Equal(t, strings.ToUpper(apex), r.Question[0].Name, exchange)
 			}
-			if soa := node.Data(apex, dns.TypeSOA); len(soa) != 1 || strings.Contains(soa[0], " 0 0 0 0") {
-				t.Errorf("node %s, %s SOA: %q, want sane timers", node.ID, apex, soa)
-			}
+
+			soa := node.Data(apex, dns.TypeSOA)
+			require.Len(t, soa, 1, "node %s, %s SOA", node.ID, apex)
+			assert.NotContains(t, soa[0], " 0 0 0 0", "node %s, %s SOA", node.ID, apex)
 		}
+
 		r, err := node.Ask("udp", "outside.example.", dns.TypeA)
-		if err != nil || r.Rcode != dns.RcodeRefused {
-			t.Errorf("a name outside all zones: %v %v", r, err)
-		}
+		require.NoError(t, err)
+		assert.Equal(t, dns.RcodeRefused, r.Rcode, "a name outside all zones")
 	}
+
 	// Lines and files share one canonical form, so a line can remove a record loaded from a file.
 	WantLine(t, c.Nodes[2], `REMOVE: ONE.test. MX ["Elsewhere.Example", 5]`, "OK")
 	WaitData(t, c.Nodes[1], "one.test.", dns.TypeMX, "20 mx2.elsewhere.example.")
@@ -76,9 +85,9 @@ func TestCoreLegacyInterface(t *testing.T) {
 	Must(t, os.WriteFile(file, []byte("$TTL 60\n@ SOA ns.a. h 1 2 3 4 5\n@ NS ns.a.\nwww A 192.0.2.1\nwww CNAME a.\n"), 0o644))
 	Must(t, d.Nodes[0].Start("-z", file))
 	Must(t, eidertest.Until("the file is refused", func() bool { return strings.Contains(d.Nodes[0].Log(), "zone file skipped") }))
-	if r, err := d.Nodes[0].Ask("udp", "one.test.", dns.TypeA); err != nil || r.Rcode != dns.RcodeRefused {
-		t.Errorf("the rejected file is served: %v %v", r, err)
-	}
+	r, err := d.Nodes[0].Ask("udp", "one.test.", dns.TypeA)
+	require.NoError(t, err)
+	assert.Equal(t, dns.RcodeRefused, r.Rcode, "the rejected file is served")
 }
 
 // With auto_zone, adding a record creates its zone, as in Eider's predecessor.
@@ -178,6 +187,7 @@ func TestSeveralAddresses(t *testing.T) {
 	} else {
 		l.Close()
 	}
+
 	b, err := json.Marshal(map[string]any{
 		"nodes": map[string]any{"0": map[string]any{"raft_loc": node.Raft, "query_loc": addrs, "data_dir": node.DataDir}},
 	})
@@ -186,14 +196,15 @@ func TestSeveralAddresses(t *testing.T) {
 	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	Must(t, node.Start("-z", ZoneFile(c)))
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+
 	for _, addr := range []string{addrs[1], fmt.Sprintf("127.0.0.2:%d", ports[1]), fmt.Sprintf("[::1]:%d", ports[1])} {
 		for _, network := range []string{"udp", "tcp"} {
 			m := new(dns.Msg)
 			m.SetQuestion("www.zone.test.", dns.TypeA)
 			client := dns.Client{Net: network, Timeout: eidertest.Patience} // a connected socket drops responses from other addresses
-			if r, _, err := client.Exchange(m, addr); err != nil || len(r.Answer) != 1 {
-				t.Errorf("%s over %s: %v %v", addr, network, r, err)
-			}
+			r, _, err := client.Exchange(m, addr)
+			require.NoError(t, err, "%s over %s", addr, network)
+			assert.Len(t, r.Answer, 1, "%s over %s", addr, network)
 		}
 	}
 }
@@ -211,25 +222,26 @@ func TestDumpRoundTrip(t *testing.T) {
 	for _, node := range c.Nodes {
 		WaitData(t, node, "mail.example.org.", dns.TypeA, "192.0.2.25")
 	}
+
 	dump := func(i int) string {
 		out, err := c.Run("zone", "dump", "-c", c.Config, "-n", c.Nodes[i].ID, "example.org")
 		Must(t, err)
 		return out
 	}
+
 	first := dump(0)
 	c.Nodes[0].Kill()
 	c.Nodes[1].Kill()
-	if isolated := dump(2); isolated != first {
-		t.Errorf("dump without a quorum:\n%s\nwant\n%s", isolated, first)
-	}
-	d := NewCluster(t, 1, nil)
-	file := filepath.Join(d.Dir, "example.org.zone")
+	assert.Equal(t, first, dump(2), "dump without a quorum")
+
+	fresh := NewCluster(t, 1, nil)
+	file := filepath.Join(fresh.Dir, "example.org.zone")
 	Must(t, os.WriteFile(file, []byte(first), 0o644))
-	Must(t, d.Nodes[0].Start("-z", file))
-	WaitData(t, d.Nodes[0], "mail.example.org.", dns.TypeA, "192.0.2.25")
-	if reloaded, err := d.Run("zone", "dump", "-c", d.Config, "-n", "0", "example.org"); err != nil || reloaded != first {
-		t.Errorf("dump after reloading (%v):\n%s\nwant\n%s", err, reloaded, first)
-	}
+	Must(t, fresh.Nodes[0].Start("-z", file))
+	WaitData(t, fresh.Nodes[0], "mail.example.org.", dns.TypeA, "192.0.2.25")
+	reloaded, err := fresh.Run("zone", "dump", "-c", fresh.Config, "-n", "0", "example.org")
+	require.NoError(t, err, reloaded)
+	assert.Equal(t, first, reloaded)
 }
 
 // largeZoneRecords is the zone size in TestLargeZone. Set EIDER_LARGE_ZONE=1000000 for the size
@@ -244,30 +256,24 @@ func TestLargeZone(t *testing.T) {
 	c := StartCluster(t, 3, nil)
 	records := largeZoneRecords
 	if text := os.Getenv("EIDER_LARGE_ZONE"); text != "" {
-		if _, err := fmt.Sscan(text, &records); err != nil {
-			t.Fatalf("EIDER_LARGE_ZONE=%s: %v", text, err)
-		}
+		_, err := fmt.Sscan(text, &records)
+		require.NoError(t, err, "EIDER_LARGE_ZONE=%s", text)
 	}
+
 	file := filepath.Join(c.Dir, "large.test.zone")
-	f, err := os.Create(file)
-	Must(t, err)
-	w := bufio.NewWriter(f)
-	fmt.Fprint(w, "$TTL 3600\n@ SOA ns1 hostmaster 1 3600 900 1209600 300\n@ NS ns1\nns1 A 192.0.2.1\n")
-	for i := range records {
-		fmt.Fprintf(w, "h%d A 10.%d.%d.%d\n", i, i>>16&255, i>>8&255, i&255)
-	}
-	Must(t, w.Flush())
-	Must(t, f.Close())
+	writeLargeZoneFile(t, file, records)
 
 	// All or nothing: the first and the last name of the zone appear together.
 	first := "h0.large.test."
 	last := fmt.Sprintf("h%d.large.test.", records-1)
 	var probes []*eidertest.Probe
+
 	for _, node := range c.Nodes {
 		p, err := node.Probe(200, "www.zone.test.", dns.TypeA, func(m *dns.Msg) bool { return len(m.Answer) == 1 })
 		Must(t, err)
 		probes = append(probes, p)
 	}
+
 	loaded := make(chan error, 1)
 	start := time.Now()
 	go func() {
@@ -277,30 +283,33 @@ func TestLargeZone(t *testing.T) {
 		}
 		loaded <- err
 	}()
+
 	for waiting := true; waiting; {
 		select {
 		case err := <-loaded:
 			Must(t, err)
 			waiting = false
+
 		default:
 			for _, node := range c.Nodes {
 				early := node.Data(first, dns.TypeA)
-				if late := node.Data(last, dns.TypeA); len(early) == 1 && late != nil && len(late) != 1 {
-					t.Fatalf("node %s shows the first record of the load without the last", node.ID)
+				late := node.Data(last, dns.TypeA)
+				if len(early) == 1 && late != nil {
+					require.Len(t, late, 1, "node %s shows the first record of the load without the last", node.ID)
 				}
 			}
 		}
 	}
+
 	loadTime := time.Since(start)
 	t.Logf("%d records in %v", records, loadTime)
 	for _, node := range c.Nodes {
 		WaitData(t, node, last, dns.TypeA, fmt.Sprintf("10.%d.%d.%d", (records-1)>>16&255, (records-1)>>8&255, (records-1)&255))
 	}
 	for i, p := range probes {
-		if err := p.Stop(); err != nil {
-			t.Errorf("node %d during the load: %v", i, err)
-		}
+		assert.NoError(t, p.Stop(), "node %d during the load", i)
 	}
+
 	// A node that starts alone reads its checkpoint much faster than the load took. Retry in case
 	// the host was busy.
 	for try := 1; ; try++ {
@@ -313,10 +322,23 @@ func TestLargeZone(t *testing.T) {
 		if elapsed <= loadTime {
 			break
 		}
-		if try == 5 {
-			t.Fatalf("a node started alone answered after %v, and loading the zone had taken %v", elapsed, loadTime)
-		}
+		require.Less(t, try, 5, "a node started alone answered after %v, and loading the zone had taken %v", elapsed, loadTime)
 	}
+}
+
+func writeLargeZoneFile(t *testing.T, file string, records int) {
+	t.Helper()
+	f, err := os.Create(file)
+	Must(t, err)
+
+	w := bufio.NewWriter(f)
+	fmt.Fprint(w, "$TTL 3600\n@ SOA ns1 hostmaster 1 3600 900 1209600 300\n@ NS ns1\nns1 A 192.0.2.1\n")
+	for i := range records {
+		fmt.Fprintf(w, "h%d A 10.%d.%d.%d\n", i, i>>16&255, i>>8&255, i&255)
+	}
+
+	Must(t, w.Flush())
+	Must(t, f.Close())
 }
 
 // 10,000 piped lines are coalesced and applied in order, and each gets a response.
@@ -350,6 +372,7 @@ func pipeLines(t *testing.T, c *eidertest.Cluster, owner string) (unavailable st
 			lines = append(lines, fmt.Sprintf("REMOVE: %s A 10.0.%d.%d", owner, (i-1)>>8, (i-1)&255))
 		}
 	}
+
 	var before, after NodeStatus
 	Must(t, c.Nodes[1].Get("/v1/status", &before))
 	start := time.Now()
@@ -357,17 +380,17 @@ func pipeLines(t *testing.T, c *eidertest.Cluster, owner string) (unavailable st
 	Must(t, err)
 	t.Logf("%d lines in %v", count, time.Since(start))
 	Must(t, c.Nodes[1].Get("/v1/status", &after))
-	for i, a := range responses {
-		if strings.HasPrefix(a, "UNAVAILABLE") {
-			return lines[i] + ": " + a
+
+	for i, response := range responses {
+		if strings.HasPrefix(response, "UNAVAILABLE") {
+			return lines[i] + ": " + response
 		}
-		if i != 1 && !strings.HasPrefix(a, "OK") {
-			t.Fatalf("line %d %q: %s", i, lines[i], a)
+		if i != 1 {
+			require.True(t, strings.HasPrefix(response, "OK"), "line %d %q: %s", i, lines[i], response)
 		}
 	}
-	if entries := after.Applied - before.Applied; entries > count/10 {
-		t.Errorf("%d lines took %d log entries; they should be coalesced", count, entries)
-	}
+	assert.LessOrEqual(t, after.Applied-before.Applied, uint64(count/10), "the lines should share log entries")
+
 	i := count/2 - 1
 	for _, node := range c.Nodes {
 		WaitData(t, node, owner+".", dns.TypeA, fmt.Sprintf("10.0.%d.%d", i>>8, i&255))
@@ -425,14 +448,16 @@ func TestLoadWithoutQuorum(t *testing.T) {
 			n.Kill()
 		}
 	}
+
 	Must(t, eidertest.Until("the node has no leader", func() bool {
 		var st struct{ Leader string }
 		return isolated.Get("/v1/status", &st) == nil && st.Leader == ""
 	}))
+
 	out, err := c.Run("zone", "load", "--retry-for", "200ms", SocketOption(isolated), ZoneFile(c))
 	lines := strings.Split(strings.TrimSpace(out), "\n")
-	if err == nil || len(lines) != 2 || lines[0] != "eider: no leader; retrying for 200ms (--retry-for)" ||
-		!strings.HasPrefix(lines[1], "eider: zone load: "+ZoneFile(c)+": zone zone.test.: ") {
-		t.Errorf("zone load returned %v, want one line about retrying and one error for the zone:\n%s", err, out)
-	}
+	require.Error(t, err, out)
+	require.Len(t, lines, 2)
+	assert.Equal(t, "eider: no leader; retrying for 200ms (--retry-for)", lines[0])
+	assert.True(t, strings.HasPrefix(lines[1], "eider: zone load: "+ZoneFile(c)+": zone zone.test.: "), out)
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -26,6 +28,7 @@ func TestSysmonTimerSlack(t *testing.T) {
 	case runtime.GOARCH != "amd64":
 		t.Skip("the test uses amd64 system call numbers")
 	}
+
 	c := StartCluster(t, 1, nil)
 	pid := c.Nodes[0].Pid()
 	slack := func(thread string) string {
@@ -33,6 +36,7 @@ func TestSysmonTimerSlack(t *testing.T) {
 		Must(t, err)
 		return strings.TrimSpace(string(b))
 	}
+
 	threadsInSyscall := func(call int) (threads []string) {
 		list, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
 		Must(t, err)
@@ -42,17 +46,18 @@ func TestSysmonTimerSlack(t *testing.T) {
 				threads = append(threads, e.Name())
 			}
 		}
+
 		return threads
 	}
+
 	Must(t, eidertest.Until("sysmon sleeps", func() bool {
 		threads := threadsInSyscall(unix.SYS_NANOSLEEP)
 		return len(threads) == 1 && slack(threads[0]) == "2000000"
 	}))
+
 	Must(t, eidertest.Until("all workers wait", func() bool { return len(threadsInSyscall(unix.SYS_RECVMMSG)) == runtime.NumCPU() }))
 	for _, worker := range threadsInSyscall(unix.SYS_RECVMMSG) {
-		if s := slack(worker); s != "50000" {
-			t.Errorf("a worker has a timer slack of %s ns", s)
-		}
+		assert.Equal(t, "50000", slack(worker), "timer slack of a worker, in ns")
 	}
 }
 
@@ -62,6 +67,7 @@ func TestThreadTuningDisabled(t *testing.T) {
 	const workers = 2
 	c := StartCluster(t, 1, map[string]any{"limits": map[string]any{"workers": workers, "tune_threads": false}})
 	pid := c.Nodes[0].Pid()
+
 	schedAttrs := func(thread int) string {
 		b, err := os.ReadFile(fmt.Sprintf("/proc/%d/timerslack_ns", thread)) // readable only by root
 		attr, attrErr := unix.SchedGetAttr(thread, 0)
@@ -70,6 +76,7 @@ func TestThreadTuningDisabled(t *testing.T) {
 		}
 		return fmt.Sprintf("%+v, slack %s", *attr, b)
 	}
+
 	first := schedAttrs(pid)
 	Must(t, eidertest.Until("all workers wait", func() bool {
 		list, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
@@ -78,14 +85,16 @@ func TestThreadTuningDisabled(t *testing.T) {
 		for _, e := range list {
 			thread, err := strconv.Atoi(e.Name())
 			Must(t, err)
-			if attrs := schedAttrs(thread); attrs != "" && attrs != first {
-				t.Fatalf("thread %d has %s, the first one %s", thread, attrs, first)
+			attrs := schedAttrs(thread)
+			if attrs != "" {
+				require.Equal(t, first, attrs, "thread %d", thread)
 			}
 			b, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/syscall", pid, thread))
 			if err == nil && strings.HasPrefix(string(b), fmt.Sprintf("%d ", unix.SYS_RECVMMSG)) {
 				waiting++
 			}
 		}
+
 		return waiting == workers
 	}))
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -65,6 +66,7 @@ func TestRacedTLSKillsAndRotation(t *testing.T) {
 	var acked atomic.Int64
 	stop := make(chan struct{})
 	var writers sync.WaitGroup
+
 	for i, node := range c.Nodes {
 		writers.Go(func() {
 			for n := 0; ; n++ {
@@ -73,6 +75,7 @@ func TestRacedTLSKillsAndRotation(t *testing.T) {
 					return
 				default:
 				}
+
 				name := fmt.Sprintf("n%d-%d.zone.test", i, n)
 				if got, err := node.Line("ADD: " + name + " A 192.0.2.1"); err == nil && strings.HasPrefix(got, "OK") {
 					acked.Add(1)
@@ -80,11 +83,14 @@ func TestRacedTLSKillsAndRotation(t *testing.T) {
 			}
 		})
 	}
+
 	waitProgress := func(what string) {
 		t.Helper()
 		from := acked.Load()
 		Must(t, eidertest.Until(what, func() bool { return acked.Load() > from+100 }))
 	}
+
+	// The leader fails and returns without its data.
 	waitProgress("initial changes")
 	leader := c.Nodes[LeaderIndex(t, c)]
 	leader.Kill()
@@ -98,13 +104,17 @@ func TestRacedTLSKillsAndRotation(t *testing.T) {
 			before := certificateExpiry(node)
 			RunEider(t, c, "certificate", "node", node.ID, "--force", "--days", fmt.Sprint(100+rand.IntN(200)), "-c", c.Config)
 			node.Signal(syscall.SIGHUP)
+
 			Must(t, eidertest.Until("the new certificate", func() bool {
 				e := certificateExpiry(node)
 				return !e.IsZero() && !e.Equal(before)
 			}))
+
 			waitProgress("changes while certificates are rotated")
 		}
 	}
+
+	// The certificates are renewed, and then the CA is replaced.
 	renew()
 	RunEider(t, c, "certificate", "rotate-ca", "-c", c.Config)
 	reloaded := func(node *eidertest.Node, cas string) func() bool {
@@ -114,6 +124,7 @@ func TestRacedTLSKillsAndRotation(t *testing.T) {
 			return at >= 0 && strings.Contains(log[at:], cas)
 		}
 	}
+
 	for _, node := range c.Nodes {
 		Must(t, eidertest.Until("both CAs trusted", reloaded(node, "cas=2"))) // reloaded without a signal
 	}
@@ -122,9 +133,11 @@ func TestRacedTLSKillsAndRotation(t *testing.T) {
 	for _, node := range c.Nodes {
 		Must(t, eidertest.Until("one CA trusted", reloaded(node, "cas=1")))
 	}
+
 	waitProgress("changes under the new CA")
 	close(stop)
 	writers.Wait()
+
 	for _, node := range c.Nodes {
 		Must(t, eidertest.Until("the node has every acknowledged change", func() bool {
 			lines, err := c.Run("record", "list", "--zone", "zone.test", "--type", "A", "-c", c.Config, "-n", node.ID)
@@ -145,17 +158,20 @@ func TestTLSRejectsNonMembers(t *testing.T) {
 	Must(t, os.WriteFile(filepath.Join(other, "cluster-config.json"),
 		[]byte(`{"tls": {"ca_file": "`+other+`/ca.pem"}, "nodes": {"1": {"raft_loc": "127.0.0.1:1", "query_loc": "127.0.0.1:2"}}}`), 0o644))
 	RunEider(t, c, "certificate", "init", "-c", filepath.Join(other, "cluster-config.json"))
-	for _, tt := range []struct {
+
+	tests := []struct {
 		name, dir, certFile string
 		maxVersion          uint16
 		ok                  bool
 	}{
-		{"a node's own", filepath.Join(c.Dir, "tls"), "node-1", 0, true},
-		{"the wrong CA", other, "node-1", 0, false},
-		{"an operator's", filepath.Join(c.Dir, "tls"), "operator-alice", 0, false},
-		{"another node's", filepath.Join(c.Dir, "tls"), "node-2", 0, false},
-		{"TLS 1.2", filepath.Join(c.Dir, "tls"), "node-1", tls.VersionTLS12, false},
-	} {
+		{name: "a node's own", dir: filepath.Join(c.Dir, "tls"), certFile: "node-1", maxVersion: 0, ok: true},
+		{name: "the wrong CA", dir: other, certFile: "node-1", maxVersion: 0},
+		{name: "an operator's", dir: filepath.Join(c.Dir, "tls"), certFile: "operator-alice", maxVersion: 0},
+		{name: "another node's", dir: filepath.Join(c.Dir, "tls"), certFile: "node-2", maxVersion: 0},
+		{name: "TLS 1.2", dir: filepath.Join(c.Dir, "tls"), certFile: "node-1", maxVersion: tls.VersionTLS12},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			pair, err := tls.LoadX509KeyPair(filepath.Join(tt.dir, tt.certFile+".pem"), filepath.Join(tt.dir, tt.certFile+".key"))
 			Must(t, err)
@@ -166,17 +182,16 @@ func TestTLSRejectsNonMembers(t *testing.T) {
 				Certificates:       []tls.Certificate{pair},
 				NextProtos:         []string{"eider-cluster"},
 			})
+
 			answered := false
 			if err == nil {
 				defer conn.Close()
 				answered = peerResponds(conn, "1")
 			}
-			id := "1"
-			if answered != tt.ok {
-				t.Errorf("answered as node %s: %v, want %v", id, answered, tt.ok)
-			}
+			assert.Equal(t, tt.ok, answered, "answered as node 1")
 		})
 	}
+
 	for try := 1; ; try++ { // a busy host may cause an election, but not during every flood
 		var before, after NodeStatus
 		Must(t, node.Get("/v1/status", &before))
@@ -190,12 +205,15 @@ func TestTLSRejectsNonMembers(t *testing.T) {
 			break
 		}
 	}
-	if log := node.Log(); node.Pid() != pid || strings.Contains(log, "panic") {
-		t.Errorf("the node's log:\n%s", Tail(log, 4000))
-	}
+
+	log := node.Log()
+	assert.Equal(t, pid, node.Pid(), "the process exited:\n%s", Tail(log, 4000))
+	assert.NotContains(t, log, "panic")
+
 	r, err := http.Get("http://" + node.HTTP + "/metrics")
 	Must(t, err)
 	defer r.Body.Close()
+
 	body, err := io.ReadAll(r.Body)
 	Must(t, err)
 	for _, want := range []string{
@@ -203,10 +221,10 @@ func TestTLSRejectsNonMembers(t *testing.T) {
 		`eider_cluster_port_refused_total{reason="tls"}`,
 		`eider_tls_certificate_expires_seconds{of="ca"}`,
 	} {
-		if !strings.Contains(string(body), want) || strings.Contains(string(body), want+" 0\n") {
-			t.Errorf("metric %s is missing or zero", want)
-		}
+		assert.Contains(t, string(body), want)
+		assert.NotContains(t, string(body), want+" 0\n")
 	}
+
 	WantLine(t, node, "ADD: after.zone.test A 192.0.2.1", "OK")
 }
 
@@ -233,6 +251,7 @@ func floodClusterPort(t *testing.T, addr string, d time.Duration) {
 		Must(t, err)
 		end = time.Now().Add(more)
 	}
+
 	var sent atomic.Int64
 	var senders sync.WaitGroup
 	for range 8 {
@@ -248,11 +267,13 @@ func floodClusterPort(t *testing.T, addr string, d time.Duration) {
 					conn.(*net.TCPConn).CloseWrite()
 					io.Copy(io.Discard, io.LimitReader(conn, 1<<16))
 				}
+
 				conn.Close()
 				sent.Add(1)
 			}
 		})
 	}
+
 	senders.Wait()
 	t.Logf("%d malformed connections", sent.Load())
 }

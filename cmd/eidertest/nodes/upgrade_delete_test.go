@@ -1,8 +1,10 @@
 package nodes_test
 
 import (
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -15,26 +17,30 @@ func TestDeleteDuringUpgrade(t *testing.T) {
 	old := ReleasedBinary(t, "28f9352")
 	c := NewCluster(t, 1, nil)
 	node := c.Nodes[0]
-	c.Bin, node.Bin = old, old
+
+	// The release creates the zone.
+	c.Bin = old
+	node.Bin = old
 	Must(t, node.Start())
 	RunEider(t, c, "cluster", "wait", "-c", c.Config)
 	RunEider(t, c, "zone", "create", "-c", c.Config, "gone.test")
+
+	// The node is upgraded, but the upgrade is not finished.
 	_, err := node.Stop()
 	Must(t, err)
-	c.Bin, node.Bin = Binary, Binary
+	c.Bin = Binary
+	node.Bin = Binary
 	Must(t, node.Start())
 	RunEider(t, c, "cluster", "wait", "-c", c.Config)
-	if out := RunEider(t, c, "cluster", "upgrade", "-c", c.Config); !strings.Contains(out, "go back to release 0.1.0") {
-		t.Errorf("after the last node was upgraded, `cluster upgrade` prints: %s", out)
-	}
+	assert.Contains(t, RunEider(t, c, "cluster", "upgrade", "-c", c.Config), "go back to release 0.1.0")
+
 	for _, args := range [][]string{{"--dry-run"}, nil} {
 		out := RunEider(t, c, append([]string{"zone", "delete", "-c", c.Config, "gone.test"}, args...)...)
-		if !strings.Contains(out, "gone.test cannot be restored") {
-			t.Errorf("zone delete %v prints: %s", args, out)
-		}
+		assert.Contains(t, out, "gone.test cannot be restored", "zone delete %v prints", args)
 	}
+
 	out, err := c.Run("zone", "undelete", "-c", c.Config, "gone.test")
-	if err == nil || strings.Contains(out, "upgrade finish") || !strings.Contains(out, "eider restore --zone gone.test") {
-		t.Errorf("zone undelete: %v %s", err, out)
-	}
+	require.Error(t, err, out)
+	assert.NotContains(t, out, "upgrade finish")
+	assert.Contains(t, out, "eider restore --zone gone.test")
 }

@@ -64,20 +64,24 @@ func TestRepairAfterKeywordInRecord(t *testing.T) {
 	Run(t, c, "view", "set", "office", "10.0.0.0/8")
 	RestartWithBinary(t, c, c.Nodes[0], skipping)
 	RestartWithBinary(t, c, c.Nodes[2], skipping)
+
 	Must(t, eidertest.Until("the oldest node has committed the record as leader", func() bool {
 		Run(t, c, "cluster", "transfer-leader", diverged.ID)
 		response, _ := diverged.Line(`ADD: cfg.zone.test@office TXT "v=app1 redirects=off"`)
 		return strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED")
 	}))
+
 	Run(t, c, "cluster", "wait", "--all")
 	for _, node := range c.Nodes {
 		RestartWithBinary(t, c, node, Binary)
 	}
+
 	for _, node := range c.Nodes {
 		Must(t, eidertest.Until("node "+node.ID+" has trimmed its log", func() bool {
 			return strings.Contains(node.Log(), "removed log entries that earlier releases apply differently")
 		}))
 	}
+
 	_, err := diverged.Stop()
 	Must(t, err)
 	Must(t, os.RemoveAll(diverged.DataDir))

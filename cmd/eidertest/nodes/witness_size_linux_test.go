@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -26,6 +28,7 @@ func TestMeasureWitnessSize(t *testing.T) {
 	StartWitnessCluster(t, c)
 	leader, _ := WaitFullLeader(t, c)
 	dir := t.TempDir()
+
 	for z := range zones {
 		text := fmt.Sprintf("$ORIGIN z%d.test.\n$TTL 300\n@ SOA ns1 hostmaster 1 7200 900 1209600 300\n"+
 			"@ NS ns1\n@ NS ns2\n@ MX 10 mail\n@ TXT \"v=spf1 mx -all\"\n",
@@ -35,10 +38,12 @@ func TestMeasureWitnessSize(t *testing.T) {
 		}
 		Must(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("z%d.test.zone", z)), []byte(text), 0o644))
 	}
+
 	RunEider(t, c, "zone", "load", dir, SocketOption(leader))
 	for z := range zones {
 		RunEider(t, c, "zone", "set", fmt.Sprintf("z%d.test", z), "journal=count:10", SocketOption(leader))
 	}
+
 	var peakMemory, peakDisk int64
 	measure := func(changes int) {
 		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", witness.Pid()))
@@ -48,6 +53,7 @@ func TestMeasureWitnessSize(t *testing.T) {
 			Must(t, err)
 			return kb << 10
 		}
+
 		disk := directorySize(witness.DataDir)
 		peakMemory = field("VmHWM")
 		peakDisk = max(peakDisk, disk)
@@ -55,33 +61,35 @@ func TestMeasureWitnessSize(t *testing.T) {
 			field("VmRSS")/1e6, field("RssFile")/1e6, peakMemory/1e6, disk/1e6,
 			directorySize(filepath.Join(witness.DataDir, "raft.wal"))/1e6)
 	}
+
 	RunEider(t, c, "cluster", "wait", "--all", SocketOption(leader))
 	measure(0)
 	tick := time.NewTicker(time.Second * batch / rate)
 	defer tick.Stop()
+
 	for done := 0; done < changes; {
 		<-tick.C
 		var wg sync.WaitGroup
 		for i := done; i < done+batch; i++ {
 			wg.Go(func() {
 				line := fmt.Sprintf("SET: www.z%d.test A 10.0.0.%d", i%zones, i/zones)
-				if err := eidertest.Until(line, func() bool {
+				err := eidertest.Until(line, func() bool {
 					got, _ := leader.Line(line)
 					return strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED")
-				}); err != nil {
-					t.Error(err)
-				}
+				})
+				assert.NoError(t, err)
 			})
 		}
+
 		wg.Wait()
 		done += batch
 		if done%10_000 == 0 {
 			measure(done)
 		}
 	}
-	if peakMemory >= 80e6 || peakDisk >= 100e6 {
-		t.Errorf("the witness used %d MB of memory and %d MB of disk space, want less than 80 and 100", peakMemory/1e6, peakDisk/1e6)
-	}
+
+	assert.Less(t, peakMemory, int64(80e6), "bytes of memory")
+	assert.Less(t, peakDisk, int64(100e6), "bytes on disk")
 }
 
 // directorySize returns the size of the files in a directory, which may change in the meantime.

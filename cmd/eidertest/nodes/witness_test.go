@@ -2,12 +2,12 @@ package nodes_test
 
 import (
 	"os"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -19,12 +19,14 @@ func TestWitnessClusterSurvivesEachLoss(t *testing.T) {
 	t.Parallel()
 	c, witness, full := NewWitnessCluster(t)
 	StartWitnessCluster(t, c)
-	if _, err := witness.Ask("tcp", "www.zone.test.", dns.TypeA); err == nil {
-		t.Error("the witness answers queries")
-	}
+	_, err := witness.Ask("tcp", "www.zone.test.", dns.TypeA)
+	assert.Error(t, err, "the witness answers queries")
+
 	WantLine(t, witness, "ADD: via-witness.zone.test A 192.0.2.1", "OK")
 	load := StartWorkloadAt(t, WorkloadRates{Queries: 100, Changes: 50}, full...)
 	leader, follower := WaitFullLeader(t, c)
+
+	// Each full node fails in turn.
 	for _, pair := range [][2]*eidertest.Node{{leader, follower}, {follower, leader}} {
 		lost := pair[0]
 		survivor := pair[1]
@@ -37,19 +39,19 @@ func TestWitnessClusterSurvivesEachLoss(t *testing.T) {
 		load.Add(lost)
 		load.WaitAckedBy(full...)
 	}
+
+	// The witness fails.
 	witness.Kill()
 	load.WaitAckedBy(full...)
 	out := RunEider(t, c, "cluster", "status", SocketOption(leader))
-	if !regexp.MustCompile(`(?m)^0 +unreachable,witness `).MatchString(out) {
-		t.Errorf("status with a failed witness:\n%s", out)
-	}
+	assert.Regexp(t, `(?m)^0 +unreachable,witness `, out)
+
 	Must(t, witness.Start())
 	load.StopAndVerify(full...)
 	RunEider(t, c, "cluster", "wait", "--all", "--timeout", eidertest.Patience.String(), SocketOption(witness))
 	out = RunEider(t, c, "cluster", "status", SocketOption(leader))
-	if !regexp.MustCompile(`(?m)^0 +\w+,witness +yes `).MatchString(out) || strings.Count(out, ",witness") != 1 {
-		t.Errorf("status:\n%s", out)
-	}
+	assert.Regexp(t, `(?m)^0 +\w+,witness +yes `, out)
+	assert.Equal(t, 1, strings.Count(out, ",witness"), out)
 }
 
 // If only the witness has the last changes, it leads until the full node has them. This also works
@@ -67,6 +69,7 @@ func TestWitnessHasOnlyCopyOfLastChange(t *testing.T) {
 				bin := ReleasedBinary(t, release)
 				c.Nodes[1].Bin, c.Nodes[2].Bin = bin, bin
 			}
+
 			StartWitnessCluster(t, c, "--witness")
 			leader, behind := WaitFullLeader(t, c)
 			load := startWorkload(t, leader)
@@ -90,12 +93,9 @@ func TestWitnessHasOnlyCopyOfLastChange(t *testing.T) {
 			load.StopAndVerify(leader, behind)
 
 			out := RunEider(t, c, "config", "reload", SocketOption(witness))
-			if strings.Contains(out, "query_loc") || strings.Contains(out, "witness") {
-				t.Errorf("a reload ignores --witness:\n%s", out)
-			}
-			if out := RunEider(t, c, "cluster", "status", SocketOption(witness)); !strings.Contains(out, ",witness") {
-				t.Errorf("status:\n%s", out)
-			}
+			assert.NotContains(t, out, "query_loc", "a reload ignores --witness")
+			assert.NotContains(t, out, "witness")
+			assert.Contains(t, RunEider(t, c, "cluster", "status", SocketOption(witness)), ",witness")
 		})
 	}
 }

@@ -25,14 +25,17 @@ func TestUDPWorkerPriority(t *testing.T) {
 	}
 	const workers = 2
 	methods := []string{"nothing", "nice", "slice", "nice and slice"}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule  string
 		nice  any
 		count int
 	}{
-		{"by default", nil, workers},
-		{"worker_nice 0 keeps the normal priority", 0, 0},
-	} {
+		{rule: "by default", nice: nil, count: workers},
+		{rule: "worker_nice 0 keeps the normal priority", nice: 0, count: 0},
+	}
+
+	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			limits := map[string]any{"workers": workers}
 			if tt.nice != nil {
@@ -40,17 +43,20 @@ func TestUDPWorkerPriority(t *testing.T) {
 			}
 			c := StartCluster(t, 1, map[string]any{"limits": limits})
 			node := c.Nodes[0]
+
 			Must(t, eidertest.Until("all workers have started", func() bool {
 				r, err := http.Get("http://" + node.HTTP + "/metrics")
 				Must(t, err)
 				defer r.Body.Close()
+
 				text, err := io.ReadAll(r.Body)
 				Must(t, err)
 				if tt.count == 0 { // the node has already answered a query
 					return !strings.Contains(string(text), "\neider_dns_udp_workers{")
 				}
-				for _, b := range methods {
-					if strings.Contains(string(text), fmt.Sprintf("\neider_dns_udp_workers{ahead_by=%q} %d\n", b, tt.count)) {
+
+				for _, method := range methods {
+					if strings.Contains(string(text), fmt.Sprintf("\neider_dns_udp_workers{ahead_by=%q} %d\n", method, tt.count)) {
 						return true
 					}
 				}
