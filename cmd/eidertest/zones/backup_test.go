@@ -2,7 +2,6 @@ package zones_test
 
 import (
 	"encoding/json"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +11,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -31,35 +32,42 @@ func TestCoreRacedBackupAndRestore(t *testing.T) {
 	for _, node := range c.Nodes {
 		WaitData(t, node, "kept.zone.test.", dns.TypeTXT, `"kept"`)
 	}
+
 	RunEider(t, c, "cluster", "wait", "-c", c.Config, "--all")
 	for _, node := range c.Nodes {
 		if node != source {
 			node.Kill()
 		}
 	}
+
+	// The last running node creates the backup.
 	file := filepath.Join(t.TempDir(), "eider.backup")
 	RunEider(t, c, "backup", "--socket", source.Socket, file)
-	if out := RunEider(t, c, "backup", "verify", file); !strings.Contains(out, "zones=2") {
-		t.Errorf("backup verify printed %s", out)
-	}
+	assert.Contains(t, RunEider(t, c, "backup", "verify", file), "zones=2")
+
 	saved := ZoneSerial(t, source, "zone.test.")
 
-	data, err := os.ReadFile(file)
-	Must(t, err)
-	data[len(data)/2] ^= 1
-	bad := file + ".bad"
-	Must(t, os.WriteFile(bad, data, 0o600))
-	for _, args := range [][]string{{"backup", "verify", bad}, {"restore", "--socket", source.Socket, bad}} {
-		if out, err := c.Run(args...); err == nil || !strings.Contains(out, "damaged or incomplete backup") {
-			t.Errorf("%v of a damaged backup: %v %s", args, err, out)
-		}
-	}
+	t.Run("a damaged backup is rejected", func(t *testing.T) {
+		data, err := os.ReadFile(file)
+		Must(t, err)
+		data[len(data)/2] ^= 1
+		bad := file + ".bad"
+		Must(t, os.WriteFile(bad, data, 0o600))
 
+		for _, args := range [][]string{{"backup", "verify", bad}, {"restore", "--socket", source.Socket, bad}} {
+			out, err := c.Run(args...)
+			require.Error(t, err, "%v: %s", args, out)
+			assert.Contains(t, out, "damaged or incomplete backup", "%v", args)
+		}
+	})
+
+	// The cluster returns and moves on from the backup.
 	for _, node := range c.Nodes {
 		if node != source {
 			Must(t, node.Start())
 		}
 	}
+
 	LeaderIndex(t, c)
 	for _, line := range []string{"REMOVE: kept.zone.test TXT", "REMOVE: www.zone.test A", "ADD: later.zone.test A 192.0.2.5"} {
 		Must(t, eidertest.Until("a change is accepted", func() bool {
@@ -68,11 +76,14 @@ func TestCoreRacedBackupAndRestore(t *testing.T) {
 				(strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED") || strings.HasPrefix(got, "NOT-FOUND"))
 		}))
 	}
+
 	RunEider(t, c, "zone", "create", "-c", c.Config, "extra.test")
 	before := ZoneSerial(t, source, "zone.test.")
+
 	fresh := NewCluster(t, 3, nil)
 	Must(t, fresh.StartAll())
 	LeaderIndex(t, fresh)
+
 	for _, to := range []*eidertest.Cluster{c, fresh} {
 		RunEider(t, to, "restore", "-c", to.Config, "--exact", file)
 		RunEider(t, to, "cluster", "wait", "-c", to.Config, "--all")
@@ -80,24 +91,18 @@ func TestCoreRacedBackupAndRestore(t *testing.T) {
 			WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 			WaitData(t, node, "kept.zone.test.", dns.TypeTXT, `"kept"`)
 			WaitData(t, node, "later.zone.test.", dns.TypeA)
+
 			Must(t, eidertest.Until("the zone that is not in the backup is deleted", func() bool {
 				r, err := node.Ask("udp", "extra.test.", dns.TypeSOA)
 				return err == nil && r.Rcode == dns.RcodeRefused
 			}))
 		}
-		if out := RunEider(t, to, "acl", "list", "-c", to.Config); !strings.Contains(out, "198.51.100.0/24") {
-			t.Errorf("rules after the restore: %s", out)
-		}
-		if out := RunEider(t, to, "zone", "show", "-c", to.Config, "two.test"); !strings.Contains(out, "unixtime") {
-			t.Errorf("settings after the restore: %s", out)
-		}
+		assert.Contains(t, RunEider(t, to, "acl", "list", "-c", to.Config), "198.51.100.0/24", "rules after the restore")
+		assert.Contains(t, RunEider(t, to, "zone", "show", "-c", to.Config, "two.test"), "unixtime", "settings after the restore")
 	}
-	if now := ZoneSerial(t, source, "zone.test."); now <= before {
-		t.Errorf("serial is %d before and %d after the restore; want an increase", before, now)
-	}
-	if now := ZoneSerial(t, fresh.Nodes[0], "zone.test."); now <= saved+1000 {
-		t.Errorf("backup has serial %d, new cluster has %d, which secondaries may know with different content", saved, now)
-	}
+
+	assert.Greater(t, ZoneSerial(t, source, "zone.test."), before, "after the restore")
+	assert.Greater(t, ZoneSerial(t, fresh.Nodes[0], "zone.test."), saved+1000, "secondaries may know this serial with other content")
 }
 
 // A node creates complete backups on schedule and keeps the configured number of them.
@@ -109,6 +114,7 @@ func TestScheduledBackups(t *testing.T) {
 	Must(t, os.WriteFile(partial, []byte("half"), 0o600))
 	c := StartCluster(t, 1, map[string]any{"backup": map[string]any{"dir": dir, "every": "1s", "keep": 2}})
 	seen := map[string]bool{}
+
 	Must(t, eidertest.Until("three backups were created and two are kept", func() bool {
 		names, err := filepath.Glob(filepath.Join(dir, "eider-0-*.backup"))
 		for _, name := range names {
@@ -116,19 +122,19 @@ func TestScheduledBackups(t *testing.T) {
 		}
 		return err == nil && len(seen) >= 3 && len(names) <= 2
 	}))
+
 	_, err := c.Nodes[0].Stop()
 	Must(t, err)
 	names, err := filepath.Glob(filepath.Join(dir, "*"))
 	Must(t, err)
-	if slices.Contains(names, partial) {
-		t.Error("the partial backup was not removed")
-	}
+	assert.NotContains(t, names, partial, "the partial backup was not removed")
+
 	for _, name := range names {
 		RunEider(t, c, "backup", "verify", name)
 	}
-	if len(names) == 0 || !slices.IsSorted(names) {
-		t.Errorf("remaining backups: %s", fmt.Sprint(names))
-	}
+	assert.NotEmpty(t, names, "remaining backups")
+	assert.True(t, slices.IsSorted(names), "remaining backups: %v", names)
+
 	Must(t, c.Nodes[0].Start())
 	LeaderIndex(t, c)
 }
@@ -141,6 +147,7 @@ func TestBackupWithFutureTimestamp(t *testing.T) {
 	Must(t, os.WriteFile(future, nil, 0o600))
 	c := StartCluster(t, 1, map[string]any{"backup": map[string]any{"dir": dir, "every": "1s", "keep": 1}})
 	seen := map[string]bool{}
+
 	Must(t, eidertest.Until("new backups are created and one is kept", func() bool {
 		names, err := filepath.Glob(filepath.Join(dir, "eider-0-2*.backup"))
 		for _, name := range names {
@@ -148,14 +155,13 @@ func TestBackupWithFutureTimestamp(t *testing.T) {
 		}
 		return err == nil && len(seen) > 2 && len(names) == 2 && slices.Contains(names, future)
 	}))
+
 	WaitLog(t, c.Nodes[0], "time in the future")
-	if n := strings.Count(c.Nodes[0].Log(), "time in the future"); n != 1 {
-		t.Errorf("the warning was logged %d times, want once", n)
-	}
+	assert.Equal(t, 1, strings.Count(c.Nodes[0].Log(), "time in the future"))
+
 	last, err := c.Nodes[0].Figure("eider_backup_last_success_timestamp_seconds")
-	if err != nil || last > float64(time.Now().Unix()) {
-		t.Errorf("time of the last backup: %v, %v", last, err)
-	}
+	require.NoError(t, err)
+	assert.LessOrEqual(t, last, float64(time.Now().Unix()), "time of the last backup")
 }
 
 // Producer and consumer catalogs are restored with their member zones and all settings. Restoring
@@ -171,31 +177,36 @@ func TestRestoreOfCatalogs(t *testing.T) {
 	} {
 		RunEider(t, c, append(append([]string{"zone"}, args...), "-c", c.Config)...)
 	}
+
 	file := filepath.Join(t.TempDir(), "eider.backup")
 	RunEider(t, c, "backup", "-c", c.Config, file)
 	fresh := NewCluster(t, 1, nil)
 	Must(t, fresh.StartAll())
 	LeaderIndex(t, fresh)
+
 	serial := func(c *eidertest.Cluster) int {
 		_, text, _ := strings.Cut(RunEider(t, c, "zone", "show", "-c", c.Config, "catalog.test"), "serial=")
 		n, err := strconv.Atoi(strings.Fields(text)[0])
 		Must(t, err)
 		return n
 	}
+
 	// Consumers must not transfer the catalog without its member zone, or they would delete that
 	// zone.
 	out, err := fresh.Run("restore", "-c", fresh.Config, "--zone", "catalog.test", file)
-	if err == nil || !strings.Contains(out, "lacks 1 member zone,") {
-		t.Errorf("restoring only the catalog: %v %s", err, out)
-	}
-	if now := uint32(serial(fresh)); int32(now-uint32(serial(c))) >= 0 { // RFC 1982
-		t.Errorf("a catalog without its member has serial %d", now)
-	}
+	require.Error(t, err, out)
+	assert.Contains(t, out, "lacks 1 member zone,")
+
+	serialLead := int32(uint32(serial(fresh)) - uint32(serial(c))) // RFC 1982
+	assert.Negative(t, serialLead, "the serial of a catalog without its member")
+
 	for range 2 {
 		RunEider(t, fresh, "restore", "-c", fresh.Config, file)
-		if original, now := serial(c), serial(fresh); now <= original+1000 || now > 1<<30 {
-			t.Errorf("catalog serial: %d before and %d after the restore", original, now)
-		}
+		original := serial(c)
+		now := serial(fresh)
+		assert.Greater(t, now, original+1000, "catalog serial")
+		assert.LessOrEqual(t, now, 1<<30)
+
 		for _, zone := range []string{"catalog.test", "member.test", "followed.test", "pulled.test"} {
 			settings := func(c *eidertest.Cluster) (out []string) {
 				for line := range strings.Lines(RunEider(t, c, "zone", "show", "-c", c.Config, zone)) {
@@ -205,26 +216,30 @@ func TestRestoreOfCatalogs(t *testing.T) {
 				}
 				return out
 			}
-			if got, want := settings(fresh), settings(c); !slices.Equal(got, want) || len(want) == 0 {
-				t.Errorf("settings of %s:\n%q\nwant\n%q", zone, got, want)
-			}
+
+			got := settings(fresh)
+			want := settings(c)
+			assert.Equal(t, want, got, "settings of %s", zone)
+			assert.NotEmpty(t, want, "settings of %s", zone)
 		}
+
 		out := RunEider(t, fresh, "zone", "dump", "-c", fresh.Config, "catalog.test")
-		if strings.Count(out, "PTR\tmember.test.") != 1 && !strings.Contains(out, "PTR member.test.") {
-			t.Errorf("restored catalog:\n%s", out)
+		if strings.Count(out, "PTR\tmember.test.") != 1 {
+			assert.Contains(t, out, "PTR member.test.", "restored catalog")
 		}
 	}
+
+	// An exact restore deletes a catalog together with its member, which `zone delete` refuses.
 	RunEider(t, fresh, "zone", "create", "-c", fresh.Config, "another.test", "--ns", "invalid", "catalog=producer")
 	RunEider(t, fresh, "zone", "create", "-c", fresh.Config, "its.test", "member=another.test")
 	out, err = fresh.Run("zone", "delete", "-c", fresh.Config, "another.test")
-	if err == nil || !strings.Contains(out, "its consumers would delete all members") {
-		t.Errorf("deleting a catalog that has a member: %v: %s", err, out)
-	}
+	require.Error(t, err, out)
+	assert.Contains(t, out, "its consumers would delete all members")
+
 	RunEider(t, fresh, "restore", "-c", fresh.Config, "--exact", file)
-	if out := RunEider(t, fresh, "zone", "list", "-c", fresh.Config); strings.Contains(out, "another.test") ||
-		strings.Contains(out, "its.test") {
-		t.Errorf("zones after restore --exact:\n%s", out)
-	}
+	out = RunEider(t, fresh, "zone", "list", "-c", fresh.Config)
+	assert.NotContains(t, out, "another.test", "zones after restore --exact")
+	assert.NotContains(t, out, "its.test")
 }
 
 // After a restore, a secondary zone that was never transferred still returns SERVFAIL, and a
@@ -233,6 +248,7 @@ func TestRestoreOfSecondaryZones(t *testing.T) {
 	t.Parallel()
 	primary := StartCluster(t, 1, nil)
 	RunEider(t, primary, "acl", "add", "-c", primary.Config, "--zone", "zone.test", "--prefix", "127.0.0.1", "--allow", "transfer")
+
 	c := NewCluster(t, 1, nil)
 	Must(t, c.StartAll())
 	LeaderIndex(t, c)
@@ -240,28 +256,34 @@ func TestRestoreOfSecondaryZones(t *testing.T) {
 	RunEider(t, c, "zone", "create", "-c", c.Config, "never.test", "primaries=127.0.0.1@9")
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 	primary.StopAll()
+
 	expires := func(c *eidertest.Cluster) int64 {
 		var z struct {
 			Secondary struct {
 				Expires int64 `json:"expires"`
 			} `json:"secondary"`
 		}
+
 		Must(t, json.Unmarshal([]byte(RunEider(t, c, "zone", "show", "--json", "-c", c.Config, "zone.test")), &z))
 		return z.Secondary.Expires
 	}
+
 	file := filepath.Join(t.TempDir(), "eider.backup")
 	RunEider(t, c, "backup", "-c", c.Config, file)
 	fresh := NewCluster(t, 1, nil)
 	Must(t, fresh.StartAll())
 	LeaderIndex(t, fresh)
+
 	for range 2 {
 		RunEider(t, fresh, "restore", "-c", fresh.Config, file)
 		WaitData(t, fresh.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
-		if got, want := expires(fresh), expires(c); got != want || want == 0 {
-			t.Errorf("zone.test expires at %d, want %d", got, want)
-		}
-		if r, err := fresh.Nodes[0].Ask("udp", "www.never.test.", dns.TypeA); err != nil || r.Rcode != dns.RcodeServerFailure {
-			t.Errorf("a zone that was never transferred: %v, %v", r, err)
-		}
+		got := expires(fresh)
+		want := expires(c)
+		assert.Equal(t, want, got, "expiration time")
+		assert.NotZero(t, want)
+
+		r, err := fresh.Nodes[0].Ask("udp", "www.never.test.", dns.TypeA)
+		require.NoError(t, err)
+		assert.Equal(t, dns.RcodeServerFailure, r.Rcode, "a zone that was never transferred")
 	}
 }

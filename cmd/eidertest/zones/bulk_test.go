@@ -4,9 +4,13 @@ import (
 	"bufio"
 	"fmt"
 	"net"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -42,6 +46,7 @@ func TestPipelinedLinesSurviveLeaderFailure(t *testing.T) {
 	leader := LeaderIndex(t, c)
 	before := WantLine(t, c.Nodes[leader], "ADD: before.zone.test A 192.0.2.1", "OK")
 	var lines []string
+
 	for i := range 6000 {
 		lines = append(lines, fmt.Sprintf("ADD: n%d.zone.test A 192.0.2.1", i))
 		if i%3 == 0 {
@@ -51,46 +56,45 @@ func TestPipelinedLinesSurviveLeaderFailure(t *testing.T) {
 			lines = append(lines, fmt.Sprintf("ADD: before.zone.test CNAME n%d.zone.test", i))
 		}
 	}
+
 	writer := c.Nodes[(leader+1)%3]
 	responses, err := pipelineLines(writer, lines, c.Nodes[leader].Kill)
 	Must(t, err)
-	if len(responses) != len(lines) {
-		t.Fatalf("%d responses to %d lines", len(responses), len(lines))
-	}
+	require.Len(t, responses, len(lines))
+
 	exists := map[string]bool{}
 	unknown := map[string]bool{}
-	for i, a := range responses {
+	for i, response := range responses {
 		name := strings.Fields(lines[i])[1]
 		switch {
 		case strings.Contains(lines[i], "CNAME"):
-			if !strings.HasPrefix(a, "REFUSED: cannot add a CNAME record to before.zone.test.: the name has other records") &&
-				!strings.HasPrefix(a, "UNAVAILABLE") {
-				t.Fatalf("%s: got %s, want a refusal of the CNAME, or UNAVAILABLE", lines[i], a)
-			}
-		case strings.HasPrefix(a, "UNAVAILABLE"):
+			const refusal = "REFUSED: cannot add a CNAME record to before.zone.test.: the name has other records"
+			require.Regexp(t, "^(UNAVAILABLE|"+regexp.QuoteMeta(refusal)+")", response, lines[i])
+
+		case strings.HasPrefix(response, "UNAVAILABLE"):
 			unknown[name] = true
-		case !strings.HasPrefix(a, "OK") && !unknown[name]:
-			t.Fatalf("%s: got %s, want OK", lines[i], a)
+		case !strings.HasPrefix(response, "OK") && !unknown[name]:
+			t.Fatalf("%s: got %s, want OK", lines[i], response)
 		default:
 			exists[name] = strings.HasPrefix(lines[i], "ADD")
 		}
 	}
+
 	Must(t, c.Nodes[leader].Start())
 	dump := Run(t, c, "zone", "dump", "zone.test", "--consistency", "linearizable", "-n", writer.ID)
 	for name, want := range exists {
 		got := strings.Contains(dump, "\n"+strings.TrimSuffix(name, ".zone.test")) && strings.Contains(dump, name+".")
-		if !unknown[name] && got != want {
-			t.Errorf("%s exists: %t, want %t", name, got, want)
+		if !unknown[name] {
+			assert.Equal(t, want, got, "%s exists", name)
 		}
 	}
-	if n := strings.Count(Run(t, c, "zone", "history", "zone.test"), "\n"); n > len(lines)/20 {
-		t.Errorf("%d lines of history for %d pipelined lines", n, len(lines))
-	}
+	assert.LessOrEqual(t, strings.Count(Run(t, c, "zone", "history", "zone.test"), "\n"), len(lines)/20, "lines of history")
+
 	_, serial, _ := strings.Cut(before, "serial=")
 	Run(t, c, "zone", "rollback", "zone.test", strings.Fields(serial)[0])
-	if dump := Run(t, c, "zone", "dump", "zone.test"); strings.Contains(dump, "n1.zone.test") || !strings.Contains(dump, "before") {
-		t.Errorf("after the rollback:\n%.1000s", dump)
-	}
+	dump = Run(t, c, "zone", "dump", "zone.test")
+	assert.NotContains(t, dump, "n1.zone.test", "after the rollback")
+	assert.Contains(t, dump, "before")
 }
 
 // Pipelined lines also keep a signed zone valid.

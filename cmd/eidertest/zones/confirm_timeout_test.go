@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -38,18 +40,19 @@ func TestUnconfirmedChangesAreUndone(t *testing.T) {
 	Run(t, c, "zone", "delete", "other.test", "--confirm", timeout)
 	Run(t, c, "zone", "create", "made.test", "--confirm", timeout)
 	out := Run(t, c, "zone", "list", "--deleted")
-	if !strings.Contains(out, "other.test.") || strings.Contains(out, "is not waiting for confirmation") {
-		t.Errorf("deleted zones with their authors:\n%s", out)
-	}
+	assert.Contains(t, out, "other.test.", "deleted zones with their authors")
+	assert.NotContains(t, out, "is not waiting for confirmation")
+
 	confirmed := UnconfirmedID(t, Run(t, c, "record", "add", "kept.zone.test", "A", "192.0.2.3", "--confirm", timeout))
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.9")
-	if out := Run(t, c, "confirm", "--list"); strings.Count(out, "(yours)") != 6 {
-		t.Errorf("pending changes:\n%s", out)
-	}
+	pending := Run(t, c, "confirm", "--list")
+	assert.Equal(t, 6, strings.Count(pending, "(yours)"), pending)
+
 	Run(t, c, "confirm", confirmed)
 	WantLine(t, c.Nodes[1], "SET: shared.zone.test A 192.0.2.4", "OK") // another client
 	WantLine(t, c.Nodes[1], "ADD: more.zone.test A 192.0.2.5", "OK")
 
+	// The leader changes, and then all nodes restart.
 	c.Nodes[LeaderIndex(t, c)].Kill()
 	LeaderIndex(t, c)
 	for _, n := range c.Nodes {
@@ -57,31 +60,34 @@ func TestUnconfirmedChangesAreUndone(t *testing.T) {
 			n.Kill()
 		}
 	}
+
 	for _, n := range c.Nodes {
 		Must(t, n.Start())
 	}
+
 	for _, n := range c.Nodes {
 		WaitData(t, n, "www.zone.test.", dns.TypeA, "192.0.2.80")
 		WaitData(t, n, "shared.zone.test.", dns.TypeA, "192.0.2.4")
 		WaitData(t, n, "kept.zone.test.", dns.TypeA, "192.0.2.3")
 		WaitData(t, n, "more.zone.test.", dns.TypeA, "192.0.2.5")
 	}
+
 	WaitRcode(t, c, "other.test", dns.RcodeSuccess)
 	WaitRcode(t, c, "made.test", dns.RcodeRefused)
 	Must(t, eidertest.Until("the setting is restored", func() bool {
 		return strings.Contains(Run(t, c, "zone", "show", "zone.test"), "  serial     increment")
 	}))
+
 	history := Run(t, c, "changes", "--zone", "zone.test")
 	for _, want := range []string{
 		"not confirmed: undo " + id, "but for shared.zone.test A", "www.zone.test. A (undone)", "kept.zone.test. A (confirmed)",
 	} {
-		if !strings.Contains(history, want) {
-			t.Errorf("the history lacks %q:\n%s", want, history)
-		}
+		assert.Contains(t, history, want)
 	}
-	if out, err := c.Run("confirm", id, "-c", c.Config); err == nil || !strings.Contains(out, "is not waiting for confirmation") {
-		t.Errorf("confirming an undone change: %v %s", err, out)
-	}
+
+	out, err := c.Run("confirm", id, "-c", c.Config)
+	require.Error(t, err, out)
+	assert.Contains(t, out, "is not waiting for confirmation")
 }
 
 // Every interface can start a trial, and a trial can be undone explicitly.
@@ -91,6 +97,7 @@ func TestTrialsThroughEveryInterface(t *testing.T) {
 	c, token := APICluster(t)
 	api := APIClient{T: t, Node: c.Nodes[1], Token: token}
 	before := Run(t, c, "zone", "dump", "zone.test")
+
 	withoutSOA := func(text string) string {
 		lines := strings.Split(text, "\n")
 		for i, l := range lines {
@@ -100,49 +107,60 @@ func TestTrialsThroughEveryInterface(t *testing.T) {
 		}
 		return strings.Join(lines, "\n")
 	}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		name string
 		do   func() string // returns the trial ID
 	}{
-		{"zone load", func() string {
-			return UnconfirmedID(t, Run(t, c, "zone", "load", writeHostsZone(t, c, "zone.test", 1, 0, 5), "--confirm", "1h"))
-		}},
-		{"zone replace", func() string {
-			return UnconfirmedID(t, Run(t, c, "zone", "replace", "zone.test", writeHostsZone(t, c, "zone.test", 1, 0, 5), "--confirm", "1h"))
-		}},
-		{"lines", func() string {
-			got, err := c.Nodes[2].Lines("BEGIN confirm=1h", "REMOVE: www.zone.test", "ADD: x.zone.test A 192.0.2.7", "COMMIT")
-			Must(t, err)
-			return UnconfirmedID(t, got[3])
-		}},
-		{"HTTP", func() string {
-			status, response, _ := api.DoWithRetry("POST", "/eider/v1/changes?confirm=1h",
-				`{"ops":[{"do":"delete","name":"www.zone.test.","type":"A"}]}`)
-			if status != 200 {
-				t.Fatalf("the unconfirmed change returned %d %s, want 200", status, response)
-			}
-			return UnconfirmedID(t, response)
-		}},
-	} {
+		{
+			name: "zone load",
+			do: func() string {
+				return UnconfirmedID(t, Run(t, c, "zone", "load", writeHostsZone(t, c, "zone.test", 1, 0, 5), "--confirm", "1h"))
+			},
+		},
+		{
+			name: "zone replace",
+			do: func() string {
+				return UnconfirmedID(t, Run(t, c, "zone", "replace", "zone.test", writeHostsZone(t, c, "zone.test", 1, 0, 5), "--confirm",
+					"1h"))
+			},
+		},
+		{
+			name: "lines",
+			do: func() string {
+				got, err := c.Nodes[2].Lines("BEGIN confirm=1h", "REMOVE: www.zone.test", "ADD: x.zone.test A 192.0.2.7", "COMMIT")
+				Must(t, err)
+				return UnconfirmedID(t, got[3])
+			},
+		},
+		{
+			name: "HTTP",
+			do: func() string {
+				status, response, _ := api.DoWithRetry("POST", "/eider/v1/changes?confirm=1h",
+					`{"ops":[{"do":"delete","name":"www.zone.test.","type":"A"}]}`)
+				require.Equal(t, 200, status, response)
+				return UnconfirmedID(t, response)
+			},
+		},
+	}
+
+	for _, tt := range tests {
 		id := tt.do()
-		if now := Run(t, c, "zone", "dump", "zone.test"); withoutSOA(now) == withoutSOA(before) {
-			t.Errorf("%s: the zone did not change", tt.name)
-		}
+		assert.NotEqual(t, withoutSOA(before), withoutSOA(Run(t, c, "zone", "dump", "zone.test")), "%s: the zone did not change", tt.name)
+
 		Must(t, eidertest.Until("node 1 knows the change", func() bool {
 			_, response, _ := api.DoWithRetry("GET", "/eider/v1/trials", "")
 			var list []struct{ ID string }
 			Must(t, json.Unmarshal([]byte(response), &list))
 			return len(list) == 1 && list[0].ID == id
 		}))
-		if status, response, _ := api.DoWithRetry("POST", "/eider/v1/trials/"+id+"/undo", ""); status != 200 {
-			t.Errorf("%s: undo: %d %s", tt.name, status, response)
-		}
-		if now := Run(t, c, "zone", "dump", "zone.test"); withoutSOA(now) != withoutSOA(before) {
-			t.Errorf("%s: zone before:\n%s\nafter the undo:\n%s", tt.name, before, now)
-		}
-		if status, _, _ := api.DoWithRetry("POST", "/eider/v1/trials/"+id+"/confirm", ""); status != 404 {
-			t.Errorf("%s: confirming an undone change: %d", tt.name, status)
-		}
+
+		status, response, _ := api.DoWithRetry("POST", "/eider/v1/trials/"+id+"/undo", "")
+		assert.Equal(t, 200, status, "%s: undo: %s", tt.name, response)
+		assert.Equal(t, withoutSOA(before), withoutSOA(Run(t, c, "zone", "dump", "zone.test")), tt.name)
+
+		status, _, _ = api.DoWithRetry("POST", "/eider/v1/trials/"+id+"/confirm", "")
+		assert.Equal(t, 404, status, tt.name)
 	}
 }
 

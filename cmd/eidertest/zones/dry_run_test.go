@@ -4,8 +4,10 @@ import (
 	"encoding/json"
 	"net/http"
 	"strconv"
-	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -16,6 +18,7 @@ func TestDryRun(t *testing.T) {
 	t.Parallel()
 	c, token := APICluster(t)
 	const zones = "/api/v1/servers/localhost/zones"
+
 	type result struct {
 		Status string
 		DryRun bool `json:"dry_run"`
@@ -31,37 +34,59 @@ func TestDryRun(t *testing.T) {
 			Changes        []struct{ Sign, Owner, Type, RData string }
 		}
 	}
+
 	listZones := func() string {
 		out, err := c.Run("zone", "list", "-c", c.Config, "-n", "0")
 		Must(t, err)
 		return out
 	}
-	for i, tt := range []struct {
+
+	tests := []struct {
 		rule, method, path, body string
 		want                     string // first diff: zone, removed and added records
 	}{
-		{"create a zone", "POST", zones, `{"name":"dry.test.","kind":"Native","nameservers":["ns1.dry.test."]}`, "dry.test. -0 +1 start"},
 		{
-			"an RRset", "PATCH", zones + "/dry.test.",
-			`{"rrsets":[{"changetype":"REPLACE","name":"www.dry.test.","type":"A","ttl":60,"records":[` +
+			rule:   "create a zone",
+			method: "POST",
+			path:   zones,
+			body:   `{"name":"dry.test.","kind":"Native","nameservers":["ns1.dry.test."]}`,
+			want:   "dry.test. -0 +1 start",
+		},
+		{
+			rule:   "an RRset",
+			method: "PATCH",
+			path:   zones + "/dry.test.",
+			body: `{"rrsets":[{"changetype":"REPLACE","name":"www.dry.test.","type":"A","ttl":60,"records":[` +
 				`{"content":"192.0.2.1"},{"content":"192.0.2.2"}]}]}`,
-			"dry.test. -0 +2",
+			want: "dry.test. -0 +2",
 		},
 		{
-			"another TTL", "POST", "/eider/v1/changes",
-			`{"ops":[{"do":"replace","name":"www.dry.test.","type":"A","ttl":90,"records":["192.0.2.1","192.0.2.2"]}]}`, "dry.test. -2 +2",
+			rule:   "another TTL",
+			method: "POST",
+			path:   "/eider/v1/changes",
+			body:   `{"ops":[{"do":"replace","name":"www.dry.test.","type":"A","ttl":90,"records":["192.0.2.1","192.0.2.2"]}]}`,
+			want:   "dry.test. -2 +2",
 		},
-		{"no change", "POST", "/eider/v1/changes", `{"ops":[{"do":"add","name":"www.dry.test.","type":"A","records":["192.0.2.1"]}]}`, ""},
-		{"settings", "PUT", zones + "/dry.test.", `{"soa_edit_api":"EPOCH"}`, ""},
-		{"delete a zone", "DELETE", zones + "/dry.test.", "", "dry.test. -3 +0 deleted"},
-	} {
+		{
+			rule:   "no change",
+			method: "POST",
+			path:   "/eider/v1/changes",
+			body:   `{"ops":[{"do":"add","name":"www.dry.test.","type":"A","records":["192.0.2.1"]}]}`,
+			want:   "",
+		},
+		{rule: "settings", method: "PUT", path: zones + "/dry.test.", body: `{"soa_edit_api":"EPOCH"}`, want: ""},
+		{rule: "delete a zone", method: "DELETE", path: zones + "/dry.test.", want: "dry.test. -3 +0 deleted"},
+	}
+
+	for i, tt := range tests {
 		a := APIClient{T: t, Node: c.Nodes[i%3], Token: token}
 		before := listZones()
 		status, body, _ := a.Do(tt.method, tt.path+"?dry_run=1", tt.body)
 		var dryRun result
-		if status != http.StatusOK || json.Unmarshal([]byte(body), &dryRun) != nil || !dryRun.DryRun {
-			t.Fatalf("%s: the dry run returned %d %s, want 200 and dry_run", tt.rule, status, body)
-		}
+		require.Equal(t, http.StatusOK, status, "%s: %s", tt.rule, body)
+		require.NoError(t, json.Unmarshal([]byte(body), &dryRun), "%s: %s", tt.rule, body)
+		require.True(t, dryRun.DryRun, "%s: %s", tt.rule, body)
+
 		summary := ""
 		if len(dryRun.Diff) > 0 {
 			d := dryRun.Diff[0]
@@ -73,29 +98,34 @@ func TestDryRun(t *testing.T) {
 				summary += " deleted"
 			}
 		}
-		if summary != tt.want {
-			t.Errorf("%s: got %q, want %q: %s", tt.rule, summary, tt.want, body)
-		}
-		if now := listZones(); now != before {
-			t.Errorf("%s: the dry run changed the zones: %s, before %s", tt.rule, now, before)
-		}
-		if status, body, _ := a.Do(tt.method, tt.path, tt.body); status >= 300 {
-			t.Fatalf("%s: the real request returned %d %s, want success", tt.rule, status, body)
-		}
+		assert.Equal(t, tt.want, summary, "%s: %s", tt.rule, body)
+		assert.Equal(t, before, listZones(), tt.rule)
+
+		// The real request has the predicted result.
+		status, body, _ = a.Do(tt.method, tt.path, tt.body)
+		require.Less(t, status, 300, "%s: %s", tt.rule, body)
+
 		for _, z := range dryRun.Zones {
-			if now := listZones(); tt.method != "DELETE" && !strings.Contains(now, strconv.Itoa(int(z.Serial))) {
-				t.Errorf("%s: predicted serial %d, got %s", tt.rule, z.Serial, now)
+			now := listZones()
+			if tt.method != "DELETE" {
+				assert.Contains(t, now, strconv.Itoa(int(z.Serial)), "%s: predicted serial %d", tt.rule, z.Serial)
 			}
 		}
 	}
-	a := APIClient{T: t, Node: c.Nodes[1], Token: token}
-	status, body, _ := a.Do("POST", "/eider/v1/changes?dry_run",
-		`{"ops":[{"do":"add","name":"www.none.test.","type":"A","records":["192.0.2.1"]}]}`)
-	if status != http.StatusNotFound {
-		t.Errorf("a change that would be refused: %d %s", status, body)
-	}
-	status, body, _ = a.Do("PUT", zones+"/zone.test./notify?dry_run=1", "")
-	if status != http.StatusUnprocessableEntity || !strings.Contains(body, "does not support dry runs") {
-		t.Errorf("a route without dry runs: %d %s", status, body)
-	}
+
+	t.Run("a refusal is predicted", func(t *testing.T) {
+		a := APIClient{T: t, Node: c.Nodes[1], Token: token}
+		status, body, _ := a.Do("POST", "/eider/v1/changes?dry_run",
+			`{"ops":[{"do":"add","name":"www.none.test.","type":"A","records":["192.0.2.1"]}]}`)
+
+		assert.Equal(t, http.StatusNotFound, status, body)
+	})
+
+	t.Run("a route without dry runs refuses them", func(t *testing.T) {
+		a := APIClient{T: t, Node: c.Nodes[1], Token: token}
+		status, body, _ := a.Do("PUT", zones+"/zone.test./notify?dry_run=1", "")
+
+		assert.Equal(t, http.StatusUnprocessableEntity, status, body)
+		assert.Contains(t, body, "does not support dry runs")
+	})
 }

@@ -3,9 +3,11 @@ package zones_test
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -15,6 +17,7 @@ import (
 func TestDumpKeepsFileType(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
+
 	dir := t.TempDir()
 	inDir := func(name string) string { return filepath.Join(dir, name) }
 	Must(t, os.Mkdir(inDir("real"), 0o700))
@@ -25,32 +28,36 @@ func TestDumpKeepsFileType(t *testing.T) {
 	pipe, err := os.OpenFile(inDir("pipe"), os.O_RDWR, 0) // O_RDWR keeps both ends from blocking
 	Must(t, err)
 	defer pipe.Close()
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule, path, to string
 		kind           os.FileMode
 	}{
-		{"a file is replaced", "real/old", "real/old", 0},
-		{"a symlink is kept and its target is written", "link", "real/old", os.ModeSymlink},
-		{"the target of a dangling symlink is created", "dangling", "real/new", os.ModeSymlink},
-		{"a pipe is written to", "pipe", "pipe", os.ModeNamedPipe},
-	} {
-		RunEider(t, c, "zone", "dump", "-c", c.Config, "-o", inDir(tt.path), "zone.test")
-		if info, err := os.Lstat(inDir(tt.path)); err != nil || info.Mode().Type() != tt.kind {
-			t.Errorf("%s: the mode is now %v (%v)", tt.rule, info.Mode(), err)
-			continue
-		}
-		var b []byte
-		if tt.kind == os.ModeNamedPipe {
-			b = make([]byte, 4096)
-			n, err := pipe.Read(b)
-			Must(t, err)
-			b = b[:n]
-		} else {
-			b, err = os.ReadFile(inDir(tt.to))
-			Must(t, err)
-		}
-		if !strings.Contains(string(b), "192.0.2.80") {
-			t.Errorf("%s: content is %q", tt.rule, b)
-		}
+		{rule: "a file is replaced", path: "real/old", to: "real/old", kind: 0},
+		{rule: "a symlink is kept and its target is written", path: "link", to: "real/old", kind: os.ModeSymlink},
+		{rule: "the target of a dangling symlink is created", path: "dangling", to: "real/new", kind: os.ModeSymlink},
+		{rule: "a pipe is written to", path: "pipe", to: "pipe", kind: os.ModeNamedPipe},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			RunEider(t, c, "zone", "dump", "-c", c.Config, "-o", inDir(tt.path), "zone.test")
+
+			info, err := os.Lstat(inDir(tt.path))
+			require.NoError(t, err)
+			require.Equal(t, tt.kind, info.Mode().Type())
+
+			var content []byte
+			if tt.kind == os.ModeNamedPipe {
+				content = make([]byte, 4096)
+				n, err := pipe.Read(content)
+				Must(t, err)
+				content = content[:n]
+			} else {
+				content, err = os.ReadFile(inDir(tt.to))
+				Must(t, err)
+			}
+			assert.Contains(t, string(content), "192.0.2.80")
+		})
 	}
 }

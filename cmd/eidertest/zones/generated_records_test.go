@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -38,38 +40,38 @@ func TestReplacingAZoneKeepsAutomaticPTRs(t *testing.T) {
 	c := StartCluster(t, 1, nil)
 	RunEider(t, c, "zone", "create", AutoZone, "reverse=auto")
 	const name = "1." + AutoZone
+
 	for command, replace := range replacements(t, c, AutoZone) {
 		WantLine(t, c.Nodes[0], "ADD: mail.zone.test. 60 A 198.51.100.1", "OK")
 		WaitPTR(t, c.Nodes, "198.51.100.1", "mail.zone.test.")
 		WantLine(t, c.Nodes[0], "ADD: a.zone.test. 60 A 198.51.100.1", "OK") // it would get a new record
 		dump := RunEider(t, c, "zone", "dump", AutoZone)
+
 		for _, text := range []string{zoneHead + "9 PTR manual.zone.test.\n", dump, zoneHead + "$GENERATE 1-5000 h$ TXT x\n", zoneHead} {
 			replace(text)
-			if generatedAt(c, name, "PTR") != 1 {
-				t.Fatalf("%s: the record is not automatic after\n%s", command, text)
-			}
+			require.Equal(t, 1, generatedAt(c, name, "PTR"), "%s: the record is not automatic after\n%s", command, text)
 			WaitPTR(t, c.Nodes, "198.51.100.1", "mail.zone.test.")
 		}
+
+		// An equal record in the file makes the PTR record a manual one.
 		replace(zoneHead + "1 60 PTR mail.zone.test.\n")
-		if generatedAt(c, name, "PTR") != 0 {
-			t.Fatalf("%s: an equal record of the file is still automatic", command)
-		}
+		require.Zero(t, generatedAt(c, name, "PTR"), "%s: an equal record of the file is still automatic", command)
+
 		WantLine(t, c.Nodes[0], "REMOVE: a.zone.test. A", "OK")
 		replace(zoneHead)
 		WaitPTR(t, c.Nodes, "198.51.100.1", "mail.zone.test.")
 		WantLine(t, c.Nodes[0], "REMOVE: mail.zone.test. A", "OK")
 		WaitPTR(t, c.Nodes, "198.51.100.1")
 		replace(dump) // revives nothing
-		if out, _ := c.Run("record", "list", name); strings.Contains(out, "mail.zone.test.") {
-			t.Fatalf("%s: an old dump restored %s", command, out)
-		}
+		out, _ := c.Run("record", "list", name)
+		require.NotContains(t, out, "mail.zone.test.", command)
 	}
+
+	// A merge keeps the automatic record, too.
 	WantLine(t, c.Nodes[0], "ADD: mail.zone.test. 60 A 198.51.100.1", "OK")
 	WaitPTR(t, c.Nodes, "198.51.100.1", "mail.zone.test.")
 	RunEider(t, c, "api", "POST", "/eider/v1/zones/"+AutoZone+"/import?mode=merge", "1 60 TXT x\n")
-	if generatedAt(c, name, "PTR") != 1 {
-		t.Error("the record is not automatic after a merge")
-	}
+	assert.Equal(t, 1, generatedAt(c, name, "PTR"), "the record is not automatic after a merge")
 }
 
 func TestReplacingAZoneKeepsTheDSOfItsChild(t *testing.T) {
@@ -84,6 +86,7 @@ func TestReplacingAZoneKeepsTheDSOfItsChild(t *testing.T) {
 	for _, zone := range []string{"top.test", "sub.top.test"} {
 		RunEider(t, c, "zone", "set", zone, "dnssec=on,propagation=1s")
 	}
+
 	waitDS := func() {
 		Must(t, eidertest.Until("the parent has the DS record", func() bool { return generatedAt(c, "sub.top.test", "DS") == 1 }))
 	}
@@ -91,6 +94,8 @@ func TestReplacingAZoneKeepsTheDSOfItsChild(t *testing.T) {
 	waitDS()
 	const futureDS = "1 13 2 0123456789012345678901234567890123456789012345678901234567890123"
 	newest := regexp.MustCompile(`serial=(\d+)->\d+ change=(\d+) by="user`)
+
+	// Undo and rollback restore a manual DS record next to the generated one.
 	for _, change := range []func(){
 		func() { RunEider(t, c, "record", "ttl", "sub.top.test", "DS", "88") },
 		func() { commands["load"](zoneHead) },
@@ -106,11 +111,11 @@ func TestReplacingAZoneKeepsTheDSOfItsChild(t *testing.T) {
 			} else {
 				RunEider(t, c, "undo", last[2])
 			}
-			if got := RunEider(t, c, "record", "list", "sub.top.test", "DS"); got != want {
-				t.Fatalf("the DS records were not restored:\n%swant\n%s", got, want)
-			}
+			require.Equal(t, want, RunEider(t, c, "record", "list", "sub.top.test", "DS"), "the DS records were not restored")
 		}
 	}
+
+	// Undo restores the generated record alone.
 	RunEider(t, c, "record", "remove", "sub.top.test", "DS", futureDS)
 	for _, change := range []func(){
 		func() { RunEider(t, c, "record", "ttl", "sub.top.test", "DS", "88") },
@@ -120,27 +125,27 @@ func TestReplacingAZoneKeepsTheDSOfItsChild(t *testing.T) {
 		want := RunEider(t, c, "record", "list", "sub.top.test", "DS")
 		change()
 		RunEider(t, c, "undo", newest.FindStringSubmatch(RunEider(t, c, "zone", "history", "top.test"))[2])
-		if got := RunEider(t, c, "record", "list", "sub.top.test", "DS"); got != want {
-			t.Fatalf("the generated record was not restored:\n%swant\n%s", got, want)
-		}
+		require.Equal(t, want, RunEider(t, c, "record", "list", "sub.top.test", "DS"), "the generated record was not restored")
 	}
+
+	// A replacement keeps the record as long as the delegation exists.
 	for command, replace := range commands {
 		before := additions()
 		texts := []string{delegation + command + " TXT x\n"}
 		if command == "load" { // it is signed in steps
 			texts = append(texts, delegation+"$GENERATE 1-4200 h$ TXT x\n", delegation)
 		}
+
 		for _, text := range texts {
 			replace(text)
-			if generatedAt(c, "sub.top.test", "DS") != 1 || additions() > before {
-				t.Fatalf("%s removed the DS record", command)
-			}
+			require.Equal(t, 1, generatedAt(c, "sub.top.test", "DS"), "%s removed the DS record", command)
+			require.LessOrEqual(t, additions(), before, "%s removed the DS record", command)
 			RunEider(t, c, "dnssec", "check", "top.test")
 		}
+
 		replace(zoneHead)
-		if generatedAt(c, "sub.top.test", "DS") != 0 {
-			t.Fatalf("%s kept the DS record without its delegation", command)
-		}
+		require.Zero(t, generatedAt(c, "sub.top.test", "DS"), "%s kept the DS record without its delegation", command)
+
 		replace(delegation)
 		waitDS()
 	}

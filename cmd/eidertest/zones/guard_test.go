@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -33,9 +35,11 @@ func wantGuardRefusal(t *testing.T, c *eidertest.Cluster, guard string, args ...
 	for try := 1; strings.Contains(out, "not done") && try < MaxElectionRetries; try++ {
 		out, err = c.Run(append(args, "-c", c.Config)...)
 	}
-	if err == nil || !strings.Contains(out, `the guard`) || !strings.Contains(out, guard) || !strings.Contains(out, "--force") {
-		t.Errorf("eider %s: %v\n%s\nwant a refusal by the guard %s", strings.Join(args, " "), err, out, guard)
-	}
+	command := "eider " + strings.Join(args, " ")
+	require.Error(t, err, "%s: %s", command, out)
+	assert.Contains(t, out, "the guard", command)
+	assert.Contains(t, out, guard, command)
+	assert.Contains(t, out, "--force", command)
 }
 
 // A guard stops a client that removes a third of a zone through any interface. Users can override
@@ -61,10 +65,9 @@ func TestGuardsApplyToEveryInterface(t *testing.T) {
 				t.Fatalf("got %s, want OK or a refusal by the guard", response)
 			}
 		}
-		if removed != 29 {
-			t.Errorf("%d of 100 RRsets were removed, want 29", removed)
-		}
+		assert.Equal(t, 29, removed, "removed RRsets, of 100")
 	})
+
 	t.Run("one PATCH", func(t *testing.T) {
 		var sets []string
 		for i := 40; i < 73; i++ {
@@ -72,34 +75,40 @@ func TestGuardsApplyToEveryInterface(t *testing.T) {
 		}
 		body := `{"rrsets":[` + strings.Join(sets, ",") + `]}`
 		const path = "/api/v1/servers/localhost/zones/big.test."
-		if status, response, _ := api.DoWithRetry("PATCH", path, body); status != 409 || !strings.Contains(response, `"rule":true`) {
-			t.Errorf("got %d %s", status, response)
-		}
-		status, response, _ := api.DoWithRetry("PATCH", path+"?force=1", body)
-		if status != 403 || !strings.Contains(response, "only users") {
-			t.Errorf("a token with force=1: %d %s", status, response)
-		}
-		if status, response, _ := api.DoWithRetry("PATCH", "/eider/v1/zones/big.test/settings", `{"guard":""}`); status != 403 {
-			t.Errorf("a token removes the guards: %d %s", status, response)
-		}
+
+		status, response, _ := api.DoWithRetry("PATCH", path, body)
+		assert.Equal(t, 409, status, response)
+		assert.Contains(t, response, `"rule":true`)
+
+		status, response, _ = api.DoWithRetry("PATCH", path+"?force=1", body)
+		assert.Equal(t, 403, status, "a token with force=1: %s", response)
+		assert.Contains(t, response, "only users")
+
+		status, response, _ = api.DoWithRetry("PATCH", "/eider/v1/zones/big.test/settings", `{"guard":""}`)
+		assert.Equal(t, 403, status, "a token removes the guards: %s", response)
 	})
+
 	t.Run("files, UPDATE and zone deletion", func(t *testing.T) {
 		wantGuardRefusal(t, c, removalGuard, "zone", "replace", "big.test", writeHostsZone(t, c, "big.test", 9, 0, 30))
 		wantGuardRefusal(t, c, addressGuard, "zone", "load", writeHostsZone(t, c, "big.test", 9, 1, 98))
 		wantGuardRefusal(t, c, addressGuard, "record", "remove", "h0.big.test", "A")
+
 		Run(t, c, "acl", "add", "--zone", "big.test", "--prefix", "127.0.0.0/8", "--allow", "update")
 		m := new(dns.Msg).SetUpdate("big.test.")
 		m.RemoveName([]dns.RR{&dns.A{Hdr: dns.RR_Header{Name: "h0.big.test."}}})
+
 		Must(t, eidertest.Until("the access rule is applied", func() bool {
 			r, _, err := new(dns.Client).Exchange(m, c.Nodes[0].Query)
 			return err == nil && r.Rcode == dns.RcodeRefused && strings.Contains(Run(t, c, "acl", "list"), "big.test")
 		}))
+
 		WaitData(t, c.Nodes[0], "h0.big.test.", dns.TypeA, "192.0.2.1")
+
 		out, err := c.Run("zone", "delete", "big.test", "-c", c.Config)
-		if err == nil || !strings.Contains(out, "zone delete --force") {
-			t.Errorf("zone delete: %v %s", err, out)
-		}
+		require.Error(t, err, out)
+		assert.Contains(t, out, "zone delete --force")
 	})
+
 	t.Run("users override guards", func(t *testing.T) {
 		Run(t, c, "record", "remove", "h0.big.test", "A", "--force")
 		for _, n := range c.Nodes {

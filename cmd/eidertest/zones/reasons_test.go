@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -100,7 +102,8 @@ func TestReasonIsKept(t *testing.T) {
 	c := StartCluster(t, 1, nil)
 	api := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
 	longest := strings.Repeat("ü", 500)
-	for i, tt := range []struct {
+
+	tests := []struct {
 		rule, body, header, want string
 		warns                    bool
 	}{
@@ -109,39 +112,42 @@ func TestReasonIsKept(t *testing.T) {
 		{rule: "a reason has one line", body: "a\nb\x1b", want: "a b "},
 		{rule: "the longest reason", body: longest, want: longest},
 		{rule: "a longer one", body: longest + "!", want: longest[:996] + "...", warns: true},
-	} {
+	}
+
+	for i, tt := range tests {
 		label := fmt.Sprint("note", i)
 		warning := changeWithReason(api, label, tt.body, "Eider-Reason", tt.header)
-		if e := changesOfName(t, c, label)[0]; e.Reason != tt.want || e.By != "token robot: "+tt.want || (warning != "") != tt.warns {
-			t.Errorf("%s: by %q, reason %q, warning %q", tt.rule, e.By, e.Reason, warning)
-		}
+		e := changesOfName(t, c, label)[0]
+		assert.Equal(t, tt.want, e.Reason, tt.rule)
+		assert.Equal(t, "token robot: "+tt.want, e.By, tt.rule)
+		assert.Equal(t, tt.warns, warning != "", "%s: warning %q", tt.rule, warning)
 	}
+
+	// Imports, deletions and the undoing of trials take a reason, too.
 	file := strings.ReplaceAll(ZoneText, "zone.test", "moved.test")
-	if status, text, _ := api.Do("POST", "/eider/v1/zones/moved.test./import", file, "Eider-Reason", "Umzug nach Köln"); status >= 300 {
-		t.Fatalf("import: %d %s", status, text)
-	}
-	if status, text, _ := api.Do("DELETE", "/api/v1/servers/localhost/zones/moved.test.", "", "Eider-Reason", "gekündigt"); status >= 300 {
-		t.Fatalf("delete: %d %s", status, text)
-	}
+	status, body, _ := api.Do("POST", "/eider/v1/zones/moved.test./import", file, "Eider-Reason", "Umzug nach Köln")
+	require.Less(t, status, 300, body)
+
+	status, body, _ = api.Do("DELETE", "/api/v1/servers/localhost/zones/moved.test.", "", "Eider-Reason", "gekündigt")
+	require.Less(t, status, 300, body)
+
 	id := UnconfirmedID(t, Run(t, c, "record", "add", "tried.zone.test", "A", "192.0.2.1", "--confirm", "1h"))
 	api.Do("POST", "/eider/v1/trials/"+id+"/undo", "", "Eider-Reason", "störte")
-	if list := changesOfName(t, c, "tried"); !strings.HasSuffix(list[0].Reason, ": störte") || list[1].Trial != "undone" {
-		t.Errorf("history of an undo: %+v", list)
-	}
+	list := changesOfName(t, c, "tried")
+	assert.Regexp(t, ": störte$", list[0].Reason)
+	assert.Equal(t, "undone", list[1].Trial)
+
+	// The reasons survive a restart.
 	_, err := c.Nodes[0].Stop()
 	Must(t, err)
 	Must(t, c.Nodes[0].Start())
 	LeaderIndex(t, c)
 	out := Run(t, c, "changes", "--by", "KÖLN", "--zone", "moved.test")
-	if !strings.Contains(out, `by="token robot: import: Umzug nach Köln"`) {
-		t.Errorf("history of the import:\n%s", out)
-	}
-	if out := Run(t, c, "zone", "list", "--deleted"); !strings.Contains(out, `by="token robot: gekündigt"`) {
-		t.Errorf("deleted zones:\n%s", out)
-	}
-	if status, text, _ := api.Do("DELETE", "/api/v1/servers/localhost/zones/zone.test.", "", "Eider-Reason", "K\xf6ln"); status != 400 {
-		t.Errorf("a reason in Latin-1: %d %s", status, text)
-	}
+	assert.Contains(t, out, `by="token robot: import: Umzug nach Köln"`, "history of the import")
+	assert.Contains(t, Run(t, c, "zone", "list", "--deleted"), `by="token robot: gekündigt"`, "deleted zones")
+
+	status, body, _ = api.Do("DELETE", "/api/v1/servers/localhost/zones/zone.test.", "", "Eider-Reason", "K\xf6ln")
+	assert.Equal(t, 400, status, "a reason in Latin-1: %s", body)
 }
 
 // Until the upgrade is finished, the history has only ASCII, and the response says so.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -37,8 +38,9 @@ func TestRestoreKeepsDisabledRecordsWithTheirClaims(t *testing.T) {
 		t.Helper()
 		body := fmt.Sprintf(`{"rrsets":[{"name":%q,"type":%q,"ttl":60,"changetype":"REPLACE","records":[{"content":%q,"disabled":%t}]}]}`,
 			name, typ, content, disabled)
-		admin.CheckOwnerRequests(OwnerRequest{name, "PATCH", path, body, 204, ""})
+		admin.CheckOwnerRequests(OwnerRequest{Rule: name, Method: "PATCH", Path: path, Body: body, Status: 204, Want: ""})
 	}
+
 	reversePath := "/api/v1/servers/localhost/zones/" + AutoZone
 	ptr := "1.100.51.198.in-addr.arpa."
 	RunLines(t, c, "zone create "+AutoZone+" reverse=auto")
@@ -46,29 +48,35 @@ func TestRestoreKeepsDisabledRecordsWithTheirClaims(t *testing.T) {
 	patch(reversePath, ptr, "PTR", "host.zone.test.", true)
 	RunLines(t, c, "record add host.zone.test A 198.51.100.1", "backup saved")
 	owners := Run(t, c, "owner", "list")
-	check := func(after string) {
+
+	restoreAndCheck := func(after string) {
 		t.Helper()
 		RunLines(t, c, "restore saved")
 		_, zone, _ := admin.Do("GET", reversePath, "")
-		if got := Run(t, c, "owner", "list"); got != owners || !strings.Contains(zone, `"disabled":true`) {
-			t.Errorf("after %s, the owners are\n%swant\n%sreverse zone: %s", after, got, owners, zone)
-		}
+		assert.Equal(t, owners, Run(t, c, "owner", "list"), "after %s", after)
+		assert.Contains(t, zone, `"disabled":true`, "after %s", after)
 	}
+
 	patch(OwnersZonePath+"?owner=dhcp&expires=9h", "off.zone.test.", "A", "192.0.2.1", false)
 	renewed := Run(t, c, "record", "list", "off.zone.test")
-	check("a renewal")
+	restoreAndCheck("a renewal")
 	patch(OwnersZonePath+"?owner=dhcp", "off.zone.test.", "A", "192.0.2.1", false)
-	if got := Run(t, c, "record", "list", "off.zone.test"); got != renewed {
-		t.Errorf("the renewed lease is lost: %s", got)
-	}
+	assert.Equal(t, renewed, Run(t, c, "record", "list", "off.zone.test"), "the renewed lease is lost")
+
 	RunLines(t, c, "owner release --from dhcp")
 	admin.CheckOwnerRequests(OwnerRequest{
-		"a removal", "PATCH", reversePath, `{"rrsets":[{"name":"` + ptr + `","type":"PTR","changetype":"DELETE"}]}`, 204, "",
+		Rule:   "a removal",
+		Method: "PATCH",
+		Path:   reversePath,
+		Body:   `{"rrsets":[{"name":"` + ptr + `","type":"PTR","changetype":"DELETE"}]}`,
+		Status: 204,
+		Want:   "",
 	})
 	WaitPTR(t, c.Nodes, "198.51.100.1", "host.zone.test.")
-	check("changes")
+	restoreAndCheck("changes")
+
 	RunLines(t, c, "zone delete zone.test", "zone delete "+AutoZone)
-	check("a deletion")
+	restoreAndCheck("a deletion")
 }
 
 // A record that was permanent and disabled before a load is not new, so an old dump gives it no lease.

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -20,28 +21,31 @@ func TestRestoreFillsEmptySecondaryZone(t *testing.T) {
 	primary := StartCluster(t, 1, nil)
 	RunLines(t, primary, "acl add --zone * --prefix 127.0.0.1 --allow transfer")
 	create := "zone create zone.test primaries=" + strings.Replace(primary.Nodes[0].Query, ":", "@", 1)
+
 	source := NewCluster(t, 1, nil)
 	c := NewCluster(t, 1, nil)
 	Must(t, source.StartAll())
 	Must(t, c.StartAll())
 	LeaderIndex(t, source)
 	LeaderIndex(t, c)
+
 	RunLines(t, source, create)
 	WaitData(t, source.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 	RunLines(t, source, "backup saved")
+
+	// The primary refuses transfers, so only the backup can fill the zone.
 	RunLines(t, primary, "acl remove 1")
 	RunLines(t, c, create)
 	restoreInSteps(t, c, func() {}, filepath.Join(source.Dir, "saved"))
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
-	if got, want := ZoneSerial(t, c.Nodes[0], "zone.test."), ZoneSerial(t, source.Nodes[0], "zone.test."); got != want {
-		t.Errorf("the secondary zone has serial %d, its primary %d", got, want)
-	}
+	restoredSerial := ZoneSerial(t, c.Nodes[0], "zone.test.")
+	assert.Equal(t, ZoneSerial(t, source.Nodes[0], "zone.test."), restoredSerial)
+
 	for _, steps := range [][]string{{"zone delete zone.test"}, {"zone set zone.test primaries=", "record add new.zone.test A 192.0.2.9"}} {
 		RunLines(t, c, steps...)
 		Run(t, c, "restore", filepath.Join(source.Dir, "saved"))
-		if got, want := ZoneSerial(t, c.Nodes[0], "zone.test."), ZoneSerial(t, source.Nodes[0], "zone.test."); got != want {
-			t.Errorf("after %q, the secondary zone has serial %d, its primary %d", steps, got, want)
-		}
+		restoredSerial = ZoneSerial(t, c.Nodes[0], "zone.test.")
+		assert.Equal(t, ZoneSerial(t, source.Nodes[0], "zone.test."), restoredSerial, "after %q", steps)
 	}
 }
 
@@ -84,24 +88,23 @@ func TestRestoreWarnsOfOtherZoneKeys(t *testing.T) {
 					return true
 				}
 			}
+
 			return false
 		}))
+
 		return tag
 	}
+
 	saved := keyTag()
 	RunLines(t, c, "backup saved")
-	if out := Run(t, c, "restore", "saved"); strings.Contains(out, "warning") {
-		t.Errorf("a warning although the keys are the same: %s", out)
-	}
+	assert.NotContains(t, Run(t, c, "restore", "saved"), "warning", "a warning although the keys are the same")
+
 	RunLines(t, c, "zone delete example.org", "zone create example.org", "zone set example.org dnssec=on")
 	want := fmt.Sprintf("keeps its keys (key tags: %d), so those of the backup (key tags: %d)", keyTag(), saved)
-	if out := Run(t, c, "restore", "saved"); !strings.Contains(out, want) {
-		t.Errorf("the output lacks %q: %s", want, out)
-	}
+	assert.Contains(t, Run(t, c, "restore", "saved"), want)
+
 	RunLines(t, c, "zone delete example.org", "restore saved")
-	if got := keyTag(); got != saved {
-		t.Errorf("the key tag is %d after the suggested steps, want %d", got, saved)
-	}
+	assert.Equal(t, saved, keyTag(), "after the suggested steps")
 }
 
 // A restore warns of the pending changes of restored zones, and of no others.

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -64,30 +66,31 @@ func TestInterruptedRestoreKeepsAccess(t *testing.T) {
 			RunLines(t, c, "acl remove 1", "key add newer", "key add newest", "zone create extra.test",
 				"acl add --zone extra.test --key newer --allow query", "acl add --zone zone.test --key newest --allow query,transfer",
 				"acl add --zone zone.test --key both --allow update", "record add private.zone.test A 192.0.2.9")
+
 			keys := []string{"both", "newer", "newest"}
 			if mode == "--exact" {
 				keys = keys[:1]
 			}
+
 			secrets := func() (text string) {
 				for _, name := range keys {
 					text += Run(t, c, "key", "export", name)
 				}
 				return text
 			}
+
 			before := secrets()
 			restoreInSteps(t, c, func() {
-				if secrets() != before {
-					t.Error("a key has changed")
-				}
-				if rules := Run(t, c, "acl", "list"); !strings.Contains(rules, "--key both. --allow update") {
-					t.Errorf("a rule is missing: %s", rules)
-				}
+				assert.Equal(t, before, secrets(), "a key has changed")
+				assert.Contains(t, Run(t, c, "acl", "list"), "--key both. --allow update", "a rule is missing")
 				wantNoAnswer(t, node, "private.zone.test.", dns.TypeA)
 				wantNoAnswer(t, node, "extra.test.", dns.TypeSOA)
 			}, mode, "saved")
+
 			WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
-			if got := Run(t, c, "acl", "list") + Run(t, c, "key", "list"); mode == "--exact" && got != saved {
-				t.Errorf("rules and keys:\n%s\nwant\n%s", got, saved)
+			got := Run(t, c, "acl", "list") + Run(t, c, "key", "list")
+			if mode == "--exact" {
+				assert.Equal(t, saved, got, "rules and keys")
 			}
 		})
 	}
@@ -118,23 +121,21 @@ func TestRestoreKeepsWorkingKeyOfSameName(t *testing.T) {
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	RunLines(t, c, "key init-secret", "key add both")
 	before := Run(t, c, "key", "export", "both")
+
 	for _, mode := range []string{"--exact=false", "--exact"} {
-		if out := Run(t, c, "restore", mode, saved); !strings.Contains(out, "key both. is not restored") {
-			t.Errorf("%s: no warning: %s", mode, out)
-		}
-		if Run(t, c, "key", "export", "both") != before {
-			t.Errorf("%s: the key has changed", mode)
-		}
+		assert.Contains(t, Run(t, c, "restore", mode, saved), "key both. is not restored", mode)
+		assert.Equal(t, before, Run(t, c, "key", "export", "both"), "%s: the key has changed", mode)
 		RunLines(t, c, "key add newer", "key remove newer")
 	}
+
+	// With the secret of the backup, its keys are restored.
 	secret, err := os.ReadFile(filepath.Join(source.Dir, "secret.key"))
 	Must(t, err)
 	Must(t, os.WriteFile(filepath.Join(c.Dir, "secret.key"), secret, 0o600))
 	Run(t, c, "restore", saved)
 	for _, name := range []string{"both", "theirs"} {
-		if Run(t, c, "key", "export", name) != Run(t, source, "key", "export", name) {
-			t.Errorf("key %s differs from the backup", name)
-		}
+		restored := Run(t, c, "key", "export", name)
+		assert.Equal(t, Run(t, source, "key", "export", name), restored, "key %s differs from the backup", name)
 	}
 	RunLines(t, c, "key add newer")
 }
@@ -176,6 +177,7 @@ func TestInterruptedRestoreKeepsComments(t *testing.T) {
 	c := StartCluster(t, 1, nil)
 	node := client.New(c.Nodes[0].Socket)
 	defer node.Close()
+
 	_, err := node.FeatureLevel(t.Context())
 	Must(t, err)
 	apex := record.MustName("zone.test.")
@@ -183,21 +185,23 @@ func TestInterruptedRestoreKeepsComments(t *testing.T) {
 		op, err := record.NoteOp(apex, apex.Below(label), record.TypeA, 60, []record.Comment{{Text: comment}}, disabled)
 		Must(t, err)
 		results, err := node.Propose(t.Context(), []record.Change{{Ops: []record.Op{op}}})
-		if err != nil || results[0].Status != record.OK {
-			t.Fatalf("Propose = %+v, %v; want OK", results, err)
-		}
+		require.NoError(t, err)
+		require.Equal(t, record.OK, results[0].Status, "%+v", results)
 	}
+
 	const names = 100
 	for i := range names {
 		WantLine(t, c.Nodes[0], fmt.Sprintf("ADD: h%d.zone.test A 192.0.2.1", i), "OK")
 		annotate(fmt.Sprint("h", i), "saved "+strings.Repeat("x", 1500), []byte{192, 0, 2, 2})
 	}
+
 	Run(t, c, "backup", "saved")
 	rrsets := func() (text string) {
 		Run(t, c, "backup", "now")
 		f, err := backup.Open(filepath.Join(c.Dir, "now"), t.TempDir())
 		Must(t, err)
 		defer f.Close()
+
 		view := f.Store.View()
 		defer view.Close()
 		for set := range view.Notes(apex, "") {
@@ -205,24 +209,20 @@ func TestInterruptedRestoreKeepsComments(t *testing.T) {
 		}
 		return text + fmt.Sprint(c.Nodes[0].Data("h1.zone.test.", dns.TypeA))
 	}
+
 	saved := rrsets()
 	WantLine(t, c.Nodes[0], "REMOVE: h1.zone.test A", "OK")
 	annotate("h1", "newer", []byte{192, 0, 2, 1}, []byte{192, 0, 2, 3})
 	annotate("www", "newer", []byte{192, 0, 2, 4})
+
 	comments := func(zone string) int { return strings.Count(Run(t, c, "zone", "dump", zone), "saved x") }
 	restoreInSteps(t, c, func() {
-		if n := comments("zone.test"); n < names-1 {
-			t.Errorf("%d comments are left", n)
-		}
+		assert.GreaterOrEqual(t, comments("zone.test"), names-1)
 	}, "saved")
-	if got := rrsets(); got != saved {
-		t.Errorf("the RRsets differ from the backup:\n%s", strings.ReplaceAll(got, "xxx", ""))
-	}
+	assert.Equal(t, saved, rrsets(), "the RRsets differ from the backup")
 
 	RunLines(t, c, "restore --zone zone.test --as copy.test saved")
-	if n := comments("copy.test"); n != names {
-		t.Errorf("the copy has %d comments", n)
-	}
+	assert.Equal(t, names, comments("copy.test"))
 }
 
 // --as refuses an existing zone even if it has the records of the backup.
@@ -257,37 +257,43 @@ func TestInterruptedRestoreOfZoneSettings(t *testing.T) {
 	from := "primaries=" + strings.Replace(primary.Nodes[0].Query, ":", "@", 1)
 	source := NewCluster(t, 1, nil)
 	c := NewCluster(t, 1, nil)
+
 	for _, cluster := range []*eidertest.Cluster{source, c} {
 		Must(t, cluster.StartAll())
 		LeaderIndex(t, cluster)
 	}
+
 	RunLines(t, source, "zone create catalog.test catalog=consumer "+from, "zone create guarded.test", "zone create converted.test")
 	Run(t, source, "zone", "set", "guarded.test", "guard=@ NS")
 	WaitData(t, source.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 	Run(t, source, "backup", "saved")
 	primary.StopAll()
 	RunLines(t, c, "zone create converted.test catalog=consumer "+from)
+
 	restoreInSteps(t, c, func() {
 		wantNoAnswer(t, c.Nodes[0], "version.catalog.test.", dns.TypeTXT)
-		if out, err := c.Run("zone", "show", "-c", c.Config, "guarded.test"); err == nil && !strings.Contains(out, "@ NS") {
-			t.Errorf("the zone has no guard: %s", out)
+		out, err := c.Run("zone", "show", "-c", c.Config, "guarded.test")
+		if err == nil {
+			assert.Contains(t, out, "@ NS", "the zone has no guard")
 		}
 	}, filepath.Join(source.Dir, "saved"))
-	if got, want := ZoneSerial(t, c.Nodes[0], "zone.test."), ZoneSerial(t, source.Nodes[0], "zone.test."); got != want {
-		t.Errorf("the secondary zone has serial %d, its primary %d", got, want)
-	}
+	restoredSerial := ZoneSerial(t, c.Nodes[0], "zone.test.")
+	assert.Equal(t, ZoneSerial(t, source.Nodes[0], "zone.test."), restoredSerial)
 	WantLine(t, c.Nodes[0], "ADD: new.converted.test A 192.0.2.9", "OK")
 }
 
 // A restore succeeds if its result fits the limit of access rules, and opens no zone on the way.
 func TestRestoreNearTheLimitOfRules(t *testing.T) {
 	t.Parallel()
-	for _, test := range []struct{ mode, restricted string }{{"--exact", "extra.test"}, {"--exact=false", "zone.test"}} {
+	for _, test := range []struct{ mode, restricted string }{
+		{mode: "--exact", restricted: "extra.test"}, {mode: "--exact=false", restricted: "zone.test"},
+	} {
 		t.Run(test.mode, func(t *testing.T) {
 			t.Parallel()
 			c := StartCluster(t, 1, nil)
 			node := client.New(c.Nodes[0].Socket)
 			defer node.Close()
+
 			// restrictOnly replaces all rules with query rules for a zone.
 			restrictOnly := func(zone string) {
 				apex := record.MustName(zone + ".")
@@ -296,19 +302,21 @@ func TestRestoreNearTheLimitOfRules(t *testing.T) {
 					prefix := netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(i >> 8), byte(i), 0}), 24)
 					rules = append(rules, access.Rule{Zone: apex, Prefixes: []netip.Prefix{prefix}, Allow: access.Query})
 				}
+
 				Run(t, c, "backup", "now")
 				f, err := backup.Open(filepath.Join(c.Dir, "now"), t.TempDir())
 				Must(t, err)
 				defer f.Close()
+
 				view := f.Store.View()
 				defer view.Close()
 				change, err := access.Replace(view, func(*access.Rule) bool { return true }, rules)
 				Must(t, err)
 				results, err := node.Propose(t.Context(), []record.Change{change})
-				if err != nil || results[0].Status != record.OK {
-					t.Fatalf("Propose = %+v, %v; want OK", results, err)
-				}
+				require.NoError(t, err)
+				require.Equal(t, record.OK, results[0].Status, "%+v", results)
 			}
+
 			_, err := node.FeatureLevel(t.Context())
 			Must(t, err)
 			RunLines(t, c, "zone create saved.test", "record add private.saved.test A 192.0.2.9")
@@ -317,14 +325,14 @@ func TestRestoreNearTheLimitOfRules(t *testing.T) {
 			RunLines(t, c, "backup saved", "zone delete saved.test", "zone create extra.test",
 				"record add private."+test.restricted+" A 192.0.2.9")
 			restrictOnly(test.restricted)
+
 			restoreInSteps(t, c, func() {
 				wantNoAnswer(t, c.Nodes[0], "private.saved.test.", dns.TypeA)
 				wantNoAnswer(t, c.Nodes[0], "private."+test.restricted+".", dns.TypeA)
 			}, test.mode, "saved")
+
 			WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
-			if Run(t, c, "acl", "list") != saved {
-				t.Error("the rules differ from the backup")
-			}
+			assert.Equal(t, saved, Run(t, c, "acl", "list"), "the rules differ from the backup")
 		})
 	}
 }

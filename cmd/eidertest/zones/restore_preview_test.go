@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -27,21 +28,22 @@ func TestRestoreShowsDifferences(t *testing.T) {
 	RunLines(t, c, "zone create example.org notify=off", "token add certbot --role rules",
 		"record add shop.example.org 300 A 192.0.2.7", "acl add --zone example.org --token certbot --allow update", "backup eider.backup",
 		"record set shop.example.org 300 A 192.0.2.8", "zone set example.org zonemd=sha384", "token remove certbot")
+
 	before := Run(t, c, "zone", "dump", "example.org")
 	CheckShownOutput(t, "restore-dry-run", Run(t, c, "restore", "--dry-run", "eider.backup"))
+
 	lines := strings.Split(strings.TrimSpace(Run(t, c, "restore", "--dry-run", "--json", "eider.backup")), "\n")
 	var report struct {
 		Status      string
 		Changes     []struct{ Change, Kind, Name string }
 		NotRestored []struct{ Kind, Name, Reason string } `json:"not_restored"`
 	}
+
 	Must(t, json.Unmarshal([]byte(lines[len(lines)-1]), &report))
-	if report.Status != "DRY-RUN" || len(report.Changes) < 3 || len(report.NotRestored) == 0 {
-		t.Errorf("--json: %s", lines)
-	}
-	if Run(t, c, "zone", "dump", "example.org") != before {
-		t.Error("the dry run has changed the zone")
-	}
+	assert.Equal(t, "DRY-RUN", report.Status)
+	assert.GreaterOrEqual(t, len(report.Changes), 3, "--json: %s", lines)
+	assert.NotEmpty(t, report.NotRestored, "--json: %s", lines)
+	assert.Equal(t, before, Run(t, c, "zone", "dump", "example.org"), "the dry run has changed the zone")
 
 	fresh := NewCluster(t, 1, nil)
 	Must(t, fresh.StartAll())
@@ -151,13 +153,17 @@ func TestDeepVerification(t *testing.T) {
 	port, contacts := countContacts(t)
 	server := fmt.Sprintf("127.0.0.1@%d", port)
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key", "check_allow": []string{"127.0.0.1/32"}})
+
 	RunLines(t, c, "key init-secret", "key add ddns", "zone set zone.test notify=only:"+server,
 		"zone create example.org dnssec=on notify=only:"+server+" parent="+server,
 		fmt.Sprintf("record set pool.zone.test 60 POOL 127.0.0.1 check=tcp:%d", port),
 		"zone create secondary.test primaries="+server, "backup saved")
+
 	Must(t, eidertest.Until("an ordinary node contacts the server", func() bool { return contacts.Load() > 0 }))
 	_, err := c.Nodes[0].Stop()
 	Must(t, err)
+
+	// Prepare another secret, a damaged backup, and a secret that everyone can read.
 	other := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	RunLines(t, other, "key init-secret", "key add ddns", "backup keys")
 	saved, err := os.ReadFile(filepath.Join(c.Dir, "saved"))
@@ -168,44 +174,61 @@ func TestDeepVerification(t *testing.T) {
 	Must(t, os.WriteFile(filepath.Join(c.Dir, "public.key"), secret, 0o600))
 	Must(t, os.Chmod(filepath.Join(c.Dir, "public.key"), 0o644))
 	before := contacts.Load()
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule, args string
 		status     int
 		want       string
 	}{
-		{"a good backup passes", "--secret-file secret.key saved", 0, "OK cluster="},
-		{"keys can be skipped", "--without-keys --json saved", 0, `"status":"OK"`},
-		{"keys are not skipped silently", "saved", 2, "--secret-file"},
+		{rule: "a good backup passes", args: "--secret-file secret.key saved", status: 0, want: "OK cluster="},
+		{rule: "keys can be skipped", args: "--without-keys --json saved", status: 0, want: `"status":"OK"`},
+		{rule: "keys are not skipped silently", args: "saved", status: 2, want: "--secret-file"},
 		{
-			"the secret must decrypt the keys of zones",
-			"--secret-file " + filepath.Join(other.Dir, "secret.key") + " saved", 1, "example.org",
+			rule:   "the secret must decrypt the keys of zones",
+			args:   "--secret-file " + filepath.Join(other.Dir, "secret.key") + " saved",
+			status: 1,
+			want:   "example.org",
 		},
-		{"the secret must decrypt TSIG keys", "--secret-file secret.key " + filepath.Join(other.Dir, "keys"), 1, "TSIG key ddns."},
-		{"a readable secret is not a wrong one", "--secret-file public.key saved", 2, "chmod 600"},
-		{"a pipe is not a wrong secret", "--secret-file /dev/stdin saved", 2, "not a regular file"},
-		{"a damaged backup fails", "--without-keys damaged", 1, "damaged or incomplete"},
-	} {
-		dir, err := os.MkdirTemp("", "") // t.TempDir is too long for a socket
-		Must(t, err)
-		cmd := exec.CommandContext(t.Context(), c.Bin, strings.Fields("backup verify --deep "+tt.args)...)
-		cmd.Dir, cmd.Env = c.Dir, append(os.Environ(), "TMPDIR="+dir)
-		cmd.Stdin = strings.NewReader(string(secret))
+		{
+			rule:   "the secret must decrypt TSIG keys",
+			args:   "--secret-file secret.key " + filepath.Join(other.Dir, "keys"),
+			status: 1,
+			want:   "TSIG key ddns.",
+		},
+		{rule: "a readable secret is not a wrong one", args: "--secret-file public.key saved", status: 2, want: "chmod 600"},
+		{rule: "a pipe is not a wrong secret", args: "--secret-file /dev/stdin saved", status: 2, want: "not a regular file"},
+		{rule: "a damaged backup fails", args: "--without-keys damaged", status: 1, want: "damaged or incomplete"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			dir, err := os.MkdirTemp("", "") // t.TempDir is too long for a socket
+			Must(t, err)
+			cmd := exec.CommandContext(t.Context(), c.Bin, strings.Fields("backup verify --deep "+tt.args)...)
+			cmd.Dir = c.Dir
+			cmd.Env = append(os.Environ(), "TMPDIR="+dir)
+			cmd.Stdin = strings.NewReader(string(secret))
+
+			out, _ := cmd.CombinedOutput()
+			assert.Equal(t, tt.status, cmd.ProcessState.ExitCode(), string(out))
+			assert.Contains(t, string(out), tt.want)
+			if tt.status == 0 {
+				assert.Equal(t, 1, strings.Count(string(out), "\n"), string(out))
+			}
+			assert.NoError(t, os.Remove(dir), "temporary files remain")
+		})
+	}
+
+	t.Run("a missing temporary directory is not the fault of the backup", func(t *testing.T) {
+		cmd := exec.CommandContext(t.Context(), c.Bin, "backup", "verify", "--deep", "--without-keys", "saved")
+		cmd.Dir = c.Dir
+		cmd.Env = append(os.Environ(), "TMPDIR="+filepath.Join(c.Dir, "missing"))
+
 		out, _ := cmd.CombinedOutput()
-		isOneLine := strings.Count(string(out), "\n") == 1
-		if cmd.ProcessState.ExitCode() != tt.status || !strings.Contains(string(out), tt.want) || (tt.status == 0 && !isOneLine) {
-			t.Errorf("%s: got %v, %s; want the exit status %d and %q, in one line on success",
-				tt.rule, cmd.ProcessState, out, tt.status, tt.want)
-		}
-		if err := os.Remove(dir); err != nil {
-			t.Errorf("%s: temporary files remain: %v", tt.rule, err)
-		}
-	}
-	cmd := exec.CommandContext(t.Context(), c.Bin, "backup", "verify", "--deep", "--without-keys", "saved")
-	cmd.Dir, cmd.Env = c.Dir, append(os.Environ(), "TMPDIR="+filepath.Join(c.Dir, "missing"))
-	if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != 3 || !strings.Contains(string(out), "set TMPDIR") {
-		t.Errorf("a missing directory: %v: %s", cmd.ProcessState, out)
-	}
-	if n := contacts.Load() - before; n > 0 {
-		t.Errorf("the temporary node has contacted another server %d times", n)
-	}
+
+		assert.Equal(t, 3, cmd.ProcessState.ExitCode(), string(out))
+		assert.Contains(t, string(out), "set TMPDIR")
+	})
+
+	assert.Equal(t, before, contacts.Load(), "the temporary node has contacted another server")
 }

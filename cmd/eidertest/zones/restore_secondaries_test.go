@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -33,6 +35,7 @@ func TestSecondariesFollowRestore(t *testing.T) {
 	c := StartSigningCluster(t, 1, "on")
 	node := c.Nodes[0]
 	zones := []string{"example.org"}
+
 	for _, z := range serialPolicyZones {
 		file := WriteFile(t, filepath.Join(t.TempDir(), z.apex),
 			"$TTL 60\n@ SOA ns h "+z.serial+" 3600 1 1209600 60\n@ NS ns\nns A 192.0.2.1\nkept A 192.0.2.2\n")
@@ -40,6 +43,7 @@ func TestSecondariesFollowRestore(t *testing.T) {
 		Run(t, c, "zone", "set", z.apex, z.setting)
 		zones = append(zones, z.apex)
 	}
+
 	WantLine(t, node, "ADD: kept.example.org 60 A 192.0.2.2", "OK")
 	Run(t, c, "acl", "add", "--zone", "*", "--prefix", "127.0.0.1", "--allow", "transfer")
 
@@ -53,9 +57,11 @@ func TestSecondariesFollowRestore(t *testing.T) {
 		}
 		addrs = append(addrs, m.StartForTest(t, s).Addr)
 	}
+
 	for _, apex := range zones {
 		Run(t, c, "zone", "set", apex, "notify="+strings.ReplaceAll(strings.Join(addrs, ","), ":", "@"))
 	}
+
 	// waitSecondaries waits for the current serials, and checks that one name exists and another
 	// does not.
 	waitSecondaries := func(when, with, without string) {
@@ -67,12 +73,11 @@ func TestSecondariesFollowRestore(t *testing.T) {
 					return strings.Contains(FirstAnswer(addr, apex, dns.TypeSOA), fmt.Sprintf(" %d ", serial)) &&
 						FirstAnswer(addr, with+"."+apex, dns.TypeA) != ""
 				}))
-				if got := FirstAnswer(addr, without+"."+apex, dns.TypeA); got != "" {
-					t.Errorf("%s, %s at %s has %s: %s", when, apex, addr, without, got)
-				}
+				assert.Empty(t, FirstAnswer(addr, without+"."+apex, dns.TypeA), "%s, %s at %s has %s", when, apex, addr, without)
 			}
 		}
 	}
+
 	waitSecondaries("at first", "kept", "none")
 	for _, addr := range addrs {
 		stops = append(stops, MonitorValidation(t, StartResolver(t, unbound, dnskey, [2]string{"example.org", addr})))
@@ -80,42 +85,50 @@ func TestSecondariesFollowRestore(t *testing.T) {
 	backup := filepath.Join(t.TempDir(), "eider.backup")
 	secret := filepath.Join(c.Dir, "secret.key")
 	Run(t, c, "backup", backup)
+
 	for round := range 2 {
 		for _, apex := range zones {
 			WantLine(t, node, "REMOVE: kept."+apex, "OK")
 			WantLine(t, node, fmt.Sprintf("ADD: new%d.%s A 192.0.2.3", round, apex), "OK")
 			WantLine(t, node, "ADD: later."+apex+" A 192.0.2.3", "OK")
 		}
+
 		waitSecondaries("before the loss", "later", "kept")
 
+		// The cluster loses its data and its secret.
 		node.Kill()
 		Must(t, os.RemoveAll(node.DataDir))
 		Must(t, os.Rename(secret, secret+".old"))
 		Must(t, node.Start())
 		LeaderIndex(t, c)
+
 		wantRefused := func(when string) {
 			t.Helper()
 			out, err := c.Run("restore", backup, "-c", c.Config)
-			if err == nil || !strings.Contains(out, "nothing was changed") ||
-				!strings.Contains(out, "copy the secret_file") || !strings.Contains(out, "secret.key") {
-				t.Errorf("%s: restore returned %v, %s; want no change, and the advice to copy the secret_file", when, err, out)
-			}
-			if out := Run(t, c, "zone", "list") + Run(t, c, "acl", "list"); strings.Contains(out, "test") ||
-				strings.Contains(out, "transfer") {
-				t.Errorf("%s: the refused restore left\n%s", when, out)
-			}
+			require.Error(t, err, "%s: %s", when, out)
+			assert.Contains(t, out, "nothing was changed", when)
+			assert.Contains(t, out, "copy the secret_file", when)
+			assert.Contains(t, out, "secret.key", when)
+
+			out = Run(t, c, "zone", "list") + Run(t, c, "acl", "list")
+			assert.NotContains(t, out, "test", when)
+			assert.NotContains(t, out, "transfer", when)
 		}
+
 		wantRefused("without the secret")
 		Run(t, c, "key", "init-secret")
 		wantRefused("with another secret")
+
 		Must(t, os.Rename(secret+".old", secret))
 		Run(t, c, "restore", "--overwrite-newer", backup)
 		waitSecondaries("restored", "kept", "later")
 		VerifyZone(t, c, "restored")
 	}
+
 	for _, stop := range stops {
 		t.Logf("%d responses validated", stop())
 	}
+
 	for _, addr := range addrs { // validation also succeeds with an empty cache
 		resolver := StartResolver(t, unbound, dnskey, [2]string{"example.org", addr})
 		Must(t, eidertest.Until("a response validates", func() bool {

@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -20,27 +23,33 @@ func TestRestoreRemovesTemporaryCopies(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
 	RunLines(t, c, "backup saved")
+
 	// command returns a restore, and checks its temporary directory at the end of the test.
 	command := func(t *testing.T, socket string) *exec.Cmd {
 		dir := t.TempDir()
 		t.Cleanup(func() {
-			if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-				t.Errorf("temporary files: %v, %v", left, err)
-			}
+			left, err := os.ReadDir(dir)
+			require.NoError(t, err)
+			assert.Empty(t, left, "temporary files")
 		})
+
 		cmd := exec.CommandContext(t.Context(), c.Bin, "restore", "--socket", socket, "saved")
-		cmd.Dir, cmd.Env = c.Dir, append(os.Environ(), "TMPDIR="+dir)
+		cmd.Dir = c.Dir
+		cmd.Env = append(os.Environ(), "TMPDIR="+dir)
 		return cmd
 	}
+
 	t.Run("SIGPIPE", func(t *testing.T) {
 		reader, writer, err := os.Pipe()
 		Must(t, err)
 		defer writer.Close()
+
 		Must(t, reader.Close())
 		cmd := command(t, c.Nodes[0].Socket)
 		cmd.Stdout = writer
 		Must(t, cmd.Run())
 	})
+
 	t.Run("SIGHUP", func(t *testing.T) {
 		if signal.Ignored(syscall.SIGHUP) {
 			signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // otherwise the command would ignore it, too
@@ -48,16 +57,16 @@ func TestRestoreRemovesTemporaryCopies(t *testing.T) {
 		silent, err := net.ListenUnix("unix", &net.UnixAddr{Name: c.Nodes[0].Socket + "2"})
 		Must(t, err)
 		defer silent.Close()
+
 		Must(t, silent.SetDeadline(time.Now().Add(eidertest.Patience)))
 		cmd := command(t, silent.Addr().String())
 		Must(t, cmd.Start())
 		conn, err := silent.Accept() // the command has copied the backup and waits for a response
 		Must(t, err)
 		defer conn.Close()
+
 		Must(t, cmd.Process.Signal(syscall.SIGHUP))
 		err = cmd.Wait()
-		if cmd.ProcessState.ExitCode() != 1 {
-			t.Errorf("the command ended with %v, want status 1", err)
-		}
+		assert.Equal(t, 1, cmd.ProcessState.ExitCode(), "the command ended with %v", err)
 	})
 }

@@ -23,6 +23,7 @@ func TestNodeAsBackgroundJob(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 1, map[string]any{"auto_zone": true})
 	node := c.Nodes[0]
+
 	ptmx, terminal := OpenTerminal(t)
 	shell := exec.Command("sh", "-c", `set -m; setpriv --pdeathsig KILL "$@" & read line; fg`, "sh", Binary, "node",
 		"-n", node.ID, "-c", c.Config)
@@ -32,6 +33,7 @@ func TestNodeAsBackgroundJob(t *testing.T) {
 	shell.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	Must(t, shell.Start())
 	defer func() { _ = shell.Process.Kill() }() // also kills the node
+
 	var mu sync.Mutex
 	var screen strings.Builder
 	shows := func(text string) bool { mu.Lock(); defer mu.Unlock(); return strings.Contains(screen.String(), text) }
@@ -54,22 +56,28 @@ func TestNodeAsBackgroundJob(t *testing.T) {
 			mu.Unlock()
 		}
 	}()
+
 	Must(t, eidertest.Until("the node accepts a change in the background", func() bool {
 		got, err := node.Line("ADD: back.zone.test A 192.0.2.1")
 		return err == nil && strings.HasPrefix(got, "OK")
 	}))
 	WaitData(t, node, "back.zone.test.", dns.TypeA, "192.0.2.1")
+
+	// The shell reads a line and runs fg.
 	_, err := ptmx.WriteString("\n")
 	Must(t, err)
 	Must(t, eidertest.Until("the job is in the foreground", func() bool {
 		return shows("setpriv") // fg prints the command
 	}))
+
 	_, err = ptmx.WriteString("ADD: front.zone.test A 192.0.2.2\n")
 	Must(t, err)
 	WaitData(t, node, "front.zone.test.", dns.TypeA, "192.0.2.2")
+
 	_, err = ptmx.WriteString("ADD: front.zone.test TXT all\x1b[D-\n")
 	Must(t, err)
 	Must(t, eidertest.Until("an arrow key is refused", func() bool { return shows("contains an escape sequence") }))
+
 	_, err = ptmx.WriteString("\x03") // Ctrl-C
 	Must(t, err)
 	// The output may lag behind the exit.

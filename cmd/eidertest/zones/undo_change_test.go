@@ -1,11 +1,13 @@
 package zones_test
 
 import (
-	"errors"
 	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -14,46 +16,50 @@ func TestUndoCommand(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
 	eider := func(line string) string { return Run(t, c, strings.Fields(line)...) }
-	want := func(text string, parts ...string) {
+	wantParts := func(text string, parts ...string) {
 		t.Helper()
 		for _, part := range parts {
-			if !strings.Contains(text, part) {
-				t.Errorf("missing %q in:\n%s", part, text)
-			}
+			assert.Contains(t, text, part)
 		}
 	}
+
 	eider("record add --owner dhcp --expires 1h pc.zone.test A 192.0.2.5")
 	eider("record comment pc.zone.test A desk")
-	want(eider("changes --limit 1 --diff"), "~1 pc.zone.test. A", `+ pc.zone.test. A ; comment "desk"`)
+	wantParts(eider("changes --limit 1 --diff"), "~1 pc.zone.test. A", `+ pc.zone.test. A ; comment "desk"`)
 	original := eider("record list pc.zone.test")
 	eider("record remove --force pc.zone.test A")
 	removal := LastChange(t, c)
+
+	// Refusals and a preview change nothing.
 	MustFail(t, c, `belongs to "dhcp"`, "undo", removal, "-c", c.Config)
 	MustFail(t, c, "not in the history", "undo", "99999", "-c", c.Config)
-	want(eider("undo --force --dry-run "+removal), "192.0.2.5 ; owner=dhcp expires=", `comment "desk"`, "DRY-RUN")
-	if LastChange(t, c) != removal {
-		t.Error("the preview has changed the zone")
-	}
-	eider("undo --force " + removal)
-	want(eider("record list pc.zone.test"), original)
-	want(eider("changes --limit 2"), "(undone)")
-	want(eider("undo --force "+removal), "UNCHANGED")
+	wantParts(eider("undo --force --dry-run "+removal), "192.0.2.5 ; owner=dhcp expires=", `comment "desk"`, "DRY-RUN")
+	assert.Equal(t, removal, LastChange(t, c), "the preview has changed the zone")
 
+	// The record returns with its owner, lease and comment.
+	eider("undo --force " + removal)
+	wantParts(eider("record list pc.zone.test"), original)
+	wantParts(eider("changes --limit 2"), "(undone)")
+	wantParts(eider("undo --force "+removal), "UNCHANGED")
+
+	// An RRset that has changed again is left out.
 	a := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
 	both := `{"ops":[{"do":"add","name":"a.zone.test.","type":"A","records":["192.0.2.1"]},` +
 		`{"do":"replace","name":"pc.zone.test.","type":"TXT","ttl":60,"records":["\"1\""]}]}`
-	a.CheckOwnerRequests(OwnerRequest{"two RRsets", "POST", "/eider/v1/changes", both, 200, ""})
+	a.CheckOwnerRequests(OwnerRequest{Rule: "two RRsets", Method: "POST", Path: "/eider/v1/changes", Body: both, Status: 200, Want: ""})
 	partly := LastChange(t, c)
 	eider("record add --owner git a.zone.test A 192.0.2.1")
-	out, err := c.Run("undo", partly, "-c", c.Config)
-	if exit := new(exec.ExitError); !errors.As(err, &exit) || exit.ExitCode() != 3 {
-		t.Errorf("a partial undo ends with %v", err)
-	}
-	want(out+eider("changes"), "changed again: a.zone.test A", "(partly undone)")
 
+	out, err := c.Run("undo", partly, "-c", c.Config)
+	exit := new(exec.ExitError)
+	require.ErrorAs(t, err, &exit)
+	assert.Equal(t, 3, exit.ExitCode())
+	wantParts(out+eider("changes"), "changed again: a.zone.test A", "(partly undone)")
+
+	// The deletion of a zone can be undone.
 	eider("zone delete zone.test")
 	eider("undo " + LastChange(t, c))
-	want(eider("record list pc.zone.test"), original)
+	wantParts(eider("record list pc.zone.test"), original)
 }
 
 func TestStatusReportsPartlyUndoneChange(t *testing.T) {

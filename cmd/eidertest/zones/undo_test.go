@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -67,22 +69,23 @@ func (u *undoScenario) startWriters() (stop func()) {
 			}
 		})
 	}
+
 	return func() {
 		cancel()
 		writers.Wait()
 		RequireSameStores(u.T, u.c)
 		dump := RunEider(u.T, u.c, "zone", "dump", "-c", u.c.Config, "zone.test")
+		hasLine := func(prefix string) bool { return strings.Contains(dump, "\n"+prefix) }
 		total := 0
 		for _, owners := range written {
 			for _, owner := range owners {
 				label, _, _ := strings.Cut(owner, ".")
-				if !strings.Contains(dump, "\n"+label+"\t") && !strings.Contains(dump, "\n"+label+" ") &&
-					!strings.Contains(dump, "\n"+owner) {
-					u.Errorf("%s was acknowledged but is missing", owner)
-				}
+				isDumped := slices.ContainsFunc([]string{label + "\t", label + " ", owner}, hasLine)
+				assert.True(u.T, isDumped, "%s was acknowledged but is missing", owner)
 				total++
 			}
 		}
+
 		u.Logf("%d concurrent changes", total)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -91,43 +92,58 @@ func TestLongCostDoesNotGrowWithZones(t *testing.T) {
 		// the audits, and the revalidation of signatures, which can take minutes.
 		patience = 8 * time.Minute
 	)
+
 	smallPrimary, smallSecondary := startWithZones(t, few)
 	largePrimary, largeSecondary := startWithZones(t, many)
-	pairs := []clusterPair{{"primary", smallPrimary, largePrimary}, {"secondary", smallSecondary, largeSecondary}}
+	pairs := []clusterPair{
+		{role: "primary", small: smallPrimary, large: largePrimary}, {role: "secondary", small: smallSecondary, large: largeSecondary},
+	}
 
 	tolerance := maxPerZone * len(zoneKinds) * (many - few)
 	changes := 0
-	for _, tt := range []struct {
+	tests := []struct {
 		name   string
 		change func(*eidertest.Cluster)
 		period time.Duration
 	}{
-		{"a record", func(c *eidertest.Cluster) {
-			WantLines(t, c.Nodes[0], fmt.Sprintf("ADD: h%d.other.test TXT x", changes))
-		}, reaction},
-		{"a setting", func(c *eidertest.Cluster) {
-			RunEider(t, c, "zone", "set", "other.test", fmt.Sprintf("journal=count:%d", 100+changes))
-		}, reaction},
-		{"an idle minute", func(*eidertest.Cluster) {}, time.Minute}, // last, so that the new zones are at rest
-	} {
+		{
+			name: "a record",
+			change: func(c *eidertest.Cluster) {
+				WantLines(t, c.Nodes[0], fmt.Sprintf("ADD: h%d.other.test TXT x", changes))
+			},
+			period: reaction,
+		},
+		{
+			name: "a setting",
+			change: func(c *eidertest.Cluster) {
+				RunEider(t, c, "zone", "set", "other.test", fmt.Sprintf("journal=count:%d", 100+changes))
+			},
+			period: reaction,
+		},
+		{name: "an idle minute", change: func(*eidertest.Cluster) {}, period: time.Minute}, // last, so that the new zones are at rest
+	}
+
+	for _, tt := range tests {
 		// A cost that grows with the zones shows in every attempt, so a pair needs only one without it.
 		unproven := pairs
 		for deadline := time.Now().Add(patience); len(unproven) > 0; {
-			if time.Now().After(deadline) {
-				t.Fatalf("%s: want at most %d more allocations on the %s with %d zones of each kind than with %d",
-					tt.name, tolerance, unproven[0].role, many, few)
-			}
+			require.False(t, time.Now().After(deadline),
+				"%s: want at most %d more allocations on the %s with %d zones of each kind than with %d",
+				tt.name, tolerance, unproven[0].role, many, few)
 
 			changes++
 			counts := countAllocations(t, unproven, tt.change, tt.period)
 			var growing []clusterPair
+
 			for _, pair := range unproven {
-				small, large := counts[pair.small], counts[pair.large]
+				small := counts[pair.small]
+				large := counts[pair.large]
 				t.Logf("%s: the %s allocates %d times with few zones, and %d times with many", tt.name, pair.role, small, large)
 				if large-small > tolerance {
 					growing = append(growing, pair)
 				}
 			}
+
 			unproven = growing
 		}
 	}

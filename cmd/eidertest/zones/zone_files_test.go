@@ -10,6 +10,8 @@ import (
 	"unicode/utf16"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -32,6 +34,7 @@ func TestZoneFiles(t *testing.T) {
 		Must(t, os.WriteFile(path, []byte(text), 0o644))
 		return path
 	}
+
 	var utf16File []byte
 	for _, u := range utf16.Encode([]rune("\ufeff" + zoneFileHeader + "www A 192.0.2.16\r\n")) {
 		utf16File = append(utf16File, byte(u), byte(u>>8))
@@ -40,6 +43,7 @@ func TestZoneFiles(t *testing.T) {
 	for i := range 101 {
 		fmt.Fprintf(&many, "dc A 192.0.2.%d\n", i)
 	}
+
 	outside := filepath.Join(t.TempDir(), "hosts.inc")
 	Must(t, os.WriteFile(outside, []byte("host A 192.0.2.7\n"), 0o644))
 	dir := filepath.Join(c.Dir, "folder")
@@ -48,78 +52,80 @@ func TestZoneFiles(t *testing.T) {
 	} {
 		write("folder/"+name, zoneFileHeader)
 	}
-	for _, tt := range []struct {
+
+	tests := []struct {
 		rule string
 		args []string
 		want []string // patterns in the output
 		ok   bool
 	}{
 		{
-			"a directory with a file that is skipped",
-			[]string{dir},
-			[]string{
+			rule: "a directory with a file that is skipped",
+			args: []string{dir},
+			want: []string{
 				"zone=1.168.192.in-addr.arpa.", "zone=one.example.", "zone=two.example.", "zone=three.example.",
 				"zone=four.example.", "skipped, .*notes.txt",
 			},
-			true,
+			ok: true,
 		},
 		{
-			"UTF-16, as saved by Notepad",
-			[]string{write("wide.example.zone", string(utf16File))},
-			[]string{"OK .*zone=wide.example. .*records=3"},
-			true,
+			rule: "UTF-16, as saved by Notepad",
+			args: []string{write("wide.example.zone", string(utf16File))},
+			want: []string{"OK .*zone=wide.example. .*records=3"},
+			ok:   true,
 		},
 		{
-			"more records of one type than BIND accepts",
-			[]string{write("many.example.zone", zoneFileHeader+many.String())},
-			[]string{"warning: .*more than 100 A records", "records=103"},
-			true,
+			rule: "more records of one type than BIND accepts",
+			args: []string{write("many.example.zone", zoneFileHeader+many.String())},
+			want: []string{"warning: .*more than 100 A records", "records=103"},
+			ok:   true,
 		},
 		{
-			"$INCLUDE of a file in another directory",
-			[]string{write("inc.example.zone", zoneFileHeader+"$INCLUDE "+outside+"\n")},
-			[]string{"records=3"},
-			true,
+			rule: "$INCLUDE of a file in another directory",
+			args: []string{write("inc.example.zone", zoneFileHeader+"$INCLUDE "+outside+"\n")},
+			want: []string{"records=3"},
+			ok:   true,
 		},
 		{
-			"the warnings of zone check",
-			[]string{write("mx.example.zone", zoneFileHeader+"@ MX 5 mail\n")},
-			[]string{"warning: .*mail.mx.example., which has no A or AAAA"},
-			true,
+			rule: "the warnings of zone check",
+			args: []string{write("mx.example.zone", zoneFileHeader+"@ MX 5 mail\n")},
+			want: []string{"warning: .*mail.mx.example., which has no A or AAAA"},
+			ok:   true,
 		},
 		{
-			"records without an SOA, in the legacy format",
-			[]string{write("fragment.txt", "new.zone.test A 192.0.2.50\n")},
-			[]string{"no SOA record.*eider record add -f "},
-			false,
+			rule: "records without an SOA, in the legacy format",
+			args: []string{write("fragment.txt", "new.zone.test A 192.0.2.50\n")},
+			want: []string{"no SOA record.*eider record add -f "},
+			ok:   false,
 		},
 		{
-			"the same with --force",
-			[]string{"--force", filepath.Join(c.Dir, "fragment.txt")},
-			[]string{"no SOA record.*eider record add -f "},
-			false,
+			rule: "the same with --force",
+			args: []string{"--force", filepath.Join(c.Dir, "fragment.txt")},
+			want: []string{"no SOA record.*eider record add -f "},
+			ok:   false,
 		},
 		{
-			"records without an SOA, in a master file",
-			[]string{write("fragment.zone", "$ORIGIN zone.test.\nnew 60 IN A 192.0.2.50\n")},
-			[]string{"expected an SOA record.*eider record add -f "},
-			false,
+			rule: "records without an SOA, in a master file",
+			args: []string{write("fragment.zone", "$ORIGIN zone.test.\nnew 60 IN A 192.0.2.50\n")},
+			want: []string{"expected an SOA record.*eider record add -f "},
+			ok:   false,
 		},
-	} {
-		out, err := c.Run(append([]string{"zone", "load", "-c", c.Config}, tt.args...)...)
-		if (err == nil) != tt.ok {
-			t.Errorf("%s: zone load returned %v, want success: %t\n%s", tt.rule, err, tt.ok, out)
-		}
-		for _, want := range tt.want {
-			if !matchesPattern(want, out) {
-				t.Errorf("%s: no %q in\n%s", tt.rule, want, out)
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			out, err := c.Run(append([]string{"zone", "load", "-c", c.Config}, tt.args...)...)
+			assert.Equal(t, tt.ok, err == nil, "zone load returned %v:\n%s", err, out)
+			for _, want := range tt.want {
+				assert.True(t, matchesPattern(want, out), "no %q in\n%s", want, out)
 			}
-		}
+		})
 	}
+
 	out, err := c.Run("zone", "replace", "-c", c.Config, "zone.test", filepath.Join(c.Dir, "fragment.txt"))
-	if err == nil || !strings.Contains(out, "record add -f") {
-		t.Errorf("zone replace without an SOA: %v\n%s", err, out)
-	}
+	require.Error(t, err, out)
+	assert.Contains(t, out, "record add -f")
+
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80") // the fragments replaced nothing
 	WaitData(t, c.Nodes[0], "www.wide.example.", dns.TypeA, "192.0.2.16")
 	WaitData(t, c.Nodes[0], "host.inc.example.", dns.TypeA, "192.0.2.7")
@@ -131,11 +137,12 @@ func TestZoneFiles(t *testing.T) {
 	Must(t, node.Start("-z", filepath.Join(c.Dir, "inc.example.zone"), "-z", dir))
 	Must(t, eidertest.Until("the file is skipped", func() bool { return matchesPattern("zone file skipped.*--include-dir", node.Log()) }))
 	WaitData(t, node, "four.example.", dns.TypeNS, "ns.elsewhere.example.")
+
 	node.Stop() //nolint:errcheck // the result is irrelevant
 	Must(t, node.Start("-z", filepath.Join(c.Dir, "inc.example.zone"), "-z", dir, "--include-dir", filepath.Dir(outside)))
 	WaitData(t, node, "host.inc.example.", dns.TypeA, "192.0.2.7")
 	Must(t, eidertest.Until("the existing zones are logged", func() bool { return strings.Contains(node.Log(), "zones already exist") }))
-	if log := node.Log(); strings.Count(log, "already exist") != 1 || !matchesPattern("already exist.*zones=5", log) {
-		t.Errorf("want one log line for all existing zones:\n%s", log)
-	}
+	log := node.Log()
+	assert.Equal(t, 1, strings.Count(log, "already exist"), "want one log line for all existing zones:\n%s", log)
+	assert.True(t, matchesPattern("already exist.*zones=5", log), log)
 }

@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -19,6 +22,7 @@ func TestZoneListPagination(t *testing.T) {
 		Run(t, c, "zone", "create", fmt.Sprintf("z%d.test", i))
 	}
 	all := Run(t, c, "zone", "list")
+
 	pages := ""
 	after := []string{}
 	for {
@@ -28,18 +32,18 @@ func TestZoneListPagination(t *testing.T) {
 		}
 		pages += page
 		lines := strings.Split(strings.TrimSpace(page), "\n")
-		if len(lines) > 3 {
-			t.Fatalf("more than three zones on a page:\n%s", page)
-		}
+		require.LessOrEqual(t, len(lines), 3, "more than three zones on a page:\n%s", page)
+
 		zone, _, _ := strings.Cut(lines[len(lines)-1], "\t")
 		after = []string{"--after", zone}
 	}
-	if pages != all || strings.Count(all, "\n") < 7 {
-		t.Errorf("the pages contain\n%s\nwant\n%s", pages, all)
-	}
-	if out, err := c.Run("zone", "list", "--limit", "0"); err == nil || !strings.Contains(out, "at least 1") {
-		t.Errorf("--limit 0: %v, %s", err, out)
-	}
+
+	assert.Equal(t, all, pages)
+	assert.GreaterOrEqual(t, strings.Count(all, "\n"), 7, all)
+
+	out, err := c.Run("zone", "list", "--limit", "0")
+	require.Error(t, err, out)
+	assert.Contains(t, out, "at least 1")
 }
 
 // manyZones exceeds the number of zones that health names for any problem.
@@ -101,12 +105,26 @@ func TestZoneFiltersOfRestrictedCaller(t *testing.T) {
 
 	api := APIClient{T: t, Node: c.Nodes[0], Token: token}
 	status, body, _ := api.Do("GET", "/eider/v1/zones?role=primary", "")
-	if status != http.StatusOK || !strings.Contains(body, "zone.test") || strings.Contains(body, "other.test") {
-		t.Errorf("want only zone.test, got %d %s", status, body)
-	}
+	assert.Equal(t, http.StatusOK, status, body)
+	assert.Contains(t, body, "zone.test")
+	assert.NotContains(t, body, "other.test")
 
 	RunAPISteps(t, c, token, []APIStep{
-		{"no zone passes", "GET", "/eider/v1/zones?role=secondary", "", http.StatusOK, `"zones":[]`},
-		{"problems are hidden", "GET", "/eider/v1/zones?problem=zone_incomplete", "", http.StatusForbidden, "role read"},
+		{
+			Rule:   "no zone passes",
+			Method: "GET",
+			Path:   "/eider/v1/zones?role=secondary",
+			Body:   "",
+			Status: http.StatusOK,
+			Want:   `"zones":[]`,
+		},
+		{
+			Rule:   "problems are hidden",
+			Method: "GET",
+			Path:   "/eider/v1/zones?problem=zone_incomplete",
+			Body:   "",
+			Status: http.StatusForbidden,
+			Want:   "role read",
+		},
 	})
 }

@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -19,33 +22,39 @@ func TestZoneSyncUndoIncludesAdoptions(t *testing.T) {
 		many = few + "$GENERATE 1-1000 x$ A 192.0.2.1\n"
 		load = "x A 192.0.2.2\n$GENERATE 1-5000 h$ A 192.0.2.1\n"
 	)
-	for _, tt := range []struct {
+
+	tests := []struct {
 		zone, existing, added, serial string
 		severalChanges                bool
 	}{
-		{"adoptions.test", few, "", "8", false},
-		{"many-adoptions.test", many, "", "8", true},
-		{"change.test", many, "x A 192.0.2.2\n", "9", false},
-		{"load.test", few, load, "9", false},
-		{"load-and-many.test", many, load, "9", true},
-	} {
-		file := func(records string) string {
-			return tt.zone + "=" + WriteFile(t, filepath.Join(c.Dir, tt.zone), apex+records)
-		}
-		records := func() string {
-			return regexp.MustCompile(`(?m)^.*(\tSOA\t|serial).*$`).ReplaceAllString(Run(t, c, "zone", "dump", tt.zone), "")
-		}
-		Run(t, c, "zone", "load", file(tt.existing))
-		Run(t, c, "record", "add", "--expires", "1h", "pc."+tt.zone, "3600", "A", "192.0.2.7")
-		before := records() // with the marks of owners and leases
-		out := Run(t, c, "zone", "sync", "--owner", "git", "--yes", "--confirm", "1h", file(tt.existing+tt.added+"pc A 192.0.2.7\n"))
-		result := regexp.MustCompile(`(?m)^OK .* serial=(\d+) .*eider confirm ([0-9a-f ]+)"$`).FindStringSubmatch(out)
-		if result == nil || result[1] != tt.serial || strings.Contains(result[2], " ") != tt.severalChanges {
-			t.Fatalf("%s: want the serial %s (several IDs: %v) in\n%s", tt.zone, tt.serial, tt.severalChanges, Tail(out, 300))
-		}
-		Run(t, c, append([]string{"confirm", "--undo", "--timeout", "2m"}, strings.Fields(result[2])...)...)
-		if after := records(); after != before {
-			t.Errorf("%s: before the sync:\n%s\nafter the undo:\n%s", tt.zone, Tail(before, 500), Tail(after, 500))
-		}
+		{zone: "adoptions.test", existing: few, serial: "8"},
+		{zone: "many-adoptions.test", existing: many, serial: "8", severalChanges: true},
+		{zone: "change.test", existing: many, added: "x A 192.0.2.2\n", serial: "9"},
+		{zone: "load.test", existing: few, added: load, serial: "9"},
+		{zone: "load-and-many.test", existing: many, added: load, serial: "9", severalChanges: true},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.zone, func(t *testing.T) {
+			file := func(records string) string {
+				return tt.zone + "=" + WriteFile(t, filepath.Join(c.Dir, tt.zone), apex+records)
+			}
+			records := func() string {
+				return regexp.MustCompile(`(?m)^.*(\tSOA\t|serial).*$`).ReplaceAllString(Run(t, c, "zone", "dump", tt.zone), "")
+			}
+
+			Run(t, c, "zone", "load", file(tt.existing))
+			Run(t, c, "record", "add", "--expires", "1h", "pc."+tt.zone, "3600", "A", "192.0.2.7")
+			before := records() // with the marks of owners and leases
+
+			out := Run(t, c, "zone", "sync", "--owner", "git", "--yes", "--confirm", "1h", file(tt.existing+tt.added+"pc A 192.0.2.7\n"))
+			result := regexp.MustCompile(`(?m)^OK .* serial=(\d+) .*eider confirm ([0-9a-f ]+)"$`).FindStringSubmatch(out)
+			require.NotNil(t, result, Tail(out, 300))
+			require.Equal(t, tt.serial, result[1], Tail(out, 300))
+			require.Equal(t, tt.severalChanges, strings.Contains(result[2], " "), Tail(out, 300))
+
+			Run(t, c, append([]string{"confirm", "--undo", "--timeout", "2m"}, strings.Fields(result[2])...)...)
+			assert.Equal(t, before, records())
+		})
 	}
 }

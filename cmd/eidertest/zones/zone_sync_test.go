@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -54,55 +56,67 @@ func TestZoneSyncDetectsLateChanges(t *testing.T) {
 	var proxy syncProxy
 	addr := proxy.start(t, c.Nodes[0].Socket)
 	file := filepath.Join(t.TempDir(), "sync.test.zone")
+
 	syncFile := func(records string) (string, error) {
 		Must(t, os.WriteFile(file, []byte("$TTL 300\n@ SOA ns.zone.test. h 1 2h 15m 2w 5m\n@ NS ns.zone.test.\n"+records+"\n"), 0o644))
 		return c.Run("zone", "sync", "--owner", "git", "--yes", "--socket", addr, file)
 	}
+
 	direct := func(command string) {
-		if out, err := c.Run(append(strings.Fields(command), "-n", "0")...); err != nil {
-			t.Errorf("%s failed: %v\n%s", command, err, out)
-		}
+		out, err := c.Run(append(strings.Fields(command), "-n", "0")...)
+		assert.NoError(t, err, "%s failed:\n%s", command, out)
 	}
+
 	once := func(command string) func() { return sync.OnceFunc(func() { direct(command) }) }
 	challenges := 0
 	always := func() {
 		challenges++
 		direct(fmt.Sprintf("record add --owner acme _acme.sync.test TXT c%d", challenges))
 	}
+
 	const large = "www 120 A 192.0.2.1\n$GENERATE 1-5000 host$ TXT text$"
-	for _, tt := range []struct {
+	tests := []struct {
 		name, records string
 		late          func()
 		want          string
 		fails         bool
 	}{
-		{"creation", "www A 192.0.2.1", nil, "OK index=", false},
+		{name: "creation", records: "www A 192.0.2.1", want: "OK index="},
 		{
-			"another TTL", "www 600 A 192.0.2.1", once("record ttl --owner git www.sync.test A 60"),
-			"found 192.0.2.1 of the owner \"git\" (TTL 60)", true,
+			name:    "another TTL",
+			records: "www 600 A 192.0.2.1",
+			late:    once("record ttl --owner git www.sync.test A 60"),
+			want:    "found 192.0.2.1 of the owner \"git\" (TTL 60)",
+			fails:   true,
 		},
 		{
-			"another record of the owner", "www 60 A 192.0.2.2", once("record add --owner git www.sync.test 60 A 192.0.2.3"),
-			"www.sync.test. A: expected 192.0.2.1 (TTL 60)", true,
+			name:    "another record of the owner",
+			records: "www 60 A 192.0.2.2",
+			late:    once("record add --owner git www.sync.test 60 A 192.0.2.3"),
+			want:    "www.sync.test. A: expected 192.0.2.1 (TTL 60)",
+			fails:   true,
 		},
-		{"constant changes of other names", "www 120 A 192.0.2.1", always, "OK index=", false},
+		{name: "constant changes of other names", records: "www 120 A 192.0.2.1", late: always, want: "OK index="},
 		{
-			"a record of another owner in the RRset", "www 120 A 192.0.2.4",
-			once("record add --owner k8s www.sync.test 120 A 192.0.2.5"), "OK index=", false,
+			name:    "a record of another owner in the RRset",
+			records: "www 120 A 192.0.2.4",
+			late:    once("record add --owner k8s www.sync.test 120 A 192.0.2.5"),
+			want:    "OK index=",
 		},
-		{"a change during a load", large, once("record add --owner dhcp pc.sync.test A 192.0.2.6"), "OK index=", false},
-		{"nothing remains", large, nil, "No changes", false},
-	} {
-		proxy.beforeProposals(tt.late)
-		if out, err := syncFile(tt.records); (err != nil) != tt.fails || !strings.Contains(out, tt.want) {
-			t.Fatalf("%s: %v, want %q in\n%s", tt.name, err, tt.want, Tail(out, 2000))
-		}
+		{name: "a change during a load", records: large, late: once("record add --owner dhcp pc.sync.test A 192.0.2.6"), want: "OK index="},
+		{name: "nothing remains", records: large, want: "No changes"},
 	}
+
+	for _, tt := range tests {
+		proxy.beforeProposals(tt.late)
+		out, err := syncFile(tt.records)
+		require.Equal(t, tt.fails, err != nil, "%s: %v\n%s", tt.name, err, Tail(out, 2000))
+		require.Contains(t, out, tt.want, tt.name)
+	}
+
 	dump := Run(t, c, "zone", "dump", "sync.test", "-n", "0")
 	for _, want := range []string{"192.0.2.1", "192.0.2.5", "192.0.2.6", `"c1"`, `"text5000"`} {
-		if !strings.Contains(dump, want) {
-			t.Errorf("the zone lacks %s", want)
-		}
+		assert.Contains(t, dump, want)
 	}
 }
 
@@ -157,13 +171,14 @@ func TestZoneSyncOfSignedZones(t *testing.T) {
 	dump := filepath.Join(dir, "example.org.zone")
 	original, err := os.ReadFile(ExampleZoneFile(t))
 	Must(t, err)
+
 	for _, records := range []string{"", "new.example.org. A 192.0.2.1", "$GENERATE 1-5000 host$.example.org. A 192.0.2.1"} {
 		// The plan ignores records of the signer, and new signatures do not make a plan stale.
 		file := "example.org=" + WriteFile(t, filepath.Join(dir, "edited"), string(original)+"\n"+records+"\n")
 		out := Run(t, c, "zone", "sync", "--owner", "git", "--out", plan, file)
-		if strings.Contains(out, "RRSIG") || strings.Contains(out, "DNSKEY") {
-			t.Fatalf("the plan includes records of the signer:\n%s", Tail(out, 2000))
-		}
+		require.NotContains(t, out, "RRSIG", "the plan includes records of the signer")
+		require.NotContains(t, out, "DNSKEY")
+
 		Run(t, c, "record", "add", "--owner", "acme", "_acme.example.org", "TXT", fmt.Sprint(len(records)))
 		Run(t, c, "zone", "sync", "--plan", plan, "--yes")
 		Run(t, c, "zone", "sync", "--owner", "git", "--check", file)
@@ -171,6 +186,7 @@ func TestZoneSyncOfSignedZones(t *testing.T) {
 		if strings.HasPrefix(records, "$") {
 			break
 		}
+
 		// Another cluster gets the signatures of the file, with the serial that they cover.
 		Run(t, c, "zone", "dump", "-o", dump, "example.org")
 		Run(t, unsigned, "zone", "sync", "--out", plan, dump)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -25,6 +26,8 @@ func TestZonesInGit(t *testing.T) {
 	ca, err := os.ReadFile(filepath.Join(c.Dir, "tls", "ca.pem"))
 	Must(t, err)
 	Must(t, os.WriteFile(filepath.Join(repo, "ca.pem"), ca, 0o644))
+
+	// The tokens, the environment and the commands come from the workflow.
 	text, err := os.ReadFile(filepath.Join(repo, ".github", "workflows", "zones.yml"))
 	Must(t, err)
 	workflow := string(text)
@@ -33,10 +36,12 @@ func TestZonesInGit(t *testing.T) {
 		tokens[m[2]], _, _ = strings.Cut(RunEider(t, c, append(strings.Fields(m[1]), "-c", c.Config)...), "\n")
 	}
 	tokens["robot"], _, _ = strings.Cut(RunEider(t, c, "token", "add", "robot", "--role", "rules", "-c", c.Config), "\n")
+
 	env := append(os.Environ(), "PATH="+filepath.Dir(Binary)+":"+os.Getenv("PATH"))
 	for _, m := range regexp.MustCompile(`(?m)^  (EIDER_\w+): "?(.*?)"?$`).FindAllStringSubmatch(workflow, -1) {
 		env = append(env, m[1]+"="+m[2])
 	}
+
 	sh := func(script, token string) (string, int) {
 		cmd := exec.Command("sh", "-ec", script)
 		cmd.Dir = repo
@@ -44,60 +49,126 @@ func TestZonesInGit(t *testing.T) {
 		out, _ := cmd.CombinedOutput()
 		return string(out), cmd.ProcessState.ExitCode()
 	}
+
 	job := func(name string) string {
 		return regexp.MustCompile(`(?s)\n  ` + name + `:.*?- run: (printenv [^\n]*)`).FindStringSubmatch(workflow)[1]
 	}
 	const file = "zones/example.com.zone"
-	for _, tt := range []struct {
+
+	tests := []struct {
 		name, edit, direct string // edit is a shell command, direct an eider command of an operator
 		command, token     string
 		want               string
 		status             int
 	}{
-		{"a new zone is planned", "", "", job("plan"), "git-plan", "new zone example.com.", 0},
-		{"the read-only token cannot apply", "", "", job("apply"), "git-plan", "has the role read", 1},
-		{"a restricted token cannot plan", "", "", job("plan"), "robot", "has the role rules", 1},
-		{"the zone is created", "", "", job("apply"), "git", "OK index=", 0},
-		{"an invalid file fails with its line number", "echo 'ftp A 192.0.2' >> " + file, "", job("plan"), "git-plan", file + ":8:", 1},
+		{name: "a new zone is planned", command: job("plan"), token: "git-plan", want: "new zone example.com.", status: 0},
 		{
-			"a difference is planned", "sed -i 's/^ftp.*/ftp A 192.0.2.21/' " + file, "", job("plan"), "git-plan",
-			"+ ftp.example.com.  3600  A  192.0.2.21", 0,
+			name:    "the read-only token cannot apply",
+			command: job("apply"),
+			token:   "git-plan",
+			want:    "has the role read",
+			status:  1,
+		},
+		{name: "a restricted token cannot plan", command: job("plan"), token: "robot", want: "has the role rules", status: 1},
+		{name: "the zone is created", command: job("apply"), token: "git", want: "OK index=", status: 0},
+		{
+			name:    "an invalid file fails with its line number",
+			edit:    "echo 'ftp A 192.0.2' >> " + file,
+			command: job("plan"),
+			token:   "git-plan",
+			want:    file + ":8:",
+			status:  1,
 		},
 		{
-			"a change of another name does not affect the plan", "", "record add night.example.com A 192.0.2.99",
-			job("apply"), "git", "OK index=", 0,
+			name:    "a difference is planned",
+			edit:    "sed -i 's/^ftp.*/ftp A 192.0.2.21/' " + file,
+			command: job("plan"),
+			token:   "git-plan",
+			want:    "+ ftp.example.com.  3600  A  192.0.2.21",
+			status:  0,
 		},
-		{"the drift check ignores records without the owner", "", "", job("drift"), "git-plan", "1 zone in sync", 0},
-		{"a removal is planned", "sed -i '/^ftp/d' " + file, "", job("plan"), "git-plan", "- ftp.example.com.", 0},
 		{
-			"a stale plan is refused", "", "record add --owner git ftp.example.com A 192.0.2.22", job("apply"),
-			"git", "ftp.example.com. A: expected 192.0.2.21", 1,
+			name:    "a change of another name does not affect the plan",
+			direct:  "record add night.example.com A 192.0.2.99",
+			command: job("apply"),
+			token:   "git",
+			want:    "OK index=",
+			status:  0,
 		},
-		{"drift is detected", "", "", job("drift"), "git-plan", "2 records to remove", 3},
-		{"a guard refuses the sync", "", "zone set example.com guard=ftp\tA", job("sync"), "git", "nothing was applied", 1},
-		{"a token cannot override it", "", "", job("sync") + " --force", "git", "only users may do this", 1},
-		{"the manual run repairs the drift", "", "zone set example.com guard=", job("sync"), "git", "OK index=", 0},
 		{
-			"self is the token", "echo 'new A 192.0.2.23' >> " + file, "", strings.Replace(job("sync"), "--owner git", "--owner self", 1),
-			"git", `owner "token:git": 1 zone to change; 1 record to add.`, 0,
+			name:    "the drift check ignores records without the owner",
+			command: job("drift"),
+			token:   "git-plan",
+			want:    "1 zone in sync",
+			status:  0,
 		},
-	} {
-		if tt.direct != "" {
-			RunEider(t, c, append(strings.Split(tt.direct, " "), "-c", c.Config)...)
-		}
-		if out, status := sh(tt.edit, ""); status != 0 {
-			t.Fatalf("%s: the edit failed: %s", tt.name, out)
-		}
-		var out string
-		var status int
-		Must(t, eidertest.Until("the node accepts the token", func() bool {
-			out, status = sh(tt.command, tt.token)
-			return !strings.Contains(out, "authentication required")
-		}))
-		if status != tt.status || !strings.Contains(out, tt.want) {
-			t.Fatalf("%s: status %d, want %d and %q in\n%s", tt.name, status, tt.status, tt.want, out)
-		}
+		{
+			name:    "a removal is planned",
+			edit:    "sed -i '/^ftp/d' " + file,
+			command: job("plan"),
+			token:   "git-plan",
+			want:    "- ftp.example.com.",
+			status:  0,
+		},
+		{
+			name:    "a stale plan is refused",
+			direct:  "record add --owner git ftp.example.com A 192.0.2.22",
+			command: job("apply"),
+			token:   "git",
+			want:    "ftp.example.com. A: expected 192.0.2.21",
+			status:  1,
+		},
+		{name: "drift is detected", command: job("drift"), token: "git-plan", want: "2 records to remove", status: 3},
+		{
+			name:    "a guard refuses the sync",
+			direct:  "zone set example.com guard=ftp\tA",
+			command: job("sync"),
+			token:   "git",
+			want:    "nothing was applied",
+			status:  1,
+		},
+		{
+			name:    "a token cannot override it",
+			command: job("sync") + " --force",
+			token:   "git",
+			want:    "only users may do this",
+			status:  1,
+		},
+		{
+			name:    "the manual run repairs the drift",
+			direct:  "zone set example.com guard=",
+			command: job("sync"),
+			token:   "git",
+			want:    "OK index=",
+			status:  0,
+		},
+		{
+			name:    "self is the token",
+			edit:    "echo 'new A 192.0.2.23' >> " + file,
+			command: strings.Replace(job("sync"), "--owner git", "--owner self", 1),
+			token:   "git",
+			want:    `owner "token:git": 1 zone to change; 1 record to add.`,
+			status:  0,
+		},
 	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			if tt.direct != "" {
+				RunEider(t, c, append(strings.Split(tt.direct, " "), "-c", c.Config)...)
+			}
+			out, status := sh(tt.edit, "")
+			require.Zero(t, status, "the edit failed: %s", out)
+
+			Must(t, eidertest.Until("the node accepts the token", func() bool {
+				out, status = sh(tt.command, tt.token)
+				return !strings.Contains(out, "authentication required")
+			}))
+			require.Equal(t, tt.status, status, out)
+			require.Contains(t, out, tt.want)
+		})
+	}
+
 	for _, node := range c.Nodes {
 		WaitData(t, node, "new.example.com.", dns.TypeA, "192.0.2.23")
 		WaitData(t, node, "night.example.com.", dns.TypeA, "192.0.2.99")
