@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -61,25 +63,23 @@ func TestEveryChangingCommandIsAStepOrExcused(t *testing.T) {
 	for _, s := range steps {
 		listed = append(listed, s.commands...)
 	}
+
 	for _, excuse := range excusedCommands {
 		listed = append(listed, excuse.commands...)
-		if excuse.reason == "" {
-			t.Errorf("%q are excused without a reason", excuse.commands)
-		}
+		assert.NotEmpty(t, excuse.reason, "%q are excused without a reason", excuse.commands)
 	}
 
 	var existing []string
 	for name, section := range commandSections(t) {
 		group, _, _ := strings.Cut(name, " ")
 		existing = append(existing, name, group)
-		if needsStep(section) && !slices.Contains(listed, name) && !slices.Contains(listed, group) {
-			t.Errorf("eider %s may affect other servers: add it to steps, or with a reason to excusedCommands", name)
+		if needsStep(section) && !slices.Contains(listed, name) {
+			assert.Contains(t, listed, group, "eider %s may affect other servers: add it to steps, or with a reason to excusedCommands",
+				name)
 		}
 	}
 
 	for _, name := range listed {
-		if !slices.Contains(existing, name) {
-			t.Errorf("there is no command %q", name)
-		}
+		assert.Contains(t, existing, name, "there is no such command")
 	}
 }

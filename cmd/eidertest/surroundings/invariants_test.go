@@ -191,7 +191,8 @@ func (w *world) checkResolver(apex string, want content) []fault {
 
 // checkSecondary compares a zone at a secondary with the cluster, and updates s.held.
 func (w *world) checkSecondary(s *secondary, apex string, want content) []fault {
-	z, got := w.zones[apex], contentAt(s.address, apex)
+	z := w.zones[apex]
+	got := contentAt(s.address, apex)
 	report := func(isHarm bool, format string, args ...any) []fault {
 		text := fmt.Sprintf("%s (%s), %s: ", s.name, s.address, apex) + fmt.Sprintf(format, args...)
 		return []fault{{apex: apex, address: s.address, secondary: s, isHarm: isHarm, text: text}}

@@ -15,7 +15,8 @@ func (w *world) followCDS() {
 			continue
 		}
 
-		requested, published := w.askNode(apex, dns.TypeCDS).data, publishedDS(apex)
+		requested := w.askNode(apex, dns.TypeCDS).data
+		published := publishedDS(apex)
 		if len(requested) == 0 || slices.Equal(requested, published) {
 			continue
 		}

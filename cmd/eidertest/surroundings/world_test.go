@@ -105,7 +105,8 @@ func (w *world) configureCluster() {
 	w.cluster = NewCluster(w.t, len(nodeAddresses), map[string]any{"secret_file": "secret.key", "resolvers": []string{resolverAddress}})
 	for i, node := range w.cluster.Nodes {
 		address := nodeAddresses[i]
-		node.Raft, node.Query = net.JoinHostPort(address, "4321"), net.JoinHostPort(address, "53")
+		node.Raft = net.JoinHostPort(address, "4321")
+		node.Query = net.JoinHostPort(address, "53")
 		Must(w.t, node.Own(map[string]any{"raft_loc": node.Raft, "query_loc": node.Query, "source_addrs": []string{address}}))
 	}
 
