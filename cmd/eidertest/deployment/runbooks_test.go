@@ -69,7 +69,7 @@ var runbooks = map[string]string{
 	"dnssec: the `secret_file` is lost on all nodes":        "TestManualDNSSECTroubleshooting",
 	"dnssec: you restore a [backup]":                        "TestBackupOfSignedZone",
 	"dnssec: resolvers reject a child zone":                 "TestManualDNSSECTroubleshooting",
-	"dnssec: a change is refused because it needs too many": "TestTrialWithManySignatures",
+	"dnssec: a change is refused because it needs too many": "TestUnconfirmedChangeWithManySignatures",
 
 	"upgrade: `node ID does not answer`":      "TestManualInstall",
 	"upgrade: `the node was not restarted`":   "TestManualInstall",

@@ -91,7 +91,7 @@ func TestUnconfirmedChangesAreUndone(t *testing.T) {
 }
 
 // Every interface can start a trial, and a trial can be undone explicitly.
-func TestTrialsThroughEveryInterface(t *testing.T) {
+func TestUnconfirmedChangesThroughEveryInterface(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "it compares zone contents")
 	c, token := APICluster(t)
@@ -166,7 +166,7 @@ func TestTrialsThroughEveryInterface(t *testing.T) {
 
 // Of two pending changes to one RRset, the later one must end first. Otherwise undoing it would
 // restore unconfirmed data.
-func TestTrialsAreUndoneInReverseOrder(t *testing.T) {
+func TestUnconfirmedChangesAreUndoneInReverseOrder(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
 	first := UnconfirmedID(t, Run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.8", "--confirm", trialDuration(t, c, 5)))
@@ -188,7 +188,7 @@ func TestTrialsAreUndoneInReverseOrder(t *testing.T) {
 
 // Changes that exceed the signature limit succeed with --split, as the manual says. An
 // unconfirmed removal of all those names is undone one zone at a time.
-func TestTrialWithManySignatures(t *testing.T) {
+func TestUnconfirmedChangeWithManySignatures(t *testing.T) {
 	t.Parallel()
 	SkipIfShort(t)
 	SkipIfSigned(t, "it signs its own zones")
