@@ -227,7 +227,8 @@ func TestHistoryByHTTP(t *testing.T) {
 		{
 			rule: "records that were added and removed again are omitted",
 			from: first,
-			want: "+ n1.z.test. 60 IN A 192.0.2.1|+ n2.z.test. 60 IN A 192.0.2.1|+ n3.z.test. 60 IN A 192.0.2.1|+ n4.z.test. 60 IN A 192.0.2.1",
+			want: "+ n1.z.test. 60 IN A 192.0.2.1|+ n2.z.test. 60 IN A 192.0.2.1|" +
+				"+ n3.z.test. 60 IN A 192.0.2.1|+ n4.z.test. 60 IN A 192.0.2.1",
 			fail: "",
 		},
 		{rule: "between two", from: first, to: &second, want: "+ n0.z.test. 60 IN A 192.0.2.1|+ n1.z.test. 60 IN A 192.0.2.1"},

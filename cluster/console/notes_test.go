@@ -170,7 +170,8 @@ func TestReplacedAddresses(t *testing.T) {
 		{
 			rule: "an ALIAS to a local name without AAAA records",
 			line: "SET: own.example.org 60 ALIAS four.example.org",
-			note: `note="own.example.org. loses its AAAA records unless four.example.org. has some: an ALIAS provides all addresses of its name"`,
+			note: `note="own.example.org. loses its AAAA records unless four.example.org. has some: ` +
+				`an ALIAS provides all addresses of its name"`,
 		},
 		{
 			rule: "an ALIAS to an external name",

@@ -71,6 +71,7 @@ func findPendingMove(e *examination) {
 	if member.Step == record.MoveListed {
 		awaited = member.Catalog
 	}
-	e.report(e.zone.Apex, fmt.Sprintf("%s is still moving from the catalog %s, whose secondaries can transfer it", e.zone.Apex, member.From),
+	e.report(e.zone.Apex,
+		fmt.Sprintf("%s is still moving from the catalog %s, whose secondaries can transfer it", e.zone.Apex, member.From),
 		"to see which secondaries the move waits for: "+suggest.Command("eider zone propagation %v", awaited))
 }

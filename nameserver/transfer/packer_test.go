@@ -17,7 +17,7 @@ import (
 // packedRecords decodes the records that a packer has written.
 func packedRecords(t require.TestingT, p *packer) []dns.RR {
 	msg := slices.Clone(p.b)
-	binary.BigEndian.PutUint16(msg[6:], uint16(p.count))
+	binary.BigEndian.PutUint16(msg[6:], p.count)
 
 	m := new(dns.Msg)
 	require.NoError(t, m.Unpack(msg))

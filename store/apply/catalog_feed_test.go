@@ -82,7 +82,12 @@ func TestPublishedZonesAreNotClosed(t *testing.T) {
 			want:     record.Refused,
 			isMember: true,
 		},
-		{rule: "a forced rule does not withdraw the zone", ops: []record.Op{closing, record.OverrideAllOp()}, want: record.OK, isMember: true},
+		{
+			rule:     "a forced rule does not withdraw the zone",
+			ops:      []record.Op{closing, record.OverrideAllOp()},
+			want:     record.OK,
+			isMember: true,
+		},
 		{rule: "after member=", ops: []record.Op{member("a.test.", "", ""), closing}, want: record.OK},
 		{
 			rule:     "a second catalog of all zones",

@@ -238,7 +238,11 @@ func addApplySeeds(f *testing.F) {
 		{create, catalog, member, record.DeleteZoneOp(apex)},
 		{set(record.ZoneCatalog, record.CatalogProducer), member},
 		{set(record.ZoneSecondary, "{}"), pulled, soa},
-		{set(record.ZoneSecondary, "{}"), set(record.ZoneRefresh, "{}"), {Kind: record.OpLoadCommit, Flags: record.OpTransferred, Load: load}},
+		{
+			set(record.ZoneSecondary, "{}"),
+			set(record.ZoneRefresh, "{}"),
+			{Kind: record.OpLoadCommit, Flags: record.OpTransferred, Load: load},
+		},
 	} {
 		c := record.Change{
 			By:  "someone",

@@ -19,7 +19,12 @@ func (n *Node) newAliasFollower() *alias.Follower {
 	var known targets // the follower uses one view at a time
 	return alias.New(alias.Options{
 		View: func() alias.View {
-			return aliasView{View: n.store.View(), known: &known, isExpired: n.dns.IsZoneExpired, expiredZones: n.transfersIn.Stats().Expired}
+			return aliasView{
+				View:         n.store.View(),
+				known:        &known,
+				isExpired:    n.dns.IsZoneExpired,
+				expiredZones: n.transfersIn.Stats().Expired,
+			}
 		},
 		Propose: n.proposer.Propose, Leading: n.leadsOnline, Resolvers: n.resolvers, Log: n.log,
 		Jobs: n.settings.Jobs,

@@ -40,7 +40,8 @@ func TestLongRecordHistory(t *testing.T) {
 
 	p.then("the history is filtered by name", func() {
 		p.typeInto(".narrow input", "other")
-		p.wait(`document.querySelector('.history').innerText.includes('other') && document.querySelectorAll('.history .entry').length === 2`)
+		p.wait(`document.querySelector('.history').innerText.includes('other') &&
+			document.querySelectorAll('.history .entry').length === 2`)
 	})
 
 	p.then("access to one name takes three clicks from its record", func() {

@@ -80,7 +80,8 @@ func writeOwnersAndUnconfirmed(t *testing.T, c *eidertest.Cluster) {
 	if _, err := c.Run("record", "add", "synced.made.test", "A", "192.0.2.60", "--owner", "git", "-c", c.Config); err != nil {
 		return
 	}
-	Run(t, c, "confirm", UnconfirmedID(t, Run(t, c, "record", "add", "kept.made.test", "A", "192.0.2.61", "--owner", "git", "--confirm", "1h")))
+	unconfirmed := Run(t, c, "record", "add", "kept.made.test", "A", "192.0.2.61", "--owner", "git", "--confirm", "1h")
+	Run(t, c, "confirm", UnconfirmedID(t, unconfirmed))
 	Run(t, c, "confirm", "--undo", UnconfirmedID(t, Run(t, c, "record", "add", "undone.made.test", "A", "192.0.2.62", "--confirm", "1h")))
 }
 

@@ -108,7 +108,8 @@ func (c *Change) warnLostViews(ctx context.Context, s Stored) {
 	for _, name := range c.removedViews {
 		for _, r := range s.Rules() {
 			if r.View == name {
-				code("view_missing").warnf(ctx, "rule %d names the removed view %s, and now transfers the default records; to remove it: %s",
+				code("view_missing").warnf(ctx,
+					"rule %d names the removed view %s, and now transfers the default records; to remove it: %s",
 					r.ID, name, suggest.Command("eider acl remove %v", r.ID))
 			}
 		}
