@@ -113,19 +113,19 @@ func TestCLIAndAPIHaveTheSameChecks(t *testing.T) {
 	withPeer := strings.NewReplacer("PEER", peer.LocalAddr().String(), "OTHER", otherPeer.LocalAddr().String()).Replace
 	for _, in := range checkedInputs() {
 		before := byAPI.listConfiguration()
-		var first []string
+		var first string // the warnings of the first dry run
 		for _, isDryRun := range []bool{true, false} {
 			label := fmt.Sprintf("%s (dry run: %v)", in.command, isDryRun)
 			command := byCLI.checkCommand(withPeer(in.command), isDryRun)
 			request := byAPI.checkRequest(withPeer(in.request), isDryRun)
 			if isDryRun {
-				first = command.warnings
+				first = strings.Join(command.warnings, "\n")
 			}
 
 			for _, got := range []checked{command, request} {
 				text := got.refusal + strings.Join(got.warnings, "\n")
 				assert.Equal(t, in.refused, got.refusal != "", "%s: %s", label, text)
-				assert.Equal(t, first, got.warnings, label)
+				assert.Equal(t, first, strings.Join(got.warnings, "\n"), label)
 				if in.says == "" {
 					assert.Empty(t, text, label)
 				} else {
