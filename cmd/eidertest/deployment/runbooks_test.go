@@ -36,8 +36,7 @@ var runbooks = map[string]string{
 	"install: When a node is replaced": "TestManualMembers",
 	"install: the usual output":        "TestExtendedDelayedAttemptHasNoEffect",
 	"install: `the change was applied": "TestExtendedLostResponses",
-	"install: `not done`":              "TestCoreKillTwoOfThree",
-	"install: `outcome unknown`":       "TestExtendedLostResponses",
+	"install: `not done`":              "TestExtendedLostResponses",
 
 	"dynamic-update: `clock`":           "TestKerberosRefusals",
 	"dynamic-update: `key_version`":     "TestKerberosRefusals",
