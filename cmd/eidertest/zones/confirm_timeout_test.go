@@ -212,7 +212,7 @@ func TestUnconfirmedChangeWithManySignatures(t *testing.T) {
 		}
 		return strings.Contains(out, "too many signatures")
 	}))
-	RunShell(t, c, split)
+	RunShell(t, c, split+" --timeout 1m") // its first attempt is the same slow refusal
 
 	got, err := c.Nodes[0].Lines(append(append([]string{"BEGIN confirm=3s"}, removals...), "COMMIT")...)
 	Must(t, err)
