@@ -153,7 +153,7 @@ func (d *delivery) deliver() bool {
 
 		after := d.node.listZone(d.t, d.zones[0])
 		if d.way.has(allOrNothing) {
-			assert.Equal(d.t, before.records, after.records)
+			assert.Equal(d.t, strings.Join(before.records, "\n"), strings.Join(after.records, "\n"))
 			assert.Zero(d.t, after.padding)
 		}
 		return false
@@ -264,7 +264,7 @@ func (d *delivery) checkState(node *recordsNode, when string) {
 
 	for _, zone := range d.zones {
 		got := node.listResolvedZone(d.t, zone)
-		assert.Equal(d.t, want, got.records, when)
+		assert.Equal(d.t, strings.Join(want, "\n"), strings.Join(got.records, "\n"), when)
 		assert.Equal(d.t, d.form.names, got.padding, when)
 		assert.Len(d.t, baseRecords, got.base, when)
 		assert.Equal(d.t, d.form.isSigned, got.isSigned, when)
