@@ -11,6 +11,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"os"
 	"syscall"
 	"time"
 
@@ -89,43 +90,11 @@ type Client struct {
 
 	sources outgoing.Sources
 	memory  *reservation // nil disables the shared memory limit
-	spare   *spareConn   // nil: each query has its own connection
+	slot    *slot        // nil: each query has its own connection. Otherwise, only one may run at a time
 }
 
 // SetSource sets the local address of connections. With the zero Addr, the system selects it.
 func (c *Client) SetSource(address netip.Addr) { c.sources = outgoing.Sources{address} }
-
-// spareConn keeps the connection of an SOA query for the transfer that follows (RFC 5936 section
-// 4.1.1). A Client with one belongs to a single refresh, and is not safe for concurrent use.
-type spareConn struct{ conn net.Conn }
-
-// keep stores a connection whose response was read completely. A nil spareConn closes it.
-func (s *spareConn) keep(conn net.Conn) {
-	if s == nil {
-		conn.Close()
-		return
-	}
-
-	s.close()
-	s.conn = conn
-}
-
-// take removes and returns the connection, or nil.
-func (s *spareConn) take() net.Conn {
-	if s == nil {
-		return nil
-	}
-
-	conn := s.conn
-	s.conn = nil
-	return conn
-}
-
-func (s *spareConn) close() {
-	if conn := s.take(); conn != nil {
-		conn.Close()
-	}
-}
 
 func (c *Client) now() time.Time {
 	if c.Now != nil {
@@ -136,13 +105,13 @@ func (c *Client) now() time.Time {
 
 // exchange is a query and its response messages. It has the connection to itself.
 type exchange struct {
+	question
+
 	client   *Client
 	conn     net.Conn
 	r        *bufio.Reader
 	signed   *tsig.ResponseVerifier // nil if unsigned
 	id       uint16
-	apex     record.Name
-	qtype    record.Type
 	stall    time.Duration
 	deadline time.Time
 	reply    response
@@ -150,18 +119,43 @@ type exchange struct {
 	received int           // bytes received during waited
 	waited   time.Duration // time spent waiting for the primary since the last checkRate interval
 	buf      []byte        // for one message
+
+	hasRecords bool // records were passed on, so the query cannot be repeated
+	isComplete bool // no further message follows
 }
 
-// query sends a query on a new TCP or TLS connection, with an EXPIRE option if expire is set. The
-// caller closes the exchange.
-func (c *Client) query(
-	ctx context.Context, apex record.Name, t record.Type, soa []byte, expire bool, limit time.Duration,
-) (*exchange, error) {
+// question is a query to a primary.
+type question struct {
+	apex    record.Name
+	qtype   record.Type
+	soa     []byte // the current one, for IXFR
+	expire  bool   // requests the EXPIRE option
+	timeout time.Duration
+}
+
+// query sends a question, and calls read for the response. It prefers the connection of the slot. Primaries
+// may limit the use of a connection, so a failure before the first record is repeated on a new one.
+func (c *Client) query(ctx context.Context, q question, read func(*exchange) error) error {
+	if conn := c.slot.take(c.Primary); conn != nil {
+		x := c.newExchange(conn, q)
+		err := x.run(ctx, read)
+
+		_, hasRcode := errors.AsType[rcodeError](err)
+		isFinal := x.hasRecords || (hasRcode && !c.slot.isInherited)
+		if err == nil || isFinal || ctx.Err() != nil {
+			return err
+		}
+		c.slot.hasStalled = c.slot.hasStalled || errors.Is(err, os.ErrDeadlineExceeded)
+	}
+
 	conn, err := c.connect(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return c.send(conn, apex, t, soa, expire, limit)
+	if c.slot != nil {
+		c.slot.isInherited = false
+	}
+	return c.newExchange(conn, q).run(ctx, read)
 }
 
 func (c *Client) connect(ctx context.Context) (net.Conn, error) {
@@ -172,35 +166,52 @@ func (c *Client) connect(ctx context.Context) (net.Conn, error) {
 	return c.startTLS(ctx, conn)
 }
 
-// send is query for an open connection, which it closes after an error.
-func (c *Client) send(conn net.Conn, apex record.Name, t record.Type, soa []byte, expire bool, limit time.Duration) (*exchange, error) {
+func (c *Client) newExchange(conn net.Conn, q question) *exchange {
 	var id [2]byte
 	_, _ = rand.Read(id[:]) // never fails
+
 	x := &exchange{
+		question: q,
 		client:   c,
+		conn:     conn,
+		r:        bufio.NewReader(conn),
 		id:       binary.BigEndian.Uint16(id[:]),
-		apex:     apex,
-		qtype:    t,
 		stall:    c.Limits.Stall,
-		deadline: time.Now().Add(limit),
+		deadline: time.Now().Add(q.timeout),
 	}
 	if x.stall <= 0 {
 		x.stall = DefaultStall
 	}
-	x.conn = conn
-	x.r = bufio.NewReader(conn)
+	return x
+}
 
-	msg := newQuery(x.id, apex, t, soa, expire)
-	if c.Key != nil {
-		msg, x.signed = tsig.SignRequest(msg, c.Key, c.now())
+// run sends the question and calls read. Then it returns the connection to the slot, or closes it.
+func (x *exchange) run(ctx context.Context, read func(*exchange) error) error {
+	stop := context.AfterFunc(ctx, x.close)
+	err := x.send()
+	if err == nil {
+		err = read(x)
+	}
+	isOpen := stop()
+
+	isIdle := err == nil && x.isComplete && x.r.Buffered() == 0
+	if isOpen && isIdle {
+		x.client.slot.keep(x.client.Primary, x.conn)
+	} else {
+		x.close()
+	}
+	return err
+}
+
+func (x *exchange) send() error {
+	msg := newQuery(x.id, x.apex, x.qtype, x.soa, x.expire)
+	if key := x.client.Key; key != nil {
+		msg, x.signed = tsig.SignRequest(msg, key, x.client.now())
 	}
 
-	_ = conn.SetWriteDeadline(time.Now().Add(x.stall))
-	if _, err := conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(msg))), msg...)); err != nil {
-		conn.Close()
-		return nil, explainNetworkError(err)
-	}
-	return x, nil
+	_ = x.conn.SetWriteDeadline(time.Now().Add(x.stall))
+	_, err := x.conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(msg))), msg...))
+	return explainNetworkError(err)
 }
 
 func (x *exchange) close() { x.conn.Close() }
@@ -361,22 +372,12 @@ func (c *Client) firstSOA(ctx context.Context, apex record.Name, t record.Type, 
 func (c *Client) soa(
 	ctx context.Context, apex record.Name, t record.Type, current []byte, edns bool,
 ) (soa []byte, expire uint32, err error) {
-	x, err := c.query(ctx, apex, t, current, edns, soaTimeout)
-	if err != nil {
-		return nil, 0, err
-	}
-
-	stop := context.AfterFunc(ctx, x.close)
-	soa, expire, err = x.readSOA()
-	isOpen := stop()
-
-	// Of a transfer, only the first message was read.
-	isComplete := err == nil && t == record.TypeSOA && x.r.Buffered() == 0
-	if isOpen && isComplete {
-		c.spare.keep(x.conn)
-	} else {
-		x.close()
-	}
+	q := question{apex: apex, qtype: t, soa: current, expire: edns, timeout: soaTimeout}
+	err = c.query(ctx, q, func(x *exchange) (err error) {
+		soa, expire, err = x.readSOA()
+		x.isComplete = t == record.TypeSOA // of a transfer, only the first message was read
+		return err
+	})
 	return soa, expire, err
 }
 
@@ -403,6 +404,9 @@ func (x *exchange) readSOA() (soa []byte, expire uint32, err error) {
 			expire = numbers.Expire
 			if e, ok := x.reply.expireOption(); ok {
 				expire = min(e, expire)
+			}
+			if numbers.Expire < minExpire {
+				expire = minExpire
 			}
 			return r.data, expire, nil
 		}
@@ -473,37 +477,17 @@ func unreachable(err error) bool {
 
 // receive requests a transfer, and passes its records to reader.
 func (c *Client) receive(ctx context.Context, apex record.Name, t record.Type, soa []byte, reader *transferReader) error {
-	if conn := c.spare.take(); conn != nil {
-		err := c.receiveOn(ctx, conn, apex, t, soa, reader)
-
-		// Some primaries answer only one query on each connection.
-		var rcode rcodeError
-		hasResponded := reader.count > 0 || errors.As(err, &rcode)
-		if hasResponded || ctx.Err() != nil {
-			return err
-		}
+	q := question{apex: apex, qtype: t, soa: soa, timeout: c.Limits.Time}
+	if q.timeout <= 0 {
+		q.timeout = DefaultTime
 	}
 
-	conn, err := c.connect(ctx)
-	if err != nil {
+	err := c.query(ctx, q, func(x *exchange) error {
+		err := x.readRecords(reader.add)
+		x.hasRecords = reader.count > 0
+		x.isComplete = reader.count > 1 // more may follow the SOA of a version that is not newer
 		return err
-	}
-	return c.receiveOn(ctx, conn, apex, t, soa, reader)
-}
-
-// receiveOn is receive for an open connection, which it closes.
-func (c *Client) receiveOn(ctx context.Context, conn net.Conn, apex record.Name, t record.Type, soa []byte, reader *transferReader) error {
-	limit := c.Limits.Time
-	if limit <= 0 {
-		limit = DefaultTime
-	}
-	x, err := c.send(conn, apex, t, soa, false, limit)
-	if err != nil {
-		return err
-	}
-	defer x.close()
-	defer context.AfterFunc(ctx, x.close)()
-	err = x.readRecords(reader.add)
+	})
 	if err == nil && reader.skipped > 0 && c.Warn != nil {
 		c.Warn(apex, fmt.Sprintf("records outside the zone %v are skipped: %d, the first at %v", apex, reader.skipped, reader.firstSkipped))
 	}

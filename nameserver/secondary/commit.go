@@ -186,10 +186,7 @@ func refusalError(res record.Result) error {
 
 // commitContent commits a whole zone: as a difference if the serial is higher and the difference
 // fits into one change, otherwise as a load.
-func (p *Refresher) commitContent(ctx context.Context, memory *reservation, h *zoneState, content *draft.Content, now Refreshed) error {
-	if err := memory.markComplete(); err != nil {
-		return err
-	}
+func (p *Refresher) commitContent(ctx context.Context, h *zoneState, content *draft.Content, now Refreshed) error {
 	if err := p.checkSignatures(h, content); err != nil {
 		return err
 	}

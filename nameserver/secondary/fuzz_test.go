@@ -76,8 +76,7 @@ func FuzzTransferIn(f *testing.F) {
 			client:   &Client{},
 			r:        bufio.NewReader(bytes.NewReader(octets)),
 			conn:     fakeConn{Reader: bytes.NewReader(nil)},
-			apex:     zoneName,
-			qtype:    record.TypeAXFR,
+			question: question{apex: zoneName, qtype: record.TypeAXFR},
 			deadline: time.Now().Add(time.Minute),
 			stall:    time.Minute,
 		}

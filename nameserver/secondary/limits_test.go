@@ -347,30 +347,6 @@ func TestCompleteTransferKeepsItsReservation(t *testing.T) {
 	assertReleased(t, m)
 }
 
-// Some slots are reserved for primaries that have none.
-func TestTransferSlots(t *testing.T) {
-	p := transferSlots{byAddress: map[netip.Addr]int{}}
-	at := func(i int) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, byte(i)}) }
-	acquireAll := func(i int) (n int) {
-		for p.acquire(at(i)) {
-			n++
-		}
-		return n
-	}
-
-	for i := range sharedSlots / maxTransfersPerPrimary {
-		assert.Equal(t, maxTransfersPerPrimary, acquireAll(i), "shared slots of primary %d", i)
-	}
-	for i := range maxTransfers - sharedSlots {
-		assert.Equal(t, 1, acquireAll(100+i), "reserved slots of primary %d", 100+i)
-	}
-	assert.False(t, p.acquire(at(200)), "exceeded the number of slots")
-
-	p.release(at(100))
-	assert.True(t, p.acquire(at(200)), "a released slot is not available")
-	assert.False(t, p.acquire(at(201)))
-}
-
 // Refused clients get the same response to a NOTIFY for a secondary zone, another zone and an
 // unknown name.
 func TestRefusedNotifyHidesZones(t *testing.T) {

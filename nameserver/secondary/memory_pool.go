@@ -135,6 +135,13 @@ func (h *reservation) markComplete() error {
 	return nil
 }
 
+// isSmall reports whether the transfer has needed the least amount, and the pool has plenty left.
+func (h *reservation) isSmall() bool {
+	h.pool.mu.Lock()
+	defer h.pool.mu.Unlock()
+	return h.size <= memoryStep && h.pool.used <= h.pool.limit/4
+}
+
 // release releases all memory. The reservation can be used again.
 func (h *reservation) release() {
 	m := h.pool

@@ -40,13 +40,15 @@ func CompareKeys(theirs, ours [][]byte, signers []uint16) string {
 
 // publishedKeys queries the DNSKEY records of a zone, and returns their RDATA.
 func (c *Client) publishedKeys(ctx context.Context, apex record.Name) (keys [][]byte, err error) {
-	x, err := c.query(ctx, apex, record.TypeDNSKEY, nil, false, soaTimeout)
-	if err != nil {
-		return nil, err
-	}
-	defer x.close()
-	defer context.AfterFunc(ctx, x.close)()
+	err = c.query(ctx, question{apex: apex, qtype: record.TypeDNSKEY, timeout: soaTimeout}, func(x *exchange) (err error) {
+		keys, err = x.readKeys()
+		x.isComplete = true
+		return err
+	})
+	return keys, err
+}
 
+func (x *exchange) readKeys() (keys [][]byte, err error) {
 	if err := x.readMessage(); err != nil {
 		return nil, err
 	}
@@ -59,7 +61,7 @@ func (c *Client) publishedKeys(ctx context.Context, apex record.Name) (keys [][]
 		if err != nil || !ok {
 			return keys, err
 		}
-		if r.t == record.TypeDNSKEY && r.owner.Equal(apex) {
+		if r.t == record.TypeDNSKEY && r.owner.Equal(x.apex) {
 			keys = append(keys, r.data)
 		}
 	}
@@ -109,6 +111,8 @@ func (p *Refresher) compareWithPrimary(ctx context.Context, z *task) (difference
 	if err != nil {
 		return KeyDifference{}, false
 	}
+
+	client.slot = z.slot
 	theirs, err := client.publishedKeys(ctx, z.apex)
 	if err != nil {
 		return KeyDifference{}, false

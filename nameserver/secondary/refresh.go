@@ -131,6 +131,7 @@ func (p *Refresher) switchPrimary(z *task, index int, needsSlot bool, memory *re
 
 	memory.release() // of the previous primary's response
 	client.memory = memory
+	client.slot = z.slot
 	return client, nil
 }
 
@@ -275,9 +276,6 @@ func (p *Refresher) refreshFrom(ctx context.Context, z *task, c *Client, mode re
 		return numbers, false, errChanged
 	}
 
-	c.spare = new(spareConn)
-	defer c.spare.close()
-
 	// The lifetime starts before the query, so that a slow response or transfer does not extend it.
 	queriedAt := p.options.AgreedTime()
 	soa, expire, err := c.latestSOA(ctx, z.apex, p.currentSOA(h))
@@ -329,7 +327,7 @@ func (p *Refresher) refreshFrom(ctx context.Context, z *task, c *Client, mode re
 	}
 	var kind string
 	if err == nil {
-		kind, err = p.transferZone(ctx, c, h, whole || (h.ownSerials && !h.isSigned), now)
+		kind, err = p.transferZone(ctx, z, c, h, whole || (h.ownSerials && !h.isSigned), now)
 	}
 
 	// The primary responded, so the zone does not expire while the user decides. It is not up to date, though.
@@ -366,7 +364,20 @@ func checkNewer(c *Client, h *zoneState, content *draft.Content) error {
 
 // transferZone transfers and commits a zone. If an incremental transfer fails, it transfers the
 // whole zone, once.
-func (p *Refresher) transferZone(ctx context.Context, c *Client, h *zoneState, whole bool, now Refreshed) (kind string, err error) {
+func (p *Refresher) transferZone(ctx context.Context, z *task, c *Client, h *zoneState, whole bool, now Refreshed) (kind string, err error) {
+	commit := func(content *draft.Content) error {
+		p.count(&p.stats.axfr)
+		p.warnUncomputed(h.zone.Apex, content.RRsets())
+		if err := c.memory.markComplete(); err != nil {
+			return err
+		}
+
+		if c.memory.isSmall() && !h.isSigned { // a signed zone needs its slot for compareWithPrimary
+			p.yieldSlot(ctx, z)
+		}
+		return p.commitContent(ctx, h, content, now)
+	}
+
 	if !whole {
 		steps, content, err := c.IXFR(ctx, h.zone.Apex, p.currentSOA(h))
 		switch {
@@ -374,9 +385,7 @@ func (p *Refresher) transferZone(ctx context.Context, c *Client, h *zoneState, w
 			if err := checkNewer(c, h, content); err != nil {
 				return "AXFR for IXFR", err
 			}
-			p.count(&p.stats.axfr)
-			p.warnUncomputed(h.zone.Apex, content.RRsets())
-			return "AXFR for IXFR", p.commitContent(ctx, c.memory, h, content, now)
+			return "AXFR for IXFR", commit(content)
 		case err == nil && len(steps) == 0:
 			return "IXFR", fmt.Errorf("primary %v: the serial is higher, but IXFR returned no changes", c.Primary)
 		case err == nil:
@@ -399,7 +408,7 @@ func (p *Refresher) transferZone(ctx context.Context, c *Client, h *zoneState, w
 		p.count(&p.stats.fallback)
 		p.options.Log.LogAttrs(ctx, slog.LevelWarn, "incremental transfer failed; transferring the whole zone",
 			slog.String("zone", h.zone.Apex.String()), slog.Any("err", err))
-		again, ok := p.readZone(&task{apex: h.zone.Apex, setting: h.setting}) // some of the steps may have been committed
+		again, ok := p.readZone(z) // some of the steps may have been committed
 		if !ok {
 			return "AXFR", errChanged
 		}
@@ -414,10 +423,7 @@ func (p *Refresher) transferZone(ctx context.Context, c *Client, h *zoneState, w
 	if err != nil {
 		return "AXFR", err
 	}
-
-	p.count(&p.stats.axfr)
-	p.warnUncomputed(h.zone.Apex, content.RRsets())
-	return "AXFR", p.commitContent(ctx, c.memory, h, content, now)
+	return "AXFR", commit(content)
 }
 
 // currentSOA returns the local SOA rdata with the serial of the primary; nil if the zone was

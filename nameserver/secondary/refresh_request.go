@@ -347,7 +347,7 @@ func (p *Refresher) Stats() Stats {
 	s := &p.stats
 	used, crowded := p.memory.stats()
 	return Stats{
-		Pulling: p.slots.used, Memory: used, Crowded: crowded,
+		Pulling: p.slots.used + p.slots.yielded, Memory: used, Crowded: crowded,
 		Current: s.current.Load(), AXFR: s.axfr.Load(), IXFR: s.ixfr.Load(), Fallback: s.fallback.Load(), Failed: s.failed.Load(),
 		Notifies: s.notifies.Load(), Refused: s.refused.Load(), Zones: len(p.tasks), Failing: failing, Expired: p.expired.Len(),
 	}

@@ -72,8 +72,13 @@ func (z *manualZone) follow(primaries ...Primary) error {
 // advance moves the clock, and runs a refresh that is due. It returns the error of the last refresh.
 func (z *manualZone) advance(d time.Duration) error {
 	z.now = z.now.Add(d)
+
+	z.puller.mu.Lock()
 	z.puller.startRefreshes(z.t.Context())
+	z.puller.mu.Unlock()
+
 	z.puller.running.Wait()
+	z.puller.closeIdleSlots()
 	return z.puller.tasks[zoneName].lastErr
 }
 

@@ -12,7 +12,6 @@ import (
 	"context"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"iter"
 	"log/slog"
 	"math/rand/v2"
@@ -40,6 +39,8 @@ const (
 	// weeks).
 	minTimer = time.Second
 	maxTimer = 14 * 24 * time.Hour
+	// minExpire is the lowest EXPIRE in seconds with which a zone lasts until its next refresh.
+	minExpire = 3
 	// firstRetry is the delay after the first failure. It doubles up to the RETRY value of the SOA,
 	// or to maxRetry if no SOA is known.
 	firstRetry = 2 * time.Second
@@ -121,8 +122,8 @@ type task struct {
 	lastErr       error // of the last refresh
 	checked       bool  // a primary has responded, so the zone has a record.ZoneRefresh while it is secondary
 	refreshing    bool
-	slotAddr      netip.Addr // address of the primary for which it holds a transfer slot
-	refreshAgain  bool       // another refresh was requested during the current one
+	slot          *slot // of the current refresh; nil if that has yielded it
+	refreshAgain  bool  // another refresh was requested during the current one
 	mode          refreshMode
 	forcedRetries int // of the current forced refresh
 }
@@ -136,7 +137,7 @@ type Refresher struct {
 	running    sync.WaitGroup
 	stats      stats
 	memory     *memoryPool
-	slotFreed  chan struct{}     // signals that a refresh has finished
+	slotFreed  chan struct{}     // see signalFreeSlot
 	refusedLog access.LogLimiter // limits log entries about refused NOTIFYs
 	// When (time.Time) a Primary was last unreachable. The key is the whole Primary, since a TLS
 	// error may concern only one zone's configuration.
@@ -220,6 +221,11 @@ func (p *Refresher) SetMemory(octets int) { p.memory.setLimit(octets) }
 func (p *Refresher) Close() {
 	p.cancel()
 	p.running.Wait()
+
+	p.mu.Lock()
+	p.closeIdleSlots()
+	p.mu.Unlock()
+	p.running.Wait()
 }
 
 func (p *Refresher) run() {
@@ -254,9 +260,13 @@ func (p *Refresher) run() {
 			}
 			p.sendPendingRequests()
 		}
+
+		p.mu.Lock()
 		if leading.ctx != nil {
 			p.startRefreshes(leading.ctx)
 		}
+		p.closeIdleSlots()
+		p.mu.Unlock()
 	}
 }
 
@@ -381,23 +391,26 @@ func (p *Refresher) wasReset(view View, z *task, zone record.Zone) bool {
 // takeOverTime is the time in which a new leader refreshes all zones.
 const takeOverTime = 5 * time.Second
 
-// startRefreshes starts the refreshes that are due, as far as there are free slots.
+// startRefreshes starts the refreshes that are due, as far as there are free slots. p.mu must be held.
 func (p *Refresher) startRefreshes(ctx context.Context) {
 	now := p.options.Now()
-	p.mu.Lock()
-	defer p.mu.Unlock()
 	for first := p.timers.Due(now); first != nil; first = p.timers.Due(now) {
 		p.markReady(first.Value, p.firstAddress(first.Value))
 	}
 	for addr, queue := range p.ready { // an address without a free slot has a running refresh, so there are few
-		for queue.First() != nil && p.slots.acquire(addr) {
+		for queue.First() != nil {
+			s := p.slots.acquire(addr)
+			if s == nil {
+				break
+			}
+
 			z := queue.First().Value
 			if other := p.firstAddress(z); other != addr { // it has become unreachable
-				p.slots.release(addr)
+				p.slots.release(s)
 				p.markReady(z, other)
 				continue
 			}
-			p.startRefresh(ctx, z, addr)
+			p.startRefresh(ctx, z, s)
 		}
 		if queue.First() == nil {
 			delete(p.ready, addr)
@@ -439,14 +452,14 @@ func (p *Refresher) markReady(z *task, addr netip.Addr) {
 	p.ready[addr].Set(&z.timer, at)
 }
 
-// startRefresh starts a refresh that holds a slot of an address.
-func (p *Refresher) startRefresh(ctx context.Context, z *task, addr netip.Addr) {
+// startRefresh starts a refresh that holds a slot.
+func (p *Refresher) startRefresh(ctx context.Context, z *task, s *slot) {
 	z.timer.Remove()
 	z.notifiers = z.notifiers[min(len(z.notifiers), 1):]
 	z.refreshing = true
 	z.refreshAgain = len(z.notifiers) > 0
 	z.isRequested = len(z.notifiers) > 0
-	z.slotAddr = addr
+	z.slot = s
 	mode := z.mode
 	z.mode = refreshNormal
 	p.running.Go(func() {
@@ -462,7 +475,8 @@ func (p *Refresher) startRefresh(ctx context.Context, z *task, addr netip.Addr) 
 
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.slots.release(z.slotAddr)
+		p.slots.release(z.slot)
+		z.slot = nil
 		if p.tasks[z.apex] == z {
 			// A first or forced transfer takes any version, so another primary may have a newer one.
 			tookAnyVersion := err == nil && (!z.checked || mode != refreshNormal)
@@ -476,10 +490,7 @@ func (p *Refresher) startRefresh(ctx context.Context, z *task, addr netip.Addr) 
 				p.setKeyDifference(z.apex, keys)
 			}
 		}
-		select {
-		case p.slotFreed <- struct{}{}:
-		default:
-		}
+		p.signalFreeSlot()
 	})
 }
 
@@ -543,60 +554,4 @@ func (p *Refresher) finishRefresh(z *task, soa record.SOA, err error) {
 // clampTimer limits a timer of an SOA.
 func clampTimer(seconds uint32) time.Duration {
 	return min(max(time.Duration(seconds)*time.Second, minTimer), maxTimer)
-}
-
-const (
-	// maxTransfers limits the concurrent refreshes. Memory has a separate limit.
-	maxTransfers = 32
-	// maxTransfersPerPrimary limits the concurrent refreshes with one address, since primaries have
-	// quotas.
-	maxTransfersPerPrimary = 4
-	// sharedSlots is the number of slots of which one address may use several. The others are for
-	// addresses without one, so that a few slow primaries do not block all others.
-	sharedSlots = 16
-)
-
-var errNoSlot = errors.New("too many concurrent transfers from this address")
-
-// transferSlots counts the running refreshes. Refresher.mu guards it.
-type transferSlots struct {
-	used      int
-	byAddress map[netip.Addr]int
-}
-
-// acquire occupies a slot for addr, if one is available.
-func (p *transferSlots) acquire(addr netip.Addr) bool {
-	n := p.byAddress[addr]
-	isFull := p.used >= maxTransfers || n >= maxTransfersPerPrimary
-	needsSharedSlot := n > 0
-	if isFull || (needsSharedSlot && p.used >= sharedSlots) {
-		return false
-	}
-
-	p.used++
-	p.byAddress[addr]++
-	return true
-}
-
-func (p *transferSlots) release(addr netip.Addr) {
-	p.used--
-	p.byAddress[addr]--
-	if p.byAddress[addr] == 0 {
-		delete(p.byAddress, addr)
-	}
-}
-
-// moveSlot moves the slot of a refresh to the address of another primary.
-func (p *Refresher) moveSlot(z *task, to Primary) error {
-	addr := to.Addr.Addr()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.slots.release(z.slotAddr)
-	if !p.slots.acquire(addr) {
-		p.slots.used++ // keep the old slot
-		p.slots.byAddress[z.slotAddr]++
-		return fmt.Errorf("primary %v: %w", to, errNoSlot)
-	}
-	z.slotAddr = addr
-	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/miekg/dns"
 
@@ -126,7 +127,8 @@ func TestTransferUsesTheConnectionOfTheSOAQuery(t *testing.T) {
 			return []*dns.Msg{m}
 		})
 
-		c := &Client{Primary: p.addr(), Limits: Limits{Stall: testTimeout}, spare: new(spareConn)}
+		c := &Client{Primary: p.addr(), Limits: Limits{Stall: testTimeout}, slot: new(slot)}
+		t.Cleanup(c.slot.close)
 		_, _, err = c.SOA(t.Context(), zoneName)
 		must(t, err)
 
@@ -171,5 +173,18 @@ func TestStalePrimaryDoesNotHideFailingTransfers(t *testing.T) {
 	b.waitFor("further refreshes", func() bool { return b.secondary.stats.current.Load() >= before+2 })
 	if _, failing := b.secondary.Failing(1); failing != 1 {
 		t.Error("the zone counts as up to date")
+	}
+}
+
+func TestZoneWithExpireZeroLastsUntilItsNextRefresh(t *testing.T) {
+	p := startPrimary(t, func(q *dns.Msg) []*dns.Msg {
+		return []*dns.Msg{answer(t, q, "z.test. 60 SOA ns.z.test. h.z.test. 1 1 1 0 1")}
+	})
+
+	_, expire, err := (&Client{Primary: p.addr()}).SOA(t.Context(), zoneName)
+
+	must(t, err)
+	if lifetime := time.Duration(expire) * time.Second; lifetime <= minTimer+pollInterval {
+		t.Errorf("the zone expires after %v, want a time after its next refresh", lifetime)
 	}
 }

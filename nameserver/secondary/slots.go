@@ -1,0 +1,177 @@
+package secondary
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/eider-dns/eider/store/sleep"
+)
+
+// A slot is the right to one connection to an address. While zones wait for that address, each passes its
+// slot to the next with the connection still open (RFC 7766 section 6.2.1).
+
+const (
+	// maxTransfers limits the slots. Memory has a separate limit.
+	maxTransfers = 32
+	// maxTransfersPerPrimary limits the slots for one address, since primaries have quotas.
+	maxTransfersPerPrimary = 4
+	// sharedSlots is the number of slots of which one address may use several. The others are for
+	// addresses without one, so that a few slow primaries do not block all others.
+	sharedSlots = 16
+
+	// maxYielded limits the refreshes that commit without a slot.
+	maxYielded = 256
+	// commitInterval is the interval at which these refreshes propose their changes.
+	commitInterval = 50 * time.Millisecond
+)
+
+var errNoSlot = errors.New("too many concurrent transfers from this address")
+
+// slot belongs to one refresh at a time. A nil slot keeps no connection.
+type slot struct {
+	addr netip.Addr
+
+	conn    net.Conn // idle; may be nil
+	primary Primary  // of conn, since zones may differ in port, key and TLS
+
+	isInherited bool // conn is that of an earlier refresh
+	hasStalled  bool // the primary has neither answered on such a connection nor closed it
+}
+
+// keep stores a connection whose response was read completely.
+func (s *slot) keep(primary Primary, conn net.Conn) {
+	if s == nil {
+		conn.Close()
+		return
+	}
+
+	s.close()
+	s.conn = conn
+	s.primary = primary
+}
+
+// take removes and returns the connection to a primary, or nil. It closes one that must not be used.
+func (s *slot) take(primary Primary) net.Conn {
+	if s == nil {
+		return nil
+	}
+	if s.primary != primary || (s.isInherited && s.hasStalled) {
+		s.close()
+	}
+
+	conn := s.conn
+	s.conn = nil
+	return conn
+}
+
+func (s *slot) close() {
+	if s != nil && s.conn != nil {
+		s.conn.Close()
+		s.conn = nil
+	}
+}
+
+// transferSlots limits the connections to primaries. Refresher.mu guards it.
+type transferSlots struct {
+	used      int
+	byAddress map[netip.Addr]int
+	idle      []*slot // released, and still connected
+	yielded   int     // refreshes that continue without a slot
+}
+
+// acquire returns a slot for addr, or nil if none is available.
+func (p *transferSlots) acquire(addr netip.Addr) *slot {
+	n := p.byAddress[addr]
+	isFull := p.used >= maxTransfers || n >= maxTransfersPerPrimary
+	needsSharedSlot := n > 0
+	if isFull || (needsSharedSlot && p.used >= sharedSlots) {
+		return nil
+	}
+
+	p.used++
+	p.byAddress[addr]++
+	for i, s := range p.idle {
+		if s.addr == addr {
+			p.idle = slices.Delete(p.idle, i, i+1)
+			s.isInherited = true
+			return s
+		}
+	}
+	return &slot{addr: addr}
+}
+
+// release frees a slot. nil ends a refresh that has yielded its slot.
+func (p *transferSlots) release(s *slot) {
+	if s == nil {
+		p.yielded--
+		return
+	}
+
+	p.used--
+	p.byAddress[s.addr]--
+	if p.byAddress[s.addr] == 0 {
+		delete(p.byAddress, s.addr)
+	}
+	p.idle = append(p.idle, s)
+}
+
+// yield frees the slot of a refresh that continues.
+func (p *transferSlots) yield(z *task) {
+	p.release(z.slot)
+	p.yielded++
+	z.slot = nil
+}
+
+// closeIdleSlots closes the connections that no zone has taken over. p.mu must be held.
+func (p *Refresher) closeIdleSlots() {
+	for _, s := range p.slots.idle {
+		p.running.Go(s.close) // with TLS, it may wait for the primary
+	}
+	p.slots.idle = nil
+}
+
+// signalFreeSlot makes Refresher.run start the next refresh.
+func (p *Refresher) signalFreeSlot() {
+	select {
+	case p.slotFreed <- struct{}{}:
+	default:
+	}
+}
+
+// moveSlot exchanges the slot of a refresh for one of another primary. After an error, it has none.
+func (p *Refresher) moveSlot(z *task, to Primary) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	defer p.signalFreeSlot()
+
+	p.slots.yield(z)
+	z.slot = p.slots.acquire(to.Addr.Addr())
+	if z.slot == nil {
+		return fmt.Errorf("primary %v: %w", to, errNoSlot)
+	}
+
+	p.slots.yielded--
+	return nil
+}
+
+// yieldSlot passes the slot of a zone that has arrived to a waiting one, if there is any. It then waits for
+// the end of the commitInterval, so that the zones of that interval share a log entry.
+func (p *Refresher) yieldSlot(ctx context.Context, z *task) {
+	p.mu.Lock()
+	isWanted := p.ready[z.slot.addr] != nil && p.slots.yielded < maxYielded
+	if isWanted {
+		p.slots.yield(z)
+	}
+	p.mu.Unlock()
+
+	if isWanted {
+		p.signalFreeSlot()
+		now := time.Now()
+		sleep.For(ctx, commitInterval-now.Sub(now.Truncate(commitInterval)))
+	}
+}
