@@ -500,3 +500,15 @@ func TestOnlyAMemberThatHidesAGuardedRecordIsSkipped(t *testing.T) {
 	assert.Equal(t, 3, s.Zones, "without it")
 	assert.Nil(t, s.Guarded)
 }
+
+func TestExpiredCatalogChangesNoZone(t *testing.T) {
+	x := newFixture(t, "cat.")
+	x.publish(1, memberA)
+	x.list("cat.", 2, version, memberB)
+	x.Must(record.SetZoneSettingOp(record.MustName("cat."), record.ZoneRefresh, []byte(`{"checked":1,"expires":2}`)))
+
+	x.settle()
+
+	assert.Equal(t, "a.test.=cat.x", x.zones())
+	assert.Contains(t, x.status().Problem, "has expired")
+}

@@ -44,6 +44,7 @@ var (
 	errNoPrimaries      = errors.New("not a secondary zone; run `eider zone set CATALOG primaries=ADDR`")
 	errNested           = errors.New("the catalog is itself a member of a catalog; to follow it, run `eider zone set CATALOG from=`")
 	errNotTransferred   = errors.New("not transferred yet")
+	errExpired          = errors.New("the catalog has expired; its zones stay as they are until a primary responds")
 	errConcurrentChange = errors.New("the state has changed in the meantime")
 
 	// errRefused is returned for changes that need a user's decision, or time: for example, a
@@ -51,7 +52,7 @@ var (
 	errRefused = errors.New("refused")
 )
 
-// Options are the options of a Follower. All except Log are required. The functions are called
+// Options are the options of a Follower. Those before Log are required. The functions are called
 // concurrently; View and Leading must not block.
 type Options struct {
 	View    func() View
@@ -61,6 +62,8 @@ type Options struct {
 	// given serial or a later one, that have an older serial, and whose serial is unknown.
 	Secondaries func(ctx context.Context, catalog record.Name, serial uint32) (current, outdated, unknown int)
 	Log         *slog.Logger
+
+	AgreedTime func() time.Time // as in secondary.Options; nil means time.Now
 
 	Jobs *scheduling.Jobs // reports background work that fails or hangs; may be nil
 }
@@ -269,12 +272,18 @@ func (f *Follower) planFor(apex record.Name) *plan {
 	if !ok || !isConsumer(view, apex) {
 		return nil
 	}
+
+	now := time.Now()
+	if f.options.AgreedTime != nil {
+		now = f.options.AgreedTime()
+	}
+
 	others := make(map[record.Name]*catalogState)
-	return compare(view, readCatalog(view, zone), func(other record.Name) *catalogState {
+	return compare(view, readCatalog(view, zone, now), func(other record.Name) *catalogState {
 		s, known := others[other]
 		if !known {
 			if z, ok := view.FindZone(other); ok && isConsumer(view, other) {
-				s = readCatalog(view, z)
+				s = readCatalog(view, z, now)
 			}
 			others[other] = s
 		}
@@ -371,7 +380,7 @@ func (f *Follower) countChange(c *record.Change) {
 func (f *Follower) logProblem(p *plan) {
 	var problem error
 	switch {
-	case errors.Is(p.err, errNotTransferred): // package secondary logs the reason
+	case errors.Is(p.err, errNotTransferred), errors.Is(p.err, errExpired): // package secondary logs the reason
 	case p.err != nil:
 		problem = fmt.Errorf("not followed: %w", p.err)
 	case p.needsConfirmation:

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -62,7 +63,7 @@ func FuzzCatalog(f *testing.F) {
 
 		v := x.View()
 		zone, _ := v.FindZone(cat)
-		s := readCatalog(v, zone)
+		s := readCatalog(v, zone, time.Time{})
 		s.members = members
 		s.err = nil
 		p := compare(v, s, func(record.Name) *catalogState { return nil })

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
@@ -90,7 +91,7 @@ func isConsumer(v View, apex record.Name) bool {
 }
 
 // readCatalog reads a catalog.
-func readCatalog(v View, zone record.Zone) *catalogState {
+func readCatalog(v View, zone record.Zone, now time.Time) *catalogState {
 	s := &catalogState{apex: zone.Apex.Lower(), serial: zone.Serial}
 	s.template = bytes.Clone(v.ZoneSetting(zone.Apex, record.ZoneTemplate))
 	s.primaries = bytes.Clone(v.ZoneSetting(zone.Apex, record.ZoneSecondary))
@@ -102,6 +103,8 @@ func readCatalog(v View, zone record.Zone) *catalogState {
 		s.err = errNested
 	case refreshed.Checked == 0:
 		s.err = errNotTransferred
+	case now.Unix() > refreshed.Expires: // RFC 9432 section 5.1
+		s.err = errExpired
 	default:
 		s.members, s.err = Read(s.apex, v.RRsets(zone.ID, zone.Apex))
 	}

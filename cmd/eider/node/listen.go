@@ -117,6 +117,7 @@ func (n *Node) newCatalogFollower() *catalog.Follower {
 		Propose:     n.proposer.Propose,
 		Leading:     n.leadsOnline,
 		Secondaries: n.moves.CountSecondaries,
+		AgreedTime:  n.clock.Time,
 		Log:         n.log,
 		Jobs:        n.settings.Jobs,
 	})
