@@ -46,6 +46,8 @@ type Secret struct {
 	mu    sync.Mutex
 	set   secretSet
 	files map[string]secretFile // the usable files of the last load, by path
+
+	listing secretListing
 }
 
 // NewSecret returns the Secret for the file at path. An empty path disables it.

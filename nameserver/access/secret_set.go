@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/eider-dns/eider/store/slots"
 )
@@ -99,7 +100,7 @@ func (s *Secret) load(rereadsUnchanged bool) (set secretSet, firstErr error) {
 	defer s.mu.Unlock()
 
 	files := map[string]secretFile{}
-	for _, path := range SecretFiles(s.path) {
+	for _, path := range s.listing.secretFiles(s.path) {
 		file, err := s.files[path].refreshed(path, rereadsUnchanged)
 		if err != nil {
 			firstErr = cmp.Or(firstErr, fmt.Errorf("%w: %w", ErrNoSecret, err))
@@ -121,6 +122,36 @@ func (s *Secret) load(rereadsUnchanged bool) (set secretSet, firstErr error) {
 	s.set = set
 	s.files = files
 	return set, firstErr
+}
+
+const (
+	// timestampStep is the coarsest resolution of modification times. Two changes within it may get the same one.
+	timestampStep = 2 * time.Second
+	// maxListingAge limits the use of a listing, since programs can restore the time of a directory.
+	maxListingAge = time.Minute
+)
+
+// secretListing remembers SecretFiles while their directory is unchanged, since that may have many other files.
+type secretListing struct {
+	dir       os.FileInfo
+	changedAt time.Time // when dir was first seen
+	listedAt  time.Time
+	files     []string
+}
+
+func (l *secretListing) secretFiles(path string) []string {
+	dir, err := os.Stat(filepath.Dir(path))
+	isSame := err == nil && os.SameFile(dir, l.dir)
+	if !isSame || !dir.ModTime().Equal(l.dir.ModTime()) || dir.Mode() != l.dir.Mode() {
+		l.dir = dir
+		l.changedAt = time.Now()
+	}
+
+	if l.listedAt.Sub(l.changedAt) < timestampStep || time.Since(l.listedAt) > maxListingAge {
+		l.listedAt = time.Now()
+		l.files = SecretFiles(path)
+	}
+	return l.files
 }
 
 // secretFile is a file at the time when it was read. It is zero before that.
