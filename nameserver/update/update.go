@@ -309,6 +309,12 @@ func (a *request) check(view View) (code rcode, decided bool) {
 		return refused, true
 	}
 
+	// Like a query. The records would never be served, and the client sees no warning.
+	if soa := view.Get(ref.ID, key, record.TypeSOA); soa != nil && record.IsSkippedSOA(soa.First()) {
+		a.mayBeOutdated = true
+		return servFail, true
+	}
+
 	if code := a.message.decode(c, signed); code != noError {
 		return code, true
 	}

@@ -44,6 +44,19 @@ func TestSkippedZoneIsNeitherDeniedNorTransferred(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, dns.RcodeServerFailure, reply.Rcode, name)
 	}
+
+	t.Run("a DNS UPDATE fails", func(t *testing.T) {
+		RunLines(t, l.next, "acl add --zone sub.b.test --prefix 127.0.0.1 --allow update")
+		added, err := dns.NewRR("new.sub.b.test. 60 TXT token")
+		require.NoError(t, err)
+		update := new(dns.Msg).SetUpdate("sub.b.test.")
+		update.Insert([]dns.RR{added})
+
+		reply, _, err := overTCP.Exchange(update, l.next.Nodes[0].Query)
+
+		require.NoError(t, err)
+		assert.Equal(t, dns.RcodeServerFailure, reply.Rcode)
+	})
 }
 
 func TestAdviceForASkippedZoneKeepsRescuedRecords(t *testing.T) {
