@@ -32,6 +32,7 @@ type request struct {
 	key         record.Name    // the credential, if it is a key
 	life        string         // lifetime of a token, for accounts.ParseLifetime
 	wideRules   []int          // IDs of the rules that narrow ones replace; set by matchRules
+	needsTLS    bool           // an existing rule allows only TLS; set by matchRules
 	isKnownUser bool           // the colleague has an account already; set by findUser
 
 	server   endpoint // given by the user; its host is empty otherwise

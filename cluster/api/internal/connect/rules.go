@@ -134,6 +134,11 @@ func (r *request) matchRules(view operator.Reader, wanted []access.Rule, isConne
 			continue
 		}
 
+		if isConnected && stored.TLS { // the operator has restricted the rule, and it stays so
+			stored.TLS = false
+			r.needsTLS = true
+		}
+
 		isWide := wanted[0].Narrow && !stored.Narrow
 		stored.Narrow = stored.Narrow || isWide
 		i := slices.IndexFunc(wanted, func(w access.Rule) bool { return audit.RuleText(&w) == audit.RuleText(&stored) })

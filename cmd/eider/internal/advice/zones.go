@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/eider-dns/eider/cluster/operator"
@@ -36,6 +37,8 @@ func ChangedZones(ctx context.Context, s State, ops []record.Op, status record.S
 		case s.HasKey(key):
 		case err != nil:
 			code("key_missing").warnf(ctx, "transfers and notifications will fail: %v", err)
+		case strings.Contains(key.String(), "#"):
+			code("key_missing").warnf(ctx, "key %s does not exist; if # starts the name of a server, write tls:// before the address", key)
 		default:
 			code("key_missing").warnf(ctx, "key %s does not exist, and transfers and notifications that use it will fail; to add it: %s",
 				key, suggest.Command("eider key add %v", key))
