@@ -87,9 +87,7 @@ func CheckEach(path string, o Options, emit func(RR) error) (Report, error) {
 		c.addError(e)
 		return c.report.More == 0
 	}
-	o.Warn = func(w Warning) {
-		c.addFinding(Finding{File: w.File, Line: w.Line, Column: w.Column, What: w.What, Code: w.Code})
-	}
+	o.Warn = c.addWarning
 
 	sum, err := ReadFile(path, o, c.addRecord)
 	c.report.Summary = sum
@@ -103,11 +101,43 @@ func CheckEach(path string, o Options, emit func(RR) error) (Report, error) {
 		return c.report, err
 	}
 
+	return c.finish(), nil
+}
+
+// RecordChecker checks the records that Read emits, so that the file need not be read again.
+type RecordChecker struct{ checker *checker }
+
+// NewRecordChecker returns a RecordChecker for a file that is read with these options.
+func NewRecordChecker(o Options) *RecordChecker {
+	return &RecordChecker{&checker{lenient: o.Lenient, nodes: map[record.Name]*node{}}}
+}
+
+// Add keeps a record in memory.
+func (r *RecordChecker) Add(rr RR) {
+	_ = r.checker.addRecord(rr) // it has no callback that could fail
+}
+
+// Report returns what Check reports about a file in the form RFC1035 that Read has accepted, given
+// the result and all warnings of that call.
+func (r *RecordChecker) Report(sum Summary, warnings []Warning) Report {
+	r.checker.report.Summary = sum
+	for _, w := range warnings {
+		r.checker.addWarning(w)
+	}
+	return r.checker.finish()
+}
+
+func (c *checker) addWarning(w Warning) {
+	c.addFinding(Finding{File: w.File, Line: w.Line, Column: w.Column, What: w.What, Code: w.Code})
+}
+
+// finish checks the collected records, and sorts the findings by their position.
+func (c *checker) finish() Report {
 	c.checkZones()
 	slices.SortStableFunc(c.report.Findings, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	})
-	return c.report, nil
+	return c.report
 }
 
 // checker groups the records of a file by owner and checks them.
@@ -271,6 +301,10 @@ func (c *checker) checkRRsets(n *node) {
 		}
 		if mistake := c.mistake(n, rr); mistake != "" {
 			c.reportAs(Finding{Code: CodeLikelyMistake}, rr, "%s", mistake)
+		}
+
+		if len(n.rrs) == 1 { // most names
+			return
 		}
 
 		counts[s]++

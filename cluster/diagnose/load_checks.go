@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"iter"
+	"slices"
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -64,6 +65,7 @@ func (w *Watch) watchLoadedRecords(change, commit int) {
 			}
 
 			source := op
+			source.Data = slices.Clone(op.Data)
 			p := probe{change: change, op: commit, source: &source}
 			p.target, _ = e.targetOf(&checks[k], p.source, focus) // the zone exists
 			e.examineFirst(&p)
@@ -76,17 +78,17 @@ func (w *Watch) watchLoadedRecords(change, commit int) {
 
 // loadedRRsets iterates over the content of a load that the current change commits. A large load is
 // in the view, and a small one in the change.
-func (e *examination) loadedRRsets(id record.LoadID) iter.Seq[record.RRset] {
+func (e *examination) loadedRRsets(id record.LoadID) iter.Seq[*record.RRset] {
 	for open := range e.stored.OpenLoads() {
 		if open.Load == id && open.Records <= maxLoadedRecords {
-			return e.stored.RRsets(open.ID, open.Apex)
+			return storedRRsets(e.stored, open.ID)
 		}
 	}
 
-	return func(yield func(record.RRset) bool) {
+	return func(yield func(*record.RRset) bool) {
 		for _, op := range e.change.Ops {
 			isPart := op.Kind == record.OpLoadAdd && op.Load == id && op.Owner.Valid()
-			if isPart && !yield(record.RRset{Owner: op.Owner, Type: op.Type, TTL: op.TTL, Data: op.Data}) {
+			if isPart && !yield(&record.RRset{Owner: op.Owner, Type: op.Type, TTL: op.TTL, Data: op.Data}) {
 				return
 			}
 		}

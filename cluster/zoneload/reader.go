@@ -47,7 +47,7 @@ type parsedFile struct {
 // Read passes the records of a file to emit, which may be nil, and then reports the warnings. After
 // an error, the caller must discard the records.
 func (r *Reader) Read(src Source, emit func(zonefile.RR) error) error {
-	f, err := r.parse(src, emit)
+	f, err := r.parseForFindings(src, emit)
 	if err != nil {
 		r.reportParserWarnings(f) // they may explain the error
 		return err
@@ -115,6 +115,36 @@ func (r *Reader) parse(src Source, emit func(zonefile.RR) error) (f *parsedFile,
 		return f, err
 	}
 	return f, r.checkApexes(f)
+}
+
+// parseForFindings is parse. It also runs the full check if reportFindings needs it, and if that is
+// possible without reading the file again.
+func (r *Reader) parseForFindings(src Source, emit func(zonefile.RR) error) (*parsedFile, error) {
+	if !r.Check || r.Part || r.Warn == nil {
+		return r.parse(src, emit)
+	}
+
+	checker := zonefile.NewRecordChecker(r.options(src))
+	records := 0
+	f, err := r.parse(src, func(rr zonefile.RR) error {
+		records++
+		if records <= maxChecked {
+			checker.Add(rr)
+		} else {
+			checker = nil
+		}
+
+		if emit == nil {
+			return nil
+		}
+		return emit(rr)
+	})
+
+	hasAllInput := checker != nil && f.omitted == 0
+	if err == nil && hasAllInput && f.summary.Form == zonefile.RFC1035 {
+		f.report = new(checker.Report(f.summary, f.warnings))
+	}
+	return f, err
 }
 
 // parseAndCheck is parse and the full check in one pass, for a file that fits into memory. Errors in

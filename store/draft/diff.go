@@ -57,7 +57,7 @@ func compare(apex record.Name, from, to iter.Seq[record.RRset], generated Genera
 			order = 1
 		case !okB:
 			order = -1
-		default:
+		case a[0].Owner != b[0].Owner:
 			order = bytes.Compare(a[0].Owner.Key(), b[0].Owner.Key())
 		}
 		switch {
@@ -72,7 +72,7 @@ func compare(apex record.Name, from, to iter.Seq[record.RRset], generated Genera
 			a, okA = nextFrom()
 			b, okB = nextTo()
 		}
-		if len(d.removes)+len(d.adds) > maxOps {
+		if d.countOps() > maxOps {
 			return nil
 		}
 	}
@@ -217,6 +217,8 @@ func DiffOfOps(apex record.Name, ops []record.Op) *Diff { return &Diff{Apex: ape
 
 // Ops returns the ops that apply the difference in one change.
 func (d *Diff) Ops() []record.Op { return slices.Concat(d.removes, d.adds) }
+
+func (d *Diff) countOps() int { return len(d.removes) + len(d.adds) }
 
 // Change returns the difference as one change, with the given preconditions and further ops. ok is
 // false if it is too large; the caller must then load the whole zone.

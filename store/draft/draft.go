@@ -71,7 +71,7 @@ func Of(current iter.Seq[record.RRset], serial uint32, generated Generated, next
 // refusal is returned as a result, not an error.
 func (d *Draft) Commit(ctx context.Context, p Proposer) (res record.Result, whole bool, err error) {
 	load := *d
-	if d.Diff != nil {
+	if d.Diff != nil && d.Diff.countOps() <= record.MaxOps {
 		change, ok := d.Diff.Change(d.Pre, d.More...)
 		change.By = d.By
 		change.ID = d.ID

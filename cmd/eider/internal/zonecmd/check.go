@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/urfave/cli/v2"
 
@@ -144,11 +145,9 @@ func printFindings(c *cli.Context, path string, report zonefile.Report, err erro
 // warnLikelyMistakes prints warnings about likely mistakes in the records that a change adds. next is
 // the content of the zone after the change. It returns the warnings, which the node may send again.
 func warnLikelyMistakes(c *cli.Context, d *draft.Diff, next *draft.Content) (warnings []string) {
-	if len(d.Added) == 0 {
-		return nil
-	}
+	check := sync.OnceValue(func() func(record.Name) bool { return existenceCheck(next) }) // few types need it
+	exists := func(name record.Name) bool { return check()(name) }
 
-	exists := existenceCheck(next)
 	for i := range d.Added {
 		set := &d.Added[i]
 		for _, data := range set.Data {
