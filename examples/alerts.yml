@@ -1,4 +1,4 @@
-# Prometheus alerting rules for Eider; docs/alerts.md explains what to do. Adjust the job name and the durations as needed.
+# Prometheus alerting rules for Eider; docs/reference/alerts.md explains what to do. Adjust the job name and the durations as needed.
 #
 # docs/monitoring.md shows how Prometheus reaches the nodes.
 # Most alerts do not mean an outage: "page" means that responses or changes are at risk.

@@ -39,7 +39,7 @@ func TestManualHasEveryCodeWithItsSeverity(t *testing.T) {
 func TestAlertsAndCodesCorrespond(t *testing.T) {
 	t.Parallel()
 	codesOf := map[string][]string{}
-	for _, row := range findInFile(t, "docs/alerts.md", "(?m)^\\| `(\\w+)` \\|([^|]*)\\|") {
+	for _, row := range findInFile(t, "docs/reference/alerts.md", "(?m)^\\| `(\\w+)` \\|([^|]*)\\|") {
 		for _, link := range regexp.MustCompile(`problems\.md#(\w+)`).FindAllStringSubmatch(row[2], -1) {
 			codesOf[row[1]] = append(codesOf[row[1]], link[1])
 		}

@@ -35,7 +35,7 @@ func TestLimitsInManual(t *testing.T) {
 		{"reference/limits.md", "in the list | N |", record.MaxSessions},
 		{"reference/limits.md", "token or operator | N |", tokens.MaxIdentitySessions - 1}, // one entry replaces the ended sessions
 		{"reference/limits.md", "at most N members", config.MaxNodes},
-		{"access.md", "at most N of them", config.MaxRoles},
+		{"reference/openid.md", "at most N of them", config.MaxRoles},
 		{"reference/limits.md", "at most N records", store.MaxSetRecords},
 		{"reference/limits.md", "at most N types", store.MaxNameTypes},
 		{"reference/limits.md", "at most N templates", record.MaxTemplates},

@@ -73,14 +73,14 @@ func TestLintManualLinks(t *testing.T) {
 	}
 }
 
-// docs/alerts.md has advice for every alert in examples/alerts.yml.
+// docs/reference/alerts.md has advice for every alert in examples/alerts.yml.
 func TestLintManualHasEveryAlert(t *testing.T) {
 	lintOnly(t)
 	rules, err := os.ReadFile("../../examples/alerts.yml")
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile("../../docs/alerts.md")
+	page, err := os.ReadFile("../../docs/reference/alerts.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +90,7 @@ func TestLintManualHasEveryAlert(t *testing.T) {
 	}
 	for _, alert := range alerts {
 		if !strings.Contains(string(page), "| `"+alert[1]+"` |") {
-			t.Errorf("docs/alerts.md has no advice for %s", alert[1])
+			t.Errorf("docs/reference/alerts.md has no advice for %s", alert[1])
 		}
 	}
 }

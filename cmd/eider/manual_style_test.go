@@ -27,7 +27,7 @@ func TestLintUserPagesOmitProjectDetails(t *testing.T) {
 	}{
 		{regexp.MustCompile(`\b(Test|Benchmark)[A-Z]\w+|\bgo test\b|eider-bench`), nil, "move it to performance.md or development.md"},
 		{regexp.MustCompile(`(?i)\bformerly\b`), nil, "describe only the current behavior"},
-		{regexp.MustCompile(`(?i)\bfeature\s+level`), []string{"upgrades.md", "concepts.md", "metrics.md"}, "move it to upgrades.md"},
+		{regexp.MustCompile(`(?i)\bfeature\s+level`), []string{"upgrades.md", "glossary.md", "metrics.md"}, "move it to upgrades.md"},
 		{regexp.MustCompile(`\b(release\s+0\.\d|` + strings.Join(commits, "|") + `)`), []string{"upgrades.md"}, "move it to upgrades.md"},
 		{regexp.MustCompile(`\s0\.[1-5]\.0\b`), []string{"upgrades.md"}, "move it to upgrades.md"},
 	}

@@ -20,7 +20,7 @@ import (
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
-// inadyn, ddclient and curl, configured as in docs/office.md, update a name through each node. They
+// inadyn, ddclient and curl, configured as in the manual, update a name through each node. They
 // run in namespaces without a route to other hosts, because they fall back to public services.
 func TestDynDNSClients(t *testing.T) {
 	t.Parallel()

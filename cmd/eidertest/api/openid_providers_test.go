@@ -29,13 +29,13 @@ type recordedClaims struct {
 	Log       string         // log text for the refused user
 }
 
-// With the settings in docs/access.md, users of each provider can sign in. If a user may not sign
+// With the settings in docs/reference/openid.md, users of each provider can sign in. If a user may not sign
 // in, the log lists the received claims.
 func TestOpenIDProviders(t *testing.T) {
 	t.Parallel()
 	c, p, openid := openIDCluster(t, 1)
 	n := c.Nodes[0]
-	page, err := os.ReadFile("../../../docs/access.md")
+	page, err := os.ReadFile("../../../docs/reference/openid.md")
 	Must(t, err)
 	blocks := regexp.MustCompile("(?s)<!-- openid: (\\w+) -->\n```json\n(.*?)```").FindAllStringSubmatch(string(page), -1)
 	files, err := filepath.Glob("testdata/openid/*.json")
@@ -86,7 +86,7 @@ func TestOpenIDProviders(t *testing.T) {
 	newRedirectClient(t).get(n, openIDSignInPath)
 	_, section, _ := strings.Cut(string(page), "## If a user cannot sign in")
 	for _, m := range regexp.MustCompile("(?m)(?:^\\| |logs )`([^`]+)`").FindAllStringSubmatch(section, -1) {
-		assert.True(t, logsUnescaped(n, m[1]), "docs/access.md quotes %s, which is not in the log: %s", m[1], Tail(n.Log(), 2000))
+		assert.True(t, logsUnescaped(n, m[1]), "the manual quotes %s, which is not in the log: %s", m[1], Tail(n.Log(), 2000))
 	}
 }
 

@@ -41,7 +41,7 @@ func (a alertChecker) waitAlert(alert string, fires bool) {
 	}
 }
 
-// The advice in docs/alerts.md resolves each alert. The test triggers the alerts on a node that
+// The advice in docs/reference/alerts.md resolves each alert. The test triggers the alerts on a node that
 // Prometheus monitors with examples/alerts.yml.
 func TestManualAlerts(t *testing.T) {
 	t.Parallel()
@@ -64,7 +64,7 @@ func TestManualAlerts(t *testing.T) {
 		a.waitAlert(alert, false)
 	}
 
-	ManualRow(t, "alerts", "`EiderNoBackup`")
+	ManualRow(t, "reference/alerts", "`EiderNoBackup`")
 	backupDir := filepath.Join(c.Dir, "backups")
 	hasBackup := func() bool { files, err := os.ReadDir(backupDir); return err == nil && len(files) > 0 }
 	Must(t, eidertest.Until("the first backup exists", hasBackup))
@@ -75,8 +75,8 @@ func TestManualAlerts(t *testing.T) {
 	Must(t, eidertest.Until("a backup exists", hasBackup))
 	a.waitAlert("EiderNoBackup", false)
 
-	advice := ManualRow(t, "alerts", "`EiderCertificateEnds`")
-	if !strings.Contains(advice, "(problems.md#certificate_expiring)") {
+	advice := ManualRow(t, "reference/alerts", "`EiderCertificateEnds`")
+	if !strings.Contains(advice, "(../problems.md#certificate_expiring)") {
 		t.Errorf("the manual advises %q", advice)
 	}
 	file := func(name string) string { return filepath.Join(c.Dir, "tls", name) }
@@ -125,7 +125,7 @@ func TestManualAlerts(t *testing.T) {
 	a.waitAlert("EiderZonesNotPulled", false)
 	a.waitAlert("EiderZonesExpired", false)
 
-	ManualRow(t, "alerts", "`EiderDown`")
+	ManualRow(t, "reference/alerts", "`EiderDown`")
 	node.Kill()
 	a.waitAlert("EiderDown", true)
 	a.waitAlert("EiderHealthUnknown", true)

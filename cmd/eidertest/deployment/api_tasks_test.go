@@ -1,30 +1,42 @@
 package deployment_test
 
 import (
-	"os"
 	"strings"
 	"testing"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
-// apiTask is one task of docs/http-api.md: its commands and their expected output.
+// apiTask is one example of the HTTP API in the manual: its commands and their expected output.
 type apiTask struct{ lines, want string }
 
 // apiTasks returns the code blocks that follow a "task:" comment, which holds the expected output.
 func apiTasks(t *testing.T) (tasks []apiTask) {
 	t.Helper()
-	text, err := os.ReadFile("../../../docs/http-api.md")
-	Must(t, err)
-	for _, part := range strings.Split(string(text), "<!-- task: ")[1:] {
-		want, rest, ok := strings.Cut(part, " -->\n```sh\n")
-		lines, _, ok2 := strings.Cut(rest, "```\n")
-		if !ok || !ok2 {
-			t.Fatalf("no code block follows the task that prints %.80q", part)
-		}
-		tasks = append(tasks, apiTask{lines, want})
+	blocks := ManualBlocks(t, "task:")
+	for i, block := range MarkedBlocks(t, "task:") {
+		want := strings.TrimSuffix(strings.TrimPrefix(block.Comment, "<!-- task: "), " -->")
+		tasks = append(tasks, apiTask{lines: unattendedAPITask(blocks[i]), want: want})
 	}
 	return tasks
+}
+
+// unattendedAPITask adds the steps that the manual leaves to its reader: repeating a request, copying
+// a serial, and interrupting a stream.
+func unattendedAPITask(lines string) string {
+	const shownSerial = "2026010120"
+	const findSerial = `serial=$(api "$own/zones/example.org/history?limit=1" | sed 's/.*"from":\([0-9]*\).*/\1/')`
+
+	switch {
+	case strings.Contains(lines, "Idempotency-Key"):
+		return lines + lines
+	case strings.Contains(lines, shownSerial):
+		return findSerial + "\n" + strings.ReplaceAll(lines, shownSerial, "$serial")
+	case strings.Contains(lines, "/watch"):
+		return "timeout 3 " + strings.TrimSpace(lines) + " || true\n"
+	default:
+		return lines
+	}
 }
 
 // apiTaskSeparator is printed before the output of each task.
@@ -44,7 +56,7 @@ func checkAPITasks(t *testing.T, tasks []apiTask, out string) {
 	t.Helper()
 	parts := strings.Split(out, apiTaskSeparator+"\n")[1:]
 	if len(parts) != len(tasks) || len(tasks) != 13 {
-		t.Fatalf("ran %d of %d tasks of docs/http-api.md, want 13", len(parts), len(tasks))
+		t.Fatalf("ran %d of %d tasks of the manual, want 13", len(parts), len(tasks))
 	}
 	for i, task := range tasks {
 		if !strings.Contains(parts[i], task.want) {

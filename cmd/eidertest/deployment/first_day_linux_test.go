@@ -23,7 +23,7 @@ func TestManualFirstDay(t *testing.T) {
 	if h == nil {
 		return
 	}
-	h.run(installPackage(t, "ns4"), "ssh ns4 'ip addr add 192.0.2.53/24 dev eth0 && eider setup parent=192.0.2.53'",
+	h.run(installPackage(t, "ns1 ns2 ns3 ns4"), "ssh ns4 'ip addr add 192.0.2.53/24 dev eth0 && eider setup parent=192.0.2.53'",
 		"ssh ns4 eider zone create com --ns a.nic.com=192.0.2.53 --timeout 1m",
 		`for n in 1 2 3; do echo "example.com. 3600 NS ns$n.example.com."; done | ssh ns4 eider record add -f - --timeout 1m`,
 		`for n in 1 2 3; do echo "ns$n.example.com. 3600 A 192.0.2.$n"; done | ssh ns4 eider record add -f - --timeout 1m`)

@@ -26,6 +26,7 @@ func TestManualBlocksArePortable(t *testing.T) {
 		"install", "first-cluster", "containers", "monitoring", "zones", "history",
 		"migration", "members", "access", "dynamic-update", "recovery",
 		"first-day", "offline-ca", "input-lines", "migration-without-import", "reference/faults", "upgrade", "theft",
+		"reference/kerberos", "reference/openid", "reference/credentials", "reference/nodes",
 	} {
 		text, err := os.ReadFile("../../../docs/" + page + ".md")
 		Must(t, err)
@@ -170,8 +171,26 @@ func parseTranscript(text string) (steps []transcriptStep) {
 	return steps
 }
 
-// The blocks named "runs" work unmodified on the cluster of the trial, except that it uses free
-// ports. The API examples run if curl is installed.
+// withActualNumbers replaces the serial and the change number in docs/history.md, which a reader
+// copies from earlier output.
+func withActualNumbers(script string) string {
+	const (
+		firstChange = "eider record add oops.example.org"
+		findSerial  = `serial=$(eider zone list --json | sed -n 's/.*"example.org.".*"serial":\([0-9]*\).*/\1/p')`
+		mistake     = "eider record add typo.example.org A 192.0.2.67"
+		findChange  = `$(sed 's/.* change=\([0-9]*\).*/\1/' response)`
+	)
+
+	return strings.NewReplacer(
+		firstChange, findSerial+"\n"+firstChange,
+		"example.org 2026010101", "example.org $serial",
+		mistake, mistake+" | tee response",
+		"eider undo 37", "eider undo "+findChange,
+	).Replace(script)
+}
+
+// The blocks named "runs" work on the cluster of the trial, which uses free ports here.
+// The API examples run if curl is installed.
 func TestManualWalkthrough(t *testing.T) {
 	t.Parallel()
 	root, err := filepath.Abs("../../..")
@@ -180,7 +199,7 @@ func TestManualWalkthrough(t *testing.T) {
 	for _, step := range parseTranscript(ManualBlocks(t, "trial:")[0]) {
 		block += step.command
 	}
-	block += "PATH=$PWD/bin:$PATH\n" + strings.Join(ManualBlocks(t, "runs:"), "")
+	block += "PATH=$PWD/bin:$PATH\n" + withActualNumbers(strings.Join(ManualBlocks(t, "runs:"), ""))
 	var tasks []apiTask
 	wants := []string{"192.0.2.10", "OK leader=", "OK index="}
 	if _, err := exec.LookPath("curl"); err == nil {

@@ -82,6 +82,28 @@ func (o office) waitResolved(prefix string, resolvers ...string) (address string
 	return address
 }
 
+// officeCommands returns the commands of docs/office.md, with those of the installation that it
+// refers to. Like a reader, the script copies tokens and the secret from the output of commands.
+func officeCommands(t *testing.T) string {
+	t.Helper()
+	onHosts := strings.NewReplacer(
+		"ns1$", "> printed ssh "+officeServers[0].host,
+		"ns2$", "ssh "+officeServers[1].host,
+		"nas$", "ssh "+officeWitness,
+		"TOKEN", `$(grep -o 'eider1_.*' printed)`,
+	)
+	const findSecret = `$(eider key export dhcp | sed -n 's/.*secret "\(.*\)".*/\1/p')`
+
+	script := strings.Join([]string{
+		ManualBlocks(t, "install:")[0],
+		onHosts.Replace(ManualBlock(t, "office cluster:")),
+		ManualBlock(t, "context:"),
+		"eider cluster wait --all --timeout 60s",
+		strings.Join(ManualBlocks(t, "office:"), ""),
+	}, "\n")
+	return strings.NewReplacer("192.0.2.", "192.168.2.1", "SECRET", findSecret).Replace(script)
+}
+
 // The commands of docs/office.md give a DHCP client a name that resolves in both directions, survives
 // the loss of any host, and disappears after its lease. nsupdate finds a running node.
 func TestManualOffice(t *testing.T) {
@@ -108,8 +130,7 @@ func TestManualOffice(t *testing.T) {
 	adapt := strings.NewReplacer("amd64", runtime.GOARCH, ": 3600,", ": 10,", "--expires 2h", "--expires 12s", "ttl=60", "ttl=1")
 	page := adapt.Replace(strings.Join([]string{
 		"export -p > env", ". " + testdata + "/office.sh",
-		ManualBlock(t, "office cluster:"),
-		strings.Join(ManualBlocks(t, "office:"), ""),
+		officeCommands(t),
 		"eider key add desktop; eider acl add --zone home.arpa --key desktop --allow update",
 		"eider key export desktop | ssh " + officeDesktop + " 'cat > /root/key'",
 		"ssh " + officeLaptop + " 'dhclient -nw -sf /run/tools/configure eth0 > /dev/null 2>&1'",
@@ -125,12 +146,13 @@ func TestManualOffice(t *testing.T) {
 
 	allResolvers := []string{officeServers[0].resolver, officeServers[1].resolver, officeWitness}
 	address := o.waitResolved("", allResolvers...)
-	var name string
+	check := strings.Replace(ManualBlock(t, "office check:"), "192.168.2.100", address, 1)
+	var answers string
 	Must(t, eidertest.Until("the check of the page succeeds", func() bool { // a renewal removes the name for a moment
-		name, _ = o.try(ManualBlock(t, "office check:"))
-		return name == "laptop.home.arpa.\n"
+		answers, _ = o.try(check)
+		return answers == address+"\nlaptop.home.arpa.\n"
 	}))
-	CheckShownOutput(t, "office check", name)
+	CheckShownOutput(t, "office check", answers)
 	assert.True(t, resolves(officeServers[0].resolver+":53", "12.2.168.192.in-addr.arpa.", dns.TypePTR, "ns2.home.arpa."),
 		"the address of ns2 does not have its name")
 

@@ -24,7 +24,12 @@ $ eider cluster wait --leader --timeout 60s
 OK leader=0
 `
 
-// Each command in the README, the trial and the recipes prints the lines below it.
+// removeRecipeData removes all zones and views from the node of the recipes.
+const removeRecipeData = `$ eider zone list | cut -f1 | xargs -n1 eider zone delete --yes
+$ if eider view list office; then eider view remove office; fi
+`
+
+// Each command in the README and the trial prints the lines below it.
 func TestManualTranscripts(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "it shows unsigned zones")
@@ -32,7 +37,7 @@ func TestManualTranscripts(t *testing.T) {
 		t.Skip("dig is not installed")
 	}
 
-	for name, setup := range map[string]string{"readme": "", "trial": "", "recipe": recipeNode} {
+	for _, name := range []string{"readme", "trial"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			blocks := ManualBlocks(t, name+":")
@@ -41,7 +46,6 @@ func TestManualTranscripts(t *testing.T) {
 			}
 
 			shell := startReaderShell(t)
-			Must(t, shell.followBlock(setup))
 			for _, block := range blocks {
 				err := shell.followBlock(block)
 				if err != nil && strings.Contains(block, " < ") {
@@ -51,6 +55,24 @@ func TestManualTranscripts(t *testing.T) {
 				Must(t, err)
 			}
 		})
+	}
+}
+
+// Each recipe prints what it shows, both after those above it and with only the zone of the first one.
+func TestManualRecipesAreIndependent(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "it shows unsigned zones")
+	RequireTools(t, "dig")
+	recipes := ManualBlocks(t, "recipe:")
+	createZone, _, _ := strings.Cut(recipes[0], "\n")
+
+	shell := startReaderShell(t)
+	Must(t, shell.followBlock(recipeNode))
+	Must(t, shell.followBlock(strings.Join(recipes, "")))
+
+	for _, recipe := range recipes[1:] {
+		Must(t, shell.followBlock(removeRecipeData+createZone+"\n"))
+		Must(t, shell.followBlock(recipe))
 	}
 }
 

@@ -66,7 +66,7 @@ type manualMigration struct {
 	dir     string
 }
 
-// startManualMigration starts one node, and creates the context of docs/migration.md.
+// startManualMigration starts one node, and creates the context of docs/install.md.
 func startManualMigration(t *testing.T) *manualMigration {
 	t.Helper()
 	RequireServers(t, others.BIND)
@@ -83,11 +83,14 @@ func startManualMigration(t *testing.T) *manualMigration {
 
 	m := &manualMigration{t: t, cluster: c, dir: t.TempDir()}
 	Must(t, os.Symlink(Binary, filepath.Join(m.dir, "eider")))
-	for _, name := range []string{"ca.pem", "operator-admin.pem", "operator-admin.key"} {
-		Must(t, os.Link(filepath.Join(c.Dir, "tls", name), filepath.Join(m.dir, name)))
-	}
+	Must(t, os.Symlink(filepath.Join(c.Dir, "tls"), filepath.Join(m.dir, "tls")))
 	WriteFile(t, filepath.Join(m.dir, "zones.txt"), "example.org\n")
-	m.runScript(strings.Replace(ManualBlock(t, "migration context:"), "192.0.2.53", operatorAddr, 1))
+
+	for line := range strings.Lines(ManualBlock(t, "context:")) {
+		if strings.HasPrefix(line, "eider context ") {
+			m.runScript(strings.Replace(line, "192.0.2.1 192.0.2.2 192.0.2.3", operatorAddr, 1))
+		}
+	}
 	return m
 }
 

@@ -14,8 +14,8 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
-// With the recipe of docs/secondaries.md for untrusted hosts, Knot DNS finds a zone in the catalog
-// and follows its changes. So does the second tier of docs/reference/clients.md.
+// With the recipe of docs/reference/clients.md for untrusted hosts, Knot DNS finds a zone in the catalog
+// and follows its changes. So does its second tier.
 func TestManualUntrustedSecondary(t *testing.T) {
 	t.Parallel()
 	blocks := ManualBlocks(t, "edge:")

@@ -12,7 +12,7 @@ import (
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
-// The delegation queries in docs/zones.md return what its table describes.
+// The delegation queries in docs/zones.md return what that page describes.
 func TestManualDelegation(t *testing.T) {
 	t.Parallel()
 	parent := StartCluster(t, 1, nil)
