@@ -23,18 +23,31 @@ const (
 	feedCatalog     = "all-zones.invalid."
 )
 
+// feedWorkloads are the parts of feedBench. The small ones have a tenth of the zones.
+var feedWorkloads = []string{"catalog-small", "notify-small", "catalog", "notify"}
+
 // feedBench measures a primary and its secondaries with a catalog of N and of 10 N zones.
 func feedBench(s *session) error {
-	small := max(s.scaled(feedZones/10), 10)
-	for _, zones := range []smallZones{smallZones(small), smallZones(10 * small)} {
-		if err := s.measureFeed(zones); err != nil {
-			return fmt.Errorf("%d zones: %w", int(zones), err)
+	wanted, err := parseSelection(s.workloads, feedWorkloads, "workload")
+	if err != nil {
+		return err
+	}
+
+	for _, workload := range wanted {
+		zones := smallZones(max(s.scaled(feedZones/10), 10))
+		if !strings.HasSuffix(workload, "-small") {
+			zones *= 10
+		}
+
+		s.note(workload, "%d zones", int(zones))
+		if err := s.measureFeed(workload, zones); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-func (s *session) measureFeed(zones smallZones) error {
+func (s *session) measureFeed(workload string, zones smallZones) error {
 	dir := filepath.Join(s.dir, fmt.Sprintf("zones-%d", int(zones)))
 	if _, err := zones.writeDir(dir, zones.writeMinimal); err != nil {
 		return err
@@ -45,6 +58,7 @@ func (s *session) measureFeed(zones smallZones) error {
 	}
 	defer os.RemoveAll(c.Dir)
 	defer c.StopAll()
+
 	for _, args := range [][]string{
 		{"zone", "create", feedCatalog, "--ns", "invalid", "catalog=producer", "feed=all-zones"},
 		{"acl", "add", "--zone", feedCatalog, "--members", "--prefix", "127.0.0.0/8", "--allow", "transfer"},
@@ -54,59 +68,44 @@ func (s *session) measureFeed(zones smallZones) error {
 			return err
 		}
 	}
-	if err := s.compareConsumers(c.Nodes[0], zones); err != nil {
+
+	primary := c.Nodes[0]
+	if _, err := costUntilStored(primary); err != nil { // the load must not slow down the first secondary
 		return err
 	}
-	return s.changeBehindOthers(c, zones)
+
+	if strings.HasPrefix(workload, "notify") {
+		return s.changeBehindOthers(c, zones)
+	}
+	return s.compareJobs(workload, s.eiderAnd("knot"), func(r *round, server string) (job, error) {
+		return r.prepareConsumer(server, primary, zones)
+	})
 }
 
-// compareConsumers reports the CPU time that a new secondary needs to transfer and store the members of the catalog.
-func (s *session) compareConsumers(primary *eidertest.Node, zones smallZones) error {
-	names := s.eiderNames()
-	if program, debian := missingProgram("knot"); program != "" {
-		s.note("knot", "skipped: %s is not installed (Debian: %s)", program, debian)
-	} else {
-		names = append(names, "knot")
+// prepareConsumer returns the job in which a new secondary transfers and stores the members of the catalog.
+func (r *round) prepareConsumer(server string, primary *eidertest.Node, zones smallZones) (job, error) {
+	if server == "knot" {
+		return func() (cost, error) { return r.followWithKnot(primary, zones) }, nil
 	}
 
-	var ours time.Duration
-	for _, name := range names {
-		c, err := s.followCatalog(name, primary, zones)
-		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-		if name == "eider" {
-			ours = c.cpu
-		}
-
-		s.note(fmt.Sprintf("follow a catalog of %d zones, %s", int(zones), name),
-			"%v of CPU time, %v for each zone, eider/it %.2f; served after %v",
-			c.cpu.Round(10*time.Millisecond), (c.cpu / time.Duration(zones)).Round(time.Microsecond),
-			ours.Seconds()/c.cpu.Seconds(), c.elapsed.Round(10*time.Millisecond))
-	}
-	return nil
-}
-
-// followCatalog returns the cost of a new server with that label until it has all members.
-func (s *session) followCatalog(name string, primary *eidertest.Node, zones smallZones) (cost, error) {
-	if name == "knot" {
-		return s.followWithKnot(primary, zones)
-	}
-
-	c, stop, err := s.startSingle(name, "feed-consumer")
+	c, stop, err := r.startSingle(server, "consumer")
 	if err != nil {
-		return cost{}, err
+		return nil, err
 	}
-	defer stop()
+	r.atEnd(stop)
 
-	node := c.Nodes[0]
-	defer s.profileContinuously(node, fmt.Sprintf("feed-%s-%d", name, int(zones)))()
+	return func() (cost, error) {
+		defer stop() // its refreshes would disturb the next consumer
 
-	begin := time.Now()
-	if err := runEider(c, "zone", "create", feedCatalog, "primaries="+primary.Query, "catalog=consumer"); err != nil {
-		return cost{}, err
-	}
-	return zones.costUntilServed(node.Pid(), portOf(node.Query), begin)
+		node := c.Nodes[0]
+		defer r.profileContinuously(node, fmt.Sprintf("feed-%s-%d", server, int(zones)))()
+
+		begin := time.Now()
+		if err := runEider(c, "zone", "create", feedCatalog, "primaries="+primary.Query, "catalog=consumer"); err != nil {
+			return cost{}, err
+		}
+		return zones.costUntilServed(node.Pid(), portOf(node.Query), begin)
+	}, nil
 }
 
 // knotConsumer follows a catalog at a port, and stores its members in the journal.
@@ -162,9 +161,10 @@ func (z smallZones) costUntilServed(pid, port int, begin time.Time) (c cost, err
 		}
 		time.Sleep(pollInterval)
 	}
-	c.elapsed = time.Since(begin)
+	elapsed := time.Since(begin)
 
-	c.cpu, err = timeUntilIdle(pid)
+	c, err = costUntilIdle(pid)
+	c.elapsed = elapsed
 	return c, err
 }
 

@@ -1,6 +1,10 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
 
 // growthFactor is the size of the large zone as a multiple of -delegations.
 const growthFactor = 10
@@ -10,24 +14,26 @@ func growthBench(s *session) error {
 	if !s.hasSigningPrograms("growth") {
 		return nil
 	}
-	var bySize [2][]comparison
-	var rows []comparison
-	size := s.scaled(s.delegations)
-	for i, delegations := range []int{size, growthFactor * size} {
-		var err error
-		if bySize[i], err = s.compareSigning(delegations, []string{"transfer-in"}); err != nil {
-			return fmt.Errorf("%d delegations: %w", delegations, err)
+
+	var bySize []figures
+	for _, delegations := range []int{s.delegations, growthFactor * s.delegations} {
+		own := *s
+		own.delegations = delegations
+		own.rounds = 1 // the large zone takes minutes
+		own.results = map[string]any{}
+		if err := own.compareSigning([]string{"sign", "transfer-in"}); err != nil {
+			return err
 		}
-		for _, r := range bySize[i] {
-			rows = append(rows, comparison{fmt.Sprintf("%d delegations: %s", delegations, r.What), r.Eider, r.Knot})
+
+		s.results[fmt.Sprintf("growth, %d delegations", s.scaled(delegations))] = own.results
+		bySize = append(bySize, own.figures())
+	}
+
+	for _, small := range bySize[0] {
+		large := bySize[1].find(small.Name)
+		for _, server := range slices.Sorted(maps.Keys(small.Values)) {
+			s.note("large / small: "+small.Name+", "+server, "%.1f", median(quotients(large.Values[server], small.Values[server])))
 		}
 	}
-	for i, small := range bySize[0] {
-		large := bySize[1][i]
-		if small.Eider > 0 && small.Knot > 0 { // a tiny zone takes less than a clockTick
-			rows = append(rows, comparison{"large / small: " + small.What, large.Eider / small.Eider, large.Knot / small.Knot})
-		}
-	}
-	s.reportRows("growth", rows)
 	return nil
 }

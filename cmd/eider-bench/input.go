@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -20,7 +19,7 @@ const (
 	delayedWorkTime = 15 * time.Second
 )
 
-var inputWorkloads = []string{"million", "lines"}
+var inputWorkloads = []string{"million", "lines", "replace", "replace-one"}
 
 // inputBench measures the CPU time that one node needs for new records, compared with -base.
 func inputBench(s *session) error {
@@ -29,35 +28,27 @@ func inputBench(s *session) error {
 		return err
 	}
 
-	if slices.Contains(wanted, "million") {
-		if err := s.compareLoads(); err != nil {
+	for _, workload := range wanted {
+		switch workload {
+		case "million":
+			err = s.compareLoads()
+		case "lines":
+			err = s.compare(s.eiderNames(), (*round).measureLines)
+		case "replace":
+			err = s.compareReplacements(workload, s.scaled(replacedRecords))
+		case "replace-one":
+			err = s.compareReplacements(workload, 1)
+		}
+		if err != nil {
 			return err
 		}
-	}
-	if slices.Contains(wanted, "lines") {
-		return s.compareLines()
 	}
 	return nil
 }
 
-// eiderNames returns the labels of the binaries to measure.
-func (s *session) eiderNames() []string {
-	if s.base == "" {
-		return []string{"eider"}
-	}
-	return []string{"eider", baseName}
-}
-
 // startSingle starts one node of the binary with that label. stop also removes its files.
 func (s *session) startSingle(label, purpose string) (c *eidertest.Cluster, stop func(), err error) {
-	own := *s
-	if label == baseName {
-		if own.eider, err = filepath.Abs(s.base); err != nil {
-			return nil, nil, err
-		}
-	}
-
-	c, err = own.startCluster(1, purpose+"-"+label, nil)
+	c, err = s.withBinary(label).startCluster(1, purpose+"-"+label, nil)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -69,24 +60,6 @@ func (s *session) startSingle(label, purpose string) (c *eidertest.Cluster, stop
 	return c, stop, nil
 }
 
-// noteCosts reports the median of each binary's rounds, and the ratio of the first binary to it.
-func (s *session) noteCosts(what, unit string, costs map[string][]float64) {
-	for _, name := range s.eiderNames() {
-		ratios := quotients(costs["eider"], costs[name])
-		s.note(what+", "+name, "%.2f %s; eider/it %.2f (%.2f..%.2f)",
-			median(costs[name]), unit, median(ratios), slices.Min(ratios), slices.Max(ratios))
-	}
-}
-
-// inTurn returns the labels of the binaries in the order of a round.
-func (s *session) inTurn(round int) []string {
-	names := s.eiderNames()
-	if round%2 == 1 {
-		slices.Reverse(names)
-	}
-	return names
-}
-
 func (s *session) compareLoads() error {
 	zone := bigZone{"bench.test.", s.scaled(millionRecordHosts)}
 	file := filepath.Join(s.dir, "million.zone")
@@ -95,113 +68,86 @@ func (s *session) compareLoads() error {
 	}
 	defer os.Remove(file)
 
-	seconds := map[string][]float64{}
-	for round := range max(1, s.rounds) {
-		for _, name := range s.inTurn(round) {
-			cpu, err := s.loadUntilIdle(name, file)
-			if err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-			seconds[name] = append(seconds[name], cpu.Seconds())
+	return s.compareJobs("million", s.eiderNames(), func(r *round, server string) (job, error) {
+		c, stop, err := r.startSingle(server, "million")
+		if err != nil {
+			return nil, err
 		}
+		r.atEnd(stop)
+
+		return func() (cost, error) { return r.loadUntilIdle(c, server, file) }, nil
+	})
+}
+
+// loadUntilIdle returns the cost of a node from the start of a load until it is idle again.
+func (r *round) loadUntilIdle(c *eidertest.Cluster, server, file string) (cost, error) {
+	node := c.Nodes[0]
+	before, err := cpuTime([]int{node.Pid()})
+	if err != nil {
+		return cost{}, err
+	}
+	defer r.profileContinuously(node, "million-"+server)()
+
+	begin := time.Now()
+	if err := runLong(c, "", "zone", "load", "-q", "-n", "0", "bench.test="+file); err != nil {
+		return cost{}, err
+	}
+	elapsed := time.Since(begin)
+
+	time.Sleep(delayedWorkTime)
+	total, err := costUntilStored(node)
+	total.cpu -= before
+	total.elapsed = elapsed
+	return total, err
+}
+
+// measureLines pipelines the same lines to a node of each binary, and records its CPU time until they
+// are in its checkpoint. Single turns are not comparable, since only some include a garbage collection.
+func (r *round) measureLines() error {
+	const turns = 10
+
+	var nodes []*eidertest.Node
+	var pids [][]int
+	for _, server := range r.order {
+		c, stop, err := r.startSingle(server, "lines")
+		if err != nil {
+			return fmt.Errorf("%s: %w", server, err)
+		}
+		r.atEnd(stop)
+		r.atEnd(r.profileContinuously(c.Nodes[0], fmt.Sprintf("lines-%s-%d", server, r.number)))
+
+		nodes = append(nodes, c.Nodes[0])
+		pids = append(pids, []int{c.Nodes[0].Pid()})
 	}
 
-	s.noteCosts(fmt.Sprintf("%d hosts until idle", zone.hosts), "s of CPU time", seconds)
+	count := r.scaled(pipelinedLines / turns)
+	used, err := cpuOfServers(pids, func() error { return addNamesInTurns(nodes, turns, count) })
+	if err != nil {
+		return err
+	}
+
+	for i, server := range r.order {
+		r.record(server, "lines", "CPU us per line", microsPer(used[i], turns*count))
+	}
 	return nil
 }
 
-// loadUntilIdle returns the CPU time of a new node from the start of a load until it is idle again.
-func (s *session) loadUntilIdle(name, file string) (time.Duration, error) {
-	c, stop, err := s.startSingle(name, "million")
-	if err != nil {
-		return 0, err
-	}
-	defer stop()
-
-	node := c.Nodes[0]
-	defer s.profileContinuously(node, "million-"+name)()
-
-	cpu, _, err := cpuDuring(node.Pid(), func() error {
-		if _, err := runCommand(c.Bin, "zone", "load", "-q", "-c", c.Config, "-n", "0", "bench.test="+file); err != nil {
-			return err
+// addNamesInTurns adds count names to each node in each turn, and waits for the checkpoints.
+func addNamesInTurns(nodes []*eidertest.Node, turns, count int) error {
+	for turn := range turns {
+		for _, node := range nodes {
+			if err := addNames(node, turn*count, count); err != nil {
+				return err
+			}
 		}
+	}
 
-		time.Sleep(delayedWorkTime)
+	for _, node := range nodes {
 		if err := waitCheckpoint(node); err != nil {
 			return err
 		}
-
-		_, err := timeUntilIdle(node.Pid())
-		return err
-	})
-	return cpu, err
-}
-
-// compareLines measures pipelined lines on one connection.
-func (s *session) compareLines() error {
-	micros := map[string][]float64{}
-	for round := range max(1, s.rounds) {
-		perLine, err := s.measureLines(round)
-		if err != nil {
-			return err
-		}
-
-		for name, cpu := range perLine {
-			micros[name] = append(micros[name], float64(cpu)/float64(time.Microsecond))
-		}
 	}
-
-	s.noteCosts("pipelined lines", "us of CPU time per line", micros)
 	return nil
-}
-
-// measureLines sends the same lines to a new node of each binary, and returns its CPU time per line
-// until they are in its checkpoint. The nodes take turns, because the speed of a virtual machine changes
-// within seconds. Single turns are not comparable, since only some include a garbage collection.
-func (s *session) measureLines(round int) (perLine map[string]time.Duration, err error) {
-	const turns = 10
-
-	nodes := map[string]*eidertest.Node{}
-	before := map[string]time.Duration{}
-	for _, name := range s.inTurn(round) {
-		c, stop, err := s.startSingle(name, "lines")
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-		defer stop()
-
-		nodes[name] = c.Nodes[0]
-		defer s.profileContinuously(nodes[name], fmt.Sprintf("lines-%s-%d", name, round))()
-	}
-
-	for name, node := range nodes {
-		if before[name], err = cpuTime([]int{node.Pid()}); err != nil {
-			return nil, err
-		}
-	}
-
-	count := s.scaled(pipelinedLines / turns)
-	for turn := range turns {
-		for _, name := range s.inTurn(round + turn) {
-			if err := addNames(nodes[name], turn*count, count); err != nil {
-				return nil, fmt.Errorf("%s: %w", name, err)
-			}
-		}
-	}
-
-	perLine = map[string]time.Duration{}
-	for _, name := range s.inTurn(round) {
-		if err := waitCheckpoint(nodes[name]); err != nil {
-			return nil, err
-		}
-
-		after, err := cpuTime([]int{nodes[name].Pid()})
-		if err != nil {
-			return nil, err
-		}
-		perLine[name] = (after - before[name]) / time.Duration(turns*count)
-	}
-	return perLine, nil
 }
 
 // addNames pipelines lines that add the names with the numbers from first on.

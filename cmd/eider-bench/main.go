@@ -29,7 +29,7 @@ var benches = []bench{
 	{"members", "CPU time of the leader with up to 100 members, idle and for each change", membersBench},
 	{"distance", "three nodes over a WAN: latency, throughput, failover, unnecessary elections", distance},
 	{"load", "load of ten million names into one node and into three: time, CPU, memory, restart", loadBench},
-	{"input", "CPU time of one node for a million records until it is idle, and for pipelined lines", inputBench},
+	{"input", "CPU time of one node for a million records until it is idle, for pipelined lines, and for zone replace", inputBench},
 	{"updates", "DNS UPDATEs over TCP at three nodes, compared with a single Knot or BIND, and with three nodes of etcd", updates},
 	{"memory", "memory use of a node with a million names, by phase", memoryBench},
 	{"overload", "two minutes of attack on the leader, from one prefix", overload},
@@ -58,11 +58,12 @@ type session struct {
 	logStore string // log_store of all nodes; empty means the default
 	results  map[string]any
 
-	workloads string // comma-separated; empty means all
-	servers   string // likewise
-	profiles  string // directory for profiles, if any
-	rounds    int
-	each      time.Duration // duration of a round
+	workloads  string // comma-separated; empty means all
+	servers    string // likewise
+	profiles   string // directory for profiles, if any
+	rounds     int
+	each       time.Duration // time of each server in a round
+	sideBySide bool          // the jobs of a round run at the same time
 
 	delegations int  // size of the zone in signing, growth and rollover
 	ed25519     bool // algorithm in signing and growth
@@ -88,7 +89,7 @@ func main() {
 
 	only := flag.String("only", "", "comma-separated benchmarks to run: "+strings.Join(names, ", "))
 	flag.StringVar(&s.eider, "eider", "bin/eider", "eider binary")
-	flag.StringVar(&s.base, "base", "", "binary to compare with in idle, input, updates, members, feed, requests and queries")
+	flag.StringVar(&s.base, "base", "", "another eider binary to compare with")
 	flag.StringVar(&s.dir, "dir", "", "directory for data (default: a temporary directory)")
 	flag.Float64Var(&s.scale, "scale", 1, "factor for the number of changes, kills and records")
 	flag.BoolVar(&s.json, "json", false, "print one JSON object instead of lines")
@@ -96,15 +97,16 @@ func main() {
 	flag.StringVar(&s.workloads, "workloads", "",
 		"comma-separated workloads; for queries: "+strings.Join(workloadNames(), ", ")+"; for updates (clients x records per message): "+
 			strings.Join(updateCaseNames(), ", ")+"; for distance: "+strings.Join(wanWorkloadNames(), ", ")+
-			"; for input: "+strings.Join(inputWorkloads, ", ")+
+			"; for input: "+strings.Join(inputWorkloads, ", ")+"; for feed: "+strings.Join(feedWorkloads, ", ")+
 			"; for idle: "+strings.Join(idleWorkloads, ", ")+"; for signing: "+strings.Join(signingWorkloads, ", ")+
 			"; for jobs: "+strings.Join(jobsWorkloads, ", ")+"; for requests: "+strings.Join(requestWorkloadNames(), ", "))
 
 	flag.IntVar(&s.delegations, "delegations", 200_000, "number of delegations in the zone (signing, growth and rollover)")
 	flag.BoolVar(&s.ed25519, "ed25519", false, "use Ed25519 instead of ECDSA P-256 (signing and growth)")
-	flag.StringVar(&s.servers, "servers", "", "comma-separated servers for updates and queries: "+strings.Join(serverNames, ", "))
-	flag.IntVar(&s.rounds, "rounds", 3, "number of rounds per server and workload (idle, input, updates, members and queries)")
-	flag.DurationVar(&s.each, "each", 3*time.Second, "duration of a round in whole seconds (idle, updates, members and queries)")
+	flag.StringVar(&s.servers, "servers", "", "comma-separated servers to compare: "+strings.Join(serverNames, ", "))
+	flag.IntVar(&s.rounds, "rounds", 4, "number of rounds of a comparison; an even number balances the order of the servers")
+	flag.BoolVar(&s.sideBySide, "side-by-side", false, "let the servers load, sign and transfer at the same time (input, feed, signing)")
+	flag.DurationVar(&s.each, "each", 3*time.Second, "time of each server in a round (idle, updates, members and queries)")
 	flag.BoolVar(&s.signed, "signed", false, "sign the zone in updates (DNSSEC, one key of algorithm 13)")
 	flag.StringVar(&s.logStore, "log-store", "", "log_store of the nodes, bolt or wal; ignored for the single node in queries and memory")
 	flag.StringVar(&s.profiles, "profiles", "",
@@ -121,12 +123,31 @@ func exitOnError(err error) {
 	}
 }
 
+// checkFlags refuses invalid flags, and makes the paths of the binaries absolute.
+func (s *session) checkFlags() (err error) {
+	if s.rounds < 1 {
+		return fmt.Errorf("invalid -rounds %d; it must be at least 1", s.rounds)
+	}
+
+	knownServers := slices.Compact(sorted(slices.Concat(serverNames, manyZonesServers)...))
+	if _, err := parseSelection(s.servers, knownServers, "server"); err != nil {
+		return err
+	}
+
+	if s.base != "" {
+		if s.base, err = filepath.Abs(s.base); err != nil {
+			return err
+		}
+	}
+	s.eider, err = filepath.Abs(s.eider)
+	return err
+}
+
 func (s *session) run(only string) error {
-	path, err := filepath.Abs(s.eider)
+	err := s.checkFlags()
 	if err != nil {
 		return err
 	}
-	s.eider = path
 
 	if s.dir == "" {
 		if s.dir, err = os.MkdirTemp("", "eider-bench"); err != nil {

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // processTree returns pid and its descendants. NSD forks.
@@ -37,14 +39,45 @@ func processTree(pid int) []int {
 	return out
 }
 
-// cpuTime returns the user and system time of all threads of the processes. It uses schedstat,
-// since /proc/PID/stat has a resolution of only 10 ms.
-func cpuTime(pids []int) (time.Duration, error) {
-	cpu, _, err := schedulerStats(pids...)
-	return cpu, err
+// cpuTime returns the user and system time of the processes. It includes threads that have exited,
+// such as those with which Knot signs.
+func cpuTime(pids []int) (total time.Duration, err error) {
+	for _, pid := range pids {
+		clock := int32(^pid<<3 | 2) // the result of clock_getcpuclockid(3) on Linux
+
+		var used unix.Timespec
+		if err := unix.ClockGettime(clock, &used); err != nil {
+			return 0, fmt.Errorf("read the CPU time of process %d: %w", pid, err)
+		}
+		total += time.Duration(used.Nano())
+	}
+	return total, nil
 }
 
-// schedulerStats returns cpuTime, and the number of times that a thread was scheduled.
+// cpuOfServers returns the CPU time that the processes of each server use while work runs.
+func cpuOfServers(servers [][]int, work func() error) (used []time.Duration, err error) {
+	before := make([]time.Duration, len(servers))
+	for i, pids := range servers {
+		if before[i], err = cpuTime(pids); err != nil {
+			return nil, err
+		}
+	}
+
+	if err := work(); err != nil {
+		return nil, err
+	}
+
+	for i, pids := range servers {
+		after, err := cpuTime(pids)
+		if err != nil {
+			return nil, err
+		}
+		used = append(used, after-before[i])
+	}
+	return used, nil
+}
+
+// schedulerStats returns the CPU time of the current threads, and the number of times that they were scheduled.
 func schedulerStats(pids ...int) (cpu time.Duration, scheduled int64, err error) {
 	for _, pid := range pids {
 		tasks, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
@@ -67,23 +100,6 @@ func schedulerStats(pids ...int) (cpu time.Duration, scheduled int64, err error)
 	return cpu, scheduled, nil
 }
 
-// clockTick is the unit of the times in /proc/PID/stat.
-const clockTick = 10 * time.Millisecond
-
-// processTime returns the user and system time of a process. Unlike cpuTime, it includes threads
-// that have exited, such as those with which Knot signs.
-func processTime(pid int) (time.Duration, error) {
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return 0, err
-	}
-	const userTimeField = 11 // after the command name
-	fields := strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:]))
-	var user, system time.Duration
-	_, err = fmt.Sscan(strings.Join(fields[min(userTimeField, len(fields)):], " "), &user, &system)
-	return (user + system) * clockTick, err
-}
-
 // A process is idle if it uses at most maxIdleTime of CPU time during idleWindow. That allows for the
 // hundredth of a core with which a node revalidates signed zones.
 const (
@@ -93,13 +109,13 @@ const (
 
 // timeUntilIdle waits until a process is idle, and returns its CPU time up to that moment.
 func timeUntilIdle(pid int) (time.Duration, error) {
-	before, err := processTime(pid)
+	before, err := cpuTime([]int{pid})
 	if err != nil {
 		return 0, err
 	}
 	for start := time.Now(); time.Since(start) < loadWait; {
 		time.Sleep(idleWindow)
-		after, err := processTime(pid)
+		after, err := cpuTime([]int{pid})
 		if err != nil || after-before <= maxIdleTime {
 			return before, err
 		}
@@ -138,8 +154,20 @@ func rollup(pid int) (map[string]int, error) {
 	return kb, s.Err()
 }
 
-// procMB returns a field of /proc/PID/status in MB, or 0 if it is unavailable.
-func procMB(pid int, key string) int {
+// costUntilIdle waits until a process is idle, and returns its CPU time and its peak memory.
+func costUntilIdle(pid int) (cost, error) {
+	cpu, err := timeUntilIdle(pid)
+	return cost{cpu: cpu, peakMB: peakResidentMB(pid)}, err
+}
+
+// peakResidentMB returns the largest resident size that a process has had, including mapped files.
+func peakResidentMB(pid int) float64 { return float64(procKB(pid, "VmHWM")) / 1024 }
+
+// procMB is procKB in whole MB.
+func procMB(pid int, key string) int { return procKB(pid, key) >> 10 }
+
+// procKB returns a field of /proc/PID/status in KiB, or 0 if it is unavailable.
+func procKB(pid int, key string) int {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		return 0
@@ -147,7 +175,7 @@ func procMB(pid int, key string) int {
 	for line := range strings.Lines(string(b)) {
 		if rest, ok := strings.CutPrefix(line, key+":"); ok {
 			kb, _ := strconv.Atoi(strings.Fields(rest)[0])
-			return kb >> 10
+			return kb
 		}
 	}
 	return 0

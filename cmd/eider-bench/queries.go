@@ -514,24 +514,3 @@ func (r *result) finish(eider *result) {
 	r.RatioMin = slices.Min(ratios)
 	r.RatioMax = slices.Max(ratios)
 }
-
-// median returns the median of v, or 0 if v is empty.
-func median[T float64 | time.Duration](v []T) T {
-	if len(v) == 0 {
-		return 0
-	}
-	s := slices.Sorted(slices.Values(v))
-	if n := len(s); n%2 == 0 {
-		return (s[n/2-1] + s[n/2]) / 2
-	}
-	return s[len(s)/2]
-}
-
-// percentile returns the p-quantile of d in microseconds, or 0 if d is empty.
-func percentile(d []time.Duration, p float64) float64 {
-	if len(d) == 0 {
-		return 0
-	}
-	s := slices.Sorted(slices.Values(d))
-	return float64(s[min(len(s)-1, int(p*float64(len(s))))].Nanoseconds()) / 1000
-}

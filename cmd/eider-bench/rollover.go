@@ -46,7 +46,7 @@ func rolloverBench(s *session) error {
 	}
 	r.node = r.in.nodes.Nodes[0]
 	s.note("delegations", "%d", r.zone.delegations)
-	if err := r.phase("load", func() error { _, err := runCommand(s.loadCommand(r.in.nodes, d)...); return err }); err != nil {
+	if err := r.phase("load", func() error { _, err := runCommand(loadCommand(r.in.nodes, d)...); return err }); err != nil {
 		return err
 	}
 	r.resolver = &validatingClient{port: r.in.port, zone: r.zone}

@@ -8,8 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
-	"text/tabwriter"
 	"time"
 
 	"github.com/miekg/dns"
@@ -18,31 +16,14 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
-// signingWorkloads are the optional parts of the signing benchmark. It always loads and signs the
-// zone.
-var signingWorkloads = []string{"sign-validated", "queries", "transfer-out", "transfer-in", "transfer-validated"}
+var (
+	// primaryWorkloads need servers that have signed the zone, so they all include the first.
+	primaryWorkloads = []string{"sign", "sign-validated", "queries", "transfer-out"}
+	// secondaryWorkloads transfer the zone from a Knot that signs it once.
+	secondaryWorkloads = []string{"transfer-in", "transfer-to-file", "transfer-validated"}
 
-// signingSession is one run of the signing benchmark.
-type signingSession struct {
-	*querySession
-	delegations int
-	data        *dataset
-	rows        []comparison
-}
-
-// comparison is one figure of both servers.
-type comparison struct {
-	What  string  `json:"what"`
-	Eider float64 `json:"eider"`
-	Knot  float64 `json:"knot"`
-}
-
-// cost is the resource use of a server until it serves a zone.
-type cost struct {
-	elapsed time.Duration
-	cpu     time.Duration // since its start, until the zone is on disk and the server is idle
-	peakMB  int           // resident memory
-}
+	signingWorkloads = slices.Concat(primaryWorkloads, secondaryWorkloads)
+)
 
 // signingBench compares one node with Knot DNS, each on one core, for the zone of a registry.
 func signingBench(s *session) error {
@@ -53,12 +34,7 @@ func signingBench(s *session) error {
 	if !s.hasSigningPrograms("signing", wanted...) {
 		return nil
 	}
-	s.note("delegations", "%d", s.scaled(s.delegations))
-	rows, err := s.compareSigning(s.scaled(s.delegations), wanted)
-	if err == nil {
-		s.reportRows("signing", rows)
-	}
-	return err
+	return s.compareSigning(wanted)
 }
 
 // hasSigningPrograms reports whether compareSigning can run the workloads. If not, it notes that the
@@ -78,84 +54,96 @@ func (s *session) hasSigningPrograms(benchmark string, workloads ...string) bool
 	return true
 }
 
-// compareSigning loads and signs a zone with both servers, and runs the wanted workloads.
-func (s *session) compareSigning(delegations int, wanted []string) (rows []comparison, err error) {
-	b := &signingSession{querySession: &querySession{session: s, pinned: true}, delegations: delegations}
-	if b.data, err = (registryZone{delegations, 3600}).dataset(s.dir); err != nil {
-		return nil, err
+// compareSigning runs the wanted workloads with a zone of -delegations.
+func (s *session) compareSigning(wanted []string) error {
+	s.note("delegations", "%d", s.scaled(s.delegations))
+	data, err := registryZone{s.scaled(s.delegations), 3600}.dataset(s.dir)
+	if err != nil {
+		return err
 	}
-	err = b.measure(wanted)
-	return b.rows, err
+
+	isForPrimaries := func(workload string) bool { return slices.Contains(primaryWorkloads, workload) }
+	if slices.ContainsFunc(wanted, isForPrimaries) {
+		err := s.compare(s.eiderAnd("knot"), func(r *round) error { return r.measurePrimaries(data, wanted) })
+		if err != nil {
+			return err
+		}
+	}
+	return s.compareTransfersIn(data, slices.DeleteFunc(slices.Clone(wanted), isForPrimaries))
 }
 
-func (b *signingSession) measure(wanted []string) error {
-	eider := &instance{name: "eider"}
-	knot := &instance{name: "knot"}
-	defer eider.stop()
-	defer knot.stop()
+// measurePrimaries lets each server load and sign the zone, and runs the wanted primaryWorkloads.
+func (r *round) measurePrimaries(data *dataset, wanted []string) error {
+	var running []*instance
+	costs, err := r.runJobs("sign", func(server string) (job, error) {
+		if server == "knot" {
+			in := r.newInstance(server)
+			running = append(running, in)
+			return func() (cost, error) { return r.signWithKnot(in, data) }, nil
+		}
 
-	ours, err := b.signWithEider(eider)
+		in, err := r.startPinnedNode(server)
+		running = append(running, in)
+		return func() (cost, error) { return r.signWithEider(in, data) }, err
+	})
 	if err != nil {
-		return fmt.Errorf("sign with Eider: %w", err)
+		return err
 	}
-	theirs, err := b.signWithKnot(knot)
-	if err != nil {
-		return fmt.Errorf("sign with Knot: %w", err)
-	}
-	b.addCosts("load and sign", ours, theirs)
 
 	if slices.Contains(wanted, "sign-validated") {
-		validation, err := b.validateWithKnot()
-		if err != nil {
-			return fmt.Errorf("validate with Knot: %w", err)
+		if err := r.recordWithValidation(costs); err != nil {
+			return err
 		}
-		b.rows = append(b.rows, comparison{"load, sign and validate, CPU s", ours.cpu.Seconds(), (theirs.cpu + validation).Seconds()})
 	}
 
 	if slices.Contains(wanted, "queries") {
-		if err := b.compareQueries(eider, knot); err != nil {
-			return err
-		}
-	}
-	if slices.Contains(wanted, "transfer-out") {
-		if err := b.compareTransfersOut(eider, knot); err != nil {
+		q := &querySession{session: r.session, pinned: true}
+		w := &workload{name: "registry", mix: registryMix, transport: "udp", do: true}
+		if err := q.runWorkload(w, data, running); err != nil {
 			return err
 		}
 	}
 
-	eider.stop()
-	if err := pinTo(loadCore, knot.pids); err != nil { // it is now the primary
-		return err
-	}
-	for _, name := range []string{"transfer-in", "transfer-validated"} {
-		if !slices.Contains(wanted, name) {
-			continue
-		}
-		if err := b.compareTransfersIn(name, knot.port, name == "transfer-validated"); err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
+	if slices.Contains(wanted, "transfer-out") {
+		return r.measureTransfersOut(running)
 	}
 	return nil
 }
 
-func (b *signingSession) addCosts(what string, eider, knot cost) {
-	b.rows = append(b.rows,
-		comparison{what + ", CPU s", eider.cpu.Seconds(), knot.cpu.Seconds()},
-		comparison{what + ", elapsed s", eider.elapsed.Seconds(), knot.elapsed.Seconds()},
-		comparison{what + ", peak MB", float64(eider.peakMB), float64(knot.peakMB)})
+// recordWithValidation records the CPU times of signing as if Knot verified its signatures, as Eider does.
+func (r *round) recordWithValidation(signing map[string]cost) error {
+	for server, c := range signing {
+		if server == "knot" {
+			validation, err := r.validateWithKnot()
+			if err != nil {
+				return fmt.Errorf("validate with Knot: %w", err)
+			}
+			c.cpu += validation
+		}
+		r.record(server, "sign-validated", cpuSeconds, c.cpu.Seconds())
+	}
+	return nil
 }
 
-func (s *session) reportRows(key string, rows []comparison) {
-	s.results[key] = rows
-	if s.json {
-		return
+// newInstance returns a server that has not started yet. It stops at the end of the round.
+func (r *round) newInstance(server string) *instance {
+	in := &instance{name: server}
+	r.atEnd(in.stop)
+	return in
+}
+
+// startPinnedNode starts a node of the binary with that label on serverCore.
+func (r *round) startPinnedNode(server string) (*instance, error) {
+	in := r.newInstance(server)
+	if err := r.withBinary(server).startNode(in, server); err != nil {
+		return nil, err
 	}
-	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(w, "\n\teider\tknot\teider/knot\t")
-	for _, r := range rows {
-		fmt.Fprintf(w, "%s\t%.2f\t%.2f\t%.2f\t\n", r.What, r.Eider, r.Knot, r.Eider/r.Knot)
+	if err := pinTo(serverCore, in.pids); err != nil {
+		return nil, err
 	}
-	_ = w.Flush()
+
+	time.Sleep(time.Second) // the Go runtime reads the number of CPUs once a second
+	return in, nil
 }
 
 // startNode starts a single node with one UDP worker, no rate limit and a secret for keys.
@@ -181,8 +169,8 @@ func (s *session) startNode(in *instance, name string) (err error) {
 }
 
 // loadCommand returns the command that loads the zone of d.
-func (s *session) loadCommand(c *eidertest.Cluster, d *dataset) []string {
-	return []string{s.eider, "zone", "load", "-q", "-c", c.Config, "-n", "0", "bench.test=" + d.zones[0].file}
+func loadCommand(c *eidertest.Cluster, d *dataset) []string {
+	return []string{c.Bin, "zone", "load", "-q", "-c", c.Config, "-n", "0", "bench.test=" + d.zones[0].file}
 }
 
 // runCommand runs a command without a time limit.
@@ -194,64 +182,59 @@ func runCommand(args ...string) (*os.ProcessState, error) {
 	return cmd.ProcessState, nil
 }
 
-// signWithEider loads and signs the zone. The cost includes that of `eider zone load`.
-func (b *signingSession) signWithEider(in *instance) (cost, error) {
-	if err := b.startNode(in, "signing-eider"); err != nil {
+// runPinned runs a command on serverCore, and returns its times. Its memory is unknown, since the
+// kernel reports at least the peak of the process that has started it.
+func runPinned(args ...string) (cost, error) {
+	begin := time.Now()
+	state, err := runCommand(append([]string{"taskset", "-c", serverCore}, args...)...)
+	if err != nil {
+		return cost{}, err
+	}
+	return cost{elapsed: time.Since(begin), cpu: state.UserTime() + state.SystemTime()}, nil
+}
+
+// signWithEider loads and signs the zone. The CPU time includes that of `eider zone load`.
+func (s *session) signWithEider(in *instance, data *dataset) (cost, error) {
+	defer s.profileContinuously(in.nodes.Nodes[0], fmt.Sprintf("sign-%s-%d", in.name, s.scaled(s.delegations)))()
+
+	begin := time.Now()
+	command, err := runPinned(loadCommand(in.nodes, data)...)
+	if err != nil {
 		return cost{}, err
 	}
 
-	var commandCPU time.Duration
-	loadPeak := 0
-	c, err := b.measureEider(in, "signing", func() error {
-		load, err := runCommand(append([]string{"taskset", "-c", serverCore}, b.loadCommand(in.nodes, b.data)...)...)
-		if err != nil {
-			return err
-		}
-		commandCPU = load.UserTime() + load.SystemTime()
-		loadPeak = procMB(in.pid(), "VmHWM") + int(load.SysUsage().(*syscall.Rusage).Maxrss>>10)
-
-		policy := "dnssec=on,nsec3-optout"
-		if b.ed25519 {
-			policy += ",ed25519"
-		}
-		return runEider(in.nodes, "zone", "set", "--timeout", "60s", "bench.test", policy)
-	})
-	if err != nil {
-		return c, err
+	policy := "dnssec=on,nsec3-optout"
+	if s.ed25519 {
+		policy += ",ed25519"
+	}
+	if err := runEider(in.nodes, "zone", "set", "--timeout", "60s", "bench.test", policy); err != nil {
+		return cost{}, err
 	}
 
-	b.note("load with Eider", "CPU time of the command %.2f s; peak of command and node %d MB", commandCPU.Seconds(), loadPeak)
-	c.cpu = c.cpu + commandCPU
-	c.peakMB = max(c.peakMB, loadPeak)
-
-	signatures, err := in.nodes.Nodes[0].Figure("eider_dnssec_signatures_total")
-	b.note("signatures of Eider", "%.0f", signatures)
-	return c, err
+	total, err := costUntilSigned(in, begin)
+	total.cpu += command.cpu
+	return total, err
 }
 
-// measureEider pins a node, calls begin, and returns the cost until the node serves a signed zone.
-func (b *signingSession) measureEider(in *instance, name string, begin func() error) (c cost, err error) {
-	if err := b.pin(in.pids); err != nil {
-		return c, err
-	}
-	time.Sleep(time.Second) // the Go runtime reads the number of CPUs once a second
+// costUntilSigned returns the cost of a node until it serves a signed zone and has stored it.
+func costUntilSigned(in *instance, begin time.Time) (cost, error) {
 	node := in.nodes.Nodes[0]
-	stopProfiles := b.profileContinuously(node, fmt.Sprintf("%s-%d", name, b.delegations))
-	defer stopProfiles()
-	start := time.Now()
-	if err := begin(); err != nil {
-		return c, err
-	}
 	if err := waitLong("the zone is signed", func() bool { return hasKeys(in.port) }); err != nil {
-		return c, fmt.Errorf("%w\n%s", err, tail(node.Log()))
+		return cost{}, fmt.Errorf("%w\n%s", err, tail(node.Log()))
 	}
-	c.elapsed = time.Since(start)
+	elapsed := time.Since(begin)
+
+	total, err := costUntilStored(node)
+	total.elapsed = elapsed
+	return total, err
+}
+
+// costUntilStored is costUntilIdle for a node, which may pause before it writes its checkpoint.
+func costUntilStored(node *eidertest.Node) (cost, error) {
 	if err := waitCheckpoint(node); err != nil {
-		return c, err
+		return cost{}, err
 	}
-	c.cpu, err = timeUntilIdle(in.pid())
-	c.peakMB = procMB(in.pid(), "VmHWM")
-	return c, err
+	return costUntilIdle(node.Pid())
 }
 
 // profileSeconds is the duration of each CPU profile of profileContinuously.
@@ -352,31 +335,36 @@ const knotJournal = "    journal-max-usage: 16G\n"
 // it serves it.
 const knotJournalOnly = "    journal-content: all\n    zonefile-load: none\n    zonefile-sync: -1\n"
 
-// knotRole selects the source and the storage of Knot's zone.
-type knotRole int
+// knotZone is the source, the configuration and the storage of Knot's zone.
+type knotZone struct {
+	source     string // zone file; a secondary has none
+	config     string // added to the configuration
+	options    string // added to that of the zone
+	writesFile bool
+}
 
-const (
-	knotPrimary knotRole = iota
-	knotSecondaryWithJournal
-	knotSecondaryWithFile
-	knotPresigned // loads the file that knotPrimary has signed
-)
+// knotSigningDir is the directory in which signWithKnot leaves the signed zone.
+const knotSigningDir = "signing-knot"
 
-func (b *signingSession) signWithKnot(in *instance) (cost, error) {
-	config := knotSigning
-	if b.ed25519 {
-		config += "    algorithm: ed25519\n"
+func (s *session) signWithKnot(in *instance, data *dataset) (cost, error) {
+	z := knotZone{
+		source:     data.zones[0].file,
+		config:     knotSigning,
+		options:    "    acl: loopback\n    dnssec-signing: on\n    dnssec-policy: one\n",
+		writesFile: true,
 	}
-	return b.measureKnot(in, "signing-knot", config,
-		"    acl: loopback\n    dnssec-signing: on\n    dnssec-policy: one\n", knotPrimary)
+	if s.ed25519 {
+		z.config += "    algorithm: ed25519\n"
+	}
+	return s.measureKnot(in, knotSigningDir, z)
 }
 
 // validateWithKnot returns the CPU time that validation adds when Knot loads the zone that it has signed.
-func (b *signingSession) validateWithKnot() (time.Duration, error) {
+func (s *session) validateWithKnot() (time.Duration, error) {
 	var costs [2]cost
 	for i, options := range []string{"", "    dnssec-validation: on\n"} {
 		in := &instance{name: "knot"}
-		c, err := b.measureKnot(in, "validating-knot", "", options, knotPresigned)
+		c, err := s.measureKnot(in, "validating-knot", knotZone{source: filepath.Join(s.dir, knotSigningDir, "zone"), options: options})
 		in.stop()
 		if err != nil {
 			return 0, err
@@ -386,29 +374,24 @@ func (b *signingSession) validateWithKnot() (time.Duration, error) {
 	return costs[1].cpu - costs[0].cpu, nil
 }
 
-// measureKnot starts Knot on one core, and returns the cost until it serves a signed zone. config and
-// options are added to the configuration and to that of the zone.
-func (b *signingSession) measureKnot(in *instance, name, config, options string, role knotRole) (c cost, err error) {
-	dir := filepath.Join(b.dir, name)
+// measureKnot starts Knot on one core, and returns the cost until it serves a signed zone.
+func (s *session) measureKnot(in *instance, name string, z knotZone) (c cost, err error) {
+	dir := filepath.Join(s.dir, name)
 	file := filepath.Join(dir, "zone")
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
 		return c, err
 	}
 
-	if role == knotSecondaryWithJournal {
-		options += knotJournalOnly
-	}
-	sources := map[knotRole]string{knotPrimary: b.data.zones[0].file, knotPresigned: filepath.Join(b.dir, "signing-knot", "zone")}
-	if source, ok := sources[role]; ok { // a primary replaces the link with the signed zone
-		if err := os.Link(source, file); err != nil {
+	if z.source != "" { // a primary replaces the link with the signed zone
+		if err := os.Link(z.source, file); err != nil {
 			return c, err
 		}
 	}
 
 	in.other, err = others.Knot.Launch(others.Setup{
-		Dir: dir, Within: []string{"taskset", "-c", serverCore}, Config: config,
+		Dir: dir, Within: []string{"taskset", "-c", serverCore}, Config: z.config,
 		Options: "  tcp-io-timeout: 0\n", // a secondary that stalls would pay for a second transfer
-		Zones:   []others.Zone{{Apex: registryApex, File: file, More: options + knotJournal}},
+		Zones:   []others.Zone{{Apex: registryApex, File: file, More: z.options + knotJournal}},
 	})
 	if err != nil {
 		return c, err
@@ -427,7 +410,7 @@ func (b *signingSession) measureKnot(in *instance, name, config, options string,
 	}
 
 	c.elapsed = time.Since(in.other.Began)
-	if role == knotPrimary || role == knotSecondaryWithFile {
+	if z.writesFile {
 		err = waitLong("the zone file is written", func() bool {
 			return isClosed(in.other.Ended()) || strings.Contains(in.other.Log(), "zone file updated")
 		})
@@ -439,20 +422,6 @@ func (b *signingSession) measureKnot(in *instance, name, config, options string,
 	if err != nil {
 		return c, fmt.Errorf("%w\n%s", err, in.other.LogTail())
 	}
-	c.peakMB = procMB(in.pid(), "VmHWM")
+	c.peakMB = peakResidentMB(in.pid())
 	return c, nil
-}
-
-func (b *signingSession) compareQueries(eider, knot *instance) error {
-	w := &workload{name: "registry", mix: registryMix, transport: "udp", do: true}
-	if err := b.runWorkload(w, b.data, []*instance{eider, knot}); err != nil {
-		return err
-	}
-	for _, r := range b.Results {
-		if r.Wrong > 0 {
-			return fmt.Errorf("%d wrong responses of %s, for example %s", r.Wrong, r.Server, r.FirstBad)
-		}
-	}
-	b.rows = append(b.rows, comparison{"referrals and denials, CPU us per query", b.Results[0].CPU, b.Results[1].CPU})
-	return nil
 }

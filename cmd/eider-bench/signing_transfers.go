@@ -9,22 +9,28 @@ import (
 	"github.com/miekg/dns"
 )
 
-// compareTransfersOut measures the CPU time of an AXFR from each server, in alternating rounds.
-func (b *signingSession) compareTransfersOut(eider, knot *instance) error {
-	if err := runEider(eider.nodes, "acl", "add", "--zone", "bench.test", "--prefix", "127.0.0.0/8", "--allow", "transfer"); err != nil {
-		return err
+// measureTransfersOut records the CPU time of an AXFR from each server.
+func (r *round) measureTransfersOut(running []*instance) error {
+	const turns = 3
+
+	for _, in := range running {
+		if !isEider(in.name) {
+			continue
+		}
+		if err := runEider(in.nodes, "acl", "add", "--zone", "bench.test", "--prefix", "127.0.0.0/8", "--allow", "transfer"); err != nil {
+			return err
+		}
 	}
-	var seconds [2][]float64
-	for range b.rounds {
-		for i, in := range []*instance{eider, knot} {
+
+	for range turns {
+		for _, in := range running {
 			took, err := transferOut(in)
 			if err != nil {
 				return fmt.Errorf("AXFR from %s: %w", in.name, err)
 			}
-			seconds[i] = append(seconds[i], took.Seconds())
+			r.record(in.name, "transfer-out", cpuSeconds, took.Seconds())
 		}
 	}
-	b.rows = append(b.rows, comparison{"transfer out, CPU s", median(seconds[0]), median(seconds[1])})
 	return nil
 }
 
@@ -48,40 +54,74 @@ func transferOut(in *instance) (time.Duration, error) {
 	return after - before, err
 }
 
-// compareTransfersIn starts each server as a secondary of the primary at that port.
-func (b *signingSession) compareTransfersIn(name string, primary int, validate bool) error {
-	what := "transfer in"
-	settings := []string{"--timeout", "60s", "bench.test", fmt.Sprintf("primaries=127.0.0.1@%d", primary)}
-	config := fmt.Sprintf("remote:\n  - id: primary\n    address: 127.0.0.1@%d\n", primary)
-	options := "    master: primary\n"
-	if validate {
-		what += " with validation"
-		settings = append(settings, "dnssec-validation=enforce")
-		options += "    dnssec-validation: on\n"
+// compareTransfersIn runs some of secondaryWorkloads.
+func (s *session) compareTransfersIn(data *dataset, wanted []string) error {
+	if len(wanted) == 0 {
+		return nil
 	}
 
-	eider := &instance{name: "eider"}
-	knot := &instance{name: "knot"}
-	defer eider.stop()
-	defer knot.stop()
-
-	if err := b.startNode(eider, name+"-eider"); err != nil {
+	primary := &instance{name: "knot"}
+	defer primary.stop()
+	if _, err := s.signWithKnot(primary, data); err != nil {
+		return fmt.Errorf("start the primary: %w", err)
+	}
+	if err := pinTo(loadCore, primary.pids); err != nil {
 		return err
 	}
-	ours, err := b.measureEider(eider, name, func() error { return runEider(eider.nodes, "zone", "create", settings...) })
+
+	for _, workload := range wanted {
+		err := s.compareJobs(workload, s.eiderAnd("knot"), func(r *round, server string) (job, error) {
+			if server == "knot" {
+				return r.prepareKnotSecondary(workload, primary.port), nil
+			}
+			return r.prepareEiderSecondary(server, workload, primary.port)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *round) prepareEiderSecondary(server, workload string, primaryPort int) (job, error) {
+	args := []string{"--timeout", "60s", "bench.test", fmt.Sprintf("primaries=127.0.0.1@%d", primaryPort)}
+	if workload == "transfer-validated" {
+		args = append(args, "dnssec-validation=enforce")
+	}
+
+	in, err := r.startPinnedNode(server)
 	if err != nil {
-		return err
+		return nil, err
 	}
 
-	eider.stop()
-	theirs, err := b.measureKnot(knot, name+"-knot", config, options, knotSecondaryWithJournal)
-	b.addCosts(what, ours, theirs)
-	if err != nil || validate {
-		return err
+	return func() (cost, error) {
+		defer in.stop()
+		defer r.profileContinuously(in.nodes.Nodes[0], fmt.Sprintf("%s-%s-%d", workload, server, r.scaled(r.delegations)))()
+
+		begin := time.Now()
+		if err := runEider(in.nodes, "zone", "create", args...); err != nil {
+			return cost{}, err
+		}
+		return costUntilSigned(in, begin)
+	}, nil
+}
+
+func (r *round) prepareKnotSecondary(workload string, primaryPort int) job {
+	z := knotZone{
+		config:     fmt.Sprintf("remote:\n  - id: primary\n    address: 127.0.0.1@%d\n", primaryPort),
+		options:    "    master: primary\n",
+		writesFile: workload == "transfer-to-file",
+	}
+	if !z.writesFile {
+		z.options += knotJournalOnly
+	}
+	if workload == "transfer-validated" {
+		z.options += "    dnssec-validation: on\n"
 	}
 
-	knot.stop()
-	theirs, err = b.measureKnot(knot, name+"-knot", config, options, knotSecondaryWithFile)
-	b.rows = append(b.rows, comparison{what + ", Knot with a zone file, CPU s", ours.cpu.Seconds(), theirs.cpu.Seconds()})
-	return err
+	return func() (cost, error) {
+		in := &instance{name: "knot"}
+		defer in.stop()
+		return r.measureKnot(in, "knot", z)
+	}
 }

@@ -52,9 +52,6 @@ type updateTarget struct {
 	last   atomic.Pointer[acknowledged]
 }
 
-// baseName labels the second Eider binary (-base).
-const baseName = "base"
-
 // atLeader returns the label for rounds in which all clients send to the leader, as clients of the
 // other servers send to the primary.
 func atLeader(name string) string { return name + "'s leader" }
@@ -227,15 +224,6 @@ func (s *session) reportUpdates(label string, targets []*updateTarget, samples *
 		s.note(label+", beside base", "%.2f times the CPU time per message, %.2f times with all clients at the leader",
 			median(quotients(cpu["eider"], cpu[baseName])), median(quotients(cpu[atLeader("eider")], cpu[atLeader(baseName)])))
 	}
-}
-
-// quotients divides a by b round by round, since the host's load varies between rounds.
-func quotients(a, b []float64) []float64 {
-	var out []float64
-	for i := range min(len(a), len(b)) {
-		out = append(out, a[i]/b[i])
-	}
-	return out
 }
 
 // startUpdates starts a server with a zone bench.test that accepts updates from loopback.
