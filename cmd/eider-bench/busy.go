@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -85,7 +86,6 @@ func (q *querySession) busy() error {
 	port := portOf(c.Nodes[0].Query)
 	list := generateQueries(d.count, mixed, d.query)
 	b := &busyRun{Rounds: q.rounds, apex: "bench.test"}
-	q.Busy = b
 
 	other, err := q.startControl(d)
 	if err != nil {
@@ -127,6 +127,11 @@ func (q *querySession) busy() error {
 		runs *= 2
 	}
 	b.finish(runs)
+
+	q.results[busyWorkload] = b
+	if !q.json {
+		b.print(os.Stdout)
+	}
 	return nil
 }
 

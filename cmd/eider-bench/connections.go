@@ -22,9 +22,6 @@ import (
 // connections per second.
 const connectionsCommand = "load-tcp-each"
 
-// connectionClients is the number of concurrent connections.
-const connectionClients = 20
-
 // connectionsLoad is the output of the load generator.
 type connectionsLoad struct {
 	Completed, Failed, Negative, Other int
@@ -72,7 +69,7 @@ func connectionsMain(addr, file, duration string) error {
 	var next atomic.Uint64
 	var wg sync.WaitGroup
 	start := time.Now()
-	for range connectionClients {
+	for range tcpClients {
 		wg.Go(func() {
 			var mine connectionsLoad
 			for time.Since(start) < d {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
 // dnsConn sends one query at a time to a server.
@@ -147,30 +149,29 @@ func recordTexts(section []dns.RR, t uint16) []string {
 // sampleSize is the number of responses that are checked per server and workload.
 const sampleSize = 300
 
-// checkSample checks a sample of responses. It returns the number of wrong ones and the first
-// mismatch.
-func (q *querySession) checkSample(in *instance, w *workload, list []query) (wrong int, first error, err error) {
-	if w.transport == overHTTPS {
-		return 0, nil, nil // dnsperf checks the HTTP status of each response
+// checkSample returns an error if a response of the server is wrong.
+func (in *instance) checkSample(w *workload, list []query) error {
+	if in.name == "echo" || w.transport == overHTTPS { // dnsperf checks the HTTP status of each response
+		return nil
 	}
+
 	network, _, _ := strings.Cut(w.transport, "-")
 	c, err := dialDNS(network, in.portFor(w.transport))
 	if err != nil {
-		return 0, nil, err
+		return err
 	}
 	defer c.Close()
-	for i := range min(sampleSize, len(list)) {
-		k := &list[i*(len(list)/min(sampleSize, len(list)))]
-		m, err := c.exchange(k, w.do, time.Second)
-		if err == nil {
-			err = k.checkResponse(m, w.do)
-		}
+
+	count := min(sampleSize, len(list))
+	for i := range count {
+		k := &list[i*(len(list)/count)]
+		m, err := c.exchange(k, w.do, eidertest.Patience)
 		if err != nil {
-			wrong++
-			if first == nil {
-				first = err
-			}
+			return err
+		}
+		if err := k.checkResponse(m, w.do); err != nil {
+			return err
 		}
 	}
-	return wrong, first, nil
+	return nil
 }

@@ -15,8 +15,11 @@ import (
 const (
 	outstanding = "120"
 	udpClients  = "4"
-	tcpClients  = "20"
 )
+
+// tcpClients is the number of concurrent connections. Knot has a listen queue of ten. If it
+// overflows, the client stalls for a second, and the server appears slow.
+const tcpClients = 8
 
 // loadResult holds the statistics of a load generator.
 type loadResult struct {
@@ -37,15 +40,15 @@ func (q *querySession) load(w *workload, port int, file string, d time.Duration)
 func (q *querySession) dnsperf(w *workload, port int, file string, d time.Duration) (loadResult, error) {
 	args := []string{
 		"dnsperf", "-s", "127.0.0.1", "-p", strconv.Itoa(port), "-d", file, "-q", outstanding, "-T", "1",
-		"-l", strconv.Itoa(max(1, int(d/time.Second))), "-t", "1", "-O", "suppress=timeout,unexpected,congestion,sendfailed,sockready",
+		"-l", fmt.Sprint(d.Seconds()), "-t", "1", "-O", "suppress=timeout,unexpected,congestion,sendfailed,sockready",
 	}
 	switch w.transport {
 	case "udp":
 		args = append(args, "-c", udpClients)
 	case "tcp":
-		args = append(args, "-c", tcpClients, "-m", "tcp")
+		args = append(args, "-c", strconv.Itoa(tcpClients), "-m", "tcp")
 	case overTLS, overHTTPS:
-		args = append(args, "-c", tcpClients, "-m", w.transport)
+		args = append(args, "-c", strconv.Itoa(tcpClients), "-m", w.transport)
 	}
 	if w.do {
 		args = append(args, "-D")
@@ -65,12 +68,12 @@ func (q *querySession) dnsperf(w *workload, port int, file string, d time.Durati
 	return parseDnsperf(string(out))
 }
 
-// errStuck causes a round to be repeated. On a busy host, the receiving thread of dnsperf 2.10
+// errStuck causes a turn to be repeated. On a busy host, the receiving thread of dnsperf 2.10
 // sometimes waits forever for a query that its sending thread gave up.
 var errStuck = errors.New("dnsperf did not exit")
 
 const (
-	dnsperfGrace = 10 * time.Second // in addition to the duration of the round
+	dnsperfGrace = 10 * time.Second // in addition to the duration of the turn
 	dnsperfTries = 3
 )
 

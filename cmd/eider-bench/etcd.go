@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -18,10 +17,6 @@ import (
 
 // etcdWorkloads are the workloads of the benchmark "updates" that compare with etcd, by their number of clients.
 var etcdWorkloads = map[string]int{"etcd-1": 1, "etcd-64": 64}
-
-// etcdTurn is the time for which one cluster gets changes. It is short, because the speed of a
-// virtual machine changes within seconds.
-const etcdTurn = 500 * time.Millisecond
 
 // replicatedTarget is a cluster of three nodes that acknowledges a change when a majority has it on disk.
 type replicatedTarget struct {
@@ -38,11 +33,6 @@ type changeClient struct {
 	change func() error
 }
 
-// turnResults has one value for each turn of a target.
-type turnResults struct {
-	cpu, latency, rate []float64 // microseconds per change, median microseconds, changes per second
-}
-
 // compareWithEtcd runs those of the workloads that are etcdWorkloads.
 func (s *session) compareWithEtcd(workloads []string) error {
 	workloads = slices.DeleteFunc(slices.Clone(workloads), func(name string) bool { return etcdWorkloads[name] == 0 })
@@ -54,22 +44,28 @@ func (s *session) compareWithEtcd(workloads []string) error {
 		return nil
 	}
 
-	own := *s // the other workloads use the same names for their directories
-	own.dir = filepath.Join(s.dir, "replicated")
+	return s.compare(append(s.eiderNames(), "etcd"), func(r *round) error { return r.measureReplicated(workloads) })
+}
 
+// measureReplicated starts the clusters, and lets them take turns in each workload.
+func (r *round) measureReplicated(workloads []string) error {
 	var targets []*replicatedTarget
-	for _, name := range append(s.eiderNames(), "etcd") {
-		t, err := own.startReplicated(name)
+	for _, name := range r.order {
+		t, err := r.startReplicated(name)
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		defer t.stop()
+		r.atEnd(t.stop)
 		targets = append(targets, t)
 	}
 
-	for _, name := range workloads {
-		if err := s.takeTurns(targets, etcdWorkloads[name]); err != nil {
-			return err
+	for _, workload := range workloads {
+		for range r.turns(turnTime) {
+			for _, t := range targets {
+				if err := t.measureTurn(r, workload); err != nil {
+					return fmt.Errorf("%s, %s: %w", workload, t.name, err)
+				}
+			}
 		}
 	}
 
@@ -81,32 +77,10 @@ func (s *session) compareWithEtcd(workloads []string) error {
 	return nil
 }
 
-// takeTurns measures the targets alternately, and compares the first one with the others.
-func (s *session) takeTurns(targets []*replicatedTarget, clients int) error {
-	results := make([]turnResults, len(targets))
-	for round := range max(1, s.rounds*int(s.each/etcdTurn)) {
-		for turn := range targets {
-			i := (round + turn) % len(targets)
-			if err := targets[i].measureTurn(clients, &results[i]); err != nil {
-				return fmt.Errorf("%s, %d clients: %w", targets[i].name, clients, err)
-			}
-		}
-	}
-
-	ours := results[0]
-	for i, r := range results {
-		s.note(fmt.Sprintf("%d clients at the leader, %s", clients, targets[i].name),
-			"%.0f changes/s; CPU time of all nodes %.0f us, eider/it %.2f; median latency %.0f us, eider/it %.2f",
-			median(r.rate), median(r.cpu), median(quotients(ours.cpu, r.cpu)),
-			median(r.latency), median(quotients(ours.latency, r.latency)))
-	}
-	return nil
-}
-
-// measureTurn lets clients send changes for etcdTurn, and appends the results.
-func (t *replicatedTarget) measureTurn(clients int, results *turnResults) error {
+// measureTurn lets the clients of a workload send changes for one turn, and records the results.
+func (t *replicatedTarget) measureTurn(r *round, workload string) error {
 	var senders []func() error
-	for range clients {
+	for range etcdWorkloads[workload] {
 		client, err := t.connect()
 		if err != nil {
 			return err
@@ -124,7 +98,7 @@ func (t *replicatedTarget) measureTurn(clients int, results *turnResults) error 
 	if err != nil {
 		return err
 	}
-	took, err := sendFor(etcdTurn, senders)
+	took, elapsed, err := sendFor(turnTime, senders)
 	if err != nil {
 		return err
 	}
@@ -133,10 +107,9 @@ func (t *replicatedTarget) measureTurn(clients int, results *turnResults) error 
 		return err
 	}
 
-	// The last change of each client ends after the turn.
-	results.cpu = append(results.cpu, float64((after-before).Microseconds())/float64(len(took)+clients))
-	results.latency = append(results.latency, percentile(took, 0.5))
-	results.rate = append(results.rate, float64(len(took))/etcdTurn.Seconds())
+	r.record(t.name, workload, changesPerSecond, float64(len(took))/elapsed.Seconds())
+	r.record(t.name, workload, "CPU us per change", microsPer(after-before, len(took)))
+	r.recordLatencies(t.name, workload, took)
 	return nil
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -16,29 +15,19 @@ var idleWorkloads = []string{"plain", "tls-signed", "paced", "first"}
 
 const (
 	idleHosts = 1000
-	// settleTime is the time after a start or a change in which a cluster becomes idle.
-	settleTime = 10 * time.Second
-	month      = 30 * 24 * time.Hour
+	month     = 30 * 24 * time.Hour
 )
 
 // idleCost is the resource use of an idle process.
 type idleCost struct {
-	CPU       float64 `json:"percent_of_core"`
-	Scheduled float64 `json:"threads_scheduled_per_second"`
-}
-
-func (c idleCost) String() string {
-	return fmt.Sprintf("%.2f %% of a core; %.0f threads scheduled per second", c.CPU, c.Scheduled)
+	CPU       float64 // percent of a core
+	Scheduled float64 // threads scheduled per second
 }
 
 // idleTraffic is the traffic of an idle cluster.
 type idleTraffic struct {
-	Packets float64 `json:"packets_per_second"`
-	GB      float64 `json:"gb_per_month"`
-}
-
-func (t idleTraffic) String() string {
-	return fmt.Sprintf("%.0f packets/s; %.1f GB a month", t.Packets, t.GB)
+	Packets float64 // per second
+	GB      float64 // per month
 }
 
 // idleBench measures a cluster that has nothing or little to do.
@@ -47,76 +36,75 @@ func idleBench(s *session) error {
 	if err != nil {
 		return err
 	}
-	for _, workload := range []string{"plain", "tls-signed"} {
-		if !slices.Contains(wanted, workload) {
-			continue
+
+	for _, workload := range wanted {
+		switch workload {
+		case "paced":
+			err = s.compare(s.eiderAnd("knot"), (*round).measurePaced)
+		case "first":
+			err = s.compare(s.eiderNames(), (*round).measureFirstChange)
+		default:
+			err = s.compareIdle(workload)
 		}
-		if err := s.compareIdle(workload); err != nil {
+		if err != nil {
 			return fmt.Errorf("%s: %w", workload, err)
 		}
-	}
-	return s.compareSingleUpdates(slices.Contains(wanted, "paced"), slices.Contains(wanted, "first"))
-}
-
-func (s *session) compareIdle(workload string) error {
-	ours, err := s.measureIdleCluster(workload, "eider", s.eider)
-	if err != nil || s.base == "" {
-		return err
-	}
-	base, err := s.measureIdleCluster(workload, baseName, s.base)
-	if err != nil {
-		return err
-	}
-	for i, role := range []string{"leader", "follower"} {
-		s.note(workload+", "+role+" beside base", "%.2f times the CPU time; %.2f times the threads scheduled",
-			ours[i].CPU/base[i].CPU, ours[i].Scheduled/base[i].Scheduled)
 	}
 	return nil
 }
 
-// measureIdleCluster returns the costs of the leader and of a follower.
-func (s *session) measureIdleCluster(workload, name, binary string) ([]idleCost, error) {
+// compareIdle runs one cluster at a time, since it counts all traffic on loopback.
+func (s *session) compareIdle(workload string) error {
+	return s.compare(s.eiderNames(), func(r *round) error {
+		for _, name := range r.order {
+			if err := r.measureIdleCluster(workload, name); err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+		}
+		return nil
+	})
+}
+
+// measureIdleCluster records the costs of the leader and of a follower.
+func (r *round) measureIdleCluster(workload, name string) error {
 	isSecure := workload == "tls-signed"
 	config := map[string]any{}
 	if isSecure {
 		config = map[string]any{"secret_file": "secret.key", "tls": map[string]any{"ca_file": "tls/ca.pem"}}
 	}
 
-	c, err := s.newCluster(voterCount, "idle-"+name, config)
+	c, err := r.withBinary(name).newCluster(voterCount, "idle-"+name, config)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer os.RemoveAll(c.Dir)
 	defer c.StopAll()
 
-	if c.Bin, err = filepath.Abs(binary); err != nil {
-		return nil, err
-	}
 	if err := startWithHosts(c, isSecure); err != nil {
-		return nil, err
+		return err
 	}
 	at, err := waitLeader(c)
 	if err != nil {
-		return nil, err
+		return err
 	}
 
-	s.settle()
-	costs, traffic, err := s.observeIdle(c.Nodes[at].Pid(), c.Nodes[(at+1)%voterCount].Pid())
+	r.settle()
+	costs, traffic, err := r.observeIdle(c.Nodes[at].Pid(), c.Nodes[(at+1)%voterCount].Pid())
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if leader(c) != at {
-		return nil, errors.New("the leader changed during the measurement")
+		return errors.New("the leader changed during the measurement")
 	}
 
-	label := workload + ", " + name
-	s.value(label+", leader", costs[0])
-	s.value(label+", follower", costs[1])
-	s.value(label+", traffic", traffic)
-	return costs, nil
+	for i, role := range []string{"leader", "follower"} {
+		r.record(name, workload+" "+role, "% of a core", costs[i].CPU)
+		r.record(name, workload+" "+role, "threads scheduled per s", costs[i].Scheduled)
+	}
+	r.record(name, workload, "packets per s", traffic.Packets)
+	r.record(name, workload, "GB per month", traffic.GB)
+	return nil
 }
-
-func (s *session) settle() { time.Sleep(time.Duration(s.scale * float64(settleTime))) }
 
 // startWithHosts starts a cluster, and loads a zone of idleHosts.
 func startWithHosts(c *eidertest.Cluster, isSecure bool) error {
@@ -137,9 +125,9 @@ func startWithHosts(c *eidertest.Cluster, isSecure bool) error {
 	return runEider(c, "zone", "set", "--timeout", "60s", "hosts.test", "dnssec=on")
 }
 
-// observeIdle measures processes and loopback for the time of all rounds.
+// observeIdle measures processes and loopback for -each.
 func (s *session) observeIdle(pids ...int) (costs []idleCost, traffic idleTraffic, err error) {
-	duration := time.Duration(max(1, s.rounds)) * s.each
+	duration := s.each
 	costs = make([]idleCost, len(pids))
 	addCounters := func(factor float64) error {
 		for i, pid := range pids {

@@ -46,11 +46,7 @@ func jobsBench(s *session) error {
 	// The base comes first, since it may not be able to read the data of a newer binary.
 	binaries := []namedBinary{{"eider", s.eider}}
 	if s.base != "" {
-		path, err := filepath.Abs(s.base)
-		if err != nil {
-			return err
-		}
-		binaries = slices.Insert(binaries, 0, namedBinary{baseName, path})
+		binaries = slices.Insert(binaries, 0, namedBinary{baseName, s.base})
 	}
 
 	if slices.Contains(wanted, "signed") {
@@ -213,7 +209,7 @@ func (s *session) measureRestarts(binaries []namedBinary) error {
 
 	for _, binary := range binaries {
 		c.Bin = binary.path
-		for round := range max(1, s.rounds) {
+		for round := range s.rounds {
 			if _, err := node.Stop(); err != nil {
 				return err
 			}

@@ -134,7 +134,7 @@ func (s *session) measureIdle(name string, pid int) error {
 		return err
 	}
 	_, anonymous := memory(processTree(pid))
-	s.note(name+", at rest", "%d MB, %.2f %% of a core", anonymous, 100*(after-before).Seconds()/idleMeasureTime.Seconds())
+	s.note(name+", at rest", "%.0f MB, %.2f %% of a core", anonymous, 100*(after-before).Seconds()/idleMeasureTime.Seconds())
 	return nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -42,9 +41,7 @@ func (s *session) measureMembers(name, binary string) error {
 		return err
 	}
 	defer os.RemoveAll(c.Dir)
-	if c.Bin, err = filepath.Abs(binary); err != nil {
-		return err
-	}
+	c.Bin = binary
 	if err := startUp(c); err != nil {
 		return err
 	}

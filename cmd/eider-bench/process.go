@@ -125,16 +125,16 @@ func timeUntilIdle(pid int) (time.Duration, error) {
 }
 
 // memory returns the total and the anonymous proportional set size of the processes, in MB.
-func memory(pids []int) (all, anonymous int) {
+func memory(pids []int) (all, anonymous float64) {
 	for _, pid := range pids {
 		kb, err := rollup(pid)
 		if err != nil {
 			continue
 		}
-		all += kb["Pss:"]
-		anonymous += kb["Pss_Anon:"]
+		all += float64(kb["Pss:"])
+		anonymous += float64(kb["Pss_Anon:"])
 	}
-	return all >> 10, anonymous >> 10
+	return all / 1024, anonymous / 1024
 }
 
 // rollup returns the fields of /proc/PID/smaps_rollup, in KiB.

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -25,7 +26,10 @@ type workload struct {
 
 var workloads = []workload{
 	{"positive-100k", "100k", []share{{positive, 100}}, "udp", false},
-	ratesWorkload,
+	{"rate-2000", "100k", []share{{positive, 100}}, "udp", false},
+	{"rate-20000", "100k", []share{{positive, 100}}, "udp", false},
+	{"rate-60000", "100k", []share{{positive, 100}}, "udp", false},
+	{"saturation", "100k", []share{{positive, 100}}, "udp", false},
 	{"mixed-100k", "100k", mixed, "udp", false},
 	{"nxdomain-100k", "100k", []share{{nxdomain, 100}}, "udp", false},
 	{"referral-100k", "100k", []share{{referral, 100}}, "udp", false},
@@ -49,7 +53,7 @@ func workloadNames() []string {
 	for i := range workloads {
 		out = append(out, workloads[i].name)
 	}
-	return append(out, busyWorkload)
+	return append(out, allRates, busyWorkload)
 }
 
 // zone is a zone file of a data set.
@@ -152,52 +156,14 @@ type querySession struct {
 	servers   []string
 	workloads []string
 	pinned    bool
-
-	Results []result     `json:"workloads"`
-	Rates   []rateResult `json:"rates,omitempty"`
-	Loads   []startup    `json:"starts"`
-	Busy    *busyRun     `json:"busy,omitempty"`
-	Missing []string     `json:"missing,omitempty"`
 }
 
-// result holds the measurements of one workload on one server.
-type result struct {
-	Workload string `json:"workload"`
-	Server   string `json:"server"`
-
-	CPU       float64 `json:"cpu_us_per_query"` // median of the rounds, like the following values
-	PerSecond float64 `json:"queries_per_second"`
-	Average   float64 `json:"latency_avg_us"` // under dnsperf's load
-	P50       float64 `json:"latency_p50_us"` // paced queries of all rounds
-	P99       float64 `json:"latency_p99_us"`
-	PacedCPU  float64 `json:"paced_cpu_us_per_query"` // at a rate without queueing
-	Sent      int     `json:"sent"`                   // in all rounds
-	Lost      int     `json:"lost"`
-	PacedLost int     `json:"paced_lost"`
-	Checked   int     `json:"answers_checked"`
-	Wrong     int     `json:"answers_wrong"`
-	FirstBad  string  `json:"first_wrong,omitempty"`
-	Negative  float64 `json:"nxdomain_share"`
-	Failed    int     `json:"other_rcodes"` // rcodes other than NOERROR and NXDOMAIN
-
-	Ratio    float64 `json:"eider_ratio"` // Eider's CPU time divided by this server's; median of the rounds
-	RatioMin float64 `json:"eider_ratio_min"`
-	RatioMax float64 `json:"eider_ratio_max"`
-
-	cpu, perSecond, average, pacedCPU []float64
-	latency                           []time.Duration
-}
-
-// startup holds a server's startup times with a data set, and its memory after all workloads.
-type startup struct {
-	Data        string  `json:"data"`
-	Server      string  `json:"server"`
-	FirstAnswer float64 `json:"first_answer_s"`
-	FullSpeed   float64 `json:"full_speed_s,omitempty"`
-	Idle        float64 `json:"idle_cpu_ms_per_s"` // CPU time without queries
-	Memory      int     `json:"memory_mb"`
-	Anonymous   int     `json:"anonymous_mb"`
-}
+// Quantities of the queries benchmark.
+const (
+	cpuPerQuery        = "CPU us per query"
+	firstAnswerSeconds = "first answer s"
+	anonymousMegabytes = "anonymous MB"
+)
 
 // Each round includes a second of paced queries, from which the latency percentiles are computed.
 const pacedRate = 1000
@@ -213,19 +179,15 @@ func queries(s *session) error {
 			data = append(data, w.data)
 		}
 	}
+
 	for _, name := range data {
-		if err := q.measure(name); err != nil {
+		if err := q.compareServers(name); err != nil {
 			return err
 		}
 	}
+
 	if slices.Contains(q.workloads, busyWorkload) {
-		if err := q.busy(); err != nil {
-			return err
-		}
-	}
-	s.results["queries"] = q
-	if !s.json {
-		q.print(os.Stdout)
+		return q.busy()
 	}
 	return nil
 }
@@ -250,22 +212,24 @@ func (q *querySession) selectAvailable() error {
 	if q.workloads, err = parseSelection(q.session.workloads, workloadNames(), "workload"); err != nil {
 		return err
 	}
+	if slices.Contains(q.workloads, allRates) {
+		q.workloads = slices.AppendSeq(q.workloads, maps.Keys(arrivalRates))
+	}
 	wanted, err := parseSelection(q.session.servers, serverNames, "server")
 	if err != nil {
 		return err
 	}
 
 	missing := func(program, pkg, consequence string) {
-		q.Missing = append(q.Missing, fmt.Sprintf("%s (Debian: %s): %s", program, pkg, consequence))
-		fmt.Fprintf(os.Stderr, "eider-bench: %s is not installed (Debian: %s): %s\n", program, pkg, consequence)
+		q.note(program, "not installed (Debian: %s): %s", pkg, consequence)
 	}
 	if _, err := exec.LookPath("dnsperf"); err != nil {
-		missing("dnsperf", "dnsperf", "the only query workloads are "+ratesWorkload.name+" and "+busyWorkload)
-		q.workloads = slices.DeleteFunc(q.workloads, func(w string) bool { return w != ratesWorkload.name && w != busyWorkload })
+		missing("dnsperf", "dnsperf", "the only query workloads are "+allRates+" and "+busyWorkload)
+		q.workloads = slices.DeleteFunc(q.workloads, func(w string) bool { return !usesProbe(w) && w != busyWorkload })
 	}
 
 	if q.base != "" {
-		q.servers = []string{baseName}
+		wanted = slices.Insert(slices.Clone(wanted), 1, baseName)
 	}
 	for _, name := range wanted {
 		if program, debian := missingProgram(name); program != "" {
@@ -287,79 +251,81 @@ func (q *querySession) selectAvailable() error {
 	return nil
 }
 
-// measure runs all workloads of a data set. The servers start one by one and then take turns.
-func (q *querySession) measure(data string) error {
+// compareServers runs the workloads of a data set.
+func (q *querySession) compareServers(data string) error {
 	d, err := q.dataset(data)
 	if err != nil {
 		return fmt.Errorf("generate the zones of %s: %w", data, err)
 	}
 
+	lacksDNSSEC := func(server string) bool { return server == "gdnsd" && strings.HasPrefix(data, "nsec") }
+	return q.compare(slices.DeleteFunc(slices.Clone(q.servers), lacksDNSSEC), func(r *round) error {
+		own := *q
+		own.session = r.session
+		return own.measureRound(r, d)
+	})
+}
+
+// measureRound starts the servers one by one, and lets them take turns in each workload.
+func (q *querySession) measureRound(r *round, d *dataset) error {
 	var running []*instance
-	defer func() {
-		for _, in := range running {
-			in.stop()
-		}
-	}()
-	for _, name := range q.servers {
-		if name == "gdnsd" && strings.HasPrefix(data, "nsec") {
-			continue // it does not support DNSSEC
-		}
-		in, err := q.start(name, d)
+	for _, server := range r.order {
+		in, err := q.start(server, d)
 		if err != nil {
 			return err
 		}
+		r.atEnd(in.stop)
 		running = append(running, in)
-		q.progress("%s: %s answered after %v", data, name, in.FirstAnswer.Round(time.Millisecond))
+
+		r.record(server, d.name, firstAnswerSeconds, in.FirstAnswer.Seconds())
+		if isEider(server) {
+			r.record(server, d.name, "all in memory s", in.FullSpeed.Seconds())
+		}
 	}
 
-	idle, err := idleCPU(running)
-	if err != nil {
+	r.settle()
+	if err := r.recordIdleCPU(d.name, running); err != nil {
 		return err
 	}
 
 	for i := range workloads {
-		if w := &workloads[i]; w.data == data && slices.Contains(q.workloads, w.name) {
-			if err := q.runWorkload(w, d, running); err != nil {
+		if w := &workloads[i]; w.data == d.name && slices.Contains(q.workloads, w.name) {
+			if err := q.runWorkload(r, w, d, running); err != nil {
 				return fmt.Errorf("%s: %w", w.name, err)
 			}
 		}
 	}
 
-	for i, in := range running {
-		if in.name == "echo" {
-			continue
-		}
+	for _, in := range running {
 		all, anonymous := memory(in.pids)
-		q.Loads = append(q.Loads, startup{data, in.name, in.FirstAnswer.Seconds(), in.FullSpeed.Seconds(), idle[i], all, anonymous})
+		r.record(in.name, d.name, "MB", all)
+		r.record(in.name, d.name, anonymousMegabytes, anonymous)
+		if isEider(in.name) {
+			r.record(in.name, d.name, peakMegabytes, peakResidentMB(in.pid()))
+		}
 	}
 	return nil
 }
 
-// idleFor is the duration of the idle measurement.
-const idleFor = 2 * time.Second
+// recordIdleCPU records the CPU time that each server needs for a second without queries.
+func (r *round) recordIdleCPU(subject string, running []*instance) error {
+	var pids [][]int
+	for _, in := range running {
+		pids = append(pids, in.pids)
+	}
 
-// idleCPU returns each server's CPU use without queries, in ms per second.
-func idleCPU(running []*instance) ([]float64, error) {
-	before := make([]time.Duration, len(running))
-	idle := make([]float64, len(running))
-	var err error
-	for i, in := range running {
-		if before[i], err = cpuTime(in.pids); err != nil {
-			return nil, err
-		}
+	used, err := cpuOfServers(pids, func() error { time.Sleep(time.Second); return nil })
+	if err != nil {
+		return err
 	}
-	time.Sleep(idleFor)
+
 	for i, in := range running {
-		after, err := cpuTime(in.pids)
-		if err != nil {
-			return nil, err
-		}
-		idle[i] = float64((after - before[i]).Microseconds()) / 1000 / idleFor.Seconds()
+		r.record(in.name, subject, "idle CPU ms per s", 1000*used[i].Seconds())
 	}
-	return idle, nil
+	return nil
 }
 
-// takeProfile saves a CPU profile of Eider from an extra, unmeasured round.
+// takeProfile saves a CPU profile of Eider from an extra, unmeasured turn.
 func (q *querySession) takeProfile(w *workload, running []*instance, file string) error {
 	at := slices.IndexFunc(running, func(in *instance) bool { return in.name == "eider" })
 	if q.profiles == "" || at < 0 {
@@ -387,103 +353,104 @@ func fetch(node *eidertest.Node, from, path string) error {
 	return os.WriteFile(path, body, 0o644)
 }
 
-func (q *querySession) progress(format string, args ...any) {
-	if !q.json {
-		fmt.Printf("  "+format+"\n", args...)
-	}
-}
-
-// runWorkload measures one workload on all servers in turn.
-func (q *querySession) runWorkload(w *workload, d *dataset, running []*instance) error {
-	if w.name == ratesWorkload.name {
-		return q.runRates(d, running)
+// runWorkload measures one workload on the servers that support it.
+func (q *querySession) runWorkload(r *round, w *workload, d *dataset, running []*instance) error {
+	running = slices.DeleteFunc(slices.Clone(running), func(in *instance) bool { return !in.supports(w) })
+	if len(running) == 0 {
+		return nil
 	}
 
 	list := generateQueries(d.count, w.mix, d.query)
-	file := filepath.Join(q.dir, w.name+".questions")
-	if err := writeQueries(file, list); err != nil {
-		return err
+	for _, in := range running {
+		if err := in.checkSample(w, list); err != nil {
+			return fmt.Errorf("%s: %w", in.name, err)
+		}
 	}
 
-	results := map[string]*result{}
-	var order []*instance
-	for _, in := range running {
-		if !in.supports(w) {
-			continue
-		}
-		r := &result{Workload: w.name, Server: in.name}
-		results[in.name] = r
-		order = append(order, in)
-		if in.name == "echo" {
-			continue
-		}
-
-		wrong, first, err := q.checkSample(in, w, list)
-		if err != nil {
+	if w.transport == "udp" {
+		if err := q.warmUp(running, list); err != nil {
 			return err
 		}
-		r.Checked = min(sampleSize, len(list))
-		r.Wrong = wrong
-		if first != nil {
-			r.FirstBad = first.Error()
-		}
+	}
+	if usesProbe(w.name) {
+		return q.runRate(r, w.name, running, list)
 	}
 
-	for round := range q.rounds {
-		for _, in := range inTurn(order, round) {
-			if err := q.runRound(w, in, results[in.name], file, list); err != nil {
+	if err := q.runLoad(r, w, running, list); err != nil || w.transport != "udp" {
+		return err
+	}
+	return r.runPaced(w, running, list)
+}
+
+// queriesOfTurn returns up to count queries. Each turn continues in list, so that the names are not in
+// the processor's cache.
+func queriesOfTurn(list []query, turn, count int) []query {
+	part := make([]query, min(count, len(list)))
+	for i := range part {
+		part[i] = list[(turn*count+i)%len(list)]
+	}
+	return part
+}
+
+// runLoad gives each server turns in which it gets queries as fast as it responds.
+func (q *querySession) runLoad(r *round, w *workload, running []*instance, list []query) error {
+	const queriesPerFile = 100_000
+
+	duration := turnTime
+	if w.transport == overTLS || w.transport == overHTTPS { // the handshakes would dominate a short turn
+		duration = q.each
+	}
+
+	file := filepath.Join(q.dir, w.name+".questions")
+	failed := map[string]int{}
+	for turn := range r.turns(duration) {
+		if err := writeQueries(file, queriesOfTurn(list, turn, queriesPerFile)); err != nil {
+			return err
+		}
+
+		for _, in := range running {
+			load, cpu, err := q.measureLoad(w, in, file, duration)
+			if err != nil {
 				return fmt.Errorf("%s: %w", in.name, err)
 			}
+
+			r.record(in.name, w.name, cpuPerQuery, microsPer(cpu, load.completed))
+			r.record(in.name, w.name, "queries per s", load.perSecond)
+			r.record(in.name, w.name, "average latency us", microsPer(load.latency, 1))
+			failed[in.name] += load.lost + load.completed - load.rcodes["NOERROR"] - load.rcodes["NXDOMAIN"]
 		}
 	}
 
-	if err := q.takeProfile(w, order, file); err != nil {
-		return err
+	for _, in := range running {
+		r.noteCount(in.name, w.name, "lost or failed", failed[in.name])
 	}
+	return q.takeProfile(w, running, file)
+}
 
-	for _, in := range order {
-		r := results[in.name]
-		r.finish(results["eider"])
-		q.Results = append(q.Results, *r)
-		q.progress("%-14s %-6s %6.2f us/query  %7.0f queries/s", w.name, in.name, r.CPU, r.PerSecond)
+// runPaced measures the latency of each server at a rate without queueing.
+func (r *round) runPaced(w *workload, running []*instance, list []query) error {
+	subject := w.name + " paced"
+	for _, in := range running {
+		p, err := probeRun{port: in.port, rate: pacedRate, arrivals: steadyArrivals, pids: in.pids}.send(list, w.do, pacedRate)
+		if err != nil {
+			return fmt.Errorf("%s: %w", in.name, err)
+		}
+
+		r.record(in.name, subject, cpuPerQuery, microsPer(p.serverTime, len(p.latency)))
+		r.recordLatencies(in.name, subject, p.latency)
+		r.noteCount(in.name, subject, "lost", p.lost)
 	}
 	return nil
 }
 
-// runRound measures one round of one server.
-func (q *querySession) runRound(w *workload, in *instance, r *result, file string, list []query) error {
-	l, took, err := q.measureLoad(w, in, file)
-	if err != nil {
-		return err
-	}
-	r.Sent += l.sent
-	r.Lost += l.lost
-	r.Negative = float64(l.rcodes["NXDOMAIN"]) / float64(max(1, l.completed))
-	r.Failed += l.completed - l.rcodes["NOERROR"] - l.rcodes["NXDOMAIN"]
-	r.cpu = append(r.cpu, float64(took.Nanoseconds())/1000/float64(max(1, l.completed)))
-	r.perSecond = append(r.perSecond, l.perSecond)
-	r.average = append(r.average, float64(l.latency.Nanoseconds())/1000)
-	if w.transport != "udp" {
-		return nil
-	}
-	p, err := probeRun{port: in.port, rate: pacedRate, arrivals: steadyArrivals, pids: in.pids}.send(list, w.do, pacedRate)
-	if err != nil {
-		return err
-	}
-	r.pacedCPU = append(r.pacedCPU, float64(p.serverTime.Nanoseconds())/1000/float64(max(1, len(p.latency))))
-	r.PacedLost += p.lost
-	r.latency = append(r.latency, p.latency...)
-	return nil
-}
-
-// measureLoad runs one round of load and returns the CPU time that the server used.
-func (q *querySession) measureLoad(w *workload, in *instance, file string) (l loadResult, took time.Duration, err error) {
+// measureLoad runs one turn of load and returns the CPU time that the server used.
+func (q *querySession) measureLoad(w *workload, in *instance, file string, d time.Duration) (l loadResult, took time.Duration, err error) {
 	for range dnsperfTries {
 		var before, after time.Duration
 		if before, err = cpuTime(in.pids); err != nil {
 			return l, 0, err
 		}
-		if l, err = q.load(w, in.portFor(w.transport), file, q.each); errors.Is(err, errStuck) {
+		if l, err = q.load(w, in.portFor(w.transport), file, d); errors.Is(err, errStuck) {
 			continue
 		} else if err != nil {
 			return l, 0, err
@@ -492,25 +459,4 @@ func (q *querySession) measureLoad(w *workload, in *instance, file string) (l lo
 		return l, after - before, err
 	}
 	return l, 0, err
-}
-
-// finish computes the medians, and the ratios to Eider within each round.
-func (r *result) finish(eider *result) {
-	r.CPU = median(r.cpu)
-	r.PerSecond = median(r.perSecond)
-	r.Average = median(r.average)
-	r.PacedCPU = median(r.pacedCPU)
-	r.P50 = percentile(r.latency, 0.5)
-	r.P99 = percentile(r.latency, 0.99)
-	if eider == nil {
-		return
-	}
-
-	var ratios []float64
-	for i := range r.cpu {
-		ratios = append(ratios, eider.cpu[i]/r.cpu[i])
-	}
-	r.Ratio = median(ratios)
-	r.RatioMin = slices.Min(ratios)
-	r.RatioMax = slices.Max(ratios)
 }

@@ -170,18 +170,6 @@ func TestOutputOfDnsperfWithoutStatisticsIsRefused(t *testing.T) {
 	assert.Error(t, err)
 }
 
-func TestFinishTakesRatiosWithinRounds(t *testing.T) {
-	eider := &result{cpu: []float64{2, 4, 6}} // the host slows down from round to round
-	other := &result{cpu: []float64{4, 8, 10}}
-
-	other.finish(eider)
-
-	assert.EqualValues(t, 8, other.CPU)
-	assert.Equal(t, 0.5, other.Ratio)
-	assert.Equal(t, 0.5, other.RatioMin)
-	assert.Equal(t, 0.6, other.RatioMax)
-}
-
 func TestPercentile(t *testing.T) {
 	var d []time.Duration
 	for i := range 1000 {
@@ -218,6 +206,6 @@ func TestCPUTimeAndMemoryOfOwnProcess(t *testing.T) {
 		t.Errorf("CPU time went from %v to %v after %d rounds of work", before, after, x)
 	}
 	if all, anonymous := memory(pids[:1]); all <= 0 || anonymous > all {
-		t.Errorf("memory is %d MB, %d of it anonymous", all, anonymous)
+		t.Errorf("memory is %g MB, %g of it anonymous", all, anonymous)
 	}
 }

@@ -26,7 +26,7 @@ func (t *updateTarget) sampleLag() (end func() []time.Duration) {
 	}
 	stop := make(chan struct{})
 	done := make(chan []time.Duration)
-	before := t.last.Load() // left over from the previous round
+	before := t.last.Load() // left over from the previous turn
 	go func() {
 		var lags []time.Duration
 		defer func() { done <- lags }()

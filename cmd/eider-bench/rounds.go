@@ -11,10 +11,12 @@ import (
 	"time"
 )
 
-// This file makes comparisons between servers fair. Two things distort them:
+// This file makes comparisons between servers fair. Three things distort them:
 //
-//   - A process keeps some properties for its lifetime: its age relative to the other servers, and
-//     the physical pages of its binary and its data. Measuring it for longer does not remove them.
+//   - A node has work left after its start (see settleTime). The one that has started last is the
+//     most likely to do it during the measurement.
+//   - A process keeps the physical pages of its binary and its data. If they are slower than those of
+//     another process, a longer measurement does not even that out.
 //   - The speed of a virtual machine changes within seconds.
 //
 // A comparison therefore consists of rounds. Each round starts new servers in another order, from
@@ -26,6 +28,14 @@ import (
 
 // baseName labels the second Eider binary (-base).
 const baseName = "base"
+
+const (
+	// turnTime is the usual duration of a server's turn.
+	turnTime = 250 * time.Millisecond
+	// settleTime is the time after a start or a change in which a node becomes idle. Ten seconds after
+	// it has read its store, it collects the garbage twice, and returns the memory to the system.
+	settleTime = 12 * time.Second
+)
 
 // round is one repetition of a comparison.
 type round struct {
@@ -135,6 +145,24 @@ func (r *round) atEnd(cleanup func()) { r.cleanups = append(r.cleanups, cleanup)
 // record adds the value of a server's next turn to the figure "subject, quantity".
 func (r *round) record(server, subject, quantity string, value float64) {
 	r.samples = append(r.samples, sample{figure: figureName(subject, quantity), server: server, value: value})
+}
+
+// recordLatencies records the median and the 99th percentile of some durations.
+func (r *round) recordLatencies(server, subject string, latencies []time.Duration) {
+	r.record(server, subject, "p50 us", percentile(latencies, 0.5))
+	r.record(server, subject, "p99 us", percentile(latencies, 0.99))
+}
+
+// turns returns the number of turns of a duration that each server has in a round.
+func (r *round) turns(duration time.Duration) int { return max(1, int(r.each/duration)) }
+
+func (r *round) settle() { time.Sleep(time.Duration(min(1, r.scale) * float64(settleTime))) }
+
+// noteCount reports events that should not occur, such as lost queries. A median would hide them.
+func (r *round) noteCount(server, subject, events string, count int) {
+	if count > 0 {
+		r.note(fmt.Sprintf("%s, %s, round %d, %s", subject, server, r.number+1, events), "%d", count)
+	}
 }
 
 // job is work for which a server is ready. It returns when the server is idle again.

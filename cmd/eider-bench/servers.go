@@ -136,9 +136,7 @@ func (q *querySession) startEider(in *instance, dir string, d *dataset) error {
 
 	switch in.name {
 	case baseName:
-		if c.Bin, err = filepath.Abs(q.base); err != nil {
-			return err
-		}
+		c.Bin = q.base
 	case noNiceName:
 		if n.Bin, err = withoutNice(dir, q.eider); err != nil {
 			return err

@@ -99,7 +99,7 @@ func (r *round) measurePrimaries(data *dataset, wanted []string) error {
 	if slices.Contains(wanted, "queries") {
 		q := &querySession{session: r.session, pinned: true}
 		w := &workload{name: "registry", mix: registryMix, transport: "udp", do: true}
-		if err := q.runWorkload(w, data, running); err != nil {
+		if err := q.runWorkload(r, w, data, running); err != nil {
 			return err
 		}
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"time"
 )
@@ -9,84 +8,30 @@ import (
 // updatePace is the interval between UPDATEs, at which each is committed separately.
 const updatePace = 20 * time.Millisecond
 
-// compareSingleUpdates runs the workloads "paced" and "first" of idleBench.
-func (s *session) compareSingleUpdates(paced, first bool) error {
-	if !paced && !first {
-		return nil
+// measurePaced records the CPU time that a leader or a single server needs for separate UPDATEs.
+func (r *round) measurePaced() error {
+	targets, err := r.startUpdateTargets()
+	if err != nil {
+		return err
 	}
 
-	names := []string{"eider"}
-	if s.base != "" {
-		names = append(names, baseName)
-	}
-	clusterCount := len(names)
-	if program, debian := missingProgram("knot"); program != "" {
-		s.note("knot", "skipped: %s is not installed (Debian: %s)", program, debian)
-	} else if paced {
-		names = append(names, "knot")
-	}
-
-	own := *s // the benchmark "updates" uses the same names for its directories
-	own.dir += "/single"
-	var targets []*updateTarget
-	defer func() {
+	for range r.turns(turnTime) {
 		for _, t := range targets {
-			t.stop()
-		}
-	}()
-	for _, name := range names {
-		t, err := own.startUpdates(name)
-		if t != nil {
-			targets = append(targets, t)
-		}
-		if err != nil {
-			return err
-		}
-	}
-
-	for _, t := range targets[clusterCount:] {
-		costs, _, err := s.observeIdle(t.pids()...)
-		if err != nil {
-			return err
-		}
-		s.value("idle, "+t.name, costs[0])
-	}
-
-	if paced {
-		if err := s.comparePaced(targets); err != nil || !first {
-			return err
-		}
-	}
-	return s.compareFirstChanges(targets[:clusterCount])
-}
-
-// comparePaced compares the CPU time of the first target with that of the others, in alternating rounds.
-func (s *session) comparePaced(targets []*updateTarget) error {
-	micros := make([][]float64, len(targets))
-	for range max(1, s.rounds) {
-		for i, t := range targets {
-			cpu, err := t.pacedCost(max(1, int(s.each/updatePace)))
+			cpu, err := t.pacedCost(int(turnTime / updatePace))
 			if err != nil {
 				return fmt.Errorf("%s: %w", t.name, err)
 			}
-			micros[i] = append(micros[i], float64(cpu.Microseconds()))
+			r.record(t.name, "paced", "CPU us per change", microsPer(cpu, 1))
 		}
-	}
-	for i, t := range targets {
-		ratio := median(quotients(micros[0], micros[i]))
-		s.note("paced, "+t.name, "%.0f us of CPU time per UPDATE; eider/it %.2f", median(micros[i]), ratio)
 	}
 	return nil
 }
 
 // dialPrimary connects to the leader or the only server, and returns its process ID.
 func (t *updateTarget) dialPrimary() (c dnsConn, pid int, err error) {
-	at := 0
-	if t.leader != nil {
-		at = t.leader()
-	}
-	if at < 0 {
-		return c, 0, errors.New("there is no leader")
+	at, err := t.primary()
+	if err != nil {
+		return c, 0, err
 	}
 	c, err = dialDNS("tcp", t.ports[at])
 	return c, t.pids()[at], err
@@ -112,22 +57,20 @@ func (t *updateTarget) pacedCost(count int) (time.Duration, error) {
 	return cpu / time.Duration(count), err
 }
 
-// compareFirstChanges measures the time from the first UPDATE after a pause until all nodes serve it.
-func (s *session) compareFirstChanges(targets []*updateTarget) error {
-	delays := make([][]time.Duration, len(targets))
-	for round := range max(1, s.rounds) {
-		s.settle()
-		for turn := range targets {
-			i := (round + turn) % len(targets)
-			start := time.Now()
-			if _, err := targets[i].waitCaughtUp(); err != nil {
-				return fmt.Errorf("%s: %w", targets[i].name, err)
-			}
-			delays[i] = append(delays[i], time.Since(start))
-		}
+// measureFirstChange records the time from the first UPDATE after a pause until all nodes serve it.
+func (r *round) measureFirstChange() error {
+	targets, err := r.startUpdateTargets()
+	if err != nil {
+		return err
 	}
-	for i, t := range targets {
-		s.note("first change, "+t.name, "%s", formatQuantiles(delays[i]))
+
+	r.settle()
+	for _, t := range targets {
+		start := time.Now()
+		if _, err := t.waitCaughtUp(); err != nil {
+			return fmt.Errorf("%s: %w", t.name, err)
+		}
+		r.record(t.name, "first", "elapsed ms", 1000*time.Since(start).Seconds())
 	}
 	return nil
 }

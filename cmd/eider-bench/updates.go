@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"iter"
 	"maps"
 	"net"
 	"os"
@@ -20,21 +19,33 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
 
-// updateServers lists the servers in output order. Only Eider is replicated.
-var updateServers = []string{"eider", "knot", "bind"}
+// updateCase is a workload of the updates benchmark.
+type updateCase struct {
+	name     string
+	clients  int  // each with its own connection and one outstanding message
+	records  int  // per message
+	atLeader bool // otherwise, the clients are spread over the nodes
+}
 
-// updateCase is the number of clients, each with its own connection and one outstanding message,
-// and the number of records per message.
-type updateCase struct{ clients, records int }
+var updateCases = []updateCase{
+	{name: "1x1-leader", clients: 1, records: 1, atLeader: true},
+	{name: "16x1", clients: 16, records: 1},
+	{name: "16x1-leader", clients: 16, records: 1, atLeader: true},
+	{name: "64x1", clients: 64, records: 1},
+	{name: "64x1-leader", clients: 64, records: 1, atLeader: true},
+	{name: "16x100", clients: 16, records: 100},
+	{name: "16x100-leader", clients: 16, records: 100, atLeader: true},
+	{name: "64x100", clients: 64, records: 100},
+	{name: "64x100-leader", clients: 64, records: 100, atLeader: true},
+}
 
-var updateCases = []updateCase{{16, 1}, {64, 1}, {16, 100}, {64, 100}}
-
-func (c updateCase) String() string { return fmt.Sprintf("%dx%d", c.clients, c.records) }
+// changesPerSecond is the quantity for acknowledged messages.
+const changesPerSecond = "changes per s"
 
 func updateCaseNames() []string {
 	var names []string
 	for _, c := range updateCases {
-		names = append(names, c.String())
+		names = append(names, c.name)
 	}
 	return append(names, slices.Sorted(maps.Keys(etcdWorkloads))...)
 }
@@ -52,10 +63,6 @@ type updateTarget struct {
 	last   atomic.Pointer[acknowledged]
 }
 
-// atLeader returns the label for rounds in which all clients send to the leader, as clients of the
-// other servers send to the primary.
-func atLeader(name string) string { return name + "'s leader" }
-
 // updates measures RFC 2136 updates over TCP.
 func updates(s *session) error {
 	cases, err := parseSelection(s.workloads, updateCaseNames(), "workload")
@@ -72,158 +79,139 @@ func updates(s *session) error {
 	return s.compareWithEtcd(cases)
 }
 
-// compareUpdates runs the selected cases on three Eider nodes, Knot and BIND in turn.
+// compareUpdates runs the selected cases on three Eider nodes, and on a single Knot and BIND.
 func (s *session) compareUpdates(cases []string) error {
-	var targets []*updateTarget
-	defer func() {
+	return s.compare(s.eiderAnd("knot", "bind"), func(r *round) error {
+		targets, err := r.startUpdateTargets()
+		if err != nil {
+			return err
+		}
+
+		for _, c := range updateCases {
+			if !slices.Contains(cases, c.name) {
+				continue
+			}
+			if err := r.measureUpdates(targets, c); err != nil {
+				return fmt.Errorf("%s: %w", c.name, err)
+			}
+		}
+
 		for _, t := range targets {
-			t.stop()
-		}
-	}()
+			if err := t.verify(); err != nil {
+				return fmt.Errorf("%s: %w", t.name, err)
+			}
 
-	wanted, err := parseSelection(s.servers, serverNames, "server")
-	if err != nil {
-		return err
-	}
-	names := slices.DeleteFunc(slices.Clone(updateServers), func(name string) bool { return !slices.Contains(wanted, name) })
-	if s.base != "" {
-		names = append([]string{baseName}, names...)
-	}
-
-	for _, name := range names {
-		if program, debian := missingProgram(name); program != "" {
-			s.note(name, "skipped: %s is not installed (Debian: %s)", program, debian)
-			continue
+			peak := 0.0
+			for _, pid := range t.pids() {
+				peak = max(peak, peakResidentMB(pid))
+			}
+			r.record(t.name, "updates", peakMegabytes, peak)
 		}
-		t, err := s.startUpdates(name)
+		return nil
+	})
+}
+
+// startUpdateTargets starts the servers of the round.
+func (r *round) startUpdateTargets() (targets []*updateTarget, err error) {
+	for _, server := range r.order {
+		t, err := r.startUpdates(server)
 		if t != nil { // it runs even if it has not become ready
-			targets = append(targets, t)
+			r.atEnd(t.stop)
 		}
 		if err != nil {
-			return err
+			return nil, err
 		}
+		targets = append(targets, t)
+	}
+	return targets, nil
+}
+
+// updateTotals is the sum of a target's turns. Single turns are not comparable, since only some include
+// a garbage collection or a checkpoint.
+type updateTotals struct {
+	elapsed   time.Duration
+	latencies []time.Duration // one for each message
+	lags      []time.Duration // until the last node serves a change
+}
+
+// measureUpdates lets the targets take turns in one case. Their CPU time also counts between their
+// turns, when they may write a checkpoint.
+func (r *round) measureUpdates(targets []*updateTarget, c updateCase) error {
+	duration := turnTime
+	if c.records > 1 { // with short turns, large checkpoints would slow down the next server instead
+		duration = r.each
 	}
 
-	for _, c := range updateCases {
-		if !slices.Contains(cases, c.String()) {
-			continue
-		}
-
-		samples, err := s.measureUpdates(targets, c.clients, c.records)
-		if err != nil {
-			return err
-		}
-		s.reportUpdates(fmt.Sprintf("%d clients, %d a message", c.clients, c.records), targets, samples)
-	}
-
+	var pids [][]int
 	for _, t := range targets {
-		if err := t.verify(); err != nil {
-			return fmt.Errorf("%s: %w", t.name, err)
-		}
-	}
-	return nil
-}
-
-// updateSamples holds the measurements of one case, by the name of a target's variant.
-type updateSamples struct {
-	rates     map[string][]float64 // messages per second, for each round
-	cpu       map[string][]float64 // microseconds per message, all nodes together
-	latencies map[string][]time.Duration
-	lags      map[string][]time.Duration // until the last node serves a change
-	finalLags map[string][]time.Duration // at the end of each round
-}
-
-// measureUpdates runs all rounds of one case. Every other round reverses the order of the targets.
-func (s *session) measureUpdates(targets []*updateTarget, clients, records int) (*updateSamples, error) {
-	samples := &updateSamples{
-		rates:     map[string][]float64{},
-		cpu:       map[string][]float64{},
-		latencies: map[string][]time.Duration{},
-		lags:      map[string][]time.Duration{},
-		finalLags: map[string][]time.Duration{},
+		pids = append(pids, t.pids())
 	}
 
-	for round := range max(1, s.rounds) {
-		order := slices.Clone(targets)
-		if round%2 == 1 {
-			slices.Reverse(order)
-		}
-
-		for _, t := range order {
-			for name, ports := range t.variants() {
-				if err := samples.addRound(t, name, ports, clients, records, s.each); err != nil {
-					return nil, err
+	totals := make([]updateTotals, len(targets))
+	used, err := cpuOfServers(pids, func() error {
+		for range r.turns(duration) {
+			for i, t := range targets {
+				if err := totals[i].addTurn(t, c, duration); err != nil {
+					return fmt.Errorf("%s: %w", t.name, err)
 				}
 			}
 		}
-	}
-	return samples, nil
-}
-
-// addRound sends updates to the ports of one variant of a target for the given duration.
-func (u *updateSamples) addRound(t *updateTarget, name string, ports []int, clients, records int, duration time.Duration) error {
-	stopSampling := t.sampleLag()
-	cpuBefore := t.cpuUsed()
-	done, latencies, err := t.send(ports, clients, records, duration)
-	lags := stopSampling()
-	if cpu := t.cpuUsed() - cpuBefore; cpu > 0 && done > 0 {
-		u.cpu[name] = append(u.cpu[name], float64(cpu.Microseconds())/float64(done))
-	}
+		return nil
+	})
 	if err != nil {
-		return fmt.Errorf("%s, %d clients, %d records: %w", name, clients, records, err)
+		return err
 	}
 
-	if len(t.ports) > 1 { // keep the backlog out of the next round
-		finalLag, err := t.waitCaughtUp()
-		if err != nil {
-			return fmt.Errorf("%s after %d clients, %d records: %w", name, clients, records, err)
+	for i, t := range targets {
+		messages := len(totals[i].latencies)
+		r.record(t.name, c.name, changesPerSecond, float64(messages)/totals[i].elapsed.Seconds())
+		r.record(t.name, c.name, "CPU us per change", microsPer(used[i], messages))
+		r.recordLatencies(t.name, c.name, totals[i].latencies)
+		if len(totals[i].lags) > 0 {
+			r.recordLatencies(t.name, c.name+" replication lag", totals[i].lags)
 		}
-		u.finalLags[name] = append(u.finalLags[name], finalLag)
 	}
-
-	u.rates[name] = append(u.rates[name], float64(done)/duration.Seconds())
-	u.latencies[name] = append(u.latencies[name], latencies...)
-	u.lags[name] = append(u.lags[name], lags...)
 	return nil
 }
 
-// reportUpdates reports one case for each target, and compares Eider with the others.
-func (s *session) reportUpdates(label string, targets []*updateTarget, samples *updateSamples) {
-	rates := samples.rates
-	cpu := samples.cpu
-
-	bestOther := 0.0
-	for _, t := range targets {
-		for name := range t.variants() {
-			s.note(label+", "+name, "%.0f messages/s, %s", median(rates[name]), formatQuantiles(samples.latencies[name]))
-			if len(cpu[name]) > 0 {
-				s.note(label+", "+name, "%.0f us of CPU time per message, all nodes together", median(cpu[name]))
-			}
-			if lags := samples.lags[name]; len(lags) > 0 {
-				s.note(label+", "+name, "the last of %d nodes serves a change after %s; lag at the end of a round: %s",
-					len(t.ports), formatQuantiles(lags), formatQuantiles(samples.finalLags[name]))
-			}
+// addTurn connects the clients of a case, and lets them send for the given duration.
+func (u *updateTotals) addTurn(t *updateTarget, c updateCase, duration time.Duration) error {
+	ports := t.ports
+	if c.atLeader {
+		at, err := t.primary()
+		if err != nil {
+			return err
 		}
-		if t.leader == nil {
-			bestOther = max(bestOther, median(rates[t.name]))
+		ports = ports[at : at+1]
+	}
+
+	senders := make([]func() error, c.clients)
+	for i := range senders {
+		conn, err := dns.DialTimeout("tcp", fmt.Sprintf("127.0.0.1:%d", ports[i%len(ports)]), eidertest.Patience)
+		if err != nil {
+			return err
 		}
+		defer conn.Close()
+
+		// Without waiting for a response, the connections would overflow the listen queue (see tcpClients).
+		client := dnsConn{conn}
+		if _, err := client.deliver(new(dns.Msg).SetQuestion("bench.test.", dns.TypeSOA)); err != nil {
+			return err
+		}
+		senders[i] = func() error { return t.update(client, c.records) }
 	}
 
-	ours := rates["eider"]
-	if ours == nil {
-		return
+	stopSampling := t.sampleLag()
+	latencies, elapsed, err := sendFor(duration, senders)
+	u.lags = append(u.lags, stopSampling()...)
+	if err != nil {
+		return err
 	}
+	u.elapsed += elapsed
+	u.latencies = append(u.latencies, latencies...)
 
-	if bestOther > 0 {
-		s.note(label, "eider reaches %.1f times the best other server, %.1f times with all clients at its leader",
-			median(ours)/bestOther, median(rates[atLeader("eider")])/bestOther)
-	}
-	if base := rates[baseName]; base != nil {
-		s.note(label+", beside base", "%.2f times as many messages, %.2f times with all clients at the leader; median of the rounds",
-			median(quotients(ours, base)), median(quotients(rates[atLeader("eider")], rates[atLeader(baseName)])))
-		s.note(label+", beside base", "%.2f times the CPU time per message, %.2f times with all clients at the leader",
-			median(quotients(cpu["eider"], cpu[baseName])), median(quotients(cpu[atLeader("eider")], cpu[atLeader(baseName)])))
-	}
+	_, err = t.waitCaughtUp() // keeps the backlog out of the next turn
+	return err
 }
 
 // startUpdates starts a server with a zone bench.test that accepts updates from loopback.
@@ -236,20 +224,11 @@ func (s *session) startUpdates(name string) (*updateTarget, error) {
 
 // startEiderUpdates is startUpdates for three nodes of this binary or of the base binary.
 func (s *session) startEiderUpdates(name string) (*updateTarget, error) {
-	of := *s
-	if name == baseName {
-		path, err := filepath.Abs(s.base)
-		if err != nil {
-			return nil, err
-		}
-		of.eider = path
-	}
-
 	var extra map[string]any
 	if s.signed {
 		extra = map[string]any{"secret_file": "secret.key"}
 	}
-	c, err := of.startCluster(3, "updates-"+name, extra)
+	c, err := s.withBinary(name).startCluster(3, "updates-"+name, extra)
 	if err != nil {
 		return nil, err
 	}
@@ -388,59 +367,34 @@ func (c dnsConn) deliver(m *dns.Msg) (r *dns.Msg, err error) {
 	}
 }
 
-// variants yields the label and the ports of each way in which the target is measured.
-func (t *updateTarget) variants() iter.Seq2[string, []int] {
-	return func(yield func(string, []int) bool) {
-		if yield(t.name, t.ports) && t.leader != nil {
-			if i := t.leader(); i >= 0 {
-				yield(atLeader(t.name), t.ports[i:i+1])
-			}
-		}
+// primary returns the index of the leader or of the only server.
+func (t *updateTarget) primary() (int, error) {
+	if t.leader == nil {
+		return 0, nil
 	}
+
+	at := t.leader()
+	if at < 0 {
+		return 0, errors.New("there is no leader")
+	}
+	return at, nil
 }
 
-// cpuUsed returns the total CPU time of all nodes, or 0 if it is unknown.
-func (t *updateTarget) cpuUsed() time.Duration {
-	if t.leader == nil { // other servers may work in threads that exit
-		return 0
-	}
-	took, err := cpuTime(t.pids())
-	if err != nil {
-		return 0
-	}
-	return took
-}
-
-// send connects the clients and lets them send for the given duration. It returns the number and
-// the latencies of the messages that succeeded in that time.
-func (t *updateTarget) send(ports []int, clients, records int, each time.Duration) (done int, took []time.Duration, err error) {
-	senders := make([]func() error, clients)
-	for i := range senders {
-		conn, err := dns.DialTimeout("tcp", fmt.Sprintf("127.0.0.1:%d", ports[i%len(ports)]), eidertest.Patience)
-		if err != nil {
-			return 0, nil, err
-		}
-		defer conn.Close()
-		senders[i] = func() error { return t.update(dnsConn{conn}, records) }
-	}
-
-	took, err = sendFor(each, senders)
-	return len(took), took, err
-}
-
-// sendFor calls each sender repeatedly on a goroutine of its own. It returns the durations of the calls
-// that succeeded in the given time.
-func sendFor(each time.Duration, senders []func() error) (took []time.Duration, err error) {
+// sendFor calls each sender repeatedly on a goroutine of its own. It returns the durations of the calls,
+// and the time until the last one has ended.
+func sendFor(each time.Duration, senders []func() error) (took []time.Duration, elapsed time.Duration, err error) {
 	var mu sync.Mutex
 	var errs []error
 	var wg sync.WaitGroup
-	end := time.Now().Add(each)
+
+	begin := time.Now()
+	end := begin.Add(each)
 	for _, send := range senders {
 		wg.Go(func() {
 			var mine []time.Duration
 			var err error
 			for start := time.Now(); err == nil && start.Before(end); start = time.Now() {
-				if err = send(); err == nil && time.Now().Before(end) {
+				if err = send(); err == nil {
 					mine = append(mine, time.Since(start))
 				}
 			}
@@ -451,7 +405,7 @@ func sendFor(each time.Duration, senders []func() error) (took []time.Duration, 
 		})
 	}
 	wg.Wait()
-	return took, errors.Join(errs...)
+	return took, time.Since(begin), errors.Join(errs...)
 }
 
 // verify waits for replication and checks a sample of the acknowledged records on every port.
