@@ -18,6 +18,8 @@ type registryZone struct {
 
 const (
 	registryApex = "bench.test."
+	// defaultDelegations is the default of -delegations.
+	defaultDelegations = 200_000
 	// hosters is the number of different NS RRsets.
 	hosters = 1000
 )

@@ -4,6 +4,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -45,6 +46,7 @@ var benches = []bench{
 	{"growth", "signing and transfer of that zone and of one with ten times the size, compared with Knot", growthBench},
 	{"rollover", "load, signing, restart and key rollover of that zone, with changes and a validating client", rolloverBench},
 	{"queries", "queries compared with other servers: CPU time, rates, latencies, memory", queries},
+	{summaryName, "the figures of the chart in the manual, and those that a release compares with -base", summaryBench},
 }
 
 // session holds the flags and the results.
@@ -61,6 +63,7 @@ type session struct {
 	workloads  string // comma-separated; empty means all
 	servers    string // likewise
 	profiles   string // directory for profiles, if any
+	chartPage  string // page of the manual that the summary updates, if any
 	rounds     int
 	each       time.Duration // time of each server in a round
 	sideBySide bool          // the jobs of a round run at the same time
@@ -99,9 +102,10 @@ func main() {
 			strings.Join(updateCaseNames(), ", ")+"; for distance: "+strings.Join(wanWorkloadNames(), ", ")+
 			"; for input: "+strings.Join(inputWorkloads, ", ")+"; for feed: "+strings.Join(feedWorkloads, ", ")+
 			"; for idle: "+strings.Join(idleWorkloads, ", ")+"; for signing: "+strings.Join(signingWorkloads, ", ")+
-			"; for jobs: "+strings.Join(jobsWorkloads, ", ")+"; for requests: "+strings.Join(requestWorkloadNames(), ", "))
+			"; for jobs: "+strings.Join(jobsWorkloads, ", ")+"; for requests: "+strings.Join(requestWorkloadNames(), ", ")+
+			"; for summary: "+strings.Join(summaryPartNames(), ", "))
 
-	flag.IntVar(&s.delegations, "delegations", 200_000, "number of delegations in the zone (signing, growth and rollover)")
+	flag.IntVar(&s.delegations, "delegations", defaultDelegations, "number of delegations in the zone (signing, growth and rollover)")
 	flag.BoolVar(&s.ed25519, "ed25519", false, "use Ed25519 instead of ECDSA P-256 (signing and growth)")
 	flag.StringVar(&s.servers, "servers", "", "comma-separated servers to compare: "+strings.Join(serverNames, ", "))
 	flag.IntVar(&s.rounds, "rounds", 4, "number of rounds of a comparison; an even number balances the order of the servers")
@@ -112,7 +116,14 @@ func main() {
 	flag.StringVar(&s.profiles, "profiles", "",
 		"directory for CPU profiles (queries, input, updates with etcd, feed, signing, rollover) and heap profiles (memory)")
 
+	flag.StringVar(&s.chartPage, "chart", "", "Markdown `page` whose chart -only summary replaces, with an SVG and a JSON file next to it")
+	redraw := flag.String("redraw", "", "Markdown `page` whose chart is drawn again from its JSON file, without measuring")
+
 	flag.Parse()
+	if *redraw != "" {
+		exitOnError(redrawChart(*redraw))
+		return
+	}
 	exitOnError(s.run(*only))
 }
 
@@ -124,7 +135,16 @@ func exitOnError(err error) {
 }
 
 // checkFlags refuses invalid flags, and makes the paths of the binaries absolute.
-func (s *session) checkFlags() (err error) {
+func (s *session) checkFlags(only string) (err error) {
+	if s.chartPage != "" {
+		if only != summaryName {
+			return errors.New("-chart needs -only " + summaryName)
+		}
+		if _, err := readChartPage(s.chartPage); err != nil {
+			return err
+		}
+	}
+
 	if s.rounds < 1 {
 		return fmt.Errorf("invalid -rounds %d; it must be at least 1", s.rounds)
 	}
@@ -144,7 +164,7 @@ func (s *session) checkFlags() (err error) {
 }
 
 func (s *session) run(only string) error {
-	err := s.checkFlags()
+	err := s.checkFlags(only)
 	if err != nil {
 		return err
 	}
@@ -171,7 +191,8 @@ func (s *session) run(only string) error {
 	s.note("sync of the disk", "%s", formatQuantiles(syncs))
 
 	for _, b := range benches {
-		if only != "" && !slices.Contains(strings.Split(only, ","), b.name) {
+		isDefault := only == "" && b.name != summaryName // the summary repeats parts of the others
+		if !isDefault && !slices.Contains(strings.Split(only, ","), b.name) {
 			continue
 		}
 		if !s.json {
