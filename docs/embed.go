@@ -5,5 +5,5 @@ import "embed"
 
 // Files contains the pages and their images.
 //
-//go:embed *.md *.png */*.md
+//go:embed *.md *.png */*.md */*.svg
 var Files embed.FS

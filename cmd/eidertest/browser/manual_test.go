@@ -36,6 +36,8 @@ func TestLongManualIsReadable(t *testing.T) {
 		{page: "problems.md#secret_missing", scheme: "light", width: 390},
 		{page: "README.md", scheme: "dark", width: 390},
 		{page: "reference/configuration.md#external_url", scheme: "dark", width: 390},
+		{page: "project/performance.md", scheme: "dark", width: 1280},
+		{page: "project/performance.md", scheme: "light", width: 390},
 		{page: "search.md?q=key+rollover", scheme: "light", width: 1280},
 		{page: "search.md?q=%3Cb%3Enomatch", scheme: "dark", width: 390},
 	}
@@ -44,6 +46,7 @@ func TestLongManualIsReadable(t *testing.T) {
 		p.emulate(tt.scheme, tt.width, 860)
 		p.run(chromedp.Navigate(manual + "/" + tt.page))
 		p.wait(`location.pathname.endsWith('search.md') === Boolean(document.querySelector('main [role=status]'))`)
+		p.wait(`[...document.images].every((image) => image.naturalWidth > 0)`)
 		p.screenshot(fmt.Sprint("manual-", i))
 
 		eval[any](p, string(axe)+"; null")

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/yuin/goldmark/ast"
 )
 
@@ -71,6 +72,15 @@ func TestLinksWorkInServedManual(t *testing.T) {
 		files[ui+"/manual/"+name] = data
 	}
 	checkLinks(t, files)
+}
+
+// The Content-Security-Policy forbids inline styles, and the chart would be a black box without its colors.
+func TestChartIsServedWithoutInlineStyles(t *testing.T) {
+	chart := string(served()["project/performance.svg"])
+
+	assert.Contains(t, string(served()["project/performance.md"]), `<img src="performance.svg" alt="Bar chart`)
+	assert.Contains(t, chart, `fill="#FFFFFF"`)
+	assert.NotRegexp(t, `\sstyle=|<style`, chart)
 }
 
 func TestSearchIndexHasHeadingsAndAnchoredRows(t *testing.T) {

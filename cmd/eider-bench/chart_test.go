@@ -1,0 +1,120 @@
+package main
+
+import (
+	"encoding/xml"
+	"image/color"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// summaryOfChanges returns a summary in which Eider makes 10,000 changes per second, with these ratios to Knot.
+func summaryOfChanges(ratios ...float64) summary {
+	changes := &figure{
+		Name:   figureName("64x1", changesPerSecond),
+		Values: map[string][]float64{"eider": {10_000}},
+		Ratios: map[string][]float64{"knot": ratios, baseName: {1}},
+	}
+	return summary{Host: "2 cores, <A & B>", Figures: figures{changes}}
+}
+
+func writePage(t *testing.T, text string) string {
+	t.Helper()
+	page := filepath.Join(t.TempDir(), "page.md")
+	require.NoError(t, os.WriteFile(page, []byte(text), 0o644))
+	return page
+}
+
+func readText(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	return string(text)
+}
+
+func TestPublishReplacesOnlyTheTable(t *testing.T) {
+	page := writePage(t, "before\n"+tableStart+"\noutdated\n"+tableEnd+"\nafter\n")
+
+	require.NoError(t, summaryOfChanges(2, 4, 5).publish(page))
+
+	assert.Equal(t, "before\n"+tableStart+`
+
+| measurement | Eider | / gdnsd | / NSD | / Knot DNS | / BIND |
+|---|---|---|---|---|---|
+| Changes from 64 clients: time per change | 100 µs |  |  | 0.25 |  |
+
+Measured on 2 cores, <A & B>.
+
+`+tableEnd+"\nafter\n", readText(t, page))
+}
+
+func TestImageHasATextAlternative(t *testing.T) {
+	page := writePage(t, tableStart+tableEnd)
+
+	require.NoError(t, summaryOfChanges(2, 4, 5).publish(page))
+
+	var image struct {
+		Title       string `xml:"title"`
+		Description string `xml:"desc"`
+	}
+	require.NoError(t, xml.Unmarshal([]byte(readText(t, withExtension(page, ".svg"))), &image))
+	assert.Equal(t, chartTitle, image.Title)
+	assert.Equal(t, "Changes from 64 clients, time per change: 0.25 times that of Knot DNS (0.20 to 0.50).\n", image.Description)
+}
+
+func TestPublishRefusesUnsuitableInput(t *testing.T) {
+	tests := []struct {
+		name, page, want string
+		ratios           []float64
+	}{
+		{name: "page without a table", page: "# Page", ratios: []float64{1}, want: "no place for the table"},
+		{name: "no peer", page: tableStart + tableEnd, want: "no figure compares"},
+		{name: "ratio without a logarithm", page: tableStart + tableEnd, ratios: []float64{0}, want: "a ratio to knot is 0"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			page := writePage(t, tt.page)
+
+			err := summaryOfChanges(tt.ratios...).publish(page)
+
+			require.ErrorContains(t, err, tt.want)
+			assert.Equal(t, tt.page, readText(t, page))
+			assert.NoFileExists(t, withExtension(page, ".svg"))
+		})
+	}
+}
+
+func TestColorOfABar(t *testing.T) {
+	tests := []struct {
+		name   string
+		ratios []float64
+		want   color.Color
+	}{
+		{name: "all rounds won", ratios: []float64{0.8, 0.9}, want: winColor},
+		{name: "all rounds lost", ratios: []float64{1.1, 1.2}, want: lossColor},
+		{name: "most rounds won", ratios: []float64{0.8, 0.9, 1.1}, want: tieColor},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			assert.Equal(t, tt.want, bar{ratio: spreadOf(tt.ratios)}.color())
+		})
+	}
+}
+
+func TestManualShowsAllSavedFigures(t *testing.T) {
+	const page = "../../docs/project/performance.md"
+	saved, err := readSummary(page)
+	require.NoError(t, err)
+
+	c, err := newChart(saved)
+
+	require.NoError(t, err)
+	assert.Len(t, c.groups, len(chartGroups))
+	assert.Contains(t, readText(t, page), c.table())
+	assert.Contains(t, readText(t, withExtension(page, ".svg")), c.description())
+}
