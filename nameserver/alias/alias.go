@@ -15,6 +15,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -40,6 +41,10 @@ const (
 	retryDelay = 5 * time.Second
 	// sweepInterval is the interval in which the leader deletes the addresses of unused targets.
 	sweepInterval = 10 * time.Minute
+	// formerLifetime and maxFormer limit the observations with record.FormerSuffix, which share their
+	// table with health checks.
+	formerLifetime = 7 * 24 * time.Hour
+	maxFormer      = 1000
 	// changesPerProposal is the number of changes in a proposal.
 	changesPerProposal = 64
 )
@@ -310,7 +315,7 @@ func (f *Follower) updateAll(term context.Context, now time.Time, view View) (ch
 	})
 	if sweep {
 		f.nextSweep = now.Add(sweepInterval)
-		changes = append(changes, deleteUnused(view, used)...)
+		changes = append(changes, deleteUnused(view, used, now)...)
 	}
 	return changes
 }
@@ -366,17 +371,54 @@ func (f *Follower) updateTarget(
 	return record.Change{By: next.By, Ops: []record.Op{record.Observe(subject, before, &next)}}, true
 }
 
-// deleteUnused returns the changes that delete the addresses of unused targets.
-func deleteUnused(view View, used map[record.Subject]bool) (changes []record.Change) {
+// deleteUnused returns the changes that delete the addresses of unused targets. Those for a view remain
+// available to an undo for a while.
+func deleteUnused(view View, used map[record.Subject]bool, now time.Time) (changes []record.Change) {
+	room := roomForFormer(view)
 	for subject, was := range view.Observations() {
-		target, _, ok := subject.Alias()
-		if !ok || used[subject] {
+		plain, isFormer := strings.CutSuffix(string(subject), record.FormerSuffix)
+		target, audience, ok := record.Subject(plain).Alias()
+		if !ok {
 			continue // belongs to package checks
 		}
-		changes = append(changes,
-			record.Change{By: record.Author("alias: " + target.String()), Ops: []record.Op{record.Observe(subject, &was, nil)}})
+		if used[subject] || was.Until > now.Unix() {
+			continue
+		}
+
+		ops := []record.Op{record.Observe(subject, &was, nil)}
+		servedView := audience.View != "" && len(was.Addresses) > 0
+		if servedView && !isFormer && room > 0 {
+			room--
+			ops = append(ops, keepFormer(view, subject, was, now))
+		}
+		changes = append(changes, record.Change{By: record.Author("alias: " + target.String()), Ops: ops})
 	}
 	return changes
+}
+
+// roomForFormer returns the number of further targets whose addresses may be kept for an undo.
+func roomForFormer(view View) int {
+	if v, ok := view.(interface{ Level() uint16 }); !ok || v.Level() < record.Level13 {
+		return 0
+	}
+
+	room := maxFormer
+	for subject := range view.Observations() {
+		if strings.HasSuffix(string(subject), record.FormerSuffix) {
+			room--
+		}
+	}
+	return room
+}
+
+// keepFormer returns the op that keeps the last observation of a target for an undo.
+func keepFormer(view View, subject record.Subject, last record.Observation, now time.Time) record.Op {
+	subject += record.FormerSuffix
+	last.Until = now.Add(formerLifetime).Unix()
+	if earlier, ok := view.Observation(subject); ok {
+		return record.Observe(subject, &earlier, &last)
+	}
+	return record.Observe(subject, nil, &last)
 }
 
 // propose proposes changes. It returns the reason of the first refusal.

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"log/slog"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -279,4 +280,28 @@ func TestOnlyRelatedChangesRepeatLookups(t *testing.T) {
 	w.Must(storetest.Op(t, record.OpReplaceRRset, "lb.example.org. 60 A 192.0.2.4"))
 	f.step(t, now)
 	assert.Equal(t, "192.0.2.4", w.addresses("www.example.org."), "after a change behind the CNAME record")
+}
+
+func TestUnusedAddressesOfAViewRemainForAnUndoUntilTheyExpire(t *testing.T) {
+	s := storetest.NewAt(t, record.Level13)
+	observed := record.Observation{Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.1")}}
+	s.Must(record.Observe("lb.test.", nil, &observed), record.Observe("lb.test. view=office", nil, &observed))
+	start := time.Now()
+
+	subjectsAfter := func(age time.Duration) []record.Subject {
+		before := s.View()
+		defer before.Close()
+		view := testView{View: before, w: &testStore{observations: maps.Collect(before.Observations())}}
+		for _, change := range deleteUnused(view, nil, start.Add(age)) {
+			s.Must(change.Ops...)
+		}
+
+		after := s.View()
+		defer after.Close()
+		return slices.Collect(maps.Keys(maps.Collect(after.Observations())))
+	}
+
+	assert.Equal(t, []record.Subject{"lb.test. view=office former"}, subjectsAfter(0))
+	assert.Len(t, subjectsAfter(formerLifetime-time.Second), 1)
+	assert.Empty(t, subjectsAfter(formerLifetime))
 }

@@ -349,7 +349,7 @@ func (rg *rrsetGenerator) generateForView(
 	case rg.level < record.AliasAudiencesLevel:
 		return
 	default: // the target of the ALIAS has not been resolved for this view yet
-		m.Common = rg.addressesInView(z, name, v.View)
+		m.Common = rg.keptInView(z, name, v)
 	}
 
 	addresses.ShareSets(m.Shares, v.View, func(view string, t record.Type, data [][]byte) {

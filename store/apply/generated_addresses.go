@@ -282,6 +282,9 @@ func (rg *rrsetGenerator) generateAddresses(z *zoneState, owner record.Name, nam
 	m, known := addresses.Generate(rg.source(z, "", source, set.First()), rg.observations.observed)
 	if !known {
 		rg.restoreAddresses(z, name)
+		if !z.isLoad() { // a load serves its own addresses as it lists them
+			return rg.serveKept(z, owner, name, ttl)
+		}
 		return rg.ensureNameExists(z, owner, name, ttl)
 	}
 

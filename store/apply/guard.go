@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/eider-dns/eider/store/addresses"
 	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/names"
@@ -95,6 +96,9 @@ func (gr *guardRules) check(z *zoneState, writes []undoEntry) error {
 	if err := gr.checkNewCuts(z, g, writes); err != nil {
 		return err
 	}
+	if err := gr.checkNewAliases(z, g, writes); err != nil {
+		return err
+	}
 
 	changes := gr.changedRRsets(z, writes)
 	if err := gr.checkRequiredSets(z, g, writes, &changes); err != nil || g.Removals == 0 {
@@ -130,6 +134,55 @@ func (gr *guardRules) checkRequiredSets(z *zoneState, g *record.Guard, writes []
 		}
 	}
 	return nil
+}
+
+// checkNewAliases refuses a new ALIAS that will remove a required address. The name keeps that until the
+// target is resolved, and no guard stops the cluster's change then.
+func (gr *guardRules) checkNewAliases(z *zoneState, g *record.Guard, writes []undoEntry) error {
+	if gr.level < guardedAliasLevel || !gr.ch.enforces(record.OverrideGuards) {
+		return nil
+	}
+
+	for i := range g.Keeps {
+		k := &g.Keeps[i]
+		name := k.Under(z.apex)
+		if name == "" || !gr.aliasWillRemove(z, name.Key(), k.Types) {
+			continue
+		}
+
+		key := layout.AppendSet(nil, layout.Source, z.id, name.Key(), record.TypeAlias)
+		if !z.isNew() && !slices.ContainsFunc(writes, func(u undoEntry) bool { return bytes.Equal(u.key, key) }) {
+			continue
+		}
+
+		err := gr.ch.violate(guardViolation(z, k.Text, name), record.ReasonGuardKeeps, z.apex, k.Text, guardAuthor(g.By), name)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// aliasWillRemove reports whether a name has one of the types only until its ALIAS gets the addresses of
+// a target in this cluster.
+func (gr *guardRules) aliasWillRemove(z *zoneState, name []byte, types []record.Type) bool {
+	source, set := gr.rrsets.sourceAt(z, name)
+	if source != record.TypeAlias || !gr.hasAny(z.id, name, types) {
+		return false
+	}
+
+	targetKey := record.Name(set.First()).Key()
+	targetZone, isLocal := names.ZoneIn(gr.tree.Root, targetKey)
+	if !isLocal || !gr.hasAny(targetZone.ID, targetKey, addresses.Types[:]) {
+		return false
+	}
+
+	return !slices.ContainsFunc(types, func(t record.Type) bool {
+		if t.Address() {
+			return names.SetIn(gr.tree.Root, targetZone.ID, targetKey, t) != nil
+		}
+		return names.SetIn(gr.tree.Root, z.id, name, t) != nil
+	})
 }
 
 // hadAny reports whether the writes or new content have replaced an RRset of one of the types.

@@ -53,4 +53,6 @@ const (
 	foreignParentLevel = record.Level13 // the DS records in a zone of another signer are not the cluster's
 	keyTTLWarningLevel = record.Level13 // a TTL that the signer overrides causes a warning
 	boundReleaseLevel  = record.Level13 // the release of a catalog ends when its NOTIFY targets change
+	keptAddressesLevel = record.Level13 // the addresses of an unresolved ALIAS get its TTL, and return to a view with an undo
+	guardedAliasLevel  = record.Level13 // a new ALIAS breaks a guard if its local target lacks the required address
 )

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"bytes"
+	"strings"
 
 	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/layout"
@@ -54,6 +55,10 @@ func (ot *observationTable) observe(op *record.Op) error {
 
 // checkObservation refuses an invalid subject, and a value that does not suit it.
 func (ot *observationTable) checkObservation(subject record.Subject, value []byte) error {
+	if ot.level >= keptAddressesLevel {
+		subject = record.Subject(strings.TrimSuffix(string(subject), record.FormerSuffix))
+	}
+
 	_, _, aliasTarget, err := subject.Split()
 	if ot.level >= record.AliasAudiencesLevel {
 		if alias, _, ok := subject.Alias(); ok {

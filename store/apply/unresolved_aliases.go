@@ -2,6 +2,7 @@ package apply
 
 import (
 	"bytes"
+	"net/netip"
 
 	"github.com/eider-dns/eider/store/addresses"
 	"github.com/eider-dns/eider/store/layout"
@@ -60,7 +61,46 @@ func (rg *rrsetGenerator) keepAddresses(s rrsetRef, alias record.Set, previousID
 			rg.put(layout.AppendSet(nil, layout.RRset, s.z.id, s.name, t), appendUnsigned(nil, previous, owner, t))
 		}
 	}
-	return rg.ensureNameExists(s.z, owner, s.name, alias.TTL())
+	return rg.serveKept(s.z, owner, s.name, alias.TTL())
+}
+
+// serveKept gives the addresses that an unresolved ALIAS keeps its TTL, and makes its name exist.
+func (rg *rrsetGenerator) serveKept(z *zoneState, owner record.Name, name []byte, ttl uint32) error {
+	for _, t := range addresses.Types {
+		kept := names.SetIn(rg.tree.Root, z.id, name, t)
+		if rg.level < keptAddressesLevel || kept == nil || kept.TTL() == ttl {
+			continue
+		}
+
+		tg := target{z: z, owner: owner, name: name, t: t, ttl: ttl, lenient: true}
+		if err := rg.rrsets.write(tg, cloneRData(kept), nil, replaceRecords); err != nil {
+			return err
+		}
+	}
+	return rg.ensureNameExists(z, owner, name, ttl)
+}
+
+// keptInView returns the addresses of an unresolved ALIAS in a view: the last ones of its target if an
+// undo brings it back, and otherwise those that the view has at its name.
+func (rg *rrsetGenerator) keptInView(z *zoneState, name []byte, alias *record.InView) []netip.Addr {
+	current := rg.addressesInView(z, name, alias.View)
+	if !rg.ch.restoring || rg.level < keptAddressesLevel {
+		return current
+	}
+
+	former, known := addresses.Generate(rg.source(z, alias.View, alias.Type, alias.RData),
+		func(s record.Subject) (record.Observation, bool) {
+			return rg.observations.observed(s + record.FormerSuffix)
+		})
+	if !known {
+		return current
+	}
+
+	before, _ := recordsOf(rg.valueBefore(layout.AppendSet(nil, layout.Source, z.id, name, record.TypeView)))
+	if existed := len(record.WithoutInViews(before, [][]byte{alias.RDataOf()})) < len(before); existed {
+		return current
+	}
+	return former.Common
 }
 
 // keepAddressesInViews is keepUnresolved for the VIEW records of a name.

@@ -42,7 +42,8 @@ const (
 	Level12 = 12
 	// Level13 (1.5.0) extends the signing state with what is known about the DS records at the parent.
 	// Generated DS records of removed keys do not return, and the deletion of a zone leaves a parent
-	// with the signatures of another signer unchanged.
+	// with the signatures of another signer unchanged. The addresses that an unresolved ALIAS keeps get
+	// its TTL, and return to a view with an undo. Guards consider the local target of a new ALIAS.
 	Level13 = 13
 
 	latestLevel = Level13

@@ -189,6 +189,10 @@ func SubjectOfAlias(target Name, a Audience) Subject {
 	return s
 }
 
+// FormerSuffix follows the subject for the target of an ALIAS that a view no longer has, from Level13 on.
+// Only an undo uses these addresses, which the history lacks.
+const FormerSuffix = " former"
+
 // Alias is the inverse of SubjectOfAlias. ok is false if the subject is an address.
 func (s Subject) Alias() (target Name, a Audience, ok bool) {
 	text, zone, hasZone := strings.Cut(string(s), zoneOption)
