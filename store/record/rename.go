@@ -28,6 +28,10 @@ func RDataUnder(t Type, rdata []byte, from, to Name) (out []byte) {
 		return v.RDataOf()
 	}
 
+	if t == TypePool {
+		return poolUnder(rdata, from, to)
+	}
+
 	fields := t.layout()
 	if t == TypeAlias {
 		fields = TypeCNAME.layout()
@@ -56,4 +60,13 @@ func RDataUnder(t Type, rdata []byte, from, to Name) (out []byte) {
 		rdata = rdata[n:]
 	}
 	return append(out, rdata...)
+}
+
+// poolUnder renames the host in the health check of a valid POOL, unless the result is no host name.
+func poolUnder(rdata []byte, from, to Name) []byte {
+	pool, _ := ParsePool(string(rdata))
+	if host, err := ParseName(pool.Check.Name); err == nil && pool.Check.Name != "" {
+		_ = pool.Check.parseOption("name", host.Under(from, to).String())
+	}
+	return []byte(pool.String())
 }

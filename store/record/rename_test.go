@@ -30,6 +30,8 @@ func TestRDataUnder(t *testing.T) {
 			"after strings", TypeNAPTR, join("\x00\x01\x00\x01", "\x01u", "\x01e", "\x00", inside),
 			join("\x00\x01\x00\x01", "\x01u", "\x01e", "\x00", moved),
 		},
+		{"a health check", TypePool, join("192.0.2.1 check=https:/ name=old.test"), join("192.0.2.1 check=https:/ name=new.example")},
+		{"a pool without a check", TypePool, join("192.0.2.1"), join("192.0.2.1")},
 		{"no names", TypeA, join("\x01\x02\x03\x04"), join("\x01\x02\x03\x04")},
 		{"invalid rdata", TypeMX, join("\x00"), nil},
 	} {

@@ -1,0 +1,61 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// restoreAliasesOfViews gives the unresolved ALIAS records of views the addresses that they had in the
+// backup. A load carries such addresses only outside of views.
+func (r *zoneSteps) restoreAliasesOfViews(ctx context.Context) error {
+	var changes []record.Change
+	for _, zone := range r.zones {
+		for source := range r.view.AddressSourcesOf(zone.Zone) {
+			if source.Type != record.TypeAlias || source.View == "" {
+				continue
+			}
+			if ops := r.keptAddressOps(zone, source); ops != nil {
+				changes = append(changes, record.Change{Ops: ops})
+			}
+		}
+	}
+
+	const batchSize = 64
+	for batch := range slices.Chunk(changes, batchSize) {
+		err := r.retryWithoutLeader(ctx, func() error {
+			_, err := r.forceProposer().Propose(ctx, batch) // a refusal means that the target is resolved
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("addresses of ALIAS records in views: %w", err)
+		}
+	}
+	return nil
+}
+
+// keptAddressOps returns the ops that generate the saved addresses of an ALIAS, or nil if it has none. The
+// observation exists only within their change, so no other name gets these addresses.
+func (r *zoneSteps) keptAddressOps(zone *savedZone, alias store.AddressSource) []record.Op {
+	var saved record.Observation
+	sets, _ := r.view.InView(zone.ID, alias.Owner.Key(), alias.View, nil)
+	for _, set := range sets {
+		for it := set.Set.Data(); set.Type.Address() && it.Next(); {
+			address, _ := netip.AddrFromSlice(it.RData())
+			saved.Addresses = append(saved.Addresses, address)
+		}
+	}
+
+	name := alias.Owner.Under(zone.originalName, zone.Apex)
+	target := record.Name(alias.RData).Under(zone.originalName, zone.Apex)
+	if len(saved.Addresses) == 0 || name == "" || target == "" {
+		return nil
+	}
+
+	subject := record.SubjectOfAlias(target, record.Audience{View: alias.View})
+	return []record.Op{record.Observe(subject, nil, &saved), record.Remake(zone.Apex, name), record.Observe(subject, &saved, nil)}
+}
