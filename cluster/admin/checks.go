@@ -97,7 +97,7 @@ func (s *poolOps) drainedAddressNote(address netip.Addr) string {
 		notes = append(notes, fmt.Sprintf(format, drained, phrase.ListFirst(served[drained], maxNames, ", ")))
 	}
 	if emptied := details.EmptiedByDrain(address); len(emptied) > 0 {
-		notes = append(notes, fmt.Sprintf("no %s record is left in the pool of %s",
+		notes = append(notes, fmt.Sprintf("no %s record is left for %s",
 			addresses.TypeOf(address), phrase.ListFirst(emptied, maxNames, ", ")))
 	}
 	return phrase.ListFirst(notes, maxNames, "; ")

@@ -151,8 +151,7 @@ func readResponse(conn net.Conn, c *record.Check) (out Outcome, location string)
 	in := bufio.NewReader(io.LimitReader(conn, maxResponse))
 	request := &http.Request{Method: http.MethodGet}
 	response, err := http.ReadResponse(in, request)
-	for err == nil && response.StatusCode < 200 && response.StatusCode != http.StatusSwitchingProtocols {
-		// It was an interim response (RFC 9110 section 15.2).
+	for err == nil && awaitsFinalResponse(c, response.StatusCode) {
 		response, err = http.ReadResponse(in, request)
 	}
 	if err != nil {
@@ -177,6 +176,14 @@ func readResponse(conn net.Conn, c *record.Check) (out Outcome, location string)
 		return timedOut, ""
 	}
 	return textMissing, location
+}
+
+// awaitsFinalResponse reports whether a status is that of an interim response (RFC 9110 section 15.2), and
+// does not decide the check.
+func awaitsFinalResponse(c *record.Check, status int) bool {
+	isInterim := status < http.StatusOK && status != http.StatusSwitchingProtocols
+	isWanted := c.AcceptsStatus(status) && c.To < http.StatusOK
+	return isInterim && !isWanted
 }
 
 // hostHeader returns the Host header of the first request. It omits the default port.

@@ -131,3 +131,9 @@ func TestCheckFollowsRedirects(t *testing.T) {
 		})
 	}
 }
+
+func TestInterimResponseDecidesOnlyACheckThatAsksForIt(t *testing.T) {
+	assert.False(t, awaitsFinalResponse(&record.Check{From: 103, To: 103}, 103))
+	assert.True(t, awaitsFinalResponse(&record.Check{From: 100, To: 399}, 103))
+	assert.True(t, awaitsFinalResponse(&record.Check{}, 103))
+}

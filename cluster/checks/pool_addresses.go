@@ -172,9 +172,10 @@ func (c *Checker) CheckCapacity(p *record.Pool) error {
 	}
 	for _, group := range p.Groups {
 		for _, a := range group {
-			if _, known := state.namesBySubject[record.SubjectOf(a, &p.Check)]; !known {
-				return fmt.Errorf("the limit of %d addresses with health checks is reached; let names share addresses and checks",
-					MaxChecks)
+			_, known := state.namesBySubject[record.SubjectOf(a, &p.Check)]
+			if !known && findRange(documentationRanges, a) == nil {
+				return fmt.Errorf("%d addresses have health checks, and the limit is %d; let names share addresses and checks",
+					len(state.targets), MaxChecks)
 			}
 		}
 	}
@@ -207,7 +208,7 @@ func (c *Checker) ServedDespiteDrain(a netip.Addr) map[netip.Addr][]string {
 	for _, name := range state.namesByAddress[a] {
 		for i, p := range state.pools[name] {
 			for _, drained := range state.servedDespiteDrain(p, a) {
-				served[drained] = append(served[drained], state.label(name, i))
+				served[drained] = append(served[drained], state.labelsWithAliases(name, i)...)
 			}
 		}
 	}
@@ -243,7 +244,7 @@ func (state *poolState) afterDrain(a netip.Addr) func(record.Subject) (record.Ob
 	}
 }
 
-// EmptiedByDrain returns the sorted names whose pools serve no address of its family once an address is drained.
+// EmptiedByDrain returns the sorted names that get no address of its family once an address is drained.
 func (c *Checker) EmptiedByDrain(a netip.Addr) (names []string) {
 	state := c.currentState()
 	if state == nil {
@@ -255,7 +256,7 @@ func (c *Checker) EmptiedByDrain(a netip.Addr) (names []string) {
 		for i, p := range state.pools[name] {
 			served := addresses.OfPool(record.LatestLevel(), &p.source, state.afterDrain(a))
 			if slices.Contains(p.addresses, a) && !slices.ContainsFunc(served, isOfFamily) {
-				names = append(names, state.label(name, i))
+				names = append(names, state.labelsWithAliases(name, i)...)
 			}
 		}
 	}

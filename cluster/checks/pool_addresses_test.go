@@ -44,3 +44,21 @@ func TestAliasTargetIsNotListedAsAddress(t *testing.T) {
 	assert.Equal(t, "9.9.9.9", got[0].Address)
 	assert.Equal(t, "9.9.9.10", got[1].Address)
 }
+
+func TestOnlyProbedAddressesNeedCapacity(t *testing.T) {
+	full := &poolIndex{targets: map[uint64]*checkTarget{}}
+	for key := range uint64(MaxChecks + 1) {
+		full.targets[key] = nil
+	}
+	var c Checker
+	c.state.Store(&poolState{poolIndex: full})
+
+	check := func(text string) error {
+		pool, err := record.ParsePool(text)
+		require.NoError(t, err)
+		return c.CheckCapacity(&pool)
+	}
+
+	assert.NoError(t, check("192.0.2.1 check=tcp:80"))
+	assert.ErrorContains(t, check("10.0.0.1 check=tcp:80"), "10001 addresses")
+}

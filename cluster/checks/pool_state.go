@@ -63,6 +63,7 @@ type poolIndex struct {
 	namesByAliasTarget map[record.Subject][]poolName // by ALIAS target
 	pools              map[poolName][]*parsedPool    // one for all clients, and one for each view; empty with only ALIAS records
 	views              map[poolPosition]string       // of the pools that belong to a DNS view
+	aliases            map[nameInView][]record.Name  // names with an ALIAS, by its view and its target in lower case
 }
 
 // poolPosition identifies a pool in poolIndex.pools.
@@ -71,12 +72,33 @@ type poolPosition struct {
 	index int
 }
 
+// nameInView is a name in a DNS view, or outside of views.
+type nameInView struct {
+	name record.Name
+	view string
+}
+
+// String returns the name as users write it.
+func (n nameInView) String() string {
+	if n.view != "" {
+		return n.name.WithoutDot() + "@" + n.view
+	}
+	return n.name.String()
+}
+
 // label returns the name of a pool as users write it, with its view.
 func (x *poolIndex) label(name poolName, index int) string {
-	if view := x.views[poolPosition{name, index}]; view != "" {
-		return name.owner.WithoutDot() + "@" + view
+	return nameInView{name.owner, x.views[poolPosition{name, index}]}.String()
+}
+
+// labelsWithAliases returns the label of a pool, and those of the ALIAS records in its view that name it.
+func (x *poolIndex) labelsWithAliases(name poolName, index int) []string {
+	view := x.views[poolPosition{name, index}]
+	labels := []string{x.label(name, index)}
+	for _, alias := range x.aliases[nameInView{name.owner.Lower(), view}] {
+		labels = append(labels, nameInView{alias, view}.String())
 	}
-	return name.owner.String()
+	return labels
 }
 
 // checkTarget is an address with a health check.
@@ -132,6 +154,7 @@ func (p poolCache) buildIndex(v View) *poolIndex {
 		namesByAliasTarget: map[record.Subject][]poolName{},
 		pools:              map[poolName][]*parsedPool{},
 		views:              map[poolPosition]string{},
+		aliases:            map[nameInView][]record.Name{},
 	}
 
 	for _, pool := range p {
@@ -140,6 +163,9 @@ func (p poolCache) buildIndex(v View) *poolIndex {
 	v.Makers(func(m AddressSource) bool {
 		name := poolName{m.Zone, m.Owner}
 		if m.Type != record.TypePool {
+			inView := nameInView{record.Name(m.RData).Lower(), m.View}
+			out.aliases[inView] = append(out.aliases[inView], m.Owner)
+
 			target := record.SubjectOfTarget(record.Name(m.RData))
 			out.namesByAliasTarget[target] = appendName(out.namesByAliasTarget[target], name)
 			if out.pools[name] == nil {
