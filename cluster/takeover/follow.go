@@ -55,6 +55,9 @@ func (t *Importer) planFollowing(ctx context.Context) {
 			task.staysBecause = "a transfer would lose its views, pools or ALIAS records; make changes on both servers"
 		case task.zone.Converted != "":
 			task.staysBecause = "a transfer would undo the conversion of its " + task.zone.Converted + "; make changes on both servers"
+		case task.mayGetLostVersion(members.Nodes, t.Follow):
+			task.staysBecause = "the nodes might transfer it from a view that is not imported; make changes on both servers or, " +
+				"if they are in no such view: " + suggest.Command("eider zone set %v primaries=%v", task.zone.Apex, t.Follow)
 		case task.zone.Unsigned:
 			task.staysBecause = "a transfer would bring its signatures back; make changes on both servers"
 		case slices.Contains(task.zone.Settings, "catalog="+record.CatalogProducer):
@@ -64,10 +67,33 @@ func (t *Importer) planFollowing(ctx context.Context) {
 		case task.exists && !t.hasSameRecords(ctx, task):
 			task.staysBecause = "it has other records in the cluster; to discard them: " +
 				suggest.Command("eider zone set %v primaries=%v", task.zone.Apex, t.Follow)
+		case task.exists && t.hasUnservedRecords(ctx, task):
+			task.staysBecause = "the old server does not serve all records of its file; reload it there or, to discard them: " +
+				suggest.Command("eider zone set %v primaries=%v", task.zone.Apex, t.Follow)
 		default:
 			task.follows = true
 		}
 	}
+}
+
+// mayGetLostVersion reports whether the old server might send a node another version than the imported one.
+func (t *task) mayGetLostVersion(nodes []cluster.Member, old secondary.Primary) bool {
+	if t.zone.LostClients == nil {
+		return false
+	}
+
+	servesOther := len(t.differences) > 0                // in its serial or its keys
+	if servesOther || old.Key != "" || len(nodes) == 0 { // a key may select any view
+		return true
+	}
+
+	return slices.ContainsFunc(nodes, func(node cluster.Member) bool {
+		address, err := netip.ParseAddrPort(node.Address)
+		from := address.Addr()
+		to := old.Addr.Addr()
+		isSource := err == nil && from.Is4() == to.Is4() && from.IsLoopback() == to.IsLoopback()
+		return !isSource || t.zone.LostClients.Contains(from)
+	})
 }
 
 // isHiddenFrom reports whether a zone exists only in some views, and none of its rules admits a node. key
@@ -104,6 +130,42 @@ func (t *Importer) hasSameRecords(ctx context.Context, existing *task) bool {
 
 	generated, err := t.Node.GeneratedContent(ctx, here)
 	return err == nil && sumRecords(here, generated.Records) == sumRecords(there, generated.Records)
+}
+
+// hasUnservedRecords reports whether the file of a zone has records that the old server has not loaded yet.
+// It is false if this host cannot tell.
+func (t *Importer) hasUnservedRecords(ctx context.Context, existing *task) bool {
+	if existing.served == nil || record.SerialLess(existing.Serial, existing.served.serial) {
+		return false
+	}
+
+	// A database needs no reload. With rules for queries, this host may get another view than the nodes.
+	if existing.zone.File == "" || slices.ContainsFunc(existing.zone.Rules, func(r access.Rule) bool { return r.Allow == access.Query }) {
+		return false
+	}
+
+	served, transferErr := t.transfer(ctx, existing.zone.Apex)
+	src, srcErr := existing.source(ctx, t.Lenient)
+	file, fileErr := readUnsigned(src)
+	return errors.Join(transferErr, srcErr, fileErr) == nil && lacksRecords(served, file)
+}
+
+// lacksRecords reports whether a zone lacks a record of another version, apart from the SOA record.
+func lacksRecords(zone, other *draft.Content) bool {
+	var present draft.RecordSet
+	for set := range zone.RRsets() {
+		for _, data := range set.Data {
+			present.Add(set.Owner, set.Type, data)
+		}
+	}
+
+	for set := range other.RRsets() {
+		isMissing := func(data []byte) bool { return !present.Has(set.Owner, set.Type, data) }
+		if set.Type != record.TypeSOA && slices.ContainsFunc(set.Data, isMissing) {
+			return true
+		}
+	}
+	return false
 }
 
 // readUnsigned returns a zone as a load would store it, without its serial and the results of signing.

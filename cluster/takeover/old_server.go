@@ -14,6 +14,9 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
+	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/nameserver/tsig"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -102,6 +105,20 @@ func (t *Importer) followKey(ctx context.Context) client.Key {
 		return client.Key{}
 	}
 	return key
+}
+
+// transfer returns a zone as Follow transfers it to this host.
+func (t *Importer) transfer(ctx context.Context, apex record.Name) (*draft.Content, error) {
+	source := secondary.Client{Primary: t.Follow}
+	if key := t.followKey(ctx); key.Name != "" {
+		algorithm, minMAC, algorithmErr := tsig.ParseAlgorithm(key.Algorithm)
+		secret, secretErr := tsig.ParseSecret(key.Secret)
+		if err := cmp.Or(algorithmErr, secretErr); err != nil {
+			return nil, err
+		}
+		source.Key = &tsig.Key{Name: t.Follow.Key.Lower(), Algorithm: algorithm, MinMAC: minMAC, Secret: secret}
+	}
+	return source.AXFR(ctx, apex)
 }
 
 // oldServerConn sends queries over one TCP connection. A connection for each would exhaust the ports of

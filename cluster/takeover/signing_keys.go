@@ -146,7 +146,8 @@ func (t *Importer) findKeys(task *task) ([]dnssec.Key, *keyUse, error) {
 
 		// Without a common key, this is another server or view. A zone cannot follow that one.
 		isTransferable := task.merged == nil && !task.hasLocal && task.zone.Converted == ""
-		mayFollow := t.Follow.Addr.IsValid() && isTransferable && !task.zone.Secondary()
+		hasOneSource := !task.zone.Secondary() && task.zone.LostClients == nil
+		mayFollow := t.Follow.Addr.IsValid() && isTransferable && hasOneSource
 		if err != nil || mayFollow {
 			return keys, &served.keyUse, err
 		}

@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/takeover/plan"
@@ -66,6 +67,8 @@ type reader struct {
 	rulesByKey   map[ruleKey][]access.Rule
 	catalogZones map[record.Name]statement
 	refusedKeys  map[record.Name]bool // keys that grant no access, in lower case
+
+	destinationViews []destinationView // only if merged
 
 	viewClients clientFilter     // clients that reach the zones
 	viewAt      plan.Location    // location of the view
@@ -195,6 +198,9 @@ func (r *reader) read(all []statement) error {
 		r.closed |= r.checkOptions(view.block(), "view")
 		zones = append(zones, r.viewZones(views, view, global)...)
 	}
+	if r.merged {
+		r.findDestinationViews(views[:slices.Index(views, view)])
+	}
 
 	r.findCatalogs(enclosing)
 	added, err := r.addedZones(enclosing)
@@ -205,6 +211,10 @@ func (r *reader) read(all []statement) error {
 		if err := r.addZone(z.statement, z.enclosing); err != nil {
 			return err
 		}
+	}
+
+	if err := r.addLocalMembers(enclosing); err != nil {
+		return err
 	}
 
 	r.dropControlKeys(all)
@@ -273,17 +283,4 @@ func (r *reader) define(s *statement) bool {
 		return false
 	}
 	return true
-}
-
-// findCatalogs records the zones listed in catalog-zones.
-func (r *reader) findCatalogs(in *scope) {
-	s := in.find("catalog-zones")
-	if s == nil {
-		return
-	}
-	for _, c := range s.block() {
-		if apex, err := record.ParseName(c.text(1)); err == nil {
-			r.catalogZones[apex.Lower()] = c
-		}
-	}
 }

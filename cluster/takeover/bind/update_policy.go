@@ -16,7 +16,7 @@ import (
 // the zone.
 func (r *reader) updateRules(apex record.Name, in *scope) []access.Rule {
 	policy := in.statements["update-policy"]
-	_, clients := r.queryClients(in)
+	_, clients := r.queryClients(in, r.zoneClients(apex, in, queryOptions, updateOptions))
 	if policy == nil {
 		if s := in.find("allow-update"); s != nil {
 			return r.allow(s, access.Update, clients)

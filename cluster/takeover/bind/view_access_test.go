@@ -84,7 +84,7 @@ func TestViewByDestinationClosesLaterViews(t *testing.T) {
 
 	text := planText(t, conf, plan.Options{})
 
-	assert.Contains(t, text, "inner.test. z\n  --prefix 255.255.255.255/32 --allow query\n")
+	assert.Contains(t, text, "inner.test. z\n  --prefix 255.255.255.255/32 --allow query --hidden\n")
 }
 
 func TestViewByDestinationLeavesAnEqualViewOpen(t *testing.T) {
@@ -96,6 +96,7 @@ func TestViewByDestinationLeavesAnEqualViewOpen(t *testing.T) {
 		isClosed           bool
 	}{
 		{name: "equal zones", file: "z"},
+		{name: "other secondaries", option: "allow-transfer { 10/8; };", file: "z"},
 		{name: "another file", file: "inner", isClosed: true},
 		{name: "another access list", option: "allow-query { 10/8; };", file: "z", isClosed: true},
 	}
@@ -145,4 +146,45 @@ func TestViewsThatShareAFileKeepTheirNotifyTargets(t *testing.T) {
 		view public { zone "z.test" { type master; file "z"; also-notify { 192.0.2.7; }; }; };`
 
 	assert.Contains(t, planText(t, conf, plan.Options{}), "notify=192.0.2.7,10.0.0.7\n")
+}
+
+func TestViewByDestinationClosesOnlyTheZonesThatDiffer(t *testing.T) {
+	const conf = `options { allow-transfer { any; }; allow-update { any; }; };
+		view public { match-destinations { 192.0.2.1; }; zone "z.test" { type master; file "z"; }; };
+		view office { zone "z.test" { type primary; file "z"; }; zone "inner.test" { type master; file "z"; }; };`
+
+	text := planText(t, conf, plan.Options{})
+
+	assert.Contains(t, text, "inner.test. z\n  --prefix 255.255.255.255/32 --allow query --hidden\n")
+	for _, operation := range []string{"query", "transfer", "update"} {
+		assert.Equal(t, 1, strings.Count(text, "--allow "+operation), text)
+	}
+}
+
+func TestMembersOfALocalCatalogBecomeSecondaryZones(t *testing.T) {
+	tests := []struct {
+		name, property string
+		want           map[string][]string
+	}{
+		{name: "a plain catalog", want: map[string][]string{"member.test.": {"primaries=192.0.2.1"}}},
+		{name: "a restricted member", property: "allow-query.ext.m.zones APL 1:10.0.0.0/8\n", want: map[string][]string{}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			dir := plantest.Write(t, map[string]string{
+				"named.conf": `options { catalog-zones { zone "c.test" default-primaries { 192.0.2.1; } in-memory yes; }; };
+					zone "c.test" { type primary; file "DIR/c"; };`,
+				"c": "$TTL 60\n@ SOA . . 1 2 3 4 5\n@ NS invalid.\nversion TXT 2\nm.zones PTR member.test.\n" + tt.property,
+			})
+
+			p, err := Read(filepath.Join(dir, "named.conf"), plan.Options{})
+
+			require.NoError(t, err)
+			members := map[string][]string{}
+			for _, z := range p.Zones[1:] {
+				members[z.Apex.String()] = z.Settings
+			}
+			assert.Equal(t, tt.want, members)
+		})
+	}
 }

@@ -60,13 +60,13 @@ func (r *reader) readAllViews(all []statement, views []*statement, global *scope
 			At:       v.at,
 			Name:     o.View,
 			Clients:  plan.UnsignedClients(sub.viewClients.list),
-			Resolves: allowsRecursion(newScope(v.block(), global)),
+			Resolves: allowsRecursion(newScope(v.block(), global)) && sub.earlierViewsResolve(),
 		}
 		switch {
 		case r.dependsOn(v, "match-destinations"):
 			parts[i].Clients = plan.UnsignedClients(nil)
 			sub.plan.NotImported(v.at, hintSeparateViews,
-				"view %q is selected by the server's address, so its clients are also denied access to later views that differ", o.View)
+				"view %q is selected by the server's address, so its clients get only those zones of later views that it has, too", o.View)
 		case r.dependsOn(v, "match-recursive-only"):
 			parts[i].Clients = plan.UnsignedClients(nil)
 			sub.plan.NotImported(v.at, hintSeparateViews,
@@ -117,13 +117,9 @@ func (r *reader) computeViewClients(global *scope, views []*statement, view *sta
 	for _, v := range views {
 		in := newScope(v.block(), nil)
 		clients, _ := r.splitRegions(in.find("match-clients"))
-		var fallsThrough bool
-		if r.merged {
-			// Any client can clear the RD flag, but it may be unable to reach another address of the server.
-			fallsThrough = r.dependsOn(v, "match-recursive-only") ||
-				(r.dependsOn(v, "match-destinations") && r.servesAllOf(v, view, views))
-		} else {
-			fallsThrough = r.ignored(in, "match-destinations", "match-recursive-only")
+		fallsThrough := r.ignored(in, "match-destinations", "match-recursive-only")
+		if r.merged { // see destinations.go
+			fallsThrough = r.dependsOn(v, "match-recursive-only") || r.dependsOn(v, "match-destinations")
 		}
 
 		switch {
@@ -147,22 +143,6 @@ func (r *reader) computeViewClients(global *scope, views []*statement, view *sta
 			return
 		}
 	}
-}
-
-// servesAllOf reports whether a view has all zones of a later one, with the same files and access
-// lists. The later view then reveals nothing new to its clients.
-func (r *reader) servesAllOf(view, later *statement, views []*statement) bool {
-	if newScope(later.block(), r.global).find("allow-new-zones") != nil {
-		return false // the configuration does not list all zones
-	}
-
-	served := map[string]bool{}
-	for _, z := range r.viewZones(views, view, r.global) {
-		served[z.definition()] = true
-	}
-
-	isMissing := func(z scopedZone) bool { return !served[z.definition()] }
-	return !slices.ContainsFunc(r.viewZones(views, later, r.global), isMissing)
 }
 
 // ignored reports whether one of the statements is present and listed in --ignore.
@@ -205,17 +185,6 @@ type scopedZone struct {
 	enclosing *scope
 }
 
-// definition returns the text of the zone statement, and of the access lists that it inherits.
-func (z scopedZone) definition() string {
-	texts := []string{statementText(z.statement)}
-	for _, option := range []string{"allow-query", "allow-query-on", "allow-transfer", "allow-update", "allow-notify"} {
-		if s := z.enclosing.find(option); s != nil {
-			texts = append(texts, statementText(s))
-		}
-	}
-	return strings.Join(texts, "\n")
-}
-
 func findZone(views []*statement, view, name string, global *scope) (scopedZone, bool) {
 	apex, err := record.ParseName(name)
 	for _, v := range views {
@@ -234,17 +203,17 @@ func findZone(views []*statement, view, name string, global *scope) (scopedZone,
 
 // queryClients returns the allow-query statement, if it restricts anything, and the clients that
 // may query the zone.
-func (r *reader) queryClients(in *scope) (*statement, clientFilter) {
+func (r *reader) queryClients(in *scope, clients clientFilter) (*statement, clientFilter) {
 	s := in.find("allow-query")
 	if s == nil || r.isAny(s) {
-		return nil, r.viewClients
+		return nil, clients
 	}
-	return s, r.viewClients.and(statementText(s), r.elements(s))
+	return s, clients.and(statementText(s), r.elements(s))
 }
 
 // queryRules returns the rules for queries, or nil if all clients may query the zone.
-func (r *reader) queryRules(in *scope) []access.Rule {
-	s, clients := r.queryClients(in)
+func (r *reader) queryRules(in *scope, clients clientFilter) []access.Rule {
+	s, clients := r.queryClients(in, clients)
 	if rules, ok := r.rules["query "+clients.text]; ok {
 		return rules
 	}

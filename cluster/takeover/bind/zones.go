@@ -50,9 +50,6 @@ func (r *reader) addZone(s *statement, parent *scope) error {
 		if !r.setContent(&z, in) {
 			return nil
 		}
-		if _, isCatalog := r.catalogZones[apex.Lower()]; isCatalog {
-			r.plan.NotImported(s.at, hint.LocalCatalogInstead, hint.LocalCatalog, apex)
-		}
 	case "secondary", "slave":
 		if !r.setPrimaries(&z, in) {
 			return nil
@@ -99,10 +96,12 @@ func (r *reader) addRules(z *plan.Zone, in *scope) {
 	if !z.Secondary() {
 		z.Rules = append(z.Rules, r.updateRules(z.Apex, in)...)
 	}
-	z.Rules = append(z.Rules, r.transferRules(z, in)...)
-	z.Rules = append(z.Rules, r.queryRules(in)...)
+
+	servers := r.zoneClients(z.Apex, in, queryOptions, transferOptions)
+	z.Rules = append(z.Rules, r.transferRules(z, in, servers)...)
+	z.Rules = append(z.Rules, r.queryRules(in, r.zoneClients(z.Apex, in, queryOptions))...)
 	if n := in.find("allow-notify"); n != nil && z.Secondary() {
-		z.Rules = append(z.Rules, r.allow(n, access.Notify, r.viewClients)...)
+		z.Rules = append(z.Rules, r.allow(n, access.Notify, servers)...)
 	}
 }
 
@@ -274,7 +273,7 @@ func (r *reader) setPrimaries(z *plan.Zone, in *scope) bool {
 		return false
 	}
 	c, ok := r.catalogZones[z.Apex.Lower()]
-	if ok && (len(r.queryRules(in.parent)) > 0 || r.closed&access.Query != 0) {
+	if ok && (len(r.queryRules(in.parent, r.zoneClients(z.Apex, in, queryOptions))) > 0 || r.closed&access.Query != 0) {
 		r.plan.RestrictedMembers(z.At, z.Apex)
 		ok = false
 	}
@@ -284,12 +283,9 @@ func (r *reader) setPrimaries(z *plan.Zone, in *scope) bool {
 			r.plan.NotImported(z.At, hint.MemberSettingsInstead, hint.MemberSettings, z.Apex)
 		}
 
-		for i := range c.words {
-			if w := strings.ToLower(c.words[i].text); w == "default-primaries" || w == "default-masters" {
-				from := statement{at: c.at, words: c.words[i:]}
-				if members := r.formatPrimaries(c.at, r.remotes(&from, 0)); len(members) > 0 {
-					z.Settings = append(z.Settings, "template="+strings.Join(members, ","))
-				}
+		if from := defaultPrimaries(c); from != nil {
+			if members := r.formatPrimaries(c.at, r.remotes(from, 0)); len(members) > 0 {
+				z.Settings = append(z.Settings, "template="+strings.Join(members, ","))
 			}
 		}
 	}
@@ -382,9 +378,9 @@ func (r *reader) notifyTargets(also *statement) string {
 }
 
 // transferRules returns the rules for outgoing zone transfers.
-func (r *reader) transferRules(z *plan.Zone, in *scope) []access.Rule {
+func (r *reader) transferRules(z *plan.Zone, in *scope, clients clientFilter) []access.Rule {
 	if s := in.find("allow-transfer"); s != nil {
-		return r.allow(s, access.Transfer, r.viewClients)
+		return r.allow(s, access.Transfer, clients)
 	}
 	also := in.find("also-notify")
 	if also == nil {
@@ -401,7 +397,7 @@ func (r *reader) transferRules(z *plan.Zone, in *scope) []access.Rule {
 			list = append(list, plan.Match{Set: plan.Addresses(p)})
 		}
 	}
-	return r.buildRules(also, plan.MatchBoth(r.viewClients.list, list), access.Transfer)
+	return r.buildRules(also, plan.MatchBoth(clients.list, list), access.Transfer)
 }
 
 // nzdProgram converts BIND's database of added zones to text.

@@ -28,6 +28,8 @@ remotes:
     remote: [one, two]
 `
 
+const defaultNotify = "without `notify`, Knot DNS sends no NOTIFY; Eider notifies the name servers\n"
+
 func TestRead(t *testing.T) {
 	const signedZone = "zone:\n  - domain: z\n    dnssec-signing: on\n    dnssec-policy: p\npolicy:\n  - id: p\n"
 	for _, tt := range []struct{ rule, text, want string }{
@@ -46,7 +48,7 @@ func TestRead(t *testing.T) {
 			"the first acl that matches decides",
 			"acl:\n  - id: no\n    address: 10.0.0.0-10.127.255.255\n    deny: on\n  - id: yes\n" +
 				"    address: 10.0.0.0/8\n    action: [transfer, notify]\nzone:\n  - domain: z\n    acl: [no, yes]\n",
-			"z. z.zone\n  --prefix 10.128.0.0/9 --allow transfer\n  --prefix 10.128.0.0/9 --allow notify\n",
+			"z. z.zone\n  --prefix 10.128.0.0/9 --allow transfer\n  --prefix 10.128.0.0/9 --allow notify\n~21 " + defaultNotify,
 		},
 		{
 			"updates by name, relative to the zone",
@@ -57,7 +59,7 @@ func TestRead(t *testing.T) {
 		},
 		{
 			"a remote in an acl", "acl:\n  - id: a\n    remote: one\n    action: transfer\nzone:\n  - domain: z\n    acl: a\n",
-			"z. z.zone\n  --key k. --prefix 192.0.2.1/32 --prefix 2001:db8::1/128 --allow transfer\n",
+			"z. z.zone\n  --key k. --prefix 192.0.2.1/32 --prefix 2001:db8::1/128 --allow transfer\n~18 " + defaultNotify,
 		},
 		{
 			"automatic-acl", "server:\n    automatic-acl: on\nzone:\n  - domain: z\n    notify: one\n",
@@ -102,20 +104,20 @@ func TestRead(t *testing.T) {
 			"encrypted protocols only (Knot 3.5)",
 			"acl:\n  - id: a\n    key: k\n    protocol: [tls, quic]\n    action: transfer\n  - id: b\n    address: 192.0.2.9\n" +
 				"    protocol: [udp, tcp]\n    action: transfer\nzone:\n  - domain: z\n    acl: [a, b]\n",
-			"z. z.zone\n  --prefix 192.0.2.9/32 --allow transfer\n  --key k. --tls --allow transfer\n",
+			"z. z.zone\n  --prefix 192.0.2.9/32 --allow transfer\n  --key k. --tls --allow transfer\n~23 " + defaultNotify,
 		},
 		{
 			"an acl with an unknown option never allows, but still denies",
 			"acl:\n  - id: a\n    moon: full\n    key: k\n    action: transfer\n  - id: b\n    moon: full\n    address: 10.0.0.0/8\n" +
 				"    deny: On\n  - id: c\n    address: 10.0.0.0/7\n    action: transfer\nzone:\n  - domain: z\n    acl: [a, b, c]\n",
 			"z. z.zone\n  --prefix 11.0.0.0/8 --allow transfer\n" +
-				"!14 acl \"a\" requires `moon`, which access rules cannot express, so it allows no client\n",
+				"!14 acl \"a\" requires `moon`, which access rules cannot express, so it allows no client\n~26 " + defaultNotify,
 		},
 		{
 			"an acl without an action denies",
 			"acl:\n  - id: a\n    address: 10.0.0.0/8\n  - id: b\n    address: 10.0.0.0/7\n" +
 				"    action: transfer\nzone:\n  - domain: z\n    acl: [a, b]\n",
-			"z. z.zone\n  --prefix 11.0.0.0/8 --allow transfer\n",
+			"z. z.zone\n  --prefix 11.0.0.0/8 --allow transfer\n~20 " + defaultNotify,
 		},
 		{
 			"an unknown access option closes the zone",

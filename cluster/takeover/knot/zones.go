@@ -77,6 +77,7 @@ func (r *reader) addZone(it *item) error {
 	r.applyModules(&z, in)
 	r.addSettings(&z, in)
 	z.Rules = append(z.Rules, r.accessRules(apex, in)...)
+	r.plan.ReportDefaultNotify(&z)
 	if role == "interpret" && !z.Secondary() {
 		z.Closed |= access.Query // Knot does not answer queries for catalog zones
 		if err := r.addMembers(&z, in); err != nil {

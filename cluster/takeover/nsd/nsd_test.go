@@ -16,6 +16,8 @@ import (
 
 const preamble = "server:\n zonesdir: DIR\n zonelistfile: DIR/zone.list\nkey:\n name: k\n algorithm: hmac-sha256\n secret: \"c2VjcmV0\"\n"
 
+const defaultNotify = "without `notify`, NSD sends no NOTIFY; Eider notifies the name servers\n"
+
 func TestRead(t *testing.T) {
 	for _, tt := range []struct{ rule, text, want string }{
 		{
@@ -27,18 +29,18 @@ func TestRead(t *testing.T) {
 		{
 			"BLOCKED takes precedence at any position",
 			"zone:\n name: z\n zonefile: z\n provide-xfr: 192.0.2.0/30 NOKEY\n provide-xfr: 192.0.2.1 BLOCKED",
-			"z. z\n  --prefix 192.0.2.0/32 --prefix 192.0.2.2/31 --allow transfer\n",
+			"z. z\n  --prefix 192.0.2.0/32 --prefix 192.0.2.2/31 --allow transfer\n~8 " + defaultNotify,
 		},
 		{
 			"ranges and masks",
 			"zone:\n name: z\n zonefile: z\n provide-xfr: 192.0.2.2-192.0.2.3 NOKEY\n provide-xfr: 10.0.0.0&255.0.0.0 NOKEY",
-			"z. z\n  --prefix 10.0.0.0/8 --prefix 192.0.2.2/31 --allow transfer\n",
+			"z. z\n  --prefix 10.0.0.0/8 --prefix 192.0.2.2/31 --allow transfer\n~8 " + defaultNotify,
 		},
 		{
 			"a range that NSD interprets differently", "zone:\n name: z\n zonefile: z\n provide-xfr: 192.0.2.254-192.0.3.0 NOKEY",
 			"z. z\n  --prefix 192.0.2.254/31 --prefix 192.0.3.0/32 --allow transfer\n" +
 				"~11 `192.0.2.254-192.0.3.0` is imported as the whole range; " +
-				"some versions of NSD compare addresses differently and deny part of it\n",
+				"some versions of NSD compare addresses differently and deny part of it\n~8 " + defaultNotify,
 		},
 		{
 			"source port or client certificate",

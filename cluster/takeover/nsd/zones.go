@@ -150,6 +150,8 @@ func (r *reader) addZone(at plan.Location, name string, attrs []attribute) error
 	if len(targets) > 0 {
 		z.Settings = append(z.Settings, "notify=only:"+r.plan.JoinTargets(at, targets))
 	}
+
+	r.plan.ReportDefaultNotify(&z)
 	return r.plan.Add(z)
 }
 

@@ -237,3 +237,13 @@ func (p *Plan) RestrictedMembers(at Location, catalog record.Name) {
 		"then `eider zone set CATALOG catalog=consumer`",
 		"member zones of catalog %s: queries to them are restricted, but Eider would allow all clients", catalog)
 }
+
+// ReportDefaultNotify adds a remark for a zone with secondaries, but without NOTIFY targets. It is for
+// servers that notify only the listed targets.
+func (p *Plan) ReportDefaultNotify(z *Zone) {
+	hasTargets := slices.ContainsFunc(z.Settings, func(s string) bool { return strings.HasPrefix(s, "notify=") })
+	if !hasTargets && slices.ContainsFunc(z.Rules, func(r access.Rule) bool { return (r.Allow&^z.Closed)&access.Transfer != 0 }) {
+		p.Difference(z.At, "`eider zone set ZONE notify=off`",
+			"without `notify`, %s sends no NOTIFY; Eider notifies the name servers", p.Server)
+	}
+}

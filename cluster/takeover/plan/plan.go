@@ -40,6 +40,8 @@ import (
 	"net/netip"
 	"slices"
 
+	"go4.org/netipx"
+
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
@@ -123,6 +125,9 @@ type Zone struct {
 	Closed access.Operation
 	// InViews are the versions of the zone in other views.
 	InViews []InView
+	// LostClients are the addresses that may get a version from the old server that is not imported. It is
+	// nil if there is no such version.
+	LostClients *netipx.IPSet
 	// Unsigned removes the DNSSEC records from the content.
 	Unsigned bool
 	// Keys returns the keys with which the old server signs the zone; it is nil if the server does

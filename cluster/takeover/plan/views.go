@@ -10,6 +10,7 @@ import (
 	"go4.org/netipx"
 
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -292,7 +293,9 @@ func (m *merger) mergeZone(list []viewZone) Zone {
 			z.Settings = m.p.mergeNotify(other.At, z.Settings, other.Settings)
 			continue
 		case z.Secondary() || other.Secondary():
-			z.Converted = "views" // the nodes might transfer the other version
+			if !m.mirrorsOwnServer(other.Zone) {
+				z.LostClients = union(cmp.Or(z.LostClients, &netipx.IPSet{}), m.views[other.view].possibleClients())
+			}
 			m.reportLostVersion(first, other)
 		default:
 			z.InViews = append(z.InViews, InView{m.names[other.view], other.Zone})
@@ -320,6 +323,26 @@ func (m *merger) mergeZone(list []viewZone) Zone {
 	}
 	z.Rules = append(rules, m.queryRules(list)...)
 	return z
+}
+
+// mirrorsOwnServer reports whether a zone is a secondary of the old server itself, and so a copy of another view.
+func (m *merger) mirrorsOwnServer(z *Zone) bool {
+	isOtherServer := func(p secondary.Primary) bool { return !slices.Contains(m.p.Listens, p.Addr) }
+	for _, setting := range z.Settings {
+		if text, ok := strings.CutPrefix(setting, "primaries="); ok {
+			primaries, err := secondary.ParsePrimaries(text)
+			return err == nil && !slices.ContainsFunc(primaries, isOtherServer)
+		}
+	}
+	return false
+}
+
+// possibleClients returns the addresses from which the old server may select the view.
+func (v *View) possibleClients() *netipx.IPSet {
+	if len(v.Clients.Ranges()) == 0 || len(v.Countries)+len(v.Continents) > 0 { // more than the address selects it
+		return AllAddresses
+	}
+	return v.Clients
 }
 
 // selectDefaultByKey adds a view to the rules whose key transfers the default records from an address in

@@ -10,7 +10,7 @@ import (
 )
 
 // convertFile converts the records that only PowerDNS supports in a zone file of the BIND backend,
-// and applies SOA-EDIT. A file that needs neither is imported as it is.
+// applies SOA-EDIT, and disables ignored DNAME records. Any other file is imported as it is.
 func (r *reader) convertFile(d *domain, z *plan.Zone) {
 	o := zonefile.Options{
 		Form:    zonefile.RFC1035,
@@ -19,7 +19,7 @@ func (r *reader) convertFile(d *domain, z *plan.Zone) {
 		Before:  zonefile.Before{TTL: z.FileTTL, Last: z.LastTTL},
 	}
 
-	if !needsConversion(d, z.File, o) {
+	if !r.needsConversion(d, z.File, o) {
 		return
 	}
 
@@ -48,6 +48,11 @@ func (r *reader) convertFile(d *domain, z *plan.Zone) {
 	}
 
 	if _, err := zonefile.ReadFile(z.File, o, func(rr zonefile.RR) error {
+		if r.ignoresDNAME(d, rr) {
+			r.addRecord(d, row{name: rr.Owner.String(), kind: "DNAME", content: zonefile.FormatRData(rr.Type, rr.Data), ttl: rr.TTL})
+			return nil
+		}
+
 		if rr.Type == record.TypeNS {
 			d.addNameServer(record.Name(rr.Data).String())
 		}
@@ -68,18 +73,29 @@ func (r *reader) convertFile(d *domain, z *plan.Zone) {
 
 // needsConversion reports whether PowerDNS serves other records than a zone file has for Eider. It
 // is false for a file whose errors the import will report.
-func needsConversion(d *domain, path string, o zonefile.Options) bool {
+func (r *reader) needsConversion(d *domain, path string, o zonefile.Options) bool {
 	var hasUnread, hasSpecial bool
 	o.Unread = func(u zonefile.Unread) error {
 		hasUnread = true
 		hasSpecial = hasSpecial || isPowerDNSOnly(u)
 		return nil
 	}
-	if _, err := zonefile.ReadFile(path, o, nil); err != nil {
+
+	isEdited := d.soaEdit != ""
+	_, err := zonefile.ReadFile(path, o, func(rr zonefile.RR) error {
+		isEdited = isEdited || r.ignoresDNAME(d, rr)
+		return nil
+	})
+	if err != nil {
 		return false
 	}
 
-	return hasSpecial || (d.soaEdit != "" && !hasUnread)
+	return hasSpecial || (isEdited && !hasUnread)
+}
+
+// ignoresDNAME reports whether a record is a DNAME that the import disables. A presigned zone would be bogus without it.
+func (r *reader) ignoresDNAME(d *domain, rr zonefile.RR) bool {
+	return rr.Type == record.TypeDNAME && !r.mayServe("dname-processing") && !d.presigned()
 }
 
 // isPowerDNSOnly reports whether only PowerDNS supports a record.

@@ -137,3 +137,18 @@ func TestMembersOfAConsumerAreReported(t *testing.T) {
 	require.NoError(t, err)
 	assert.Contains(t, fmt.Sprint(p.Remarks), "the members of catalog catalog.test become independent")
 }
+
+func TestIgnoredDNAMEOfAFileIsDisabled(t *testing.T) {
+	dir := plantest.Write(t, map[string]string{
+		"pdns.conf":  "launch=bind\nbind-config=DIR/named.conf\n",
+		"named.conf": `zone "z.test" { ` + primaryFromFile + ` };`,
+		"z":          "@ 60 SOA ns.test. h.test. 7 3600 900 604800 300\n@ 60 NS ns.test.\nd 60 DNAME other.test.\n",
+	})
+
+	p, err := Read(dir+"/pdns.conf", plan.Options{})
+
+	require.NoError(t, err)
+	require.Len(t, p.Zones, 1)
+	assert.Len(t, p.Zones[0].Notes, 1)
+	assert.NotContains(t, zoneTexts(t, p), "DNAME")
+}

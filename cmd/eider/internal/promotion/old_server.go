@@ -61,7 +61,7 @@ func (p *promotion) oldZones() map[record.Name]*plan.Zone {
 
 // hasOldViews reports whether the old configuration has several versions of a zone.
 func (z *Zone) hasOldViews() bool {
-	return z.old != nil && (len(z.old.InViews) > 0 || z.old.Converted == "views")
+	return z.old != nil && (len(z.old.InViews) > 0 || z.old.LostClients != nil)
 }
 
 // checkOldServer returns an error if the old server is a node or does not respond, before the user is
