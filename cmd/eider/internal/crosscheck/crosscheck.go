@@ -19,6 +19,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/compare"
 	"github.com/eider-dns/eider/nameserver/compare/questions"
 	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -197,15 +198,19 @@ func TransferQuestions(old *secondary.Client, apex record.Name) compare.Source {
 		if err != nil {
 			return fmt.Errorf("zone transfer of %s: %w; use --zone or --zone-file instead", apex, err)
 		}
+		return PutContent(content, put)
+	}
+}
 
-		zone := questions.Zone{Put: put}
-		for set := range content.RRsets() {
-			for _, data := range set.Data {
-				if err := zone.Record(apex, set.Owner, QueryType(set.Type, data)); err != nil {
-					return err
-				}
+// PutContent generates the queries for the records of a zone.
+func PutContent(content *draft.Content, put func(compare.Question) error) error {
+	zone := questions.Zone{Put: put}
+	for set := range content.RRsets() {
+		for _, data := range set.Data {
+			if err := zone.Record(content.Apex(), set.Owner, QueryType(set.Type, data)); err != nil {
+				return err
 			}
 		}
-		return nil
 	}
+	return nil
 }

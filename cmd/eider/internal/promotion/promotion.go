@@ -97,8 +97,9 @@ type Zone struct {
 	transferred uint32      // the serial that this content had at the old server
 	settings    map[string]string
 	transfers   secondary.Status
-	isListed    bool  // the last comparison knew the old server's names from a transfer
-	keyError    error // why that transfer had to do without its TSIG key, or nil
+	isListed    bool   // the last comparison knew the old server's names from a transfer
+	keyError    error  // why that transfer had to do without its TSIG key, or nil
+	lacksHidden string // a record of that transfer that the cluster lacks, although no query shows it
 }
 
 // The values of Zone.Status.
@@ -437,12 +438,7 @@ func (p *promotion) compare(ctx context.Context, zones []*Zone) (map[record.Name
 	counts := map[record.Name]int{}
 	var otherKeys []record.Name // zones with different DNSKEY records
 	o.Each = func(d compare.Difference) error {
-		// Find the zone of the name. The DS records of an apex belong to the parent zone.
-		apex := d.Question.Name.Lower()
-		for isDS := d.Question.Type == dns.TypeDS; apex != record.Root && (isDS || !p.apexes[apex]); isDS = false {
-			apex = apex.Parent()
-		}
-
+		apex := p.zoneOf(d.Question.Name, record.Type(d.Question.Type))
 		if d.Cause == compare.Keys && d.Question.Type == dns.TypeDNSKEY {
 			otherKeys = append(otherKeys, apex)
 			return nil
@@ -457,7 +453,9 @@ func (p *promotion) compare(ctx context.Context, zones []*Zone) (map[record.Name
 
 	_, err = compare.New(o).Run(ctx, func(ctx context.Context, put func(compare.Question) error) error {
 		for i, z := range zones {
-			p.listOldNames(ctx, z, o.From, put)
+			if err := p.listOldNames(ctx, z, o.From, put); err != nil {
+				return err
+			}
 			if err := crosscheck.ClusterQuestions(p.node, []record.Name{z.apex})(ctx, put); err != nil {
 				return err
 			}
@@ -469,12 +467,23 @@ func (p *promotion) compare(ctx context.Context, zones []*Zone) (map[record.Name
 	for _, z := range zones {
 		if count := counts[z.apex]; count > 0 {
 			differences[z.apex] = p.describeDifferences(z, o, first[z.apex], count)
+		} else if z.lacksHidden != "" {
+			differences[z.apex] = fmt.Sprintf("the cluster lacks `%s`, which a child zone hides from queries", z.lacksHidden)
 		}
 	}
 	for _, apex := range otherKeys {
 		differences[apex] = cmp.Or(p.compareKeys(ctx, apex), differences[apex])
 	}
 	return differences, cmp.Or(err, ctx.Err()) // Run returns no error if it is interrupted
+}
+
+// zoneOf returns the zone of the cluster that answers a query. The DS records of an apex belong to the parent zone.
+func (p *promotion) zoneOf(name record.Name, t record.Type) record.Name {
+	apex := name.Lower()
+	for isDS := t == record.TypeDS; apex != record.Root && (isDS || !p.apexes[apex]); isDS = false {
+		apex = apex.Parent()
+	}
+	return apex
 }
 
 // describeDifferences names the first of the differences in a zone, and the command that shows all.
@@ -503,7 +512,7 @@ func (p *promotion) describeDifferences(z *Zone, o compare.Options, first compar
 // listOldNames generates queries from a transfer of a zone at the old server, and sets isListed and
 // keyError. If the TSIG key cannot be read, it tries without it, since the old server may allow this
 // host by its address.
-func (p *promotion) listOldNames(ctx context.Context, z *Zone, from netip.Addr, put func(compare.Question) error) {
+func (p *promotion) listOldNames(ctx context.Context, z *Zone, from netip.Addr, put func(compare.Question) error) error {
 	source := secondary.Client{Primary: p.primaryOf(z)}
 	source.SetSource(from)
 
@@ -517,12 +526,21 @@ func (p *promotion) listOldNames(ctx context.Context, z *Zone, from netip.Addr, 
 		source.Key = key
 	}
 
-	z.isListed = crosscheck.TransferQuestions(&source, z.apex)(ctx, put) == nil
+	content, err := source.AXFR(ctx, z.apex)
+	z.isListed = err == nil
 	lacksKey := !z.isListed && z.keyError != nil && ctx.Err() == nil
 	if lacksKey && !p.warnedKeys[keyName] {
 		p.warnedKeys[keyName] = true
 		p.out.Warnf("%v; in zones that need this key, the comparison misses names that only the old server has", z.keyError)
 	}
+	if !z.isListed {
+		return nil
+	}
+
+	if err := p.compareStored(ctx, z, content); err != nil {
+		return fmt.Errorf("read zone %v: %w", z.apex, err)
+	}
+	return crosscheck.PutContent(content, put)
 }
 
 // promote makes the zones without differences primary, if both servers still have the compared version.
@@ -594,7 +612,11 @@ func (p *promotion) makePrimary(ctx context.Context, z *Zone) error {
 	return nil
 }
 
-const onlyOneView = "only the view of this host was compared; run `eider compare` with --zone and --transfer from a host of each view"
+// setOneViewCompared marks a zone with views as unverified.
+func (p *promotion) setOneViewCompared(z *Zone) {
+	z.set(Unverified, "only the view of this host was compared; on a host of each other view, run `%s`",
+		suggest.Command("eider compare @%v @NODE --zone=%v --transfer=%v", crosscheck.PrimaryAddress(p.from), z.apex, z.apex))
+}
 
 // comparePrimaries looks for changes at the old server that no transfer will bring: those of zones that
 // cannot follow, and those after a promotion by this run or an earlier one.
@@ -618,9 +640,10 @@ func (p *promotion) comparePrimaries(ctx context.Context) error {
 			z.set(Unverified, "it was promoted, but its guard prevented a forced last transfer, and this host may not transfer it; "+
 				"names that the old server got without a new serial would be missed")
 		case z.hasOldViews() && z.Status == Promoted:
-			z.set(Unverified, "it was promoted with only one of the old server's views; for the others, delete it and import it again")
+			z.set(Unverified, "it was promoted with only one of the old server's views; if you have imported only that one, "+
+				"add --view NAME; otherwise the records of the other views are missing")
 		case z.hasOldViews():
-			z.set(Unverified, onlyOneView)
+			p.setOneViewCompared(z)
 		case z.Status == Promoted: // it is unchanged since its last transfer
 		case !z.isListed && z.keyError != nil:
 			z.set(Unverified, "new names would be missed, since the transfer failed without a key: %v", z.keyError)
@@ -628,7 +651,7 @@ func (p *promotion) comparePrimaries(ctx context.Context) error {
 			z.set(Unverified, "new names would be missed, since this host may not transfer it; allow that, or use --from ADDR%%KEY")
 		default:
 			_, err = p.node.Records(ctx, client.Filter{Zone: z.apex, Type: record.TypeView}, func(history.Record) error {
-				z.set(Unverified, onlyOneView)
+				p.setOneViewCompared(z)
 				return nil
 			})
 			if err != nil {
