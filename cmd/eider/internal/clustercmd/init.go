@@ -393,6 +393,9 @@ func exportNodeFiles(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	for _, notice := range files.Notices {
+		output.Notice(c, "%s", notice)
+	}
 
 	if dir := c.Args().Get(1); dir != "" {
 		return files.Export(dir)

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/invitation"
 	"github.com/eider-dns/eider/cluster/monitor"
@@ -94,4 +95,24 @@ func TestInvitationNeedsTheSecretOfTheCluster(t *testing.T) {
 
 	assert.NoError(t, plan.checkSecret(&monitor.NodeStatus{SecretID: own}))
 	assert.ErrorContains(t, plan.checkSecret(&monitor.NodeStatus{SecretID: "0123456789abcdef"}), "which the files here lack")
+}
+
+func TestFailedInvitationIsNotRemembered(t *testing.T) {
+	const shared = `{"tls": {"ca_file": "ca.pem"}, "nodes": {"ns1": {"raft_loc": "192.0.2.1:4321", "query_loc": "192.0.2.1:53"}}}`
+	dir := writeCompanyCA(t)
+	require.NoError(t, os.WriteFile(dir+"/shared.json", []byte(shared), 0o600))
+	require.NoError(t, access.Init(dir+"/secret.key"))
+
+	plan := planIn(dir)
+	guest, err := plan.parseInvitee("ns2=192.0.2.2")
+	require.NoError(t, err)
+	plan.issuer, err = nodefiles.OpenIssuer(dir+"/shared.json", "")
+	require.NoError(t, err)
+	node := client.New(dir + "/absent.sock")
+	defer node.Close()
+
+	_, err = plan.open(t.Context(), node, guest, invitation.NewToken())
+
+	require.ErrorContains(t, err, "absent.sock")
+	assert.NoDirExists(t, dir+"/invited")
 }

@@ -26,6 +26,7 @@ type Files struct {
 	ConfigText []byte
 	Config     *config.Config
 	Node       config.Node
+	Notices    []string // of Read: where keys of an invited node come from
 
 	others []file // all except the configuration and the CA key, in the order in which they are installed
 	caKey  []byte // nil: the host does not get it

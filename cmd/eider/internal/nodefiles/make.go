@@ -226,6 +226,26 @@ func (f *Files) addCertificate(ca *pki.CA, withCAKey bool) error {
 	return err
 }
 
+// HasCAKey reports whether the files include the CA key.
+func (f *Files) HasCAKey() bool { return f.caKey != nil }
+
+// Reissue installs a new certificate for all addresses of the node in dir, which must have the CA key.
+func (f *Files) Reissue(dir string) error {
+	ca, err := pki.LoadCA(Resolve(dir, f.Config.CAFile), filepath.Join(caKeyDir(dir), config.CAKeyName))
+	if err != nil {
+		return err
+	}
+
+	next := &Files{ConfigText: f.ConfigText, Config: f.Config, Node: f.Node}
+	if err := next.addFrom(f.Config.CAFile, dir, Resolve(dir, f.Config.CAFile)); err != nil {
+		return err
+	}
+	if err := next.addCertificate(ca, false); err != nil {
+		return err
+	}
+	return next.Install(dir)
+}
+
 // CertificateHosts returns the hosts of the ports on which a node uses its certificate.
 func CertificateHosts(n config.Node) (hosts []string) {
 	for _, loc := range []string{n.RaftLoc, n.OperatorLoc, n.HTTPLoc, n.DynDNSLoc} {

@@ -174,7 +174,9 @@ func (h *host) checkRepetition(f *nodefiles.Files, source *takeover) error {
 	}
 
 	if source != nil && !nodefiles.SameFile(source.dir, h.dataDir(f)) {
-		output.Warning(h.c, "this host keeps the copy from its first set-up; if the original has run since, its later changes are missing")
+		if err := source.checkNotRunSince(h); err != nil {
+			return err
+		}
 	}
 
 	if secret := h.c.String("secret"); secret != "" { // install refuses another one

@@ -190,7 +190,9 @@ func differingKeys(other *config.Config, f *nodefiles.Files) []string {
 	for _, d := range config.Differences(other, f.Config, f.Node.ID) {
 		keys = append(keys, d.Key)
 	}
-	if !slices.EqualFunc(other.Nodes, f.Config.Nodes, func(a, b config.Node) bool { return a.ID == b.ID && a.RaftLoc == b.RaftLoc }) {
+
+	isSame := func(a, b config.Node) bool { return a.ID == b.ID && (a.ID == f.Node.ID || a.RaftLoc == b.RaftLoc) }
+	if !slices.EqualFunc(other.Nodes, f.Config.Nodes, isSame) { // the keys of its own node are listed above
 		keys = append(keys, "nodes")
 	}
 	return keys
@@ -245,16 +247,28 @@ func (h *host) install(f *nodefiles.Files) error {
 		}
 		output.Notice(h.c, "the previous configuration is in %s.old", h.configPath())
 	}
+
+	var lost []string
 	if h.current != nil {
 		h.reportChanges(next)
-		h.warnAboutLostAddresses(f, next.Node)
+		lost = h.lostAddresses(f, next.Node)
 	}
 	if err := h.saveReplacedFiles(f); err != nil {
 		return err
 	}
 
 	h.current = next
-	return f.Install(h.dir)
+	if err := f.Install(h.dir); err != nil || lost == nil {
+		return err
+	}
+	if f.HasCAKey() {
+		return next.Reissue(h.dir)
+	}
+
+	output.Warning(h.c, "the certificate of the node lacks %s, so clients that verify this address reject it; "+
+		"if this host has the CA key, run `%s`",
+		strings.Join(lost, " and "), h.command(suggest.Command("eider certificate node %v --force", next.Node.ID)))
+	return nil
 }
 
 // saveReplacedFiles keeps copies of the files that f replaces, and that its source may not have.
@@ -278,22 +292,22 @@ func (h *host) saveReplacedFiles(f *nodefiles.Files) error {
 	return nil
 }
 
-// warnAboutLostAddresses warns if the certificate after the installation of f lacks an address of the node
-// that the current one has, or that is new. An inviting host knows only the address of the cluster port.
-func (h *host) warnAboutLostAddresses(f *nodefiles.Files, next config.Node) {
+// lostAddresses returns the addresses of the node that its certificate lacks after the installation of f, if
+// the current one has them or they are new. An inviting host knows only the address of the cluster port.
+func (h *host) lostAddresses(f *nodefiles.Files, next config.Node) (lost []string) {
 	current, err := pki.ReadCertificates(h.resolve(h.current.Node.CertFile))
 	if err != nil {
-		return
+		return nil
 	}
 
 	for _, address := range nodefiles.CertificateHosts(next) {
 		hasMoved := next.RaftLoc != h.current.Node.RaftLoc
 		isNeeded := hasMoved || current[0].VerifyHostname(address) == nil
 		if isNeeded && cmp.Or(f.Certificate(), current[0]).VerifyHostname(address) != nil {
-			output.Warning(h.c, "the certificate of the node lacks %s, so clients that verify this address reject it; "+
-				"if this host has the CA key, run `%s`", address, h.command(suggest.Command("eider certificate node %v --force", next.ID)))
+			lost = append(lost, address)
 		}
 	}
+	return lost
 }
 
 // reportChanges names the keys of the current configuration that the next one changes.

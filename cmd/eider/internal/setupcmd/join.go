@@ -148,12 +148,7 @@ func (h *host) fetchFiles(inviter invitation.Client, p *progress) error {
 	f.ConfigText = adapted.ConfigText
 	f.Config = adapted.Config
 	f.Node = adapted.Node
-	if h.keepsConfig() {
-		for _, path := range f.OwnFilesOf(h.dir) {
-			f.Omit(path)
-			output.Notice(h.c, "kept %s, which differs from that of the inviting host", h.resolve(path))
-		}
-	}
+	h.keepOwnFiles(f)
 
 	if err := h.installAsMember(f); err != nil {
 		return err
@@ -165,6 +160,18 @@ func (h *host) fetchFiles(inviter invitation.Client, p *progress) error {
 	p.Config = preview.Config
 	p.Role = preview.Role
 	return h.saveProgress(*p)
+}
+
+// keepOwnFiles omits the optional files of an invitation of which the host has its own version.
+func (h *host) keepOwnFiles(f *nodefiles.Files) {
+	if !h.keepsConfig() {
+		return
+	}
+
+	for _, path := range f.OwnFilesOf(h.dir) {
+		f.Omit(path)
+		output.Notice(h.c, "kept %s, which differs from that of the inviting host", h.resolve(path))
+	}
 }
 
 // replaceConfig installs the configuration of an invitation whose other files the host already has.
@@ -322,6 +329,9 @@ func installArchive(c *cli.Context) error {
 	if err := h.checkPorts(f); err != nil {
 		return err
 	}
+	if err := h.keepOwnBackups(f); err != nil {
+		return err
+	}
 
 	h.reportDifferences(f)
 	h.warnAboutOlderCertificate(f)
@@ -332,6 +342,17 @@ func installArchive(c *cli.Context) error {
 	voters, err := h.start(false)
 	h.adviseAfterJoin(voters)
 	return err
+}
+
+// keepOwnBackups keeps the directory for backups that this command has chosen for an invited node. The source
+// of its files does not know it.
+func (h *host) keepOwnBackups(f *nodefiles.Files) error {
+	isInvited := f.Config.NoBootstrap && len(f.Config.Nodes) == 1
+	hasOwnBackups := h.current != nil && h.current.Config.Backup.Dir == h.backupDir
+	if !isInvited || !hasOwnBackups || f.Config.Backup.Dir != "" {
+		return nil
+	}
+	return f.SetBackupDir(h.backupDir)
 }
 
 // warnAboutOlderCertificate warns if f undoes a renewal, after which the older certificate may have been revoked.

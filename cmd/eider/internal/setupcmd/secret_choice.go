@@ -3,6 +3,7 @@ package setupcmd
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -86,12 +87,26 @@ func chooseFirstSecret(path, named string) (access.SecretChoice, error) {
 // warnAboutFurtherSecrets warns if the secret_file named becomes current although further secrets are next to it.
 // Without a record, it may be retired or not.
 func (h *host) warnAboutFurtherSecrets(named string) {
-	if named == "" || len(secretIDs(named)) < 2 {
+	if named == "" || !mayBeReplaced(named) {
 		return
 	}
 
 	output.Warning(h.c, "the new cluster uses the secret in %s, although further secrets are next to it; if it is retired or stolen, "+
 		"run `eider cluster rekey` after the restore", named)
+}
+
+// mayBeReplaced reports whether one of the secrets next to a file may be its successor.
+func mayBeReplaced(named string) bool {
+	first := strings.TrimSuffix(named, filepath.Ext(named))
+	if first == named || !access.IsSecretFile(first, named) {
+		return len(secretIDs(named)) > 1
+	}
+
+	// The secret in the first file is the oldest.
+	_, isCertain := recordedChoice(first)
+	return !isCertain && slices.ContainsFunc(access.SecretFiles(first), func(file string) bool {
+		return !nodefiles.SameFile(file, first) && !nodefiles.SameFile(file, named)
+	})
 }
 
 // installChoice writes a record for the secret_file at path, unless it is zero. It first adds the secret in

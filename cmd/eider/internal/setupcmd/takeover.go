@@ -24,6 +24,8 @@ import (
 const (
 	// copyMarker is a file in a data directory whose content is an incomplete copy.
 	copyMarker = "incomplete-copy"
+	// originFile is a file next to the configuration with the datadir.Identity.StartMark of the original.
+	originFile = ".copied-from"
 	// retiredSuffix is appended to the name of the original: see retire.
 	retiredSuffix = ".taken-over"
 )
@@ -135,7 +137,26 @@ func (t *takeover) copyTo(h *host, f *nodefiles.Files) error {
 	case !isCurrent:
 		return fmt.Errorf("%s already has the data of a node; move it away, and repeat the command", to)
 	}
+
+	if err := h.makeDir(h.dir); err != nil {
+		return err
+	}
+	if err := replaceFile(h.resolve(originFile), []byte(t.identity.StartMark.String())); err != nil {
+		return err
+	}
 	return cluster.RenameDisk(to, checkpoint, f.Config.Cluster, f.Node.ID, f.Node.RaftLoc)
+}
+
+// checkNotRunSince returns an error if the original has run since the host got its copy.
+func (t *takeover) checkNotRunSince(h *host) error {
+	switch mark, err := os.ReadFile(h.resolve(originFile)); {
+	case err != nil:
+		output.Warning(h.c, "this host keeps the copy from its first set-up; if the original has run since, its later changes are missing")
+	case string(mark) != t.identity.StartMark.String():
+		return fmt.Errorf("the node in %s has run since it was copied, so this host lacks its later changes; to keep the copy, "+
+			"omit --from; to copy again, stop this host's node, and move %s and its data away", t.dir, h.dir)
+	}
+	return nil
 }
 
 // copyFiles copies the data directory without its secrets. The marker exists until the copy is complete.
@@ -192,5 +213,5 @@ func (t *takeover) retire(h *host) {
 	if h.service != nil && filepath.Base(t.dir) == config.DataDirParent && os.Rename(t.dir, t.dir+retiredSuffix) == nil {
 		t.dir += retiredSuffix
 	}
-	output.Notice(h.c, "the data was copied; the original is in %s: do not start it again", t.dir)
+	output.Notice(h.c, "this host has a copy of the data; the original is in %s: do not start it again", t.dir)
 }
