@@ -462,3 +462,24 @@ func TestEachStepOfARenewalLeavesAUsablePair(t *testing.T) {
 		t.Errorf("a complete renewal leaves %d keys", keys)
 	}
 }
+
+func TestCAKnowsItsCluster(t *testing.T) {
+	ca, err := NewCA("production", time.Now(), time.Hour)
+	require.NoError(t, err)
+
+	assert.True(t, ca.WasCreatedFor("production"))
+	assert.False(t, ca.WasCreatedFor("prod"))
+}
+
+func TestBundleKeepsTransitionalCAsApart(t *testing.T) {
+	old, err := NewCA("prod", time.Now(), time.Hour)
+	require.NoError(t, err)
+	next, err := NewCA("prod", time.Now(), time.Hour)
+	require.NoError(t, err)
+	bundle := Bundle{CAs: []*x509.Certificate{next.Cert}, Transitional: []*x509.Certificate{old.Cert}, NextSecret: "0123"}
+
+	parsed, err := ParseBundle(bundle.Encode())
+
+	require.NoError(t, err)
+	assert.Equal(t, bundle, parsed)
+}

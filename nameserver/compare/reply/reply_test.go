@@ -148,3 +148,12 @@ func TestParseRejectsIncompleteReplies(t *testing.T) {
 	_, err := Parse(append(good[:len(good):len(good)], 0))
 	assert.Error(t, err, "an additional byte was accepted")
 }
+
+func TestOnlyTheNameInANAPTRRecordIgnoresCase(t *testing.T) {
+	dataOf := func(rest string) string {
+		return reply(t, nil, []string{`www.example. 60 NAPTR 1 1 "u" "sip" ` + rest}).Sections[Answer][0].Data
+	}
+
+	assert.Equal(t, dataOf(`"bob" sip.example.`), dataOf(`"bob" SIP.example.`))
+	assert.NotEqual(t, dataOf(`"bob" sip.example.`), dataOf(`"Bob" sip.example.`))
+}
