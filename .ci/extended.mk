@@ -74,7 +74,7 @@ chaos-mutants: ## inject known bugs, one at a time; every run must fail
 	  tail -1 $$dir/out; rm -rf $$dir/$$m; \
 	done
 
-bench: build ## run all benchmarks, with gdnsd, NSD, Knot, BIND, PowerDNS and etcd for comparison; about an hour
+bench: build ## run all benchmarks, with gdnsd, NSD, Knot, BIND, PowerDNS and etcd for comparison; over an hour
 	$(GO) run ./cmd/eider-bench -eider $(BIN)/eider
 
 overload: build ## flood three nodes for two minutes while another client sends queries

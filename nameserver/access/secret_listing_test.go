@@ -4,42 +4,41 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
-func TestDirectoryOfTheSecretIsListedOnlyIfItMayHaveChanged(t *testing.T) {
-	for _, tt := range []struct {
-		rule       string
-		quiet, age time.Duration // before and after the last listing
-		timeShift  time.Duration // of the directory, by the new file
-		wantFiles  int
-	}{
-		{rule: "unchanged time", quiet: timestampStep, wantFiles: 1},
-		{rule: "changed time", quiet: timestampStep, timeShift: time.Hour, wantFiles: 2},
-		{rule: "two changes within the resolution", quiet: timestampStep / 2, wantFiles: 2},
-		{rule: "old listing", quiet: timestampStep, age: 2 * maxListingAge, wantFiles: 2},
-	} {
-		t.Run(tt.rule, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				dir := t.TempDir()
-				path := filepath.Join(dir, "secret.key")
-				require.NoError(t, Init(path))
+// staleListing returns a listing of a new directory that was made some time after its last change.
+func staleListing(t *testing.T, quiet time.Duration) (listing *secretListing, path string) {
+	dir := t.TempDir()
+	info, err := os.Stat(dir)
+	require.NoError(t, err)
 
-				var listing secretListing
-				listing.secretFiles(path)
-				time.Sleep(tt.quiet)
-				listing.secretFiles(path)
-				time.Sleep(tt.age)
+	now := time.Now()
+	listing = &secretListing{dir: info, changedAt: now.Add(-quiet), listedAt: now, files: []string{"remembered"}}
+	return listing, filepath.Join(dir, "secret.key")
+}
 
-				require.NoError(t, Init(path+".0123456789abcdef"))
-				require.NoError(t, os.Chtimes(dir, time.Time{}, listing.dir.ModTime().Add(tt.timeShift)))
+func TestUnchangedDirectoryOfTheSecretIsNotListed(t *testing.T) {
+	listing, path := staleListing(t, timestampStep)
 
-				assert.Len(t, listing.secretFiles(path), tt.wantFiles)
-			})
-		})
-	}
+	assert.Equal(t, []string{"remembered"}, listing.secretFiles(path))
+}
+
+func TestListingRightAfterAChangeIsRepeated(t *testing.T) {
+	listing, path := staleListing(t, timestampStep/2)
+
+	assert.Equal(t, []string{path}, listing.secretFiles(path))
+}
+
+func TestDirectoryWithARestoredTimeIsListed(t *testing.T) {
+	listing, path := staleListing(t, timestampStep)
+	modified := listing.dir.ModTime()
+
+	assert.EventuallyWithT(t, func(t *assert.CollectT) { // until the clock of the file system has advanced
+		assert.NoError(t, os.Chtimes(filepath.Dir(path), time.Time{}, modified))
+		assert.Equal(t, []string{path}, listing.secretFiles(path))
+	}, time.Minute, time.Millisecond)
 }

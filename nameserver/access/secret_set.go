@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -124,12 +125,8 @@ func (s *Secret) load(rereadsUnchanged bool) (set secretSet, firstErr error) {
 	return set, firstErr
 }
 
-const (
-	// timestampStep is the coarsest resolution of modification times. Two changes within it may get the same one.
-	timestampStep = 2 * time.Second
-	// maxListingAge limits the use of a listing, since programs can restore the time of a directory.
-	maxListingAge = time.Minute
-)
+// timestampStep is the coarsest resolution of the times of files. Two changes within it may get the same one.
+const timestampStep = 2 * time.Second
 
 // secretListing remembers SecretFiles while their directory is unchanged, since that may have many other files.
 type secretListing struct {
@@ -140,14 +137,14 @@ type secretListing struct {
 }
 
 func (l *secretListing) secretFiles(path string) []string {
+	// rsync and tar restore the modification time. Sys also has that of the last status change.
 	dir, err := os.Stat(filepath.Dir(path))
-	isSame := err == nil && os.SameFile(dir, l.dir)
-	if !isSame || !dir.ModTime().Equal(l.dir.ModTime()) || dir.Mode() != l.dir.Mode() {
+	if err != nil || l.dir == nil || !reflect.DeepEqual(dir.Sys(), l.dir.Sys()) {
 		l.dir = dir
 		l.changedAt = time.Now()
 	}
 
-	if l.listedAt.Sub(l.changedAt) < timestampStep || time.Since(l.listedAt) > maxListingAge {
+	if l.listedAt.Sub(l.changedAt) < timestampStep {
 		l.listedAt = time.Now()
 		l.files = SecretFiles(path)
 	}

@@ -140,12 +140,15 @@ func (c *Client) query(ctx context.Context, q question, read func(*exchange) err
 		x := c.newExchange(conn, q)
 		err := x.run(ctx, read)
 
+		if err != nil && (x.hasRecords || errors.Is(err, os.ErrDeadlineExceeded)) {
+			c.slot.avoidsReuse = true
+		}
+
 		_, hasRcode := errors.AsType[rcodeError](err)
 		isFinal := x.hasRecords || (hasRcode && !c.slot.isInherited)
 		if err == nil || isFinal || ctx.Err() != nil {
 			return err
 		}
-		c.slot.hasStalled = c.slot.hasStalled || errors.Is(err, os.ErrDeadlineExceeded)
 	}
 
 	conn, err := c.connect(ctx)
@@ -154,6 +157,7 @@ func (c *Client) query(ctx context.Context, q question, read func(*exchange) err
 	}
 	if c.slot != nil {
 		c.slot.isInherited = false
+		c.slot.opened = time.Now()
 	}
 	return c.newExchange(conn, q).run(ctx, read)
 }

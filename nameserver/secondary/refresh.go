@@ -119,7 +119,7 @@ func (z *task) missedError() error {
 // the refresh. needsSlot is false if the task already has its transfer slot for that primary.
 func (p *Refresher) switchPrimary(z *task, index int, needsSlot bool, memory *reservation) (*Client, error) {
 	if needsSlot {
-		if err := p.moveSlot(z, z.primaries[index]); err != nil {
+		if err := p.moveSlot(z, index); err != nil {
 			return nil, err
 		}
 	}

@@ -78,7 +78,7 @@ func (z *manualZone) advance(d time.Duration) error {
 	z.puller.mu.Unlock()
 
 	z.puller.running.Wait()
-	z.puller.closeIdleSlots()
+	z.puller.slots.closeIdle()
 	return z.puller.tasks[zoneName].lastErr
 }
 

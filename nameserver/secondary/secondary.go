@@ -108,6 +108,9 @@ type task struct {
 	primaries []Primary
 	lastGood  int // index of the primary that a refresh starts with, and then of the one that has responded
 
+	busyPrimary int  // index of the last primary that had no free slot
+	awaitsBusy  bool // the next refresh repeats the last one, and starts with that primary
+
 	// missed has the errors of the primaries with a newer version that could not be transferred. That
 	// remains true if they stop responding. Only the refresh uses it.
 	missed map[Primary]error
@@ -223,9 +226,8 @@ func (p *Refresher) Close() {
 	p.running.Wait()
 
 	p.mu.Lock()
-	p.closeIdleSlots()
-	p.mu.Unlock()
-	p.running.Wait()
+	defer p.mu.Unlock()
+	p.slots.closeIdle()
 }
 
 func (p *Refresher) run() {
@@ -265,7 +267,7 @@ func (p *Refresher) run() {
 		if leading.ctx != nil {
 			p.startRefreshes(leading.ctx)
 		}
-		p.closeIdleSlots()
+		p.slots.closeIdle()
 		p.mu.Unlock()
 	}
 }
@@ -430,7 +432,11 @@ func (p *Refresher) firstAddress(z *task) netip.Addr {
 
 	// The primaries are in order of preference. A forced refresh accepts any serial, though, so it stays
 	// with the last one: a preferred one may lag.
-	if z.mode == refreshNormal {
+	switch {
+	case z.mode != refreshNormal:
+	case z.awaitsBusy:
+		z.lastGood = z.busyPrimary
+	default:
 		z.lastGood = 0
 	}
 	z.lastGood = p.primaryOrder(z)[0]
@@ -477,20 +483,30 @@ func (p *Refresher) startRefresh(ctx context.Context, z *task, s *slot) {
 		defer p.mu.Unlock()
 		p.slots.release(z.slot)
 		z.slot = nil
-		if p.tasks[z.apex] == z {
-			// A first or forced transfer takes any version, so another primary may have a newer one.
-			tookAnyVersion := err == nil && (!z.checked || mode != refreshNormal)
-			if tookAnyVersion && len(z.primaries) > 1 {
-				z.refreshAgain = true
-			}
-
-			z.keepForcedMode(mode, err)
-			p.finishRefresh(z, soa, err)
-			if hasCompared {
-				p.setKeyDifference(z.apex, keys)
-			}
-		}
 		p.signalFreeSlot()
+		if p.tasks[z.apex] != z {
+			return
+		}
+
+		// The lack of a slot is no failure of a primary. One repetition waits in its queue.
+		z.awaitsBusy = errors.Is(err, errNoSlot) && mode == refreshNormal && !z.awaitsBusy
+		if z.awaitsBusy {
+			z.refreshing = false
+			p.schedule(z, p.options.Now())
+			return
+		}
+
+		// A first or forced transfer takes any version, so another primary may have a newer one.
+		tookAnyVersion := err == nil && (!z.checked || mode != refreshNormal)
+		if tookAnyVersion && len(z.primaries) > 1 {
+			z.refreshAgain = true
+		}
+
+		z.keepForcedMode(mode, err)
+		p.finishRefresh(z, soa, err)
+		if hasCompared {
+			p.setKeyDifference(z.apex, keys)
+		}
 	})
 }
 

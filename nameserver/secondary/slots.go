@@ -24,6 +24,10 @@ const (
 	// addresses without one, so that a few slow primaries do not block all others.
 	sharedSlots = 16
 
+	// maxReuseTime is the age up to which a connection passes to another zone. Other clients of the
+	// primary may be waiting for it to close.
+	maxReuseTime = 2 * time.Second
+
 	// maxYielded limits the refreshes that commit without a slot.
 	maxYielded = 256
 	// commitInterval is the interval at which these refreshes propose their changes.
@@ -38,9 +42,10 @@ type slot struct {
 
 	conn    net.Conn // idle; may be nil
 	primary Primary  // of conn, since zones may differ in port, key and TLS
+	opened  time.Time
 
 	isInherited bool // conn is that of an earlier refresh
-	hasStalled  bool // the primary has neither answered on such a connection nor closed it
+	avoidsReuse bool // such a connection has stalled, or has broken during a transfer
 }
 
 // keep stores a connection whose response was read completely.
@@ -60,7 +65,9 @@ func (s *slot) take(primary Primary) net.Conn {
 	if s == nil {
 		return nil
 	}
-	if s.primary != primary || (s.isInherited && s.hasStalled) {
+
+	isWornOut := s.avoidsReuse || time.Since(s.opened) > maxReuseTime
+	if s.primary != primary || (s.isInherited && isWornOut) {
 		s.close()
 	}
 
@@ -127,12 +134,12 @@ func (p *transferSlots) yield(z *task) {
 	z.slot = nil
 }
 
-// closeIdleSlots closes the connections that no zone has taken over. p.mu must be held.
-func (p *Refresher) closeIdleSlots() {
-	for _, s := range p.slots.idle {
-		p.running.Go(s.close) // with TLS, it may wait for the primary
+// closeIdle closes the connections that no zone has taken over. They have no unsent data, so it does not block.
+func (p *transferSlots) closeIdle() {
+	for _, s := range p.idle {
+		s.close()
 	}
-	p.slots.idle = nil
+	p.idle = nil
 }
 
 // signalFreeSlot makes Refresher.run start the next refresh.
@@ -144,7 +151,9 @@ func (p *Refresher) signalFreeSlot() {
 }
 
 // moveSlot exchanges the slot of a refresh for one of another primary. After an error, it has none.
-func (p *Refresher) moveSlot(z *task, to Primary) error {
+func (p *Refresher) moveSlot(z *task, index int) error {
+	to := z.primaries[index]
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	defer p.signalFreeSlot()
@@ -152,6 +161,7 @@ func (p *Refresher) moveSlot(z *task, to Primary) error {
 	p.slots.yield(z)
 	z.slot = p.slots.acquire(to.Addr.Addr())
 	if z.slot == nil {
+		z.busyPrimary = index
 		return fmt.Errorf("primary %v: %w", to, errNoSlot)
 	}
 

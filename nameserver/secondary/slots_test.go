@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/miekg/dns"
@@ -71,6 +72,8 @@ func TestWaitingZonesShareConnectionsAndDoNotWaitForCommits(t *testing.T) {
 	var proposals atomic.Int32
 	var applying sync.Mutex
 	blocked, unblock := context.WithCancel(t.Context())
+
+	start := time.Now()
 	p := Open(Options{
 		View:    func() View { return s.View() },
 		Leading: func() bool { return true },
@@ -86,7 +89,8 @@ func TestWaitingZonesShareConnectionsAndDoNotWaitForCommits(t *testing.T) {
 	t.Cleanup(p.Close)
 
 	assert.Eventually(t, func() bool { return proposals.Load() == zones }, testTimeout, time.Millisecond, "all zones arrive")
-	assert.LessOrEqual(t, int(connections.Load()), maxTransfersPerPrimary)
+	generations := 1 + int(time.Since(start)/maxReuseTime)
+	assert.LessOrEqual(t, int(connections.Load()), generations*maxTransfersPerPrimary)
 
 	unblock()
 	assert.Eventually(t, func() bool { return p.Stats().Pulling == 0 }, testTimeout, time.Millisecond, "all refreshes end")
@@ -113,6 +117,7 @@ func TestFailureOnAnInheritedConnectionIsRepeatedOnANewOne(t *testing.T) {
 			_, err := c.AXFR(t.Context(), zoneName)
 			require.NoError(t, err)
 			c.slot.isInherited = true
+			c.slot.opened = time.Now().Add(time.Hour) // it stays young on a slow host
 
 			_, err = c.AXFR(t.Context(), zoneName)
 
@@ -125,23 +130,44 @@ func TestFailureOnAnInheritedConnectionIsRepeatedOnANewOne(t *testing.T) {
 func TestSlotReusesOnlyASuitableConnection(t *testing.T) {
 	plain := Primary{Addr: netip.MustParseAddrPort("192.0.2.1:53")}
 	for _, tt := range []struct {
-		rule       string
-		next       Primary
-		hasStalled bool
-		isReused   bool
+		rule        string
+		next        Primary
+		age         time.Duration
+		avoidsReuse bool
+		isReused    bool
 	}{
 		{rule: "the same primary", next: plain, isReused: true},
 		{rule: "another port", next: Primary{Addr: netip.MustParseAddrPort("192.0.2.1:5353")}},
 		{rule: "another key", next: Primary{Addr: plain.Addr, Key: record.MustName("key")}},
 		{rule: "TLS", next: Primary{Addr: plain.Addr, TLS: true}},
-		{rule: "the primary has ignored a reused connection", next: plain, hasStalled: true},
+		{rule: "the primary has ignored a reused connection", next: plain, avoidsReuse: true},
+		{rule: "an old connection", next: plain, age: 2 * maxReuseTime},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			conn, _ := net.Pipe()
-			s := slot{isInherited: true, hasStalled: tt.hasStalled}
-			s.keep(plain, conn)
+			synctest.Test(t, func(t *testing.T) {
+				conn, _ := net.Pipe()
+				s := slot{isInherited: true, avoidsReuse: tt.avoidsReuse, opened: time.Now().Add(-tt.age)}
+				s.keep(plain, conn)
 
-			assert.Equal(t, tt.isReused, s.take(tt.next) != nil)
+				assert.Equal(t, tt.isReused, s.take(tt.next) != nil)
+			})
 		})
 	}
+}
+
+func TestZoneWaitsForASlotOfItsSecondPrimary(t *testing.T) {
+	z := newManualZone(t)
+	second := serveVersion(t, 5, newRecord)
+	first := Primary{Addr: netip.MustParseAddrPort("[::1]:1")}
+
+	var taken *slot
+	for range maxTransfersPerPrimary {
+		taken = z.puller.slots.acquire(second.Addr.Addr())
+	}
+	require.NoError(t, z.follow(first, second), "waiting is no failure")
+
+	z.puller.slots.release(taken)
+
+	require.NoError(t, z.advance(0))
+	assert.Contains(t, z.text(), "new")
 }
