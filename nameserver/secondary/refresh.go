@@ -364,7 +364,9 @@ func checkNewer(c *Client, h *zoneState, content *draft.Content) error {
 
 // transferZone transfers and commits a zone. If an incremental transfer fails, it transfers the
 // whole zone, once.
-func (p *Refresher) transferZone(ctx context.Context, z *task, c *Client, h *zoneState, whole bool, now Refreshed) (kind string, err error) {
+func (p *Refresher) transferZone(
+	ctx context.Context, z *task, c *Client, h *zoneState, whole bool, now Refreshed,
+) (kind string, err error) {
 	commit := func(content *draft.Content) error {
 		p.count(&p.stats.axfr)
 		p.warnUncomputed(h.zone.Apex, content.RRsets())

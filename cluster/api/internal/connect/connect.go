@@ -144,7 +144,7 @@ func (a *attempt) run(ctx context.Context) error {
 	}
 
 	if a.needsTLS {
-		a.warnings = append(a.warnings, "the rule of this key allows only TLS, which the text does not configure; keep your settings for it")
+		a.warnings = append(a.warnings, "the rule of this key allows only TLS, which the text lacks; keep your settings for it")
 	}
 	if a.kind == kindToken && !a.rules[0].Narrow {
 		a.warnings = append(a.warnings, fmt.Sprintf("the token can read the whole zone %v, since the upgrade is not finished; "+
