@@ -134,6 +134,9 @@ func (r *masterReader) read(src *source) error {
 	for {
 		err := src.scanner.next()
 		if errors.Is(err, io.EOF) {
+			if failure := src.scanner.failure; failure != nil && !r.continuesAfter(src, failure) {
+				return failure
+			}
 			return nil
 		}
 
@@ -317,6 +320,7 @@ func (r *masterReader) emitRecord(src *source, rr *RR, data []byte) error {
 	if rr.Type.IsAddressSource() {
 		r.sum.sources.add(rr, src.scanner.hasLocalPrefix)
 	}
+	src.scanner.failure = nil // dig has tried again
 	r.sum.Records++
 	return r.emit(*rr)
 }

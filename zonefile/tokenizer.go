@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 )
 
 // errTextTooLong is the underlying error of a line or record that exceeds MaxRecordText. It ends the
@@ -167,6 +168,10 @@ func scanQuoted(text []byte) (n int, problem string) {
 	return 0, `expected the closing quote on the same line`
 }
 
+// transferFailure matches the comments with which dig and kdig report that a transfer broke off.
+var transferFailure = regexp.MustCompile(`^; Transfer failed\.\s*$|^;; (communications error|[Cc]onnection (timed out|to .* failed)|` +
+	`no servers could be reached|Got bad packet|ERROR: (failed to query|server replied|malformed reply|reply verification))`)
+
 // tokenizer splits a master file into records. A record ends with its line unless parentheses are
 // open (RFC 1035 section 5.1).
 type tokenizer struct {
@@ -174,6 +179,7 @@ type tokenizer struct {
 	tokens         []token
 	comments       []lineComment // on the lines of the record, after its first word
 	marks          rrsetMarks    // the owners and leases that comments state for the next RRset
+	failure        *Error        // for a transferFailure that no record has followed yet
 	hasLocalPrefix bool          // the record starts with localPrefix, which hides it from other servers
 	skip           int           // length of the localPrefix that split skips in the next line
 	indented       bool          // the record is indented and inherits the previous owner
@@ -260,6 +266,10 @@ func (r *tokenizer) split(line []byte, depth int, open *token) (int, error) {
 				r.comments = append(r.comments, newComment(line, i, r.lines.line, r.tokens[n-1], n-1))
 			} else if i == 0 {
 				r.marks.addComment(line)
+				if transferFailure.Match(line) {
+					r.failure = at(i).errorf("the transfer is incomplete: it ends with %.100q; "+
+						"transfer the zone again or, if the file is complete, remove this line", line)
+				}
 			}
 			return depth, nil
 		case '(':

@@ -22,6 +22,7 @@ func TestEveryImportChecksItsFile(t *testing.T) {
 		isRefused           bool
 	}{
 		{"wrong digest", wrongDigest, "not match", true},
+		{"failed transfer", "; Transfer failed.\n", "transfer is incomplete", true},
 		{"no access to files", "$INCLUDE README.md\n", "$INCLUDE", true},
 		{"address next to a pool", "app A 192.0.2.1\napp POOL 192.0.2.5\n", "would be lost", false},
 		{"different TTLs", "www 1 A 192.0.2.1\nwww 2 A 192.0.2.2\n", "different TTLs", false},

@@ -233,9 +233,7 @@ func (r *Replacer) warnOtherAddresses(source, addresses record.RRset, served *dr
 // A complete transfer ends with a second SOA record (RFC 5936, section 2.2). Zone files and the output
 // of `dig +onesoa` lack it, so only the comments of dig and kdig tell them from one that broke off.
 var (
-	transferHeader = regexp.MustCompile(`(?mi)^(; <<>> DiG .*|;; AXFR for .*)`)
-	transferError  = regexp.MustCompile(
-		`(?m)^;+ (Transfer failed|communications error|[Cc]onnection (timed out|to .* failed)|no servers could|Got bad packet|ERROR:).*`)
+	transferHeader  = regexp.MustCompile(`(?mi)^(; <<>> DiG .*|;; AXFR for .*)`)
 	transferSummary = regexp.MustCompile(`(?m)^;; XFR size: `)
 	soaLine         = regexp.MustCompile(`(?mi)^[^;\n]*\s(SOA|TYPE6)\s`)
 	directiveLine   = regexp.MustCompile(`(?m)^[$@]`)
@@ -243,14 +241,11 @@ var (
 
 // checkTransferEnd returns an error if a file shows that its transfer broke off. lastRecord is the line
 // of its last record, apart from a repeated SOA record. isCertain is false if the file may be incomplete
-// anyway.
+// anyway. The parser has already refused a file that ends with an error message.
 func checkTransferEnd(text []byte, lastRecord int) (isCertain bool, err error) {
 	end := text
 	for range lastRecord {
 		_, end, _ = bytes.Cut(end, []byte("\n"))
-	}
-	if failure := transferError.Find(end); failure != nil {
-		return false, fmt.Errorf("the transfer is incomplete: it ends with %q; transfer the zone again", failure)
 	}
 	if soaLine.Match(end) || transferSummary.Match(end) {
 		return true, nil
