@@ -51,33 +51,60 @@ func (s addressSources) check(path string, o Options) error {
 		}
 	}
 
+	lost, err := s.findLost(path, o)
+	if err != nil {
+		return err
+	}
+
 	onlyWarns := o.Lenient || o.Part || o.WarnLostAddresses
-
-	// The first pass has already reported all other warnings and errors.
-	warn := o.Warn
-	onError := o.onError
-	o.Warn = nil
-	o.onError = nil
-	_, err := readFile(path, o, func(rr RR) error {
+	for _, rr := range lost {
 		source := s[rr.Owner.Lower()]
-		if source == nil || !rr.Type.Address() {
-			return nil
-		}
-		if source.mayHaveGenerated(&rr) {
-			return nil
-		}
-
 		e := &Error{File: rr.File, Line: rr.Line, Column: rr.Column, What: source.conflictWith(&rr)}
 		isWarning := onlyWarns || source.isCommented
 		switch {
-		case !isWarning && (onError == nil || !onError(e)):
+		case !isWarning && (o.onError == nil || !o.onError(e)):
 			return e
-		case isWarning && warn != nil:
-			warn(Warning{File: e.File, Line: e.Line, Column: e.Column, What: e.What})
+		case isWarning && o.Warn != nil:
+			o.Warn(Warning{File: e.File, Line: e.Line, Column: e.Column, What: e.What})
+		}
+	}
+	return nil
+}
+
+// findLost returns the addresses of a file that the sources of their names would not generate.
+func (s addressSources) findLost(path string, o Options) (lost []RR, err error) {
+	atTarget := map[record.Name]map[string]bool{} // the rdata of its addresses
+	for _, source := range s {
+		atTarget[source.target()] = map[string]bool{}
+	}
+
+	// The first pass has already reported all warnings and errors.
+	o.Warn = nil
+	if o.onError != nil {
+		o.onError = func(*Error) bool { return true }
+	}
+	_, err = readFile(path, o, func(rr RR) error {
+		owner := rr.Owner.Lower()
+		switch source := s[owner]; {
+		case !rr.Type.Address():
+		case source != nil && !source.mayHaveGenerated(&rr):
+			lost = append(lost, rr)
+		case atTarget[owner] != nil:
+			atTarget[owner][string(rr.Data)] = true
 		}
 		return nil
 	})
-	return err
+
+	isAtTarget := func(rr RR) bool { return atTarget[s[rr.Owner.Lower()].target()][string(rr.Data)] }
+	return slices.DeleteFunc(lost, isAtTarget), err
+}
+
+// target returns the target of an ALIAS in lower case, or "" for a POOL.
+func (s *addressSource) target() record.Name {
+	if s.Type != record.TypeAlias {
+		return ""
+	}
+	return record.Name(s.Data).Lower()
 }
 
 // conflictWith describes the conflict of a POOL or an ALIAS with an address at the same name.

@@ -28,6 +28,8 @@ func TestAddressesConflictWithPoolOrAlias(t *testing.T) {
 			want: ":5:1: the POOL of WWW.z.test. in line 7",
 		},
 		{rule: "an address of the POOL", text: "www A 192.0.2.1\nwww POOL 192.0.2.1\n", want: ""},
+		{rule: "an address of the target", text: "www ALIAS LB\nwww A 192.0.2.1\nlb A 192.0.2.1\n", want: ""},
+		{rule: "an address that the target lacks", text: "www ALIAS ns\nwww A 192.0.2.1\n", want: "would be lost"},
 		{rule: "other types", text: "@ ALIAS lb.example.\n@ TXT x\n", want: ""},
 		{rule: "generated addresses", text: "www A 192.0.2.1\n;$ www POOL 192.0.2.1 192.0.2.2\n", want: ""},
 		{rule: "another name", text: "www A 192.0.2.1\n@ ALIAS www\n", want: ""},

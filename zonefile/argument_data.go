@@ -82,7 +82,8 @@ func (p *argParser) parseData(typeAt, typeEnd int) *Error {
 func (p *argParser) chooseRecords(typed, words []string, together argData, errTogether *Error) ([]argData, *Error) {
 	t := p.out.Type
 	one := []argData{together}
-	isSingleton := t.IsAddressSource() || t == record.TypeCNAME || t == record.TypeSOA
+	isOneCNAME := t == record.TypeCNAME && p.purpose != ToSet // scripts expect the node's refusal of such an RRset
+	isSingleton := t.IsAddressSource() || isOneCNAME || t == record.TypeSOA
 	isRepetition := errTogether != nil && len(slices.CompactFunc(slices.Clone(words), strings.EqualFold)) == 1
 	if len(words) < 2 || (isSingleton && !isRepetition) {
 		return one, errTogether

@@ -118,6 +118,27 @@ func TestStrictDataRefusesAWordWithAHash(t *testing.T) {
 	assert.ErrorContains(t, err, "expected a quoted text")
 }
 
+func TestStrictDataAcceptsATextThatStartsWithAHash(t *testing.T) {
+	data, err := ParseRData(record.TypeTXT, "#x")
+
+	require.NoError(t, err)
+	assert.Equal(t, `"#x"`, FormatRData(record.TypeTXT, data))
+}
+
+func TestRearrangeSuggestsNoOtherRecords(t *testing.T) {
+	for name, tt := range map[string]struct{ args, wrong string }{
+		"a TTL as a label":      {args: "a.test. IN 0 MX 10 @", wrong: "0.a.test|MX|10|@"},
+		"a value as a comment":  {args: "a.test|A|# all", wrong: "a.test|A|#|all"},
+		"several CNAME records": {args: "CNAME|a.test|b.test|c.test", wrong: "a.test|CNAME|b.test|c.test"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			isWrong := func(r Rearrangement) bool { return strings.Join(r.Words, "|") == tt.wrong }
+
+			assert.Empty(t, Rearrange(splitArgs(tt.args), isWrong))
+		})
+	}
+}
+
 func TestRearrangeFindsTheIntendedRecord(t *testing.T) {
 	isValid := func(r Rearrangement) bool {
 		_, err := ParseArgs(r.Words, "", ToAdd)

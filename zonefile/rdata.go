@@ -371,7 +371,12 @@ func ParseRData(t record.Type, text string) ([]byte, error) {
 		if !ok {
 			break
 		}
-		if hasStrings(t) && !tok.quoted && !isGeneric(p.text) {
+
+		// A word such as #x needs no quotes, except after a quoted text, where it is meant as a comment.
+		followsQuotes := len(tokens) > 0 && tokens[len(tokens)-1].quoted
+		isHashWord := bytes.HasPrefix(tok.text, []byte("#")) && !followsQuotes
+		needsQuotes := hasStrings(t) && !isGeneric(p.text) && !isHashWord
+		if needsQuotes && !tok.quoted {
 			return nil, tok.errorf(`expected a quoted text, for example "v=spf1 -all", got %s`, tok)
 		}
 		tokens = append(tokens, tok)

@@ -54,7 +54,7 @@ var (
 
 func splitEach(args []string, word *regexp.Regexp) (words []string) {
 	for _, arg := range args {
-		if strings.Trim(arg, " \t,") == "" { // without it, a suggestion could remove more
+		if text := strings.Trim(arg, " \t,"); text == "" || startsComment(text) { // without it, a suggestion could remove more
 			return nil
 		}
 		for _, found := range word.FindAllString(arg, maxRearranged+1) {
@@ -134,7 +134,8 @@ func assignNames(before, middle, after []string, t record.Type) (all []Rearrange
 		isNumber := !strings.ContainsFunc(words[1], isNameSign)
 		takesAnyWord := hasStrings(t) || fieldsOf(t) == nil
 		isData := len(before) == 1 && (takesAnyWord || len(after) == 1 || isNumber)
-		isTTL := len(middle) == 1 && isUsualTTL(words[1]) && t != record.TypePTR
+		_, isDuration := ParseSeconds(words[1])
+		isTTL := len(middle) == 1 && isDuration && t != record.TypePTR
 		if !isData && !isTTL {
 			zone, name := joinNames(words[0], words[1])
 			add(zone, name, words[2:])
@@ -183,6 +184,8 @@ func arrangeData(t record.Type, data []string) [][]string {
 	switch {
 	case fields == 0 || hasStrings(t):
 	case hasComma: // it would become part of a target
+		return nil
+	case t == record.TypeCNAME && len(data) > 1:
 		return nil
 	case fields > 1 && len(data) == fields && isHeadField(data[fields-1]):
 		return [][]string{data, slices.Concat(data[1:], data[:1])}
