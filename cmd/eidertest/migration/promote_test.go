@@ -178,6 +178,7 @@ func TestPromotionLosesNoChange(t *testing.T) {
 
 	t.Run("a node is no old server", func(t *testing.T) {
 		MustFail(t, c, "the node itself", "zone", "promote", "plain.test", "--from", c.Nodes[0].Query, "-c", c.Config)
+		MustFail(t, c, `"status":"failed"`, "zone", "promote", "plain.test", "--from", c.Nodes[0].Query, "--json", "-c", c.Config)
 	})
 
 	t.Run("a named catalog is promoted", func(t *testing.T) {

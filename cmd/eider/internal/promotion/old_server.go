@@ -64,12 +64,15 @@ func (z *Zone) hasOldViews() bool {
 	return z.old != nil && (len(z.old.InViews) > 0 || z.old.LostClients != nil)
 }
 
-// checkOldServer returns an error if the old server is a node or does not respond, before the user is
-// asked to confirm.
+// checkOldServer returns an error if the old server does not respond, before the user is asked to
+// confirm. If it is a node, all zones fail.
 func (p *promotion) checkOldServer(ctx context.Context) error {
 	if old := crosscheck.PrimaryAddress(p.from); crosscheck.IsNode(ctx, p.node, old) {
-		return fmt.Errorf("%v is the node itself, or another one; specify the old server with --from, "+
-			"or promote without a comparison: eider zone set ZONE primaries=", old)
+		for _, z := range p.zones {
+			z.set(Failed, "%v is the node itself, or another one; specify the old server with --from, "+
+				"or promote without a comparison: eider zone set ZONE primaries=", old)
+		}
+		return nil
 	}
 
 	if at := slices.IndexFunc(p.zones, func(z *Zone) bool { return z.follows }); at >= 0 {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -39,7 +40,7 @@ func parseRecordFilter(c *cli.Context, args arguments) (f client.Filter, err err
 		}
 	}
 	if args.word(0) != "" {
-		if f.Owner, err = args.name(c); err != nil {
+		if f.Owner, err = parseFilterName(c, args); err != nil {
 			return f, err
 		}
 	}
@@ -52,10 +53,30 @@ func parseRecordFilter(c *cli.Context, args arguments) (f client.Filter, err err
 	return f, nil
 }
 
+// parseFilterName parses the NAME of a filter. Unlike that of a record, it may be outside of --zone: with
+// a final dot, or as an ancestor of the zone with --below.
+func parseFilterName(c *cli.Context, args arguments) (record.Name, error) {
+	absolute, err := zonefile.ParseName(args.words[0])
+	if err != nil || args.zone == "" {
+		return args.name(c)
+	}
+
+	coversZone := c.Bool("below") && args.zone.In(absolute)
+	if coversZone || strings.HasSuffix(args.words[0], ".") {
+		return absolute, nil
+	}
+	return args.name(c)
+}
+
 func listRecords(ctx context.Context, c *cli.Context, node *client.Client, f client.Filter) error {
 	n, err := printRecords(ctx, c, node, f)
 	isOneName := f.Owner != "" && f.Zone == "" && !f.Below
-	isEmpty := err == nil && n == 0 && !c.Bool("json")
+
+	// With --json, an empty list is a success, unless the name may have been meant as one of another zone.
+	typed, _ := zonefile.ParseName(c.Args().First())
+	wasCompleted := f.Zone != "" && f.Owner != "" && !typed.Equal(f.Owner)
+	needsMatch := !c.Bool("json") || (wasCompleted && strings.Contains(c.Args().First(), "."))
+	isEmpty := err == nil && n == 0 && needsMatch
 	if isOneName && (isEmpty || isForTerminal(c)) {
 		if _, err := node.Zone(ctx, f.Owner); err == nil {
 			output.Notice(c, "this lists only the apex; for the whole zone, run `%s`",

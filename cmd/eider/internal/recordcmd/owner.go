@@ -125,6 +125,11 @@ func parseOwnerSelection(c *cli.Context, first int) (change client.OwnerChange, 
 	case f.Zone == "" && f.Owner == "" && !c.IsSet("from"):
 		return change, cmdline.Errorf(c, "no records are selected; give a NAME, --zone or --from")
 	}
+
+	if f.Below && len(f.Owner) < len(f.Zone) && f.Zone.In(f.Owner) {
+		output.Notice(c, "%s is above the zone %s, so all its names are selected", f.Owner, f.Zone)
+	}
+
 	change = client.OwnerChange{Below: f.Below, From: c.String("from")}
 	if f.Zone != "" {
 		change.Zone = f.Zone.String()

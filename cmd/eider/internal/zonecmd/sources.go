@@ -39,8 +39,12 @@ func sourcesOrZoneAndFile(c *cli.Context) ([]zoneload.Source, error) {
 	case isZoneArgument(args[0]) && !cmdline.FileExists(args[1]) && !strings.Contains(args[1], "="):
 		args = args[1:] // the error is that the file is missing
 	case !cmdline.FileExists(args[0]) && cmdline.IsFile(args[1]) && !strings.ContainsAny(args[0], "=/"):
-		return nil, fmt.Errorf("%s: no such file; if it is a zone, write it and its file as one argument: %s",
+		err := fmt.Errorf("%s: no such file; if it is a zone, write it and its file as one argument: %s",
 			args[0], suggest.Word(args[0]+"="+args[1]))
+		if c.Command.Name == "load" { // the commands differ in their exit status
+			err = cmdline.Errorf(c, "%w", err)
+		}
+		return nil, err
 	case cmdline.IsFile(args[0]) && isZoneArgument(args[1]):
 		return nil, fmt.Errorf("%s: no such file or directory; if it is the zone, write it before its file", args[1])
 	}
