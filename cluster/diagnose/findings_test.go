@@ -361,6 +361,10 @@ func addingInView(line string) func(site) []record.Op {
 var viewCases = []findingCase{
 	{"view_name_server", "ns1.z.test. gets its addresses in view v", "change show", addingInView("ns1.z.test.@v 60 POOL 10.0.0.1")},
 	{"pool_ttl", "for 900 seconds", "change", addingInView("mail.z.test.@v 900 POOL 10.0.0.1")},
+	{"view_hides_cname", "hide the default CNAME record of cn.z.test.", "change", func(s site) []record.Op {
+		s.Must(s.add("cn.z.test. 60 CNAME mail.z.test.")...)
+		return addingInView("cn.z.test.@v 60 TXT x")(s)
+	}},
 	{"view_gets_defaults", "the default AAAA records of mail.z.test.", "change show", func(s site) []record.Op {
 		s.Must(s.add("mail.z.test. 60 AAAA 2001:db8::1")...)
 		s.Must(addingInView("mail.z.test.@v 60 POOL 10.0.0.1")(s)...)

@@ -3,10 +3,13 @@ package diagnose
 import (
 	"fmt"
 	"iter"
+	"maps"
+	"slices"
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/addresses"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -89,6 +92,28 @@ func findSlowPoolsInViews(e *examination) {
 	for source := range e.sourcesInViews() {
 		if source.Type == record.TypePool && source.TTL > store.PoolWarningTTL {
 			e.report(source.Owner, record.NewReason(record.ReasonNotePoolTTL, source.Owner, source.TTL).Error(), "")
+		}
+	}
+}
+
+// findCNAMEsHiddenInViews reports the views whose records replace a default CNAME record, although they
+// give the name no address.
+func findCNAMEsHiddenInViews(e *examination) {
+	if e.focus == "" || e.get(e.focus, record.TypeCNAME) == nil {
+		return
+	}
+
+	isIntended := map[string]bool{} // by view
+	for _, data := range draft.RRsetIn(e.view, e.zone.ID, e.focus, record.TypeView).Data {
+		r, _ := record.SplitInView(data)
+		givesAddress := r.Type.Address() || r.Type.IsAddressSource() || r.Type == record.TypeCNAME
+		isIntended[r.View] = isIntended[r.View] || givesAddress || r.Type == record.Nothing
+	}
+
+	for _, view := range slices.Sorted(maps.Keys(isIntended)) {
+		if !isIntended[view] {
+			e.report(e.focus, fmt.Sprintf("the records of view %s hide the default CNAME record of %s", view, e.focus),
+				"if its clients need the addresses of the target, add an ALIAS to the view")
 		}
 	}
 }
