@@ -11,7 +11,6 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/internal/timeline"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -47,7 +46,7 @@ func newSelection(c *endpoint.Call, view operator.Reader) history.Selection {
 		}
 		return !endpoint.IsLimited(view, part.Zone) || part.Attribution.Author == record.Author(c.Caller.Who)
 	}
-	return history.Selection{MayUndo: mayUndo, IsAutomatic: timeline.IsAutomaticAuthor}
+	return history.Selection{MayUndo: mayUndo, IsAutomatic: history.IsAutomaticAuthor}
 }
 
 // openCurrentView is OpenView for handlers that would give wrong results without the latest changes.

@@ -241,3 +241,16 @@ func cutSudoNote(reason string) (note, rest string) {
 	}
 	return sudoPrefix + user + sudoSuffix, rest
 }
+
+// automaticAuthors contains the first words of the authors that the cluster uses for its own changes.
+// The journal has no field for that. The authors of clients start with their kind, such as "token".
+var automaticAuthors = []string{
+	"", record.SignerAuthor, record.SignedBy, "DS", "check", "alias", "lease", "reverse=auto", "primary", "catalog",
+	string(record.OwnerNodes), string(record.OwnerHTTPS),
+}
+
+// IsAutomaticAuthor reports whether an author, which a reason may follow, is the cluster itself.
+func IsAutomaticAuthor(author string) bool {
+	word, _, _ := strings.Cut(author, " ")
+	return slices.Contains(automaticAuthors, strings.TrimSuffix(word, ":"))
+}

@@ -240,21 +240,8 @@ func membersSentence(c change) string {
 	return joinWords(parts)
 }
 
-// automaticAuthors contains the first words of the authors that the cluster uses for its own changes.
-// The journal has no field for that. The authors of clients start with their kind, such as "token".
-var automaticAuthors = []string{
-	"", record.SignerAuthor, record.SignedBy, "DS", "check", "alias", "lease", "reverse=auto", "primary", "catalog",
-	string(record.OwnerNodes), string(record.OwnerHTTPS),
-}
-
 // IsAutomatic reports whether an entry is routine work of the cluster. It only serves for display.
 func IsAutomatic(e *history.ChangeEntry) bool {
 	isRoutine := !e.Start && !e.Deleted && e.Event == nil
-	return isRoutine && IsAutomaticAuthor(e.By)
-}
-
-// IsAutomaticAuthor reports whether an author, which a reason may follow, is the cluster itself.
-func IsAutomaticAuthor(author string) bool {
-	word, _, _ := strings.Cut(author, " ")
-	return slices.Contains(automaticAuthors, strings.TrimSuffix(word, ":"))
+	return isRoutine && history.IsAutomaticAuthor(e.By)
 }

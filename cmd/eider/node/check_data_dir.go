@@ -13,6 +13,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/statistics"
 	"github.com/eider-dns/eider/cmd/eider/node/internal/https"
@@ -150,4 +151,38 @@ func CheckpointIn(dir string) (datadir.Checkpoint, error) {
 	return datadir.Checkpoint{
 		Index: m.Index, Applied: m.Applied(), Term: m.Term, Configuration: m.Config, Sum: m.Sum, MayLackChanges: !isFinalCheckpoint(dir),
 	}, nil
+}
+
+// openCheckpoint opens the store of a stopped node for reading.
+func openCheckpoint(dir string) (*store.Store, error) {
+	path := filepath.Join(dir, storeFile)
+	if _, err := store.Verify(path); err != nil { // Open may exit on a damaged file
+		return nil, err
+	}
+	return store.Open(path, store.Options{ReadOnly: true})
+}
+
+// LastUserChangeIn returns the log index of the last change of a user in the checkpoint of a stopped
+// node, or 0 if its history has none.
+func LastUserChangeIn(dir string) (index uint64, err error) {
+	st, err := openCheckpoint(dir)
+	if err != nil {
+		return 0, err
+	}
+	defer st.Close()
+
+	view := st.View()
+	defer view.Close()
+	for entry := range view.Recent("") {
+		if !history.IsAutomaticAuthor(entry.Attribution.Author) {
+			index = entry.Index
+			break
+		}
+	}
+	for event := range view.Events() {
+		if !history.IsAutomaticAuthor(event.Attribution.Author) {
+			return max(index, event.Index), nil
+		}
+	}
+	return index, nil
 }

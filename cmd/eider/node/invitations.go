@@ -2,13 +2,11 @@ package node
 
 import (
 	"context"
-	"path/filepath"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/invitation"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/store"
 )
 
 // Invite opens an invitation.
@@ -70,12 +68,7 @@ func (m *membership) SetRekey(ctx context.Context, r cluster.Rekey) error {
 
 // FoundingIn returns the founding in the checkpoint of a stopped node, or "" if it is unknown.
 func FoundingIn(dir string) string {
-	path := filepath.Join(dir, storeFile)
-	if _, err := store.Verify(path); err != nil { // Open may exit on a damaged file
-		return ""
-	}
-
-	st, err := store.Open(path, store.Options{ReadOnly: true})
+	st, err := openCheckpoint(dir)
 	if err != nil {
 		return ""
 	}

@@ -174,7 +174,7 @@ func (h *host) checkRepetition(f *nodefiles.Files, source *takeover) error {
 	}
 
 	if source != nil && !nodefiles.SameFile(source.dir, h.dataDir(f)) {
-		if err := source.checkNotRunSince(h); err != nil {
+		if err := source.checkUnchanged(h); err != nil {
 			return err
 		}
 	}

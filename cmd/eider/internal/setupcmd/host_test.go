@@ -2,8 +2,10 @@ package setupcmd
 
 import (
 	"flag"
+	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -15,6 +17,9 @@ import (
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
 )
 
 // emptyHost returns a host of --dir without files.
@@ -91,14 +96,36 @@ func TestRenewedCertificateKeepsAllAddressesOfAVoter(t *testing.T) {
 	assert.NoError(t, certs[0].VerifyHostname("admin.test"))
 }
 
-func TestTakeoverIsNotRepeatedAfterTheOriginalHasRun(t *testing.T) {
-	h := emptyHost(t)
-	copied := takeover{identity: datadir.Identity{StartMark: datadir.NewToken()}}
-	restarted := takeover{identity: datadir.Identity{StartMark: datadir.NewToken()}}
-	require.NoError(t, replaceFile(h.resolve(originFile), []byte(copied.identity.StartMark.String())))
+func TestRepeatedTakeoverFailsOnlyAfterAChangeOfAUser(t *testing.T) {
+	for name, tt := range map[string]struct {
+		authors []string // of the changes after the copy
+		fails   bool
+	}{
+		"no change":           {},
+		"an automatic change": {authors: []string{"lease"}},
+		"a change of a user":  {authors: []string{"user bob", "lease"}, fails: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := emptyHost(t)
+			s := storetest.New(t)
+			s.LoadText("a.test. 60 SOA ns. h. 1 60 60 60 60\na.test. NS ns.\n")
+			s.Apply(record.Change{By: "user bob", Ops: storetest.Add(t, "a.test. 60 TXT copied")})
+			require.NoError(t, replaceFile(h.resolve(originFile), fmt.Appendln(nil, datadir.NewToken(), s.Applied())))
+			for _, author := range tt.authors {
+				s.Apply(record.Change{By: author, Ops: storetest.Add(t, "a.test. 60 TXT "+author)})
+			}
 
-	assert.NoError(t, copied.checkNotRunSince(h))
-	assert.ErrorContains(t, restarted.checkNotRunSince(h), "has run since")
+			original := takeover{dir: t.TempDir()}
+			require.NoError(t, s.Fold(store.LogPosition{}))
+			require.NoError(t, os.CopyFS(original.dir, os.DirFS(filepath.Dir(s.Path))))
+
+			if err := original.checkUnchanged(h); tt.fails {
+				assert.ErrorContains(t, err, "has changed since")
+			} else {
+				assert.NoError(t, err)
+			}
+		})
+	}
 }
 
 func TestFurtherSecretMayBeReplacedByAnother(t *testing.T) {

@@ -24,7 +24,8 @@ import (
 const (
 	// copyMarker is a file in a data directory whose content is an incomplete copy.
 	copyMarker = "incomplete-copy"
-	// originFile is a file next to the configuration with the datadir.Identity.StartMark of the original.
+	// originFile is a file next to the configuration with the datadir.Identity.StartMark of the original,
+	// and the last index of its log.
 	originFile = ".copied-from"
 	// retiredSuffix is appended to the name of the original: see retire.
 	retiredSuffix = ".taken-over"
@@ -122,6 +123,11 @@ func (t *takeover) copyTo(h *host, f *nodefiles.Files) error {
 		return fmt.Errorf("--from: %w", err)
 	}
 
+	disk, err := cluster.InspectDisk(t.dir, checkpoint)
+	if err != nil {
+		return fmt.Errorf("--from: %w", err)
+	}
+
 	to := h.dataDir(f)
 	marker := filepath.Join(to, copyMarker)
 	copied, err := readIdentity(to)
@@ -141,21 +147,29 @@ func (t *takeover) copyTo(h *host, f *nodefiles.Files) error {
 	if err := h.makeDir(h.dir); err != nil {
 		return err
 	}
-	if err := replaceFile(h.resolve(originFile), []byte(t.identity.StartMark.String())); err != nil {
+	if err := replaceFile(h.resolve(originFile), fmt.Appendln(nil, t.identity.StartMark, disk.LastIndex)); err != nil {
 		return err
 	}
 	return cluster.RenameDisk(to, checkpoint, f.Config.Cluster, f.Node.ID, f.Node.RaftLoc)
 }
 
-// checkNotRunSince returns an error if the original has run since the host got its copy.
-func (t *takeover) checkNotRunSince(h *host) error {
-	switch mark, err := os.ReadFile(h.resolve(originFile)); {
-	case err != nil:
-		output.Warning(h.c, "this host keeps the copy from its first set-up; if the original has run since, its later changes are missing")
-	case string(mark) != t.identity.StartMark.String():
-		return fmt.Errorf("the node in %s has run since it was copied, so this host lacks its later changes; to keep the copy, "+
+// checkUnchanged returns an error if users have changed the original since the host got its copy. If the
+// original has run without a known change, it warns: the checkpoint of a killed node lacks the last ones.
+func (t *takeover) checkUnchanged(h *host) error {
+	var mark string
+	var copiedUpTo uint64
+	origin, _ := os.ReadFile(h.resolve(originFile)) // earlier releases wrote none
+	_, errOrigin := fmt.Sscan(string(origin), &mark, &copiedUpTo)
+	if mark == t.identity.StartMark.String() {
+		return nil
+	}
+
+	lastChange, err := node.LastUserChangeIn(t.dir)
+	if errOrigin == nil && err == nil && lastChange > copiedUpTo {
+		return fmt.Errorf("the node in %s has changed since it was copied, so this host lacks its later changes; to keep the copy, "+
 			"omit --from; to copy again, stop this host's node, and move %s and its data away", t.dir, h.dir)
 	}
+	output.Warning(h.c, "this host keeps the copy from its first set-up; if the original has changed since, these changes are missing")
 	return nil
 }
 
