@@ -177,6 +177,14 @@ func (gr *guardRules) aliasWillRemove(z *zoneState, name []byte, types []record.
 		return false
 	}
 
+	// The present addresses of the target prove nothing if they are glue, or kept by its own ALIAS.
+	content := zoneVersion{set: gr.setsOf(targetZone.ID), isZone: func([]byte) bool { return false }} // it is the closest zone
+	_, depth := content.highestCut(targetKey[:targetZone.KeyLen], targetKey)
+	_, hasAlias := gr.tree.Get(layout.AppendSet(nil, layout.Source, targetZone.ID, targetKey, record.TypeAlias))
+	if depth != noCut || hasAlias {
+		return false
+	}
+
 	return !slices.ContainsFunc(types, func(t record.Type) bool {
 		if t.Address() {
 			return names.SetIn(gr.tree.Root, targetZone.ID, targetKey, t) != nil

@@ -62,3 +62,24 @@ func TestOnlyAnUndoGivesAViewTheFormerAddressesOfATarget(t *testing.T) {
 		})
 	}
 }
+
+func TestGuardRefusesAnAliasOnlyIfItsTargetIsKnownToLackTheType(t *testing.T) {
+	for rule, tt := range map[string]struct {
+		atTarget string
+		want     record.Status
+	}{
+		"a plain target":         {atTarget: "TXT x", want: record.Refused},
+		"glue":                   {atTarget: "NS t.a.test.", want: record.OK},
+		"a target with an ALIAS": {atTarget: "ALIAS b.test.", want: record.OK},
+	} {
+		t.Run(rule, func(t *testing.T) {
+			s := storetest.NewAt(t, record.Level13)
+			require.True(t, loadInOrder(t, s, 0, "www.a.test. 60 A 192.0.2.1", "t.a.test. 60 AAAA 2001:db8::1"))
+			s.Must(guard("a.test.", 0, "www A"))
+
+			results := s.Apply(record.Change{Ops: storetest.Add(t, "t.a.test. 60 "+tt.atTarget, "www.a.test. 60 ALIAS t.a.test.")})
+
+			assert.Equal(t, tt.want, results[0].Status, results[0].Reason)
+		})
+	}
+}
