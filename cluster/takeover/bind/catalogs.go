@@ -8,12 +8,14 @@ import (
 
 	"github.com/eider-dns/eider/cluster/takeover/internal/hint"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
+	catalogs "github.com/eider-dns/eider/nameserver/catalog"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// findCatalogs records the zones listed in catalog-zones.
-func (r *reader) findCatalogs(in *scope) {
+// findCatalogs records the zones listed in catalog-zones. view may be nil.
+func (r *reader) findCatalogs(in *scope, view *statement) {
 	s := in.find("catalog-zones")
 	if s == nil {
 		return
@@ -21,6 +23,17 @@ func (r *reader) findCatalogs(in *scope) {
 	for _, c := range s.block() {
 		if apex, err := record.ParseName(c.text(1)); err == nil {
 			r.catalogZones[apex.Lower()] = c
+		}
+	}
+	if view == nil {
+		return
+	}
+
+	// A catalog has members only in the view that defines it.
+	for _, zone := range view.block() {
+		isReference := zone.name() == "zone" && newScope(zone.block(), nil).find("in-view") != nil
+		if apex, err := record.ParseName(zone.text(1)); err == nil && isReference {
+			delete(r.catalogZones, apex.Lower())
 		}
 	}
 }
@@ -34,9 +47,16 @@ func defaultPrimaries(entry statement) *statement {
 	return &statement{at: entry.at, words: append([]word{{text: "primaries"}}, entry.words[at+1:]...)}
 }
 
-// addLocalMembers adds the members of the catalogs that named reads from files, as secondary zones. It must
-// follow the configured zones, which take precedence.
-func (r *reader) addLocalMembers(in *scope) error {
+// addLocalMembers adds the members of the catalogs that named reads from files, as secondary zones. The
+// configured zones take precedence, even those that are not imported.
+func (r *reader) addLocalMembers(in *scope, configured []scopedZone) error {
+	isConfigured := map[record.Name]bool{}
+	for _, z := range configured {
+		if apex, err := record.ParseName(z.text(1)); err == nil {
+			isConfigured[apex.Lower()] = true
+		}
+	}
+
 	for _, catalog := range r.plan.Zones {
 		entry, isCatalog := r.catalogZones[catalog.Apex.Lower()]
 		if !isCatalog || catalog.Secondary() {
@@ -54,7 +74,13 @@ func (r *reader) addLocalMembers(in *scope) error {
 			"the members of catalog %s become independent secondary zones", catalog.Apex)
 		options := word{braces: true, block: []statement{{words: []word{{text: "type"}, {text: "secondary"}}}, *primaries}}
 		for _, member := range members {
-			zone := statement{at: entry.at, words: []word{{text: "zone"}, {text: member.String()}, options}}
+			if isConfigured[member.Zone] {
+				r.plan.Difference(catalog.At, "", "member %s of catalog %s is skipped, since a zone statement has its name",
+					member.Zone, catalog.Apex)
+				continue
+			}
+
+			zone := statement{at: entry.at, words: []word{{text: "zone"}, {text: member.Zone.String()}, options}}
 			if err := r.addZone(&zone, in); err != nil {
 				return err
 			}
@@ -63,9 +89,9 @@ func (r *reader) addLocalMembers(in *scope) error {
 	return nil
 }
 
-// plainMembers returns the members of a catalog. ok is false if it is unreadable, or has records that give
-// members their own primaries or access lists.
-func plainMembers(catalog *plan.Zone) (members []record.Name, ok bool) {
+// plainMembers returns the members of a catalog. ok is false if it is unreadable or broken, or has records that
+// give members their own primaries or access lists.
+func plainMembers(catalog *plan.Zone) (members []catalogs.Member, ok bool) {
 	options := zonefile.Options{Name: catalog.Source(), Form: zonefile.RFC1035, Origin: catalog.Apex, Include: catalog.Include}
 	if catalog.File == "" {
 		text, err := catalog.Text(context.Background())
@@ -75,16 +101,19 @@ func plainMembers(catalog *plan.Zone) (members []record.Name, ok bool) {
 		options.Content = bytes.NewReader(text)
 	}
 
+	content := draft.New(catalog.Apex, draft.Bounds{})
 	hasProperties := false
 	_, err := zonefile.ReadFile(catalog.File, options, func(rr zonefile.RR) error {
 		labels := strings.Split(rr.Owner.Lower().Under(catalog.Apex, record.Root).WithoutDot(), ".")
-		if rr.Type == record.TypePTR && slices.Equal(labels[1:], []string{"zones"}) {
-			members = append(members, record.Name(rr.Data))
-		}
 		for _, property := range []string{"primaries", "masters", "allow-query", "allow-transfer"} {
 			hasProperties = hasProperties || slices.Contains(labels, property)
 		}
-		return nil
+		return content.Add(rr.Owner, rr.Type, rr.TTL, rr.Data)
 	})
-	return members, err == nil && !hasProperties
+	if err != nil || hasProperties {
+		return nil, false
+	}
+
+	members, err = catalogs.Read(catalog.Apex, content.RRsets())
+	return members, err == nil
 }

@@ -199,10 +199,10 @@ func (r *reader) read(all []statement) error {
 		zones = append(zones, r.viewZones(views, view, global)...)
 	}
 	if r.merged {
-		r.findDestinationViews(views[:slices.Index(views, view)])
+		r.findDestinationViews(views[:slices.Index(views, view)], view)
 	}
 
-	r.findCatalogs(enclosing)
+	r.findCatalogs(enclosing, view)
 	added, err := r.addedZones(enclosing)
 	if err != nil {
 		return err
@@ -213,7 +213,13 @@ func (r *reader) read(all []statement) error {
 		}
 	}
 
-	if err := r.addLocalMembers(enclosing); err != nil {
+	configured := slices.Concat(added, zones)
+	if r.merged { // a secondary zone would displace the version of another view
+		for _, v := range views {
+			configured = append(configured, r.viewZones(views, v, global)...)
+		}
+	}
+	if err := r.addLocalMembers(enclosing, configured); err != nil {
 		return err
 	}
 

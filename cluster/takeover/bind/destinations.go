@@ -22,13 +22,13 @@ var (
 // destinationView is a view with match-destinations that precedes the one being read.
 type destinationView struct {
 	name     string
-	others   []plan.Match           // the clients that it does not match
+	others   []plan.Match           // the clients that it does not match, or whose key is for the later view
 	zones    map[record.Name]*scope // by apex in lower case
 	resolves bool
 }
 
 // findDestinationViews sets r.destinationViews from the views that precede the one being read.
-func (r *reader) findDestinationViews(earlier []*statement) {
+func (r *reader) findDestinationViews(earlier []*statement, current *statement) {
 	for _, v := range earlier {
 		if !r.dependsOn(v, "match-destinations") || r.dependsOn(v, "match-recursive-only") { // any client can clear the RD flag
 			continue
@@ -39,6 +39,13 @@ func (r *reader) findDestinationViews(earlier []*statement) {
 			view.others = []plan.Match{{Not: true, List: r.elements(clients)}, {}}
 		}
 
+		// A key that selects only the later view was handed out to reach it.
+		for _, key := range r.selectingKeys(current) {
+			if !slices.Contains(r.selectingKeys(v), key) {
+				view.others = slices.Insert(view.others, 0, plan.Match{Key: key})
+			}
+		}
+
 		for _, z := range r.viewZones(earlier, v, r.global) {
 			block, _ := r.withTemplate(z.statement) // the reader of that view reports errors
 			if apex, err := record.ParseName(z.text(1)); err == nil {
@@ -47,6 +54,15 @@ func (r *reader) findDestinationViews(earlier []*statement) {
 		}
 		r.destinationViews = append(r.destinationViews, view)
 	}
+}
+
+// selectingKeys returns the keys with which further clients match a view.
+func (r *reader) selectingKeys(view *statement) []record.Name {
+	clients, _ := r.splitRegions(newScope(view.block(), nil).find("match-clients"))
+	if clients == nil {
+		return nil
+	}
+	return plan.KeysThatExtendAccess(r.elements(clients))
 }
 
 // earlierViewsResolve reports whether all clients that come from views with match-destinations had recursion.

@@ -167,6 +167,7 @@ func TestMembersOfALocalCatalogBecomeSecondaryZones(t *testing.T) {
 		want           map[string][]string
 	}{
 		{name: "a plain catalog", want: map[string][]string{"member.test.": {"primaries=192.0.2.1"}}},
+		{name: "a broken catalog", property: "m.zones PTR second.test.\n", want: map[string][]string{}},
 		{name: "a restricted member", property: "allow-query.ext.m.zones APL 1:10.0.0.0/8\n", want: map[string][]string{}},
 	}
 	for _, tt := range tests {
@@ -187,4 +188,44 @@ func TestMembersOfALocalCatalogBecomeSecondaryZones(t *testing.T) {
 			assert.Equal(t, tt.want, members)
 		})
 	}
+}
+
+func TestMembersOfALocalCatalogStayInTheirView(t *testing.T) {
+	for name, tt := range map[string]struct {
+		inOffice, inPublic string
+		wantClients        []string // of the secondary zone
+	}{
+		"a reference to the catalog": {inPublic: `zone "c.test" { in-view office; };`, wantClients: []string{"[10.0.0.0/8]"}},
+		"a forward zone":             {inOffice: `zone "member.test" { type forward; };`},
+		"a zone of another view":     {inPublic: `zone "member.test" { type forward; };`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := plantest.Write(t, map[string]string{
+				"named.conf": `options { catalog-zones { zone "c.test" default-primaries { 192.0.2.1; }; }; };
+					view office { match-clients { 10/8; }; zone "c.test" { type primary; file "DIR/c"; }; ` + tt.inOffice + ` };
+					view public { ` + tt.inPublic + ` };`,
+				"c": "$TTL 60\n@ SOA . . 1 2 3 4 5\n@ NS invalid.\nversion TXT 2\nm.zones PTR member.test.\n",
+			})
+
+			p, err := Read(filepath.Join(dir, "named.conf"), plan.Options{})
+
+			require.NoError(t, err)
+			var clients []string
+			for _, z := range p.Zones[1:] {
+				require.Len(t, z.Rules, 1)
+				clients = append(clients, fmt.Sprint(z.Rules[0].Prefixes))
+			}
+			assert.Equal(t, tt.wantClients, clients)
+		})
+	}
+}
+
+func TestKeyTransfersItsViewBehindAViewByDestination(t *testing.T) {
+	const conf = `options { allow-transfer { any; }; };
+		key k { algorithm hmac-sha256; secret "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="; };
+		view first { match-destinations { 192.0.2.1; }; zone "z.test" { type primary; file "z"; }; };
+		view signed { match-clients { key k; }; zone "z.test" { type primary; file "inner"; }; };
+		view public { zone "z.test" { type primary; file "z"; }; };`
+
+	assert.Regexp(t, `--key k\. .*--view signed`, planText(t, conf, plan.Options{}))
 }
