@@ -119,7 +119,9 @@ func TestRepeatedTakeoverFailsOnlyAfterAChangeOfAUser(t *testing.T) {
 			require.NoError(t, s.Fold(store.LogPosition{}))
 			require.NoError(t, os.CopyFS(original.dir, os.DirFS(filepath.Dir(s.Path))))
 
-			if err := original.checkUnchanged(h); tt.fails {
+			err := original.checkUnchanged(h)
+
+			if tt.fails {
 				assert.ErrorContains(t, err, "has changed since")
 			} else {
 				assert.NoError(t, err)
