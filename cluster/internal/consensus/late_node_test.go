@@ -96,6 +96,7 @@ func TestVacancyWaitsUntilItIsStableIfAnotherDiskHasResponded(t *testing.T) {
 		resumeLast()
 		c.Kill(2)
 		c.Wipe(2)
+		time.Sleep(100 * time.Millisecond) // a handshake that is still under way would list the disk again
 		require.NoError(t, c.Node(0).UnlistDisk("2"))
 		resumeFounders()
 		waitVacant(c, 0, "2")
