@@ -172,7 +172,12 @@ const ruleItems = (rules, client) =>
 const rowMenu = (kind, name, ...items) =>
   h('div.row-menu', null, menu(`menu-${kind}-${encodeURIComponent(name)}`, { class: 'quiet', 'aria-label': t.actionsFor(name) }, ...items));
 
-/** @param {Kind} kind @param {{name: string} & Partial<Token & User & Key>} x a credential @param {Rule[]} rules those to show @param {boolean} isUseless */
+/**
+ * @param {Kind} kind
+ * @param {{name: string} & Partial<Token & User & Key>} x a credential
+ * @param {Rule[]} rules those to show
+ * @param {boolean} isUseless
+ */
 function credentialRow(kind, x, rules, isUseless) {
   const name = kind === 'keys' ? withoutDot(x.name) : x.name;
   const { cells, more } = listColumns[kind].row(x);

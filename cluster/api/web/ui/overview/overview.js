@@ -163,7 +163,12 @@ const changesSection = () =>
     table('latest', t.latest, [t.change, t.time], foldAutomatic(toCommits(latest.entries)).slice(0, minCommits).map(latestRow)),
   );
 
-/** @param {string} label @param {import('../shared/dom.js').Props} link @param {import('../shared/dom.js').Kid} value @param {string} [more] */
+/**
+ * @param {string} label
+ * @param {import('../shared/dom.js').Props} link
+ * @param {import('../shared/dom.js').Kid} value
+ * @param {string} [more]
+ */
 const figure = (label, link, value, more) =>
   h(
     'a',
