@@ -22,7 +22,7 @@ func TestFileThatEndsWithAFailedTransferIsRefused(t *testing.T) {
 		"a lost connection":    {end: failure, isRefused: true},
 		"a retry that is cut":  {end: failure + soa, isRefused: true},
 		"a successful retry":   {end: failure + start + soa},
-		"comments of a person": {end: "; Transfer failed last week\n;; ERROR: ask Bob\n"},
+		"handwritten comments": {end: "; Transfer failed last week\n;; ERROR: check the ACL\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := Read(strings.NewReader(start+tt.end), Options{Lenient: true}, func(RR) error { return nil })

@@ -14,7 +14,7 @@ func TestRatioOfARound(t *testing.T) {
 	}{
 		{name: "turns are compared in pairs", eider: []float64{2, 4, 6}, knot: []float64{4, 40, 12}, want: []float64{0.5}},
 		{name: "an even number of turns", eider: []float64{1, 2}, knot: []float64{1, 1}, want: []float64{1.5}},
-		{name: "zero is no divisor", eider: []float64{1}, knot: []float64{0}},
+		{name: "division by zero", eider: []float64{1}, knot: []float64{0}},
 		{name: "without Eider", knot: []float64{1}},
 	}
 

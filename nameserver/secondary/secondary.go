@@ -488,7 +488,7 @@ func (p *Refresher) startRefresh(ctx context.Context, z *task, s *slot) {
 			return
 		}
 
-		// The lack of a slot is no failure of a primary. One repetition waits in its queue.
+		// If a primary had no free slot, the zone waits in its queue once before that counts as a failure.
 		z.awaitsBusy = errors.Is(err, errNoSlot) && mode == refreshNormal && !z.awaitsBusy
 		if z.awaitsBusy {
 			z.refreshing = false

@@ -164,7 +164,7 @@ func TestZoneWaitsForASlotOfItsSecondPrimary(t *testing.T) {
 	for range maxTransfersPerPrimary {
 		taken = z.puller.slots.acquire(second.Addr.Addr())
 	}
-	require.NoError(t, z.follow(first, second), "waiting is no failure")
+	require.NoError(t, z.follow(first, second), "waiting must not count as a failure")
 
 	z.puller.slots.release(taken)
 

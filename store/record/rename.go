@@ -62,7 +62,7 @@ func RDataUnder(t Type, rdata []byte, from, to Name) (out []byte) {
 	return append(out, rdata...)
 }
 
-// poolUnder renames the host in the health check of a valid POOL, unless the result is no host name.
+// poolUnder renames the host in the health check of a valid POOL, if the result is a valid host name.
 func poolUnder(rdata []byte, from, to Name) []byte {
 	pool, _ := ParsePool(string(rdata))
 	if host, err := ParseName(pool.Check.Name); err == nil && pool.Check.Name != "" {

@@ -13,7 +13,7 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// Responses are no evidence for two kinds of records, so these are compared as the servers store them:
+// Queries cannot verify two kinds of records, so these are compared as the servers store them:
 //   - A child zone on the same server answers in place of its delegation and glue.
 //   - The import disables a DNAME record that PowerDNS does not apply, but transfers and returns.
 
