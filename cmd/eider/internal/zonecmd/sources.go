@@ -38,7 +38,7 @@ func sourcesOrZoneAndFile(c *cli.Context) ([]zoneload.Source, error) {
 		args = []string{args[0] + "=" + args[1]} // the reader refuses a file with the SOA record of another zone
 	case isZoneArgument(args[0]) && !cmdline.FileExists(args[1]) && !strings.Contains(args[1], "="):
 		args = args[1:] // the error is that the file is missing
-	case !cmdline.FileExists(args[0]) && cmdline.IsFile(args[1]) && !strings.ContainsAny(args[0], "=/"):
+	case !cmdline.FileExists(args[0]) && cmdline.IsFile(args[1]) && !strings.Contains(args[0], "="):
 		err := fmt.Errorf("%s: no such file; if it is a zone, write it and its file as one argument: %s",
 			args[0], suggest.Word(args[0]+"="+args[1]))
 		if c.Command.Name == "load" { // the commands differ in their exit status
