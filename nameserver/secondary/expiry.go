@@ -62,7 +62,7 @@ func (p *Refresher) updateExpired() {
 		p.setExpired(p.lifetimes[end.Value].id, true)
 	}
 	if p.publishExpired() && p.expired.Len() > 0 {
-		p.options.Log.LogAttrs(p.ctx, slog.LevelWarn, "secondary zones expired", slog.Int("zones", p.expired.Len()))
+		p.options.Log.LogAttrs(p.ctx, slog.LevelWarn, "secondary zones expired or await a transfer", slog.Int("zones", p.expired.Len()))
 	}
 }
 

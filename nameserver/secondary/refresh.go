@@ -296,7 +296,8 @@ func (p *Refresher) refreshFrom(ctx context.Context, z *task, c *Client, mode re
 	// the serial of a signed zone, so its records decide (mustKeepRecords).
 	isLower := record.SerialLess(numbers.Serial, h.primarySerial)
 	ahead := h.wasPrimary && !h.ownSerials && isLower
-	needsFirstTransfer := (!h.transferred && !ahead) || (h.hasOldSource && !isLower)
+	takesNewSource := h.hasOldSource && !isLower
+	needsFirstTransfer := (!h.transferred && !ahead) || takesNewSource
 	whole := mode >= refreshForced || needsFirstTransfer || h.leavesSigning
 
 	// A primary that is about to expire does not revoke the lifetime granted by another one (RFC
