@@ -452,7 +452,8 @@ function onRemoteChange(change) {
 }
 
 addEventListener('hashchange', () => (editing?.busy ? afterPending(followURL) : followURL()));
-addEventListener('subscribed', async () => replayAfter(await loadedIndex())); // the first records were requested without waiting for the stream
+// The first records were requested without waiting for the stream.
+addEventListener('subscribed', async () => replayAfter(await loadedIndex()));
 addEventListener('beforeunload', (e) => {
   if (state.session && (dialogHasInput() || hasInput() || settings.hasEdits())) e.preventDefault();
 });

@@ -27,10 +27,14 @@ async function submit(event) {
   Object.assign(view, { busy: true, at: '', error: '', who: state.session?.who, result: null });
   redraw();
   try {
-    const name = query.name.trim();
-    view.result = await get(
-      `/eider/v1/lookup?${new URLSearchParams({ name, type: query.type.trim(), node: query.node, from: isRestricted() ? '' : query.from.trim(), ...(query.dnssec && { dnssec: '1' }) })}`,
-    );
+    const parameters = new URLSearchParams({
+      name: query.name.trim(),
+      type: query.type.trim(),
+      node: query.node,
+      from: isRestricted() ? '' : query.from.trim(),
+      ...(query.dnssec && { dnssec: '1' }),
+    });
+    view.result = await get(`/eider/v1/lookup?${parameters}`);
   } catch (e) {
     const { field, message } = /** @type {import('../shared/api.js').Failure} */ (e);
     Object.assign(view, { at: field, error: message });

@@ -349,5 +349,9 @@ let revealRow = () => {};
 export const setRevealRow = (how) => (revealRow = how);
 
 /** A label of the row for screen readers. @param {Row} row */
-export const describeRow = (row) =>
-  `${toUnicode(relativeName(row.set.name, zone.apex))} ${row.type} ${unescapeBytes(row.now ?? row.was ?? '')}${row.view && `, ${t.inView(row.view)}`}`;
+export function describeRow(row) {
+  const name = toUnicode(relativeName(row.set.name, zone.apex));
+  const data = unescapeBytes(row.now ?? row.was ?? '');
+  const view = row.view && `, ${t.inView(row.view)}`;
+  return `${name} ${row.type} ${data}${view}`;
+}

@@ -46,15 +46,17 @@ export function parseServer(text) {
 /** @param {string} prefix @param {string} value */
 const prefixed = (prefix, value) => value.trim() && prefix + value.trim();
 
+/** @param {Server} server */
+function formatServer(server) {
+  const address = server.address.trim();
+  if (!address) return '';
+
+  const plain = address + prefixed('@', server.port) + prefixed('%', server.key);
+  return server.tls ? `tls://${plain}${prefixed('#', server.tlsName)}` : plain;
+}
+
 /** @param {Server[]} servers */
-export const formatServers = (servers) =>
-  joinWords(
-    servers.map(
-      (s) =>
-        s.address.trim() &&
-        `${s.tls ? 'tls://' : ''}${s.address.trim()}${prefixed('@', s.port)}${prefixed('%', s.key)}${s.tls ? prefixed('#', s.tlsName) : ''}`,
-    ),
-  );
+export const formatServers = (servers) => joinWords(servers.map(formatServer));
 
 /** @param {Server[]} servers @param {{key?: boolean, tls?: boolean}} has */
 export const serverList = (servers, has, noun = t.server) =>

@@ -91,7 +91,9 @@ function path(values, most) {
       pen = 'M';
       return;
     }
-    d += `${pen}${((values.length > 1 ? i / (values.length - 1) : 1) * width).toFixed(1)} ${(height - 1 - (v / most) * (height - 2)).toFixed(1)}`;
+    const x = (values.length > 1 ? i / (values.length - 1) : 1) * width;
+    const y = height - 1 - (v / most) * (height - 2);
+    d += `${pen}${x.toFixed(1)} ${y.toFixed(1)}`;
     if (pen === 'M') d += 'h0'; // a single value becomes a dot
     pen = 'L';
   });

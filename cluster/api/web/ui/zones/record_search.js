@@ -71,10 +71,9 @@ async function loadResults() {
   /** @type {Hit[]} */
   let hits = [];
   try {
+    const filter = new URLSearchParams(view ? { type: VIEW, q: `${view} *` } : { q });
     for (let after = ''; loading;) {
-      const got = await get(
-        `/eider/v1/rrsets?details=1&limit=2000&${new URLSearchParams(view ? { type: VIEW, q: `${view} *` } : { q })}&after=${encodeURIComponent(after)}`,
-      );
+      const got = await get(`/eider/v1/rrsets?details=1&limit=2000&${filter}&after=${encodeURIComponent(after)}`);
       if (mine !== reading) return;
 
       hits = hits.concat(got.rrsets.filter((set) => !(set.secondary && isPlaceholder(set))).flatMap(hitsOf));
