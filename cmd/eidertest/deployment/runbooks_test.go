@@ -240,7 +240,9 @@ func symptomsInPage(t *testing.T, page, text string) (list []string) {
 			if isSection {
 				inRecovery = title == "Disaster recovery"
 			}
-			if (strings.HasPrefix(title, "When ") && page != "README") || (inRecovery && !isSection) || page == "faults" {
+			isSymptom := strings.HasPrefix(title, "When ") && page != "README"
+			isRecovery := inRecovery && !isSection
+			if isSymptom || isRecovery || page == "faults" {
 				list = append(list, page+": "+title)
 			}
 
