@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/reverse"
 	"github.com/eider-dns/eider/store/draft"
@@ -116,6 +117,9 @@ func queryRules(rules []access.Rule, apex record.Name, isCatalog bool) (out []ac
 
 // restrictCopy adds the access rules that planCopy has selected.
 func (r *accessSteps) restrictCopy(ctx context.Context) error {
+	// The rules precede their zone, so the node would advise to remove them. Its warnings are discarded.
+	ctx = operator.WithWarnings(ctx)
+
 	for i := range r.copyRules {
 		rule := &r.copyRules[i]
 		err := r.retryWithoutLeader(ctx, func() error {
