@@ -365,6 +365,10 @@ var viewCases = []findingCase{
 		s.Must(s.add("cn.z.test. 60 CNAME mail.z.test.")...)
 		return addingInView("cn.z.test.@v 60 TXT x")(s)
 	}},
+	{"view_hides_cname", "hide the default CNAME record of later.z.test.", "change", func(s site) []record.Op {
+		s.Must(addingInView("later.z.test.@v 60 TXT x")(s)...)
+		return s.add("later.z.test. 60 CNAME mail.z.test.")
+	}},
 	{"view_gets_defaults", "the default AAAA records of mail.z.test.", "change show", func(s site) []record.Op {
 		s.Must(s.add("mail.z.test. 60 AAAA 2001:db8::1")...)
 		s.Must(addingInView("mail.z.test.@v 60 POOL 10.0.0.1")(s)...)

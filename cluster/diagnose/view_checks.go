@@ -96,6 +96,11 @@ func findSlowPoolsInViews(e *examination) {
 	}
 }
 
+func writesCNAMEOrViews(_ *examination, op *record.Op) (record.Name, bool) {
+	hasType := op.Type == record.TypeCNAME || op.Type == record.TypeView
+	return op.Owner, hasType && op.WritesRecords()
+}
+
 // findCNAMEsHiddenInViews reports the views whose records replace a default CNAME record, although they
 // give the name no address.
 func findCNAMEsHiddenInViews(e *examination) {
