@@ -70,7 +70,7 @@ func (l *problemList) addFailedHandshake(st ClusterStatus, n *NodeStatus) {
 			nextAskNode(n))
 	default:
 		l.addAtNode(codeNodeUnreachable, n, fmt.Sprintf("node %s cannot use the connection to it: %s", st.Asked, n.Error),
-			nextAskNode(n)+"; if a node has missed a new CA, see members.md#give-a-member-new-files")
+			nextAskNode(n)+"; if a node has missed a new CA, see members.md#renew-the-certificate-of-a-member")
 	}
 }
 

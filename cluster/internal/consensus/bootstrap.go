@@ -45,7 +45,7 @@ func (b *bootstrapper) removePermit() error {
 func (b *bootstrapper) waitingReason() string {
 	if b.state.refusals.failedHandshake() != "" {
 		return "this node has no data, and cannot join its cluster; " +
-			"if it has missed a new certificate or CA, see members.md#give-a-member-new-files"
+			"if it has missed a new certificate or CA, see members.md#renew-the-certificate-of-a-member"
 	}
 
 	reason := "this node has no data, and waits for the other members of its cluster"

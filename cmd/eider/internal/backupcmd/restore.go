@@ -57,7 +57,7 @@ func Restore() *cli.Command {
 			"eider restore --with-credentials eider.backup",
 			"eider restore --exact eider.backup",
 			"eider restore --zone example.com eider.backup",
-			"eider restore --zone example.com --as old.example.com eider.backup"),
+			"eider restore --zone example.com --as old.example eider.backup"),
 		option.ConnectionFlags(option.JSONFlag(),
 			&cli.StringSliceFlag{Name: "zone", Usage: "restore only the zone `NAME`; repeatable"},
 			option.StringFlag("as", "restore the zone as `NEWNAME`, unsigned; the existing zone is kept"),

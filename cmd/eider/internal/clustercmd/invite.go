@@ -24,7 +24,7 @@ import (
 )
 
 func inviteCommand() *cli.Command {
-	return command.Client(command.Changes, "invite", "invite hosts to the cluster, or give members new files", "[ID[=ADDRESS]...]",
+	return command.Client(command.Changes, "invite", "invite hosts to the cluster, or renew their certificates", "[ID[=ADDRESS]...]",
 		command.Help("It prints one command for each host. Its token works once, within an hour, and until the connected node restarts.\n"+
 			"Run it where the CA key is: with sudo on a voter, or in the directory of `eider cluster init` or `eider setup --dir`.\n"+
 			"A member keeps its role and configuration, and gets a new certificate and the current CAs and secrets.\n"+
@@ -32,7 +32,7 @@ func inviteCommand() *cli.Command {
 			"eider cluster invite ns2=192.0.2.2 ns3=192.0.2.3",
 			"eider cluster invite nas=192.0.2.3 --witness",
 			"eider cluster invite ns4=192.0.2.4 --replace ns1",
-			"eider cluster invite ns2                                 (new files, or a new host, for a member)",
+			"eider cluster invite ns2                                 (a new certificate or host for a member)",
 			"eider cluster invite --list",
 			"eider cluster invite --cancel ns3"),
 		option.ConnectionFlags(

@@ -251,7 +251,7 @@ func operatorAddress(nodes []monitor.NodeStatus, id string) (string, error) {
 			return "", fmt.Errorf("node %s is running, but no leader has admitted it; omit -n to use another node", id)
 		case n.Failure == cluster.FailureHandshake:
 			return "", fmt.Errorf("another member cannot use the connection to node %s: %s; "+
-				"if a node has missed a new CA, see members.md#give-a-member-new-files", id, n.Error)
+				"if a node has missed a new CA, see members.md#renew-the-certificate-of-a-member", id, n.Error)
 		case n.Role == monitor.RoleUnreachable:
 			return "", fmt.Errorf("node %s does not respond; omit -n to use another node", id)
 		case err != nil:
@@ -367,7 +367,7 @@ func rejection(p nodeAddress, err error, sent Credentials) error {
 		return fmt.Errorf("%s (%s): %w", p.Addr, p.source, validity)
 	case errors.As(err, &foreign):
 		return fmt.Errorf("%s (%s) does not belong to the cluster of the trusted CA: %w; "+
-			"if the CA was replaced, get the new ca.pem, or give the node its new files",
+			"if the CA was replaced, get the new ca.pem, or renew the certificate of the node",
 			p.Addr, p.source, foreign)
 	case isRejected && sent.checkValidity() != nil:
 		return fmt.Errorf("%s (%s) rejects the client certificate: %w", p.Addr, p.source, sent.checkValidity())
