@@ -82,10 +82,8 @@ func (p *argParser) parseData(typeAt, typeEnd int) *Error {
 func (p *argParser) chooseRecords(typed, words []string, together argData, errTogether *Error) ([]argData, *Error) {
 	t := p.out.Type
 	one := []argData{together}
-
-	// If a script sets several records of these types, it expects the refusal of the node.
-	isUnique := t == record.TypeCNAME || t == record.TypeSOA
-	isSingleton := t.IsAddressSource() || (isUnique && p.purpose != ToSet)
+	isOneCNAME := t == record.TypeCNAME && p.purpose != ToSet // scripts expect the node's refusal of such an RRset
+	isSingleton := t.IsAddressSource() || isOneCNAME || t == record.TypeSOA
 	isRepetition := errTogether != nil && len(slices.CompactFunc(slices.Clone(words), strings.EqualFold)) == 1
 	if len(words) < 2 || (isSingleton && !isRepetition) {
 		return one, errTogether
@@ -151,8 +149,7 @@ func (p *argParser) resolveAmbiguity(typed, words []string) (areSeveral bool, _ 
 func isHeadField(word string) bool {
 	_, isTTL := ParseSeconds(strings.TrimPrefix(word, "ttl="))
 	_, isType := ParseType(word)
-	isUpperCaseType := isType && word == strings.ToUpper(word)
-	return isTTL || word == "IN" || isUpperCaseType
+	return isTTL || word == "IN" || (isType && word == strings.ToUpper(word))
 }
 
 // noteFieldsInText adds notes about a TTL or a type among the arguments of a text. The parser of the
