@@ -91,7 +91,7 @@ func TestResponsesAreByteStable(t *testing.T) {
 	var dumps []string
 	for _, f := range families {
 		for _, z := range f.Zones {
-			out, err := c.Run("zone", "dump", "-c", c.Config, "-n", applied.ID, z.Apex)
+			out, err := c.Run("zone", "dump", "-c", c.Config, "-n", applied.ID, "--", z.Apex)
 			Must(t, err)
 			dumps = append(dumps, zoneArg(t, filepath.Join(other.Dir, fmt.Sprintf("dump%d", len(dumps))), z.Apex, out))
 		}
@@ -164,7 +164,7 @@ func zoneArg(t *testing.T, path, apex, text string) string {
 
 func loadZones(t *testing.T, c *eidertest.Cluster, args []string) {
 	t.Helper()
-	out, err := c.Run(append([]string{"zone", "load", "-c", c.Config, "-n", "0", "--quiet", "--lenient"}, args...)...)
+	out, err := c.Run(append([]string{"zone", "load", "-c", c.Config, "-n", "0", "--quiet", "--lenient", "--"}, args...)...)
 	if err != nil {
 		t.Fatalf("zone load: %v\n%s", err, out)
 	}

@@ -145,7 +145,8 @@ func addOddRecords(t *testing.T, node *eidertest.Node, zones []*oddZone) {
 		if i%2 == 0 {
 			text = fmt.Sprintf(`\# %d %x`, len(z.data), z.data)
 		}
-		if line := fmt.Sprintf("ADD: %s 300 %s %s", z.owner, zonefile.TypeString(z.form.Type), text); len(line) < maxLineLength {
+		line := fmt.Sprintf("ADD: %s 300 %s %s", zonefile.FormatName(z.owner), zonefile.TypeString(z.form.Type), text)
+		if len(line) < maxLineLength {
 			z.sentAsLine = true
 			lines = append(lines, line)
 			typed = append(typed, z)
