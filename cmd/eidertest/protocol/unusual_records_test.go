@@ -145,7 +145,8 @@ func addOddRecords(t *testing.T, node *eidertest.Node, zones []*oddZone) {
 		if i%2 == 0 {
 			text = fmt.Sprintf(`\# %d %x`, len(z.data), z.data)
 		}
-		line := fmt.Sprintf("ADD: %s 300 %s %s", zonefile.FormatName(z.owner), zonefile.TypeString(z.form.Type), text)
+		owner := strings.ReplaceAll(z.owner.String(), "#", `\#`) // or it would start a comment
+		line := fmt.Sprintf("ADD: %s 300 %s %s", owner, zonefile.TypeString(z.form.Type), text)
 		if len(line) < maxLineLength {
 			z.sentAsLine = true
 			lines = append(lines, line)
