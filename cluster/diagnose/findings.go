@@ -135,7 +135,7 @@ var checks = []check{
 	{"addresses_replaced", "", ofRecords | beforeOp, findReplacedAddresses, addsAddressSource},
 	{"pool_ttl", "", asNote, findSlowPools, ofKind(record.OpLoadCommit)},
 	{"pool_ttl", "", asNote, findSlowPoolsInViews, writesViews},
-	{"view_hides_cname", "", asNote, findCNAMEsHiddenInViews, writesCNAMEOrViews},
+	{"view_hides_cname", "", asNote, findCNAMEsHiddenInViews, changesCNAMEOrViews},
 }
 
 // examination is the input and the output of checks, for one zone.

@@ -369,6 +369,11 @@ var viewCases = []findingCase{
 		s.Must(addingInView("later.z.test.@v 60 TXT x")(s)...)
 		return s.add("later.z.test. 60 CNAME mail.z.test.")
 	}},
+	{"view_hides_cname", "hide the default CNAME record of left.z.test.", "change", func(s site) []record.Op {
+		s.Must(addingInView("left.z.test.@v 60 TXT x")(s)...)
+		s.Must(s.add("left.z.test. 60 CNAME mail.z.test.", "left.z.test.@v 60 A 10.0.0.1")...)
+		return s.remove("left.z.test.@v 60 A 10.0.0.1")
+	}},
 	{"view_gets_defaults", "the default AAAA records of mail.z.test.", "change show", func(s site) []record.Op {
 		s.Must(s.add("mail.z.test. 60 AAAA 2001:db8::1")...)
 		s.Must(addingInView("mail.z.test.@v 60 POOL 10.0.0.1")(s)...)

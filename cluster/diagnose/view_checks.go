@@ -96,9 +96,9 @@ func findSlowPoolsInViews(e *examination) {
 	}
 }
 
-func writesCNAMEOrViews(_ *examination, op *record.Op) (record.Name, bool) {
+func changesCNAMEOrViews(_ *examination, op *record.Op) (record.Name, bool) {
 	hasType := op.Type == record.TypeCNAME || op.Type == record.TypeView
-	return op.Owner, hasType && op.WritesRecords()
+	return op.Owner, hasType && (op.WritesRecords() || removes(op))
 }
 
 // findCNAMEsHiddenInViews reports the views whose records replace a default CNAME record, although they
