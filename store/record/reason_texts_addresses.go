@@ -128,12 +128,13 @@ var viewTexts = map[ReasonNumber]reasonText{
 	ReasonSignedViewType: {
 		CauseRule, nil,
 		"%[2]v cannot have %[3]v records only in view %[4]v: if %[1]v is signed, a name has the same types in all views; " +
-			"give it such records outside of views, too, or none in the view",
+			"use only its default types in the view; or, if no CNAME record is involved, give it such records outside of views, too",
 	},
 	ReasonSignedViewAddress: {
 		CauseRule, nil,
 		"%[3]v cannot have %[2]v records only in view %[4]v: " +
-			"if %[1]v is signed, a name has the same types in all views; add such an address outside of views first",
+			"if %[1]v is signed, a name has the same types in all views; " +
+			"if it has a CNAME record, use one in the view, too; otherwise add such an address outside of views first",
 	},
 	ReasonViewApexCNAME: {
 		CauseRule, nil,

@@ -1,5 +1,9 @@
 package record
 
+// adviceToMakeCatalog ends the reasons that apply both to an ordinary zone and to a missing one.
+const adviceToMakeCatalog = "if the zone is missing, restore it or run: eider zone create %[1]v --ns invalid catalog=producer; " +
+	"otherwise run: eider zone set %[1]v catalog=producer"
+
 // transferTexts has the reasons about secondary zones and catalogs.
 var transferTexts = map[ReasonNumber]reasonText{
 	ReasonCatalogSigned: {
@@ -26,7 +30,7 @@ var transferTexts = map[ReasonNumber]reasonText{
 	ReasonCatalogOfItself: {CauseRule, nil, "cannot add %v to a catalog: a catalog cannot be its own member"},
 	ReasonNoCatalog: {
 		CauseRule, nil,
-		"cannot change the members of %[1]v: it is not a catalog of this cluster; make it one first: eider zone set %[1]v catalog=producer",
+		"cannot change the members of %[1]v: it is not a catalog of this cluster; " + adviceToMakeCatalog,
 	},
 	ReasonCatalogMove: {
 		CauseRule, nil,
@@ -56,7 +60,7 @@ var transferTexts = map[ReasonNumber]reasonText{
 	},
 	ReasonFeedRole: {
 		CauseRule, nil,
-		"cannot add new zones to %[1]v: it is not a catalog of this cluster; first run: eider zone set %[1]v catalog=producer",
+		"cannot add new zones to %[1]v: it is not a catalog of this cluster; " + adviceToMakeCatalog,
 	},
 	ReasonFeedTaken: {
 		CauseRule, nil, "cannot add new zones to %[1]v: they join the catalog %[2]v; end that first: eider zone set %[2]v feed=notify",
