@@ -128,7 +128,8 @@ var viewTexts = map[ReasonNumber]reasonText{
 	ReasonSignedViewType: {
 		CauseRule, nil,
 		"%[2]v cannot have %[3]v records only in view %[4]v: if %[1]v is signed, a name has the same types in all views; " +
-			"use only its default types in the view; or, if no CNAME record is involved, give it such records outside of views, too",
+			"use only its default types in the view: add a type outside of views first, and remove a type from the views first; " +
+			"a name with a CNAME record has no other type",
 	},
 	ReasonSignedViewAddress: {
 		CauseRule, nil,
