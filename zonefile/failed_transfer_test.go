@@ -35,3 +35,36 @@ func TestFileThatEndsWithAFailedTransferIsRefused(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyMessagesOfDigAndKdigMeanAFailedTransfer(t *testing.T) {
+	for comment, isFailure := range map[string]bool{
+		";; communications error to ::1#53: timed out":                   true,
+		";; communications error: end of file":                           true,
+		";; connection timed out; no servers could be reached":           true,
+		";; Connection to ::1#53(::1) for a.test failed: timed out.":     true,
+		";; no servers could be reached":                                 true,
+		";; Got bad packet: unexpected end of input":                     true,
+		";; ERROR: failed to query server ns.a.test@53(TCP)":             true,
+		";; ERROR: malformed reply packet from ::1@53(TCP)":              true,
+		";; ERROR: reply verification for ::1@53(TCP) (missing TSIG)":    true,
+		";; ERROR: server replied with error 'SERVFAIL'":                 true,
+		";; communications error fixed in May":                           false,
+		";; connection timed out earlier":                                false,
+		";; Connection to the old primary failed in May":                 false,
+		";; no servers could be reached in May, so this zone was copied": false,
+		";; Got bad packets from the old primary":                        false,
+		";; ERROR: server replied with the wrong serial":                 false,
+	} {
+		t.Run(comment, func(t *testing.T) {
+			file := "a.test. 60 IN SOA ns. admin. 7 1 1 1 1\na.test. 60 IN NS ns.\n" + comment + "\n"
+
+			_, err := Read(strings.NewReader(file), Options{Lenient: true}, func(RR) error { return nil })
+
+			if isFailure {
+				assert.ErrorContains(t, err, "the transfer is incomplete")
+			} else {
+				assert.NoError(t, err)
+			}
+		})
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"strings"
 )
 
 // errTextTooLong is the underlying error of a line or record that exceeds MaxRecordText. It ends the
@@ -168,9 +169,19 @@ func scanQuoted(text []byte) (n int, problem string) {
 	return 0, `expected the closing quote on the same line`
 }
 
-// transferFailure matches the comments with which dig and kdig report that a transfer broke off.
-var transferFailure = regexp.MustCompile(`^; Transfer failed\.\s*$|^;; (communications error|[Cc]onnection (timed out|to .* failed)|` +
-	`no servers could be reached|Got bad packet|ERROR: (failed to query|server replied|malformed reply|reply verification))`)
+// transferFailure matches the comments with which dig and kdig report that a transfer broke off. The
+// patterns include the punctuation of these programs, since a user's comment may start with the same
+// words.
+var transferFailure = regexp.MustCompile(strings.Join([]string{
+	`^; Transfer failed\.\s*$`,
+	`^;; communications error( to \S+)?: `,
+	`^;; [Cc]onnection timed out; `,
+	`^;; [Cc]onnection to \S+ for \S+ failed: `,
+	`^;; no servers could be reached\s*$`,
+	`^;; Got bad packet: `,
+	`^;; ERROR: (failed to query server|malformed reply packet from|reply verification for) `,
+	`^;; ERROR: server replied with error '`,
+}, "|"))
 
 // tokenizer splits a master file into records. A record ends with its line unless parentheses are
 // open (RFC 1035 section 5.1).
