@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -303,8 +304,8 @@ func (c *Checker) Changes(override Override, by string) ([]record.Change, error)
 	for _, name := range state.namesByAddress[override.Address] {
 		zones[name.zone] = append(zones[name.zone], record.Remake(name.zone, name.owner))
 	}
-	for _, ops := range zones {
-		for batch := range slices.Chunk(ops, maxBatch) {
+	for _, zone := range slices.Sorted(maps.Keys(zones)) { // a dry run must predict the order of the results
+		for batch := range slices.Chunk(zones[zone], maxBatch) {
 			out = append(out, record.Change{ID: newID(), By: reason, Ops: batch})
 		}
 	}
