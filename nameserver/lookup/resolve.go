@@ -27,7 +27,7 @@ func Resolve(r Reader, q *Question, a *Answer) {
 		if target == nil {
 			return
 		}
-		if hops == MaxChain || a.hasAlias(target) {
+		if hops == MaxChain || a.hasRRset(target, record.TypeCNAME) {
 			a.Outcome = Chain
 			return
 		}
@@ -35,10 +35,10 @@ func Resolve(r Reader, q *Question, a *Answer) {
 	}
 }
 
-// hasAlias reports whether the answer already contains an alias with this owner.
-func (a *Answer) hasAlias(owner []byte) bool {
+// hasRRset reports whether the answer section already contains an RRset.
+func (a *Answer) hasRRset(owner []byte, t record.Type) bool {
 	for i := range a.Answer {
-		if a.Answer[i].Type == record.TypeCNAME && record.EqualFold(a.Answer[i].Owner, owner) {
+		if a.Answer[i].Type == t && record.EqualFold(a.Answer[i].Owner, owner) {
 			return true
 		}
 	}
@@ -193,7 +193,7 @@ func (a *Answer) answerFromNode(r Reader, q *Question, depth int, wildcard bool)
 
 	labels := a.name.labels // the owner is the current name, even if the records are those of a wildcard
 	if set := findSet(a.sets, q.Type); set != nil {
-		if !a.hasDNAME(set) { // a requested DNAME may already be in the answer, because it led here
+		if !a.hasRRset(a.name.wire, q.Type) { // a requested DNAME may already be in the answer, because it led here
 			a.Answer = append(a.Answer, a.newEntry(labels, q.Type, set, q.DNSSEC))
 		}
 		if q.Type == record.TypeNS && labels == 0 {
@@ -217,21 +217,20 @@ func (a *Answer) answerFromNode(r Reader, q *Question, depth int, wildcard bool)
 // answerWithoutAlias is answerFromNode for ANY, RRSIG and NSEC. These request data that the owner of a
 // CNAME may have itself, so the alias is not followed.
 func (a *Answer) answerWithoutAlias(r Reader, q *Question, depth int, wildcard bool) {
+	hasData := false
 	switch q.Type {
 	case record.TypeANY:
-		a.answerANY(q, a.sets)
+		hasData = a.answerANY(q, a.sets)
 	case record.TypeRRSIG:
-		a.answerRRSIG(r, q, a.sets, wildcard)
+		hasData = a.answerRRSIG(r, q, a.sets, wildcard)
 	case record.TypeNSEC:
 		// The NSEC record of a wildcard is expanded if it is requested (RFC 4592 section 4.7).
 		if set := a.get(r, a.sourceKey(depth, wildcard), q.Type); set != nil {
 			a.Answer = append(a.Answer, a.newEntry(a.name.labels, q.Type, set, q.DNSSEC))
+			hasData = true
 		}
 	}
 
-	// The section may contain a DNAME and its CNAME that led here, so it is not enough that it has entries.
-	last := len(a.Answer) - 1
-	hasData := last >= 0 && record.EqualFold(a.Answer[last].Owner, a.name.wire)
 	if !hasData {
 		a.answerNoData(r, q, depth, wildcard)
 		return
@@ -251,43 +250,55 @@ func (a *Answer) sourceKey(depth int, wildcard bool) []byte {
 	return a.name.key
 }
 
-// answerANY adds all RRsets for QTYPE ANY, or only the first one (RFC 8482 section 4.1).
-func (a *Answer) answerANY(q *Question, sets []record.TypeSet) {
+// answerANY adds all RRsets for QTYPE ANY, or only the first one (RFC 8482 section 4.1). It reports
+// whether the name has any.
+func (a *Answer) answerANY(q *Question, sets []record.TypeSet) (hasData bool) {
 	for i := range sets {
 		if sets[i].Set.Count() == 0 {
 			continue // signatures that were added before the covered records
 		}
 		a.Answer = append(a.Answer, a.newEntry(a.name.labels, sets[i].Type, sets[i].Set, q.DNSSEC))
+		hasData = true
 		if !q.All {
-			return
+			break
 		}
 	}
+	return hasData
 }
 
 // answerRRSIG adds signatures for QTYPE RRSIG, in the same way as answerANY.
-func (a *Answer) answerRRSIG(r Reader, q *Question, sets []record.TypeSet, wildcard bool) {
+func (a *Answer) answerRRSIG(r Reader, q *Question, sets []record.TypeSet, wildcard bool) (hasData bool) {
 	for i := range sets {
 		if sets[i].Set.SigCount() == 0 || sets[i].Set.Count() == 0 {
 			continue
 		}
-		e := a.newEntry(a.name.labels, sets[i].Type, sets[i].Set, true)
-		e.OnlySigs = true
-		a.Answer = append(a.Answer, e)
+		a.addSignatures(q, sets[i].Type, sets[i].Set)
+		hasData = true
 		if !q.All {
-			return
+			return true
 		}
 	}
 
 	if wildcard {
-		return // the signature of a wildcard's NSEC record is omitted, since the answer need not be complete
+		return hasData // the signature of a wildcard's NSEC record is omitted, since the answer need not be complete
 	}
 
 	// Reader.Node does not return the NSEC RRset, so it is not among sets.
 	if set := r.Get(a.zone, a.name.key, record.TypeNSEC); set != nil && set.SigCount() > 0 {
-		e := a.newEntry(a.name.labels, record.TypeNSEC, set, true)
-		e.OnlySigs = true
-		a.Answer = append(a.Answer, e)
+		a.addSignatures(q, record.TypeNSEC, set)
+		return true
 	}
+	return hasData
+}
+
+// addSignatures adds the signatures of an RRset of the current name to the answer section.
+func (a *Answer) addSignatures(q *Question, t record.Type, set record.Set) {
+	if q.DNSSEC && a.hasRRset(a.name.wire, t) {
+		return // a DNAME has led to its own name, and was added with its signatures
+	}
+	e := a.newEntry(a.name.labels, t, set, true)
+	e.OnlySigs = true
+	a.Answer = append(a.Answer, e)
 }
 
 // answerNoData answers a query for an existing name without the type.
@@ -338,13 +349,13 @@ func findSet(sets []record.TypeSet, t record.Type) record.Set {
 func (a *Answer) applyDNAME(q *Question, set record.Set, depth int) (target []byte) {
 	n := &a.name
 	a.setSynthesis(depth)
-	if !a.hasDNAME(set) {
+	prefixLen := n.ancestorOffset(depth)
+	if !a.hasRRset(n.wire[prefixLen:], record.TypeDNAME) {
 		a.Answer = append(a.Answer, a.newEntry(depth, record.TypeDNAME, set, q.DNSSEC))
 	}
 
 	// The target is the current name with its suffix, the owner of the DNAME, replaced.
 	newSuffix := set.First()
-	prefixLen := n.ancestorOffset(depth)
 	target = a.allocName(prefixLen + len(newSuffix))
 	if target == nil {
 		a.Outcome = YXDomain
@@ -375,15 +386,4 @@ func isSubdomain(wire, ancestor []byte) bool {
 		at += int(wire[at]) + 1
 	}
 	return record.EqualFold(wire[at:], ancestor)
-}
-
-// hasDNAME reports whether the answer already contains the DNAME, which is only added once. It compares
-// the addresses of the RRsets in the memory of the Reader.
-func (a *Answer) hasDNAME(set record.Set) bool {
-	for i := range a.Answer {
-		if e := &a.Answer[i]; e.Type == record.TypeDNAME && &e.Set[0] == &set[0] {
-			return true
-		}
-	}
-	return false
 }

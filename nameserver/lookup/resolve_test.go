@@ -233,6 +233,53 @@ func TestResolve(t *testing.T) {
 	}
 }
 
+// The owner of a DNAME record can be the target of a name below it, such as back.back.
+func TestDNAMEThatLeadsToItsOwnRecordsIsAnsweredOnce(t *testing.T) {
+	z := lookuptest.New()
+	require.NoError(t, z.Add("test", `
+$TTL 300
+@ SOA ns1.example.org. hostmaster 1 3600 600 86400 60
+@ NS ns1.example.org.
+back DNAME @
+back RRSIG DNAME 13 2 300 20380101000000 20250101000000 1 test. AAAA
+plain DNAME @
+*.wild DNAME wild
+`))
+
+	tests := []struct {
+		rule, qname string
+		qtype       record.Type
+		dnssec      bool
+		want        lookup.Outcome
+		answers     int // number of RRsets in the answer section, including the DNAME and its CNAME
+	}{
+		{rule: "the DNAME is not repeated", qname: "back.back.test.", qtype: record.TypeDNAME, want: lookup.Success, answers: 2},
+		{
+			rule:    "with DO, its signatures are not repeated",
+			qname:   "back.back.test.",
+			qtype:   record.TypeRRSIG,
+			dnssec:  true,
+			want:    lookup.Success,
+			answers: 2,
+		},
+		{rule: "without DO, its signatures are added", qname: "back.back.test.", qtype: record.TypeRRSIG, want: lookup.Success, answers: 3},
+		{rule: "it has no signatures", qname: "plain.plain.test.", qtype: record.TypeRRSIG, dnssec: true, want: lookup.NoData, answers: 2},
+		{rule: "an expanded wildcard is another RRset", qname: "x.*.wild.test.", qtype: record.TypeDNAME, want: lookup.Success, answers: 3},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			q := lookup.Question{Name: []byte(record.MustName(tt.qname)), Type: tt.qtype, DNSSEC: tt.dnssec, All: true}
+			var a lookup.Answer
+
+			lookup.Resolve(z, &q, &a)
+
+			assert.Equal(t, tt.want, a.Outcome)
+			assert.Len(t, a.Answer, tt.answers)
+		})
+	}
+}
+
 func TestRootZone(t *testing.T) {
 	z := lookuptest.New()
 	err := z.Add(".", "@ 300 SOA a. b. 1 2 3 4 5\n@ 300 NS a.\na. 300 A 192.0.2.1\ncom. 300 NS ns.com.\nns.com. 300 A 192.0.2.2\n")
