@@ -48,8 +48,9 @@ func nodeForScript(env *testscript.Env) error {
 
 	env.Setenv("EXAMPLES", examples)
 	conf := filepath.Join(dir, "cluster-config.json")
+	// Nothing listens at this resolver. Without one, the node would query those of the host.
 	text := fmt.Sprintf(`{"nodes": {"0": {"raft_loc": "127.0.0.1:%d", "query_loc": "127.0.0.1:%d", "admin_loc": %q}}, `+
-		`"timeouts": {"propose": "1m"}, "secret_file": %q}`,
+		`"resolvers": ["127.0.0.1:9"], "timeouts": {"propose": "1m"}, "secret_file": %q}`,
 		free[0], free[1], socket, filepath.Join(dir, "secret.key"))
 	if err := os.WriteFile(conf, []byte(text), 0o644); err != nil {
 		return err
