@@ -38,7 +38,8 @@ func startAdviceNode(t *testing.T) adviceNode {
 	dir := t.TempDir()
 	c, err := eidertest.New("", t.TempDir(), 1, map[string]any{
 		"limits": map[string]any{"tune_threads": false, "workers": 1}, "secret_file": filepath.Join(dir, "secret.key"),
-		"timeouts": map[string]any{"propose": "1m"},
+		"timeouts":  map[string]any{"propose": "1m"},
+		"resolvers": []string{"127.0.0.1:9"}, // instead of those of the host
 	})
 	check(t, err)
 	free, err := ports.Free(1)
