@@ -36,6 +36,51 @@ func TestFileThatEndsWithAFailedTransferIsRefused(t *testing.T) {
 	}
 }
 
+func TestErrorOfKdigCountsAnywhereUnlessAFinalSOAFollows(t *testing.T) {
+	const (
+		soa     = "a.test. 60 IN SOA ns. admin. 7 1 1 1 1\n"
+		ns      = "a.test. 60 IN NS ns.\n"
+		address = "www.a.test. 60 IN A 192.0.2.1\n"
+		failure = ";; ERROR: failed to query server 127.0.0.1@53(TCP)\n"
+
+		cut      = failure + soa + ns
+		complete = soa + ns + address + soa
+	)
+	for name, tt := range map[string]struct {
+		file      string
+		isPart    bool
+		isRefused bool
+	}{
+		"before the records":           {file: cut, isRefused: true},
+		"among the records":            {file: soa + ns + failure + address, isRefused: true},
+		"a retry that is cut":          {file: cut + cut, isRefused: true},
+		"a retry that has only an SOA": {file: cut + failure + soa, isRefused: true},
+		"a successful retry":           {file: cut + complete},
+		"a second server answers":      {file: failure + complete},
+		"the answer to a query":        {file: failure + address, isPart: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, err := Read(strings.NewReader(tt.file), Options{Lenient: true, Part: tt.isPart}, func(RR) error { return nil })
+
+			if tt.isRefused {
+				assert.ErrorContains(t, err, "the transfer is incomplete")
+			} else {
+				assert.NoError(t, err)
+			}
+		})
+	}
+}
+
+func TestDigNeedsNoFinalSOAAfterARetry(t *testing.T) {
+	const outputWithOneSOA = ";; communications error to ::1#53: timed out\n" +
+		"a.test. 60 IN SOA ns. admin. 7 1 1 1 1\n" +
+		"a.test. 60 IN NS ns.\n"
+
+	_, err := Read(strings.NewReader(outputWithOneSOA), Options{Lenient: true}, func(RR) error { return nil })
+
+	assert.NoError(t, err)
+}
+
 func TestOnlyMessagesOfDigAndKdigMeanAFailedTransfer(t *testing.T) {
 	for comment, isFailure := range map[string]bool{
 		";; communications error to ::1#53: timed out":                   true,
@@ -53,6 +98,7 @@ func TestOnlyMessagesOfDigAndKdigMeanAFailedTransfer(t *testing.T) {
 		";; Connection to the old primary failed in May":                 false,
 		";; no servers could be reached in May, so this zone was copied": false,
 		";; Got bad packets from the old primary":                        false,
+		";; ERROR: failed to query server room team":                     false,
 		";; ERROR: server replied with the wrong serial":                 false,
 	} {
 		t.Run(comment, func(t *testing.T) {

@@ -134,7 +134,7 @@ func (r *masterReader) read(src *source) error {
 	for {
 		err := src.scanner.next()
 		if errors.Is(err, io.EOF) {
-			if failure := src.scanner.failure; failure != nil && !r.continuesAfter(src, failure) {
+			if failure := src.scanner.transfer.checkEnd(r.opts.Part); failure != nil && !r.continuesAfter(src, failure) {
 				return failure
 			}
 			return nil
@@ -292,6 +292,7 @@ func (r *masterReader) emitInZone(src *source, rr *RR, writtenType record.Type, 
 		return nil
 	}
 	if isRepeatedSOA {
+		src.scanner.transfer.addRepeatedSOA()
 		return nil
 	}
 	if writtenType == record.TypeSOA && r.origin == "" {
@@ -320,7 +321,7 @@ func (r *masterReader) emitRecord(src *source, rr *RR, data []byte) error {
 	if rr.Type.IsAddressSource() {
 		r.sum.sources.add(rr, src.scanner.hasLocalPrefix)
 	}
-	src.scanner.failure = nil // dig has tried again
+	src.scanner.transfer.addRecord()
 	r.sum.Records++
 	return r.emit(*rr)
 }

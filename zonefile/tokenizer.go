@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
-	"strings"
 )
 
 // errTextTooLong is the underlying error of a line or record that exceeds MaxRecordText. It ends the
@@ -169,28 +167,14 @@ func scanQuoted(text []byte) (n int, problem string) {
 	return 0, `expected the closing quote on the same line`
 }
 
-// transferFailure matches the comments with which dig and kdig report that a transfer broke off. The
-// patterns include the punctuation of these programs, since a user's comment may start with the same
-// words.
-var transferFailure = regexp.MustCompile(strings.Join([]string{
-	`^; Transfer failed\.\s*$`,
-	`^;; communications error( to \S+)?: `,
-	`^;; [Cc]onnection timed out; `,
-	`^;; [Cc]onnection to \S+ for \S+ failed: `,
-	`^;; no servers could be reached\s*$`,
-	`^;; Got bad packet: `,
-	`^;; ERROR: (failed to query server|malformed reply packet from|reply verification for) `,
-	`^;; ERROR: server replied with error '`,
-}, "|"))
-
 // tokenizer splits a master file into records. A record ends with its line unless parentheses are
 // open (RFC 1035 section 5.1).
 type tokenizer struct {
 	lines          lineReader
+	transfer       transferProgress
 	tokens         []token
 	comments       []lineComment // on the lines of the record, after its first word
 	marks          rrsetMarks    // the owners and leases that comments state for the next RRset
-	failure        *Error        // for a transferFailure that no record has followed yet
 	hasLocalPrefix bool          // the record starts with localPrefix, which hides it from other servers
 	skip           int           // length of the localPrefix that split skips in the next line
 	indented       bool          // the record is indented and inherits the previous owner
@@ -277,10 +261,7 @@ func (r *tokenizer) split(line []byte, depth int, open *token) (int, error) {
 				r.comments = append(r.comments, newComment(line, i, r.lines.line, r.tokens[n-1], n-1))
 			} else if i == 0 {
 				r.marks.addComment(line)
-				if transferFailure.Match(line) {
-					r.failure = at(i).errorf("the transfer is incomplete: it ends with %.100q; "+
-						"transfer the zone again or, if the file is complete, remove this line", line)
-				}
+				r.transfer.addComment(line, at(i))
 			}
 			return depth, nil
 		case '(':

@@ -241,7 +241,7 @@ var (
 
 // checkTransferEnd returns an error if a file shows that its transfer broke off. lastRecord is the line
 // of its last record, apart from a repeated SOA record. isCertain is false if the file may be incomplete
-// anyway. The parser has already refused a file that ends with an error message.
+// anyway. The parser has already refused a file whose error messages show this.
 func checkTransferEnd(text []byte, lastRecord int) (isCertain bool, err error) {
 	end := text
 	for range lastRecord {
