@@ -286,8 +286,10 @@ func (l *problemList) addZoneConditions(n *NodeStatus, now time.Time) {
 		counted("zones that became primary before their first transfer or that a restore has skipped, and return SERVFAIL",
 			c.EmptyPrimaries),
 		about("zone %s became primary before its first transfer or was skipped by a restore, and returns SERVFAIL"),
-		always("load the records, or delete the zone; a skipped zone gets its keys and settings only from `eider restore --zone`; " +
-			"`eider zone list` shows it as expired"),
+		func(zone string) string {
+			return fmt.Sprintf("load the records, or delete the zone; a skipped zone gets its keys and settings only from `%s`; "+
+				"`eider zone list` shows it as expired", suggest.Command("eider restore --zone=%v FILE", cmp.Or(zone, "ZONE")))
+		},
 	}, {
 		codeCatalogBlocked, "", named.Catalogs, counted("catalogs, or changes of their members, that are not applied", c.BlockedCatalogs),
 		about("catalog %s has changes that are not applied"),

@@ -47,6 +47,21 @@ func TestNewSerialDoesNotServeAZoneWithoutTransfer(t *testing.T) {
 	assert.NotEmpty(t, n.node.Data("www.signed.test.", dns.TypeA), "once the zone has records")
 }
 
+func TestHealthNamesTheZoneToRestore(t *testing.T) {
+	t.Parallel()
+	n := startAdviceNode(t)
+	n.must("eider zone create p.test primaries=" + n.primary)
+	n.must("eider zone set p.test primaries=")
+
+	var health string
+	check(t, eidertest.Until("cluster health reports the zone", func() bool {
+		health, _ = n.paste("eider cluster health")
+		return strings.Contains(health, "skipped by a restore")
+	}))
+
+	assert.Contains(t, health, "eider restore --zone p.test. FILE")
+}
+
 func TestUndeleteNotesAZoneWithoutTransfer(t *testing.T) {
 	t.Parallel()
 	n := startAdviceNode(t)

@@ -194,6 +194,8 @@ func (w *world) followManual(p problem, faults []fault) {
 		w.setLaterSerial(f.apex, contentAt(w.nodeAddress(), f.apex).serial)
 	case p.Code == "transfer_failed":
 		w.try("eider zone refresh --force %s", f.apex)
+	case p.Code == "zone_expired" && strings.Contains(p.Next, "eider restore") && w.restored != nil:
+		w.try("eider restore --yes --zone %s --overwrite-newer %s", f.apex, w.restored.use())
 	case f.secondary != nil && f.secondary.formerKeyIn(p.Cause) != "":
 		w.removeTarget(f, f.secondary.formerKeyIn(p.Cause))
 	case f.secondary != nil:

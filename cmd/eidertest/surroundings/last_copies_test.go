@@ -54,6 +54,7 @@ func (w *world) findLastCopies(b *backup) map[zoneAt]content {
 func (w *world) restore(b *backup, options string) (output string, ok bool) {
 	lastCopies := w.findLastCopies(b)
 	output, ok = w.try("eider restore --yes%s %s", options, b.use())
+	w.restored = b
 
 	for at, last := range lastCopies {
 		isNamed := slices.ContainsFunc(strings.Split(output, "\n"), func(line string) bool {

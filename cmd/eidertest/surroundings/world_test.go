@@ -60,6 +60,7 @@ type world struct {
 	zones       map[string]zone // of the cluster, after the last command
 	zonesBefore map[string]zone // of the same cluster, before the current step
 	backups     []*backup
+	restored    *backup  // the last one that was restored as a whole
 	changes     []string // numbers of the changes that steps have made in this cluster
 
 	script      script
