@@ -22,7 +22,7 @@ var (
 	}, "|"))
 )
 
-// transferProgress tells whether a file is the output of a transfer that broke off.
+// transferProgress detects a file that is the output of a transfer that broke off.
 //
 // dig prints errors and records in order, so records after an error are those of another attempt.
 // kdig prints errors to standard error, where they overtake its buffered records. After its error,
