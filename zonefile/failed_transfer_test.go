@@ -36,14 +36,19 @@ func TestFileThatEndsWithAFailedTransferIsRefused(t *testing.T) {
 	}
 }
 
-func TestErrorOfKdigCountsAnywhereUnlessAFinalSOAFollows(t *testing.T) {
+func TestErrorCountsAnywhereUnlessAnAttemptReachesTheEnd(t *testing.T) {
 	const (
 		soa     = "a.test. 60 IN SOA ns. admin. 7 1 1 1 1\n"
 		ns      = "a.test. 60 IN NS ns.\n"
 		address = "www.a.test. 60 IN A 192.0.2.1\n"
-		failure = ";; ERROR: failed to query server 127.0.0.1@53(TCP)\n"
 
-		cut      = failure + soa + ns
+		digError     = ";; communications error to ::1#53: timed out\n"
+		kdigError    = ";; ERROR: failed to query server 127.0.0.1@53(TCP)\n"
+		malformed    = ";; Warning: Message parser reports malformed message packet.\n"
+		summary      = ";; XFR size: 4 records (messages 2, bytes 200)\n"
+		querySummary = ";; MSG SIZE  rcvd: 56\n"
+
+		cut      = kdigError + soa + ns
 		complete = soa + ns + address + soa
 	)
 	for name, tt := range map[string]struct {
@@ -51,13 +56,23 @@ func TestErrorOfKdigCountsAnywhereUnlessAFinalSOAFollows(t *testing.T) {
 		isPart    bool
 		isRefused bool
 	}{
-		"before the records":           {file: cut, isRefused: true},
-		"among the records":            {file: soa + ns + failure + address, isRefused: true},
-		"a retry that is cut":          {file: cut + cut, isRefused: true},
-		"a retry that has only an SOA": {file: cut + failure + soa, isRefused: true},
-		"a successful retry":           {file: cut + complete},
-		"a second server answers":      {file: failure + complete},
-		"the answer to a query":        {file: failure + address, isPart: true},
+		"before the records":               {file: cut, isRefused: true},
+		"among the records":                {file: soa + ns + kdigError + address, isRefused: true},
+		"a retry that is cut":              {file: cut + cut, isRefused: true},
+		"a retry that has only an SOA":     {file: cut + kdigError + soa, isRefused: true},
+		"an interrupted retry":             {file: soa + ns + digError + soa + ns, isRefused: true},
+		"a cut transfer as a part":         {file: cut, isPart: true, isRefused: true},
+		"skipped records":                  {file: soa + malformed + ns + soa + summary, isRefused: true},
+		"skipped records of the start":     {file: malformed + soa + ns + soa + summary, isRefused: true},
+		"a successful retry":               {file: cut + complete},
+		"a successful retry as a part":     {file: cut + complete, isPart: true},
+		"a retry after skipped records":    {file: soa + malformed + digError + complete},
+		"a second server answers":          {file: kdigError + complete},
+		"a summary instead of a final SOA": {file: digError + soa + ns + summary},
+		"a record added after the summary": {file: digError + complete + summary + address},
+		"the answer to a query":            {file: kdigError + address, isPart: true},
+		"a truncated answer":               {file: malformed + address, isPart: true},
+		"the answer to a query for an SOA": {file: digError + soa + querySummary, isPart: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := Read(strings.NewReader(tt.file), Options{Lenient: true, Part: tt.isPart}, func(RR) error { return nil })
@@ -71,14 +86,21 @@ func TestErrorOfKdigCountsAnywhereUnlessAFinalSOAFollows(t *testing.T) {
 	}
 }
 
-func TestDigNeedsNoFinalSOAAfterARetry(t *testing.T) {
-	const outputWithOneSOA = ";; communications error to ::1#53: timed out\n" +
-		"a.test. 60 IN SOA ns. admin. 7 1 1 1 1\n" +
-		"a.test. 60 IN NS ns.\n"
+func TestErrorOfASplitRecordNamesTheTransfer(t *testing.T) {
+	const (
+		start    = "a.test. 60 IN SOA ns. admin. 7 1 1 1 1\na.test. 60 IN NS ns.\n"
+		messages = ";; WARNING: can't receive reply from ::1@53(TCP)\n;; ERROR: failed to query server ::1@53(TCP)\n"
+	)
+	for name, split := range map[string]string{
+		"the first half is invalid":  `a.test. 60 IN TXT "one` + messages + ` two"`,
+		"the second half is invalid": "a.test. 60 IN A 192.0.2.1" + messages + "0",
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, err := Read(strings.NewReader(start+split), Options{}, func(RR) error { return nil })
 
-	_, err := Read(strings.NewReader(outputWithOneSOA), Options{Lenient: true}, func(RR) error { return nil })
-
-	assert.NoError(t, err)
+			assert.ErrorContains(t, err, "transfer the zone again")
+		})
+	}
 }
 
 func TestOnlyMessagesOfDigAndKdigMeanAFailedTransfer(t *testing.T) {

@@ -134,7 +134,7 @@ func (r *masterReader) read(src *source) error {
 	for {
 		err := src.scanner.next()
 		if errors.Is(err, io.EOF) {
-			if failure := src.scanner.transfer.checkEnd(r.opts.Part); failure != nil && !r.continuesAfter(src, failure) {
+			if failure := src.scanner.transfer.checkEnd(); failure != nil && !r.continuesAfter(src, failure) {
 				return failure
 			}
 			return nil
@@ -143,6 +143,9 @@ func (r *masterReader) read(src *source) error {
 		if err == nil {
 			err = r.parseEntry(src, src.scanner.tokens, src.scanner.indented)
 			src.scanner.canSkipEntry = true // the entry was read completely, so it can be skipped as well
+		}
+		if err != nil {
+			src.scanner.transfer.addHint(err, src.scanner.text)
 		}
 		if err != nil && r.opts.Unread != nil && src.scanner.canSkipEntry {
 			err = r.reportUnread(src, err)
@@ -292,7 +295,7 @@ func (r *masterReader) emitInZone(src *source, rr *RR, writtenType record.Type, 
 		return nil
 	}
 	if isRepeatedSOA {
-		src.scanner.transfer.addRepeatedSOA()
+		src.scanner.transfer.addRecord(record.TypeSOA)
 		return nil
 	}
 	if writtenType == record.TypeSOA && r.origin == "" {
@@ -321,7 +324,7 @@ func (r *masterReader) emitRecord(src *source, rr *RR, data []byte) error {
 	if rr.Type.IsAddressSource() {
 		r.sum.sources.add(rr, src.scanner.hasLocalPrefix)
 	}
-	src.scanner.transfer.addRecord()
+	src.scanner.transfer.addRecord(rr.Type)
 	r.sum.Records++
 	return r.emit(*rr)
 }
