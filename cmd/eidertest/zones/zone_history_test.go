@@ -96,13 +96,28 @@ func TestSerialPolicy(t *testing.T) {
 // zoneContent returns the dump of zone.test without the SOA and comments.
 func zoneContent(t *testing.T, c *eidertest.Cluster, node int) string {
 	t.Helper()
+	_, content := zoneVersion(t, c, node)
+	return content
+}
+
+// zoneVersion returns zoneContent with its serial. Both are from one dump, since a change with an
+// unknown outcome can be applied between two reads.
+func zoneVersion(t *testing.T, c *eidertest.Cluster, node int) (serial uint32, content string) {
+	t.Helper()
 	var lines []string
-	for l := range strings.SplitSeq(Run(t, c, "zone", "dump", "zone.test", "-n", strconv.Itoa(node)), "\n") {
-		if !strings.Contains(l, "SOA") && !strings.HasPrefix(l, ";") {
-			lines = append(lines, l)
+	for line := range strings.SplitSeq(Run(t, c, "zone", "dump", "zone.test", "-n", strconv.Itoa(node)), "\n") {
+		switch {
+		case strings.HasPrefix(line, ";"):
+		case strings.Contains(line, "\tIN\tSOA\t"):
+			soa, err := dns.NewRR(line)
+			Must(t, err)
+			serial = soa.(*dns.SOA).Serial
+		case strings.Contains(line, "SOA"): // its signature, or the NSEC record of the apex
+		default:
+			lines = append(lines, line)
 		}
 	}
-	return strings.Join(lines, "\n")
+	return serial, strings.Join(lines, "\n")
 }
 
 // A rollback of 1,000 random changes, sent to a follower, restores the content with a higher
@@ -131,8 +146,7 @@ func TestRacedRollbackOfManyChanges(t *testing.T) {
 			}
 
 			if round == 1 && i == 0 {
-				middle = serialAt(t, node)
-				middleContent = zoneContent(t, c, i)
+				middle, middleContent = zoneVersion(t, c, i)
 			}
 		}
 	}
