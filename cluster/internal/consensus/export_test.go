@@ -33,6 +33,11 @@ func (n *Node) FinishPromotion(id string) {
 	n.members.promote(n.state.running.Load(), id, n.members.isDueForVote)
 }
 
+// Promote makes this leader give a non-voter the vote, whatever the polls show.
+func (n *Node) Promote(id string) {
+	n.members.promote(n.state.running.Load(), id, func(string) bool { return true })
+}
+
 // StartElection starts an election although this node has a leader, unless one is in progress.
 func (n *Node) StartElection() error {
 	if r := n.state.running.Load(); r != nil && r.raft.State() == raft.Follower {

@@ -89,13 +89,24 @@ func (m *memberManager) promote(r *raftInstance, id string, isDue func(id string
 
 	err := m.checkMayChangeServers(r.ctx, r)
 	if err == nil {
-		err = r.await(r.raft.AddVoter(server.ID, server.Address, index, changeTimeout))
+		err = r.addVoter(server, index)
 	}
 	if err != nil {
 		m.log.Warn("failed to make a node a voter", slog.String("peer", id), slog.Any("err", err))
 		return
 	}
 	m.log.Info("node made a voter", slog.String("peer", id))
+}
+
+// addVoter commits the promotion of a server, if index is that of the latest configuration.
+//
+// The library sends the promotion before it counts the responses of the new voter, and asks for no response
+// twice. A majority that needs an early response would thus wait for the next change, and the polls with it.
+// So a barrier follows, which the library appends after it has begun to count.
+func (r *raftInstance) addVoter(server *raft.Server, index uint64) error {
+	promotion := r.raft.AddVoter(server.ID, server.Address, index, changeTimeout)
+	r.raft.Barrier(0) // no timeout, since it waits for the write of the promotion
+	return r.await(promotion)
 }
 
 // demote permanently makes a node a non-voter.
