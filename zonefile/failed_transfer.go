@@ -13,21 +13,34 @@ import (
 var (
 	// brokenOff ends an attempt.
 	brokenOff = regexp.MustCompile(strings.Join([]string{
-		`^; Transfer failed\.\s*$`,
+		`^; Transfer failed\.(  Didn't start with SOA answer\.)?\s*$`,
 		`^;; communications error( to \S+)?: `,
 		`^;; [Cc]onnection timed out; `,
 		`^;; [Cc]onnection to \S+ for \S+ failed: `,
 		`^;; no servers could be reached\s*$`,
 		`^;; Got bad packet: `,
+		`^;; ERROR: short \(< header size\) message`,
+		`^;; ERROR: ID mismatch: expected ID `,
+		`^(;; )+Question section mismatch: got `,
 		`^;; ERROR: (failed to query server|malformed reply packet from|reply verification for) \S+\(\w+\)`,
 		`^;; ERROR: server replied with error '`,
 	}, "|"))
 
-	// After skippedRecords, dig omits the rest of a message and continues with the next one.
-	skippedRecords = regexp.MustCompile(`^;; Warning: Message parser reports malformed message packet\.`)
+	// After damagedMessage, dig continues with the next one. Records may be missing or altered.
+	damagedMessage = regexp.MustCompile(strings.Join([]string{
+		`^;; Warning: Message parser reports malformed message packet\.`,
+		`^;; Warning: Opcode mismatch: expected `,
+		`^;; Couldn't verify signature: `,
+	}, "|"))
 
-	// digSummary follows a finished transfer, or the answer to a query.
-	digSummary = regexp.MustCompile(`^;; (XFR size|MSG SIZE  rcvd): `)
+	// transferSummary follows a transfer that dig has finished.
+	transferSummary = regexp.MustCompile(`^;; XFR size: `)
+
+	// querySummary follows the answer to a query.
+	querySummary = regexp.MustCompile(`^;; (MSG SIZE  rcvd: |Received \d+ B\s*$)`)
+
+	// kdigFrame precedes or follows a transfer of kdig, even an incomplete one.
+	kdigFrame = regexp.MustCompile(`^;; ([AI]XFR for \S+\s*$|Received \d+ B \(\d+ messages)`)
 
 	// The standard error of kdig overtakes its buffered records, and can start in the middle of one.
 	kdigWithinLine = regexp.MustCompile(`.;; (WARNING|ERROR): `)
@@ -35,45 +48,69 @@ var (
 
 // transferProgress detects a file that is the output of an incomplete transfer.
 //
-// Records after an error message prove nothing: they may be delayed, or belong to another attempt
-// that was interrupted. Only the final SOA record (RFC 5936 section 2.2) or the summary of dig shows
-// that an attempt has reached the end.
+// An *attempt* is the records between two of the lines above. Records after an error message prove nothing: they may
+// be delayed, answer a query, or belong to another attempt that was interrupted. The error only ceases to count when
+// a later attempt has both its first SOA record and its end: the final one (RFC 5936 section 2.2), or the summary of dig.
 type transferProgress struct {
-	hasSOA bool // without one, the file is a part of a zone, such as the answer to a query
+	attempt    transferAttempt
+	isTransfer bool // an attempt has an SOA record, and is not the answer to a query
 
-	failure     *Error // for the last error message
-	hasGap      bool   // that message reports skipped records
-	hasRecords  bool   // records other than a repeated SOA follow that message
-	hasFinalSOA bool   // the last record repeats the SOA record
-	hasSummary  bool   // the summary of dig follows these records
+	failure    *Error // for the last error message
+	hasGap     bool   // that message reports a damaged message
+	hasRecords bool   // records follow that message
+	isWhole    bool   // an attempt after that message has reached its end
+}
+
+// transferAttempt describes the records of the current attempt.
+type transferAttempt struct {
+	hasSOA      bool
+	hasContent  bool // other records follow the SOA record
+	hasFinalSOA bool // the last record is an SOA record that follows these
 }
 
 // addComment notes a line that starts with a semicolon.
 func (p *transferProgress) addComment(line []byte, at token) {
-	hasGap := skippedRecords.Match(line)
+	hasGap := damagedMessage.Match(line)
 	switch {
 	case hasGap || brokenOff.Match(line):
+		p.endAttempt()
 		failure := at.errorf("the transfer is incomplete: %.100q; "+
 			"transfer the zone again or, if the file is complete, remove its error messages", line)
-		*p = transferProgress{hasSOA: p.hasSOA, failure: failure, hasGap: hasGap}
-	case p.hasRecords && digSummary.Match(line):
-		p.hasSummary = true
+		*p = transferProgress{isTransfer: p.isTransfer, failure: failure, hasGap: hasGap}
+	case transferSummary.Match(line):
+		p.isWhole = p.isWhole || p.attempt.hasContent
+		p.endAttempt()
+	case kdigFrame.Match(line):
+		p.endAttempt()
+	case querySummary.Match(line):
+		p.attempt = transferAttempt{}
 	}
 }
 
 func (p *transferProgress) addRecord(t record.Type) {
+	p.hasRecords = true
+
 	isSOA := t == record.TypeSOA
-	p.hasFinalSOA = isSOA && p.hasSOA
-	if !p.hasFinalSOA {
-		p.hasRecords = true
+	p.attempt.hasFinalSOA = isSOA && p.attempt.hasContent
+	if isSOA {
+		p.attempt.hasSOA = true
+	} else if p.attempt.hasSOA {
+		p.attempt.hasContent = true
 	}
-	p.hasSOA = p.hasSOA || isSOA
+}
+
+func (p *transferProgress) endAttempt() {
+	p.isTransfer = p.isTransfer || p.attempt.hasSOA
+	p.isWhole = p.isWhole || p.attempt.hasFinalSOA
+	p.attempt = transferAttempt{}
 }
 
 // checkEnd returns the failure unless a later attempt has succeeded.
 func (p *transferProgress) checkEnd() *Error {
-	isWhole := !p.hasGap && (p.hasFinalSOA || p.hasSummary)
-	if !p.hasRecords || (p.hasSOA && !isWhole) {
+	p.endAttempt()
+
+	hasSucceeded := p.isWhole && !p.hasGap
+	if !p.hasRecords || (p.isTransfer && !hasSucceeded) {
 		return p.failure
 	}
 	return nil

@@ -45,6 +45,8 @@ func TestErrorCountsAnywhereUnlessAnAttemptReachesTheEnd(t *testing.T) {
 		digError     = ";; communications error to ::1#53: timed out\n"
 		kdigError    = ";; ERROR: failed to query server 127.0.0.1@53(TCP)\n"
 		malformed    = ";; Warning: Message parser reports malformed message packet.\n"
+		unverified   = ";; Couldn't verify signature: tsig verify failure\n"
+		kdigSummary  = ";; Received 200 B (1 messages, 2 records)\n"
 		summary      = ";; XFR size: 4 records (messages 2, bytes 200)\n"
 		querySummary = ";; MSG SIZE  rcvd: 56\n"
 
@@ -64,6 +66,15 @@ func TestErrorCountsAnywhereUnlessAnAttemptReachesTheEnd(t *testing.T) {
 		"a cut transfer as a part":         {file: cut, isPart: true, isRefused: true},
 		"skipped records":                  {file: soa + malformed + ns + soa + summary, isRefused: true},
 		"skipped records of the start":     {file: malformed + soa + ns + soa + summary, isRefused: true},
+		"a wrong signature":                {file: soa + ns + unverified + address + soa + summary, isRefused: true},
+		"a wrong signature at the start":   {file: unverified + complete + summary, isRefused: true},
+		"a later query":                    {file: soa + ns + digError + address + querySummary, isRefused: true},
+		"a later query for the SOA":        {file: soa + ns + digError + soa + ns + querySummary, isRefused: true},
+		"a later IXFR without changes":     {file: soa + ns + digError + soa + summary, isRefused: true},
+		"an SOA after delayed records":     {file: soa + kdigError + ns + soa, isRefused: true},
+		"an SOA after the summary of kdig": {file: cut + kdigSummary + soa + kdigSummary, isRefused: true},
+		"a query after a successful retry": {file: cut + kdigSummary + complete + kdigSummary + soa + querySummary},
+		"several queries":                  {file: soa + querySummary + digError + address + querySummary, isPart: true},
 		"a successful retry":               {file: cut + complete},
 		"a successful retry as a part":     {file: cut + complete, isPart: true},
 		"a retry after skipped records":    {file: soa + malformed + digError + complete},
@@ -115,6 +126,13 @@ func TestOnlyMessagesOfDigAndKdigMeanAFailedTransfer(t *testing.T) {
 		";; ERROR: malformed reply packet from ::1@53(TCP)":              true,
 		";; ERROR: reply verification for ::1@53(TCP) (missing TSIG)":    true,
 		";; ERROR: server replied with error 'SERVFAIL'":                 true,
+		";; ERROR: short (< header size) message":                        true,
+		";; ERROR: ID mismatch: expected ID 1, got 2":                    true,
+		";; ;; Question section mismatch: got b.test/AXFR/IN":            true,
+		";; Warning: Opcode mismatch: expected QUERY, got NOTIFY":        true,
+		";; Couldn't verify signature: tsig verify failure":              true,
+		"; Transfer failed.  Didn't start with SOA answer.":              true,
+		";; Couldn't verify signature of the old primary":                false,
 		";; communications error fixed in May":                           false,
 		";; connection timed out earlier":                                false,
 		";; Connection to the old primary failed in May":                 false,
