@@ -124,7 +124,7 @@ func waitCommand() *cli.Command {
 			"eider cluster wait -c cluster-config.json -n 2 --index 1042",
 			"eider cluster wait --can-stop && systemctl restart eider"),
 		option.ConnectionFlags(option.BoolFlag("leader", "the node knows a leader and has applied all committed changes"),
-			option.BoolFlag("all", "all nodes are reachable, follow the same leader, and vote as configured"),
+			option.BoolFlag("all", "all nodes that have joined are reachable, follow the same leader, and vote as configured"),
 			&cli.Uint64Flag{Name: "index", Usage: "the node (with --all every node) has applied index `N`"},
 			option.ZoneNameFlag("the node (with --all every node) has `ZONE`"),
 			option.BoolFlag("can-stop", "stopping the node does not cost the cluster its quorum or its secret"),
