@@ -351,8 +351,9 @@ func TestOwnersInSignedZone(t *testing.T) {
 	a.CheckOwnerRequests(OwnerRequest{
 		"a large change", "POST", "/eider/v1/changes?owner=self", `{"ops":[` + strings.Join(ops, ",") + `]}`, 200, "",
 	})
-	if text := eider("owner", "set", "git", "--from", "token:robot"); !strings.Contains(text, fmt.Sprintf("records=%d", hosts)) {
-		t.Errorf("reassigning %d records: %s", hosts, text)
+	reassigned := eider("owner", "set", "git", "--from", "token:robot", "--timeout", "2m")
+	if !strings.Contains(reassigned, fmt.Sprintf("records=%d", hosts)) {
+		t.Errorf("reassigning %d records: %s", hosts, reassigned)
 	}
 	if text := eider("zone", "history", "zone.test"); !strings.Contains(text, fmt.Sprintf("owner=token:robot +%d", hosts)) {
 		t.Errorf("the history lacks the owner of the large change:\n%s", text)
