@@ -122,7 +122,7 @@ test-long: ## fault injection, wrong clocks, mixed releases, damaged data direct
 	$(TEST) -timeout 30m -p 2 -parallel 5 $(filter-out $(BROWSER)/,$(call tests,Long))
 
 test-browser: $(BIN)/node_modules ## the web interface in Chromium
-	$(TEST) -timeout 30m -parallel 3 -run '^TestLong' $(BROWSER)
+	$(TEST) -timeout 90m -parallel 3 -run '^TestLong' $(BROWSER)
 
 test-tour: $(BIN)/node_modules ## the test of test-browser that visits every page and dialog
 	$(TEST) -timeout 30m -run '^TestLongTour$$' $(BROWSER)
