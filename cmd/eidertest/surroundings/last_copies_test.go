@@ -32,9 +32,17 @@ func (w *world) contentsForSecondaries() map[zoneAt]content {
 	return contents
 }
 
+// zonesWithRecords returns the zones of the cluster, except for the placeholders of those that a restore
+// has skipped. A placeholder returns SERVFAIL, so secondaries keep their copies.
+func (w *world) zonesWithRecords() []string {
+	return slices.DeleteFunc(w.listZones("/v1/zones"), func(apex string) bool {
+		return ask(w.nodeAddress(), apex, dns.TypeSOA).status == dns.RcodeToString[dns.RcodeServerFailure]
+	})
+}
+
 // findLastCopies returns the copies that are newer than a backup, of the zones that the cluster has never had.
 func (w *world) findLastCopies(b *backup) map[zoneAt]content {
-	known := slices.Concat(w.listZones("/v1/zones"), w.listZones("/v1/zones/deleted"))
+	known := slices.Concat(w.zonesWithRecords(), w.listZones("/v1/zones/deleted"))
 	copies := map[zoneAt]content{}
 	for at, saved := range b.contents {
 		if slices.Contains(known, at.apex) || !at.secondary.isConnected() {
@@ -64,7 +72,7 @@ func (w *world) restore(b *backup, options string) (output string, ok bool) {
 		if isNamed || isUnsaved || w.isSaved(at.apex, last) {
 			continue
 		}
-		if slices.Contains(w.listZones("/v1/zones"), at.apex) {
+		if slices.Contains(w.zonesWithRecords(), at.apex) {
 			w.fail("invariant 4: a restore has silently replaced the last copy of a record",
 				fmt.Sprintf("%s had %v of %s", at.secondary.name, last, at.apex))
 		}
