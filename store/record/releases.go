@@ -20,6 +20,7 @@ func PastReleases() []PastRelease {
 		{"1.2.0", "bf98d6f8", Level10},
 		{"1.3.0", "e0107c95", Level11},
 		{"1.4.0", "c734f52f", Level12},
+		{"1.5.0", "c794ade0", Level13},
 	}
 }
 
