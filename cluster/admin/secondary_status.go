@@ -34,6 +34,7 @@ type catalogComparer interface {
 // nameServerTracker is a SecondaryTracker that also knows which name servers are not secondaries.
 type nameServerTracker interface {
 	Unproven(ctx context.Context, apex record.Name) []notify.UnprovenServer
+	Unawaited(ctx context.Context, zones []record.ZoneSerial) []notify.UnawaitedServer
 	HasSecondaries(zones []record.ZoneSerial) bool
 }
 
@@ -41,6 +42,14 @@ type nameServerTracker interface {
 func (s *propagationWatcher) LacksSecondaries(zones []record.ZoneSerial) bool {
 	tracker, ok := s.status.secondaries.(nameServerTracker)
 	return ok && len(zones) > 0 && !tracker.HasSecondaries(zones)
+}
+
+// UnawaitedServers returns the notified name servers for which WaitForSecondaries does not wait.
+func (s *propagationWatcher) UnawaitedServers(ctx context.Context, zones []record.ZoneSerial) []notify.UnawaitedServer {
+	if tracker, ok := s.status.secondaries.(nameServerTracker); ok {
+		return tracker.Unawaited(ctx, zones)
+	}
+	return nil
 }
 
 func (s *propagationWatcher) unprovenServers(ctx context.Context, apex record.Name) []notify.UnprovenServer {

@@ -329,7 +329,8 @@ type SecondaryStatus struct {
 	Lacking []notify.SecondaryStatus `json:"lacking,omitempty"` // secondaries that do not have it yet
 	Error   string                   `json:"error,omitempty"`   // reason why the status is unknown
 
-	NoSecondaries bool `json:"no_secondaries,omitempty"` // there was no server to wait for
+	NoSecondaries bool                     `json:"no_secondaries,omitempty"` // there was no server to wait for
+	Unawaited     []notify.UnawaitedServer `json:"unawaited,omitempty"`      // name servers that get NOTIFY, but do not count
 }
 
 // LaggingPage is a page of the secondaries that lag behind.

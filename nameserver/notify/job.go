@@ -327,11 +327,22 @@ func (st *senderState) sendNotify(j *job, now time.Time) {
 	j.tries++
 }
 
-// sendQuery queries the SOA of a secondary.
+// sendQuery queries the SOA of a secondary. An unproven server is not queried: its job ends, unless a
+// NOTIFY is pending.
 func (st *senderState) sendQuery(j *job, now time.Time) {
 	if _, _, _, ok := st.currentZone(j); !ok {
 		return
 	}
+
+	switch {
+	case j.isUnproven && j.pendingFrom == 0:
+		st.removeJob(j)
+		return
+	case j.isUnproven:
+		st.queue.scheduleEarliestNotify(j, now)
+		return
+	}
+
 	key, ok := st.keyFor(j, now)
 	if !ok {
 		return

@@ -101,7 +101,7 @@ func (st *senderState) fetchLag(ctx context.Context, now time.Time) {
 	st.background.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, lagInterval)
 		defer cancel()
-		l, err := queryLeader[*lag](ctx, st.sender, leaderQuery{Lag: true, Requesters: requesters, Transfers: st.sender.takeTransfers()})
+		l, err := queryLeader[*lag](ctx, st.sender, leaderQuery{Lag: true, Requesters: requesters})
 		if err != nil {
 			l = nil // during an election, or from an older release: keep the previous lag
 		}

@@ -18,8 +18,8 @@ import (
 // never transfer the zone, such as a second provider, or the public servers of an internal copy.
 //
 // So if a zone allows transfers, each of these *further servers* gets NOTIFYs, but is *unproven* at first:
-// no caller waits for it, it is not reported as behind, and its jobs end soon. It is *proven* once it has
-// transferred the zone or followed a change of its serial (proofs.go). It then counts like any other target.
+// it is not queried, no caller waits for it, and it is not reported as behind. It is *proven* once it has
+// transferred the zone (proofs.go). It then counts like any other target.
 //
 // Any writer of a zone chooses the names. An address that is not public is therefore neither used nor
 // shown, unless the prefix of a rule for transfers covers it.
@@ -268,13 +268,36 @@ func (s *Sender) Unproven(ctx context.Context, apex record.Name) []UnprovenServe
 		}
 
 		out[i].Address = server.addr.String()
-		out[i].Why = "it gets NOTIFY, but counts only after it has transferred the zone or followed a change of the serial"
+		out[i].Why = "it gets NOTIFY, but counts only once this address has transferred the zone and answered an SOA query"
 		if !s.canStoreProofs() {
 			out[i].Why = "it gets NOTIFY, but cannot count before `eider cluster upgrade finish`"
 		}
 		running.Go(func() { out[i].Serial = s.Query(ctx, zone, server.target()).Serial })
 	}
 	running.Wait()
+	return out
+}
+
+// UnawaitedServer is an address that gets the NOTIFYs of a zone, but for which Arrived does not wait.
+type UnawaitedServer struct {
+	Zone    string `json:"zone"`
+	Name    string `json:"name"`
+	Address string `json:"address"`
+}
+
+// Unawaited returns the unproven servers of some zones. It sends them no message.
+func (s *Sender) Unawaited(ctx context.Context, zones []record.ZoneSerial) (out []UnawaitedServer) {
+	ctx, cancel := context.WithTimeout(ctx, lookupPatience) // for all zones together
+	defer cancel()
+
+	for _, z := range zones {
+		_, r := s.awaitRecipients(ctx, z.Zone)
+		for _, server := range r.further {
+			if server.addr.IsValid() && !server.isProven {
+				out = append(out, UnawaitedServer{Zone: z.Zone.String(), Name: server.name.String(), Address: server.addr.String()})
+			}
+		}
+	}
 	return out
 }
 

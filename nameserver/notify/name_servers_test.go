@@ -10,10 +10,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -102,48 +104,119 @@ func TestTransferMakesAServerCountForOtherNodesAndRestores(t *testing.T) {
 	require.Empty(t, s.Targets(z.current(t), zone))
 
 	s.Transferred(zone, privateServer)
-	z.Apply(s.changesFor(s.takeProofs())...)
+	proofs := s.newProofs(s.takeProofs())
+	require.Len(t, proofs, 1)
+	z.Apply(proofs[0].change)
 
 	want := []Target{{Addr: netip.AddrPortFrom(privateServer, dnsPort)}}
 	assert.Equal(t, want, z.newSender(t).Targets(z.current(t), zone))
 	assert.Equal(t, want, TargetFinder(s.options.Access(), nil)(z.current(t), zone))
-	assert.Empty(t, s.changesFor(s.takeProofs()), "the proof is stored once")
+
+	s.Transferred(zone, privateServer)
+	assert.Empty(t, s.newProofs(s.takeProofs()), "the proof is stored once")
 }
 
-func TestOnlyAFollowedSerialIsAProof(t *testing.T) {
-	const current = 11
+func TestTransferFromAnotherAddressProvesNothing(t *testing.T) {
+	s := newHostedZone(t, "10.0.0.0/8").newSender(t)
+	zone, _ := resolvedRecipients(t, s)
+
+	s.Transferred(zone, netip.MustParseAddr("10.0.0.99"))
+
+	assert.Empty(t, s.newProofs(s.takeProofs()))
+}
+
+func TestProofNeedsAnAnswerToAnSOAQuery(t *testing.T) {
 	for _, tt := range []struct {
-		name   string
-		shown  []uint32
-		proofs int
+		name     string
+		rcode    int
+		hasSOA   bool
+		isStored bool
 	}{
-		{name: "follows", shown: []uint32{10, current}, proofs: 1},
-		{name: "equal by chance", shown: []uint32{current, current}},
-		{name: "has its own serials", shown: []uint32{3, 4, 20}},
+		{name: "a serial", hasSOA: true, isStored: true},
+		{name: "SERVFAIL", rcode: dns.RcodeServerFailure, isStored: true},
+		{name: "REFUSED", rcode: dns.RcodeRefused},
+		{name: "no SOA record"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			st := newState(newHostedZone(t, "").newSender(t))
-			j := &job{jobKey: jobKey{apex: hostedApex}, isUnproven: true, notifiedSerial: current}
+			server := resolvertest.Serve(t, func(_ dns.Question, m *dns.Msg) {
+				m.Rcode = tt.rcode
+				m.Authoritative = true
+				if tt.hasSOA {
+					m.Answer = append(m.Answer, resolvertest.RR("hosted.test. 60 SOA public. h. 9 2 3 4 5"))
+				}
+			})
+			s := newHostedZone(t, "").newSender(t)
+			p := newProof{zone: record.Zone{Apex: hostedApex, Serial: 10}, to: Target{Addr: server}}
 
-			for _, serial := range tt.shown {
-				j.status = soaStatus{hasSerial: true, serial: serial}
-				st.observeSerial(j, current, time.Now())
-			}
+			changes := s.verifyProofs(t.Context(), []newProof{p})
 
-			assert.Len(t, st.sender.takeProofs(), tt.proofs)
+			assert.Equal(t, tt.isStored, len(changes) == 1)
+			assert.Equal(t, tt.isStored, len(s.takeProofs()) == 1, "tried again if the change fails")
 		})
 	}
 }
 
-func TestFollowedSerialCountsOnlyIfSomebodyHasTransferredIt(t *testing.T) {
-	s := newHostedZone(t, "10.0.0.0/8").newSender(t)
-	zone, _ := resolvedRecipients(t, s)
+// simulateUnproven returns a simulation of a zone with one unproven server. It opens no socket.
+func simulateUnproven(t *testing.T) *simulation {
+	s := newHostedZone(t, "10.9.0.0/16").newSender(t)
+	s.options.Offline = true
+	resolvedRecipients(t, s)
+	return &simulation{senderState: newState(s), t: t, now: time.Now()}
+}
 
-	s.addProof(proof{apex: hostedApex, addr: publicServer, isIndirect: true, serial: zone.Serial}, time.Now())
-	assert.Empty(t, s.changesFor(s.takeProofs()))
+func TestUnprovenServerGetsEachNotifyAndNoQuery(t *testing.T) {
+	for _, tt := range []struct {
+		name  string
+		rcode uint8
+	}{
+		{name: "it accepts them", rcode: dns.RcodeSuccess},
+		{name: "it refuses them", rcode: dns.RcodeRefused},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			const changes = 20
+			s := simulateUnproven(t)
 
-	s.Transferred(zone, netip.MustParseAddr("10.0.0.99"))
-	assert.Len(t, s.changesFor(s.takeProofs()), 1)
+			// Each change arrives before the response to the previous NOTIFY.
+			s.scheduleZones(slices.Values([]record.Name{hostedApex}), s.now)
+			messages := 0
+			for j := s.nextMessage(time.Hour); j != nil; j = s.nextMessage(time.Hour) {
+				require.True(t, j.sentNotify, "message %d is a NOTIFY", messages)
+				messages++
+				if messages < changes {
+					s.scheduleZones(slices.Values([]record.Name{hostedApex}), s.now)
+				}
+				s.reply(j, tt.rcode, 0)
+			}
+
+			assert.Equal(t, changes, messages)
+			assert.Zero(t, s.queue.jobCount())
+		})
+	}
+}
+
+func TestSilentUnprovenServerGetsRepeatedNotifiesForAWhile(t *testing.T) {
+	s := simulateUnproven(t)
+	start := s.now
+
+	s.scheduleZones(slices.Values([]record.Name{hostedApex}), s.now)
+	messages := 0
+	for j := s.nextMessage(time.Hour); j != nil; j = s.nextMessage(time.Hour) {
+		messages++
+		assert.True(t, j.sentNotify, "message %d is a NOTIFY", messages)
+		assert.LessOrEqual(t, s.now.Sub(start), unprovenTime)
+	}
+
+	assert.Greater(t, messages, 1)
+	assert.Zero(t, s.queue.jobCount())
+}
+
+func TestOnlyNotifiedServersAreUnawaited(t *testing.T) {
+	s := newHostedZone(t, "10.9.0.0/16").newSender(t)
+	resolvedRecipients(t, s)
+
+	got := s.Unawaited(t.Context(), []record.ZoneSerial{{Zone: hostedApex}})
+
+	assert.Equal(t, []UnawaitedServer{{Zone: "hosted.test.", Name: "public.", Address: "192.0.2.7"}}, got)
 }
 
 func TestUnprovenServerIsNeverBehind(t *testing.T) {

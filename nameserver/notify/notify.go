@@ -178,7 +178,6 @@ type Sender struct {
 	leading     bool                    // Changed wakes run; otherwise run polls
 	requesters  map[netip.Addr]struct{} // addresses of recent transfer requests (replies.go)
 	proofs      map[proof]time.Time     // not stored yet, with the time of the observation
-	transfers   map[string]uint32       // see addTransfers
 }
 
 // NewSender returns a Sender that does no background work until Start.

@@ -53,7 +53,6 @@ func (st *senderState) handleProgress(j *job, a response, now time.Time) {
 	}
 
 	j.status = classify(a, zone.Serial)
-	st.observeSerial(j, zone.Serial, now)
 	j.recordProgress(zone.Serial, now)
 
 	switch {

@@ -4,17 +4,19 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"maps"
 	"net/netip"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Any node may see that a further server (name_servers.go) is a secondary, since it may serve the
-// transfer. That node stores the proof in record.ZoneProvenServers, so that later leaders and backups have
-// it. This takes one change for each zone and server.
+// A further server (name_servers.go) is a secondary if it transfers the zone from its own address. An
+// equal serial proves nothing, since two providers may load the same file.
+//
+// The node that serves the transfer stores this proof in record.ZoneProvenServers, so that later leaders
+// and backups have it. This takes one change for each zone and server.
 
 // proofTimeout is the timeout for storing proofs, which includes an election.
 const proofTimeout = 10 * time.Second
@@ -29,59 +31,15 @@ func decodeProven(value []byte) (servers provenServers) {
 	return servers
 }
 
-// proof is the observation that an address gets a zone from the cluster.
+// proof is the observation that an address has transferred a zone.
 type proof struct {
 	apex record.Name // lower case
 	addr netip.Addr
-
-	// isIndirect means that the server has only moved to serial. That counts once any client has transferred
-	// this version, since a second provider reaches the same serial by the same edit.
-	isIndirect bool
-	serial     uint32
 }
 
 // Transferred reports an authorized request for a whole zone. It never blocks.
 func (s *Sender) Transferred(zone record.Zone, to netip.Addr) {
 	s.addProof(proof{apex: zone.Apex.Lower(), addr: to.Unmap()}, time.Now())
-	s.addTransfers(map[string]uint32{zone.Apex.Lower().String(): zone.Serial})
-}
-
-// addTransfers records the serials that a node has transferred, by zone.
-func (s *Sender) addTransfers(serials map[string]uint32) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.transfers == nil || len(s.transfers) >= maxRecent {
-		s.transfers = map[string]uint32{}
-	}
-	maps.Copy(s.transfers, serials)
-}
-
-// takeTransfers removes some of these serials, for a follower's report to the leader.
-func (s *Sender) takeTransfers() map[string]uint32 {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return takeSome(s.transfers)
-}
-
-// isConclusive reports whether a proof needs no further transfer.
-func (s *Sender) isConclusive(p proof) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	transferred, ok := s.transfers[p.apex.String()]
-	return !p.isIndirect || (ok && !record.SerialLess(transferred, p.serial))
-}
-
-// takeSome moves up to scanStepSize entries to a new map.
-func takeSome[K comparable, V any](from map[K]V) map[K]V {
-	taken := map[K]V{}
-	for key, value := range from {
-		if len(taken) == scanStepSize {
-			break
-		}
-		taken[key] = value
-		delete(from, key)
-	}
-	return taken
 }
 
 func (s *Sender) addProof(p proof, seenAt time.Time) {
@@ -95,27 +53,20 @@ func (s *Sender) addProof(p proof, seenAt time.Time) {
 	}
 }
 
-// takeProofs removes some of the reported proofs, and returns them with their times.
+// takeProofs removes up to scanStepSize of the reported proofs, and returns them with their times.
 func (s *Sender) takeProofs() map[proof]time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return takeSome(s.proofs)
-}
 
-// observeSerial reports an unproven server that has moved to a serial of which it was notified. An equal
-// serial alone proves nothing: two providers may have loaded the same file.
-func (st *senderState) observeSerial(j *job, current uint32, now time.Time) {
-	if !j.isUnproven || !j.status.hasSerial {
-		return
+	taken := map[proof]time.Time{}
+	for p, seenAt := range s.proofs {
+		if len(taken) == scanStepSize {
+			break
+		}
+		taken[p] = seenAt
+		delete(s.proofs, p)
 	}
-
-	shown := j.status.serial
-	earlier, wasShown := st.unprovenSerials.byJob[j.jobKey]
-	isOurs := shown == current || shown == j.notifiedSerial
-	if wasShown && isOurs && record.SerialLess(earlier.serial, shown) {
-		st.sender.addProof(proof{apex: j.apex, addr: j.to.Addr.Addr(), isIndirect: true, serial: shown}, now)
-	}
-	st.unprovenSerials.add(j.jobKey, shown, now)
+	return taken
 }
 
 func (s *Sender) canStoreProofs() bool {
@@ -138,17 +89,26 @@ func (st *senderState) storeProofs(ctx context.Context) {
 	s.isStoringProofs.Store(true)
 	st.background.Go(func() {
 		defer s.isStoringProofs.Store(false)
-		if changes := s.changesFor(proofs); len(changes) > 0 {
+		if changes := s.verifyProofs(ctx, s.newProofs(proofs)); len(changes) > 0 {
 			ctx, cancel := context.WithTimeout(ctx, proofTimeout)
 			defer cancel()
-			_, _ = s.options.Propose(ctx, changes) // see changesFor
+			_, _ = s.options.Propose(ctx, changes) // see newProof
 		}
 	})
 }
 
-// changesFor returns the changes that store proofs. It reports a proof again until a view shows it as
-// stored or useless, which repeats failed lookups and changes for up to unprovenTime.
-func (s *Sender) changesFor(proofs map[proof]time.Time) (changes []record.Change) {
+// newProof is a proof that is not stored yet. It is reported again until a view shows it as stored or
+// useless, which repeats failed lookups and changes for up to unprovenTime.
+type newProof struct {
+	proof
+	seenAt time.Time
+	zone   record.Zone
+	to     Target
+	change record.Change // stores it
+}
+
+// newProofs returns the proofs that concern an unproven server, at most one for each zone.
+func (s *Sender) newProofs(proofs map[proof]time.Time) (out []newProof) {
 	view := s.options.View()
 	defer view.Close()
 
@@ -160,11 +120,12 @@ func (s *Sender) changesFor(proofs map[proof]time.Time) (changes []record.Change
 		}
 
 		r := s.recipients(view, zone)
-		isNew := slices.Contains(r.unproven, furtherServer{addr: p.addr}.target())
-		if isNew || r.isPending || r.hasFailed {
-			s.addProof(p, seenAt)
-		}
-		if !isNew || hasChange[p.apex] || !s.isConclusive(p) {
+		to := furtherServer{addr: p.addr}.target()
+		isNew := slices.Contains(r.unproven, to)
+		if !isNew || hasChange[p.apex] {
+			if isNew || r.isPending || r.hasFailed {
+				s.addProof(p, seenAt)
+			}
 			continue
 		}
 
@@ -181,11 +142,31 @@ func (s *Sender) changesFor(proofs map[proof]time.Time) (changes []record.Change
 
 		hasChange[p.apex] = true
 		previous := bytes.Clone(view.ZoneSetting(p.apex, record.ZoneProvenServers))
-		changes = append(changes, record.Change{
+		out = append(out, newProof{proof: p, seenAt: seenAt, zone: zone, to: to, change: record.Change{
 			Pre:   []record.Precondition{record.ZoneSettingIs(p.apex, record.ZoneProvenServers, previous)},
 			Ops:   []record.Op{record.SetZoneSettingOp(p.apex, record.ZoneProvenServers, value)},
 			Level: record.Level13,
-		})
+		}})
+	}
+	return out
+}
+
+// verifyProofs returns the changes for the servers that answer an SOA query. Any other server would
+// always seem to be behind, so its proof is discarded.
+func (s *Sender) verifyProofs(ctx context.Context, proofs []newProof) (changes []record.Change) {
+	statuses := make([]soaStatus, len(proofs))
+	var queries sync.WaitGroup
+	for i, p := range proofs {
+		queries.Go(func() { statuses[i] = s.querySOA(ctx, p.zone, p.to) })
+	}
+	queries.Wait()
+
+	for i, p := range proofs {
+		mayBeLoading := statuses[i].cause == CauseExpired
+		if statuses[i].hasSerial || mayBeLoading {
+			s.addProof(p.proof, p.seenAt)
+			changes = append(changes, p.change)
+		}
 	}
 	return changes
 }

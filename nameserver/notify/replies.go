@@ -108,7 +108,7 @@ func (st *senderState) resumeJobs(addr netip.AddrPort, now time.Time) {
 
 	for _, j := range jobs {
 		next := j.action
-		if j.pendingFrom == 0 {
+		if j.pendingFrom == 0 && !j.isUnproven {
 			next = actionQuery
 		}
 		j.tries = 0
@@ -165,8 +165,7 @@ func (st *senderState) handleSOA(j *job, a response, now time.Time) {
 
 	before := j.status.cause
 	j.status = classify(a, zone.Serial)
-	st.observeSerial(j, zone.Serial, now)
-	if j.status.hasSerial && !j.isUnproven {
+	if j.status.hasSerial {
 		st.auditor.progress.markAnswering(j.to.Addr)
 	}
 
@@ -273,8 +272,7 @@ func (st *senderState) retry(j *job, now time.Time) {
 		st.logFailure(j, j.status.text(j))
 	}
 
-	hasIgnoredNotify := j.isUnproven && j.failedRounds > 0 // it probably has another source
-	if j.inconclusiveRounds >= maxInconclusiveRounds || now.After(j.notifyUntil) || hasIgnoredNotify {
+	if j.inconclusiveRounds >= maxInconclusiveRounds || now.After(j.notifyUntil) {
 		st.queue.schedule(j, actionQuery, now.Add(j.queryDelay(now)))
 		return
 	}

@@ -81,8 +81,7 @@ type leaderQuery struct {
 
 	Summarize []string `json:"summarize,omitempty"` // return a ZoneSummary of each of these zones
 
-	Requesters []netip.Addr      `json:"requesters,omitempty"` // with Lag: addresses that requested a transfer from the follower
-	Transfers  map[string]uint32 `json:"transfers,omitempty"`  // with Lag: the serials that they got, by zone
+	Requesters []netip.Addr `json:"requesters,omitempty"` // with Lag: addresses that requested a transfer from the follower
 }
 
 // runTask runs fn in the goroutine that owns the senderState.
@@ -127,7 +126,6 @@ func (s *Sender) HandleLeaderQuery(query []byte) ([]byte, error) {
 		switch {
 		case q.Lag:
 			st.resumeRequesters(q.Requesters, now)
-			s.addTransfers(q.Transfers)
 			out = st.currentLag(now)
 		case q.Want != nil:
 			list := []SecondaryStatus{}

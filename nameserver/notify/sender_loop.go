@@ -33,9 +33,7 @@ type senderState struct {
 	failing        map[netip.AddrPort]*addressHealth
 	confirmed      confirmations
 	missingKeys    map[record.Name]struct{} // TSIG keys for which jobs wait
-
-	awaitedLookups  map[record.Name]awaitedLookup
-	unprovenSerials confirmations // the last serial of each unproven server, current or not
+	awaitedLookups map[record.Name]awaitedLookup
 
 	recheckedAt map[netip.AddrPort]time.Time // last call of recheckAddress
 

@@ -47,7 +47,13 @@ func (c *Call) WaitForSecondaries(zones []record.ZoneSerial) (out SecondaryStatu
 	c.ReleaseSlot()
 	ctx, cancel := context.WithTimeout(c.R.Context(), timeout)
 	defer cancel()
+
+	// Their lookups must not use up the time for the secondaries.
+	unawaited := make(chan []notify.UnawaitedServer, 1)
+	go func() { unawaited <- c.Admin.UnawaitedServers(ctx, zones) }()
+
 	out.Lacking, err = c.Admin.WaitForSecondaries(ctx, zones)
+	out.Unawaited = <-unawaited
 	out.Arrived = err == nil && len(out.Lacking) == 0
 	out.NoSecondaries = out.Arrived && c.Admin.LacksSecondaries(zones)
 	if err != nil {
@@ -67,13 +73,16 @@ func (c *Call) hideSecondaries(status *SecondaryStatus) {
 	all := c.Backend.Here()
 	if all == nil {
 		status.Lacking = nil
+		status.Unawaited = nil
 		return
 	}
 	defer all.Close()
 
 	view := c.Restrict(all)
-	status.Lacking = slices.DeleteFunc(status.Lacking, func(s notify.SecondaryStatus) bool {
-		apex, err := record.ParseName(s.Zone)
+	isHidden := func(zone string) bool {
+		apex, err := record.ParseName(zone)
 		return err != nil || !IsZoneVisible(view, apex) || IsNarrow(view, apex)
-	})
+	}
+	status.Lacking = slices.DeleteFunc(status.Lacking, func(s notify.SecondaryStatus) bool { return isHidden(s.Zone) })
+	status.Unawaited = slices.DeleteFunc(status.Unawaited, func(s notify.UnawaitedServer) bool { return isHidden(s.Zone) })
 }

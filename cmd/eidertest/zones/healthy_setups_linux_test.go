@@ -111,6 +111,12 @@ func TestHealthySetupsCauseNoProblems(t *testing.T) {
 		assert.Regexp(t, `192\.0\.2\.8 .*not counted`, Run(t, c, "zone", "propagation", "two.example"))
 	})
 
+	t.Run("--wait names the server that does not count", func(t *testing.T) {
+		WaitOutput(t, "did not wait for ns.independent.example. at 192.0.2.8", outputOf(c, "record set x.two.example TXT x --wait 1m"))
+
+		assert.NotContains(t, outputOf(c, "record set x.hidden.example TXT x --wait 1m")(), "did not wait")
+	})
+
 	t.Run("the hidden primary offers its DS record", func(t *testing.T) {
 		assert.NotContains(t, outputOf(c, "dnssec ds hidden.example")(), "without its keys")
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -33,6 +34,7 @@ func WaitForSecondaries(c *cli.Context, node *client.Client, zones ...output.Zon
 	defer cancel()
 
 	var lacking []string
+	unawaited := map[string]bool{}
 	hadNobody := len(zones) > 0
 	maxZones := len(zones)
 	for len(zones) > 0 {
@@ -54,8 +56,15 @@ func WaitForSecondaries(c *cli.Context, node *client.Client, zones ...output.Zon
 		for _, r := range done.Lacking {
 			lacking = append(lacking, fmt.Sprintf("%s at %s (%s)", r.Zone, r.Secondary, r.Why))
 		}
+		for _, server := range done.Unawaited {
+			unawaited[server.Name+" at "+server.Address] = true
+		}
 	}
 
+	if len(unawaited) > 0 {
+		output.Notice(c, "--wait did not wait for %s; a name server counts once it transfers the zone from its own address, "+
+			"or if the zone setting notify= lists that address", strings.Join(slices.Sorted(maps.Keys(unawaited)), ", "))
+	}
 	if hadNobody {
 		output.Notice(c, "--wait had no secondary to wait for; `eider zone propagation ZONE` lists the servers of a zone")
 	}
