@@ -62,12 +62,17 @@ var forbiddenRanges = slices.Concat(
 	newRanges("a reserved address", "240.0.0.0/4"),
 )
 
+// privateRanges reach the Internet only through address translation.
+var privateRanges = slices.Concat(
+	newRanges("a private address", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7", "fec0::/10"),
+	newRanges("a shared address of a provider (RFC 6598)", "100.64.0.0/10"),
+)
+
 // restrictedRanges require an entry in check_allow, since their servers may not be public. Most are
 // not globally reachable according to the IANA special-purpose address registries (RFC 6890).
 var restrictedRanges = slices.Concat(
 	newRanges("a loopback address", "127.0.0.0/8", "::1/128"),
-	newRanges("a private address", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7", "fec0::/10"),
-	newRanges("a shared address of a provider (RFC 6598)", "100.64.0.0/10"),
+	privateRanges,
 	newRanges("a special-purpose address", "192.0.0.0/24", "198.18.0.0/15", "192.88.99.0/24", "100::/64",
 		"2001:2::/48", "5f00::/16", "64:ff9b:1::/48"),
 )

@@ -32,23 +32,33 @@ func Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 
 	// The system returns the same errors if this node has no route, and if a router on the way has none.
 	isUnreachable := errors.Is(err, syscall.ENETUNREACH) || errors.Is(err, syscall.EHOSTDOWN)
-	if isUnreachable && hasRoute(to) {
+	if isUnreachable && shouldReach(sourceFor(to), to.Addr()) {
 		return nil, fmt.Errorf("%w: %w", syscall.EHOSTUNREACH, err)
 	}
 	return conn, err
 }
 
-// hasRoute reports whether this node has a route to an address. It sends no packet.
-func hasRoute(to netip.AddrPort) bool {
+// sourceFor returns the address from which this node connects to another, or the zero Addr if it has
+// no route. It sends no packet.
+func sourceFor(to netip.AddrPort) netip.Addr {
 	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(to))
 	if err != nil {
-		return false
+		return netip.Addr{}
 	}
 	defer conn.Close()
-
-	// A host without IPv6 can still have a default route, with only a link-local source address.
-	return !conn.LocalAddr().(*net.UDPAddr).IP.IsLinkLocalUnicast()
+	return conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr()
 }
+
+// shouldReach reports whether a source address is expected to reach a target. A default route proves
+// little: hosts without IPv6 and their containers often have one, with a link-local or private source.
+func shouldReach(source, target netip.Addr) bool {
+	if !source.IsValid() || source.IsLinkLocalUnicast() {
+		return false
+	}
+	return !isPrivate(source) || isPrivate(target)
+}
+
+func isPrivate(addr netip.Addr) bool { return findRange(privateRanges, addr.Unmap()) != nil }
 
 // Prober probes addresses that its Guard allows.
 type Prober struct {

@@ -183,6 +183,28 @@ func TestConnectOutcome(t *testing.T) {
 	}
 }
 
+func TestUnreachableNetworkCountsOnlyIfTheSourceShouldReachIt(t *testing.T) {
+	for _, tt := range []struct {
+		name, source, target string
+		counts               bool
+	}{
+		{name: "no route", target: "2001:db8::80"},
+		{name: "link-local source", source: "fe80::2", target: "fd00::80"},
+		{name: "private IPv6 source, public target", source: "fd00::2", target: "2001:db8::80"},
+		{name: "private IPv4 source, public target", source: "10.0.0.2", target: "192.0.2.80"},
+		{name: "shared source, public target", source: "100.64.0.2", target: "192.0.2.80"},
+		{name: "private source, private target", source: "fd00::2", target: "fd01::80", counts: true},
+		{name: "private source, shared target", source: "10.0.0.2", target: "100.64.0.80", counts: true},
+		{name: "public source, public target", source: "2001:db8::2", target: "2001:db8:1::80", counts: true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			source, _ := netip.ParseAddr(tt.source) // the zero Addr without a route
+
+			assert.Equal(t, tt.counts, shouldReach(source, netip.MustParseAddr(tt.target)))
+		})
+	}
+}
+
 // A probe ends before the next one is due, and after maxProbeTime at the latest.
 func TestProbeTimeout(t *testing.T) {
 	for every, most := range map[time.Duration]time.Duration{record.MinEvery: record.MinEvery / 2, time.Minute: maxProbeTime} {
