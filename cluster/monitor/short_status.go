@@ -285,6 +285,9 @@ func (l *problemList) addOmitted(omitted map[string]int) {
 			if (*l)[i].Code == name {
 				at = i + 1
 				p.IsHint = (*l)[i].IsHint
+				if name == codeAliasUnresolved.name { // its notices come last
+					c.severity = (*l)[i].Severity
+				}
 			}
 		}
 		*l = slices.Insert(*l, at, p.withCode(c))

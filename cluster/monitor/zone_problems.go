@@ -91,6 +91,12 @@ func (l *problemList) addPools(n *NodeStatus) {
 			effect = "names that use it get no address from it"
 		}
 
+		c := codeAliasUnresolved
+		if a.IsHarmless {
+			c.severity = Notice
+			effect = "names that use it have its addresses of the other family"
+		}
+
 		target := suggest.Word(cmp.Or(a.Name, a.Target))
 		next := fmt.Sprintf("run `dig -q %s` on the host of node %s, and correct the target or the ALIAS record", target, n.ID)
 		if a.IsLocal {
@@ -98,7 +104,7 @@ func (l *problemList) addPools(n *NodeStatus) {
 				suggest.Command("eider record show %v", a.Name))
 		}
 
-		l.add(codeAliasUnresolved, Problem{
+		l.add(c, Problem{
 			Subject: a.Target,
 			Cause:   fmt.Sprintf("ALIAS target %s cannot be resolved since %s: %s; %s", a.Target, formatTime(a.Since), a.Error, effect),
 			Next:    next,

@@ -85,6 +85,8 @@ type Target struct {
 	Addresses []netip.Addr    // addresses of the ALIAS records with this target
 	Err       error           // error of the last query; nil if it was successful
 	Since     time.Time       // time of the first failure
+	// IsHarmless means that Err only concerns an address family that the target and its names have not had.
+	IsHarmless bool
 
 	isLocal bool // no resolver is queried
 }
@@ -107,16 +109,21 @@ type UnresolvedTarget struct {
 
 	Name    string `json:"name,omitempty"`  // Target without its view
 	IsLocal bool   `json:"local,omitempty"` // it is in a zone of this cluster
+
+	IsHarmless bool `json:"harmless,omitempty"` // see Target
 }
 
-// Missing returns the first targets without a current result, and their total number. On other
-// nodes than the leader it returns none.
+// Missing returns the first targets without a current result, and their total number. Harmless
+// failures come last. On other nodes than the leader it returns none.
 func (f *Follower) Missing(limit int) (first []UnresolvedTarget, total int) {
-	failing := f.sortedTargets(func(t *target) bool { return t.err != nil })
+	failing := slices.Concat(
+		f.sortedTargets(func(t *target) bool { return t.err != nil && !t.isHarmless }),
+		f.sortedTargets(func(t *target) bool { return t.isHarmless }),
+	)
 	for _, t := range failing {
 		if len(first) < limit {
 			first = append(first, UnresolvedTarget{
-				Target: t.String(), Name: t.Name.String(), IsLocal: t.isLocal,
+				Target: t.String(), Name: t.Name.String(), IsLocal: t.isLocal, IsHarmless: t.IsHarmless,
 				Since: t.Since.UTC().Truncate(time.Second), Error: t.Err.Error(), Kept: len(t.Addresses) > 0,
 			})
 		}
@@ -187,6 +194,7 @@ func (f *Follower) sortedTargets(isWanted func(*target) bool) []Target {
 	for _, t := range f.targets {
 		if isWanted(t) {
 			state := Target{Name: t.name, For: t.audience, Addresses: t.addresses, Err: t.err, Since: t.failingSince}
+			state.IsHarmless = t.isHarmless
 			state.isLocal = t.externalName == ""
 			text := state.String()
 			byText[text] = append(byText[text], state)
@@ -274,11 +282,15 @@ func (f *Follower) updateQueried(term context.Context, now time.Time, view View)
 func (f *Follower) updateAll(term context.Context, now time.Time, view View) (changes []record.Change) {
 	f.lookedUp = make(map[record.Name]bool, len(f.lookedUp))
 	used := map[record.Subject]bool{}
-	propose := func(name record.Name, a record.Audience, l lookupResult) {
-		subject := record.SubjectOfAlias(name, a)
+	propose := func(a Alias, clients record.Audience, l lookupResult) {
+		subject := record.SubjectOfAlias(a.Target, clients)
 		used[subject] = true
-		if change, differs := f.updateTarget(term, now, view, subject, name, a, l); differs {
+		if change, differs := f.updateTarget(term, now, view, subject, a.Target, clients, l); differs {
 			changes = append(changes, change)
+		}
+
+		for _, kind := range a.Types {
+			f.targets[subject].hadTypes[kind] = true
 		}
 	}
 
@@ -292,14 +304,14 @@ func (f *Follower) updateAll(term context.Context, now time.Time, view View) (ch
 			for _, zone := range a.Zones {
 				zoneClients := record.Audience{View: a.View, Zone: zone}
 				if result := f.resolveLocal(view, a.Target, zoneClients); result.deniedZone == "" {
-					propose(a.Target, zoneClients, result)
+					propose(a, zoneClients, result)
 					zonesWithAccess++
 				}
 			}
 		}
 
 		if found.deniedZone == "" || zonesWithAccess < len(a.Zones) {
-			propose(a.Target, allClients, found)
+			propose(a, allClients, found)
 		}
 	}
 
@@ -329,6 +341,7 @@ func (f *Follower) updateTarget(
 	t := f.targets[subject]
 	if t == nil {
 		t = &target{name: name, audience: a, addressHistory: addressHistory{addresses: previous.Addresses}}
+		t.hadTypes = map[record.Type]bool{}
 		t.isWithdrawn = previous.State == record.Down
 		f.targets[subject] = t
 	}

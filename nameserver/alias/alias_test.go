@@ -141,6 +141,7 @@ func TestTargets(t *testing.T) {
 		answers      []string // "name type=..." for each query
 		want         []string // addresses after each query
 		err          string   // after the last query
+		isHarmless   bool
 	}{
 		{
 			rule:    "target in a zone of this cluster",
@@ -191,6 +192,8 @@ func TestTargets(t *testing.T) {
 			answers: []string{"a.test. A=192.0.2.9;a.test. AAAA=SERVFAIL"},
 			want:    []string{"192.0.2.9"},
 			err:     "SERVFAIL",
+
+			isHarmless: true,
 		},
 		{
 			rule:    "SERVFAIL for AAAA keeps the IPv6 addresses",
@@ -217,6 +220,7 @@ func TestTargets(t *testing.T) {
 
 			got := f.Targets()
 			require.Len(t, got, 1)
+			assert.Equal(t, tt.isHarmless, got[0].IsHarmless)
 			if tt.err == "" {
 				assert.NoError(t, got[0].Err)
 			} else {

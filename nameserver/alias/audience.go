@@ -19,6 +19,7 @@ type Alias struct {
 	Target record.Name
 	View   string        // empty: outside of views
 	Zones  []record.Name // the zones of these records
+	Types  []record.Type // the address types that their names have
 }
 
 // Audiences is a store snapshot of a cluster that stores the addresses of a target per audience

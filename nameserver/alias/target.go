@@ -28,6 +28,9 @@ type target struct {
 	isWithdrawn  bool            // its last addresses must not be kept, such as those of /etc/hosts
 	err          error           // error of the last query
 	failingSince time.Time       // time of the first failure; zero without one
+
+	hadTypes   map[record.Type]bool // the address types that it or its names have had during this term
+	isHarmless bool                 // the last query has found addresses, and has failed only for a type not in hadTypes
 }
 
 // isDown reports whether the names with this target lose their addresses, instead of keeping them.
@@ -79,6 +82,7 @@ func (t *target) setError(now time.Time, err error) {
 		t.failingSince = time.Time{}
 	}
 	t.err = err
+	t.isHarmless = false
 }
 
 // addressTypes are the types that an ALIAS provides.
@@ -119,12 +123,20 @@ func (f *Follower) queryAddresses(ctx context.Context, t *target, externalName r
 	return replies
 }
 
-// failedForTypeOf reports whether the query for the type of an address has failed.
-func (r *addressReplies) failedForTypeOf(addr netip.Addr) bool {
+// typeOf returns the type of the record for an address.
+func typeOf(addr netip.Addr) record.Type {
 	if addr.Is4() {
-		return slices.Contains(r.failedTypes, record.TypeA)
+		return record.TypeA
 	}
-	return addr.Is6() && slices.Contains(r.failedTypes, record.TypeAAAA)
+	return record.TypeAAAA
+}
+
+// lacksNothing reports whether replies have addresses, and only lack a type that the target has never had.
+func (t *target) lacksNothing(replies *addressReplies) bool {
+	if len(replies.addresses) == 0 || errors.Is(replies.err, resolver.ErrLoopback) {
+		return false
+	}
+	return !slices.ContainsFunc(replies.failedTypes, func(kind record.Type) bool { return t.hadTypes[kind] })
 }
 
 // query queries resolvers for the addresses of a target. If the query for one type fails, the
@@ -166,11 +178,15 @@ func (f *Follower) query(ctx context.Context, t *target, name, externalName reco
 		t.isWithdrawn = len(t.addresses) == 0
 	}
 
+	for _, a := range t.addresses {
+		t.hadTypes[typeOf(a)] = true
+	}
+
 	err := replies.err
 	t.isPartial = len(replies.addresses) > 0
 	if found := replies.addresses; len(found) > 0 {
 		for _, a := range t.addresses {
-			if replies.failedForTypeOf(a) {
+			if slices.Contains(replies.failedTypes, typeOf(a)) {
 				found = append(found, a)
 			}
 		}
@@ -188,5 +204,6 @@ func (f *Follower) query(ctx context.Context, t *target, name, externalName reco
 			slog.String("target", name.String()), slog.Any("err", err))
 	}
 	t.setError(now, err)
+	t.isHarmless = err != nil && t.lacksNothing(&replies)
 	t.nextQuery = now.Add(wait)
 }

@@ -19,7 +19,7 @@ var (
 func (s sink) aliases(targets []alias.Target) {
 	missing := 0
 	for _, t := range targets {
-		if t.Err != nil {
+		if t.Err != nil && !t.IsHarmless {
 			missing++
 		}
 	}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"maps"
 	"net/netip"
 	"slices"
 
@@ -59,9 +60,9 @@ func (v aliasView) refreshTargets() *targets {
 		return v.known
 	}
 
-	zonesByUse := v.zonesByAliasUse()
+	byUse := v.aliasesByUse()
 	v.known.names = nil
-	for use := range zonesByUse {
+	for use := range byUse {
 		v.known.names = append(v.known.names, use.target)
 	}
 	slices.Sort(v.known.names)
@@ -69,10 +70,7 @@ func (v aliasView) refreshTargets() *targets {
 
 	v.known.aliases = nil
 	if v.Level() >= record.AliasAudiencesLevel {
-		v.known.aliases = []alias.Alias{}
-		for use, zones := range zonesByUse {
-			v.known.aliases = append(v.known.aliases, alias.Alias{Target: use.target, View: use.clientView, Zones: zones})
-		}
+		v.known.aliases = slices.AppendSeq([]alias.Alias{}, maps.Values(byUse))
 	}
 	return v.known
 }
@@ -91,20 +89,30 @@ type aliasUse struct {
 	clientView string
 }
 
-// zonesByAliasUse returns the zones that have ALIAS records, by the use of these records.
-func (v aliasView) zonesByAliasUse() map[aliasUse][]record.Name {
-	zonesByUse := map[aliasUse][]record.Name{}
+// aliasesByUse returns the ALIAS records, combined by their use.
+func (v aliasView) aliasesByUse() map[aliasUse]alias.Alias {
+	byUse := map[aliasUse]alias.Alias{}
 	for source := range v.AddressSources() {
 		if source.Type != record.TypeAlias {
 			continue
 		}
 
 		use := aliasUse{record.Name(source.RData).Lower(), source.View}
-		if zones := zonesByUse[use]; len(zones) == 0 || zones[len(zones)-1] != source.Zone.Apex {
-			zonesByUse[use] = append(zones, source.Zone.Apex)
+		a := byUse[use]
+		a.Target = use.target
+		a.View = use.clientView
+		if len(a.Zones) == 0 || a.Zones[len(a.Zones)-1] != source.Zone.Apex {
+			a.Zones = append(a.Zones, source.Zone.Apex)
 		}
+
+		for _, kind := range []record.Type{record.TypeA, record.TypeAAAA} {
+			if !slices.Contains(a.Types, kind) && v.Get(source.Zone.ID, source.Owner.Key(), kind) != nil {
+				a.Types = append(a.Types, kind)
+			}
+		}
+		byUse[use] = a
 	}
-	return zonesByUse
+	return byUse
 }
 
 // SameLookups saves package alias from resolving the targets after changes that cannot affect them.

@@ -1,10 +1,15 @@
 package protocol_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
+	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 )
 
 // ALIAS targets are not listed as checked addresses, and do not hide the addresses of pools.
@@ -24,4 +29,31 @@ func TestHealthChecksIgnoreAlias(t *testing.T) {
 	if status != 200 || !strings.Contains(body, `"answers":["192.0.2.10","192.0.2.11"]`) {
 		t.Errorf("GET pools: %d %s", status, body)
 	}
+}
+
+func TestFailedFamilyOfAnAliasIsAWarningOnlyIfItsNameHadIt(t *testing.T) {
+	t.Parallel()
+	onlyIPv6 := func(q dns.Question, m *dns.Msg) {
+		if q.Qtype != dns.TypeAAAA {
+			m.Rcode = dns.RcodeServerFailure
+			return
+		}
+		m.Answer = append(m.Answer, resolvertest.RR(q.Name+" 60 AAAA 2001:db8::1"))
+	}
+	c := StartCluster(t, 1, map[string]any{"resolvers": []string{resolvertest.Serve(t, onlyIPv6).String()}})
+	health := func() string {
+		out, _ := c.Run("cluster", "health", "--json", "-c", c.Config)
+		return out
+	}
+
+	// There are more targets than health lists.
+	for i := range 6 {
+		WantLine(t, c.Nodes[0], fmt.Sprintf("ADD: new%d.zone.test ALIAS lb%[1]d.provider.test.", i), "OK")
+	}
+	WaitOutput(t, "more ALIAS targets", health)
+	assert.NotContains(t, health(), `"warning"`)
+
+	Run(t, c, "record", "set", "www.zone.test", "ALIAS", "www.provider.test.")
+	WaitOutput(t, "www.provider.test", health)
+	assert.Contains(t, health(), `"warning"`)
 }
