@@ -11,8 +11,8 @@ import (
 // These match messages of dig and kdig. The patterns include the punctuation of these programs,
 // since a user's comment may start with the same words.
 var (
-	// brokenOff ends an attempt.
-	brokenOff = regexp.MustCompile(strings.Join([]string{
+	// digError ends an attempt.
+	digError = regexp.MustCompile(strings.Join([]string{
 		`^; Transfer failed\.(  Didn't start with SOA answer\.)?\s*$`,
 		`^;; communications error( to \S+)?: `,
 		`^;; [Cc]onnection timed out; `,
@@ -22,6 +22,10 @@ var (
 		`^;; ERROR: short \(< header size\) message`,
 		`^;; ERROR: ID mismatch: expected ID `,
 		`^(;; )+Question section mismatch: got `,
+	}, "|"))
+
+	// kdigError is on standard error, and can overtake the records of the attempt that it ends.
+	kdigError = regexp.MustCompile(strings.Join([]string{
 		`^;; ERROR: (failed to query server|malformed reply packet from|reply verification for) \S+\(\w+\)`,
 		`^;; ERROR: server replied with error '`,
 	}, "|"))
@@ -42,23 +46,29 @@ var (
 	// kdigFrame precedes or follows a transfer of kdig, even an incomplete one.
 	kdigFrame = regexp.MustCompile(`^;; ([AI]XFR for \S+\s*$|Received \d+ B \(\d+ messages)`)
 
-	// The standard error of kdig overtakes its buffered records, and can start in the middle of one.
+	// An error of kdig can also start in the middle of a record.
 	kdigWithinLine = regexp.MustCompile(`.;; (WARNING|ERROR): `)
 )
+
+// dumpHeader is the first line that Format writes. Further comments are those of users.
+var dumpHeader = regexp.MustCompile(`^; zone \S+, serial \d+\s*$`)
 
 // transferProgress detects a file that is the output of an incomplete transfer.
 //
 // An *attempt* is the records between two of the lines above. Records after an error message prove nothing: they may
 // be delayed, answer a query, or belong to another attempt that was interrupted. The error only ceases to count when
 // a later attempt has both its first SOA record and its end: the final one (RFC 5936 section 2.2), or the summary of dig.
+// An error of dig before the first record of the file cuts nothing off: dig has then tried the next address.
 type transferProgress struct {
+	isDump     bool
+	hasStarted bool // the file has a record so far
 	attempt    transferAttempt
 	isTransfer bool // an attempt has an SOA record, and is not the answer to a query
 
 	failure    *Error // for the last error message
 	hasGap     bool   // that message reports a damaged message
 	hasRecords bool   // records follow that message
-	isWhole    bool   // an attempt after that message has reached its end
+	isWhole    bool   // that message has cut nothing off, or an attempt after it has reached its end
 }
 
 // transferAttempt describes the records of the current attempt.
@@ -71,12 +81,17 @@ type transferAttempt struct {
 // addComment notes a line that starts with a semicolon.
 func (p *transferProgress) addComment(line []byte, at token) {
 	hasGap := damagedMessage.Match(line)
+	isDigError := digError.Match(line)
 	switch {
-	case hasGap || brokenOff.Match(line):
+	case p.isDump:
+	case !p.hasStarted && dumpHeader.Match(line):
+		*p = transferProgress{isDump: true}
+	case hasGap || isDigError || kdigError.Match(line):
 		p.endAttempt()
 		failure := at.errorf("the transfer is incomplete: %.100q; "+
 			"transfer the zone again or, if the file is complete, remove its error messages", line)
-		*p = transferProgress{isTransfer: p.isTransfer, failure: failure, hasGap: hasGap}
+		*p = transferProgress{hasStarted: p.hasStarted, isTransfer: p.isTransfer, failure: failure, hasGap: hasGap}
+		p.isWhole = isDigError && !p.hasStarted
 	case transferSummary.Match(line):
 		p.isWhole = p.isWhole || p.attempt.hasContent
 		p.endAttempt()
@@ -88,6 +103,7 @@ func (p *transferProgress) addComment(line []byte, at token) {
 }
 
 func (p *transferProgress) addRecord(t record.Type) {
+	p.hasStarted = true
 	p.hasRecords = true
 
 	isSOA := t == record.TypeSOA

@@ -1,10 +1,14 @@
 package zonefile
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/store/record"
 )
 
 func TestFileThatEndsWithAFailedTransferIsRefused(t *testing.T) {
@@ -79,6 +83,9 @@ func TestErrorCountsAnywhereUnlessAnAttemptReachesTheEnd(t *testing.T) {
 		"a successful retry as a part":     {file: cut + complete, isPart: true},
 		"a retry after skipped records":    {file: soa + malformed + digError + complete},
 		"a second server answers":          {file: kdigError + complete},
+		"dig has tried the next address":   {file: digError + digError + soa + ns},
+		"the next address has failed, too": {file: digError + soa + ns + digError, isRefused: true},
+		"no address has answered":          {file: digError + digError, isRefused: true},
 		"a summary instead of a final SOA": {file: digError + soa + ns + summary},
 		"a record added after the summary": {file: digError + complete + summary + address},
 		"the answer to a query":            {file: kdigError + address, isPart: true},
@@ -95,6 +102,22 @@ func TestErrorCountsAnywhereUnlessAnAttemptReachesTheEnd(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestDumpLoadsWhateverItsCommentsSay(t *testing.T) {
+	var sets []record.RRset
+	_, err := Read(strings.NewReader("a.test. 60 IN SOA ns. admin. 7 1 1 1 1\na.test. 60 IN NS ns.\n"), Options{}, func(rr RR) error {
+		sets = append(sets, record.RRset{Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{slices.Clone(rr.Data)}})
+		return nil
+	})
+	require.NoError(t, err)
+	comments := func(*record.RRset) []string { return []string{"Transfer failed.", "; no servers could be reached"} }
+	var dump strings.Builder
+	require.NoError(t, FormatWithComments(&dump, sets[0].Owner, slices.Values(sets), comments))
+
+	_, err = Read(strings.NewReader(dump.String()), Options{}, func(RR) error { return nil })
+
+	assert.NoError(t, err)
 }
 
 func TestErrorOfASplitRecordNamesTheTransfer(t *testing.T) {
