@@ -212,6 +212,34 @@ func Rules(list []Match, op access.Operation) (rules []access.Rule, everyone boo
 	return rules, everyone, err
 }
 
+// OpenToLoopback removes the rules for queries of each zone if they exclude only loopback addresses, as
+// after a view for the resolver of the old host. With such rules, a public zone would count as private.
+func (p *Plan) OpenToLoopback() {
+	isQueryRule := func(r access.Rule) bool { return r.Allow == access.Query }
+
+	var opened []*Zone
+	for i := range p.Zones {
+		z := &p.Zones[i]
+		var allowed netipx.IPSetBuilder
+		allowed.AddSet(Loopback)
+		for _, r := range z.Rules {
+			if isQueryRule(r) && r.Key == "" && !r.TLS {
+				allowed.AddSet(sourcesOf(r))
+			}
+		}
+
+		if buildSet(&allowed).Equal(AllAddresses) {
+			z.Rules = slices.DeleteFunc(slices.Clone(z.Rules), isQueryRule)
+			opened = append(opened, z)
+		}
+	}
+
+	if len(opened) > 0 {
+		p.Difference(opened[0].At, "", "zones that all other clients may query, such as %s, are also open to loopback addresses",
+			opened[0].Apex)
+	}
+}
+
 // MayAllowKey reports whether list may allow any request signed with key.
 func MayAllowKey(list []Match, key record.Name) bool {
 	return len(allowedFrom(list, key, 0).possible.Ranges()) > 0

@@ -127,6 +127,34 @@ func TestQueryRules(t *testing.T) {
 }
 
 // Options that access rules cannot express deny access and cause a remark.
+func TestRulesThatExcludeOnlyLoopbackAreRemoved(t *testing.T) {
+	for _, tt := range []struct {
+		name, excluded string
+		isPublic       bool
+	}{
+		{name: "a part of IPv4 loopback", excluded: "127.0.0.0/24", isPublic: true},
+		{name: "IPv6 loopback", excluded: "::1/128", isPublic: true},
+		{name: "more than loopback", excluded: "126.0.0.0/7"},
+		{name: "one other address", excluded: "192.0.2.1/32"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			transfer := access.Rule{Key: record.MustName("k."), Allow: access.Transfer}
+			rules, _, err := Rules([]Match{{Not: true, Set: Addresses(netip.MustParsePrefix(tt.excluded))}, {}}, access.Query)
+			require.NoError(t, err)
+			rules = append(rules, transfer)
+			p := Plan{Zones: []Zone{{Apex: record.MustName("a.test."), Rules: rules}}}
+
+			p.OpenToLoopback()
+
+			if tt.isPublic {
+				rules = []access.Rule{transfer}
+			}
+			assert.Equal(t, rules, p.Zones[0].Rules)
+			assert.Equal(t, tt.isPublic, len(p.Remarks) == 1, "there is a remark")
+		})
+	}
+}
+
 func TestCheckOption(t *testing.T) {
 	table := OptionTable{"file": Supported, "journal": Unrestrictive("near"), "geoip": Restrictive(access.Query|access.Transfer, "instead")}
 	for _, tt := range []struct{ word, rules, remark string }{

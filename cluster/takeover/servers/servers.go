@@ -53,6 +53,14 @@ func Names() (names []string) {
 // Read reads the configuration at path. If path is the name of a server, its default locations are
 // searched. from names the server; if it is empty, the file name decides.
 func Read(path, from string, o plan.Options) (*plan.Plan, error) {
+	p, err := findAndRead(path, from, o)
+	if err == nil {
+		p.OpenToLoopback()
+	}
+	return p, err
+}
+
+func findAndRead(path, from string, o plan.Options) (*plan.Plan, error) {
 	if powerdns.IsURL(path) {
 		return powerdns.Read(path, o)
 	}
