@@ -35,7 +35,7 @@ func TestArgumentsBecomeCanonicalLines(t *testing.T) {
 		},
 		"empty expression":    {args: "x.test|NAPTR|1|2|s|SIP||a.test", want: `x.test. NAPTR 1 2 "s" "SIP" "" a.test.`, purpose: ToSelect},
 		"back-reference":      {args: `x.test|NAPTR|1|2|u|E2U|!^(.*)$!\1!|.`, want: `x.test. NAPTR 1 2 "u" "E2U" "!^(.*)$!\\1!" .`},
-		"prose in brackets":   {args: `x.test|TXT|("old" server)`, want: `x.test. TXT "(\"old\" server)"`},
+		"prose in brackets":   {args: `x.test|TXT|(the "old" one)`, want: `x.test. TXT "(the \"old\" one)"`},
 		"pasted lines":        {args: "x.test|TXT|( \"a\"\r\n \"b\" ) ; key", want: `x.test. TXT "a" "b"`},
 		"texts to add":        {args: `x.test|TXT|"a"|"b"`, want: `x.test. TXT "a" "b"`},
 		"texts to set":        {args: `x.test|TXT|"a"|"b"`, want: `x.test. TXT "a"|x.test. TXT "b"`, purpose: ToSet},

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -336,6 +337,10 @@ func (p *lineParser) scanToken() (t token, ok bool, err *Error) {
 	return t, true, nil
 }
 
+// parenthesesNote is for data that may also be prose: ("old" server).
+const parenthesesNote = "the parentheses and quotes are read as in a zone file, and are not part of the text; " +
+	`to keep them, quote the whole text, and write \" for each quote in it`
+
 // rdataTokens tokenizes the rdata, which is a JSON list, an unquoted TXT or a sequence of words.
 func (p *lineParser) rdataTokens(t record.Type) ([]token, *Error) {
 	for p.pos < len(p.text) && (isBlank(p.text[p.pos]) || p.text[p.pos] == '\r') {
@@ -365,6 +370,11 @@ func (p *lineParser) rdataTokens(t record.Type) ([]token, *Error) {
 		}
 		if err == nil && open > 0 {
 			return nil, next.errorf("expected a ), got the end of the line; write the whole record on one line")
+		}
+
+		isWord := func(t token) bool { return !t.quoted }
+		if hasStrings(t) && bytes.HasPrefix(rest, []byte("(")) && slices.ContainsFunc(tokens, isWord) {
+			p.rdata.warnings.add("parentheses", parenthesesNote, tokens[0])
 		}
 
 		// The line has ended. Warn if it did so at a semicolon that was meant as part of a text.

@@ -26,27 +26,28 @@ func hasTextSyntax(data []byte) bool {
 		return false
 	}
 
-	// A word in or after the parentheses makes it prose: ("old" server), or ("old") is gone.
-	rest := bytes.TrimLeft(afterStrings(inner), "() \t\r\n")
+	// A word after the parentheses makes it prose: ("old") is gone.
+	rest := bytes.TrimLeft(afterParenthesis(inner), "() \t\r\n")
 	return len(rest) == 0 || bytes.ContainsAny(rest[:1], `";#`)
 }
 
-// afterStrings returns the text from the first word or closing parenthesis outside quotes and comments.
-func afterStrings(text []byte) []byte {
+// afterParenthesis returns the text after the first closing parenthesis outside quotes and comments.
+func afterParenthesis(text []byte) []byte {
 	for len(text) > 0 {
-		switch text[0] {
-		case ' ', '\t', '\r', '\n', '(', ',': // textMistake reports a comma between strings
-			text = text[1:]
+		first := text[0]
+		text = text[1:]
+
+		switch first {
+		case ')':
+			return text
 		case ';':
 			_, text, _ = bytes.Cut(text, []byte("\n"))
 		case '"':
-			n, problem := scanQuoted(text[1:])
+			n, problem := scanQuoted(text)
 			if problem != "" {
 				return nil
 			}
-			text = text[n+2:]
-		default:
-			return text
+			text = text[n+1:]
 		}
 	}
 	return nil

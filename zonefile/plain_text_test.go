@@ -4,6 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -32,6 +35,8 @@ func TestTypedTextMeansTheSameEverywhere(t *testing.T) {
 		`v=spf1 mx -all`:                    `"v=spf1 mx -all"`,
 		`"a" "b"`:                           `"a" "b"`,
 		`( "v=DKIM1; " "p=AAEC" )`:          `"v=DKIM1; " "p=AAEC"`,
+		`( "v=DKIM1; " p=AAEC )`:            `"v=DKIM1; " "p=AAEC"`,
+		`("v=DKIM1; " p=AAEC)`:              `"v=DKIM1; " "p=AAEC"`,
 		`("a")`:                             `"a"`,
 		`"a" ( "b" )`:                       `"a" "b"`,
 		`( "a)" "\"b" ) ; ----- DKIM (key)`: `"a)" "\"b"`,
@@ -50,6 +55,23 @@ func TestTypedTextMeansTheSameEverywhere(t *testing.T) {
 				t.Errorf("%s: %s is %s, want %s", name, data, got, want)
 			}
 		}
+	}
+}
+
+func TestWordInParenthesesGetsANote(t *testing.T) {
+	for data, want := range map[string][]string{
+		`("old" server)`:   {parenthesesNote},
+		`("old" "server")`: nil,
+		`(old server)`:     nil,
+	} {
+		t.Run(data, func(t *testing.T) {
+			var notes []string
+
+			_, err := ParseRR("a.test TXT "+data, LineOptions{Warn: func(note string) { notes = append(notes, note) }})
+
+			require.NoError(t, err)
+			assert.Equal(t, want, notes)
+		})
 	}
 }
 
