@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/draft"
@@ -82,9 +83,9 @@ func (r *Replacer) Read(z Text, acceptsWrongDigest func() bool) (*File, error) {
 	return file, file.Content.Check()
 }
 
-// skipEndedLeases removes the records from a file that it marks with a lease, and that the zone lacks.
-// They would return as permanent records. It only warns of those that the user may have edited, and of
-// those with an owner but no lease.
+// skipEndedLeases removes the records from a file that it marks with an expired lease, and that the zone
+// lacks. They would return as permanent records. It only warns of those that the user may have edited, and
+// of the other marked records that are new.
 func (r *Replacer) skipEndedLeases(file *File, current *draft.Content, generated draft.Generated) {
 	if len(file.marked) == 0 {
 		return
@@ -96,15 +97,17 @@ func (r *Replacer) skipEndedLeases(file *File, current *draft.Content, generated
 	}
 
 	isSealed := file.Content.IsSealed(generated)
+	now := time.Now().Unix()
 	var ended draft.RecordSet
 	var skipped, unmarked []string
 	for _, rr := range file.marked {
 		key := rrsetKey{rr.Owner.Lower(), zonefile.TypeString(rr.Type)}
 		text := fmt.Sprintf("%s %s in line %d", rr.Owner, key.rrtype, rr.Line)
 		mayBeEdited := rr.Mark.WholeRRset && len(existing[key]) > 0
+		hasExpired := rr.Mark.Expires != 0 && rr.Mark.Expires <= now
 		switch {
 		case record.HasRData(rr.Type, existing[key], rr.Data):
-		case rr.Mark.Expires == 0 || isSealed || mayBeEdited:
+		case !hasExpired || isSealed || mayBeEdited:
 			unmarked = append(unmarked, text)
 		default:
 			ended.Add(rr.Owner, rr.Type, rr.Data)
@@ -115,7 +118,7 @@ func (r *Replacer) skipEndedLeases(file *File, current *draft.Content, generated
 
 	const maxListed = 5
 	if len(skipped) > 0 {
-		r.Warnf("skipped records that the file marks with a lease, and that the zone lacks: %s; to add one permanently, remove its mark",
+		r.Warnf("skipped records whose lease in the file has expired, and that the zone lacks: %s; to add one permanently, remove its mark",
 			phrase.ListFirst(skipped, maxListed, ", "))
 	}
 	if len(unmarked) > 0 {
