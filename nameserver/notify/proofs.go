@@ -37,7 +37,7 @@ type proof struct {
 	addr netip.Addr
 }
 
-// Transferred reports an authorized request for a whole zone. It never blocks.
+// Transferred reports that a client has got a zone. It never blocks.
 func (s *Sender) Transferred(zone record.Zone, to netip.Addr) {
 	s.addProof(proof{apex: zone.Apex.Lower(), addr: to.Unmap()}, time.Now())
 }

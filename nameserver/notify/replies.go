@@ -295,7 +295,7 @@ func rcodeText(code uint8) string {
 // logFailure logs the first of several consecutive failures of an address.
 func (st *senderState) logFailure(j *job, reason string) {
 	health := st.health(j.to.Addr)
-	if health.logged || j.isUnproven {
+	if health.logged {
 		return
 	}
 	health.logged = true

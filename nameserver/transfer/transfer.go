@@ -94,7 +94,8 @@ type Options struct {
 	Left func(zone uint32) (seconds uint32, ok bool)
 	// OnRequest is called with the address of each authorized query. It must not block, and may be nil.
 	OnRequest func(from netip.Addr)
-	// OnTransfer is like OnRequest, for a client that gets a zone and is not limited to its own records.
+	// OnTransfer is like OnRequest, for a client that has got a zone and is not limited to its own records.
+	// It is called after the last message.
 	OnTransfer func(zone record.Zone, to netip.Addr)
 	// FindContext is as in nameserver.Options. Contexts only sign refusals: after an unsigned one, the
 	// client would miss a sequence number, and reject the next response.
@@ -250,10 +251,11 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 		return a.sendError(servFail)
 	}
 
-	if s.options.OnTransfer != nil && a.ownerID == "" {
+	err = a.respond(complete(view), zone)
+	if err == nil && s.options.OnTransfer != nil && a.ownerID == "" {
 		s.options.OnTransfer(zone, from.Addr())
 	}
-	return a.respond(complete(view), zone)
+	return err
 }
 
 // authorize checks whether the client may transfer the zone, and logs refusals by signature or rule.

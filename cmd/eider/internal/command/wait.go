@@ -62,8 +62,8 @@ func WaitForSecondaries(c *cli.Context, node *client.Client, zones ...output.Zon
 	}
 
 	if len(unawaited) > 0 {
-		output.Notice(c, "--wait did not wait for %s; a name server counts once it transfers the zone from its own address, "+
-			"or if the zone setting notify= lists that address", strings.Join(slices.Sorted(maps.Keys(unawaited)), ", "))
+		output.Notice(c, "--wait did not wait for %s; to wait for a secondary that answers queries from the nodes, "+
+			"add its address to the zone setting notify=", strings.Join(slices.Sorted(maps.Keys(unawaited)), ", "))
 	}
 	if hadNobody {
 		output.Notice(c, "--wait had no secondary to wait for; `eider zone propagation ZONE` lists the servers of a zone")
