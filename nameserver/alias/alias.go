@@ -117,8 +117,8 @@ type UnresolvedTarget struct {
 // failures come last. On other nodes than the leader it returns none.
 func (f *Follower) Missing(limit int) (first []UnresolvedTarget, total int) {
 	failing := slices.Concat(
-		f.sortedTargets(func(t *target) bool { return t.err != nil && !t.isHarmless }),
-		f.sortedTargets(func(t *target) bool { return t.isHarmless }),
+		f.sortedTargets(func(t *target) bool { return t.err != nil && !t.isHarmless() }),
+		f.sortedTargets((*target).isHarmless),
 	)
 	for _, t := range failing {
 		if len(first) < limit {
@@ -194,7 +194,7 @@ func (f *Follower) sortedTargets(isWanted func(*target) bool) []Target {
 	for _, t := range f.targets {
 		if isWanted(t) {
 			state := Target{Name: t.name, For: t.audience, Addresses: t.addresses, Err: t.err, Since: t.failingSince}
-			state.IsHarmless = t.isHarmless
+			state.IsHarmless = t.isHarmless()
 			state.isLocal = t.externalName == ""
 			text := state.String()
 			byText[text] = append(byText[text], state)

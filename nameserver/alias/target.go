@@ -29,12 +29,16 @@ type target struct {
 	err          error           // error of the last query
 	failingSince time.Time       // time of the first failure; zero without one
 
-	hadTypes   map[record.Type]bool // the address types that it or its names have had during this term
-	isHarmless bool                 // the last query has found addresses, and has failed only for a type not in hadTypes
+	hadTypes    map[record.Type]bool // the address types that it or its names have had during this term
+	failedTypes []record.Type        // those whose last query has failed, if that is the only error
 }
 
 // isDown reports whether the names with this target lose their addresses, instead of keeping them.
 func (t *target) isDown() bool { return t.denied || (t.isWithdrawn && len(t.addresses) == 0) }
+
+// isHarmless reports whether the last query has found addresses, and has only failed for a type that
+// neither the target nor its names have had.
+func (t *target) isHarmless() bool { return len(t.failedTypes) == 1 && !t.hadTypes[t.failedTypes[0]] }
 
 var errLoop = errors.New("its ALIAS records form a loop")
 
@@ -82,7 +86,7 @@ func (t *target) setError(now time.Time, err error) {
 		t.failingSince = time.Time{}
 	}
 	t.err = err
-	t.isHarmless = false
+	t.failedTypes = nil
 }
 
 // addressTypes are the types that an ALIAS provides.
@@ -129,14 +133,6 @@ func typeOf(addr netip.Addr) record.Type {
 		return record.TypeA
 	}
 	return record.TypeAAAA
-}
-
-// lacksNothing reports whether replies have addresses, and only lack a type that the target has never had.
-func (t *target) lacksNothing(replies *addressReplies) bool {
-	if len(replies.addresses) == 0 || errors.Is(replies.err, resolver.ErrLoopback) {
-		return false
-	}
-	return !slices.ContainsFunc(replies.failedTypes, func(kind record.Type) bool { return t.hadTypes[kind] })
 }
 
 // query queries resolvers for the addresses of a target. If the query for one type fails, the
@@ -204,6 +200,8 @@ func (f *Follower) query(ctx context.Context, t *target, name, externalName reco
 			slog.String("target", name.String()), slog.Any("err", err))
 	}
 	t.setError(now, err)
-	t.isHarmless = err != nil && t.lacksNothing(&replies)
+	if t.isPartial && !errors.Is(err, resolver.ErrLoopback) {
+		t.failedTypes = replies.failedTypes
+	}
 	t.nextQuery = now.Add(wait)
 }

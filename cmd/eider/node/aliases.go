@@ -60,7 +60,7 @@ func (v aliasView) refreshTargets() *targets {
 		return v.known
 	}
 
-	byUse := v.aliasesByUse()
+	byUse := v.aliasesByUse(before)
 	v.known.names = nil
 	for use := range byUse {
 		v.known.names = append(v.known.names, use.target)
@@ -89,8 +89,13 @@ type aliasUse struct {
 	clientView string
 }
 
-// aliasesByUse returns the ALIAS records, combined by their use.
-func (v aliasView) aliasesByUse() map[aliasUse]alias.Alias {
+// aliasesByUse returns the ALIAS records, combined by their use. Their address types include those in an
+// earlier view, since the stored addresses of a target replace those of a name at once. before may be nil.
+func (v aliasView) aliasesByUse(before *store.View) map[aliasUse]alias.Alias {
+	if before == nil || !before.Resident() { // it is closed
+		before = v.View
+	}
+
 	byUse := map[aliasUse]alias.Alias{}
 	for source := range v.AddressSources() {
 		if source.Type != record.TypeAlias {
@@ -105,8 +110,10 @@ func (v aliasView) aliasesByUse() map[aliasUse]alias.Alias {
 			a.Zones = append(a.Zones, source.Zone.Apex)
 		}
 
+		key := source.Owner.Key()
 		for _, kind := range []record.Type{record.TypeA, record.TypeAAAA} {
-			if !slices.Contains(a.Types, kind) && v.Get(source.Zone.ID, source.Owner.Key(), kind) != nil {
+			hasHadType := v.Get(source.Zone.ID, key, kind) != nil || before.Get(source.Zone.ID, key, kind) != nil
+			if hasHadType && !slices.Contains(a.Types, kind) {
 				a.Types = append(a.Types, kind)
 			}
 		}

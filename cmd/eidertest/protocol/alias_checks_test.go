@@ -53,7 +53,7 @@ func TestFailedFamilyOfAnAliasIsAWarningOnlyIfItsNameHadIt(t *testing.T) {
 	WaitOutput(t, "more ALIAS targets", health)
 	assert.NotContains(t, health(), `"warning"`)
 
-	Run(t, c, "record", "set", "www.zone.test", "ALIAS", "www.provider.test.")
-	WaitOutput(t, "www.provider.test", health)
-	assert.Contains(t, health(), `"warning"`)
+	// The addresses of this target are known, and replace the A record at once.
+	Run(t, c, "record", "set", "www.zone.test", "ALIAS", "lb5.provider.test.")
+	WaitOutput(t, `"warning"`, health)
 }
