@@ -217,27 +217,33 @@ func Rules(list []Match, op access.Operation) (rules []access.Rule, everyone boo
 func (p *Plan) OpenToLoopback() {
 	isQueryRule := func(r access.Rule) bool { return r.Allow == access.Query }
 
-	var opened []*Zone
+	isReported := false
 	for i := range p.Zones {
 		z := &p.Zones[i]
-		var allowed netipx.IPSetBuilder
-		allowed.AddSet(Loopback)
+		excluded := AllAddresses
 		for _, r := range z.Rules {
 			if isQueryRule(r) && r.Key == "" && !r.TLS {
-				allowed.AddSet(sourcesOf(r))
+				excluded = subtract(excluded, sourcesOf(r))
 			}
 		}
+		if !contains(Loopback, excluded) || p.hasVersionFor(z, excluded) {
+			continue
+		}
 
-		if buildSet(&allowed).Equal(AllAddresses) {
-			z.Rules = slices.DeleteFunc(slices.Clone(z.Rules), isQueryRule)
-			opened = append(opened, z)
+		z.Rules = slices.DeleteFunc(slices.Clone(z.Rules), isQueryRule)
+		if !isReported {
+			p.Difference(z.At, "", "zones that all other clients may query, such as %s, are also open to loopback addresses", z.Apex)
+			isReported = true
 		}
 	}
+}
 
-	if len(opened) > 0 {
-		p.Difference(opened[0].At, "", "zones that all other clients may query, such as %s, are also open to loopback addresses",
-			opened[0].Apex)
-	}
+// hasVersionFor reports whether some of the addresses select a view with its own records of a zone.
+func (p *Plan) hasVersionFor(z *Zone, addresses *netipx.IPSet) bool {
+	return slices.ContainsFunc(p.Views, func(view record.ClientView) bool {
+		hasVersion := slices.ContainsFunc(z.InViews, func(in InView) bool { return in.View == view.Name })
+		return hasVersion && slices.ContainsFunc(view.Prefixes, addresses.OverlapsPrefix)
+	})
 }
 
 // MayAllowKey reports whether list may allow any request signed with key.

@@ -130,10 +130,13 @@ func TestQueryRules(t *testing.T) {
 func TestRulesThatExcludeOnlyLoopbackAreRemoved(t *testing.T) {
 	for _, tt := range []struct {
 		name, excluded string
+		inViews        []InView
 		isPublic       bool
 	}{
 		{name: "a part of IPv4 loopback", excluded: "127.0.0.0/24", isPublic: true},
 		{name: "IPv6 loopback", excluded: "::1/128", isPublic: true},
+		{name: "records of another view", excluded: "127.0.0.0/24", inViews: []InView{{View: "office"}}, isPublic: true},
+		{name: "private records for loopback", excluded: "127.0.0.0/24", inViews: []InView{{View: "host"}}},
 		{name: "more than loopback", excluded: "126.0.0.0/7"},
 		{name: "one other address", excluded: "192.0.2.1/32"},
 	} {
@@ -142,7 +145,11 @@ func TestRulesThatExcludeOnlyLoopbackAreRemoved(t *testing.T) {
 			rules, _, err := Rules([]Match{{Not: true, Set: Addresses(netip.MustParsePrefix(tt.excluded))}, {}}, access.Query)
 			require.NoError(t, err)
 			rules = append(rules, transfer)
-			p := Plan{Zones: []Zone{{Apex: record.MustName("a.test."), Rules: rules}}}
+			p := Plan{Zones: []Zone{{Apex: record.MustName("a.test."), Rules: rules, InViews: tt.inViews}}}
+			p.Views = []record.ClientView{
+				{Name: "host", Prefixes: Loopback.Prefixes()},
+				{Name: "office", Prefixes: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}},
+			}
 
 			p.OpenToLoopback()
 
