@@ -1,6 +1,7 @@
 package zonefile
 
 import (
+	"bytes"
 	"errors"
 	"regexp"
 	"strings"
@@ -37,6 +38,9 @@ var (
 		`^;; Couldn't verify signature: `,
 	}, "|"))
 
+	// digHeader repeats the arguments of dig.
+	digHeader = regexp.MustCompile(`^; <<>> DiG `)
+
 	// transferSummary follows a transfer that dig has finished.
 	transferSummary = regexp.MustCompile(`^;; XFR size: `)
 
@@ -59,16 +63,19 @@ var dumpHeader = regexp.MustCompile(`^; zone \S+, serial \d+\s*$`)
 // be delayed, answer a query, or belong to another attempt that was interrupted. The error only ceases to count when
 // a later attempt has both its first SOA record and its end: the final one (RFC 5936 section 2.2), or the summary of dig.
 // An error of dig before the first record of the file cuts nothing off: dig has then tried the next address.
+// It only counts if the header of dig shows that the final SOA record is missing.
 type transferProgress struct {
-	isDump     bool
-	hasStarted bool // the file has a record so far
-	attempt    transferAttempt
-	isTransfer bool // an attempt has an SOA record, and is not the answer to a query
+	isDump        bool
+	hasStarted    bool // the file has a record so far
+	needsFinalSOA bool // it has a header of dig without +onesoa
+	attempt       transferAttempt
+	isTransfer    bool // an attempt has an SOA record, and is not the answer to a query
 
 	failure    *Error // for the last error message
 	hasGap     bool   // that message reports a damaged message
+	isEarly    bool   // that message is from dig, and precedes all records
 	hasRecords bool   // records follow that message
-	isWhole    bool   // that message has cut nothing off, or an attempt after it has reached its end
+	isWhole    bool   // an attempt after that message has reached its end
 }
 
 // transferAttempt describes the records of the current attempt.
@@ -88,10 +95,14 @@ func (p *transferProgress) addComment(line []byte, at token) {
 		*p = transferProgress{isDump: true}
 	case hasGap || isDigError || kdigError.Match(line):
 		p.endAttempt()
-		failure := at.errorf("the transfer is incomplete: %.100q; "+
+		p.failure = at.errorf("the transfer is incomplete: %.100q; "+
 			"transfer the zone again or, if the file is complete, remove its error messages", line)
-		*p = transferProgress{hasStarted: p.hasStarted, isTransfer: p.isTransfer, failure: failure, hasGap: hasGap}
-		p.isWhole = isDigError && !p.hasStarted
+		p.hasGap = hasGap
+		p.isEarly = isDigError && !p.hasStarted
+		p.hasRecords = false
+		p.isWhole = false
+	case digHeader.Match(line):
+		p.needsFinalSOA = !bytes.Contains(line, []byte("+one"))
 	case transferSummary.Match(line):
 		p.isWhole = p.isWhole || p.attempt.hasContent
 		p.endAttempt()
@@ -125,7 +136,7 @@ func (p *transferProgress) endAttempt() {
 func (p *transferProgress) checkEnd() *Error {
 	p.endAttempt()
 
-	hasSucceeded := p.isWhole && !p.hasGap
+	hasSucceeded := (p.isWhole && !p.hasGap) || (p.isEarly && !p.needsFinalSOA)
 	if !p.hasRecords || (p.isTransfer && !hasSucceeded) {
 		return p.failure
 	}

@@ -32,7 +32,9 @@ func hasTextSyntax(data []byte) bool {
 }
 
 // afterParenthesis returns the text after the first closing parenthesis outside quotes and comments.
+// After a word, a semicolon on the last line is prose, and it returns what follows: ("old" one; unused).
 func afterParenthesis(text []byte) []byte {
+	hasWord := false
 	for len(text) > 0 {
 		first := text[0]
 		text = text[1:]
@@ -40,7 +42,11 @@ func afterParenthesis(text []byte) []byte {
 		switch first {
 		case ')':
 			return text
+		case ' ', '\t', '\r', '\n', '(':
 		case ';':
+			if hasWord && !bytes.Contains(text, []byte("\n")) {
+				return text
+			}
 			_, text, _ = bytes.Cut(text, []byte("\n"))
 		case '"':
 			n, problem := scanQuoted(text)
@@ -48,6 +54,8 @@ func afterParenthesis(text []byte) []byte {
 				return nil
 			}
 			text = text[n+1:]
+		default:
+			hasWord = true
 		}
 	}
 	return nil

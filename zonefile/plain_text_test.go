@@ -58,6 +58,12 @@ func TestTypedTextMeansTheSameEverywhere(t *testing.T) {
 	}
 }
 
+func TestSemicolonAfterAWordInParenthesesIsProse(t *testing.T) {
+	data := readersOfTypedText["argument"](`("old" server; do not use)`)
+
+	assert.Equal(t, `"(\"old\" server; do not use)"`, FormatRData(record.TypeTXT, data))
+}
+
 func TestWordInParenthesesGetsANote(t *testing.T) {
 	for data, want := range map[string][]string{
 		`("old" server)`:   {parenthesesNote},
