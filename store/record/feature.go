@@ -61,6 +61,7 @@ var features = []struct {
 	{Level11, "views that keep their signatures if one change restores and deletes their zone"},
 	{Level12, "upgrades that do not wait for members that have never started"},
 	{Level13, "the history of DS records (dnssec ds-seen), name servers that count as secondaries, and lasting holds of catalogs"},
+	{Level14, "guards on removals that ignore the leases of a DHCP server"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

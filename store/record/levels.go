@@ -45,8 +45,10 @@ const (
 	// with the signatures of another signer unchanged. The addresses that an unresolved ALIAS keeps get
 	// its TTL, and return to a view with an undo. Guards consider the local target of a new ALIAS.
 	Level13 = 13
+	// Level14 (1.6.0) leaves RRsets with owners and leases out of the guard on removals.
+	Level14 = 14
 
-	latestLevel = Level13
+	latestLevel = Level14
 )
 
 // Features of level 4.
