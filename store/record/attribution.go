@@ -193,5 +193,17 @@ func isPrintableASCII(s string) bool {
 // SignerAuthor is the author of the changes that the signer proposes on its own schedule.
 const SignerAuthor = "signer"
 
+// IsRoutineAuthor reports whether the changes of an author are routine: DNS UPDATE messages, also those
+// of a person, the ends of leases, and automatic PTR records. The first word decides, which the node sets.
+// A reason may follow the author.
+func IsRoutineAuthor(author string) bool {
+	word, _, _ := strings.Cut(author, " ")
+	switch strings.TrimSuffix(word, ":") {
+	case "key", "principal", "update", "lease", "reverse=auto":
+		return true
+	}
+	return false
+}
+
 // MaxDetails is the maximum length of Change.Details in bytes.
 const MaxDetails = 4096

@@ -113,3 +113,26 @@ func TestShortenKeepsWholeLetters(t *testing.T) {
 		assert.True(t, strings.HasSuffix(got, "..."), got)
 	}
 }
+
+func TestFirstWordOfAuthorMakesChangeRoutine(t *testing.T) {
+	tests := []struct {
+		author string
+		want   bool
+	}{
+		{author: "key dhcp.", want: true},
+		{author: "principal PC1$@EXAMPLE.ORG", want: true},
+		{author: "update from 192.0.2.7", want: true},
+		{author: "lease expired", want: true},
+		{author: "reverse=auto", want: true},
+		{author: "reverse=auto: with a reason", want: true},
+		{author: ""},
+		{author: SignerAuthor},
+		{author: "token key"},
+		{author: "person lease"},
+		{author: "user root: key rotation"},
+		{author: "keys"},
+	}
+	for _, test := range tests {
+		assert.Equal(t, test.want, IsRoutineAuthor(test.author), "%q", test.author)
+	}
+}
