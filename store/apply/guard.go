@@ -222,6 +222,10 @@ func (gr *guardRules) checkRemovals(z *zoneState, g *record.Guard, changes *rrse
 	currentWindow := func() removalWindow {
 		window := decodeRemovalWindow(old)
 		window.expire(minuteOf(gr.time))
+		if gr.level >= exemptLeasesLevel && !window.omitsExempt { // the stored bound may be too high
+			window.minRRsets = 0
+			window.omitsExempt = true
+		}
 		return window
 	}
 
@@ -271,8 +275,7 @@ func (gr *guardRules) countRemovals(z *zoneState, g *record.Guard, changes *rrse
 	return gr.ch.violate(guardViolation(z, text, ""), record.ReasonGuardRemovals, z.apex, text, guardAuthor(g.By), removed, total)
 }
 
-// countRRsetsUpTo counts the RRsets of a zone that do not count as removed. It may stop after
-// enough.
+// countRRsetsUpTo counts the remaining RRsets of a zone. It may stop after enough.
 func (gr *guardRules) countRRsetsUpTo(z *zoneState, leases *zoneLeases, window *removalWindow, enough int) int {
 	if window.minRRsets >= enough {
 		return window.minRRsets
@@ -280,7 +283,7 @@ func (gr *guardRules) countRRsetsUpTo(z *zoneState, leases *zoneLeases, window *
 
 	window.minRRsets = 0
 	for key := range scan.SetsIn(gr.tree.Root, layout.RRset, z.id) {
-		if countsAsRemoval(z, key) && !leases.isCountedAsRemoved(key, window) {
+		if countsAsRemoval(z, key) && leases.countsAsRemaining(key, window) {
 			window.minRRsets++
 			if window.minRRsets >= 2*enough { // so that the next change need not count
 				break

@@ -12,12 +12,17 @@ import (
 // Guards do not apply when a lease ends. From feature level 7 on, an RRset therefore counts as
 // removed as soon as only leased records remain of it. The removal window tracks a leased RRset
 // under another hash, so that adding it does not cancel the removal of the permanent one.
+//
+// From feature level 14 on, an RRset whose records all have an owner and a lease is exempt: it counts
+// neither as removed nor as remaining. Otherwise the clients of a DHCP server would use up the limit
+// when they leave, and dilute it while they are present.
 
-// permanence is the state of an RRset for the count of removals.
+// permanence is the state of an RRset for the count of removals. It is the highest of its records.
 type permanence uint8
 
 const (
 	rrsetAbsent    permanence = iota
+	rrsetExempt               // all its records have an owner and a lease
 	rrsetLeased               // all its records have a lease
 	rrsetPermanent            // it has a record without a lease
 )
@@ -30,6 +35,7 @@ type zoneLeases struct {
 	tree         *trackedTree
 	z            *zoneState
 	attributesID uint32
+	exemptsOwned bool              // the feature level has rrsetExempt
 	written      [][]byte          // keys of the ownerships that the change has written, in that order
 	previous     map[string][]byte // their values before the change
 	replaced     map[uint64]bool   // hashes of the permanent RRsets that the change has left leased
@@ -41,6 +47,7 @@ func (gr *guardRules) leasesOf(z *zoneState) *zoneLeases {
 		return nil
 	}
 	l := &zoneLeases{tree: gr.tree, z: z, attributesID: gr.attributes.idOf(z), previous: map[string][]byte{}, replaced: map[uint64]bool{}}
+	l.exemptsOwned = gr.level >= exemptLeasesLevel
 
 	prefix := layout.AppendID(nil, layout.Claim, l.attributesID)
 	for _, u := range gr.undo.current() {
@@ -75,15 +82,29 @@ func (l *zoneLeases) permanenceOf(key []byte, set record.Set, valueOf func(key [
 		ownerships, _ := record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, l.attributesID, name, t)))
 		return ownerships
 	}
-	if t.Address() && (ownershipOf(record.TypePool).FirstExpiry() != 0 || ownershipOf(record.TypeAlias).FirstExpiry() != 0) {
-		return rrsetLeased // generated addresses end with their source
+
+	if t.Address() { // generated addresses end with their source
+		for _, source := range slices.Concat(ownershipOf(record.TypePool), ownershipOf(record.TypeAlias)) {
+			if source.Expires != 0 {
+				return l.permanenceOfRecord(source)
+			}
+		}
 	}
 
 	ownerships := ownershipOf(t)
-	for it := set.Data(); it.Next(); {
-		if ownerships.Of(t, it.RData()).Expires == 0 {
-			return rrsetPermanent
-		}
+	state := rrsetAbsent
+	for it := set.Data(); state != rrsetPermanent && it.Next(); {
+		state = max(state, l.permanenceOfRecord(ownerships.Of(t, it.RData())))
+	}
+	return state
+}
+
+func (l *zoneLeases) permanenceOfRecord(ownership record.Claim) permanence {
+	switch {
+	case ownership.Expires == 0:
+		return rrsetPermanent
+	case ownership.Owner != "" && l.exemptsOwned:
+		return rrsetExempt
 	}
 	return rrsetLeased
 }
@@ -147,13 +168,17 @@ func (l *zoneLeases) compare(changes *rrsetChanges, key []byte, old, current rec
 	switch {
 	case was == rrsetPermanent:
 		changes.addRemoval(sum)
-	case is == rrsetAbsent:
+	case was == rrsetLeased && is == rrsetAbsent:
 		changes.addRemoval(leasedHash(sum))
+	case was == rrsetLeased && is == rrsetExempt:
+		changes.exempted++
 	}
 
 	// An addition cancels an earlier removal with the same hash. A leased RRset that becomes permanent
 	// only cancels one: it is not remembered as an addition.
 	switch {
+	case is == rrsetExempt:
+		changes.returnedHashes = appendTracked(changes.returnedHashes, leasedHash(sum))
 	case is == rrsetLeased:
 		changes.addedHashes = appendTracked(changes.addedHashes, leasedHash(sum))
 		l.replaced[sum] = was == rrsetPermanent
@@ -166,14 +191,20 @@ func (l *zoneLeases) compare(changes *rrsetChanges, key []byte, old, current rec
 	return is
 }
 
-// isCountedAsRemoved reports whether an existing RRset is leased and has replaced a permanent one
-// within the window. l may be nil.
-func (l *zoneLeases) isCountedAsRemoved(key []byte, w *removalWindow) bool {
-	if l == nil || l.permanenceOf(key, l.valueNow(key), l.valueNow) != rrsetLeased {
-		return false
+// countsAsRemaining reports whether an existing RRset is neither exempt, nor a leased one that has
+// replaced a permanent one within the window. l may be nil.
+func (l *zoneLeases) countsAsRemaining(key []byte, w *removalWindow) bool {
+	if l == nil {
+		return true
 	}
+
+	state := l.permanenceOf(key, l.valueNow(key), l.valueNow)
+	if state != rrsetLeased {
+		return state != rrsetExempt
+	}
+
 	sum := rrsetHash(key)
-	return l.replaced[sum] || slices.ContainsFunc(w.recent, func(r recentRRset) bool { return r.hash == sum && !r.added })
+	return !l.replaced[sum] && !slices.ContainsFunc(w.recent, func(r recentRRset) bool { return r.hash == sum && !r.added })
 }
 
 // checkPermanentRecords refuses a change after which a guard relies on leased records only, unless

@@ -55,4 +55,6 @@ const (
 	boundReleaseLevel  = record.Level13 // the release of a catalog ends when its NOTIFY targets change
 	keptAddressesLevel = record.Level13 // the addresses of an unresolved ALIAS get its TTL, and return to a view with an undo
 	guardedAliasLevel  = record.Level13 // a new ALIAS breaks a guard if its local target lacks the required address
+
+	exemptLeasesLevel = record.Level14 // the guard on removals ignores RRsets whose records all have an owner and a lease
 )

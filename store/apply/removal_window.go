@@ -29,6 +29,8 @@ type removalWindow struct {
 	minRRsets int              // lower bound of the number of RRsets in the zone
 	perMinute []minuteRemovals // removals that are only counted
 	recent    []recentRRset    // tracked individually, oldest first
+
+	omitsExempt bool // minRRsets was counted without exempt RRsets (guard_leases.go)
 }
 
 type minuteRemovals struct {
@@ -44,13 +46,15 @@ type recentRRset struct {
 
 // An encoded removalWindow has these parts, with their sizes in bytes:
 //
-//	header:         minRRsets (4), length of perMinute (2)
+//	header:         minRRsets and omitsExemptBit (4), length of perMinute (2)
 //	minuteRemovals: minute (4), count (4)
 //	recentRRset:    hash (8), twice the minute plus 1 if it was added (4)
 const (
 	removalWindowHeader = 4 + 2
 	minuteRemovalsSize  = 4 + 4
 	recentRRsetSize     = 8 + 4
+
+	omitsExemptBit = 1 << 31
 )
 
 // minuteOf converts Unix nanoseconds to minutes.
@@ -68,7 +72,11 @@ func (w *removalWindow) append(dst []byte) []byte {
 		return dst
 	}
 
-	dst = binary.BigEndian.AppendUint32(dst, uint32(w.minRRsets))
+	bound := uint32(w.minRRsets)
+	if w.omitsExempt {
+		bound |= omitsExemptBit
+	}
+	dst = binary.BigEndian.AppendUint32(dst, bound)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(w.perMinute)))
 	for _, m := range w.perMinute {
 		dst = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(dst, m.minute), m.count)
@@ -89,7 +97,10 @@ func decodeRemovalWindow(v []byte) (w removalWindow) {
 		return w
 	}
 
-	w.minRRsets = int(binary.BigEndian.Uint32(v))
+	bound := binary.BigEndian.Uint32(v)
+	w.minRRsets = int(bound &^ omitsExemptBit)
+	w.omitsExempt = bound&omitsExemptBit != 0
+
 	n := int(binary.BigEndian.Uint16(v[4:]))
 	for v = v[removalWindowHeader:]; n > 0 && len(v) >= minuteRemovalsSize; n-- {
 		w.perMinute = append(w.perMinute, minuteRemovals{binary.BigEndian.Uint32(v), binary.BigEndian.Uint32(v[4:])})
@@ -125,7 +136,7 @@ func (w *removalWindow) count() (n int) {
 
 // update adds the effects of a change at the minute now. Removals that override the guard do not count.
 func (w *removalWindow) update(changes *rrsetChanges, now uint32, overridden bool) {
-	w.minRRsets = max(0, w.minRRsets-changes.removed)
+	w.minRRsets = max(0, w.minRRsets-changes.removed-changes.exempted)
 	if changes.newContent {
 		w.minRRsets = changes.remaining
 	}
@@ -215,6 +226,7 @@ type rrsetChanges struct {
 
 	leases         *zoneLeases // nil if they do not affect the count
 	returnedHashes []uint64    // cancel removals like addedHashes, but are not tracked as additions
+	exempted       int         // number of leased RRsets that have got an owner, and no longer count as remaining
 }
 
 // add records an RRset that was removed (had) or added.
