@@ -28,6 +28,10 @@ type Draft struct {
 	ID     record.RequestID // repeated requests with the same ID are applied once; zero: a new ID
 	Steps  bool             // see Zone.Steps
 
+	// DiffPre replaces Pre if it is not empty, and fits into one change with Diff. A load always has Pre,
+	// since it would discard concurrent changes of any RRset.
+	DiffPre []record.Precondition
+
 	// AfterLoad has the ops of Diff that the content cannot express, since they change only attributes.
 	// They are part of the last change if the whole zone is loaded.
 	AfterLoad []record.Op
@@ -75,6 +79,13 @@ func (d *Draft) Commit(ctx context.Context, p Proposer) (res record.Result, whol
 		change, ok := d.Diff.Change(d.Pre, d.More...)
 		change.By = d.By
 		change.ID = d.ID
+
+		narrow := change
+		narrow.Pre = d.DiffPre
+		if len(d.DiffPre) > 0 && !narrow.TooLarge(credentialBytes) {
+			change = narrow
+		}
+
 		if ok && !change.TooLarge(credentialBytes) {
 			if change.ID == (record.RequestID{}) {
 				change.ID = newID()

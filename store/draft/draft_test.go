@@ -179,6 +179,52 @@ func TestLoadWithAStaleSerialIsRefused(t *testing.T) {
 	assert.Equal(t, record.CauseSerial, res.Cause)
 }
 
+func TestOnlyOneChangeMayIgnoreTheSerial(t *testing.T) {
+	const added = "new.zone.test. 300 A 192.0.2.1\n"
+	isAbsent := record.Precondition{Kind: record.PreRRsetAbsent, Zone: apex, Owner: record.MustName("new.zone.test"), Type: record.TypeA}
+	tests := []struct {
+		rule              string
+		text              string
+		conditions        int
+		tooManySignatures bool
+		want              record.Cause
+	}{
+		{rule: "one change", text: added, conditions: 1},
+		{rule: "no conditions", text: added, want: record.CauseSerial},
+		{rule: "the conditions do not fit", text: added, conditions: 20_000, want: record.CauseSerial},
+		{rule: "the difference does not fit", text: strings.TrimPrefix(hosts(8000), fmt.Sprintf(head, 1)), conditions: 1, want: record.CauseSerial},
+		{rule: "the signatures do not fit", text: added, conditions: 1, tooManySignatures: true, want: record.CauseSerial},
+	}
+	for _, test := range tests {
+		t.Run(test.rule, func(t *testing.T) {
+			s := storetest.New(t)
+			s.LoadText(fmt.Sprintf(head, 1))
+			d := draft.Of(content(t, fmt.Sprintf(head, 1)).RRsets(), 1, draft.Generated{}, content(t, fmt.Sprintf(head, 1)+test.text), 0)
+			d.DiffPre = slices.Repeat([]record.Precondition{isAbsent}, test.conditions)
+			s.Must(storetest.Add(t, "colleague.zone.test. 300 A 192.0.2.2")...)
+
+			res, _, err := d.Commit(t.Context(), &signatureLimit{proposer{s}, test.tooManySignatures})
+
+			require.NoError(t, err)
+			assert.Equal(t, test.want, res.Cause)
+		})
+	}
+}
+
+// signatureLimit refuses the first change for its signatures, if isExceeded is set.
+type signatureLimit struct {
+	proposer
+	isExceeded bool
+}
+
+func (p *signatureLimit) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	if p.isExceeded {
+		p.isExceeded = false
+		return []record.Result{{Status: record.Refused, Cause: record.CauseSignatures}}, nil
+	}
+	return p.proposer.Propose(ctx, changes)
+}
+
 // proposer applies changes to a store at once.
 type proposer struct{ s *storetest.Store }
 

@@ -48,7 +48,7 @@ func Zone() *cli.Command {
 		command.Client(command.Changes, "replace", "update a zone to match a zone file", "ZONE FILE",
 			command.Help("The difference is committed as one change with one serial, which secondaries receive by IXFR.\n"+
 				"If it is too large for one change, the whole zone is loaded, and secondaries transfer it completely.\n"+
-				"If the zone changes concurrently, the command is refused. "+
+				"If the zone changes concurrently, the command compares it again, in up to five attempts. "+
 				"The serial of the file is used if it is later than that of the zone.\n"+
 				"You can also write ZONE=FILE, as for `eider zone load`.",
 				"eider zone replace example.com example.com.zone",
@@ -64,7 +64,8 @@ func Zone() *cli.Command {
 		command.Client(command.ChangesZones, "edit", "edit a zone in your editor", "ZONE",
 			command.Help("It opens the zone as a zone file in $VISUAL or $EDITOR, validates the result, "+
 				"shows the difference, and commits it as one change after you confirm.\n"+
-				"If the zone changes concurrently, the command is refused. Uncommitted text remains in a file whose name is printed.\n"+
+				"If others have changed one of the edited RRsets in the meantime, the command is refused. "+
+				"Uncommitted text remains in a file whose name is printed.\n"+
 				"Comments in the text are ignored; use `eider record comment`.",
 				"eider zone edit example.com",
 				"EDITOR=nano eider zone edit example.com"),

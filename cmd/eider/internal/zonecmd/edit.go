@@ -31,6 +31,9 @@ import (
 // maxEditSize is the maximum size of a zone that can be edited as text, in bytes.
 const maxEditSize = 64 << 20
 
+// revertsLaterChanges follows each advice to commit the kept text with `zone replace`.
+const revertsLaterChanges = "that command also reverts all later changes of the zone that your text lacks"
+
 // zoneEditor edits a zone in the editor of the user.
 type zoneEditor struct {
 	replacement
@@ -199,9 +202,10 @@ func (e *zoneEditor) commit(ctx context.Context, file *zonereplace.File) (again,
 		return false, true, nil
 	case !errors.As(err, &refused):
 		return false, err != nil, err
-	case refused.Result.Cause == record.CauseSerial:
+	case refused.Result.LostRace(record.BasisRecords):
 		return false, true, fmt.Errorf("refused: %s: the zone was changed in the meantime; "+
-			"nothing was committed. To see the changes: `%s`. Merge them into your text, then run `%s`, and again without --dry-run",
+			"nothing was committed. To see the changes: `%s`. Edit the zone again, or merge them into your text, "+
+			"then run `%s`, and again without --dry-run; "+revertsLaterChanges,
 			refused.Result.Reason, suggest.Command("eider zone diff %v %v", e.apex, e.current.Serial()),
 			suggest.Command("eider zone replace --dry-run %v %v %v", replaceOptions(e.c), e.apex, e.path))
 	}
@@ -256,11 +260,11 @@ func editZone(ctx context.Context, c *cli.Context, node *client.Client, apex rec
 	}
 	commit := suggest.Command("eider zone replace %v %v %v", replaceOptions(c), apex, e.path)
 	if err == nil && c.Bool(option.DryRun) {
-		output.Notice(c, "your text is in %s; to commit it: `%s`", e.path, commit)
+		output.Notice(c, "your text is in %s; to commit it: `%s`; %s", e.path, commit, revertsLaterChanges)
 		return nil
 	}
 	if err == nil {
-		return fmt.Errorf("nothing was changed; your text is in %s; to commit it: `%s`", e.path, commit)
+		return fmt.Errorf("nothing was changed; your text is in %s; to commit it: `%s`; %s", e.path, commit, revertsLaterChanges)
 	}
 	return fmt.Errorf("%w; your text is in %s", err, e.path)
 }

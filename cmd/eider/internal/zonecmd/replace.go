@@ -34,8 +34,27 @@ func newReplacer(c *cli.Context) *zonereplace.Replacer {
 	}
 }
 
+// maxReplaceAttempts is the number of times that `zone replace` reads a zone that others keep changing.
+const maxReplaceAttempts = 5
+
 // replaceZone gives a zone the content of a file, by committing the difference.
 func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, text zonereplace.Text) error {
+	for attempt := 1; ; attempt++ {
+		err := replaceOnce(ctx, c, node, text)
+		if !hasOutdatedSerial(err) || attempt == maxReplaceAttempts {
+			return err
+		}
+		output.Notice(c, "the zone has just changed; comparing it with the file again")
+	}
+}
+
+func hasOutdatedSerial(err error) bool {
+	refused, ok := errors.AsType[*zonereplace.RefusedError](err)
+	return ok && refused.Result.Cause == record.CauseSerial
+}
+
+// replaceOnce is one attempt of replaceZone. It parses the file again, since Complete adapts that to the zone.
+func replaceOnce(ctx context.Context, c *cli.Context, node *client.Client, text zonereplace.Text) error {
 	apex := text.Apex
 	replacer := newReplacer(c)
 
@@ -105,12 +124,17 @@ func (r *replacement) replace(ctx context.Context, file *zonereplace.File) (out 
 
 	switch {
 	case c.Bool(option.DryRun) && !isEdit:
-		out, err = replacer.Preview(ctx, r.node, plan)
+		if out, err = replacer.Preview(ctx, r.node, plan); hasOutdatedSerial(err) {
+			return out, err // the next attempt prints the difference
+		}
 		return out, printReplacementPreview(c, d.Diff, out, err)
 	case d.Diff.Empty():
 		out.Status = "UNCHANGED"
 		return out, r.finish(c, out) // an earlier run may have ended before the secondaries had the zone
 	case isEdit:
+		if err := plan.AllowOtherChanges(ctx, r.node, r.current); err != nil {
+			return out, err
+		}
 		if err := r.confirm(ctx); err != nil {
 			return out, err
 		}
