@@ -131,6 +131,7 @@ var checks = []check{
 	{"powerdns_rejects", "", ofRecords, findRejectedByPowerDNS, addsRecordWith(powerDNSWarning)},
 	{"target_unqualified", "", ofRecords, findUnqualifiedTargets, addsShortTarget},
 	{"text_altered", "", ofRecords | byParser, findAlteredTexts, addsRecordWith(textWarning)},
+	{"dhcp_name", "", ofRecords, findRecordAtDHCPName, addsBesideDHCID},
 	{"too_many_records", "", ofRecords | oncePerRRset, findTooManyRecords, mayExceedRecordLimit},
 	{"addresses_replaced", "", ofRecords | beforeOp, findReplacedAddresses, addsAddressSource},
 	{"pool_ttl", "", asNote, findSlowPools, ofKind(record.OpLoadCommit)},

@@ -457,6 +457,12 @@ var recordCases = []findingCase{
 		return s.add("a.z.test. 60 MX 10 mail.", "a.z.test. 60 MX 20 mail.z.test.")
 	}},
 	{"text_altered", "typographic quotes", "change", adding(`a.z.test. 60 TXT "“x”"`)},
+	{"dhcp_name", "pc.z.test. belongs to a DHCP client", "change", besideDHCID("key:dhcp", "", "pc.z.test. 60 TXT desk")},
+	{"dhcp_name", "this SSHFP record", "change", besideDHCID("key:dhcp", "git", "pc.z.test. 60 SSHFP 1 1 "+strings.Repeat("ab", 20))},
+	{"dhcp_name", "DHCP", "", besideDHCID("key:dhcp", "key:dhcp", "pc.z.test. 60 TXT desk")},
+	{"dhcp_name", "DHCP", "", besideDHCID("", "git", "pc.z.test. 60 TXT desk")},
+	{"dhcp_name", "DHCP", "", besideDHCID("key:dhcp", "", "pc.z.test. 60 AAAA 2001:db8::1")},
+	{"dhcp_name", "DHCP", "", besideDHCID("key:dhcp", "", "desk.pc.z.test. 60 TXT desk")},
 	{"too_many_records", "more than 100 A records", "change", adding(manyAddresses(101)...)},
 	{"too_many_records", "more than", "", adding(manyAddresses(100)...)},
 	{"addresses_replaced", "mail.z.test. loses 192.0.2.2", "change", adding("mail.z.test. 60 POOL 192.0.2.9")},
@@ -474,6 +480,20 @@ var recordCases = []findingCase{
 	{"pool_ttl", "for 600 seconds", "change", func(s site) []record.Op {
 		return s.upload("z.test. 60 SOA ns. h. 9 60 60 600 60", "z.test. 60 NS ns.example.net.", "a.z.test. 600 POOL 192.0.2.9")
 	}},
+}
+
+// besideDHCID adds a line as the owner writer, after the owner dhcp has added a DHCID record at pc.z.test.
+func besideDHCID(dhcp, writer record.OwnerID, line string) func(site) []record.Op {
+	return func(s site) []record.Op {
+		addAs := func(id record.OwnerID, line string) []record.Op {
+			c := record.Change{Ops: s.add(line)}
+			c.SetWriter(record.Writer{ID: id})
+			return c.Ops
+		}
+
+		s.Must(addAs(dhcp, "pc.z.test. 60 DHCID AAIBY2/AuCccgoJbsaxcQc9TUapptP69lOjxfNuVAA2kjEA=")...)
+		return addAs(writer, line)
+	}
 }
 
 func manyAddresses(count int) (lines []string) {

@@ -149,3 +149,12 @@ func mayExceedRecordLimit(e *examination, op *record.Op) (record.Name, bool) {
 func addsAddressSource(_ *examination, op *record.Op) (record.Name, bool) {
 	return op.Owner, op.WritesRecords() && op.Type.IsAddressSource()
 }
+
+// addsBesideDHCID reports whether an op adds served records other than addresses at the name of a DHCP client.
+func addsBesideDHCID(e *examination, op *record.Op) (record.Name, bool) {
+	isServed := !op.Type.Local() && record.Claimable(op.Type, false) // signatures go with their records
+	if !op.WritesRecords() || op.Type.Address() || !isServed {
+		return "", false
+	}
+	return op.Owner, e.storedAtOwner(op, typeDHCID) != nil
+}

@@ -199,6 +199,29 @@ func (e *examination) unqualifiedWarning(target record.Name) string {
 	return text
 }
 
+// typeDHCID is the type of the record that identifies a DHCP client (RFC 4701).
+const typeDHCID record.Type = 49
+
+// findRecordAtDHCPName warns of a record that outlasts those of a DHCP client. For a renewal, Kea removes
+// its own records, and adds them again only if the name has no others (RFC 4703 section 5.3).
+func findRecordAtDHCPName(e *examination) {
+	name := e.added.owner
+	if e.get(name, e.added.t) == nil { // the owner of an input line is only known once it is applied
+		return
+	}
+
+	view := operator.Complete(e.view)
+	ownerships := view.ClaimsOf(e.zone.Apex, name, e.added.t)
+	for _, dhcid := range view.ClaimsOf(e.zone.Apex, name, typeDHCID) {
+		isForeign := func(data []byte) bool { return dhcid.Excludes(ownerships.Of(e.added.t, data).Owner) }
+		if slices.ContainsFunc(e.added.records, isForeign) {
+			e.reportAdded(fmt.Sprintf("%s belongs to a DHCP client, which can lose its address at the next renewal, and not get it back "+
+				"while this %s record exists; put the record at another name, or give the client a fixed address and add that yourself",
+				name, zonefile.TypeString(e.added.t)))
+		}
+	}
+}
+
 func findTooManyRecords(e *examination) {
 	passesLimit := e.added.countBefore <= zonefile.MaxRecordsPerType && e.added.countAfter > zonefile.MaxRecordsPerType
 	if passesLimit && !e.isRestricted { // the count includes the records of others
