@@ -33,6 +33,7 @@ var benches = []bench{
 	{"input", "CPU time of one node for a million records until it is idle, for pipelined lines, and for zone replace", inputBench},
 	{"updates", "DNS UPDATEs over TCP at three nodes, compared with a single Knot or BIND, and with three nodes of etcd", updates},
 	{"memory", "memory use of a node with a million names, by phase", memoryBench},
+	{"office", "a month of DHCP, certificates and backups in virtual time: memory, disk space, start time", officeBench},
 	{"overload", "two minutes of attack on the leader, from one prefix", overload},
 	{
 		"zones",
