@@ -30,6 +30,10 @@ import (
 // scheduling.Job, from which the node learns of failures and hangs. StepIO starts a time limit: the
 // basic one with 0, a longer one with the number of keys in the store. End lifts the limit before a
 // wait, and Finish also records the result of an attempt. A missed limit cancels nothing.
+//
+// A node that has just returned has old data, which must not get today's date. So the schedule first
+// waits for the node to catch up. Without a quorum, an outdated backup is better than none, and another
+// one follows once the node has caught up.
 
 const (
 	// backupSuffix is the extension of scheduled backups. Their names sort by time.
@@ -38,6 +42,10 @@ const (
 	backupTimeLayout = "20060102T150405Z"
 	// backupRetry is the delay after a failure, or while there is no data yet.
 	backupRetry = time.Minute
+	// backupCatchUp is the maximum time for which a scheduled backup waits until the node is current.
+	backupCatchUp = time.Minute
+	// catchUpPause is the delay between two such waits, after a backup that may be outdated.
+	catchUpPause = time.Second
 	// pruneRetry is the delay after a failure to delete old backups.
 	pruneRetry = 30 * time.Second
 	// maxDefaultDeletions is the number of backups that the default of backup.keep deletes at once.
@@ -58,6 +66,7 @@ type backupWriter struct {
 
 	requestedBackup atomic.Int64                   // time of the last backup for a client, in Unix seconds
 	schedule        atomic.Pointer[backupSchedule] // nil without a schedule
+	isOutdated      atomic.Bool                    // the last scheduled backup may lack acknowledged changes
 }
 
 // writeBackup writes a backup of the current state.
@@ -251,13 +260,21 @@ func (b *backupSchedule) run(ctx context.Context, previous *backupSchedule) {
 	}
 
 	for c.Dir != "" {
+		hasCaughtUp := b.writer.isOutdated.Load() && b.catchUp(ctx) == nil
+
 		b.job.StepIO(0) // untilNext reads the directory
 		wait := b.untilNext(c.Every)
-		if wait <= 0 {
+		hasFailed := false
+		if wait <= 0 || hasCaughtUp {
 			wait = c.Every
-			if !b.create(ctx, c.Dir, c.Keep) {
-				wait = min(backupRetry, c.Every)
-			}
+			hasFailed = !b.create(ctx, c.Dir, c.Keep)
+		}
+
+		switch {
+		case hasFailed:
+			wait = min(wait, backupRetry)
+		case b.writer.isOutdated.Load():
+			wait = min(wait, catchUpPause)
 		}
 		b.job.End() // the wait for the next backup has no limit
 
@@ -288,6 +305,16 @@ func (b *backupSchedule) untilNext(every time.Duration) time.Duration {
 	return min(time.Until(at.Add(every)), every)
 }
 
+// catchUp waits until the node has all acknowledged changes, for at most backupCatchUp.
+func (b *backupSchedule) catchUp(ctx context.Context) error {
+	b.job.End() // a missing quorum must not count as a directory that hangs
+
+	ctx, cancel := context.WithTimeout(ctx, backupCatchUp)
+	defer cancel()
+	_, err := b.writer.raft.ReadIndex(ctx)
+	return err
+}
+
 // create writes a backup and deletes the oldest ones, so that keep remain. It reports whether the
 // backup was written.
 func (b *backupSchedule) create(ctx context.Context, dir string, keep int) bool {
@@ -297,6 +324,11 @@ func (b *backupSchedule) create(ctx context.Context, dir string, keep int) bool 
 
 	b.job.End() // a large store takes long to start, which must not count as a hang
 	if _, err := b.writer.raft.wait(ctx); err != nil {
+		return false
+	}
+
+	catchUpErr := b.catchUp(ctx)
+	if ctx.Err() != nil {
 		return false
 	}
 
@@ -316,6 +348,12 @@ func (b *backupSchedule) create(ctx context.Context, dir string, keep int) bool 
 
 	b.lastBackup.Store(start.Unix())
 	b.writer.log.Info("backup created", slog.String("file", path), slog.Duration("took", time.Since(start)))
+
+	b.writer.isOutdated.Store(catchUpErr != nil)
+	if catchUpErr != nil {
+		b.writer.log.Warn("backup may lack recent changes; another one follows once this node has caught up",
+			slog.String("file", path), slog.Any("err", catchUpErr))
+	}
 
 	if err := b.prune(dir, keep); err != nil {
 		b.writer.log.Warn("failed to delete old backups", slog.Any("err", err))
