@@ -60,6 +60,25 @@ func TestRestoreAsksOnlyInATerminal(t *testing.T) {
 	}
 }
 
+func TestRestoreCountsLeasesBeforeItAsks(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	RunLines(t, c, "backup saved", "record add --owner dhcp --expires 1h pc.zone.test A 192.0.2.9")
+	ptmx, terminal := OpenTerminal(t)
+	_, err := ptmx.WriteString("n\n")
+	require.NoError(t, err)
+
+	cmd := exec.CommandContext(t.Context(), c.Bin, "restore", "--socket", c.Nodes[0].Socket, "--zone", "zone.test", "saved")
+	cmd.Dir = c.Dir
+	cmd.Stdin = terminal
+	cmd.Stdout = terminal
+	require.Error(t, cmd.Run())
+	terminal.Close()
+	shown, _ := io.ReadAll(ptmx) // ends with EIO
+
+	assert.Regexp(t, "remove or change 1 leased record;.*zone rollback.*--as", string(shown))
+}
+
 func TestInterruptedDeepVerificationLeavesNothing(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)

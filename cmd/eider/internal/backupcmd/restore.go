@@ -202,7 +202,7 @@ func confirmRestore(ctx context.Context, c *cli.Context, r *restore.Restorer, no
 		return nil
 	}
 
-	withdrawn, err := r.Withdrawals(ctx, node)
+	withdrawn, leased, err := r.SideEffects(ctx, node)
 	if err != nil {
 		return err
 	}
@@ -210,8 +210,14 @@ func confirmRestore(ctx context.Context, c *cli.Context, r *restore.Restorer, no
 		actions = append(actions, "take "+operator.Count(len(withdrawn), "zone")+" from secondaries ("+output.ListSome(withdrawn)+")")
 	}
 
-	fmt.Fprintf(output.PromptWriter(c), "eider: the backup of %s will %s; --dry-run shows the differences\n",
-		r.File().Made.Format("2006-01-02 15:04 MST"), strings.Join(actions, " and "))
+	advice := "--dry-run shows the differences"
+	if leased > 0 {
+		actions = append(actions, "remove or change "+operator.Count(leased, "leased record"))
+		advice += "; " + restore.LeaseAdvice
+	}
+
+	fmt.Fprintf(output.PromptWriter(c), "eider: the backup of %s will %s; %s\n",
+		r.File().Made.Format("2006-01-02 15:04 MST"), strings.Join(actions, " and "), advice)
 	if output.PromptChoice(ctx, c, "Restore it? [y]es or [n]o?", "yn") != 'y' {
 		return errors.New("nothing was changed, since the restore was not confirmed")
 	}

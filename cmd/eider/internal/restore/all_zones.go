@@ -106,13 +106,14 @@ func (r *zoneSteps) warnWithdrawal(current *store.View, apex, from, to record.Na
 		apex, from, who, suggest.Command("eider zone set %v member=%v", apex, from))
 }
 
-// Withdrawals describes the zones that the restore keeps, but takes from secondaries. It changes nothing.
-func (r *Restorer) Withdrawals(ctx context.Context, node *client.Client) (texts []string, err error) {
+// SideEffects describes the zones that the restore keeps, but takes from secondaries, and counts the leased
+// records that it removes or changes. It changes nothing.
+func (r *Restorer) SideEffects(ctx context.Context, node *client.Client) (withdrawn []string, leased int, err error) {
 	r.node = node
 	defer r.discardCurrent() // the cluster may change while the user decides
 	current, err := r.currentState(ctx)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 
 	// inspectAllZones needs to know which zones exist. inspectCluster reads their state later.
@@ -130,10 +131,11 @@ func (r *Restorer) Withdrawals(ctx context.Context, node *client.Client) (texts 
 		saved, _ := record.DecodeMember(r.setting(zone, record.ZoneMember))
 		losing := notify.Withdrawn(current, connections, now.Catalog, saved.Catalog)
 		if len(losing) > 0 && !r.keptMembers[zone.Apex.Lower()] {
-			texts = append(texts, fmt.Sprintf("%s from %s", zone.Apex, strings.Join(losing, " ")))
+			withdrawn = append(withdrawn, fmt.Sprintf("%s from %s", zone.Apex, strings.Join(losing, " ")))
 		}
+		leased += r.countAffectedLeases(current, zone)
 	}
-	return texts, nil
+	return withdrawn, leased, nil
 }
 
 // stayOutOps returns the op that keeps a new zone out of the catalog of all zones, if it needs one.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/leases"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -52,6 +53,37 @@ func (r *attributeSteps) hasLeases(zone *savedZone) bool {
 		}
 	}
 	return false
+}
+
+// LeaseAdvice names the ways to get old records back without touching leases.
+const LeaseAdvice = "`eider zone rollback` keeps the records of other owners, and `--zone ZONE --as NEWNAME` restores a copy instead"
+
+// countAffectedLeases returns the number of leased records of a zone in current that the restore removes, or
+// gives another owner, another TTL or no lease.
+func (r *attributeSteps) countAffectedLeases(current *store.View, zone *savedZone) (count int) {
+	existing, _ := current.FindZone(zone.Apex)
+	for set := range current.Claims(zone.Apex, "") {
+		served := draft.RRsetIn(current, existing.ID, set.Name, set.Type)
+		hasSavedTTL := served.TTL == draft.RRsetIn(r.view, zone.ID, set.Name, set.Type).TTL
+		for _, data := range served.Data {
+			ownership := set.Claims.Of(set.Type, data)
+			saved, isSaved := r.savedOwnership(zone, set.Name, set.Type, data)
+			keepsOwnership := saved.Owner == ownership.Owner && saved.Expires != 0
+			stays := isSaved && hasSavedTTL && keepsOwnership
+			if ownership.Expires != 0 && !stays {
+				count++
+			}
+		}
+	}
+	return count
+}
+
+// warnOfAffectedLeases warns if the restore of a zone removes or changes leased records.
+func (r *attributeSteps) warnOfAffectedLeases(zone *savedZone) {
+	if count := r.countAffectedLeases(r.currentView, zone); count > 0 {
+		r.out.Noticef("restore: warning: the restore of %s removes or changes %s, which their clients may still use; %s",
+			zone.Apex, operator.Count(count, "leased record"), LeaseAdvice)
+	}
 }
 
 // startGracePeriod gives clients time to renew the leases that have ended since the backup.

@@ -40,6 +40,7 @@ func (r *zoneSteps) planZones() {
 		zone.plan.serial = r.decideSerial(zone)
 		if !r.isTest {
 			r.warnOfUnsigning(zone)
+			r.warnOfAffectedLeases(zone)
 		}
 	}
 }
