@@ -26,6 +26,7 @@ var changesParameters = []endpoint.Parameter{
 	{"name", "only changes of this owner name, for example www.example.org; includes loading and deleting its zone"},
 	{"type", "only changes of this record type, for example MX"},
 	{"by", "only changes whose author or owner contains this text"},
+	{"no_routine", "1: omit routine changes: all DNS UPDATEs, ends of leases and automatic PTR records"},
 	{"diff", "1: include all removed and added records"},
 	{"brief", "1: include them only for changes of up to four records"},
 	{"all", "1: include the changes of settings, access and members that the role may see, as entries with `event`"},

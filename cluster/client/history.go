@@ -47,6 +47,9 @@ func filterQuery(f history.Filter) url.Values {
 	if f.Diff {
 		q.Set("diff", "1")
 	}
+	if f.NoRoutine {
+		q.Set("no_routine", "1")
+	}
 	return q
 }
 
@@ -78,6 +81,7 @@ func ParseChangesFilter(q url.Values) (f history.Filter, err error) {
 	f.By = q.Get("by")
 	f.All = parameters.IsTrue(q.Get("all"))
 	f.Diff = parameters.IsTrue(q.Get("diff"))
+	f.NoRoutine = parameters.IsTrue(q.Get("no_routine"))
 	return f, nil
 }
 

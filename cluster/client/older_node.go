@@ -59,6 +59,8 @@ func requestRequirement(method, path string) requirement {
 		return optionsRequirement(options)
 	case strings.HasSuffix(u.Path, "/v1/zones") && q.Get("role")+q.Get("signing")+q.Get("problem") != "":
 		return requirement{"filters for zones", record.Level11}
+	case q.Has("no_routine"):
+		return requirement{"omitting routine changes", record.Level14}
 	case q.Get("owned_by") != "":
 		return requirement{"owners", record.OwnerLevel}
 	}

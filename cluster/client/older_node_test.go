@@ -74,6 +74,14 @@ func TestOlderNodesGetNoOptionThatTheyLack(t *testing.T) {
 				return err
 			},
 		},
+		{
+			rule:  "changes without routine ones",
+			level: 14,
+			send: func(c *Client) error {
+				_, err := c.Changes(t.Context(), history.Filter{NoRoutine: true}, func(history.ChangeEntry) error { return nil })
+				return err
+			},
+		},
 		{rule: "reverse=auto", level: 3, send: setReverse("auto")}, // its encoding states the level
 		{rule: "reverse=exclude", level: 7, send: setReverse("exclude")},
 		{

@@ -66,7 +66,8 @@ var (
 			parameter{"until", "only changes before this time"}, zoneParam, parameter{"name", "only changes of this name"},
 			parameter{"type", "only changes of this record type"}, parameter{"by", "only changes whose author contains this text"},
 			parameter{"limit", "maximum number of changes"}, parameter{"diff", "1: include all records"},
-			parameter{"all", "1: include changes of settings, access and members"}))
+			parameter{"all", "1: include changes of settings, access and members"},
+			parameter{"no_routine", "1: omit DNS UPDATEs, ends of leases and automatic PTR records"}))
 	v1History = getStream[history.ChangeEntry]("/v1/zone/history", readRole, "changes of a zone with all records, newest first",
 		withConsistencyParams(zoneParam, parameter{"limit", "maximum number of changes"},
 			parameter{"dnssec", "1: include changes made by signing"}))

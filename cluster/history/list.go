@@ -32,6 +32,8 @@ type Filter struct {
 
 	Before uint64 // changes of log entries before this index; 0: all
 	All    bool   // include events (Timeline)
+
+	NoRoutine bool // omit the changes of authors that record.IsRoutineAuthor accepts
 }
 
 // inZone reports whether a zone is f.Zone, and its changes may affect f.Name.
@@ -50,8 +52,11 @@ func (f *Filter) isTooLate(index uint64, at int64) bool {
 	return !f.Until.IsZero() && !time.Unix(0, at).Before(f.Until)
 }
 
-// matchesAuthor reports whether the attribution of a change contains f.By.
+// matchesAuthor reports whether the attribution of a change contains f.By, and f.NoRoutine allows it.
 func (f *Filter) matchesAuthor(a *record.Attribution) bool {
+	if f.NoRoutine && record.IsRoutineAuthor(a.Author) {
+		return false
+	}
 	if f.By == "" {
 		return true
 	}

@@ -242,6 +242,6 @@ func membersSentence(c change) string {
 
 // IsAutomatic reports whether an entry is routine work of the cluster. It only serves for display.
 func IsAutomatic(e *history.ChangeEntry) bool {
-	isRoutine := !e.Start && !e.Deleted && e.Event == nil
-	return isRoutine && history.IsAutomaticAuthor(e.By)
+	changesRecords := !e.Start && !e.Deleted && e.Event == nil
+	return changesRecords && history.IsAutomaticAuthor(e.By)
 }

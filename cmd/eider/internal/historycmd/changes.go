@@ -30,6 +30,7 @@ func Changes() *cli.Command {
 			"The changes of records come from the journals of the zones (`eider zone set ZONE journal=...`). It does not need a quorum.",
 			"eider changes",
 			"eider changes --all --zone example.com",
+			"eider changes --no-routine",
 			"eider changes --since 24h --by alice",
 			"eider changes --name www.example.com --since 7d",
 			"eider changes --since 2026-12-20 --zone example.com --diff"),
@@ -45,6 +46,7 @@ func Changes() *cli.Command {
 				Usage: "number `N` of changes to show; 0 for all, the default with --since",
 			},
 			option.BoolFlag("all", "include changes of settings, access and members"),
+			option.BoolFlag("no-routine", "omit DNS UPDATEs (also those of nsupdate), ends of leases and automatic PTR records"),
 			option.BoolFlag("diff", "show the removed and added records"), option.JSONFlag()),
 		parseChangeFilter, listChanges)
 }
@@ -82,6 +84,7 @@ func parseChangeFilter(c *cli.Context) (f history.Filter, err error) {
 
 	f = history.Filter{By: c.String("by"), Limit: uint32(min(c.Uint("limit"), 1<<31)), Diff: c.Bool("diff") || c.Bool("json")}
 	f.All = c.Bool("all")
+	f.NoRoutine = c.Bool("no-routine")
 	if f.Zone, err = cmdline.NameFlag(c, "zone"); err != nil {
 		return f, err
 	}
