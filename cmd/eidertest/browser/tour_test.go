@@ -298,7 +298,7 @@ func TestLongTour(t *testing.T) {
 	carol.tour("no-access", []stop{
 		{name: "overview", hash: "#/", want: "You have no access to any zone yet"},
 		{name: "zones", hash: "#/zones", want: "You have no access to any zone yet"},
-		{name: "history", hash: "#/history", want: "No changes yet"},
+		{name: "history", hash: "#/history", want: "No changes to show"},
 	})
 
 	run("acl", "add", "--zone", "zone.test", "--user", "carol", "--allow", "update", "--owner", "www.zone.test", "--type", "A,AAAA")

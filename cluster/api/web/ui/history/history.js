@@ -11,7 +11,7 @@ import { capitalize, formatClock, formatDay, formatTime, t } from '../shared/tex
 import { parseFields } from '../shared/typed.js';
 import { VIEW, typeName } from '../shared/view_records.js';
 import { loadZone as openZone } from '../shared/zone.js';
-import { commitSentence, foldAutomatic, foldSentence, keyOf, loadPage, toCommits } from './history_text.js';
+import { commitSentence, foldAutomatic, foldSentence, keyOf, loadPage, routineSwitch, toCommits } from './history_text.js';
 import { rollBack, undoChange } from './undo.js';
 
 /**
@@ -28,6 +28,7 @@ const pageSize = 50;
 
 /** The filter of the history; empty fields match everything. */
 const filters = { name: '', type: '', by: '', since: '', until: '' };
+let showsRoutine = false;
 let timer = 0;
 
 /**
@@ -39,6 +40,7 @@ export async function load(apex, find) {
   if (list.of !== apex || find) {
     const [name = '', type = ''] = find?.split(' ') ?? [];
     Object.assign(filters, { name, type, by: '', since: '', until: '' });
+    showsRoutine = Boolean(find); // the last change of a record may be a routine one
     Object.assign(list, { of: apex, entries: [], done: false });
     forgetPages();
   }
@@ -98,8 +100,9 @@ function update(read) {
   return (loading = loading.then(async () => {
     try {
       const url = currentURL();
-      const result = await read((before, limit) => loadPage(`${url}&limit=${limit || pageSize}`, before));
-      if (url === currentURL()) Object.assign(list, result, { done: true, error: '' });
+      const withRoutine = showsRoutine;
+      const result = await read((before, limit) => loadPage(`${url}&limit=${limit || pageSize}`, before, withRoutine));
+      if (url === currentURL() && withRoutine === showsRoutine) Object.assign(list, result, { done: true, error: '' });
     } catch (e) {
       isReloadQueued = false;
       list.error = /** @type {Error} */ (e).message;
@@ -282,6 +285,13 @@ function setFilter(name, value) {
   redraw();
 }
 
+/** @param {boolean} isShown */
+function showRoutine(isShown) {
+  showsRoutine = isShown;
+  forgetPages();
+  loadEntries();
+}
+
 const filter = () =>
   h(
     'div.narrow',
@@ -307,6 +317,7 @@ export const historyPage = () =>
     'section.history',
     { key: `history ${list.of}` },
     filter(),
+    routineSwitch(showsRoutine, showRoutine),
     loadError(list.error),
     days(),
     list.done &&

@@ -1,5 +1,5 @@
 // Groups the entries of the history into rows, and describes them in sentences.
-import { get } from '../shared/api.js';
+import { Failure, get } from '../shared/api.js';
 import { NO_ADDRESS, briefChange, shorten } from '../shared/change_lines.js';
 import { badge } from '../shared/components.js';
 import { displayName } from '../shared/dns.js';
@@ -37,11 +37,34 @@ export function toCommits(all) {
 export const minCommits = 8;
 const maxRequests = 10;
 
-/** Loads a page of entries, and further ones while too few get a row. @param {string} url @param {number} before 0: the newest */
-export async function loadPage(url, before) {
+/** Requests changes. A node of an older release refuses to omit routine ones. @param {string} url @param {boolean} showsRoutine */
+async function getChanges(url, showsRoutine) {
+  if (showsRoutine) return get(url);
+  return get(`${url}&no_routine=1`).catch((e) => {
+    if (e instanceof Failure && e.status === 422) return get(url);
+    throw e;
+  });
+}
+
+/** @param {boolean} checked @param {(checked: boolean) => void} onchange */
+export const routineSwitch = (checked, onchange) =>
+  h(
+    'label.check.routine',
+    { key: 'routine', title: t.routineHelp },
+    h('input', { type: 'checkbox', name: 'routine', checked, onchange: (/** @type {any} */ e) => onchange(e.target.checked) }),
+    t.showRoutine,
+  );
+
+/**
+ * Loads a page of entries, and further ones while too few get a row.
+ * @param {string} url
+ * @param {number} before 0: the newest
+ * @param {boolean} showsRoutine
+ */
+export async function loadPage(url, before, showsRoutine) {
   const page = { entries: /** @type {Entry[]} */ ([]), next: before };
   for (let i = 0; i === 0 || (i < maxRequests && page.next && toCommits(page.entries).length < minCommits); i++) {
-    const got = /** @type {API['changesPage']} */ (await get(url + (page.next ? `&before=${page.next}` : '')));
+    const got = /** @type {API['changesPage']} */ (await getChanges(url + (page.next ? `&before=${page.next}` : ''), showsRoutine));
     Object.assign(page, { entries: page.entries.concat(got.changes), next: got.next ?? 0 });
   }
   return page;

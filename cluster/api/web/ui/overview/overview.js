@@ -1,7 +1,7 @@
 // The Overview page.
 import { rightsSection } from '../account/account.js';
 import { describeStep } from '../dnssec/signing.js';
-import { commitSentence, foldAutomatic, foldSentence, keyOf, loadPage, minCommits, toCommits } from '../history/history_text.js';
+import { commitSentence, foldAutomatic, foldSentence, keyOf, loadPage, minCommits, routineSwitch, toCommits } from '../history/history_text.js';
 import { get } from '../shared/api.js';
 import { chart } from '../shared/chart.js';
 import { leader, statusHistory, isUnreachable } from '../shared/cluster_status.js';
@@ -130,15 +130,17 @@ const nodesTable = () =>
 export const nodeAddresses = (n) => (n?.witness ? t.witness : h('span.mono', null, (n?.public_addrs ?? n?.query_addrs ?? []).join(' ')));
 
 const latest = { who: '', entries: /** @type {import('../history/history_text.js').Entry[]} */ ([]), error: '' };
+let showsRoutine = false;
 
 export async function loadLatest() {
+  const withRoutine = showsRoutine;
   const who = state.session?.who;
   if (latest.who !== who) Object.assign(latest, { who, entries: [] });
-  const result = await loadPage('/eider/v1/changes?all=1&brief=1&limit=50', 0).then(
+  const result = await loadPage('/eider/v1/changes?all=1&brief=1&limit=50', 0, withRoutine).then(
     ({ entries }) => ({ entries, error: '' }),
     (e) => ({ error: e.message }),
   );
-  if (latest.who === who) Object.assign(latest, result);
+  if (latest.who === who && withRoutine === showsRoutine) Object.assign(latest, result);
   redraw();
 }
 
@@ -154,14 +156,24 @@ function latestRow(commits) {
   );
 }
 
-const changesSection = () =>
-  toCommits(latest.entries).length > 0 &&
-  h(
+/** @param {boolean} isShown */
+function showRoutine(isShown) {
+  showsRoutine = isShown;
+  loadLatest();
+}
+
+/** @param {boolean} hasNoZones otherwise the switch may reveal changes, even if there are no others */
+function changesSection(hasNoZones) {
+  const rows = foldAutomatic(toCommits(latest.entries)).slice(0, minCommits).map(latestRow);
+  if (hasNoZones && !rows.length) return false;
+  return h(
     'section',
     { key: 'latest' },
     h('h2', null, t.latest),
-    table('latest', t.latest, [t.change, t.time], foldAutomatic(toCommits(latest.entries)).slice(0, minCommits).map(latestRow)),
+    routineSwitch(showsRoutine, showRoutine),
+    rows.length > 0 && table('latest', t.latest, [t.change, t.time], rows),
   );
+}
 
 /**
  * @param {string} label
@@ -221,7 +233,7 @@ export function overviewPage() {
     problemsSection(),
     loadError(latest.error),
     isRestricted() ? rightsSection() : [hasNoZones && firstSteps(), signingSection(), charts(), nodesTable()],
-    changesSection(),
+    changesSection(hasNoZones),
     hintsSection(),
     h('p.me', null, userName(state.session?.who ?? ''), h('a.button', { href: '#/account' }, t.account)),
   );

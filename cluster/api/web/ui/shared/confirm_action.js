@@ -4,7 +4,7 @@ import { changeLines, significantLines } from './change_lines.js';
 import { formFooter, dialog, refusal } from './components.js';
 import { consequencesOf, isOutdated, overridesOf } from './consequences.js';
 import { equivalentCommand } from './controls.js';
-import { displayName } from './dns.js';
+import { displayName, withoutSerial } from './dns.js';
 import { h } from './dom.js';
 import { askBeforeClosing, dialogHasInput, keepInput } from './drafts.js';
 import { clearResult } from './last_commit.js';
@@ -157,16 +157,23 @@ async function send(mine, dry) {
   return dry && act.brief ? { ...got, diff: [] } : got;
 }
 
-/** What the dialog shows of a dry run. @param {Outcome} got */
+/** What the dialog shows of a dry run, without serials and ends of leases, which programs change. @param {Outcome} got */
 function summarize(got) {
   const diff = (got.diff ?? []).map((d) => [
     d.zone,
     d.start && d.from,
-    significantLines(d).map((line) => ({ ...line, expires: Boolean(line.expires) })),
+    significantLines(d).map((line) => ({
+      ...line,
+      rdata: line.type === 'SOA' ? withoutSerial(line.rdata ?? '') : line.rdata,
+      expires: Boolean(line.expires),
+    })),
   ]);
-  const warnings = got.warnings?.filter((w) => w.text !== got.note); // it names what stays as it is
+  const warnings = got.warnings?.filter((w) => w.text !== got.note && !isAboutSerial(w)); // the note names what stays as it is
   return JSON.stringify(diff) + consequencesOf({ ...got, warnings });
 }
+
+/** A partial preview may hide a difference. @param {Outcome} a @param {Outcome} b */
+const isSamePreview = (a, b) => summarize(a) === summarize(b) && ![a, b].some((got) => got.diff?.some((d) => d.partial));
 
 /**
  * Repeats the dry run, and reports whether its result differs from the dialog. That is unnecessary
@@ -195,11 +202,11 @@ async function previewAgain(mine) {
 
 /**
  * Applies the action, or returns null if it would not do what the dialog showed. Programs change a
- * shared zone all the time, so a rollback is repeated as long as a new preview is the same.
+ * shared zone all the time, so the action is repeated as long as a new preview is the same.
  * @param {Confirmation} mine
  */
 async function apply(mine) {
-  const seen = summarize(mine.outcome);
+  const confirmed = mine.outcome;
   for (let attempt = 1; ; attempt++) {
     try {
       if (!(await differsFromDialog(mine))) return { got: await send(mine, false) };
@@ -208,7 +215,7 @@ async function apply(mine) {
       if (!mine.act.preview || !isOutdated(e)) throw e;
     }
     if (mine.act.preview) await previewAgain(mine);
-    mine.outdated = !mine.act.restores || attempt === maxAttempts || summarize(mine.outcome) !== seen;
+    mine.outdated = attempt === maxAttempts || !mine.act.preview || !isSamePreview(confirmed, mine.outcome);
     if (!mine.ready || mine.outdated) return null;
   }
 }

@@ -518,8 +518,10 @@ export const t = {
   restore: 'Restore',
   zoneRestored: 'Zone restored.',
   partlyRestored: 'The zone was only partly restored',
-  noHistory: 'No changes yet',
-  noHistoryHow: 'Every change is listed here with its author.',
+  noHistory: 'No changes to show',
+  noHistoryHow: 'Changes are listed here with their authors.',
+  showRoutine: 'Show routine changes (DNS UPDATE, leases, automatic PTR records)',
+  routineHelp: 'All DNS UPDATE messages are routine: those of a DHCP server, and also those that a user sends with nsupdate.',
   older: 'Older changes',
 
   add: (/** @type {string} */ what) => `Add ${what}`,
