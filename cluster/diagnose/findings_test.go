@@ -458,7 +458,7 @@ var recordCases = []findingCase{
 	}},
 	{"text_altered", "typographic quotes", "change", adding(`a.z.test. 60 TXT "“x”"`)},
 	{"dhcp_name", "pc.z.test. belongs to a DHCP client", "change", besideDHCID("key:dhcp", "", "pc.z.test. 60 TXT desk")},
-	{"dhcp_name", "this SSHFP record", "change", besideDHCID("key:dhcp", "git", "pc.z.test. 60 SSHFP 1 1 "+strings.Repeat("ab", 20))},
+	{"dhcp_name", "at another name", "change", besideDHCID("key:dhcp", "git", "pc.z.test. 60 SSHFP 1 1 "+strings.Repeat("ab", 20))},
 	{"dhcp_name", "DHCP", "", besideDHCID("key:dhcp", "key:dhcp", "pc.z.test. 60 TXT desk")},
 	{"dhcp_name", "DHCP", "", besideDHCID("", "git", "pc.z.test. 60 TXT desk")},
 	{"dhcp_name", "DHCP", "", besideDHCID("key:dhcp", "", "pc.z.test. 60 AAAA 2001:db8::1")},

@@ -150,10 +150,10 @@ func addsAddressSource(_ *examination, op *record.Op) (record.Name, bool) {
 	return op.Owner, op.WritesRecords() && op.Type.IsAddressSource()
 }
 
-// addsBesideDHCID reports whether an op adds served records other than addresses at the name of a DHCP client.
+// addsBesideDHCID reports whether an op adds records other than addresses at the name of a DHCP client. That
+// includes all records of views, since they are not removed with the client's.
 func addsBesideDHCID(e *examination, op *record.Op) (record.Name, bool) {
-	isServed := !op.Type.Local() && record.Claimable(op.Type, false) // signatures go with their records
-	if !op.WritesRecords() || op.Type.Address() || !isServed {
+	if !op.WritesRecords() || op.Type.Address() || op.Type.IsSignerOutput() {
 		return "", false
 	}
 	return op.Owner, e.storedAtOwner(op, typeDHCID) != nil

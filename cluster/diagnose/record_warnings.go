@@ -206,7 +206,8 @@ const typeDHCID record.Type = 49
 // its own records, and adds them again only if the name has no others (RFC 4703 section 5.3).
 func findRecordAtDHCPName(e *examination) {
 	name := e.added.owner
-	if e.get(name, e.added.t) == nil { // the owner of an input line is only known once it is applied
+	isApplied := len(operator.ReadRRset(e.view, e.zone, name, e.added.t).Data) > 0
+	if !isApplied { // the owner of an input line is not known yet
 		return
 	}
 
@@ -216,8 +217,7 @@ func findRecordAtDHCPName(e *examination) {
 		isForeign := func(data []byte) bool { return dhcid.Excludes(ownerships.Of(e.added.t, data).Owner) }
 		if slices.ContainsFunc(e.added.records, isForeign) {
 			e.reportAdded(fmt.Sprintf("%s belongs to a DHCP client, which can lose its address at the next renewal, and not get it back "+
-				"while this %s record exists; put the record at another name, or give the client a fixed address and add that yourself",
-				name, zonefile.TypeString(e.added.t)))
+				"while this record exists; put the record at another name, or give the client a fixed address and add that yourself", name))
 		}
 	}
 }
