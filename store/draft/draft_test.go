@@ -181,6 +181,7 @@ func TestLoadWithAStaleSerialIsRefused(t *testing.T) {
 
 func TestOnlyOneChangeMayIgnoreTheSerial(t *testing.T) {
 	const added = "new.zone.test. 300 A 192.0.2.1\n"
+	many := strings.TrimPrefix(hosts(8000), fmt.Sprintf(head, 1))
 	isAbsent := record.Precondition{Kind: record.PreRRsetAbsent, Zone: apex, Owner: record.MustName("new.zone.test"), Type: record.TypeA}
 	tests := []struct {
 		rule              string
@@ -192,7 +193,7 @@ func TestOnlyOneChangeMayIgnoreTheSerial(t *testing.T) {
 		{rule: "one change", text: added, conditions: 1},
 		{rule: "no conditions", text: added, want: record.CauseSerial},
 		{rule: "the conditions do not fit", text: added, conditions: 20_000, want: record.CauseSerial},
-		{rule: "the difference does not fit", text: strings.TrimPrefix(hosts(8000), fmt.Sprintf(head, 1)), conditions: 1, want: record.CauseSerial},
+		{rule: "the difference does not fit", text: many, conditions: 1, want: record.CauseSerial},
 		{rule: "the signatures do not fit", text: added, conditions: 1, tooManySignatures: true, want: record.CauseSerial},
 	}
 	for _, test := range tests {

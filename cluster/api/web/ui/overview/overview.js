@@ -1,7 +1,16 @@
 // The Overview page.
 import { rightsSection } from '../account/account.js';
 import { describeStep } from '../dnssec/signing.js';
-import { commitSentence, foldAutomatic, foldSentence, keyOf, loadPage, minCommits, routineSwitch, toCommits } from '../history/history_text.js';
+import {
+  commitSentence,
+  foldAutomatic,
+  foldSentence,
+  keyOf,
+  loadPage,
+  minCommits,
+  routineSwitch,
+  toCommits,
+} from '../history/history_text.js';
 import { get } from '../shared/api.js';
 import { chart } from '../shared/chart.js';
 import { leader, statusHistory, isUnreachable } from '../shared/cluster_status.js';
