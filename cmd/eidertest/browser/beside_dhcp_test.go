@@ -63,7 +63,7 @@ func TestLongDialogsBesideDHCP(t *testing.T) {
 	c, token, dhcp := startClusterWithDHCP(t)
 	p := openSignedIn(t, b, c.Nodes[0], token)
 	const home, history = "#/zones/zone.test.", "#/zones/zone.test./history"
-	run := func(line string) string { return runEider(p.T, c, strings.Fields(line)...) }
+	run := func(line string) string { return runEider(p.T, c, strings.Fields(line+" -n 0")...) } // the node of the page
 	step := func(name, hash string, f func()) {
 		p.step(name, hash, func() {
 			f()
@@ -137,6 +137,22 @@ func TestLongDialogsBesideDHCP(t *testing.T) {
 		p.click("Back")
 	})
 
+	step("a partial preview may hide a difference", home, func() {
+		eval[any](p, `{
+			const realFetch = window.fetch;
+			window.fetch = async (path, init) => {
+				const response = await realFetch(path, init);
+				if (!String(path).includes('dry_run')) return response;
+				return new Response((await response.text()).replace('"diff":[{', '"diff":[{"partial":true,'), response);
+			};
+		} null`)
+		p.previewImport("merge", "hidden 60 A 192.0.2.15\n")
+		p.waitForText("too large to preview")
+		p.submitAfterRenewal(dhcp)
+		p.waitForText("Check the new preview")
+		p.waitServed(c.Nodes, "hidden.zone.test.")
+	})
+
 	step("rollback", history, func() {
 		run("record add oops.zone.test A 192.0.2.66")
 		p.openEntry(1, "added oops")
@@ -163,6 +179,7 @@ func TestLongDialogsBesideDHCP(t *testing.T) {
 		p.click("Clone zone")
 		p.typeInto("dialog [name=name]", "copy.test\n")
 		p.submitAfterRenewal(dhcp)
+		p.wait(`document.querySelector('h1').innerText.includes('copy.test')`)
 		p.waitServed(c.Nodes, "www.copy.test.", "192.0.2.80")
 	})
 

@@ -158,6 +158,7 @@ func TestLongUndoAndRestore(t *testing.T) {
 	p.step("the preview of a rollback names what it leaves alone", history, func() {
 		record("add --owner dhcp --expires 1s gone.zone.test A 192.0.2.29")
 		p.waitServed(c.Nodes, "gone.zone.test.")
+		p.clickSelector("[name=routine]")
 		p.openEntry(1, "removed gone A 192.0.2.29")
 		record("add oops.zone.test A 192.0.2.66")
 		record("add --owner dhcp --expires 1h pc1.zone.test A 192.0.2.31")
