@@ -54,6 +54,7 @@ func (w *Watch) watchLoadedRecords(change, commit int) {
 		}
 
 		op = record.ReplaceOp(load.Owner, set.Owner, set.Type, set.TTL, set.Data...)
+		e.locate(&op)
 		e.additions = additionCounts{} // the op has the whole RRset
 		for k := range checks {
 			if checks[k].places&ofRecords == 0 {
