@@ -122,7 +122,8 @@ func (r *Replacer) skipEndedLeases(file *File, current *draft.Content, generated
 			phrase.ListFirst(skipped, maxListed, ", "))
 	}
 	if len(unmarked) > 0 {
-		r.Warnf("these new records do not get the lease or owner with which the file marks them: %s",
+		r.Warnf("these new records do not get the lease or owner with which the file marks them: %s; "+
+			"they are permanent, and a DHCP server cannot update them until you remove them",
 			phrase.ListFirst(unmarked, maxListed, ", "))
 	}
 }
