@@ -53,6 +53,16 @@ func TestRead(t *testing.T) {
 			"a missing semicolon at the end", "options { }; zone a",
 			`ERROR DIR/named.conf:1:14: unexpected end of file: missing ";" after the "zone" statement`,
 		},
+		{"unterminated string", "key \"a {\n};", `ERROR DIR/named.conf:1:5: unterminated quoted string`},
+		{
+			"a string that spans lines", "managed-keys { . initial-key 257 3 8 \"AwEA\n\tAaz/\"; };\nlogging { };",
+			"~1 `managed-keys` in the configuration is ignored\n~3 `logging` in the configuration is ignored\n",
+		},
+		{"a hidden version", "options { version none; };", "~1 `version` in options is ignored\n"},
+		{
+			"recursive-only false", `options { response-policy { zone "a"; } recursive-only false; };`,
+			"!1 `response-policy` in options has no equivalent access rule; denied to all clients: query\n",
+		},
 		{"unterminated block", "options {\n", `ERROR DIR/named.conf:2:1: unexpected end of file: missing "}"`},
 		{
 			"a view after one that matches all clients", `view "in" { }; view "out" { };`,

@@ -27,7 +27,7 @@ const supportedNames = `options directory recursion type file zone view include 
 	disable-empty-zone empty-server empty-contact minimal-responses minimal-any auth-nxdomain answer-cookie
 	cookie-algorithm cookie-secret send-cookie nocookie-udp-size require-server-cookie keep-response-order
 	message-compression no-case-compress glue-cache transfer-format transfer-message-size provide-ixfr request-ixfr
-	request-expire request-nsid try-tcp-refresh notify-delay notify-defer version hostname server-id reuseport
+	request-expire request-nsid try-tcp-refresh notify-delay notify-defer reuseport
 	root-key-sentinel match-mapped-addresses automatic-interface-scan geoip-directory suppress-initial-notify
 	zero-no-soa-ttl zero-no-soa-ttl-cache nsec3-test-zone random-device dscp tkey-domain tkey-dhkey has-old-clients
 	fake-iquery multiple-cnames rfc2308-type1 treat-cr-as-space host-statistics use-id-pool use-ixfr maintain-ixfr-base
@@ -79,7 +79,7 @@ var unrestrictiveNames = map[string]string{
 	hintLoad:   `database`,
 	hint.Order: `rrset-order sortlist`,
 
-	"":                            "send-report-channel log-report-channel",
+	"":                            "send-report-channel log-report-channel version hostname server-id",
 	"primaries are tried in turn": "multi-master",
 	"`eider zone replace ZONE FILE`, which applies the difference": "ixfr-from-differences",
 	"`eider zone set ZONE notify=ADDR`":                            "notify-to-soa notify-cfg",
@@ -139,7 +139,8 @@ func (r *reader) hasEffect(s *statement) bool {
 	case "plugin":
 		return !r.skipAddressFilter(s)
 	case "response-policy": // by default, it only affects recursive queries
-		return strings.Contains(strings.ToLower(statementText(s))+" ", "recursive-only no ")
+		return isNo(argumentOf(s.words, "recursive-only")) ||
+			slices.ContainsFunc(s.block(), func(zone statement) bool { return isNo(argumentOf(zone.words, "recursive-only")) })
 	case "recursion":
 		if !off {
 			r.plan.Difference(s.at, hintResolver, "`recursion` is ignored: Eider is authoritative only")
@@ -169,6 +170,8 @@ func isYes(text string) bool {
 	}
 	return false
 }
+
+func isNo(text string) bool { return slices.Contains([]string{"no", "false", "0"}, strings.ToLower(text)) }
 
 // isAny and isNone report whether a list is just `any`, or empty or just `none`.
 func (r *reader) isAny(s *statement) bool { return isOnly(s.block(), "any") }

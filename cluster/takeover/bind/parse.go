@@ -240,8 +240,8 @@ func (p *parser) newline() {
 	p.lineStart = p.pos
 }
 
-// quoted parses a quoted string. A backslash escapes the next byte. As in named, the backslash is only
-// removed before a quotation mark, so that names keep escapes such as \047.
+// quoted parses a quoted string, which may span lines. A backslash escapes the next byte. As in named, it is
+// only removed before a quotation mark, so that names keep escapes such as \047.
 func (p *parser) quoted() (string, error) {
 	line := p.line
 	column := p.pos - p.lineStart + 1
@@ -253,7 +253,9 @@ func (p *parser) quoted() (string, error) {
 			p.pos++
 			return string(b), nil
 		case c == '\n':
-			return "", p.errorAt(line, column, "unterminated quoted string")
+			b = append(b, c)
+			p.line++
+			p.lineStart = p.pos + 1
 		case c == '\\' && p.pos+1 < len(p.text) && p.text[p.pos+1] != '\n':
 			p.pos++
 			if p.text[p.pos] != '"' {

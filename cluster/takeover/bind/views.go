@@ -85,7 +85,7 @@ func (r *reader) readAllViews(all []statement, views []*statement, global *scope
 // allowsRecursion reports whether a view resolves names for its clients.
 func allowsRecursion(in *scope) bool {
 	allow := in.find("allow-recursion")
-	return !slices.Contains([]string{"no", "false", "0"}, in.value("recursion")) && (allow == nil || !isOnly(allow.block(), "none"))
+	return !isNo(in.value("recursion")) && (allow == nil || !isOnly(allow.block(), "none"))
 }
 
 const hintSeparateViews = "separate the views by `match-clients` in a copy of the configuration; or import one with `--view NAME`, " +

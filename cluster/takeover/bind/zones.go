@@ -348,7 +348,7 @@ func (r *reader) addSettings(z *plan.Zone, in *scope) {
 func (r *reader) notifySetting(z *plan.Zone, in *scope) string {
 	mode := in.value("notify")
 	isPrimaryOnly := mode == "primary-only" || mode == "master-only"
-	if slices.Contains([]string{"no", "false", "0"}, mode) || (isPrimaryOnly && z.Secondary()) {
+	if isNo(mode) || (isPrimaryOnly && z.Secondary()) {
 		return "off"
 	}
 

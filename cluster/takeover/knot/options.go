@@ -56,7 +56,7 @@ var sectionOptions = plan.NewOptionTable(`server zone template acl key remote re
 	}, nil)
 
 // serverOptions are the options of the server section.
-var serverOptions = plan.NewOptionTable(`automatic-acl comment version rundir user pidfile udp-workers tcp-workers
+var serverOptions = plan.NewOptionTable(`automatic-acl comment rundir user pidfile udp-workers tcp-workers
 	background-workers async-start tcp-idle-timeout tcp-io-timeout tcp-remote-io-timeout tcp-reuseport tcp-fastopen
 	quic-max-clients quic-outbuf-max-size quic-idle-close-timeout tls-io-timeout remote-pool-limit remote-pool-timeout
 	remote-retry-delay socket-affinity edns-client-subnet dbus-event dbus-init-delay ca-file tls-ca
@@ -73,7 +73,7 @@ var serverOptions = plan.NewOptionTable(`automatic-acl comment version rundir us
 		"`query_tls_loc` of each node in the configuration":   "listen-tls",
 		"`query_cert_file` of each node in the configuration": "cert-file",
 		"`query_key_file` of each node in the configuration":  "key-file",
-		"": "identity nsid",
+		"": "identity nsid version",
 	}, nil)
 
 // checkGlobalOptions checks the sections and server options, and sets r.closed.

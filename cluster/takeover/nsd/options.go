@@ -26,7 +26,7 @@ var zoneOptions = plan.NewOptionTable(`name zonefile request-xfr provide-xfr all
 	}, nil)
 
 // serverOptions are the attributes of the server section.
-var serverOptions = plan.NewOptionTable(`zonesdir zonelistfile hide-version hide-identity minimal-responses refuse-any
+var serverOptions = plan.NewOptionTable(`zonesdir zonelistfile minimal-responses refuse-any
 	drop-updates confine-to-zone answer-cookie reuseport ip-transparent ip-freebind debug-mode database
 	difffile chroot username pidfile xfrdfile xfrdir zonefiles-check zonefiles-write xfrd-reload-timeout server-count
 	cpu-affinity xfrd-cpu-affinity use-systemd reload-config send-buffer-size receive-buffer-size tcp-mss
@@ -44,7 +44,7 @@ var serverOptions = plan.NewOptionTable(`zonesdir zonelistfile hide-version hide
 			"cookie-staging-secret",
 		"the system's CA certificates": "tls-cert-bundle",
 		hint.SetProxy:                  "proxy-protocol-port allow-proxy",
-		"":                             "identity version nsid",
+		"":                             "identity version nsid hide-version hide-identity",
 	}, plan.OptionTable{
 		"tls-auth-port": plan.Supported, // only admits clients by certificate
 		"tls-auth-xfr-only": plan.Restrictive(access.Transfer,
