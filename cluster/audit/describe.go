@@ -187,6 +187,9 @@ func clientFlags(r *access.Rule, nameFlag func(flag, name string) string) (flags
 	for _, p := range r.Prefixes {
 		flags = append(flags, "--prefix", p.String())
 	}
+	for _, key := range r.ExceptKeys {
+		flags = append(flags, nameFlag("--except-key", key.String()))
+	}
 	if r.TLS {
 		flags = append(flags, "--tls")
 	}

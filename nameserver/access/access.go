@@ -292,6 +292,9 @@ type Rule struct {
 
 	// Members extends a rule for transfers of catalogs to the zones that they list.
 	Members bool
+
+	// ExceptKeys are keys, in lower case, to whose messages a rule with only Prefixes does not apply.
+	ExceptKeys []record.Name
 }
 
 // MaxRuleList is the maximum number of prefixes of a rule, and also of types.
@@ -331,6 +334,9 @@ func (r *Rule) Check() error {
 	case r.Allow&Update == 0 && (r.Match != MatchAny || len(r.Types) > 0):
 		return fmt.Errorf("owners and types are only possible for updates; %s always applies to whole zones",
 			strings.Join(r.Allow.Names(), ","))
+	case len(r.ExceptKeys) > 0 && (r.principalCount() > 0 || r.Allow&Query != 0):
+		return fmt.Errorf("--except-key needs a rule that has only prefixes, and does not allow queries; " +
+			"for example --prefix 10.0.0.2 --except-key outside --allow transfer")
 	case r.Hidden && r.Allow != Query:
 		return fmt.Errorf("a rule with --hidden can only allow queries; for example --allow query --hidden")
 	case r.Own && r.principalCount() == 0:
@@ -391,7 +397,7 @@ func (r *Rule) matchesPrincipal(client Client) bool {
 		return r.hasZoneOf(TokenHost(client.Token))
 	}
 
-	matchesKey := r.Key == "" || r.Key == client.Key
+	matchesKey := (r.Key == "" || r.Key == client.Key) && !slices.Contains(r.ExceptKeys, client.Key)
 	return r.Token == client.Token && r.Person == client.Person && matchesKey
 }
 

@@ -322,6 +322,8 @@ func ruleLevel(value []byte) uint16 {
 	switch err := json.Unmarshal(value, &r); {
 	case err != nil:
 		return 0
+	case len(r.ExceptKeys) > 0:
+		return record.ExceptKeysLevel
 	case r.Narrow:
 		return record.NarrowReadLevel
 	case r.Members:

@@ -39,6 +39,8 @@ type ruleJSON struct {
 
 	Narrow  bool `json:"narrow,omitempty"`  // needs record.NarrowReadLevel
 	Members bool `json:"members,omitempty"` // needs record.CatalogFeedLevel
+
+	ExceptKeys []string `json:"except_keys,omitempty"` // needs record.ExceptKeysLevel
 }
 
 // JSONType returns the type that MarshalJSON encodes, for the OpenAPI document.
@@ -46,7 +48,7 @@ func (Rule) JSONType() reflect.Type { return reflect.TypeFor[ruleJSON]() }
 
 // MarshalJSON returns the format that UnmarshalJSON parses.
 func (r Rule) MarshalJSON() ([]byte, error) {
-	for _, name := range append([]record.Name{r.Zone, r.Key, r.Owner}, r.Zones...) {
+	for _, name := range slices.Concat([]record.Name{r.Zone, r.Key, r.Owner}, r.Zones, r.ExceptKeys) {
 		if name != "" && !name.Valid() { // its text would be empty, and the rule would allow more
 			return nil, fmt.Errorf("the name %q is not in wire format; use record.ParseName", string(name))
 		}
@@ -79,6 +81,9 @@ func (r Rule) MarshalJSON() ([]byte, error) {
 	}
 	if r.Key != "" {
 		j.Key = r.Key.String()
+	}
+	for _, key := range r.ExceptKeys {
+		j.ExceptKeys = append(j.ExceptKeys, key.String())
 	}
 	for _, t := range r.Types {
 		j.Types = append(j.Types, t.String())
@@ -129,6 +134,14 @@ func (r *Rule) UnmarshalJSON(b []byte) error {
 			return inMember("key", fmt.Errorf("key: %w", err))
 		}
 		r.Key = r.Key.Lower()
+	}
+
+	for _, s := range j.ExceptKeys {
+		key, err := record.ParseName(s)
+		if err != nil {
+			return inMember("except_keys", fmt.Errorf("except_keys: %w", err))
+		}
+		r.ExceptKeys = append(r.ExceptKeys, key.Lower())
 	}
 
 	for _, s := range j.Allow {

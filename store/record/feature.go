@@ -62,6 +62,7 @@ var features = []struct {
 	{Level12, "upgrades that do not wait for members that have never started"},
 	{Level13, "the history of DS records (dnssec ds-seen), name servers that count as secondaries, and lasting holds of catalogs"},
 	{Level14, "guards on removals that ignore the leases of a DHCP server"},
+	{Level14, "access rules for addresses that do not apply to some keys (acl add --except-key)"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

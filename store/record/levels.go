@@ -215,3 +215,9 @@ const (
 	// the parent zone, and ZoneDelegation all their key tags and their TTL.
 	DSHistoryLevel = Level13
 )
+
+// Features of level 14.
+const (
+	// ExceptKeysLevel is the feature level of access rules that do not apply to some keys.
+	ExceptKeysLevel = Level14
+)

@@ -50,6 +50,9 @@ func ruleClient(r *access.Rule) string {
 	if len(r.Prefixes) > 0 {
 		who += " at " + joinAs(r.Prefixes, netip.Prefix.String)
 	}
+	if len(r.ExceptKeys) > 0 {
+		who += " (except with the key " + joinAs(r.ExceptKeys, record.Name.WithoutDot) + ")"
+	}
 	return who
 }
 

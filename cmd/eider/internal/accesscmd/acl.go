@@ -135,6 +135,14 @@ func parseRule(c *cli.Context) (r access.Rule, err error) {
 		r.Key = r.Key.Lower()
 	}
 
+	for _, text := range cmdline.SplitLists(c.StringSlice("except-key")) {
+		key, err := record.ParseName(text)
+		if err != nil {
+			return r, fmt.Errorf("--except-key: %w", err)
+		}
+		r.ExceptKeys = append(r.ExceptKeys, key.Lower())
+	}
+
 	r.Token = c.String("token")
 	r.Person = c.String("user")
 	r.Group = c.String("group")

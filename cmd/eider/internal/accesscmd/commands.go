@@ -150,6 +150,7 @@ func ACL() *cli.Command {
 					Name:  "prefix",
 					Usage: "source `PREFIX` of the message, for example 192.0.2.0/24, or an address; repeatable",
 				},
+				&cli.StringSliceFlag{Name: "except-key", Usage: "with --prefix only: `NAME` of a key to which the rule does not apply"},
 				option.BoolFlag("tls", "require an encrypted connection"),
 				&cli.StringSliceFlag{Name: "allow", Usage: "allowed `OPERATION`: update, transfer, notify or query; comma-separated"},
 				option.BoolFlag("hidden", "answer denied clients from the parent zone instead of refusing their queries"),

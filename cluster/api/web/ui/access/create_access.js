@@ -110,11 +110,11 @@ async function buildRequest() {
   if (form.kind === 'people') return userRequest();
   if (form.kind !== 'rules') return [`/eider/v1/${form.kind}`, { ...f, at: undefined, error: undefined }];
   const zones = f.everyZone ? ['*'] : splitList(f.zone);
-  const { tls, hidden, view, replace_ptr, narrow, members } = form.edited ?? {}; // the form has no fields for these
+  const { tls, hidden, view, replace_ptr, narrow, members, except_keys } = form.edited ?? {}; // the form has no fields for these
   return [
     form.edited ? rulePath(form.edited) : '/eider/v1/rules',
     {
-      ...{ tls, hidden, view, replace_ptr, narrow, members },
+      ...{ tls, hidden, view, replace_ptr, narrow, members, except_keys },
       ...(zones.length > 1 ? { zones } : { zone: zones[0] }),
       ...subjectField(f.who),
       allow: f.allow.split(','),

@@ -208,6 +208,7 @@ export const t = {
 
   inViews: 'in views',
   inView: (/** @type {string} */ view) => `view ${view}`,
+  exceptKeys: (/** @type {string} */ keys) => `not with key ${keys}`,
   forWhom: 'View',
   everybody: 'all clients',
   allViews: 'All views',
