@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/zoneload"
@@ -29,19 +28,11 @@ type dryRun struct{ empty *store.View }
 
 // newDryRun returns a state with the feature level of the cluster and the views of the plan.
 func (t *Importer) newDryRun(ctx context.Context) (r *dryRun, err error) {
-	level := uint16(cluster.FeatureLevel)
-	if t.Node != nil {
-		if level, err = t.Node.FeatureLevel(ctx); err != nil {
-			return nil, err
-		}
-	}
-	if level < t.Plan.Level {
-		t.blocker = fmt.Errorf("%s need feature level %d, and the cluster is at %d; "+
-			"upgrade all nodes, then run `eider cluster upgrade finish`",
-			t.Plan.LevelFor, t.Plan.Level, max(level, 1))
+	if t.level < t.Plan.Level {
+		t.blocker = levelError(t.Plan.LevelFor, t.Plan.Level, t.level)
 	}
 
-	state := apply.NewEmptyPreviewAt(level)
+	state := apply.NewEmptyPreviewAt(t.level)
 	if err := defineViews(ctx, state, t.Plan.Views); err != nil { // records of a view require the view
 		return nil, err
 	}

@@ -218,7 +218,7 @@ func (t *Importer) follow(ctx context.Context) error {
 		if task.keys != nil && (task.isLoaded || task.completesSigning) { // the old server may have newer records under a lower serial
 			change.Ops = append(change.Ops, secondary.OwnSerials(task.zone.Apex))
 		}
-		if t.marksZones {
+		if t.level >= record.MigratedLevel {
 			change.Pre = append(change.Pre, neverFollowed(task.zone.Apex))
 			change.Ops = append(change.Ops, MarkMigrated(task.zone.Apex, t.Follow))
 		}

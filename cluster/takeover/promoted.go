@@ -54,7 +54,7 @@ func (t *Importer) findPromoted(ctx context.Context) map[*task]bool {
 // in follow protects them.
 func (t *Importer) findMarked(ctx context.Context, primaries []*task) map[*task]bool {
 	marked := make(map[*task]bool)
-	if !t.marksZones {
+	if t.level < record.MigratedLevel {
 		return marked
 	}
 

@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -33,13 +34,14 @@ func (t *Importer) planRules(existing []access.Rule) error {
 		return slices.Contains(task.zone.Settings, "catalog="+record.CatalogConsumer)
 	})
 	limit := record.MaxCredentials
-	if t.isBelowLevel {
+	if t.level < record.CredentialsLevel {
 		limit = record.MaxAccess
 	}
 
 	p, err := t.buildRules(existing, ruleOptions{room: min(manyRules, limit-len(existing))})
 	if errors.Is(err, errTooManyRules) {
-		p, err = t.buildRules(existing, ruleOptions{room: limit - len(existing), everyZone: !consumer, lists: !t.isBelowLevel})
+		lists := t.level >= record.CredentialsLevel
+		p, err = t.buildRules(existing, ruleOptions{room: limit - len(existing), everyZone: !consumer, lists: lists})
 		skipped := slices.IndexFunc(t.Plan.Remarks, func(r plan.Remark) bool { return r.Zone != "" })
 		if err == nil && skipped >= 0 && slices.ContainsFunc(p.rules, func(r access.Rule) bool { return r.Zone == access.EveryZone }) {
 			t.Plan.NotImported(t.Plan.Remarks[skipped].At, "check `eider acl list` before loading a skipped zone",
@@ -57,17 +59,18 @@ func (t *Importer) planRules(existing []access.Rule) error {
 			"after the import, %d of at most %d access rules are in use", n, limit)
 	}
 
-	// The first rule with a view decides a transfer, and a key takes precedence over an address.
-	byKey := slices.DeleteFunc(slices.Clone(p.rules), func(r access.Rule) bool { return !selectsViewByKey(r) })
-	t.rules = append(byKey, slices.DeleteFunc(p.rules, selectsViewByKey)...)
+	exceptsKeys := func(r access.Rule) bool { return len(r.ExceptKeys) > 0 }
+	if t.level < record.ExceptKeysLevel && slices.ContainsFunc(p.rules, exceptsKeys) {
+		t.blocker = cmp.Or(t.blocker, levelError("views that keys select", record.ExceptKeysLevel, t.level))
+	}
+
+	t.rules = p.rules
 	t.existingRules = p.existing
 	for i := range t.keys {
 		t.keys[i].skippedRules = p.skipped[t.keys[i].key.Name]
 	}
 	return err
 }
-
-func selectsViewByKey(r access.Rule) bool { return r.Key != "" && r.View != "" }
 
 // reportMissingRules names the rules of the old server that existing zones lack. They may be new, an earlier
 // run may have skipped them because of a conflicting key, or an operator may have removed them.
@@ -96,7 +99,7 @@ func (t *Importer) reportMissingRules(existing []access.Rule) {
 }
 
 func (t *Importer) mergeAdvice() string {
-	if t.isBelowLevel {
+	if t.level < record.CredentialsLevel {
 		return "after `eider cluster upgrade finish`, the limit is higher and a rule can list many zones"
 	}
 	return "zones with the same permissions share a rule, so use the same TSIG keys for all"
@@ -205,8 +208,7 @@ func (t *Importer) buildRules(existing []access.Rule, o ruleOptions) (p rulePlan
 			r.Zone = t.tasks[i].zone.Apex.Lower()
 			_, coversEveryZone := inCluster[zoneRule{access.EveryZone, id}]
 			isSharedByAll := zoneCount[id] == len(t.tasks)+len(t.otherZones) && len(t.tasks) > 1
-			mayBeShared := o.everyZone && !selectsViewByKey(r) // the rules of a zone would take precedence
-			if coversEveryZone || (isSharedByAll && mayBeShared) {
+			if coversEveryZone || (isSharedByAll && o.everyZone) {
 				r.Zone = access.EveryZone
 			}
 
@@ -337,7 +339,10 @@ func coversPrincipals(a, b *access.Rule) bool {
 
 // covers reports whether rule a grants every permission that rule b grants.
 func covers(a, b *access.Rule) bool {
-	coversKey := a.Key == "" || a.Key == b.Key
+	isKeyOfB := func(key record.Name) bool {
+		return b.Key == key || (b.Key == "" && !slices.Contains(b.ExceptKeys, key))
+	}
+	coversKey := (a.Key == "" || a.Key == b.Key) && !slices.ContainsFunc(a.ExceptKeys, isKeyOfB)
 	coversTransport := !a.TLS || b.TLS
 	coversCredentials := coversKey && coversPrincipals(a, b) && coversTransport
 	coversOwners := !a.Own || b.Own
@@ -356,6 +361,19 @@ func covers(a, b *access.Rule) bool {
 		return !slices.ContainsFunc(a.Prefixes, func(q netip.Prefix) bool { return q.Bits() <= p.Bits() && q.Contains(p.Addr()) })
 	}
 	return len(b.Prefixes) > 0 && !slices.ContainsFunc(b.Prefixes, isOutside)
+}
+
+// reportTransferQueries adds a remark if a rule for transfers opens a restricted zone to further queries.
+func (t *Importer) reportTransferQueries(z *plan.Zone) {
+	queries := slices.DeleteFunc(slices.Clone(z.Rules), func(r access.Rule) bool { return r.Allow != access.Query })
+	opensQueries := func(transfer access.Rule) bool {
+		query := access.Rule{Allow: access.Query, Key: transfer.Key, Prefixes: transfer.Prefixes}
+		return transfer.Allow == access.Transfer && !slices.ContainsFunc(queries, func(r access.Rule) bool { return covers(&r, &query) })
+	}
+
+	if len(queries) > 0 && slices.ContainsFunc(z.Rules, opensQueries) {
+		t.Plan.ZoneRemark(z, access.Query, plan.Remark{Code: "transfer_queries", What: "clients that may transfer a zone may also query it"})
+	}
 }
 
 // everyZoneText formats r as a rule for every zone.
@@ -377,6 +395,7 @@ type ruleKey struct {
 	match                    access.Match
 	prefixes                 *netip.Prefix
 	types                    *record.Type
+	exceptKeys               *record.Name
 	prefixCount, typeCount   int
 }
 
@@ -402,6 +421,7 @@ func (t *Importer) ruleID(r *access.Rule) int {
 		prefixCount: len(r.Prefixes),
 		types:       unsafe.SliceData(r.Types),
 		typeCount:   len(r.Types),
+		exceptKeys:  unsafe.SliceData(r.ExceptKeys),
 	}
 	if id, ok := t.ruleKeys[key]; ok {
 		return id

@@ -69,7 +69,10 @@ func TestSharedRules(t *testing.T) {
 				p.Remarks[0].Lost = false
 			}
 
-			importer := Importer{Plan: p, otherZones: map[record.Name]bool{}, Open: true, isBelowLevel: tt.isBelowLevel}
+			importer := Importer{Plan: p, otherZones: map[record.Name]bool{}, Open: true, level: record.LatestLevel()}
+			if tt.isBelowLevel {
+				importer.level = record.CredentialsLevel - 1
+			}
 			for i := range p.Zones {
 				importer.tasks = append(importer.tasks, task{zone: &p.Zones[i], exists: p.Zones[i].Apex.String() == tt.other})
 			}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/phrase"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // maxShown is the maximum length of a list in Show. WriteJSON has no limit.
@@ -255,10 +257,11 @@ func showList(w io.Writer, title string, lines []string) {
 	}
 }
 
-// remarkGroup stands for remarks that differ only in their location.
+// remarkGroup stands for remarks that differ only in their location and their zone.
 type remarkGroup struct {
-	plan.Remark     // the first of them
-	more        int // number of the others
+	plan.Remark // the first of them
+	places      map[plan.Location]bool
+	zones       map[string]bool
 }
 
 // groupRemarks returns the groups in the order of their first remarks.
@@ -268,17 +271,38 @@ func groupRemarks(remarks []plan.Remark) []*remarkGroup {
 	for _, r := range remarks {
 		key := r
 		key.At = plan.Location{}
-		if g := index[key]; g != nil {
-			g.more++
-			continue
+		key.Concerns = ""
+		if index[key] == nil {
+			index[key] = &remarkGroup{Remark: r, places: map[plan.Location]bool{}, zones: map[string]bool{}}
+			groups = append(groups, index[key])
 		}
-		index[key] = &remarkGroup{Remark: r}
-		groups = append(groups, index[key])
+		index[key].places[r.At] = true
+		index[key].zones[r.Concerns] = true
+	}
+
+	for _, g := range groups {
+		g.Remark = withZoneNames(g.Remark, slices.Sorted(maps.Keys(g.zones)))
 	}
 	return groups
 }
 
-// showRemarks writes the remarks and groups those that differ only in their location.
+// withZoneNames returns a remark whose texts name its operations, and the zones that it concerns.
+func withZoneNames(r plan.Remark, zones []string) plan.Remark {
+	if r.Concerns == "" {
+		return r
+	}
+
+	list := phrase.ListFirst(zones, maxShown, " ")
+	if len(zones) > maxShown {
+		list += "; --json lists all"
+	} else {
+		r.Instead = strings.ReplaceAll(r.Instead, "ZONES", suggest.Word(strings.Join(zones, ",")))
+	}
+	r.What += fmt.Sprintf(" (%s: %s)", r.Operations, list)
+	return r
+}
+
+// showRemarks writes the remarks and groups those that differ only in their location and their zone.
 func (t *Importer) showRemarks(w io.Writer) {
 	groups := groupRemarks(t.Plan.Remarks)
 	for _, lost := range [2]bool{true, false} {
@@ -296,8 +320,8 @@ func (t *Importer) showRemarks(w io.Writer) {
 			}
 			n++
 			text := fmt.Sprintf("%s: %s", g.At, g.What)
-			if g.more > 0 {
-				text = fmt.Sprintf("%s and %s: %s", g.At, operator.Count(g.more, "more place"), g.What)
+			if more := len(g.places) - 1; more > 0 {
+				text = fmt.Sprintf("%s and %s: %s", g.At, operator.Count(more, "more place"), g.What)
 			}
 			if lines[g.Instead] == nil {
 				order = append(order, g.Instead)
@@ -406,7 +430,7 @@ func (t *Importer) WriteJSON(w io.Writer) error {
 	}
 
 	for _, r := range t.Plan.Remarks {
-		if err := enc.Encode(map[string]any{"remark": r}); err != nil {
+		if err := enc.Encode(map[string]any{"remark": withZoneNames(r, []string{r.Concerns})}); err != nil {
 			return err
 		}
 	}

@@ -49,8 +49,7 @@ type Importer struct {
 	rules         []access.Rule        // to add
 	existingRules int                  // number of planned rules that exist already
 	otherZones    map[record.Name]bool // zones of the cluster that are not in the plan, in lower case
-	isBelowLevel  bool                 // the cluster has not reached record.CredentialsLevel
-	marksZones    bool                 // it has reached record.MigratedLevel
+	level         uint16               // the feature level of the cluster
 	blocker       error                // unmet prerequisite
 
 	ruleKeys map[ruleKey]int
@@ -139,11 +138,11 @@ func (t *Importer) Prepare(ctx context.Context) error {
 }
 
 // readCluster returns the zones of the cluster, by their apex in lower case, and its access rules.
-// It also sets t.keys and the fields that depend on the feature level. Without a node, the cluster
-// counts as empty.
+// It also sets t.keys and t.level. Without a node, the cluster counts as empty.
 func (t *Importer) readCluster(ctx context.Context) (map[record.Name]client.ZoneInfo, []access.Rule, error) {
 	zones := make(map[record.Name]client.ZoneInfo)
 	if t.Node == nil {
+		t.level = record.LatestLevel()
 		for i := range t.Plan.Keys {
 			t.keys = append(t.keys, keyTask{key: &t.Plan.Keys[i]})
 		}
@@ -167,10 +166,14 @@ func (t *Importer) readCluster(ctx context.Context) (map[record.Name]client.Zone
 		return nil, nil, err
 	}
 
-	level, err := t.Node.FeatureLevel(ctx)
-	t.isBelowLevel = level < record.CredentialsLevel
-	t.marksZones = level >= record.MigratedLevel
+	t.level, err = t.Node.FeatureLevel(ctx)
 	return zones, rules, err
+}
+
+// levelError returns the blocker for features that the cluster lacks at its level.
+func levelError(features string, required, level uint16) error {
+	return fmt.Errorf("%s need feature level %d, and the cluster is at %d; upgrade all nodes, then run `eider cluster upgrade finish`",
+		features, required, max(level, 1))
 }
 
 // createTasks creates a task for each zone of the plan, and sets t.otherZones to the existing zones
@@ -202,6 +205,14 @@ func (t *Importer) reportDifferences(task *task) {
 		return
 	}
 
+	t.reportTransferQueries(task.zone)
+	if len(t.Plan.Views) > 0 && !slices.Contains(task.zone.Settings, "notify=off") {
+		t.Plan.ZoneRemark(task.zone, access.Notify, plan.Remark{
+			Code: "notify_shared", Instead: "`eider zone set ZONE notify=only:ADDR,ADDR`, to choose the servers",
+			What: "NOTIFY goes to the secondaries of all views, also of one with `notify no`; " +
+				"an address that a name server has only in a view gets it once an access rule lets it transfer the zone",
+		})
+	}
 	if task.zone.Secondary() && !task.exists {
 		t.Plan.Difference(task.zone.At, "add the nodes to `allow-transfer` and `also-notify`, or their equivalents, on the primaries",
 			"each node transfers secondary zones from its own address and serves them after the first transfer; "+

@@ -69,15 +69,21 @@ func (v *mergedZone) text(ctx context.Context) ([]byte, error) {
 	signed := v.Keys != nil && !v.Unsigned
 	presigned := base.hasSignatures && !v.Unsigned && !signed
 
+	versions := make([]*zoneData, len(v.InViews))
+	for i, in := range v.InViews {
+		if versions[i], err = loadZoneData(ctx, in.Zone, v.lenient); err != nil {
+			return nil, fmt.Errorf("in view %s: %w", in.View, err)
+		}
+	}
+	if v.Private && !signed && !presigned {
+		base.keepNameServers(v.Apex.Lower(), versions)
+	}
+
 	var viewText []byte
 	serial := base.serial
 	serials := map[uint32]bool{base.serial: true}
-	for _, in := range v.original.InViews {
-		other, err := loadZoneData(ctx, in.Zone, v.lenient)
-		if err != nil {
-			return nil, fmt.Errorf("in view %s: %w", in.View, err)
-		}
-
+	for i, in := range v.InViews {
+		other := versions[i]
 		d := viewDiff{view: in.View, presigned: presigned, soaDiffers: !bytes.Equal(record.WithSerial(other.soa, base.serial), base.soa)}
 		d.losesSignatures = other.hasSignatures && !in.Zone.Unsigned && !base.hasSignatures
 		serials[other.serial] = true
@@ -171,6 +177,34 @@ func parseZoneData(z *plan.Zone, path string, text []byte, lenient bool) (*zoneD
 	return c, err
 }
 
+// keepNameServers reduces c to the SOA and NS records of its apex, and those addresses of the name
+// servers that all versions share.
+func (c *zoneData) keepNameServers(apex record.Name, versions []*zoneData) {
+	servers := c.rrset(apex, record.TypeNS)
+	isRemoved := func(owner record.Name, t record.Type) bool {
+		if t == record.TypeSOA || (t == record.TypeNS && owner == apex) {
+			return false
+		}
+
+		set := c.rrset(owner, t)
+		differs := func(other *zoneData) bool { return !set.SameData(other.rrset(owner, t)) }
+		return !t.Address() || !record.HasRData(record.TypeNS, servers.Data, []byte(owner)) || slices.ContainsFunc(versions, differs)
+	}
+
+	c.records = slices.DeleteFunc(c.records, func(rr zonefile.RR) bool { return isRemoved(rr.Owner.Lower(), rr.Type) })
+	for owner, sets := range c.names {
+		c.names[owner] = slices.DeleteFunc(slices.Clone(sets), func(set record.RRset) bool { return isRemoved(owner, set.Type) })
+	}
+}
+
+// rrset returns an RRset of a name in lower case, which is empty if it does not exist.
+func (c *zoneData) rrset(owner record.Name, t record.Type) *record.RRset {
+	if at := slices.IndexFunc(c.names[owner], func(set record.RRset) bool { return set.Type == t }); at >= 0 {
+		return &c.names[owner][at]
+	}
+	return &record.RRset{}
+}
+
 // viewRecords returns the records that turn c into other for the clients of a view. In a signed
 // zone, a name must have the same types in all views.
 func (c *zoneData) viewRecords(other *zoneData, d *viewDiff, signed bool) (out []zonefile.RR) {
@@ -212,7 +246,12 @@ func (t *Importer) reportViews(task *task) {
 	task.Records += len(task.merged.deferred)
 	for _, d := range task.merged.diffs {
 		at := task.zone.At
+		getsDefaults := (d.presigned && d.records > 0) || d.typesDiffer > 0
 		switch {
+		case getsDefaults && task.zone.Private:
+			task.err = fmt.Errorf("it is signed, so clients of view %s would get records that only another view has; "+
+				"use --unsigned if no client validates it, or `--view NAME` into a separate cluster", d.view)
+			return
 		case d.presigned && d.records > 0:
 			t.Plan.NotImported(at,
 				"provide the keys, so that the cluster signs the zone; or remove the DS record from the parent zone and use --unsigned",

@@ -40,16 +40,11 @@ func (t *Importer) compareViews(ctx context.Context) error {
 		return nil
 	}
 	var existing []zoneconfig.CountedView
-	if t.Node != nil {
-		level, err := t.Node.FeatureLevel(ctx)
-		if err != nil {
-			return err
-		}
-		if level < record.ViewsLevel {
-			t.blocker = fmt.Errorf("views need feature level %d, and the cluster is at %d; "+
-				"upgrade all nodes, then run `eider cluster upgrade finish`",
-				record.ViewsLevel, max(level, 1))
-		} else if existing, err = client.RouteViews.Call(ctx, t.Node, nil, client.NoBody{}); err != nil {
+	if t.level < record.ViewsLevel {
+		t.blocker = levelError("views", record.ViewsLevel, t.level)
+	} else if t.Node != nil {
+		var err error
+		if existing, err = client.RouteViews.Call(ctx, t.Node, nil, client.NoBody{}); err != nil {
 			return err
 		}
 	}

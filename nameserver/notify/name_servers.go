@@ -169,7 +169,7 @@ func furtherNames(view View, zone record.Zone, soa []byte) (names []record.Name)
 
 	for it := ns.Data(); it.Next() && len(names) < MaxTargets; {
 		name := record.Name(it.RData()).Lower()
-		isFurther := name != record.Root && len(localAddresses(view, name)) == 0
+		isFurther := name != record.Root && len(localAddresses(view, name)) == 0 && len(viewRecords(view, name)) == 0
 		if name.Equal(mname) && name != record.Root {
 			isFurther = view.ZoneSetting(zone.Apex, record.ZoneSecondary) == nil
 		}
@@ -186,9 +186,13 @@ func (s *Sender) mayContact(addr netip.Addr, rules []*access.Rule) bool {
 		return false
 	}
 
-	covers := func(p netip.Prefix) bool { return p.Contains(addr) }
 	isPublic := s.options.IsPublic != nil && s.options.IsPublic(addr)
-	return isPublic || slices.ContainsFunc(rules, func(r *access.Rule) bool { return slices.ContainsFunc(r.Prefixes, covers) })
+	return isPublic || hasPrefixFor(rules, addr)
+}
+
+func hasPrefixFor(rules []*access.Rule, addr netip.Addr) bool {
+	covers := func(p netip.Prefix) bool { return p.Contains(addr) }
+	return slices.ContainsFunc(rules, func(r *access.Rule) bool { return slices.ContainsFunc(r.Prefixes, covers) })
 }
 
 // awaitedLookup is a changed zone for which a lookup may still find recipients.

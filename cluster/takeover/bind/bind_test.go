@@ -125,7 +125,8 @@ func TestRead(t *testing.T) {
 			"server 192.0.2.2 { keys b; };" + keys +
 				`masters up { 192.0.2.1 key a; 192.0.2.2; }; options { allow-transfer { none; }; }; ` +
 				`zone s { type slave; masters { up; }; };`,
-			"s. . primaries=192.0.2.1%a,192.0.2.2%b\n",
+			"s. . primaries=192.0.2.1%a,192.0.2.2%b\n" +
+				"~4 NOTIFY messages to name servers are not signed with the keys of `server` statements\n",
 		},
 		{
 			"catalog consumer",
@@ -157,7 +158,8 @@ func TestRead(t *testing.T) {
 			"a key for all servers in a network",
 			"server 192.0.2.0/24 { keys b; }; server 192.0.2.1 { keys a; };" + keys +
 				`options { allow-transfer { none; }; }; zone s { type slave; masters { 192.0.2.1; 192.0.2.2; }; };`,
-			"s. . primaries=192.0.2.1%a,192.0.2.2%b\n",
+			"s. . primaries=192.0.2.1%a,192.0.2.2%b\n" +
+				"~4 NOTIFY messages to name servers are not signed with the keys of `server` statements\n",
 		},
 		{
 			"a primary with a missing key is skipped",
@@ -330,7 +332,7 @@ view office [10.0.0.0/8]
 		{
 			"clients with recursion see the zones of the default view",
 			"options { allow-transfer { none; }; };" + view("office", office) + view("world", "", "a"),
-			"a. a.world\nview office [10.0.0.0/8]\n",
+			"a. a.world\nview office [10.0.0.0/8]\n~2 clients of view \"office\" may query the public zones that they had to resolve\n",
 		},
 		{
 			"the first view wins, not the longest prefix",
@@ -358,10 +360,12 @@ view office [10.0.0.0/8]
 		{
 			"allow-query per view",
 			options + view("office", office, "a allow-query { 10.1/16; };") + view("guests", "match-clients { 11/8; };", "a"),
-			`a. a.guests
+			`a. a.office
   @office a.office
+  @guests a.guests
   --prefix 10.1.0.0/16 --prefix 11.0.0.0/8 --allow query
 view office [10.0.0.0/8]
+view guests [11.0.0.0/8]
 `,
 		},
 		{
@@ -382,7 +386,9 @@ view inner []
   --key b. --prefix 0.0.0.0/5 --prefix 8.0.0.0/7 --prefix 11.0.0.0/8 --prefix 12.0.0.0/6 --prefix 16.0.0.0/4` +
 				` --prefix 32.0.0.0/3 --prefix 64.0.0.0/2 --prefix 128.0.0.0/1 --prefix ::/0 --allow transfer
 view office [10.0.0.0/8]
-!5 key a. selects view "office" from any address; Eider selects views by address only
+~5 the address of a query selects its view, and no key takes access away
+!5 key a. selects view "office" from any address; for queries, Eider selects views by address only
+~6 the address of a query selects its view, and no key takes access away
 `,
 		},
 		{
@@ -466,11 +472,14 @@ func TestViewsByASNumber(t *testing.T) {
 		ignore []string
 		want   string
 	}{
-		{nil, `a. world
+		{nil, `a. de
   @de de
+  @world world
   --prefix 255.255.255.255/32 --allow query
 view de []
+view world []
 !1 no address selects view "de"; its records are imported, but no client sees them
+!1 no address selects view "world"; its records are imported, but no client sees them
 !1 "geoip asnum AS64496" is unsupported and allows no client
 `},
 		{[]string{"geoip"}, `a. world

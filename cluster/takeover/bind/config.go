@@ -60,11 +60,10 @@ type reader struct {
 	acls         map[string]*statement
 	lists        map[string]*statement // primaries and remote-servers statements
 	tls          map[string][]statement
-	policies     map[string][]statement   // dnssec-policy statements
-	templates    map[string]*statement    // zone templates
-	peers        []peer                   // server statements with a key
-	rules        map[string][]access.Rule // cache, by operation and list
-	rulesByKey   map[ruleKey][]access.Rule
+	policies     map[string][]statement // dnssec-policy statements
+	templates    map[string]*statement  // zone templates
+	peers        []peer                 // server statements with a key
+	rules        map[any]cachedRules    // by a ruleKey, or the text of an operation and a list
 	catalogZones map[record.Name]statement
 	refusedKeys  map[record.Name]bool // keys that grant no access, in lower case
 
@@ -104,8 +103,7 @@ func newReader(o plan.Options) *reader {
 		tls:          map[string][]statement{},
 		policies:     map[string][]statement{},
 		templates:    map[string]*statement{},
-		rules:        map[string][]access.Rule{},
-		rulesByKey:   map[ruleKey][]access.Rule{},
+		rules:        map[any]cachedRules{},
 		catalogZones: map[record.Name]statement{},
 		refusedKeys:  map[record.Name]bool{},
 	}

@@ -22,6 +22,11 @@ type keyUsage struct {
 // that do not match the view. Requests with an unknown key are refused, as they were before. enter
 // computes r.viewClients; it runs again after the removal.
 func (r *reader) refuseUselessKeys(all []statement, view *statement, enter func()) {
+	if r.merged { // other views may need the key, so the rules except it
+		enter()
+		return
+	}
+
 	n := keyUsage{r.acls, map[string]bool{}, map[record.Name]bool{}, map[record.Name]bool{}, map[record.Name]bool{}}
 	for i := range all {
 		switch s := &all[i]; s.name() {

@@ -47,25 +47,38 @@ func (r *reader) allow(s *statement, op access.Operation, clients clientFilter) 
 		return nil
 	}
 
-	key := ruleKey{s, op, clients.text} // most zones share the statement
-	if rules, ok := r.rulesByKey[key]; ok {
+	build := func() []access.Rule {
+		rules := r.buildRules(s, plan.MatchBoth(clients.list, r.elements(s)), op)
+		for i := range rules {
+			rules[i].TLS = secure
+		}
 		return rules
 	}
 
-	var b strings.Builder
-	fmt.Fprintln(&b, op, secure, clients.text)
-	writeBlock(&b, s.block())
-	if rules, ok := r.rules[b.String()]; ok {
-		r.rulesByKey[key] = rules
-		return rules
+	return r.cached(ruleKey{s, op, clients.text}, func() []access.Rule { // most zones share the statement
+		var b strings.Builder
+		fmt.Fprintln(&b, op, secure, clients.text)
+		writeBlock(&b, s.block())
+		return r.cached(b.String(), build)
+	})
+}
+
+// cachedRules are the rules for a list, and the remarks about it.
+type cachedRules struct {
+	rules   []access.Rule
+	remarks []plan.Remark
+}
+
+// cached calls build once for each key. Later calls repeat its remarks, since they concern each zone.
+func (r *reader) cached(key any, build func() []access.Rule) []access.Rule {
+	if c, ok := r.rules[key]; ok {
+		r.plan.Remarks = append(r.plan.Remarks, c.remarks...)
+		return c.rules
 	}
 
-	rules := r.buildRules(s, plan.MatchBoth(clients.list, r.elements(s)), op)
-	for i := range rules {
-		rules[i].TLS = secure
-	}
-	r.rules[b.String()] = rules
-	r.rulesByKey[key] = rules
+	earlier := len(r.plan.Remarks)
+	rules := build()
+	r.rules[key] = cachedRules{rules, slices.Clone(r.plan.Remarks[earlier:])}
 	return rules
 }
 
@@ -79,7 +92,18 @@ type ruleKey struct {
 
 func (r *reader) buildRules(s *statement, list []plan.Match, op access.Operation) []access.Rule {
 	rules, _, err := plan.Rules(list, op)
-	if err != nil {
+	dependsOnKey := err != nil || len(plan.KeysThatExtendAccess(r.viewClients.list)) > 0
+	if r.merged && op == access.Query && dependsOnKey {
+		r.plan.Remarks = append(r.plan.Remarks, plan.Remark{
+			At: s.at, Code: "view_by_key", Instead: "`eider view set NAME PREFIX`, with the addresses of the clients that sign queries",
+			What: "the address of a query selects its view, and no key takes access away",
+		})
+	}
+
+	switch {
+	case err != nil && r.merged:
+		return plan.RulesExceptKeys(list, op)
+	case err != nil:
 		r.plan.NotImported(s.at, "`eider acl add` for the clients to allow", "%s: %v; unsigned requests from these clients are denied",
 			s.name(), err)
 	}

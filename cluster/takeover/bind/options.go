@@ -171,7 +171,9 @@ func isYes(text string) bool {
 	return false
 }
 
-func isNo(text string) bool { return slices.Contains([]string{"no", "false", "0"}, strings.ToLower(text)) }
+func isNo(text string) bool {
+	return slices.Contains([]string{"no", "false", "0"}, strings.ToLower(text))
+}
 
 // isAny and isNone report whether a list is just `any`, or empty or just `none`.
 func (r *reader) isAny(s *statement) bool { return isOnly(s.block(), "any") }
@@ -188,7 +190,7 @@ func isOnly(block []statement, word string) bool {
 func (r *reader) reportSource(at plan.Location, name, section string) {
 	switch name {
 	case "source", "source-v6", "transfer-source", "transfer-source-v6", "notify-source", "notify-source-v6":
-		remark := plan.Remark{At: at, What: "`" + name + "` in " + section + " is ignored", Instead: hint.SourceAddrs}
+		remark := plan.Remark{At: at, Code: "difference", What: "`" + name + "` in " + section + " is ignored", Instead: hint.SourceAddrs}
 		if !slices.Contains(r.plan.Remarks, remark) { // many zones may share a list
 			r.plan.Remarks = append(r.plan.Remarks, remark)
 		}

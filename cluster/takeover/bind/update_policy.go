@@ -16,12 +16,14 @@ import (
 // the zone.
 func (r *reader) updateRules(apex record.Name, in *scope) []access.Rule {
 	policy := in.statements["update-policy"]
+	list := in.find("allow-update")
+	if policy == nil && list == nil {
+		return nil
+	}
+
 	_, clients := r.queryClients(in, r.zoneClients(apex, in, queryOptions, updateOptions))
 	if policy == nil {
-		if s := in.find("allow-update"); s != nil {
-			return r.allow(s, access.Update, clients)
-		}
-		return nil
+		return r.allow(list, access.Update, clients)
 	}
 
 	if !policy.hasBlock() {

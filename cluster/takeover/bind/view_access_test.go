@@ -116,9 +116,48 @@ func TestKeySelectsTheDefaultRecordsFromAnAddressInAView(t *testing.T) {
 
 	text := planText(t, conf, plan.Options{})
 
-	assert.Contains(t, text, "  --key a. --prefix 10.0.0.7/32 --view public --allow transfer\n")
-	assert.Contains(t, text, "  --prefix 10.0.0.7/32 --view office --allow transfer\n")
-	assert.Contains(t, text, "view public []\n")
+	assert.Contains(t, text, "  --key a. --prefix 10.0.0.7/32 --allow transfer\n")
+	assert.Contains(t, text, "  --prefix 10.0.0.7/32 --except-key a. --view office --allow transfer\n")
+}
+
+func TestKeyOfAnotherViewGetsNoInsideZone(t *testing.T) {
+	const inside = `zone "z.test" { type master; file "inner"; allow-transfer { 10.0.0.7; }; };`
+	for name, conf := range map[string]string{
+		"match-clients denies it": keys + `view office { match-clients { !key a; 10/8; }; ` + inside + ` }; view public { };`,
+		"only that view defines it": `view public { match-clients { key a; }; ` + keys + ` };
+			view office { match-clients { 10/8; }; ` + inside + ` };`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			assert.Regexp(t, `--prefix 10\.0\.0\.7/32 --except-key a\..* --allow transfer`, planText(t, conf, plan.Options{}))
+		})
+	}
+}
+
+func TestRecursionDoesNotOpenTheZoneOfAnOffice(t *testing.T) {
+	text := planText(t, `
+		view guest { match-clients { 192.0.2.0/24; }; recursion yes; };
+		view corp { match-clients { 10.0.0.0/8; }; zone "z.test" { type master; file "z"; }; };`, plan.Options{})
+
+	assert.Contains(t, text, "z.test. z\n  --prefix 10.0.0.0/8 --allow query --hidden\n")
+}
+
+func TestNameServersGetNotifyIfAnyViewNotifiesThem(t *testing.T) {
+	const conf = `options { allow-transfer { none; }; };
+		view office { match-clients { 10/8; }; zone "z.test" { type master; file "inner"; %s }; };
+		view public { zone "z.test" { type master; file "z"; %s }; };`
+	const explicit = "notify explicit; also-notify { 192.0.2.7; };"
+	tests := []struct{ name, office, public, want string }{
+		{name: "only the office notifies", public: "notify no;"},
+		{name: "only the public view notifies", office: "notify no;"},
+		{name: "no view notifies", office: "notify no;", public: "notify no;", want: " notify=off"},
+		{name: "a list and name servers", public: explicit, want: " notify=192.0.2.7"},
+		{name: "only a list", office: explicit, public: "notify no;", want: " notify=only:192.0.2.7"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			assert.Contains(t, planText(t, fmt.Sprintf(conf, tt.office, tt.public), plan.Options{}), "z.test. z"+tt.want+"\n")
+		})
+	}
 }
 
 func TestPrivateDefaultRecordsStayHiddenFromOtherViews(t *testing.T) {

@@ -76,7 +76,7 @@ func (r *reader) readAllViews(all []statement, views []*statement, global *scope
 		}
 		for _, key := range plan.KeysThatExtendAccess(sub.viewClients.list) {
 			sub.plan.NotImported(v.at, "`eider view set NAME PREFIX`, with the addresses of these clients",
-				"key %s selects view %q from any address; Eider selects views by address only", key, o.View)
+				"key %s selects view %q from any address; for queries, Eider selects views by address only", key, o.View)
 		}
 	}
 	return r.plan.Merge(parts)
@@ -114,6 +114,10 @@ func (r *reader) computeViewClients(global *scope, views []*statement, view *sta
 		r.viewClients = r.viewClients.and("not "+statementText(s), []plan.Match{{Not: true, List: r.elements(s)}, {}})
 	}
 
+	if r.merged {
+		r.denyKeysOf(views)
+	}
+
 	for _, v := range views {
 		in := newScope(v.block(), nil)
 		clients, _ := r.splitRegions(in.find("match-clients"))
@@ -141,6 +145,18 @@ func (r *reader) computeViewClients(global *scope, views []*statement, view *sta
 			return
 		default:
 			return
+		}
+	}
+}
+
+// denyKeysOf removes the keys that only other views define from r.viewClients. The cluster knows them in all views.
+func (r *reader) denyKeysOf(views []*statement) {
+	for _, v := range views {
+		for _, s := range v.block() {
+			key, err := record.ParseName(s.text(1))
+			if s.name() == "key" && err == nil && !r.plan.HasKey(key) {
+				r.viewClients = r.viewClients.and("not key "+key.String(), []plan.Match{{Not: true, Key: key.Lower()}, {}})
+			}
 		}
 	}
 }
@@ -214,13 +230,8 @@ func (r *reader) queryClients(in *scope, clients clientFilter) (*statement, clie
 // queryRules returns the rules for queries, or nil if all clients may query the zone.
 func (r *reader) queryRules(in *scope, clients clientFilter) []access.Rule {
 	s, clients := r.queryClients(in, clients)
-	if rules, ok := r.rules["query "+clients.text]; ok {
-		return rules
-	}
 	if s == nil {
 		s = &statement{at: r.viewAt, words: []word{{text: "match-clients"}}}
 	}
-	rules := r.buildRules(s, clients.list, access.Query)
-	r.rules["query "+clients.text] = rules
-	return rules
+	return r.cached("query "+clients.text, func() []access.Rule { return r.buildRules(s, clients.list, access.Query) })
 }

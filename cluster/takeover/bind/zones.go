@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // addZone adds a zone statement to the plan.
@@ -44,7 +45,9 @@ func (r *reader) addZone(s *statement, parent *scope) error {
 	switch kind {
 	case "primary", "master":
 		if plan.LocalZone(apex) {
-			r.plan.Difference(s.at, hintLoad, "local zones of resolvers, such as localhost and 127.in-addr.arpa, are skipped")
+			r.plan.ZoneRemark(&z, access.Query|access.Transfer, plan.Remark{
+				Code: "zone_local", What: "local zones of resolvers are skipped", Instead: hintLoad,
+			})
 			return nil
 		}
 		if !r.setContent(&z, in) {
@@ -93,15 +96,27 @@ func (r *reader) withTemplate(s *statement) (block []statement, ok bool) {
 
 // addRules adds the access rules of a zone.
 func (r *reader) addRules(z *plan.Zone, in *scope) {
+	// add also names the zone and the operation in the remarks that build adds.
+	add := func(op access.Operation, build func() []access.Rule) {
+		earlier := len(r.plan.Remarks)
+		z.Rules = append(z.Rules, build()...)
+
+		remarks := slices.Clone(r.plan.Remarks[earlier:])
+		r.plan.Remarks = r.plan.Remarks[:earlier]
+		for _, remark := range remarks {
+			r.plan.ZoneRemark(z, op, remark)
+		}
+	}
+
 	if !z.Secondary() {
-		z.Rules = append(z.Rules, r.updateRules(z.Apex, in)...)
+		add(access.Update, func() []access.Rule { return r.updateRules(z.Apex, in) })
 	}
 
 	servers := r.zoneClients(z.Apex, in, queryOptions, transferOptions)
-	z.Rules = append(z.Rules, r.transferRules(z, in, servers)...)
-	z.Rules = append(z.Rules, r.queryRules(in, r.zoneClients(z.Apex, in, queryOptions))...)
+	add(access.Transfer, func() []access.Rule { return r.transferRules(in, servers) })
+	add(access.Query, func() []access.Rule { return r.queryRules(in, r.zoneClients(z.Apex, in, queryOptions)) })
 	if n := in.find("allow-notify"); n != nil && z.Secondary() {
-		z.Rules = append(z.Rules, r.allow(n, access.Notify, servers)...)
+		add(access.Notify, func() []access.Rule { return r.allow(n, access.Notify, servers) })
 	}
 }
 
@@ -332,8 +347,17 @@ func (r *reader) formatPrimaries(at plan.Location, list []remote) (texts []strin
 
 // addSettings converts the NOTIFY targets and the serial policy.
 func (r *reader) addSettings(z *plan.Zone, in *scope) {
-	if targets := r.notifySetting(z, in); targets != "" {
+	targets := r.notifySetting(z, in)
+	if targets != "" {
 		z.Settings = append(z.Settings, "notify="+targets)
+	}
+
+	notifiesNameServers := targets != "off" && !strings.HasPrefix(targets, "only:")
+	if notifiesNameServers && len(r.peers) > 0 {
+		r.plan.ZoneRemark(z, access.Notify, plan.Remark{
+			Code: "notify_unsigned", Instead: "ADDR%KEY in notify= of `eider zone set`",
+			What: "NOTIFY messages to name servers are not signed with the keys of `server` statements",
+		})
 	}
 
 	switch in.value("serial-update-method") {
@@ -378,18 +402,18 @@ func (r *reader) notifyTargets(also *statement) string {
 }
 
 // transferRules returns the rules for outgoing zone transfers.
-func (r *reader) transferRules(z *plan.Zone, in *scope, clients clientFilter) []access.Rule {
+func (r *reader) transferRules(in *scope, clients clientFilter) []access.Rule {
 	if s := in.find("allow-transfer"); s != nil {
 		return r.allow(s, access.Transfer, clients)
 	}
+
 	also := in.find("also-notify")
 	if also == nil {
-		r.plan.Difference(z.At, "`eider acl add --zone '*' --prefix ADDR --allow transfer` for each secondary",
-			"without `allow-transfer`, BIND before 9.20 allows transfers to all clients; Eider allows none")
+		r.reportClosedTransfers("allows none")
 		return nil
 	}
-	r.plan.Difference(z.At, "`eider acl add --zone '*' --prefix ADDR --allow transfer` for other secondaries",
-		"without `allow-transfer`, BIND before 9.20 allows transfers to all clients; Eider only allows those in `also-notify`")
+	r.reportClosedTransfers("only allows those in `also-notify`")
+
 	var list []plan.Match
 	for _, m := range r.remotes(also, 0) {
 		addr, _, _ := strings.Cut(m.addr, "@")
@@ -398,6 +422,26 @@ func (r *reader) transferRules(z *plan.Zone, in *scope, clients clientFilter) []
 		}
 	}
 	return r.buildRules(also, plan.MatchBoth(clients.list, list), access.Transfer)
+}
+
+// reportClosedTransfers adds the remark for a zone without allow-transfer. plan.Plan.Merge completes its command.
+func (r *reader) reportClosedTransfers(outcome string) {
+	remark := plan.Remark{
+		Code:    "transfers_closed",
+		What:    "without `allow-transfer`, BIND before 9.20 allows transfers to all clients; Eider " + outcome,
+		Instead: "`eider acl add --zone '*' --prefix ADDR --allow transfer` for each secondary",
+	}
+
+	if r.View != "" {
+		command := "eider acl add --zone ZONES --prefix ADDR --allow transfer"
+		for _, key := range plan.DeniedKeys(r.viewClients.list) {
+			command += " --except-key " + suggest.Word(key.String())
+		}
+		remark.What = fmt.Sprintf("in view %q %s", r.View, remark.What)
+		remark.Instead = "`" + command + "` for each secondary of that view; " +
+			"if a key selects the view, add --key KEY in place of any --except-key"
+	}
+	r.plan.Remarks = append(r.plan.Remarks, remark)
 }
 
 // nzdProgram converts BIND's database of added zones to text.

@@ -212,12 +212,41 @@ func Rules(list []Match, op access.Operation) (rules []access.Rule, everyone boo
 	return rules, everyone, err
 }
 
+// RulesExceptKeys is like Rules for a list for which that returns ErrKeyDenied. The rules for unsigned
+// requests except the denied keys, unless op is access.Query.
+func RulesExceptKeys(list []Match, op access.Operation) []access.Rule {
+	unsigned := UnsignedClients(list)
+	if op == access.Query && unsigned.Equal(AllAddresses) {
+		return nil
+	}
+
+	rule := access.Rule{Allow: op}
+	if op != access.Query {
+		rule.ExceptKeys = DeniedKeys(list)
+	}
+
+	rules := withPrefixes(rule, unsigned)
+	for _, key := range collectKeys(list, nil, 0) {
+		signed := allowedFrom(list, key, 0).certain
+		if slices.Contains(rule.ExceptKeys, key) || !contains(unsigned, signed) {
+			rules = append(rules, rulesForSet(signed, key, op)...)
+		}
+	}
+	return rules
+}
+
+// DeniedKeys returns the keys that list denies from addresses where it allows unsigned requests.
+func DeniedKeys(list []Match) []record.Name {
+	unsigned := UnsignedClients(list)
+	isAllowed := func(key record.Name) bool { return contains(allowedFrom(list, key, 0).certain, unsigned) }
+	return slices.DeleteFunc(collectKeys(list, nil, 0), isAllowed)
+}
+
 // OpenToLoopback removes the rules for queries of each zone if they exclude only loopback addresses, as
 // after a view for the resolver of the old host. With such rules, a public zone would count as private.
 func (p *Plan) OpenToLoopback() {
 	isQueryRule := func(r access.Rule) bool { return r.Allow == access.Query }
 
-	isReported := false
 	for i := range p.Zones {
 		z := &p.Zones[i]
 		excluded := AllAddresses
@@ -231,10 +260,9 @@ func (p *Plan) OpenToLoopback() {
 		}
 
 		z.Rules = slices.DeleteFunc(slices.Clone(z.Rules), isQueryRule)
-		if !isReported {
-			p.Difference(z.At, "", "zones that all other clients may query, such as %s, are also open to loopback addresses", z.Apex)
-			isReported = true
-		}
+		p.ZoneRemark(z, access.Query, Remark{
+			Code: "open_to_loopback", What: "zones that all other clients may query are also open to loopback addresses",
+		})
 	}
 }
 

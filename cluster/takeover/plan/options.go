@@ -112,6 +112,7 @@ func (p *Plan) CheckOption(at Location, table OptionTable, name, section string)
 // Zone.Closed.
 func (p *Plan) CloseZones(at Location, ops access.Operation, instead, why string, a ...any) access.Operation {
 	p.NotImported(at, instead, why+"; denied to all clients: %s", append(a, strings.Join(ops.Names(), ", "))...)
+	p.Remarks[len(p.Remarks)-1].Code = "zones_closed"
 	return ops
 }
 

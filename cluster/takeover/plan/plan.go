@@ -35,10 +35,12 @@
 package plan
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"go4.org/netipx"
 
@@ -125,6 +127,9 @@ type Zone struct {
 	Closed access.Operation
 	// InViews are the versions of the zone in other views.
 	InViews []InView
+	// Private means that no view of the zone serves the Internet. InViews then has all versions, and
+	// an unsigned zone has only the default records that it needs to exist.
+	Private bool
 	// LostClients are the addresses that may get a version from the old server that is not imported. It is
 	// nil if there is no such version.
 	LostClients *netipx.IPSet
@@ -175,30 +180,54 @@ type Key struct {
 
 // Remark describes something that is not imported or that behaves differently in Eider.
 type Remark struct {
-	At      Location `json:"at"`
-	What    string   `json:"what"`
-	Instead string   `json:"instead,omitempty"` // the closest equivalent, or a remedy
+	At Location `json:"at"`
+	// Code is the kind of the remark, and stays the same in later releases. docs/reference/imports.md lists the codes.
+	Code    string `json:"code"`
+	What    string `json:"what"`
+	Instead string `json:"instead,omitempty"` // the closest equivalent, or a remedy; ZONES stands for Concerns
 	// Lost means that a zone, key or permission is not imported, so the operator must act before
 	// shutting down the old server.
 	Lost bool `json:"lost,omitempty"`
 	// Zone is the name of the skipped zone, if any.
 	Zone string `json:"zone,omitempty"`
+
+	// Concerns is the name of a zone in which clients notice the difference, and Operations lists the
+	// operations in which they do, with commas. What names neither, so that zones can share a line of the report.
+	Concerns   string `json:"concerns,omitempty"`
+	Operations string `json:"operations,omitempty"`
 }
 
 // Difference adds a remark about a difference in behavior.
 func (p *Plan) Difference(at Location, instead, what string, a ...any) {
-	p.Remarks = append(p.Remarks, Remark{At: at, What: fmt.Sprintf(what, a...), Instead: instead})
+	p.Remarks = append(p.Remarks, Remark{At: at, Code: "difference", What: fmt.Sprintf(what, a...), Instead: instead})
 }
 
 // NotImported adds a remark about something that is not imported.
 func (p *Plan) NotImported(at Location, instead, what string, a ...any) {
-	p.Remarks = append(p.Remarks, Remark{At: at, What: fmt.Sprintf(what, a...), Instead: instead, Lost: true})
+	p.Remarks = append(p.Remarks, Remark{At: at, Code: "not_imported", What: fmt.Sprintf(what, a...), Instead: instead, Lost: true})
 }
 
 // SkipZone adds a remark about a zone that is not imported.
 func (p *Plan) SkipZone(at Location, zone, instead, why string, a ...any) {
-	p.Remarks = append(p.Remarks,
-		Remark{At: at, Zone: zone, What: "zone " + zone + ": " + fmt.Sprintf(why, a...), Instead: instead, Lost: true})
+	what := "zone " + zone + ": " + fmt.Sprintf(why, a...)
+	p.Remarks = append(p.Remarks, Remark{At: at, Code: "zone_skipped", Zone: zone, What: what, Instead: instead, Lost: true})
+}
+
+// ZoneRemark adds a remark about operations in a zone. Without a location, it gets that of the zone.
+func (p *Plan) ZoneRemark(z *Zone, ops access.Operation, r Remark) {
+	r.At = cmp.Or(r.At, z.At)
+	r.Concerns = z.Apex.String()
+	r.Operations = strings.Join(ops.Names(), ",")
+	p.Remarks = append(p.Remarks, r)
+}
+
+// CloseUpdates removes the selected rules for updates from a zone, and adds a remark if there are any.
+func (p *Plan) CloseUpdates(z *Zone, selects func(access.Rule) bool, instead, why string) {
+	isClosed := func(r access.Rule) bool { return r.Allow == access.Update && selects(r) }
+	if slices.ContainsFunc(z.Rules, isClosed) {
+		z.Rules = slices.DeleteFunc(slices.Clone(z.Rules), isClosed)
+		p.ZoneRemark(z, access.Update, Remark{Code: "updates_closed", What: why, Instead: instead, Lost: true})
+	}
 }
 
 // Add adds a zone. For a duplicate, it only adds a remark.

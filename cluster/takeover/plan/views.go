@@ -60,29 +60,21 @@ type InView struct {
 	Zone *Zone
 }
 
-// Merge adds the plans of all views to p. The view with the most clients becomes the default; the
+// Merge adds the plans of all views to p. The view that serves the Internet becomes the default; the
 // versions of zones in other views go to Zone.InViews.
 func (p *Plan) Merge(views []View) error {
-	m := merger{p: p, views: views, names: make([]string, len(views)), queryRuleCache: map[string][]access.Rule{}, reported: map[int]bool{}}
-	for i := range views {
-		if i == 0 || compareSize(views[i].Clients, views[m.defaultView].Clients) >= 0 {
-			m.defaultView = i
-		}
+	m := merger{p: p, views: views, configured: len(views), queryRuleCache: map[string][]access.Rule{}, reported: map[int]bool{}}
+	m.defaultView = slices.IndexFunc(views, View.servesInternet)
+	if m.defaultView < 0 {
+		m.defaultView = len(views)
+		m.views = append(slices.Clip(views), viewOfOthers(views))
 	}
+	m.names = make([]string, len(m.views))
 
 	if err := m.assignClients(); err != nil {
 		return err
 	}
 	m.mergeKeys()
-
-	for i := range views {
-		p.RequireLevel(views[i].Level, views[i].LevelFor)
-		for _, r := range views[i].Remarks {
-			if !slices.Contains(p.Remarks, r) && !slices.ContainsFunc(p.Keys, func(k Key) bool { return r == RefusedKeyRemark(k.Name) }) {
-				p.Remarks = append(p.Remarks, r)
-			}
-		}
-	}
 
 	p.Listens = views[0].Listens
 	p.AcceptsKerberos = views[0].AcceptsKerberos // global, so equal in all views
@@ -90,6 +82,7 @@ func (p *Plan) Merge(views []View) error {
 	if err := m.mergeZones(); err != nil {
 		return err
 	}
+	m.mergeRemarks()
 
 	if n := len(p.Views); n > record.MaxViews {
 		return fmt.Errorf("found %d views, but the limit is %d; import some into separate clusters with --view NAME", n, record.MaxViews)
@@ -97,10 +90,61 @@ func (p *Plan) Merge(views []View) error {
 	return nil
 }
 
+// servesInternet reports whether a view has most of all addresses. At most one view does.
+func (v View) servesInternet() bool {
+	return compareSize(v.Clients, Addresses(netip.MustParsePrefix("0.0.0.0/1"), netip.MustParsePrefix("::/0"))) > 0
+}
+
+// viewOfOthers returns a view without zones for the addresses that no view has.
+func viewOfOthers(views []View) View {
+	others := View{Plan: &Plan{}, At: views[0].At, Name: "others", Clients: AllAddresses}
+	for i := range views {
+		others.Clients = subtract(others.Clients, views[i].Clients)
+	}
+	return others
+}
+
+// mergeRemarks adds the remarks of all views, and their feature levels. Call it after mergeZones.
+func (m *merger) mergeRemarks() {
+	isAdded := map[Remark]bool{}
+	for i, v := range m.views {
+		m.p.RequireLevel(v.Level, v.LevelFor)
+		for _, r := range v.Remarks {
+			if r.Code == "transfers_closed" {
+				r.Instead = m.adviceInView(r, i)
+			}
+			if !isAdded[r] {
+				isAdded[r] = true
+				m.p.Remarks = append(m.p.Remarks, r)
+			}
+		}
+	}
+}
+
+// adviceInView adapts the advice for the secondaries of a view to the place of its version of the zone.
+func (m *merger) adviceInView(r Remark, view int) string {
+	apex := record.MustName(r.Concerns).Lower()
+	at, isImported := m.p.zoneIndex[apex]
+	if !isImported {
+		return ""
+	}
+
+	z := &m.p.Zones[at]
+	version := &m.views[view].Zones[m.views[view].zoneIndex[apex]]
+	switch {
+	case slices.ContainsFunc(z.InViews, func(in InView) bool { return in.Zone == version }):
+		return strings.Replace(r.Instead, "--allow transfer", "--allow transfer --view "+m.names[view], 1)
+	case sameContent(z, version):
+		return r.Instead
+	}
+	return "" // the secondaries would get the records of another view
+}
+
 // RefusedKeyRemark returns the remark for a key removed by RefuseKey.
 func RefusedKeyRemark(key record.Name) Remark {
 	return Remark{
 		At:   Location{File: "named.conf"},
+		Code: "key_refused",
 		What: fmt.Sprintf("key %s grants no access and is not created; requests signed with it are still refused", key),
 	}
 }
@@ -109,8 +153,9 @@ func RefusedKeyRemark(key record.Name) Remark {
 type merger struct {
 	p              *Plan
 	views          []View
+	configured     int      // number of views without viewOfOthers
 	names          []string // view names in the cluster; empty for the default view, unless it needs one
-	defaultView    int      // index of the view with the most clients
+	defaultView    int      // index of the view that serves the Internet
 	queryRuleCache map[string][]access.Rule
 	reported       map[int]bool // views for which reportMissing has added a remark
 }
@@ -187,20 +232,13 @@ func viewName(text string, taken []string) string {
 	}
 }
 
-// mergeKeys adds the TSIG keys that grant access in any view.
+// mergeKeys adds the TSIG keys of all views.
 func (m *merger) mergeKeys() {
 	for i := range m.views {
 		for _, k := range m.views[i].Keys {
 			m.p.AddKey(k.At, k.Name.String(), k.Algorithm, k.Secret)
 			if !slices.ContainsFunc(m.p.Keys, func(kept Key) bool { return kept.Name == k.Name && kept.Secret == k.Secret }) {
 				m.views[i].dropRulesOf(k.Name)
-			}
-		}
-	}
-	for i := range m.views {
-		for _, key := range m.views[i].Refused {
-			if !slices.Contains(m.p.Refused, key) && !slices.ContainsFunc(m.p.Keys, func(k Key) bool { return k.Name == key }) {
-				m.p.Refused = append(m.p.Refused, key)
 			}
 		}
 	}
@@ -279,50 +317,112 @@ func (m *merger) skipIfSigningIsLost(list []viewZone) bool {
 	return true
 }
 
-// mergeZone merges the versions of a zone. The first provides the default records.
+// mergeZone merges the versions of a zone. The first provides the default records, unless the zone is private.
 func (m *merger) mergeZone(list []viewZone) Zone {
 	first := list[0]
 	z := *first.Zone
-	rules := slices.Clone(z.Rules)
+	z.Rules = nil
+	z.Private = first.view != m.defaultView && slices.ContainsFunc(list, func(other viewZone) bool { return canDiffer(first, other) })
 
-	for _, other := range list[1:] {
-		z.Closed &= other.Closed // the rules of each version already exclude its closed operations
-		switch {
-		case sameContent(first.Zone, other.Zone):
-			rules = append(rules, other.Rules...)
-			z.Settings = m.p.mergeNotify(other.At, z.Settings, other.Settings)
+	for _, version := range list {
+		z.Closed &= version.Closed // the rules of each version already exclude its closed operations
+
+		view := ""
+		switch isSame := sameContent(first.Zone, version.Zone); {
+		case canDiffer(first, version), isSame && z.Private:
+			view = m.names[version.view]
+			z.InViews = append(z.InViews, InView{view, version.Zone})
+		case !isSame:
+			if !m.mirrorsOwnServer(version.Zone) {
+				z.LostClients = union(cmp.Or(z.LostClients, &netipx.IPSet{}), m.views[version.view].possibleClients())
+			}
+			m.reportLostVersion(first, version)
 			continue
-		case z.Secondary() || other.Secondary():
-			if !m.mirrorsOwnServer(other.Zone) {
-				z.LostClients = union(cmp.Or(z.LostClients, &netipx.IPSet{}), m.views[other.view].possibleClients())
-			}
-			m.reportLostVersion(first, other)
-		default:
-			z.InViews = append(z.InViews, InView{m.names[other.view], other.Zone})
-			for _, r := range other.Rules {
-				if r.Allow == access.Transfer {
-					r.View = m.names[other.view]
-					rules = append(rules, r)
-				}
-			}
-			z.Settings = m.p.mergeNotify(other.At, z.Settings, other.Settings)
-			m.reportLostKeys(first, other)
 		}
 
-		if slices.ContainsFunc(other.Rules, func(r access.Rule) bool { return r.Allow&access.Update != 0 }) {
-			m.p.NotImported(other.At, "`"+suggest.Command("eider record set NAME@%v", m.names[other.view])+"`, or the HTTP API",
-				"dynamic updates in view %q: an UPDATE in Eider changes the default records", m.views[other.view].Name)
+		z.Rules = append(z.Rules, m.rulesOfVersion(list, version, view)...)
+		if version != first {
+			z.Settings = m.p.mergeNotify(version.At, z.Settings, version.Settings)
+			m.reportLostKeys(first, version)
 		}
 	}
 	m.reportMissing(list)
 
-	rules = slices.DeleteFunc(rules, func(r access.Rule) bool { return r.Allow == access.Query })
 	if len(list) > 1 {
-		rules = mergePrefixes(rules)
-		m.selectDefaultByKey(first.view, rules)
+		z.Rules = mergePrefixes(z.Rules)
 	}
-	z.Rules = append(rules, m.queryRules(list)...)
+	z.Rules = append(z.Rules, m.queryRules(list, z.Private)...)
+
+	m.checkUpdates(&z, first)
 	return z
+}
+
+// canDiffer reports whether two versions of a zone have other records, and Eider can store both.
+func canDiffer(a, b viewZone) bool {
+	return !sameContent(a.Zone, b.Zone) && !a.Secondary() && !b.Secondary()
+}
+
+// rulesOfVersion returns the rules of a version, except those for queries. view is empty if the version
+// is the default one.
+func (m *merger) rulesOfVersion(list []viewZone, version viewZone, view string) (rules []access.Rule) {
+	for _, r := range version.Rules {
+		r.View = view
+		switch r.Allow {
+		case access.Query:
+		case access.Transfer:
+			rules = append(rules, m.withoutOtherVersions(r, list, version)...)
+		default:
+			rules = append(rules, r)
+		}
+	}
+	return rules
+}
+
+// withoutOtherVersions removes those addresses from a rule with a key that may not query the version of
+// their own view. A key does not select the view of a query, and a rule for transfers also allows queries.
+func (m *merger) withoutOtherVersions(r access.Rule, list []viewZone, version viewZone) []access.Rule {
+	if r.Key == "" {
+		return []access.Rule{r}
+	}
+
+	from := sourcesOf(r)
+	for _, other := range list {
+		if !sameContent(version.Zone, other.Zone) {
+			from = subtract(from, m.deniedClients(other))
+		}
+	}
+	if from.Equal(sourcesOf(r)) {
+		return []access.Rule{r}
+	}
+
+	m.p.ZoneRemark(version.Zone, r.Allow, Remark{
+		Code: "view_by_key", Lost: true,
+		What: fmt.Sprintf("key %s is refused from the addresses that may not query the zone in their own view", r.Key),
+	})
+	return withPrefixes(r, from)
+}
+
+// checkUpdates removes the rules for updates that a merged zone cannot have, and reports which clients
+// see an update that they did not see before, or the reverse.
+func (m *merger) checkUpdates(z *Zone, first viewZone) {
+	if len(z.InViews) == 0 {
+		return
+	}
+
+	changesDefaults := func(r access.Rule) bool { return r.Allow == access.Update && r.View == "" }
+	m.p.CloseUpdates(z, func(r access.Rule) bool { return r.View != "" }, "`eider record set NAME@VIEW`, or the HTTP API",
+		"updates into a view are refused")
+	if !m.isPublic(first) {
+		m.p.CloseUpdates(z, changesDefaults, HintUpdates+", if all views may see these records",
+			fmt.Sprintf("updates in view %q are refused, since other views would see them, and it restricts queries", m.views[first.view].Name))
+	}
+
+	if slices.ContainsFunc(z.Rules, changesDefaults) {
+		m.p.ZoneRemark(z, access.Update, Remark{
+			Code: "updates_inherited",
+			What: fmt.Sprintf("updates in view %q change the default records, which the other views inherit", m.views[first.view].Name),
+		})
+	}
 }
 
 // mirrorsOwnServer reports whether a zone is a secondary of the old server itself, and so a copy of another view.
@@ -345,48 +445,26 @@ func (v *View) possibleClients() *netipx.IPSet {
 	return v.Clients
 }
 
-// selectDefaultByKey adds a view to the rules whose key transfers the default records from an address in
-// another view. Otherwise the rule for that address would decide, since it has a view.
-func (m *merger) selectDefaultByKey(view int, rules []access.Rule) {
-	var b netipx.IPSetBuilder
-	for _, r := range rules {
-		if r.View != "" && r.Key == "" {
-			b.AddSet(sourcesOf(r))
-		}
-	}
-	inOtherViews := buildSet(&b)
-
-	for i, r := range rules {
-		transfersDefault := r.Allow == access.Transfer && r.View == ""
-		if !transfersDefault || r.Key == "" || !inOtherViews.Overlaps(sourcesOf(r)) {
-			continue
-		}
-
-		if m.names[view] == "" {
-			m.names[view] = viewName(m.views[view].Name, m.names)
-			m.p.Views = append(m.p.Views, record.ClientView{Name: m.names[view]})
-			m.p.Difference(m.views[view].At, "", "the empty view %s lets a key transfer the default records", m.names[view])
-		}
-		rules[i].View = m.names[view]
-	}
-}
-
 // reportLostVersion adds a remark for a version that cannot be merged, since it or the first is secondary.
 func (m *merger) reportLostVersion(first, other viewZone) {
 	outcome := "are denied"
-	if m.isOnInternet(first) {
+	if m.isPublic(first) {
 		outcome = "get"
 	}
 
-	m.p.NotImported(other.At, "`--view "+suggest.Word(m.views[other.view].Name)+"` into a separate cluster, "+
-		"or a primary zone with records for @"+m.names[other.view]+"; `eider acl add` grants access, also to secondaries",
-		"secondary zones cannot differ by view: clients of view %q %s the data of view %q",
-		m.views[other.view].Name, outcome, m.views[first.view].Name)
+	name := m.views[other.view].Name
+	m.p.ZoneRemark(other.Zone, AllOperations, Remark{
+		Code: "version_lost", Lost: true,
+		What: fmt.Sprintf("secondary zones cannot differ by view: clients of view %q %s the data of view %q",
+			name, outcome, m.views[first.view].Name),
+		Instead: "`--view " + suggest.Word(name) + "` into a separate cluster, or a primary zone with records for @" + m.names[other.view] +
+			"; `eider acl add` grants access, also to secondaries",
+	})
 }
 
 // reportLostKeys adds a remark if a further version of a zone is signed. A zone has only one set of keys.
 func (m *merger) reportLostKeys(first, other viewZone) {
-	if other.Keys == nil {
+	if other.Keys == nil || sameContent(first.Zone, other.Zone) {
 		return
 	}
 
@@ -418,47 +496,50 @@ func (v *View) isRegional() bool {
 	return len(v.Countries)+len(v.Continents) > 0 && len(v.Clients.Prefixes()) == 0
 }
 
-// mergeNotify returns settings with the NOTIFY targets of other added.
+// mergeNotify returns settings with the NOTIFY targets of other added. If either notifies the name
+// servers, so does the result.
 func (p *Plan) mergeNotify(at Location, settings, other []string) []string {
-	const prefix = "notify="
-	isNotify := func(s string) bool { return strings.HasPrefix(s, prefix) }
-	i := slices.IndexFunc(settings, isNotify)
-	k := slices.IndexFunc(other, isNotify)
-	if k < 0 || other[k] == prefix+"off" {
-		return settings
-	}
-
-	settings = slices.Clone(settings)
-	if i < 0 {
-		return append(settings, prefix+strings.TrimPrefix(other[k][len(prefix):], "only:"))
-	}
-
-	list, only := strings.CutPrefix(settings[i][len(prefix):], "only:")
-	if list == "off" {
-		list = ""
-		only = true
-	}
-
-	all := strings.Split(list, ",")
-	for _, server := range strings.Split(strings.TrimPrefix(other[k][len(prefix):], "only:"), ",") {
-		if !slices.Contains(all, server) {
-			all = append(all, server)
+	targets, isOnly := parseNotify(settings)
+	otherTargets, isOtherOnly := parseNotify(other)
+	for _, target := range otherTargets {
+		if !slices.Contains(targets, target) {
+			targets = append(targets, target)
 		}
 	}
-	all = slices.DeleteFunc(all, func(s string) bool { return s == "" })
 
-	text := p.JoinTargets(at, all)
-	if only {
-		text = "only:" + text
+	settings = withoutNotify(settings)
+	switch text := p.JoinTargets(at, targets); {
+	case isOnly && isOtherOnly && text == "":
+		return append(settings, "notify=off")
+	case isOnly && isOtherOnly:
+		return append(settings, "notify=only:"+text)
+	case text != "":
+		return append(settings, "notify="+text)
 	}
-	settings[i] = prefix + text
 	return settings
+}
+
+// parseNotify returns the targets in the setting notify, and whether the name servers get no NOTIFY.
+func parseNotify(settings []string) (targets []string, isOnly bool) {
+	at := slices.IndexFunc(settings, isNotify)
+	if at < 0 || settings[at] == "notify=off" {
+		return nil, at >= 0
+	}
+
+	list, isOnly := strings.CutPrefix(strings.TrimPrefix(settings[at], "notify="), "only:")
+	return strings.Split(list, ","), isOnly
+}
+
+func isNotify(setting string) bool { return strings.HasPrefix(setting, "notify=") }
+
+func withoutNotify(settings []string) []string {
+	return slices.DeleteFunc(slices.Clone(settings), isNotify)
 }
 
 // sameContent reports whether two zones have the same file or the same primaries.
 func sameContent(a, b *Zone) bool {
 	if a.Secondary() && b.Secondary() {
-		return slices.Equal(a.Settings, b.Settings)
+		return slices.Equal(withoutNotify(a.Settings), withoutNotify(b.Settings))
 	}
 	return a.File == b.File && (a.File != "" || a.At == b.At)
 }
@@ -488,10 +569,16 @@ func mergePrefixes(rules []access.Rule) (out []access.Rule) {
 	return out
 }
 
-// isPublic reports whether a zone is in the default view, and all clients of that view may query it.
+// isPublic reports whether a zone is in the default view, and all clients of that view may query it. Its
+// records are then no secret to the clients of other views.
 func (m *merger) isPublic(z viewZone) bool {
-	if z.view != m.defaultView {
-		return false
+	return z.view == m.defaultView && len(m.deniedClients(z).Ranges()) == 0
+}
+
+// deniedClients returns the clients of a view that may not send unsigned queries for its version of a zone.
+func (m *merger) deniedClients(z viewZone) *netipx.IPSet {
+	if !slices.ContainsFunc(z.Rules, func(r access.Rule) bool { return r.Allow == access.Query }) {
+		return &netipx.IPSet{}
 	}
 
 	var denied netipx.IPSetBuilder
@@ -501,23 +588,19 @@ func (m *merger) isPublic(z viewZone) bool {
 			denied.RemoveSet(sourcesOf(r))
 		}
 	}
-
-	rest, err := denied.IPSet()
-	return err == nil && len(rest.Ranges()) == 0
+	return buildSet(&denied)
 }
 
-// isOnInternet reports whether a zone is public in a view that has most of all addresses. Its records are
-// then no secret to the clients of other views.
-func (m *merger) isOnInternet(z viewZone) bool {
-	half := Addresses(netip.MustParsePrefix("0.0.0.0/1"))
-	return m.isPublic(z) && compareSize(m.views[z.view].Clients, half) > 0
-}
+// withoutExposure limits a query rule of a version, so that its clients get no private records of another one.
+func (m *merger) withoutExposure(r access.Rule, list []viewZone, z viewZone, isPrivate bool) []access.Rule {
+	first := list[0]
+	isDefault := sameContent(first.Zone, z.Zone) && !isPrivate
 
-// withoutExposure limits a query rule of a version, so that its clients get no private records of the first one.
-func (m *merger) withoutExposure(r access.Rule, first, z viewZone) []access.Rule {
 	switch {
-	case deniesQueries(r), sameContent(first.Zone, z.Zone), m.isOnInternet(first):
+	case deniesQueries(r):
 		return []access.Rule{r}
+	case isDefault, m.isPublic(first):
+		return m.withoutOtherVersions(r, list, z)
 	case first.Secondary() || z.Secondary():
 		return nil
 	}
@@ -528,7 +611,7 @@ func (m *merger) withoutExposure(r access.Rule, first, z viewZone) []access.Rule
 
 // queryRules returns rules that allow the clients of any version of a zone to query it, or nil if
 // all clients may.
-func (m *merger) queryRules(list []viewZone) []access.Rule {
+func (m *merger) queryRules(list []viewZone, isPrivate bool) []access.Rule {
 	var all []access.Rule
 	has := make([]bool, len(m.views))
 	for _, z := range list {
@@ -537,7 +620,7 @@ func (m *merger) queryRules(list []viewZone) []access.Rule {
 		for _, r := range z.Rules {
 			if r.Allow == access.Query {
 				isRestricted = true
-				all = append(all, m.withoutExposure(r, list[0], z)...)
+				all = append(all, m.withoutExposure(r, list, z, isPrivate)...)
 			}
 		}
 		if !isRestricted {
@@ -545,13 +628,24 @@ func (m *merger) queryRules(list []viewZone) []access.Rule {
 		}
 	}
 
-	for i := range m.views {
-		if !has[i] && m.views[i].Resolves && m.isPublic(list[0]) { // they resolved the zone by recursion
-			all = append(all, rulesForSet(m.views[i].Clients, "", access.Query)...)
+	for i, v := range m.views {
+		if !has[i] && v.Resolves && m.isPublic(list[0]) {
+			all = append(all, rulesForSet(v.Clients, "", access.Query)...)
+			m.p.ZoneRemark(list[0].Zone, access.Query, Remark{
+				Code: "open_to_resolvers", What: fmt.Sprintf("clients of view %q may query the public zones that they had to resolve", v.Name),
+			})
 		}
 	}
 
-	id := fmt.Sprint(all, slices.Contains(has, false))
+	// Clients of other views are answered from the parent zone.
+	isHidden := slices.Contains(has[:m.configured], false)
+	if isHidden && slices.ContainsFunc(list, func(z viewZone) bool { return len(m.deniedClients(z).Ranges()) > 0 }) {
+		m.p.ZoneRemark(list[0].Zone, access.Query, Remark{
+			Code: "zone_hidden", What: "clients that may not query a zone get the response of a parent zone, if there is one, instead of REFUSED",
+		})
+	}
+
+	id := fmt.Sprint(all, isHidden)
 	if rules, ok := m.queryRuleCache[id]; ok {
 		return rules
 	}
@@ -591,10 +685,8 @@ func (m *merger) queryRules(list []viewZone) []access.Rule {
 		rules = []access.Rule{DenyQueries()}
 	}
 
-	if slices.Contains(has, false) { // clients of other views are answered from the parent zone
-		for i := range rules {
-			rules[i].Hidden = true
-		}
+	for i := range rules {
+		rules[i].Hidden = isHidden
 	}
 	m.queryRuleCache[id] = rules
 	return rules

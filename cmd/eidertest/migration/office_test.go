@@ -99,6 +99,7 @@ var explanations = map[string]func(difference) bool{
 	"view_by_key":       func(d difference) bool { return d.client.key != "" },
 	"open_to_loopback":  func(d difference) bool { return d.client.from == "127.0.0.1" },
 	"open_to_resolvers": func(d difference) bool { return d.before.status == denied || d.before.status == "NXDOMAIN" },
+	"zone_hidden":       func(d difference) bool { return d.before.status == denied },
 	"transfer_queries":  func(d difference) bool { return d.before.status == denied },
 	"updates_inherited": func(d difference) bool { return d.follows != nil },
 	"updates_unshared":  func(d difference) bool { return d.follows != nil },

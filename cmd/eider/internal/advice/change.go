@@ -2,6 +2,7 @@ package advice
 
 import (
 	"context"
+	"maps"
 	"reflect"
 	"slices"
 
@@ -131,7 +132,30 @@ func (r ruleChange) warn(ctx context.Context, s Stored) {
 		code("view_missing").warnf(ctx, "view %s does not exist, so rule %d transfers the default records; to remove the rule: %s",
 			r.is.View, r.is.ID, suggest.Command("eider acl remove %v", r.is.ID))
 	}
+	warnClosedTransfers(ctx, s, r.is)
 	AddedRule(ctx, s, r.is)
+}
+
+// warnClosedTransfers warns if a new rule without a view lets secondaries copy zones that restrict queries.
+func warnClosedTransfers(ctx context.Context, s Stored, added *access.Rule) {
+	if added.Allow&(access.Transfer|access.Query) != access.Transfer || added.AltersTransfers() {
+		return
+	}
+
+	closed := map[string]bool{}
+	for _, r := range s.Rules() {
+		for _, zone := range r.Apexes() {
+			isCovered := r.Allow&access.Query != 0 && (added.Zone == access.EveryZone || added.NamesZone(zone))
+			if isCovered && s.HasZone(zone) {
+				closed[zone.Lower().String()] = true
+			}
+		}
+	}
+
+	if len(closed) > 0 {
+		code("closed_zone_transferred").warnf(ctx, "rule %d has no --view, and lets its clients transfer and query zones that restrict "+
+			"queries: %s; if they should not, name other zones, and the view of the secondary", added.ID, listSome(slices.Sorted(maps.Keys(closed))))
+	}
 }
 
 // warnAliasesInto names the ALIAS records of other zones whose targets are in newly restricted zones.
