@@ -226,6 +226,10 @@ var hiddenRecordCases = []findingCase{
 	}},
 	{"records_hidden", "kid.z.test", "", func(s site) []record.Op {
 		s.Must(clusterSetting(record.SettingView, `{"name":"v"}`)...)
+		return s.add("kid.z.test.@v 0 NOTHING", "a.kid.z.test.@v 60 TXT x", "b.kid.z.test.@v 0 NOTHING")
+	}},
+	{"records_hidden", "kid.z.test", "", func(s site) []record.Op {
+		s.Must(clusterSetting(record.SettingView, `{"name":"v"}`)...)
 		return s.add("kid.z.test.@v 60 NS ns.example.org.", "kid.z.test."+otherDS)
 	}},
 	{"records_hidden", "kid.z.test A is hidden", "change show", adding("kid.z.test. 60 A 192.0.2.4")},

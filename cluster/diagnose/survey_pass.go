@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -240,7 +241,7 @@ func (p *surveyPass) classify(set *record.RRset) {
 		p.enterCut(set.Owner, false)
 	case !isBehindCut:
 	case t == record.TypeView:
-		for _, t := range typesInViews(set) {
+		for _, t := range typesInViews(set, p.viewsReplacingCut()) {
 			isDelegation := !isBelowCut && (t == record.TypeNS || t == record.TypeDS)
 			if !isDelegation {
 				p.addBehindCut(set.Owner, t)
@@ -255,6 +256,16 @@ func (p *surveyPass) classify(set *record.RRset) {
 	if !isBelowCut && (len(set.Sigs) > 0 || set.Type == record.TypeDS) {
 		p.surveyDNSSEC(set)
 	}
+}
+
+// viewsReplacingCut returns the views in which the current cut does not exist, or has other name servers.
+func (p *surveyPass) viewsReplacingCut() (views []string) {
+	for _, data := range draft.RRsetIn(p.e.view, p.e.zone.ID, p.cut, record.TypeView).Data {
+		if r, _ := record.SplitInView(data); slices.Contains([]record.Type{record.Nothing, record.TypeCNAME, record.TypeNS}, r.Type) {
+			views = append(views, r.View)
+		}
+	}
+	return views
 }
 
 func (p *surveyPass) addServers(set *record.RRset) {

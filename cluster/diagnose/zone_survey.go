@@ -61,10 +61,12 @@ func isAddress(t record.Type) bool {
 	return t == record.TypeA || t == record.TypeAAAA || t.IsAddressSource()
 }
 
-// typesInViews returns the types of the records in an RRset of type record.TypeView.
-func typesInViews(set *record.RRset) (types []record.Type) {
+// typesInViews returns the types of the records in an RRset of type record.TypeView, except in some views.
+func typesInViews(set *record.RRset, except []string) (types []record.Type) {
 	for _, data := range set.Data {
-		if inView, _ := record.SplitInView(data); !slices.Contains(types, inView.Type) {
+		inView, _ := record.SplitInView(data)
+		isRecord := inView.Type != record.Nothing && !slices.Contains(except, inView.View)
+		if isRecord && !slices.Contains(types, inView.Type) {
 			types = append(types, inView.Type)
 		}
 	}
@@ -73,7 +75,7 @@ func typesInViews(set *record.RRset) (types []record.Type) {
 
 func hasText(set *record.RRset) bool {
 	if set.Type == record.TypeView {
-		return slices.Contains(typesInViews(set), record.TypeTXT)
+		return slices.Contains(typesInViews(set, nil), record.TypeTXT)
 	}
 	return set.Type == record.TypeTXT && len(set.Data) > 0
 }
