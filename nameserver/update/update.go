@@ -91,6 +91,7 @@ type Options struct {
 
 	// Kerberos has the contexts of GSS-TSIG, and requires NameView. If it is nil, they are unknown keys.
 	Kerberos *gss.Server
+	// NameView lets rules with types allow the removal of a name. It may be nil.
 	NameView func() NameView
 }
 
@@ -234,7 +235,7 @@ type request struct {
 	client        access.Client
 	sig           *tsig.Request // nil without a signature
 	context       *gss.Context  // of a signature with GSS-TSIG
-	refusal       error         // why the context is invalid, or a principal may not make the updates
+	refusal       error         // why the context is invalid, or the client may not make the updates
 	noReply       bool
 	mayBeOutdated bool // refused because of a missing key, rule or zone
 }
@@ -348,20 +349,19 @@ func (a *request) mayTestPrerequisites(apexKey []byte) bool {
 	return true
 }
 
-// checkOps reports whether the rules allow all updates. For a Kerberos principal, it may replace the
-// ops of the message, and sets a.refusal.
+// checkOps reports whether the rules allow all updates. It may replace the ops of the message with
+// narrower ones, and set a.refusal.
 func (a *request) checkOps() bool {
-	if a.client.Principal != "" {
-		a.refusal = a.narrowOps()
-		return a.refusal == nil
+	isDenied := func(op record.Op) bool { return !a.allows(&op) }
+	if a.client.Principal == "" && !slices.ContainsFunc(a.message.ops, isDenied) {
+		return true
+	}
+	if a.server.options.NameView == nil {
+		return false
 	}
 
-	for i := range a.message.ops {
-		if !a.allows(&a.message.ops[i]) {
-			return false
-		}
-	}
-	return true
+	a.refusal = a.narrowOps()
+	return a.refusal == nil
 }
 
 func (a *request) allows(op *record.Op) bool {

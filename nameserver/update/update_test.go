@@ -88,7 +88,10 @@ func newTestServer(t testing.TB, rules ...access.Rule) *testServer {
 		require.NoError(t, err)
 	}
 
-	b.Server = New(Options{View: func() View { return b.store.View() }, Access: access.NewCache(sealed), Propose: propose})
+	b.Server = New(Options{
+		View: func() View { return b.store.View() }, NameView: func() NameView { return b.store.View() },
+		Access: access.NewCache(sealed), Propose: propose,
+	})
 	t.Cleanup(b.Close)
 	b.proposed = 0
 	return b

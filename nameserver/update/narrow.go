@@ -10,9 +10,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Kerberos clients remove whole names and RRsets before they add their records. Whether they may
-// depends on the existing records. Such an op is replaced with narrower ones, so that it cannot affect
-// records that were added after the check.
+// DHCP servers remove whole names, and Kerberos clients also remove PTR RRsets before they add their
+// records. Whether they may depends on the existing records. Such an op is replaced with narrower ones,
+// so that it cannot affect records that were added after the check.
 
 // NameView is a View that also lists the records of a name, and their owners.
 type NameView interface {
@@ -33,7 +33,7 @@ func (a *request) findContext(name record.Name) tsig.Context {
 	return a.context
 }
 
-// narrowOps replaces the ops of a principal's message with those that its rules allow, or returns the
+// narrowOps replaces the ops of the message with those that its rules allow, or returns the
 // reason for a refusal.
 func (a *request) narrowOps() error {
 	view := a.server.options.NameView()
@@ -127,9 +127,12 @@ func (a *request) notAllowed(op *record.Op) error {
 	if op.Type != 0 {
 		text += " " + op.Type.String()
 	}
-	if host := a.client.Principal.Host(); host == "" {
+
+	switch host := a.client.Principal.Host(); {
+	case a.client.Principal == "":
+	case host == "":
 		text += "; rules with self do not apply, since the principal is not a machine"
-	} else if !host.Equal(op.Owner) {
+	case !host.Equal(op.Owner):
 		text += fmt.Sprintf("; the name of this machine is %v", host)
 	}
 	return errors.New(text)

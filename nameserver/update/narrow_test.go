@@ -5,6 +5,10 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -86,4 +90,52 @@ func TestMachineReplacesOnlyThePTRRecordsThatItsRuleAllows(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestKeyRemovesANameOnlyIfItsRuleCoversAllRecords(t *testing.T) {
+	tests := []struct {
+		name, updates string
+		want          int
+		wantRemoved   bool
+	}{
+		{name: "all types are covered", updates: "a.ent.example.org. 0 ANY ANY", want: dns.RcodeSuccess, wantRemoved: true},
+		{name: "the name has another type", updates: "www.example.org. 0 ANY ANY", want: dns.RcodeRefused},
+		{name: "the name does not exist", updates: "absent.example.org. 0 ANY ANY", want: dns.RcodeSuccess},
+		{name: "the apex", updates: "example.org. 0 ANY ANY", want: dns.RcodeRefused},
+		{name: "one of two names is refused", updates: "a.ent.example.org. 0 ANY ANY|www.example.org. 0 ANY ANY", want: dns.RcodeRefused},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			rule := keyRule("good.")
+			rule.Types = []record.Type{record.TypeA, record.TypeTXT}
+			b := newTestServer(t, rule)
+			before := b.dump()
+
+			code := b.rcodeFor(t, sign(t, updateMsg(t, 1, "", tt.updates), "good.", secret, time.Now()), remoteAddr, false)
+
+			assert.Equal(t, tt.want, code)
+			if tt.wantRemoved {
+				assert.NotContains(t, b.dump(), "a.ent")
+			} else {
+				assert.Equal(t, before, b.dump())
+			}
+		})
+	}
+}
+
+func TestRemovalOfANameSparesATypeThatArrivesMeanwhile(t *testing.T) {
+	rule := keyRule("good.")
+	rule.Types = []record.Type{record.TypeA}
+	b := newTestServer(t, rule)
+	b.fail = func() error {
+		b.store.Must(storetest.Add(t, "a.ent.example.org. 60 TXT late")...)
+		return nil
+	}
+
+	code := b.rcodeFor(t, sign(t, updateMsg(t, 1, "", "a.ent.example.org. 0 ANY ANY"), "good.", secret, time.Now()), remoteAddr, false)
+
+	assert.Equal(t, dns.RcodeSuccess, code)
+	assert.Contains(t, b.dump(), `"late"`)
+	assert.NotContains(t, b.dump(), "192.0.2.20")
 }
