@@ -47,6 +47,12 @@ func describeConflict(c *record.Conflict) Conflict {
 	case c.Detail == record.DetailComment:
 		out.Why = "it writes comments, and the RRset has records of others"
 		out.Remedy = "configure the program to leave out the comments"
+	case c.Detail == record.DetailOutdated:
+		out.Why = "it has replaced its addresses, but addresses without an owner are still served next to them"
+		out.Remedy = "if these are its former addresses, remove them"
+	case c.Detail == record.DetailShared: // reassigning would take the records from the other writers
+		out.Why = fmt.Sprintf("%v %s has records of others", c.OtherName, zonefile.TypeString(c.OtherType))
+		out.Remedy = "only if these are outdated, remove them; the program then adds its own"
 	case c.Detail == record.DetailRecord:
 		out.Why = "it adds or removes records that exist and are not its own"
 		out.Remedy = "configure the program to leave them out; only if they should be its own, " + transfer

@@ -42,6 +42,8 @@ func (lw *limitedWriter) checkApplied() error {
 		return refuse(record.ReasonTypeDenied, c.Name, c.Writer, c.Type)
 	case c.Detail == record.DetailComment:
 		return refuse(record.ReasonConflictComment, c.Name, c.Type, c.Writer)
+	case c.Detail == record.DetailShared:
+		return refuse(record.ReasonConflictShared, c.Name, c.Writer)
 	case c.Detail == record.DetailRecord:
 		return refuse(record.ReasonConflictRecord, c.Name, c.Type, c.Writer)
 	default:
@@ -92,17 +94,23 @@ func (lw *limitedWriter) storeConflicts(err error) {
 			lw.tree.Delete(keyOf(p.Owner, p.Type))
 		}
 	}
-	if plan.firstConflict() == nil {
+
+	var conflicts []*record.Conflict
+	if err == nil {
+		conflicts = lw.outdatedAddresses(plan)
+	}
+	for _, n := range plan.names {
+		if n.conflict != nil {
+			conflicts = append(conflicts, n.conflict)
+		}
+	}
+	if len(conflicts) == 0 && plan.firstConflict() == nil {
 		return
 	}
 
 	count := lw.dropOldConflicts(prefix)
-	for _, n := range plan.names {
-		if n.conflict == nil {
-			continue
-		}
-
-		key := keyOf(n.conflict.Name, n.conflict.Type)
+	for _, c := range conflicts {
+		key := keyOf(c.Name, c.Type)
 		if _, known := lw.tree.Get(key); !known {
 			if count == maxWriterConflicts {
 				continue
@@ -110,8 +118,33 @@ func (lw *limitedWriter) storeConflicts(err error) {
 			count++
 		}
 
-		lw.tree.Put(key, n.conflict.Append(nil))
+		lw.tree.Put(key, c.Append(nil))
 	}
+}
+
+// outdatedAddresses returns a conflict for each address RRset that a sharing writer has replaced by DNS
+// UPDATE, although it keeps an address without an owner that the writer has not repeated. That is
+// probably the writer's former address, from an import.
+func (lw *limitedWriter) outdatedAddresses(plan *limitedPlan) (conflicts []*record.Conflict) {
+	for i := range plan.ops {
+		p := &plan.ops[i]
+		isRemoval := p.HasFlag(record.OpUpdate) && p.Kind == record.OpRemoveRRset && p.Type.Address()
+		if lw.level < sharedRecordsLevel || !isRemoval || !p.grant.Shared || p.name.isSkipped() {
+			continue
+		}
+
+		s, _ := lw.ch.resolveSet(p.Op) // planOp has checked it
+		served, _ := lw.othersIn(s)
+		ownerships := lw.attributes.readOwnership(s)
+		isOutdated := func(d []byte) bool { return ownerships.Of(s.t, d).Owner == "" && !p.name.repeated[string(d)] }
+
+		if len(lw.ownRecords(s)) > 0 && slices.ContainsFunc(served, isOutdated) {
+			c := lw.newConflict(record.ConflictTaken, p, &foreignSet{name: p.name.name, t: p.Type})
+			c.Detail = record.DetailOutdated
+			conflicts = append(conflicts, c)
+		}
+	}
+	return conflicts
 }
 
 // dropOldConflicts drops the conflicts with a key prefix that are no longer reported. It returns the

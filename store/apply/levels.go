@@ -56,5 +56,6 @@ const (
 	keptAddressesLevel = record.Level13 // the addresses of an unresolved ALIAS get its TTL, and return to a view with an undo
 	guardedAliasLevel  = record.Level13 // a new ALIAS breaks a guard if its local target lacks the required address
 
-	exemptLeasesLevel = record.Level14 // the guard on removals ignores RRsets whose records all have an owner and a lease
+	exemptLeasesLevel  = record.Level14 // the guard on removals ignores RRsets whose records all have an owner and a lease
+	sharedRecordsLevel = record.Level14 // a sharing writer may repeat records of others, and its conflicts have their own details
 )

@@ -44,6 +44,8 @@ type limitedOp struct {
 	grant record.Grant
 	name  *limitedName // nil: the op is not about records
 	joins bool         // it adds records that only grant.Shared permits
+	// repeats means that it only adds records that others have, so it has no effect.
+	repeats bool
 }
 
 // limitedName is a name that ops address, in the state before the change.
@@ -54,6 +56,8 @@ type limitedName struct {
 	foreign []foreignSet // at the name
 	hasOwn  bool         // the writer has a record at the name
 	isHeld  bool         // it has one that gives it a right to the name (record.Claim.Shared)
+
+	repeated map[string]bool // the rdata of the records of others that ops add again
 
 	foreignBelow *foreignSet // the first one below the name, if scannedBelow
 	scannedBelow bool
@@ -149,15 +153,18 @@ func (lw *limitedWriter) planOp(plan *limitedPlan, p *limitedOp) error {
 	if plan.byName[id] == nil {
 		n := lw.inspectName(s)
 		n.first = p
+		n.repeated = map[string]bool{}
 		plan.byName[id] = n
 		plan.names = append(plan.names, n)
 	}
 	p.name = plan.byName[id]
+	lw.dropRepeatedRecords(s, p)
 
 	switch n := p.name; {
 	case n.conflict != nil:
 	case p.grant.Denied:
 		n.conflict = lw.newConflict(record.ConflictDenied, p, nil)
+	case p.repeats:
 	case p.Kind != record.OpRemoveName && !record.Claimable(s.t, s.z.isApex(s.name)):
 		n.conflict = lw.newConflict(record.ConflictZoneData, p, nil)
 	default:
@@ -167,6 +174,30 @@ func (lw *limitedWriter) planOp(plan *limitedPlan, p *limitedOp) error {
 		}
 	}
 	return nil
+}
+
+// dropRepeatedRecords removes the served records of others from those that a sharing writer adds. Domain
+// controllers send all their records again, including those that were imported.
+func (lw *limitedWriter) dropRepeatedRecords(s rrsetRef, p *limitedOp) {
+	if lw.level < sharedRecordsLevel || !p.grant.Shared || !p.WritesRecords() {
+		return
+	}
+
+	served, _ := lw.othersIn(s)
+	narrowed := *p.Op
+	narrowed.Data = nil
+	for _, d := range p.Data {
+		if record.HasRData(s.t, served, d) {
+			p.name.repeated[string(d)] = true
+		} else {
+			narrowed.Data = append(narrowed.Data, d)
+		}
+	}
+
+	p.repeats = p.Kind == record.OpAdd && len(narrowed.Data) == 0
+	if !p.repeats {
+		p.Op = &narrowed
+	}
 }
 
 func (lw *limitedWriter) newConflict(kind record.ConflictKind, p *limitedOp, other *foreignSet) *record.Conflict {
@@ -369,11 +400,14 @@ func (lw *limitedWriter) conflictDetail(s rrsetRef, p *limitedOp) record.Conflic
 	shared := *p
 	shared.grant.Shared = true
 
+	namesForeign := slices.ContainsFunc(data, func(d []byte) bool { return record.HasRData(s.t, served, d) })
 	switch {
-	case slices.ContainsFunc(data, func(d []byte) bool { return record.HasRData(s.t, served, d) }):
-		return record.DetailRecord
-	case hasUserComments(p.Op) && len(served)+len(disabled) > 0:
+	case !namesForeign && hasUserComments(p.Op) && len(served)+len(disabled) > 0:
 		return record.DetailComment
+	case p.grant.Shared && lw.level >= sharedRecordsLevel:
+		return record.DetailShared
+	case namesForeign:
+		return record.DetailRecord
 	case len(addedData(p.Op)) > 0 && lw.obstacleTo(s, &shared) == nil:
 		return record.DetailShareable
 	}

@@ -38,6 +38,7 @@ func (lw *limitedWriter) applyOps(ops []record.Op) error {
 			err = refuse(record.ReasonConflict, p.Owner, lw.ch.writer.ID)
 		case p.name.isSkipped():
 			plan.skipped++
+		case p.repeats:
 		case p.Kind == record.OpAttributes:
 			err = lw.next.applyOp(p.Op)
 		default:

@@ -27,6 +27,8 @@ const (
 	DetailShareable                       // a rule that shares the name would allow it (Grant.Shared)
 	DetailComment                         // it writes the comments of an RRset with records of others
 	DetailRecord                          // it adds or removes a record that others have
+	DetailShared                          // the writer shares the name, so the records of others must not become its own
+	DetailOutdated                        // it has replaced its addresses, and ones without an owner remain; its ops were applied
 )
 
 // Conflict is an op of a limited writer because of which its ops on a name were skipped.

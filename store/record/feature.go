@@ -63,6 +63,7 @@ var features = []struct {
 	{Level13, "the history of DS records (dnssec ds-seen), name servers that count as secondaries, and lasting holds of catalogs"},
 	{Level14, "guards on removals that ignore the leases of a DHCP server"},
 	{Level14, "access rules for addresses that do not apply to some keys (acl add --except-key)"},
+	{Level14, "rules with --shared that let a writer repeat existing records, as domain controllers do"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

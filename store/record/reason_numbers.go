@@ -317,4 +317,5 @@ const (
 	ReasonNoteLeftOut
 	ReasonNoteRetiredDS
 	ReasonNoteKeyTTL
+	ReasonConflictShared
 )

@@ -42,6 +42,10 @@ var ownershipTexts = map[ReasonNumber]reasonText{
 		"cannot change %v %v: the RRset has records of others, the request names one of them, and %q is limited to its own records; " +
 			"leave out that record, or transfer it with: eider owner set",
 	},
+	ReasonConflictShared: {
+		CauseOwner, nil,
+		"cannot change %v: records of others are in the way, and %q is limited to its own records; remove them if they are outdated",
+	},
 	ReasonLeasesOnly: {
 		CauseGuard, nil,
 		"cannot leave %[4]v with leased records only: zone %[1]v has the guard %[2]q, set by %[3]q; " +

@@ -79,7 +79,8 @@ func (z Zone) Write(w Writer, ops []Op) (Zone, Outcome) {
 	next := z.Clone()
 	skipped := map[string]bool{}
 	for _, op := range ops {
-		if skipped[op.Name] {
+		op = z.withoutRepetitions(w, op)
+		if skipped[op.Name] || (op.Kind == Add && len(op.Data) == 0) {
 			continue
 		}
 		ok := next.apply(w, op)
@@ -116,6 +117,17 @@ func (z Zone) Write(w Writer, ops []Op) (Zone, Outcome) {
 	return next.commit(z), out
 }
 
+// withoutRepetitions omits the served records of others from those that a sharing writer adds.
+func (z Zone) withoutRepetitions(w Writer, op Op) Op {
+	if w.Shared && (op.Kind == Add || op.Kind == Replace) {
+		op.Data = slices.DeleteFunc(slices.Clone(op.Data), func(data string) bool {
+			v, exists := z.Records[Record{op.Set, data}]
+			return exists && w.isForeign(v) && !v.Disabled
+		})
+	}
+	return op
+}
+
 // keepAttributes gives the records that a request has removed and added again their previous owner,
 // if they have no new one.
 func (z Zone) keepAttributes(before Zone) {
@@ -143,7 +155,7 @@ func (z Zone) conflicts(w Writer, op Op) bool {
 	switch {
 	case op.Kind == Remove:
 		return serves(isNamed)
-	case op.Kind == Delete:
+	case op.Kind == Delete || len(op.Data) == 0:
 		return nameIsTaken && serves(inSet) && !w.Shared
 	case has(true, isNamed) || serves(func(r Record) bool { return excludes(r, Record{op.Set, op.Data[0]}) }):
 		return true
