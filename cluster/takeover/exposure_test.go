@@ -64,16 +64,22 @@ func TestTwoRulesCoverOneWithBothOperations(t *testing.T) {
 	assert.NoError(t, importer.tasks[0].err)
 }
 
-func TestRuleWhoseKeySelectsAViewIsAddedFirst(t *testing.T) {
-	importer := importerOf([]access.Rule{
-		{Prefixes: prefixList("10.0.0.0/8"), View: "office", Allow: access.Transfer},
-		{Key: clientKey, View: "public", Allow: access.Transfer},
-	})
+func TestExistingRuleThatAdmitsAnExceptedKeyClosesTheImport(t *testing.T) {
+	office := prefixList("10.0.0.0/8")
+	importer := importerOf([]access.Rule{{Prefixes: office, ExceptKeys: []record.Name{clientKey}, Allow: access.Transfer}})
+
+	importer.checkExposure([]access.Rule{{Zone: access.EveryZone, Prefixes: office, Allow: access.Transfer}})
+
+	assert.ErrorContains(t, importer.tasks[0].err, "allows clients that the old server denies")
+}
+
+func TestExceptedKeysNeedTheirFeatureLevel(t *testing.T) {
+	importer := importerOf([]access.Rule{{Prefixes: prefixList("10.0.0.0/8"), ExceptKeys: []record.Name{clientKey}, Allow: access.Transfer}})
+	importer.level = record.ExceptKeysLevel - 1
 
 	require.NoError(t, importer.planRules(nil))
 
-	require.Len(t, importer.rules, 2)
-	assert.Equal(t, "public", importer.rules[0].View)
+	assert.ErrorContains(t, importer.CheckPrerequisites(), "upgrade finish")
 }
 
 func TestRuleThatAnExistingZoneLacksIsReported(t *testing.T) {

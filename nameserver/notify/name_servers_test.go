@@ -72,6 +72,54 @@ func resolvedRecipients(t *testing.T, s *Sender) (zone record.Zone, r recipients
 	return zone, r
 }
 
+func TestNameServersOfAViewAreTargetsIfTheyMayTransferTheZone(t *testing.T) {
+	prefixes := func(text string) []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix(text)} }
+	elsewhere := access.Rule{Allow: access.Transfer, Prefixes: prefixes("100.64.0.0/16")}
+	const outside, inside, onlyInside = "100.64.0.2", "10.1.0.2", "10.1.0.3"
+	tests := []struct {
+		name  string
+		rules []access.Rule
+		want  []string
+	}{
+		{name: "no rule", want: []string{outside}},
+		{name: "a rule for other addresses", rules: []access.Rule{elsewhere}, want: []string{outside}},
+		{
+			name:  "a rule for the view",
+			rules: []access.Rule{{Allow: access.Transfer, Prefixes: prefixes("10.9.9.9/32"), View: "office"}},
+			want:  []string{outside, inside, onlyInside},
+		},
+		{name: "a rule for one address", rules: []access.Rule{{Allow: access.Transfer, Prefixes: prefixes(inside + "/32")}}, want: []string{outside, inside}},
+		{
+			name:  "a zone of the office",
+			rules: []access.Rule{elsewhere, {Allow: access.Query, Prefixes: prefixes("10.1.0.0/16")}},
+			want:  []string{outside, inside, onlyInside},
+		},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			z := hostedZone{storetest.New(t)}
+			z.Must(record.SetSettingOp(record.SettingView, []byte(`{"name":"office"}`)))
+			z.LoadText("$ORIGIN hosted.test.\n$TTL 60\n@ SOA ns1 h 10 2 3 4 5\n@ NS ns1\n@ NS ns2\nns2 A " + outside + "\n")
+			z.Must(storetest.Add(t, "hosted.test.@office 60 NS ns1.hosted.test.", "hosted.test.@office 60 NS ns3.hosted.test.",
+				"ns1.hosted.test.@office 60 A 10.1.0.1", "ns2.hosted.test.@office 60 A "+inside, "ns3.hosted.test.@office 60 A "+onlyInside)...)
+			for _, rule := range tt.rules {
+				change, err := access.Replace(z.current(t), func(*access.Rule) bool { return false }, []access.Rule{rule.WithZones(hostedApex)})
+				require.NoError(t, err)
+				z.Apply(change)
+			}
+			zone, _ := z.current(t).FindZone(hostedApex)
+
+			var got []string
+			for _, target := range z.newSender(t).Targets(z.current(t), zone) {
+				got = append(got, target.String())
+			}
+
+			assert.Equal(t, tt.want, got)
+		})
+	}
+}
+
 func TestFurtherServersAreUnprovenRecipients(t *testing.T) {
 	for _, tt := range []struct{ name, prefix, notify, primaries, want string }{
 		{name: "no transfers"},

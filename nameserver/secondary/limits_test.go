@@ -385,7 +385,6 @@ func TestRefusedNotifiesAreLogged(t *testing.T) {
 		from netip.Addr
 		want string
 	}{
-		{zone: "keyed.test.", from: primary.Addr.Addr(), want: `NOTIFYs from this primary must be signed with the key xfr.`},
 		{zone: "keyed.test.", from: netip.MustParseAddr("192.0.2.9"), want: "not from a primary of the zone"},
 		{zone: "none.test.", from: netip.MustParseAddr("192.0.2.9"), want: "not a secondary zone"},
 	}

@@ -24,7 +24,7 @@ const (
 )
 
 // Notify handles a NOTIFY (RFC 1996) and returns the response. NOTIFYs are accepted from the
-// addresses of the zone's primaries, signed with the primary's key if that has one, and from
+// addresses of the zone's primaries, unless they are signed with another key than the primary's, and from
 // clients with permission by an access rule. The SOA in the message is ignored: an accepted NOTIFY
 // causes one SOA query at most.
 func (p *Refresher) Notify(packet []byte, from netip.AddrPort, t access.Transport) []byte {
@@ -156,10 +156,10 @@ func (p *Refresher) authorize(view View, snapshot *access.Snapshot, client acces
 	for _, m := range primaries {
 		switch {
 		case err != nil || m.Addr.Addr() != client.From:
-		case m.Key == "" || m.Key == client.Key:
+		case m.Key == "" || client.Key == "" || m.Key == client.Key: // by default, primaries sign only transfers
 			return rcodeNoError, ""
 		default:
-			reason = "NOTIFYs from this primary must be signed with the key " + m.Key.String() + ", or allowed by an access rule"
+			reason = "signed with another key than that of this primary, " + m.Key.String() + ", and no access rule allows the NOTIFY"
 		}
 	}
 	return rcodeRefused, reason

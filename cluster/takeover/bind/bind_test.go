@@ -37,6 +37,13 @@ func zone(more string) string {
 	return "options { allow-transfer { none; }; directory \"/var\"; };" + keys + `zone "z.test" { type master; file "z"; ` + more + " };"
 }
 
+// Remarks about NOTIFY.
+const (
+	unsignedNotify = "NOTIFY messages to name servers are not signed with the keys of `server` statements\n"
+	notifySenders  = "NOTIFY from the address of a primary is accepted in any view, " +
+		"unless it is signed with another key than that primary's\n"
+)
+
 func TestRead(t *testing.T) {
 	for _, tt := range []struct{ rule, text, want string }{
 		{"only comments", "# a\n// b\n/* c */", ""},
@@ -125,8 +132,7 @@ func TestRead(t *testing.T) {
 			"server 192.0.2.2 { keys b; };" + keys +
 				`masters up { 192.0.2.1 key a; 192.0.2.2; }; options { allow-transfer { none; }; }; ` +
 				`zone s { type slave; masters { up; }; };`,
-			"s. . primaries=192.0.2.1%a,192.0.2.2%b\n" +
-				"~4 NOTIFY messages to name servers are not signed with the keys of `server` statements\n",
+			"s. . primaries=192.0.2.1%a,192.0.2.2%b\n~4 " + unsignedNotify + "~4 " + notifySenders,
 		},
 		{
 			"catalog consumer",
@@ -158,8 +164,7 @@ func TestRead(t *testing.T) {
 			"a key for all servers in a network",
 			"server 192.0.2.0/24 { keys b; }; server 192.0.2.1 { keys a; };" + keys +
 				`options { allow-transfer { none; }; }; zone s { type slave; masters { 192.0.2.1; 192.0.2.2; }; };`,
-			"s. . primaries=192.0.2.1%a,192.0.2.2%b\n" +
-				"~4 NOTIFY messages to name servers are not signed with the keys of `server` statements\n",
+			"s. . primaries=192.0.2.1%a,192.0.2.2%b\n~4 " + unsignedNotify + "~4 " + notifySenders,
 		},
 		{
 			"a primary with a missing key is skipped",
@@ -408,7 +413,7 @@ view office [10.0.0.0/8]
 			`a. . primaries=192.0.2.1
 view office [10.0.0.0/8]
 !2 secondary zones cannot differ by view: clients of view "office" get the data of view "world"
-`,
+~3 ` + notifySenders,
 		},
 		{
 			"invalid view name", options + view("Head Office", office, "a") + view("world", "", "a"),

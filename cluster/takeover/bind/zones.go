@@ -118,6 +118,13 @@ func (r *reader) addRules(z *plan.Zone, in *scope) {
 	if n := in.find("allow-notify"); n != nil && z.Secondary() {
 		add(access.Notify, func() []access.Rule { return r.allow(n, access.Notify, servers) })
 	}
+
+	if z.Secondary() && (r.View != "" || len(r.plan.Keys) > 1) {
+		r.plan.ZoneRemark(z, access.Notify, plan.Remark{
+			Code: "notify_senders", Instead: "`eider acl add --zone ZONES --key KEY --allow notify`, for another key",
+			What: "NOTIFY from the address of a primary is accepted in any view, unless it is signed with another key than that primary's",
+		})
+	}
 }
 
 func firstArgument(s *statement) string {

@@ -106,7 +106,9 @@ var explanations = map[string]func(difference) bool{
 	"updates_limited":   func(d difference) bool { return d.isOfFile },
 	"notify_senders":    func(d difference) bool { return d.request == "incoming" && d.client.key+d.before.status != "NOERROR" },
 	"notify_shared":     func(d difference) bool { return d.request == "additional" || d.request == "missing without a transfer" },
-	"notify_unsigned":   func(d difference) bool { return d.request == "additional" || (d.request != "incoming" && d.client.key != "") },
+	"notify_unsigned": func(d difference) bool {
+		return d.request == "additional" || (d.request != "incoming" && d.client.key != "")
+	},
 }
 
 // migratedOffice is an office after its import.

@@ -4,16 +4,18 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
 // Failed transfers of a secondary zone are reported in the cluster status and the zone list of any
-// node, and in the leader's metrics. Refused NOTIFY messages are logged.
+// node, and in the leader's metrics. Its primary need not sign NOTIFY messages.
 func TestFailedTransferIsReported(t *testing.T) {
 	t.Parallel()
 	c := StartSecondaryCluster(t)
@@ -40,10 +42,19 @@ func TestFailedTransferIsReported(t *testing.T) {
 		assert.Contains(t, list, want)
 	}
 
-	client := dns.Client{Net: "tcp"}
-	r, _, err := client.Exchange(new(dns.Msg).SetNotify("out0.test."), other.Query)
-	Must(t, err)
-	assert.Equal(t, dns.RcodeRefused, r.Rcode, "an unsigned NOTIFY from a primary with a key")
+	notify := func(key, secret string) int {
+		client := dns.Client{Net: "tcp", Timeout: eidertest.Patience, TsigSecret: map[string]string{key: secret}}
+		m := new(dns.Msg).SetNotify("out0.test.")
+		if key != "" {
+			m.SetTsig(key, dns.HmacSHA256, 300, time.Now().Unix())
+		}
+		r, _, err := client.Exchange(m, other.Query)
+		require.NotNil(t, r, "%v", err)
+		return r.Rcode
+	}
+	Run(t, c, "key", "add", "another", "--secret", UpdateSecret, SocketOption(other))
 
-	WaitLog(t, other, "must be signed with the key out.")
+	assert.Equal(t, dns.RcodeSuccess, notify("", ""), "an unsigned NOTIFY from a primary with a key")
+	assert.Equal(t, dns.RcodeNotAuth, notify("out.", "d3Jvbmc="), "a wrong signature")
+	assert.Equal(t, dns.RcodeRefused, notify("another.", UpdateSecret), "another key")
 }
