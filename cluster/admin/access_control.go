@@ -53,15 +53,39 @@ func withNarrowRestored(r access.Rule) access.Rule {
 	return r
 }
 
-// AddRule adds an access rule that passes CheckRuleSubject.
+// AddRule adds an access rule that passes checkRule.
 func (s *accessOps) AddRule(ctx context.Context, rule access.Rule) (id int, res record.Result, err error) {
 	if s.access == nil {
 		return 0, res, errNoKeys
 	}
-	if err := s.accounts.CheckRuleSubject(ctx, rule); err != nil {
+	if err := s.checkRule(ctx, rule); err != nil {
 		return 0, res, err
 	}
 	return s.access.AddRule(ctx, withNarrowRestored(rule))
+}
+
+// checkRule refuses a rule that fails CheckRuleSubject, or allows updates into a view of a signed zone.
+// A restore does not come this way, and may store such a rule.
+func (s *accessOps) checkRule(ctx context.Context, rule access.Rule) error {
+	if err := s.accounts.CheckRuleSubject(ctx, rule); err != nil || !rule.UpdatesView() {
+		return err
+	}
+
+	view, _, err := s.View(ctx)
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+
+	for _, apex := range rule.Apexes() {
+		zone, exists := operator.Complete(view).FindZone(apex)
+		hasSignatures := exists && view.Get(zone.ID, apex.Key(), record.TypeSOA).SigCount() > 0
+		if hasSignatures || view.ZoneSetting(apex, record.ZoneDNSSEC) != nil {
+			return fmt.Errorf("cannot allow updates into a view of %v: the zone is signed, so a name has the same types in all views; "+
+				"use a separate zone for these names", apex)
+		}
+	}
+	return nil
 }
 
 // WithRuleOptions returns the context for storing a rule with the parameter force of a request.
@@ -116,7 +140,7 @@ func (s *accessOps) ReplaceRule(ctx context.Context, id int, rule access.Rule, q
 	if err != nil {
 		return err
 	}
-	if err := s.accounts.CheckRuleSubject(ctx, rule); err != nil {
+	if err := s.checkRule(ctx, rule); err != nil {
 		return err
 	}
 	if ctx, err = WithRuleOptions(ctx, q); err != nil {

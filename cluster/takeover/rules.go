@@ -208,7 +208,8 @@ func (t *Importer) buildRules(existing []access.Rule, o ruleOptions) (p rulePlan
 			r.Zone = t.tasks[i].zone.Apex.Lower()
 			_, coversEveryZone := inCluster[zoneRule{access.EveryZone, id}]
 			isSharedByAll := zoneCount[id] == len(t.tasks)+len(t.otherZones) && len(t.tasks) > 1
-			if coversEveryZone || (isSharedByAll && o.everyZone) {
+			mayBeShared := o.everyZone && !r.UpdatesView()
+			if coversEveryZone || (isSharedByAll && mayBeShared) {
 				r.Zone = access.EveryZone
 			}
 
@@ -346,7 +347,7 @@ func covers(a, b *access.Rule) bool {
 	coversTransport := !a.TLS || b.TLS
 	coversCredentials := coversKey && coversPrincipals(a, b) && coversTransport
 	coversOwners := !a.Own || b.Own
-	coversView := b.View == "" || a.View == b.View
+	coversView := a.View == b.View || (b.View == "" && b.Allow&access.Update == 0) // in a transfer, the rule with a view decides
 	coversNamesAndTypes := a.Match == access.MatchAny && len(a.Types) == 0
 	coversRecords := coversOwners && coversView && coversNamesAndTypes
 	if a.Allow&b.Allow != b.Allow || !coversCredentials || !coversRecords {

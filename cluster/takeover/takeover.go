@@ -120,6 +120,7 @@ func (t *Importer) Prepare(ctx context.Context) error {
 	for i := range t.tasks {
 		t.reportSkipped(&t.tasks[i])
 		t.reportViews(&t.tasks[i])
+		t.checkViewUpdates(&t.tasks[i], rules)
 		t.reportDifferences(&t.tasks[i])
 	}
 	t.reportKeyConflicts()

@@ -22,6 +22,7 @@ type viewDiff struct {
 	typesDiffer     int  // number of names in a signed zone that are skipped because their types differ
 	losesSignatures bool // only the version of the view is presigned
 	presigned       bool // the zone is presigned, so all view records are skipped
+	acceptsUpdates  bool // a rule allows updates into the view
 }
 
 // mergedZone is a zone that consists of the default records and the records of its views.
@@ -86,6 +87,7 @@ func (v *mergedZone) text(ctx context.Context) ([]byte, error) {
 		other := versions[i]
 		d := viewDiff{view: in.View, presigned: presigned, soaDiffers: !bytes.Equal(record.WithSerial(other.soa, base.serial), base.soa)}
 		d.losesSignatures = other.hasSignatures && !in.Zone.Unsigned && !base.hasSignatures
+		d.acceptsUpdates = v.UpdatesView(in.View)
 		serials[other.serial] = true
 		if int32(other.serial-serial) > 0 { // keep the highest (RFC 1982), so that the secondaries of all views follow
 			serial = other.serial
@@ -228,6 +230,10 @@ func (c *zoneData) viewRecords(other *zoneData, d *viewDiff, signed bool) (out [
 		}
 
 		own, lost := record.ViewOverrides(d.view, existing, want)
+		if overrides := len(own) > 0 && len(existing) > 0; overrides && d.acceptsUpdates && !signed {
+			// An update that deletes an RRset of the view would otherwise uncover the default one.
+			own, lost = record.ViewOverridesKeeping(d.view, existing, want, []record.Type{record.Nothing})
+		}
 		for _, set := range lost {
 			d.unsupported += len(set.Data)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -125,6 +126,34 @@ func viewConflict(clients, existing, imported string) error {
 	return fmt.Errorf("clients in %s belong to the existing view %s and to the imported view %s; "+
 		"run `eider view set` or `eider view remove` first",
 		clients, existing, imported)
+}
+
+// checkViewUpdates removes the rules for updates into a view that the cluster would refuse, and reports
+// the limits of the others. existing are the rules of the cluster.
+func (t *Importer) checkViewUpdates(task *task, existing []access.Rule) {
+	z := task.zone
+	updatesView := func(r access.Rule) bool { return r.UpdatesView() }
+	hasOwnKey := func(r access.Rule) bool {
+		limitsKey := func(other access.Rule) bool { return other.Own && other.Key == r.Key }
+		return r.UpdatesView() && r.Key != "" && slices.ContainsFunc(existing, limitsKey)
+	}
+
+	if t.level < record.ViewUpdateLevel {
+		t.Plan.CloseUpdates(z, updatesView, "`eider cluster upgrade finish` before the import",
+			"updates into a view are refused until all nodes are upgraded")
+	}
+	if task.keys != nil || (task.Signed && !z.Unsigned) {
+		t.Plan.CloseUpdates(z, updatesView, "a separate zone for these names", "updates into a view are refused, since the zone is signed")
+	}
+	t.Plan.CloseUpdates(z, hasOwnKey, "another key", "updates into a view are refused for a key that has a rule with --own in the cluster")
+
+	if slices.ContainsFunc(z.Rules, updatesView) {
+		t.Plan.ZoneRemark(z, access.Update, plan.Remark{
+			Code: "updates_limited", Instead: "a separate zone for the hosts of a view",
+			What: "updates into a view cannot change the records that it shares with the default ones, or delete a name that has " +
+				"default records; `zone replace`, and `zone sync` without --owner, remove the hosts that they have added",
+		})
+	}
 }
 
 // addViews creates the views. They must exist before their records.

@@ -101,6 +101,9 @@ type Client struct {
 	TLS    bool // the connection is encrypted (Transport.Encrypted)
 	// Principal is the client that signed the message with GSS-TSIG, in its canonical form.
 	Principal Principal
+	// View is the view that the client updates (Snapshot.UpdateView). Only rules with that view allow
+	// updates, so a rule with a view never allows a change of the default records.
+	View string
 }
 
 // Snapshot contains all keys and rules at one point in time. It is immutable.
@@ -169,10 +172,10 @@ func (s *Snapshot) ViewFor(client Client, zone record.Name) string {
 	return ""
 }
 
-// RulesAllowing returns the rules that allow op for the RRset owner/t in a zone.
+// RulesAllowing returns the rules that allow op for the default RRset owner/t in a zone.
 func (s *Snapshot) RulesAllowing(op Operation, zone, owner record.Name, t record.Type) (out []Rule) {
 	for _, r := range s.rulesOf(zone) {
-		if r.Allow&op == 0 {
+		if r.Allow&op == 0 || (op == Update && r.UpdatesView()) {
 			continue
 		}
 
@@ -273,7 +276,7 @@ type Rule struct {
 	Prefixes []netip.Prefix // empty: all addresses
 	TLS      bool           // only encrypted connections: TLS, QUIC or HTTPS
 	Hidden   bool           // clients without access get responses from the parent zone
-	View     string         // only for Transfer: transfers contain the zone as clients of this view see it
+	View     string         // transfers contain the zone as clients of this view see it, and updates change its records
 	Own      bool           // the client can only change and transfer its own records (Snapshot.Writer)
 	Shared   bool           // with Own: it may add records next to those of others
 	Expires  time.Duration  // with Own: the default and maximum lease of its records, in whole seconds; 0: none
@@ -324,8 +327,11 @@ func (r *Rule) Check() error {
 	case r.principalCount() == 0 && len(r.Prefixes) == 0:
 		return fmt.Errorf("a rule needs a key, a prefix, a token, a user, a group, a principal or a realm; " +
 			"to allow all clients, use --prefix 0.0.0.0/0 and --prefix ::/0")
-	case r.View != "" && (r.Allow != Transfer || !record.ValidViewName(r.View)):
-		return fmt.Errorf("invalid view, or not a rule for transfers; for example --allow transfer --view office")
+	case r.View != "" && (r.Allow&^(Update|Transfer) != 0 || !record.ValidViewName(r.View)):
+		return fmt.Errorf("invalid view, or not a rule for transfers or updates; for example --allow transfer --view office")
+	case r.UpdatesView() && (r.Zone == EveryZone || r.OverHTTP() || r.UsesKerberos()):
+		return fmt.Errorf("a rule for updates into a view must name its zones, and a key or prefixes; " +
+			"for example --zone example.com --key dhcp --allow update --view office")
 	case r.Members && (!isPlainTransfer || r.Zone == EveryZone):
 		return fmt.Errorf("a rule with --members names catalogs and only allows transfers, without --own and --view; " +
 			"for example --zone catalog.invalid --members --allow transfer")
@@ -405,6 +411,10 @@ func (r *Rule) matchesPrincipal(client Client) bool {
 // It does not look at zones, names or types.
 func (r *Rule) allowsClient(client Client, op Operation) bool {
 	if r.Allow&op == 0 || (r.TLS && !client.TLS) {
+		return false
+	}
+
+	if op == Update && r.View != client.View {
 		return false
 	}
 

@@ -191,6 +191,9 @@ const mappedBits = 96
 // AddRule adds a rule and returns its ID.
 func (e *Editor) AddRule(ctx context.Context, r Rule) (id int, res record.Result, err error) {
 	res, err = e.storeRule(ctx, r, func(edit *slots.Edit, r Rule) error {
+		if err := checkOwnKey(edit, &r, 0); err != nil {
+			return err
+		}
 		id = ruleList.Add(edit, r) + 1
 		return nil
 	})
@@ -206,6 +209,10 @@ func (e *Editor) ReplaceRuleIf(ctx context.Context, id int, r Rule, isExpected f
 			return &NotFoundError{fmt.Sprintf("rule %d", id)}
 		case isExpected != nil && !isExpected(&previous):
 			return fmt.Errorf("cannot replace rule %d: %w", id, ErrOtherRule)
+		}
+
+		if err := checkOwnKey(edit, &r, id); err != nil {
+			return err
 		}
 		ruleList.Set(edit, id-1, r)
 		return nil
@@ -322,6 +329,8 @@ func ruleLevel(value []byte) uint16 {
 	switch err := json.Unmarshal(value, &r); {
 	case err != nil:
 		return 0
+	case r.UpdatesView():
+		return record.ViewUpdateLevel
 	case len(r.ExceptKeys) > 0:
 		return record.ExceptKeysLevel
 	case r.Narrow:

@@ -25,7 +25,7 @@ type ruleJSON struct {
 	Prefixes []netip.Prefix `json:"prefixes,omitempty"`
 	TLS      bool           `json:"tls,omitempty"`     // older releases ignore the whole rule
 	Hidden   bool           `json:"hidden,omitempty"`  // like TLS
-	View     string         `json:"view,omitempty"`    // like TLS
+	View     string         `json:"view,omitempty"`    // like TLS; for updates, it needs record.ViewUpdateLevel
 	Own      bool           `json:"own,omitempty"`     // needs record.OwnerLevel
 	Shared   bool           `json:"shared,omitempty"`  // needs record.GrantLevel
 	Expires  uint32         `json:"expires,omitempty"` // seconds; like Shared

@@ -296,6 +296,31 @@ func (m *message) addUpdate(r *rr, msg []byte) rcode {
 	return noError
 }
 
+// inView returns the preconditions and ops that apply the message to a view, or to the default records
+// if view is empty.
+func (m *message) inView(view string) (pre []record.Precondition, ops []record.Op) {
+	if view == "" {
+		return m.pre, m.ops
+	}
+
+	for _, op := range m.ops {
+		v := record.InView{View: view, Type: op.Type, TTL: op.TTL, RData: slices.Concat(op.Data...)}
+		if op.Kind == record.OpRemoveName {
+			v.Type = record.AllInView
+			op.Flags |= record.OpWhole
+		}
+
+		converted := record.RemoveOp(op.Zone, op.Owner, record.TypeView, v.RDataOf())
+		if op.Kind == record.OpAdd {
+			converted = record.AddOp(op.Zone, op.Owner, record.TypeView, 0, v.RDataOf())
+		}
+		ops = append(ops, converted.WithFlags(op.Flags))
+	}
+
+	inView := record.Precondition{Kind: record.PreInView, Owner: m.zone, Data: [][]byte{[]byte(view)}}
+	return append([]record.Precondition{inView}, m.pre...), ops
+}
+
 // rdata returns the uncompressed RDATA of a record without changing the case of names. If valid
 // returns false, the code is FORMERR.
 func rdata(r *rr, msg []byte, valid func(record.Type, []byte) bool) (data []byte, code rcode) {

@@ -105,7 +105,14 @@ func (a *request) addNameRemoval(view NameView, zone uint32, op record.Op) error
 		return a.notAllowed(&op)
 	}
 	writer := a.snapshot.Writer(a.client, a.message.zone)
-	sets, _ := view.Node(zone, op.Owner.Key(), nil)
+
+	var sets []record.TypeSet
+	if a.client.View == "" {
+		sets, _ = view.Node(zone, op.Owner.Key(), nil)
+	} else {
+		op.Flags |= record.OpWhole // the state machine refuses the deletion if a record remains
+	}
+
 	for _, set := range sets {
 		isAffected := !writer.Limited || len(view.ClaimsOf(a.message.zone, op.Owner, set.Type).OwnedBy(writer.ID)) > 0
 		if isAffected && !slices.Contains(types, set.Type) {

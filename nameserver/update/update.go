@@ -305,7 +305,10 @@ func (a *request) check(view View) (code rcode, decided bool) {
 		// The zone section must name an apex, not a name within a zone.
 		a.mayBeOutdated = true
 		return notAuth, true
-	case !a.snapshot.Allows(a.client, access.Update, a.message.zone, "", 0):
+	}
+
+	a.client.View, a.refusal = a.snapshot.UpdateView(a.client, a.message.zone)
+	if a.refusal != nil || !a.snapshot.Allows(a.client, access.Update, a.message.zone, "", 0) {
 		a.mayBeOutdated = true
 		return refused, true
 	}
@@ -319,7 +322,8 @@ func (a *request) check(view View) (code rcode, decided bool) {
 	if code := a.message.decode(c, signed); code != noError {
 		return code, true
 	}
-	if option, ok := dns.FindOption(options, dns.OptionLease); ok && a.server.supportsLeases(view) {
+	mayLease := a.client.View == "" && a.server.supportsLeases(view) // records of views have no lease
+	if option, ok := dns.FindOption(options, dns.OptionLease); ok && mayLease {
 		if a.message.lease, ok = a.server.options.LeaseLimits().grant(option); !ok {
 			return formErr, true
 		}
@@ -334,7 +338,8 @@ func (a *request) check(view View) (code rcode, decided bool) {
 
 // mayTestPrerequisites reports whether the client may learn the outcome of all its prerequisites in
 // the zone with this apex key. A prerequisite reveals whether records exist, so the client must be
-// allowed to query the zone, or to update those records.
+// allowed to query the zone, or to update those records. In a view, any type at their name suffices: a
+// DHCP server tests the whole name, and its key may be for a view that its address cannot query.
 func (a *request) mayTestPrerequisites(apexKey []byte) bool {
 	if a.snapshot.MayQuery(a.client, apexKey) {
 		return true
@@ -342,7 +347,8 @@ func (a *request) mayTestPrerequisites(apexKey []byte) bool {
 
 	for i := range a.message.pre {
 		p := &a.message.pre[i]
-		if !a.snapshot.Allows(a.client, access.Update, a.message.zone, p.Owner, p.Type) {
+		isOwnName := a.client.View != "" && a.snapshot.AllowsName(a.client, a.message.zone, p.Owner)
+		if !isOwnName && !a.snapshot.Allows(a.client, access.Update, a.message.zone, p.Owner, p.Type) {
 			return false
 		}
 	}
@@ -352,6 +358,12 @@ func (a *request) mayTestPrerequisites(apexKey []byte) bool {
 // checkOps reports whether the rules allow all updates. It may replace the ops of the message with
 // narrower ones, and set a.refusal.
 func (a *request) checkOps() bool {
+	hasEmptyRecord := func(op record.Op) bool { return len(op.Data) > 0 && len(op.Data[0]) == 0 }
+	if a.client.View != "" && slices.ContainsFunc(a.message.ops, hasEmptyRecord) {
+		a.refusal = errors.New("a view cannot have a record without data")
+		return false
+	}
+
 	isDenied := func(op record.Op) bool { return !a.allows(&op) }
 	if a.client.Principal == "" && !slices.ContainsFunc(a.message.ops, isDenied) {
 		return true
@@ -411,11 +423,12 @@ func (s *Server) propose(ctx context.Context, accepted []*request, replies [][]b
 	var changes []record.Change
 	var proposed []*request
 	for _, a := range accepted {
-		pre := append([]record.Precondition{a.snapshot.Precondition()}, a.message.pre...)
+		pre, ops := a.message.inView(a.client.View)
+		pre = append([]record.Precondition{a.snapshot.Precondition()}, pre...)
 		if a.context != nil {
 			pre = slices.Insert(pre, 0, a.context.Precondition)
 		}
-		change := record.Change{ID: a.requestID(), By: a.author(), Pre: pre, Ops: a.message.ops}
+		change := record.Change{ID: a.requestID(), By: a.author(), Pre: pre, Ops: ops}
 		a.setWriter(&change)
 
 		if err := change.Fits(); err != nil { // one that is too large must not affect the others

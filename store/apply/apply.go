@@ -3,6 +3,7 @@ package apply
 import (
 	"fmt"
 	"runtime/debug"
+	"slices"
 
 	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/record"
@@ -176,10 +177,11 @@ func (b *batchState) applyAndCheck(c *record.Change) error {
 		rootBefore = b.savepoint()
 	}
 
-	if err := b.preconditions.check(c.Pre); err != nil {
+	ops, err := b.checkPreconditions(c)
+	if err != nil {
 		return err
 	}
-	if err := b.applyOps(c.Ops); err != nil {
+	if err := b.applyOps(ops); err != nil {
 		return err
 	}
 
@@ -207,6 +209,19 @@ func (b *batchState) applyAndCheck(c *record.Change) error {
 		return b.signed.recordChange()
 	}
 	return nil
+}
+
+// checkPreconditions evaluates the preconditions of a change, and returns the ops to apply.
+func (b *batchState) checkPreconditions(c *record.Change) ([]record.Op, error) {
+	at := slices.IndexFunc(c.Pre, func(p record.Precondition) bool { return p.Kind == record.PreInView })
+	if at < 0 {
+		return c.Ops, b.preconditions.check(c.Pre)
+	}
+
+	if err := b.preconditions.check(c.Pre[:at]); err != nil {
+		return nil, err
+	}
+	return b.views.convertUpdate(&c.Pre[at], c.Pre[at+1:], c.Ops)
 }
 
 // applyOps applies the ops of a change in order, until one is refused.

@@ -22,6 +22,9 @@ const (
 	PreRRsetAndTTL                       // like PreRRsetEquals, and its TTL is Serial; the serial of an SOA is ignored
 	PreNamesUnchanged                    // see NamesUnchanged
 	PreRRsetDigest                       // Data holds the RRsetDigest of Owner/Type, without generated addresses
+	// PreInView makes the change a DNS UPDATE of the view in Data, in the unsigned zone with apex Owner.
+	// The later preconditions see what its clients see. Each op adds or removes one VIEW record.
+	PreInView
 	preKinds
 )
 

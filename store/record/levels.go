@@ -220,4 +220,6 @@ const (
 const (
 	// ExceptKeysLevel is the feature level of access rules that do not apply to some keys.
 	ExceptKeysLevel = Level14
+	// ViewUpdateLevel is the feature level of PreInView, and of access rules for updates into a view.
+	ViewUpdateLevel = Level14
 )

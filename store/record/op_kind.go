@@ -182,7 +182,8 @@ const (
 	OpSigner
 
 	// OpWhole, on OpReplaceRRset of VIEW records, replaces all VIEW records of the name. Without
-	// it, only those of the views and types in Data are replaced (MergeInViews).
+	// it, only those of the views and types in Data are replaced (MergeInViews). On OpRemove in a
+	// change with PreInView, it marks a part of the deletion of a name.
 	OpWhole
 
 	opFlags = OpKeepTTL | OpLenient | OpIfAbsent | OpUpdate | OpTransferred | OpNoted | OpSigner | OpWhole

@@ -318,4 +318,9 @@ const (
 	ReasonNoteRetiredDS
 	ReasonNoteKeyTTL
 	ReasonConflictShared
+	ReasonViewUpdateSigned
+	ReasonViewUpdateFixed
+	ReasonViewUpdateInherited
+	ReasonViewUpdateDefaults
+	ReasonViewUpdateTypes
 )

@@ -150,4 +150,14 @@ var viewTexts = map[ReasonNumber]reasonText{
 	ReasonViewNothing:    {CauseNone, ErrRData, "invalid VIEW record: %v has no data"},
 	ReasonViewSOA:        {CauseNone, nil, "cannot add an SOA record to a view: it is the same in all views"},
 	ReasonViewType:       {CauseNone, nil, "cannot add %v records to a view: they are the same in all views"},
+
+	ReasonViewUpdateSigned: {CauseRule, nil, "cannot update view %v of %v: the zone is signed; use a separate zone"},
+	ReasonViewUpdateFixed: {
+		CauseRule, nil, "cannot update %v in view %v: an update cannot change its %v records there; use eider record set",
+	},
+	ReasonViewUpdateInherited: {CauseRule, nil, "cannot update %v in view %v: the view inherits its default %v records; use another name"},
+	ReasonViewUpdateDefaults: {
+		CauseRule, nil, "cannot delete %v or give it a CNAME record in view %v: it has default records; use another name",
+	},
+	ReasonViewUpdateTypes: {CauseRule, nil, "cannot delete %v in view %v: it has records of a type that no access rule allows"},
 }

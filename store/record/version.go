@@ -45,6 +45,11 @@ func (c *Change) version() uint16 {
 	if c.Details != "" {
 		required = max(required, UndoLevel)
 	}
+	for i := range c.Pre {
+		if c.Pre[i].Kind == PreInView {
+			required = max(required, ViewUpdateLevel)
+		}
+	}
 
 	for i := range c.Ops {
 		op := &c.Ops[i]

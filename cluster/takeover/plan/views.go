@@ -60,6 +60,11 @@ type InView struct {
 	Zone *Zone
 }
 
+// UpdatesView reports whether a rule of the zone allows updates into a view.
+func (z *Zone) UpdatesView(view string) bool {
+	return slices.ContainsFunc(z.Rules, func(r access.Rule) bool { return r.UpdatesView() && r.View == view })
+}
+
 // Merge adds the plans of all views to p. The view that serves the Internet becomes the default; the
 // versions of zones in other views go to Zone.InViews.
 func (p *Plan) Merge(views []View) error {
@@ -410,8 +415,8 @@ func (m *merger) checkUpdates(z *Zone, first viewZone) {
 	}
 
 	changesDefaults := func(r access.Rule) bool { return r.Allow == access.Update && r.View == "" }
-	m.p.CloseUpdates(z, func(r access.Rule) bool { return r.View != "" }, "`eider record set NAME@VIEW`, or the HTTP API",
-		"updates into a view are refused")
+	m.p.CloseUpdates(z, func(r access.Rule) bool { return r.UpdatesView() && r.UsesKerberos() }, "a separate zone for these machines",
+		"updates with Kerberos are refused, since they cannot change the records of a view")
 	if !m.isPublic(first) {
 		m.p.CloseUpdates(z, changesDefaults, HintUpdates+", if all views may see these records",
 			fmt.Sprintf("updates in view %q are refused, since other views would see them, and it restricts queries", m.views[first.view].Name))
@@ -422,6 +427,16 @@ func (m *merger) checkUpdates(z *Zone, first viewZone) {
 			Code: "updates_inherited",
 			What: fmt.Sprintf("updates in view %q change the default records, which the other views inherit", m.views[first.view].Name),
 		})
+	}
+
+	for _, in := range z.InViews {
+		isShared := slices.ContainsFunc(z.InViews, func(other InView) bool { return other != in && sameContent(in.Zone, other.Zone) })
+		if isShared && z.UpdatesView(in.View) {
+			m.p.ZoneRemark(z, access.Update, Remark{
+				Code: "updates_unshared", Instead: "one view for all these clients",
+				What: fmt.Sprintf("updates in view %s no longer reach the views that share its zone by `in-view`", in.View),
+			})
+		}
 	}
 }
 

@@ -22,6 +22,14 @@ type adviser struct {
 	credentials tokens.Store // read-only, for conditions
 }
 
+// rulesOf returns the cache for the access rules of a destination.
+func (a *adviser) rulesOf(to destination) *access.Cache {
+	if to.isDryRun {
+		return access.NewCache(a.secret)
+	}
+	return a.access
+}
+
 func (a *adviser) adviceState(view *store.View) advice.Stored {
 	return advice.Stored{View: view, Access: a.access, Secret: a.secret, ListTokens: a.credentials.List, Proxies: a.proxiesIn(view)}
 }
@@ -39,11 +47,7 @@ func (a *adviser) watchWarnings(ctx context.Context, to destination, changes []r
 		return func([]record.Result) {}
 	}
 
-	rules := a.access
-	if to.isDryRun {
-		rules = access.NewCache(a.secret)
-	}
-
+	rules := a.rulesOf(to)
 	watched := make([]*advice.Change, len(changes)) // nil for a change that needs no advice
 	for i := range changes {
 		if !advice.Concerns(&changes[i]) {

@@ -14,7 +14,9 @@ import (
 	"github.com/eider-dns/eider/cluster/leases"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/reverse"
+	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/nameserver/validation"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
@@ -98,11 +100,15 @@ func (w *writePath) completeAndApply(
 // findRefusals runs the checks that need the configuration or the feature level.
 func (w *writePath) findRefusals(to destination, changes []record.Change) refusals {
 	checkPool := w.pools.poolCheck(to.view)
+	rules := w.adviser.rulesOf(to)
 	check := func(c *record.Change) error {
 		if err := checkChangedPools(checkPool, c); err != nil {
 			return err
 		}
 		if err := w.checkUndoLevel(to.view, c); err != nil {
+			return err
+		}
+		if err := checkViewUpdates(to.view, rules, c); err != nil {
 			return err
 		}
 		return cmp.Or(reverse.CheckChange(to.view, c), zoneconfig.CheckLevel(to.view, c), checkSkippedZones(to.view, c))
@@ -249,6 +255,34 @@ func (w *writePath) checkUndoLevel(state func() *store.View, c *record.Change) e
 
 	if _, required := undo.AtLevel(level); required > level {
 		return errUndoNeedsLevel
+	}
+	return nil
+}
+
+// checkViewUpdates refuses to start signing a zone that has a rule for updates into a view, since these
+// would stop working. A restore, which brings the keys of the zone, is exempt.
+func checkViewUpdates(open func() *store.View, rules *access.Cache, c *record.Change) error {
+	for i := range c.Ops {
+		op := &c.Ops[i]
+		if !op.IsZoneSetting(record.ZoneDNSSEC) || op.DeletesSetting() {
+			continue
+		}
+
+		view := open()
+		isSigned := view.ZoneSetting(op.Owner, record.ZoneDNSSEC) != nil
+		updates := rules.At(view).RulesNaming(op.Owner, access.Update)
+		view.Close()
+
+		policy, _ := signer.DecodePolicy(op.SettingValue()) // an invalid one counts as on
+		bringsKeys := func(other record.Op) bool { return other.HasFlag(record.OpSigner) && other.Owner.Equal(op.Owner) }
+		at := slices.IndexFunc(updates, func(r access.Rule) bool { return r.UpdatesView() })
+		if at < 0 || isSigned || policy.Off || slices.ContainsFunc(c.Ops, bringsKeys) {
+			continue
+		}
+
+		return fmt.Errorf("cannot sign %s: access rule %d allows updates into view %s, which a signed zone refuses; "+
+			"move these names to a separate zone, and run `%s`",
+			op.Owner, updates[at].ID, updates[at].View, suggest.Command("eider acl remove %v --zone=%v", updates[at].ID, op.Owner))
 	}
 	return nil
 }

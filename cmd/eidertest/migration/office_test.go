@@ -261,7 +261,10 @@ func (m *migratedOffice) checkSecrets(reads []difference) {
 			if d.operation != "transfer" {
 				isKnown = isKnown || m.seen[officeClient{from: d.client.from}][record]
 			}
-			if !isKnown {
+			isOpened := d.client.from == "127.0.0.1" && slices.ContainsFunc(m.remarks, func(r importRemark) bool {
+				return r.Code == "open_to_loopback" && r.Concerns == d.zone+"."
+			})
+			if !isKnown && !isOpened {
 				m.failOnce("leak"+d.zone+d.operation, "leak: %s in %s, %s by %v reveals %s", d.operation, d.zone, d.request, d.client, record)
 			}
 		}
@@ -376,7 +379,7 @@ func (m *migratedOffice) update(d difference, name string, steps ...string) bool
 
 	// Where the servers answer differently before the update, a later difference says nothing about it.
 	d.request = fmt.Sprint(name, steps)
-	readers := m.agreeingReaders(d, name)
+	readers := m.agreeingReaders(d.zone, name)
 
 	d = m.exchange(d, request)
 	if d.before.status == denied && !d.isStricter() {
@@ -396,16 +399,15 @@ func (m *migratedOffice) update(d difference, name string, steps ...string) bool
 }
 
 // agreeingReaders returns the host of each network, unless the servers disagree whether it may query a zone,
-// or, for a name in the zone files, on its records.
-func (m *migratedOffice) agreeingReaders(d difference, name string) (readers []officeClient) {
-	if !d.isOfFile {
-		name = "www"
-	}
-
+// or on the records of a name.
+func (m *migratedOffice) agreeingReaders(zone, name string) (readers []officeClient) {
 	for _, view := range []string{"office", "guest", "world"} {
 		reader := officeClient{from: m.host(view)}
-		query := new(dns.Msg).SetQuestion(inZone(name, d.zone), dns.TypeA)
-		if reader.send(m.t, m.old, query).equal(reader.send(m.t, m.node, query)) {
+		agreesOn := func(name string) bool {
+			query := new(dns.Msg).SetQuestion(inZone(name, zone), dns.TypeA)
+			return reader.send(m.t, m.old, query).equal(reader.send(m.t, m.node, query))
+		}
+		if agreesOn("ns2") && agreesOn(name) {
 			readers = append(readers, reader)
 		}
 	}

@@ -86,13 +86,14 @@ func (c *cluster) setUp() {
 	for name, role := range map[string]string{"admin": "admin", "k8s": "rules", "acme": "rules"} {
 		c.secrets[name] = regexp.MustCompile(`(?m)^\S+$`).FindString(c.mustRun("token", "add", name, "--role", role))
 	}
-	for _, name := range []string{"dhcp", "script"} {
+	for _, name := range []string{"dhcp", "script", "office"} {
 		c.mustRun("key", "add", name)
 		c.secrets[name] = regexp.MustCompile(`secret "(.*)"`).FindStringSubmatch(c.mustRun("key", "export", name))[1]
 	}
 	for _, rule := range []string{"--token k8s --own", "--token acme --own --shared", "--key dhcp --own --expires 8d", "--key script"} {
 		c.mustRun(strings.Fields("acl add --zone * --allow update " + rule)...)
 	}
+	c.mustRun("acl", "add", "--zone", viewZone, "--key", "office", "--allow", "update", "--view", "office")
 }
 
 // waitForLeader waits until all nodes are voters at the latest feature level and have a leader, and

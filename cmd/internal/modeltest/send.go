@@ -1,6 +1,7 @@
 package modeltest
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -146,7 +147,7 @@ func (c *cluster) send(w writer, apex string, ops []model.Op) response {
 	case viaPowerDNS:
 		return c.submit(w, http.MethodPatch, powerDNSZones+apex, w.query(), powerDNSBody(ops))
 	case viaUpdate:
-		return c.sendUpdate(w, apex, ops)
+		return c.sendUpdate(w, apex, nil, ops)
 	case viaCommand:
 		return c.runChange(append(recordCommand(ops[0]), w.flags()...)...)
 	}
@@ -205,8 +206,19 @@ func recordCommand(op model.Op) []string {
 	return append([]string{"record", "remove", name, op.Type}, op.Data...)
 }
 
-func (c *cluster) sendUpdate(w writer, apex string, ops []model.Op) response {
+func (c *cluster) sendUpdate(w writer, apex string, prerequisites []model.Prerequisite, ops []model.Op) response {
 	m := new(dns.Msg).SetUpdate(apex)
+	whole := func(set model.Set) []dns.RR {
+		return []dns.RR{&dns.ANY{Hdr: dns.RR_Header{Name: set.Name, Rrtype: dns.StringToType[cmp.Or(set.Type, "ANY")]}}}
+	}
+	for _, p := range prerequisites {
+		if p.Exists {
+			m.RRsetUsed(whole(p.Set))
+		} else {
+			m.RRsetNotUsed(whole(p.Set))
+		}
+	}
+
 	for _, op := range ops {
 		var records []dns.RR
 		for _, data := range op.Data {
@@ -220,7 +232,7 @@ func (c *cluster) sendUpdate(w writer, apex string, ops []model.Op) response {
 		case model.Remove:
 			m.Remove(records)
 		default:
-			m.RemoveRRset([]dns.RR{&dns.ANY{Hdr: dns.RR_Header{Name: op.Name, Rrtype: dns.StringToType[op.Type]}}})
+			m.RemoveRRset(whole(op.Set))
 		}
 	}
 	const udpSize, fudge = 1232, 300

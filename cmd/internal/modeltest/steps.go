@@ -24,6 +24,7 @@ var stepKinds = []struct {
 	run    func(*episode) bool
 }{
 	{"write", 1200, false, (*episode).write},
+	{"view-update", 120, false, (*episode).updateView},
 	{"owner", 50, false, (*episode).setOwner},
 	{"undo", 240, false, (*episode).undo},
 	{"undo-last", 100, false, (*episode).undoLast},
@@ -183,6 +184,43 @@ func (e *episode) write() bool {
 		last := e.changes[len(e.changes)-1]
 		e.pending = &last
 	}
+	return true
+}
+
+// updateView sends a DNS UPDATE with a key whose rule is for the view.
+func (e *episode) updateView() bool {
+	if _, exists := e.zones[viewZone]; !exists {
+		return false
+	}
+
+	name := pick(e, append(namesOf(viewZone), "pc."+viewZone, "pc."+viewZone)...)
+	randomSet := func(types ...string) model.Set { return model.Set{Name: name, View: "office", Type: pick(e, types...)} }
+	var prerequisites []model.Prerequisite
+	if e.oneIn(3) {
+		prerequisites = append(prerequisites, model.Prerequisite{Set: randomSet("", "A", "TXT", "CNAME"), Exists: e.oneIn(2)})
+	}
+
+	var ops []model.Op
+	for range pick(e, 1, 1, 2, 3) {
+		op := model.Op{Kind: pick(e, kinds[viaUpdate]...), Set: randomSet("A", "TXT"), TTL: pick(e, 60, 300)}
+		if op.Kind == model.Delete {
+			op.Set = randomSet("", op.Type)
+		} else {
+			op.Data = []string{e.randomData(viewZone, op.Type)}
+		}
+		ops = append(ops, op)
+	}
+
+	w := writer{via: viaUpdate, credential: "office", Writer: model.Writer{IsUpdate: true}}
+	e.logf("%v: if %v: %v", w, prerequisites, ops)
+	after, code := e.zones[viewZone].UpdateView(viewZone, prerequisites, ops)
+	e.commit(viewZone, w, after, model.Outcome{Refused: code != "NOERROR"}, func() response {
+		got := e.sendUpdate(w, viewZone, prerequisites, ops)
+		if !strings.HasPrefix(got.text, code) {
+			failf("the response is %s, want %s", got.text, code)
+		}
+		return got
+	})
 	return true
 }
 

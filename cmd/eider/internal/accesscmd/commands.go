@@ -130,6 +130,7 @@ func ACL() *cli.Command {
 				"eider acl add --zone example.com --realm EXAMPLE.COM --allow update --name self --type A,AAAA --own",
 				"eider acl add --zone example.com --principal 'DC1$@EXAMPLE.COM' --allow update --own --shared",
 				"eider acl add --zone example.com --key secondary --prefix 192.0.2.0/24 --allow transfer",
+				"eider acl add --zone example.com --key dhcp --allow update --view office",
 				"eider acl add --zone example.com --key secondary --tls --allow transfer",
 				"eider acl add --zone corp.example.com --prefix 10.0.0.0/8 --allow query --hidden  # other "+
 					"clients are answered from example.com",
@@ -154,7 +155,7 @@ func ACL() *cli.Command {
 				option.BoolFlag("tls", "require an encrypted connection"),
 				&cli.StringSliceFlag{Name: "allow", Usage: "allowed `OPERATION`: update, transfer, notify or query; comma-separated"},
 				option.BoolFlag("hidden", "answer denied clients from the parent zone instead of refusing their queries"),
-				option.StringFlag("view", "with transfer only: transfer the zone as clients of `VIEW` see it"),
+				option.StringFlag("view", "transfer the zone as clients of `VIEW` see it, or update the records of that view"),
 				option.BoolFlag("members", "with transfer only: --zone names catalogs, and the rule also covers their members"),
 				option.BoolFlag("force", "restrict the queries of a zone although secondaries get it by a rule with --members"),
 				option.BoolFlag("own", "limit each key, token, user or principal to its own records"),

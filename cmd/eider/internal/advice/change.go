@@ -3,6 +3,7 @@ package advice
 import (
 	"context"
 	"maps"
+	"net/netip"
 	"reflect"
 	"slices"
 
@@ -129,11 +130,51 @@ func (r ruleChange) warn(ctx context.Context, s Stored) {
 
 	isViewOfRule := func(view record.ClientView) bool { return view.Name == r.is.View }
 	if r.is.View != "" && !slices.ContainsFunc(s.View.ClientViews(), isViewOfRule) {
-		code("view_missing").warnf(ctx, "view %s does not exist, so rule %d transfers the default records; to remove the rule: %s",
-			r.is.View, r.is.ID, suggest.Command("eider acl remove %v", r.is.ID))
+		code("view_missing").warnf(ctx, "view %s does not exist, so rule %d %s; to remove the rule: %s",
+			r.is.View, r.is.ID, withoutView(r.is), suggest.Command("eider acl remove %v", r.is.ID))
 	}
 	warnClosedTransfers(ctx, s, r.is)
+	warnViewUpdates(ctx, s, r.is)
 	AddedRule(ctx, s, r.is)
+}
+
+// withoutView returns the effect of a rule whose view does not exist.
+func withoutView(r *access.Rule) string {
+	if r.Allow&access.Transfer == 0 {
+		return "allows no update"
+	}
+	return "transfers the default records"
+}
+
+// warnViewUpdates names the commands that remove the hosts of a view, and warns if a new rule for updates
+// disagrees with another one of its client.
+func warnViewUpdates(ctx context.Context, s Stored, added *access.Rule) {
+	if added.UpdatesView() {
+		code("view_updates").warnf(ctx, "records of a view have no owner, so `eider zone replace`, and `eider zone sync` without --owner, "+
+			"remove the hosts that rule %d lets clients register", added.ID)
+	}
+
+	for _, other := range s.Rules() {
+		hasOtherView := added.Allow&other.Allow&access.Update != 0 && other.View != added.View
+		if hasOtherView && other.Key == added.Key && sharesZone(added, other) && sharesAddress(added, other) {
+			code("rules_disagree").warnf(ctx, "rules %d and %d have different views, so updates that match both are refused; "+
+				"use a key for each view", other.ID, added.ID)
+		}
+	}
+}
+
+func sharesZone(a, b *access.Rule) bool {
+	return a.Zone == access.EveryZone || b.Zone == access.EveryZone || slices.ContainsFunc(a.Apexes(), b.NamesZone)
+}
+
+// sharesAddress reports whether two rules for the same key, or with only prefixes, can match one client.
+func sharesAddress(a, b *access.Rule) bool {
+	if a.OverHTTP() || b.OverHTTP() || a.UsesKerberos() || b.UsesKerberos() {
+		return false
+	}
+
+	overlaps := func(p netip.Prefix) bool { return slices.ContainsFunc(b.Prefixes, p.Overlaps) }
+	return len(a.Prefixes) == 0 || len(b.Prefixes) == 0 || slices.ContainsFunc(a.Prefixes, overlaps)
 }
 
 // warnClosedTransfers warns if a new rule without a view lets secondaries copy zones that restrict queries.

@@ -109,14 +109,14 @@ func (c *Change) warnLostViews(ctx context.Context, s Stored) {
 		for _, r := range s.Rules() {
 			if r.View == name {
 				code("view_missing").warnf(ctx,
-					"rule %d names the removed view %s, and now transfers the default records; to remove it: %s",
-					r.ID, name, suggest.Command("eider acl remove %v", r.ID))
+					"rule %d names the removed view %s, and now %s; to remove it: %s",
+					r.ID, name, withoutView(r), suggest.Command("eider acl remove %v", r.ID))
 			}
 		}
 	}
 
 	for _, r := range c.rules {
-		if r.was != nil && r.was.View != "" && r.is == nil {
+		if r.is == nil && r.was != nil && r.was.View != "" && r.was.AltersTransfers() {
 			code("view_remains").hintf(ctx, "secondaries that have used rule %d keep the records of view %s until their next transfer; "+
 				"to force one, use a command such as `rndc retransfer` there", r.was.ID, r.was.View)
 		}
