@@ -61,7 +61,7 @@ func (t *Importer) planRules(existing []access.Rule) error {
 
 	exceptsKeys := func(r access.Rule) bool { return len(r.ExceptKeys) > 0 }
 	if t.level < record.ExceptKeysLevel && slices.ContainsFunc(p.rules, exceptsKeys) {
-		t.blocker = cmp.Or(t.blocker, levelError("views that keys select", record.ExceptKeysLevel, t.level))
+		t.blocker = cmp.Or(t.blocker, levelError("access rules that except a key", record.ExceptKeysLevel, t.level))
 	}
 
 	t.rules = p.rules

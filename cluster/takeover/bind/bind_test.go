@@ -94,14 +94,12 @@ func TestRead(t *testing.T) {
 		{
 			"a key that is only denied is not created", zone("allow-transfer { !key a; 10/8; };"),
 			"z.test. z\n  --prefix 10.0.0.0/8 --allow transfer\n" +
-				"~0 key a. grants no access and is not created; requests signed with it are still refused\n",
+				"~0 key a. grants no access and is not created; all zones refuse queries, transfers, updates and NOTIFY with it\n",
 		},
 		{
 			"a key that is denied where unsigned requests are allowed, and used elsewhere",
 			zone("allow-transfer { !key a; 10/8; }; allow-update { key a; };"),
-			"z.test. z\n  --key a. --allow update\n" +
-				"!4 allow-transfer: the list denies a key but allows unsigned requests from the same clients; " +
-				"unsigned requests from these clients are denied\n",
+			"z.test. z\n  --key a. --allow update\n  --prefix 10.0.0.0/8 --except-key a. --allow transfer\n",
 		},
 		{
 			"localnets are the networks of this host", zone("allow-update { localnets; };"),
@@ -181,7 +179,7 @@ func TestRead(t *testing.T) {
 		{
 			"a key denied through a named ACL", "acl ext { key a; };" + zone("allow-query { !ext; 10/8; };"),
 			"z.test. z\n  --prefix 10.0.0.0/8 --allow query\n" +
-				"~0 key a. grants no access and is not created; requests signed with it are still refused\n",
+				"~0 key a. grants no access and is not created; all zones refuse queries, transfers, updates and NOTIFY with it\n",
 		},
 		{
 			"blackhole",
@@ -285,7 +283,7 @@ in. z
   --prefix 192.0.2.0/24 --allow update
   --key a. --prefix 192.0.2.0/24 --allow transfer
   --prefix 192.0.2.0/24 --allow query
-~0 key b. grants no access and is not created; requests signed with it are still refused
+~0 key b. grants no access and is not created; all zones refuse queries, transfers, updates and NOTIFY with it
 ~6 clients of view "in" are denied access to the later view "out"
 `},
 		{view: "none", want: `ERROR unknown view "none"; defined views: in, out, rest`},

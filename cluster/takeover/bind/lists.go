@@ -92,20 +92,16 @@ type ruleKey struct {
 
 func (r *reader) buildRules(s *statement, list []plan.Match, op access.Operation) []access.Rule {
 	rules, _, err := plan.Rules(list, op)
-	dependsOnKey := err != nil || len(plan.KeysThatExtendAccess(r.viewClients.list)) > 0
-	if r.merged && op == access.Query && dependsOnKey {
+	keySelectsView := r.merged && len(plan.KeysThatExtendAccess(r.viewClients.list)) > 0
+	if op == access.Query && (err != nil || keySelectsView) {
 		r.plan.Remarks = append(r.plan.Remarks, plan.Remark{
 			At: s.at, Code: "view_by_key", Instead: "`eider view set NAME PREFIX`, with the addresses of the clients that sign queries",
 			What: "the address of a query selects its view, and no key takes access away",
 		})
 	}
 
-	switch {
-	case err != nil && r.merged:
+	if err != nil {
 		return plan.RulesExceptKeys(list, op)
-	case err != nil:
-		r.plan.NotImported(s.at, "`eider acl add` for the clients to allow", "%s: %v; unsigned requests from these clients are denied",
-			s.name(), err)
 	}
 	return rules
 }

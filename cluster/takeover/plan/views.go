@@ -150,7 +150,7 @@ func RefusedKeyRemark(key record.Name) Remark {
 	return Remark{
 		At:   Location{File: "named.conf"},
 		Code: "key_refused",
-		What: fmt.Sprintf("key %s grants no access and is not created; requests signed with it are still refused", key),
+		What: fmt.Sprintf("key %s grants no access and is not created; all zones refuse queries, transfers, updates and NOTIFY with it", key),
 	}
 }
 

@@ -245,6 +245,10 @@ func (m *migratedOffice) exchange(d difference, request *dns.Msg) difference {
 // responses from its parent zone, whose remarks therefore also count for queries.
 func (m *migratedOffice) isExplained(d difference) bool {
 	return slices.ContainsFunc(m.remarks, func(r importRemark) bool {
+		if r.Code == "key_refused" { // concerns all zones and operations
+			return d.isStricter() && strings.HasPrefix(r.What, "key "+d.client.key+". ")
+		}
+
 		isOfParent := d.operation == "query" && strings.HasSuffix(d.zone+".", "."+r.Concerns)
 		namesZone := strings.Contains(r.What, r.Concerns) && (r.Concerns == d.zone+"." || isOfParent)
 		explains := explanations[r.Code]
