@@ -150,7 +150,7 @@ func withoutView(r *access.Rule) string {
 // disagrees with another one of its client.
 func warnViewUpdates(ctx context.Context, s Stored, added *access.Rule) {
 	if added.UpdatesView() {
-		code("view_updates").warnf(ctx, "records of a view have no owner, so `eider zone replace`, and `eider zone sync` without --owner, "+
+		code("view_updates").warnf(ctx, "records of a view have no owner, so `zone replace`, and `zone sync` without --owner, "+
 			"remove the hosts that rule %d lets clients register", added.ID)
 	}
 

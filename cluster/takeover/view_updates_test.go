@@ -1,0 +1,90 @@
+package takeover
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/cluster/takeover/plan"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+)
+
+func TestUpdatesIntoAViewAreKeptOrReported(t *testing.T) {
+	intoView := access.Rule{Key: clientKey, Allow: access.Update, View: "office"}
+	tests := []struct {
+		name     string
+		level    uint16
+		isSigned bool
+		existing []access.Rule
+		code     string
+	}{
+		{name: "kept", level: record.ViewUpdateLevel, code: "updates_limited"},
+		{name: "older nodes", level: record.ViewUpdateLevel - 1, code: "updates_closed"},
+		{name: "a signed zone", level: record.ViewUpdateLevel, isSigned: true, code: "updates_closed"},
+		{name: "a limited key", level: record.ViewUpdateLevel, existing: []access.Rule{{Key: clientKey, Own: true}}, code: "updates_closed"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			importer := importerOf([]access.Rule{intoView})
+			importer.level = tt.level
+			task := &importer.tasks[0]
+			task.Signed = tt.isSigned
+
+			importer.checkViewUpdates(task, tt.existing)
+
+			require.Len(t, importer.Plan.Remarks, 1)
+			assert.Equal(t, tt.code, importer.Plan.Remarks[0].Code)
+			assert.Equal(t, tt.code == "updates_limited", task.zone.UpdatesView("office"))
+		})
+	}
+}
+
+func TestRuleForUpdatesIntoAViewNamesItsZones(t *testing.T) {
+	rules := []access.Rule{{Key: clientKey, Allow: access.Update, View: "office"}}
+
+	planned, err := importerOf(rules, rules).buildRules(nil, ruleOptions{room: manyRules, everyZone: true})
+
+	require.NoError(t, err)
+	for _, r := range planned.rules {
+		assert.NoError(t, r.Check())
+	}
+}
+
+func TestDefaultRecordsOfMergedZones(t *testing.T) {
+	const soa = "$TTL 60\n@ SOA ns1 h 1 2 3 4 5\n@ NS ns1\nns1 A 192.0.2.1\n"
+	version := func(records string) *plan.Zone {
+		text := func(context.Context) ([]byte, error) { return []byte(soa + records), nil }
+		return &plan.Zone{Apex: record.MustName("z.test."), Text: text}
+	}
+	merged := func(z *plan.Zone) string {
+		text, err := mergeViews(z, false).Text(t.Context())
+		require.NoError(t, err)
+		return string(text)
+	}
+
+	t.Run("a private zone has only its name servers", func(t *testing.T) {
+		z := version("nas A 10.1.0.1\n")
+		z.Private = true
+		z.InViews = []plan.InView{{View: "office", Zone: version("nas A 10.1.0.1\n")}, {View: "guest", Zone: version("")}}
+
+		text := merged(z)
+
+		assert.Contains(t, text, "nas.z.test.@office\t")
+		assert.Contains(t, text, "ns1.z.test.\t60")
+		assert.NotContains(t, text, "nas.z.test.\t")
+	})
+
+	t.Run("an update cannot uncover them", func(t *testing.T) {
+		z := version("www A 192.0.2.80\n")
+		z.InViews = []plan.InView{{View: "office", Zone: version("www A 10.1.0.80\n")}}
+		assert.NotContains(t, merged(z), "NOTHING")
+
+		z.Rules = []access.Rule{{Key: clientKey, Allow: access.Update, View: "office"}}
+
+		assert.Contains(t, merged(z), "NOTHING")
+	})
+}
