@@ -74,7 +74,8 @@ func TestExistingRuleThatAdmitsAnExceptedKeyClosesTheImport(t *testing.T) {
 }
 
 func TestExceptedKeysNeedTheirFeatureLevel(t *testing.T) {
-	importer := importerOf([]access.Rule{{Prefixes: prefixList("10.0.0.0/8"), ExceptKeys: []record.Name{clientKey}, Allow: access.Transfer}})
+	office := prefixList("10.0.0.0/8")
+	importer := importerOf([]access.Rule{{Prefixes: office, ExceptKeys: []record.Name{clientKey}, Allow: access.Transfer}})
 	importer.level = record.ExceptKeysLevel - 1
 
 	require.NoError(t, importer.planRules(nil))

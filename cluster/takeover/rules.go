@@ -373,7 +373,9 @@ func (t *Importer) reportTransferQueries(z *plan.Zone) {
 	}
 
 	if len(queries) > 0 && slices.ContainsFunc(z.Rules, opensQueries) {
-		t.Plan.ZoneRemark(z, access.Query, plan.Remark{Code: "transfer_queries", What: "clients that may transfer a zone may also query it"})
+		t.Plan.ZoneRemark(z, access.Query, plan.Remark{
+			Code: "transfer_queries", What: "clients that may transfer a zone may also query it",
+		})
 	}
 }
 

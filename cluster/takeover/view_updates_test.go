@@ -14,6 +14,7 @@ import (
 
 func TestUpdatesIntoAViewAreKeptOrReported(t *testing.T) {
 	intoView := access.Rule{Key: clientKey, Allow: access.Update, View: "office"}
+	own := []access.Rule{{Key: clientKey, Own: true}}
 	tests := []struct {
 		name     string
 		level    uint16
@@ -24,7 +25,7 @@ func TestUpdatesIntoAViewAreKeptOrReported(t *testing.T) {
 		{name: "kept", level: record.ViewUpdateLevel, code: "updates_limited"},
 		{name: "older nodes", level: record.ViewUpdateLevel - 1, code: "updates_closed"},
 		{name: "a signed zone", level: record.ViewUpdateLevel, isSigned: true, code: "updates_closed"},
-		{name: "a limited key", level: record.ViewUpdateLevel, existing: []access.Rule{{Key: clientKey, Own: true}}, code: "updates_closed"},
+		{name: "a limited key", level: record.ViewUpdateLevel, existing: own, code: "updates_closed"},
 	}
 
 	for _, tt := range tests {

@@ -88,7 +88,11 @@ func TestNameServersOfAViewAreTargetsIfTheyMayTransferTheZone(t *testing.T) {
 			rules: []access.Rule{{Allow: access.Transfer, Prefixes: prefixes("10.9.9.9/32"), View: "office"}},
 			want:  []string{outside, inside, onlyInside},
 		},
-		{name: "a rule for one address", rules: []access.Rule{{Allow: access.Transfer, Prefixes: prefixes(inside + "/32")}}, want: []string{outside, inside}},
+		{
+			name:  "a rule for one address",
+			rules: []access.Rule{{Allow: access.Transfer, Prefixes: prefixes(inside + "/32")}},
+			want:  []string{outside, inside},
+		},
 		{
 			name:  "a zone of the office",
 			rules: []access.Rule{elsewhere, {Allow: access.Query, Prefixes: prefixes("10.1.0.0/16")}},
@@ -102,9 +106,11 @@ func TestNameServersOfAViewAreTargetsIfTheyMayTransferTheZone(t *testing.T) {
 			z.Must(record.SetSettingOp(record.SettingView, []byte(`{"name":"office"}`)))
 			z.LoadText("$ORIGIN hosted.test.\n$TTL 60\n@ SOA ns1 h 10 2 3 4 5\n@ NS ns1\n@ NS ns2\nns2 A " + outside + "\n")
 			z.Must(storetest.Add(t, "hosted.test.@office 60 NS ns1.hosted.test.", "hosted.test.@office 60 NS ns3.hosted.test.",
-				"ns1.hosted.test.@office 60 A 10.1.0.1", "ns2.hosted.test.@office 60 A "+inside, "ns3.hosted.test.@office 60 A "+onlyInside)...)
+				"ns1.hosted.test.@office 60 A 10.1.0.1", "ns2.hosted.test.@office 60 A "+inside,
+				"ns3.hosted.test.@office 60 A "+onlyInside)...)
 			for _, rule := range tt.rules {
-				change, err := access.Replace(z.current(t), func(*access.Rule) bool { return false }, []access.Rule{rule.WithZones(hostedApex)})
+				added := []access.Rule{rule.WithZones(hostedApex)}
+				change, err := access.Replace(z.current(t), func(*access.Rule) bool { return false }, added)
 				require.NoError(t, err)
 				z.Apply(change)
 			}

@@ -96,7 +96,10 @@ func TestUpdatesIntoAView(t *testing.T) {
 			changes: "-www@office 60 A 10.0.0.10|+www@office 60 A 10.0.0.11",
 		},
 		{name: "a new type at a default name", updates: "www.~ 60 IN TXT x", changes: `+www@office 60 TXT "x"`},
-		{name: "a hidden name is free", pre: "a.ent.~ 0 NONE ANY", updates: "a.ent.~ 60 IN A 10.0.0.30", changes: "+a.ent@office 60 A 10.0.0.30"},
+		{
+			name: "a hidden name is free", pre: "a.ent.~ 0 NONE ANY", updates: "a.ent.~ 60 IN A 10.0.0.30",
+			changes: "+a.ent@office 60 A 10.0.0.30",
+		},
 		{name: "a name of another view is free", pre: "visitor.~ 0 NONE ANY", updates: host, changes: added},
 
 		{name: "an inherited name is in use", pre: "ns1.~ 0 NONE ANY", updates: "ns1.~ 60 IN A 10.0.0.30", code: dns.RcodeYXDomain},
@@ -122,7 +125,10 @@ func TestUpdatesIntoAView(t *testing.T) {
 		{name: "a CNAME next to records is ignored", updates: "pc.~ 60 IN CNAME www.~"},
 		{name: "a record next to a CNAME is ignored", updates: "ref.~ 60 IN A 10.0.0.30"},
 		{name: "a CNAME replaces a CNAME", updates: "ref.~ 60 IN CNAME www.~", changes: "-ref@office 60 CNAME pc|+ref@office 60 CNAME www"},
-		{name: "a CNAME after a deletion", updates: "pc.~ 0 ANY ANY|pc.~ 60 IN CNAME www.~", changes: removedPC + "|+pc@office 60 CNAME www"},
+		{
+			name: "a CNAME after a deletion", updates: "pc.~ 0 ANY ANY|pc.~ 60 IN CNAME www.~",
+			changes: removedPC + "|+pc@office 60 CNAME www",
+		},
 
 		{name: "types cover the name", types: append(typed, record.TypeTXT), updates: "pc.~ 0 ANY ANY", changes: removedPC},
 		{name: "types do not cover the name", types: typed, updates: "pc.~ 0 ANY ANY", code: dns.RcodeRefused},

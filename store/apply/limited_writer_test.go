@@ -132,7 +132,10 @@ func TestLimitedWritersChangeANameCompletelyOrNotAtAll(t *testing.T) {
 		{rule: "it replaces its part", grant: shared, steps: "replace j 99 TXT x", want: records{`j TXT "own"`: {}, `j TXT "x"`: own}},
 		{rule: "it repeats a record, and adopts nothing", grant: shared, steps: "add j 99 TXT admin", want: records{}},
 		{rule: "it repeats a CNAME", grant: shared, steps: "add c 60 CNAME x.test.", want: records{}},
-		{rule: "it replaces its part by a record of others", grant: shared, steps: "replace j 60 TXT admin", want: records{`j TXT "own"`: {}}},
+		{
+			rule: "it replaces its part by a record of others", grant: shared, steps: "replace j 60 TXT admin",
+			want: records{`j TXT "own"`: {}},
+		},
 		{rule: "it repeats no record without sharing", grant: none, steps: "add j 60 TXT admin", conflict: true},
 		{rule: "it removes no record of others", grant: shared, steps: "remove j TXT admin", conflict: true},
 		{rule: "it adds no NS", grant: shared, steps: "add j 60 NS ns.test.", conflict: true},

@@ -28,7 +28,10 @@ func TestConflictsOfADomainControllerWithImportedRecords(t *testing.T) {
 	}{
 		{name: "it repeats its address", steps: "add dc 60 A 192.0.2.11", wantStatus: record.Unchanged},
 		{name: "it adds an address", steps: "add dc 60 A 192.0.2.12", wantStatus: record.OK},
-		{name: "it keeps the address and adds one", steps: "clear dc A; add dc 60 A 192.0.2.11; add dc 60 A 192.0.2.12", wantStatus: record.OK},
+		{
+			name: "it keeps the address and adds one", steps: "clear dc A; add dc 60 A 192.0.2.11; add dc 60 A 192.0.2.12",
+			wantStatus: record.OK,
+		},
 		{
 			name: "it replaces the RRset", steps: "clear dc A; add dc 60 A 192.0.2.12",
 			wantStatus: record.OK, want: []record.ConflictDetail{record.DetailOutdated},

@@ -150,7 +150,8 @@ func RefusedKeyRemark(key record.Name) Remark {
 	return Remark{
 		At:   Location{File: "named.conf"},
 		Code: "key_refused",
-		What: fmt.Sprintf("key %s grants no access and is not created; all zones refuse queries, transfers, updates and NOTIFY with it", key),
+		What: fmt.Sprintf("key %s grants no access and is not created; "+
+			"all zones refuse queries, transfers, updates and NOTIFY with it", key),
 	}
 }
 
@@ -414,18 +415,19 @@ func (m *merger) checkUpdates(z *Zone, first viewZone) {
 		return
 	}
 
+	firstName := m.views[first.view].Name
 	changesDefaults := func(r access.Rule) bool { return r.Allow == access.Update && r.View == "" }
 	m.p.CloseUpdates(z, func(r access.Rule) bool { return r.UpdatesView() && r.UsesKerberos() }, "a separate zone for these machines",
 		"updates with Kerberos are refused, since they cannot change the records of a view")
 	if !m.isPublic(first) {
 		m.p.CloseUpdates(z, changesDefaults, HintUpdates+", if all views may see these records",
-			fmt.Sprintf("updates in view %q are refused, since other views would see them, and it restricts queries", m.views[first.view].Name))
+			fmt.Sprintf("updates in view %q are refused, since other views would see them, and it restricts queries", firstName))
 	}
 
 	if slices.ContainsFunc(z.Rules, changesDefaults) {
 		m.p.ZoneRemark(z, access.Update, Remark{
 			Code: "updates_inherited",
-			What: fmt.Sprintf("updates in view %q change the default records, which the other views inherit", m.views[first.view].Name),
+			What: fmt.Sprintf("updates in view %q change the default records, which the other views inherit", firstName),
 		})
 	}
 
@@ -647,7 +649,8 @@ func (m *merger) queryRules(list []viewZone, isPrivate bool) []access.Rule {
 		if !has[i] && v.Resolves && m.isPublic(list[0]) {
 			all = append(all, rulesForSet(v.Clients, "", access.Query)...)
 			m.p.ZoneRemark(list[0].Zone, access.Query, Remark{
-				Code: "open_to_resolvers", What: fmt.Sprintf("clients of view %q may query the public zones that they had to resolve", v.Name),
+				Code: "open_to_resolvers",
+				What: fmt.Sprintf("clients of view %q may query the public zones that they had to resolve", v.Name),
 			})
 		}
 	}
@@ -656,7 +659,8 @@ func (m *merger) queryRules(list []viewZone, isPrivate bool) []access.Rule {
 	isHidden := slices.Contains(has[:m.configured], false)
 	if isHidden && slices.ContainsFunc(list, func(z viewZone) bool { return len(m.deniedClients(z).Ranges()) > 0 }) {
 		m.p.ZoneRemark(list[0].Zone, access.Query, Remark{
-			Code: "zone_hidden", What: "clients that may not query a zone get the response of a parent zone, if there is one, instead of REFUSED",
+			Code: "zone_hidden",
+			What: "clients that may not query a zone get the response of a parent zone, if there is one, instead of REFUSED",
 		})
 	}
 

@@ -110,7 +110,7 @@ func (o *office) addStockFiles() (anchors, zones string) {
 func (o *office) matchClients(view string, selectsByKey bool) string {
 	networks := map[string]string{
 		"office": o.oneOf("lan;", "lan; 127.0.0.1;", "10.1/16; 127/8;"),
-		"guest":  "10.7.0.0/16;",
+		"guest":  "10.7.0.0/22;", // smaller, so that the office is the largest view without one for any
 		"world":  "any;",
 	}
 	if !selectsByKey {

@@ -269,7 +269,8 @@ func (m *migratedOffice) checkSecrets(reads []difference) {
 				return r.Code == "open_to_loopback" && r.Concerns == d.zone+"."
 			})
 			if !isKnown && !isOpened {
-				m.failOnce("leak"+d.zone+d.operation, "leak: %s in %s, %s by %v reveals %s", d.operation, d.zone, d.request, d.client, record)
+				m.failOnce("leak"+d.zone+d.operation, "leak: %s in %s, %s by %v reveals %s",
+					d.operation, d.zone, d.request, d.client, record)
 			}
 		}
 	}
@@ -439,7 +440,6 @@ func (m *migratedOffice) compareOutgoingNotify() {
 		}
 		return len(silent) == 0
 	})
-
 	if err != nil {
 		d := silent[0]
 		m.t.Errorf("silent difference: NOTIFY for %s to %v: BIND %v, Eider %v", d.zone, d.client, d.before, d.after)
