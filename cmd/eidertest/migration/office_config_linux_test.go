@@ -52,8 +52,8 @@ const rootHints = " zone \".\" IN { type hint; file \"hints\"; };\n"
 
 func newOffice(seed uint64, slot int) *office {
 	o := &office{r: rand.New(rand.NewPCG(seed, 151)), slot: slot, files: map[string]string{}}
-	o.views = strings.Fields(o.oneOf("", "office", "office world", "office world", "office world", "guest office", "office guest",
-		"guest office world", "office guest world"))
+	o.views = strings.Fields(o.oneOf("", "office", "office world", "office world", "office world", "guest office", "guest office",
+		"office guest", "guest office world", "office guest world"))
 
 	conf := bindKeyStatements(officeKeys...) + "acl lan { 10.1.0.0/16; };\n"
 	conf += "options {" + strings.Replace(bindLoopbackOptions, "recursion no;", "", 1) +
@@ -73,8 +73,9 @@ func newOffice(seed uint64, slot int) *office {
 	selectsByKey := o.oneIn(2)
 	defined := map[string]string{}
 	for _, view := range o.views {
+		recursion := o.oneOf("", "recursion yes;", "recursion yes;", "recursion no;")
 		o.files[view+".conf"] = fmt.Sprintf("view %s {\n match-clients { %s };\n %s %s %s\n%s%s};\n",
-			view, o.matchClients(view, selectsByKey), o.oneOf("", "", "recursion yes;", "recursion no;"), o.transferOption(view),
+			view, o.matchClients(view, selectsByKey), recursion, o.transferOption(view),
 			o.oneOf("", "", "", "notify no;"), rootHints+o.oneOf(stock, ""), o.zoneStatements(view, defined))
 		conf += fmt.Sprintf("include \"DIR/%s.conf\";\n", view)
 	}
