@@ -153,7 +153,7 @@ var viewTexts = map[ReasonNumber]reasonText{
 
 	ReasonViewUpdateSigned: {CauseRule, nil, "cannot update view %v of %v: the zone is signed; use a separate zone"},
 	ReasonViewUpdateFixed: {
-		CauseRule, nil, "cannot update %v in view %v: an update cannot change its %v records there; use eider record set",
+		CauseRule, nil, "cannot update %v in view %v: an update cannot change its %v records there; use a command or the HTTP API",
 	},
 	ReasonViewUpdateInherited: {CauseRule, nil, "cannot update %v in view %v: the view inherits its default %v records; use another name"},
 	ReasonViewUpdateDefaults: {

@@ -69,6 +69,7 @@ func TestWarningsAboutRulesAndViews(t *testing.T) {
 	WantTexts(t, run("acl add --zone * --prefix 192.0.2.2 --allow transfer"), "restrict", "zone.test.")
 	assert.NotContains(t, run("acl add --zone zone.test --prefix 10.0.0.2 --allow transfer --view office"), "restrict")
 
+	WantTexts(t, run("acl add --zone zone.test --prefix 10.0.0.3 --except-key dchp --allow notify"), "dchp., which does not exist")
 	WantTexts(t, run("view remove office"), "rule 1 names the removed view office, and now allows no update")
 }
 

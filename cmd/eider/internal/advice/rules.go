@@ -26,6 +26,12 @@ func AddedRule(ctx context.Context, s State, added *access.Rule) {
 	if cause := Unmatchable(s, added); cause != "" {
 		code("rule_unmatchable").warnf(ctx, "%s", cause)
 	}
+	for _, key := range added.ExceptKeys {
+		if !s.HasKey(key) {
+			code("key_missing").warnf(ctx, "rule %d excepts the key %s, which does not exist; check its spelling", added.ID, key)
+		}
+	}
+
 	if added.Zone == access.EveryZone {
 		return
 	}

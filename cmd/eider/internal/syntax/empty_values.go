@@ -32,7 +32,7 @@ var neverEmpty = []string{
 
 // limitingFlags lists the flags that limit an access rule, or select what a command changes.
 var limitingFlags = map[string][]string{
-	"acl add":       {"name", "type", "prefix", "view"},
+	"acl add":       {"name", "type", "prefix", "view", "except-key"},
 	"connect":       {"server"},
 	"https enable":  {"allow"},
 	"owner set":     {"type", "from"},
