@@ -69,7 +69,7 @@ acl bad { 127.0.0.2; };
 acl office { !bad; 127.0.0.0/24; !{ !127.0.1.0/24; any; }; };
 acl "partners" { key list-a; { !localhost; key list-b; }; };
 options {` + bindLoopbackOptions + `
-  blackhole { 127.9.9.9; };
+  blackhole { 127.9.9.9; 192.0.2.66; }; // more than loopback, to which the import opens public zones
   allow-query { office; partners; };
   allow-transfer { !{ !office; any; }; key list-a; };
   allow-update { partners; };
@@ -230,7 +230,7 @@ const bindViewsConf = `
 key "view-in" { algorithm hmac-sha256; secret "SECRET"; };
 key "view-out" { algorithm hmac-sha256; secret "SECRET"; };
 controls { };
-acl office { 127.0.0.0/24; };
+acl office { 127.0.0.0/24; 10.0.0.0/8; }; // more than loopback, to which the import opens public zones
 options {` + bindLoopbackOptions + ` allow-transfer { 127.0.0.1; 127.0.1.1; key view-in; }; };
 view "inside" {
   match-clients { !key view-out; key view-in; office; };

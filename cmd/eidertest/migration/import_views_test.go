@@ -86,7 +86,8 @@ func randomSplitHorizon(t *testing.T, seed uint64) splitHorizon {
 	conf := strings.NewReplacer("DIR", h.dir, "PORT",
 		strconv.Itoa(h.port)).Replace("options {" + bindLoopbackOptions + "allow-transfer { any; }; };\ncontrols { };\n")
 
-	for i, clients := range []string{"127.70/16", "127.71/16", "any"} {
+	// A view with only loopback addresses would also get the public zones.
+	for i, clients := range []string{"127.70/16; 10.70/16", "127.71/16; 10.71/16", "any"} {
 		viewNames := maps.Clone(defaultNames)
 		if i < 2 {
 			for name := range viewNames {
