@@ -101,6 +101,7 @@ func TestManualExamplesWithPreconditions(t *testing.T) {
 	Run(t, c, "view", "set", "office", "10.0.0.0/8")
 	Run(t, c, "key", "add", "office")
 	CheckShownOutput(t, "views", runOnFirstNode(t, c, strings.Join(ManualBlocks(t, "views:"), "")))
+	Run(t, c, "acl", "remove", "3", "--zone=example.org.") // it would refuse signing
 	Run(t, c, "zone", "delete", "office.example.org")
 	Run(t, c, "zone", "load", ExampleZone(t)) // without the records of views
 
