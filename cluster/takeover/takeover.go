@@ -211,7 +211,7 @@ func (t *Importer) reportDifferences(task *task) {
 		t.Plan.ZoneRemark(task.zone, access.Notify, plan.Remark{
 			Code: "notify_shared", Instead: "`eider zone set ZONE notify=only:ADDR,ADDR`, to choose the servers",
 			What: "NOTIFY goes to the secondaries of all views, also of one with `notify no`; " +
-				"an address that a name server has only in a view gets it once an access rule lets it transfer the zone",
+				"an address that a name server has only in a view gets it once an access rule lets it transfer its version",
 		})
 	}
 	if task.zone.Secondary() && !task.exists {

@@ -456,8 +456,14 @@ func (m *migratedOffice) notifyDifference(sent sentNotify) difference {
 
 	d.request = "missing"
 	d.before, d.after = d.after, d.before
+
+	// A key may get the version of another view, in which the secondary is no name server.
+	isOfOtherView := func(record string) bool {
+		return strings.HasPrefix(record, "ns2.") && !strings.HasSuffix(record, "\t"+sent.secondary.from)
+	}
 	mayTransfer := func(key string) bool {
-		return officeClient{sent.secondary.from, key}.send(m.t, m.node, new(dns.Msg).SetAxfr(sent.zone+".")).status != denied
+		copied := officeClient{sent.secondary.from, key}.send(m.t, m.node, new(dns.Msg).SetAxfr(sent.zone+"."))
+		return copied.status != denied && (key == "" || !slices.ContainsFunc(copied.records, isOfOtherView))
 	}
 	if !slices.ContainsFunc(append([]string{""}, officeKeys...), mayTransfer) {
 		d.request = "missing without a transfer"
