@@ -2,38 +2,46 @@ package client_test
 
 import (
 	"context"
-	"crypto/x509"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/config"
-	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/tokens"
-	"github.com/eider-dns/eider/cmd/eider/node"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// prod reaches the node of TestMain. Nothing listens at its first address.
-var prod client.Options
+var (
+	// cluster has the node of TestMain.
+	cluster *eidertest.Cluster
+	// prod reaches that node. Nothing listens at its first address.
+	prod client.Options
+)
 
 // TestMain runs a node with the zone example.org, and sets the variables that the examples read.
+// The node is a process: an import would compile all packages between it and this one a second time.
 func TestMain(m *testing.M) {
 	dir := must(os.MkdirTemp("", "eider"))
 	defer os.RemoveAll(dir)
-	ctx := context.Background()
-	conf, unused := nodeConfig(dir)
-	self := conf.Nodes[0]
-	n := must(node.Start(ctx, node.Settings{Config: conf, Node: self, Log: slog.New(slog.DiscardHandler)}))
-	defer func() { check(n.Stop()) }()
+	free := must(eidertest.FreePorts(2))
+	unused := fmt.Sprintf("127.0.0.1:%d", free[0])
+	operatorLoc := fmt.Sprintf("127.0.0.1:%d", free[1])
 
-	admin := must(client.Connect(ctx, client.Options{Addresses: []string{self.AdminLoc}}))
+	cluster = must(eidertest.New(buildEider(dir), dir, 1, map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}}))
+	node := cluster.Nodes[0]
+	check(node.Own(map[string]any{"operator_loc": operatorLoc}))
+	must(cluster.Run("certificate", "init"))
+	check(node.Start())
+	defer cluster.StopAll()
+	must(cluster.Run("cluster", "wait", "--leader", "--timeout", eidertest.Patience.String()))
+
+	ctx := context.Background()
+	admin := must(client.Connect(ctx, client.Options{Addresses: []string{node.Socket}}))
 	defer admin.Close()
 	check(eidertest.Until("the first election", func() bool { return must(admin.Status(ctx)).ClusterLevel > 0 }))
 	must(client.RouteTransaction.Call(ctx, admin, nil, client.Transaction{Ops: []client.Step{
@@ -41,7 +49,7 @@ func TestMain(m *testing.M) {
 	}}))
 	token := must(admin.AddToken(ctx, "examples", tokens.Admin, 0)).Token
 
-	prod = client.Options{Addresses: []string{unused, self.OperatorLoc}, CA: conf.CAFile, Token: token}
+	prod = client.Options{Addresses: []string{unused, operatorLoc}, CA: filepath.Join(dir, "tls", "ca.pem"), Token: token}
 	file := client.ContextFile{Path: filepath.Join(dir, "contexts.json"), Contexts: map[string]client.Options{"prod": prod}}
 	check(os.WriteFile(file.Path, must(json.Marshal(file)), 0o600))
 	for name, value := range map[string]string{
@@ -49,33 +57,20 @@ func TestMain(m *testing.M) {
 	} {
 		check(os.Setenv(name, value))
 	}
+
 	m.Run()
+	if crash := node.Crash(); crash != "" {
+		panic("the node has crashed: " + crash)
+	}
 }
 
-// nodeConfig returns the configuration of a single node with TLS, and a further free address.
-func nodeConfig(dir string) (conf *config.Config, unused string) {
-	free := must(eidertest.FreePorts(4))
-	address := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", free[i]) }
-	conf = config.Default()
-	conf.Cluster = "examples"
-	conf.CAFile = filepath.Join(dir, "ca.pem")
-	conf.Limits.TuneThreads = false
-
-	self := &conf.Nodes[0]
-	self.RaftLoc = address(0)
-	self.OperatorLoc = address(1)
-	self.QueryLoc = []string{address(2)}
-	self.DataDir = filepath.Join(dir, "data")
-	self.AdminLoc = filepath.Join(dir, config.AdminSocketName)
-	self.CertFile = filepath.Join(dir, "node.pem")
-	self.KeyFile = filepath.Join(dir, "node.key")
-
-	ca := must(pki.NewCA(conf.Cluster, time.Now(), 48*time.Hour))
-	cert, key, err := ca.Issue(pki.Name{Cluster: conf.Cluster, Role: pki.RoleNode, ID: self.ID}, nil, time.Now(), 24*time.Hour)
-	check(err)
-	check(pki.WriteBundle(conf.CAFile, []*x509.Certificate{ca.Cert}))
-	check(pki.WritePair(self.CertFile, self.KeyFile, []*x509.Certificate{cert}, key, false))
-	return conf, address(3)
+// buildEider builds the program, with the race detector if this test has it.
+func buildEider(dir string) string {
+	info, ok := debug.ReadBuildInfo()
+	if ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		return must(eidertest.Build(dir, "-race"))
+	}
+	return must(eidertest.Build(dir))
 }
 
 func check(err error) {

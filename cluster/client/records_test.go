@@ -16,6 +16,9 @@ import (
 )
 
 func connectAs(t *testing.T, token string) *client.Client {
+	// Without a call of Run in a test, `go test` would keep its result after a change of the node's source.
+	must(cluster.Run("version"))
+
 	o := prod
 	o.Token = token
 	c := must(client.Connect(t.Context(), o))

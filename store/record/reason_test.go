@@ -57,13 +57,6 @@ func FuzzDecodeReason(f *testing.F) {
 	})
 }
 
-// SetReasonText replaces a message until the test ends.
-func SetReasonText(t *testing.T, n ReasonNumber, text string) {
-	old := reasons[n].text
-	reasons[n].text = text
-	t.Cleanup(func() { reasons[n].text = old })
-}
-
 // A reason that two subjects list leaves a gap at the end.
 func TestEachReasonHasOneText(t *testing.T) {
 	for n := 1; n < len(reasons); n++ {

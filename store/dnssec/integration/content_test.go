@@ -1,3 +1,5 @@
+// These tests of package dnssec use the store, which imports it. In the directory above, they would
+// make Go compile the store a second time.
 package dnssec_test
 
 import (

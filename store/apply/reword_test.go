@@ -1,9 +1,10 @@
-package record_test
+package apply_test
 
 import (
 	"errors"
 	"path/filepath"
 	"testing"
+	_ "unsafe" // for go:linkname
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -12,6 +13,23 @@ import (
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
+
+// reasonTexts is not exported, since nothing but this test may change it. Its elements must have the
+// fields of reasonText in package record.
+//
+//go:linkname reasonTexts github.com/eider-dns/eider/store/record.reasons
+var reasonTexts []struct {
+	_    record.Cause
+	_    error
+	text string
+}
+
+// setReasonText replaces a message until the test ends.
+func setReasonText(t *testing.T, n record.ReasonNumber, text string) {
+	old := reasonTexts[n].text
+	reasonTexts[n].text = text
+	t.Cleanup(func() { reasonTexts[n].text = old })
+}
 
 // The wording of messages is neither in results nor in the state or its hash chain.
 func TestWordingIsNotReplicated(t *testing.T) {
@@ -41,7 +59,7 @@ func TestWordingIsNotReplicated(t *testing.T) {
 	}
 
 	before, message := apply()
-	record.SetReasonText(t, record.ReasonNoZoneOf, "no zone for %v in %v")
+	setReasonText(t, record.ReasonNoZoneOf, "no zone for %v in %v")
 	after, reworded := apply()
 
 	assert.Equal(t, before, after)
