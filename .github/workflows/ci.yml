@@ -20,6 +20,7 @@ jobs:
     strategy:
       fail-fast: ${{ inputs.tier != 'all' }}
       matrix:
+        # The tiers of .ci/stages.mk
         stage: >-
           ${{ fromJSON(inputs.tier == 'all'
           && '["source", "test", "rest", "long", "browser", "race", "user", "fuzz", "faults", "mutants"]'
@@ -30,16 +31,16 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # tests build the earlier releases
+          fetch-depth: 0 # tests build earlier releases
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
           node-version: 22
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: git config --global --add safe.directory '*'
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: ~/.cache/eider # earlier releases and tools
           key: ${{ matrix.stage }}-${{ hashFiles('store/record/releases.go', '**/*.mk', '.ci/apidiff/*') }}
@@ -51,7 +52,7 @@ jobs:
           xargs -r -n 1 < /sys/fs/cgroup/cgroup.procs > /sys/fs/cgroup/init/cgroup.procs || true # some have exited
           sed 's/[^ ][^ ]*/+&/g' /sys/fs/cgroup/cgroup.controllers > /sys/fs/cgroup/cgroup.subtree_control
       - run: .ci/run ${{ inputs.tier }} install ${{ matrix.stage }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: results-${{ matrix.stage }}
           path: bin/results.json
@@ -68,7 +69,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v7
         with:
           pattern: results-*
           path: bin/results

@@ -30,7 +30,7 @@ jobs:
       - run: make release-tag TAG="$GITHUB_REF_NAME"
       - run: make vuln release-tools
       - run: make release REPORT=0 VERSION="$GITHUB_REF_NAME"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.system }}
           path: |
@@ -54,16 +54,18 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v7
         with:
           name: bookworm
           path: dist
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v7
         with:
           name: trixie
           path: bin/other
       - run: make release-compare OTHER=bin/other
+      # For a private repository, GitHub has attestations only in its Enterprise plan.
       - uses: actions/attest-build-provenance@v3
+        if: ${{ !github.event.repository.private }}
         with:
           subject-checksums: dist/SHA256SUMS
 
@@ -77,13 +79,13 @@ jobs:
           make publish-registry VERSION="$GITHUB_REF_NAME"
           cat dist/pushed >> "$GITHUB_OUTPUT"
       - uses: actions/attest-build-provenance@v3
-        if: env.REGISTRY != ''
+        if: env.REGISTRY != '' && !github.event.repository.private
         with:
           subject-name: ${{ steps.push.outputs.image }}
           subject-digest: ${{ steps.push.outputs.image_digest }}
           push-to-registry: true
       - uses: actions/attest-build-provenance@v3
-        if: env.REGISTRY != ''
+        if: env.REGISTRY != '' && !github.event.repository.private
         with:
           subject-name: ${{ steps.push.outputs.chart }}
           subject-digest: ${{ steps.push.outputs.chart_digest }}
