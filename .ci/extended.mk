@@ -10,7 +10,7 @@ measure: ## the tests that check a time or a size, one at a time; they need an i
 	$(TEST) -v -timeout 1h -p 1 -parallel 1 $(call tests,Measure)
 
 test-signed: ## the end-to-end tests with every zone signed
-	EIDER_TEST_DNSSEC=1 $(TEST) -timeout 30m -p 2 -parallel 4 -run . $(E2E)
+	EIDER_TEST_DNSSEC=1 $(TEST) -timeout 45m -p 2 -parallel 4 -run . $(E2E) ./cmd/eidertest/core
 
 FOLDERS  ?= 1000
 DAMAGESEED ?= 1
@@ -29,7 +29,7 @@ FUZZTIME ?= 60s
 # The packages with fuzz targets are divided into SHARES shares, and the number of commits selects one.
 SHARES   ?= 1
 SHARE     = $(shell git rev-list --count HEAD 2>/dev/null || echo 0)
-FUZZ      = $(shell printf '%s\n' $(call packages_with,Fuzz) | awk 'NR % $(SHARES) == $(SHARE) % $(SHARES)')
+FUZZ      = $(shell printf '%s\n' $(call packages_with,^func Fuzz) | awk 'NR % $(SHARES) == $(SHARE) % $(SHARES)')
 
 # Fuzz targets that open a store for each input, and their duration.
 SLOWFUZZ := FuzzBodies

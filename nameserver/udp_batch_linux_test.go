@@ -302,7 +302,7 @@ func TestBatchBehindProxyDoesNotAllocate(t *testing.T) {
 
 // Workers that keep their processors while they wait stop neither the garbage collector nor other
 // goroutines, although there is one CPU and the sockets do not time out.
-func TestExtendedWaitingWorkersStarveNothing(t *testing.T) {
+func TestWaitingWorkersStarveNothing(t *testing.T) {
 	if testing.Short() {
 		t.Skip("depends on internals of the Go runtime")
 	}

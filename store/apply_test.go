@@ -209,7 +209,7 @@ func TestJournalIsBoundedBySize(t *testing.T) {
 	})
 }
 
-func TestExtendedJournalTotalBound(t *testing.T) {
+func TestJournalTotalBound(t *testing.T) {
 	if testing.Short() {
 		t.Skip("writes 64 MiB of diffs")
 	}

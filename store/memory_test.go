@@ -65,7 +65,11 @@ func benchHost(i int) string { return strconv.FormatUint(uint64(uint32(i)*265443
 
 // docs/project/performance.md contains the memory size per name. It must not increase after a load, after a
 // restart, or after many small changes.
-func TestUnracedMemoryOfAName(t *testing.T) {
+func TestMemoryOfAName(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes minutes with the race detector")
+	}
+
 	const hosts = 100_000
 	s := open(t)
 	before := heap()

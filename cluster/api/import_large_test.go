@@ -15,7 +15,7 @@ import (
 
 // A zone file that is too large for memory gives the same result as a small one. It is imported as
 // a difference if that fits into one change, and otherwise replaces the zone.
-func TestExtendedLargeImport(t *testing.T) {
+func TestLargeImport(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds of CPU time")
 	}

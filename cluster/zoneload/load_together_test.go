@@ -199,7 +199,7 @@ func TestLoadWithOlderNodes(t *testing.T) {
 
 // A large zone whose ops contain many RRsets each has the same content and results as with one op
 // per RRset.
-func TestExtendedLargeLoadEqualsSeparateOps(t *testing.T) {
+func TestLargeLoadEqualsSeparateOps(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds of CPU time")
 	}

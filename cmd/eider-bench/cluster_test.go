@@ -44,9 +44,6 @@ func TestLongMemoryBenchmark(t *testing.T) {
 // runScaledDown runs benchmarks at scale 0.001 and returns their decoded JSON output.
 func runScaledDown(t *testing.T, only string) (figures map[string]any) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts real nodes")
-	}
 	bin, err := eidertest.Build(t.TempDir())
 	if err != nil {
 		t.Fatal(err)

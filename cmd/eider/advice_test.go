@@ -55,7 +55,7 @@ func startAdviceNode(t *testing.T) adviceNode {
 	n.must("eider key init-secret")
 	check(t, n.Start(n.node))
 	t.Cleanup(func() { n.Stop(n.node) })
-	n.must("eider cluster wait --leader --timeout 2m")
+	n.must("eider cluster wait --leader")
 	return n
 }
 
@@ -263,7 +263,7 @@ func TestZoneWithoutTransferDeniesNoNames(t *testing.T) {
 	}
 	n.Stop(n.node)
 	check(t, n.Start(n.node))
-	n.must("eider cluster wait --leader --timeout 2m", "eider zone create late.test primaries="+n.primary)
+	n.must("eider cluster wait --leader", "eider zone create late.test primaries="+n.primary)
 	if preview := n.must("eider zone set --dry-run late.test primaries="); !strings.Contains(preview, "never transferred") {
 		t.Errorf("the dry run has no note: %s", preview)
 	}

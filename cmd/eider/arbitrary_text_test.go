@@ -69,7 +69,7 @@ func listedAddresses(afterName string) string {
 
 func viaArguments(verb string, hasData bool) textWay {
 	return textWay{hostTexts, func(t *testing.T, n *recordsNode, afterName, afterData string) bool {
-		args := []string{"record", verb, patientFlag, "host.a.test" + afterName, "TXT"}
+		args := []string{"record", verb, "host.a.test" + afterName, "TXT"}
 		if hasData {
 			args = append(args, "old"+afterData)
 		}
@@ -117,11 +117,11 @@ var textWays = map[string]textWay{
 
 func TestArbitraryTextChangesOnlyTheNamedRRset(t *testing.T) {
 	n := startRecordsNode(t, filepath.Join(t.TempDir(), "secret.key"))
-	n.mustRun(t, "", "zone", "create", "a.test", "notify=off", patientFlag)
+	n.mustRun(t, "", "zone", "create", "a.test", "notify=off")
 
 	for name, way := range textWays {
 		t.Run(name, func(t *testing.T) {
-			addBystanders := func() { n.mustRun(t, bystanders, "record", "add", "--zone=a.test", "--file=-", patientFlag) }
+			addBystanders := func() { n.mustRun(t, bystanders, "record", "add", "--zone=a.test", "--file=-") }
 			addBystanders()
 			require.False(t, way.send(t, n, "", ""), "a plain request is refused")
 			addBystanders()

@@ -13,10 +13,10 @@ import (
 )
 
 // A revoked certificate is rejected by all nodes, on open connections, and in the sessions that it started.
-func TestExtendedRevokedCertificate(t *testing.T) {
+func TestRevokedCertificate(t *testing.T) {
 	t.Parallel()
 	r := startRemoteCluster(t)
-	r.run("eider zone create example.test --timeout 1m")
+	r.run("eider zone create example.test")
 	r.addContext("bob", "bob", r.addresses[1]) // -n finds the other nodes
 	_, link, _ := strings.Cut(r.run("eider web --context bob -n 2"), "#link=")
 	signIn := func() int {
@@ -42,13 +42,13 @@ func TestExtendedRevokedCertificate(t *testing.T) {
 		answer, _ := answers.ReadString('\n')
 		return answer
 	}
-	r.run("eider certificate revoke bob --dry-run --timeout 1m")
-	r.run("eider certificate revoke alice --dry-run --timeout 1m") // the caller
-	r.run("eider certificate revoke carol --timeout 1m")
+	r.run("eider certificate revoke bob --dry-run")
+	r.run("eider certificate revoke alice --dry-run") // the caller
+	r.run("eider certificate revoke carol")
 	if answer := add("before"); !strings.HasPrefix(answer, "OK ") {
 		t.Errorf("after the revocation of another operator: %s", answer)
 	}
-	r.run("eider certificate revoke --file $TLS/operator-bob.pem --timeout 1m")
+	r.run("eider certificate revoke --file $TLS/operator-bob.pem")
 	if answer := add("after"); !strings.Contains(answer, "revoked") {
 		t.Errorf("on an open connection: %s", answer)
 	}
@@ -66,7 +66,7 @@ func TestExtendedRevokedCertificate(t *testing.T) {
 
 	r.run(fmt.Sprintf("cd %s && eider certificate operator bob --force", r.Dir))
 	r.run("eider zone list --context bob")
-	r.run("eider certificate revoke bob --timeout 1m")
+	r.run("eider certificate revoke bob")
 	r.waitForAll()
 	r.fails("eider zone list --context bob", "it was revoked")
 	r.fails("eider certificate revoke --file $TLS/ca.pem", "not the certificate of an operator")
@@ -75,19 +75,19 @@ func TestExtendedRevokedCertificate(t *testing.T) {
 	r.fails("eider certificate revoke operator-bob.pem", "looks like a file")
 	r.fails("eider certificate revoke 'a b'", "invalid operator name")
 
-	token := r.run("eider token add ci --role read --timeout 1m")
+	token := r.run("eider token add ci --role read")
 	r.waitForAll()
 	if session := r.run(option.TokenVariable + "=" + token + " eider api /eider/v1/session"); !strings.Contains(session, `"token ci"`) {
 		t.Errorf("$%s does not replace the certificate of the current context: %s", option.TokenVariable, session)
 	}
 }
 
-func TestExtendedRestoreRevokesOthersAlongWithItsCaller(t *testing.T) {
+func TestRestoreRevokesOthersAlongWithItsCaller(t *testing.T) {
 	t.Parallel()
 	old := startRemoteCluster(t)
 	r := startRemoteCluster(t)
-	old.run("eider certificate revoke bob --timeout 1m")
-	old.run("eider certificate revoke alice --timeout 1m")
+	old.run("eider certificate revoke bob")
+	old.run("eider certificate revoke alice")
 	backup := filepath.Join(r.laptop, "backup")
 	old.run(fmt.Sprintf("eider cluster wait --all --socket %[1]s && eider backup %[2]s --socket %[1]s", old.Nodes[0].Socket, backup))
 	r.run("eider restore backup")

@@ -25,7 +25,7 @@ func init() {
 }
 
 // No words that a completion script passes make a command or one of its hooks run.
-func TestExtendedCompletionRunsNoCommand(t *testing.T) {
+func TestCompletionRunsNoCommand(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds of CPU time")
 	}

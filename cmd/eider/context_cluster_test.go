@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/contexts"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 // remoteCluster is a cluster of three nodes with certificates, and a laptop that has only contexts.
@@ -33,7 +34,7 @@ func startRemoteCluster(t *testing.T) *remoteCluster {
 		t.Skip("it starts a cluster")
 	}
 
-	bin, err := exec.LookPath("eider")
+	bin, err := wrappedProgram()
 	check(t, err)
 	c, err := eidertest.New(bin, t.TempDir(), 3,
 		map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}, "secret_file": "secret.key"})
@@ -68,7 +69,7 @@ func (r *remoteCluster) addContext(name, operator string, addresses ...string) {
 
 func (r *remoteCluster) waitForAll() {
 	r.t.Helper()
-	r.run("eider cluster wait --all --timeout 2m")
+	r.run("eider cluster wait --all")
 	check(r.t, eidertest.Until("the feature level is set", func() bool {
 		return strings.Count(r.run("eider cluster status --json"), `"cluster_level":`) == len(r.Nodes)
 	}))
@@ -79,7 +80,7 @@ func (r *remoteCluster) command(line string) *exec.Cmd {
 	cmd := exec.Command("sh", "-c", line)
 	cmd.Dir = r.laptop
 	cmd.Env = append(os.Environ(), "TLS="+filepath.Join(r.Dir, "tls"), option.SocketVariable+"=",
-		contexts.FileVariable+"="+filepath.Join(r.laptop, "contexts.json"))
+		contexts.FileVariable+"="+filepath.Join(r.laptop, "contexts.json"), "PATH="+timelimit.Dir(r.Bin)+":"+os.Getenv("PATH"))
 	return cmd
 }
 
@@ -112,19 +113,19 @@ func (r *remoteCluster) fails(line, message string) {
 
 // leader returns the position of the leader.
 func (r *remoteCluster) leader() int {
-	id := r.run("eider cluster wait --leader --timeout 2m >&2 && eider cluster status --leader")
+	id := r.run("eider cluster wait --leader >&2 && eider cluster status --leader")
 	return slices.IndexFunc(r.Nodes, func(n *eidertest.Node) bool { return n.ID == id })
 }
 
-func TestExtendedChangesNameTheImplicitContext(t *testing.T) {
+func TestChangesNameTheImplicitContext(t *testing.T) {
 	t.Parallel()
 	r := startRemoteCluster(t)
 	for line, want := range map[string]int{
-		"eider cluster wait --timeout 1m":                     1,
-		"eider zone create a.test --timeout 1m":               1,
-		"eider zone create b.test --timeout 1m --context all": 0,
-		"eider zone list":                                     0,
-		"eider config reload -n 1":                            1,
+		"eider cluster wait":                     1,
+		"eider zone create a.test":               1,
+		"eider zone create b.test --context all": 0,
+		"eider zone list":                        0,
+		"eider config reload -n 1":               1,
 	} {
 		if out, err := r.try(line); err != nil || strings.Count(out, "eider: using context all\n") != want {
 			t.Errorf("%s: %v, want %d notices:\n%s", line, err, want, out)
@@ -145,11 +146,11 @@ func (r *remoteCluster) checkSilentAddressIsTriedLast() {
 }
 
 // Users set the variable for curl, too.
-func TestExtendedTokenVariableDoesNotBreakOtherCredentials(t *testing.T) {
+func TestTokenVariableDoesNotBreakOtherCredentials(t *testing.T) {
 	t.Parallel()
 	r := startRemoteCluster(t)
 	for _, line := range []string{
-		"cd " + r.Dir + " && eider cluster wait --timeout 1m",
+		"cd " + r.Dir + " && eider cluster wait",
 		"eider zone list --socket " + r.Nodes[0].Socket,
 		"EIDER_CA=$TLS/ca.pem eider zone list --socket " + r.Nodes[0].Socket,
 		"EIDER_CA=$TLS/ca.pem EIDER_CERT=$TLS/operator-bob.pem eider zone list --socket " + r.addresses[0],

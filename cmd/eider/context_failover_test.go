@@ -38,7 +38,7 @@ const (
 // follows from its declaration.
 func commandTour() []tourStep {
 	steps := []tourStep{
-		{line: "eider zone create %.example --timeout 1m"}, // the first change has to wait for an election
+		{line: "eider zone create %.example"}, // the first change has to wait for an election
 		{line: "eider record add www.%.example A 192.0.2.1"},
 	}
 
@@ -58,7 +58,7 @@ func needsDerivedStep(name string, cmd *cli.Command) bool {
 
 // specialSteps need certain arguments or earlier steps, or expect an error.
 var specialSteps = []tourStep{
-	{line: "eider zone create %.test --timeout 1m"},
+	{line: "eider zone create %.test"},
 	{line: "eider zone mname %.test update.example.net"},
 	{line: "eider record add www.%.test A 192.0.2.1"},
 	{line: "eider record add dry.%.test A 192.0.2.1 --dry-run"},
@@ -260,13 +260,13 @@ func TestMeasureCommandsWithOneFailedNode(t *testing.T) {
 	}
 }
 
-func TestExtendedCommandsSkipAPausedLeader(t *testing.T) {
+func TestCommandsSkipAPausedLeader(t *testing.T) {
 	t.Parallel()
 	r := startRemoteCluster(t)
-	r.run("eider zone create example.test --timeout 1m")
+	r.run("eider zone create example.test")
 	leader := r.Nodes[r.leader()]
 	r.failNode(failure{signal: syscall.SIGSTOP, leader: true, isFirst: true})
-	r.run("eider zone set example.test serial=unixtime --timeout 1m")
+	r.run("eider zone set example.test serial=unixtime")
 	for _, node := range r.Nodes {
 		line := "eider api /v1/status -n " + node.ID
 		if node == leader {
@@ -300,7 +300,7 @@ func TestLongChangesDuringKillsApplyOnce(t *testing.T) {
 		running.Go(func() {
 			for i := started.Add(2); i <= changes; i = started.Add(2) {
 				for _, verb := range []string{"add", "remove"} {
-					line := fmt.Sprintf("eider record %s h%d.example.test A 192.0.2.1 --timeout 30s", verb, i)
+					line := fmt.Sprintf("eider record %s h%d.example.test A 192.0.2.1", verb, i)
 					start := time.Now()
 					out, err := r.try(line + " --context all")
 					assert.NoError(t, err, line)

@@ -130,7 +130,7 @@ func (f *failingNode) relay(client net.Conn) {
 }
 
 // A command whose node fails after the change either succeeds on another node, or says what happened.
-func TestExtendedLostResponses(t *testing.T) {
+func TestLostResponses(t *testing.T) {
 	t.Parallel()
 	r := startRemoteCluster(t)
 	failing := startFailingNode(r)
@@ -153,10 +153,10 @@ func TestExtendedLostResponses(t *testing.T) {
 }
 
 // A change that a node receives only after the command has repeated it elsewhere has no effect.
-func TestExtendedDelayedAttemptHasNoEffect(t *testing.T) {
+func TestDelayedAttemptHasNoEffect(t *testing.T) {
 	t.Parallel()
 	r := startRemoteCluster(t)
-	r.run("eider zone create example.test --timeout 1m")
+	r.run("eider zone create example.test")
 	failing := startFailingNode(r)
 	failing.delays.Store(true)
 	r.addContext("failing", "alice", failing.addr, failing.successor(r, r.addresses[1]))
@@ -169,14 +169,14 @@ func TestExtendedDelayedAttemptHasNoEffect(t *testing.T) {
 	} {
 		list := "eider cluster wait --all >&2 && eider " + tt.list
 		failing.armed.Store(true)
-		r.run("eider " + tt.change + " --context failing --timeout 1m")
+		r.run("eider " + tt.change + " --context failing")
 		if failing.armed.Load() {
 			t.Fatalf("%s did not use the first address", tt.change)
 		}
 		if out := r.run(list); !strings.Contains(out, tt.added) {
 			t.Errorf("%s was not applied:\n%s", tt.change, out)
 		}
-		r.run("eider " + tt.revert + " --timeout 1m")
+		r.run("eider " + tt.revert + "")
 		response := (<-failing.held)()
 		if out := r.run(list); strings.Contains(out, tt.added) {
 			t.Errorf("%s was applied again: %s\n%s", tt.change, response, out)

@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
@@ -21,6 +23,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/installed"
 	"github.com/eider-dns/eider/cmd/eider/internal/syntax"
 	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 func TestMain(m *testing.M) {
@@ -39,6 +42,15 @@ func TestMain(m *testing.M) {
 
 	testscript.Main(m, map[string]func(){"eider": main})
 }
+
+// wrappedProgram returns the path of the program that testscript provides, after timelimit.Wrap.
+var wrappedProgram = sync.OnceValues(func() (string, error) {
+	program, err := exec.LookPath("eider")
+	if err != nil {
+		return "", err
+	}
+	return program, timelimit.Wrap(program)
+})
 
 // TestScripts tests the commands that need no cluster. A script can check an exit status with
 // `status 2 eider record`.

@@ -13,10 +13,20 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/internal/modeltest"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 // parsing guards the package variables to which urfave/cli writes while it parses a command line.
 var parsing sync.Mutex
+
+// raiseTimeLimit does for a command in this process what package timelimit does for the binary.
+func raiseTimeLimit(cmd *cli.Command) {
+	for _, f := range cmd.Flags {
+		if limit, ok := f.(*cli.DurationFlag); ok && strings.HasPrefix(limit.Usage, "time limit") && limit.Name == "timeout" {
+			limit.Value = max(limit.Value, timelimit.Limit)
+		}
+	}
+}
 
 // runConcurrently runs a command line while others are running, and returns its exit status.
 func runConcurrently(ctx context.Context, out io.Writer, args ...string) int {
@@ -38,6 +48,7 @@ func runConcurrentlyWith(ctx context.Context, stdin io.Reader, stdout, stderr io
 					return action(c)
 				}
 			}
+			raiseTimeLimit(cmd)
 			wrap(cmd.Subcommands)
 		}
 	}

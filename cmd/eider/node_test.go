@@ -11,6 +11,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/eider-dns/eider/cluster/clustertest/ports"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 // TestNodeScripts tests commands against a running node. Each script has its own node at
@@ -26,6 +27,12 @@ func TestNodeScripts(t *testing.T) {
 }
 
 func nodeForScript(env *testscript.Env) error {
+	program, err := wrappedProgram()
+	if err != nil {
+		return err
+	}
+	env.Setenv("PATH", timelimit.Dir(program)+":"+env.Getenv("PATH"))
+
 	free, err := ports.Free(2)
 	if err != nil {
 		return err
@@ -70,11 +77,11 @@ func nodeForScript(env *testscript.Env) error {
 	})
 
 	for _, args := range [][]string{
-		{"cluster", "wait", "--leader", "--timeout", "2m"},
+		{"cluster", "wait", "--leader"},
 		{"zone", "create", "example.org"},
 		{"record", "add", "www.example.org", "300", "A", "192.0.2.2"},
 	} {
-		if out, err := exec.Command("eider", append(args, "--socket", socket)...).CombinedOutput(); err != nil {
+		if out, err := exec.Command(timelimit.Command(program), append(args, "--socket", socket)...).CombinedOutput(); err != nil {
 			return fmt.Errorf("%s: %w\n%s\n%s", args, err, out, stderr.String())
 		}
 	}

@@ -80,7 +80,7 @@ func (n *detailsNode) testWarnings(t *testing.T) {
 	}
 
 	d := n.prepare(t, "add file", signedForm, mistakenContent)
-	d.wantOnce(d.command(d.fileText(d.zones[0]), "record", "add", "--file", "-", "--split", patientFlag), warnings...)
+	d.wantOnce(d.command(d.fileText(d.zones[0]), "record", "add", "--file", "-", "--split"), warnings...)
 }
 
 func (n *detailsNode) testLinesOfMerge(t *testing.T) {

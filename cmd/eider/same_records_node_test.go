@@ -57,13 +57,10 @@ func startRecordsNode(t *testing.T, secretFile string) *recordsNode {
 	t.Cleanup(func() { n.stop() })
 
 	n.mustRun(t, "", "view", "set", "office", "198.51.100.0/24")
-	n.mustRun(t, "", "acl", "add", "--zone", "*", "--prefix", "127.0.0.1", "--allow", "update", patientFlag)
-	n.token = strings.Fields(n.mustRun(t, "", "token", "add", "test", patientFlag))[0]
+	n.mustRun(t, "", "acl", "add", "--zone", "*", "--prefix", "127.0.0.1", "--allow", "update")
+	n.token = strings.Fields(n.mustRun(t, "", "token", "add", "test"))[0]
 	return n
 }
-
-// patientFlag replaces the time limit of a command, which is too short for a busy host.
-const patientFlag = "--timeout=2m"
 
 // start starts the node with an empty log file, and waits until it accepts changes.
 func (n *recordsNode) start(t *testing.T, flags ...string) {

@@ -4,7 +4,7 @@ package main
 // content (same_records_table_test.go) in each form through each way (same_records_ways_test.go).
 // One such combination is a delivery, and has zones of its own. For example,
 //
-//	go test ./cmd/eider -run 'TestExtendedSameRecords/^merge$/^over_one_change/owner'
+//	go test ./cmd/eider -run 'TestSameRecordsAtAnySize/^merge$/^over_one_change/owner'
 //
 // merges an owned record and 280 kB of padding into a zone. The response and the records must be as the
 // content expects, the zone must survive a backup and a restore into another cluster, and the text
@@ -29,7 +29,7 @@ import (
 
 func TestSameRecordsByAnyWay(t *testing.T) { testAllWays(t, plainForms) }
 
-func TestExtendedSameRecordsAtAnySize(t *testing.T) {
+func TestSameRecordsAtAnySize(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes too much CPU time")
 	}

@@ -178,7 +178,7 @@ func removeByLines(d *delivery, records []string) reply {
 // runForEach runs a record command for each record, until one is refused.
 func (d *delivery) runForEach(verb string, flags, records []string) (all reply) {
 	for _, line := range records {
-		r := d.node.run(d.t, "", slices.Concat([]string{"record", verb, "--json", patientFlag}, flags, strings.SplitN(line, " ", 4))...)
+		r := d.node.run(d.t, "", slices.Concat([]string{"record", verb, "--json"}, flags, strings.SplitN(line, " ", 4))...)
 		if r.isRefused {
 			return r
 		}
@@ -197,7 +197,7 @@ func removeByArguments(d *delivery, records []string) reply {
 }
 
 func sendRecordFile(d *delivery) reply {
-	return d.command(strings.Join(d.inAllZones(d.records()), "\n")+"\n", "record", "add", "--file", "-", patientFlag)
+	return d.command(strings.Join(d.inAllZones(d.records()), "\n")+"\n", "record", "add", "--file", "-")
 }
 
 func sendFiles(command ...string) func(*delivery) reply {
@@ -327,7 +327,7 @@ func sendFromPrimary(d *delivery) reply {
 
 func (d *delivery) createSecondary(records []string) reply {
 	d.publish(baseSerial, records)
-	args := []string{"zone", "create", patientFlag, d.zones[0], "primaries=" + d.node.primary}
+	args := []string{"zone", "create", d.zones[0], "primaries=" + d.node.primary}
 	if d.form.isSigned {
 		args = append(args, "dnssec=on")
 	}
@@ -356,6 +356,6 @@ func sendAXFR(d *delivery) reply { return d.createSecondary(d.records()) }
 func sendIXFR(d *delivery) reply {
 	d.createSecondary(nil)
 	d.publish(baseSerial+1, d.records())
-	d.node.mustRun(d.t, "", "zone", "refresh", patientFlag, d.zones[0])
+	d.node.mustRun(d.t, "", "zone", "refresh", d.zones[0])
 	return d.awaitTransfer(baseSerial + 1)
 }

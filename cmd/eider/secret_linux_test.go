@@ -60,7 +60,7 @@ func TestReplacedSecretIsNoticedRepairedOrAdopted(t *testing.T) {
 
 			n.Stop(n.node)
 			check(t, n.Start(n.node))
-			n.must("eider cluster wait --leader --timeout 2m")
+			n.must("eider cluster wait --leader")
 			waitProblem("secret_wrong", "adopt-secret")
 			encrypting := []string{"eider key add new", "eider zone set b.test dnssec=on", `eider keytab import "$PWD/keytab"`}
 			for _, line := range append(encrypting, "eider key export-secret") {
@@ -97,11 +97,11 @@ func TestKeysWithDifferentSecretsEndWithOne(t *testing.T) {
 	}))
 
 	check(t, os.WriteFile(path+".exported", []byte(n.must("eider key export-secret")), 0o600))
-	n.must(`eider key new-secret --from "$PWD/secret.key.exported"`, "eider key switch-secret --timeout 2m", "eider key retire-secret")
+	n.must(`eider key new-secret --from "$PWD/secret.key.exported"`, "eider key switch-secret", "eider key retire-secret")
 	check(t, os.Remove(path))
 	n.Stop(n.node)
 	check(t, n.Start(n.node))
-	n.must("eider cluster wait --leader --timeout 2m", "eider record add new.a.test A 192.0.2.1", "eider key export saved")
+	n.must("eider cluster wait --leader", "eider record add new.a.test A 192.0.2.1", "eider key export saved")
 }
 
 func TestKeysOfReplacedSecretReturnWithWarning(t *testing.T) {
@@ -117,6 +117,6 @@ func TestKeysOfReplacedSecretReturnWithWarning(t *testing.T) {
 	}
 	n.must("eider key add k", "eider zone create a.test dnssec=on", `eider backup "$PWD/old.backup"`, "eider zone delete --force a.test")
 	wantWarnings(false)
-	n.must("eider zone delete --force a.test", "eider key new-secret", "eider key switch-secret --timeout 2m", "eider key retire-secret")
+	n.must("eider zone delete --force a.test", "eider key new-secret", "eider key switch-secret", "eider key retire-secret")
 	wantWarnings(true)
 }

@@ -16,6 +16,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 // Data returns the RDATA of the answer records of type qtype, in presentation format and response
@@ -119,7 +121,8 @@ func (n *Node) Figure(name string) (float64, error) {
 	return 0, fmt.Errorf("/metrics of node %s has no %s: %w", n.ID, name, cmp.Or(s.Err(), io.EOF))
 }
 
-// Run runs an eider command in the cluster's directory. If Signed is true, it signs any new zones.
+// Run runs an eider command in the cluster's directory, with the time limit of package timelimit if
+// the binary is wrapped. If Signed is true, it signs any new zones.
 func (c *Cluster) Run(args ...string) (string, error) {
 	out, err := c.run(args...)
 	if err == nil && Signed() && mayEnableSigning(args) {
@@ -132,7 +135,7 @@ func (c *Cluster) run(args ...string) (string, error) {
 	registerSourceDeps()
 	ctx, cancel := context.WithTimeout(context.Background(), 5*Patience)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, c.Bin, args...)
+	cmd := exec.CommandContext(ctx, timelimit.Command(c.Bin), args...)
 	cmd.Dir = c.Dir
 	cmd.Env = append(os.Environ(), c.Env...)
 	out, err := cmd.CombinedOutput()

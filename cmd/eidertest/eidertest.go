@@ -4,8 +4,8 @@
 // It builds the binary, allocates ports and data directories, and starts and stops processes. It
 // treats a node as a black box, reached through DNS, the admin socket and standard input.
 //
-// The tests are in the subdirectories api, browser, deployment, dnssec, migration, nodes, protocol
-// and zones. They share the helpers in internal/e2e.
+// The tests are in the subdirectories core, api, browser, deployment, dnssec, migration, nodes,
+// protocol, surroundings and zones. They share the helpers in internal/e2e.
 package eidertest
 
 import (

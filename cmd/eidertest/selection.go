@@ -7,13 +7,14 @@ import (
 	"net"
 	"os"
 	"regexp"
+	"runtime/debug"
 	"slices"
 	"strings"
 )
 
-// The tests that run by default send nothing beyond loopback, which .ci/other-host verifies. The
-// others have zones with addresses of third parties, and start other name servers and earlier
-// releases, which contact such addresses. They therefore run only in a network namespace.
+// Unit tests and the tests in the directory core send nothing beyond loopback, which .ci/other-host
+// verifies. The others have zones with addresses of third parties, and start other name servers and
+// earlier releases, which contact such addresses. They therefore run only in a network namespace.
 
 // hostNetworkEnv is an environment variable that allows all tests without a network namespace.
 const hostNetworkEnv = "EIDER_TEST_HOST_NETWORK"
@@ -23,28 +24,55 @@ var (
 	testFunction = regexp.MustCompile(`(?m)^func (Test\w*)\(\w+ \*testing\.T\)`)
 	// subtestPattern matches a part of -run that selects subtests.
 	subtestPattern = regexp.MustCompile(`/[^|]*`)
-	// selectsOptional matches a value of -run that enables Long, Measurement or Matrix.
-	selectsOptional = regexp.MustCompile(`Long|Measure|Matrix`)
+	// selectsOptional matches a value of -run that enables Long or Measurement.
+	selectsOptional = regexp.MustCompile(`Long|Measure`)
 )
 
-// SelectEndToEndTests replaces Alone in the TestMain of a package with end-to-end tests. Without
-// -run, it selects the tests named TestCore...; "-run ." selects all ordinary ones.
+// SelectEndToEndTests replaces Alone in the TestMain of a package whose tests need a network
+// namespace. Without -run, it selects no test, and names the command that runs them.
 func SelectEndToEndTests() {
 	Alone()
 	flag.Parse()
 
 	if runPattern() == "" {
-		_ = flag.Set("test.run", "^TestCore")
+		_ = flag.Set("test.run", "^$") // `go test` then reports "[no tests to run]"
+		announce("end-to-end tests run only on request: make test PKG=" + packageDir())
 		return
 	}
-	if !selectsOnlyCore(runPattern(), os.DirFS(".")) {
+	if !selectsNothing(runPattern(), os.DirFS(".")) {
 		requireOwnNetwork()
 	}
 }
 
-// selectsOnlyCore reports whether a value of -run is certain to select no other tests than core
-// tests from the source of a package. Package testing does not reveal the names before it runs them.
-func selectsOnlyCore(pattern string, source fs.FS) bool {
+// announce prints a line. Without -v, `go test DIR` discards the output of a package that passes, so
+// the line then also goes to the terminal.
+func announce(line string) {
+	fmt.Println(line)
+
+	info, err := os.Stdout.Stat()
+	isShown := err == nil && info.Mode()&fs.ModeCharDevice != 0
+	if isShown || flag.Lookup("test.v").Value.String() != "false" {
+		return
+	}
+	if terminal, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0); err == nil {
+		fmt.Fprintln(terminal, line)
+		terminal.Close()
+	}
+}
+
+// packageDir returns the directory of the package under test, from the root of the source tree.
+func packageDir() string {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return "DIR"
+	}
+	return "." + strings.TrimPrefix(strings.TrimSuffix(info.Path, ".test"), module)
+}
+
+// selectsNothing reports whether a value of -run is certain to select no test from the source of a
+// package, as in `go test ./... -run TestOfAnotherPackage`. Package testing does not reveal the names
+// before it runs them.
+func selectsNothing(pattern string, source fs.FS) bool {
 	selected, err := regexp.Compile(subtestPattern.ReplaceAllString(pattern, ""))
 	if err != nil {
 		return false
@@ -57,7 +85,7 @@ func selectsOnlyCore(pattern string, source fs.FS) bool {
 			return false
 		}
 		for _, match := range testFunction.FindAllStringSubmatch(string(text), -1) {
-			if name := match[1]; selected.MatchString(name) && !strings.HasPrefix(name, "TestCore") {
+			if selected.MatchString(match[1]) {
 				return false
 			}
 		}
@@ -66,7 +94,7 @@ func selectsOnlyCore(pattern string, source fs.FS) bool {
 }
 
 // IsolateTests replaces Alone in the TestMain of a package that has unit tests, and end-to-end tests
-// that call Long, Measurement or Matrix.
+// that call Long or Measurement.
 func IsolateTests() {
 	Alone()
 	flag.Parse()
@@ -105,7 +133,7 @@ func runPattern() string {
 	return run.Value.String()
 }
 
-// test is the subset of testing.TB that Long, Measurement and Matrix use.
+// test is the subset of testing.TB that Long and Measurement use.
 type test interface {
 	Helper()
 	Name() string
@@ -116,26 +144,19 @@ type test interface {
 // `make test-long` and CI run them.
 func Long(t test) {
 	t.Helper()
-	onlyIfNamed(t, "Long", "make test-long")
+	onlyIfNamed(t, "Long")
 }
 
 // Measurement skips a test unless -run names it. Tests named TestMeasure... check a time or a size,
 // and need an idle host. `make measure` runs them one at a time; CI does not.
 func Measurement(t test) {
 	t.Helper()
-	onlyIfNamed(t, "Measure", "make measure")
+	onlyIfNamed(t, "Measure")
 }
 
-// Matrix skips a test unless -run names it. `make test-all` runs the tests named TestMatrix..., which
-// combine Eider with other servers.
-func Matrix(t test) {
-	t.Helper()
-	onlyIfNamed(t, "Matrix", "make test-all")
-}
-
-func onlyIfNamed(t test, word, target string) {
+func onlyIfNamed(t test, word string) {
 	t.Helper()
 	if !strings.Contains(runPattern(), word) {
-		t.Skipf("run it with %s or go test -run %s", target, t.Name())
+		t.Skipf("it runs only on request: make test PKG=%s ARGS='-run %s'", packageDir(), word)
 	}
 }

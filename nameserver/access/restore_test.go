@@ -102,7 +102,7 @@ func requireBackupIn(t *testing.T, final, saved settingsMap) {
 
 // After every change of a restore, everything exists that exists before and after the restore, and
 // a new plan from there has the same result.
-func TestExtendedPlanRestore(t *testing.T) {
+func TestPlanRestore(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds of CPU time")
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-func TestExtendedSigningYieldsOnlyToQueriesAndChanges(t *testing.T) {
+func TestSigningYieldsOnlyToQueriesAndChanges(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds of CPU time")
 	}

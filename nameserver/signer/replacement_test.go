@@ -288,7 +288,7 @@ func (z *replacedZone) create() {
 
 // After every way to replace content, the chain and the set of signed RRsets equal those of the same
 // content signed from scratch, on each side of each threshold.
-func TestExtendedReplacedContentIsSignedAsFromScratch(t *testing.T) {
+func TestReplacedContentIsSignedAsFromScratch(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds of CPU time")
 	}

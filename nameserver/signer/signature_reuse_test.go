@@ -65,7 +65,7 @@ func changeSomeHosts(r *rand.Rand, list map[string]testHost) {
 
 // A large load reuses the signatures of unchanged RRsets, but none of changed or no longer
 // authoritative data.
-func TestExtendedLargeReloadKeepsSignatures(t *testing.T) {
+func TestLargeReloadKeepsSignatures(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds of CPU time")
 	}

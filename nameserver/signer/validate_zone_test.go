@@ -16,7 +16,7 @@ import (
 
 // A zone that is too large to be validated in one entry publishes its first keys only after it was
 // validated in steps, and not while it contains an invalid signature.
-func TestExtendedLargeZoneIsValidatedBeforeItPublishesKeys(t *testing.T) {
+func TestLargeZoneIsValidatedBeforeItPublishesKeys(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds of CPU time")
 	}

@@ -443,7 +443,7 @@ func TestIXFR(t *testing.T) {
 
 // A journal that is too long to be combined is sent difference by difference, with the same result.
 // Over UDP only the SOA is sent.
-func TestExtendedIXFRWithLongJournal(t *testing.T) {
+func TestIXFRWithLongJournal(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds of CPU time")
 	}

@@ -41,7 +41,7 @@ func worldViews() []record.ClientView {
 }
 
 // A database of all countries fits into the settings of a cluster.
-func TestExtendedWorldDatabaseFits(t *testing.T) {
+func TestWorldDatabaseFits(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds of CPU time")
 	}

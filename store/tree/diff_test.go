@@ -52,7 +52,7 @@ func diffFrom(t *testing.T, from, to *Node, start []byte) map[string]difference 
 
 // Diff finds few and many changes, changes at the ends, and structural changes in multi-level
 // trees.
-func TestExtendedDiffOfLargeTrees(t *testing.T) {
+func TestDiffOfLargeTrees(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds of CPU time")
 	}

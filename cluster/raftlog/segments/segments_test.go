@@ -279,7 +279,7 @@ func (m fileContents) newest() string {
 
 // If an append was interrupted at any byte, or if any of its sectors were not written, it has no
 // effect, and the next append replaces it.
-func TestExtendedTornAppend(t *testing.T) {
+func TestTornAppend(t *testing.T) {
 	dir, l := create(t, 16<<10)
 	fill(t, l, 1, 5, 100)
 	before := readFiles(t, dir)
@@ -340,7 +340,7 @@ func TestExtendedTornAppend(t *testing.T) {
 
 // If any byte of any file is damaged, the last entries are not missing, no entry has wrong content,
 // and unreadable entries return an error.
-func TestExtendedDamageIsDetected(t *testing.T) {
+func TestDamageIsDetected(t *testing.T) {
 	const size = 4096
 	dir, l := create(t, size)
 	fill(t, l, 1, 30, 150)

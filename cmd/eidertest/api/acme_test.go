@@ -27,7 +27,6 @@ var acmeIssuances = flag.Int("acme-issuances", 6, "number of certificates that T
 // With `?wait=all`, an ACME client needs no propagation delay. Every validation succeeds on the
 // first attempt, although the record is written to one node and the CA queries another.
 func TestACMEWithoutDelay(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	RequireProgram(t, "pebble", "make clients")
 	c, token := APICluster(t)

@@ -107,7 +107,7 @@ func TestAlertTargetsAreSecretAndFollowBackups(t *testing.T) {
 	Run(t, c, "alert", "remove", "127.0.0.1", "-n", "0")
 	Run(t, c, "restore", backup, "-n", "0")
 	RunEider(t, c, "key", "new-secret", "-c", c.Config)
-	Run(t, c, "key", "switch-secret", "--timeout", "2m", "-n", "0")
+	Run(t, c, "key", "switch-secret", "-n", "0")
 	wantOutput(c, "key list-secrets", "previous\tvalues=0")
 	wantOutput(c, "alert test", "OK 127.0.0.1")
 

@@ -25,7 +25,7 @@ func TestAPICommand(t *testing.T) {
 	Must(t, os.WriteFile(c.Config, text, 0o644))
 	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	Must(t, c.Nodes[0].Start("-z", ZoneFile(c)))
-	RunEider(t, c, "cluster", "wait", "--leader", "--zone", "zone.test", "--timeout", "1m", "-c", c.Config)
+	RunEider(t, c, "cluster", "wait", "--leader", "--zone", "zone.test", "-c", c.Config)
 
 	const change = `{"ops":[{"do":"add","name":"by.zone.test.","type":"A","records":["192.0.2.9"]}]}`
 	for _, tt := range []struct {

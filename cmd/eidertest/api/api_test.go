@@ -348,7 +348,6 @@ func TestAPIConditionalWrites(t *testing.T) {
 
 // lego obtains a certificate with its PowerDNS provider through a follower.
 func TestLegoForPowerDNS(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	lego := RequireProgram(t, "lego", "Debian: lego")
 	RequireProgram(t, "pebble", "make clients")

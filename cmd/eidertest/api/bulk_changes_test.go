@@ -14,7 +14,6 @@ import (
 )
 
 func TestBulkChangesStayInTheZonesOfTheCaller(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
 	RunLines(t, c, "zone create hidden.test", "record add www.hidden.test A 192.0.2.80")

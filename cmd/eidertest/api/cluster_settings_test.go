@@ -206,7 +206,8 @@ func TestCallerWithoutANameIsNoOperator(t *testing.T) {
 }
 
 // Nodes of the previous release let tokens write to the slots of the settings.
-func TestSettingsWaitForTheUpgrade(t *testing.T) {
+func TestLongSettingsWaitForTheUpgrade(t *testing.T) {
+	eidertest.Long(t)
 	t.Parallel()
 	c := StartUpgradingCluster(t, record.Release(record.ConfigLevel-1))
 	MustFail(t, c, "older release", "config", "set", "limits.rrl=1", "-n", "0")

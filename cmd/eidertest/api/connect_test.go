@@ -14,7 +14,6 @@ import (
 )
 
 func TestConnectMakesAllChangesOrNone(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
@@ -229,7 +228,6 @@ func TestConnectMakesAllChangesOrNone(t *testing.T) {
 }
 
 func TestConnectAllZonesAndDisconnect(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	RunLines(t, c, "key init-secret", "zone create closed.test", "acl add --zone closed.test --prefix 127.0.0.0/8 --allow query",
@@ -262,7 +260,6 @@ func TestConnectAllZonesAndDisconnect(t *testing.T) {
 }
 
 func TestMembersOfTheCatalogOfAllZones(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	silent, err := net.ListenPacket("udp", "127.0.0.1:0")
 	Must(t, err)

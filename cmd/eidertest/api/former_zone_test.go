@@ -11,7 +11,6 @@ import (
 
 // Access rules apply to a new zone of the same name, but reveal nothing of the deleted one.
 func TestRulesRevealNoHistoryOfAFormerZone(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
 	token := APIToken(t, c, "holder", "rules")
@@ -45,7 +44,6 @@ func TestRulesRevealNoHistoryOfAFormerZone(t *testing.T) {
 
 // A primary can give a new zone serials below those of the deleted one.
 func TestRulesCoverLowerSerialsOfANewZone(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
 	primary := StartCluster(t, 1, nil)

@@ -50,12 +50,12 @@ func TestIdentityChecksAgreeInAllInterfaces(t *testing.T) {
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	RunEider(t, c, "key", "init-secret", "-c", c.Config)
 	Must(t, c.StartAll())
-	RunEider(t, c, "cluster", "wait", "-c", c.Config, "--timeout", "2m")
+	RunEider(t, c, "cluster", "wait", "-c", c.Config)
 	Run(t, c, "zone", "create", "a.test")
 	api := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
 
 	command := func(line, name string) (ok bool, out string, warnings []string) {
-		out, err := c.Run(append(strings.Fields(strings.ReplaceAll(line, "%", name)), "-c", c.Config, "--timeout", "1m")...)
+		out, err := c.Run(append(strings.Fields(strings.ReplaceAll(line, "%", name)), "-c", c.Config)...)
 		for _, line := range strings.Split(WithoutTarget(out), "\n") {
 			if _, text, ok := strings.Cut(line, "warning: "); ok && !strings.HasPrefix(text, "browsers block") {
 				warnings = append(warnings, text)

@@ -78,14 +78,14 @@ type bulkCommand struct {
 var bulkCommands = map[string]bulkCommand{
 	"load":     {prepare: (*sizedNode).editFiles, line: "eider zone load zones"},
 	"sync":     {prepare: (*sizedNode).editFiles, line: "eider zone sync --yes zones"},
-	"add":      {prepare: (*sizedNode).writeRecords, line: "eider record add --timeout 1m --file records"},
+	"add":      {prepare: (*sizedNode).writeRecords, line: "eider record add --file records"},
 	"console":  {prepare: (*sizedNode).writeRecords, line: "sed 's/^/ADD: /' records | eider console", hasEntryPerOne: true},
 	"replace":  {prepare: (*sizedNode).syncZones, line: replaceLine},
-	"set":      {line: "ls zones | sed s/zone$// | eider zone set --timeout 1m - journal=count:10$ROUND", hasEntryPerOne: true},
-	"owner":    {prepare: (*sizedNode).addOwnedRecords, line: "eider owner release --timeout 1m --from script"},
-	"rollback": {prepare: changeOneByOne("TXT x"), line: "eider zone rollback --timeout 1m many.test $SERIAL"},
+	"set":      {line: "ls zones | sed s/zone$// | eider zone set - journal=count:10$ROUND", hasEntryPerOne: true},
+	"owner":    {prepare: (*sizedNode).addOwnedRecords, line: "eider owner release --from script"},
+	"rollback": {prepare: changeOneByOne("TXT x"), line: "eider zone rollback many.test $SERIAL"},
 	"restore":  {prepare: (*sizedNode).backUpAndSync, line: "eider restore --yes saved$ROUND"},
-	"ttl":      {prepare: changeOneByOne("TXT x"), line: "eider record ttl --timeout 1m --force --zone many.test --all 10$ROUND"},
+	"ttl":      {prepare: changeOneByOne("TXT x"), line: "eider record ttl --force --zone many.test --all 10$ROUND"},
 	"backup":   {line: "eider backup saved$ROUND", isRead: true},
 	"verify":   {line: "ls zones | sed s/zone$// | eider zone delegation -", isRead: true, hasEntryPerOne: true},
 
@@ -96,8 +96,8 @@ var bulkCommands = map[string]bulkCommand{
 }
 
 const (
-	replaceLine = "eider record replace --yes --timeout 1m original replaced"
-	undoLine    = "eider undo --yes --timeout 2m --since $SINCE"
+	replaceLine = "eider record replace --yes original replaced"
+	undoLine    = "eider undo --yes --since $SINCE"
 )
 
 // No request grows faster than its job. The test only counts, so that the load of the host does not
@@ -310,7 +310,7 @@ func (n *sizedNode) writeRecords() { n.write("records", n.lines("r%d-%d.many.tes
 
 func (n *sizedNode) addOwnedRecords() {
 	n.writeRecords()
-	n.shell("eider record add --timeout 1m --owner script --file records")
+	n.shell("eider record add --owner script --file records")
 }
 
 // changeOneByOne returns a function that adds names with this type and data, each in a change of its own.

@@ -113,7 +113,7 @@ func TestRevokedNodeCertificate(t *testing.T) {
 	Must(t, eidertest.Until("the renewal is recorded", func() bool { return strings.Contains(Run(t, c, "certificate", "list"), "unused") }))
 	Run(t, c, "restore", "revoked.backup", "--yes")
 	wantInOutput(t, Run(t, c, "certificate", "list"), "revoked")
-	Run(t, c, "cluster", "wait", "--all", "--timeout", "2m")
+	Run(t, c, "cluster", "wait", "--all")
 
 	Run(t, c, "cluster", "remove", "--force", "2")
 	assert.NotContains(t, remote(2, "certificate", "revoke", "--node-id", "2"), "is a member", "at the removed node")

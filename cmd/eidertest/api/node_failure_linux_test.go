@@ -114,9 +114,9 @@ func startClusterWithResolver(t *testing.T) *acmeCluster {
 	}
 	Run(t, c.Cluster, "key", "init-secret")
 	Must(t, c.StartAll())
-	c.run("cluster wait --all --timeout 2m")
+	c.run("cluster wait --all")
 	c.run(create)
-	c.run("cluster wait --all --timeout 2m")
+	c.run("cluster wait --all")
 
 	// Pebble opens three TCP connections for each challenge. If most of its ten default slots are in
 	// use, unbound closes a connection after 200 ms, while it still waits for a silent node.
@@ -200,7 +200,7 @@ func (c *acmeCluster) connectClients() []realClient {
 	Must(t, os.WriteFile(filepath.Join(c.Dir, "by-address.sh"), []byte(strings.Replace(hooks, sharedName+"@53 ", "", 1)), 0o700))
 
 	c.run("zone mname example.com " + updateName + " --follow-nodes")
-	c.run("cluster wait --all --timeout 2m")
+	c.run("cluster wait --all")
 	_, legoOptions := connect("lego.env", "lego", "lego.example.com")
 	_, certbotOptions := connect("eider-hook.sh", "certbot", "certbot.example.com", "*.certbot.example.com", "--hooks")
 	connect("inadyn.conf", "router", "home.example.com")

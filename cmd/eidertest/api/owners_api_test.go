@@ -351,7 +351,7 @@ func TestOwnersInSignedZone(t *testing.T) {
 	a.CheckOwnerRequests(OwnerRequest{
 		"a large change", "POST", "/eider/v1/changes?owner=self", `{"ops":[` + strings.Join(ops, ",") + `]}`, 200, "",
 	})
-	reassigned := eider("owner", "set", "git", "--from", "token:robot", "--timeout", "2m")
+	reassigned := eider("owner", "set", "git", "--from", "token:robot")
 	if !strings.Contains(reassigned, fmt.Sprintf("records=%d", hosts)) {
 		t.Errorf("reassigning %d records: %s", hosts, reassigned)
 	}

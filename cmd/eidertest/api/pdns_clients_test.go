@@ -24,7 +24,6 @@ import (
 // PowerDNS clients work with only a new address and key, both in steady state and right after the
 // leader is killed. The same requests run against PowerDNS to validate the expectations.
 func TestPowerDNSClients(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	t.Run("PowerDNS", func(t *testing.T) {
 		t.Parallel()

@@ -173,14 +173,14 @@ func TestWatchWithRestrictedToken(t *testing.T) {
 	out := Run(t, c, "token", "add", "robot", "--role", "rules", "-n", "0")
 	token, _, _ := strings.Cut(out[strings.Index(out, "eider_"):], "\n")
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--token", "robot", "--allow", "update", "-n", "0")
-	events, _ := (&nativeAPI{token: token}).watch(t, c.Nodes[0], "")
+	events, _ := (&NativeAPI{Token: token}).Watch(t, c.Nodes[0], "")
 	last := ""
-	if e := nextEvent(t, events, "nodes", &last); !strings.Contains(e.Data, `"zones":0`) || !strings.Contains(e.Data, `"leader":"0"`) {
+	if e := NextEvent(t, events, "nodes", &last); !strings.Contains(e.Data, `"zones":0`) || !strings.Contains(e.Data, `"leader":"0"`) {
 		t.Errorf("unexpected nodes event: %s", e.Data)
 	}
 	Run(t, c, "record", "add", "www."+secretWord+".test", "A", "192.0.2.1", "-n", "0")
 	Run(t, c, "record", "add", "www.zone.test", "A", "192.0.2.1", "-n", "0")
-	if e := nextEvent(t, events, "change", &last); !strings.Contains(e.Data, `"zone":"zone.test."`) {
+	if e := NextEvent(t, events, "change", &last); !strings.Contains(e.Data, `"zone":"zone.test."`) {
 		t.Errorf("unexpected change event: %s", e.Data)
 	}
 }

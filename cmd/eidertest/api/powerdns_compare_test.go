@@ -266,14 +266,12 @@ func itemsOnlyIn(server, path string, items, otherItems []any) (out []string) {
 // PowerDNS and Eider return the same responses to the same requests, except where the table gives a
 // reason.
 func TestAPIMatchesPowerDNS(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	compareWithPowerDNS(t, "gsqlite3", "gsqlite3-dnssec=yes\n", "testdata/powerdns/requests.txt")
 }
 
 // The same holds for requests about views, which PowerDNS supports since 5.0.
 func TestAPIMatchesPowerDNSViews(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	path, err := others.PowerDNS.Path()
 	if errors.Is(err, others.ErrMissing) {

@@ -12,7 +12,6 @@ import (
 )
 
 func TestRestrictedCallerLearnsThatRecordIsHidden(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 
 	c := StartCluster(t, 1, nil)
@@ -43,7 +42,6 @@ func TestRestrictedCallerLearnsThatRecordIsHidden(t *testing.T) {
 }
 
 func TestLookupShowsLimitedCallerOnlyItsRecords(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 
 	c := StartCluster(t, 1, nil)

@@ -112,7 +112,8 @@ func TestRevokedCertificateOnLaggingFollower(t *testing.T) {
 }
 
 // Earlier releases would accept a revoked certificate.
-func TestRevocationNeedsAFinishedUpgrade(t *testing.T) {
+func TestLongRevocationNeedsAFinishedUpgrade(t *testing.T) {
+	eidertest.Long(t)
 	t.Parallel()
 	c := StartUpgradingCluster(t, "ff0ed9c0")
 	out, err := c.Run("certificate", "revoke", "alice", "--socket", c.Nodes[0].Socket)

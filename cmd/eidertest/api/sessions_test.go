@@ -79,7 +79,7 @@ func TestSignOutEverywhere(t *testing.T) {
 	}
 	Must(t, c.Nodes[1].Start())
 	Must(t, c.Nodes[2].Start())
-	Run(t, c, "cluster", "wait", "--all", "--timeout", "1m", "-n", "0")
+	Run(t, c, "cluster", "wait", "--all", "-n", "0")
 	waitSignedOut(t, c, stolen)
 }
 

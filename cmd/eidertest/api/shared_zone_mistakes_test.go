@@ -24,7 +24,6 @@ import (
 // Whether or not the programs ran in between, each can then change and remove all its records.
 func TestProgramsSurviveMistakes(t *testing.T) {
 	SkipIfSigned(t, "it compares all records of the zone")
-	SkipIfShort(t)
 	t.Parallel()
 	z := startAdministeredZone(t)
 	z.requireNextVersion("the first run")

@@ -27,7 +27,7 @@ import (
 // imitate it.
 func optionalProgram(t *testing.T, name string) string {
 	for _, path := range []string{name, "../../../bin/" + name} {
-		if _, err := exec.LookPath(path); err == nil && !testing.Short() {
+		if _, err := exec.LookPath(path); err == nil {
 			t.Logf("using the real %s", name)
 			return RequireProgram(t, name, "")
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 // The commands of the dialog add a node to a cluster of `eider setup --dir`, and the dialog follows it.
@@ -24,7 +25,7 @@ func TestLongAddNodeRecipe(t *testing.T) {
 	must(t, err)
 
 	command := func(id, line string) *exec.Cmd {
-		cmd := exec.Command(eider, strings.Fields(line)...)
+		cmd := exec.Command(timelimit.Command(eider), strings.Fields(line)...)
 		cmd.Dir = filepath.Join(dir, id)
 		return cmd
 	}
@@ -38,12 +39,12 @@ func TestLongAddNodeRecipe(t *testing.T) {
 		node := command(id, "node -c cluster-config.json")
 		must(t, eidertest.StartBound(node))
 		t.Cleanup(func() { node.Process.Kill(); node.Wait() })
-		run(id, "cluster wait -c cluster-config.json --timeout 2m")
+		run(id, "cluster wait -c cluster-config.json")
 	}
 
 	run("", fmt.Sprintf("setup --dir a a=127.0.0.1:%d:%d:%d --http-port %d", ports[0], ports[1], ports[2], ports[3]))
 	start("a")
-	token := regexp.MustCompile(`eider_\S+`).FindString(run("a", "token add alice --role admin --timeout 1m"))
+	token := regexp.MustCompile(`eider_\S+`).FindString(run("a", "token add alice --role admin"))
 
 	p := openSignedIn(t, b, &eidertest.Node{HTTP: fmt.Sprintf("127.0.0.1:%d", ports[3])}, token)
 	p.open("#/nodes")

@@ -22,6 +22,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 var eider string // path of the binary
@@ -33,6 +34,9 @@ func TestMain(m *testing.M) {
 		if err == nil {
 			defer os.RemoveAll(dir)
 			eider, err = eidertest.Build(dir)
+		}
+		if err == nil {
+			err = timelimit.Wrap(eider)
 		}
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)

@@ -15,7 +15,7 @@ func TestLongClusterSettings(t *testing.T) {
 	c, token := startCluster(t)
 	must(t, c.Nodes[1].Own(map[string]any{"stale_limit": "1h"}))
 	runEider(t, c, "config", "reload", "-n", "1")
-	runEider(t, c, "config", "set", "stale_limit=24h", "check_allow=10.0.0.0/8,:8080", "backup.keep=3", "--timeout", "60s")
+	runEider(t, c, "config", "set", "stale_limit=24h", "check_allow=10.0.0.0/8,:8080", "backup.keep=3")
 	p := openSignedIn(t, b, c.Nodes[0], token)
 	p.open("#/nodes")
 	for _, text := range []string{"10.0.0.0/8, :8080", "File of node 1", "Ignored by node 2"} {

@@ -64,7 +64,7 @@ func TestLongStatisticsAndLookup(t *testing.T) {
 	for i, n := range c.Nodes[1:] {
 		must(t, n.Top(map[string]any{"top_queries": map[string]any{"keep": "24h", "sample": 1}}))
 		restartWithStatistics(t, n, float64(100+60*i))
-		runEider(t, c, "cluster", "wait", "--all", "--timeout", "60s")
+		runEider(t, c, "cluster", "wait", "--all")
 
 		for _, name := range []string{"www.zone.test.", "www.zone.test.", "www.zone.test.", "<img>.zone.test.", "elsewhere.test."} {
 			must(t, eidertest.Until("an answer", func() bool { return len(n.Data("www.zone.test.", dns.TypeA)) > 0 }))

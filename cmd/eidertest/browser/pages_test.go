@@ -38,7 +38,7 @@ func startClusterWith(t *testing.T, config map[string]any) (*eidertest.Cluster, 
 	t.Helper()
 	c := startEmptyCluster(t, config)
 	loadZone(t, c, "zone.test", zone)
-	out := runEider(t, c, "token", "add", "alice", "--role", "admin", "--timeout", "60s")
+	out := runEider(t, c, "token", "add", "alice", "--role", "admin")
 	token, _, _ := strings.Cut(out[strings.Index(out, "eider_"):], "\n")
 	return c, token
 }
@@ -54,7 +54,7 @@ func startEmptyCluster(t *testing.T, config map[string]any) *eidertest.Cluster {
 	must(t, err)
 	t.Cleanup(c.StopAll)
 	must(t, c.StartAll("-s"))
-	runEider(t, c, "cluster", "wait", "--all", "--timeout", "60s")
+	runEider(t, c, "cluster", "wait", "--all")
 	runEider(t, c, "key", "init-secret")
 	return c
 }
@@ -68,7 +68,7 @@ func startSingleNode(t *testing.T) *eidertest.Cluster {
 
 	runEider(t, c, "key", "init-secret")
 	must(t, c.StartAll())
-	runEider(t, c, "cluster", "wait", "--timeout", "60s")
+	runEider(t, c, "cluster", "wait")
 	return c
 }
 

@@ -14,7 +14,7 @@ func TestLongWitnessIsLabeled(t *testing.T) {
 	c, token := startCluster(t)
 	c.Nodes[2].Kill()
 	must(t, c.Nodes[2].Start("-s", "--witness"))
-	runEider(t, c, "cluster", "wait", "--all", "--timeout", "60s")
+	runEider(t, c, "cluster", "wait", "--all")
 	p := openSignedIn(t, b, c.Nodes[0], token)
 	p.waitForText("witness, answers no queries")
 	p.navigate("#/nodes")

@@ -45,7 +45,6 @@ func (a alertChecker) waitAlert(alert string, fires bool) {
 // Prometheus monitors with examples/alerts.yml.
 func TestManualAlerts(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	prometheus := RequireProgram(t, "prometheus", "Debian: prometheus")
 	rules, err := os.ReadFile("../../../examples/alerts.yml")
 	Must(t, err)

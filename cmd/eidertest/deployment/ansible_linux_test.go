@@ -13,12 +13,12 @@ import (
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 // An invalid configuration stops the playbook of docs/offline-ca.md before it contacts any host.
 func TestManualAnsible(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	RequireTools(t, "ansible-playbook")
 	dir := t.TempDir()
 	examples, err := filepath.Abs("../../../examples")
@@ -39,7 +39,7 @@ func TestManualAnsible(t *testing.T) {
 
 // ansibleEnv returns the environment for Ansible, which writes its own files to home.
 func ansibleEnv(home string) []string {
-	return append(os.Environ(), "PATH="+filepath.Dir(Binary)+":"+os.Getenv("PATH"), "HOME="+home, "LC_ALL=C.UTF-8",
+	return append(os.Environ(), "PATH="+timelimit.Dir(Binary)+":"+os.Getenv("PATH"), "HOME="+home, "LC_ALL=C.UTF-8",
 		"ANSIBLE_SSH_TRANSFER_METHOD=piped", "ANSIBLE_PIPELINING=1", "ANSIBLE_NOCOLOR=1", "ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3")
 }
 

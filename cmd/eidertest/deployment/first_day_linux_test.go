@@ -24,9 +24,9 @@ func TestManualFirstDay(t *testing.T) {
 		return
 	}
 	h.run(installPackage(t, "ns1 ns2 ns3 ns4"), "ssh ns4 'ip addr add 192.0.2.53/24 dev eth0 && eider setup parent=192.0.2.53'",
-		"ssh ns4 eider zone create com --ns a.nic.com=192.0.2.53 --timeout 1m",
-		`for n in 1 2 3; do echo "example.com. 3600 NS ns$n.example.com."; done | ssh ns4 eider record add -f - --timeout 1m`,
-		`for n in 1 2 3; do echo "ns$n.example.com. 3600 A 192.0.2.$n"; done | ssh ns4 eider record add -f - --timeout 1m`)
+		"ssh ns4 eider zone create com --ns a.nic.com=192.0.2.53",
+		`for n in 1 2 3; do echo "example.com. 3600 NS ns$n.example.com."; done | ssh ns4 eider record add -f -`,
+		`for n in 1 2 3; do echo "ns$n.example.com. 3600 A 192.0.2.$n"; done | ssh ns4 eider record add -f -`)
 	dirs := " --config-dir certbot --work-dir certbot --logs-dir certbot"
 	directory, _ := StartPebble(t, h.node("192.0.2.1"))
 	certonly := certbot + " certonly --non-interactive --agree-tos --register-unsafely-without-email --no-verify-ssl --server " +
@@ -51,7 +51,7 @@ func TestManualFirstDay(t *testing.T) {
 		script := strings.Replace(blocks[i], "certbot certonly", certonly, 1)
 		script = alertTargets.ReplaceAllString(script, "http://"+receiver.Addr().String())
 		if ds := dsRecord.FindStringSubmatch(all); ds != nil && strings.Contains(script, "ds-seen") {
-			h.run("echo '" + ds[0] + "' | ssh ns4 eider record add -f - --timeout 1m") // the registrar
+			h.run("echo '" + ds[0] + "' | ssh ns4 eider record add -f -") // the registrar
 			script = strings.Replace(script, "26996", ds[1], 1)
 		}
 		if strings.Contains(script, "zone delegation") {

@@ -21,7 +21,6 @@ import (
 // another program has the default port of the web interface, the node uses a free one.
 // The test is not parallel, since it needs the default ports.
 func TestFirstStartShowsNextSteps(t *testing.T) {
-	SkipIfShort(t)
 	for _, addr := range []string{"127.0.0.1:4321", "127.0.0.1:10053"} {
 		l, err := net.Listen("tcp", addr)
 		if err != nil {

@@ -21,6 +21,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 // healthSite is an installed cluster of three hosts, and the computer of its operator.
@@ -35,7 +36,6 @@ const ns1, ns2, ns3 = "192.0.2.1", "192.0.2.2", "192.0.2.3"
 // that of docs/problems.md repairs it.
 func TestManualProblems(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	if runtime.GOARCH != "amd64" {
 		t.Skip("shifts the clock of amd64 binaries only")
 	}
@@ -69,7 +69,7 @@ func startHealthSite(t *testing.T) healthSite {
 		s.on(host, "systemctl start eider")
 	}
 
-	s.run("eider cluster wait --all --timeout 2m",
+	s.run("eider cluster wait --all",
 		"eider zone create example.org --ns ns1.example.org="+ns1, "eider zone set example.org dnssec=on",
 		"eider record add shop.example.org 300 A 192.0.2.20",
 		"eider key add dhcp", "eider key export dhcp > dhcp.key", "eider acl add --zone example.org --key dhcp --allow update --own",
@@ -195,7 +195,7 @@ func (s healthSite) installBinary(host, path string) {
 func (s healthSite) try(lines ...string) (string, error) {
 	cmd := exec.Command("bash", "-euo", "pipefail", "-c", strings.Join(lines, "\n"))
 	cmd.Dir = s.dir
-	cmd.Env = append(os.Environ(), "PATH=/run/tools:"+filepath.Dir(Binary)+":"+os.Getenv("PATH"),
+	cmd.Env = append(os.Environ(), "PATH=/run/tools:"+timelimit.Dir(Binary)+":"+os.Getenv("PATH"),
 		"EIDER_SOCKET="+ns1+":8053", "EIDER_CA=tls/ca.pem", "EIDER_CERT=tls/operator-admin.pem")
 	out, err := cmd.CombinedOutput()
 	return string(out), err

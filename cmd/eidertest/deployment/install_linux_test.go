@@ -17,6 +17,7 @@ import (
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 // packagesEnv passes the directory of the packages to the test process in the namespaces.
@@ -56,7 +57,7 @@ func TestManualInstall(t *testing.T) {
 		cmd := exec.Command("bash", "-c", script)
 		cmd.Dir = dist
 		cmd.Stdin = strings.NewReader(stdin)
-		cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(Binary)+":"+os.Getenv("PATH"),
+		cmd.Env = append(os.Environ(), "PATH="+timelimit.Dir(Binary)+":"+os.Getenv("PATH"),
 			"EIDER_CONTEXTS_FILE="+filepath.Join(dist, "contexts.json"))
 		out, err := cmd.CombinedOutput()
 		require.NoError(t, err, "the script failed:\n%s", out)
@@ -66,7 +67,7 @@ func TestManualInstall(t *testing.T) {
 	const sameShell = "set -euo pipefail; . ./env; cd prod; set -x; . /dev/stdin"
 	// A shell that has only the package, eider and the context.
 	newShell := "mkdir -p elsewhere; cp *.deb elsewhere; cd elsewhere; env -i EIDER_CONTEXTS_FILE=$EIDER_CONTEXTS_FILE " +
-		"PATH=" + filepath.Dir(Binary) + ":/run/tools:/usr/sbin:/usr/bin:/sbin:/bin sh -x /dev/stdin"
+		"PATH=" + timelimit.Dir(Binary) + ":/run/tools:/usr/sbin:/usr/bin:/sbin:/bin sh -x /dev/stdin"
 
 	run("bash "+hostsScript, strings.Join([]string{
 		install, strings.TrimSpace(files) + " > said",

@@ -10,6 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 // runPrinted follows `eider cluster init`, and runs the commands that it prints.
@@ -43,7 +44,6 @@ func installPackage(t *testing.T, hosts string) string {
 // emptyHosts is like installCluster, but installs nothing.
 func emptyHosts(t *testing.T) *installedHosts {
 	t.Helper()
-	SkipIfShort(t)
 	RequireTools(t, "dpkg", "dig", "setpriv", "nsenter")
 	h := &installedHosts{t: t, dist: os.Getenv(packagesEnv)}
 	if h.dist == "" {
@@ -68,7 +68,7 @@ func (h *installedHosts) run(lines ...string) string {
 	cmd := exec.Command("bash", "-c", script)
 	cmd.Dir = h.dist
 	cmd.Stdin = strings.NewReader(strings.ReplaceAll(strings.Join(lines, "\n"), "amd64", runtime.GOARCH))
-	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(Binary)+":"+os.Getenv("PATH"),
+	cmd.Env = append(os.Environ(), "PATH="+timelimit.Dir(Binary)+":"+os.Getenv("PATH"),
 		"EIDER_CONTEXTS_FILE="+filepath.Join(h.dist, "contexts.json"))
 	out, err := cmd.CombinedOutput()
 	if err != nil {

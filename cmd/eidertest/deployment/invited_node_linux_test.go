@@ -26,7 +26,7 @@ func TestManualNewCAReachesInvitedNode(t *testing.T) {
 		t.Errorf("the invited node is not named:\n%s", out)
 	}
 	h.run("cmp cluster-config.json shared.json", "ssh ns4 cat /etc/eider/cluster-config.json | cmp - own.json",
-		"ssh ns4 cat /etc/eider/tls/ca.pem | cmp - tls/ca.pem", "ssh ns4 systemctl restart eider", "eider cluster wait --all --timeout 60s")
+		"ssh ns4 cat /etc/eider/tls/ca.pem | cmp - tls/ca.pem", "ssh ns4 systemctl restart eider", "eider cluster wait --all")
 }
 
 func TestManualNewCAAfterMissedNode(t *testing.T) {
@@ -43,5 +43,5 @@ func TestManualNewCAAfterMissedNode(t *testing.T) {
 	WantTexts(t, h.run("eider certificate retire-ca 2>&1"), "previous step: ", "ns3; the new files")
 	h.run(send("ns1 ns2"))
 	h.waitOutput("eider zone list -n ns3", "cannot use the connection to node ns3")
-	h.run(send("ns3"), "eider cluster wait --all --timeout 60s")
+	h.run(send("ns3"), "eider cluster wait --all")
 }

@@ -83,7 +83,7 @@ func TestManualCertificatesAndUpdate(t *testing.T) {
 	out := h.run(append([]string{"cp tls/ca.pem old-ca.pem"}, ManualBlocks(t, "certificates:")...)...)
 	CheckShownOutput(t, "certificates", out)
 	h.run("if cmp -s tls/ca.pem old-ca.pem; then exit 1; fi", "ssh ns3 cat /etc/eider/tls/ca.pem | cmp - tls/ca.pem",
-		"ssh ns3 systemctl restart eider", "eider cluster wait --all --timeout 60s")
+		"ssh ns3 systemctl restart eider", "eider cluster wait --all")
 	CheckShownOutput(t, "update", h.run(ManualBlocks(t, "update:")...))
 	h.checkSingleNodeCommands()
 	h.monitorWithPrometheus()
@@ -99,7 +99,7 @@ func TestManualAdministration(t *testing.T) {
 		return
 	}
 	h.waitVoters(3)
-	out := h.run("eider cluster wait --all --timeout 2m",
+	out := h.run("eider cluster wait --all",
 		"eider zone create example.com --ns ns1.example.com=192.0.2.1 --ns ns2.example.com=192.0.2.2")
 	for _, addr := range []string{"192.0.2.1", "192.0.2.2", "192.0.2.3"} { // any node may write the backup
 		WaitData(t, h.node(addr), "ns1.example.com.", dns.TypeA, "192.0.2.1")

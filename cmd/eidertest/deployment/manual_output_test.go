@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/mapfile"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 func TestShownOutputMayDifferOnlyInWhatVaries(t *testing.T) {
@@ -66,7 +67,7 @@ func TestManualOutputHasTests(t *testing.T) {
 func runOnFirstNode(t *testing.T, c *eidertest.Cluster, script string) string {
 	t.Helper()
 	dir := t.TempDir()
-	Must(t, os.Symlink(Binary, filepath.Join(dir, "eider")))
+	Must(t, os.Symlink(timelimit.Command(Binary), filepath.Join(dir, "eider")))
 	out, _ := RunProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "EIDER_SOCKET=" + c.Nodes[0].Socket}, "",
 		"sh", "-c", "cd "+c.Dir+"\n"+script)
 	return out

@@ -16,6 +16,7 @@ import (
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 // Commands that users paste from these pages work in all common shells. Interactive zsh treats # as
@@ -136,7 +137,7 @@ func TestManualQuickStart(t *testing.T) {
 		return err == nil && string(answer) == "192.0.2.77\n"
 	}))
 
-	sign := exec.Command(Binary, "zone", "set", "-c", "cluster-config.json", "--timeout", "60s", "example.org", "dnssec=on")
+	sign := exec.Command(timelimit.Command(Binary), "zone", "set", "-c", "cluster-config.json", "example.org", "dnssec=on")
 	sign.Dir = workspace
 	if out, err := sign.CombinedOutput(); err != nil {
 		t.Fatalf("dnssec=on: %v:\n%s", err, out)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 // office is the network of docs/office.md, on the hosts of testdata/machines.sh.
@@ -56,7 +57,7 @@ func (o office) kill(host string) {
 func (o office) restart(host, services string) {
 	o.t.Helper()
 	o.run("ip link set port" + strings.TrimPrefix(host, "192.168.2.") + " up; ssh " + host +
-		" 'systemctl start eider && systemctl start " + services + "'; ssh " + host + " eider cluster wait --all --timeout 2m")
+		" 'systemctl start eider && systemctl start " + services + "'; ssh " + host + " eider cluster wait --all")
 }
 
 // waitResolved waits until the laptop has an address with a prefix, and both the laptop and the
@@ -98,7 +99,7 @@ func officeCommands(t *testing.T) string {
 		ManualBlocks(t, "install:")[0],
 		onHosts.Replace(ManualBlock(t, "office cluster:")),
 		ManualBlock(t, "context:"),
-		"eider cluster wait --all --timeout 60s",
+		"eider cluster wait --all",
 		strings.Join(ManualBlocks(t, "office:"), ""),
 	}, "\n")
 	return strings.NewReplacer("192.0.2.", "192.168.2.1", "SECRET", findSecret).Replace(script)
@@ -107,7 +108,6 @@ func officeCommands(t *testing.T) string {
 // The commands of docs/office.md give a DHCP client a name that resolves in both directions, survives
 // the loss of any host, and disappears after its lease. nsupdate finds a running node.
 func TestManualOffice(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	RequireTools(t, "dpkg", "dig", "nsupdate", "setpriv", "nsenter", "unbound", "dnsmasq", "kea-dhcp4", "kea-dhcp-ddns", "dhclient")
 	o := office{t: t, dir: os.Getenv(packagesEnv)}
@@ -137,7 +137,7 @@ func TestManualOffice(t *testing.T) {
 	}, "\n"))
 	Must(t, os.WriteFile(filepath.Join(o.dir, "page"), []byte(page), 0o644))
 	env := []string{
-		"PATH=" + filepath.Dir(Binary) + ":" + os.Getenv("PATH"), "EIDER_CONTEXTS_FILE=" + filepath.Join(o.dir, "contexts.json"),
+		"PATH=" + timelimit.Dir(Binary) + ":" + os.Getenv("PATH"), "EIDER_CONTEXTS_FILE=" + filepath.Join(o.dir, "contexts.json"),
 		"HOSTS=" + strings.Join([]string{officeServers[0].host, officeServers[1].host, officeWitness, officeLaptop, officeDesktop}, " "),
 	}
 

@@ -24,7 +24,7 @@ func TestLongRekeyLocksHostOut(t *testing.T) {
 	h.signZone()
 	stop := h.startTraffic()
 	const asThief = "ssh ns4 eider token list --ca /ca.pem --cert /etc/eider/tls/operator-thief.pem --socket "
-	h.run("ssh ns4 'eider certificate operator thief && cp /etc/eider/tls/ca.pem /ca.pem && eider token add backdoor --timeout 1m'",
+	h.run("ssh ns4 'eider certificate operator thief && cp /etc/eider/tls/ca.pem /ca.pem && eider token add backdoor'",
 		asThief+ns2+":8053", "ssh ns1 eider backup /before.backup")
 
 	// Mistakes and a dry run change nothing.
@@ -57,7 +57,7 @@ func TestLongRekeyLocksHostOut(t *testing.T) {
 		h.run("ssh " + host + ` 'test "$(ls /var/lib/eider-ca)" = ca.key && test -z "$(find /etc/eider ! -user root)"'`)
 		h.run("ssh " + host + " 'mv /etc/eider/secret.key /stolen.key; systemctl restart eider'")
 	}
-	h.run("ssh ns1 eider cluster wait --all --timeout 2m")
+	h.run("ssh ns1 eider cluster wait --all")
 	h.emptyDataDir("ns3")
 	wantLockedOut()
 	for _, name := range names {
@@ -66,7 +66,7 @@ func TestLongRekeyLocksHostOut(t *testing.T) {
 
 	// Health warns until each key is replaced or accepted, and again if a restore brings one back.
 	h.waitOutput("ssh ns2 eider cluster health", "WARNING keys_stolen")
-	h.run("ssh ns1 eider key rotate dhcp --timeout 1m", "ssh ns1 eider token rotate backdoor --keep 0 --timeout 1m")
+	h.run("ssh ns1 eider key rotate dhcp", "ssh ns1 eider token rotate backdoor --keep 0")
 	out = h.run("ssh ns1 eider cluster rekey finish")
 	assert.Contains(t, out, "eider dnssec roll example.org", "a repeated finish must list only the zone")
 	assert.NotContains(t, out, " rotate ")
@@ -79,7 +79,7 @@ func TestLongRekeyLocksHostOut(t *testing.T) {
 	}
 	assert.Contains(t, out, "example.org.  signed", "the commands of the manual must start a rollover of example.org")
 
-	h.run("ssh ns1 eider key accept-stolen --all --timeout 1m")
+	h.run("ssh ns1 eider key accept-stolen --all")
 	h.waitOutput("ssh ns2 eider cluster health && echo healthy", "healthy\n")
 	h.run("ssh ns1 'eider backup verify --deep --secret-file /etc/eider/secret.key.* /var/backups/eider/rekey-*.backup'",
 		"ssh ns1 eider restore --without-keys --with-settings --with-credentials /before.backup")
@@ -101,11 +101,11 @@ func TestLongRekeyContinuesAfterInterruptions(t *testing.T) {
 		return
 	}
 	killNS1 := func() {
-		h.run("ssh ns1 'kill -9 $(cat /run/eider.pid); systemctl restart eider && eider cluster wait --leader --timeout 2m'")
+		h.run("ssh ns1 'kill -9 $(cat /run/eider.pid); systemctl restart eider && eider cluster wait --leader'")
 	}
 
 	// An interrupted start is repeated.
-	h.run("ssh ns1 eider key add k --timeout 1m", "ssh ns3 systemctl disable --now eider", "ssh ns1 eider cluster rekey",
+	h.run("ssh ns1 eider key add k", "ssh ns3 systemctl disable --now eider", "ssh ns1 eider cluster rekey",
 		"ssh ns1 'rm /etc/eider/secret.key.*'") // as if it was killed before its last write
 	killNS1()
 	h.wantRefusal("ssh ns1 eider cluster rekey finish", "start over")
@@ -129,7 +129,7 @@ func TestLongRekeyContinuesAfterInterruptions(t *testing.T) {
 	h.wantRefusal("ssh ns3 eider setup --join "+tokens[1], "was retired")
 	killNS1()
 	h.invite("ns1", "ns3", "ns3")
-	h.run("ssh ns1 eider cluster wait --all --timeout 2m", "ssh ns2 eider cluster rekey finish", "ssh ns3 eider key export k")
+	h.run("ssh ns1 eider cluster wait --all", "ssh ns2 eider cluster rekey finish", "ssh ns3 eider key export k")
 	h.waitOutput("ssh ns3 eider cluster health && echo healthy", "healthy\n")
 	h.wantOutput("ssh ns1 eider cluster rekey finish", "already finished")
 
@@ -142,7 +142,7 @@ func TestLongRekeyContinuesAfterInterruptions(t *testing.T) {
 	h.wantRefusal("cmp /run/machines/192.0.2.[23]/root/var/lib/eider-ca/ca.key", "differ")
 	h.destroy("ns1")
 	h.waitOutput("ssh ns2 eider cluster recover --yes", "OK epoch=1")
-	h.run("ssh ns2 eider cluster wait --leader --timeout 2m")
+	h.run("ssh ns2 eider cluster wait --leader")
 	h.wantOutput("ssh ns2 eider cluster rekey finish", "done: finish the rekey", "move its files away")
 	h.run("ssh ns2 'eider cluster rekey --stolen ns1 && eider cluster rekey finish && eider key export k'")
 }
@@ -155,9 +155,9 @@ func TestLongHostKeepsSafeFiles(t *testing.T) {
 	if h == nil {
 		return
 	}
-	h.run(installPackage(t, "ns1 ns2 ns3"), "ssh ns1 eider setup ns1=192.0.2.1", "ssh ns1 eider key add k --timeout 1m")
+	h.run(installPackage(t, "ns1 ns2 ns3"), "ssh ns1 eider setup ns1=192.0.2.1", "ssh ns1 eider key add k")
 	outdated := h.token("ns1", "ns3=192.0.2.3")
-	h.run("ssh ns1 'eider key new-secret && eider key switch-secret --timeout 2m && eider key retire-secret'")
+	h.run("ssh ns1 'eider key new-secret && eider key switch-secret && eider key retire-secret'")
 	h.wantRefusal("ssh ns3 eider setup --join "+outdated, "switched to the secret")
 	h.invite("ns1", "ns2", "ns2=192.0.2.2 --no-ca-key")
 
@@ -171,7 +171,7 @@ func TestLongHostKeepsSafeFiles(t *testing.T) {
 		"foreign eider:eider 600", "ca.key root:root 600")
 	h.run("ssh ns1 'systemctl enable eider && dpkg -r eider && rm /etc/eider.enabled'", installPackage(t, "ns1"),
 		"ssh ns1 systemctl is-enabled eider")
-	h.run("ssh ns1 'systemctl start eider && eider cluster wait --all --timeout 2m && eider certificate rotate-ca'")
+	h.run("ssh ns1 'systemctl start eider && eider cluster wait --all && eider certificate rotate-ca'")
 	h.wantRefusal("ssh ns1 eider cluster invite ns3=192.0.2.3", "would reject a new voter: ns2")
 
 	h.loseQuorum("ns2", "ns1")
@@ -179,12 +179,12 @@ func TestLongHostKeepsSafeFiles(t *testing.T) {
 	h.wantOutput(moved, "--replace-config replaces it")
 	h.run(moved+" --replace-config", "ssh ns2 grep 192.0.2.2:4400 /etc/eider/cluster-config.json", "ssh ns2 systemctl disable --now eider")
 	h.waitOutput("ssh ns1 eider cluster recover --yes", "OK epoch=1")
-	h.run("ssh ns1 eider cluster wait --leader --timeout 2m")
+	h.run("ssh ns1 eider cluster wait --leader")
 	h.wantOutput("ssh ns1 eider cluster invite ns2=192.0.2.2 --json", `"no_ca_key":true`)
 
 	// A second cluster at the same address has the same ID.
 	h.destroy("ns1")
-	h.run("ssh ns1 eider setup ns1=192.0.2.1", "ssh ns1 eider key add k --timeout 1m")
+	h.run("ssh ns1 eider setup ns1=192.0.2.1", "ssh ns1 eider key add k")
 	h.run("ssh ns3 eider setup --join " + h.token("ns1", "ns2=192.0.2.3 --non-voter"))
 	foreign := "ssh ns2 eider setup --join " + h.token("ns1", "ns2")
 	h.wantRefusal(foreign, "data of another cluster")

@@ -164,7 +164,6 @@ func addLoopbackAddresses(t *testing.T, addresses string) {
 // Each validating resolver accepts its configuration, and answers for all kinds of zones from any
 // node.
 func TestResolverConfigurations(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	for _, s := range resolverSetups {
 		RequireTools(t, strings.Fields(s.command)[0])
@@ -251,7 +250,7 @@ func TestResolverConfigurations(t *testing.T) {
 					}))
 				}
 				Must(t, n.Start())
-				Run(t, c, "cluster", "wait", "--all", "--timeout", "2m", SocketOption(c.Nodes[2]))
+				Run(t, c, "cluster", "wait", "--all", SocketOption(c.Nodes[2]))
 			}
 		})
 	}

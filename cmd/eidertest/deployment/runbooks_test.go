@@ -32,7 +32,7 @@ var runbooks = map[string]string{
 	"containers: `permission denied`":             "TestFilesOwnedByRoot",
 	"containers: `unknown node":                   "- its fix is run by TestLongManualContainers",
 
-	"install: When a node fails":       "TestExtendedCommandsSkipAPausedLeader",
+	"install: When a node fails":       "TestCommandsSkipAPausedLeader",
 	"install: When a node is replaced": "TestManualMembers",
 
 	"kerberos: `clock`":           "TestKerberosRefusals",
@@ -70,9 +70,9 @@ var runbooks = map[string]string{
 
 	"alerts: `EiderDown`":                         "TestManualAlerts",
 	"alerts: `EiderHealthUnknown`":                "TestManualAlerts",
-	"alerts: `EiderNoLeader`":                     "TestCoreKillTwoOfThree",
+	"alerts: `EiderNoLeader`":                     "TestKillTwoOfThree",
 	"alerts: `EiderStale`":                        "TestStaleLimit",
-	"alerts: `EiderBehind`":                       "TestCoreWipedAndLaggingNodes",
+	"alerts: `EiderBehind`":                       "TestWipedAndLaggingNodes",
 	"alerts: `EiderHalted`":                       "TestLongRollingUpgrade",
 	"alerts: `EiderDiverged`":                     "TestDivergedNodeIsReported",
 	"alerts: `EiderDisk`":                         "TestFullDisks",
@@ -108,7 +108,7 @@ var runbooks = map[string]string{
 	"recovery: A host is dead":                    "TestSetupSurvivesFirstHost",
 	"recovery: a host is dead":                    "TestSetupSurvivesFirstHost",
 	"recovery: A host is stolen":                  "TestLongStolenHost",
-	"recovery: a node's disk":                     "TestCoreWipedAndLaggingNodes",
+	"recovery: a node's disk":                     "TestWipedAndLaggingNodes",
 	"recovery: **more than half of the disks**":   "TestManualQuorumLoss",
 	"recovery: a record, or the previous content": "TestManualWalkthrough",
 	"recovery: a deleted zone":                    "TestManualWalkthrough",
@@ -156,7 +156,7 @@ var runbooks = map[string]string{
 	"troubleshooting: resolvers do not find the zone":   "TestManualDelegation",
 	"troubleshooting: resolvers return SERVFAIL":        "TestStatusOfBogusZone",
 	"troubleshooting: a secondary serves an old serial": "TestManualSecondaryIsBehind",
-	"troubleshooting: `UNAVAILABLE`":                    "TestCoreKillTwoOfThree",
+	"troubleshooting: `UNAVAILABLE`":                    "TestKillTwoOfThree",
 	"troubleshooting: `nsupdate` reports":               "TestRacedNsupdate",
 	"troubleshooting: a change has disappeared":         "TestUnconfirmedChangesAreUndone",
 	"troubleshooting: a record or zone was deleted":     "TestManualWalkthrough",

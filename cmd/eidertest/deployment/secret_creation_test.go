@@ -12,7 +12,6 @@ import (
 // does not replace one that its keys need, even if they are only in the log.
 func TestNodeCreatesSecretOnlyWithoutKeys(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	c := NewCluster(t, 1, nil)
 	node := c.Nodes[0]
 	secret := filepath.Join(node.DataDir, "secret.key")

@@ -15,9 +15,9 @@ func TestInvitationsDistributeNewSecret(t *testing.T) {
 	if h == nil {
 		return
 	}
-	h.run("ssh ns1 eider zone create zone.test dnssec=on notify=off --timeout 1m",
-		"ssh ns1 eider key add ddns --timeout 1m --secret "+UpdateSecret,
-		"ssh ns1 eider acl add --zone zone.test --key ddns --allow update --timeout 1m", "ssh ns1 eider cluster wait --all --timeout 2m")
+	h.run("ssh ns1 eider zone create zone.test dnssec=on notify=off",
+		"ssh ns1 eider key add ddns --secret "+UpdateSecret,
+		"ssh ns1 eider acl add --zone zone.test --key ddns --allow update", "ssh ns1 eider cluster wait --all")
 	nodes := []*eidertest.Node{h.node("192.0.2.1"), h.node("192.0.2.2"), h.node("192.0.2.3")}
 	probe, err := nodes[1].Probe(50, "zone.test.", dns.TypeSOA, func(r *dns.Msg) bool { return len(r.Answer) > 0 })
 	Must(t, err)

@@ -84,7 +84,7 @@ func TestLongSetupSurvivesKills(t *testing.T) {
 			}
 			require.Contains(t, out, "node ns4 is ready", "%s killed at %s", victim, step)
 
-			h.run("ssh "+victim+" systemctl start eider", "ssh ns3 eider cluster wait --all --timeout 2m")
+			h.run("ssh "+victim+" systemctl start eider", "ssh ns3 eider cluster wait --all")
 			h.destroy("ns4")
 			h.waitOutput("ssh ns3 eider cluster remove --force ns4", `there is no node "ns4"`)
 		}
@@ -110,7 +110,7 @@ func TestLongSetupOnRealNetworks(t *testing.T) {
 	h.wantOutput(onTerminal("ns1", "y", "eider setup"), "as ns1=192.0.2.1?", "node ns1 is ready")
 	h.wantOutput(onTerminal("ns2", "y", "eider setup --join "+h.token("ns1", "ns2=192.0.2.102")), "behind NAT", "node ns2 is ready")
 	h.invite("ns2", "ns3", "ns3=ns3.test")
-	h.run("ssh ns3 eider zone create example.org --timeout 1m", "ssh ns3 eider record add www.example.org A 192.0.2.10 --timeout 1m")
+	h.run("ssh ns3 eider zone create example.org", "ssh ns3 eider record add www.example.org A 192.0.2.10")
 	for _, address := range []string{"192.0.2.102", "ns3.test"} {
 		h.waitOutput("ssh ns1 dig @"+address+" +short www.example.org", "192.0.2.10\n")
 	}

@@ -91,7 +91,7 @@ func (h *installedHosts) destroy(host string) {
 // that: it reports no_quorum at once, while a leader stays in office for its lease, and can still admit nodes.
 func (h *installedHosts) loseQuorum(lost, survivor string) {
 	h.t.Helper()
-	h.run("ssh "+survivor+" eider cluster wait --all --timeout 2m",
+	h.run("ssh "+survivor+" eider cluster wait --all",
 		"ssh "+lost+" systemctl disable --now eider",
 		"ssh "+survivor+" systemctl restart eider")
 	h.waitOutput("ssh "+survivor+" eider cluster health", "no_quorum")
@@ -109,8 +109,8 @@ func TestSetupSurvivesFirstHost(t *testing.T) {
 	if h == nil {
 		return
 	}
-	h.run(installPackage(t, "ns4"), "ssh ns3 eider zone create example.org --ns ns.example.net --timeout 1m",
-		"ssh ns2 eider record add www.example.org A 192.0.2.10 --timeout 1m")
+	h.run(installPackage(t, "ns4"), "ssh ns3 eider zone create example.org --ns ns.example.net",
+		"ssh ns2 eider record add www.example.org A 192.0.2.10")
 	for _, host := range []string{"ns1", "ns3"} {
 		h.run("ssh " + host + " systemctl restart eider") // an empty node postpones its first backup by a minute
 		h.waitOutput("ssh "+host+" ls /var/backups/eider", ".backup")
@@ -121,7 +121,7 @@ func TestSetupSurvivesFirstHost(t *testing.T) {
 	h.wantOutput("ssh ns1 eider setup ns1=192.0.2.1", "node ns1 is ready")
 	h.emptyDataDir("ns1")
 	WaitData(t, h.node("192.0.2.1"), "www.example.org.", dns.TypeA, "192.0.2.10")
-	h.run("ssh ns2 eider cluster wait --all --timeout 2m")
+	h.run("ssh ns2 eider cluster wait --all")
 
 	h.destroy("ns1")
 	CheckShownOutput(t, "replace a host", h.runConsole(ManualBlock(t, "replace a host:")))

@@ -32,7 +32,7 @@ func TestLongStolenHost(t *testing.T) {
 	h.waitOutput("ssh ns1 eider certificate list", "ns4")
 	h.wantRefusal("ssh ns1 eider certificate revoke --node-id ns4", "still uses")
 	h.runConsole(steps[0])
-	h.run("ssh ns1 eider cluster wait --all --timeout 2m")
+	h.run("ssh ns1 eider cluster wait --all")
 	h.emptyDataDir("ns4")
 	h.waitOutput("ssh ns1 cat /var/log/eider.log", "is revoked")
 	h.wantRefusal("ssh ns1 eider cluster members | grep ns4")
@@ -63,10 +63,10 @@ func TestLongStolenHost(t *testing.T) {
 	h.waitOutput("ssh ns2 eider cluster health", "secret_not_switched")
 	h.invite("ns1", "ns2", "ns2")
 	h.invite("ns1", "ns3", "ns3")
-	h.run("ssh ns1 eider key switch-secret --timeout 2m", "ssh ns1 eider key retire-secret --timeout 2m")
+	h.run("ssh ns1 eider key switch-secret", "ssh ns1 eider key retire-secret")
 	h.runConsole(steps[1])
 	names := stop()
-	h.run("ssh ns2 rm /etc/eider/secret.key", "ssh ns2 systemctl restart eider", "ssh ns1 eider cluster wait --all --timeout 2m")
+	h.run("ssh ns2 rm /etc/eider/secret.key", "ssh ns2 systemctl restart eider", "ssh ns1 eider cluster wait --all")
 	for _, name := range names {
 		WaitData(t, h.node(ns2), name, dns.TypeA, "192.0.2.77")
 	}
@@ -78,9 +78,9 @@ func TestLongStolenHost(t *testing.T) {
 // with SERVFAIL, as in an election. stop returns the names of the acknowledged updates.
 func (h *installedHosts) startTraffic() (stop func() []string) {
 	const secret = "c2VjcmV0IG9mIHRoZSB0ZXN0LCAzMiBieXRlcyBsb25n"
-	h.run("ssh ns1 eider key add dhcp --timeout 1m --secret "+secret,
-		"ssh ns1 eider acl add --zone example.org --key dhcp --allow update --timeout 1m", "ssh ns1 eider cluster wait --all --timeout 2m")
-	h.run("ssh ns1 eider zone mname example.org update.example.org --timeout 1m")
+	h.run("ssh ns1 eider key add dhcp --secret "+secret,
+		"ssh ns1 eider acl add --zone example.org --key dhcp --allow update", "ssh ns1 eider cluster wait --all")
+	h.run("ssh ns1 eider zone mname example.org update.example.org")
 
 	ctx, cancel := context.WithCancel(h.t.Context())
 	var running sync.WaitGroup

@@ -91,11 +91,11 @@ func runWithoutMaintenance(t *testing.T, steps []timeStep) {
 // signZone creates example.org, confirms its DS record and returns its DNSKEY record.
 func (h *installedHosts) signZone() (anchor string) {
 	h.t.Helper()
-	out := h.run("ssh ns1 eider zone create example.org --timeout 1m --ns ns1.example.org="+ns1,
-		"ssh ns1 eider record add www.example.org A 192.0.2.10 --timeout 1m",
-		"ssh ns1 eider zone set example.org dnssec=on --timeout 1m", "ssh ns1 eider dnssec ds example.org")
+	out := h.run("ssh ns1 eider zone create example.org --ns ns1.example.org="+ns1,
+		"ssh ns1 eider record add www.example.org A 192.0.2.10",
+		"ssh ns1 eider zone set example.org dnssec=on", "ssh ns1 eider dnssec ds example.org")
 	tag := regexp.MustCompile(`IN DS (\d+)`).FindStringSubmatch(out)[1]
-	h.run("ssh ns1 eider dnssec ds-seen example.org " + tag + " --timeout 1m")
+	h.run("ssh ns1 eider dnssec ds-seen example.org " + tag + "")
 	return regexp.MustCompile(`(?m)^example.org. IN DNSKEY .*`).FindString(out)
 }
 

@@ -29,7 +29,6 @@ func serialAtServer(addr, zone string) uint32 {
 
 // Secondaries follow a zone that switches between NSEC and NSEC3, and serve it after a restart.
 func TestSecondariesFollowNSECChainChanges(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	products := []*others.Make{others.NSD, others.Knot, others.BIND, others.PowerDNS}
 	RequireServers(t, products...)
@@ -68,7 +67,7 @@ func TestSecondariesFollowNSECChainChanges(t *testing.T) {
 		Run(t, c, "zone", "set", z, "notify="+strings.Join(notify, ","))
 	}
 
-	Run(t, c, "zone", "set", "--timeout", "2m", "many.test", "dnssec=on,propagation=1s")
+	Run(t, c, "zone", "set", "many.test", "dnssec=on,propagation=1s")
 
 	waitInSync := func(stage string) {
 		t.Helper()
@@ -89,7 +88,7 @@ func TestSecondariesFollowNSECChainChanges(t *testing.T) {
 	// The secondaries follow each new chain, and a change after it.
 	for i, chain := range []string{"nsec3", "nsec", "nsec3-optout"} {
 		for _, z := range zones {
-			Run(t, c, "zone", "set", "--timeout", "2m", z, "dnssec=on,"+chain+",propagation=1s")
+			Run(t, c, "zone", "set", z, "dnssec=on,"+chain+",propagation=1s")
 		}
 		waitInSync(chain)
 		for _, z := range zones {

@@ -14,7 +14,6 @@ import (
 // then requires --force, or confirmation that there is no DS record.
 func TestDeleteWhileCDSRequestsDS(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	c := StartSigningCluster(t, 1, "on,propagation=1s")
 	file := filepath.Join(t.TempDir(), "asks.test.zone") // resolvers forget the unsigned zone within a second
 	Must(t, os.WriteFile(file, []byte("@ 1 SOA ns h 1 2 3 4 1\n@ 1 NS ns\nns 1 A 192.0.2.1\n"), 0o600))

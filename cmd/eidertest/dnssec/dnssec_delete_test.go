@@ -16,7 +16,6 @@ import (
 // No interface deletes a signed zone without force while resolvers may have its DS record.
 func TestDeleteWithDSInParent(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	c := StartSigningCluster(t, 1, "on,propagation=1s")
 	token := APIToken(t, c, "robot", "admin")
 	m := regexp.MustCompile(`IN DS (\d+) `).FindStringSubmatch(Run(t, c, "dnssec", "ds", "example.org"))
@@ -112,7 +111,6 @@ func TestDeleteWithDSInParent(t *testing.T) {
 // with the child zone. A foreign DS record is kept and reported.
 func TestDSIsDeletedWithItsZone(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	SkipIfSigned(t, "it signs its own zones")
 	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	loadNestedZones(t, c)

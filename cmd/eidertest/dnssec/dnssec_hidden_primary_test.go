@@ -21,7 +21,6 @@ import (
 // and keeps using IXFR.
 func TestSecondaryZoneIsSigned(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	c := StartSecondaryCluster(t, "example.org", "cat.test")
 	o := StartPrimary(t, others.BIND, c, 3600, "example.org", "cat.test")
 	o.ChangeCatalog(t, `version TXT "2"`, "a.zones PTR example.org.")

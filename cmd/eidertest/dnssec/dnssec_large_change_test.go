@@ -16,7 +16,6 @@ import (
 // and a dry run predicts it.
 func TestAPIChangeWithManySignatures(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	c := StartSigningCluster(t, 1, "on")
 	token := APIToken(t, c, "robot", "admin")
 	serial := exampleSOA(t, c.Nodes[0]).Serial

@@ -28,7 +28,6 @@ func writeLargeZone(t *testing.T, hosts int) (path string) {
 // change. The zone is consistent throughout.
 func TestLargeLoadOfSignedZone(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	c := StartSigningCluster(t, 3, "on")
 	path := writeLargeZone(t, 4500)
 	node := FollowerOf(t, c)

@@ -32,7 +32,6 @@ func validateWithDelv(t *testing.T, node *eidertest.Node, anchor, stage string) 
 // A zone with NSEC3 and a ZONEMD digest validates, and still does after switching to NSEC.
 func TestNSEC3AndBackToNSEC(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	c := StartSigningCluster(t, 1, "on,nsec3,propagation=1s")
 	node := c.Nodes[0]
 

@@ -29,7 +29,6 @@ func loadNestedZones(t *testing.T, c *eidertest.Cluster) {
 // automatically. A validating resolver accepts every response throughout.
 func TestDSInLocalParentZone(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	unbound := RequireProgram(t, "unbound", "Debian: unbound")
 	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	loadNestedZones(t, c)

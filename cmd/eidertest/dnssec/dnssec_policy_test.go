@@ -13,7 +13,6 @@ import (
 // `dnssec=off` stops signing but keeps the policy options, and `dnssec=on` uses them again.
 func TestPolicySurvivesDNSSECOff(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	c := StartSigningCluster(t, 1, "on,ksk+zsk,propagation=2s")
 	waitPolicy := func(want string) {
 		t.Helper()

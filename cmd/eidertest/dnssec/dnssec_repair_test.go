@@ -69,8 +69,8 @@ func provesNXDOMAIN(t *testing.T, node *eidertest.Node, apex, name string) bool 
 // 0.5.0 leaves the NSEC3 records of names that a large load removes, serves a weighted pool
 // without signatures after a load, and cannot roll the algorithm of a zone that it has just signed.
 // The next release corrects all this without a command, and before the upgrade is finished.
-func TestUpgradeRepairsSignedZones(t *testing.T) {
-	SkipIfShort(t)
+func TestLongUpgradeRepairsSignedZones(t *testing.T) {
+	eidertest.Long(t)
 	SkipIfSigned(t, "it signs its own zones")
 	t.Parallel()
 	old := ReleasedBinary(t, "d73e73e3")

@@ -17,7 +17,6 @@ import (
 // unsigned.
 func TestRestoredZoneIsSignedAtOnce(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	c := StartSigningCluster(t, 1, "on")
 	unsigned := WriteFile(t, filepath.Join(t.TempDir(), "plain"), "$TTL 60\n@ SOA ns h 1 1 1 1 1\n@ NS ns\nns A 192.0.2.1\n")
 	load := []string{"zone", "load"}

@@ -20,7 +20,6 @@ import (
 // every response.
 func TestAlgorithmRolloverStaysValid(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	unbound := RequireProgram(t, "unbound", "Debian: unbound")
 	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")

@@ -68,7 +68,6 @@ func corruptSignatures(t *testing.T, path, zone string, sigs ...*dns.RRSIG) {
 // `dnssec status`.
 func TestManualDNSSECTroubleshooting(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	SkipIfSigned(t, "it signs its zones itself")
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	node := c.Nodes[0]

@@ -18,7 +18,6 @@ import (
 // Here the registry restores the DS record of a retired key.
 func TestStatusOfBogusZone(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	SkipIfSigned(t, "it signs its own zones")
 	unbound := RequireProgram(t, "unbound", "Debian: unbound")
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
@@ -92,7 +91,6 @@ func TestStatusOfBogusZone(t *testing.T) {
 // 5.2), and a SHA-1 digest is valid. `dnssec status` agrees with a validator.
 func TestStatusByDSAlgorithm(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	SkipIfSigned(t, "it signs its own zones")
 	unbound := RequireProgram(t, "unbound", "Debian: unbound")
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})

@@ -1,7 +1,6 @@
 package dnssec_test
 
 import (
-	"fmt"
 	"maps"
 	"net"
 	"os"
@@ -19,54 +18,6 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
-
-// One command signs a zone. It stays validly signed on every node after changes through any
-// interface.
-func TestCoreZoneStaysSigned(t *testing.T) {
-	t.Parallel()
-	c := StartSigningCluster(t, 3, "on")
-	VerifyZone(t, c, "signed")
-
-	WantLine(t, FollowerOf(t, c), "ADD: new.deep.er.example.org 300 A 192.0.2.9", "OK")
-	VerifyZone(t, c, "an added record")
-
-	Run(t, c, "key", "add", "ddns", "--secret", UpdateSecret)
-	Run(t, c, "acl", "add", "--zone", "example.org", "--key", "ddns", "--allow", "update")
-	addr, port, err := net.SplitHostPort(FollowerOf(t, c).Query)
-	Must(t, err)
-	key := WriteFile(t, filepath.Join(t.TempDir(), "key"), Run(t, c, "key", "export", "ddns"))
-
-	out, err := RunProgram(t, nil, "server "+addr+" "+port+
-		"\nzone example.org\nupdate add dyn.example.org 60 TXT \"by UPDATE\"\n"+
-		"update delete www.example.org AAAA\nupdate delete mail.example.org\nsend\n",
-		RequireProgram(t, "nsupdate", "Debian: bind9-dnsutils"), "-k", key)
-	require.NoError(t, err, "nsupdate: %s", out)
-	VerifyZone(t, c, "an UPDATE")
-
-	WantLines(t, FollowerOf(t, c), "BEGIN", "ADD: a.example.org 60 A 192.0.2.1",
-		"ADD: sub.example.org 60 NS ns1.example.org", "REMOVE: host.deep.example.org A", "COMMIT")
-	VerifyZone(t, c, "a transaction")
-	serial := exampleSOA(t, c.Nodes[0]).Serial
-
-	Run(t, c, "zone", "load", "--force", "example.org="+ExampleZoneFile(t))
-	VerifyZone(t, c, "a load")
-
-	Run(t, c, "zone", "rollback", "example.org", fmt.Sprint(serial))
-	VerifyZone(t, c, "a rollback")
-	WaitData(t, c.Nodes[1], "a.example.org.", dns.TypeA, "192.0.2.1")
-
-	c.Nodes[LeaderIndex(t, c)].Kill()
-	WantLine(t, RunningFollower(t, c), "ADD: later.example.org 300 A 192.0.2.9", "OK")
-	VerifyZone(t, c, "a record added under a new leader")
-
-	Run(t, c, "zone", "delete", "--force", "example.org")
-	Run(t, c, "zone", "create", "example.org")
-	Run(t, c, "zone", "rollback", "example.org", fmt.Sprint(serial))
-	out = Run(t, c, "zone", "dump", "example.org")
-	assert.Contains(t, out, "a.example.org.", "recreated without DNSSEC and rolled back")
-	assert.NotContains(t, out, "RRSIG")
-	assert.NotContains(t, out, "DNSKEY")
-}
 
 // exampleSOA returns the SOA record that a node serves for example.org.
 func exampleSOA(t *testing.T, n *eidertest.Node) *dns.SOA {
@@ -97,7 +48,6 @@ var validationQueries = []struct{ name, qtype, description string }{
 // Validators accept the responses of every node, with the zone's key as trust anchor.
 func TestValidatorsAcceptResponses(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	c := StartSigningCluster(t, 3, "on,ed25519")
 	file, dnskey := TrustAnchor(t, c, "example.org")
 	delv := RequireProgram(t, "delv", "Debian: bind9-dnsutils")
@@ -137,7 +87,6 @@ func startResolverFor(t *testing.T, unbound string, node *eidertest.Node, apex, 
 // constantly checks for key transitions (propagation=1s).
 func TestSignaturesAreRenewed(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	c := StartSigningCluster(t, 3, "on,validity=1m,propagation=1s")
 	first := SignatureOver(t, c.Nodes[0], "www.example.org.", dns.TypeA)
 	Must(t, eidertest.Until("the signature is renewed", func() bool {
@@ -154,7 +103,6 @@ func TestSignaturesAreRenewed(t *testing.T) {
 // A zone signed by BIND moves to Eider with its keys and has valid signatures throughout.
 func TestImportSignedZoneWithKeys(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	keygen := RequireProgram(t, "dnssec-keygen", "Debian: bind9-utils")
 	signzone := RequireProgram(t, "dnssec-signzone", "Debian: bind9-utils")
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
@@ -216,7 +164,6 @@ func TestImportSignedZoneWithKeys(t *testing.T) {
 // A signed zone keeps its keys when a backup is restored into another cluster.
 func TestBackupOfSignedZone(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	c := StartSigningCluster(t, 1, "on")
 	keys := c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)
 	file := filepath.Join(t.TempDir(), "eider.backup")
@@ -236,7 +183,6 @@ func TestBackupOfSignedZone(t *testing.T) {
 // A secondary that requests IXFR from the nodes in turn always has the same content as an AXFR.
 func TestIXFROfSignedZone(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	c := StartSigningCluster(t, 3, "on")
 	Run(t, c, "acl", "add", "--zone", "example.org", "--prefix", "127.0.0.1", "--allow", "transfer")
 	incremental := transferExampleZone(t, c.Nodes[0], 0, nil)

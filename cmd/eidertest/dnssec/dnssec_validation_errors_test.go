@@ -158,7 +158,6 @@ func waitRefused(t *testing.T, c *eidertest.Cluster, apex string, serial uint32)
 
 // No signing error is served, however it arrives, and the corrected version is.
 func TestEnforceRefusesSigningErrors(t *testing.T) {
-	SkipIfShort(t)
 	SkipIfSigned(t, "another server signs the zones")
 	t.Parallel()
 
@@ -242,7 +241,6 @@ func (v *signedVersion) content(t *testing.T) *draft.Content {
 // Incremental validation finds an error exactly if complete validation does. The second version is
 // a random mixture of two valid ones, with some chain records from a third.
 func TestIncrementalValidationEqualsComplete(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
 	var all []string

@@ -122,8 +122,7 @@ func runSigner(t *testing.T, dir, format string, args ...any) string {
 
 // Zones of other signers pass with all common algorithms and kinds of denial, but not with a forged
 // address.
-func TestMatrixValidZonesOfOtherSigners(t *testing.T) {
-	eidertest.Matrix(t)
+func TestValidZonesOfOtherSigners(t *testing.T) {
 	SkipIfSigned(t, "other servers sign the zones")
 	for signer, sign := range signWith {
 		t.Run(signer, func(t *testing.T) {
@@ -184,7 +183,6 @@ func TestMatrixValidZonesOfOtherSigners(t *testing.T) {
 
 // The incremental signing of BIND and Knot causes no false alarm, also around zone cuts.
 func TestValidUpdatesOfOtherSigners(t *testing.T) {
-	SkipIfShort(t)
 	SkipIfSigned(t, "other servers sign the zones")
 	t.Parallel()
 	const bindPolicy = "dnssec-policy %s { keys { csk lifetime unlimited algorithm ecdsap256sha256; }; " +

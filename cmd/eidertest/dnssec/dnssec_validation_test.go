@@ -337,7 +337,8 @@ func TestEnforceProtectsPrimaryZone(t *testing.T) {
 }
 
 // The setting is refused until all nodes can validate.
-func TestValidationNeedsFeatureLevel(t *testing.T) {
+func TestLongValidationNeedsFeatureLevel(t *testing.T) {
+	eidertest.Long(t)
 	t.Parallel()
 	c := StartUpgradingCluster(t, "f4d0e8bb")
 	Run(t, c, "zone", "create", "signed.test", "notify=off", "-n", c.Nodes[0].ID)
@@ -350,7 +351,6 @@ func TestValidationNeedsFeatureLevel(t *testing.T) {
 
 // A load waits for a validation that takes longer than one request.
 func TestLoadOutlastsSlowValidation(t *testing.T) {
-	SkipIfShort(t)
 	SkipIfSigned(t, "another server signs the zone")
 	t.Parallel()
 	c := StartCluster(t, 1, nil)

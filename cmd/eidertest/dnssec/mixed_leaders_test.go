@@ -17,7 +17,8 @@ import (
 )
 
 // The leaders of two releases take turns at the steps of a rollover, and at ending the signing.
-func TestRolloverWithLeadersOfTwoReleases(t *testing.T) {
+func TestLongRolloverWithLeadersOfTwoReleases(t *testing.T) {
+	eidertest.Long(t)
 	t.Parallel()
 	SkipIfSigned(t, "it signs its own zones")
 	c := StartUpgradingCluster(t, record.Release(record.Level12))

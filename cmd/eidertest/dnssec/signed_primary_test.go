@@ -19,7 +19,6 @@ import (
 // A zone that another server signs is transferred with its signatures after each change. This
 // includes changes to the NS RRset, which replace its signature.
 func TestSecondaryOfSignedZone(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	tests := []struct {
 		signer     *others.Make
@@ -101,8 +100,8 @@ func TestSecondaryOfSignedZone(t *testing.T) {
 // During an upgrade, an externally signed secondary zone stays identical on all nodes, whichever
 // release is the leader. 0.3.0 refuses most signatures that cover NS, so the zone catches up
 // only after the upgrade.
-func TestSignedZoneDuringUpgrade(t *testing.T) {
-	SkipIfShort(t)
+func TestLongSignedZoneDuringUpgrade(t *testing.T) {
+	eidertest.Long(t)
 	t.Parallel()
 	const zone = "nsec.test"
 

@@ -22,7 +22,6 @@ import (
 func TestSignedViews(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "it signs its zone itself")
-	SkipIfShort(t)
 	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
 	Run(t, c, "view", "set", "office", OfficeIP)

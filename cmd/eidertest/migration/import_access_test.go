@@ -144,7 +144,6 @@ func (o *importCase) attempts() (list []accessAttempt) {
 // same requests from several addresses and keys. The cluster denies what the old server denies, and
 // gives the same answers.
 func TestImportKeepsAccessOfBINDAndNSD(t *testing.T) {
-	SkipIfShort(t)
 	SkipIfSigned(t, "it imports zone keys and compares records")
 	t.Parallel()
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})

@@ -60,7 +60,6 @@ func readImportReport(t *testing.T, out string) (r importReport) {
 // An unsupported record does not prevent the import of its zone. The dry run reports the same
 // result as the import.
 func TestImportMatchesDryRun(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	const head = "$TTL 3600\n@ SOA ns1.example.net. h.example.net. 7 3600 900 604800 300\n@ NS ns1.example.net.\nmail A 192.0.2.25\n"
 	many := strings.Builder{}

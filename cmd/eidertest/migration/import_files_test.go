@@ -43,7 +43,6 @@ func startNodeWithSecret(t *testing.T) *eidertest.Cluster {
 // The import reads BIND's raw files and includes relative to named's directory. A broken file does
 // not block the other zones, and is imported once it is fixed.
 func TestImportBINDZoneFiles(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	compiler := RequireProgram(t, "named-compilezone", "Debian: bind9-utils")
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
@@ -132,7 +131,6 @@ view-less-thing { };
 // If the node dies during an import, each zone is complete with its settings or absent. Repeating
 // the command imports the rest.
 func TestImportResumesAfterCrash(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c := startNodeWithSecret(t)
 
@@ -184,7 +182,6 @@ func TestImportResumesAfterCrash(t *testing.T) {
 // A secondary zone that BIND signs inline stays a signed secondary zone, with the same keys and a
 // higher serial.
 func TestImportSignedSecondaryZone(t *testing.T) {
-	SkipIfShort(t)
 	SkipIfSigned(t, "it imports the zone's keys")
 	t.Parallel()
 	RequireServers(t, others.BIND)

@@ -25,7 +25,6 @@ func writeImportKeytab(t *testing.T, path, password string, versions uint8) stri
 
 // The import adds BIND's Kerberos grants and the missing entries of its keytab, once.
 func TestImportKerberos(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Must(t, c.StartAll())

@@ -16,7 +16,6 @@ import (
 
 // The dry run of an import uses less than ten times the size of the file.
 func TestImportMemory(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 
 	const size = 24 << 20

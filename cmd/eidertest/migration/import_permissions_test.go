@@ -113,7 +113,6 @@ func transferWithDig(t *testing.T, server, from, key, apex string) (out []string
 // After an import from Knot or PowerDNS, denied clients stay denied and the records are equal.
 // Allowed clients stay allowed unless the report says otherwise.
 func TestImportKeepsAccessOfKnotAndPowerDNS(t *testing.T) {
-	SkipIfShort(t)
 	SkipIfSigned(t, "it compares records and update permissions")
 	t.Parallel()
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})

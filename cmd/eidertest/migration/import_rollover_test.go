@@ -296,7 +296,6 @@ func startEmptyCluster(t *testing.T) *eidertest.Cluster {
 // In each phase of a rollover, each server's signatures validate with the other's DNSKEY records.
 func TestImportInEachPhaseOfRollover(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	SkipIfSigned(t, "the old server signs the zones")
 
 	for _, tt := range []struct {

@@ -98,7 +98,6 @@ func nsupdateAt(t *testing.T, addr, port, key, line string) error {
 // One command imports a server with 40 zones, keys, three secondaries and update clients. The
 // secondaries and clients then need only the new address.
 func TestImportServer(t *testing.T) {
-	SkipIfShort(t)
 	for name, old := range map[string]oldServer{
 		"bind":         oldBIND,
 		"nsd":          oldNSD,

@@ -228,7 +228,6 @@ func (h *splitHorizon) randomQueries(r *rand.Rand, n int) string {
 
 // After an import, the clients of every view get the same responses as from BIND.
 func TestImportViews(t *testing.T) {
-	SkipIfShort(t)
 	importViews(t, append(splitHorizonCases(t), randomSplitHorizon(t, 1)), 3000)
 }
 
@@ -316,7 +315,6 @@ func (h *splitHorizon) compareResponses(t *testing.T, c *eidertest.Cluster, old 
 
 // Views that BIND selects by country work with the same GeoIP database after an import.
 func TestImportGeoIPViews(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	SkipIfSigned(t, "BIND signs none of these zones")
 	h := loadSplitHorizon(t, "testdata/viewsplaced/countries.txtar")
@@ -343,7 +341,6 @@ func TestImportGeoIPViews(t *testing.T) {
 // If BIND signs the external view, the cluster continues with its keys. The internal view keeps its
 // records for names that have the same types in both views. The plan lists the other names.
 func TestImportSignedViews(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	SkipIfSigned(t, "it imports the zone's keys")
 	RequireProgram(t, "named-compilezone", "Debian: bind9-utils")

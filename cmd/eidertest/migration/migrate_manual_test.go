@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 // The commands in docs/migration.md and docs/import.md move a zone from BIND to a cluster and back.
@@ -82,7 +83,7 @@ func startManualMigration(t *testing.T) *manualMigration {
 	WaitLeaderKnown(t, c)
 
 	m := &manualMigration{t: t, cluster: c, dir: t.TempDir()}
-	Must(t, os.Symlink(Binary, filepath.Join(m.dir, "eider")))
+	Must(t, os.Symlink(timelimit.Command(Binary), filepath.Join(m.dir, "eider")))
 	Must(t, os.Symlink(filepath.Join(c.Dir, "tls"), filepath.Join(m.dir, "tls")))
 	WriteFile(t, filepath.Join(m.dir, "zones.txt"), "example.org\n")
 

@@ -22,7 +22,6 @@ const oldKeyTTL = 15 * time.Second
 // old server's DNSKEY RRset. Every response from nodes and secondaries must validate.
 func TestRolloverRightAfterMigration(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	SkipIfSigned(t, "the zone is already signed")
 	unbound := RequireProgram(t, "unbound", "Debian: unbound")
 	dir := t.TempDir()

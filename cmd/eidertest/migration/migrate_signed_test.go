@@ -126,7 +126,6 @@ var signingServers = []struct {
 // validates throughout.
 func TestMigrateSignedZoneWithKeys(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	unbound := RequireProgram(t, "unbound", "Debian: unbound")
 	for _, server := range signingServers {
 		t.Run(server.make.Name, func(t *testing.T) {

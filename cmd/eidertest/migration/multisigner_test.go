@@ -63,7 +63,6 @@ type multiSignerStatus struct {
 // `dnssec status`. Every response from either side validates.
 func TestMigrateSignedZoneWithoutKeys(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	for _, kind := range signingProviders {
 		t.Run(kind.make.Name, func(t *testing.T) {
 			t.Parallel()

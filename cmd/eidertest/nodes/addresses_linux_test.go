@@ -18,7 +18,6 @@ import (
 
 // onOwnHosts runs a test with hosts that have their own namespaces.
 func onOwnHosts(t *testing.T, count int, test func([]*Host), env ...string) {
-	SkipIfShort(t)
 	SkipIfSigned(t, "the hosts have the files of `cluster init`")
 	t.Parallel()
 	if RunInNamespaces(t, env...) {

@@ -11,7 +11,6 @@ import (
 )
 
 func TestHealthNamesNodeWithoutFileDescriptors(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
 	pid := c.Nodes[1].Pid()

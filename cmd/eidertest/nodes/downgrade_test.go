@@ -25,8 +25,14 @@ import (
 // version must read all data of the new one; every query gets a response, and no change is lost.
 func TestDowngrade(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
-	for _, release := range record.PastReleases()[1:] { // the first release has no way back
+	testDowngrade(t, LatestRelease())
+}
+
+func TestLongDowngradeToOlderReleases(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	releases := record.PastReleases()
+	for _, release := range releases[1 : len(releases)-1] { // the first release has no way back
 		t.Run(release.Commit, func(t *testing.T) {
 			t.Parallel()
 			testDowngrade(t, release)
@@ -209,8 +215,8 @@ func startClientLoad(t *testing.T, c *eidertest.Cluster) *clientLoad {
 }
 
 // A node that has returned to 1.2.0 would not maintain the name as the leader.
-func TestFollowNodesNeedsFinishedUpgrade(t *testing.T) {
-	SkipIfShort(t)
+func TestLongFollowNodesNeedsFinishedUpgrade(t *testing.T) {
+	eidertest.Long(t)
 	t.Parallel()
 
 	c := NewCluster(t, 1, nil)

@@ -76,7 +76,6 @@ func growRaftLog(node *eidertest.Node) (added, removed string, err error) {
 // lost. Changes are committed by the other nodes or refused with a reason. The cluster recovers
 // automatically when space is freed.
 func TestFullDisks(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	dir := t.TempDir()
 	c, err := eidertest.New(Binary, dir, 3, nil)
@@ -183,7 +182,6 @@ func TestFullDisks(t *testing.T) {
 // queries, deletes quarantined files there and catches up. It writes no log files to the data
 // directory, which has space.
 func TestFullRaftDir(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	for _, kind := range []string{"bolt", "wal"} {
 		t.Run("log_store="+kind, func(t *testing.T) {

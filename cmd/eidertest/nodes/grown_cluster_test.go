@@ -14,7 +14,6 @@ import (
 
 // The first node lists only itself, and imports a zone file whenever it lacks the zone.
 func TestFirstNodeOfGrownClusterIsRepairedLikeOthers(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
 	first := c.Nodes[0]

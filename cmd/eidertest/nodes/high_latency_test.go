@@ -21,7 +21,6 @@ var nodeRoundTrip = flag.Duration("apart", 600*time.Millisecond, "round-trip tim
 // leader timeout of a local cluster.
 func TestHighLatencyCluster(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	c := NewCluster(t, 3, nil)
 	network, err := mesh.Between(c)
 	Must(t, err)

@@ -103,7 +103,6 @@ func TestMeasureHungDisk(t *testing.T) {
 }
 
 func TestHungAuditFileIsReported(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c, err := eidertest.New(Binary, t.TempDir(), 1, nil)
 	Must(t, err)

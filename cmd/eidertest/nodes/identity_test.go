@@ -39,7 +39,6 @@ func stopWhileCatchingUp(t *testing.T, node, other *eidertest.Node) {
 }
 
 func TestRecoveryAtIncompleteNodeWarnsAndServes(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
 	node := c.Nodes[2]
@@ -55,7 +54,6 @@ func TestRecoveryAtIncompleteNodeWarnsAndServes(t *testing.T) {
 
 // The node restarts in the middle of catching up: its index is some changes ahead of its store.
 func TestIncompleteNodeServesNothing(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
 	node := c.Nodes[2]
@@ -84,7 +82,8 @@ func TestIncompleteNodeServesNothing(t *testing.T) {
 }
 
 // The first node is new. Its leader is one of the last release.
-func TestEmptiedAndReplacedNodeUnderOlderLeader(t *testing.T) {
+func TestLongEmptiedAndReplacedNodeUnderOlderLeader(t *testing.T) {
+	eidertest.Long(t)
 	t.Parallel()
 	c := StartUpgradingCluster(t, record.Release(record.Level9))
 	node := c.Nodes[0]

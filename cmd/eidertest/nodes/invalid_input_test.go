@@ -149,9 +149,8 @@ func TestRacedGarbageOnEveryInput(t *testing.T) {
 // Clusters of 1, 5 and 12 nodes start in any order. Each node accepts changes, and all serve them.
 func TestClusterSizes(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	for _, n := range []int{1, 5, 12} {
-		if n == 12 && (testing.Short() || RaceEnabled) {
+		if n == 12 && RaceEnabled {
 			continue // twelve processes with the race detector are too much for two cores
 		}
 

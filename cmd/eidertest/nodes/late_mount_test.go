@@ -37,7 +37,6 @@ func fileVersions(t *testing.T, dir string) map[string]string {
 }
 
 func TestLateMountIsLeftUntouchedAndUsedAfterRestart(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
@@ -91,7 +90,6 @@ func TestLateMountIsLeftUntouchedAndUsedAfterRestart(t *testing.T) {
 }
 
 func TestSingleNodeLosesNothingToALateRaftDir(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
 	node := c.Nodes[0]

@@ -27,7 +27,6 @@ func startWorkload(t *testing.T, nodes ...*eidertest.Node) *Workload {
 // A cluster grows from one node to five and shrinks to three under load. No acknowledged change is
 // lost and no query fails.
 func TestGrowAndShrink(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
 	load := startWorkload(t, c.Nodes[0])
@@ -200,7 +199,6 @@ func TestNodeChangesAddress(t *testing.T) {
 
 // Automatic cleanup removes dead nodes, but keeps a minimum number of voters.
 func TestDeadNodeCleanup(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c := StartCluster(t, 4, nil)
 	RunEider(t, c, "cluster", "cleanup", "10s", SocketOption(c.Nodes[0]))

@@ -68,10 +68,8 @@ func TestLongMixedReleasesAgree(t *testing.T) {
 // This is TestLongMixedReleasesAgree for the usual upgrade. Each node leads once.
 func TestLatestReleaseAgrees(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	SkipIfSigned(t, "it signs its own zone")
-	releases := record.PastReleases()
-	latest := releases[len(releases)-1]
+	latest := LatestRelease()
 	old := ReleasedBinary(t, latest.Commit)
 	binaries := []string{old, Binary, old}
 

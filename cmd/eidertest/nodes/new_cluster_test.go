@@ -44,9 +44,9 @@ func TestMajorityOfANewClusterHasAllFeatures(t *testing.T) {
 	RequireSameStores(t, c)
 }
 
-func TestOlderFounderMakesTheLevelWaitForEveryNode(t *testing.T) {
+func TestLongOlderFounderMakesTheLevelWaitForEveryNode(t *testing.T) {
+	eidertest.Long(t)
 	t.Parallel()
-	SkipIfShort(t)
 	c := NewCluster(t, 3, nil)
 	c.Nodes[1].Bin = ReleasedBinary(t, record.Release(levelBeforeVacancies))
 	Must(t, c.Nodes[0].Start())
@@ -63,9 +63,9 @@ func TestOlderFounderMakesTheLevelWaitForEveryNode(t *testing.T) {
 	waitFeatureLevel(t, c.Nodes[0], levelBeforeVacancies)
 }
 
-func TestOlderNodeThatMissesTheFirstLevelMustBeUpgraded(t *testing.T) {
+func TestLongOlderNodeThatMissesTheFirstLevelMustBeUpgraded(t *testing.T) {
+	eidertest.Long(t)
 	t.Parallel()
-	SkipIfShort(t)
 	for _, tt := range []struct {
 		name    string
 		isBound bool

@@ -33,7 +33,7 @@ func TestProfiles(t *testing.T) {
 	RunEider(t, c, "certificate", "init", "-c", c.Config)
 	RunEider(t, c, "certificate", "operator", "alice", "-c", c.Config)
 	Must(t, c.Nodes[0].Start())
-	RunEider(t, c, "cluster", "wait", "--leader", "--timeout", "1m", "-c", c.Config)
+	RunEider(t, c, "cluster", "wait", "--leader", "-c", c.Config)
 	reader, _, _ := strings.Cut(RunEider(t, c, "token", "add", "reader", "--role", "read", "-c", c.Config), "\n")
 	Must(t, os.WriteFile(c.Dir+"/reader", []byte(reader), 0o600))
 

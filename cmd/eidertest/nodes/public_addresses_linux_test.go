@@ -166,7 +166,7 @@ func TestLongFirewallsBetweenNodesAreReported(t *testing.T) {
 	last.Shell(`nft 'table ip wall { chain in { type filter hook input priority 0; }
 		chain out { type filter hook output priority 0; udp sport 53 counter; }; }'`)
 	startPrivateCluster(t, hosts)
-	runAt(first, "cluster wait --can-stop --timeout 2m")
+	runAt(first, "cluster wait --can-stop")
 	Must(t, eidertest.Until("a node has queried ns3", func() bool {
 		return !strings.Contains(last.Shell("nft list ruleset"), "packets 0")
 	}))
@@ -180,7 +180,7 @@ func TestLongFirewallsBetweenNodesAreReported(t *testing.T) {
 	WaitOutput(t, "node ns2: it cannot reach ns3", health)
 	WaitOutput(t, "node ns3: it is running, but no longer answers queries", health)
 	last.Shell("nft flush ruleset")
-	runAt(first, "cluster wait --can-stop --timeout 2m")
+	runAt(first, "cluster wait --can-stop")
 }
 
 func TestLongSourceAddressesAndDualStackSecondary(t *testing.T) {
@@ -263,7 +263,7 @@ func TestLongOlderReleaseCausesNoNetworkProblem(t *testing.T) {
 
 	for _, h := range hosts {
 		h.Install(Binary)
-		runAt(h, "cluster wait --can-stop --timeout 2m")
+		runAt(h, "cluster wait --can-stop")
 		h.Stop()
 		StartHosts(t, h)
 		waitPublicAddrs(t, h, "[10.0.0.1:53][10.0.0.2:53][10.0.0.3:53]")

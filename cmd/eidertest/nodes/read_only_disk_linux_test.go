@@ -16,7 +16,6 @@ import (
 )
 
 func TestNodeAnswersFromReadOnlyDiskUntilItIsWritable(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c, err := eidertest.New(Binary, t.TempDir(), 3, nil)
 	Must(t, err)
@@ -49,7 +48,6 @@ func TestNodeAnswersFromReadOnlyDiskUntilItIsWritable(t *testing.T) {
 
 // A bind mount, like those of a service, stays read-only when its disk is remounted.
 func TestServiceExitsWhenOnlyItsMountIsStillReadOnly(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c, err := eidertest.New(Binary, t.TempDir(), 1, nil)
 	Must(t, err)
@@ -80,7 +78,6 @@ func TestServiceExitsWhenOnlyItsMountIsStillReadOnly(t *testing.T) {
 }
 
 func TestBackupOfReadOnlyDisk(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	for rule, hasSocket := range map[string]bool{"with an admin socket": true, "without an admin socket": false} {
 		t.Run(rule, func(t *testing.T) {

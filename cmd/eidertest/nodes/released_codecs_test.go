@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -29,9 +30,9 @@ var versionKeywords = []string{
 // The decoders of the releases are the reference for random changes in every version. Each version
 // decodes as in the release that defines it, and whatever this release proposes at a feature level
 // is decoded by every release that supports the level.
-func TestReleasedCodecs(t *testing.T) {
+func TestLongReleasedCodecs(t *testing.T) {
+	eidertest.Long(t)
 	t.Parallel()
-	SkipIfShort(t)
 	encodings, proposedFrom := randomEncodings(t)
 
 	decodes := map[uint16][]byte{} // by feature level

@@ -45,7 +45,7 @@ func TestReleasedRoutes(t *testing.T) {
 			"www A 192.0.2.2\n@ MX 5 ns1\n"),
 		0o644))
 	Must(t, c.Nodes[0].Start("-z", ZoneFile(c)))
-	RunEider(t, c, "cluster", "wait", "--leader", "--zone", "zone.test", "--timeout", "1m", "-c", c.Config)
+	RunEider(t, c, "cluster", "wait", "--leader", "--zone", "zone.test", "-c", c.Config)
 
 	socket := &http.Client{
 		Timeout: eidertest.Patience,

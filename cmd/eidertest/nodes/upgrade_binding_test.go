@@ -19,9 +19,9 @@ import (
 // Clusters of the last release without bound disks are upgraded under load. Nodes fail as soon as the
 // leader has raised the level. The binding may be faster than that, so package consensus also tests a
 // fault at each of its entries.
-func TestUpgradeBindsVotesToDisks(t *testing.T) {
+func TestLongUpgradeBindsVotesToDisks(t *testing.T) {
+	eidertest.Long(t)
 	t.Parallel()
-	SkipIfShort(t)
 	for _, tt := range []struct {
 		name   string
 		voters int

@@ -6,13 +6,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
 // 0.1.0 does not retain deleted zones. Until the upgrade from it is finished, `zone delete` warns
 // that the zone cannot be restored. No message suggests that finishing the upgrade restores it.
-func TestDeleteDuringUpgrade(t *testing.T) {
-	SkipIfShort(t)
+func TestLongDeleteDuringUpgrade(t *testing.T) {
+	eidertest.Long(t)
 	t.Parallel()
 	old := ReleasedBinary(t, "28f9352")
 	c := NewCluster(t, 1, nil)

@@ -11,7 +11,8 @@ import (
 
 // Release 0.3.0 accepts a record that 0.4.0 mistakes for a feature of level 6. This release
 // applies it if an older leader has committed it, and refuses it as leader.
-func TestKeywordInRecordDuringUpgrade(t *testing.T) {
+func TestLongKeywordInRecordDuringUpgrade(t *testing.T) {
+	eidertest.Long(t)
 	t.Parallel()
 	c := StartUpgradingCluster(t, "f4d0e8bb")
 	upgraded := c.Nodes[0]
@@ -56,7 +57,8 @@ func TestKeywordInRecordDuringUpgrade(t *testing.T) {
 
 // The steps of the changelog repair a cluster in which most nodes have skipped such a record. The
 // emptied node must not replay the entry, which it would apply.
-func TestRepairAfterKeywordInRecord(t *testing.T) {
+func TestLongRepairAfterKeywordInRecord(t *testing.T) {
+	eidertest.Long(t)
 	t.Parallel()
 	c := StartUpgradingCluster(t, "f4d0e8bb")
 	skipping := ReleasedBinary(t, "ff0ed9c0")

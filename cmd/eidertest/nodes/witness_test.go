@@ -35,7 +35,7 @@ func TestWitnessClusterSurvivesEachLoss(t *testing.T) {
 		load.WaitAckedBy(survivor)
 		WaitFullLeader(t, c)
 		Must(t, lost.Start())
-		RunEider(t, c, "cluster", "wait", "--all", "--timeout", eidertest.Patience.String(), SocketOption(lost))
+		RunEider(t, c, "cluster", "wait", "--all", SocketOption(lost))
 		load.Add(lost)
 		load.WaitAckedBy(full...)
 	}
@@ -48,56 +48,58 @@ func TestWitnessClusterSurvivesEachLoss(t *testing.T) {
 
 	Must(t, witness.Start())
 	load.StopAndVerify(full...)
-	RunEider(t, c, "cluster", "wait", "--all", "--timeout", eidertest.Patience.String(), SocketOption(witness))
+	RunEider(t, c, "cluster", "wait", "--all", SocketOption(witness))
 	out = RunEider(t, c, "cluster", "status", SocketOption(leader))
 	assert.Regexp(t, `(?m)^0 +\w+,witness +yes `, out)
 	assert.Equal(t, 1, strings.Count(out, ",witness"), out)
 }
 
-// If only the witness has the last changes, it leads until the full node has them. This also works
-// if the full nodes run a release that does not know witnesses.
+// If only the witness has the last changes, it leads until the full node has them.
 func TestWitnessHasOnlyCopyOfLastChange(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{"current", "f4d0e8bb"} {
-		t.Run(release, func(t *testing.T) {
-			t.Parallel()
-			c := NewCluster(t, 3, nil) // that release rejects the key "witness", so use the flag
-			Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
-			witness := c.Nodes[0]
-			if release != "current" {
-				SkipIfShort(t)
-				bin := ReleasedBinary(t, release)
-				c.Nodes[1].Bin, c.Nodes[2].Bin = bin, bin
-			}
+	testWitnessHasOnlyCopy(t, Binary)
+}
 
-			StartWitnessCluster(t, c, "--witness")
-			leader, behind := WaitFullLeader(t, c)
-			load := startWorkload(t, leader)
-			load.WaitProgress()
-			behind.Kill()
-			load.WaitProgress()
-			WantLine(t, leader, "ADD: last.zone.test A 192.0.2.9", "OK")
-			load.Remove(leader)
-			leader.Kill()
+// This also works if the full nodes run a release that does not know witnesses.
+func TestLongWitnessHasOnlyCopyForOlderNodes(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	testWitnessHasOnlyCopy(t, ReleasedBinary(t, "f4d0e8bb"))
+}
 
-			transfers := strings.Count(witness.Log(), "witness transferred leadership")
-			Must(t, behind.Start())
-			WaitData(t, behind, "last.zone.test.", dns.TypeA, "192.0.2.9")
-			load.Add(behind)
-			Must(t, eidertest.Until("the witness transfers leadership", func() bool {
-				return strings.Count(witness.Log(), "witness transferred leadership") > transfers
-			}))
-			WaitFullLeader(t, c)
-			load.WaitAckedBy(behind)
-			Must(t, leader.Start())
-			load.StopAndVerify(leader, behind)
+func testWitnessHasOnlyCopy(t *testing.T, binaryOfFullNodes string) {
+	c := NewCluster(t, 3, nil) // that release rejects the key "witness", so use the flag
+	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	witness := c.Nodes[0]
+	c.Nodes[1].Bin = binaryOfFullNodes
+	c.Nodes[2].Bin = binaryOfFullNodes
 
-			out := RunEider(t, c, "config", "reload", SocketOption(witness))
-			assert.NotContains(t, out, "query_loc", "a reload ignores --witness")
-			assert.NotContains(t, out, "witness")
-			assert.Contains(t, RunEider(t, c, "cluster", "status", SocketOption(witness)), ",witness")
-		})
-	}
+	StartWitnessCluster(t, c, "--witness")
+	leader, behind := WaitFullLeader(t, c)
+	load := startWorkload(t, leader)
+	load.WaitProgress()
+	behind.Kill()
+	load.WaitProgress()
+	WantLine(t, leader, "ADD: last.zone.test A 192.0.2.9", "OK")
+	load.Remove(leader)
+	leader.Kill()
+
+	transfers := strings.Count(witness.Log(), "witness transferred leadership")
+	Must(t, behind.Start())
+	WaitData(t, behind, "last.zone.test.", dns.TypeA, "192.0.2.9")
+	load.Add(behind)
+	Must(t, eidertest.Until("the witness transfers leadership", func() bool {
+		return strings.Count(witness.Log(), "witness transferred leadership") > transfers
+	}))
+	WaitFullLeader(t, c)
+	load.WaitAckedBy(behind)
+	Must(t, leader.Start())
+	load.StopAndVerify(leader, behind)
+
+	out := RunEider(t, c, "config", "reload", SocketOption(witness))
+	assert.NotContains(t, out, "query_loc", "a reload ignores --witness")
+	assert.NotContains(t, out, "witness")
+	assert.Contains(t, RunEider(t, c, "cluster", "status", SocketOption(witness)), ",witness")
 }
 
 // A leader that chooses its successor takes a full node.
@@ -109,7 +111,7 @@ func TestWitnessIsNotChosenAsSuccessor(t *testing.T) {
 	before := transfers()
 	for range 4 {
 		leader, other := WaitFullLeader(t, c)
-		RunEider(t, c, "cluster", "wait", "--all", "--timeout", eidertest.Patience.String(), SocketOption(leader))
+		RunEider(t, c, "cluster", "wait", "--all", SocketOption(leader))
 		out := RunEider(t, c, "cluster", "transfer-leader", SocketOption(leader))
 		if c.Nodes[LeaderIndex(t, c)] != other {
 			t.Fatalf("node %s does not lead after the transfer: %s", other.ID, out)
@@ -139,7 +141,7 @@ func TestWitnessJoins(t *testing.T) {
 		return strings.Contains(RunEider(t, c, "cluster", "status", SocketOption(c.Nodes[LeaderIndex(t, c)])), "unreachable,witness")
 	}))
 	Must(t, witness.Start()) // a member needs no --join
-	RunEider(t, c, "cluster", "wait", "--all", "--timeout", eidertest.Patience.String(), SocketOption(witness))
+	RunEider(t, c, "cluster", "wait", "--all", SocketOption(witness))
 	if out, err := c.Run("node", "--witness"); err == nil || !strings.Contains(out, "a witness cannot be the only node") {
 		t.Errorf("a witness without a cluster: %v: %s", err, out)
 	}

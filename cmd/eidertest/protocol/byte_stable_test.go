@@ -36,7 +36,6 @@ const (
 // whether a node applied the log, read its checkpoint, installed a snapshot or loaded a dump.
 func TestResponsesAreByteStable(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	seed := *stableSeed
 	if seed == 0 {
 		seed = uint64(time.Now().UnixNano())

@@ -126,7 +126,6 @@ func TestCaseIsPreservedInSecondaryZones(t *testing.T) {
 // Third-party secondaries apply a change of case only, which is one removed and one added record,
 // by IXFR.
 func TestCaseOnlyChangeReachesSecondaries(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
@@ -177,10 +176,10 @@ func TestCaseOnlyChangeReachesSecondaries(t *testing.T) {
 		require.Regexp(t, "^OK", got, text)
 
 		waitInSync()
-		_, want, err := listZone(node.Query, xfrKey)
+		_, want, err := ListZone(node.Query, xfrKey)
 		Must(t, err)
 		for _, s := range servers {
-			_, got, err := listZone(s.query, "")
+			_, got, err := ListZone(s.query, "")
 			require.NoError(t, err, "after %s, %s", text, s.name)
 			assert.Equal(t, want, got, "after %s, %s", text, s.name)
 		}

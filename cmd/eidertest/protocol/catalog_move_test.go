@@ -17,7 +17,6 @@ import (
 // PowerDNS serves it throughout. BIND transfers it again and responds with SERVFAIL until then.
 // Knot does not support changes of ownership and serves the zone again within seconds.
 func TestCatalogMove(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	for _, m := range []*others.Make{others.BIND, others.Knot, others.PowerDNS} {
 		t.Run(m.Name, func(t *testing.T) {
@@ -85,7 +84,6 @@ func TestCatalogMove(t *testing.T) {
 }
 
 func TestMoveIsCancelledIfItsDestinationIsDeleted(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c := StartSecondaryCluster(t)
 	Run(t, c, "zone", "create", "old.test", "--ns", "invalid", "catalog=producer")

@@ -103,7 +103,6 @@ func startPowerDNSConsumer(t *testing.T, c *eidertest.Cluster, port int, catalog
 
 // Knot and BIND follow the catalog as member zones are added, removed and added again.
 func TestCatalogProducer(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	for _, m := range []*others.Make{others.Knot, others.BIND} {
 		t.Run(m.Name, func(t *testing.T) {

@@ -20,7 +20,6 @@ import (
 )
 
 func TestDNSPython(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	python := "/usr/bin/python3" // Debian's interpreter, which finds Debian's packages
 	if out, err := RunProgram(t, nil, "", python, "-c", "import dns.version; print(dns.version.version)"); err != nil {
@@ -74,7 +73,6 @@ func environmentOf(text string) []string {
 }
 
 func TestCertbot(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	certbot := RequireProgram(t, "certbot", "Debian: certbot, python3-certbot-dns-rfc2136")
 	out, err := RunProgram(t, nil, "", certbot, "plugins", "--config-dir", t.TempDir(), "--work-dir", t.TempDir(),
@@ -105,7 +103,6 @@ func TestCertbot(t *testing.T) {
 }
 
 func TestLego(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	lego := RequireProgram(t, "lego", "Debian: lego")
 	RequireProgram(t, "pebble", "make clients")
@@ -126,7 +123,6 @@ func TestLego(t *testing.T) {
 
 // Kea's DHCP-DDNS server receives lease events over UDP and sends updates as in RFC 4703.
 func TestKea(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	d2 := RequireProgram(t, "kea-dhcp-ddns", "Debian: kea-dhcp-ddns-server")
 	c := StartUpdateCluster(t)
@@ -196,7 +192,6 @@ func startConnectorSource(t *testing.T) (addr string, list *atomic.Pointer[[]*Ex
 
 // external-dns lists a zone with a signed AXFR and sends updates to the same node.
 func TestExternalDNS(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	externalDNS := RequireProgram(t, "external-dns", "make clients")
 	c := StartUpdateCluster(t)
@@ -241,7 +236,6 @@ func TestExternalDNS(t *testing.T) {
 }
 
 func TestExternalDNSWithPrintedText(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	externalDNS := RequireProgram(t, "external-dns", "make clients")
 	c, configure := connectedCluster(t, "external-dns", "zone.test")

@@ -19,7 +19,6 @@ import (
 // Each secondary gets the texts for two zones. Only NOTIFY can bring it the change in time.
 // Knot DNS adds no signatures, although it signs its other zones.
 func TestConnectedSecondariesFollowChanges(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	RequireServers(t, others.NSD, others.Knot, others.BIND)
 	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key"})
@@ -63,7 +62,6 @@ func TestConnectedSecondariesFollowChanges(t *testing.T) {
 }
 
 func TestConnectedKeysAreRefusedElsewhere(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
@@ -101,7 +99,6 @@ func TestConnectedKeysAreRefusedElsewhere(t *testing.T) {
 
 // Secondaries for all zones get current and new zones with their changes, but no private ones.
 func TestSecondariesForAllZones(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	RequireServers(t, others.Knot, others.BIND)
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})

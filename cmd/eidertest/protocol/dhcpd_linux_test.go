@@ -131,7 +131,6 @@ func (l *dhcpClient) exchange(kind, wantReply byte, options ...byte) {
 
 // ISC dhcpd updates forward and reverse records when a lease is granted and released (RFC 4703).
 func TestDHCPD(t *testing.T) {
-	SkipIfShort(t)
 	dhcpd := RequireProgram(t, "dhcpd", "Debian: isc-dhcp-server")
 	server, client := createNetworkPair(t)
 	c := StartUpdateCluster(t)

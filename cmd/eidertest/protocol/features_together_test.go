@@ -44,7 +44,6 @@ func TestLongFeaturesTogether(t *testing.T) {
 
 // A short version of TestLongFeaturesTogether.
 func TestFeaturesTogether(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	testFeaturesTogether(t, 2*queriesPerRound)
 }

@@ -17,7 +17,6 @@ import (
 // A secondary has the last copy of a zone. Neither a restored catalog nor that of a new cluster
 // deletes it, and the advised commands save the zone and release the catalog.
 func TestCatalogOfAnotherClusterIsHeldBack(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	RequireServers(t, others.Knot)
 	for _, isRestored := range []bool{true, false} {
@@ -31,7 +30,6 @@ func TestCatalogOfAnotherClusterIsHeldBack(t *testing.T) {
 // The early serial of an incomplete catalog is no protection, since a secondary with a much later one accepts it.
 // A restore without the members stops where a whole one has just loaded the catalog.
 func TestRestoredCatalogIsHeldFromItsLoadOn(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	const catalog = "all-zones.invalid."
 	ports, err := eidertest.FreePorts(1)
@@ -60,7 +58,6 @@ func TestRestoredCatalogIsHeldFromItsLoadOn(t *testing.T) {
 }
 
 func TestRestoreWarnsOfAMemberThatItCloses(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	ports, err := eidertest.FreePorts(1)
 	Must(t, err)

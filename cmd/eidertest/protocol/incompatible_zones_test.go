@@ -18,7 +18,6 @@ import (
 // The status and a metric report leniently loaded records that secondaries may reject. An RRset
 // that exceeds BIND's size limit causes a warning in the response and the log.
 func TestZoneIncompatibleWithSecondaries(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
 	node := c.Nodes[0]

@@ -105,7 +105,6 @@ func countIncrements(t *testing.T, c *eidertest.Cluster) (sent, received int) {
 // is transferred from one cluster through that server to another cluster. All three must have the
 // same content.
 func TestMatrix(t *testing.T) {
-	eidertest.Matrix(t)
 	SkipIfSigned(t, "it has signed and unsigned zones")
 
 	zones := matrixZones()
@@ -118,7 +117,7 @@ func TestMatrix(t *testing.T) {
 			Run(t, primary, "zone", "set", z.apex(), "journal=bytes:1")
 		}
 		if z.signing != "" {
-			Run(t, primary, "zone", "set", "--timeout", "2m", z.apex(), "dnssec="+z.signing)
+			Run(t, primary, "zone", "set", z.apex(), "dnssec="+z.signing)
 		}
 	}
 
@@ -177,7 +176,7 @@ func matrixNode(t *testing.T) *eidertest.Cluster {
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
 	Must(t, c.StartAll())
-	Run(t, c, "cluster", "wait", "--leader", "--timeout", "2m")
+	Run(t, c, "cluster", "wait", "--leader")
 	Run(t, c, "acl", "add", "--zone", "*", "--prefix", "127.0.0.0/8", "--allow", "transfer")
 	return c
 }
@@ -287,7 +286,7 @@ func resignZones(t *testing.T, primary *eidertest.Cluster, zones []matrixZone) {
 	for _, z := range zones {
 		if z.signing != "" {
 			before[z.apex()] = firstExpiration(primary, z.apex())
-			Run(t, primary, "zone", "set", "--timeout", "2m", z.apex(), "dnssec="+z.signing+",validity=62d")
+			Run(t, primary, "zone", "set", z.apex(), "dnssec="+z.signing+",validity=62d")
 		}
 	}
 	for zone, old := range before {

@@ -17,7 +17,6 @@ import (
 // each time. A transfer request of the secondary ends the pause.
 func TestTransferEndsPauseOfSilentSecondary(t *testing.T) {
 	SkipIfSigned(t, "signing many zones takes long")
-	SkipIfShort(t)
 	t.Parallel()
 	const zones, longPause = 110, 3 * time.Second
 	secondary, err := net.ListenPacket("udp", "127.0.0.1:0")

@@ -101,7 +101,6 @@ func (s *oneShotSecondary) state() (serial uint32, notifies int) {
 // transfer follows.
 func TestOneShotSecondaryGetsEveryChange(t *testing.T) {
 	SkipIfSigned(t, "it relies on the serials in line responses")
-	SkipIfShort(t)
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.1", "--allow", "transfer")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 // The commands of docs/secondaries.md add NSD to the name servers of a zone. It returns the same
@@ -21,7 +22,7 @@ func TestManualPublicSecondary(t *testing.T) {
 	Run(t, c, "zone", "set", "zone.test", "notify=only:"+strings.Replace(nsd.query, ":", "@", 1)+"%"+xfrKey)
 
 	dir := t.TempDir()
-	Must(t, os.Symlink(Binary, filepath.Join(dir, "eider")))
+	Must(t, os.Symlink(timelimit.Command(Binary), filepath.Join(dir, "eider")))
 	lines := strings.NewReplacer("example.com", "zone.test", "@192.0.2.1", "@"+c.Nodes[0].Query, "@198.51.100.7",
 		"@"+nsd.query).Replace(ManualBlock(t, "front:"))
 	change, compare, _ := strings.Cut(lines, "eider compare")

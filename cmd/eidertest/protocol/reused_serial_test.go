@@ -17,7 +17,6 @@ import (
 // A promoted zone follows its primary again, which reaches the serial that Knot DNS has from the
 // cluster. Health reports that until the advice has brought the primary's records to Knot DNS.
 func TestSecondaryWithOtherRecordsUnderTheSameSerialIsReported(t *testing.T) {
-	SkipIfShort(t)
 	SkipIfSigned(t, "a signed secondary zone has its own serials")
 	t.Parallel()
 	RequireServers(t, others.Knot)
@@ -88,7 +87,6 @@ func TestSecondaryWithOtherRecordsUnderTheSameSerialIsReported(t *testing.T) {
 
 // Knot DNS moves from a trial to a cluster whose zone has the same serial, and other records.
 func TestSecondaryThatKeepsTheZoneOfATrialIsReported(t *testing.T) {
-	SkipIfShort(t)
 	SkipIfSigned(t, "the signer changes the serials")
 	t.Parallel()
 	RequireServers(t, others.Knot)

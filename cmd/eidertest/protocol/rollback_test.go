@@ -23,7 +23,6 @@ import (
 // changes reaches them as one IXFR with a higher serial. They also follow when the zone is deleted
 // and re-created, because its serial continues.
 func TestSecondariesFollowRollback(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	names := []string{"nsd", "knot"}
 	RequireServers(t, others.NSD, others.Knot)
@@ -61,7 +60,7 @@ func TestSecondariesFollowRollback(t *testing.T) {
 		}
 		notifyCommand = args
 	}
-	Run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.1", "--allow", "transfer") // for listZone
+	Run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.1", "--allow", "transfer") // for ListZone
 
 	var primaries []string
 	for _, node := range c.Nodes {
@@ -77,7 +76,7 @@ func TestSecondariesFollowRollback(t *testing.T) {
 	// waitInSync waits until all secondaries match node 0, and returns the zone.
 	waitInSync := func(what string) (serial uint32, content string) {
 		t.Helper()
-		serial, content, err := listZone(c.Nodes[0].Query, "")
+		serial, content, err := ListZone(c.Nodes[0].Query, "")
 		Must(t, err)
 		for _, s := range servers {
 			got := ""
@@ -88,7 +87,7 @@ func TestSecondariesFollowRollback(t *testing.T) {
 
 				// An NSD process from before the last reload may still accept this connection while
 				// its successor answers UDP.
-				gotSerial, list, err := listZone(s.query, "")
+				gotSerial, list, err := ListZone(s.query, "")
 				got = list
 				return err == nil && gotSerial == serial
 			}))

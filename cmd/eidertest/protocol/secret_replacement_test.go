@@ -30,7 +30,7 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 			Must(t, node.Start())
 			Must(t, eidertest.Until("the node runs", func() bool { return node.Get("/v1/status", new(NodeStatus)) == nil }))
 		}
-		Run(t, c, "cluster", "wait", "--all", "--timeout", "2m")
+		Run(t, c, "cluster", "wait", "--all")
 	}
 
 	distribute := func(file string, nodes ...*eidertest.Node) {
@@ -83,7 +83,7 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 	}))
 	leader.Kill() // usually before it has re-encrypted anything
 	WaitOutput(t, "secret_not_retired", func() string { out, _ := c.Run("cluster", "health", "-c", c.Config); return out })
-	RunLines(t, c, "key switch-secret --timeout 2m -n "+others[0].ID, "key retire-secret --timeout 2m -n "+others[1].ID)
+	RunLines(t, c, "key switch-secret -n "+others[0].ID, "key retire-secret -n "+others[1].ID)
 	names := stopUpdates()
 	Must(t, probe.Stop())
 	t.Logf("%d updates and %d queries", len(names), probe.Sent)
@@ -133,7 +133,7 @@ func TestOldSecretOfKeyNeverRemainsSilently(t *testing.T) {
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
 	Must(t, c.Nodes[0].Start())
-	RunLines(t, c, "cluster wait --all --timeout 2m", "key add ddns --secret "+UpdateSecret, "key add other", "backup older")
+	RunLines(t, c, "cluster wait --all", "key add ddns --secret "+UpdateSecret, "key add other", "backup older")
 	out, err := c.Run("key", "rotate", "ddns", "--secret", UpdateSecret, "-c", c.Config)
 	if err == nil || !strings.Contains(out, "already has this secret") {
 		t.Errorf("a rotation to the same secret: %v, %s", err, out)

@@ -2,16 +2,13 @@ package protocol_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -19,75 +16,9 @@ import (
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 )
 
-// Knot or BIND changes a zone at random while the leader, which transfers it, is killed repeatedly.
-// Every node follows the primary's content and serials through IXFR.
-func TestCoreSecondaryFollowsPrimary(t *testing.T) {
-	t.Parallel()
-	for _, m := range []*others.Make{others.Knot, others.BIND} {
-		t.Run(m.Name, func(t *testing.T) {
-			t.Parallel()
-			c := StartSecondaryCluster(t, "out.test")
-			o := StartPrimary(t, m, c, 3600, "out.test")
-			Run(t, c, "zone", "create", "out.test", "primaries="+strings.Replace(o.Addr, ":", "@", 1)+"%out")
-			o.WaitInSync(t, c, "out.test")
-
-			rnd := rand.New(rand.NewPCG(1, uint64(len(m.Program))))
-			for round := range 60 {
-				o.Update(t, "out.test", func(m *dns.Msg) {
-					for range 1 + rnd.IntN(5) {
-						name := fmt.Sprintf("h%d.out.test.", rnd.IntN(12))
-						rr, err := dns.NewRR([]string{
-							name + " 60 A 192.0.2." + strconv.Itoa(rnd.IntN(9)),
-							name + " 300 TXT \"" + strconv.Itoa(rnd.IntN(5)) + "\"",
-							name + " 60 MX 5 www.out.test.",
-						}[rnd.IntN(3)])
-
-						Must(t, err)
-						switch rnd.IntN(4) {
-						case 0:
-							m.RemoveName([]dns.RR{rr})
-						case 1:
-							m.RemoveRRset([]dns.RR{rr})
-						default:
-							m.Insert([]dns.RR{rr})
-						}
-					}
-				})
-
-				if round%20 == 10 {
-					leader := c.Nodes[LeaderIndex(t, c)]
-					leader.Kill()
-					o.Update(t, "out.test", func(m *dns.Msg) {
-						rr, _ := dns.NewRR(fmt.Sprintf("k%d.out.test. 60 A 192.0.2.1", round))
-						m.Insert([]dns.RR{rr})
-					})
-
-					o.WaitInSync(t, c, "out.test")
-					Must(t, leader.Start())
-				}
-				if round%6 == 0 {
-					o.WaitInSync(t, c, "out.test")
-				}
-			}
-
-			o.WaitInSync(t, c, "out.test")
-			ixfr := 0
-			for _, n := range c.Nodes {
-				ixfr += MetricValue(t, n, `eider_secondary_transfers_total{by="ixfr"}`)
-			}
-			assert.NotZero(t, ixfr, "no IXFR was used")
-
-			out, err := c.Run("record", "add", "-c", c.Config, "x.out.test", "60", "A", "192.0.2.1")
-			require.Error(t, err, "direct change to a secondary zone")
-			assert.Contains(t, out, "secondary zone")
-		})
-	}
-}
-
 // Without its primary, a zone expires on every node and stays expired across a restart. It recovers
 // when the primary returns, with any serial. A zone that was never transferred returns SERVFAIL.
 func TestRacedSecondaryExpires(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	c := StartSecondaryCluster(t, "out.test", "never.test")
 	o := StartPrimary(t, others.BIND, c, 6, "out.test")
@@ -150,7 +81,6 @@ func TestRacedSecondaryExpires(t *testing.T) {
 // `zone load --from-primary` imports a zone once, keeps its serial and makes it a primary zone.
 func TestLoadFromPrimary(t *testing.T) {
 	SkipIfSigned(t, "it compares serials with an external primary")
-	SkipIfShort(t)
 	t.Parallel()
 	for _, m := range []*others.Make{others.Knot, others.BIND} {
 		t.Run(m.Name, func(t *testing.T) {

@@ -122,39 +122,6 @@ func startFourSecondaries(t *testing.T, c *eidertest.Cluster) (servers []*second
 	return servers
 }
 
-// listZone transfers zone.test and returns its serial and its sorted records without the SOA.
-func listZone(addr string, key string) (serial uint32, content string, err error) {
-	m := new(dns.Msg)
-	m.SetAxfr("zone.test.")
-	tr := &dns.Transfer{DialTimeout: 2 * time.Second, ReadTimeout: 5 * time.Second}
-	if key != "" {
-		m.SetTsig(key+".", dns.HmacSHA256, 300, time.Now().Unix())
-		tr.TsigSecret = map[string]string{key + ".": UpdateSecret}
-	}
-	envelopes, err := tr.In(m, addr)
-	if err != nil {
-		return 0, "", err
-	}
-
-	var records []string
-	for e := range envelopes {
-		if e.Error != nil {
-			err = e.Error
-			continue
-		}
-
-		for _, rr := range e.RR {
-			if soa, ok := rr.(*dns.SOA); ok {
-				serial = soa.Serial
-				continue
-			}
-			records = append(records, strings.ToLower(strings.Join(strings.Fields(rr.String()), " ")))
-		}
-	}
-	slices.Sort(records)
-	return serial, strings.Join(records, "\n"), err
-}
-
 // serialOf returns a server's serial of zone.test, or 0 on failure.
 func serialOf(addr string) uint32 {
 	m := new(dns.Msg)
@@ -182,7 +149,7 @@ func (s *secondaryServer) watch(stop <-chan struct{}) {
 		if now := serialOf(s.query); now == 0 || now == last {
 			continue
 		}
-		if serial, content, err := listZone(s.query, ""); err == nil {
+		if serial, content, err := ListZone(s.query, ""); err == nil {
 			last = serial
 			s.record(serial, content)
 		}
@@ -216,7 +183,7 @@ func (w *zoneWriter) record(serial uint32) {
 // includes all acknowledged changes.
 func (w *zoneWriter) resync(accept func(zone map[string]bool) bool) {
 	Must(w.t, eidertest.Until("a node transfers the zone", func() bool {
-		serial, content, err := listZone(w.c.Nodes[rand.IntN(len(w.c.Nodes))].Query, xfrKey)
+		serial, content, err := ListZone(w.c.Nodes[rand.IntN(len(w.c.Nodes))].Query, xfrKey)
 		if err != nil || serial < w.last {
 			return false
 		}
@@ -352,7 +319,7 @@ func TestLongSecondaries(t *testing.T) {
 	serials := 0
 	for _, s := range servers {
 		Must(t, eidertest.Until(s.name+" transfers the zone", func() bool {
-			serial, content, err := listZone(s.query, "")
+			serial, content, err := ListZone(s.query, "")
 			if err == nil {
 				s.record(serial, content)
 			}
@@ -394,41 +361,13 @@ func TestLongSecondaries(t *testing.T) {
 	}
 }
 
-// external-dns sends an UPDATE to one node and expects to see it in a signed AXFR from another. An
-// AXFR without a key, or with an update-only key, is refused.
-func TestCoreTransferAfterUpdate(t *testing.T) {
-	t.Parallel()
-	c := StartUpdateCluster(t)
-	Run(t, c, "acl", "add", "--zone", "zone.test", "--key", "ddns", "--allow", "transfer")
-	client := dns.Client{Net: "tcp", Timeout: eidertest.Patience, TsigSecret: map[string]string{"ddns.": UpdateSecret}}
-	for i := range 40 {
-		m := new(dns.Msg)
-		m.SetUpdate("zone.test.")
-		name := fmt.Sprintf("u%d.zone.test.", i)
-		m.Insert([]dns.RR{&dns.A{Hdr: dns.RR_Header{Name: name, Rrtype: dns.TypeA, Class: 1, Ttl: 60}, A: net.IPv4(10, 0, 0, byte(i))}})
-		m.SetTsig("ddns.", dns.HmacSHA256, 300, time.Now().Unix())
-		if r, _, err := client.Exchange(m, c.Nodes[i%3].Query); err != nil || r.Rcode != 0 {
-			t.Fatalf("update %d: %v, %v", i, r, err)
-		}
-		_, content, err := listZone(c.Nodes[(i+1+i%2)%3].Query, "ddns")
-		if err != nil || !strings.Contains(content, name) {
-			t.Fatalf("%s, updated at node %d, is not listed at node %d (%v)", name, i%3, (i+1+i%2)%3, err)
-		}
-	}
-	for _, key := range []string{"", "acme"} {
-		if _, content, err := listZone(c.Nodes[0].Query, key); err == nil {
-			t.Errorf("the transfer with key %q succeeded:\n%s", key, content)
-		}
-	}
-}
-
 // An AXFR contains the same records as one from Knot or BIND.
 func TestTransferMatchesOtherServers(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "the other servers do not sign")
 	c := StartCluster(t, 1, nil)
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.1", "--allow", "transfer")
-	_, want, err := listZone(c.Nodes[0].Query, "")
+	_, want, err := ListZone(c.Nodes[0].Query, "")
 	Must(t, err)
 
 	for _, m := range []*others.Make{others.Knot, others.BIND} {
@@ -448,7 +387,7 @@ func TestTransferMatchesOtherServers(t *testing.T) {
 
 			got := ""
 			Must(t, eidertest.Until(m.Name+" sends the zone", func() bool {
-				_, content, err := listZone(server.Addr, "")
+				_, content, err := ListZone(server.Addr, "")
 				got = content
 				return err == nil
 			}))

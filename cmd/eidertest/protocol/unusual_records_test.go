@@ -65,7 +65,6 @@ type oddZone struct {
 // and PowerDNS. Records that one of them rejects are refused, or accepted with a warning if only
 // PowerDNS rejects them. Each record has its own zone.
 func TestOddRecordsReachSecondaries(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	for _, k := range peer.Secondaries {
 		if _, err := k.Path(); err != nil {

@@ -184,9 +184,9 @@ func TestUpdateLease(t *testing.T) {
 }
 
 // Until the upgrade has finished, the option is ignored and no rule can have --own.
-func TestUpdateLeaseNeedsFinishedUpgrade(t *testing.T) {
+func TestLongUpdateLeaseNeedsFinishedUpgrade(t *testing.T) {
+	eidertest.Long(t)
 	t.Parallel()
-	SkipIfShort(t)
 	old := ReleasedBinary(t, "f4d0e8bb")
 	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
@@ -237,7 +237,6 @@ func TestUpdateLeaseNeedsFinishedUpgrade(t *testing.T) {
 // With the policy sync, external-dns removes all records of a transfer that it does not want: without
 // a registry all of them, otherwise those with its owner ID, which both instances share here.
 func TestExternalDNSInstancesShareAZone(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	externalDNS := RequireProgram(t, "external-dns", "make clients")
 	c := StartOwnKeysCluster(t, 1)

@@ -152,7 +152,6 @@ func TestWeights(t *testing.T) {
 func TestSignedWeights(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "it signs its zone itself")
-	SkipIfShort(t)
 	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
 	const one, two = "192.0.2.7", "192.0.2.8"

@@ -94,7 +94,6 @@ type zoneWhereJSON struct {
 // secondaries, the status and the metrics.
 func TestZoneWhereReportsLagCauses(t *testing.T) {
 	SkipIfSigned(t, "re-signing would change the serial")
-	SkipIfShort(t)
 	t.Parallel()
 	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
@@ -258,7 +257,6 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 // secondary for symptoms that NSD does not produce.
 func TestManualSecondaryIsBehind(t *testing.T) {
 	SkipIfSigned(t, "NSD has no keys to follow")
-	SkipIfShort(t)
 	RequireServers(t, others.NSD)
 	t.Parallel()
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})

@@ -5,8 +5,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
 // step is something that an operator does.
@@ -505,7 +503,7 @@ func planNodeFailure(w *world) action {
 	return func() {
 		w.killNode(w.cluster.Nodes[i])
 		w.useNode(w.cluster.Nodes[(i+1)%len(w.cluster.Nodes)])
-		w.must("eider cluster wait --timeout %v", eidertest.Patience)
+		w.must("eider cluster wait")
 	}
 }
 

@@ -134,7 +134,7 @@ func (w *world) startCluster() {
 		}
 	}
 
-	w.must("eider cluster wait --all --timeout %v", eidertest.Patience)
+	w.must("eider cluster wait --all")
 	WaitVoters(w.t, w.node, "0 1 2")
 }
 

@@ -190,7 +190,6 @@ func TestUnconfirmedChangesAreUndoneInReverseOrder(t *testing.T) {
 // unconfirmed removal of all those names is undone one zone at a time.
 func TestUnconfirmedChangeWithManySignatures(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	SkipIfSigned(t, "it signs its own zones")
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key", "timeouts": map[string]any{"propose": "30s"}})
 	Run(t, c, "key", "init-secret")
@@ -206,13 +205,13 @@ func TestUnconfirmedChangeWithManySignatures(t *testing.T) {
 	WriteFile(t, filepath.Join(c.Dir, "FILE"), strings.Join(lines, ""))
 	split := CommandsIn(ManualRow(t, "dnssec", "a change is refused because it needs too many signatures"))[0]
 	Must(t, eidertest.Until("the single change is refused", func() bool { // a busy host may time out first
-		out, err := TryShell(t, c, strings.Replace(split, "--split", "--timeout 1m", 1))
+		out, err := TryShell(t, c, strings.Replace(split, "--split", "", 1))
 		if err == nil {
 			t.Fatalf("the single change succeeded: %s", out)
 		}
 		return strings.Contains(out, "too many signatures")
 	}))
-	RunShell(t, c, split+" --timeout 1m") // its first attempt is the same slow refusal
+	RunShell(t, c, split)
 
 	got, err := c.Nodes[0].Lines(append(append([]string{"BEGIN confirm=3s"}, removals...), "COMMIT")...)
 	Must(t, err)

@@ -45,7 +45,7 @@ func startServerAt(t *testing.T, address string, commands ...string) *eidertest.
 	Run(t, c, "key", "init-secret")
 	require.NoError(t, c.StartAll())
 
-	RunLines(t, c, "cluster wait --all --timeout 2m")
+	RunLines(t, c, "cluster wait --all")
 	RunLines(t, c, commands...)
 	return c
 }

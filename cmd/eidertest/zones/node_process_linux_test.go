@@ -19,11 +19,11 @@ import (
 
 func TestLineThatTheTerminalHasCutIsRefused(t *testing.T) {
 	t.Parallel()
-	c := newNodeTerminals(t, 1, "master")
-	terminal := c.start(0)
-	terminal.press("", "type ADD: ")
+	c := NewNodeTerminals(t, 1, "master")
+	terminal := c.Start(0)
+	terminal.Press("", "type ADD: ")
 
-	terminal.press("ADD: long.zone.test TXT "+strings.Repeat("word ", 1000)+"\n", "ERROR: the terminal has cut the line")
+	terminal.Press("ADD: long.zone.test TXT "+strings.Repeat("word ", 1000)+"\n", "ERROR: the terminal has cut the line")
 
 	assert.Empty(t, c.Nodes[0].Data("long.zone.test.", dns.TypeTXT))
 }

@@ -41,20 +41,19 @@ func changesOfName(t *testing.T, c *eidertest.Cluster, label string) (list []his
 	return list
 }
 
-// A reason is only text: it undoes, confirms and owns nothing. During an upgrade, this also holds
-// for the nodes of the previous release.
+// A reason is only text: it undoes, confirms and owns nothing.
 func TestReasonIsNoInstruction(t *testing.T) {
 	t.Parallel()
-	t.Run("current", func(t *testing.T) {
-		t.Parallel()
-		testReasonIsNoInstruction(t, StartCluster(t, 3, nil))
-	})
-	t.Run("ff0ed9c0", func(t *testing.T) {
-		t.Parallel()
-		c := StartUpgradingCluster(t, "ff0ed9c0")
-		Run(t, c, "cluster", "transfer-leader", c.Nodes[1].ID)
-		testReasonIsNoInstruction(t, c)
-	})
+	testReasonIsNoInstruction(t, StartCluster(t, 3, nil))
+}
+
+// During an upgrade, this also holds for the nodes of an earlier release.
+func TestLongReasonIsNoInstructionForOlderNodes(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	c := StartUpgradingCluster(t, "ff0ed9c0")
+	Run(t, c, "cluster", "transfer-leader", c.Nodes[1].ID)
+	testReasonIsNoInstruction(t, c)
 }
 
 func testReasonIsNoInstruction(t *testing.T, c *eidertest.Cluster) {
@@ -87,7 +86,8 @@ func testReasonIsNoInstruction(t *testing.T, c *eidertest.Cluster) {
 }
 
 // A node of the previous release stores a reason as it is. It must not stop the undo.
-func TestReasonFromOlderNodeStopsNoUndo(t *testing.T) {
+func TestLongReasonFromOlderNodeStopsNoUndo(t *testing.T) {
+	eidertest.Long(t)
 	t.Parallel()
 	c := StartUpgradingCluster(t, "ff0ed9c0")
 	id := UnconfirmedID(t, Run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.99", "--confirm", "1h"))
@@ -151,7 +151,8 @@ func TestReasonIsKept(t *testing.T) {
 }
 
 // Until the upgrade is finished, the history has only ASCII, and the response says so.
-func TestReasonDuringUpgrade(t *testing.T) {
+func TestLongReasonDuringUpgrade(t *testing.T) {
+	eidertest.Long(t)
 	t.Parallel()
 	c := StartUpgradingCluster(t, "ff0ed9c0")
 	api := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}

@@ -14,7 +14,7 @@ func TestRecordCommandsSayMoreOnATerminal(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
 	typeCommand := func(t *testing.T, line string) string {
-		return onTerminal(t, c.Dir, "", append(strings.Fields(line), "--timeout=1m", "--socket="+c.Nodes[0].Socket)...)
+		return onTerminal(t, c.Dir, "", append(strings.Fields(line), "--socket="+c.Nodes[0].Socket)...)
 	}
 	require.Contains(t, typeCommand(t, "zone create a.test"), "OK")
 	require.Contains(t, typeCommand(t, "record add www.a.test 60 A 192.0.2.1 192.0.2.2"), "OK")

@@ -29,7 +29,6 @@ var serialPolicyZones = []struct{ apex, serial, setting string }{
 // throughout.
 func TestSecondariesFollowRestore(t *testing.T) {
 	t.Parallel()
-	SkipIfShort(t)
 	RequireServers(t, others.NSD, others.Knot)
 	unbound := RequireProgram(t, "unbound", "Debian: unbound")
 	c := StartSigningCluster(t, 1, "on")

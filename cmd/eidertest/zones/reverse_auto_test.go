@@ -158,7 +158,8 @@ func TestReverseAutoWithLoadsLeasesAndGuards(t *testing.T) {
 	WaitPTR(t, c.Nodes, "198.51.100.2")
 }
 
-func TestReverseAutoNeedsFeatureLevel(t *testing.T) {
+func TestLongReverseAutoNeedsFeatureLevel(t *testing.T) {
+	eidertest.Long(t)
 	t.Parallel()
 	c := StartUpgradingCluster(t, "f4d0e8bb")
 	node := SocketOption(c.Nodes[0])

@@ -15,6 +15,7 @@ import (
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 // A node in a background job serves queries although it cannot read the terminal. In the
@@ -92,7 +93,7 @@ func onTerminal(t *testing.T, dir, input string, words ...string) string {
 	Must(t, unix.IoctlSetWinsize(int(terminal.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: 60}))
 	_, err := ptmx.WriteString(input)
 	Must(t, err)
-	cmd := exec.CommandContext(t.Context(), Binary, words...)
+	cmd := exec.CommandContext(t.Context(), timelimit.Command(Binary), words...)
 	cmd.Dir = dir
 	cmd.Stdin = terminal
 	cmd.Stdout = terminal

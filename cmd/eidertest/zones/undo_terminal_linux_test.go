@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 func TestUndoTakesThePrintedNumberAndAsksBeforeItDeletesAZone(t *testing.T) {
@@ -81,7 +82,7 @@ func TestUndoTakesThePrintedNumberAndAsksBeforeItDeletesAZone(t *testing.T) {
 			found := number.FindStringSubmatch(result)
 			require.NotNil(t, found, "no number in %q", result)
 
-			cmd := exec.CommandContext(t.Context(), c.Bin, "undo", "--socket", c.Nodes[0].Socket, "--timeout=1m", tt.option, found[1])
+			cmd := exec.CommandContext(t.Context(), timelimit.Command(c.Bin), "undo", "--socket", c.Nodes[0].Socket, tt.option, found[1])
 			ptmx, terminal := OpenTerminal(t)
 			cmd.Stdout = terminal
 			cmd.Stderr = terminal

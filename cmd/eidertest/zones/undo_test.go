@@ -106,7 +106,6 @@ func writeUniformZone(t *testing.T, c *eidertest.Cluster, apex, address string, 
 // A delete, a load and a replace can each be undone with the history intact, under write load and
 // with a leader failure at every step.
 func TestUndo(t *testing.T) {
-	SkipIfShort(t)
 	t.Parallel()
 	runUndoScenario(t, "small.test", 20)
 }

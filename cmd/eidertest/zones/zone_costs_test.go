@@ -56,7 +56,7 @@ func startWithZones(t *testing.T, count int) (primary, secondary *eidertest.Clus
 			ops = append(ops, fmt.Sprintf(`{"do":"create-zone","name":"%s.","settings":{%s}}`, fmt.Sprintf(kind.apex, i), settings))
 		}
 		for batch := range slices.Chunk(ops, 20) {
-			RunEider(t, primary, "api", "--timeout", "2m", "/eider/v1/changes", `{"ops":[`+strings.Join(batch, ",")+`]}`)
+			RunEider(t, primary, "api", "/eider/v1/changes", `{"ops":[`+strings.Join(batch, ",")+`]}`)
 		}
 
 		if kind.line != "" {

@@ -53,7 +53,7 @@ func TestZoneSyncUndoIncludesAdoptions(t *testing.T) {
 			require.Equal(t, tt.serial, result[1], Tail(out, 300))
 			require.Equal(t, tt.severalChanges, strings.Contains(result[2], " "), Tail(out, 300))
 
-			Run(t, c, append([]string{"confirm", "--undo", "--timeout", "2m"}, strings.Fields(result[2])...)...)
+			Run(t, c, append([]string{"confirm", "--undo"}, strings.Fields(result[2])...)...)
 			assert.Equal(t, before, records())
 		})
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 // examples/zones-in-git keeps a cluster in sync with a repository. The test edits the files and runs
@@ -37,7 +38,7 @@ func TestZonesInGit(t *testing.T) {
 	}
 	tokens["robot"], _, _ = strings.Cut(RunEider(t, c, "token", "add", "robot", "--role", "rules", "-c", c.Config), "\n")
 
-	env := append(os.Environ(), "PATH="+filepath.Dir(Binary)+":"+os.Getenv("PATH"))
+	env := append(os.Environ(), "PATH="+timelimit.Dir(Binary)+":"+os.Getenv("PATH"))
 	for _, m := range regexp.MustCompile(`(?m)^  (EIDER_\w+): "?(.*?)"?$`).FindAllStringSubmatch(workflow, -1) {
 		env = append(env, m[1]+"="+m[2])
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/internal/modeltest"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 var nodes = flag.Int("model.nodes", 3, "number of nodes of each cluster")
@@ -45,13 +46,17 @@ func (p processes) Run(args ...string) (string, int) {
 }
 
 func TestClusterMatchesModel(t *testing.T) {
-	if testing.Short() || eidertest.Signed() {
-		t.Skip("starts clusters, and decides itself which zones they sign")
+	if eidertest.Signed() {
+		t.Skip("decides itself which zones its clusters sign")
 	}
 	bin, err := eidertest.Build(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
+	if err := timelimit.Wrap(bin); err != nil {
+		t.Fatal(err)
+	}
+
 	modeltest.Run(t, modeltest.Options{Steps: 250, Nodes: *nodes, Driver: func(c *eidertest.Cluster) modeltest.Driver {
 		c.Bin = bin
 		return processes{c, t}

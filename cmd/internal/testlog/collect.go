@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -27,10 +28,13 @@ func (e event) name() string {
 
 // collect reads events. It prints what `go test` prints without -v, and writes the last event of each
 // test to results. For a skipped test, the output of that event is the test's last message. A package
-// that fails although none of its tests has, as after a compiler error, counts as one failed test.
+// that fails although none of its tests has, as after a compiler error, counts as one failed test. For
+// a package that has skipped all its tests, it prints the first reason.
 func collect(events io.Reader, out, results io.Writer) error {
 	running := map[string]map[string][]string{} // output by package and test
 	hasFailedTest := map[string]bool{}          // by package
+	hasPassedTest := map[string]bool{}          // by package
+	firstSkip := map[string]string{}            // the reason, by package
 	decoder := json.NewDecoder(events)
 	encoder := json.NewEncoder(results)
 	for {
@@ -57,6 +61,9 @@ func collect(events io.Reader, out, results io.Writer) error {
 			switch {
 			case e.Test == "":
 				printPackage(out, e.Action, lines, tests)
+				if e.Action == "pass" && !hasPassedTest[e.Package] && firstSkip[e.Package] != "" {
+					fmt.Fprintln(out, "     all tests were skipped:", firstSkip[e.Package])
+				}
 				if e.Action != "fail" || hasFailedTest[e.Package] {
 					continue
 				}
@@ -64,8 +71,11 @@ func collect(events io.Reader, out, results io.Writer) error {
 			case e.Action == "fail":
 				printFailure(out, lines)
 				hasFailedTest[e.Package] = true
+			case e.Action == "pass":
+				hasPassedTest[e.Package] = true
 			case e.Action == "skip" && len(lines) > 1:
 				e.Output = strings.TrimSpace(lines[len(lines)-2]) // the last line is "--- SKIP"
+				firstSkip[e.Package] = cmp.Or(firstSkip[e.Package], e.Output)
 			}
 			if err := encoder.Encode(e); err != nil {
 				return err

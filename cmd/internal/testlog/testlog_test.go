@@ -35,6 +35,12 @@ func TestOnlyFailuresAndPackagesArePrinted(t *testing.T) {
 			[]string{"output A === RUN A", "output A why", "output B noise", "pass B", "output A --- FAIL: A", "fail A"},
 			"--- FAIL: A\nwhy\n",
 		},
+		{
+			"a package that skips all tests",
+			[]string{"output A run it otherwise", "output A --- SKIP: A", "skip A", "output - ok p", "pass -"},
+			"ok p\n     all tests were skipped: run it otherwise\n",
+		},
+		{"some skips", []string{"output A why", "output A --- SKIP: A", "skip A", "pass B", "output - ok p", "pass -"}, "ok p\n"},
 		{"a timeout", []string{"output A panic: late", "output - FAIL p", "fail -"}, "--- UNFINISHED: A\npanic: late\nFAIL p\n"},
 		{"a compiler error", []string{"build-output - p.go:1: undefined"}, "p.go:1: undefined\n"},
 	} {

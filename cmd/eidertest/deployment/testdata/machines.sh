@@ -3,7 +3,8 @@
 # as ns1 to ns4.
 # Usage: unshare --net --mount --pid --fork --kill-child --mount-proc --propagation private bash machines.sh
 #
-# $HOSTS can list other addresses within one /24.
+# $HOSTS can list other addresses within one /24. The eider in $PATH must be the script of package
+# timelimit; each host gets a copy that runs its installed program.
 #
 # ssh, sudo and systemctl are stubs: the hosts are local, the caller is already root, and systemd is
 # not running. The systemctl stub runs the commands of the unit with its user and capabilities.
@@ -86,6 +87,7 @@ for host in $hosts; do
 	mount --rbind /dev $top/root/dev
 	mkdir -p $top/root/run/systemd/system $top/root/run/tools
 	cp /run/tools/sudo /run/tools/systemctl $top/root/run/tools/
+	sed 's,^exec .*,exec /usr/bin/eider "$@",' "$(command -v eider)" | install /dev/stdin $top/root/run/tools/eider
 	rm -f $top/root/usr/sbin/policy-rc.d # images of containers forbid packages to restart services
 	rm -f $top/root/var/lib/man-db/auto-update # indexing all manual pages is slow
 done

@@ -188,31 +188,51 @@ func (c *apiContract) validate(location, text string) error {
 	return schema.Validate(value)
 }
 
-// protocolOperations are tested in the directory protocol, along with their effect on DNS. All other
-// operations are tested in api.
-var protocolOperations = regexp.MustCompile(`^(POST|PUT|DELETE) /eider/v1/(checks|countries|keytabs|views)\b`)
+// Each operation needs a test in one directory: in protocol, along with its effect on DNS, in core,
+// or else in api.
+var (
+	protocolOperations = regexp.MustCompile(`^(POST|PUT|DELETE) /eider/v1/(checks|countries|keytabs|views)\b`)
+	coreOperations     = regexp.MustCompile(`^NONE$`)
+)
+
+// directoryOf returns the directory whose tests must use an operation.
+func directoryOf(operation string) string {
+	switch {
+	case protocolOperations.MatchString(operation):
+		return "protocol"
+	case coreOperations.MatchString(operation):
+		return "core"
+	}
+	return "api"
+}
 
 // CheckOperationsOfAPI fails if all tests in api ran, but none used one of their operations.
-func CheckOperationsOfAPI() error { return checkOperations(false) }
+func CheckOperationsOfAPI() error { return checkOperations("api") }
 
 // CheckOperationsOfProtocol is the same for the tests in protocol.
-func CheckOperationsOfProtocol() error { return checkOperations(true) }
+func CheckOperationsOfProtocol() error { return checkOperations("protocol") }
 
-func checkOperations(inProtocol bool) error {
-	flagsOfCompleteRun := map[string]string{"test.run": ".", "test.skip": "", "test.list": ""}
-	for name, value := range flagsOfCompleteRun {
-		if flag.Lookup(name).Value.String() != value {
-			return nil
-		}
-	}
-	if sharedContract.apiContract == nil || testing.Short() {
+// CheckOperationsOfCore is the same for the tests in core.
+func CheckOperationsOfCore() error { return checkOperations("core") }
+
+// isCompleteRun reports whether the flags select all ordinary tests. Make omits the others with -skip.
+func isCompleteRun() bool {
+	value := func(name string) string { return flag.Lookup(name).Value.String() }
+	runsAll := value("test.run") == "" || value("test.run") == "."
+	skipsNoOrdinaryTest := value("test.skip") == "" || strings.HasPrefix(value("test.skip"), "^TestLong")
+	return runsAll && skipsNoOrdinaryTest && value("test.list") == ""
+}
+
+func checkOperations(directory string) error {
+	if sharedContract.apiContract == nil || !isCompleteRun() {
 		return nil
 	}
+
 	var missing []string
 	for pattern, ops := range sharedContract.Paths {
 		for method := range ops {
 			key := strings.ToUpper(method) + " " + pattern
-			if protocolOperations.MatchString(key) == inProtocol && !sharedContract.requested[key] {
+			if directoryOf(key) == directory && !sharedContract.requested[key] {
 				missing = append(missing, key)
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // logStoreEnv is the environment variable that sets the default log_store of all clusters.
@@ -224,10 +225,22 @@ func StartOperatorCluster(t *testing.T) (*eidertest.Cluster, []string) {
 	return c, addrs
 }
 
+// LatestRelease returns the only release that the first tier of CI builds.
+func LatestRelease() record.PastRelease {
+	releases := record.PastReleases()
+	return releases[len(releases)-1]
+}
+
 // ReleasedBinary returns the path of the binary of a release. It skips the test if that cannot be
-// built, as without the Git history.
+// built, as without the Git history. Each build takes a minute, so only tests outside the first tier
+// of CI get a release before the latest.
 func ReleasedBinary(t *testing.T, commit string) string {
 	t.Helper()
+	isOutsideFirstTier := strings.HasPrefix(t.Name(), "TestLong") || strings.HasPrefix(t.Name(), "TestMeasure")
+	if commit != LatestRelease().Commit && !isOutsideFirstTier {
+		t.Fatalf("%s is not the latest release; name this test TestLong..., and call eidertest.Long", commit)
+	}
+
 	path, err := eidertest.Released(commit)
 	if err != nil {
 		t.Skipf("release binary unavailable: %v", err)
@@ -238,7 +251,6 @@ func ReleasedBinary(t *testing.T, commit string) string {
 // StartUpgradingCluster starts three nodes of a release with zone.test, and upgrades the first one.
 func StartUpgradingCluster(t *testing.T, commit string) *eidertest.Cluster {
 	t.Helper()
-	SkipIfShort(t)
 	old := ReleasedBinary(t, commit)
 	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))

@@ -9,12 +9,12 @@ import (
 	"net/http/httputil"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 // WantLine sends a line to a node's admin socket and requires a response that starts with want.
@@ -91,7 +91,7 @@ func TryShell(t *testing.T, c *eidertest.Cluster, line string, env ...string) (s
 	t.Helper()
 	cmd := exec.Command("bash", "-c", line)
 	cmd.Dir = c.Dir
-	cmd.Env = append(os.Environ(), append(env, "PATH="+filepath.Dir(Binary)+":"+os.Getenv("PATH"), "EIDER_SOCKET="+c.Nodes[0].Socket)...)
+	cmd.Env = append(os.Environ(), append(env, "PATH="+timelimit.Dir(Binary)+":"+os.Getenv("PATH"), "EIDER_SOCKET="+c.Nodes[0].Socket)...)
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 // Connect runs `eider connect`, and returns its standard output. It retries if an election interferes.
@@ -14,7 +15,7 @@ func Connect(t *testing.T, c *eidertest.Cluster, args ...string) (text string) {
 	t.Helper()
 	Must(t, eidertest.Until("the client is connected", func() bool {
 		var stderr strings.Builder
-		cmd := exec.CommandContext(t.Context(), c.Bin, slices.Concat([]string{"connect", "-c", c.Config}, args)...)
+		cmd := exec.CommandContext(t.Context(), timelimit.Command(c.Bin), slices.Concat([]string{"connect", "-c", c.Config}, args)...)
 		cmd.Dir = c.Dir
 		cmd.Stderr = &stderr
 		out, err := cmd.Output()

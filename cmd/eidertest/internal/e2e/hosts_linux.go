@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 // Host is a simulated host with its own network, /etc/hosts, /etc/resolv.conf and directory.
@@ -95,7 +96,8 @@ func newHost(t *testing.T, id string) *Host {
 // Install selects the binary for later commands and starts.
 func (h *Host) Install(binary string) {
 	h.t.Helper()
-	Must(h.t, os.WriteFile(h.Local.Bin, fmt.Appendf(nil, "#!/bin/sh\nexec %s %s \"$@\"\n", h.enter, binary), 0o755))
+	script := fmt.Appendf(nil, "#!/bin/sh\nexec %s %s \"$@\"\n", h.enter, timelimit.Command(binary))
+	Must(h.t, os.WriteFile(h.Local.Bin, script, 0o755))
 }
 
 // Shell runs a script in the directory of the host, and returns its output.
@@ -145,6 +147,6 @@ func StartHosts(t *testing.T, hosts ...*Host) {
 		}
 	}
 	for _, h := range hosts {
-		h.Eider("cluster", "wait", "--all", "--timeout", eidertest.Patience.String())
+		h.Eider("cluster", "wait", "--all", "--timeout", eidertest.Patience.String()) // also for earlier releases
 	}
 }

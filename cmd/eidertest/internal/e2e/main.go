@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
 
 // Binary is the path of the program under test.
@@ -23,20 +24,31 @@ const testsPerCPU = 4
 // re-executes.
 const NamespaceBinaryEnv = "EIDER_TEST_INSIDE"
 
-// Main builds Binary and runs the tests of a package. If they pass, it runs the final checks.
-//
-// Tests mostly wait for timeouts, elections and refreshes, so they call t.Parallel and more of them
-// run at once than there are CPUs. Without -run, only the core tests run.
+// Main builds Binary and runs the tests of a package in a network namespace. If they pass, it runs
+// the final checks. Without -run, it only names the command that runs the tests.
 func Main(m *testing.M, finalChecks ...func() error) {
-	_ = flag.Set("test.parallel", strconv.Itoa(testsPerCPU*runtime.GOMAXPROCS(0))) // -parallel overrides this
+	raiseParallelism()
 	eidertest.SelectEndToEndTests()
 	os.Exit(buildAndRun(m, finalChecks))
+}
+
+// CoreMain is like Main for the core tests, which need neither -run nor a namespace.
+func CoreMain(m *testing.M, finalChecks ...func() error) {
+	raiseParallelism()
+	eidertest.IsolateTests()
+	os.Exit(buildAndRun(m, finalChecks))
+}
+
+// raiseParallelism lets more tests run at once than there are CPUs, since they mostly wait for
+// timeouts, elections and refreshes. If it is called before the flags are parsed, -parallel overrides it.
+func raiseParallelism() {
+	_ = flag.Set("test.parallel", strconv.Itoa(testsPerCPU*runtime.GOMAXPROCS(0)))
 }
 
 // buildAndRun returns the exit status. It is separate from Main, because os.Exit skips deferred calls.
 func buildAndRun(m *testing.M, finalChecks []func() error) int {
 	Binary = os.Getenv(NamespaceBinaryEnv)
-	if Binary != "" {
+	if Binary != "" || flag.Lookup("test.run").Value.String() == "^$" {
 		return m.Run()
 	}
 
@@ -55,6 +67,10 @@ func buildAndRun(m *testing.M, finalChecks []func() error) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
+	if err := timelimit.Wrap(Binary); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
 
 	if code := m.Run(); code != 0 {
 		return code
@@ -66,15 +82,6 @@ func buildAndRun(m *testing.M, finalChecks []func() error) int {
 		}
 	}
 	return 0
-}
-
-// SkipIfShort skips a test under -short. Call it in tests that are slow or run other programs and
-// cover no additional code in the node.
-func SkipIfShort(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("skipped with -short")
-	}
 }
 
 // SkipIfSigned skips a test that cannot pass when every zone is signed (eidertest.Signed).

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -145,4 +146,37 @@ func WaitRules(t *testing.T, c *eidertest.Cluster) {
 			return n.Get("/v1/rules", &rules) == nil && len(rules) == 2
 		}))
 	}
+}
+
+// ListZone transfers zone.test and returns its serial and its sorted records without the SOA.
+func ListZone(addr string, key string) (serial uint32, content string, err error) {
+	m := new(dns.Msg)
+	m.SetAxfr("zone.test.")
+	tr := &dns.Transfer{DialTimeout: 2 * time.Second, ReadTimeout: 5 * time.Second}
+	if key != "" {
+		m.SetTsig(key+".", dns.HmacSHA256, 300, time.Now().Unix())
+		tr.TsigSecret = map[string]string{key + ".": UpdateSecret}
+	}
+	envelopes, err := tr.In(m, addr)
+	if err != nil {
+		return 0, "", err
+	}
+
+	var records []string
+	for e := range envelopes {
+		if e.Error != nil {
+			err = e.Error
+			continue
+		}
+
+		for _, rr := range e.RR {
+			if soa, ok := rr.(*dns.SOA); ok {
+				serial = soa.Serial
+				continue
+			}
+			records = append(records, strings.ToLower(strings.Join(strings.Fields(rr.String()), " ")))
+		}
+	}
+	slices.Sort(records)
+	return serial, strings.Join(records, "\n"), err
 }

@@ -1,4 +1,4 @@
-package nodes_test
+package core_test
 
 import (
 	"errors"
@@ -58,7 +58,7 @@ var recordModel = porcupine.NondeterministicModel{
 
 // Clients on three nodes add and remove the same few records while the leader is killed twice. The
 // responses must be linearizable, with one register per record.
-func TestCoreRacedHistoryIsLinearizable(t *testing.T) {
+func TestRacedHistoryIsLinearizable(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, nil)
 

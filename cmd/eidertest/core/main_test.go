@@ -1,0 +1,10 @@
+// The end-to-end tests of make test. They need no privileges, and send nothing beyond loopback.
+package core_test
+
+import (
+	"testing"
+
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+func TestMain(m *testing.M) { CoreMain(m, CheckOperationsOfCore) }

@@ -1,0 +1,12 @@
+package core_test
+
+import (
+	"testing"
+
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+func TestTerminalsFollowTheMajority(t *testing.T) {
+	t.Parallel()
+	UseTerminals(t, 3, 0, "master")
+}

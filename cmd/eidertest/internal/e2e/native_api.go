@@ -1,0 +1,109 @@
+package e2e
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
+)
+
+// NativeAPI is a client for /eider/v1 that rotates over three nodes.
+type NativeAPI struct {
+	Cluster  *eidertest.Cluster
+	Token    string
+	requests int
+}
+
+// Request sends a request to the next node, checks the status and decodes the response.
+func (o *NativeAPI) Request(t *testing.T, status int, method, path, body string, into any, headers ...string) http.Header {
+	t.Helper()
+	o.requests++
+	got, text, header := APIClient{T: t, Node: o.Cluster.Nodes[o.requests%3], Token: o.Token}.Do(method, "/eider/v1/"+path, body, headers...)
+	if got != status {
+		t.Fatalf("%s %s %s: %d %s, want %d", method, path, body, got, text, status)
+	}
+	if into != nil {
+		Must(t, json.Unmarshal([]byte(text), into))
+	}
+	return header
+}
+
+// ServerSentEvent is an event of /eider/v1/watch.
+type ServerSentEvent struct {
+	Name, ID, Data string
+}
+
+// Watch streams a node's events after lastID until stop is called or the test ends.
+func (o *NativeAPI) Watch(t *testing.T, node *eidertest.Node, lastID string) (events chan ServerSentEvent, stop func()) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	req, err := http.NewRequestWithContext(ctx, "GET", "http://"+node.HTTP+"/eider/v1/watch", nil)
+	Must(t, err)
+	req.Header.Set("X-API-Key", o.Token)
+	if lastID != "" {
+		req.Header.Set("Last-Event-ID", lastID)
+	}
+	res, err := http.DefaultClient.Do(req) //nolint:bodyclose // closed by stop
+	Must(t, err)
+	if got := res.Header.Get("Content-Type"); res.StatusCode != http.StatusOK || got != "text/event-stream" {
+		t.Fatalf("got the status %d and the type %s, want 200 and text/event-stream", res.StatusCode, got)
+	}
+	events = make(chan ServerSentEvent, 1000)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		defer close(events)
+		var e ServerSentEvent
+		for lines := bufio.NewScanner(res.Body); lines.Scan(); {
+			key, value, _ := strings.Cut(lines.Text(), ": ")
+			switch key {
+			case "event":
+				e.Name = value
+			case "id":
+				e.ID = value
+			case "data":
+				e.Data = value
+			case "":
+				events <- e
+				e = ServerSentEvent{}
+			}
+		}
+	}()
+	stop = func() {
+		cancel()
+		res.Body.Close()
+		<-done
+	}
+	t.Cleanup(stop)
+	return events, stop
+}
+
+// NextEvent returns the next event with the given name and updates lastID.
+func NextEvent(t *testing.T, events chan ServerSentEvent, name string, lastID *string) ServerSentEvent {
+	t.Helper()
+	seconds := 0
+	for e := range events {
+		if e.ID != "" {
+			*lastID = e.ID
+		}
+		if e.Name == name {
+			return e
+		}
+		if e.Name == "nodes" {
+			seconds++
+			if time.Duration(seconds)*time.Second > eidertest.Patience {
+				t.Fatalf("no %s event", name)
+			}
+		}
+		if e.Name == "gap" || e.Name == "change" {
+			t.Fatalf("got %+v, want a %s event", e, name)
+		}
+	}
+	t.Fatalf("the stream ended before a %s event", name)
+	return ServerSentEvent{}
+}
