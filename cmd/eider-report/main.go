@@ -23,12 +23,13 @@ import (
 
 // options are the flags.
 type options struct {
-	bin  string
-	time time.Duration
-	seed uint64
-	page string
-	logs string
-	only string
+	bin   string
+	time  time.Duration
+	seed  uint64
+	page  string
+	logs  string
+	only  string
+	reuse string
 }
 
 func main() {
@@ -39,6 +40,7 @@ func main() {
 	flag.StringVar(&o.page, "page", "dist/report.md", "path of the report")
 	flag.StringVar(&o.logs, "logs", "bin/report", "directory for the output of failed runs")
 	flag.StringVar(&o.only, "only", "", "comma-separated stages to run: "+strings.Join(stageNames(), ", "))
+	flag.StringVar(&o.reuse, "reuse", "", "directory with the records of .ci/run all; stages that they cover are not repeated")
 	flag.Parse()
 	failed, err := o.report()
 	if err != nil {
@@ -75,7 +77,15 @@ func (o options) report() (failed int, err error) {
 	for _, s := range chosen {
 		shares += s.share
 	}
+
+	records := reusableRecords(o.reuse, p.version, o.seed)
 	for _, s := range chosen {
+		if r, ok := s.reuse(records); ok {
+			fmt.Printf("%s: taken from CI\n", s.name)
+			p.runs = append(p.runs, r)
+			continue
+		}
+
 		stageTime := o.time * time.Duration(s.share) / time.Duration(shares)
 		for _, r := range s.runs(ctx, request{bin: o.bin, seed: p.seed, time: stageTime}) {
 			if r.outcome == failedRun {

@@ -43,6 +43,9 @@ func (p *page) verdict() string {
 	if n := p.count(notRun); n > 0 {
 		text += fmt.Sprintf(", %d could not be run", n)
 	}
+	if n := p.count(reused); n > 0 {
+		text += fmt.Sprintf(", %d taken from CI", n)
+	}
 	return text
 }
 
@@ -61,8 +64,18 @@ func (p *page) String() string {
 	w("| seed | %d |", p.seed)
 	w("| to reproduce | `make report REPORT=%v SEED=%d` |\n", p.time, p.seed)
 
+	if p.count(reused) > 0 {
+		w("The stages marked *from CI* did not run for this report. `.ci/run all` has passed their tests")
+		w("on its own builds of the same commit, with the fixed sizes of CI. The results below name these tests and their seeds.\n")
+	}
+
 	w("| stage | runs | duration | failed | what a pass shows |\n|---|---|---|---|---|")
 	for _, runs := range p.byStage() {
+		if runs[0].outcome == reused {
+			w("| %s | from CI | | 0 | %s |", runs[0].stage.name, runs[0].stage.shows)
+			continue
+		}
+
 		var took time.Duration
 		failed := 0
 		for _, r := range runs {

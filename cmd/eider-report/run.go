@@ -19,6 +19,7 @@ const (
 	passed    outcome = "nothing"
 	failedRun outcome = "failed"
 	notRun    outcome = "not run"
+	reused    outcome = "from CI" // it has passed there
 )
 
 // run is one execution of a stage's command.

@@ -20,6 +20,8 @@ type stage struct {
 	shows  string // what a passing run demonstrates
 	share  int    // relative share of the total time
 	repeat bool   // repeat with the next seed while there is time
+	// inCI lists the tests of `.ci/run all` that together replace the stage.
+	inCI []ciTest
 	// command returns the words of a shell command, already quoted.
 	command        func(r request) []string
 	statsLine      *regexp.Regexp // matches output lines with statistics
@@ -41,6 +43,7 @@ var testResults = regexp.MustCompile(`^\s*--- (PASS|FAIL|SKIP): ` +
 var stages = []stage{
 	{
 		name: "conformance", share: 3, repeat: true,
+		inCI:  []ciTest{{"long", "TestLongConformance"}},
 		shows: "responses to random queries for random zones match those of NSD, Knot and BIND, or the RFCs where these differ",
 		command: func(r request) []string {
 			return []string{
@@ -53,6 +56,7 @@ var stages = []stage{
 	},
 	{
 		name: "chaos", share: 4,
+		inCI: []ciTest{{"long", "TestLongChaos"}, {stage: "faults"}},
 		shows: "under crashes, partitions, disk and clock faults no acknowledged change is lost or duplicated, " +
 			"nodes converge, and running nodes answer",
 		command: func(r request) []string {
@@ -65,6 +69,7 @@ var stages = []stage{
 	},
 	{
 		name: "damage", share: 2, repeat: true,
+		inCI:  []ciTest{{"long", "TestLongDamagedDataDirs"}},
 		shows: "a node with damaged files recovers automatically and never answers incorrectly",
 		command: func(r request) []string {
 			return []string{
@@ -76,6 +81,7 @@ var stages = []stage{
 	},
 	{
 		name: "signed", share: 4,
+		inCI:  []ciTest{{"long", "TestLongSignedZones"}, {stage: "faults"}},
 		shows: "during key rollovers and leader crashes, validating resolvers accept every response and other tools verify the zone",
 		command: func(r request) []string {
 			return []string{
@@ -88,6 +94,7 @@ var stages = []stage{
 	},
 	{
 		name: "surroundings", share: 3, repeat: true,
+		inCI:  []ciTest{{"long", "TestLongSurroundings"}},
 		shows: "after random steps of an operator, a validating resolver, BIND and Knot DNS have the zones, or health says what to do",
 		command: func(r request) []string {
 			return []string{
@@ -100,11 +107,16 @@ var stages = []stage{
 	},
 	{
 		name: "compatibility", share: 1,
+		inCI: []ciTest{
+			{"rest", "TestReleasedDataDir"}, {"rest", "TestDowngrade"},
+			{"long", "TestLongDowngradeToOlderReleases"}, {"long", "TestLongRollingUpgrade"},
+		},
 		shows: "data directories of earlier releases open intact, and a cluster can be upgraded and downgraded under load",
 		command: func(request) []string {
 			return []string{
 				"go", "test", "-count", "1", "-v", "-timeout", "0",
-				"-run", "'TestReleasedDataDir|TestDowngrade|TestLongRollingUpgrade'", "./cmd/eidertest/nodes", "./cmd/eider-chaos",
+				"-run", "'TestReleasedDataDir|TestDowngrade|TestLongDowngrade|TestLongRollingUpgrade'",
+				"./cmd/eidertest/nodes", "./cmd/eider-chaos",
 			}
 		},
 		statsLine: testResults,
@@ -118,6 +130,7 @@ var stages = []stage{
 	},
 	{
 		name: "fuzz", share: 1,
+		inCI:      []ciTest{{stage: "fuzz"}},
 		shows:     "no fuzz target fails on thousands of new inputs",
 		command:   func(request) []string { return []string{"make", "fuzz-short"} },
 		statsLine: regexp.MustCompile(`^\d+ fuzz targets passed`),

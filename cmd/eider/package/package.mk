@@ -38,9 +38,10 @@ release: release-prerequisites ## build archives, deb, rpm, image, SBOM, checksu
 
 REPORT   ?= 30m
 
-# Tests the same binary that a release of this commit contains.
+# Tests the same binary that a release of this commit contains. Unless REPORT is set, the stages of .ci/run all replace tests.
 report: $(NATIVE) ## run the long and the random tests for REPORT (30m), and write a report; SEED=n repeats a run
-	$(GO) run ./cmd/eider-report -eider $(NATIVE)/eider -for $(REPORT) -seed $(or $(SEED),0) -page $(DIST)/report.md
+	$(GO) run ./cmd/eider-report -eider $(NATIVE)/eider -for $(REPORT) -seed $(or $(SEED),0) -page $(DIST)/report.md \
+		$(if $(filter file,$(origin REPORT)),-reuse $(BIN)/stages)
 
 # The report differs between runs, so it has no checksum. An existing report for this build is kept.
 ensure-report:
