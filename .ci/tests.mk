@@ -1,6 +1,6 @@
 # The tests beyond make test. Included by the Makefile; docs/project/development.md explains them.
 
-.PHONY: test-rest test-periphery test-units test-processes test-long test-browser test-tour test-user
+.PHONY: test-rest test-periphery test-units test-shortened test-processes test-long test-browser test-tour test-user
 .PHONY: race race-core race-build race-core-build skips
 
 # Random tests have fixed seeds, unless SEED is set. RAPID_SEED=0 selects a random one for the property tests.
@@ -37,16 +37,22 @@ PROCESSES := $(E2E) ./cmd/eidertest/... ./cmd/eider-chaos/... ./cmd/eider-bench/
 UNITS      = $(call except,./cmd/eider ./nameserver/signer ./nameserver/secondary ./cluster/api ./nameserver $(SOURCE:=/...),$(PROCESSES))
 
 # With make -k, a failure in one of these does not hide those in the others.
-test-rest: test-units test-processes simulate
+test-rest: test-units test-shortened test-processes simulate
 
 test-periphery: go-version ## the unit tests that make test omits: commands, HTTP API and administration, with -short
 	@$(GO_TEST) $(ORDINARY) -short -p 4 -timeout 15m $(call except,$(UNITS),$(CORE))
 
-# The unit tests that make test omits, and those that its -short has cut. The simulation has its own target.
-SHORTENED = $(filter-out ./cluster/internal/simulation/,$(call packages_with,testing\.Short))
-
 test-units: go-version
-	@$(GO_TEST) $(ORDINARY) -p 4 -timeout 20m $(call except,$(UNITS),$(CORE)) $(SHORTENED)
+	@$(GO_TEST) $(ORDINARY) -p 4 -timeout 20m $(call except,$(UNITS),$(CORE))
+
+# The tests that -short has cut in make test. If a helper calls testing.Short, all tests of these packages are repeated.
+# The simulation has its own target.
+SHORTENED_DIRS  = $(filter-out %/simulation/,$(filter $(subst .../,%,$(CORE:=/)),$(call packages_with,testing\.Short)))
+SHORTENED_TESTS = $(shell awk -F '[ ()]' '/^func / { name = $$2 ~ /^Test/ ? "^" $$2 "$$" : "." } /testing\.Short/ { print name }' \
+	$(SHORTENED_DIRS:=*_test.go) | paste -sd '|' -)
+
+test-shortened: go-version
+	@$(GO_TEST) $(ORDINARY) -p 4 -timeout 15m -run '$(SHORTENED_TESTS)' $(SHORTENED_DIRS)
 
 test-processes:
 	@$(TEST) -timeout 45m -p 2 -parallel 4 -run . -skip '^TestLong' $(call except,$(PROCESSES),$(CORE))

@@ -17,11 +17,11 @@ import (
 )
 
 // fakeTargets stands in for the Makefile. Each target notes its name, and runs the shell command in
-// the variable on_TARGET, in which underscores replace hyphens.
+// the variable on_TARGET, in which underscores replace hyphens. The builds in the background do nothing.
 const fakeTargets = `%:
 	@echo $@ >>bin/ran
 	@$(on_$(subst -,_,$@))
-Makefile: ;
+Makefile race-build race-core-build fuzz-build: ;
 `
 
 // passDamageTest makes the stage long report a result.

@@ -31,6 +31,7 @@ func nodeForScript(env *testscript.Env) error {
 	if err != nil {
 		return err
 	}
+	env.Setenv("PATH_WITHOUT_TIME_LIMIT", env.Getenv("PATH"))
 	env.Setenv("PATH", timelimit.Dir(program)+":"+env.Getenv("PATH"))
 
 	free, err := ports.Free(2)

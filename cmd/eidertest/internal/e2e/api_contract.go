@@ -192,7 +192,7 @@ func (c *apiContract) validate(location, text string) error {
 // or else in api.
 var (
 	protocolOperations = regexp.MustCompile(`^(POST|PUT|DELETE) /eider/v1/(checks|countries|keytabs|views)\b`)
-	coreOperations     = regexp.MustCompile(`^NONE$`)
+	coreOperations     = regexp.MustCompile(`^GET .*/watch$|^PATCH .*/{zone}/settings$|^POST .*/(members/{act}|undelete)$`)
 )
 
 // directoryOf returns the directory whose tests must use an operation.
