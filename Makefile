@@ -28,11 +28,12 @@ CORE := ./nameserver/secondary ./nameserver/signer ./cluster/internal/consensus 
 	./checkpoint $(addprefix ./cluster/,batch config console datadir internal/simulation port raftlog/... replication zoneload) \
 	./cmd/eidertest/core
 
-# GO_TEST is go test with a summary at its end. Without -run, most packages of end-to-end tests run nothing.
+# GO_TEST is go test with a summary at its end. With fewer garbage collections, the core's unit tests need a sixth less time.
+# Without -run, most packages of end-to-end tests run nothing.
 ifneq ($(origin PKG),command line)
 test: build ## the core tests, in two to five minutes; PKG=./dir runs one package instead, with ARGS as flags of go test
 	@echo "Running the core tests: two to five minutes on two cores. make test-all runs more."
-	@$(GO_TEST) $(ORDINARY) -short -p 6 -timeout 15m $(CORE)
+	@GOGC=400 $(GO_TEST) $(ORDINARY) -short -p 6 -timeout 15m $(CORE)
 else
 test: go-version
 	@$(if $(value ARGS),$(GO) test,$(GO_TEST)) -count=1 -timeout 90m -run . $(PKG) $(value ARGS)

@@ -108,8 +108,10 @@ var stages = []stage{
 	{
 		name: "compatibility", share: 1,
 		inCI: []ciTest{
-			{"rest", "TestReleasedDataDir"}, {"rest", "TestDowngrade"},
-			{"long", "TestLongDowngradeToOlderReleases"}, {"long", "TestLongRollingUpgrade"},
+			{"rest", "TestReleasedDataDir"},
+			{"rest", "TestDowngrade"},
+			{"long", "TestLongDowngradeToOlderReleases"},
+			{"long", "TestLongRollingUpgrade"},
 		},
 		shows: "data directories of earlier releases open intact, and a cluster can be upgraded and downgraded under load",
 		command: func(request) []string {

@@ -36,6 +36,7 @@ func Main(m *testing.M, finalChecks ...func() error) {
 func CoreMain(m *testing.M, finalChecks ...func() error) {
 	raiseParallelism()
 	eidertest.IsolateTests()
+	_ = os.Unsetenv("GOGC") // make test sets it, and nodes would then not tune their garbage collector
 	os.Exit(buildAndRun(m, finalChecks))
 }
 

@@ -23,7 +23,8 @@ type NativeAPI struct {
 func (o *NativeAPI) Request(t *testing.T, status int, method, path, body string, into any, headers ...string) http.Header {
 	t.Helper()
 	o.requests++
-	got, text, header := APIClient{T: t, Node: o.Cluster.Nodes[o.requests%3], Token: o.Token}.Do(method, "/eider/v1/"+path, body, headers...)
+	client := APIClient{T: t, Node: o.Cluster.Nodes[o.requests%3], Token: o.Token}
+	got, text, header := client.Do(method, "/eider/v1/"+path, body, headers...)
 	if got != status {
 		t.Fatalf("%s %s %s: %d %s, want %d", method, path, body, got, text, status)
 	}
