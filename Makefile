@@ -28,7 +28,7 @@ CORE := ./nameserver/secondary ./nameserver/signer ./cluster/internal/consensus 
 	./checkpoint $(addprefix ./cluster/,batch config console datadir internal/simulation port raftlog/... replication zoneload) \
 	./cmd/eidertest/core
 
-# GO_TEST is go test with a summary at its end. With fewer garbage collections, the core's unit tests need a sixth less time.
+# GO_TEST is go test with a summary at its end. GOGC saves CPU time in tests with small heaps.
 # Without -run, most packages of end-to-end tests run nothing.
 ifneq ($(origin PKG),command line)
 test: build ## the core tests, in two to five minutes; PKG=./dir runs one package instead, with ARGS as flags of go test
