@@ -65,34 +65,25 @@ func (js *journalStore) setAttributeHead(zone uint32, h journal.AttributeHead) {
 	}
 }
 
-// oldestAttributeDiff returns the sequence number and the size of the oldest attribute diff of a zone.
-func (js *journalStore) oldestAttributeDiff(zone uint32) (seq, size uint64, ok bool) {
-	first := layout.AppendDiff(nil, layout.AttributeJournal, zone, 0)
-	var c tree.Cursor
-	if !c.Seek(js.tree.Root, first) || !c.HasPrefix(first[:layout.IDLen]) {
-		return 0, 0, false
-	}
-	return binary.BigEndian.Uint64(c.AppendKey(nil)[layout.IDLen:]), uint64(len(c.Val())), true
-}
-
 // dropOldestAttributeDiff removes the oldest attribute diff of a zone, and returns the new head.
 // leavesGap means that the zone's main journal may still have older diffs. The head then records
 // from which sequence number on the history is complete.
 func (js *journalStore) dropOldestAttributeDiff(zone uint32, leavesGap bool) journal.AttributeHead {
 	h := js.attributeHead(zone)
-	seq, size, ok := js.oldestAttributeDiff(zone)
-	if !ok {
+	oldest := js.oldestDiff(layout.AttributeJournal, zone)
+	if oldest.val == nil {
 		return journal.AttributeHead{}
 	}
 
-	js.tree.Drop(layout.AppendDiff(nil, layout.AttributeJournal, zone, seq))
-	js.tree.Drop(layout.AppendSeq(nil, layout.Order, seq))
+	size := uint64(len(oldest.val))
+	js.tree.Drop(layout.AppendDiff(nil, layout.AttributeJournal, zone, oldest.seq))
+	js.tree.Drop(layout.AppendSeq(nil, layout.Order, oldest.seq))
 	js.counters.AttributeBytes -= size
 
 	h.Count--
 	h.Bytes -= size
 	if leavesGap {
-		h.CompleteFrom = seq + 1
+		h.CompleteFrom = oldest.seq + 1
 	}
 
 	js.setAttributeHead(zone, h)
@@ -102,7 +93,7 @@ func (js *journalStore) dropOldestAttributeDiff(zone uint32, leavesGap bool) jou
 // dropAttributeDiffsBefore removes the attribute diffs of a zone that precede a sequence number.
 func (js *journalStore) dropAttributeDiffsBefore(zone uint32, end uint64) {
 	for js.counters.AttributeBytes > 0 {
-		if seq, _, ok := js.oldestAttributeDiff(zone); !ok || seq >= end {
+		if oldest := js.oldestDiff(layout.AttributeJournal, zone); oldest.val == nil || oldest.seq >= end {
 			return
 		}
 		js.dropOldestAttributeDiff(zone, false)

@@ -6,3 +6,6 @@ var (
 	TextsBeforeKept = textsBeforeKept
 	ReleasedText    = releasedText
 )
+
+// UnarchivedAuthors is for the test that pins this list.
+var UnarchivedAuthors = unarchivedAuthors

@@ -26,7 +26,24 @@ const (
 	// MaxJournal is the size of all journals in bytes. They are held in memory. The oldest diffs of
 	// all zones are dropped first.
 	MaxJournal = 64 << 20
+	// sharedJournalRoom is the size in bytes up to which the defaults drop nothing. It limits the sum of
+	// the zone's own journal and all journals, so n busy zones get 1/(n+1) of it each.
+	sharedJournalRoom = MaxJournal / 2
 )
+
+// journalLimits are the limits of a journal. Those that the zone has set always apply. The others
+// apply only if the shared room is used up, and the diffs that they drop may be archived.
+type journalLimits struct {
+	record.JournalBounds
+	isCountSet bool
+	isSizeSet  bool
+}
+
+// JournalShare returns the size in bytes up to which the defaults drop nothing from a journal, given
+// the size of all other journals. It applies from record.JournalArchiveLevel on.
+func JournalShare(others uint64) uint64 {
+	return (sharedJournalRoom - min(others, sharedJournalRoom)) / 2
+}
 
 // journalStore stores the diffs of all zones within their limits. Each diff also has a key in
 // layout.Order, and the heads and counters hold the sums of their sizes. Diffs are dropped oldest
@@ -58,7 +75,7 @@ func (js *journalStore) appendDiff(z *zoneState, d *journal.Writer) {
 
 // appendDiffTo appends a diff to the journal of a zone id. A diff that exceeds the limits replaces
 // the journal with an empty one.
-func (js *journalStore) appendDiffTo(zone uint32, bounds record.JournalBounds, d *journal.Writer) {
+func (js *journalStore) appendDiffTo(zone uint32, bounds journalLimits, d *journal.Writer) {
 	h := js.head(zone)
 	js.val = d.Append(js.val[:0])
 	size := uint64(len(js.val))
@@ -70,7 +87,7 @@ func (js *journalStore) appendDiffTo(zone uint32, bounds record.JournalBounds, d
 	}
 
 	if size > uint64(bounds.Bytes) {
-		js.drop(zone) // older diffs are useless without it
+		js.drop(zone, bounds.isSizeSet) // older diffs are useless without it
 		js.setHead(zone, journal.Head{})
 		if js.level >= continuedJournalLevel {
 			js.counters.NextDiff++ // the missing sequence number tells View.Since that a diff was dropped
@@ -117,8 +134,9 @@ func (js *journalStore) trimAllJournals() {
 }
 
 // bounds returns the limits of a zone's journal: its settings or the defaults.
-func (js *journalStore) bounds(apexKey []byte) record.JournalBounds {
-	bounds, _ := record.DecodeJournalBounds(js.zoneSettingValue(apexKey, record.ZoneJournal))
+func (js *journalStore) bounds(apexKey []byte) journalLimits {
+	set, _ := record.DecodeJournalBounds(js.zoneSettingValue(apexKey, record.ZoneJournal))
+	bounds := journalLimits{JournalBounds: set, isCountSet: set.Count > 0, isSizeSet: set.Bytes > 0}
 	if js.clusterSigns(apexKey) {
 		// The diffs are larger, some only refresh signatures, and up to half of them belong to
 		// signing changes.
@@ -133,26 +151,59 @@ func (js *journalStore) bounds(apexKey []byte) record.JournalBounds {
 
 // trimToBounds drops the oldest diffs of a zone until its limits are met. The age of a diff depends
 // on the time of the current entry, so old diffs are only dropped when the zone changes.
-func (js *journalStore) trimToBounds(zone uint32, h *journal.Head, bounds record.JournalBounds) {
+func (js *journalStore) trimToBounds(zone uint32, h *journal.Head, bounds journalLimits) {
+	for js.isOldestTooOld(layout.Archive, zone, bounds) {
+		js.dropOldestArchived(zone)
+	}
+
 	for {
-		isTooLarge := h.Count > bounds.Count || h.Bytes > uint64(bounds.Bytes)
-		exceedsBounds := isTooLarge || (bounds.Age > 0 && js.oldestAge(zone) > int64(bounds.Age)*1e9)
-		if !exceedsBounds {
+		hasTooMany := h.Count > bounds.Count
+		isTooLarge := h.Bytes > uint64(bounds.Bytes)
+		exceedsSetSize := (hasTooMany && bounds.isCountSet) || (isTooLarge && bounds.isSizeSet)
+
+		switch {
+		case exceedsSetSize || js.isOldestTooOld(layout.Journal, zone, bounds):
+			js.dropArchive(zone) // it has even older diffs
+		case (hasTooMany || isTooLarge) && !js.hasRoom(h):
+			js.archive(zone, js.oldestDiff(layout.Journal, zone))
+		default:
 			return
 		}
 		js.dropOldest(zone, h)
 	}
 }
 
-// oldestAge returns the age of the oldest diff of a zone at the time of the current entry, in
-// nanoseconds, or 0 if there is none.
-func (js *journalStore) oldestAge(zone uint32) int64 {
-	js.key = layout.AppendJournal(js.key[:0], zone, 0)
+// hasRoom reports whether a journal may exceed the defaults.
+func (js *journalStore) hasRoom(h *journal.Head) bool {
+	return js.level >= record.JournalArchiveLevel && h.Bytes <= JournalShare(js.counters.JournalBytes-h.Bytes)
+}
+
+// isOldestTooOld reports whether the oldest diff of a zone in a key space exceeds the limit on its
+// age, at the time of the current entry.
+func (js *journalStore) isOldestTooOld(space byte, zone uint32, bounds journalLimits) bool {
+	if bounds.Age == 0 {
+		return false
+	}
+	oldest := js.oldestDiff(space, zone)
+	return oldest.val != nil && js.time-oldest.val.Time() > int64(bounds.Age)*1e9
+}
+
+// storedDiff is a diff with its sequence number. val is valid until the next write.
+type storedDiff struct {
+	seq uint64
+	val journal.Encoded
+}
+
+// oldestDiff returns the oldest diff of a zone in a key space. Its val is nil if there is none.
+func (js *journalStore) oldestDiff(space byte, zone uint32) storedDiff {
+	js.key = layout.AppendDiff(js.key[:0], space, zone, 0)
 	var c tree.Cursor
 	if !c.Seek(js.tree.Root, js.key) || !c.HasPrefix(js.key[:layout.IDLen]) {
-		return 0
+		return storedDiff{}
 	}
-	return js.time - journal.Encoded(c.Val()).Time()
+
+	js.key = c.AppendKey(js.key[:0])
+	return storedDiff{seq: binary.BigEndian.Uint64(js.key[layout.IDLen:]), val: c.Val()}
 }
 
 // trim applies new limits to the journal of a zone.
@@ -167,29 +218,33 @@ func (js *journalStore) trim(z *zoneState) {
 
 // dropOldest removes the oldest diff of a zone.
 func (js *journalStore) dropOldest(zone uint32, h *journal.Head) {
-	js.key = layout.AppendJournal(js.key[:0], zone, 0)
-	var c tree.Cursor
-	if h.Count == 0 || !c.Seek(js.tree.Root, js.key) {
+	oldest := js.oldestDiff(layout.Journal, zone)
+	if h.Count == 0 || oldest.val == nil {
 		*h = journal.Head{}
 		return
 	}
 
-	size := uint64(len(c.Val()))
-	js.key = c.AppendKey(js.key[:0])
-	seq := binary.BigEndian.Uint64(js.key[layout.IDLen:])
-
-	js.tree.Drop(js.key)
-	js.tree.Drop(layout.AppendSeq(js.key[:0], layout.Order, seq))
+	size := uint64(len(oldest.val))
+	js.tree.Drop(layout.AppendJournal(js.key[:0], zone, oldest.seq))
+	js.tree.Drop(layout.AppendSeq(js.key[:0], layout.Order, oldest.seq))
 
 	h.Count--
 	h.Bytes -= size
 	js.counters.JournalBytes -= size
-	js.dropAttributeDiffsBefore(zone, seq)
+	js.dropAttributeDiffsBefore(zone, oldest.seq)
 }
 
-// drop removes all diffs of a zone.
-func (js *journalStore) drop(zone uint32) {
+// drop removes all diffs from the journals of a zone. If withArchive is set, it also removes the
+// archive. Otherwise the diffs may be archived.
+func (js *journalStore) drop(zone uint32, withArchive bool) {
+	if withArchive {
+		js.dropArchive(zone)
+	}
+
 	for h := js.head(zone); h.Count > 0; {
+		if !withArchive {
+			js.archive(zone, js.oldestDiff(layout.Journal, zone))
+		}
 		js.dropOldest(zone, &h)
 	}
 	js.dropAttributeDiffsBefore(zone, math.MaxUint64)
@@ -200,6 +255,10 @@ func (js *journalStore) move(from, to uint32) {
 	if h := js.head(from); h.Count > 0 {
 		js.moveDiffs(layout.Journal, from, to)
 		js.setHead(to, h)
+	}
+	if size := js.archiveSize(from); size > 0 {
+		js.moveDiffs(layout.Archive, from, to)
+		js.setArchiveSize(to, size)
 	}
 
 	if js.level < record.AttributesLevel {
@@ -227,14 +286,16 @@ func (js *journalStore) moveDiffs(space byte, from, to uint32) {
 	for _, e := range entries {
 		copy(e.key, id)
 		js.tree.Put(e.key, e.val)
-		order := append([]byte{layout.Order}, e.key[layout.IDLen:]...)
-		js.tree.Put(order, id[1:])
+		if space != layout.Archive {
+			order := append([]byte{layout.Order}, e.key[layout.IDLen:]...)
+			js.tree.Put(order, id[1:])
+		}
 	}
 }
 
 // unconfirmedJournal has the limits of all journals while any change is unconfirmed. They are the
 // highest possible ones, since the automatic undo reads the change from the journal.
-var unconfirmedJournal = record.JournalBounds{Count: record.MaxJournalCount, Bytes: record.MaxJournalBytes}
+var unconfirmedJournal = journalLimits{JournalBounds: record.JournalBounds{Count: record.MaxJournalCount, Bytes: record.MaxJournalBytes}}
 
 // hasUnconfirmed reports whether any change is waiting for confirmation.
 func (js *journalStore) hasUnconfirmed() bool {
@@ -248,7 +309,7 @@ func (js *journalStore) hasUnconfirmed() bool {
 }
 
 // extendIfUnconfirmed returns the current limits of a journal.
-func (js *journalStore) extendIfUnconfirmed(bounds record.JournalBounds) record.JournalBounds {
+func (js *journalStore) extendIfUnconfirmed(bounds journalLimits) journalLimits {
 	if js.ch.unconfirmed || js.hasUnconfirmed() {
 		return unconfirmedJournal
 	}

@@ -29,7 +29,7 @@ const (
 
 // roomIn returns the largest journal.Writer.Size with which a diff of the current change fits into a
 // journal. Earlier levels ignore its header.
-func (db *diffBuilder) roomIn(bounds record.JournalBounds) int {
+func (db *diffBuilder) roomIn(bounds journalLimits) int {
 	if db.level < record.RetainReplacedLevel {
 		return int(bounds.Bytes)
 	}

@@ -121,7 +121,7 @@ func (rv *retainedVersions) retain(apexKey []byte, version codec.Retained) (fits
 // is false if there are more than maxBytes.
 func (rv *retainedVersions) measureContent(root *tree.Node, id uint32, maxBytes uint64) (records, size uint64, complete bool) {
 	for _, space := range layout.OfContent {
-		if space == layout.Journal || space == layout.AttributeJournal {
+		if space == layout.Journal || space == layout.AttributeJournal || space == layout.Archive {
 			continue
 		}
 
@@ -218,7 +218,7 @@ func (rv *retainedVersions) expire() {
 // dropContent removes all keys with a content id from the tree at once. Checkpoints remove them from
 // the file in limited steps. Call savepoint before.
 func (rv *retainedVersions) dropContent(id uint32) {
-	rv.journals.drop(id)
+	rv.journals.drop(id, true)
 	rv.tree.written.Drop(id)
 	for _, space := range layout.OfContent {
 		rv.deleteSpace(space, id)

@@ -73,6 +73,11 @@ func Check(key, val []byte) error {
 		if len(key) != layout.IDLen {
 			ok = len(key) == layout.IDLen+8 && len(val) >= journal.HeaderSize
 		}
+	case space == layout.Archive:
+		ok = len(val) == 8
+		if len(key) != layout.IDLen {
+			ok = len(key) == layout.IDLen+8 && len(val) >= journal.HeaderSize
+		}
 	case space == layout.Setting:
 		ok = len(key) == SettingKeyLen && len(val) > 0 && len(val) <= record.MaxSetting
 	case space == layout.ZoneSetting:

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/eider-dns/eider/store/file"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
@@ -53,5 +55,20 @@ func decoder[T any](decode func([]byte) (T, bool)) func([]byte) (any, bool) {
 func TestUnknownKeySpaceIsDamage(t *testing.T) {
 	if err := Check([]byte{0xff}, []byte{1}); !errors.Is(err, file.ErrDamaged) {
 		t.Errorf("got %v, want ErrDamaged", err)
+	}
+}
+
+func TestCountersRoundTripWithEachOptionalField(t *testing.T) {
+	for present := range uint64(8) {
+		hasAttributes := present >> 1 & 1
+		want := Counters{
+			NextZone: 1, Signed: uint32(present & 1), AttributeBytes: 2 * hasAttributes, FirstAttributeDiff: 3 * hasAttributes,
+			ArchiveBytes: present & 4,
+		}
+
+		got, ok := DecodeCounters(want.Append(nil))
+
+		assert.True(t, ok)
+		assert.Equal(t, want, got)
 	}
 }

@@ -89,6 +89,8 @@ type Counters struct {
 	// These two are not encoded if AttributeBytes is 0.
 	AttributeBytes     uint64 // size of all diffs in layout.AttributeJournal
 	FirstAttributeDiff uint64 // none of them has a lower sequence
+
+	ArchiveBytes uint64 // size of all diffs in layout.Archive; not encoded if it is 0
 }
 
 const countersSize = 4 + 5*8
@@ -99,17 +101,24 @@ func (c *Counters) Append(dst []byte) []byte {
 	for _, v := range [5]uint64{c.NextDiff, c.NextRequest, c.FirstRequest, c.NextLoad, c.JournalBytes} {
 		dst = binary.BigEndian.AppendUint64(dst, v)
 	}
-	if c.Signed > 0 || c.AttributeBytes > 0 {
+	if c.Signed > 0 || c.AttributeBytes > 0 || c.ArchiveBytes > 0 {
 		dst = binary.BigEndian.AppendUint32(dst, c.Signed)
 	}
 	if c.AttributeBytes > 0 {
 		dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, c.AttributeBytes), c.FirstAttributeDiff)
+	}
+	if c.ArchiveBytes > 0 {
+		dst = binary.BigEndian.AppendUint64(dst, c.ArchiveBytes)
 	}
 	return dst
 }
 
 // DecodeCounters is the inverse of Counters.Append.
 func DecodeCounters(v []byte) (c Counters, ok bool) {
+	if len(v) == countersSize+4+8 || len(v) == countersSize+4+3*8 {
+		c.ArchiveBytes = binary.BigEndian.Uint64(v[len(v)-8:])
+		v = v[:len(v)-8]
+	}
 	if len(v) == countersSize+4+2*8 {
 		c.AttributeBytes = binary.BigEndian.Uint64(v[countersSize+4:])
 		c.FirstAttributeDiff = binary.BigEndian.Uint64(v[countersSize+4+8:])

@@ -43,16 +43,17 @@ const (
 	Zone    = 'z' // apex -> codec.Zone
 
 	AttributeJournal = 'i' // like Journal: diffs without a serial; zone id alone -> journal.AttributeHead (attribute_journal.go)
+	Archive          = 'b' // like Journal: diffs by people that it has dropped; zone id alone -> their size (journal_archive.go)
 )
 
 // OfContent lists the key spaces whose keys start with a content ID: those of zone data, comments
 // and ownerships.
-var OfContent = [...]byte{AttributeJournal, Journal, Note, Orphan, Source, RRset, NSEC, NSEC3, InView, Claim, Lease}
+var OfContent = [...]byte{Archive, AttributeJournal, Journal, Note, Orphan, Source, RRset, NSEC, NSEC3, InView, Claim, Lease}
 
 // IsContent reports whether space is in OfContent.
 func IsContent(space byte) bool {
 	switch space {
-	case AttributeJournal, Journal, Note, Orphan, Source, RRset, NSEC, NSEC3, InView, Claim, Lease:
+	case Archive, AttributeJournal, Journal, Note, Orphan, Source, RRset, NSEC, NSEC3, InView, Claim, Lease:
 		return true
 	}
 	return false
@@ -154,7 +155,7 @@ func AppendJournal(dst []byte, zone uint32, seq uint64) []byte {
 	return AppendDiff(dst, Journal, zone, seq)
 }
 
-// AppendDiff is AppendJournal for Journal or AttributeJournal.
+// AppendDiff is AppendJournal for Journal, AttributeJournal or Archive.
 func AppendDiff(dst []byte, space byte, zone uint32, seq uint64) []byte {
 	return binary.BigEndian.AppendUint64(AppendID(dst, space, zone), seq)
 }

@@ -65,6 +65,7 @@ var features = []struct {
 	{Level14, "access rules for addresses that do not apply to some keys (acl add --except-key)"},
 	{Level14, "rules with --shared that let a writer repeat existing records, as domain controllers do"},
 	{Level14, "DNS updates into a view (acl add --allow update --view)"},
+	{Level14, "a longer history in busy zones, and changes by people that stay listed beyond it"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

@@ -45,7 +45,8 @@ const (
 	// with the signatures of another signer unchanged. The addresses that an unresolved ALIAS keeps get
 	// its TTL, and return to a view with an undo. Guards consider the local target of a new ALIAS.
 	Level13 = 13
-	// Level14 (1.6.0) leaves RRsets with owners and leases out of the guard on removals.
+	// Level14 (1.6.0) leaves RRsets with owners and leases out of the guard on removals. Journals
+	// exceed their defaults while there is room, and changes by people are archived when they are dropped.
 	Level14 = 14
 
 	latestLevel = Level14
@@ -222,4 +223,7 @@ const (
 	ExceptKeysLevel = Level14
 	// ViewUpdateLevel is the feature level of PreInView, and of access rules for updates into a view.
 	ViewUpdateLevel = Level14
+	// JournalArchiveLevel is the feature level from which journals exceed the limits that their zones have
+	// not set while there is room, and these limits archive the changes by people that they drop.
+	JournalArchiveLevel = Level14
 )

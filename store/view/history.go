@@ -7,6 +7,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/eider-dns/eider/store/apply"
+	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/journal"
 	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
@@ -97,15 +99,19 @@ func (v *View) findDiffFrom(zone, from uint32) []byte {
 
 // History iterates over all diffs in the journal of a zone, oldest first, including new content,
 // deletions and changes of attributes. It omits the cluster's signatures.
-func (v *View) History(apex record.Name) iter.Seq[journal.Diff] { return v.history(apex, false) }
+func (v *View) History(apex record.Name) iter.Seq[journal.Diff] {
+	return v.HistorySince(apex, 0, false)
+}
 
 // SignedHistory is History with the cluster's signatures, each as part of the change that it was
 // for.
-func (v *View) SignedHistory(apex record.Name) iter.Seq[journal.Diff] { return v.history(apex, true) }
+func (v *View) SignedHistory(apex record.Name) iter.Seq[journal.Diff] {
+	return v.HistorySince(apex, 0, true)
+}
 
-// history iterates over the diffs of a zone. With signatures, it merges signing changes into the
-// previous diff.
-func (v *View) history(apex record.Name, signatures bool) iter.Seq[journal.Diff] {
+// HistorySince is the end of History or, with signatures, of SignedHistory. It starts with the last
+// diff before a log index that has led to a version of the zone. Its cost does not depend on the older ones.
+func (v *View) HistorySince(apex record.Name, index uint64, signatures bool) iter.Seq[journal.Diff] {
 	return func(yield func(journal.Diff) bool) {
 		z, ok := v.FindZone(apex)
 		if !ok {
@@ -119,7 +125,7 @@ func (v *View) history(apex record.Name, signatures bool) iter.Seq[journal.Diff]
 			return (last.Index == 0 || yield(last)) && !slices.ContainsFunc(attributes, func(d journal.Diff) bool { return !yield(d) })
 		}
 
-		for seq, val := range v.allDiffs(z.ID) {
+		for seq, val := range v.allDiffs(z.ID, v.lastVersionBefore(z.ID, index)) {
 			wasSigned := signed
 			inheritsSigned := val.IsDeleted() || val.IsAttributesOnly()
 			signed = val.IsSigned() || (inheritsSigned && wasSigned)
@@ -160,13 +166,44 @@ func (v *View) history(apex record.Name, signatures bool) iter.Seq[journal.Diff]
 	}
 }
 
+// lastVersionBefore returns the sequence number of the diff with which HistorySince starts, or 0.
+func (v *View) lastVersionBefore(zone uint32, index uint64) uint64 {
+	if index == 0 {
+		return 0
+	}
+
+	for val, seq := v.lastDiff(zone); val != nil; val, seq = v.diffBelow(layout.Journal, zone, seq) {
+		if val.Index() < index && !val.IsDeleted() && !val.IsSigning() {
+			return seq
+		}
+	}
+	return 0
+}
+
+// EncodedDiffs iterates over the diffs in both journals of a zone, oldest first, with their sequence
+// numbers. A search in their headers takes a fraction of the time of History.
+func (v *View) EncodedDiffs(z record.Zone) iter.Seq2[uint64, journal.Encoded] {
+	return v.allDiffs(z.ID, 0)
+}
+
+// JournalShare returns the size in bytes up to which the journal of a zone may now exceed the limits
+// that the zone has not set.
+func (v *View) JournalShare(z record.Zone) uint64 {
+	if record.ClusterLevel(v) < record.JournalArchiveLevel {
+		return 0
+	}
+	val, _ := v.data.Get(layout.AppendID(nil, layout.Journal, z.ID))
+	own, _ := journal.DecodeHead(val)
+	return apply.JournalShare(codec.ReadCounters(v.data).JournalBytes - own.Bytes)
+}
+
 // allDiffs iterates over the encoded diffs in both journals of a zone id with their sequence
-// numbers, oldest first.
-func (v *View) allDiffs(zone uint32) iter.Seq2[uint64, journal.Encoded] {
+// numbers, from the number start on.
+func (v *View) allDiffs(zone uint32, start uint64) iter.Seq2[uint64, journal.Encoded] {
 	return func(yield func(uint64, journal.Encoded) bool) {
 		var seqs []uint64
 		var attributes []journal.Encoded
-		for key, val := range v.scanDiffs(zone, layout.AppendDiff(nil, layout.AttributeJournal, zone, 0)) {
+		for key, val := range v.scanDiffs(zone, layout.AppendDiff(nil, layout.AttributeJournal, zone, start)) {
 			seqs = append(seqs, sequenceIn(key))
 			attributes = append(attributes, val)
 		}
@@ -178,7 +215,7 @@ func (v *View) allDiffs(zone uint32) iter.Seq2[uint64, journal.Encoded] {
 			}
 			return true
 		}
-		for key, val := range v.scanDiffs(zone, nil) {
+		for key, val := range v.scanDiffs(zone, layout.AppendJournal(nil, zone, start)) {
 			if seq := sequenceIn(key); !yieldAttributesBefore(seq) || !yield(seq, val) {
 				return
 			}
@@ -203,15 +240,26 @@ func (v *View) scanDiffs(zone uint32, from []byte) iter.Seq2[[]byte, journal.Enc
 	}
 }
 
-// diffUpTo returns the newest diff in the journal of a zone id whose sequence number is at most
-// limit, with that number. It returns nil if there is none.
-func (v *View) diffUpTo(zone uint32, limit uint64) (val journal.Encoded, seq uint64) {
-	want := layout.AppendJournal(nil, zone, limit)
-	key, val := v.data.Floor(nil, want, want[:layout.IDLen])
+// diffBelow returns the newest diff of a zone id in a key space whose sequence number is below end,
+// with that number. It returns nil if there is none.
+func (v *View) diffBelow(space byte, zone uint32, end uint64) (val journal.Encoded, seq uint64) {
+	if end == 0 {
+		return nil, 0
+	}
+
+	want := layout.AppendDiff(make([]byte, 0, diffKeyLen), space, zone, end-1)
+	key, val := v.data.Floor(make([]byte, 0, diffKeyLen), want, want[:layout.IDLen])
 	if len(key) != len(want) || len(val) < journal.HeaderSize {
 		return nil, 0
 	}
-	return val, binary.BigEndian.Uint64(key[layout.IDLen:])
+	return val, sequenceIn(key)
+}
+
+const diffKeyLen = layout.IDLen + 8
+
+// lastDiff returns the newest diff in the journal of a zone id, or nil.
+func (v *View) lastDiff(zone uint32) (val journal.Encoded, seq uint64) {
+	return v.diffBelow(layout.Journal, zone, math.MaxUint64)
 }
 
 // DiffAt returns the diff by which the log entry at index led a zone to a serial, also if that
@@ -224,20 +272,13 @@ func (v *View) DiffAt(apex record.Name, index uint64, serial uint32) (journal.Di
 	} else if list := v.KeptOf(apex); len(list) > 0 {
 		id = list[len(list)-1].ID
 	}
-	for limit := uint64(math.MaxUint64); id != 0; limit-- {
-		val, seq := v.diffUpTo(id, limit)
-		if val == nil || val.Index() < index {
-			break
-		}
+
+	for val, seq := v.lastDiff(id); val != nil && val.Index() >= index; val, seq = v.diffBelow(layout.Journal, id, seq) {
 		if val.Index() == index && val.To() == serial && !val.IsSigning() {
 			d, ok := val.Decode()
 			d.DropSignatures()
 			d.SetSequence(seq)
 			return d, ok
-		}
-		limit = seq
-		if limit == 0 {
-			break
 		}
 	}
 	return journal.Diff{}, false
@@ -246,13 +287,13 @@ func (v *View) DiffAt(apex record.Name, index uint64, serial uint32) (journal.Di
 // LastDiff returns the last diff of a zone, or false if its journal is empty. If that only adds the
 // signatures for another change, it has the author of that change.
 func (v *View) LastDiff(z record.Zone) (JournalEntry, bool) {
-	val, seq := v.diffUpTo(z.ID, math.MaxUint64)
+	val, seq := v.lastDiff(z.ID)
 	if val == nil {
 		return JournalEntry{}, false
 	}
 	entry := journalEntry(z.Apex, seq, val, nil)
-	for val.IsSigning() && seq > 0 {
-		val, seq = v.diffUpTo(z.ID, seq-1)
+	for val.IsSigning() {
+		val, seq = v.diffBelow(layout.Journal, z.ID, seq)
 		if val == nil || val.Index() != entry.Index {
 			break
 		}
@@ -264,7 +305,7 @@ func (v *View) LastDiff(z record.Zone) (JournalEntry, bool) {
 // LastChange returns the index and the leader's time, in Unix nanoseconds, of the last log entry
 // that changed a zone. It returns false if the journal of the zone is empty.
 func (v *View) LastChange(z record.Zone) (index uint64, when int64, ok bool) {
-	val, _ := v.diffUpTo(z.ID, math.MaxUint64)
+	val, _ := v.lastDiff(z.ID)
 	if val == nil {
 		return 0, 0, false
 	}
@@ -286,7 +327,7 @@ func (v *View) ChangeBefore(seq uint64) (zone record.Zone, at, index uint64, whe
 
 	index = val.Index()
 	when = val.Time()
-	if _, last := v.diffUpTo(id, math.MaxUint64); last == at {
+	if _, last := v.lastDiff(id); last == at {
 		if apex := v.apexOf(id); apex != "" {
 			if z, exists := v.FindZone(apex); exists && z.ID == id {
 				zone = z

@@ -27,6 +27,8 @@ type JournalEntry struct {
 
 	// Again reports whether this change restored or recreated a deleted zone.
 	Again bool
+	// Archived reports whether the journal has dropped the diff, so that it cannot be undone.
+	Archived bool
 }
 
 // Diff returns the decoded diff without the cluster's signatures.
@@ -96,22 +98,46 @@ func (v *View) recentOf(apex record.Name) iter.Seq[JournalEntry] {
 		if !ok {
 			return
 		}
-		var all []journal.Encoded
-		var seqs []uint64
-		for seq, val := range v.allDiffs(z.ID) {
-			if !val.IsSigning() {
-				all = append(all, val)
-				seqs = append(seqs, seq)
+
+		// An entry depends on the diff before it, so it is yielded one step later.
+		var val journal.Encoded
+		var seq uint64
+		for beforeSeq, before := range v.allDiffsBackward(z.ID) {
+			if before.IsSigning() {
+				continue
 			}
-		}
-		for i, val := range slices.Backward(all) {
-			var before journal.Encoded
-			if i > 0 {
-				before = all[i-1]
-			}
-			if !yield(journalEntry(z.Apex, seqs[i], val, before)) {
+			if val != nil && !yield(journalEntry(z.Apex, seq, val, before)) {
 				return
 			}
+			val = before
+			seq = beforeSeq
+		}
+
+		if val != nil {
+			yield(journalEntry(z.Apex, seq, val, nil))
+		}
+	}
+}
+
+// allDiffsBackward iterates over the encoded diffs in both journals of a zone id with their sequence
+// numbers, newest first.
+func (v *View) allDiffsBackward(zone uint32) iter.Seq2[uint64, journal.Encoded] {
+	return func(yield func(uint64, journal.Encoded) bool) {
+		val, seq := v.lastDiff(zone)
+		attributes, attributesSeq := v.diffBelow(layout.AttributeJournal, zone, math.MaxUint64)
+		for val != nil || attributes != nil {
+			if val == nil || attributesSeq > seq {
+				if !yield(attributesSeq, attributes) {
+					return
+				}
+				attributes, attributesSeq = v.diffBelow(layout.AttributeJournal, zone, attributesSeq)
+				continue
+			}
+
+			if !yield(seq, val) {
+				return
+			}
+			val, seq = v.diffBelow(layout.Journal, zone, seq)
 		}
 	}
 }
@@ -135,15 +161,13 @@ func journalEntry(apex record.Name, seq uint64, val, before journal.Encoded) Jou
 }
 
 // diffBefore returns the previous diff in the journal of a zone, or nil.
-func (v *View) diffBefore(zone uint32, seq uint64) (val journal.Encoded) {
-	if seq > 0 {
-		val, _ = v.diffUpTo(zone, seq-1)
-	}
+func (v *View) diffBefore(zone uint32, seq uint64) journal.Encoded {
+	val, _ := v.diffBelow(layout.Journal, zone, seq)
 	return val
 }
 
-// anyDiffUpTo is diffUpTo for the diffs of all zones, and also returns the zone id. ok is false if
-// there is none. Otherwise val is only nil in a damaged file.
+// anyDiffUpTo returns the newest diff of all zones whose sequence number is at most limit. ok is false
+// if there is none. Otherwise val is only nil in a damaged file.
 func (v *View) anyDiffUpTo(limit uint64) (zone uint32, seq uint64, val journal.Encoded, ok bool) {
 	want := layout.AppendSeq(nil, layout.Order, limit)
 	key, id := v.data.Floor(nil, want, want[:1])

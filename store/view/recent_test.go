@@ -119,9 +119,10 @@ func TestZonesSinceReturnsTheChangedZones(t *testing.T) {
 
 func TestSinceReportsDiffsThatLeftTheJournal(t *testing.T) {
 	s := storeWithTwoZones(t)
+	s.Must(record.SetZoneSettingOp(record.MustName("a.test."), record.ZoneJournal, record.JournalBounds{Count: 10}.Append(nil)))
 	first := setAddress(s, "a.test.", 1)
 	setAddress(s, "b.test.", 1)
-	for i := range store.MaxZoneDiffs + 10 {
+	for i := range 20 {
 		setAddress(s, "a.test.", i)
 	}
 	v := memoryView(t, s)
