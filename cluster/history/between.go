@@ -13,7 +13,7 @@ var ErrSerialUnavailable = errors.New("not among the available serials")
 
 // Between returns the difference between two serials of a zone, with all records.
 func Between(view View, zone record.Zone, from, to uint32) (ChangeEntry, error) {
-	d, err := between(versionsOf(view, zone), from, to)
+	d, err := between(versionsWith(view, zone, from, to), from, to)
 	if err != nil {
 		return ChangeEntry{}, err
 	}
@@ -22,7 +22,7 @@ func Between(view View, zone record.Zone, from, to uint32) (ChangeEntry, error) 
 
 // DiffLines returns the difference between two serials as records, including generated ones.
 func DiffLines(view View, zone record.Zone, from, to uint32) ([]DiffLine, error) {
-	s := versionsOf(view, zone)
+	s := versionsWith(view, zone, from, to)
 	d, err := between(s, from, to)
 	if err != nil {
 		return nil, err

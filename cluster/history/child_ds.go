@@ -28,7 +28,7 @@ func (z *zoneRestore) mayHaveLostKey(child record.Name, ds []byte) bool {
 		return set.Type == record.TypeDNSKEY && record.IsDSOf(child, ds, set.Data...)
 	}
 	var starts []uint32 // serials of the child before that version; only the last one of a log entry has a journal
-	for d := range z.View.History(child) {
+	for d := range historySince(z.View, child, z.since) {
 		if d.Index < z.since && !d.AttributesOnly() {
 			starts = []uint32{d.To, d.From}
 		}

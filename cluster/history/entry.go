@@ -50,6 +50,8 @@ type ChangeEntry struct {
 
 	Automatic bool `json:"automatic,omitempty"` // the cluster made the change; only in the history of the HTTP API, for display
 
+	Archived bool `json:"archived,omitempty"` // the journal has dropped the change, so it is too old for an undo and has no number
+
 	undo *record.Attribution // the source of By and Reason if the change may be an undo, for Visibility
 }
 

@@ -46,6 +46,17 @@ func complete(v View) store.Reader {
 	}{v, store.NewFallback(nil)}
 }
 
+// historySince is View.History from the last version before a log index on. It may start earlier.
+func historySince(view View, apex record.Name, index uint64) iter.Seq[store.Diff] {
+	switch v := view.(type) {
+	case *store.View:
+		return v.HistorySince(apex, index, false)
+	case securedView:
+		return v.historySince(apex, index)
+	}
+	return view.History(apex)
+}
+
 // visibleChange returns a difference as it is shown to users, without signatures and other records
 // generated for them.
 func visibleChange(view View, apex record.Name, d *store.Diff, withRecords bool) ChangeEntry {

@@ -104,8 +104,8 @@ func hasTypeInView(set *record.RRset, t record.Type) bool {
 // after a node with a different clock became the leader.
 const maxClockSkew = time.Hour
 
-// List returns the latest changes of zones, newest first. It returns an error if the zone is
-// unknown.
+// List returns the latest changes of zones, newest first, including the archived ones. It returns an
+// error if the zone is unknown.
 func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 	journalZone := f.Zone
 	if f.Zone != "" {
@@ -117,10 +117,17 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 		}
 	}
 
+	// Views that access rules restrict get no archived changes: they need the journal to hide those of a
+	// former zone of the same name.
+	entries := complete(view).Recent(journalZone)
+	if stored, ok := view.(*store.View); ok {
+		entries = stored.RecentAndArchived(journalZone)
+	}
+
 	return func(yield func(ChangeEntry) bool) {
 		count := uint32(0)
 		status := newUndoStatus(view)
-		for entry := range complete(view).Recent(journalZone) {
+		for entry := range entries {
 			// An undo that the filter excludes still determines the status of an earlier change.
 			status.addLater(entry.Zone, entry.Change(), &entry.Attribution)
 
@@ -142,6 +149,10 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 			e := visibleChange(view, entry.Zone, &d, f.Diff)
 			e.setAgain(view, entry.Zone, entry.Again)
 			status.setStatus(&e, &entry.Attribution)
+			if entry.Archived {
+				e.Archived = true
+				e.Change = 0
+			}
 			if !yield(e) {
 				return
 			}
@@ -252,9 +263,11 @@ func entriesOf(view View, entries []store.JournalEntry) []ChangeEntry {
 // OfZone returns the latest changes of a zone with all records, newest first. limit 0 returns all
 // changes in the journal. signed includes the changes of the cluster's signer.
 func OfZone(view View, apex record.Name, limit int, signed bool) iter.Seq[ChangeEntry] {
-	all := view.History
-	if signed {
-		all = complete(view).SignedHistory
+	diffs := view.History(apex)
+	if stored, ok := view.(*store.View); ok {
+		diffs = stored.HistorySince(apex, indexOfLatest(stored, apex, limit), signed)
+	} else if signed {
+		diffs = complete(view).SignedHistory(apex)
 	}
 
 	// The journal comes oldest first. Keep its last limit diffs, and trim only at twice that number, so
@@ -262,7 +275,7 @@ func OfZone(view View, apex record.Name, limit int, signed bool) iter.Seq[Change
 	var latest []store.Diff              // at most the journal of one zone
 	followsDeletion := map[uint64]bool{} // by log index
 	isDeleted := false
-	for d := range all(apex) {
+	for d := range diffs {
 		if isDeleted {
 			followsDeletion[d.Index] = true
 		}
@@ -290,4 +303,16 @@ func OfZone(view View, apex record.Name, limit int, signed bool) iter.Seq[Change
 			}
 		}
 	}
+}
+
+// indexOfLatest returns the log index of the oldest of the last count changes of a zone. It returns 0 if
+// count is 0, or if the journal has fewer.
+func indexOfLatest(view *store.View, apex record.Name, count int) uint64 {
+	for entry := range view.Recent(apex) {
+		count--
+		if count == 0 {
+			return entry.Index
+		}
+	}
+	return 0
 }

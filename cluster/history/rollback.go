@@ -12,7 +12,7 @@ import (
 // their attributes. Unless force is set, records that have or had another owner than the given one
 // stay as they are. The caller adds the owner and the override to the change.
 func (r *Restorer) Rollback(zone record.Zone, serial uint32, owner record.OwnerID, force bool) (Plan, error) {
-	s := versionsOf(r.View, zone)
+	s := versionsWith(r.View, zone, serial)
 	plan, err := r.planRollback(s, serial, owner, force)
 	if errors.Is(err, errTooLarge) && s.preferRetained() {
 		return r.planRollback(s, serial, owner, force)

@@ -47,10 +47,10 @@ func (s *SecuredHistory) HasUndo(current View, c *Change) bool {
 	return s.undone[c.Attribution.Trial] || !slices.ContainsFunc(c.Numbers(), remains)
 }
 
-// securedDiffs iterates over the diffs of a zone in the secured view, oldest first.
-func (s *SecuredHistory) securedDiffs(apex record.Name) iter.Seq[store.Diff] {
+// securedDiffs is historySince for the secured view.
+func (s *SecuredHistory) securedDiffs(apex record.Name, index uint64) iter.Seq[store.Diff] {
 	if _, exists := s.start.FindZone(apex); exists {
-		return s.start.History(apex)
+		return historySince(s.start, apex, index)
 	}
 
 	// Only the journal of all zones has the changes of a deleted one.
@@ -81,7 +81,7 @@ func (s *SecuredHistory) laterDiffs(current store.Reader, apex record.Name) []st
 		known = diffs[len(diffs)-1].Index
 	}
 
-	for d := range current.History(apex) {
+	for d := range historySince(current, apex, known+1) {
 		if d.Index > known {
 			diffs = append(diffs, d)
 		}
@@ -96,9 +96,11 @@ type securedView struct {
 	secured *SecuredHistory
 }
 
-func (v securedView) History(apex record.Name) iter.Seq[store.Diff] {
+func (v securedView) History(apex record.Name) iter.Seq[store.Diff] { return v.historySince(apex, 0) }
+
+func (v securedView) historySince(apex record.Name, index uint64) iter.Seq[store.Diff] {
 	return func(yield func(store.Diff) bool) {
-		for d := range v.secured.securedDiffs(apex) {
+		for d := range v.secured.securedDiffs(apex, index) {
 			if !yield(d) {
 				return
 			}

@@ -79,6 +79,14 @@ func (c *Change) Entries(view View) (entries []ChangeEntry) {
 	return entries
 }
 
+// oldestIndex returns the log index of the change, or of the oldest member of a batch.
+func (c *Change) oldestIndex() uint64 {
+	if len(c.members) > 0 {
+		return c.members[len(c.members)-1].Parts[0].Index
+	}
+	return c.Parts[0].Index
+}
+
 // effects returns the effects of the change on each zone. The history has no settings.
 func (c *Change) effects(view View) (zones []record.UnconfirmedZone) {
 	positions := map[record.Name]int{}
@@ -118,6 +126,7 @@ func (r *Restorer) UndoChange(c *Change) (Plan, error) {
 		for _, effects := range c.effects(r.View) {
 			u := zoneUndo{Restorer: r, plan: &plan, effects: &effects, owner: plan.owner, limited: c.Limited, nameServers: nameServers}
 			u.isPart = func(d *store.Diff) bool { return slices.Contains(numbers, d.Change) }
+			u.index = c.oldestIndex()
 			u.batchNames = c.batchNames()
 			if err := u.run(); err != nil {
 				return Plan{}, err

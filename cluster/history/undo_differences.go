@@ -75,7 +75,7 @@ type zoneComparison struct {
 
 // compareWithStateBefore returns false if the state before an entry is no longer available.
 func compareWithStateBefore(view View, zone record.Zone, entry *scannedEntry) (c zoneComparison, ok bool) {
-	s := versionsOf(view, zone)
+	s := versionsSince(view, zone, entry.Index)
 	after := slices.IndexFunc(s.list, func(v version) bool { return v.entry != nil && v.entry.Change >= entry.Change() })
 	if after <= 0 {
 		return c, false

@@ -3,7 +3,6 @@ package history
 import (
 	"cmp"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -18,8 +17,8 @@ import (
 // Select reads the journals from the newest entry back. It thus meets an undo before the change that
 // was undone, and knows at each change whether that is still in effect.
 //
-// Journals drop old entries. ZonesWithShortHistory and ZonesWithDroppedParts name the zones in which
-// the selection may be incomplete for that reason.
+// Journals drop old entries. ZonesWithShortHistory (short_history.go) and ZonesWithDroppedParts name the
+// zones in which the selection may be incomplete for that reason.
 
 // Selection describes changes that are undone together. Empty fields match all changes.
 type Selection struct {
@@ -322,74 +321,4 @@ func (out *Selected) ZonesWithDroppedParts(view View) []record.Name {
 	oldest := time.Unix(0, incomplete[len(incomplete)-1].Parts[0].Time)
 	period := Selection{Since: oldest, Until: newest.Add(time.Nanosecond)}
 	return period.ZonesWithShortHistory(view)
-}
-
-// ZonesWithShortHistory returns the zones whose journals may have dropped changes of the period. It
-// omits secondary zones and catalogs, whose changes are automatic.
-func (s *Selection) ZonesWithShortHistory(view View) (zones []record.Name) {
-	v := complete(view)
-	gap, hasGap := s.oldestGap(v)
-	if !hasGap {
-		return nil
-	}
-
-	for zone := range v.Zones() {
-		if s.Zone != "" && !zone.Apex.Equal(s.Zone) {
-			continue
-		}
-		if v.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil || v.ZoneSetting(zone.Apex, record.ZoneCatalog) != nil {
-			continue
-		}
-		lacksAttributes := v.AttributesCompleteFrom(zone) > gap.number
-		if lacksAttributes || startsAfter(v, zone, gap) {
-			zones = append(zones, zone.Apex)
-		}
-	}
-	return zones
-}
-
-// journalGap is a place in the sequence of all diffs at which some were dropped.
-type journalGap struct {
-	previous uint64 // log index of the diff before the gap; 0 if there is none
-	number   uint64 // that of a change which starts with the first missing diff
-}
-
-// oldestGap returns the first gap that may be in the period. The diffs of all zones are numbered
-// consecutively, so the neighbors of a missing one limit its time.
-func (s *Selection) oldestGap(v store.Reader) (gap journalGap, exists bool) {
-	next := uint64(math.MaxUint64)
-	for {
-		_, seq, index, when, ok := v.ChangeBefore(next)
-		if !ok {
-			if next > 0 {
-				return journalGap{number: 1}, true
-			}
-			return gap, exists
-		}
-
-		isFollowedByGap := seq != next-1
-		if next == math.MaxUint64 {
-			_, isComplete := v.Since(index)
-			isFollowedByGap = !isComplete
-		}
-
-		at := time.Unix(0, when)
-		if isFollowedByGap && (s.Until.IsZero() || at.Before(s.Until)) {
-			gap = journalGap{previous: index, number: seq + 2} // the number of a change is one above its position
-			exists = true
-		}
-		if at.Before(s.Since) {
-			return gap, exists
-		}
-		next = seq
-	}
-}
-
-// startsAfter reports whether the journal of a zone has neither its creation nor a diff before a gap.
-func startsAfter(v store.Reader, zone record.Zone, gap journalGap) bool {
-	for d := range v.History(zone.Apex) {
-		isCreation := d.Start && d.From == 0
-		return !isCreation && d.Index >= gap.previous
-	}
-	return true
 }

@@ -177,6 +177,7 @@ func (r *Restorer) undoUnconfirmedZone(
 	u := zoneUndo{Restorer: r, plan: plan, effects: effects, owner: t.Owner, limited: t.Limited, unconfirmed: true, laterUnconfirmed: later}
 	u.nameServers = nameServers
 	u.isPart = func(d *store.Diff) bool { return d.Index == t.Index && d.Attribution.Trial == t.ID }
+	u.index = t.Index
 	step, hasStep := undoSince(r.View, apex, t.ID, t.Index)
 	u.contentDone = hasStep || (t.contentDone && hasOwnStep(effects))
 	if step.Partly {

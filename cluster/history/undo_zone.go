@@ -25,6 +25,7 @@ type zoneUndo struct {
 	effects *record.UnconfirmedZone // what the change did to this zone
 	owner   record.OwnerID          // the owner on whose behalf the change was made
 	isPart  func(*store.Diff) bool  // reports whether a diff belongs to the change
+	index   uint64                  // of the log entry of the change; for a batch, of its oldest one
 
 	limited          bool                // the owner is limited to its own records
 	direct           bool                // do not return to a retained version
@@ -111,7 +112,7 @@ func (u *zoneUndo) run() error {
 // undoCreation deletes a zone, unless a user has changed it since, or the deletion would be refused,
 // for example because resolvers may have its DS.
 func (u *zoneUndo) undoCreation(zone record.Zone) error {
-	s := versionsOf(u.View, zone)
+	s := versionsSince(u.View, zone, u.index)
 	_, last := s.span(u.isPart)
 	if last < 0 {
 		last = s.indexOf(u.effects.To)
@@ -213,7 +214,7 @@ func (u *zoneUndo) undoContent(zone record.Zone) error {
 	empty.Change.Pre = slices.Clip(empty.Change.Pre)
 	empty.Change.Ops = slices.Clip(empty.Change.Ops)
 
-	s := versionsOf(u.View, zone)
+	s := versionsForUndo(u.View, zone, u.index)
 	err := u.planContent(s)
 
 	// If the plan is too large for a change, try again with retained versions.

@@ -2,6 +2,7 @@ package history
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/eider-dns/eider/store"
@@ -31,10 +32,70 @@ type version struct {
 // diffPath is a sequence of diffs from one serial to another.
 type diffPath []store.Diff
 
-// versionsOf returns the versions of a zone that are in its journal, retained or current.
-func versionsOf(view View, zone record.Zone) *versions {
+// A full journal takes seconds to decode, and most questions concern its end. If an unbroken chain of
+// diffs leads from a version to the current one, the earlier versions do not affect any result about
+// it. Otherwise they may: a rollback refers to them, or one of them has the retained content.
+
+// versionsSince returns the versions of a zone from the last one before a log index on. If the chain
+// of their diffs is broken, it returns all versions.
+func versionsSince(view View, zone record.Zone, index uint64) *versions {
+	s := readVersions(view, zone, index)
+	first := slices.IndexFunc(s.list, func(v version) bool { return v.entry != nil && v.entry.Index >= index })
+	isChain := first > 0 && !slices.ContainsFunc(s.list[first:], func(v version) bool { return v.diff == nil })
+	if index == 0 || isChain {
+		return s
+	}
+	return readVersions(view, zone, 0)
+}
+
+// versionsWith returns versions of a zone that include all those with these serials.
+func versionsWith(view View, zone record.Zone, serials ...uint32) *versions {
+	stored, ok := view.(*store.View)
+	if !ok {
+		return versionsSince(view, zone, 0)
+	}
+
+	index := uint64(math.MaxUint64)
+	for _, serial := range serials {
+		index = min(index, firstIndexWith(stored, zone, serial))
+	}
+	return versionsSince(view, zone, index)
+}
+
+// firstIndexWith returns the log index of the first diff from or to a serial, or 0. It searches the
+// headers from the oldest one on, since a secondary zone can have a serial twice.
+func firstIndexWith(view *store.View, zone record.Zone, serial uint32) uint64 {
+	for _, d := range view.EncodedDiffs(zone) {
+		if d.From() == serial || d.To() == serial {
+			return d.Index()
+		}
+	}
+	return 0
+}
+
+// versionsForUndo returns the versions that the undo of a change at a log index needs. These include
+// earlier changes that were undone after it (undoneChanges).
+func versionsForUndo(view View, zone record.Zone, index uint64) *versions {
+	missing := map[string]bool{} // by Attribution.Undoes
+	for entry := range complete(view).Recent(zone.Apex) {
+		if entry.Index < index && len(missing) == 0 {
+			return versionsSince(view, zone, index)
+		}
+
+		index = min(index, entry.Index)
+		delete(missing, record.ChangeRef(entry.Change()))
+		delete(missing, entry.Attribution.Trial)
+		for _, ref := range undoneRefs(&entry.Attribution) {
+			missing[ref] = true
+		}
+	}
+	return versionsSince(view, zone, 0)
+}
+
+// readVersions returns the versions of a zone that are in historySince, retained or current.
+func readVersions(view View, zone record.Zone, index uint64) *versions {
 	s := &versions{view: view, zone: zone}
-	s.addJournal()
+	s.addJournal(index)
 
 	retained := view.KeptOf(zone.Apex)
 	s.prependOlder(retained)
@@ -54,9 +115,9 @@ func (s *versions) endsWith(serial uint32) bool {
 	return len(s.list) > 0 && s.list[len(s.list)-1].serial == serial
 }
 
-// addJournal adds the versions before and after each change in the journal of the zone.
-func (s *versions) addJournal() {
-	for d := range s.view.History(s.zone.Apex) {
+// addJournal adds the versions before and after each change in the journal of the zone since a log index.
+func (s *versions) addJournal(index uint64) {
+	for d := range historySince(s.view, s.zone.Apex, index) {
 		if d.Deleted {
 			continue
 		}

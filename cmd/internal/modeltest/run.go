@@ -201,8 +201,10 @@ func (e *episode) run(o Options) (end *earlyEnd) {
 		e.compare()
 	}
 
+	e.compareJournalReadings()
 	e.undoPeriods()
 	e.waitForRest()
+	e.compareJournalReadings()
 	return nil
 }
 
