@@ -306,6 +306,11 @@ func (r *request) stream(contentType string) *deadlineWriter {
 
 // writeItems responds with one JSON value per line, followed by a client.StreamEnd.
 func writeItems[T any](r *request, view operator.Reader, items iter.Seq[T]) (any, error) {
+	return writeItemsAndEnd(r, view, items, func() any { return client.StreamEnd{End: true} })
+}
+
+// writeItemsAndEnd is writeItems with another last line. It calls end after the last item.
+func writeItemsAndEnd[T any](r *request, view operator.Reader, items iter.Seq[T], end func() any) (any, error) {
 	r.w.Header().Set(client.IndexHeader, strconv.FormatUint(view.Index(), 10))
 	out := bufio.NewWriterSize(r.stream(jsonLinesType), streamBufferSize)
 	enc := json.NewEncoder(out)
@@ -315,7 +320,7 @@ func writeItems[T any](r *request, view operator.Reader, items iter.Seq[T]) (any
 			return nil, nil // the client has disconnected
 		}
 	}
-	_ = enc.Encode(client.StreamEnd{End: true})
+	_ = enc.Encode(end())
 	_ = out.Flush() // errors mean that the client has disconnected
 	return nil, nil
 }

@@ -73,7 +73,24 @@ func (s *zoneOps) getChanges(r *request, view operator.Reader) (any, error) {
 	if err != nil {
 		return nil, withStatus(http.StatusNotFound, err)
 	}
-	return writeItems(r, view, entries)
+	return writeChanges(r, view, f, entries)
+}
+
+// writeChanges sends the entries that match a filter, and then the zones whose journals do not cover their period.
+func writeChanges(r *request, view operator.Reader, f history.Filter, entries iter.Seq[history.ChangeEntry]) (any, error) {
+	counted := func(yield func(history.ChangeEntry) bool) {
+		count := uint32(0)
+		for e := range entries {
+			count++
+			if count == f.Limit {
+				f.Since = e.Time // the limit has ended the period
+			}
+			if !yield(e) {
+				return
+			}
+		}
+	}
+	return writeItemsAndEnd(r, view, counted, func() any { return client.HistoryEnd{End: true, ShortHistory: f.ShortHistory(view, nil)} })
 }
 
 func (s *zoneOps) getUnconfirmed(r *request, view operator.Reader) (any, error) {
@@ -88,6 +105,9 @@ func (s *zoneOps) getZone(r *request, view operator.Reader, zone record.Zone) (a
 		Settings: zoneconfig.Settings(view, zone),
 		Notes:    zoneconfig.UnnotifiedSecondaries(view, zone.Apex),
 		Lacks:    diagnose.DelegationProblems(view, zone),
+	}
+	if start, hasDropped := history.StartOf(view, zone); hasDropped {
+		out.CompleteSince = start.Since
 	}
 	if parameters.IsTrue(r.query.Get("findings")) {
 		out.Findings = s.collector.ExamineZone(view, zone.Apex)
@@ -114,7 +134,8 @@ func (s *zoneOps) getHistory(r *request, view operator.Reader, zone record.Zone)
 	if err != nil {
 		return nil, err
 	}
-	return writeItems(r, view, history.OfZone(view, zone.Apex, int(limit), parameters.IsTrue(r.query.Get("dnssec"))))
+	entries := history.OfZone(view, zone.Apex, int(limit), parameters.IsTrue(r.query.Get("dnssec")))
+	return writeChanges(r, view, history.Filter{Zone: zone.Apex, Limit: limit}, entries)
 }
 
 // getDiff lists the differences between two serials, removed records first.

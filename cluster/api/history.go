@@ -16,6 +16,8 @@ import (
 type changesPage struct {
 	Changes []history.ChangeEntry `json:"changes"`
 	Next    uint64                `json:"next,omitempty"` // value of `before` for the next page; 0 on the last page
+
+	history.ShortHistory // for the period that ends with this page
 }
 
 var changesParameters = []endpoint.Parameter{
@@ -97,6 +99,7 @@ func listChanges(c *endpoint.Call, apex record.Name) error {
 		isFull := len(out.Changes) >= limit || lines > maxPageScan
 		if isFull && e.Index != last { // do not split the changes of a log entry
 			out.Next = last
+			f.Since = out.Changes[len(out.Changes)-1].Time
 			break
 		}
 		last = e.Index
@@ -111,7 +114,15 @@ func listChanges(c *endpoint.Call, apex record.Name) error {
 		lines += len(e.Changes) + len(e.Attributes)
 		out.Changes = append(out.Changes, e)
 	}
+
+	out.ShortHistory = f.ShortHistory(endpoint.Unrestricted(view), func(zone record.Name, index uint64) bool {
+		return isHistoryVisible(view, zone) && !endpoint.IsOfFormerZone(view, zone, index)
+	})
 	return c.WriteJSON(http.StatusOK, out)
+}
+
+func isHistoryVisible(view operator.Reader, apex record.Name) bool {
+	return endpoint.IsZoneVisible(view, apex) && !endpoint.IsNarrow(view, apex)
 }
 
 func getDiff(c *endpoint.Call) error {

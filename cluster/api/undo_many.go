@@ -131,7 +131,7 @@ func seesAllRecords(view operator.Reader) func(record.Name) bool {
 // zonesWithVisibleHistory returns the names of those zones whose history the caller may read.
 func zonesWithVisibleHistory(view operator.Reader, zones []record.Name) (names []string) {
 	for _, apex := range zones {
-		if endpoint.IsZoneVisible(view, apex) && !endpoint.IsNarrow(view, apex) {
+		if isHistoryVisible(view, apex) {
 			names = append(names, apex.String())
 		}
 	}

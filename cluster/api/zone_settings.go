@@ -2,8 +2,10 @@ package api
 
 import (
 	"net/http"
+	"time"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
@@ -14,10 +16,16 @@ type zoneSettings struct {
 	Zone     string                       `json:"zone"`
 	Serial   uint32                       `json:"serial"`
 	Settings []zoneconfig.ZoneSettingInfo `json:"settings"`
+
+	CompleteSince time.Time `json:"history_complete_since,omitzero"` // only if the zone has dropped changes
 }
 
 func getSettings(c *endpoint.Call, view operator.Reader, z record.Zone) error {
-	return c.WriteJSON(http.StatusOK, zoneSettings{z.Apex.String(), z.Serial, zoneconfig.Settings(view, z)})
+	out := zoneSettings{Zone: z.Apex.String(), Serial: z.Serial, Settings: zoneconfig.Settings(view, z)}
+	if start, hasDropped := history.StartOf(view, z); hasDropped {
+		out.CompleteSince = start.Since
+	}
+	return c.WriteJSON(http.StatusOK, out)
 }
 
 // patchSettings changes the settings in the body. null or an empty value removes a setting.

@@ -85,13 +85,29 @@ func ParseChangesFilter(q url.Values) (f history.Filter, err error) {
 	return f, nil
 }
 
+// HistoryEnd is the last line of a list of changes, like StreamEnd.
+type HistoryEnd struct {
+	End bool `json:"end"`
+	history.ShortHistory
+}
+
 // Changes passes the recent changes of all zones to each, newest first.
 func (c *Client) Changes(ctx context.Context, f history.Filter, each func(history.ChangeEntry) error) (index uint64, err error) {
-	index, err = v1Changes.call(ctx, c, filterQuery(f), each)
+	index, _, err = c.ChangesWithStarts(ctx, f, each)
+	return index, err
+}
+
+// ChangesWithStarts is like Changes, and also returns the zones whose history does not cover the period
+// of the list. Nodes of releases before 1.6.0 name none.
+func (c *Client) ChangesWithStarts(
+	ctx context.Context, f history.Filter, each func(history.ChangeEntry) error,
+) (index uint64, short history.ShortHistory, err error) {
+	var end HistoryEnd
+	index, err = v1Changes.callWithEnd(ctx, c, filterQuery(f), each, &end)
 	if isUnknownRoute(err) {
 		err = errors.New("this node runs an older release without a list of changes; use an upgraded node or `eider zone history ZONE`")
 	}
-	return index, err
+	return index, end.ShortHistory, err
 }
 
 // History passes the changes of a zone to each, newest first. If limit is 0, it returns all stored
@@ -99,27 +115,36 @@ func (c *Client) Changes(ctx context.Context, f history.Filter, each func(histor
 func (c *Client) History(
 	ctx context.Context, apex record.Name, limit uint32, each func(history.ChangeEntry) error,
 ) (index uint64, err error) {
-	return c.history(ctx, url.Values{"zone": {nameText(apex)}, "limit": {strconv.FormatUint(uint64(limit), 10)}}, apex, each)
+	index, _, err = c.HistoryWithStart(ctx, apex, limit, false, each)
+	return index, err
 }
 
 // SignedHistory is like History, but includes changes made by signing.
 func (c *Client) SignedHistory(
 	ctx context.Context, apex record.Name, limit uint32, each func(history.ChangeEntry) error,
 ) (index uint64, err error) {
-	q := url.Values{"zone": {nameText(apex)}, "limit": {strconv.FormatUint(uint64(limit), 10)}, "dnssec": {"1"}}
-	return c.history(ctx, q, apex, each)
+	index, _, err = c.HistoryWithStart(ctx, apex, limit, true, each)
+	return index, err
 }
 
-func (c *Client) history(
-	ctx context.Context, q url.Values, apex record.Name, each func(history.ChangeEntry) error,
-) (index uint64, err error) {
-	return v1History.call(ctx, c, q, func(e history.ChangeEntry) error {
+// HistoryWithStart is History or, with signed, SignedHistory. Its further result is that of ChangesWithStarts.
+func (c *Client) HistoryWithStart(
+	ctx context.Context, apex record.Name, limit uint32, signed bool, each func(history.ChangeEntry) error,
+) (index uint64, short history.ShortHistory, err error) {
+	q := url.Values{"zone": {nameText(apex)}, "limit": {strconv.FormatUint(uint64(limit), 10)}}
+	if signed {
+		q.Set("dnssec", "1")
+	}
+
+	var end HistoryEnd
+	index, err = v1History.callWithEnd(ctx, c, q, func(e history.ChangeEntry) error {
 		if e.Zone == "" { // older releases return only the records
 			e.Zone = nameText(apex)
 			e.Summarize()
 		}
 		return each(e)
-	})
+	}, &end)
+	return index, end.ShortHistory, err
 }
 
 // Diff passes the differences between two serials of a zone to each. If to is nil, it compares with

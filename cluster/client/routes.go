@@ -67,10 +67,10 @@ var (
 			parameter{"type", "only changes of this record type"}, parameter{"by", "only changes whose author contains this text"},
 			parameter{"limit", "maximum number of changes"}, parameter{"diff", "1: include all records"},
 			parameter{"all", "1: include changes of settings, access and members"},
-			parameter{"no_routine", "1: omit DNS UPDATEs, ends of leases and automatic PTR records"}))
+			parameter{"no_routine", "1: omit DNS UPDATEs, ends of leases and automatic PTR records"})).endingWith(HistoryEnd{})
 	v1History = getStream[history.ChangeEntry]("/v1/zone/history", readRole, "changes of a zone with all records, newest first",
 		withConsistencyParams(zoneParam, parameter{"limit", "maximum number of changes"},
-			parameter{"dnssec", "1: include changes made by signing"}))
+			parameter{"dnssec", "1: include changes made by signing"})).endingWith(HistoryEnd{})
 	v1Diff = getStream[history.DiffLine]("/v1/zone/diff", readRole, "records removed (-) and added (+) between two serials",
 		withConsistencyParams(zoneParam, parameter{"from", "earlier serial"}, parameter{"to", "later serial; default: the current one"}))
 	v1Dump = getFile("/v1/dump", readRole, "zone file of a zone", "text/dns", withConsistencyParams(zoneParam)) // RFC 4027

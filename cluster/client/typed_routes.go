@@ -95,6 +95,11 @@ type tailSummary struct {
 
 // call passes each item to emit. It returns the index at which the items were read.
 func (a streamRoute[Item]) call(ctx context.Context, c *Client, q url.Values, emit func(Item) error) (index uint64, err error) {
+	return a.callWithEnd(ctx, c, q, emit, new(StreamEnd))
+}
+
+// callWithEnd is call, and decodes the last line into last.
+func (a streamRoute[Item]) callWithEnd(ctx context.Context, c *Client, q url.Values, emit func(Item) error, last any) (uint64, error) {
 	resp, err := c.openStream(ctx, a.Route, q)
 	if err != nil {
 		return 0, err
@@ -110,7 +115,7 @@ func (a streamRoute[Item]) call(ctx context.Context, c *Client, q url.Values, em
 
 		var end StreamEnd
 		if err := json.Unmarshal(raw, &end); err == nil && end.End {
-			return headerIndex(resp), nil
+			return headerIndex(resp), json.Unmarshal(raw, last)
 		}
 
 		var v Item

@@ -112,6 +112,8 @@ type ZoneDetail struct {
 	Findings []diagnose.Finding           `json:"findings,omitempty"` // only from ZoneWithFindings; they include Lacks
 	Notes    []string                     `json:"notes,omitempty"`
 
+	CompleteSince time.Time `json:"history_complete_since,omitzero"` // only if the zone has dropped changes
+
 	Secondary *secondary.Status `json:"secondary,omitempty"`
 	Catalog   *catalog.Status   `json:"catalog,omitempty"` // of a catalog consumer
 }

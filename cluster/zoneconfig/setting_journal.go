@@ -15,8 +15,65 @@ import (
 // journalHelp describes the journal limits.
 const journalHelp = "limits of the stored history: count:N, age:DURATION (48h, 30d), bytes:N (64k, 4M), separated by commas"
 
-// defaultJournal contains the limits of zones without this setting.
-var defaultJournal = formatJournal(record.JournalBounds{Count: store.MaxZoneDiffs, Bytes: store.MaxZoneJournal}.Append(nil))
+// Journal contains the limits that apply to the journal of a zone.
+type Journal struct {
+	set      record.JournalBounds
+	defaults record.JournalBounds // for the limits on count and size that are not set
+	share    uint32               // size in bytes up to which the defaults drop nothing
+}
+
+// JournalOf returns the present limits of a zone.
+func JournalOf(view operator.Reader, zone record.Zone) Journal {
+	j := Journal{defaults: record.JournalBounds{Count: store.MaxZoneDiffs, Bytes: store.MaxZoneJournal}}
+	if view.ZoneSetting(zone.Apex, record.ZoneDNSSEC) != nil {
+		j.defaults = record.JournalBounds{Count: store.MaxSignedDiffs, Bytes: store.MaxSignedJournal}
+	}
+
+	j.set, _ = record.DecodeJournalBounds(view.ZoneSetting(zone.Apex, record.ZoneJournal)) // checked when it was stored
+	if stored, ok := view.(*store.View); ok {
+		j.share = uint32(stored.JournalShare(zone))
+	}
+	return j
+}
+
+// String describes the limits in a sentence.
+func (j Journal) String() string {
+	unset := j.defaults
+	if j.set.Count > 0 {
+		unset.Count = 0
+	}
+	if j.set.Bytes > 0 {
+		unset.Bytes = 0
+	}
+
+	var limits []string
+	if j.set != (record.JournalBounds{}) {
+		limits = append(limits, formatJournal(j.set.Append(nil)))
+	}
+	if unset != (record.JournalBounds{}) {
+		text := formatJournal(unset.Append(nil))
+		if shareMiB := (j.share + 1<<19) >> 20; shareMiB > 0 {
+			text = fmt.Sprintf("the larger of %s and its share of memory, now %dM", text, shareMiB)
+		}
+		limits = append(limits, text)
+	}
+	return "the journal is limited to " + strings.Join(limits, ", and to ")
+}
+
+// DefaultsComeFirst reports whether the zone has set limits, but a default may drop changes before them.
+func (j Journal) DefaultsComeFirst() bool {
+	room := max(j.share, j.defaults.Bytes)
+	switch {
+	case j.set.Count > 0 && j.set.Bytes > 0:
+		return false
+	case j.set.Count > 0:
+		largeDiff := j.defaults.Bytes / j.defaults.Count // most changes need less
+		return j.set.Count*largeDiff > room
+	case j.set.Bytes > 0:
+		return j.set.Bytes > room
+	}
+	return j.set.Age > 0
+}
 
 func parseJournal(text string) ([]byte, error) {
 	var b record.JournalBounds

@@ -84,7 +84,7 @@ var zoneSettings = []zoneSetting{
 		format: formatText,
 	},
 	{
-		key: "journal", number: record.ZoneJournal, level: record.Level2, restore: copied, help: journalHelp, defaultText: defaultJournal,
+		key: "journal", number: record.ZoneJournal, level: record.Level2, restore: copied, help: journalHelp,
 		parse: parseJournal, format: formatJournal,
 	},
 	{
@@ -248,6 +248,8 @@ type ZoneSettingInfo struct {
 	Value string `json:"value"`         // effective value
 	Set   bool   `json:"set,omitempty"` // false: Value is the default
 	Help  string `json:"help,omitempty"`
+
+	Effect string `json:"effect,omitempty"` // for journal: a sentence with the limits that now apply
 }
 
 // HasNumber reports whether the setting is stored under a number.
@@ -264,6 +266,11 @@ func Settings(view operator.Reader, zone record.Zone) []ZoneSettingInfo {
 		if value := view.ZoneSetting(zone.Apex, s.number); value != nil {
 			list[i].Value = s.format(value)
 			list[i].Set = true
+		}
+		if s.number == record.ZoneJournal {
+			limits := JournalOf(view, zone)
+			list[i].Value = cmp.Or(list[i].Value, formatJournal(limits.defaults.Append(nil)))
+			list[i].Effect = limits.String()
 		}
 	}
 	return list

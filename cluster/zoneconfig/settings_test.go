@@ -55,7 +55,7 @@ func TestJournalBoundsText(t *testing.T) {
 		"count:500,age:30d,bytes:4M": "count:500,age:30d,bytes:4M",
 		"bytes:65536":                "bytes:64k",
 		"age:36h,bytes:100":          "age:36h0m0s,bytes:100",
-		defaultJournal:               "count:1000,bytes:1M",
+		"bytes:1M,count:1000":        "count:1000,bytes:1M",
 	} {
 		value, err := parseJournal(text)
 		if err != nil || formatJournal(value) != shown {

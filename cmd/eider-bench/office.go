@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -57,6 +58,12 @@ func officeBench(s *session) error {
 		return err
 	}
 
+	for _, zone := range []string{office.BusyZone, office.PublicZone, office.QuietZone} {
+		if err := s.noteOfficeHistory(m, zone); err != nil {
+			return err
+		}
+	}
+
 	for _, node := range m.Cluster.Nodes {
 		if err := s.noteOfficeStart(m, node); err != nil {
 			return err
@@ -83,6 +90,37 @@ func (s *session) noteOfficeSizes(m *office.Month, moment string) error {
 		s.note(moment+", node "+node.ID, "memory %.0f MB without mapped files, peak %.0f MB with them; disk %.0f MB; backup %.2f MB",
 			anonymous, peakResidentMB(node.Pid()), disk, backup)
 	}
+	return nil
+}
+
+// noteOfficeHistory reports how far back the changes by people in a zone are listed, and can be undone.
+func (s *session) noteOfficeHistory(m *office.Month, zone string) error {
+	list, err := m.Cluster.Run("changes", "--zone", zone, "--no-routine", "--diff", "--limit", "0", "-c", m.Cluster.Config)
+	if err != nil {
+		return fmt.Errorf("%w: %s", err, list)
+	}
+
+	var all, listed, undoable int
+	var listedDays, undoableDays float64
+	for _, change := range m.ByPeople {
+		if change.Zone != zone {
+			continue
+		}
+
+		all++
+		days := m.Now().Sub(change.Time).Hours() / 24
+		if strings.Contains(list, "+ "+change.Name) {
+			listed++
+			listedDays = max(listedDays, days)
+		}
+		if _, err := m.Cluster.Run("undo", fmt.Sprint(change.Number), "--dry-run", "-c", m.Cluster.Config); err == nil {
+			undoable++
+			undoableDays = max(undoableDays, days)
+		}
+	}
+
+	s.note("history of "+zone, "of %d changes by people, %d are listed with their records (%.1f days), and %d can be undone (%.1f days)",
+		all, listed, listedDays, undoable, undoableDays)
 	return nil
 }
 

@@ -30,7 +30,8 @@ func (v *restrictedView) formerZoneOf(apex record.Name) formerZone {
 }
 
 func findFormerZone(all store.Reader, apex record.Name) (former formerZone) {
-	if _, exists := all.FindZone(apex); !exists {
+	zone, exists := all.FindZone(apex)
+	if !exists {
 		return former
 	}
 
@@ -39,6 +40,10 @@ func findFormerZone(all store.Reader, apex record.Name) (former formerZone) {
 		if version.Deleted {
 			former = formerZone{exists: true, index: version.Index, serial: version.Serial}
 		}
+	}
+
+	if !former.exists && !mayHaveDeletion(all, zone) {
+		return former
 	}
 
 	// That version may have expired. An undelete differs from a new zone in that it removes no records.
@@ -68,6 +73,22 @@ func findFormerZone(all store.Reader, apex record.Name) (former formerZone) {
 		}
 	}
 	return former
+}
+
+// mayHaveDeletion reports whether the journal of a zone may have a deletion. It reads only headers, which
+// is much faster than Recent.
+func mayHaveDeletion(all store.Reader, zone record.Zone) bool {
+	stored, ok := all.(*store.View)
+	if !ok {
+		return true
+	}
+
+	for _, d := range stored.EncodedDiffs(zone) {
+		if d.IsDeleted() {
+			return true
+		}
+	}
+	return false
 }
 
 // IsOfFormerZone reports whether the view hides the change of a zone at a log index, since it

@@ -43,12 +43,11 @@ func TestLongDaysInAnOffice(t *testing.T) {
 	assert.WithinDuration(t, time.Now(), m.Now(), time.Minute)
 	assert.Contains(t, Run(t, c, "changes", "--zone", office.BusyZone, "--limit", "0"), `by="key dhcp."`)
 
-	byPeople := Run(t, c, "changes", "--no-routine", "--since", "1d")
+	byPeople := Run(t, c, "changes", "--no-routine", "--since", "4d")
 	for _, change := range m.ByPeople {
-		if time.Since(change.Time) < 23*time.Hour {
-			assert.Contains(t, byPeople, change.Name)
-		}
+		assert.Contains(t, byPeople, change.Name)
 	}
+	assert.NotContains(t, byPeople, "too old for undo")
 	assert.NotRegexp(t, `by="(key|lease|reverse)`, byPeople)
 
 	Run(t, c, "dnssec", "check", office.PublicZone)

@@ -106,6 +106,22 @@ func (d *DHCP) Renew(client int) error {
 	return d.add(client)
 }
 
+// FillJournal makes a few large changes that displace as much history as weeks of renewals: 18 MB.
+func (d *DHCP) FillJournal() error {
+	header := dns.RR_Header{Name: "filler." + d.updater.zone, Rrtype: dns.TypeTXT, Class: dns.ClassINET, Ttl: clientTTL}
+	for i := range 200 {
+		text := &dns.TXT{Hdr: header, Txt: slices.Repeat([]string{fmt.Sprintf("%0250d", i)}, 180)}
+
+		m := d.updater.newMessage()
+		m.RemoveRRset([]dns.RR{text})
+		m.Insert([]dns.RR{text})
+		if _, err := d.updater.send(m); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // release removes the records of a client.
 func (d *DHCP) release(client int) error {
 	d.mu.Lock()

@@ -29,6 +29,9 @@ func (u *updater) newMessage() *dns.Msg { return new(dns.Msg).SetUpdate(u.zone) 
 func (u *updater) send(m *dns.Msg, tolerated ...int) (rcode int, err error) {
 	const fudge = 300 // seconds
 	client := dns.Client{Timeout: eidertest.Patience / 4, TsigSecret: map[string]string{u.key: updateSecret}}
+	if m.Len() > dns.MinMsgSize {
+		client.Net = "tcp"
+	}
 
 	isDecidedBy := func(node *eidertest.Node) bool {
 		if !node.Running() {

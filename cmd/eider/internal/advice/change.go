@@ -100,6 +100,7 @@ func (c *Change) Warn(ctx context.Context, s Stored, status record.Status) {
 	c.warnCatalogMembers(ctx, s)
 	c.warnDetachedZones(ctx, s)
 	c.warnLostViews(ctx, s)
+	c.hintJournalLimits(ctx, s)
 	for _, identity := range c.identities {
 		identity.warn(ctx, s, c.rules)
 	}

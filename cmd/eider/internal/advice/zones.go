@@ -114,6 +114,20 @@ func warnNotRestorable(ctx context.Context, s State, apex record.Name) {
 	}
 }
 
+// hintJournalLimits names the limits of a journal if one that the change has not set may drop changes first.
+func (c *Change) hintJournalLimits(ctx context.Context, s Stored) {
+	for i := range c.ops {
+		if !c.ops[i].IsZoneSetting(record.ZoneJournal) {
+			continue
+		}
+
+		zone, _ := s.View.FindZone(c.ops[i].Owner)
+		if limits := zoneconfig.JournalOf(s.View, zone); limits.DefaultsComeFirst() {
+			code("journal_limits").in(zone.Apex).hintf(ctx, "%s may drop changes earlier: %v", zone.Apex, limits)
+		}
+	}
+}
+
 // notifyList is the configured NOTIFY targets of a zone before a change.
 type notifyList struct {
 	apex    record.Name

@@ -27,7 +27,8 @@ func Changes() *cli.Command {
 			"number of RRsets in which only owners, leases or comments changed (~), and the first changed RRsets.\n"+
 			"--all adds zone settings, DNSSEC operations, views, templates, members and, for administrators, access rules\n"+
 			"and credentials, with the values before and after. These cannot be undone.\n"+
-			"The changes of records come from the journals of the zones (`eider zone set ZONE journal=...`). It does not need a quorum.",
+			"The changes of records come from the journals of the zones (`eider zone set ZONE journal=...`). Changes by people stay\n"+
+			"listed for longer, but are then too old for undo. It does not need a quorum.",
 			"eider changes",
 			"eider changes --all --zone example.com",
 			"eider changes --no-routine",
@@ -53,7 +54,10 @@ func Changes() *cli.Command {
 
 func listChanges(ctx context.Context, c *cli.Context, node *client.Client, f history.Filter) error {
 	var listed uint32
-	err := output.Stream(c, func(each func(history.ChangeEntry) error) (uint64, error) { return node.Changes(ctx, f, each) },
+	err := output.Changes(c,
+		func(each func(history.ChangeEntry) error) (uint64, history.ShortHistory, error) {
+			return node.ChangesWithStarts(ctx, f, each)
+		},
 		func(w io.Writer, e history.ChangeEntry) error {
 			listed++
 			if e.Event == nil {

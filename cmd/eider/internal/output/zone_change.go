@@ -28,6 +28,23 @@ func ZoneChange(c *cli.Context, w io.Writer, e history.ChangeEntry, withZone boo
 	return nil
 }
 
+// Changes is Stream for a list of changes. It then says where the history starts, if that is within their period.
+func Changes(
+	c *cli.Context, list func(each func(history.ChangeEntry) error) (uint64, history.ShortHistory, error),
+	show func(io.Writer, history.ChangeEntry) error,
+) error {
+	var short history.ShortHistory
+	err := Stream(c, func(each func(history.ChangeEntry) error) (index uint64, err error) {
+		index, short, err = list(each)
+		return index, err
+	}, show)
+
+	for _, text := range short.Notices() {
+		Notice(c, "%s", text)
+	}
+	return err
+}
+
 // formatDiffLines returns the records and attributes that a change removed and added.
 func formatDiffLines(e *history.ChangeEntry) (lines []string) {
 	withComment := func(text string, words ...string) string {
@@ -93,6 +110,9 @@ func FormatZoneChange(e history.ChangeEntry, withZone bool) string {
 		what += " (to be confirmed)"
 	default:
 		what += " (" + status + ")"
+	}
+	if e.Archived {
+		what += " (too old for undo)"
 	}
 
 	start := fmt.Sprintf("%s index=%d%s serial=%d->%d", e.Time.Format(time.RFC3339), e.Index, zone, e.From, e.To)

@@ -62,13 +62,10 @@ func parseHistoryQuery(c *cli.Context) (record.Name, error) {
 }
 
 func listZoneHistory(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
-	list := node.History
-	if c.Bool("dnssec") {
-		list = node.SignedHistory
-	}
-	return output.Stream(c, func(each func(history.ChangeEntry) error) (uint64, error) {
-		return list(ctx, apex, uint32(c.Uint("limit")), each)
-	},
+	return output.Changes(c,
+		func(each func(history.ChangeEntry) error) (uint64, history.ShortHistory, error) {
+			return node.HistoryWithStart(ctx, apex, uint32(c.Uint("limit")), c.Bool("dnssec"), each)
+		},
 		func(w io.Writer, e history.ChangeEntry) error { return output.ZoneChange(c, w, e, false) })
 }
 

@@ -110,13 +110,16 @@ func addedByLoad(ctx context.Context, node *client.Client, loaded *zoneload.Load
 	}
 	var load *history.ChangeEntry
 	_, err := node.Changes(ctx, history.Filter{Zone: loaded.Zone}, func(e history.ChangeEntry) error {
+		if e.Index < loaded.Index {
+			return errEarlierEntry
+		}
 		if e.Index == loaded.Index && e.To == loaded.Serial {
 			load = &e
 		}
 		return nil
 	})
 	switch {
-	case err != nil:
+	case err != nil && !errors.Is(err, errEarlierEntry):
 		return nil, err
 	case load == nil:
 		return nil, errors.New("the history does not contain the load")

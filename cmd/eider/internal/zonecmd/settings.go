@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -137,6 +138,15 @@ func showZone(ctx context.Context, c *cli.Context, node *client.Client, apex rec
 		} else if len(s.Key) <= width {
 			output.Line(c, "  %-*s %s", width, s.Key, s.Value)
 		}
+	}
+
+	for _, s := range z.Settings {
+		if s.Effect != "" {
+			output.Line(c, "%s", s.Effect)
+		}
+	}
+	if !z.CompleteSince.IsZero() {
+		output.Line(c, "the history of %s is complete since %s", z.Zone, z.CompleteSince.Format(time.RFC3339))
 	}
 
 	for _, problem := range z.Lacks {
