@@ -19,6 +19,7 @@ import { confirmDiscard, openReview, changeTray } from './review/review.js';
 import * as secondaries from './secondaries/secondaries.js';
 import * as settings from './settings/settings.js';
 import { load as loadAccess } from './shared/access_lists.js';
+import { requestCount } from './shared/api.js';
 import { subscribe, onChange, replayAfter } from './shared/cluster_status.js';
 import { nodeDots, clusterNotices, dialog, pageHeader, notice } from './shared/components.js';
 import { withoutDot, displayName } from './shared/dns.js';
@@ -406,6 +407,7 @@ addEventListener('keydown', (e) => {
 
 onChange((change) => {
   const { page, zone: apex, tab } = state.route;
+  reloadLater('unconfirmed', () => loadUnconfirmed(true));
   if (apex) {
     if (!change || change.zone === zone.apex) onRemoteChange(change);
     if (tab === 'history') reloadLater('history', () => state.route.zone === apex && history.load(apex));
@@ -415,15 +417,42 @@ onChange((change) => {
   else if (page === 'history') reloadLater('history', () => !state.route.zone && history.load(''));
 });
 
-/** @type {Record<string, number>} */
-const timers = {};
-/** Reloads data once after a series of changes. @param {string} what @param {() => void} load */
-function reloadLater(what, load) {
-  timers[what] ||= setTimeout(() => {
-    timers[what] = 0;
-    load();
-  }, 500);
+/** The reloads that wait for the next round, by their subject. @type {Map<string, () => unknown>} */
+const dueReloads = new Map();
+let isReloading = false;
+let nextRound = 0; // on the clock of performance.now()
+const minPause = 500; // ms
+const maxPause = 5000; // ms
+const pausePerRequest = 200; // ms
+
+/**
+ * Reloads data once after a series of changes. All reloads share one throttle: the more requests and time a
+ * round takes, the later the next one starts.
+ * @param {string} what
+ * @param {() => unknown} load
+ */
+async function reloadLater(what, load) {
+  dueReloads.set(what, load);
+  if (isReloading) return;
+
+  isReloading = true;
+  while (dueReloads.size) {
+    await sleep(Math.max(minPause, nextRound - performance.now()));
+    const loads = [...dueReloads.values()];
+    dueReloads.clear();
+
+    const start = performance.now();
+    const earlierRequests = requestCount;
+    await Promise.race([Promise.allSettled(loads.map(async (call) => call())), sleep(maxPause)]);
+
+    const end = performance.now();
+    nextRound = end + Math.min(maxPause, pausePerRequest * (requestCount - earlierRequests) + 4 * (end - start));
+  }
+  isReloading = false;
 }
+
+/** @param {number} ms */
+const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 
 /**
  * RRsets of the open zone that others changed; null if the whole zone must be reloaded.
@@ -445,9 +474,8 @@ function onRemoteChange(change) {
     // A large change of this page, or another zone is open now.
     if ((!which && index <= zone.index) || state.route.zone !== zone.apex) return;
     if (index < Infinity) zone.index = Math.max(zone.index, index);
-    if (which)
-      reloadRRsets(zone.apex, which).catch(() => loadZone(zone.apex)); // which shows the error
-    else loadZone(zone.apex);
+    if (!which) return loadZone(zone.apex);
+    return reloadRRsets(zone.apex, which).catch(() => loadZone(zone.apex)); // which shows the error
   });
 }
 

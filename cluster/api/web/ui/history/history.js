@@ -19,7 +19,15 @@ import { rollBack, undoChange } from './undo.js';
  * @typedef {import('./history_text.js').Commit} Commit
  */
 
-const list = { of: '', entries: /** @type {Entry[]} */ ([]), next: 0, done: false, error: '', isPaged: false };
+const list = {
+  of: '',
+  entries: /** @type {Entry[]} */ ([]),
+  short: /** @type {import('./history_text.js').ShortHistory} */ ({}),
+  next: 0,
+  done: false,
+  error: '',
+  isPaged: false,
+};
 /** The opened entries with their lines, or an error. @type {Map<string, Entry | string>} */
 const opened = new Map();
 /** The rows that are open, by the keys of their commits. They stay open if they move into a fold. */
@@ -41,7 +49,7 @@ export async function load(apex, find) {
     const [name = '', type = ''] = find?.split(' ') ?? [];
     Object.assign(filters, { name, type, by: '', since: '', until: '' });
     showsRoutine = Boolean(find); // the last change of a record may be a routine one
-    Object.assign(list, { of: apex, entries: [], done: false });
+    Object.assign(list, { of: apex, entries: [], short: {}, done: false });
     forgetPages();
   }
   await loadEntries();
@@ -82,6 +90,7 @@ function loadEntries() {
       const more = await getPage(page.next, list.entries.length);
       const known = more.entries.filter((e) => e.index >= oldest);
       Object.assign(page, { entries: page.entries.concat(known), next: known.length < more.entries.length ? oldest : more.next });
+      page.short = more.short;
     }
     return page;
   });
@@ -90,11 +99,11 @@ function loadEntries() {
 const loadOlder = () =>
   update(async (getPage) => {
     if (!list.next) return {};
-    const { entries, next } = await getPage(list.next, pageSize);
-    return { entries: list.entries.concat(entries), next, isPaged: true };
+    const { entries, next, short } = await getPage(list.next, pageSize);
+    return { entries: list.entries.concat(entries), next, short, isPaged: true };
   });
 
-/** @param {(getPage: (before: number, limit: number) => Promise<{entries: Entry[], next: number}>) => Promise<object>} read */
+/** @param {(getPage: (before: number, limit: number) => ReturnType<typeof loadPage>) => Promise<object>} read */
 function update(read) {
   const currentURL = () => `${list.of ? `${zonePath(list.of)}/history` : '/eider/v1/changes'}?all=1&brief=1${filterQuery()}`;
   return (loading = loading.then(async () => {
@@ -162,7 +171,8 @@ function entryActions(e, did) {
   const isWholeZone = e.start || e.deleted;
   const mayUndo = isAdmin() || (sets.length > 0 && typeof did === 'object' && mayChange(did));
   const offersUndo = mayUndo && Boolean(e.change) && e.undone !== 'undone' && (hasLines || isWholeZone);
-  const offersRestore = isAdmin() && !isWholeZone && hasLines && e.from !== e.to; // a serial includes the later changes without one
+  const hasOwnSerial = e.from !== e.to; // a serial includes the later changes without one
+  const offersRestore = isAdmin() && !isWholeZone && !e.archived && hasLines && hasOwnSerial;
   return (
     (offersUndo || offersRestore) &&
     h(
@@ -244,6 +254,7 @@ function changeDetails(e, namesZone) {
       null,
       namesZone && h('b', null, `${displayName(e.zone)}: `),
       e.change ? t.changeNumber(e.change) : '',
+      e.archived && t.tooOldForUndo,
       e.from === e.to && !e.start && !e.deleted ? t.sameSerial(e.to) : t.serials(e.from, e.to),
     ),
     e.start || e.deleted
@@ -312,6 +323,16 @@ const filter = () =>
     field('until', t.to, { type: 'date' }),
   );
 
+/** Says where the history of zones starts, if that is within the period of the list. */
+function shortHistoryNotice() {
+  const { history_starts: starts = [], more_history_starts: more } = list.short;
+  if (!starts.length) return false;
+
+  const sentences = starts.map((s) => t.completeSince(displayName(s.zone), formatTime(s.complete_since)));
+  if (more) sentences.push(t.moreShortHistories(more));
+  return h('p.muted', { key: 'short' }, [...sentences, t.olderByPeople].join(' '));
+}
+
 export const historyPage = () =>
   h(
     'section.history',
@@ -319,6 +340,7 @@ export const historyPage = () =>
     filter(),
     routineSwitch(showsRoutine, showRoutine),
     loadError(list.error),
+    shortHistoryNotice(),
     days(),
     list.done &&
       !list.next &&

@@ -15,6 +15,8 @@ import { relativeOwner } from '../shared/view_records.js';
  * @typedef {API['Event']} Event
  * The entries of one commit, oldest first.
  * @typedef {Entry[]} Commit
+ * The zones whose history does not reach back as far as a list.
+ * @typedef {Pick<API['changesPage'], 'history_starts' | 'more_history_starts'>} ShortHistory
  */
 
 const maxParts = 3; // of a sentence
@@ -62,10 +64,10 @@ export const routineSwitch = (checked, onchange) =>
  * @param {boolean} showsRoutine
  */
 export async function loadPage(url, before, showsRoutine) {
-  const page = { entries: /** @type {Entry[]} */ ([]), next: before };
+  const page = { entries: /** @type {Entry[]} */ ([]), next: before, short: /** @type {ShortHistory} */ ({}) };
   for (let i = 0; i === 0 || (i < maxRequests && page.next && toCommits(page.entries).length < minCommits); i++) {
     const got = /** @type {API['changesPage']} */ (await getChanges(url + (page.next ? `&before=${page.next}` : ''), showsRoutine));
-    Object.assign(page, { entries: page.entries.concat(got.changes), next: got.next ?? 0 });
+    Object.assign(page, { entries: page.entries.concat(got.changes), next: got.next ?? 0, short: got });
   }
   return page;
 }

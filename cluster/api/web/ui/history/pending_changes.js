@@ -1,6 +1,5 @@
 // Changes that are undone unless they are confirmed. They are shown at the top of each page.
 import { requestJSON, get } from '../shared/api.js';
-import { onChange } from '../shared/cluster_status.js';
 import { displayName } from '../shared/dns.js';
 import { h } from '../shared/dom.js';
 import { redraw, announce, state } from '../shared/state.js';
@@ -23,7 +22,6 @@ export async function load(now) {
   ticking = list.length ? setInterval(redraw, 1000) : 0;
   redraw();
 }
-onChange(() => load(true));
 
 /** Confirms a pending change, or what remains of one that was partly undone. @param {string} id */
 export async function confirmChange(id) {

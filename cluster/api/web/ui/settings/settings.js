@@ -12,7 +12,7 @@ import { zoneLink } from '../shared/links.js';
 import { isAdmin, isUser } from '../shared/rights.js';
 import { isReverse } from '../shared/search_text.js';
 import { redraw } from '../shared/state.js';
-import { t } from '../shared/text.js';
+import { capitalize, formatTime, t } from '../shared/text.js';
 import { zone, loadZone } from '../shared/zone.js';
 import { templateFromZone } from '../zones/templates.js';
 import { deleteZone } from '../zones/zone_actions.js';
@@ -25,7 +25,7 @@ import { formOf, isOnlyRemovable, settingForms } from './setting_forms.js';
  * @typedef {Setting & {draft: any, saved: string, isChangedByOther?: boolean}} Field
  */
 
-const view = { zone: '', fields: /** @type {Field[]} */ ([]), loadError: '', error: '', busy: false, isSaved: false };
+const view = { zone: '', fields: /** @type {Field[]} */ ([]), completeSince: '', loadError: '', error: '', busy: false, isSaved: false };
 
 /** @param {Setting} s */
 const storedText = (s) => (s.set ? s.value : '');
@@ -64,6 +64,7 @@ export async function load(apex) {
     const got = await get(`${zonePath(apex)}/settings`);
     if (view.zone !== apex) return;
     const edited = new Map(edits().map(([key]) => [key, view.fields.find((f) => f.key === key)]));
+    view.completeSince = got.history_complete_since ?? '';
     const order = Object.keys(settingForms);
     view.fields = got.settings.map((s) => {
       const field = edited.get(s.key);
@@ -119,7 +120,7 @@ function isRelevant({ key, set }) {
 }
 
 /** @param {Field} field */
-function settingRow({ key, help, draft, set, value, isChangedByOther }) {
+function settingRow({ key, help, draft, set, value, effect, isChangedByOther }) {
   const [title, how] = t.settingTexts[key] ?? [key, help];
   return h(
     'div.setting',
@@ -131,6 +132,8 @@ function settingRow({ key, help, draft, set, value, isChangedByOther }) {
       ' ',
       h('span.mono.muted', null, key),
       h('small', null, how),
+      effect && h('small', null, `${capitalize(effect)}.`),
+      key === 'journal' && view.completeSince && h('small', null, t.completeSince(t.theZone, formatTime(view.completeSince))),
       isChangedByOther && h('p.bad', { role: 'alert' }, t.settingChanged(value)),
     ),
     key === 'dnssec'

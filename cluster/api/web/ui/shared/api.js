@@ -21,6 +21,9 @@ const maxErrors = 10; // that are shown
 const readTimeout = 60_000; // ms
 const changeTimeout = 330_000; // ms; the node works on an import for up to five minutes
 
+/** The number of requests that the page has sent. */
+export let requestCount = 0;
+
 /** Ends the pending requests. */
 let pending = new AbortController();
 
@@ -41,6 +44,7 @@ const isChange = (method, path) => method !== 'GET' && !/[?&]dry_run=|^\/eider\/
  * @param {number} [timeout] in ms
  */
 async function send(method, path, { onWarning, ...init }, timeout = isChange(method, path) ? changeTimeout : readTimeout) {
+  requestCount++;
   const signal = AbortSignal.any([pending.signal, AbortSignal.timeout(timeout)]);
   const noResponse = isChange(method, path) ? new Failure(0, t.outcomeUnknown, undefined, true) : new Failure(0, t.requestFailed);
   const answer = await trackRequest(fetch(path, { ...init, method, signal, cache: 'no-store' })).catch(() => null);

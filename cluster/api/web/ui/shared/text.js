@@ -507,6 +507,10 @@ export const t = {
   disabledMark: 'disabled',
   ownerMark: (/** @type {string} */ owner) => `owner ${owner}`,
   noOwnerMark: 'no owner',
+  tooOldForUndo: 'Too old for undo. ',
+  completeSince: (/** @type {string} */ zone, /** @type {string} */ time) => `The history of ${zone} is complete since ${time}.`,
+  moreShortHistories: (/** @type {number} */ zones) => `It is also incomplete in ${countOf(zones, 'other zone')}.`,
+  olderByPeople: 'Any older entries are only those by people.',
   leftHistory: 'This change is no longer in the history.',
   /** @type {Record<string, string>} */
   changeStatuses: { pending: 'to be confirmed', undone: 'undone', 'partly undone': 'partly undone' },
@@ -540,7 +544,7 @@ export const t = {
       'Refuse changes that remove required records, or too many RRsets. Only users can set or override guards, not tokens.',
     ],
     serial: ['Serial', 'How the serial increases with each change. It never decreases.'],
-    journal: ['History', 'Limits of the changes that are kept for undo and incremental transfers. Default: 1,000 changes and 1\u00a0MiB.'],
+    journal: ['History', 'Limits of the changes that are kept for undo and incremental transfers.'],
     notify: ['Notify secondaries', 'These servers get a NOTIFY message after each change.'],
     primaries: ['Primaries', 'With primaries, this is a secondary zone: transfers replace its records. The first server is preferred.'],
     'dnssec-validation': [

@@ -34,11 +34,7 @@ const longTable = new LongTable(redraw);
 addEventListener('scroll', () => longTable.onScroll(), { passive: true });
 
 /** Loads the zones, and repeats the search for records. */
-export function load() {
-  everywhere.refreshResults();
-  loadZones();
-  loadFiltered();
-}
+export const load = () => Promise.all([everywhere.refreshResults(), loadZones(), loadFiltered()]);
 
 let timer = 0;
 
