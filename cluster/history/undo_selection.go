@@ -100,6 +100,11 @@ func Select(view View, s *Selection) *Selected {
 		}
 	}
 
+	// Earlier entries were only read in case of a clock skew, and decoding them would take long in a busy zone.
+	for len(out.journal) > 0 && time.Unix(0, out.journal[len(out.journal)-1].Time).Before(s.Since) {
+		out.journal = out.journal[:len(out.journal)-1]
+	}
+
 	// Link each entry to the next newer one of its zone.
 	following := map[record.Name]*scannedEntry{}
 	for i := range out.journal {

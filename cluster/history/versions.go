@@ -55,22 +55,19 @@ func versionsWith(view View, zone record.Zone, serials ...uint32) *versions {
 		return versionsSince(view, zone, 0)
 	}
 
+	// The search of the headers starts at the oldest one, since a secondary zone can have a serial twice.
 	index := uint64(math.MaxUint64)
-	for _, serial := range serials {
-		index = min(index, firstIndexWith(stored, zone, serial))
-	}
-	return versionsSince(view, zone, index)
-}
-
-// firstIndexWith returns the log index of the first diff from or to a serial, or 0. It searches the
-// headers from the oldest one on, since a secondary zone can have a serial twice.
-func firstIndexWith(view *store.View, zone record.Zone, serial uint32) uint64 {
-	for _, d := range view.EncodedDiffs(zone) {
-		if d.From() == serial || d.To() == serial {
-			return d.Index()
+	missing := slices.Clone(serials)
+	for _, d := range stored.EncodedDiffs(zone) {
+		missing = slices.DeleteFunc(missing, func(serial uint32) bool { return serial == d.From() || serial == d.To() })
+		if len(missing) < len(serials) {
+			index = min(index, d.Index())
+		}
+		if len(missing) == 0 {
+			return versionsSince(view, zone, index)
 		}
 	}
-	return 0
+	return versionsSince(view, zone, 0)
 }
 
 // versionsForUndo returns the versions that the undo of a change at a log index needs. These include

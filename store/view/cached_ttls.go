@@ -25,7 +25,7 @@ func (v *View) CachedTTLs(apex record.Name, since, now int64) (out CachedTTLs) {
 		return out
 	}
 
-	for _, val := range v.scanDiffs(z.ID, nil) {
+	for _, val := range v.scanDiffs(layout.AppendJournal(nil, z.ID, 0)) {
 		at := val.Time() / 1e9
 		if at < since {
 			continue

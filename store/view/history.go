@@ -28,7 +28,7 @@ func (v *View) Journal(apex record.Name, from uint32) (diffs iter.Seq[journal.Di
 		return func(func(journal.Diff) bool) {}, true
 	}
 
-	start := v.findDiffFrom(z.ID, from)
+	start := v.findDiffFrom(z, from)
 	if start == nil {
 		return nil, false
 	}
@@ -48,7 +48,7 @@ func (v *View) Journal(apex record.Name, from uint32) (diffs iter.Seq[journal.Di
 			return yield(d)
 		}
 
-		for _, val := range v.scanDiffs(z.ID, start) {
+		for _, val := range v.scanDiffs(start) {
 			d, ok := val.Decode()
 			if !ok || d.Deleted {
 				continue
@@ -66,11 +66,34 @@ func (v *View) Journal(apex record.Name, from uint32) (diffs iter.Seq[journal.Di
 
 // findDiffFrom returns the key of the diff that starts at the serial from. It returns nil if there
 // is none, or if the serial is ambiguous.
-func (v *View) findDiffFrom(zone, from uint32) []byte {
-	var start []byte
+//
+// Each change causes an IXFR, and a journal that uses the shared room takes 10 ms to search. So an
+// earlier use of the serial is only searched as far back as the zone's own limit would reach. Beyond
+// that, the state machine has marked the diff as ambiguous.
+func (v *View) findDiffFrom(z record.Zone, from uint32) []byte {
+	set, _ := record.DecodeJournalBounds(v.ZoneSetting(z.Apex, record.ZoneJournal))
+	if set.Count > 0 || v.ZoneSetting(z.Apex, record.ZoneDNSSEC) != nil {
+		key, _ := v.searchDiffs(z.ID, 0, from)
+		return key
+	}
+
+	// All zones share the sequence numbers, so a span of them has an unknown number of diffs of this one.
+	_, last := v.lastDiff(z.ID)
+	for span := uint64(2 * apply.MaxZoneDiffs); ; span *= 2 {
+		first := last - min(last, span)
+		key, passed := v.searchDiffs(z.ID, first, from)
+		if older, _ := v.diffBelow(layout.Journal, z.ID, first); older == nil || (key != nil && passed >= apply.MaxZoneDiffs) {
+			return key
+		}
+	}
+}
+
+// searchDiffs is findDiffFrom for the diffs from the sequence number first on. passed is the number of
+// these before the result.
+func (v *View) searchDiffs(zone uint32, first uint64, from uint32) (start []byte, passed int) {
 	earlier := false // that serial belongs to previous content without a diff to the next
 	lastIndex := uint64(0)
-	for key, val := range v.scanDiffs(zone, nil) {
+	for key, val := range v.scanDiffs(layout.AppendJournal(nil, zone, first)) {
 		before := val.From()
 		index := val.Index()
 		sameEntry := index == lastIndex && val.IsSigned()
@@ -80,21 +103,25 @@ func (v *View) findDiffFrom(zone, from uint32) []byte {
 		case val.IsDeleted():
 		case val.IsStart():
 			if before != 0 && !record.SerialLess(before, val.To()) && !record.SerialLess(before, from) {
-				return nil // the previous content may have had that serial, since transferred zones use those of their primary
+				return nil, 0 // the previous content may have had that serial, since transferred zones use those of their primary
 			}
 			endedWithFrom := before != 0 && before == from
 			earlier = earlier || start != nil || endedWithFrom
 			start = nil
 		case before != from || sameEntry:
 		case start != nil, earlier: // the serial occurs twice, and the requested one is ambiguous
-			return nil
+			return nil, 0
 		case val.IsAmbiguous(): // the same, but the journal may have dropped the other occurrence
-			return nil
+			return nil, 0
 		default:
 			start = bytes.Clone(key)
 		}
+
+		if start == nil {
+			passed++
+		}
 	}
-	return start
+	return start, passed
 }
 
 // History iterates over all diffs in the journal of a zone, oldest first, including new content,
@@ -203,7 +230,7 @@ func (v *View) allDiffs(zone uint32, start uint64) iter.Seq2[uint64, journal.Enc
 	return func(yield func(uint64, journal.Encoded) bool) {
 		var seqs []uint64
 		var attributes []journal.Encoded
-		for key, val := range v.scanDiffs(zone, layout.AppendDiff(nil, layout.AttributeJournal, zone, start)) {
+		for key, val := range v.scanDiffs(layout.AppendDiff(nil, layout.AttributeJournal, zone, start)) {
 			seqs = append(seqs, sequenceIn(key))
 			attributes = append(attributes, val)
 		}
@@ -215,7 +242,7 @@ func (v *View) allDiffs(zone uint32, start uint64) iter.Seq2[uint64, journal.Enc
 			}
 			return true
 		}
-		for key, val := range v.scanDiffs(zone, layout.AppendJournal(nil, zone, start)) {
+		for key, val := range v.scanDiffs(layout.AppendJournal(nil, zone, start)) {
 			if seq := sequenceIn(key); !yieldAttributesBefore(seq) || !yield(seq, val) {
 				return
 			}
@@ -226,11 +253,8 @@ func (v *View) allDiffs(zone uint32, start uint64) iter.Seq2[uint64, journal.Enc
 
 func sequenceIn(diffKey []byte) uint64 { return binary.BigEndian.Uint64(diffKey[layout.IDLen:]) }
 
-// scanDiffs iterates over the encoded diffs of a zone id, starting at the given key.
-func (v *View) scanDiffs(zone uint32, from []byte) iter.Seq2[[]byte, journal.Encoded] {
-	if from == nil {
-		from = layout.AppendJournal(nil, zone, 0)
-	}
+// scanDiffs iterates over the encoded diffs in one journal of a zone, starting at the given key.
+func (v *View) scanDiffs(from []byte) iter.Seq2[[]byte, journal.Encoded] {
 	return func(yield func([]byte, journal.Encoded) bool) {
 		for key, val := range v.data.From(from, from[:layout.IDLen]) {
 			if len(val) < journal.HeaderSize || !yield(key, val) {

@@ -171,3 +171,22 @@ func TestInvalidJournalBoundsAreRefused(t *testing.T) {
 		})
 	}
 }
+
+// The search for the first diff covers ever longer ends of the journal.
+func TestJournalReachesBackBeyondTheDefaultCount(t *testing.T) {
+	s := storeWithTwoZones(t)
+	var serials []uint32
+	for i := range 2*store.MaxZoneDiffs + 100 {
+		serials = append(serials, setAddress(s, "a.test.", i).Zones[0].Serial)
+	}
+	v := memoryView(t, s)
+
+	for _, behind := range []int{1, store.MaxZoneDiffs + 50, len(serials) - 1} {
+		diffs, ok := v.Journal(record.MustName("a.test."), serials[len(serials)-1-behind])
+		require.True(t, ok, "%d changes behind", behind)
+		assert.Len(t, slices.Collect(diffs), behind)
+	}
+
+	_, ok := v.Journal(record.MustName("a.test."), 1<<20)
+	assert.False(t, ok, "an unknown serial")
+}
