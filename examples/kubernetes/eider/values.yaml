@@ -84,6 +84,7 @@ metrics:
 # Allow only pods of this release to reach the cluster port. The port grants full control; it is also protected by certificates.
 networkPolicy: true
 
+# The request covers an office with one zone that DHCP keeps busy; with many busy zones, add 128Mi for their history.
 # A million names need 270 MB, and up to 1 GB while loading. A CPU limit adds latency.
 resources:
   requests: {cpu: 100m, memory: 256Mi}
