@@ -22,7 +22,6 @@ func addOfficeViewAndKey(t *testing.T, c *eidertest.Cluster) {
 
 // Signing and updates into a view exclude each other, except that no restore fails.
 func TestSignedZonesRefuseUpdatesIntoAView(t *testing.T) {
-	SkipIfShort(t)
 	SkipIfSigned(t, "the test signs the zone itself")
 	t.Parallel()
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
@@ -53,7 +52,6 @@ func TestSignedZonesRefuseUpdatesIntoAView(t *testing.T) {
 }
 
 func TestWarningsAboutRulesAndViews(t *testing.T) {
-	SkipIfShort(t)
 	SkipIfSigned(t, "a signed zone refuses updates into a view")
 	t.Parallel()
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
