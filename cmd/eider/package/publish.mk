@@ -10,8 +10,8 @@ CHART_PATH = $(IMAGE_NAME)/charts
 release-tag: ## fail unless TAG is the version of the source, and the changelog has its section
 	@test '$(TAG)' = '$(SOURCE_VERSION)' || \
 		{ echo "release-tag: the tag \"$(TAG)\" differs from $(SOURCE_VERSION); set sourceVersion, and tag that commit"; exit 2; }
-	@grep -qxF '## $(patsubst v%,%,$(TAG))' CHANGELOG.md || \
-		{ echo "release-tag: CHANGELOG.md lacks the heading \"## $(patsubst v%,%,$(TAG))\""; exit 2; }
+	@grep -qxE '## $(patsubst v%,%,$(TAG)) - [0-9]{4}-[0-9]{2}-[0-9]{2}' CHANGELOG.md || \
+		{ echo "release-tag: CHANGELOG.md lacks the heading \"## $(patsubst v%,%,$(TAG)) - YYYY-MM-DD\""; exit 2; }
 
 # The notes are also read in mail and feeds, where only whole URLs work.
 release-notes: ## write the changelog's section of this version to dist/notes.md; REPOSITORY=OWNER/NAME
