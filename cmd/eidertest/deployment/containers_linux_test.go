@@ -30,7 +30,7 @@ func TestLongManualContainers(t *testing.T) {
 	compose := blocks[2]
 	podman := blocks[3]
 	change := blocks[4]
-	upgrade := ManualBlock(t, "upgrade containers:")
+	upgrade := strings.ReplaceAll(ManualBlock(t, "upgrade containers:"), "1.6.0", "1.5.1")
 	remove := blocks[5]
 	files := strings.Join(ManualBlocks(t, "container files:"), "")
 
