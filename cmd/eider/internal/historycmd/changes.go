@@ -18,6 +18,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
 )
 
 func Changes() *cli.Command {
@@ -94,6 +95,9 @@ func parseChangeFilter(c *cli.Context) (f history.Filter, err error) {
 	}
 	if f.Name, err = cmdline.NameFlag(c, "name"); err != nil {
 		return f, err
+	}
+	if target, err := zonefile.ParseTarget(c.String("name")); err == nil && target.Type == record.TypeView {
+		f.Name = target.Owner // the records of NAME@VIEW are stored at NAME
 	}
 	if text := c.String("type"); text != "" {
 		if f.Type, err = cmdline.ParseType(c, text); err != nil {
