@@ -70,12 +70,13 @@ func (f *Filter) ShortHistory(view View, isVisible func(zone record.Name, index 
 
 // Notices returns one sentence for each zone, and one for the further zones.
 func (h ShortHistory) Notices() (texts []string) {
+	const ofZone = "the history of %s is complete since %s; any older entries in `eider changes` are only those by people"
+	const further = "further zones whose history does not cover the period: %d; select one with --zone"
 	for _, s := range h.Starts {
-		texts = append(texts, fmt.Sprintf("the history of %s is complete since %s; any older entries in `eider changes` are only those by people",
-			s.Zone, s.Since.Format(time.RFC3339)))
+		texts = append(texts, fmt.Sprintf(ofZone, s.Zone, s.Since.Format(time.RFC3339)))
 	}
 	if h.MoreStarts > 0 {
-		texts = append(texts, fmt.Sprintf("further zones whose history does not cover the period: %d; select one with --zone", h.MoreStarts))
+		texts = append(texts, fmt.Sprintf(further, h.MoreStarts))
 	}
 	return texts
 }

@@ -47,7 +47,8 @@ func (e *episode) compareJournalReadings() {
 			got := readJournal(view, zone, &entry, count, now)
 			want := readJournal(wholeJournal{view}, zone, &entry, count, now)
 			if !reflect.DeepEqual(got, want) {
-				failf("the end of the journal of %s gives other results for change %d:\n%+v\nwant\n%+v", zone.Apex, entry.Change(), got, want)
+				failf("the end of the journal of %s gives other results for change %d:\n%+v\nwant\n%+v", zone.Apex, entry.Change(), got,
+					want)
 			}
 		}
 	}
