@@ -81,7 +81,8 @@ func (c *comparison) compareFile(file *draft.Content) {
 	for set := range writtenSets(plan.Apex, draft.Generated{Digest: c.zone.Digest, Signatures: c.zone.Signed}, file.RRsets()) {
 		if set.Type == record.TypeView { // as the state machine stores them
 			set.TTL = 0
-			set.Data = record.SortRData(set.Type, record.MergeInViews(nil, set.Data, false, false))
+			set.Data = record.MergeInViews(nil, set.Data, false, false)
+			set.Data = c.withOtherViewRecords(&set)
 		}
 		wanted.add(ownedSet{RRset: c.withoutRetiredDS(c.withoutMarked(set))})
 	}
@@ -127,6 +128,25 @@ func (c *comparison) compareFile(file *draft.Content) {
 		plan.Notes = append(plan.Notes, fmt.Sprintf("not managed: %s of the file, already in the zone as records %s",
 			operator.Count(c.heldByOthers[holder], "record"), holder))
 	}
+}
+
+// withOtherViewRecords returns the wanted VIEW records of a name, and the existing ones that stay. An
+// owner only replaces those of the same view and type, and those that cannot exist next to its own,
+// since the others may be the hosts of a DHCP server.
+func (c *comparison) withOtherViewRecords(want *record.RRset) [][]byte {
+	all := slices.Clone(want.Data)
+	for _, data := range c.zone.names[want.Owner.Lower()].find(record.TypeView).Data {
+		existing, _ := record.SplitInView(data)
+		isReplaced := slices.ContainsFunc(want.Data, func(d []byte) bool {
+			v, _ := record.SplitInView(d)
+			return v.View == existing.View && (v.Type == existing.Type || excludeEachOther(v.Type, existing.Type))
+		})
+		if c.owner != "" && !isReplaced {
+			c.notef("%s is not in the file, and stays", describeRecord(want.Owner, record.TypeView, data))
+			all = append(all, data)
+		}
+	}
+	return record.SortRData(record.TypeView, all)
 }
 
 // describeOthers adds notes about the records that stay in an RRset of the file, and counts those

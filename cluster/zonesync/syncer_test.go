@@ -19,6 +19,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/storetest"
 )
 
 const (
@@ -172,5 +173,47 @@ func TestSyncAsLoadAcceptsLenientlyStoredRecordsOfOthers(t *testing.T) {
 	propose(t.Context(), draft.Sender{Proposer: st}, updates)
 	if result := updates[0].outcome(); result.Status != "OK" {
 		t.Errorf("result %+v", result)
+	}
+}
+
+func TestOwnerChangesOnlyTheViewsAndTypesOfItsFile(t *testing.T) {
+	const host = "a.z.test.@office 60 A 10.0.0.1"
+	tests := []struct {
+		rule, file string
+		stays      bool
+	}{
+		{rule: "another view", file: "a@guest 60 A 10.0.0.2", stays: true},
+		{rule: "a CNAME in another view", file: "a@guest 60 CNAME b.test.", stays: true},
+		{rule: "another type", file: "a@office 60 TXT t", stays: true},
+		{rule: "NOTHING", file: "a@office 0 NOTHING", stays: true},
+		{rule: "the same type", file: "a@office 60 A 10.0.0.2"},
+		{rule: "a CNAME", file: "a@office 60 CNAME b.test."},
+		{rule: "a POOL", file: "a@office 60 POOL 192.0.2.1"},
+	}
+
+	for _, tt := range tests {
+		for _, asLoad := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s/load=%t", tt.rule, asLoad), func(t *testing.T) {
+				st := zonetest.New(t, "")
+				st.Must(record.SetSettingOp(record.SettingView, []byte(`{"name":"office"}`)),
+					record.SetSettingOp(record.SettingView+1, []byte(`{"name":"guest"}`)))
+				st.Must(storetest.Add(t, host)...)
+				s, plan := planFor(t, st, tt.file)
+				updates, err := s.prepare(t.Context(), plan)
+				require.NoError(t, err)
+				require.Len(t, updates, 1)
+
+				updates[0].tooManySignatures = asLoad
+				propose(t.Context(), draft.Sender{Proposer: st}, updates)
+
+				require.Equal(t, "OK", updates[0].outcome().Status)
+				assert.Equal(t, tt.stays, strings.Contains(zonetest.Records(st.State()), "10.0.0.1"))
+				assert.Equal(t, tt.stays, strings.Contains(strings.Join(plan.Zones[0].Notes, "\n"), "is not in the file, and stays"))
+				_, next := planFor(t, st, tt.file)
+				pending, err := s.Verify(t.Context(), next)
+				require.NoError(t, err)
+				assert.False(t, pending)
+			})
+		}
 	}
 }

@@ -59,7 +59,7 @@ func (z Zone) Sync(owner string, file Zone, marked map[Set]bool) (Zone, Outcome)
 			return false
 		}
 		if r.View != "" {
-			return owner == "" || file.Has(func(line Record, _ Value) bool { return line.Name == r.Name && line.View != "" })
+			return owner == "" || file.Has(func(line Record, _ Value) bool { return line.Set == r.Set })
 		}
 		return isManaged(v)
 	})
