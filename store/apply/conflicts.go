@@ -87,6 +87,11 @@ func (lw *limitedWriter) storeConflicts(err error) {
 		return record.AppendTypeKey(name.AppendKey(append(lw.key[:0], prefix...)), t)
 	}
 
+	var conflicts []*record.Conflict
+	if err == nil && lw.level >= sharedRecordsLevel {
+		conflicts = lw.outdatedAddresses(plan, keyOf)
+	}
+
 	for i := range plan.ops {
 		p := &plan.ops[i]
 		wasApplied := err == nil && p.name != nil && !p.name.isSkipped()
@@ -95,10 +100,6 @@ func (lw *limitedWriter) storeConflicts(err error) {
 		}
 	}
 
-	var conflicts []*record.Conflict
-	if err == nil {
-		conflicts = lw.outdatedAddresses(plan)
-	}
 	for _, n := range plan.names {
 		if n.conflict != nil {
 			conflicts = append(conflicts, n.conflict)
@@ -124,12 +125,23 @@ func (lw *limitedWriter) storeConflicts(err error) {
 
 // outdatedAddresses returns a conflict for each address RRset that a sharing writer has replaced by DNS
 // UPDATE, although it keeps an address without an owner that the writer has not repeated. That is
-// probably the writer's former address, from an import.
-func (lw *limitedWriter) outdatedAddresses(plan *limitedPlan) (conflicts []*record.Conflict) {
+// probably the writer's former address, from an import. Later additions renew a stored conflict.
+func (lw *limitedWriter) outdatedAddresses(plan *limitedPlan, keyOf func(record.Name, record.Type) []byte) (conflicts []*record.Conflict) {
+	removed := map[*limitedName][]record.Type{}
 	for i := range plan.ops {
 		p := &plan.ops[i]
-		isRemoval := p.HasFlag(record.OpUpdate) && p.Kind == record.OpRemoveRRset && p.Type.Address()
-		if lw.level < sharedRecordsLevel || !isRemoval || !p.grant.Shared || p.name.isSkipped() {
+		if p.HasFlag(record.OpUpdate) && p.Kind == record.OpRemoveName {
+			removed[p.name] = []record.Type{record.TypeA, record.TypeAAAA}
+		} else if p.HasFlag(record.OpUpdate) && p.Kind == record.OpRemoveRRset {
+			removed[p.name] = append(removed[p.name], p.Type)
+		}
+		if len(addedData(p.Op)) == 0 || !p.Type.Address() || !p.grant.Shared || p.name.isSkipped() {
+			continue
+		}
+
+		val, _ := lw.tree.Get(keyOf(p.Owner, p.Type))
+		stored, _ := record.DecodeConflict(val)
+		if !slices.Contains(removed[p.name], p.Type) && stored.Detail != record.DetailOutdated {
 			continue
 		}
 

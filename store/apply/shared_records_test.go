@@ -1,6 +1,7 @@
 package apply_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -63,6 +64,42 @@ func TestConflictsOfADomainControllerWithImportedRecords(t *testing.T) {
 			assert.Equal(t, tt.wantStatus, res.Status)
 			assert.Equal(t, tt.want, details)
 			assert.NotContains(t, res.Reason, "owner set")
+		})
+	}
+}
+
+func TestOutdatedAddressIsReportedWhileItIsServed(t *testing.T) {
+	const add = "add dc 60 A 192.0.2.12"
+	const replace = "clear dc A; " + add
+	tests := []struct {
+		name     string
+		messages []string
+		want     int
+	}{
+		{name: "it deletes the name", messages: []string{"clear dc; " + add}, want: 1},
+		{name: "it deletes the name and repeats the address", messages: []string{"clear dc; add dc 60 A 192.0.2.11; " + add}},
+		{name: "it deletes another type", messages: []string{"clear dc AAAA; " + add}},
+		{name: "it adds the new address again", messages: []string{replace, add}, want: 1},
+		{name: "it adds the old address again", messages: []string{replace, "add dc 60 A 192.0.2.11"}},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			s := storetest.New(t)
+			s.LoadText(exampleZone)
+			applyAs(s, record.Writer{}, ownerOps(t, "add dc 60 A 192.0.2.11"))
+
+			for _, message := range tt.messages {
+				ops := ownerOps(t, message)
+				for i := range ops {
+					ops[i].Flags |= record.OpUpdate
+				}
+				applyGranted(s, record.Writer{ID: limitedID}, record.Grant{Shared: true}, ops)
+			}
+
+			view := s.View()
+			defer view.Close()
+			assert.Len(t, slices.Collect(view.Conflicts(time.Unix(0, 0))), tt.want)
 		})
 	}
 }
