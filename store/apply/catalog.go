@@ -6,9 +6,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 
-	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // A zone whose setting record.ZoneCatalog is producer lists its members (RFC 9432). The change that
@@ -108,13 +106,6 @@ func (cp *catalogProducer) checkCatalog(z *zoneState, name []byte) error {
 		return nil
 	}
 	return refuse(record.ReasonCatalogRecords, z.apex)
-}
-
-// hasRecordsAtOrBelow reports whether a name or a name below it has records.
-func (cp *catalogProducer) hasRecordsAtOrBelow(z *zoneState, name []byte) bool {
-	prefix := append(layout.AppendID(nil, layout.RRset, z.id), name...)
-	var c tree.Cursor
-	return c.Seek(cp.tree.Root, prefix) && c.HasPrefix(prefix)
 }
 
 func (cp *catalogProducer) dropName(z *zoneState, name []byte) {
@@ -290,11 +281,11 @@ func (cp *catalogProducer) addToCatalog(apex record.Name, apexKey []byte, next r
 
 // hasMembers reports whether z has names at or below "zones", where a catalog lists its members.
 func (cp *catalogProducer) hasMembers(z *zoneState) bool {
-	return cp.hasRecordsAtOrBelow(z, z.apex.Lower().Below("zones").Key())
+	return cp.rrsets.hasRecordsAtOrBelow(z, z.apex.Lower().Below("zones").Key())
 }
 
 // hasMember reports whether a catalog has a member with the given label.
 func (cp *catalogProducer) hasMember(catalog record.Name, label string) bool {
 	z := cp.produced(catalog)
-	return z != nil && cp.hasRecordsAtOrBelow(z, catalog.Below(label, "zones").Key())
+	return z != nil && cp.rrsets.hasRecordsAtOrBelow(z, catalog.Below(label, "zones").Key())
 }

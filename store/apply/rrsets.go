@@ -91,6 +91,13 @@ func (rs *rrsetStore) unpack(set record.Set) {
 	}
 }
 
+// hasRecordsAtOrBelow reports whether a name or a name below it has records.
+func (rs *rrsetStore) hasRecordsAtOrBelow(z *zoneState, name []byte) bool {
+	prefix := append(layout.AppendID(nil, layout.RRset, z.id), name...)
+	var c tree.Cursor
+	return c.Seek(rs.tree.Root, prefix) && c.HasPrefix(prefix)
+}
+
 // keysAt returns the keys of the served RRsets and the orphans of a name. It omits POOL, ALIAS and
 // VIEW records, and the RRsets of views. The keys are valid until the next change.
 func (rs *rrsetStore) keysAt(z *zoneState, name []byte) (keys [][]byte) {

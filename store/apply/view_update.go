@@ -159,6 +159,7 @@ func (u viewUpdate) checkOp(op *record.Op) error {
 
 	name := op.Owner.Key()
 	addsCNAME := op.Kind == record.OpAdd && v.Type == record.TypeCNAME
+	addsCut := op.Kind == record.OpAdd && (v.Type == record.TypeNS || v.Type == record.TypeDNAME)
 	isApexNS := v.Type == record.TypeNS && u.z.isApex(name)
 	isFixed := isApexNS || v.Type.Meta() || record.CheckViewType(v.Type) != nil
 
@@ -172,6 +173,8 @@ func (u viewUpdate) checkOp(op *record.Op) error {
 		return nil
 	case isFixed:
 		return refuse(record.ReasonViewUpdateFixed, op.Owner, u.view, v.Type)
+	case addsCut && u.rrsets.hasRecordsAtOrBelow(u.z, name):
+		return refuse(record.ReasonViewUpdateCut, op.Owner, u.view, v.Type)
 	case inherited[record.TypeCNAME] != nil:
 		return refuse(record.ReasonViewUpdateInherited, op.Owner, u.view, record.TypeCNAME)
 	case inherited[v.Type] != nil:

@@ -323,4 +323,5 @@ const (
 	ReasonViewUpdateInherited
 	ReasonViewUpdateDefaults
 	ReasonViewUpdateTypes
+	ReasonViewUpdateCut
 )

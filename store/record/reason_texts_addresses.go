@@ -160,4 +160,5 @@ var viewTexts = map[ReasonNumber]reasonText{
 		CauseRule, nil, "cannot delete %v or give it a CNAME record in view %v: it has default records; use another name",
 	},
 	ReasonViewUpdateTypes: {CauseRule, nil, "cannot delete %v in view %v: it has records of a type that no access rule allows"},
+	ReasonViewUpdateCut:   {CauseRule, nil, "cannot update %v in view %v: its %v record would hide default records; use another name"},
 }
