@@ -179,18 +179,31 @@ func parseZoneData(z *plan.Zone, path string, text []byte, lenient bool) (*zoneD
 	return c, err
 }
 
-// keepNameServers reduces c to the SOA and NS records of its apex, and those addresses of the name
-// servers that all versions share.
+// keepNameServers reduces c to the SOA and NS records of its apex, and the delegations whose DS records all
+// versions share, since a view cannot have these. It also keeps the shared addresses of their name servers.
 func (c *zoneData) keepNameServers(apex record.Name, versions []*zoneData) {
-	servers := c.rrset(apex, record.TypeNS)
-	isRemoved := func(owner record.Name, t record.Type) bool {
-		if t == record.TypeSOA || (t == record.TypeNS && owner == apex) {
-			return false
-		}
-
+	isShared := func(owner record.Name, t record.Type) bool {
 		set := c.rrset(owner, t)
 		differs := func(other *zoneData) bool { return !set.SameData(other.rrset(owner, t)) }
-		return !t.Address() || !record.HasRData(record.TypeNS, servers.Data, []byte(owner)) || slices.ContainsFunc(versions, differs)
+		return len(set.Data) > 0 && !slices.ContainsFunc(versions, differs)
+	}
+
+	isCut := map[record.Name]bool{}
+	isServer := map[record.Name]bool{}
+	for owner := range c.names {
+		if owner == apex || isShared(owner, record.TypeDS) {
+			isCut[owner] = true
+			for _, server := range c.rrset(owner, record.TypeNS).Data {
+				isServer[record.Name(server).Lower()] = true
+			}
+		}
+	}
+
+	isRemoved := func(owner record.Name, t record.Type) bool {
+		if t == record.TypeSOA || t == record.TypeNS || t == record.TypeDS {
+			return !isCut[owner]
+		}
+		return !t.Address() || !isServer[owner] || !isShared(owner, t)
 	}
 
 	c.records = slices.DeleteFunc(c.records, func(rr zonefile.RR) bool { return isRemoved(rr.Owner.Lower(), rr.Type) })
@@ -268,7 +281,7 @@ func (t *Importer) reportViews(task *task) {
 				"in a signed zone, a name must have the same types in all views: clients of view %s get the default records for %s",
 				d.view, operator.Count(d.typesDiffer, "name"))
 		case d.unsupported > 0:
-			t.Plan.NotImported(at, "", "some types, such as DS, cannot differ by view: clients of view %s get the default records", d.view)
+			t.Plan.NotImported(at, "", "the records in view %s of types that cannot differ by view, such as DS", d.view)
 		}
 		if d.losesSignatures {
 			t.Plan.NotImported(at, "`--view NAME` into a separate cluster", "the signatures of zone %s in view %s", task.zone.Apex, d.view)

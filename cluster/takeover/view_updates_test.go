@@ -2,6 +2,7 @@ package takeover
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -77,6 +78,21 @@ func TestDefaultRecordsOfMergedZones(t *testing.T) {
 		assert.Contains(t, text, "nas.z.test.@office\t")
 		assert.Contains(t, text, "ns1.z.test.\t60")
 		assert.NotContains(t, text, "nas.z.test.\t")
+	})
+
+	t.Run("a private zone keeps the DS records that all views have", func(t *testing.T) {
+		ds := " DS 1 13 2 " + strings.Repeat("00", 32) + "\n"
+		shared := "sub NS ns.sub\nns.sub A 10.1.0.1\nsub" + ds
+		z := version(shared + "lab NS ns1\nlab" + ds)
+		z.Private = true
+		z.InViews = []plan.InView{{View: "office", Zone: version(shared + "lab NS ns1\nlab" + ds)}, {View: "guest", Zone: version(shared)}}
+
+		text := merged(z)
+
+		assert.Contains(t, text, "\nsub.z.test.\t60\tIN\tDS")
+		assert.Contains(t, text, "\nsub.z.test.\t60\tIN\tNS")
+		assert.Contains(t, text, "\nns.sub.z.test.\t60\tIN\tA")
+		assert.NotContains(t, text, "lab.z.test.\t")
 	})
 
 	t.Run("an update cannot uncover them", func(t *testing.T) {
