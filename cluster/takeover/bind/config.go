@@ -63,6 +63,7 @@ type reader struct {
 	policies     map[string][]statement // dnssec-policy statements
 	templates    map[string]*statement  // zone templates
 	peers        []peer                 // server statements with a key
+	peerSources  string                 // the transferSources of all server statements
 	rules        map[any]cachedRules    // by a ruleKey, or the text of an operation and a list
 	catalogZones map[record.Name]statement
 	refusedKeys  map[record.Name]bool // keys that grant no access, in lower case
@@ -274,6 +275,7 @@ func (r *reader) define(s *statement) bool {
 		for _, option := range s.block() {
 			r.reportSource(option.at, option.name(), "server")
 		}
+		r.peerSources += transferSources(newScope(s.block(), nil))
 		if keys := newScope(s.block(), nil).find("keys"); keys != nil {
 			key := keys.text(1)
 			if b := keys.block(); len(b) > 0 {

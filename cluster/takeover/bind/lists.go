@@ -265,9 +265,10 @@ func (r *reader) nestedList(block []statement, depth int) plan.Match {
 
 // remote is a primary or a NOTIFY target.
 type remote struct {
-	addr string // with @PORT unless it is the default
-	key  string
-	tls  string // the name of a tls statement
+	addr   string // with @PORT unless it is the default
+	key    string
+	tls    string // the name of a tls statement
+	source string // the source addresses in the lists that contain it
 }
 
 // String formats m for `eider zone set`.
@@ -286,20 +287,25 @@ func (r *reader) remotes(s *statement, depth int) (out []remote) {
 	if depth > maxLists || r.budget < 0 {
 		return nil
 	}
-	for _, name := range [...]string{"source", "source-v6"} {
-		if _, err := netip.ParseAddr(argumentOf(s.words, name)); err == nil {
-			r.reportSource(s.at, name, s.name())
-		}
-	}
 	port := argumentOf(s.words, "port")
 	if !s.hasBlock() { // primaries NAME;
-		return r.expandRemote(s.at, s.words[1:], port, depth)
+		out = r.expandRemote(s.at, s.words[1:], port, depth)
 	}
 	for i := range s.block() {
 		b := &s.block()[i]
 		out = append(out, r.expandRemote(b.at, b.words, port, depth)...)
 	}
-	return slices.Compact(out)
+	out = slices.Compact(out)
+
+	for _, name := range [...]string{"source", "source-v6"} {
+		if addr, err := netip.ParseAddr(argumentOf(s.words, name)); err == nil {
+			r.reportSource(s.at, name, s.name())
+			for i := range out {
+				out[i].source += addr.String() + " "
+			}
+		}
+	}
+	return out
 }
 
 // expandRemote expands one element: ADDRESS or NAME, followed by port, key and tls.

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -267,4 +268,57 @@ func TestKeyTransfersItsViewBehindAViewByDestination(t *testing.T) {
 		view public { zone "z.test" { type primary; file "z"; }; };`
 
 	assert.Regexp(t, `--key k\. .*--view signed`, planText(t, conf, plan.Options{}))
+}
+
+func TestSecondaryZoneThatViewsSelectBySourceIsSkipped(t *testing.T) {
+	const conf = `primaries inner source 10.0.0.1 { 192.0.2.1; }; primaries outer { 192.0.2.1; };
+		options { transfer-source 192.0.2.53; };
+		view office { match-clients { 10/8; }; %s zone "z.test" { type secondary; primaries { %s; }; %s }; };
+		view public { zone "z.test" { type secondary; primaries { outer; }; }; };`
+	tests := []struct {
+		name, inView, primaries, inZone string
+		ignore                          []string
+		isSkipped                       bool
+	}{
+		{name: "an inherited source", primaries: "outer"},
+		{name: "an equal source", primaries: "outer", inZone: "transfer-source 192.0.2.53;"},
+		{name: "another primary", primaries: "10.0.0.2", inZone: "transfer-source 10.0.0.1;"},
+		{name: "an ignored source", primaries: "inner", ignore: []string{"transfer-source"}},
+		{name: "in the zone", primaries: "outer", inZone: "transfer-source 10.0.0.1;", isSkipped: true},
+		{name: "in the view", primaries: "outer", inView: "transfer-source 10.0.0.1;", isSkipped: true},
+		{name: "for IPv6", primaries: "outer", inView: "transfer-source-v6 fd00::1;", isSkipped: true},
+		{name: "for a server", primaries: "outer", inView: "server 192.0.2.1 { transfer-source 10.0.0.1; };", isSkipped: true},
+		{name: "in the list of primaries", primaries: "inner", isSkipped: true},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			text := planText(t, fmt.Sprintf(conf, tt.inView, tt.primaries, tt.inZone), plan.Options{Ignore: tt.ignore})
+
+			assert.Equal(t, tt.isSkipped, strings.Contains(text, "from different source addresses"), text)
+			assert.Equal(t, !tt.isSkipped, strings.Contains(text, "primaries=192.0.2.1"), text)
+		})
+	}
+}
+
+func TestOtherViewsInheritOnlyUpdatesOfTXTRecords(t *testing.T) {
+	const conf = keys + `
+		view guest { match-clients { 10/8; }; zone "z.test" { type master; file "%s"; }; };
+		view office { zone "z.test" { type master; file "z"; %s }; };`
+	tests := []struct {
+		name, guestFile, rule string
+		isKept                bool
+	}{
+		{name: "all types", guestFile: "guest", rule: "allow-update { key a; };"},
+		{name: "addresses", guestFile: "guest", rule: "update-policy { grant a zonesub A TXT; };"},
+		{name: "a challenge", guestFile: "guest", rule: "update-policy { grant a name _acme-challenge.z.test. TXT; };", isKept: true},
+		{name: "one version", guestFile: "z", rule: "allow-update { key a; };", isKept: true},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			text := planText(t, fmt.Sprintf(conf, tt.guestFile, tt.rule), plan.Options{})
+
+			assert.Equal(t, tt.isKept, regexp.MustCompile(`(?m)^  --key a\. .*--allow update`).MatchString(text), text)
+			assert.Equal(t, !tt.isKept, strings.Contains(text, "since other views would see them"), text)
+		})
+	}
 }

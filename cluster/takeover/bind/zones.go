@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"os/exec"
 	"slices"
@@ -291,9 +292,17 @@ func (r *reader) setPrimaries(z *plan.Zone, in *scope) bool {
 		r.plan.SkipZone(z.At, z.Apex.String(), "", "secondary zone without primaries")
 		return false
 	}
-	if !r.plan.SetPrimaries(z, r.formatPrimaries(s.at, r.remotes(s, 0))) {
+	primaries := r.remotes(s, 0)
+	if !r.plan.SetPrimaries(z, r.formatPrimaries(s.at, primaries)) {
 		return false
 	}
+	if !slices.Contains(r.Ignore, "transfer-source") {
+		z.TransferSources = transferSources(in) + r.peerSources
+		for _, m := range primaries {
+			z.TransferSources += m.source
+		}
+	}
+
 	c, ok := r.catalogZones[z.Apex.Lower()]
 	if ok && (len(r.queryRules(in.parent, r.zoneClients(z.Apex, in, queryOptions))) > 0 || r.closed&access.Query != 0) {
 		r.plan.RestrictedMembers(z.At, z.Apex)
@@ -312,6 +321,16 @@ func (r *reader) setPrimaries(z *plan.Zone, in *scope) bool {
 		}
 	}
 	return true
+}
+
+// transferSources returns the source addresses of transfers in a scope, each followed by a space.
+func transferSources(in *scope) (text string) {
+	for _, name := range []string{"transfer-source", "transfer-source-v6"} {
+		if addr, err := netip.ParseAddr(in.value(name)); err == nil {
+			text += addr.String() + " "
+		}
+	}
+	return text
 }
 
 // hasSecondaries reports whether the zones of a scope may be transferred, or have NOTIFY targets.

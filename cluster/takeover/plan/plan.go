@@ -130,6 +130,9 @@ type Zone struct {
 	// Private means that no view of the zone serves the Internet. InViews then has all versions, and
 	// an unsigned zone has only the default records that it needs to exist.
 	Private bool
+	// TransferSources describes the source addresses from which the old server transfers a secondary zone.
+	// It only serves to compare the versions of views.
+	TransferSources string
 	// LostClients are the addresses that may get a version from the old server that is not imported. It is
 	// nil if there is no such version.
 	LostClients *netipx.IPSet

@@ -297,7 +297,7 @@ func (m *merger) mergeZones() error {
 	}
 
 	for _, apex := range names {
-		if m.skipIfSigningIsLost(all[apex]) {
+		if m.skipIfSigningIsLost(all[apex]) || m.skipIfSourceSelectsVersion(all[apex]) {
 			continue
 		}
 		if err := m.p.Add(m.mergeZone(all[apex])); err != nil {
@@ -320,6 +320,25 @@ func (m *merger) skipIfSigningIsLost(list []viewZone) bool {
 	m.p.SkipZone(signed.At, signed.Apex.String(),
 		"repeat the import with --unsigned, if no client validates it; or `--view "+suggest.Word(name)+"` into a separate cluster",
 		"it is signed in view %q, but not in view %q, so all clients would get it unsigned", name, m.views[list[0].view].Name)
+	return true
+}
+
+// skipIfSourceSelectsVersion skips a secondary zone whose versions differ only in the source of their
+// transfers, and reports whether it did. The cluster has other addresses, so it may get any version.
+func (m *merger) skipIfSourceSelectsVersion(list []viewZone) bool {
+	first := list[0]
+	at := slices.IndexFunc(list, func(z viewZone) bool {
+		return sameContent(first.Zone, z.Zone) && z.TransferSources != first.TransferSources
+	})
+	if at < 0 {
+		return false
+	}
+
+	m.p.SkipZone(first.At, first.Apex.String(),
+		"repeat the import with `--ignore transfer-source`, if both views may see the version that the primaries send to the nodes; "+
+			"or `--view NAME` into separate clusters",
+		"views %q and %q transfer it from different source addresses, so the clients of one may get the records of the other",
+		m.views[first.view].Name, m.views[list[at].view].Name)
 	return true
 }
 
@@ -419,15 +438,19 @@ func (m *merger) checkUpdates(z *Zone, first viewZone) {
 	changesDefaults := func(r access.Rule) bool { return r.Allow == access.Update && r.View == "" }
 	m.p.CloseUpdates(z, func(r access.Rule) bool { return r.UpdatesView() && r.UsesKerberos() }, "a separate zone for these machines",
 		"updates with Kerberos are refused, since they cannot change the records of a view")
-	if !m.isPublic(first) {
-		m.p.CloseUpdates(z, changesDefaults, HintUpdates+", if all views may see these records",
-			fmt.Sprintf("updates in view %q are refused, since other views would see them, and it restricts queries", firstName))
+
+	// Certificates depend on rules for TXT records, and their challenges are no secret.
+	revealsHosts := func(r access.Rule) bool {
+		isPublicText := m.isPublic(first) && slices.Equal(r.Types, []record.Type{record.TypeTXT})
+		return changesDefaults(r) && !isPublicText
 	}
+	m.p.CloseUpdates(z, revealsHosts, HintUpdates+", if all views may see these records",
+		fmt.Sprintf("updates in view %q are refused, since other views would see them", firstName))
 
 	if slices.ContainsFunc(z.Rules, changesDefaults) {
 		m.p.ZoneRemark(z, access.Update, Remark{
 			Code: "updates_inherited",
-			What: fmt.Sprintf("updates in view %q change the default records, which the other views inherit", firstName),
+			What: fmt.Sprintf("updates in view %q change the default TXT records, which the other views inherit", firstName),
 		})
 	}
 
