@@ -1,4 +1,4 @@
-// Package servers detects which nameserver a configuration belongs to and calls its reader.
+// Package servers detects which name server a configuration belongs to and calls its reader.
 package servers
 
 import (
@@ -17,7 +17,7 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
-// server is a supported nameserver.
+// server is a supported name server.
 type server struct {
 	name  string
 	files []string // base names of its configuration file
@@ -108,7 +108,7 @@ func findAndRead(path, from string, o plan.Options) (*plan.Plan, error) {
 	}
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		return nil,
-			fmt.Errorf("%s is a directory; specify the configuration file of a nameserver, or load zone files with `%s`",
+			fmt.Errorf("%s is a directory; specify the configuration file of a name server, or load zone files with `%s`",
 				path, suggest.Command("eider zone load %v", path))
 	}
 	return nil, fmt.Errorf("%s: cannot detect the server from the file name; use --from %s (in a promotion: --old-software)",

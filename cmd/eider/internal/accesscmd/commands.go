@@ -111,8 +111,7 @@ func ACL() *cli.Command {
 				"--name is NAME, subtree:NAME, wildcard:*.NAME (all names below NAME), self (the name of the key) or any.\n"+
 				"For Kerberos, self means the name of a machine, and the PTR records that point to it.\n"+
 				"--owner is another spelling of --name, which `eider acl list` prints.\n"+
-				"If a rule lists types, it does not allow removing all types of a name at once, "+
-				"except to a principal if no others exist.\n"+
+				"With --type, a client may delete a whole name only if its rules cover the types of all records at that name.\n"+
 				"With --own, the key, token or user owns the records that it adds. "+
 				"It cannot change other records or use names that have them,\n"+
 				"and its zone transfers and API responses contain only its own records. "+

@@ -23,7 +23,7 @@ import (
 )
 
 func Compare() *cli.Command {
-	return command.Local(command.Reads, "compare", "compare the responses of two nameservers", "@OLD[:PORT] @NEW[:PORT] [FILE...]",
+	return command.Local(command.Reads, "compare", "compare the responses of two name servers", "@OLD[:PORT] @NEW[:PORT] [FILE...]",
 		command.Help("FILE contains queries: a capture (pcap, pcapng), dnstap, the output of `eider tail`, "+
 			"BIND's query log, or lines with a name and type as for dnsperf. Use - for standard input.\n"+
 			"Without FILE it generates queries from the content of zones: existing names and types, "+
@@ -41,7 +41,7 @@ func Compare() *cli.Command {
 				Usage: "generate queries from `FILE`: a zone file, ZONE=FILE, or a directory of zone files; repeatable",
 			},
 			&cli.StringSliceFlag{Name: "transfer", Usage: "generate queries from `ZONE`, transferred from OLD; repeatable"},
-			option.StringFlag("dnstap", "receive queries from a nameserver that sends dnstap to the unix socket `PATH`, which is created"),
+			option.StringFlag("dnstap", "receive queries from a name server that sends dnstap to the unix socket `PATH`, which is created"),
 			option.StringFlag("from", "source `ADDR` of the queries, to test views"),
 			&cli.IntFlag{
 				Name: "rate", Value: crosscheck.DefaultRate,
@@ -96,7 +96,7 @@ func compareOptions(c *cli.Context) (o compare.Options, err error) {
 		_, statErr := os.Stat(text)
 		isFile := !marked && statErr == nil
 		if text == "" || strings.ContainsAny(text, "/ ") || isFile {
-			return o, cmdline.Errorf(c, "invalid nameserver %q; expected @HOST or @HOST:PORT twice, then files", c.Args().Get(i))
+			return o, cmdline.Errorf(c, "invalid name server %q; expected @HOST or @HOST:PORT twice, then files", c.Args().Get(i))
 		}
 		*to = cmdline.ServerAddress(text)
 	}
@@ -109,7 +109,7 @@ func compareOptions(c *cli.Context) (o compare.Options, err error) {
 
 	switch {
 	case o.Old == o.New:
-		return o, cmdline.Errorf(c, "both nameservers are %s", o.Old)
+		return o, cmdline.Errorf(c, "both name servers are %s", o.Old)
 	case o.Rate < 0:
 		return o, cmdline.Errorf(c, "--rate: %d is negative; 0 means no limit", o.Rate)
 	case o.Timeout <= 0:

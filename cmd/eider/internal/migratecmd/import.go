@@ -36,7 +36,7 @@ import (
 )
 
 func Import() *cli.Command {
-	return command.Local(command.Changes, "import", "import zones, keys and access rules of another nameserver", "CONFIG",
+	return command.Local(command.Changes, "import", "import zones, keys and access rules of another name server", "CONFIG",
 		command.Help("CONFIG is named.conf (BIND), nsd.conf, knot.conf, pdns.conf (PowerDNS), "+
 			"the SQLite database of PowerDNS or the address of its HTTP API.\n"+
 			"The command reads CONFIG and its zones, shows the planned changes, "+
@@ -77,7 +77,7 @@ func Import() *cli.Command {
 }
 
 func importServer(c *cli.Context) error {
-	if err := cmdline.CheckArgs(c, 1, 1, "CONFIG, the configuration file of a nameserver"); err != nil {
+	if err := cmdline.CheckArgs(c, 1, 1, "CONFIG, the configuration file of a name server"); err != nil {
 		return err
 	}
 	if err := checkImportCompare(c); err != nil {
@@ -132,7 +132,7 @@ func explainZoneFile(path string, err error) error {
 	if zoneload.OriginFromFileName(path) == "" {
 		load = suggest.Command("eider zone load ZONE %v", path)
 	}
-	return fmt.Errorf("%s is a zone file, not the configuration of a nameserver; to create or replace its zone, run `%s`", path, load)
+	return fmt.Errorf("%s is a zone file, not the configuration of a name server; to create or replace its zone, run `%s`", path, load)
 }
 
 // readOldConfig reads the configuration of the old server, with the flags that import and promote share.
