@@ -1,13 +1,11 @@
 package zoneload
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/eider-dns/eider/store/apply"
 	"github.com/eider-dns/eider/store/storetest"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -48,10 +46,7 @@ func TestFileThatSteadyAdditionsKeepOutIsReported(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			it := newImportTest(t)
 			it.add("new.big.test. 60 A 192.0.2.1")
-			overflowHistory := func() {
-				it.add(slices.Repeat([]string{"a.big.test. 1 A 192.0.2.1", "a.big.test. 2 A 192.0.2.1"}, apply.MaxZoneDiffs)...)
-			}
-			it.proposer = &editingProposer{Proposer: it.cluster, edit: overflowHistory}
+			it.proposer = &editingProposer{Proposer: it.cluster, edit: it.overflowHistory}
 
 			result := it.start("big.test=", file)
 

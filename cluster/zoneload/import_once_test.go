@@ -13,7 +13,6 @@ import (
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
-	"github.com/eider-dns/eider/store/apply"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 	"github.com/eider-dns/eider/zonefile"
@@ -77,6 +76,14 @@ func (it *importTest) start(prefix, text string) (result Loaded) {
 		it.Fatal(err)
 	}
 	return result
+}
+
+// overflowHistory limits the journal, and makes more additions than it holds.
+func (it *importTest) overflowHistory() {
+	const count = 10
+	it.add("a.big.test. 2 A 192.0.2.1")
+	it.apply(record.SetZoneSettingOp(importedApex, record.ZoneJournal, record.JournalBounds{Count: count}.Append(nil)))
+	it.add(slices.Repeat([]string{"a.big.test. 1 A 192.0.2.1", "a.big.test. 2 A 192.0.2.1"}, count)...)
 }
 
 // records returns the records of all zones, without their serials.
@@ -175,9 +182,7 @@ func TestSkippedFileChangesNothingAndWarns(t *testing.T) {
 		{"a zone of zone create", func(it *importTest) {
 			it.apply(record.CreateZoneOp(importedApex, zoneconfig.DefaultTTL, invented))
 		}, file, "created without the file"},
-		{"an incomplete history", func(it *importTest) {
-			it.add(slices.Repeat([]string{"a.big.test. 1 A 192.0.2.1", "a.big.test. 2 A 192.0.2.1"}, apply.MaxZoneDiffs)...)
-		}, file, "created without the file"},
+		{"an incomplete history", (*importTest).overflowHistory, file, "created without the file"},
 		{"a conflict", func(it *importTest) { it.add("www.big.test. 3600 CNAME other.test.") }, file, "CNAME"},
 		{"a typed SOA", func(it *importTest) { it.add("big.test. 3600 SOA a.test. b.test. 5 1 1 1 1") }, file, "typed SOA"},
 		{"a zone that has got the file by other means", func(it *importTest) {

@@ -68,8 +68,8 @@ func (j *journals) write(zone, author string, count int) {
 	for range count {
 		j.writes++
 		address := binary.BigEndian.AppendUint32(nil, uint32(j.writes))
-		j.change(author, record.Op{Kind: record.OpReplaceRRset, Owner: name("small." + zone), Type: record.TypeA, TTL: 60,
-			Data: [][]byte{address}})
+		op := record.Op{Kind: record.OpReplaceRRset, Owner: name("small." + zone), Type: record.TypeA, TTL: 60, Data: [][]byte{address}}
+		j.change(author, op)
 	}
 }
 
@@ -79,8 +79,8 @@ func (j *journals) writeLarge(zone, author string, size int) {
 	for range size/largeDiff + 2 { // the first one may replace nothing
 		j.writes++
 		data := binary.BigEndian.AppendUint32(make([]byte, largeDiff/2), uint32(j.writes))
-		j.change(author, record.Op{Kind: record.OpReplaceRRset, Owner: name("large." + zone), Type: privateType, TTL: 60,
-			Data: [][]byte{data}})
+		op := record.Op{Kind: record.OpReplaceRRset, Owner: name("large." + zone), Type: privateType, TTL: 60, Data: [][]byte{data}}
+		j.change(author, op)
 	}
 }
 
