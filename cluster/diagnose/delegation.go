@@ -168,7 +168,7 @@ func hasAddress(view operator.Reader, zone record.Zone, name record.Name) bool {
 	for len(encloser) > len(zone.Apex) && !hasDataBelow(view, zone, encloser) {
 		encloser = encloser.Parent()
 	}
-	return encloser != name && has("\x01*"+encloser)
+	return encloser != name && has(wildcardLabel+encloser)
 }
 
 // hasDataBelow reports whether a zone has records at or below a name.

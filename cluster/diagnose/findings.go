@@ -55,6 +55,7 @@ const (
 
 	asNote    // never among the warnings of a response, but in the note of its result
 	asWarning // only for callers that collect warnings, and only caused by ops on whole zones
+	inLoads   // a load of an existing zone triggers it for each RRset, like the checks ofRecords
 	inParent  // a change of a zone causes it in the parent zone; the focus is the changed zone
 
 	ofRecords    // the check judges an addition, and runs for each op that triggers it
@@ -137,6 +138,7 @@ var checks = []check{
 	{"pool_ttl", "", asNote, findSlowPools, ofKind(record.OpLoadCommit)},
 	{"pool_ttl", "", asNote, findSlowPoolsInViews, writesViews},
 	{"view_hides_cname", "", asNote, findCNAMEsHiddenInViews, changesCNAMEOrViews},
+	{"wildcard_hidden", "", asNote | inLoads, findHiddenWildcard, addsBelowWildcard},
 }
 
 // examination is the input and the output of checks, for one zone.

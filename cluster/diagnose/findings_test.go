@@ -389,6 +389,36 @@ var viewCases = []findingCase{
 	}},
 }
 
+// belowWildcard adds records to z.test after it has got a wildcard.
+func belowWildcard(wildcard string, lines ...string) func(site) []record.Op {
+	return func(s site) []record.Op {
+		s.Must(s.add("*.z.test. 60 " + wildcard)...)
+		return s.add(lines...)
+	}
+}
+
+const wildcardA, lostWildcard = "A 192.0.2.50", "blog.z.test. no longer gets the addresses of the wildcard *.z.test."
+
+var wildcardCases = []findingCase{
+	{"wildcard_hidden", lostWildcard, "change", belowWildcard(wildcardA, "blog.z.test. 60 TXT verification")},
+	{"wildcard_hidden", lostWildcard, "change", belowWildcard("CNAME cdn.example.net.", "blog.z.test. 60 MX 10 mail.z.test.")},
+	{"wildcard_hidden", lostWildcard, "change", belowWildcard(wildcardA, "_acme-challenge.blog.z.test. 60 TXT x")},
+	{"wildcard_hidden", lostWildcard, "change", belowWildcard(wildcardA, "*.blog.z.test. 60 A 192.0.2.51")},
+	{"wildcard_hidden", lostWildcard, "change", func(s site) []record.Op {
+		s.Must(s.add("*.z.test. 60 " + wildcardA)...)
+		return s.upload("z.test. 60 SOA ns. h. 9 60 60 600 60", "z.test. 60 NS ns.example.net.", "*.z.test. 60 "+wildcardA,
+			"blog.z.test. 60 TXT verification")
+	}},
+
+	// The name has addresses of its own, had none before, or is no host name.
+	{"wildcard_hidden", "", "", belowWildcard(wildcardA, "blog.z.test. 60 TXT x", "blog.z.test. 60 A 192.0.2.51")},
+	{"wildcard_hidden", "", "", belowWildcard(wildcardA, "mail.z.test. 60 TXT x")},
+	{"wildcard_hidden", "", "", belowWildcard(wildcardA, "eu.z.test. 60 TXT x", "new.eu.z.test. 60 TXT x")},
+	{"wildcard_hidden", "", "", belowWildcard("TXT x", "blog.z.test. 60 TXT x")},
+	{"wildcard_hidden", "", "", belowWildcard(wildcardA, "s1._domainkey.z.test. 60 TXT x")},
+	{"wildcard_hidden", "", "", belowWildcard(wildcardA, "lab.z.test. 60 NS ns.example.net.")},
+}
+
 var settingCases = []findingCase{
 	{"zone_moving", "still moving from the catalog cat.test.", "show", func(s site) []record.Op {
 		s.addCatalog()
@@ -596,6 +626,7 @@ func TestEachCheckReportsItsFinding(t *testing.T) {
 	hasReported := map[*check]bool{}
 	for _, cases := range [][]findingCase{
 		delegationCases, childZoneCases, hiddenRecordCases, signatureCases, wholeZoneCases, viewCases, settingCases, recordCases,
+		wildcardCases,
 	} {
 		for _, tt := range cases {
 			t.Run(tt.code+" "+tt.text, func(t *testing.T) {

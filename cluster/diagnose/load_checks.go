@@ -34,8 +34,8 @@ func findSlowPools(e *examination) {
 	}
 }
 
-// watchLoadedRecords runs the checks ofRecords for a load of an existing zone, as if its commit had an
-// op for each RRset. change and commit are the indexes of that op, which must be located.
+// watchLoadedRecords runs the checks ofRecords and inLoads for a load of an existing zone, as if its commit
+// had an op for each RRset. change and commit are the indexes of that op, which must be located.
 func (w *Watch) watchLoadedRecords(change, commit int) {
 	e := &w.e
 	load := &e.change.Ops[commit]
@@ -57,7 +57,7 @@ func (w *Watch) watchLoadedRecords(change, commit int) {
 		e.locate(&op)
 		e.additions = additionCounts{} // the op has the whole RRset
 		for k := range checks {
-			if checks[k].places&ofRecords == 0 {
+			if checks[k].places&(ofRecords|inLoads) == 0 {
 				continue
 			}
 			focus, ok := checks[k].trigger(e, &op)
@@ -70,7 +70,7 @@ func (w *Watch) watchLoadedRecords(change, commit int) {
 			p := probe{change: change, op: commit, source: &source}
 			p.target, _ = e.targetOf(&checks[k], p.source, focus) // the zone exists
 			e.examineFirst(&p)
-			if len(p.added.records) > 0 {
+			if len(p.added.records) > 0 || checks[k].places&inLoads != 0 {
 				w.probes = append(w.probes, p)
 			}
 		}

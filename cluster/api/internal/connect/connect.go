@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -260,7 +261,8 @@ func (a *attempt) warnClosedZone(view operator.Reader) {
 // warnWildcards reports the names that a challenge turns into empty non-terminals, which no wildcard matches.
 func (a *attempt) warnWildcards(view operator.Reader) {
 	for _, name := range a.names {
-		if a.Purpose == forCertificates && isFromWildcard(view, name) {
+		zone, ok := view.ZoneOf(name)
+		if ok && a.Purpose == forCertificates && diagnose.MatchingWildcard(view, zone, name) != "" {
 			a.warnings = append(a.warnings, fmt.Sprintf(
 				"%v exists only through a wildcard, and does not resolve during each ACME challenge; give it records of its own", name))
 		}

@@ -73,27 +73,6 @@ func checkAddresses(view operator.Reader, zone record.Zone, rule *access.Rule) e
 	return nil
 }
 
-// isFromWildcard reports whether a wildcard answers for a name (RFC 4592 section 3.3.1).
-func isFromWildcard(view operator.Reader, name record.Name) bool {
-	zone, ok := view.ZoneOf(name)
-
-	// In canonical order, a name comes right before those below it. If the first RRset from n on is at or
-	// below n, then n exists, at least as an empty non-terminal.
-	exists := func(n record.Name) bool {
-		for set := range view.RRsets(zone.ID, n) {
-			return set.Owner.In(n)
-		}
-		return false
-	}
-
-	for ; ok && len(name) > len(zone.Apex) && !exists(name); name = name.Parent() {
-		if exists("\x01*" + name.Parent()) { // the label "*" in wire format
-			return true
-		}
-	}
-	return false
-}
-
 // checkWritable returns an error if the records of a rule would be refused or not served.
 func checkWritable(view operator.Reader, zone record.Zone, rule *access.Rule) error {
 	if view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil {

@@ -228,9 +228,6 @@ func (p soaPrimary) setAddresses(ctx context.Context, c *cli.Context, node *clie
 			output.Notice(c, "removed the address %s of %s", addr, p.name)
 		}
 	}
-	if len(existing) == 0 {
-		p.noteWildcard(c, read)
-	}
 	return err
 }
 
@@ -339,16 +336,4 @@ func (p soaPrimary) checkName(ctx context.Context, node *client.Client, read rrs
 		}
 	}
 	return nil
-}
-
-// noteWildcard prints a notice if the name has taken the place of the addresses of a wildcard. It
-// ignores errors, since the change has succeeded.
-func (p soaPrimary) noteWildcard(c *cli.Context, read rrsetReader) {
-	for name := p.name; name.In(p.apex) && !name.Equal(p.apex); name = name.Parent() {
-		wildcard := "\x01*" + name.Parent()
-		if addresses, _ := read.addresses(wildcard); len(addresses) > 0 {
-			output.Notice(c, "the addresses of %s do not apply to %s, since it gets its own", wildcard, p.name)
-			return
-		}
-	}
 }

@@ -105,9 +105,6 @@ func (p soaPrimary) startFollowing(ctx context.Context, c *cli.Context, node *cl
 	}
 
 	p.explainFollowing(c, listeners, others)
-	if len(existing) == 0 {
-		p.noteWildcard(c, read)
-	}
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/clusterconfig"
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eider/node/internal/failover"
@@ -36,7 +37,7 @@ func addressesAt(v view.Reader, text string) (at addressRecords) {
 
 	hasType := func(t record.Type) bool { return len(draft.RRsetIn(v, at.Zone.ID, name, t).Data) > 0 }
 	hasOtherSource := slices.ContainsFunc([]record.Type{record.TypeCNAME, record.TypePool, record.TypeAlias, record.TypeView}, hasType)
-	at.isManaged = !at.HasOthers() && !hasOtherSource && matchingWildcard(v, at.Zone, name) == ""
+	at.isManaged = !at.HasOthers() && !hasOtherSource && diagnose.MatchingWildcard(v, at.Zone, name) == ""
 	return at
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cmd/eider/node/internal/failover"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -56,7 +57,7 @@ func checkChallenge(v view.Reader, isClosed func(record.Name) bool, challenge re
 			return fmt.Errorf("the view %s has records at %s that may hide the challenge; remove them, or use another name", in.View, name)
 		}
 	}
-	if wildcard := matchingWildcard(v, zone, challenge.Parent()); wildcard != "" {
+	if wildcard := diagnose.MatchingWildcard(v, zone, challenge.Parent()); wildcard != "" {
 		return fmt.Errorf("the name exists only through the wildcard %s, which the challenge record would hide; first run `%s`",
 			wildcard, suggest.Command("eider record add %v A ADDRESS", challenge.Parent()))
 	}
@@ -75,27 +76,6 @@ func withACLWarning(text string, acl config.QueryACL) string {
 
 func has(v view.Reader, zone record.Zone, name record.Name, t record.Type) bool {
 	return v.Get(zone.ID, name.Key(), t) != nil
-}
-
-// matchingWildcard returns the wildcard that answers for a name in any view (RFC 4592), or "".
-func matchingWildcard(v view.Reader, zone record.Zone, name record.Name) record.Name {
-	exists := func(name record.Name, inAnyView bool) bool {
-		for set := range v.RRsets(zone.ID, name) {
-			if !set.Owner.In(name) {
-				break
-			}
-			if inAnyView || set.Type != record.TypeView {
-				return true
-			}
-		}
-		return false
-	}
-	for at := name; at.In(zone.Apex) && !at.Equal(zone.Apex) && !exists(at, false); at = at.Parent() {
-		if wildcard := "\x01*" + at.Parent(); exists(wildcard, true) {
-			return wildcard
-		}
-	}
-	return ""
 }
 
 // checkCAA applies the closest CAA records (RFC 8659) in the zones of the cluster. Records elsewhere
