@@ -76,6 +76,7 @@ var (
 	codeUpgradeUnfinished  = declare("upgrade_unfinished", Notice)
 
 	codeDiskFull           = declare("disk_full", Critical)
+	codeDiskLow            = declare("disk_low", Warning)
 	codeDiskError          = declare("disk_error", Critical)
 	codeDiskSlow           = declare("disk_slow", Warning)
 	codeFileQuarantined    = declare("file_quarantined", Notice)

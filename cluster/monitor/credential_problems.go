@@ -139,7 +139,7 @@ func (l *problemList) addTokens(expiring []tokens.Token, now time.Time) {
 }
 
 // addOperatorCertificates adds each operator whose newest certificate, of those that any node has
-// seen, expires soon.
+// seen, expires soon or has expired. Both have one code, or alerts would announce that the problem has ended.
 func (l *problemList) addOperatorCertificates(st ClusterStatus, now time.Time) {
 	newest := map[string]time.Time{}
 	due := map[string]time.Time{}
@@ -153,15 +153,20 @@ func (l *problemList) addOperatorCertificates(st ClusterStatus, now time.Time) {
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(newest)) {
-		if left := newest[name].Sub(now); left > 0 && left <= credentialWarnBefore && now.After(due[name]) {
-			l.add(codeOperatorExpiring, Problem{
-				Subject: "operator " + name,
-				Cause: fmt.Sprintf("the certificate of operator %s expires %s; then commands that use it fail",
-					name, formatTime(newest[name])),
-				Next: fmt.Sprintf("in the directory with the CA key, run `%s`, and connect with it once",
-					suggest.Command("eider certificate operator %v --force", name)),
-			})
+		if newest[name].Sub(now) > credentialWarnBefore || !now.After(due[name]) {
+			continue
 		}
+
+		cause := "the certificate of operator %s expires %s; then commands that use it fail"
+		if now.After(newest[name]) {
+			cause = "the certificate of operator %s expired %s; commands that use it fail"
+		}
+		l.add(codeOperatorExpiring, Problem{
+			Subject: "operator " + name,
+			Cause:   fmt.Sprintf(cause, name, formatTime(newest[name])),
+			Next: fmt.Sprintf("in the directory with the CA key, run `%s`, and connect with it once; if the operator has left, run `%s`",
+				suggest.Command("eider certificate operator %v --force", name), suggest.Command("eider certificate revoke %v", name)),
+		})
 	}
 }
 

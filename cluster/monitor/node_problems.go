@@ -30,11 +30,17 @@ func (l *problemList) addDescriptors(n *NodeStatus) {
 
 // addDisk adds the problems of a node's disks.
 func (l *problemList) addDisk(n *NodeStatus) {
-	for _, d := range n.Conditions.FullDisks {
-		l.addAtNode(codeDiskFull, n, fmt.Sprintf("the disk of %s is full (%d KiB free)", d.Dir, d.Free>>10),
-			fmt.Sprintf("on its host, find large files with `sudo du -ax %s`, and free space without deleting the node's own files",
-				suggest.Word(d.Dir)))
+	nextFreeSpace := func(dir string) string {
+		return fmt.Sprintf("on its host, find large files with `sudo du -ax %s`, and free space without deleting the node's own files",
+			suggest.Word(dir))
 	}
+	for _, d := range n.Conditions.FullDisks {
+		l.addAtNode(codeDiskFull, n, fmt.Sprintf("the disk of %s is full (%d KiB free)", d.Dir, d.Free>>10), nextFreeSpace(d.Dir))
+	}
+	for _, d := range n.Conditions.LowDisks {
+		l.addAtNode(codeDiskLow, n, fmt.Sprintf("the disk of %s is almost full (%d MiB free)", d.Dir, d.Free>>20), nextFreeSpace(d.Dir))
+	}
+
 	for _, diskError := range n.Troubles {
 		l.addAtNode(codeDiskError, n, diskError, "on its host, check `df -h` and `sudo dmesg`; the node continues once writes succeed")
 	}

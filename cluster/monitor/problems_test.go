@@ -317,10 +317,22 @@ func TestProblemsNameTheCause(t *testing.T) {
 			rule: "the newest certificate of an operator counts",
 			change: func(a, b, _ *NodeStatus) {
 				a.Conditions.Operators = map[string]time.Time{"renewed": testTime.Add(day), "due": testTime.Add(day)}
-				b.Conditions.Operators = map[string]time.Time{"renewed": testTime.Add(90 * day), "gone": testTime.Add(-day)}
+				b.Conditions.Operators = map[string]time.Time{"renewed": testTime.Add(90 * day)}
 			},
 			codes: "operator_certificate_expiring",
 			text:  "operator due",
+		},
+		{
+			rule:   "the warning about an operator outlasts the certificate",
+			change: func(a, _, _ *NodeStatus) { a.Conditions.Operators = map[string]time.Time{"gone": testTime.Add(-day)} },
+			codes:  "operator_certificate_expiring",
+			text:   "operator gone expired",
+		},
+		{
+			rule:   "a disk is reported before it is full",
+			change: func(a, _, _ *NodeStatus) { a.Conditions.LowDisks = []FullDisk{{Dir: "/data", Free: 900 << 20}} },
+			codes:  "disk_low",
+			text:   "/data is almost full (900 MiB free)",
 		},
 		{
 			rule:   "one node that trusts an old CA is reported",

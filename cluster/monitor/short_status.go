@@ -256,15 +256,27 @@ func shortenConflicts(n *NodeStatus) {
 	n.ConflictCounts = counts
 }
 
-// omittedCauses has the causes of the entries that count omitted problems, unless the default fits.
-var omittedCauses = map[code]string{
-	codePoolDown:           "%d more pools have no healthy address",
-	codeAliasUnresolved:    "%d more ALIAS targets cannot be resolved",
-	codeTransferFailed:     "transfers of %d more secondary zones failed",
-	codeSecondaryBehind:    "%d more secondaries are behind",
-	codeSecondaryBroken:    "%d more secondaries are incomplete",
-	codeSecondaryUnaudited: "%d more secondaries have never answered a query for a serial",
-	codeRuleUnmatchable:    "%d more rules cannot match",
+// omittedCause is the cause of an entry that counts omitted problems, without the number.
+type omittedCause struct{ one, many string }
+
+// omittedCauses has the causes for the codes that do not concern zones or names.
+var omittedCauses = map[code]omittedCause{
+	codePoolDown:           {"pool has no healthy address", "pools have no healthy address"},
+	codeAliasUnresolved:    {"ALIAS target cannot be resolved", "ALIAS targets cannot be resolved"},
+	codeTransferFailed:     {"secondary zone cannot be transferred", "secondary zones cannot be transferred"},
+	codeSecondaryBehind:    {"secondary is behind", "secondaries are behind"},
+	codeSecondaryBroken:    {"secondary is incomplete", "secondaries are incomplete"},
+	codeSecondaryUnaudited: {"secondary has never answered a query for a serial", "secondaries have never answered a query for a serial"},
+	codeRuleUnmatchable:    {"rule cannot match", "rules cannot match"},
+}
+
+// describeOmitted returns the cause of the entry for count omitted problems.
+func describeOmitted(c code, count int) string {
+	cause := cmp.Or(omittedCauses[c], omittedCause{"zone or name has the same problem", "zones or names have the same problem"})
+	if count == 1 {
+		return "1 more " + cause.one
+	}
+	return fmt.Sprintf("%d more %s", count, cause.many)
 }
 
 // addOmitted adds an entry for each count of countOmitted, after the last problem with its code.
@@ -273,7 +285,7 @@ func (l *problemList) addOmitted(omitted map[string]int) {
 		c := codeNamed(name)
 		p := Problem{
 			Omitted: omitted[name],
-			Cause:   fmt.Sprintf(cmp.Or(omittedCauses[c], "%d more zones or names have the problem "+name), omitted[name]),
+			Cause:   describeOmitted(c, omitted[name]),
 			Next:    fmt.Sprintf("`%s` lists all affected zones", suggest.Command("eider zone list --problem=%v", name)),
 		}
 		if c == codeRuleUnmatchable || c == codeSecondaryUnaudited { // they concern no zone

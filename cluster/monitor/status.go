@@ -123,7 +123,7 @@ type ObservedState struct {
 // a node's status. Zero values mean that nothing is wrong.
 type Conditions = nodestatus.Conditions
 
-// FullDisk is a directory of a node with less than MinFreeSpace.
+// FullDisk is a directory of a node that lacks space.
 type FullDisk = nodestatus.FullDisk
 
 // MinFreeSpace is the number of free bytes below which a disk is reported as full. Writes may still

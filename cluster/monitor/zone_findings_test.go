@@ -317,9 +317,14 @@ func TestCutListsSayHowManyMoreThereAre(t *testing.T) {
 	s.collector.Fill(&n)
 	texts := Warnings(ClusterStatus{Nodes: []NodeStatus{Shorten(n)}}, time.Now())
 	for code, more := range map[string]int{"former_name_server": 4, "zone_incomplete": 3} {
-		want := fmt.Sprintf("%d more zones or names have the problem %s", more, code)
-		if !slices.ContainsFunc(texts, func(text string) bool { return strings.HasPrefix(text, want) }) {
+		want := fmt.Sprintf("%d more zones or names have the same problem", more)
+		if !slices.ContainsFunc(texts, func(text string) bool { return strings.HasPrefix(text, want) && strings.Contains(text, code) }) {
 			t.Errorf("want %q in %q", want, texts)
 		}
 	}
+}
+
+func TestOneOmittedProblemIsSingular(t *testing.T) {
+	assert.Equal(t, "1 more zone or name has the same problem", describeOmitted(codeNamed("zone_incomplete"), 1))
+	assert.Equal(t, "1 more pool has no healthy address", describeOmitted(codePoolDown, 1))
 }

@@ -413,7 +413,11 @@ func (s *seenOperators) add(name string, cert *x509.Certificate, now time.Time) 
 	if s.byName == nil {
 		s.byName = map[string]*x509.Certificate{}
 	}
-	maps.DeleteFunc(s.byName, func(_ string, c *x509.Certificate) bool { return c.NotAfter.Before(now) })
+
+	// Health reports expired certificates, so they stay as long as there is room.
+	if len(s.byName) >= maxOperators {
+		maps.DeleteFunc(s.byName, func(_ string, c *x509.Certificate) bool { return c.NotAfter.Before(now) })
+	}
 	if isKnown || len(s.byName) < maxOperators {
 		s.byName[name] = cert
 	}

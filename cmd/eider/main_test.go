@@ -66,6 +66,7 @@ func TestScripts(t *testing.T) {
 		},
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("EIDER_SOCKET", "")
+			env.Setenv("EIDER_IGNORE_LOW_DISK", "1")
 			env.Setenv("GORACE", os.Getenv("GORACE"))
 			free, err := eidertest.FreePorts(3)
 			for i, port := range free { // addresses at which nothing listens

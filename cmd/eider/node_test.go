@@ -48,6 +48,7 @@ func nodeForScript(env *testscript.Env) error {
 	env.Setenv("EIDER_SOCKET", socket)
 	env.Setenv("SERVER", fmt.Sprintf("@127.0.0.1:%d", free[1]))
 	env.Setenv("PRIMARY", fmt.Sprintf("127.0.0.1@%d", free[1]))
+	env.Setenv("EIDER_IGNORE_LOW_DISK", "1")
 	env.Setenv("GORACE", os.Getenv("GORACE"))
 	examples, err := filepath.Abs("../../examples")
 	if err != nil {

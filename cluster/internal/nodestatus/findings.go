@@ -61,6 +61,7 @@ type Conditions struct {
 	Pending bool `json:"pending,omitempty"`
 
 	FullDisks          []FullDisk `json:"full_disks,omitempty"`
+	LowDisks           []FullDisk `json:"low_disks,omitempty"`          // not yet full; earlier releases ignore them
 	BackupError        string     `json:"backup_error,omitempty"`       // of the last scheduled backup
 	CertificateErrors  []string   `json:"certificate_errors,omitempty"` // why certificate files are not in use
 	DnstapDisconnected bool       `json:"dnstap_disconnected,omitempty"`
@@ -138,7 +139,7 @@ type AlertFailure struct {
 	Error string `json:"error"` // contains neither the URL nor text of the target
 }
 
-// FullDisk is a directory of a node with less than MinFreeSpace.
+// FullDisk is a directory of a node that lacks space.
 type FullDisk struct {
 	Dir  string `json:"dir"`
 	Free uint64 `json:"free_bytes"`

@@ -90,7 +90,6 @@ func (cc *conditionCollector) collect() monitor.Conditions {
 
 	cc.probeDescriptors()
 	c := monitor.Conditions{
-		FullDisks:         cc.fullDisks(),
 		CertificateErrors: cc.certs.certificateErrors(),
 		EmptyPrimaries:    cc.transfersIn.EmptyPrimaries(),
 		QueryPanics:       cc.dns.Stats().Panics,
@@ -101,6 +100,7 @@ func (cc *conditionCollector) collect() monitor.Conditions {
 		c.DnstapDisconnected = !stats.Connected
 	}
 
+	cc.addDisks(&c)
 	cc.addExpiringCredentials(&c)
 	cc.addWorkerConditions(&c)
 
@@ -157,20 +157,33 @@ func (cc *conditionCollector) addWorkerConditions(c *monitor.Conditions) {
 	}
 }
 
-// fullDisks returns the directories of the store and the log that lack space.
-func (cc *conditionCollector) fullDisks() (full []monitor.FullDisk) {
+// ignoreLowDiskEnv names the variable with which tests do not depend on the free space of their host.
+const ignoreLowDiskEnv = "EIDER_IGNORE_LOW_DISK"
+
+// isDiskLow reports whether a disk needs attention before it is full. Either limit alone would report
+// healthy disks: large ones with a small share free, or small ones that are mostly empty.
+func isDiskLow(free, total uint64) bool { return free < total/10 && free < 1<<30 }
+
+// addDisks adds the directories of the store and the log that lack space.
+func (cc *conditionCollector) addDisks(c *monitor.Conditions) {
 	own := &cc.settings.Node
 	for _, dir := range slices.Compact([]string{own.DataDir, own.LogDir(own.DataDir)}) {
-		free, ok := newfile.FreeSpace(dir)
-		if !ok || free >= monitor.MinFreeSpace {
+		free, total, ok := newfile.DiskSpace(dir)
+		if !ok {
 			continue
 		}
 		if absolute, err := filepath.Abs(dir); err == nil {
 			dir = absolute
 		}
-		full = append(full, monitor.FullDisk{Dir: dir, Free: free})
+
+		disk := monitor.FullDisk{Dir: dir, Free: free}
+		switch {
+		case free < monitor.MinFreeSpace:
+			c.FullDisks = append(c.FullDisks, disk)
+		case isDiskLow(free, total) && os.Getenv(ignoreLowDiskEnv) == "":
+			c.LowDisks = append(c.LowDisks, disk)
+		}
 	}
-	return full
 }
 
 // certificateErrors returns the reasons why certificate files are not in use.

@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/eider-dns/eider/store/newfile"
 )
 
 // smallDiskSize is enough for a node with a small zone, and quick to fill.
@@ -274,4 +275,35 @@ func TestSecretOnFullDisk(t *testing.T) {
 	if out, err := c.Run("key", "init-secret", "-d", dir); err == nil || !strings.Contains(out, "already exists") {
 		t.Errorf("second init-secret: %v %s", err, out)
 	}
+}
+
+// Health warns about a disk with less than a tenth of its size free, and less than 1 GiB.
+func TestLowDiskIsReportedBeforeItIsFull(t *testing.T) {
+	t.Parallel()
+	c, err := eidertest.New(Binary, t.TempDir(), 1, nil)
+	Must(t, err)
+	node := c.Nodes[0]
+	node.Env = append(node.Env, "EIDER_IGNORE_LOW_DISK=")
+	mountSmallDisks(t, c)
+	t.Cleanup(c.StopAll) // runs before the file system is unmounted
+	Must(t, syscall.Mount("", node.DataDir, "", syscall.MS_REMOUNT, "size=320m"))
+	Must(t, node.Start())
+	waitReported := func(want bool) {
+		t.Helper()
+		Must(t, eidertest.Until(fmt.Sprint("disk_low is reported: ", want), func() bool {
+			out, _ := c.Run("cluster", "health", "-c", c.Config)
+			return strings.Contains(out, "disk_low") == want && strings.Contains(out, "OK: no problems") != want
+		}))
+	}
+	waitReported(false)
+
+	free, _ := newfile.FreeSpace(node.DataDir)
+	ballast, err := os.Create(ballastPath(node))
+	Must(t, err)
+	defer ballast.Close()
+	Must(t, syscall.Fallocate(int(ballast.Fd()), 0, 0, int64(free-28<<20)))
+	waitReported(true)
+
+	Must(t, ballast.Truncate(0))
+	waitReported(false)
 }

@@ -30,7 +30,7 @@ func TestFailedTransferIsReported(t *testing.T) {
 	Must(t, eidertest.Until("cluster status reports the failed transfers", func() bool {
 		out, err := c.Run("cluster", "status", SocketOption(other))
 		return err == nil && strings.Contains(out, "node "+c.Nodes[leader].ID+": transfer of zone out0.test. failed ") &&
-			strings.Contains(out, "connection refused") && strings.Contains(out, "transfers of 2 more secondary zones failed")
+			strings.Contains(out, "connection refused") && strings.Contains(out, "2 more secondary zones cannot be transferred")
 	}))
 	assert.Equal(t, 7, MetricValue(t, c.Nodes[leader], "eider_secondary_zones_failing"))
 

@@ -14,10 +14,11 @@ eventually() {
 }
 update() { printf '%s\n' "server $address $port" "zone tour.test" "add $1.tour.test 60 A 192.0.2.99" send | nsupdate -v -k tour.key; }
 is_signed() { [[ $(dig @$address -p $port +tcp +dnssec +short $1.tour.test A) == 192.0.2.99$'\nA '* ]]; }
-# Other tests can make the disk slow.
+# Other tests can make the disk slow, and the host may have little space.
 is_healthy() {
 	local problems
-	problems=$(eider cluster health --json | jq -c '.problems | map(select(.severity != "notice" and .code != "disk_slow"))')
+	problems=$(eider cluster health --json |
+		jq -c '.problems | map(select(.severity != "notice" and .code != "disk_slow" and .code != "disk_low"))')
 	[ "$problems" = '[]' ]
 }
 
