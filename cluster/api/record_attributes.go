@@ -31,6 +31,7 @@ func (b *opBody) disablingOps(c *endpoint.Call, view operator.Reader) ([]record.
 
 	zone := operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type)
 	stored := operator.ReadRRset(view, zone, op.Owner, op.Type)
+	useStoredForms(&op, &stored)
 	if err := b.checkDisabling(view, &op, &stored, options); err != nil {
 		return nil, err
 	}
@@ -74,6 +75,19 @@ func (b *opBody) disablingOps(c *endpoint.Call, view operator.Reader) ([]record.
 		}
 	}
 	return ops, nil
+}
+
+// useStoredForms gives the records of op the form in which they are stored, as served or disabled records.
+func useStoredForms(op *record.Op, stored *operator.StoredRRset) {
+	isStored := func(data []byte) bool {
+		return record.HasRData(op.Type, stored.Data, data) || record.HasRData(op.Type, stored.Note.Disabled, data)
+	}
+	for i, data := range op.Data {
+		forms := record.StoredForms(op.Owner, op.Type, data)
+		if at := slices.IndexFunc(forms, isStored); at >= 0 && !isStored(data) {
+			op.Data[i] = forms[at]
+		}
+	}
 }
 
 // checkDisabling returns an error unless the records of op are in the state that the step requires,

@@ -179,6 +179,22 @@ func TestStepsChangeAttributes(t *testing.T) {
 	}
 }
 
+// A pool is stored with the server name of its HTTPS check.
+func TestStepsFindAPoolByTheTextThatAddedIt(t *testing.T) {
+	a := newTestAPI(t, record.LatestLevel())
+	step := func(do string) string {
+		return `{"do":"` + do + `","name":"p.a.test.","type":"POOL","records":["192.0.2.9 check=https:/up"]}`
+	}
+	const list = "/zones/a.test/rrsets?details=1&type=POOL"
+	a.change("", step("add"))
+
+	a.change("", step("disable"))
+	a.expect(a.send("GET", list, ""), `"disabled":["192.0.2.9`)
+
+	a.change("", step("remove-disabled"))
+	a.expect(a.send("GET", list, ""), "!192.0.2.9")
+}
+
 func TestStepsChangeOnlyWhatTheyName(t *testing.T) {
 	type request struct{ query, step string }
 	disable := www("disable", firstAddress)
