@@ -253,7 +253,7 @@ func (p *tab) importFromZones() {
 	p.click("New zone")
 	p.clickSelector("dialog [value=import]")
 	p.click("Next")
-	p.clickSelector("dialog [name=replacesServers]:checked")
+	p.wait(`document.querySelector('dialog [name=replacesServers]:not(:checked)') !== null`)
 }
 
 // commit commits the changes in the review dialog. It focuses the result, which otherwise expires.

@@ -1,6 +1,7 @@
 package browser_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/miekg/dns"
@@ -216,4 +217,29 @@ func TestLongStatesAreNotOverstated(t *testing.T) {
 	})
 
 	p.wantNoErrors(noGeoIP)
+}
+
+// The overview has one row for problems that look alike, and names reverse records by their addresses.
+func TestLongOverviewIsBrief(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	b := startBrowser(t)
+	c, token := startCluster(t)
+	for _, zone := range []string{"a.test", "b.test"} {
+		runEider(t, c, "zone", "create", zone, "--ns", "ns1."+zone, "--ns", "ns2."+zone, "--ns", "ns3."+zone, "notify=off")
+	}
+	runEider(t, c, "zone", "create", "192.0.2.0/24", "--ns", "ns.example.net", "--ns", "ns.example.org", "notify=off")
+	var pointers string
+	for _, host := range []int{1, 10, 101, 102, 103, 104, 105, 106, 107, 108, 109, 110} {
+		pointers += fmt.Sprintf("%d.2.0.192.in-addr.arpa. 60 PTR host.zone.test.\n", host)
+	}
+	runEider(t, c, "record", "add", "-f", writeFile(t, c, "pointers", pointers))
+	p := openSignedIn(t, b, c.Nodes[0], token)
+
+	p.step("the overview", "#/", func() {
+		p.waitForText("192.0.2.1 PTR, 192.0.2.10 PTR")
+		p.waitForText("1 more zone")
+		p.inspect("everyday-brief")
+		p.wait(`document.querySelectorAll('.problems li[title=zone_incomplete]').length === 3`)
+	})
 }

@@ -144,11 +144,12 @@ func TestLongImportAndHistory(t *testing.T) {
 		p.wantNoText("eider record")
 	})
 
-	p.then("an import from that form takes these name servers", func() {
+	p.then("an import from that form can take these name servers", func() {
 		p.click("Edit nameservers")
 		p.clickSelector("dialog [value=import]")
 		p.click("Next")
 		p.typeInto("dialog .grow textarea", file)
+		p.clickSelector("dialog [name=replacesServers]:not(:checked)")
 		p.inspect("import-new-file")
 
 		p.click("Preview")

@@ -84,12 +84,18 @@ export function foldAutomatic(commits) {
   return rows;
 }
 
+/** The name of an RRset in a sentence. That of an IPv4 address would be a bare number. @param {string} owner @param {string} zone */
+function shortOwner(owner, zone) {
+  const octets = /^(\d+)\.(\d+)\.(\d+)\.(\d+)\.in-addr\.arpa\.$/i.exec(owner)?.slice(1);
+  return octets?.reverse().join('.') ?? unescapeBytes(toUnicode(relativeOwner(owner, zone)));
+}
+
 /** What happened to the records of a zone; empty if only its serial or signatures changed. @param {Entry} e */
 function describeRecords(e) {
   const brief = briefChange(e);
   if (brief) return e.annotated ? `${brief} ${t.andMore(e.annotated)}` : brief;
   const visible = (e.rrsets ?? []).filter((s) => !s.endsWith(` ${NO_ADDRESS}`));
-  const sets = visible.map((s) => `${unescapeBytes(toUnicode(relativeOwner(s.split(' ')[0], e.zone)))} ${s.split(' ')[1]}`);
+  const sets = visible.map((s) => `${shortOwner(s.split(' ')[0], e.zone)} ${s.split(' ')[1]}`);
   const names = sets.join(', ') + (e.more ? ` ${t.andMore(e.more)}` : '');
   return e.added || e.removed ? t.changedRecords(e, names) : names && t.changedAttributes(names);
 }

@@ -71,8 +71,11 @@ function shortCause({ code, cause, subject = '' }) {
   return !subject ? sentence(clause) : clause.startsWith(`${subject} `) ? clause.slice(subject.length) : `: ${clause}`;
 }
 
+/** Groups the problems that have one cause, or whose rows would look alike. @param {Problem[]} list */
+const byCause = (list) => [...Map.groupBy(list, (p) => p.group ?? `${p.code} ${p.subject} ${p.change} ${shortCause(p)}`).values()];
+
 /** The problems by cause, the most severe first. */
-const causes = () => [...Map.groupBy(problems(), (p) => p.group ?? p).values()];
+const causes = () => byCause(problems());
 
 /** @param {Problem} p */
 const severityBadge = ({ severity }) => badge(severity, { critical: 'stop', warning: 'warm' }[severity] ?? 'off');
@@ -94,7 +97,7 @@ function problemRow(group) {
       'details',
       null,
       h('summary', null, !p.hint && severityBadge(p), h('span', null, headline(p))),
-      group.map((one) => h('p', null, problemText(one))),
+      [...Map.groupBy(group, (one) => one.text).values()].map(([one]) => h('p', null, problemText(one))),
     ),
     placeLink(p),
     change && isAdmin() && h('button', { type: 'button', onclick: () => confirmChange(change) }, t.confirmRemains),
@@ -106,7 +109,7 @@ export const problemsSection = () =>
 
 /** What could be improved, but needs no attention. */
 export function hintsSection() {
-  const rows = (state.cluster?.problems ?? []).filter((p) => p.hint).map((p) => problemRow([p]));
+  const rows = byCause(state.cluster?.problems?.filter((p) => p.hint) ?? []).map(problemRow);
   return rows.length > 0 && h('section.problems.hints', { key: 'hints' }, h('h2', null, t.hints), h('ul', null, rows));
 }
 

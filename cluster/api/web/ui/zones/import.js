@@ -18,7 +18,7 @@ import { autoPTRField, wantsAutoPTR } from './reverse_zone.js';
 
 const maxEditable = 256_000; // bytes; larger files are not shown
 
-const emptyForm = { text: '', mode: 'replace', replacesServers: true, servers: '', proposed: '', autoPTR: false, at: '', error: '' };
+const emptyForm = { text: '', mode: 'replace', replacesServers: false, servers: '', proposed: '', autoPTR: false, at: '', error: '' };
 /** `file` is sent as it is, until the user edits its text. */
 const form = { ...emptyForm, name: '', file: /** @type {File | null} */ (null) };
 
