@@ -14,7 +14,7 @@ import (
 // A new option must be added here, or to the options that refuse an empty value.
 func TestOptionsThatMayBeEmpty(t *testing.T) {
 	const want = "after algorithm allow by catalog class cluster compare consistency dnstap for format from guard ignore include-dir " +
-		"keep kind log-format log-level mname name node ns output rcode reason reverse rname root sample since template ttl type " +
+		"kind log-format log-level mname name node ns output rcode reason reverse rname root sample since template ttl type " +
 		"until url view wait without"
 	found := map[string]bool{}
 	var visit func(prefix string, commands []*cli.Command)

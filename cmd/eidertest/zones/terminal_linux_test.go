@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"golang.org/x/sys/unix"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -123,5 +124,39 @@ func TestCommandsAdaptToATerminal(t *testing.T) {
 		if _, err := os.Stat(filepath.Join(c.Dir, "list")); (err == nil) != (answer == "y") {
 			t.Errorf("the file after the answer %s: %v\n%s", answer, err, screen)
 		}
+	}
+}
+
+// Lists are adapted to a reader only on a terminal.
+func TestListsOnATerminal(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	Run(t, c, "key", "init-secret")
+	RunLines(t, c, "zone create list.test dnssec=on")
+	Must(t, eidertest.Until("the zone is signed", func() bool {
+		return strings.Contains(Run(t, c, "record", "list", "--zone", "list.test"), "\tRRSIG\t")
+	}))
+
+	for _, tt := range []struct{ line, want, unwanted string }{
+		{line: "zone list", want: "SERIAL  TYPE"},
+		{line: "zone list | cat", want: "\tprimary", unwanted: "SERIAL"},
+		{line: "zone list --json", want: `"list.test."`, unwanted: "SERIAL"},
+		{line: "record list --zone list.test", want: "this list omits", unwanted: "\tRRSIG\t"},
+		{line: "record list --zone list.test --type RRSIG", want: "\tRRSIG\t", unwanted: "omits"},
+		{line: "record list --zone list.test | cat", want: "\tRRSIG\t", unwanted: "omits"},
+		{line: "record list list.test | grep SOA", want: "this lists only the apex"},
+	} {
+		t.Run(tt.line, func(t *testing.T) {
+			user := NewTypist(t, "dumb", "sh", "-c", `"$0" `+tt.line+"; echo finished", Binary)
+			user.Cmd.Env = append(user.Cmd.Env, "EIDER_SOCKET="+c.Nodes[0].Socket)
+			Must(t, user.Cmd.Start())
+			user.Press("", "finished")
+			user.WantExit(0)
+
+			assert.Contains(t, user.Screen(), tt.want)
+			if tt.unwanted != "" {
+				assert.NotContains(t, user.Screen(), tt.unwanted)
+			}
+		})
 	}
 }

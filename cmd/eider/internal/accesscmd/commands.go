@@ -39,7 +39,7 @@ func Key() *cli.Command {
 					Usage: "`ALGORITHM`: hmac-sha256, -sha224, -sha384, -sha512, -sha1, -md5",
 				},
 				option.StringFlag("secret", "secret in `BASE64`; default: a random one")),
-			parseNewKey, command.RunChange((*client.Client).AddKey)),
+			parseNewKey, addKey),
 
 		command.Client(command.Reads, "list", "list the TSIG keys without their secrets", "",
 			command.Help("Keys that the connected node cannot decrypt are marked: it lacks the cluster's secret file.",

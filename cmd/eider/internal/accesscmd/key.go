@@ -45,6 +45,19 @@ func parseNewKey(c *cli.Context) (k client.Key, err error) {
 	return client.Key{Name: name.String(), Algorithm: c.String("algorithm"), Secret: base64.StdEncoding.EncodeToString(secret)}, nil
 }
 
+func addKey(ctx context.Context, c *cli.Context, node *client.Client, k client.Key) error {
+	done, err := node.AddKey(ctx, k)
+	if err := output.Changed(c, done, err); err != nil {
+		return err
+	}
+
+	if typed := c.Args().First(); cmdline.IsFile(typed) && !c.IsSet("secret") {
+		output.Notice(c, "the secret of this key is new, and the file %s was not read; to import a key, give --algorithm and --secret",
+			typed)
+	}
+	return nil
+}
+
 // keyNameArg parses the name of a key, the only argument.
 func keyNameArg(c *cli.Context) (record.Name, error) {
 	if err := cmdline.CheckArgs(c, 1, 1, "the NAME of a key"); err != nil {

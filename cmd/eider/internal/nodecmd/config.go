@@ -114,7 +114,7 @@ func checkConfig(c *cli.Context) error {
 	for _, w := range conf.Warnings() {
 		output.Warning(c, "%s: %s", path, w)
 	}
-	output.Line(c, "OK %s: cluster %q, %s, %s",
+	output.Line(c, "OK %s: cluster %q; this file lists %s, %s",
 		path, conf.Cluster, operator.Count(len(conf.Nodes), "node"), operator.Count(conf.Voters(), "voter"))
 	return nil
 }

@@ -52,7 +52,8 @@ func Record() *cli.Command {
 			withSuggestions(parseRemoval), submitChange),
 
 		command.Read("list", "list records", "[NAME [TYPE]]",
-			command.Help("At consistency level local it does not need a quorum. --json prints one object a line.",
+			command.Help("At consistency level local it does not need a quorum. --json prints one object a line.\n"+
+				"On a terminal, the list of a whole zone omits RRSIG, NSEC and NSEC3 records, unless --type selects them.",
 				"eider record list www.example.com",
 				"eider record list --below example.com AAAA",
 				"eider record list --zone example.com --type MX --json",

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -77,7 +78,7 @@ func listRecords(ctx context.Context, c *cli.Context, node *client.Client, f cli
 	wasCompleted := f.Zone != "" && f.Owner != "" && !typed.Equal(f.Owner)
 	needsMatch := !c.Bool("json") || (wasCompleted && strings.Contains(c.Args().First(), "."))
 	isEmpty := err == nil && n == 0 && needsMatch
-	if isOneName && (isEmpty || isForTerminal(c)) {
+	if isOneName && (isEmpty || output.IsTerminal(output.Unescaped(c.App.ErrWriter))) {
 		if _, err := node.Zone(ctx, f.Owner); err == nil {
 			output.Notice(c, "this lists only the apex; for the whole zone, run `%s`",
 				suggest.Command("eider record list --zone=%v", f.Owner))
@@ -109,14 +110,26 @@ func explainViewInName(c *cli.Context, err error, advice string) error {
 
 var errNoRecord = errors.New("no such record")
 
-// printRecords prints the records that match a filter, and returns their number.
+// printRecords prints the records that match a filter, and returns their number. On a terminal, the list of
+// a zone omits signatures and the denial of existence, which would outnumber the other records.
 func printRecords(ctx context.Context, c *cli.Context, node *client.Client, f client.Filter) (n int, err error) {
+	omitsSigning := f.Zone != "" && f.Owner == "" && f.Type == 0 && isForTerminal(c)
+	omitted := 0
 	err = output.Stream(c, func(each func(history.Record) error) (uint64, error) {
 		return node.Records(ctx, f, func(r history.Record) error {
 			n++
+			if omitsSigning && slices.Contains([]string{"RRSIG", "NSEC", "NSEC3"}, r.Type) {
+				omitted++
+				return nil
+			}
 			return each(r)
 		})
 	}, printRecord)
+
+	if err == nil && omitted > 0 {
+		output.Notice(c, "this list omits %s of the types RRSIG, NSEC and NSEC3; select these with --type",
+			operator.Count(omitted, "record"))
+	}
 	return n, err
 }
 

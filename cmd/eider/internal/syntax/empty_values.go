@@ -28,6 +28,8 @@ var neverEmpty = []string{
 	"files", "listen",
 	// Without them, a change would concern other records, be permanent or be applied, or a check would be omitted.
 	"owner", "expires", "out", "ds", "expect",
+	// Without it, a replaced secret would stay valid.
+	"keep",
 }
 
 // limitingFlags lists the flags that limit an access rule, or select what a command changes.

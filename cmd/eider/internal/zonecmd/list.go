@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"text/tabwriter"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -143,17 +144,30 @@ func listZones(ctx context.Context, c *cli.Context, node *client.Client, selecti
 			return err
 		})
 	}
-	return output.Stream(c, func(each func(client.ZoneInfo) error) (uint64, error) {
-		return selection.list(ctx, node, each)
-	}, func(w io.Writer, z client.ZoneInfo) error {
-		role := "primary"
-		switch {
-		case z.Expired:
-			role = "expired"
-		case z.Secondary:
-			role = "secondary"
-		}
-		_, err := fmt.Fprintf(w, "%s\t%d\t%s\n", z.Zone, z.Serial, role)
+
+	list := func(each func(client.ZoneInfo) error) (uint64, error) { return selection.list(ctx, node, each) }
+	if c.Bool("json") || !output.IsTerminal(output.Unescaped(c.App.Writer)) {
+		return output.Stream(c, list, printZone)
+	}
+
+	table := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "ZONE\tSERIAL\tTYPE")
+	index, err := list(func(z client.ZoneInfo) error { return printZone(table, z) })
+	if err != nil {
 		return err
-	})
+	}
+	output.Index(c, table, index, nil)
+	return table.Flush()
+}
+
+func printZone(w io.Writer, z client.ZoneInfo) error {
+	role := "primary"
+	switch {
+	case z.Expired:
+		role = "expired"
+	case z.Secondary:
+		role = "secondary"
+	}
+	_, err := fmt.Fprintf(w, "%s\t%d\t%s\n", z.Zone, z.Serial, role)
+	return err
 }
