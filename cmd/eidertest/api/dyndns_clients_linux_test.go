@@ -4,10 +4,13 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"fmt"
+	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -19,6 +22,35 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
+
+// serveOwnAddress stands in for the web site at which the text of `eider connect router` looks up its address.
+// The test must run in namespaces, with its own /etc/ssl/certs and 192.0.2.0/24 on loopback.
+func serveOwnAddress(t *testing.T, address string) {
+	t.Helper()
+	const name, host, trusted = "ifconfig.me", "192.0.2.250", "/etc/ssl/certs/ca-certificates.crt"
+	read := func(path string) string {
+		text, err := os.ReadFile(path)
+		Must(t, err)
+		return string(text)
+	}
+
+	cert := NewServerCertificate(t)
+	leaf, key, err := cert.Authority.Issue(pki.Name{Cluster: "anyone", Role: pki.RoleNode, ID: "ip"}, []string{name}, time.Now(), time.Hour)
+	Must(t, err)
+	Must(t, pki.WritePair(cert.Cert, cert.Key, []*x509.Certificate{leaf}, key, true))
+	WriteFile(t, trusted, read(trusted)+read(cert.CA))
+
+	hosts := filepath.Join(t.TempDir(), "hosts")
+	WriteFile(t, hosts, read("/etc/hosts")+host+" "+name+"\n")
+	Must(t, syscall.Mount(hosts, "/etc/hosts", "", syscall.MS_BIND, ""))
+	t.Cleanup(func() { Must(t, syscall.Unmount("/etc/hosts", syscall.MNT_DETACH)) }) // or the file cannot be deleted
+
+	listener, err := net.Listen("tcp", host+":443")
+	Must(t, err)
+	t.Cleanup(func() { listener.Close() })
+	reply := func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, address) }
+	go func() { _ = http.ServeTLS(listener, http.HandlerFunc(reply), cert.Cert, cert.Key) }() // until Close
+}
 
 // inadyn, ddclient and curl, configured as in the manual, update a name through each node. They
 // run in namespaces without a route to other hosts, because they fall back to public services.
@@ -107,10 +139,11 @@ func TestDynDNSClients(t *testing.T) {
 		}
 	}
 
-	// The configuration from `eider connect` works.
+	// The configuration from `eider connect` works, and takes the address from a server with HTTPS.
+	serveOwnAddress(t, "203.0.113.77")
 	Must(t, os.WriteFile(filepath.Join(c.Dir, "inadyn.conf"), []byte(Connect(t, c, "router", "cabin.dyn.example.com")), 0o600))
-	update(clients["inadyn"]+" --iface eth0", "203.0.113.9")
-	WaitData(t, c.Nodes[0], "cabin.dyn.example.com.", dns.TypeA, "203.0.113.9")
+	update(clients["inadyn"], "203.0.113.9")
+	WaitData(t, c.Nodes[0], "cabin.dyn.example.com.", dns.TypeA, "203.0.113.77")
 
 	// It refuses names that a router cannot change, and quotes wildcards.
 	RunLines(t, c, "record add pool.dyn.example.com POOL 192.0.2.1", "record add --owner ci ci.dyn.example.com A 192.0.2.1")

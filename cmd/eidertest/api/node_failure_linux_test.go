@@ -53,6 +53,7 @@ func TestLongClientsSurviveAnyNode(t *testing.T) {
 
 func failNodeUnderClients(t *testing.T, index int, fault string) {
 	c := startClusterWithResolver(t)
+	serveOwnAddress(t, routerAddress)
 	clients := c.connectClients()
 	Must(t, eidertest.Until("node 0 is the leader", func() bool {
 		c.Run("cluster", "transfer-leader", "0", "-c", c.Config)
@@ -232,7 +233,7 @@ func (c *acmeCluster) connectClients() []realClient {
 		},
 		{
 			name: "inadyn", record: "home.example.com.", recordType: dns.TypeA,
-			script: `inadyn --once --force --foreground --no-pidfile --iface eth0 --config "$PWD/inadyn.conf" --cache-dir "$PWD"`,
+			script: `inadyn --once --force --foreground --no-pidfile --config "$PWD/inadyn.conf" --cache-dir "$PWD"`,
 		},
 		{
 			name: "curl", record: "curl.example.com.", recordType: dns.TypeA,
