@@ -3,7 +3,8 @@
 
 x-node: &node
   image: eider:${VERSION:?set the version, for example VERSION=1.5.0}
-  restart: unless-stopped
+  # After a reboot, podman-restart.service starts the containers with this policy.
+  restart: always
   # A node needs no capabilities and only writes to its volume and /tmp.
   read_only: true
   tmpfs: [/tmp]

@@ -7,5 +7,5 @@ import "embed"
 // that a user has created in this directory.
 //
 //go:embed alerts.yml ansible/site.yml anycast/bird.conf compose.yaml eider.service grafana.json kubernetes/eider/values.yaml
-//go:embed fail2ban.conf five-nodes.json tls-cluster-config.json zones-in-git/.github/workflows/zones.yml
+//go:embed eider.logrotate fail2ban.conf five-nodes.json tls-cluster-config.json zones-in-git/.github/workflows/zones.yml
 var Files embed.FS

@@ -27,6 +27,7 @@ contents:
   - {expand: true, src: "${DIST}/changelog.gz", dst: /usr/share/doc/eider/changelog.gz, file_info: {mode: 0644}}
   - {expand: true, src: "${DIST}/THIRD-PARTY", dst: /usr/share/doc/eider/THIRD-PARTY, file_info: {mode: 0644}}
   - {src: examples/alerts.yml, dst: /usr/share/doc/eider/alerts.yml, file_info: {mode: 0644}}
+  - {src: examples/eider.logrotate, dst: /usr/share/doc/eider/eider.logrotate, file_info: {mode: 0644}}
   - {src: examples/grafana.json, dst: /usr/share/doc/eider/grafana.json, file_info: {mode: 0644}}
   - {src: cmd/eider/package/copyright, dst: /usr/share/doc/eider/copyright, file_info: {mode: 0644}}
   - {dst: /etc/eider, type: dir, file_info: {mode: 0750}}

@@ -19,12 +19,12 @@ import (
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
-// startNginx runs the recipe of the manual at the address front.
-func startNginx(t *testing.T, front string, node *eidertest.Node, cert *ServerCertificate) {
+// startNginx runs a recipe of the manual at the address front.
+func startNginx(t *testing.T, recipe, front string, node *eidertest.Node, cert *ServerCertificate) {
 	t.Helper()
 	dir := t.TempDir()
 	server := strings.NewReplacer("listen 443", "listen "+front, "127.0.0.1:8080", node.HTTP,
-		"/etc/ssl/dns.example.org.pem", cert.Cert, "/etc/ssl/dns.example.org.key", cert.Key).Replace(ManualBlock(t, "reverse proxy: nginx"))
+		"/etc/ssl/dns.example.org.pem", cert.Cert, "/etc/ssl/dns.example.org.key", cert.Key).Replace(recipe)
 
 	conf := "daemon off; master_process off; pid pid; error_log stderr; events {} http { access_log off;\n"
 	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
@@ -35,17 +35,21 @@ func startNginx(t *testing.T, front string, node *eidertest.Node, cert *ServerCe
 }
 
 // startCaddy is like startNginx. Caddy gets the certificate of the test, and orders none.
-func startCaddy(t *testing.T, front string, node *eidertest.Node, cert *ServerCertificate) {
+func startCaddy(t *testing.T, recipe, front string, node *eidertest.Node, cert *ServerCertificate) {
 	t.Helper()
 	dir := t.TempDir()
 	_, port, _ := strings.Cut(front, ":")
 	head := fmt.Sprintf("https://:%s {\nbind 127.0.0.1\ntls %s %s", port, cert.Cert, cert.Key)
-	site := strings.NewReplacer("dns.example.org {", head, "127.0.0.1:8080", node.HTTP).Replace(ManualBlock(t, "reverse proxy: caddy"))
+	site := strings.NewReplacer("dns.example.org {", head, "127.0.0.1:8080", node.HTTP).Replace(recipe)
 
 	const options = "{\nadmin off\nauto_https off\nocsp_stapling off\nservers {\nprotocols h1\n}\n}\n"
 	file := WriteFile(t, filepath.Join(dir, "Caddyfile"), options+site)
 	env := []string{"XDG_DATA_HOME=" + dir, "XDG_CONFIG_HOME=" + dir}
 	StartDaemon(t, env, dir, RequireProgram(t, "caddy", "Debian: caddy"), "run", "--config", file)
+}
+
+var reverseProxies = map[string]func(t *testing.T, recipe, front string, node *eidertest.Node, cert *ServerCertificate){
+	"nginx": startNginx, "caddy": startCaddy,
 }
 
 // getFrom sends a request from a source address to a server, whatever host the URL names. The status
@@ -78,6 +82,34 @@ func getFrom(t *testing.T, source, server, url string, header ...string) (status
 	return response.StatusCode, string(text)
 }
 
+// With the changes that the manual gives, its proxies reach a node that has a certificate for http_loc.
+func TestReverseProxiesReachANodeWithTLS(t *testing.T) {
+	t.Parallel()
+	cert := NewServerCertificate(t)
+	c := NewCluster(t, 1, nil)
+	node := c.Nodes[0]
+	Must(t, node.Own(map[string]any{"http_cert_file": cert.Cert, "http_key_file": cert.Key}))
+	Must(t, node.Start())
+	withTLS := strings.NewReplacer(
+		"proxy_pass http://", "proxy_pass https://",
+		"    reverse_proxy 127.0.0.1:8080\n", ManualBlock(t, "reverse proxy: tls"),
+	)
+
+	for name, start := range reverseProxies {
+		t.Run(name, func(t *testing.T) {
+			ports, err := eidertest.FreePorts(1)
+			Must(t, err)
+			front := fmt.Sprintf("127.0.0.1:%d", ports[0])
+			start(t, withTLS.Replace(ManualBlock(t, "reverse proxy: "+name)), front, node, cert)
+
+			Must(t, eidertest.Until("the node is ready behind the proxy", func() bool {
+				status, _ := getFrom(t, "127.0.0.1", front, "https://dns.example.org/ready")
+				return status == http.StatusOK
+			}))
+		})
+	}
+}
+
 // Behind the proxies of the manual, on another port than 443, access rules see the client, and
 // strangers get no metrics.
 func TestReverseProxyRecipes(t *testing.T) {
@@ -98,16 +130,14 @@ func TestReverseProxyRecipes(t *testing.T) {
 	officeToken := addToken("office", office)
 	localToken := addToken("local", proxy)
 
-	for name, start := range map[string]func(*testing.T, string, *eidertest.Node, *ServerCertificate){
-		"nginx": startNginx, "caddy": startCaddy,
-	} {
+	for name, start := range reverseProxies {
 		t.Run(name, func(t *testing.T) {
 			ports, err := eidertest.FreePorts(1)
 			Must(t, err)
 			front := fmt.Sprintf("127.0.0.1:%d", ports[0])
 			external := fmt.Sprintf("https://dns.example.org:%d", ports[0])
 			RunShell(t, c, strings.Replace(ManualBlock(t, "reverse proxy: settings"), "https://dns.example.org", external, 1))
-			start(t, front, node, cert)
+			start(t, ManualBlock(t, "reverse proxy: "+name), front, node, cert)
 
 			Must(t, eidertest.Until("the web interface behind the proxy", func() bool {
 				status, _ := getFrom(t, office, front, external+"/ui/")

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -65,6 +66,14 @@ protocol bgp node { local 127.0.0.2 port %d as 65000; neighbor 127.0.0.1 port %d
 	startUntilCleanup(t, announcer)
 	waitAnnounced(true, "the node is ready")
 
+	routes, err := exec.Command("birdc", "-s", filepath.Join(dir, "node.ctl"), "show", "route").CombinedOutput()
+	require.NoError(t, err, "%s", routes)
+	unit, err := os.ReadFile("../../../examples/anycast/eider-anycast.service")
+	Must(t, err)
+	for _, prefix := range regexp.MustCompile(`(?m)^\S+/\d+`).FindAllString(string(routes), -1) {
+		require.Contains(t, string(unit), "\nExecStartPre=ip address replace "+prefix, "BIRD has a route to an address that the host lacks")
+	}
+
 	node.Signal(syscall.SIGSTOP)
 	waitAnnounced(false, "the node hangs")
 	node.Signal(syscall.SIGCONT)
@@ -74,6 +83,13 @@ protocol bgp node { local 127.0.0.2 port %d as 65000; neighbor 127.0.0.1 port %d
 	waitAnnounced(false, "the node is killed")
 	Must(t, node.Start())
 	waitAnnounced(true, "the node is restarted")
+
+	node.Kill()
+	waitAnnounced(false, "the node is stopped to get a certificate")
+	cert := NewServerCertificate(t)
+	Must(t, node.Own(map[string]any{"http_cert_file": cert.Cert, "http_key_file": cert.Key}))
+	Must(t, node.Start())
+	waitAnnounced(true, "the node uses TLS at http_loc")
 
 	Must(t, announcer.Process.Signal(syscall.SIGTERM))
 	waitAnnounced(false, "announce.sh is stopped")

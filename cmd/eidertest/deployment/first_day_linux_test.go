@@ -5,7 +5,10 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -17,7 +20,7 @@ import (
 func TestManualFirstDay(t *testing.T) {
 	t.Parallel()
 	certbot := RequireProgram(t, "certbot", "Debian: certbot")
-	RequireTools(t, "nsupdate")
+	RequireTools(t, "nsupdate", "curl")
 	RequireProgram(t, "pebble", "make clients")
 	h := emptyHosts(t)
 	if h == nil {
@@ -35,7 +38,13 @@ func TestManualFirstDay(t *testing.T) {
 	receiver, err := net.Listen("tcp", "192.0.2.254:0") // the address of this test among its hosts
 	Must(t, err)
 	defer receiver.Close()
-	go func() { _ = http.Serve(receiver, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})) }() // until Close
+	var backupHeartbeats atomic.Int32
+	count := func(_ http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/ping/BACKUP-ID" {
+			backupHeartbeats.Add(1)
+		}
+	}
+	go func() { _ = http.Serve(receiver, http.HandlerFunc(count)) }() // until Close
 	dsRecord := regexp.MustCompile(`example\.com\.\s+IN DS (\d+).*`)
 	alertTargets := regexp.MustCompile(`https://\w+\.example\.net`)
 
@@ -82,8 +91,13 @@ func TestManualFirstDay(t *testing.T) {
 	}
 	CheckShownOutput(t, "first day", all)
 
+	h.run("test -e /run/nginx.reloaded")
+
 	h.destroy("ns1")
 	const hook = "CERTBOT_DOMAIN=www.example.com CERTBOT_VALIDATION=x ./eider-hook.sh delete"
 	h.waitOutput(hook+" && echo accepted by a node", "accepted by a node")
-	h.wantOutput("rm eider-*.backup && sh -e fetch-backup.sh", "OK cluster=eider")
+	h.run("rm eider-*.backup", "touch -d '40 days ago' eider-old.backup", "touch -d '20 days ago' eider-recent.backup")
+	h.wantOutput("sh -e fetch-backup.sh", "OK cluster=eider")
+	h.run("test ! -e eider-old.backup", "test -e eider-recent.backup")
+	assert.EqualValues(t, 2, backupHeartbeats.Load())
 }

@@ -60,6 +60,27 @@ func (o office) restart(host, services string) {
 		" 'systemctl start eider && systemctl start " + services + "'; ssh " + host + " eider cluster wait --all")
 }
 
+// restartBeforeSwitch is like restart for a full host, but Kea starts while the link is down, as after a
+// power cut. The link comes up when the log has a text.
+func (o office) restartBeforeSwitch(host, text string) {
+	o.t.Helper()
+	o.run("ssh " + host + " ': > /var/log/services.log; systemctl start kea-dhcp4-server'")
+	Must(o.t, eidertest.Until("Kea logs "+text, func() bool {
+		log, _ := os.ReadFile("/run/machines/" + host + "/root/var/log/services.log")
+		return strings.Contains(string(log), text)
+	}))
+	o.restart(host, "unbound kea-dhcp-ddns-server")
+	o.waitListening(host)
+}
+
+// waitListening waits until the DHCP server of a host has opened its port.
+func (o office) waitListening(host string) {
+	o.t.Helper()
+	Must(o.t, eidertest.Until("Kea listens on "+host, func() bool {
+		return strings.Contains(o.run("ssh "+host+" ss -Hlun sport = :67"), host)
+	}))
+}
+
 // waitResolved waits until the laptop has an address with a prefix, and both the laptop and the
 // resolvers find its name and its address. It returns the address.
 func (o office) waitResolved(prefix string, resolvers ...string) (address string) {
@@ -127,7 +148,8 @@ func TestManualOffice(t *testing.T) {
 		}
 	}()
 
-	adapt := strings.NewReplacer("amd64", runtime.GOARCH, ": 3600,", ": 10,", "--expires 2h", "--expires 12s", "ttl=60", "ttl=1")
+	adapt := strings.NewReplacer("amd64", runtime.GOARCH, ": 3600,", ": 10,", "--expires 2h", "--expires 12s", "ttl=60", "ttl=1",
+		`retries": 5`, `retries": 1`)
 	page := adapt.Replace(strings.Join([]string{
 		"export -p > env", ". " + testdata + "/office.sh",
 		officeCommands(t),
@@ -178,13 +200,14 @@ func TestManualOffice(t *testing.T) {
 		leasing, other = other, leasing
 	}
 
-	for range officeServers {
+	// The first link returns while Kea tries again, and the second one after Kea has given up.
+	for _, logged := range []string{"DHCPSRV_OPEN_SOCKET_FAIL", "kea-dhcp4-server has failed"} {
 		o.kill(leasing.host)
 		checkDnsmasqNeedsNoRetry(t, leasing.host)
 		waitUpdate := startUpdate(leasing.host + ".home.arpa")
 		o.waitResolved(other.poolPrefix, other.resolver, officeWitness)
 		waitUpdate()
-		o.restart(leasing.host, "unbound kea-dhcp-ddns-server kea-dhcp4-server")
+		o.restartBeforeSwitch(leasing.host, logged)
 		leasing, other = other, leasing
 	}
 	o.kill(officeWitness)
@@ -194,7 +217,7 @@ func TestManualOffice(t *testing.T) {
 	// Without its Kea, only the lease in Eider can remove the name.
 	address = o.waitResolved("", allResolvers...)
 	o.kill(officeLaptop)
-	o.run("kill -9 $(cat /run/machines/*/root/run/kea/*dhcp4.pid)")
+	o.run("rm -r /run/machines/*/root/etc/systemd/system/kea-*.d; kill -9 $(cat /run/machines/*/root/run/kea/*dhcp4.pid)")
 	reverse, err := dns.ReverseAddr(address)
 	Must(t, err)
 

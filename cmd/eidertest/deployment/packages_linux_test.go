@@ -97,6 +97,29 @@ func TestDebFollowsLocalPolicy(t *testing.T) {
 	}
 }
 
+// With the packaged file for logrotate, the node continues its audit log in a new file.
+func TestAuditLogIsRotated(t *testing.T) {
+	t.Parallel()
+	RequireTools(t, "logrotate")
+	h := emptyHosts(t)
+	if h == nil {
+		return
+	}
+
+	// Images of containers tell dpkg to leave out the documentation.
+	h.run("ssh ns1 'rm -f /etc/dpkg/dpkg.cfg.d/*'", installPackage(t, "192.0.2.1"), "ssh ns1 eider setup ns1=192.0.2.1",
+		"ssh ns1 install -d -o eider -g eider /var/log/eider", // LogsDirectory of the unit
+		`ssh ns1 sed -i "'s|.raft_loc.|\"audit_file\": \"/var/log/eider/audit.log\", &|'" /etc/eider/cluster-config.json`,
+		"ssh ns1 systemctl reload eider", "ssh ns1 eider zone create before.test")
+	h.waitOutput("ssh ns1 cat /var/log/eider/audit.log", "before.test.")
+
+	h.run("ssh ns1 "+ManualBlock(t, "logrotate:"), "ssh ns1 logrotate --force /etc/logrotate.d/eider",
+		"ssh ns1 eider zone create after.test")
+
+	h.waitOutput("ssh ns1 cat /var/log/eider/audit.log", "after.test.")
+	h.wantOutput("ssh ns1 cat /var/log/eider/audit.log.1", "before.test.")
+}
+
 // lintian and rpm report only the expected findings for the packages.
 func TestLongPackagesPassLinters(t *testing.T) {
 	eidertest.Long(t)

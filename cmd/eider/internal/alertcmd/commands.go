@@ -34,7 +34,7 @@ func Alert() *cli.Command {
 				"The leader calls a heartbeat each minute while nothing is critical, so that your monitor notices a total loss.\n"+
 				"The URL is encrypted, and never shown again. With -, it is read from standard input, which keeps it out of logs.",
 				"eider alert add https://chat.example.net/hooks/SECRET",
-				"eider alert add --format text https://ntfy.example.net/dns",
+				"eider alert add --format text https://ntfy.example.net/RANDOM-TOPIC",
 				"eider alert add --heartbeat https://monitor.example.net/ping/ID"),
 			option.RequestFlags(
 				option.StringFlag("format", "`FORMAT` of messages: json (Slack, Mattermost) or text (ntfy); default: json"),

@@ -24,7 +24,7 @@ while case $1 in -o) shift 2 ;; -*) shift ;; *) false ;; esac; do :; done
 host=$1; shift
 case $host in ns?) host=192.0.2.${host#ns} ;; esac
 exec nsenter --net=/run/netns/$host chroot /run/machines/$host/root \
-	env -i HOME=/root PATH=/run/tools:/usr/sbin:/usr/bin:/sbin:/bin sh -c "$*"
+	env -i HOME=/root EIDER_IGNORE_LOW_DISK=1 PATH=/run/tools:/usr/sbin:/usr/bin:/sbin:/bin sh -c "$*"
 END
 cat > /run/tools/sudo <<'END'
 #!/bin/sh
@@ -67,6 +67,7 @@ case "$*" in
 "disable --now eider") if [ -f $pid ]; then stop; fi ;;
 "is-active eider") if runs; then echo active; else echo inactive; exit 3; fi ;;
 "reload eider") cd /etc/eider; eval "exec setpriv --reuid eider --regid eider --init-groups $(unit_value ExecReload)" ;;
+"reload nginx") touch /run/nginx.reloaded ;;
 daemon-reload) ;;
 *) echo "systemctl $*: not implemented by this stub" >&2; exit 1 ;;
 esac

@@ -15,15 +15,26 @@ for unit; do
 	dnsmasq) dnsmasq --conf-dir=/etc/dnsmasq.d --no-resolv ;;
 	kea-*)
 		install -d -o _kea /run/kea /run/lock/kea /var/lib/kea
-		rm -f /run/kea/*${unit%-server}.pid
-		KEA_LOCKFILE_DIR=/run/lock/kea setsid setpriv --reuid _kea --regid _kea --init-groups \
-			--inh-caps=+net_bind_service,+net_raw --ambient-caps=+net_bind_service,+net_raw \
-			${unit%-server} -c /etc/kea/${unit%-server}.conf &
+		setsid run-kea $unit &
 		;;
 	esac
 done < /dev/null >> /var/log/services.log 2>&1
 END
-	chmod +x $root/run/tools/systemctl
+	# As with systemd, only a drop-in of the unit restarts Kea.
+	cat > $root/run/tools/run-kea <<'END'
+#!/bin/sh
+program=${1%-server}
+until
+	rm -f /run/kea/*$program.pid
+	KEA_LOCKFILE_DIR=/run/lock/kea setpriv --reuid _kea --regid _kea --init-groups \
+		--inh-caps=+net_bind_service,+net_raw --ambient-caps=+net_bind_service,+net_raw $program -c /etc/kea/$program.conf
+do
+	echo "$1 has failed"
+	grep -qsx Restart=on-failure /etc/systemd/system/$1.service.d/*.conf || exit
+	sleep 1
+done
+END
+	chmod +x $root/run/tools/systemctl $root/run/tools/run-kea
 	mkdir -p $root/etc/dnsmasq.d
 done
 ssh 192.168.2.11 ip addr add 192.168.2.21/24 dev eth0

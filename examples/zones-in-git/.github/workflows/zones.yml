@@ -1,55 +1,49 @@
-# Zones in Git: a pull request shows and saves a plan, and its merge applies that plan (docs/owners.md).
+# Zones in Git: a pull request shows a plan, and a push to main applies the files (docs/owners.md).
 #
-# Copy the directory zones-in-git into a private repository and add the cluster's tls/ca.pem. The self-hosted runner
-# needs eider, gh and access to port 8053 of the nodes. Create two secrets named EIDER_TOKEN, since every branch can
-# read the first one:
+# Copy the directory zones-in-git into a private repository and add the cluster's tls/ca.pem. The self-hosted runners
+# need eider and access to port 8053 of the nodes. Create two secrets named EIDER_TOKEN, since every branch can
+# read the first one. Both expire after a year; health warns 14 days before, and `eider token rotate` renews them:
 #
-#   repository secret                                     eider token add git-plan --role read
-#   secret of the environment "nameservers" (main only)   eider token add git
+#   repository secret                                     eider token add git-plan --role read --expires 365d
+#   secret of the environment "nameservers" (main only)   eider token add git --expires 365d
 #
-# Run the workflow manually for the first sync, after a direct push, and if a plan was stale.
+# A branch can run any code on a runner that it may use, and so take the token of a later job. The job sync therefore has
+# a runner of its own. Put it in the runner group "nameservers", and allow that group only this workflow:
+# OWNER/REPOSITORY/.github/workflows/zones.yml@refs/heads/main. If your GitHub plan lacks that setting, everyone who can
+# push a branch can get the role admin.
 name: zones
 on:
-  pull_request: {branches: [main], types: [opened, reopened, synchronize, closed]}
+  pull_request: {branches: [main]}
+  push: {branches: [main]}
   schedule: [{cron: "17 6 * * *"}]
   workflow_dispatch:
-permissions: {contents: read, actions: read}
+permissions: {contents: read}
 env:
   EIDER_SOCKET: ns1.example.com:8053
   EIDER_CA: ca.pem
   EIDER_TOKEN_FILE: "-"
 jobs:
   plan:
-    if: github.event_name == 'pull_request' && github.event.action != 'closed'
+    if: github.event_name == 'pull_request'
     runs-on: self-hosted
     steps:
-      - uses: actions/checkout@v4
-      - run: printenv TOKEN | eider zone sync --owner git --out plan.json zones
+      - uses: actions/checkout@v7
+      - run: printenv TOKEN | eider zone sync --owner git --dry-run zones
         env: {TOKEN: "${{ secrets.EIDER_TOKEN }}"}
-      - uses: actions/upload-artifact@v4
-        with: {name: "plan-${{ github.event.pull_request.head.sha }}", path: plan.json, overwrite: true}
-  apply:
-    if: github.event.action == 'closed' && github.event.pull_request.merged
+  sync:
+    if: github.event_name == 'push' || github.event_name == 'workflow_dispatch'
     environment: nameservers
-    runs-on: self-hosted
+    concurrency: nameservers
+    runs-on: {group: nameservers}
     steps:
-      - uses: actions/checkout@v4
-      - run: gh run download --name "plan-$COMMIT"
-        env: {GH_TOKEN: "${{ github.token }}", COMMIT: "${{ github.event.pull_request.head.sha }}"}
-      - run: printenv TOKEN | eider zone sync --plan plan.json --yes
+      - uses: actions/checkout@v7
+        with: {ref: main} # a repeated run must not apply an earlier commit
+      - run: printenv TOKEN | eider zone sync --owner git --yes zones
         env: {TOKEN: "${{ secrets.EIDER_TOKEN }}"}
   drift: # fails if the cluster differs from the files
     if: github.event_name == 'schedule'
     runs-on: self-hosted
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: printenv TOKEN | eider zone sync --owner git --check zones
-        env: {TOKEN: "${{ secrets.EIDER_TOKEN }}"}
-  sync:
-    if: github.event_name == 'workflow_dispatch'
-    environment: nameservers
-    runs-on: self-hosted
-    steps:
-      - uses: actions/checkout@v4
-      - run: printenv TOKEN | eider zone sync --owner git --yes zones
         env: {TOKEN: "${{ secrets.EIDER_TOKEN }}"}
