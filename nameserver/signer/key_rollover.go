@@ -108,8 +108,8 @@ func (s *maintainer) advanceRollover(cfg *signingConfig, view *store.View, p *zo
 
 	isBetweenMoves := move == rollover.None && !st.Roll.Resigning()
 	newChain := false // the zone takes a step toward another type of denial of existence
-	if want, configured := cfg.policy.denialFor(cfg.zone.Apex); configured && isBetweenMoves {
-		st.Chain, newChain = st.Chain.Next(want, true)
+	if isBetweenMoves {
+		st.Chain, newChain = cfg.nextChain(st.Chain)
 	}
 
 	keyOps, err := s.renewKeys(cfg, &st, move, now)
@@ -163,6 +163,23 @@ func (s *maintainer) advanceRollover(cfg *signingConfig, view *store.View, p *zo
 		s.options.VerifyDelegation(cfg.zone.Apex)
 	}
 	return true, nil
+}
+
+// nextChain returns the next step toward the type of denial of existence, and whether there is one. If the
+// policy has lost its option during a switch, NSEC3 wins, since NSEC reveals the names of the zone.
+func (cfg *signingConfig) nextChain(chain dnssec.Chains) (next dnssec.Chains, hasChanged bool) {
+	if want, isConfigured := cfg.policy.denialFor(cfg.zone.Apex); isConfigured {
+		return chain.Next(want, true)
+	}
+	if chain.Coming == nil {
+		return chain, false
+	}
+	if chain.Shown == dnssec.NSEC {
+		return chain.Next(*chain.Coming, true)
+	}
+
+	chain.Coming = nil
+	return chain, true
 }
 
 // renewKeys removes unused keys from st and, unless a rollover is in progress, adds successors for
@@ -398,20 +415,31 @@ func (r RolloverRequest) selects(k rollover.Key) bool {
 	return r.Algorithm != 0 || isSelectedKSK || isSelectedZSK
 }
 
-// Roll starts a key rollover. The steps follow as soon as the rollover rules allow them.
+// changesAlgorithm reports whether the request names another algorithm than that of a wanted key.
+func (r RolloverRequest) changesAlgorithm(roll *rollover.State) bool {
+	return r.Algorithm != 0 && slices.ContainsFunc(roll.Keys, func(k rollover.Key) bool {
+		return roll.Want&(1<<k.ID) != 0 && !k.Other && k.Algorithm != r.Algorithm
+	})
+}
+
+// Roll starts a key rollover, or replaces the goal of one by another algorithm. The steps follow as soon
+// as the rollover rules allow them.
 func (s *keyEditor) Roll(ctx context.Context, apex record.Name, which RolloverRequest) error {
 	return s.editState(ctx, apex, func(cfg *signingConfig) (ops []record.Op, err error) {
 		if cfg.policy.Off {
 			return nil, refusalf("signing of %v is being disabled, so its keys cannot be replaced", apex)
 		}
 
-		// A rollover to a stolen key never ends, so it can be replaced by another one.
+		// A rollover to a stolen key never ends, and neither does one to an algorithm that the registrar
+		// refuses. A mere repetition, however, would discard a key whose DS may be on its way.
 		view := s.options.View()
 		defer view.Close()
 		cfg.state = cfg.state.withObservedDS()
 		roll := &cfg.state.Roll
-		if roll.Published() != roll.Want && roll.Want&s.thefts.stolenKeys(view, cfg) == 0 {
-			return nil, refusalf("a key rollover of %v is already in progress; `%s` shows what it waits for",
+		hasOtherGoal := which.changesAlgorithm(roll) || roll.Want&s.thefts.stolenKeys(view, cfg) != 0
+		if roll.Published() != roll.Want && !hasOtherGoal {
+			return nil, refusalf("a key rollover of %v is already in progress; `%s` shows what it waits for, "+
+				"and a rollover to another --algorithm replaces it",
 				apex, suggest.Command("eider dnssec status %v", apex))
 		}
 
@@ -452,8 +480,8 @@ func (s *keyEditor) SawDS(ctx context.Context, apex record.Name, tags []uint16, 
 		}
 
 		seen.EndsRollover = seen.isEmpty() && canEndWithoutDS && cfg.state.requestsNextDS()
-		if seen.isEmpty() && cfg.storesHistory {
-			cfg.state.replaceAssumedTTL(seen.TTL)
+		if seen.TTL != 0 && cfg.storesHistory {
+			cfg.state.replaceAssumedTTL(seen)
 		}
 		s.clock.recordParentDS(cfg, seen)
 		return nil, nil

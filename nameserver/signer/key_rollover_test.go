@@ -1,14 +1,19 @@
 package signer_test
 
 import (
+	"bytes"
+	"context"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
@@ -86,4 +91,53 @@ func countUsedKeys(view *store.View) (used int) {
 		return true
 	})
 	return used
+}
+
+func TestOnlyAnotherAlgorithmReplacesARollover(t *testing.T) {
+	for _, tt := range []struct {
+		name      string
+		second    signer.RolloverRequest
+		isRefused bool
+	}{
+		{name: "the former algorithm", second: signer.RolloverRequest{Algorithm: dnssec.ECDSAP256SHA256}},
+		{name: "the same algorithm", second: signer.RolloverRequest{Algorithm: dnssec.ED25519}, isRefused: true},
+		{name: "no algorithm", second: signer.RolloverRequest{KSK: true, ZSK: true}, isRefused: true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T, n *node) {
+				n.setPolicyAndSettle("on")
+				n.roll(signer.RolloverRequest{Algorithm: dnssec.ED25519})
+				time.Sleep(settleTime)
+
+				err := n.signer.Roll(t.Context(), apex, tt.second)
+
+				assert.Equal(t, tt.isRefused, err != nil, "error: %v", err)
+			})
+		})
+	}
+}
+
+func TestSwitchThatLosesItsOptionEndsWithNSEC3(t *testing.T) {
+	for from, to := range map[string]string{"nsec": "nsec3", "nsec3": "nsec3-optout"} {
+		t.Run(from, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T, n *node) {
+				n.setPolicyAndSettle("on," + from)
+
+				// The change of the options follows the step that starts the other chain.
+				var once sync.Once
+				n.options.Propose = func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+					results, err := n.propose(ctx, changes)
+					if bytes.Contains(n.setting(record.ZoneSigning), []byte(`"coming"`)) {
+						once.Do(func() { n.do(n.policyOp("on,propagation=2s")) })
+					}
+					return results, err
+				}
+				n.restartAfter(0)
+				n.setPolicyAndSettle("on," + to)
+
+				require.Equal(t, "on,propagation=2s", n.status().Policy)
+				n.verifyAsFromScratch("at rest", dnssec.NSEC3)
+			})
+		})
+	}
 }

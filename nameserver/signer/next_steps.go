@@ -46,6 +46,7 @@ const (
 	StepUnsigned   = "unsigned"   // the zone will be unsigned
 	StepRevoked    = "revoked"    // a verification has contradicted the confirmation of the DS
 	StepInsecure   = "insecure"   // a zone above it on this cluster is unsigned
+	StepPoll       = "poll"       // the leader cannot query the parent zone
 )
 
 // stepList collects the steps of a zone.
@@ -86,6 +87,10 @@ func (z *Status) Steps(now time.Time) []Step {
 	if z.Revoked {
 		l.addOperatorStep(StepRevoked, "check the parent zone again (%s): it still had only the DS of a leaving key, "+
 			"so the last ds-seen is revoked, and that key stays", suggest.Command("eider zone delegation %v", z.Zone))
+	}
+	if z.AwaitsParent() {
+		l.addParentDSSteps()
+		l.addReasonToConfirm()
 	}
 	l.addRolloverWait()
 	if text := z.describeNextStep(); text != "" {
@@ -150,7 +155,8 @@ func (l *stepList) addProblems(now time.Time) {
 
 // addWrongDSStep adds the step that removes DS records which match no key of the zone.
 func (l *stepList) addWrongDSStep() {
-	if local := l.Above; local != nil {
+	if l.HasLocalParent() {
+		local := l.Above
 		if len(local.Others) == 0 {
 			return
 		}
@@ -164,20 +170,20 @@ func (l *stepList) addWrongDSStep() {
 		return
 	}
 
-	// If the rollover waits for the parent zone, addParentDSSteps asks for the correct DS RRset.
 	switch {
+	case l.AwaitsParent(): // addParentDSSteps asks for the correct DS RRset
 	case l.Withheld == WithheldElsewhere: // the DS may be that of the servers to which the zone is delegated
 	case l.ParentDS == parent.DSWrong && l.Waits == "":
 		l.addOperatorStep(StepRemoveDS, "ask the parent zone to replace its DS by the one that `%s` lists: it matches no key of the zone%s",
 			suggest.Command("eider dnssec ds %v", l.Zone), l.bogusNote())
-	case l.WrongDS && l.Waits != "parent":
+	case l.WrongDS:
 		l.addOperatorStep(StepRemoveDS,
 			"ask the parent zone to remove each DS that `%s` does not list: it matches no key of the zone%s",
 			suggest.Command("eider dnssec ds %v", l.Zone), l.bogusNote())
 	}
 }
 
-// addRolloverWait adds what the next rollover step waits for.
+// addRolloverWait adds what the next rollover step waits for, unless that is the parent zone.
 func (l *stepList) addRolloverWait() {
 	switch l.Waits {
 	case "caches":
@@ -187,32 +193,23 @@ func (l *stepList) addRolloverWait() {
 		l.addWait(StepNodes, "for all nodes to apply the last step; `eider cluster status` shows which are behind")
 	case "signatures":
 		l.addWait(StepSigning, "for the whole zone to be signed again")
-	case "parent":
-		l.addParentDSSteps()
-	case "":
-		if l.ParentDS == parent.DSMissing && l.State == StateSigned { // although it was confirmed
-			l.addParentDSSteps()
-		}
 	}
 }
 
 // addParentDSSteps adds the steps for the DS in the parent zone.
 func (l *stepList) addParentDSSteps() {
 	leaving := l.State == StateLeaving
-	switch a := l.Above; {
-	case a != nil && a.Lacks && !leaving:
-		l.addOperatorStep(StepParentNS, "in %s, add NS records for %s (%s); the DS is then added automatically",
-			a.Zone, l.Zone, suggest.Command("eider zone edit %v", a.Zone))
-	case a != nil:
-		l.addWait(StepParent, "for the DS in %s, which the cluster updates automatically", a.Zone)
-	case leaving && l.Looks:
+	switch {
+	case l.HasLocalParent():
+		l.addWait(StepParent, "for the DS in %s, which the cluster updates automatically", l.Above.Zone)
+	case leaving && l.SeesParent():
 		l.addOperatorStep(StepNoDS, "ask the parent zone to remove its DS; the cluster detects this automatically%s", l.bogusNote())
 	case leaving:
 		l.addOperatorStep(StepNoDS,
 			"ask the parent zone to remove its DS, wait until `dig DS %s` returns none, and confirm it: %s%s",
 			suggest.Word(l.Zone), suggest.Command("eider dnssec ds-seen %v none", l.Zone), l.bogusNote())
 	case l.Withheld != "": // StepWithheld takes the place of the request
-	case l.Looks:
+	case l.SeesParent():
 		l.addOperatorStep(StepDS,
 			"ask the parent zone to publish exactly the DS that `%s` lists; the cluster detects this automatically%s",
 			suggest.Command("eider dnssec ds %v", l.Zone), l.bogusNote())
@@ -224,6 +221,17 @@ func (l *stepList) addParentDSSteps() {
 			"ask the parent zone to publish exactly the DS that `%s` lists, and confirm it: %s%s",
 			suggest.Command("eider dnssec ds %v", l.Zone),
 			suggest.Command("eider dnssec ds-seen %v %v", l.Zone, strings.Fields(l.requestedTags())), l.bogusNote())
+	}
+}
+
+// addReasonToConfirm adds why the cluster does not update or see the DS, although the operator may expect it.
+func (l *stepList) addReasonToConfirm() {
+	if l.Request.PollError != "" {
+		l.add("or", StepPoll, "correct the zone setting parent, since the leader cannot query the parent zone: %s", l.Request.PollError)
+	}
+	if a := l.Above; a != nil && a.Lacks {
+		l.add("or", StepParentNS, "if %s on this cluster is the parent zone, add NS records for %s there (%s); "+
+			"the cluster then updates the DS automatically", a.Zone, l.Zone, suggest.Command("eider zone edit %v", a.Zone))
 	}
 }
 
@@ -240,14 +248,13 @@ func (l *stepList) addStepWithoutDS() {
 
 	confirm := suggest.Command("eider dnssec ds-seen %v none", l.Zone)
 	mayHaveNoDS := l.ParentDS == "" || l.ParentDS == parent.DSMissing
-	isAutomatic := l.Above != nil && !l.Above.Lacks
 	requestsOldDS := slices.ContainsFunc(l.Keys, func(k Key) bool { return k.Asked && k.Leaves })
 	switch {
-	case isAutomatic:
+	case l.HasLocalParent():
 	case l.ParentDS == parent.DSMatches && l.Next == "retire":
 		l.addOperatorStep(StepWithoutDS, "report the DS that the parent zone has, since the old key is about to be removed: %s",
 			suggest.Command("eider dnssec ds-seen %v TAG", l.Zone))
-	case mayHaveNoDS && l.Waits == "parent":
+	case mayHaveNoDS && l.AwaitsParent():
 		l.add("or", StepWithoutDS, "if the zone is to have no DS, give the new key to any resolver with a trust anchor, and confirm: %s",
 			confirm)
 	case mayHaveNoDS && requestsOldDS:
@@ -331,8 +338,8 @@ func withoutMultiSigner(policy string) string {
 }
 
 // KeysForParent returns the keys for which the parent zone needs DS records. early means that it
-// must not have them yet, since resolvers still have the zone cached as unsigned (until Until, if
-// known).
+// must not have them yet, since resolvers still have the zone cached as unsigned (until
+// Request.From, if known).
 func (z *Status) KeysForParent() (keys []Key, early bool) {
 	early = !z.requestsOwnDS()
 	for _, k := range z.Keys {

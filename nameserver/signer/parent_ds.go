@@ -23,12 +23,12 @@ import (
 //
 // Other parent zones are polled (parent_poll.go), or a user reports their DS RRset (SawDS).
 
-// LocalParent is the parent zone of a signed zone, if the cluster has both. The cluster updates the
-// DS there automatically.
+// LocalParent is the enclosing zone of a signed zone, if the cluster has both. Unless it lacks the
+// delegation, the cluster updates the DS there automatically.
 type LocalParent struct {
 	Zone string `json:"zone"`
-	// Lacks reports that the parent has no NS records for the signed zone, so that it cannot have a
-	// DS.
+	// Lacks reports that the zone has no NS records for the signed zone. The real parent zone may then
+	// be on other servers.
 	Lacks bool `json:"lacks_ns,omitempty"`
 	// Others are the key tags of DS records there that match no key of the zone. The cluster did
 	// not create them and does not remove them.
@@ -47,10 +47,17 @@ type delegation struct {
 	dsTTL uint32 // TTL of the DS RRset in seconds, or of its absence (RFC 2308 section 5); never 0, which means unknown
 }
 
-// localDelegation returns the delegation of a zone if the cluster is the primary of its parent
-// zone. ok is false if it is not, if the user manages the DS, or if another server signs the parent
-// zone: any change would invalidate its signatures.
+// localDelegation returns the delegation of a zone if the cluster maintains its DS RRset. An enclosing
+// zone without NS records for it is not its parent: it may be an internal copy of the real one.
 func localDelegation(view *store.View, apex record.Name) (d delegation, ok bool) {
+	d, ok = enclosingDelegation(view, apex)
+	return d, ok && d.hasNS
+}
+
+// enclosingDelegation returns the records for a zone in the enclosing zone, if the cluster is the primary
+// of that. ok is false if it is not, if the user manages the DS, or if another server signs the enclosing
+// zone: any change would invalidate its signatures.
+func enclosingDelegation(view *store.View, apex record.Name) (d delegation, ok bool) {
 	if setting := view.ZoneSetting(apex, record.ZoneParent); apex == record.Root || (setting != nil && string(setting) != "auto") {
 		return d, false
 	}
@@ -126,7 +133,7 @@ func (cfg *signingConfig) dsOps(d *delegation, stolen rollover.Set) (ops []recor
 	roll := &cfg.state.Roll
 	keys, hasUnknown := cfg.keysOfDS(d.ds)
 	isRequested := roll.AskedAt != 0
-	if !d.hasNS || !isRequested || keys == roll.Ask {
+	if !isRequested || keys == roll.Ask {
 		return nil
 	}
 
@@ -309,7 +316,7 @@ func (cfg *signingConfig) removeDSOps(view *store.View) []record.Op {
 
 // parentStatus returns the parent zone as Status reports it.
 func parentStatus(view *store.View, cfg *signingConfig) *LocalParent {
-	d, isLocal := localDelegation(view, cfg.zone.Apex)
+	d, isLocal := enclosingDelegation(view, cfg.zone.Apex)
 	if !isLocal {
 		return nil
 	}

@@ -77,6 +77,8 @@ const (
 	// firstPollDivisor scales the first interval to the propagation time of the zone. The default of
 	// an hour gives 1, 2, 4, ... minutes.
 	firstPollDivisor = 60
+	// maxPollError limits the characters of FailedPoll.Error.
+	maxPollError = 200
 )
 
 // poll is the schedule for querying the parent zone or the other signers of one zone.
@@ -285,6 +287,7 @@ func (s *delegationKeeper) pollParent(ctx context.Context, apex record.Name) err
 		return err
 	}
 
+	term := ctx
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 
@@ -295,7 +298,8 @@ func (s *delegationKeeper) pollParent(ctx context.Context, apex record.Name) err
 	}
 	answer, err := client.DS(ctx, apex, servers)
 	if err != nil {
-		return err
+		failure := FailedPoll{Servers: setting, Error: fmt.Sprintf("%.*s", maxPollError, err)}
+		return errors.Join(err, s.storeFailedPoll(term, apex, failure))
 	}
 
 	// editState increments the serial. A confirmation needs no new one, so it is proposed separately.
@@ -304,11 +308,14 @@ func (s *delegationKeeper) pollParent(ctx context.Context, apex record.Name) err
 		seen := ObservedDS{TTL: answer.TTL, At: queriedAt.Unix(), Queried: true}
 		seen.Keys, seen.Strange = cfg.keysOfDS(answer.DS)
 
+		hadFailed := cfg.state.FailedPoll != FailedPoll{}
+		cfg.state.FailedPoll = FailedPoll{}
+
 		outcome := s.mergeDS(cfg, seen)
 		if outcome == dsChanged {
 			return nil, nil
 		}
-		if outcome == dsConfirmed {
+		if outcome == dsConfirmed || hadFailed {
 			confirmation = cfg.stateChange(cfg.state)
 		}
 		return nil, errUnchanged
@@ -321,6 +328,23 @@ func (s *delegationKeeper) pollParent(ctx context.Context, apex record.Name) err
 		return err
 	}
 	return s.pollParent(ctx, apex) // within the same deadline
+}
+
+// storeFailedPoll stores the first failure with some servers while the zone waits for its parent.
+func (s *delegationKeeper) storeFailedPoll(ctx context.Context, apex record.Name, failure FailedPoll) error {
+	view := s.options.View()
+	defer view.Close()
+
+	cfg, err := readSigningConfig(view, apex)
+	if err != nil || view.Level() < record.FailedPollLevel {
+		return err
+	}
+	if !cfg.awaitsParent() || cfg.state.FailedPoll.Servers == failure.Servers {
+		return nil
+	}
+
+	cfg.state.FailedPoll = failure
+	return s.storeState(ctx, &cfg)
 }
 
 // dsOutcome is the effect of an observed DS RRset on the signing state.

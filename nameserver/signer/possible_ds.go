@@ -139,21 +139,22 @@ func (s *State) knownDSTTL() uint32 {
 	return known
 }
 
-// replaceAssumedTTL lets the TTL that a user states replace the day that polls assume at the end of signing.
-func (s *State) replaceAssumedTTL(ttl uint32) {
-	isUnknown := s.knownDSTTL() == 0 || (s.History.IsTTLAssumed && s.History.TTL == 0)
-	if ttl == 0 || s.Roll.Want != 0 || !isUnknown {
+// replaceAssumedTTL lets the TTL of a confirmation replace the assumed day, but not a TTL that was observed.
+func (s *State) replaceAssumedTTL(seen ObservedDS) {
+	endsSigning := s.Roll.Want == 0 && seen.isEmpty()
+	isAboutToAssume := endsSigning && s.knownDSTTL() == 0
+	if !s.History.IsTTLAssumed && !isAboutToAssume {
 		return
 	}
 
-	if s.History.IsTTLAssumed {
-		s.Roll.DS = slices.Clone(s.Roll.DS)
-		for i := range s.Roll.DS {
-			s.Roll.DS[i].TTL = ttl
+	s.History.TTL = max(s.History.TTL, seen.TTL)
+	s.History.IsTTLAssumed = false
+	s.Roll.DS = slices.Clone(s.Roll.DS)
+	for i := range s.Roll.DS {
+		if v := &s.Roll.DS[i]; !v.Strange { // History lacks the TTL of records that match no key
+			v.TTL = s.History.TTL
 		}
 	}
-	s.History.TTL = ttl
-	s.History.IsTTLAssumed = false
 }
 
 // isSeenWithoutDS reports whether the last observation has found no DS, and followed the latest request.
@@ -199,12 +200,15 @@ func (s *State) historyAfter(seen ObservedDS) DSHistory {
 	history := s.History
 	if !seen.isEmpty() {
 		history.IsBlank = false
-		history.IsTTLAssumed = false
-	} else if seen.Queried && s.Roll.Want == 0 && s.knownDSTTL() == 0 {
+	}
+
+	isConfirmedWithoutTTL := !seen.Queried && seen.TTL == 0
+	pollEndsSigning := seen.Queried && seen.isEmpty() && s.Roll.Want == 0
+	if (isConfirmedWithoutTTL || pollEndsSigning) && s.knownDSTTL() == 0 {
 		history.IsTTLAssumed = true
 	}
 	if seen.Queried && seen.Keys != 0 {
-		history.TTL = seen.TTL
+		history.observeTTL(seen.TTL)
 	}
 
 	switch {
@@ -253,7 +257,7 @@ func (cfg *signingConfig) applyVerification() {
 
 		// With an observation, withObservedDS has passed the earlier TTL on to Roll.
 		if verified.DSTTL > state.History.TTL || (verified.DSTTL != 0 && state.Parent != nil) {
-			state.History.TTL = verified.DSTTL
+			state.History.observeTTL(verified.DSTTL)
 		}
 
 		cfg.applyFoundDS(ObservedDS{Keys: keys, TTL: verified.DSTTL, At: verified.Checked.Unix()})

@@ -250,3 +250,35 @@ func TestKeysThatAreRestoredOverAnUnsignedZoneWaitForCaches(t *testing.T) {
 		assert.Len(t, n.records(apex, record.TypeCDS), 1)
 	})
 }
+
+func TestStatedTTLReplacesOnlyTheAssumedDay(t *testing.T) {
+	for _, tt := range []struct {
+		name     string
+		stated   time.Duration // with the first confirmation
+		verified []uint32
+		want     time.Duration
+	}{
+		{name: "assumed", want: time.Hour},
+		{name: "stated before", stated: 24 * time.Hour, want: 24 * time.Hour},
+		{name: "assumed, then observed", verified: []uint32{7200}, want: 2 * time.Hour},
+		{name: "assumed, then observed as a day", verified: []uint32{86400}, want: 24 * time.Hour},
+		{name: "assumed, then observed and lowered", verified: []uint32{7200, 60}, want: 2 * time.Hour},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T, n *node) {
+				n.setPolicyAndSettle("on")
+				key := n.status().Keys[0]
+				n.sawDS(tt.stated, key.Tag)
+				for _, ttl := range tt.verified {
+					n.storeVerification(ttl, key)
+				}
+				n.setPolicyAndSettle("off")
+
+				n.sawDS(time.Hour)
+
+				assert.Equal(t, 1, n.keysAfter(tt.want-time.Minute))
+				assert.Equal(t, 0, n.keysAfter(time.Minute))
+			})
+		})
+	}
+}

@@ -1,6 +1,7 @@
 package signer_test
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -33,9 +35,12 @@ var actions = []action{
 	{name: "confirm too soon", weight: 2, do: (*simulation).confirmTooSoon},
 	{name: "verify the delegation", weight: 2, do: (*simulation).verifyDelegation},
 	{name: "start or stop polling", weight: 1, do: (*simulation).togglePolling},
+	{name: "polls fail, or work again", weight: 1, do: func(w *simulation) { w.registry.isDown.Store(!w.registry.isDown.Load()) }},
 	{name: "import the keys again", weight: 1, do: (*simulation).importAgain},
 	{name: "delete and undelete", weight: 2, do: (*simulation).deleteZone},
 	{name: "restore a fresh backup", weight: 1, do: (*simulation).restore},
+	{name: "back up", weight: 1, do: (*simulation).backUp},
+	{name: "delete by force, and restore the last backup", weight: 2, do: (*simulation).restoreDeleted},
 	{name: "change the leader", weight: 2, do: func(w *simulation) { w.changeLeader(pick(w, 0, 2*time.Minute)) }},
 }
 
@@ -121,7 +126,7 @@ func (w *simulation) publishEarly() {
 	ds := w.finalDS()
 	var isHarmless bool
 	w.locked(func() { isHarmless = len(ds) > 0 && w.resolver.validateWith(ds, time.Now()) == nil })
-	if isHarmless {
+	if isHarmless && !w.isRefused(ds) {
 		w.locked(func() { w.resolver.publishedEarly[cacheKey(ds)] = time.Now() })
 		w.publishDS(ds)
 	}
@@ -204,7 +209,7 @@ func (w *simulation) encodeJSON(value any) []byte {
 }
 
 func (w *simulation) togglePolling() {
-	if w.parent != remoteParent {
+	if w.parent != remoteParent && w.parent != hiddenParent {
 		return
 	}
 
@@ -250,6 +255,98 @@ func (w *simulation) restore() {
 	}
 }
 
+// savedZone is what a backup has of the zone.
+type savedZone struct {
+	dnskeys  [][]byte
+	settings map[record.ZoneSetting][]byte
+}
+
+func signingSettings() []record.ZoneSetting {
+	list := []record.ZoneSetting{record.ZoneSigning, record.ZoneDNSSEC}
+	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
+		list = append(list, n)
+	}
+	return list
+}
+
+func (w *simulation) backUp() {
+	w.backup = &savedZone{dnskeys: w.records(apex, record.TypeDNSKEY), settings: map[record.ZoneSetting][]byte{}}
+	for _, n := range signingSettings() {
+		w.backup.settings[n] = w.setting(n)
+	}
+}
+
+// restoreDeleted takes the steps of `eider restore` for the keys of a deleted zone. The records stay the same.
+func (w *simulation) restoreDeleted() {
+	status, _ := w.statusIfSigned()
+	if w.backup == nil || (status.State != signer.StateSigned && status.State != signer.StateLeaving) {
+		return
+	}
+
+	if w.isLarge { // it would need a load
+		return
+	}
+
+	// If the zone has started again with other keys, a restore can only warn.
+	for _, saved := range w.backup.dnskeys {
+		if !slices.ContainsFunc(status.Keys, func(k signer.Key) bool { return bytes.Equal(k.DNSKEY, saved) }) {
+			return
+		}
+	}
+
+	w.signer.Close()
+	ops := w.recreationOps()
+	w.do(record.DeleteZoneOp(apex).WithFlags(record.OpLenient))
+
+	setting := func(n record.ZoneSetting) []byte { return w.backup.settings[n] }
+	if deleted := w.lastDeletedVersion(); signer.SupersedesBackup(deleted.Setting, w.backup.dnskeys, false) {
+		setting = deleted.Setting
+	}
+
+	for _, n := range signingSettings() {
+		switch value := setting(n); {
+		case value == nil:
+		case n == record.ZoneDNSSEC:
+			ops = append(ops, record.SetZoneSettingOp(apex, n, value))
+		case n == record.ZoneSigning:
+			ops = append(ops, setBySigner(n, signer.RestoredState(value, time.Now().Unix())))
+		default:
+			ops = append(ops, setBySigner(n, value))
+		}
+	}
+
+	w.do(ops...)
+	w.changeLeader(0)
+}
+
+func (w *simulation) lastDeletedVersion() store.ZoneVersion {
+	view := w.store.View()
+	defer view.Close()
+	versions := view.KeptOf(apex)
+	return versions[len(versions)-1]
+}
+
+// recreationOps returns the ops that create the zone with its records, without those that signing adds.
+func (w *simulation) recreationOps() []record.Op {
+	view := w.store.View()
+	defer view.Close()
+
+	zone, _ := view.FindZone(apex)
+	soa := view.Get(zone.ID, apex.Key(), record.TypeSOA)
+	ops := []record.Op{record.CreateZoneOp(apex, soa.TTL(), [][]byte{slices.Clone(soa.First()), nameServer})}
+	for set := range view.RRsets(zone.ID, "") {
+		if set.Type == record.TypeA || set.Type == record.TypeView {
+			data := rdataOf(view.Get(zone.ID, set.Owner.Key(), set.Type))
+			ops = append(ops, record.ReplaceOp(apex, set.Owner, set.Type, set.TTL, data...))
+		}
+	}
+
+	if w.isPolled {
+		ops = append(ops, setParent(w.registry.address))
+	}
+	return ops
+}
+
 // followAdvice does what the status says, and reports whether nothing remains to be done.
 func (w *simulation) followAdvice() (isDone bool) {
 	status, isSigned := w.statusIfSigned()
@@ -286,9 +383,14 @@ func (w *simulation) handOverDS(status *signer.Status) {
 	}
 	ds = record.SortRData(record.TypeDS, ds)
 
+	if w.isRefused(ds) {
+		w.logf("  back to ECDSA: %v", w.signer.Roll(w.t.Context(), apex, signer.RolloverRequest{Algorithm: dnssec.ECDSAP256SHA256}))
+		return
+	}
+
 	w.hasConfirmedNone = false
 	w.publishDS(ds)
-	if status.Looks {
+	if status.Looks && status.SeesParent() {
 		w.changeLeader(0) // saves the wait for the next poll
 	} else {
 		w.confirm(ds)

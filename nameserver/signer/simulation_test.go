@@ -51,6 +51,7 @@ const (
 	signedParent   parentKind = "local and signed"
 	unsignedParent parentKind = "local and unsigned"
 	foreignParent  parentKind = "local and signed elsewhere" // the registry stands for its signer
+	hiddenParent   parentKind = "on other servers, with a local copy that lacks the delegation"
 )
 
 // isManaged reports whether the cluster maintains the DS records.
@@ -63,7 +64,10 @@ type simulation struct {
 	parent   parentKind
 	registry *registry
 	dsTTL    uint32
+	isLarge  bool // it is signed in steps
 
+	refusedAlgorithm uint8 // the registrar accepts no DS of it
+	backup           *savedZone
 	isPolled         bool
 	hasConfirmedNone bool // a DS that appears now makes that confirmation false
 	history          []string
@@ -86,12 +90,17 @@ func TestNoActionMakesZoneBogus(t *testing.T) {
 
 func newSimulation(t *testing.T, seed uint64, registry *registry) *simulation {
 	w := &simulation{random: rand.New(rand.NewPCG(seed, 2)), registry: registry, resolver: newCachingResolver()}
-	w.parent = pick(w, remoteParent, remoteParent, remoteParent, signedParent, unsignedParent, foreignParent)
+	w.parent = pick(w, remoteParent, remoteParent, remoteParent, signedParent, unsignedParent, foreignParent, hiddenParent)
 	w.dsTTL = pick[uint32](w, 1, 20, 60)
 	registry.publish(nil, w.dsTTL)
+	registry.isDown.Store(false)
+	if !w.parent.isManaged() {
+		w.refusedAlgorithm = pick[uint8](w, 0, 0, dnssec.ED25519)
+	}
 
 	extraHosts := pick(w, 0, 0, 0, 14)
-	if extraHosts > 0 {
+	w.isLarge = extraHosts > 0
+	if w.isLarge {
 		signer.Thresholds{WalkedNames: 5, ValidatedNames: 5, Signatures: 32}.Apply(t)
 	}
 
@@ -122,6 +131,8 @@ func (w *simulation) createParent() {
 
 	w.addParentZone(w.dsTTL)
 	switch w.parent {
+	case hiddenParent:
+		w.do(record.RemoveRRsetOp(parentApex, apex, record.TypeNS))
 	case signedParent:
 		w.signParentZone()
 	case foreignParent:
@@ -136,6 +147,10 @@ func (w *simulation) run() {
 	for range carelessActions {
 		w.wait(pick[time.Duration](w, 0, 1, 1, 3, 8, 20) * time.Second)
 		w.actAtRandom()
+	}
+
+	if w.level < record.FailedPollLevel { // the status cannot show that polls fail
+		w.registry.isDown.Store(false)
 	}
 
 	// The first poll of a leader corrects a false confirmation, and with it the advice.
@@ -230,7 +245,17 @@ func (w *simulation) parentDS() [][]byte {
 	return w.registry.ds.Load().Data
 }
 
+// isRefused reports whether the registrar refuses a DS RRset.
+func (w *simulation) isRefused(ds [][]byte) bool {
+	return slices.ContainsFunc(ds, func(rdata []byte) bool { return rdata[2] == w.refusedAlgorithm })
+}
+
 func (w *simulation) publishDS(ds [][]byte) {
+	if w.isRefused(ds) {
+		w.logf("  the registrar refuses %.3x", ds)
+		return
+	}
+
 	w.logf("  the parent has %.3x", ds)
 	if w.parent.isManaged() {
 		w.try(record.ReplaceOp(parentApex, apex, record.TypeDS, w.dsTTL, ds...))

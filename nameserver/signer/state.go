@@ -4,9 +4,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
+	"github.com/eider-dns/eider/store/record"
 )
 
 // State is the signing state of a zone, stored in the setting ZoneSigning.
@@ -16,6 +18,8 @@ type State struct {
 	Chain dnssec.Chains  `json:"chain,omitzero"`
 	// Parent is the DS RRset of the parent zone when it was last checked.
 	Parent *ObservedDS `json:"parent,omitempty"`
+	// FailedPoll is stored from record.FailedPollLevel on, so that all nodes can report it.
+	FailedPoll FailedPoll `json:"failed_poll,omitzero"`
 	// History is only stored from record.DSHistoryLevel on, like the next two fields.
 	History DSHistory `json:"history,omitzero"`
 	// Interrupted is Roll.Want before signing was disabled, for the case that it is enabled again in time.
@@ -60,12 +64,26 @@ type DSHistory struct {
 	// IsBlank reports that the zone has never requested a DS, and that none was ever seen or confirmed.
 	IsBlank bool `json:"blank,omitempty"`
 	// TTL is in seconds, from the last poll or verification that has found a DS, or else from the
-	// confirmation of its removal; 0 if it is unknown.
+	// confirmation that has taken the place of DSTTL; 0 if it is unknown.
 	TTL uint32 `json:"ttl,omitempty"`
-	// IsTTLAssumed reports that signing ends only after DSTTL, because no TTL was ever seen or stated.
+	// IsTTLAssumed reports that Roll.DS has DSTTL, because no TTL was known at the time.
 	IsTTLAssumed bool `json:"ttl_assumed,omitempty"`
 	// AbsentSince is the time of the first of the latest polls that have all found no DS, in Unix seconds.
 	AbsentSince int64 `json:"absent_since,omitempty"`
+}
+
+// observeTTL records the TTL of a DS RRset. While the assumed day hides the observed TTLs in Roll.DS, the
+// largest one stays.
+func (h *DSHistory) observeTTL(ttl uint32) {
+	if !h.IsTTLAssumed || ttl > h.TTL {
+		h.TTL = ttl
+	}
+}
+
+// FailedPoll is the first of the latest queries to the parent zone, all of which have failed.
+type FailedPoll struct {
+	Servers string `json:"servers"` // the value of record.ZoneParent
+	Error   string `json:"error"`
 }
 
 // isEmpty reports whether the RRset was empty.
@@ -148,4 +166,22 @@ func RestoredState(value []byte, now int64) []byte {
 		s.Parent = nil
 	}
 	return s.encode()
+}
+
+// SupersedesBackup reports whether a zone that was deleted after a backup must be restored with the keys
+// and the state that it had last. deleted returns its settings, and saved is the DNSKEY rdata in the
+// backup. isSameZone means that the zone has existed from the backup until that deletion.
+//
+// A zone that has started again with other keys has a later state, too, but the parent zone may still
+// have the DS for the backup.
+func SupersedesBackup(deleted func(record.ZoneSetting) []byte, saved [][]byte, isSameZone bool) bool {
+	state, err := decodeState(deleted(record.ZoneSigning))
+	if err != nil || state.Ending || !state.publishesKeys() {
+		return false
+	}
+
+	// The keys of the backup stay in the state for unusedKeyRetention after their rollover.
+	_, unknown := state.identifyKeys(saved, deleted)
+	lacksSavedKSK := slices.ContainsFunc(unknown, func(key []byte) bool { return dnssec.KeyFlags(key)&dnssec.FlagSEP != 0 })
+	return !lacksSavedKSK || (isSameZone && state.latestDS().Keys != 0)
 }

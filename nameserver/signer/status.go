@@ -60,7 +60,7 @@ type Status struct {
 	// Keyless are up to 10 direct child zones that are unsigned although the zone has a DS for
 	// them.
 	Keyless []string `json:"keyless,omitempty"`
-	// Above is the parent zone, if the cluster updates the DS there.
+	// Above is the enclosing zone, if the cluster updates the DS there once it has the delegation.
 	Above *LocalParent `json:"above,omitempty"`
 	// Looks reports whether the leader queries the parent zone for its DS.
 	Looks bool `json:"looks,omitempty"`
@@ -88,6 +88,11 @@ type Status struct {
 	UnsignedParent string `json:"unsigned_parent,omitempty"`
 	// Options explains the options of Policy that lack their full effect.
 	Options []OptionWarning `json:"option_warnings,omitempty"`
+
+	// Request is what the parent zone has to do, whatever the next rollover step is.
+	Request ParentRequest `json:"parent_request,omitzero"`
+	// HasDS reports that the parent zone is known to have a DS record, whether or not it matches.
+	HasDS bool `json:"has_ds,omitempty"`
 }
 
 // Key is the public part of a zone's key.
@@ -203,8 +208,7 @@ func (s *zoneScanner) statusAfterScan(view *store.View, cfg *signingConfig, err 
 	if at := cfg.state.Repaired; at != 0 {
 		out.Repaired = time.Unix(at, 0).UTC()
 	}
-	parentSetting := cfg.setting(record.ZoneParent)
-	out.Looks = out.Above == nil && parentSetting != nil && string(parentSetting) != parentOff
+	out.Looks = needsParentPoll(view, cfg.zone.Apex)
 	out.addWarnings(view.Content(cfg.zone.ID), cfg)
 	out.Expires = scan.expires
 
@@ -218,7 +222,9 @@ func (s *zoneScanner) statusAfterScan(view *store.View, cfg *signingConfig, err 
 	out.Secure, out.Bogus = state.securityStatus(now, out.Expires)
 	out.addVerdict(cfg.judgeParent(view))
 	out.withholdStolenKeys()
-	out.Revoked = out.Above == nil && cfg.state.isConfirmationRevoked() && !out.isRequestFulfilled()
+	out.Request = cfg.parentRequest(view, f, out.ParentDS)
+	out.HasDS = out.WrongDS || cfg.judgeDS(view, f).exists
+	out.Revoked = !out.HasLocalParent() && cfg.state.isConfirmationRevoked() && !out.isRequestFulfilled()
 	if unsigned, ok := unsignedAncestor(view, cfg.zone.Apex); ok {
 		out.UnsignedParent = unsigned.String()
 		out.Secure = false

@@ -42,12 +42,18 @@ func hostInView(ttl uint32) record.Op {
 type registry struct {
 	address string // in the format of the setting
 	ds      atomic.Pointer[record.RRset]
+	isDown  atomic.Bool // all queries fail
 }
 
 func startRegistry(t *testing.T) *registry {
 	r := new(registry)
 	r.publish(nil, 0)
 	server := resolvertest.Serve(t, func(_ dns.Question, m *dns.Msg) {
+		if r.isDown.Load() {
+			m.Rcode = dns.RcodeServerFailure
+			return
+		}
+
 		m.Authoritative = true
 		m.Ns = []dns.RR{resolvertest.RR("test. 1 SOA ns.test. h.test. 1 60 60 60 1")}
 		set := r.ds.Load()

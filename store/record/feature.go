@@ -66,6 +66,7 @@ var features = []struct {
 	{Level14, "rules with --shared that let a writer repeat existing records, as domain controllers do"},
 	{Level14, "DNS updates into a view (acl add --allow update --view)"},
 	{Level14, "a longer history in busy zones, and changes by people that stay listed beyond it"},
+	{Level14, "failed queries to a parent zone in dnssec status"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

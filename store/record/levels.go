@@ -47,6 +47,7 @@ const (
 	Level13 = 13
 	// Level14 (1.6.0) leaves RRsets with owners and leases out of the guard on removals. Journals
 	// exceed their defaults while there is room, and changes by people are archived when they are dropped.
+	// The signing state says whether queries to the parent zone fail.
 	Level14 = 14
 
 	latestLevel = Level14
@@ -226,4 +227,6 @@ const (
 	// JournalArchiveLevel is the feature level from which journals exceed the limits that their zones have
 	// not set while there is room, and these limits archive the changes by people that they drop.
 	JournalArchiveLevel = Level14
+	// FailedPollLevel is the feature level from which ZoneSigning says that the parent zone cannot be queried.
+	FailedPollLevel = Level14
 )

@@ -48,9 +48,9 @@ func DNSSEC() *cli.Command {
 				"eider dnssec ds-seen example.com 25760",
 				"eider dnssec ds-seen example.com none"),
 			option.ConnectionFlags(&cli.DurationFlag{
-				Name:  "ttl",
-				Value: signer.DSTTL,
-				Usage: "TTL of the DS records, or of the removed ones: `DURATION`",
+				Name:        "ttl",
+				DefaultText: "the known one, or else 24h",
+				Usage:       "TTL of the DS records, or of the removed ones: `DURATION`",
 			},
 				option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag()),
 			parseDSSeen, reportDS),
@@ -58,6 +58,7 @@ func DNSSEC() *cli.Command {
 			command.Help("Each step waits until it is safe for all resolvers. "+
 				"`eider dnssec status` shows what the rollover waits for, and\n"+
 				"when the parent zone needs another DS record. Without --ksk and --zsk all keys are replaced.\n"+
+				"If the registrar refuses the new algorithm, a second rollover with another --algorithm replaces the first.\n"+
 				command.ZonesFromInputHelp+" It then skips zones that another server signs, or whose rollover is in progress.",
 				"eider dnssec roll example.com",
 				"eider dnssec roll --zsk example.com",
@@ -117,7 +118,7 @@ func printZoneSigning(c *cli.Context, z *signer.Status) {
 
 	if !z.Checked.IsZero() {
 		output.Message(c, "   DS in the parent zone: %s, seen %s", z.ParentDS, formatTime(z.Checked))
-	} else if z.Secure && z.Above == nil {
+	} else if z.Secure && !z.HasLocalParent() {
 		output.Message(c, "   DS in the parent zone: confirmed by a user or assumed by an import; not checked")
 	}
 	if time.Since(z.Repaired) < repairShownFor {

@@ -57,8 +57,8 @@ func publicationWarning(z *signer.Status) string {
 	}
 
 	until := "unsigned records have expired from caches"
-	if !z.Until.IsZero() {
-		until = formatTime(z.Until)
+	if !z.Request.From.IsZero() {
+		until = formatTime(z.Request.From)
 	}
 	return fmt.Sprintf("do not publish before %s: `%s` shows when it is safe", until, suggest.Command("eider dnssec status %v", z.Zone))
 }
@@ -158,7 +158,7 @@ func printSafeDS(c *cli.Context, z *signer.Status) error {
 	case z.HasExpiredSignature(time.Now()):
 		return errExpired
 	case c.Bool("pending") && !parentLacksDS(z):
-		if z.Waits == "nodes" { // this reason hides a wait for the parent zone
+		if z.Waits == "nodes" { // the request may follow as soon as they have caught up
 			return command.Skipped("it may need a new DS record, but a node is behind; `eider cluster status` shows which")
 		}
 		return nil
@@ -178,11 +178,11 @@ func printSafeDS(c *cli.Context, z *signer.Status) error {
 func explainSeenDS(z *signer.Status) error {
 	hasOldDS := slices.ContainsFunc(z.Keys, func(k signer.Key) bool { return k.AtParent && !k.Asked })
 	switch {
-	case hasOldDS && z.Looks:
+	case hasOldDS && z.SeesParent():
 		return command.Skipped("the parent zone has the new DS record; have the old one removed")
 	case hasOldDS:
 		return command.Skipped("the parent zone has the new DS record; have the old one removed, and run `eider dnssec ds-seen ZONE TAG`")
-	case z.Looks:
+	case z.SeesParent():
 		return nil
 	}
 	return command.Skipped("the parent zone has the DS record; confirm it with `eider dnssec ds-seen ZONE TAG`")
@@ -190,13 +190,13 @@ func explainSeenDS(z *signer.Status) error {
 
 // parentLacksDS reports whether the operator still has to hand over the requested DS records of a zone.
 func parentLacksDS(z *signer.Status) bool {
-	if z.Above != nil { // the cluster updates the parent zone
+	if z.HasLocalParent() {
 		return false
 	}
 
 	isRefuted := z.ParentDS == parent.DSMissing || z.ParentDS == parent.DSWrong
 	isUnconfirmed := !z.Secure && z.UnsignedParent == ""
-	return z.Waits == "parent" || isUnconfirmed || isRefuted
+	return z.AwaitsParent() || isUnconfirmed || isRefuted
 }
 
 func showDS(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
@@ -231,7 +231,9 @@ func parseDSSeen(c *cli.Context) (p parentDS, err error) {
 	if ttl := c.Duration("ttl"); ttl < 0 {
 		return p, cmdline.Errorf(c, "--ttl: %v is negative; expected the TTL of the DS records, for example 1h", ttl)
 	}
-	p.TTL = uint32(max(c.Duration("ttl")/time.Second, 1)) // 0 would mean that it is unknown
+	if c.IsSet("ttl") {
+		p.TTL = uint32(max(c.Duration("ttl")/time.Second, 1)) // 0 would mean that it is unknown
+	}
 	for _, text := range c.Args().Tail() {
 		if strings.EqualFold(text, "none") && c.NArg() == 2 {
 			break
@@ -278,14 +280,14 @@ const errRolling = command.Skipped("a key rollover is in progress")
 func rollKeys(ctx context.Context, c *cli.Context, node *client.Client, k keyRollover) error {
 	roll := func(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 		// This lets a repeated command continue where an interrupted one has stopped.
-		if command.ReadsZones(c) && isRolling(ctx, node, apex) {
+		if command.ReadsZones(c) && isRolling(ctx, node, apex, k.Algorithm) {
 			return errRolling
 		}
 
 		list, err := node.RollKeys(ctx, apex, k.KeyRoll)
 
 		// An attempt whose response was lost in an election may have been applied in the meantime.
-		if err != nil && command.ReadsZones(c) && isRolling(ctx, node, apex) {
+		if err != nil && command.ReadsZones(c) && isRolling(ctx, node, apex, k.Algorithm) {
 			return errRolling
 		}
 		return printSigningStatus(c, list, err)
@@ -295,16 +297,23 @@ func rollKeys(ctx context.Context, c *cli.Context, node *client.Client, k keyRol
 	return each.Run(ctx, c, node, k.zones)
 }
 
-// isRolling reports whether a zone is known to be replacing a key, and all that are stolen.
-func isRolling(ctx context.Context, node *client.Client, apex record.Name) bool {
+// isRolling reports whether a zone is known to be replacing a key, and all that are stolen or have
+// another algorithm than the named one, which may be "".
+func isRolling(ctx context.Context, node *client.Client, apex record.Name, algorithmName string) bool {
 	list, err := node.DNSSEC(ctx, apex)
 	if err != nil || list[0].State != signer.StateSigned || list[0].NeedsNewKeys() {
 		return false
 	}
 
-	return slices.ContainsFunc(list[0].Keys, func(k signer.Key) bool {
-		isArriving := !k.Shown && !k.Leaves
-		isLeaving := k.Shown && k.Leaves
+	algorithm, err := signer.ParseAlgorithm(algorithmName)
+	keepsOtherAlgorithm := func(key signer.Key) bool { return !key.Leaves && !key.Other && key.Algorithm != algorithm }
+	if err == nil && slices.ContainsFunc(list[0].Keys, keepsOtherAlgorithm) {
+		return false
+	}
+
+	return slices.ContainsFunc(list[0].Keys, func(key signer.Key) bool {
+		isArriving := !key.Shown && !key.Leaves
+		isLeaving := key.Shown && key.Leaves
 		return isArriving || isLeaving
 	})
 }

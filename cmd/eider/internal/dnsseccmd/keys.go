@@ -153,7 +153,7 @@ func exportZoneKeys(ctx context.Context, c *cli.Context, node *client.Client, ap
 		return err
 	}
 
-	if isRolling(ctx, node, apex) {
+	if isRolling(ctx, node, apex, "") {
 		output.Warning(c, "a key rollover of %s is in progress, and another server may drop a key that resolvers still need; "+
 			"to move the zone, finish the rollover, and export into a new directory", apex)
 	}

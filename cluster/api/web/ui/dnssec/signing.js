@@ -248,7 +248,7 @@ function stepButton(step, z) {
       'button',
       {
         type: 'button',
-        onclick: () => changeSigning({ title: button, text, button, danger: true }, 'POST', 'dnssec/ds-seen', { tags: list, ttl: 86400 }),
+        onclick: () => changeSigning({ title: button, text, button, danger: true }, 'POST', 'dnssec/ds-seen', { tags: list, ttl: 0 }),
       },
       button,
     );
@@ -310,7 +310,9 @@ const dsSection = (z) =>
     'section',
     { key: 'ds' },
     h('h2', null, t.dsForParent),
-    z.early ? notice('', t.dsEarly, z.until ? t.dsEarlyUntil(formatTime(z.until)) : t.dsEarlyMore) : h('p.muted', null, t.dsForParentHelp),
+    z.early
+      ? notice('', t.dsEarly, z.parent_request?.from ? t.dsEarlyUntil(formatTime(z.parent_request.from)) : t.dsEarlyMore)
+      : h('p.muted', null, t.dsForParentHelp),
     h(
       'div.acts.forms',
       { role: 'group', 'aria-label': t.dsForms },
@@ -453,11 +455,12 @@ export function signingPage() {
   }
 
   const [kindOf, title, more] = signingSummary(z);
+  const hasLocalParent = z.above && !z.above.lacks_ns;
   return h(
     'div.signing',
     { key: `signing ${view.zone}` },
     error,
-    notice(kindOf, title, more, z.parent_checked && ` ${t.verifiedAt(formatTime(z.parent_checked))}`, !z.above && checkButton()),
+    notice(kindOf, title, more, z.parent_checked && ` ${t.verifiedAt(formatTime(z.parent_checked))}`, !hasLocalParent && checkButton()),
     dsCheckResult(),
     steps(z),
     dsSection(z),
