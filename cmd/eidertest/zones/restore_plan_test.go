@@ -107,6 +107,38 @@ func TestNewerKeyIsFoundWithoutATransfer(t *testing.T) {
 	MustFail(t, l.next, "key-signing keys that the backup lacks", "restore", "-c", l.next.Config, "--yes", l.backup)
 }
 
+func TestParentOfASkippedZoneGetsTheDSOfItsNewerKey(t *testing.T) {
+	SkipIfSigned(t, "it signs its own zone")
+	t.Parallel()
+	l := startTotalLoss(t, "record add sub.b.test NS ns.example.net.", "record add sub.b.test DS 1 13 2 "+strings.Repeat("ab", 32),
+		"zone create sub.b.test --ns ns.example.net.", "acl add --zone sub.b.test --prefix 127.0.0.1 --allow transfer")
+	RunLines(t, l.lost, "zone set sub.b.test parent=off dnssec=on")
+
+	MustFail(t, l.next, "key-signing keys that the backup lacks", "restore", "-c", l.next.Config, "--yes", l.backup)
+
+	ds := l.next.Nodes[0].Data("sub.b.test.", dns.TypeDS)
+	require.Len(t, ds, 1)
+	assert.Contains(t, Run(t, l.lost, "dnssec", "ds", "sub.b.test"), ds[0])
+}
+
+func TestNewerKeyOfAnotherSignerSkipsNothing(t *testing.T) {
+	SkipIfSigned(t, "it signs its own zones")
+	t.Parallel()
+	other := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	RunLines(t, other, "key init-secret", "zone create c.test --ns ns.example.net. parent=off dnssec=on")
+	file := WriteFile(t, filepath.Join(t.TempDir(), "zone"), Run(t, other, "zone", "dump", "c.test"))
+	l := startTotalLoss(t, "zone load c.test="+file, "acl add --zone c.test --prefix 127.0.0.1 --allow transfer")
+
+	Run(t, other, "dnssec", "roll", "c.test")
+	Must(t, eidertest.Until("the new key is published", func() bool { return len(other.Nodes[0].Data("c.test.", dns.TypeDNSKEY)) == 2 }))
+	WriteFile(t, file, Run(t, other, "zone", "dump", "c.test"))
+	Run(t, l.lost, "zone", "replace", "c.test", file)
+
+	assert.Contains(t, Run(t, l.next, "restore", "--yes", l.backup), "key-signing keys that the backup lacks")
+	l.runScript(t)
+	assert.Len(t, l.next.Nodes[0].Data("c.test.", dns.TypeDNSKEY), 2)
+}
+
 func TestDSRecordOfASkippedChildIsNotCalledWrong(t *testing.T) {
 	t.Parallel()
 	l, _ := startWithSkippedZone(t)

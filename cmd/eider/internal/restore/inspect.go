@@ -17,6 +17,7 @@ import (
 type currentZone struct {
 	serial          uint32
 	isSigned        bool // signed by this cluster
+	hasKeys         bool // in a zone that is not signed, they were imported
 	becameSecondary bool // secondary now but not in the backup: it becomes primary with its content
 	keepsContent    bool // the content comes from another source now and in the backup, so it is not restored
 	isSecondary     bool
@@ -69,6 +70,7 @@ func (r *Restorer) inspectCluster(ctx context.Context) error {
 	// A cluster with the configuration of a lost one has its ID, too. A recovery also changes the founding.
 	hasSameFounding := cluster.MembersIn(r.currentView.Setting).Founding == cluster.MembersIn(r.view.Setting).Founding
 	r.isSameCluster = r.currentFile.ClusterID == r.file.ClusterID && hasSameFounding
+	r.inspectDeletedZones(r.currentView)
 
 	if err := r.readClocks(ctx); err != nil {
 		return err
@@ -79,7 +81,7 @@ func (r *Restorer) inspectCluster(ctx context.Context) error {
 	if err := r.checkLimits(ctx); err != nil {
 		return err
 	}
-	r.planZones()
+	r.planZones(r.currentView)
 
 	if !r.isWhole {
 		return r.inspectRestrictions(ctx)
@@ -131,6 +133,7 @@ func (r *Restorer) compareZone(now *client.ZoneDetail, zone *savedZone) *current
 		isSecondary: isSecondary, becameSecondary: isSecondary && !wasSecondary,
 	}
 	if existing, ok := r.currentView.FindZone(zone.Apex); ok {
+		here.hasKeys = r.currentView.ZoneSetting(zone.Apex, record.ZoneKey) != nil
 		here.isPlaceholder = draft.IsPlaceholder(r.currentView, existing)
 	}
 

@@ -46,6 +46,8 @@ type zoneCopy struct {
 	serial    *uint32 // nil: unknown
 	why       string  // the serial is unknown
 	isRefused bool    // the secondary has answered the query without a serial
+
+	keys [][]byte // DNSKEY rdata; nil if it was not read
 }
 
 // saveNewerCopies saves the newer copies of the early zones, or of the others.
@@ -257,6 +259,7 @@ func (r *rescueSteps) saveOneOf(ctx context.Context, current *store.View, reader
 
 // skipIfKeysAreLost reports whether it has skipped a zone because of the DNSKEY records of its newer copy.
 func (r *rescueSteps) skipIfKeysAreLost(current *store.View, c *zoneCopy, dnskeys [][]byte) bool {
+	c.keys = dnskeys
 	lost := r.lostKSKs(current, c.zone, dnskeys)
 	if len(lost) == 0 {
 		return false
@@ -265,11 +268,17 @@ func (r *rescueSteps) skipIfKeysAreLost(current *store.View, c *zoneCopy, dnskey
 	problem := fmt.Sprintf("secondary %s has serial %d of %s, with key-signing keys that the backup lacks (key tags: %s); "+
 		"validating resolvers reject the restored zone if the parent zone has DS records only for these",
 		c.at, *c.serial, c.zone.Apex, formatKeyTags(lost))
-	if r.opts.OverwriteNewer {
+
+	// Such a zone keeps its serial, so the secondary ignores it, and the script can apply the copy.
+	isSignedElsewhere := c.zone.plan.signing == keepsSignatures && r.setting(c.zone, record.ZoneDNSSEC) == nil
+	if isSignedElsewhere {
+		c.zone.newerKeys = dnskeys
+	}
+	if r.opts.OverwriteNewer || isSignedElsewhere {
 		r.out.Noticef("restore: warning: %s", problem)
 		return false
 	}
-	r.skip(c.zone, problem+"; have those DS records removed, wait for their TTL, and use --overwrite-newer")
+	r.skip(c, problem+"; have those DS records removed, wait for their TTL, and use --overwrite-newer")
 	return true
 }
 
@@ -311,11 +320,14 @@ func (r *rescueSteps) handleUnsaved(c *zoneCopy, cause error) {
 		if c.zone.plan.signing == getsSavedKeys { // the load of its parent zone finds no key for the DS record
 			problem += "; keep its DS record, since the secondary still serves the signed zone"
 		}
-		r.skip(c.zone, problem)
+		r.skip(c, problem)
 	}
 }
 
-func (r *rescueSteps) skip(zone *savedZone, problem string) {
+func (r *rescueSteps) skip(c *zoneCopy, problem string) {
+	zone := c.zone
+	zone.newerKeys = c.keys
+
 	r.out.Noticef("restore: skipped: %s", problem)
 	r.failures++
 	r.failedZones[zone.Apex.Lower()] = true

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -32,11 +33,11 @@ type zonePlan struct {
 }
 
 // planZones makes the plan, and warns of the outcomes that differ from what the user may expect.
-func (r *zoneSteps) planZones() {
+func (r *zoneSteps) planZones(current *store.View) {
 	r.omitPlaceholders()
 	for _, zone := range r.zones {
 		zone.plan.signing = r.decideSigning(zone)
-		zone.plan.policy = r.decidePolicy(zone)
+		zone.plan.policy = r.decidePolicy(current, zone)
 		zone.plan.serial = r.decideSerial(zone)
 		if !r.isTest {
 			r.warnOfUnsigning(zone)
@@ -85,10 +86,13 @@ func (r *zoneSteps) decideSigning(zone *savedZone) signingOutcome {
 
 // decidePolicy never turns off the signing of a zone that the cluster signs. The operator may have
 // canceled that since the backup, and it would ask the parent zone to delete the DS record.
-func (r *zoneSteps) decidePolicy(zone *savedZone) []byte {
+func (r *zoneSteps) decidePolicy(current *store.View, zone *savedZone) []byte {
 	saved := r.setting(zone, record.ZoneDNSSEC)
 	if !zone.isSignedHere() || (zone.plan.signing == keepsOwnKeys && endsSigning(saved)) {
 		return nil
+	}
+	if zone.plan.signing == keepsOwnKeys && saved != nil {
+		return mergePolicies(saved, current.ZoneSetting(zone.Apex, record.ZoneDNSSEC))
 	}
 	return saved
 }

@@ -223,6 +223,10 @@ func (r *inspection) reasonInZone(d statediff.Difference) string {
 		return "the zone was already signed, and keeps its keys"
 	case isSigning && zone.plan.signing == keepsOwnKeys && zone.plan.policy == nil:
 		return signingIsKept
+	case isSigning && (zone.plan.signing == keepsOwnKeys || zone.newerSigning != nil):
+		return "the zone keeps its newer keys and signers"
+	case d.Kind == statediff.SigningKeys && here != nil && here.hasKeys:
+		return "the zone keeps the keys that were imported since"
 	case isOmitted(record.ZoneReverse) || isOmitted(record.ZoneZONEMD):
 		return "without the keys, generated records would break the signatures"
 	case isPrimariesSetting && r.staysPrimary[apex.Lower()]:

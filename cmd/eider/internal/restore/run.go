@@ -95,6 +95,7 @@ func (r *Restorer) runSteps(ctx context.Context) error {
 		{!r.maySetGuards(), r.reportGuards},
 		{true, r.publishCatalogs},
 		{true, r.restoreSigning},
+		{true, r.restoreImportedKeys},
 		{!r.isTest && !r.opts.DryRun, r.restoreAliasesOfViews}, // like the leader's lookups, which a sandbox lacks
 
 		// Restore the rest, and remove the items that the backup lacks.

@@ -25,7 +25,12 @@ func (r *inspection) signingOps(zone *savedZone) []record.Op {
 }
 
 // savedKeyOps returns the operations that give a zone the keys, the signing state and the policy of the backup.
-func (r *inspection) savedKeyOps(zone *savedZone) (ops []record.Op) {
+func (r *inspection) savedKeyOps(zone *savedZone) []record.Op {
+	return append(r.keyOps(zone), record.SetZoneSettingOp(zone.Apex, record.ZoneDNSSEC, r.setting(zone, record.ZoneDNSSEC)))
+}
+
+// keyOps is savedKeyOps without the policy.
+func (r *inspection) keyOps(zone *savedZone) (ops []record.Op) {
 	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
 		if v := r.setting(zone, n); v != nil {
 			ops = append(ops, record.SetZoneSettingOp(zone.Apex, n, v).WithFlags(record.OpSigner))
@@ -35,7 +40,27 @@ func (r *inspection) savedKeyOps(zone *savedZone) (ops []record.Op) {
 		state := signer.RestoredState(v, r.clocks.Now().Latest.Unix())
 		ops = append(ops, record.SetZoneSettingOp(zone.Apex, record.ZoneSigning, state).WithFlags(record.OpSigner))
 	}
-	return append(ops, record.SetZoneSettingOp(zone.Apex, record.ZoneDNSSEC, r.setting(zone, record.ZoneDNSSEC)))
+	return ops
+}
+
+// hasImportedKeys reports whether a zone was saved between `dnssec import` and dnssec=on.
+func (r *inspection) hasImportedKeys(zone *savedZone) bool {
+	return r.setting(zone, record.ZoneDNSSEC) == nil && r.setting(zone, record.ZoneKey) != nil
+}
+
+// restoreImportedKeys restores the keys that are not in use yet, unless the cluster has keys for their zone.
+func (r *zoneSteps) restoreImportedKeys(ctx context.Context) error {
+	queue := r.newQueue()
+	for _, zone := range r.zones {
+		here := cmp.Or(r.currentZones[zone.Apex.Lower()], &currentZone{})
+		if !r.hasImportedKeys(zone) || here.isSigned || here.hasKeys {
+			continue
+		}
+		if err := queue.add(ctx, "imported keys of zone "+zone.Apex.String(), record.Change{Ops: r.keyOps(zone)}); err != nil {
+			return err
+		}
+	}
+	return queue.flush(ctx)
 }
 
 // warnOtherZoneKeys warns of signed zones that lack a key of the backup to which the DS record in

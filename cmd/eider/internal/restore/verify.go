@@ -9,15 +9,16 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/alerts"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/gss"
+	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
 )
 
-// HasEncryptedKeys reports whether the backup has TSIG keys, a keytab, alert targets or signed zones.
+// HasEncryptedKeys reports whether the backup has TSIG keys, a keytab, alert targets or DNSSEC keys.
 func (r *Restorer) HasEncryptedKeys() bool {
 	isSigned := func(zone *savedZone) bool { return r.setting(zone, record.ZoneDNSSEC) != nil }
 	hasCredentials := access.KeyCount(r.view) > 0 || gss.HasKeytab(r.view) || alerts.HasTargets(r.view)
-	return hasCredentials || slices.ContainsFunc(r.zones, isSigned)
+	return hasCredentials || slices.ContainsFunc(r.zones, isSigned) || slices.ContainsFunc(r.zones, r.hasImportedKeys)
 }
 
 // Verify is like Run for an empty, temporary node. It reports no progress, and counts each key that
@@ -54,12 +55,20 @@ func (r *Restorer) Verify(ctx context.Context, node *client.Client, secretFile s
 
 	r.verifySealed(secretFile, tokens.EachSealed, "the second factor of a user")
 	r.verifySealed(secretFile, alerts.EachSealed, "the URL of an alert target")
+	r.verifySealed(secretFile, r.eachImportedKey, "an imported DNSSEC key")
 
 	after, err := r.finalState(ctx)
 	if err != nil {
 		return report, err
 	}
 	return r.report(after), nil
+}
+
+// eachImportedKey is signer.EachSealed for the keys that checkKeys does not test, since they sign nothing yet.
+func (r *Restorer) eachImportedKey(_ slots.Reader, yield func(slots.Sealed) bool) bool {
+	return !slices.ContainsFunc(r.zones, func(zone *savedZone) bool {
+		return r.hasImportedKeys(zone) && !signer.EachSealedOfZone(r.view, zone.Apex, yield)
+	})
 }
 
 // verifySealed counts a failure if a secret file is given that does not decrypt all values of a kind.

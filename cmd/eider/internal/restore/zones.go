@@ -23,6 +23,9 @@ type savedZone struct {
 
 	plan        zonePlan
 	newerSerial *uint32 // that a secondary has; nil if none has a later one than the backup
+
+	newerSigning map[record.ZoneSetting][]byte // settings of a deleted zone that take the place of the saved ones
+	newerKeys    [][]byte                      // DNSKEY rdata of that zone, or of the copy that a secondary continues to serve
 }
 
 // setting returns a setting of a zone in the backup. A renamed zone is independent: it is neither
@@ -32,6 +35,10 @@ func (r *inspection) setting(zone *savedZone, n record.ZoneSetting) []byte {
 	if zone.deletedVersion != nil {
 		value = zone.deletedVersion.Setting(n)
 	}
+	if newer, ok := zone.newerSigning[n]; ok {
+		value = newer
+	}
+
 	switch {
 	case n == record.ZoneReverse:
 		return r.reverseSetting(zone, value)
@@ -86,7 +93,7 @@ func (r *zoneSteps) isCatalogProducer(zone *savedZone) bool {
 func (r *zoneSteps) zoneContent(zone *savedZone) iter.Seq[record.RRset] {
 	sets := r.replaceSerial(zone, renameRRsets(zone, r.withoutDeferredLeases(zone, r.view.RRsets(zone.ID, ""))))
 	if !r.isCatalogProducer(zone) {
-		return sets
+		return r.withNewerSigning(zone, sets)
 	}
 	catalog := record.Classifier{Apex: zone.Apex, Catalog: true}
 	return func(yield func(record.RRset) bool) {
