@@ -17,8 +17,8 @@ import (
 
 // Clients of PowerDNS create, activate and delete DNSSEC keys one by one. In Eider, the cluster manages
 // the keys, according to the zone setting dnssec. The requests for keys are mapped to that setting:
-// POST turns it on, DELETE turns it off, and PUT succeeds only if it asks for no change. The members
-// dnssec and nsec3param of a zone change the same setting (signingSettings).
+// POST turns it on, DELETE of an active key turns it off, and PUT succeeds only if it asks for no change.
+// The members dnssec and nsec3param of a zone change the same setting (signingSettings).
 
 // cryptoKey is a DNSSEC key of a zone without its private part.
 type cryptoKey struct {
@@ -234,11 +234,16 @@ func putCryptoKey(c *endpoint.Call) error {
 	return c.NoContent()
 }
 
-// deleteCryptoKey disables DNSSEC for a zone, whichever key is in the path. The signatures stay
-// until no resolver expects them.
+// deleteCryptoKey disables DNSSEC for a zone if the key in the path is active. The signatures stay
+// until no resolver expects them. The cluster removes inactive keys itself.
 func deleteCryptoKey(c *endpoint.Call) error {
 	err := editZone(c, func(state operator.Reader, z record.Zone) (change record.Change, err error) {
-		if _, err := findKey(c, state, z); err != nil {
+		if !isSigned(state, z.Apex) && mayBeDroppedKey(state, z.Apex, c.R.PathValue("id")) {
+			return change, nil
+		}
+
+		key, err := findKey(c, state, z)
+		if err != nil || !key.Active {
 			return change, err
 		}
 		return setDNSSEC(state, z, "off")
@@ -247,6 +252,22 @@ func deleteCryptoKey(c *endpoint.Call) error {
 		return err
 	}
 	return c.NoContent()
+}
+
+// mayBeDroppedKey reports whether an unsigned zone may have listed a key before. Clients delete the keys
+// one by one, but the first request empties the list. Once the keys are removed, their IDs are unknown.
+func mayBeDroppedKey(state operator.Reader, apex record.Name, id string) bool {
+	var stored []string
+	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
+		if dnskey, _, ok := record.SplitZoneKey(state.ZoneSetting(apex, n)); ok {
+			stored = append(stored, strconv.Itoa(int(dnssec.KeyTag(dnskey))))
+		}
+	}
+
+	if len(stored) == 0 {
+		return state.ZoneSetting(apex, record.ZoneSigning) != nil
+	}
+	return slices.Contains(stored, id) && state.ZoneSetting(apex, record.ZoneDNSSEC) != nil
 }
 
 // setDNSSEC returns the change of the zone setting dnssec. It requires that the setting still has

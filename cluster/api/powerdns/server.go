@@ -76,7 +76,8 @@ type configSetting struct {
 }
 
 func getConfig(c *endpoint.Call) error {
-	out := []configSetting{{"ConfigSetting", "views", "yes"}} // clients check whether PowerDNS supports views
+	// Clients check whether PowerDNS supports views, and whether any setting BACKEND-dnssec lets it sign.
+	out := []configSetting{{"ConfigSetting", "views", "yes"}, {"ConfigSetting", "eider-dnssec", "yes"}}
 	if c.Settings != nil {
 		for name, value := range c.Settings() {
 			out = append(out, configSetting{"ConfigSetting", name, value})

@@ -256,34 +256,6 @@ func putZone(c *endpoint.Call) error {
 	return c.NoContent()
 }
 
-func deleteZone(c *endpoint.Call) error {
-	if viewName := pathViewName(c); viewName != "" {
-		return deleteVariant(c, viewName)
-	}
-
-	apex, err := endpoint.ParseZoneID(c.R.PathValue("zone"))
-	if err != nil {
-		return err
-	}
-
-	options, err := c.ChangeOptions()
-	if err == nil && endpoint.IsPreview(c.R) { // a dry run returns no result, so a missing zone is detected here
-		_, err = c.Zone()
-	}
-	if err != nil {
-		return err
-	}
-
-	res, err := c.SubmitOps(apex, []record.Op{endpoint.DeleteZoneOp(apex, options.Overrides() == record.OverrideAll)})
-	if err != nil {
-		return err
-	}
-	if res.Status == record.NotFound {
-		return endpoint.ZoneNotFound(apex)
-	}
-	return c.NoContent()
-}
-
 // postZone creates a zone or a variant, and responds with it.
 func postZone(c *endpoint.Call) error {
 	var body zoneBody

@@ -3,11 +3,15 @@ package api_test
 import (
 	"encoding/json"
 	"fmt"
+	"path/filepath"
+	"strings"
 	"testing"
 
+	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -25,6 +29,8 @@ func TestAPIDNSSEC(t *testing.T) {
 		assert.Contains(t, response, text, "%s %s %s", method, path, body)
 		return response
 	}
+
+	want("GET", "/api/v1/servers/localhost/config", "", 200, `-dnssec","value":"yes"`)
 
 	// Signing needs the secret of the cluster.
 	want("PUT", zone, `{"dnssec":true}`, 422, "eider key init-secret")
@@ -81,7 +87,9 @@ func TestAPIDNSSEC(t *testing.T) {
 		want(disable[0], disable[1], disable[2], 204, "")
 		want("GET", zone, "", 200, `"dnssec":false`)
 		want("GET", zone+"/cryptokeys", "", 200, "[]")
-		want("DELETE", key, "", 404, "no such key")
+		want("DELETE", key, "", 204, "")
+		want("DELETE", zone+"/cryptokeys/70000", "", 404, "no such key")
+		want("DELETE", zone, "", 422, "has a DS")
 		assert.Contains(t, Run(t, c, "dnssec", "status", "zone.test"), fmt.Sprint(keys[0].ID),
 			"the key was removed while the parent zone has its DS record")
 
@@ -98,4 +106,57 @@ func TestAPIDNSSEC(t *testing.T) {
 	want("PUT", zone, `{"nsec3param":"1 0 0 -"}`, 204, "")
 	want("GET", zone, "", 200, `"nsec3param":"1 0 0 -"`)
 	assert.Contains(t, Run(t, c, "zone", "show", "zone.test"), "on,nsec3")
+}
+
+func TestPowerDNSClientEndsARolloverAndDeletesItsZone(t *testing.T) {
+	SkipIfSigned(t, "it signs its own zone")
+	t.Parallel()
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	token := APIToken(t, c, "robot", "admin")
+	file := WriteFile(t, filepath.Join(t.TempDir(), "zone"), "$TTL 1\n@ SOA ns h 1 60 60 600 1\n@ NS ns\nns A 192.0.2.1\n")
+	RunLines(t, c, "key init-secret", "zone load a.test="+file, "zone set a.test notify=off parent=off dnssec=on,propagation=1s")
+
+	awaitRequest := func(except string) (tag string) {
+		Must(t, eidertest.Until("a DS record is requested", func() bool {
+			tag, _, _ = strings.Cut(strings.Join(c.Nodes[0].Data("a.test.", dns.TypeCDS), ""), " ")
+			return tag != "" && tag != except
+		}))
+		return tag
+	}
+	old := awaitRequest("")
+	Run(t, c, "dnssec", "roll", "a.test")
+	awaitRequest(old)
+	Run(t, c, "dnssec", "ds-seen", "a.test", "none", "--ttl", "1s")
+	Must(t, eidertest.Until("the old key is removed", func() bool { return len(c.Nodes[0].Data("a.test.", dns.TypeDNSKEY)) == 1 }))
+	Run(t, c, "dnssec", "ds-seen", "a.test", "none", "--ttl", "1h")
+
+	const zone = "/api/v1/servers/localhost/zones/a.test."
+	RunAPISteps(t, c, token, []APIStep{
+		{Rule: "an inactive key can be deleted", Method: "DELETE", Path: zone + "/cryptokeys/" + old, Status: 204},
+		{Rule: "the zone stays signed", Method: "GET", Path: zone, Status: 200, Want: `"dnssec":true`},
+		{Rule: "a signed zone stays", Method: "DELETE", Path: zone, Status: 422, Want: `send \"dnssec\": false`},
+		{Rule: "signing is disabled", Method: "PUT", Path: zone, Body: `{"dnssec":false}`, Status: 204},
+	})
+	MustFail(t, c, "--force", "zone", "delete", "a.test", "-c", c.Config)
+	RunAPISteps(t, c, token, []APIStep{{Rule: "no DS record is known", Method: "DELETE", Path: zone, Status: 204}})
+}
+
+func TestPowerDNSDeletionRemovesOnlyRulesForTransfers(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	api := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
+	RunLines(t, c, "zone create a.test --ns ns.example.net.",
+		"acl add --zone a.test --prefix 192.0.2.1 --allow transfer",
+		"acl add --zone a.test --zone zone.test --prefix 192.0.2.2 --allow transfer",
+		"acl add --zone a.test --prefix 192.0.2.3 --allow transfer,update")
+
+	status, body, header := api.Do("DELETE", "/api/v1/servers/localhost/zones/a.test.", "")
+
+	require.Equal(t, 204, status, body)
+	assert.Contains(t, header.Get("Eider-Warning"), "does not bring them back")
+	assert.Contains(t, header.Get("Eider-Warning"), "1 access rule for a.test. will remain")
+	rules := Run(t, c, "acl", "list")
+	assert.NotContains(t, rules, "192.0.2.1")
+	assert.Contains(t, rules, "192.0.2.2")
+	assert.Equal(t, 1, strings.Count(rules, "a.test"), rules)
 }
