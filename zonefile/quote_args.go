@@ -121,5 +121,5 @@ func quote(w string) string {
 // isTextField reports whether field i of type t is free text.
 func isTextField(t record.Type, i int) bool {
 	layout := partsByType[uint16(t)]
-	return i < len(layout) && layout[i].text
+	return i < len(layout) && layout[i].kind == textKind
 }

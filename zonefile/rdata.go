@@ -63,32 +63,44 @@ const (
 )
 
 type field struct {
-	kind fieldKind
-	what string // for errors: "expected ..."
+	kind  fieldKind
+	label string // for forms
+	what  string // for errors: "expected ..."
+}
+
+// partKind returns Part.Kind for a field of this kind.
+func (k fieldKind) partKind() string {
+	switch k {
+	case kindU16, kindU32, kindTime:
+		return numberKind
+	case kindStrings:
+		return textKind
+	}
+	return wordKind
 }
 
 // Fields of the most common types.
 var (
-	fieldsA     = []field{{kindIPv4, "an IPv4 address"}}
-	fieldsAAAA  = []field{{kindIPv6, "an IPv6 address"}}
-	fieldsNS    = []field{{kindName, "the name of a nameserver"}}
-	fieldsName  = []field{{kindName, "a name"}}
-	fieldsMX    = []field{{kindU16, "a preference from 0 to 65535"}, {kindName, "the name of a mail server"}}
-	fieldsTexts = []field{{kindStrings, "a text"}}
+	fieldsA     = []field{{kindIPv4, "IPv4 address", "an IPv4 address"}}
+	fieldsAAAA  = []field{{kindIPv6, "IPv6 address", "an IPv6 address"}}
+	fieldsNS    = []field{{kindName, "Nameserver", "the name of a nameserver"}}
+	fieldsName  = []field{{kindName, "Name", "a name"}}
+	fieldsMX    = []field{{kindU16, "Preference", "a preference from 0 to 65535"}, {kindName, "Mail server", "the name of a mail server"}}
+	fieldsTexts = []field{{kindStrings, "Text", "a text"}}
 	fieldsSRV   = []field{
-		{kindU16, "a priority from 0 to 65535"},
-		{kindU16, "a weight from 0 to 65535"},
-		{kindU16, "a port from 0 to 65535"},
-		{kindName, "the name of a server"},
+		{kindU16, "Priority", "a priority from 0 to 65535"},
+		{kindU16, "Weight", "a weight from 0 to 65535"},
+		{kindU16, "Port", "a port from 0 to 65535"},
+		{kindName, "Server", "the name of a server"},
 	}
 	fieldsSOA = []field{
-		{kindName, "the name of the primary nameserver"},
-		{kindName, "the mailbox as a name"},
-		{kindU32, "a serial from 0 to 4294967295"},
-		{kindTime, "the refresh time in seconds or as 2h"},
-		{kindTime, "the retry time in seconds or as 15m"},
-		{kindTime, "the expire time in seconds or as 2w"},
-		{kindTime, "the negative TTL in seconds or as 5m"},
+		{kindName, "Primary nameserver", "the name of the primary nameserver"},
+		{kindName, "Mailbox", "the mailbox as a name"},
+		{kindU32, "Serial", "a serial from 0 to 4294967295"},
+		{kindTime, "Refresh time", "the refresh time in seconds or as 2h"},
+		{kindTime, "Retry time", "the retry time in seconds or as 15m"},
+		{kindTime, "Expire time", "the expire time in seconds or as 2w"},
+		{kindTime, "Negative TTL", "the negative TTL in seconds or as 5m"},
 	}
 )
 

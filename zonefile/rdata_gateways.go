@@ -56,9 +56,9 @@ func (r *rdataParser) gateway(kind byte, at token) (err *Error) {
 		}
 		return nil
 	case 1:
-		return r.appendValue(field{kindIPv4, "an IPv4 address"}, at)
+		return r.appendValue(fieldsA[0], at)
 	case 2:
-		return r.appendValue(field{kindIPv6, "an IPv6 address"}, at)
+		return r.appendValue(fieldsAAAA[0], at)
 	case 3:
 		_, err = r.appendTarget(at, "the name of a gateway")
 		return err

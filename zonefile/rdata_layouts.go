@@ -26,167 +26,235 @@ var extraMnemonics = map[string]record.Type{
 	"HHIT": typeHHIT, "BRID": typeBRID, "DOA": typeDOA, "WALLET": typeWALLET,
 }
 
-// part is a field of rdata in presentation format. read consumes its tokens, of which there is at
-// least one, and appends their wire form to r.wire.
+// partReader consumes the tokens of a part, of which there is at least one, and appends their wire
+// form to r.wire.
+type partReader func(r *rdataParser, what string, tokens []token) (consumed int, err *Error)
+
+// part is a field of rdata in presentation format.
 type part struct {
+	label    string // for forms
+	kind     string // as in Part
 	what     string // for errors: "expected ..."
-	read     func(r *rdataParser, what string, tokens []token) (consumed int, err *Error)
+	read     partReader
 	optional bool
-	text     bool // free text, which needs quotes if it contains white space
 }
 
-// textPart returns a part that is a single character-string.
-func textPart(what string) part { return part{what: what, read: readString, text: true} }
+func numberPart(label, what string, read partReader) part {
+	return part{label: label, kind: numberKind, what: what, read: read}
+}
+
+func wordPart(label, what string, read partReader) part {
+	return part{label: label, kind: wordKind, what: what, read: read}
+}
+
+func textPart(label, what string, read partReader) part {
+	return part{label: label, kind: textKind, what: what, read: read}
+}
+
+func optional(p part) part {
+	p.optional = true
+	return p
+}
 
 // Parts shared by several types.
 var (
-	preference     = part{what: "a preference from 0 to 65535", read: readU16}
-	algorithm      = part{what: "the number or name of an algorithm", read: readAlgorithm}
-	keyTag         = part{what: "a key tag from 0 to 65535", read: readU16}
-	host           = part{what: "the name of a host", read: readName}
-	hexDigits      = part{what: "hexadecimal digits", read: readHex}
-	base64Text     = part{what: "base64", read: readBase64}
-	optionalBase64 = part{what: "base64", read: readBase64, optional: true}
-	typeList       = part{what: "a type such as A or MX", read: readTypes, optional: true}
-	texts          = []part{{what: "a text", read: readStrings}}
-	oneName        = []part{{what: "a name", read: readName}}
-	number32       = []part{{what: "a number from 0 to 4294967295", read: readU32}}
+	preference     = numberPart("Preference", "a preference from 0 to 65535", readU16)
+	algorithm      = wordPart("Algorithm", "the number or name of an algorithm", readAlgorithm)
+	keyTag         = numberPart("Key tag", "a key tag from 0 to 65535", readU16)
+	host           = wordPart("Host", "the name of a host", readName)
+	hexDigits      = wordPart("Hexadecimal digits", "hexadecimal digits", readHex)
+	base64Text     = wordPart("Base64", "base64", readBase64)
+	optionalBase64 = optional(wordPart("Base64", "base64", readBase64))
+	typeList       = optional(wordPart("Type", "a type such as A or MX", readTypes))
+	texts          = []part{wordPart("Text", "a text", readStrings)}
+	oneName        = []part{wordPart("Name", "a name", readName)}
+	number32       = []part{numberPart("Number", "a number from 0 to 4294967295", readU32)}
 
 	keyParts = []part{
-		{what: "flags from 0 to 65535", read: readKeyFlags},
-		{what: "a protocol from 0 to 255, here 3", read: readKeyProtocol},
+		numberPart("Flags", "flags from 0 to 65535", readKeyFlags),
+		numberPart("Protocol", "a protocol from 0 to 255, here 3", readKeyProtocol),
 		algorithm, base64Text,
 	}
-	digestParts = []part{keyTag, algorithm, {what: "the number or name of a digest type", read: readDigestType}, hexDigits}
-	tlsaParts   = []part{
-		{what: "a usage from 0 to 255", read: readU8},
-		{what: "a selector from 0 to 255", read: readU8},
-		{what: "a matching type from 0 to 255", read: readU8},
+	digestParts = []part{
+		keyTag,
+		algorithm,
+		wordPart("Digest type", "the number or name of a digest type", readDigestType),
+		hexDigits,
+	}
+	tlsaParts = []part{
+		numberPart("Usage", "a usage from 0 to 255", readU8),
+		numberPart("Selector", "a selector from 0 to 255", readU8),
+		numberPart("Matching type", "a matching type from 0 to 255", readU8),
 		hexDigits,
 	}
 	signatureParts = []part{
-		{what: "the type covered", read: readType},
+		wordPart("Type covered", "the type covered", readType),
 		algorithm,
-		{what: "a number of labels from 0 to 255", read: readU8},
-		{what: "the original TTL", read: readTTL},
-		{what: "the expiration as YYYYMMDDHHmmSS", read: readTime},
-		{what: "the inception as YYYYMMDDHHmmSS", read: readTime},
+		numberPart("Number of labels", "a number of labels from 0 to 255", readU8),
+		wordPart("Original TTL", "the original TTL", readTTL),
+		wordPart("Expiration", "the expiration as YYYYMMDDHHmmSS", readTime),
+		wordPart("Inception", "the inception as YYYYMMDDHHmmSS", readTime),
 		keyTag,
-		{what: "the name of the signer", read: readName},
+		wordPart("Signer", "the name of the signer", readName),
 		base64Text,
 	}
 	saltParts = []part{
-		{what: "a hash algorithm from 0 to 255", read: readHash},
-		{what: "flags from 0 to 255", read: readU8},
-		{what: "iterations from 0 to 65535", read: readU16},
-		{what: "a salt in hexadecimal digits, or -", read: readSalt},
+		numberPart("Hash algorithm", "a hash algorithm from 0 to 255", readHash),
+		numberPart("Flags", "flags from 0 to 255", readU8),
+		numberPart("Iterations", "iterations from 0 to 65535", readU16),
+		wordPart("Salt", "a salt in hexadecimal digits, or -", readSalt),
 	}
 	serviceParts = []part{
-		{what: "a priority from 0 to 65535", read: readU16},
-		{what: "the name of a target, or a dot", read: readName},
-		{what: "a parameter such as alpn=h2", read: readParams, optional: true},
+		numberPart("Priority", "a priority from 0 to 65535", readU16),
+		wordPart("Target", "the name of a target, or a dot", readName),
+		optional(wordPart("Parameter", "a parameter such as alpn=h2", readParams)),
 	}
 )
 
 // partsByType has the parts of all types with a presentation format, except those of fieldsOf.
 var partsByType = map[uint16][]part{
 	dns.TypeMD: oneName, dns.TypeMF: oneName, dns.TypeMB: oneName, dns.TypeMG: oneName, dns.TypeMR: oneName, dns.TypeNSAPPTR: oneName,
-	typeWKS:       {{what: "an IPv4 address", read: readIPv4}, {what: "tcp, udp or the number of a protocol", read: readServices}},
-	dns.TypeHINFO: {textPart("the hardware"), textPart("the operating system")},
-	dns.TypeMINFO: {{what: "a mailbox as a name", read: readName}, {what: "a mailbox for errors as a name", read: readName}},
-	dns.TypeRP:    {{what: "a mailbox as a name", read: readName}, {what: "the name of a TXT record, or a dot", read: readName}},
-	dns.TypeAFSDB: {{what: "a subtype from 0 to 65535", read: readU16}, host},
-	dns.TypeX25:   {{what: "an address of at least 4 digits", read: readX25}},
-	dns.TypeISDN:  {textPart("an ISDN address"), {what: "a subaddress", read: readString, optional: true, text: true}},
-	dns.TypeRT:    {preference, host},
-	typeNSAP:      {{what: "0x and hexadecimal digits", read: readNSAP}},
-	dns.TypeSIG:   signatureParts, dns.TypeRRSIG: signatureParts,
-	dns.TypeKEY:  {keyParts[0], keyParts[1], algorithm, optionalBase64},
-	dns.TypePX:   {preference, {what: "an RFC 822 name", read: readName}, {what: "an X.400 name", read: readName}},
-	dns.TypeGPOS: {textPart("a longitude"), textPart("a latitude"), textPart("an altitude")},
-	dns.TypeLOC:  {{what: "a latitude such as 52 22 23.000 N", read: readLOC}},
-	dns.TypeNXT:  {{what: "the next name", read: readName}, {what: "a type such as A or MX", read: readNXTTypes, optional: true}},
-	dns.TypeEID:  {hexDigits}, dns.TypeNIMLOC: {hexDigits},
-	dns.TypeATMA: {{what: "+ and digits, or hexadecimal digits", read: readATMA}},
-	dns.TypeNAPTR: {
-		{what: "an order from 0 to 65535", read: readU16},
+	typeWKS: {
+		wordPart("IPv4 address", "an IPv4 address", readIPv4),
+		wordPart("Protocol and services", "tcp, udp or the number of a protocol", readServices),
+	},
+	dns.TypeHINFO: {
+		textPart("Hardware", "the hardware", readString),
+		textPart("Operating system", "the operating system", readString),
+	},
+	dns.TypeMINFO: {
+		wordPart("Mailbox", "a mailbox as a name", readName),
+		wordPart("Mailbox for errors", "a mailbox for errors as a name", readName),
+	},
+	dns.TypeRP: {
+		wordPart("Mailbox", "a mailbox as a name", readName),
+		wordPart("TXT record", "the name of a TXT record, or a dot", readName),
+	},
+	dns.TypeAFSDB: {numberPart("Subtype", "a subtype from 0 to 65535", readU16), host},
+	dns.TypeX25:   {wordPart("Address", "an address of at least 4 digits", readX25)},
+	dns.TypeISDN: {
+		textPart("ISDN address", "an ISDN address", readString),
+		optional(textPart("Subaddress", "a subaddress", readString)),
+	},
+	dns.TypeRT:  {preference, host},
+	typeNSAP:    {wordPart("Address", "0x and hexadecimal digits", readNSAP)},
+	dns.TypeSIG: signatureParts, dns.TypeRRSIG: signatureParts,
+	dns.TypeKEY: {keyParts[0], keyParts[1], algorithm, optionalBase64},
+	dns.TypePX: {
 		preference,
-		textPart("flags"),
-		textPart("services"),
-		textPart("a regular expression"),
-		{what: "a replacement, or a dot", read: readName},
+		wordPart("RFC 822 name", "an RFC 822 name", readName),
+		wordPart("X.400 name", "an X.400 name", readName),
+	},
+	dns.TypeGPOS: {
+		textPart("Longitude", "a longitude", readString),
+		textPart("Latitude", "a latitude", readString),
+		textPart("Altitude", "an altitude", readString),
+	},
+	dns.TypeLOC: {wordPart("Latitude", "a latitude such as 52 22 23.000 N", readLOC)},
+	dns.TypeNXT: {
+		wordPart("Next name", "the next name", readName),
+		optional(wordPart("Type", "a type such as A or MX", readNXTTypes)),
+	},
+	dns.TypeEID: {hexDigits}, dns.TypeNIMLOC: {hexDigits},
+	dns.TypeATMA: {wordPart("Address", "+ and digits, or hexadecimal digits", readATMA)},
+	dns.TypeNAPTR: {
+		numberPart("Order", "an order from 0 to 65535", readU16),
+		preference,
+		textPart("Flags", "flags", readString),
+		textPart("Services", "services", readString),
+		textPart("Regular expression", "a regular expression", readString),
+		wordPart("Replacement", "a replacement, or a dot", readName),
 	},
 	dns.TypeKX:     {preference, host},
-	dns.TypeCERT:   {{what: "a type such as PKIX or PGP", read: readCertType}, keyTag, algorithm, base64Text},
-	uint16(typeA6): {{what: "a prefix length from 0 to 128", read: readA6}},
+	dns.TypeCERT:   {wordPart("Type", "a type such as PKIX or PGP", readCertType), keyTag, algorithm, base64Text},
+	uint16(typeA6): {numberPart("Prefix length", "a prefix length from 0 to 128", readA6)},
 	typeSINK: {
-		{what: "a meaning from 0 to 255", read: readU8},
-		{what: "a coding from 0 to 255", read: readU8},
-		{what: "a subcoding from 0 to 255", read: readU8},
+		numberPart("Meaning", "a meaning from 0 to 255", readU8),
+		numberPart("Coding", "a coding from 0 to 255", readU8),
+		numberPart("Subcoding", "a subcoding from 0 to 255", readU8),
 		optionalBase64,
 	},
-	dns.TypeAPL: {{what: "a prefix such as 1:192.0.2.0/24", read: readPrefixes, optional: true}},
+	dns.TypeAPL: {optional(wordPart("Prefix", "a prefix such as 1:192.0.2.0/24", readPrefixes))},
 	dns.TypeDS:  digestParts, dns.TypeCDS: digestParts, dns.TypeTA: digestParts, dns.TypeDLV: digestParts,
 	dns.TypeSSHFP: {
-		{what: "an algorithm from 0 to 255", read: readU8}, {what: "a fingerprint type from 0 to 255", read: readU8}, hexDigits,
+		numberPart("Algorithm", "an algorithm from 0 to 255", readU8),
+		numberPart("Fingerprint type", "a fingerprint type from 0 to 255", readU8),
+		hexDigits,
 	},
 	dns.TypeIPSECKEY: {
-		{what: "a precedence from 0 to 255", read: readU8}, {what: "a gateway type from 0 to 3", read: readGateway}, optionalBase64,
+		numberPart("Precedence", "a precedence from 0 to 255", readU8),
+		numberPart("Gateway type", "a gateway type from 0 to 3", readGateway),
+		optionalBase64,
 	},
-	dns.TypeNSEC:   {{what: "the next name", read: readName}, typeList},
+	dns.TypeNSEC:   {wordPart("Next name", "the next name", readName), typeList},
 	dns.TypeDNSKEY: keyParts, dns.TypeCDNSKEY: keyParts, dns.TypeRKEY: keyParts,
 	dns.TypeDHCID: {base64Text},
 	dns.TypeNSEC3: {
-		saltParts[0], saltParts[1], saltParts[2], saltParts[3], {what: "the next hash in base32", read: readBase32}, typeList,
+		saltParts[0],
+		saltParts[1],
+		saltParts[2],
+		saltParts[3],
+		wordPart("Next hash", "the next hash in base32", readBase32),
+		typeList,
 	},
 	dns.TypeNSEC3PARAM: saltParts,
 	dns.TypeTLSA:       tlsaParts, dns.TypeSMIMEA: tlsaParts,
 	dns.TypeHIP: {
-		{what: "an algorithm from 0 to 255", read: readHIP},
-		{what: "the name of a rendezvous server", read: readNames, optional: true},
+		numberPart("Algorithm", "an algorithm from 0 to 255", readHIP),
+		optional(wordPart("Rendezvous server", "the name of a rendezvous server", readNames)),
 	},
 	dns.TypeNINFO: texts, dns.TypeAVC: texts, dns.TypeRESINFO: texts, typeWALLET: texts,
-	dns.TypeTALINK:     {{what: "the previous name", read: readName}, {what: "the next name", read: readName}},
+	dns.TypeTALINK: {
+		wordPart("Previous name", "the previous name", readName),
+		wordPart("Next name", "the next name", readName),
+	},
 	dns.TypeOPENPGPKEY: {base64Text}, typeHHIT: {base64Text}, typeBRID: {base64Text},
-	dns.TypeCSYNC: {{what: "a serial from 0 to 4294967295", read: readU32}, {what: "flags from 0 to 65535", read: readU16}, typeList},
+	dns.TypeCSYNC: {
+		numberPart("Serial", "a serial from 0 to 4294967295", readU32),
+		numberPart("Flags", "flags from 0 to 65535", readU16),
+		typeList,
+	},
 	dns.TypeZONEMD: {
-		{what: "a serial from 0 to 4294967295", read: readU32},
-		{what: "a scheme from 0 to 255", read: readU8},
-		{what: "a hash algorithm from 0 to 255", read: readU8},
+		numberPart("Serial", "a serial from 0 to 4294967295", readU32),
+		numberPart("Scheme", "a scheme from 0 to 255", readU8),
+		numberPart("Hash algorithm", "a hash algorithm from 0 to 255", readU8),
 		hexDigits,
 	},
 	dns.TypeSVCB: serviceParts, dns.TypeHTTPS: serviceParts,
 	typeDSYNC: {
-		{what: "a type such as CDS", read: readType},
-		{what: "NOTIFY, or a scheme from 0 to 255", read: readScheme},
-		{what: "a port from 0 to 65535", read: readU16},
+		wordPart("Type", "a type such as CDS", readType),
+		numberPart("Scheme", "NOTIFY, or a scheme from 0 to 255", readScheme),
+		numberPart("Port", "a port from 0 to 65535", readU16),
 		host,
 	},
-	dns.TypeUINFO: {textPart("a text")}, dns.TypeUID: number32, dns.TypeGID: number32,
-	dns.TypeNID:   {preference, {what: "4 groups of hexadecimal digits such as 14:4fff:ff20:ee64", read: readNodeID}},
-	dns.TypeL32:   {preference, {what: "an IPv4 address", read: readIPv4}},
-	dns.TypeL64:   {preference, {what: "4 groups of hexadecimal digits such as 2001:db8:1140:1000", read: readNodeID}},
+	dns.TypeUINFO: {textPart("Text", "a text", readString)}, dns.TypeUID: number32, dns.TypeGID: number32,
+	dns.TypeNID:   {preference, wordPart("Node ID", "4 groups of hexadecimal digits such as 14:4fff:ff20:ee64", readNodeID)},
+	dns.TypeL32:   {preference, wordPart("IPv4 address", "an IPv4 address", readIPv4)},
+	dns.TypeL64:   {preference, wordPart("Locator", "4 groups of hexadecimal digits such as 2001:db8:1140:1000", readNodeID)},
 	dns.TypeLP:    {preference, host},
-	dns.TypeEUI48: {{what: "an address such as 00-00-5e-00-53-2a", read: readEUI48}},
-	dns.TypeEUI64: {{what: "an address such as 00-00-5e-ef-10-00-00-2a", read: readEUI64}},
+	dns.TypeEUI48: {wordPart("Address", "an address such as 00-00-5e-00-53-2a", readEUI48)},
+	dns.TypeEUI64: {wordPart("Address", "an address such as 00-00-5e-ef-10-00-00-2a", readEUI64)},
 	dns.TypeURI: {
-		{what: "a priority from 0 to 65535", read: readU16},
-		{what: "a weight from 0 to 65535", read: readU16},
-		{what: "a URI in quotes", read: readText, text: true},
+		numberPart("Priority", "a priority from 0 to 65535", readU16),
+		numberPart("Weight", "a weight from 0 to 65535", readU16),
+		textPart("URI", "a URI in quotes", readText),
 	},
 	dns.TypeCAA: {
-		{what: "flags from 0 to 255", read: readU8},
-		{what: "a tag of letters and digits such as issue", read: readTag},
-		{what: "a value in quotes", read: readText, text: true},
+		numberPart("Flags", "flags from 0 to 255", readU8),
+		wordPart("Tag", "a tag of letters and digits such as issue", readTag),
+		textPart("Value", "a value in quotes", readText),
 	},
 	uint16(typeDOA): {
-		{what: "an enterprise from 0 to 4294967295", read: readU32},
-		{what: "a type from 0 to 4294967295", read: readU32},
-		{what: "a location from 0 to 255", read: readU8},
-		textPart("a media type"),
-		{what: "base64, or -", read: readBase64OrNone},
+		numberPart("Enterprise", "an enterprise from 0 to 4294967295", readU32),
+		numberPart("Type", "a type from 0 to 4294967295", readU32),
+		numberPart("Location", "a location from 0 to 255", readU8),
+		textPart("Media type", "a media type", readString),
+		wordPart("Base64", "base64, or -", readBase64OrNone),
 	},
-	dns.TypeAMTRELAY: {{what: "a precedence from 0 to 255", read: readU8}, {what: "0 or 1 for discovery", read: readRelay}},
+	dns.TypeAMTRELAY: {
+		numberPart("Precedence", "a precedence from 0 to 255", readU8),
+		wordPart("Discovery and relay", "0 or 1 for discovery", readRelay),
+	},
 }
 
 // parsePool parses the rdata of a POOL.

@@ -59,11 +59,11 @@ func readU32(r *rdataParser, what string, tokens []token) (int, *Error) {
 }
 
 func readIPv4(r *rdataParser, what string, tokens []token) (int, *Error) {
-	return 1, r.appendValue(field{kindIPv4, what}, tokens[0])
+	return 1, r.appendValue(field{kind: kindIPv4, what: what}, tokens[0])
 }
 
 func readTTL(r *rdataParser, what string, tokens []token) (int, *Error) {
-	return 1, r.appendValue(field{kindTime, what}, tokens[0])
+	return 1, r.appendValue(field{kind: kindTime, what: what}, tokens[0])
 }
 
 // readTime reads a signature time: YYYYMMDDHHmmSS in UTC, or Unix seconds (RFC 4034 section 3.2).

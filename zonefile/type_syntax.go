@@ -18,7 +18,16 @@ type Written struct {
 type Part struct {
 	What     string `json:"what"` // as in error messages: "a preference from 0 to 65535"
 	Optional bool   `json:"optional,omitempty"`
+	Label    string `json:"label"` // for a form: "Preference"
+	Kind     string `json:"kind"`  // "number", "text" or "word"
 }
+
+// Values of Part.Kind.
+const (
+	numberKind = "number" // a number or a duration
+	textKind   = "text"   // free text, which needs quotes if it contains white space
+	wordKind   = "word"   // anything else, such as a name, a mnemonic or a key
+)
 
 // AllWritten returns the descriptions of all types with a presentation format, sorted by name.
 func AllWritten() []Written {
@@ -26,7 +35,7 @@ func AllWritten() []Written {
 	for t, text := range examples {
 		w := Written{Type: TypeString(t), Parts: partsOf(t), Example: text}
 		if len(w.Parts) == 0 { // parsed as a whole, like POOL
-			w.Parts = []Part{{What: "data such as " + text}}
+			w.Parts = []Part{{What: "data such as " + text, Label: "Data", Kind: wordKind}}
 		}
 		out = append(out, w)
 	}
@@ -36,10 +45,10 @@ func AllWritten() []Written {
 
 func partsOf(t record.Type) (parts []Part) {
 	for _, f := range fieldsOf(t) {
-		parts = append(parts, Part{What: f.what})
+		parts = append(parts, Part{What: f.what, Label: f.label, Kind: f.kind.partKind()})
 	}
 	for _, p := range partsByType[uint16(t)] {
-		parts = append(parts, Part{What: p.what, Optional: p.optional})
+		parts = append(parts, Part{What: p.what, Optional: p.optional, Label: p.label, Kind: p.kind})
 	}
 	return parts
 }

@@ -1,20 +1,44 @@
 package zonefile
 
-import "testing"
+import (
+	"testing"
 
-// Each type has parts and an example that parses.
+	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Each type has parts with labels, and an example that parses.
 func TestAllWritten(t *testing.T) {
 	all := AllWritten()
+	assert.GreaterOrEqual(t, len(all), 60)
+
 	for _, w := range all {
 		kind, ok := ParseType(w.Type)
-		if !ok || len(w.Parts) == 0 {
-			t.Errorf("%s: known type: %v; parts: %v", w.Type, ok, w.Parts)
-		}
-		if _, err := ParseRData(kind, w.Example); err != nil {
-			t.Errorf("the example of %s, %s, does not parse: %v", w.Type, w.Example, err)
+		require.True(t, ok, w.Type)
+		_, err := ParseRData(kind, w.Example)
+		assert.NoError(t, err, w.Type)
+
+		assert.NotEmpty(t, w.Parts, w.Type)
+		for _, part := range w.Parts {
+			assert.Regexp(t, `^[A-Z]`, part.Label, w.Type)
+			assert.Contains(t, []string{"number", "text", "word"}, part.Kind, w.Type)
 		}
 	}
-	if len(all) < 60 {
-		t.Errorf("only %d types", len(all))
+}
+
+func TestPartsHaveALabelAndAKind(t *testing.T) {
+	tests := map[uint16][]string{
+		dns.TypeMX:  {"Preference: number", "Mail server: word"},
+		dns.TypeCAA: {"Flags: number", "Tag: word", "Value: text"},
+	}
+	for kind, want := range tests {
+		var got []string
+		for _, part := range partsOf(record.Type(kind)) {
+			got = append(got, part.Label+": "+part.Kind)
+		}
+		assert.Equal(t, want, got)
 	}
 }

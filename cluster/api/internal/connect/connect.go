@@ -200,7 +200,7 @@ func (a *attempt) findUser() error {
 
 	if role := users[i].Role; role != tokens.Rules {
 		return invalid("credential", "the user %s already exists with the role %s, to which access rules do not apply; "+
-			"choose another name (--credential), or first run `%s`",
+			"choose another name for the credential, or first run `%s`",
 			a.credential, role, suggest.Command("eider user set-role %v rules", a.credential))
 	}
 	a.isKnownUser = true
@@ -236,7 +236,7 @@ func (a *attempt) obtainSecret(ctx context.Context) (string, error) {
 	}
 	if slices.ContainsFunc(list, func(t tokens.Token) bool { return t.Name == a.credential }) {
 		return "", invalid("credential", "the token %s exists, and its secret cannot be shown again; "+
-			"choose another name (--credential) or rotate the token; `%s` prints a new password",
+			"choose another name for the credential, or rotate the token; `%s` prints a new password",
 			a.credential, suggest.Command("eider token rotate %v", a.credential))
 	}
 

@@ -135,7 +135,7 @@ func (r *request) matchRules(view operator.Reader, wanted []access.Rule, isConne
 		if i < 0 {
 			return 0, invalid("credential",
 				"rule %d gives the %s %s other permissions; "+
-					"choose another name (--credential) or add a rule to this %[2]s; see `eider acl add --help`",
+					"choose another name for the credential, or add a rule to this %[2]s; see `eider acl add --help`",
 				stored.ID, r.kind, r.credential)
 		}
 

@@ -87,8 +87,7 @@ async function submit(event) {
   try {
     await submitAction({ title: t.connectClient, button: t.connect, method: 'POST', path: '/eider/v1/connect', body, done });
   } catch (e) {
-    const { message, field } = /** @type {import('../shared/api.js').Failure} */ (e);
-    const error = message.replace(' (--credential)', '');
+    const { message: error, field } = /** @type {import('../shared/api.js').Failure} */ (e);
     form.mayForce ||= field === 'force';
     Object.assign(form, { error, at: document.querySelector(`dialog input.mono[name="${CSS.escape(field)}"]`) ? field : '' });
   }

@@ -99,14 +99,14 @@ const focusIf = (wanted) =>
 function partField({ row, type, parts }, i) {
   const l = fields.layout(type);
   const value = parts?.[i] ?? '';
-  const what = l?.parts[i].what ?? '';
+  const part = l?.parts[i];
   const some = fields.choices(type, i);
   const change = (/** @type {string} */ text) => changeInput({ parts: editing?.parts?.with(i, text) });
-  const own = { value, title: what, mounted: focusIf(i === 0 && row !== null) };
+  const own = { value, title: part?.what ?? '', mounted: focusIf(i === 0 && row !== null) };
   return h(
     'label',
-    { key: `${type} ${i}`, class: some ? 'some' : /from \d|seconds/.test(what) ? 'number' : '' },
-    h('span', null, fields.partLabel(what)),
+    { key: `${type} ${i}`, class: some ? 'some' : part?.kind === 'number' ? 'number' : '' },
+    h('span', null, part?.label ?? ''),
     some
       ? h(
           'select',

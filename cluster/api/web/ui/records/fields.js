@@ -2,7 +2,7 @@
 // splits and joins the data.
 import { get } from '../shared/api.js';
 import { redraw } from '../shared/state.js';
-import { capitalize, t } from '../shared/text.js';
+import { t } from '../shared/text.js';
 
 /**
  * The parts of a type and the words of an example.
@@ -44,12 +44,3 @@ export const choices = (type, i) => t.choices[type]?.[i];
 
 /** The parts of a new record; null if the type has only one. @param {string} type */
 export const emptyParts = (type) => layout(type)?.example.map((word, i) => (choices(type, i) ? word : '')) ?? null;
-
-/** The short label of a part, from its description in error messages. @param {string} what */
-export function partLabel(what) {
-  const short = what
-    .replace(/^(the|an?) /, '')
-    .replace(/( (from|such as|as|in|of letters)\b|,).*$/, '')
-    .replace(/^(number or )?name of (an?|the) /, '');
-  return capitalize(short);
-}
