@@ -15,6 +15,24 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// This file confirms and undoes changes that were made with --confirm. Such a change takes effect at once,
+// but is *unconfirmed*: the state machine stores its deadline and its zones in a setting. A confirmation
+// only removes that setting. An undo reads the change from the history, and removes the setting in the
+// same change that restores the records, so that it happens only once.
+//
+// A *planner* computes the *plan* of an undo from the current state: the change to propose, and the
+// *omissions*, which are the records that it cannot restore, for example because others have changed them
+// since. An undo with omissions leaves the change listed as *partly undone*, until a user confirms that.
+//
+// For example, a change with --confirm 5m edits the zones A and B, and is not confirmed:
+//  1. After five minutes, the leader plans the undo of both zones as one change (UndoOverdueChanges).
+//  2. If that is too large, it undoes A, then B, and removes the setting in a third change (undo).
+//  3. If B has been deleted in the meantime, it undoes only A, and the setting stays while B can still be
+//     restored (stepsBeforeUndelete). B would otherwise return with the unconfirmed records.
+//
+// The setting is always removed last. The history shows which zones are done, so any later leader can
+// continue an interrupted undo.
+
 // UnconfirmedChanges returns the unconfirmed changes, sorted by expiration. Each is reverted unless it
 // is confirmed in time.
 func UnconfirmedChanges(view operator.Reader, caller operator.Caller) []client.UnconfirmedChange {

@@ -8,6 +8,26 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// This file keeps the history of a zone together when a change replaces the whole zone.
+//
+// The *content* of a zone is the set of keys with one id: its RRsets, and its journal. An ordinary change
+// edits that content, and its writes yield the diff. A load, a transfer of the whole zone or a return to
+// a retained version switches the zone to content with another id, so no writes describe the difference.
+// The journal then moves to the new id, and gets one of two entries:
+//   - a diff, if comparing both contents is cheap and the serial has risen;
+//   - otherwise a *start*, which no IXFR can cross.
+//
+// For example, a file with one changed address replaces a zone of 500 names at serial 7:
+//  1. The load has filled content 12, while content 9 was served.
+//  2. The journal moves from 9 to 12. The comparison finds two RRsets, the address and the SOA.
+//  3. The journal gets the diff from serial 7 to 8, and content 9 is dropped, since the diff can restore it.
+//
+// With 50,000 names, the comparison gives up. The journal gets a start, secondaries transfer the whole
+// zone, and content 9 is *retained*: it stays in the store, not served, so that an undo can return to it.
+//
+// The journal always belongs to the current content, and ends at its serial. The previous content is
+// dropped only if the diff or a primary can restore it, or if it exceeds the limit of retained versions.
+
 // maxCompared is the maximum number of RRsets that a load compares to generate a diff. Each takes
 // about 0.2 microseconds, during which other changes wait. If there are more, the previous content
 // is retained instead. Only tests change it: all nodes need the same value.
