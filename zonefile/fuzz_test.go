@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	forms "github.com/eider-dns/eider/cmd/eidertest/odd"
+	"github.com/eider-dns/eider/cmd/eidertest/odd"
 	"github.com/eider-dns/eider/store/record"
-	text16 "github.com/eider-dns/eider/zonefile/text"
+	zonetext "github.com/eider-dns/eider/zonefile/text"
 	"github.com/eider-dns/eider/zonefile/wire"
 )
 
@@ -67,7 +67,7 @@ func FuzzParseRR(f *testing.F) {
 
 // Any rdata that wire.Check accepts survives formatting and parsing.
 func FuzzAcceptedRData(f *testing.F) {
-	for _, form := range forms.All() {
+	for _, form := range odd.All() {
 		if len(form.Data) < 1000 {
 			f.Add(uint16(form.Type), form.Data)
 		}
@@ -127,7 +127,7 @@ func FuzzRead(f *testing.F) {
 				var positioned *Error
 				require.ErrorAs(t, err, &positioned)
 				require.NotEmpty(t, positioned.File)
-				if !errors.Is(err, text16.ErrInvalidUTF16) { // applies to the whole file, so it has no line
+				if !errors.Is(err, zonetext.ErrInvalidUTF16) { // applies to the whole file, so it has no line
 					require.Positive(t, positioned.Line)
 				}
 				require.NotContains(t, err.Error(), "\n")

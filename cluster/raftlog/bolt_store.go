@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
-	bberrors "go.etcd.io/bbolt/errors"
+	bolterrors "go.etcd.io/bbolt/errors"
 
 	"github.com/eider-dns/eider/cluster/internal/nosync"
 	"github.com/eider-dns/eider/store/boltfile"
@@ -45,7 +45,7 @@ func openBolt(dir string, o bbolt.Options) (*boltStore, error) {
 		b.store, err = raftboltdb.New(options) //chaos:open-votes
 		return err
 	})
-	if errors.Is(err, bberrors.ErrTimeout) {
+	if errors.Is(err, bolterrors.ErrTimeout) {
 		err = boltfile.ErrLocked
 	}
 	return b, err

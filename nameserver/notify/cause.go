@@ -3,7 +3,7 @@ package notify
 import (
 	"fmt"
 
-	dns "github.com/eider-dns/eider/nameserver/message"
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -53,7 +53,7 @@ type soaStatus struct {
 func classify(a response, serial uint32) soaStatus {
 	status := soaStatus{rcode: a.rcode, hasSerial: a.rcode == 0 && a.hasSOA, serial: a.serial}
 	switch {
-	case a.rcode == dns.ServFail:
+	case a.rcode == message.ServFail:
 		status.cause = CauseExpired
 	case !status.hasSerial:
 		status.cause = CauseRefused

@@ -3,16 +3,16 @@ package notify
 import (
 	"encoding/binary"
 
-	dns "github.com/eider-dns/eider/nameserver/message"
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/store/record"
 )
 
 const (
-	headerSize   = dns.HeaderSize
-	classIN      = dns.ClassIN
-	opcodeNotify = dns.OpcodeNotify
-	flagQR       = dns.FlagQR >> 8
-	flagAA       = dns.FlagAA >> 8
+	headerSize   = message.HeaderSize
+	classIN      = message.ClassIN
+	opcodeNotify = message.OpcodeNotify
+	flagQR       = message.FlagQR >> 8
+	flagAA       = message.FlagAA >> 8
 )
 
 // Offsets in the header of a message (RFC 1035 section 4.1.1). Each count has two bytes.
@@ -76,7 +76,7 @@ func parseResponse(b []byte) (a response, ok bool) {
 	switch opcode := b[flagsAt] >> 3 & 15; opcode {
 	case opcodeNotify:
 		a.isNotify = true
-	case dns.OpcodeQuery:
+	case message.OpcodeQuery:
 		a.serial, a.hasSOA = answerSerial(b)
 	default:
 		return a, false
@@ -90,18 +90,18 @@ func answerSerial(b []byte) (serial uint32, ok bool) {
 		return 0, false
 	}
 
-	at := dns.SkipName(b, headerSize)
+	at := message.SkipName(b, headerSize)
 	if at < 0 {
 		return 0, false
 	}
-	at = dns.SkipName(b, at+questionFixedSize)
+	at = message.SkipName(b, at+questionFixedSize)
 	if at < 0 || at+recordFixedSize > len(b) || record.Type(binary.BigEndian.Uint16(b[at:])) != record.TypeSOA {
 		return 0, false
 	}
 	at += recordFixedSize
 
 	for range 2 { // MNAME and RNAME
-		at = dns.SkipName(b, at)
+		at = message.SkipName(b, at)
 		if at < 0 {
 			return 0, false
 		}

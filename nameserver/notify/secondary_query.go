@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/internal/outgoing"
-	dns "github.com/eider-dns/eider/nameserver/message"
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/sleep"
@@ -182,7 +182,7 @@ func (s *Sender) exchangeFallback(ctx context.Context, zone record.Zone, to Targ
 	}
 
 	// Knot DNS does not sign its refusal of a zone that it lacks. Over TCP, that is hard to spoof.
-	if errors.Is(tcp.badReply, tsig.ErrNotSigned) && tcp.rcode == dns.Refused {
+	if errors.Is(tcp.badReply, tsig.ErrNotSigned) && tcp.rcode == message.Refused {
 		return soaStatus{cause: CauseRefused, rcode: tcp.rcode}
 	}
 	return status

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	dns "github.com/eider-dns/eider/nameserver/message"
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 	"github.com/eider-dns/eider/zonefile/wire"
@@ -15,28 +15,28 @@ import (
 type rcode uint8
 
 const (
-	noError  rcode = dns.NoError
-	formErr  rcode = dns.FormErr
-	servFail rcode = dns.ServFail
-	nxDomain rcode = dns.NXDomain
-	refused  rcode = dns.Refused
-	yxDomain rcode = dns.YXDomain
-	yxRRset  rcode = dns.YXRRset
-	nxRRset  rcode = dns.NXRRset
-	notAuth  rcode = dns.NotAuth
-	notZone  rcode = dns.NotZone
-	badVers  rcode = dns.BadVers
+	noError  rcode = message.NoError
+	formErr  rcode = message.FormErr
+	servFail rcode = message.ServFail
+	nxDomain rcode = message.NXDomain
+	refused  rcode = message.Refused
+	yxDomain rcode = message.YXDomain
+	yxRRset  rcode = message.YXRRset
+	nxRRset  rcode = message.NXRRset
+	notAuth  rcode = message.NotAuth
+	notZone  rcode = message.NotZone
+	badVers  rcode = message.BadVers
 )
 
 const (
-	headerSize = dns.HeaderSize
-	classIN    = dns.ClassIN
-	classNONE  = dns.ClassNONE
-	classANY   = dns.ClassANY
+	headerSize = message.HeaderSize
+	classIN    = message.ClassIN
+	classNONE  = message.ClassNONE
+	classANY   = message.ClassANY
 )
 
-// message is a parsed UPDATE message.
-type message struct {
+// updateMessage is a parsed UPDATE message.
+type updateMessage struct {
 	zone          record.Name
 	class         uint16
 	questionLen   int // length of the zone section in bytes
@@ -94,7 +94,7 @@ func (c *cursor) next() (r rr, ok bool) {
 }
 
 // decodeZone parses the zone section (RFC 2136 section 3.1.1), and returns a cursor after it.
-func (m *message) decodeZone(msg []byte) (c cursor, code rcode) {
+func (m *updateMessage) decodeZone(msg []byte) (c cursor, code rcode) {
 	c = cursor{msg: msg, offset: headerSize}
 	if binary.BigEndian.Uint16(msg[4:]) != 1 { // the number of zones
 		return c, formErr
@@ -118,7 +118,7 @@ func (m *message) decodeZone(msg []byte) (c cursor, code rcode) {
 }
 
 // decode parses the other sections, without the last `signed` records of the additional section.
-func (m *message) decode(c cursor, signed int) rcode {
+func (m *updateMessage) decode(c cursor, signed int) rcode {
 	const prerequisiteCount, updateCount, additionalCount = 6, 8, 10 // offsets in the header
 	count := func(at int) int { return int(binary.BigEndian.Uint16(c.msg[at:])) }
 
@@ -175,7 +175,7 @@ func rank(p *record.Precondition) int {
 
 // addPrerequisite parses a prerequisite and checks it as far as possible without the zone (RFC 2136
 // section 3.2.5).
-func (m *message) addPrerequisite(r *rr, msg []byte) rcode {
+func (m *updateMessage) addPrerequisite(r *rr, msg []byte) rcode {
 	p := record.Precondition{Zone: m.zone, Owner: r.owner, Type: r.t}
 	switch {
 	case r.ttl != 0:
@@ -212,7 +212,7 @@ func (m *message) addPrerequisite(r *rr, msg []byte) rcode {
 
 // addRRsetRecord adds a record to the RRset that a prerequisite compares (RFC 2136 section 3.2.3).
 // Records with the same name and type form one prerequisite.
-func (m *message) addRRsetRecord(r *rr, msg []byte) rcode {
+func (m *updateMessage) addRRsetRecord(r *rr, msg []byte) rcode {
 	data, code := rdata(r, msg, zonefile.Readable)
 	if code != noError {
 		return code
@@ -234,7 +234,7 @@ func (m *message) addRRsetRecord(r *rr, msg []byte) rcode {
 
 // addUpdate parses an update, checks it (RFC 2136 section 3.4.1) and adds the op for it (section
 // 3.4.2).
-func (m *message) addUpdate(r *rr, msg []byte) rcode {
+func (m *updateMessage) addUpdate(r *rr, msg []byte) rcode {
 	op := record.Op{Flags: record.OpUpdate, Zone: m.zone, Owner: r.owner, Type: r.t}
 	switch {
 	case !r.owner.In(m.zone):
@@ -298,7 +298,7 @@ func (m *message) addUpdate(r *rr, msg []byte) rcode {
 
 // inView returns the preconditions and ops that apply the message to a view, or to the default records
 // if view is empty.
-func (m *message) inView(view string) (pre []record.Precondition, ops []record.Op) {
+func (m *updateMessage) inView(view string) (pre []record.Precondition, ops []record.Op) {
 	if view == "" {
 		return m.pre, m.ops
 	}

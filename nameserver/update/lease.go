@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	dns "github.com/eider-dns/eider/nameserver/message"
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -60,7 +60,7 @@ func (l lease) appendOption(options []byte) []byte {
 	if l.keys != 0 {
 		data = binary.BigEndian.AppendUint32(data, l.keys)
 	}
-	return dns.AppendOption(options, dns.OptionLease, data)
+	return message.AppendOption(options, message.OptionLease, data)
 }
 
 // repeatWindow returns the time for which a repeated unsigned message is recognized.

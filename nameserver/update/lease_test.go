@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/access"
-	wire "github.com/eider-dns/eider/nameserver/message"
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -28,13 +28,13 @@ func newLeaseServer(t *testing.T) *testServer {
 func withLease(t *testing.T, m *dns.Msg, data string) *dns.Msg {
 	b, err := hex.DecodeString(data)
 	require.NoError(t, err)
-	m.SetEdns0(1232, false).IsEdns0().Option = []dns.EDNS0{&dns.EDNS0_LOCAL{Code: wire.OptionLease, Data: b}}
+	m.SetEdns0(1232, false).IsEdns0().Option = []dns.EDNS0{&dns.EDNS0_LOCAL{Code: message.OptionLease, Data: b}}
 	return m
 }
 
 func optionOf(reply []byte, code uint16) []byte {
-	_, options, _ := wire.FindOPT(reply)
-	data, _ := wire.FindOption(options, code)
+	_, options, _ := message.FindOPT(reply)
+	data, _ := message.FindOption(options, code)
 	return data
 }
 
@@ -59,7 +59,7 @@ func TestLeaseIsGrantedWithinLimits(t *testing.T) {
 			reply := b.Handle(leaseRequest(t, tt.requested), localAddr, false)
 
 			assert.Equal(t, dns.RcodeSuccess, int(reply[3]&15))
-			assert.Equal(t, tt.granted, hex.EncodeToString(optionOf(reply, wire.OptionLease)))
+			assert.Equal(t, tt.granted, hex.EncodeToString(optionOf(reply, message.OptionLease)))
 		})
 	}
 }
@@ -71,7 +71,7 @@ func TestLeaseOfInvalidLengthIsAFormatError(t *testing.T) {
 		reply := b.Handle(leaseRequest(t, requested), localAddr, false)
 
 		assert.Equal(t, dns.RcodeFormatError, int(reply[3]&15), "%q", requested)
-		assert.Empty(t, optionOf(reply, wire.OptionLease), "%q", requested)
+		assert.Empty(t, optionOf(reply, message.OptionLease), "%q", requested)
 	}
 }
 
@@ -96,7 +96,7 @@ func TestIdenticalRefreshRenewsLeaseWithoutNewSerial(t *testing.T) {
 	msg := leaseRequest(t, "0000001e")
 
 	id := func() record.RequestID {
-		a := request{server: b.Server, msg: msg, from: localAddr, message: message{lease: lease{records: 30}}}
+		a := request{server: b.Server, msg: msg, from: localAddr, message: updateMessage{lease: lease{records: 30}}}
 		return a.requestID()
 	}
 
@@ -109,7 +109,7 @@ func TestIdenticalRefreshRenewsLeaseWithoutNewSerial(t *testing.T) {
 
 	now = now.Add(2 * time.Second)
 	assert.NotEqual(t, first, id(), "a refresh counts as a retransmission")
-	require.NotNil(t, optionOf(b.Handle(msg, localAddr, false), wire.OptionLease), "after the refresh")
+	require.NotNil(t, optionOf(b.Handle(msg, localAddr, false), message.OptionLease), "after the refresh")
 	assert.Equal(t, before, b.dump())
 }
 
@@ -122,11 +122,11 @@ func TestConflictFitsIntoSmallestUDPMessage(t *testing.T) {
 
 	reply := b.Handle(msg, localAddr, false)
 	assert.Equal(t, dns.RcodeSuccess, rcodeOf(t, msg, reply))
-	assert.LessOrEqual(t, len(reply), wire.MinUDP)
-	assert.Contains(t, string(optionOf(reply, wire.OptionEDE)), `\255`)
+	assert.LessOrEqual(t, len(reply), message.MinUDP)
+	assert.Contains(t, string(optionOf(reply, message.OptionEDE)), `\255`)
 
 	reply = b.Server.Handle([][]byte{msg}, localAddr, access.QUIC)[0]
 	assert.Equal(t, dns.RcodeSuccess, rcodeOf(t, msg, reply))
-	assert.Zero(t, len(reply)%wire.PaddingBlock)
-	assert.NotNil(t, optionOf(reply, wire.OptionLease))
+	assert.Zero(t, len(reply)%message.PaddingBlock)
+	assert.NotNil(t, optionOf(reply, message.OptionLease))
 }

@@ -64,7 +64,7 @@ func TestMachineReplacesOnlyThePTRRecordsThatItsRuleAllows(t *testing.T) {
 				snapshot:  s.options.Access.At(before),
 				transport: access.TCP,
 				client:    access.Client{Principal: "PC1$@EXAMPLE.ORG", From: netip.MustParseAddr(cmp.Or(tt.from, "192.0.2.1"))},
-				message:   message{zone: zone, ops: []record.Op{tt.op}},
+				message:   updateMessage{zone: zone, ops: []record.Op{tt.op}},
 			}
 			if tt.overUDP {
 				a.transport = access.UDP

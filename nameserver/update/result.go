@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/eider-dns/eider/nameserver/access"
-	dns "github.com/eider-dns/eider/nameserver/message"
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -107,14 +107,14 @@ func (a *request) transfersOwnRecords() bool {
 func (a *request) appendError(options []byte, text string) []byte {
 	if a.transport == access.UDP {
 		const errorSize = 6 // option code, length and INFO-CODE
-		room := dns.MinUDP - headerSize - a.message.questionLen - dns.OPTSize - len(options) - errorSize - a.signatureSize()
+		room := message.MinUDP - headerSize - a.message.questionLen - message.OPTSize - len(options) - errorSize - a.signatureSize()
 		if room < 0 {
 			return options
 		}
 		text = strings.ToValidUTF8(text[:min(len(text), room)], "")
 	}
 
-	return dns.AppendOption(options, dns.OptionEDE, append(binary.BigEndian.AppendUint16(nil, edeProhibited), text...))
+	return message.AppendOption(options, message.OptionEDE, append(binary.BigEndian.AppendUint16(nil, edeProhibited), text...))
 }
 
 // signatureSize returns the size of the TSIG record of the response in bytes.

@@ -23,7 +23,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/gss"
-	dns "github.com/eider-dns/eider/nameserver/message"
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -52,8 +52,8 @@ const (
 	// replyUDP is the UDP payload size in the OPT record of responses.
 	replyUDP = 1232
 
-	flagQR       = dns.FlagQR >> 8
-	opcodeUpdate = dns.OpcodeUpdate
+	flagQR       = message.FlagQR >> 8
+	opcodeUpdate = message.OpcodeUpdate
 )
 
 // Offsets in the header of a message (RFC 2136 section 2.2). Each count has two bytes.
@@ -202,7 +202,7 @@ func (s *Server) checkAll(messages []*request, tries uint8, isCurrent bool, repl
 	for _, a := range messages {
 		a.snapshot = snapshot
 		a.tries = tries
-		a.message = message{}
+		a.message = updateMessage{}
 		a.mayBeOutdated = false
 		a.context = nil
 		a.refusal = nil
@@ -231,7 +231,7 @@ type request struct {
 	from          netip.AddrPort
 	transport     access.Transport
 	snapshot      *access.Snapshot
-	message       message
+	message       updateMessage
 	client        access.Client
 	sig           *tsig.Request // nil without a signature
 	context       *gss.Context  // of a signature with GSS-TSIG
@@ -265,9 +265,9 @@ func (a *request) check(view View) (code rcode, decided bool) {
 
 	a.sig = sig
 	a.client = access.Client{From: a.from.Addr().Unmap(), TLS: a.transport.Encrypted()}
-	version, options, edns := dns.FindOPT(a.msg)
+	version, options, edns := message.FindOPT(a.msg)
 	a.message.edns = edns
-	a.message.padded = a.transport.Pads(dns.HasOption(options, dns.OptionPadding))
+	a.message.padded = a.transport.Pads(message.HasOption(options, message.OptionPadding))
 
 	signed := 0 // the number of TSIG records
 	if sig != nil {
@@ -292,7 +292,7 @@ func (a *request) check(view View) (code rcode, decided bool) {
 	if code != noError {
 		return code, true
 	}
-	if !new(dns.Query).ParseOptions(options) {
+	if !new(message.Query).ParseOptions(options) {
 		return formErr, true // RFC 6891 section 7
 	}
 
@@ -323,7 +323,7 @@ func (a *request) check(view View) (code rcode, decided bool) {
 		return code, true
 	}
 	mayLease := a.client.View == "" && a.server.supportsLeases(view) // records of views have no lease
-	if option, ok := dns.FindOption(options, dns.OptionLease); ok && mayLease {
+	if option, ok := message.FindOption(options, message.OptionLease); ok && mayLease {
 		if a.message.lease, ok = a.server.options.LeaseLimits().grant(option); !ok {
 			return formErr, true
 		}
@@ -604,7 +604,7 @@ func (a *request) reply(code rcode, options ...byte) []byte {
 		out = append(out, 0, 0, byte(record.TypeOPT), replyUDP>>8, replyUDP&0xff, byte(code)>>4, 0, 0, 0)
 		out = append(binary.BigEndian.AppendUint16(out, uint16(len(options))), options...)
 		if a.message.padded {
-			out = dns.Pad(out, len(options), a.signatureSize())
+			out = message.Pad(out, len(options), a.signatureSize())
 		}
 	}
 
