@@ -10,6 +10,8 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 )
 
 func TestSipHash(t *testing.T) { // the test vector of the paper, appendix A
@@ -339,7 +341,7 @@ func TestClockFollowsSystemTime(t *testing.T) {
 	s, _ := serve(t, Options{Addrs: []string{"127.0.0.1:0"}})
 	before := s.responder.clock.microseconds.Load()
 
-	waitUntil(t, "the clock advances", func() bool { return s.responder.clock.microseconds.Load() != before })
+	testenv.Until(t, "the clock advances", func() bool { return s.responder.clock.microseconds.Load() != before })
 
 	secondsBehind := time.Now().Unix() - int64(s.responder.clock.unix.Load())
 	assert.GreaterOrEqual(t, secondsBehind, int64(0))

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/message"
 )
 
@@ -279,7 +280,7 @@ func TestHTTPSConnectionLimit(t *testing.T) {
 		}
 	}
 
-	waitUntil(t, "the oldest connections are evicted", func() bool { return s.Stats().HTTPS.Evicted >= 8 })
+	testenv.Until(t, "the oldest connections are evicted", func() bool { return s.Stats().HTTPS.Evicted >= 8 })
 
 	res, err := client.Post(url+"/dns-query", mediaDNS, bytes.NewReader(packed(t, addressQuery("www.example.org."))))
 	require.NoError(t, err)

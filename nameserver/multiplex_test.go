@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/message"
 )
 
@@ -100,7 +101,7 @@ func TestPendingQueriesAreCounted(t *testing.T) {
 			for range waiting {
 				send(long)
 			}
-			waitUntil(t, "waiting queries are counted", func() bool { return pending() >= waitingBytes })
+			testenv.Until(t, "waiting queries are counted", func() bool { return pending() >= waitingBytes })
 
 			finish()
 			queries.Wait()

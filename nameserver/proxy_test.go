@@ -18,6 +18,8 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 )
 
 // proxyHeader returns a PROXY header for a client with the given number of TLV bytes.
@@ -181,7 +183,7 @@ func TestProxyProtocol(t *testing.T) {
 			})
 		}
 	}
-	waitUntil(t, "all errors are counted", func() bool { return s.Stats().Dropped["proxy"] == 8 })
+	testenv.Until(t, "all errors are counted", func() bool { return s.Stats().Dropped["proxy"] == 8 })
 
 	t.Run("only proxies may send a header", func(t *testing.T) {
 		require.NoError(t, s.Reconfigure(Options{}))
@@ -191,7 +193,7 @@ func TestProxyProtocol(t *testing.T) {
 		}
 		assert.Nil(t, s.Handle(slices.Concat(good, packed(t, addressQuery("www.example.org."))), nil, UDP))
 		assert.Equal(t, "NOERROR", askWithHeader(t, s, "tcp", nil))
-		waitUntil(t, "all unexpected headers are counted", func() bool { return s.Stats().Dropped["proxy"] == 12 })
+		testenv.Until(t, "all unexpected headers are counted", func() bool { return s.Stats().Dropped["proxy"] == 12 })
 	})
 }
 
@@ -216,7 +218,7 @@ func TestSlowProxyHeader(t *testing.T) {
 			at = s.TLSAddrs()[0]
 		}
 
-		waitUntil(t, over+": a slow header is accepted", func() bool { // retried, since a busy host may exceed the time limit
+		testenv.Until(t, over+": a slow header is accepted", func() bool { // retried, since a busy host may exceed the time limit
 			conn, err := net.Dial("tcp", at.String())
 			if err != nil {
 				return false

@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/message"
 )
 
@@ -246,7 +247,7 @@ func TestQUICConnectionLimit(t *testing.T) {
 
 	for i := range 12 {
 		c := dialQUIC(t, at)
-		waitUntil(t, "connections are accepted in order", func() bool { return s.Stats().QUIC.Accepted > uint64(i) })
+		testenv.Until(t, "connections are accepted in order", func() bool { return s.Stats().QUIC.Accepted > uint64(i) })
 		if i%2 == 0 {
 			st, err := c.OpenStream()
 			require.NoError(t, err)
@@ -256,7 +257,7 @@ func TestQUICConnectionLimit(t *testing.T) {
 		silent = append(silent, c)
 	}
 
-	waitUntil(t, "the oldest connections are evicted", func() bool { return s.Stats().QUIC.Evicted >= 8 })
+	testenv.Until(t, "the oldest connections are evicted", func() bool { return s.Stats().QUIC.Evicted >= 8 })
 	assert.Len(t, askQUIC(t, dialQUIC(t, at), addressQuery("www.example.org.")).Answer, 1, "with idle connections")
 
 	for _, c := range silent[:8] {
@@ -294,7 +295,7 @@ func TestQUICPendingQueriesAreLimited(t *testing.T) {
 		}
 	}
 
-	waitUntil(t, "a connection is evicted", func() bool { return s.Stats().QUIC.Evicted >= 1 })
+	testenv.Until(t, "a connection is evicted", func() bool { return s.Stats().QUIC.Evicted >= 1 })
 	assert.Len(t, askQUIC(t, dialQUIC(t, at), addressQuery("www.example.org.")).Answer, 1, "with incomplete queries")
 }
 
@@ -329,7 +330,7 @@ func TestQUICHandshakeLimit(t *testing.T) {
 	assert.False(t, ok, "fourth handshake in total")
 
 	end()
-	waitUntil(t, "a slot is available", func() bool { _, ok := begin("192.0.2.3:1001", true); return ok })
+	testenv.Until(t, "a slot is available", func() bool { _, ok := begin("192.0.2.3:1001", true); return ok })
 }
 
 // Handshakes wait for a slot before signing, shared with the other transports.
@@ -349,7 +350,7 @@ func TestConcurrentQUICHandshakesAreLimited(t *testing.T) {
 		<-s.handshakeSlots
 	}
 	dialQUIC(t, at)
-	waitUntil(t, "the slots are released", func() bool { return len(s.handshakeSlots) == 0 })
+	testenv.Until(t, "the slots are released", func() bool { return len(s.handshakeSlots) == 0 })
 }
 
 func TestQUICRejectsOtherProtocols(t *testing.T) {
@@ -358,7 +359,7 @@ func TestQUICRejectsOtherProtocols(t *testing.T) {
 	_, err := quic.DialAddr(t.Context(), at.String(), &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h3"}}, nil)
 
 	assert.Error(t, err, "RFC 9250 4.1.1: accepted another protocol")
-	waitUntil(t, "failures are counted", func() bool { return s.Stats().QUICFailed >= 1 })
+	testenv.Until(t, "failures are counted", func() bool { return s.Stats().QUICFailed >= 1 })
 }
 
 // After a crash, the restarted node resets the old connections of its clients.

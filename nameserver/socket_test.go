@@ -21,6 +21,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/lookup/lookuptest"
 )
 
@@ -59,14 +60,6 @@ func skipWithoutAddress(t *testing.T, host string) {
 
 // testTimeout is the time limit for everything in these tests, even on a busy host.
 const testTimeout = 2 * time.Minute
-
-// waitUntil waits until a condition holds.
-func waitUntil(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(testTimeout); !holds(); time.Sleep(100 * time.Microsecond) {
-		require.False(t, time.Now().After(deadline), "timed out waiting until %s", what)
-	}
-}
 
 func addressQuery(name string) *dns.Msg {
 	m := new(dns.Msg)
@@ -381,7 +374,7 @@ func TestTCPLimitEvictsLongestIdleConnection(t *testing.T) {
 	for _, c := range []net.Conn{first, second} {
 		requireAnswer(t, c)
 		// Wait until it is idle, so that the first connection is certainly idle the longest.
-		waitUntil(t, "no client is busy", func() bool { return s.tcp.limiter.busyClients() == 0 })
+		testenv.Until(t, "no client is busy", func() bool { return s.tcp.limiter.busyClients() == 0 })
 	}
 
 	requireAnswer(t, dial(t, addrs[0]))
@@ -464,7 +457,7 @@ func TestTCPEvictionIsFair(t *testing.T) {
 	old := dialFrom(2, 1)
 	for i := range 5 * places {
 		dialFrom(1, byte(1+i))
-		waitUntil(t, "connections are accepted in order", func() bool { return s.Stats().TCP.Accepted >= uint64(i) })
+		testenv.Until(t, "connections are accepted in order", func() bool { return s.Stats().TCP.Accepted >= uint64(i) })
 	}
 
 	mustWrite(t, old, question[1:])

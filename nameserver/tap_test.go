@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/tap"
 )
 
@@ -73,7 +74,7 @@ func TestTap(t *testing.T) {
 			require.NoError(t, err)
 
 			var m tap.Message
-			waitUntil(t, "the message is seen", func() bool { return subscriber.Next(&m) })
+			testenv.Until(t, "the message is seen", func() bool { return subscriber.Next(&m) })
 			assert.Equal(t, c.LocalAddr().String(), m.From.String())
 			assert.Equal(t, tt.by, m.By)
 			assert.Equal(t, tt.packet, m.Query)
@@ -104,7 +105,7 @@ func TestTapBehindAProxy(t *testing.T) {
 		mustWrite(t, conn, append(proxyHeader(1, 0x11, "203.0.113.7:4711", 0), packet...))
 
 		var m tap.Message
-		waitUntil(t, "the query is seen", func() bool { return subscriber.Next(&m) })
+		testenv.Until(t, "the query is seen", func() bool { return subscriber.Next(&m) })
 		assert.Equal(t, "203.0.113.7:4711", m.From.String(), over)
 		assert.Equal(t, question, m.Query, over)
 
@@ -121,7 +122,7 @@ func TestTapOverQUIC(t *testing.T) {
 	askQUIC(t, conn, addressQuery("www.example.org."))
 
 	var m tap.Message
-	waitUntil(t, "the query is seen", func() bool { return subscriber.Next(&m) })
+	testenv.Until(t, "the query is seen", func() bool { return subscriber.Next(&m) })
 	name, _, _, _ := m.Question()
 	assert.Equal(t, QUIC, m.By)
 	assert.Equal(t, conn.LocalAddr().(*net.UDPAddr).AddrPort().Port(), m.From.Port())

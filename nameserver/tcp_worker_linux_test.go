@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/lookup/lookuptest"
 )
 
@@ -116,7 +117,7 @@ func TestTCPWithoutDescriptors(t *testing.T) {
 		allow(0)
 		mustWrite(t, late, frame(t, addressQuery("www.example.org.")))
 
-		waitUntil(t, "the connection is accepted or fails", func() bool { return refused() || s.Stats().TCP.Accepted > accepted })
+		testenv.Until(t, "the connection is accepted or fails", func() bool { return refused() || s.Stats().TCP.Accepted > accepted })
 		requireAnswer(t, old)
 		allow(limit.Cur)
 		require.Len(t, mustReadReply(t, late).Answer, 1)
@@ -139,12 +140,12 @@ func TestShutdownAnswersBehindASlowClient(t *testing.T) {
 	}
 
 	mustWrite(t, c, all)
-	waitUntil(t, "the replies wait for the client", func() bool { return s.tcp.limiter.detached() == 1 })
+	testenv.Until(t, "the replies wait for the client", func() bool { return s.tcp.limiter.detached() == 1 })
 
 	ended := make(chan error, 1)
 	go func() { ended <- s.Shutdown(t.Context()) }()
 
-	waitUntil(t, "the shutdown waits for the connection", func() bool {
+	testenv.Until(t, "the shutdown waits for the connection", func() bool {
 		s.tcp.limiter.mu.Lock()
 		defer s.tcp.limiter.mu.Unlock()
 		return s.tcp.limiter.draining
@@ -168,7 +169,7 @@ func TestPartialTCPQueryDoesNotResetIdleTime(t *testing.T) {
 	requireAnswer(t, second) // now it has been idle for less time than the first
 
 	mustWrite(t, first, question[:1])
-	waitUntil(t, "a goroutine waits for the rest of the query", func() bool { return s.tcp.limiter.detached() == 1 })
+	testenv.Until(t, "a goroutine waits for the rest of the query", func() bool { return s.tcp.limiter.detached() == 1 })
 
 	requireAnswer(t, dial(t, addrs[0]))
 	requireAnswer(t, second)
@@ -233,7 +234,7 @@ func TestActiveTCPConnectionIsNotEvicted(t *testing.T) {
 	<-started
 	mustWrite(t, next, question)
 
-	waitUntil(t, "one connection is evicted or rejected", func() bool { st := s.Stats().TCP; return st.Evicted+st.Refused > 0 })
+	testenv.Until(t, "one connection is evicted or rejected", func() bool { st := s.Stats().TCP; return st.Evicted+st.Refused > 0 })
 	close(finish)
 
 	assert.Len(t, mustReadReply(t, active).Answer, 1)

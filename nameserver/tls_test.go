@@ -23,6 +23,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/message"
 )
 
@@ -99,7 +100,7 @@ func TestHandshake(t *testing.T) {
 		})
 	}
 
-	waitUntil(t, "failures are counted", func() bool { return s.Stats().HandshakesFailed == 2 })
+	testenv.Until(t, "failures are counted", func() bool { return s.Stats().HandshakesFailed == 2 })
 	assert.Equal(t, []ReplyCount{{Transport: TLS, Type: "A", Rcode: "NOERROR", Count: 4}}, s.Stats().Replies)
 	assert.Equal(t, "tls", TLS.String())
 }
@@ -312,7 +313,7 @@ func TestHalfOpenHandshakes(t *testing.T) {
 		silent = append(silent, c)
 	}
 
-	waitUntil(t, "the oldest connections are evicted", func() bool { return s.Stats().TLS.Evicted >= 8 })
+	testenv.Until(t, "the oldest connections are evicted", func() bool { return s.Stats().TLS.Evicted >= 8 })
 	assert.Len(t, exchange(t, dialTLS(t, at, &tls.Config{}), addressQuery("www.example.org.")).Answer, 1, "with idle connections")
 	assert.Len(t, exchange(t, &dns.Conn{Conn: tcp}, addressQuery("www.example.org.")).Answer, 1, "over TCP")
 
@@ -373,7 +374,7 @@ func TestConcurrentTLSHandshakesAreLimited(t *testing.T) {
 
 	assert.EqualValues(t, 2, signed.Load())
 	assert.Zero(t, signedWithoutSlot.Load())
-	waitUntil(t, "the slots are released", func() bool { return len(server.handshakeSlots) == 0 })
+	testenv.Until(t, "the slots are released", func() bool { return len(server.handshakeSlots) == 0 })
 }
 
 func TestClosedConnectionStopsWaitingForHandshakeSlot(t *testing.T) {

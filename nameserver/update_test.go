@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/message"
 )
 
@@ -54,7 +55,7 @@ func TestWaitingUpdatesDoNotBlockQueries(t *testing.T) {
 
 	for i := range uint64(maxUpdates + 1) { // one by one, since a full socket buffer would drop queries
 		mustWrite(t, conn, wire)
-		waitUntil(t, "the update is processed or dropped", func() bool { return uint64(started.Load())+s.Stats().UpdatesDropped > i })
+		testenv.Until(t, "the update is processed or dropped", func() bool { return uint64(started.Load())+s.Stats().UpdatesDropped > i })
 	}
 
 	t.Run("queries are answered", func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 )
 
@@ -62,12 +63,12 @@ func TestWorkerPriority(t *testing.T) {
 		return n == 0 || (n == 1 && main)
 	}
 
-	waitUntil(t, "the probing thread has ended", noneRaised)
+	testenv.Until(t, "the probing thread has ended", noneRaised)
 	before, _ := niceOf(t, raised)
 
 	t.Run("WorkerNice raises the priority of each worker", func(t *testing.T) {
 		s, _ := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, UDPWorkers: workers, WorkerNice: nice})
-		waitUntil(t, "all workers are counted", func() bool { return s.Stats().Workers[preference.String()] == workers })
+		testenv.Until(t, "all workers are counted", func() bool { return s.Stats().Workers[preference.String()] == workers })
 
 		n, _ := niceOf(t, raised)
 		if preference.Nice {
@@ -75,7 +76,7 @@ func TestWorkerPriority(t *testing.T) {
 		}
 	})
 
-	waitUntil(t, "no thread with a higher priority is left", noneRaised)
+	testenv.Until(t, "no thread with a higher priority is left", noneRaised)
 
 	t.Run("no priority is raised by default", func(t *testing.T) {
 		s, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, UDPWorkers: workers})

@@ -22,6 +22,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/tail"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -391,21 +392,6 @@ func TestRemoteRechecksOpenConnections(t *testing.T) {
 // testTimeout is long enough for a busy host.
 const testTimeout = 2 * time.Minute
 
-func eventually(t *testing.T, cond func() bool) {
-	t.Helper()
-	deadline := time.NewTimer(testTimeout)
-	defer deadline.Stop()
-	poll := time.NewTicker(5 * time.Millisecond)
-	defer poll.Stop()
-	for !cond() {
-		select {
-		case <-poll.C:
-		case <-deadline.C:
-			t.Fatal("the condition was not met")
-		}
-	}
-}
-
 // Additional handlers can determine the caller and whether its credentials are still valid.
 func TestRemoteAdditionalHandler(t *testing.T) {
 	r := startRemoteServer(t)
@@ -470,7 +456,7 @@ func TestTailPermissionsAndLimit(t *testing.T) {
 	t.Run("an administrator may observe", func(t *testing.T) {
 		_, err := c.Tail(t.Context(), tail.Filter{For: time.Millisecond}, nil)
 		assert.NoError(t, err)
-		eventually(t, func() bool { return !set.HasSubscribers() })
+		testenv.Until(t, "the subscription ends", func() bool { return !set.HasSubscribers() })
 	})
 
 	results := make(chan error, tail.MaxObservers)
@@ -480,7 +466,7 @@ func TestTailPermissionsAndLimit(t *testing.T) {
 			results <- err
 		}()
 	}
-	eventually(t, func() bool { return opened.Load() == 1+tail.MaxObservers })
+	testenv.Until(t, "all observers have started", func() bool { return opened.Load() == 1+tail.MaxObservers })
 
 	t.Run("a further observer is refused", func(t *testing.T) {
 		_, err := c.Tail(t.Context(), tail.Filter{For: time.Millisecond}, nil)

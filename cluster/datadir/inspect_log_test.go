@@ -18,16 +18,16 @@ import (
 
 func copyDir(t *testing.T, to, from string) {
 	t.Helper()
-	must(t, os.RemoveAll(to))
-	must(t, os.CopyFS(to, os.DirFS(from)))
+	require.NoError(t, os.RemoveAll(to))
+	require.NoError(t, os.CopyFS(to, os.DirFS(from)))
 }
 
 func flipBit(t *testing.T, path string, at int) {
 	t.Helper()
 	b, err := os.ReadFile(path)
-	must(t, err)
+	require.NoError(t, err)
 	b[at] ^= 1
-	must(t, os.WriteFile(path, b, 0o600))
+	require.NoError(t, os.WriteFile(path, b, 0o600))
 }
 
 // Inspect moves unusable segments to quarantine.
@@ -42,14 +42,16 @@ func TestInspectQuarantinesUnusableSegments(t *testing.T) {
 	}{
 		{rule: "valid segments remain", damage: func(*testing.T, string) {}},
 		{
-			rule:         "missing segments",
-			damage:       func(t *testing.T, dir string) { must(t, os.RemoveAll(filepath.Join(dir, raftlog.SegmentsDir))) },
+			rule: "missing segments",
+			damage: func(t *testing.T, dir string) {
+				require.NoError(t, os.RemoveAll(filepath.Join(dir, raftlog.SegmentsDir)))
+			},
 			aside:        []string{raftlog.File},
 			lacksEntries: false,
 		},
 		{
 			rule:         "empty directory",
-			damage:       func(t *testing.T, dir string) { must(t, os.Remove(files(dir)[0])) },
+			damage:       func(t *testing.T, dir string) { require.NoError(t, os.Remove(files(dir)[0])) },
 			aside:        []string{raftlog.File, raftlog.SegmentsDir},
 			lacksEntries: false,
 		},
@@ -67,7 +69,7 @@ func TestInspectQuarantinesUnusableSegments(t *testing.T) {
 		},
 		{
 			rule:         "truncated segment",
-			damage:       func(t *testing.T, dir string) { must(t, os.Truncate(files(dir)[0], 700)) },
+			damage:       func(t *testing.T, dir string) { require.NoError(t, os.Truncate(files(dir)[0], 700)) },
 			aside:        []string{raftlog.File, raftlog.SegmentsDir},
 			lacksEntries: false,
 		},
@@ -75,9 +77,9 @@ func TestInspectQuarantinesUnusableSegments(t *testing.T) {
 			rule: "segments without records, although the last shutdown left some",
 			damage: func(t *testing.T, dir string) {
 				b, err := os.ReadFile(files(dir)[0])
-				must(t, err)
+				require.NoError(t, err)
 				clear(b[512:])
-				must(t, os.WriteFile(files(dir)[0], b, 0o600))
+				require.NoError(t, os.WriteFile(files(dir)[0], b, 0o600))
 			},
 			aside: []string{raftlog.File, raftlog.SegmentsDir},
 		},
@@ -92,21 +94,23 @@ func TestInspectQuarantinesUnusableSegments(t *testing.T) {
 		},
 		{
 			rule:         "missing raft.db",
-			damage:       func(t *testing.T, dir string) { must(t, os.Remove(filepath.Join(dir, raftlog.File))) },
+			damage:       func(t *testing.T, dir string) { require.NoError(t, os.Remove(filepath.Join(dir, raftlog.File))) },
 			aside:        []string{raftlog.SegmentsDir},
 			lacksEntries: false,
 		},
 		{
-			rule:         "damaged raft.db",
-			damage:       func(t *testing.T, dir string) { must(t, os.Truncate(filepath.Join(dir, raftlog.File), 9000)) },
+			rule: "damaged raft.db",
+			damage: func(t *testing.T, dir string) {
+				require.NoError(t, os.Truncate(filepath.Join(dir, raftlog.File), 9000))
+			},
 			aside:        []string{raftlog.File, raftlog.SegmentsDir},
 			lacksEntries: false,
 		},
 		{
 			rule: "raft.db lists segments that are missing",
 			damage: func(t *testing.T, dir string) {
-				must(t, os.RemoveAll(filepath.Join(dir, raftlog.SegmentsDir)))
-				must(t, os.WriteFile(filepath.Join(dir, raftlog.SegmentsDir), nil, 0o600))
+				require.NoError(t, os.RemoveAll(filepath.Join(dir, raftlog.SegmentsDir)))
+				require.NoError(t, os.WriteFile(filepath.Join(dir, raftlog.SegmentsDir), nil, 0o600))
 			},
 			aside: []string{raftlog.File, raftlog.SegmentsDir},
 		},
@@ -114,10 +118,10 @@ func TestInspectQuarantinesUnusableSegments(t *testing.T) {
 			rule: "applied entries at the end are lost after a crash",
 			damage: func(t *testing.T, dir string) {
 				id, err := ReadIdentity(filepath.Join(dir, IdentityFile))
-				must(t, err)
+				require.NoError(t, err)
 				h, err := raftlog.OpenHint(dir, id.LogID)
-				must(t, err)
-				must(t, errors.Join(h.Write(4), h.Close()))
+				require.NoError(t, err)
+				require.NoError(t, errors.Join(h.Write(4), h.Close()))
 			},
 			lacksEntries: true,
 		},
@@ -131,14 +135,14 @@ func TestInspectQuarantinesUnusableSegments(t *testing.T) {
 			tt.damage(t, dir)
 
 			findings, err := CheckDisk(dir, "", Checkpoint{}, [16]byte{})
-			must(t, err)
+			require.NoError(t, err)
 			isReported := slices.ContainsFunc(findings, func(f Finding) bool { return !f.OK })
 			if hasOnlyStraySegments := slices.Equal(tt.aside, []string{raftlog.SegmentsDir}); !hasOnlyStraySegments {
 				assert.Equal(t, len(tt.aside) > 0 || tt.lacksEntries, isReported, "whether CheckDisk reports it")
 			}
 
 			found, err := Inspect(dir, "0", c, false, nil)
-			must(t, err)
+			require.NoError(t, err)
 			var aside []string
 			for _, a := range movedUntilAdmission(t, found) {
 				aside = append(aside, a.File)
@@ -158,14 +162,14 @@ func TestRaftDir(t *testing.T) {
 	c := testConfig(3)
 	dir := stoppedNode(t, "0", c)
 	logDir := filepath.Join(t.TempDir(), "log")
-	must(t, os.Mkdir(logDir, 0o700))
+	require.NoError(t, os.Mkdir(logDir, 0o700))
 	c.Nodes[0].RaftDir = logDir
 
 	t.Run("a log in the previous directory must be moved", func(t *testing.T) {
 		_, err := Inspect(dir, "0", c, false, nil)
 		require.ErrorContains(t, err, "move raft.db there")
 
-		must(t, os.Rename(filepath.Join(dir, raftlog.File), filepath.Join(logDir, raftlog.File)))
+		require.NoError(t, os.Rename(filepath.Join(dir, raftlog.File), filepath.Join(logDir, raftlog.File)))
 		found, err := Inspect(dir, "0", c, false, nil)
 		require.NoError(t, err)
 		require.Empty(t, found.Aside, "after moving it")
@@ -173,11 +177,11 @@ func TestRaftDir(t *testing.T) {
 
 	t.Run("CheckDisk finds the log", func(t *testing.T) {
 		s, err := OpenIdentity(dir, logDir, "0", c)
-		must(t, err)
-		must(t, s.Change(func(i *Identity) { i.RaftDir = logDir }))
+		require.NoError(t, err)
+		require.NoError(t, s.Change(func(i *Identity) { i.RaftDir = logDir }))
 
 		findings, err := CheckDisk(dir, "", Checkpoint{}, [16]byte{})
-		must(t, err)
+		require.NoError(t, err)
 		i := slices.IndexFunc(findings, func(f Finding) bool { return f.File == filepath.Join(logDir, raftlog.File) })
 		require.NotEqual(t, -1, i)
 		assert.True(t, findings[i].OK)
@@ -190,7 +194,7 @@ func TestRaftDir(t *testing.T) {
 
 		// Its own log is in the previous directory, and this directory contains that of another node.
 		found, err := Inspect(stoppedNode(t, "1", other), "1", other, false, nil)
-		must(t, err)
+		require.NoError(t, err)
 
 		moved := movedUntilAdmission(t, found)
 		require.Len(t, moved, 1)
@@ -206,9 +210,9 @@ func TestDamageAfterCleanShutdown(t *testing.T) {
 	c := testConfig(3)
 	c.Nodes[0].LogStore = config.LogWAL
 	dir := stoppedNode(t, "0", c)
-	must(t, os.Remove(filepath.Join(dir, raftlog.File)))
+	require.NoError(t, os.Remove(filepath.Join(dir, raftlog.File)))
 	found, err := Inspect(dir, "0", c, true, nil)
-	must(t, err)
+	require.NoError(t, err)
 	if moved := movedUntilAdmission(t, found); len(moved) != 1 || moved[0].File != raftlog.SegmentsDir {
 		t.Errorf("its segments: %+v", moved)
 	}
@@ -222,11 +226,11 @@ func TestPartlyMovedLogIsRejected(t *testing.T) {
 	dir := stoppedNode(t, "0", c)
 	to := t.TempDir()
 	c.Nodes[0].RaftDir = to
-	must(t, os.Rename(filepath.Join(dir, raftlog.File), filepath.Join(to, raftlog.File)))
+	require.NoError(t, os.Rename(filepath.Join(dir, raftlog.File), filepath.Join(to, raftlog.File)))
 	if found, err := Inspect(dir, "0", c, false, nil); err == nil {
 		t.Fatalf("only raft.db was moved: %+v", found)
 	}
-	must(t, os.Rename(filepath.Join(dir, raftlog.SegmentsDir), filepath.Join(to, raftlog.SegmentsDir)))
+	require.NoError(t, os.Rename(filepath.Join(dir, raftlog.SegmentsDir), filepath.Join(to, raftlog.SegmentsDir)))
 	if found, err := Inspect(dir, "0", c, false, nil); err != nil || len(found.Aside) > 0 {
 		t.Errorf("both were moved: %+v, %v", found, err)
 	}

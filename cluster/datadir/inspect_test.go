@@ -27,7 +27,7 @@ func openLog(t *testing.T, dir, kind string) *raftlog.Store {
 	t.Helper()
 	l, err := raftlog.Open(t.Context(),
 		raftlog.Options{Dir: dir, Kind: kind, KeepEntries: 10_000, StallAfter: time.Hour, Log: slog.New(slog.DiscardHandler)})
-	must(t, err)
+	require.NoError(t, err)
 	return l
 }
 
@@ -35,7 +35,7 @@ func openLog(t *testing.T, dir, kind string) *raftlog.Store {
 func entries(t *testing.T, from, to uint64) (list []*raft.Log) {
 	t.Helper()
 	data, err := (&record.Entry{Level: 1}).AppendBinary(nil)
-	must(t, err)
+	require.NoError(t, err)
 	for i := from; i <= to; i++ {
 		list = append(list, &raft.Log{Index: i, Term: 1, Data: data})
 	}
@@ -47,37 +47,30 @@ func stoppedNode(t *testing.T, id string, c *config.Config) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	s, err := OpenIdentity(dir, dir, id, c)
-	must(t, err)
+	require.NoError(t, err)
 
 	logs := openLog(t, dir, c.Nodes[0].LogStore)
 	logID := NewToken()
 	boot := NewToken()
 	next := NewToken()
-	must(t, logs.SetID(logID))
-	must(t, logs.Mark(boot, Token{}))
-	must(t, logs.Mark(next, boot))
-	must(t, logs.SetUint64([]byte(raftlog.KeyCurrentTerm), 1))
-	must(t, logs.StoreLogs(entries(t, 1, 3)))
-	must(t, logs.Close())
+	require.NoError(t, logs.SetID(logID))
+	require.NoError(t, logs.Mark(boot, Token{}))
+	require.NoError(t, logs.Mark(next, boot))
+	require.NoError(t, logs.SetUint64([]byte(raftlog.KeyCurrentTerm), 1))
+	require.NoError(t, logs.StoreLogs(entries(t, 1, 3)))
+	require.NoError(t, logs.Close())
 
-	must(t, s.Change(func(i *Identity) {
+	require.NoError(t, s.Change(func(i *Identity) {
 		i.LogID = logID
 		i.StartMark = boot
 		i.Admitted = true
 	}))
 
 	h, err := raftlog.OpenHint(dir, logID)
-	must(t, err)
-	must(t, h.Write(3))
-	must(t, h.Close())
+	require.NoError(t, err)
+	require.NoError(t, h.Write(3))
+	require.NoError(t, h.Close())
 	return dir
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func testConfig(n int) *config.Config {
@@ -96,7 +89,7 @@ func movedUntilAdmission(t *testing.T, found *Inspection) []Aside {
 		return found.Aside
 	}
 	later, err := found.LeaveBehind(slog.New(slog.DiscardHandler))
-	must(t, err)
+	require.NoError(t, err)
 	return append(found.Aside, later...)
 }
 
@@ -105,20 +98,20 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 	flip := func(name string, at int) func(t *testing.T, dir string) {
 		return func(t *testing.T, dir string) {
 			b, err := os.ReadFile(filepath.Join(dir, name))
-			must(t, err)
+			require.NoError(t, err)
 			if at < 0 {
 				at = bytes.Index(b, []byte(`"incarnation": "`)) + 17
 			}
 			b[at] ^= 1
-			must(t, os.WriteFile(filepath.Join(dir, name), b, 0o600))
+			require.NoError(t, os.WriteFile(filepath.Join(dir, name), b, 0o600))
 		}
 	}
 
 	replace := func(name string) func(t *testing.T, dir string) { // with the file of another node
 		return func(t *testing.T, dir string) {
 			b, err := os.ReadFile(filepath.Join(stoppedNode(t, "1", testConfig(3)), name))
-			must(t, err)
-			must(t, os.WriteFile(filepath.Join(dir, name), b, 0o600))
+			require.NoError(t, err)
+			require.NoError(t, os.WriteFile(filepath.Join(dir, name), b, 0o600))
 		}
 	}
 
@@ -132,7 +125,7 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 			rule: "empty directory",
 			damage: func(t *testing.T, dir string) {
 				for _, name := range []string{IdentityFile, raftlog.File, raftlog.HintFile} {
-					must(t, os.Remove(filepath.Join(dir, name)))
+					require.NoError(t, os.Remove(filepath.Join(dir, name)))
 				}
 			},
 		},
@@ -140,9 +133,9 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 			rule: "log with damaged pages",
 			damage: func(t *testing.T, dir string) {
 				b, err := os.ReadFile(filepath.Join(dir, raftlog.File))
-				must(t, err)
+				require.NoError(t, err)
 				clear(b[2*os.Getpagesize():]) // everything except the meta pages
-				must(t, os.WriteFile(filepath.Join(dir, raftlog.File), b, 0o600))
+				require.NoError(t, os.WriteFile(filepath.Join(dir, raftlog.File), b, 0o600))
 			},
 			aside: []string{raftlog.File},
 		},
@@ -155,14 +148,14 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 		{
 			rule: "log that is a directory",
 			damage: func(t *testing.T, dir string) {
-				must(t, os.Remove(filepath.Join(dir, raftlog.File)))
-				must(t, os.Mkdir(filepath.Join(dir, raftlog.File), 0o700))
+				require.NoError(t, os.Remove(filepath.Join(dir, raftlog.File)))
+				require.NoError(t, os.Mkdir(filepath.Join(dir, raftlog.File), 0o700))
 			},
 			aside: []string{raftlog.File},
 		},
 		{
 			rule:   "missing log",
-			damage: func(t *testing.T, dir string) { must(t, os.Remove(filepath.Join(dir, raftlog.File))) },
+			damage: func(t *testing.T, dir string) { require.NoError(t, os.Remove(filepath.Join(dir, raftlog.File))) },
 		},
 		{rule: "identity that is not valid JSON", damage: flip(IdentityFile, 0), aside: []string{IdentityFile, raftlog.File}},
 		{rule: "identity with a changed digit", damage: flip(IdentityFile, -1), aside: []string{IdentityFile, raftlog.File}},
@@ -171,14 +164,14 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 			rule: "identity of another cluster",
 			damage: func(t *testing.T, dir string) {
 				b, err := os.ReadFile(filepath.Join(stoppedNode(t, "0", testConfig(5)), IdentityFile))
-				must(t, err)
-				must(t, os.WriteFile(filepath.Join(dir, IdentityFile), b, 0o600))
+				require.NoError(t, err)
+				require.NoError(t, os.WriteFile(filepath.Join(dir, IdentityFile), b, 0o600))
 			},
 			aside: []string{IdentityFile, raftlog.File},
 		},
 		{
 			rule:   "log without an identity",
-			damage: func(t *testing.T, dir string) { must(t, os.Remove(filepath.Join(dir, IdentityFile))) },
+			damage: func(t *testing.T, dir string) { require.NoError(t, os.Remove(filepath.Join(dir, IdentityFile))) },
 			aside:  []string{raftlog.File},
 		},
 		{rule: "commit hint with a wrong checksum", damage: flip(raftlog.HintFile, 7), aside: []string{raftlog.HintFile}},
@@ -189,8 +182,8 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 				s := &IdentityStore{Path: filepath.Join(dir, IdentityFile)}
 				var err error
 				s.id, err = ReadIdentity(s.Path)
-				must(t, err)
-				must(t, s.Change(func(i *Identity) { i.StartMark = NewToken() }))
+				require.NoError(t, err)
+				require.NoError(t, s.Change(func(i *Identity) { i.StartMark = NewToken() }))
 			},
 			aside: []string{IdentityFile, raftlog.File},
 		},
@@ -238,7 +231,7 @@ func TestInspectKeepsForeignDirectoriesAndSingleNodes(t *testing.T) {
 	}
 	for _, name := range []string{raftlog.File, IdentityFile} {
 		dir := stoppedNode(t, "0", testConfig(1))
-		must(t, os.WriteFile(filepath.Join(dir, name), []byte("nonsense"), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte("nonsense"), 0o600))
 		_, err := Inspect(dir, "0", testConfig(1), false, nil)
 		if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "only node of its cluster") {
 			t.Errorf("single node with a damaged %s: %v", name, err)

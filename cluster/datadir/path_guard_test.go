@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/raftlog"
 )
 
@@ -19,19 +21,19 @@ func TestAnotherDirectoryIsOnlyUsedWithoutFilesOfANode(t *testing.T) {
 				c := testConfig(3)
 				c.Nodes[0].RaftDir = dirs["raft_dir"]
 				found, err := Inspect(dirs["data_dir"], "0", c, false, nil)
-				must(t, err)
+				require.NoError(t, err)
 				dir := dirs[key]
-				must(t, os.Rename(dir, dir+"-hidden"))
-				must(t, os.Mkdir(dir, 0o700))
+				require.NoError(t, os.Rename(dir, dir+"-hidden"))
+				require.NoError(t, os.Mkdir(dir, 0o700))
 				for _, file := range []string{name, StoreFile} { // the second does not change the decision
-					must(t, os.WriteFile(filepath.Join(dir, file), nil, 0o600))
+					require.NoError(t, os.WriteFile(filepath.Join(dir, file), nil, 0o600))
 					if err := found.CheckDirectories(); (err != nil) != isRefused {
 						t.Fatalf("after %s: %v", file, err)
 					}
 				}
-				must(t, os.Rename(dir, dir+"-unmounted"))
-				must(t, os.Rename(dir+"-hidden", dir))
-				must(t, found.CheckDirectories())
+				require.NoError(t, os.Rename(dir, dir+"-unmounted"))
+				require.NoError(t, os.Rename(dir+"-hidden", dir))
+				require.NoError(t, found.CheckDirectories())
 			})
 		}
 	}
@@ -42,10 +44,10 @@ func TestChangeNeverOverwritesAForeignIdentity(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)
 	dir := stoppedNode(t, "0", c)
 	s, err := OpenIdentity(dir, dir, "0", c)
-	must(t, err)
+	require.NoError(t, err)
 	s.Protect(newPathGuard(dir), log)
-	must(t, os.Rename(filepath.Join(stoppedNode(t, "1", c), IdentityFile), s.Path))
-	must(t, s.Change(func(i *Identity) { i.Epoch++ }))
+	require.NoError(t, os.Rename(filepath.Join(stoppedNode(t, "1", c), IdentityFile), s.Path))
+	require.NoError(t, s.Change(func(i *Identity) { i.Epoch++ }))
 	moved := s.Repair(log)
 	if len(moved) != 1 || filepath.Base(filepath.Dir(moved[0].To)) != LeftBehindDir {
 		t.Fatalf("moved %+v", moved)
@@ -59,11 +61,11 @@ func TestNewPeersReachANodeWhoseDirectoryIsHidden(t *testing.T) {
 	c := testConfig(3)
 	dir := stoppedNode(t, "0", c)
 	s, err := OpenIdentity(dir, dir, "0", c)
-	must(t, err)
+	require.NoError(t, err)
 	s.Protect(newPathGuard(dir), slog.New(slog.DiscardHandler))
-	must(t, os.Rename(dir, dir+"-hidden"))
-	must(t, os.Rename(stoppedNode(t, "1", c), dir))
-	must(t, s.VerifyPeer("new", NewToken()))
+	require.NoError(t, os.Rename(dir, dir+"-hidden"))
+	require.NoError(t, os.Rename(stoppedNode(t, "1", c), dir))
+	require.NoError(t, s.VerifyPeer("new", NewToken()))
 	if id, err := ReadIdentity(s.Path); id.ID != "1" {
 		t.Errorf("the other directory has %+v, %v", id, err)
 	}
@@ -76,12 +78,12 @@ func TestInspectLeavesIntactFilesBehind(t *testing.T) {
 	}{{IdentityFile, true}, {IdentityFile, false}, {raftlog.File, true}, {raftlog.File, false}} {
 		c := testConfig(3)
 		dir := stoppedNode(t, "0", c)
-		must(t, os.Truncate(filepath.Join(dir, tt.file), 20))
+		require.NoError(t, os.Truncate(filepath.Join(dir, tt.file), 20))
 		if tt.isForeign {
-			must(t, os.Rename(filepath.Join(stoppedNode(t, "1", c), tt.file), filepath.Join(dir, tt.file)))
+			require.NoError(t, os.Rename(filepath.Join(stoppedNode(t, "1", c), tt.file), filepath.Join(dir, tt.file)))
 		}
 		found, err := Inspect(dir, "0", c, false, nil)
-		must(t, err)
+		require.NoError(t, err)
 		moved := movedUntilAdmission(t, found)
 		if len(moved) == 0 {
 			t.Errorf("%+v: no file was moved", tt)

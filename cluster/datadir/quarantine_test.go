@@ -16,10 +16,10 @@ import (
 // overfillQuarantine quarantines more files than are kept, and returns the last one.
 func overfillQuarantine(t *testing.T, dir string) (last Aside) {
 	for i := range 3 * quarantineFiles {
-		must(t, os.WriteFile(filepath.Join(dir, "f"), []byte{byte(i)}, 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "f"), []byte{byte(i)}, 0o600))
 		var err error
 		last, err = Quarantine(dir, "f", errors.New("why"), slog.New(slog.DiscardHandler))
-		must(t, err)
+		require.NoError(t, err)
 	}
 	return last
 }
@@ -30,7 +30,7 @@ func TestQuarantineIsBounded(t *testing.T) {
 	last := overfillQuarantine(t, dir)
 
 	remaining, err := os.ReadDir(filepath.Join(dir, QuarantineDir))
-	must(t, err)
+	require.NoError(t, err)
 	assert.Len(t, remaining, quarantineFiles)
 	b, err := os.ReadFile(last.To)
 	require.NoError(t, err)
@@ -45,7 +45,7 @@ func TestOnlyAFullDiskFreesTheOldestQuarantinedFile(t *testing.T) {
 	for want := quarantineFiles - 1; want >= 0; want-- {
 		FreeQuarantineSpace(dir, fmt.Errorf("fold: %w", &os.PathError{Op: "write", Err: syscall.ENOSPC}), slog.New(slog.DiscardHandler))
 		remaining, err := os.ReadDir(filepath.Join(dir, QuarantineDir))
-		must(t, err)
+		require.NoError(t, err)
 		require.Len(t, remaining, want)
 		if want > 0 {
 			assert.Equal(t, filepath.Base(last.To), remaining[want-1].Name())
@@ -55,8 +55,8 @@ func TestOnlyAFullDiskFreesTheOldestQuarantinedFile(t *testing.T) {
 
 func TestFileIsRenamedWithoutAQuarantineDirectory(t *testing.T) {
 	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, QuarantineDir), nil, 0o600)) // prevents creating the directory
-	must(t, os.WriteFile(filepath.Join(dir, "f"), nil, 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, QuarantineDir), nil, 0o600)) // prevents creating the directory
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "f"), nil, 0o600))
 
 	a, err := Quarantine(dir, "f", errors.New("why"), slog.New(slog.DiscardHandler))
 
@@ -70,9 +70,9 @@ func TestSupersededFilesAreKept(t *testing.T) {
 	dir := t.TempDir()
 	aside := func(set QuarantineFunc) Aside {
 		t.Helper()
-		must(t, os.WriteFile(filepath.Join(dir, "f"), []byte("f"), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "f"), []byte("f"), 0o600))
 		a, err := set(dir, "f", errors.New("why"), slog.New(slog.DiscardHandler))
-		must(t, err)
+		require.NoError(t, err)
 		return a
 	}
 	left := aside(QuarantineLeftBehind)
@@ -91,12 +91,12 @@ func TestSupersededFilesAreKept(t *testing.T) {
 // The same applies if the disk has no space for the quarantine directory.
 func TestSupersededFilesAreKeptWithoutQuarantineDir(t *testing.T) {
 	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, QuarantineDir), nil, 0o600)) // prevents creating the directory
+	require.NoError(t, os.WriteFile(filepath.Join(dir, QuarantineDir), nil, 0o600)) // prevents creating the directory
 	aside := func(set QuarantineFunc) string {
 		t.Helper()
-		must(t, os.WriteFile(filepath.Join(dir, "f"), []byte("f"), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "f"), []byte("f"), 0o600))
 		a, err := set(dir, "f", errors.New("why"), slog.New(slog.DiscardHandler))
-		must(t, err)
+		require.NoError(t, err)
 		return a.To
 	}
 	left := []string{aside(QuarantineLeftBehind), aside(QuarantineLeftBehind)}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 )
 
 func (f *testFiles) openPublic(look time.Duration) (*PublicCertificate, error) {
@@ -20,16 +22,6 @@ func (f *testFiles) openPublic(look time.Duration) (*PublicCertificate, error) {
 	})
 	f.t.Cleanup(p.Close)
 	return p, err
-}
-
-// waitUntil waits until a condition holds. The timeout is long enough for a busy host.
-func (f *testFiles) waitUntil(failure string, condition func() bool) {
-	f.t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); !condition(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			f.t.Fatal("timeout:", failure)
-		}
-	}
 }
 
 // Certificates of any CA are accepted. Each problem has its own error message.
@@ -94,7 +86,7 @@ func TestPublicCertificateAddedAfterStart(t *testing.T) {
 	assert.Error(t, err, "Get returned a certificate without files")
 
 	f.issue(f.ca(), self, time.Hour)
-	f.waitUntil("certificate not loaded", func() bool { _, err := p.Get(nil); return err == nil })
+	testenv.Until(f.t, "the certificate is loaded", func() bool { _, err := p.Get(nil); return err == nil })
 }
 
 // A renewed certificate is loaded automatically. A partial file is ignored.
@@ -106,17 +98,17 @@ func TestPublicCertificateIsReloaded(t *testing.T) {
 	f.must(err)
 	before := p.Expiry()
 	f.must(os.WriteFile(f.files.Cert, []byte("half a certif"), 0o600))
-	f.waitUntil("failure not counted", func() bool { return p.FailedReloads() > 0 })
+	testenv.Until(f.t, "the failure is counted", func() bool { return p.FailedReloads() > 0 })
 	if pair, err := p.Get(nil); err != nil || !pair.Leaf.NotAfter.Equal(before) {
 		t.Errorf("with a partial file: %v, %v", pair, err)
 	}
 	f.issue(ca, self, 20*24*time.Hour)
-	f.waitUntil("renewed certificate not loaded", func() bool { return p.Expiry().After(before) })
+	testenv.Until(f.t, "the renewed certificate is loaded", func() bool { return p.Expiry().After(before) })
 	if strings.Contains(f.log.String(), "expires soon") {
 		t.Error("warning about a new certificate")
 	}
 	f.issue(ca, self, 15*time.Minute) // backdated by an hour, so most of its lifetime has passed
-	f.waitUntil("no warning about the expiration", func() bool { return strings.Contains(f.log.String(), "expires soon") })
+	testenv.Until(f.t, "the expiration is logged", func() bool { return strings.Contains(f.log.String(), "expires soon") })
 }
 
 // A PublicCertificate switches to other files, provided that they contain a certificate.

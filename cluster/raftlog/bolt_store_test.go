@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/boltfile"
 )
@@ -21,17 +22,17 @@ func TestDamagedPageCausesNoPanic(t *testing.T) {
 	path := filepath.Join(o.Dir, File)
 	size := os.Getpagesize()
 	l, err := Open(t.Context(), o)
-	must(t, err)
+	require.NoError(t, err)
 	var entries []*raft.Log
 	for i := range uint64(100) {
 		entries = append(entries, &raft.Log{Index: i + 1, Term: 1, Type: raft.LogNoop})
 	}
 
-	must(t, errors.Join(l.SetID([16]byte{1}), l.StoreLogs(entries), l.Close()))
+	require.NoError(t, errors.Join(l.SetID([16]byte{1}), l.StoreLogs(entries), l.Close()))
 	info, err := boltfile.Walk(path, func(_, _, _ []byte) error { return nil })
-	must(t, err)
+	require.NoError(t, err)
 	intact, err := os.ReadFile(path)
-	must(t, err)
+	require.NoError(t, err)
 	intact = intact[:int(info.Pages)*size]
 
 	versions := [][]byte{intact[:1], intact[:2*size], make([]byte, len(intact))}
@@ -41,24 +42,24 @@ func TestDamagedPageCausesNoPanic(t *testing.T) {
 	}
 
 	for i, damaged := range versions {
-		must(t, os.WriteFile(path, damaged, 0o600))
+		require.NoError(t, os.WriteFile(path, damaged, 0o600))
 		l, openErr := Open(t.Context(), o)
 		if openErr == nil {
-			must(t, l.Close())
+			require.NoError(t, l.Close())
 			continue // an unused page
 		}
 
-		must(t, os.WriteFile(path, intact, 0o600))
+		require.NoError(t, os.WriteFile(path, intact, 0o600))
 		l, err = Open(t.Context(), o)
-		must(t, err)
-		must(t, os.WriteFile(path, damaged, 0o600))
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(path, damaged, 0o600))
 		_, readErr := l.Gap(0)
 
 		assert.ErrorIs(t, openErr, boltfile.ErrDamaged, "version %d", i)
 		assert.ErrorIs(t, readErr, boltfile.ErrDamaged, "version %d", i)
 		assert.NotEmpty(t, l.Failed, "version %d", i)
 
-		must(t, l.Close())
+		require.NoError(t, l.Close())
 	}
 }
 

@@ -66,10 +66,10 @@ func TestHintOfReplacedLog(t *testing.T) {
 	dir := t.TempDir()
 	next := newID()
 	h, err := OpenHint(dir, newID())
-	must(t, err)
+	require.NoError(t, err)
 	good := h.file
 	h.file, err = os.Open(good.Name()) // read-only
-	must(t, err)
+	require.NoError(t, err)
 	defer h.file.Close()
 	if err := h.Write(42); err == nil || h.Trouble() == nil {
 		t.Fatal("the write did not fail")
@@ -83,7 +83,7 @@ func TestHintOfReplacedLog(t *testing.T) {
 	if at := CommittedBefore(dir, next); at != 0 {
 		t.Errorf("index %d for a log without applied entries", at)
 	}
-	must(t, h.Write(7))
+	require.NoError(t, h.Write(7))
 	if at := CommittedBefore(dir, next); at != 7 {
 		t.Errorf("index %d, want 7", at)
 	}
@@ -93,22 +93,22 @@ func TestLostHintIsWrittenAgain(t *testing.T) {
 	for name, lose := range map[string]func(path string) error{
 		"deleted": os.Remove,
 		"replaced": func(path string) error {
-			must(t, os.Remove(path))
+			require.NoError(t, os.Remove(path))
 			return os.WriteFile(path, make([]byte, 2*hintSize), 0o600)
 		},
 	} {
 		dir := t.TempDir()
 		logID := newID()
 		h, err := OpenHint(dir, logID)
-		must(t, err)
-		must(t, h.Write(7))
-		must(t, lose(filepath.Join(dir, HintFile)))
+		require.NoError(t, err)
+		require.NoError(t, h.Write(7))
+		require.NoError(t, lose(filepath.Join(dir, HintFile)))
 		h.Repair()
 		repaired := CommittedBefore(dir, logID)
-		must(t, h.Write(8))
+		require.NoError(t, h.Write(8))
 		if next := CommittedBefore(dir, logID); repaired != 7 || next != 8 {
 			t.Errorf("%s: indexes %d and %d, want 7 and 8", name, repaired, next)
 		}
-		must(t, h.Close())
+		require.NoError(t, h.Close())
 	}
 }

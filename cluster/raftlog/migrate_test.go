@@ -22,12 +22,12 @@ func TestMigrationBetweenStorages(t *testing.T) {
 	const last = 1500
 	dir := filepath.Join(t.TempDir(), "log")
 	other := t.TempDir()
-	must(t, os.Mkdir(dir, 0o700))
+	require.NoError(t, os.Mkdir(dir, 0o700))
 	l := openTestLogIn(t, dir, config.LogBolt, 0, 0)
 	fill(t, l, 1, last)
 	id := l.tag.id
-	must(t, l.SetUint64([]byte(KeyCurrentTerm), 7))
-	must(t, l.Close())
+	require.NoError(t, l.SetUint64([]byte(KeyCurrentTerm), 7))
+	require.NoError(t, l.Close())
 	boltCopy := filepath.Join(other, "bolt")
 	copyDir(t, boltCopy, dir)
 
@@ -51,7 +51,7 @@ func TestMigrationBetweenStorages(t *testing.T) {
 		}
 		require.NoDirExists(t, filepath.Join(dir, newSegmentsDir))
 
-		must(t, l.Close())
+		require.NoError(t, l.Close())
 	}
 
 	check(t, config.LogWAL, true)
@@ -70,8 +70,8 @@ func TestMigrationBetweenStorages(t *testing.T) {
 			rule: "to segments, while copying",
 			crash: func() {
 				copyDir(t, dir, boltCopy)
-				must(t, os.MkdirAll(filepath.Join(dir, newSegmentsDir), 0o700))
-				must(t, os.WriteFile(filepath.Join(dir, newSegmentsDir, "spare.tmp"), []byte("half"), 0o600))
+				require.NoError(t, os.MkdirAll(filepath.Join(dir, newSegmentsDir), 0o700))
+				require.NoError(t, os.WriteFile(filepath.Join(dir, newSegmentsDir, "spare.tmp"), []byte("half"), 0o600))
 			},
 		},
 		{
@@ -89,11 +89,11 @@ func TestMigrationBetweenStorages(t *testing.T) {
 				l := openTestLogIn(t, dir, "", 0, 0)
 
 				// Opening the log removed it.
-				must(t, os.CopyFS(filepath.Join(dir, SegmentsDir), os.DirFS(filepath.Join(segmentsCopy, SegmentsDir))))
+				require.NoError(t, os.CopyFS(filepath.Join(dir, SegmentsDir), os.DirFS(filepath.Join(segmentsCopy, SegmentsDir))))
 				tag := storageTag{id: id, wal: true, newest: 1, last: last}
-				must(t, l.bolt.Set(keyLogID, tag.encode()))
-				must(t, l.bolt.DeleteRange(1, 700))
-				must(t, l.bolt.Close())
+				require.NoError(t, l.bolt.Set(keyLogID, tag.encode()))
+				require.NoError(t, l.bolt.DeleteRange(1, 700))
+				require.NoError(t, l.bolt.Close())
 			},
 		},
 		{
@@ -103,11 +103,11 @@ func TestMigrationBetweenStorages(t *testing.T) {
 				l := openTestLogIn(t, dir, "", 0, 0)
 				for i := uint64(1); i <= 700; i++ {
 					var e raft.Log
-					must(t, l.segments.GetLog(i, &e))
-					must(t, l.bolt.StoreLog(&e))
+					require.NoError(t, l.segments.GetLog(i, &e))
+					require.NoError(t, l.bolt.StoreLog(&e))
 				}
 
-				must(t, errors.Join(l.segments.Close(), l.bolt.Close()))
+				require.NoError(t, errors.Join(l.segments.Close(), l.bolt.Close()))
 			},
 		},
 		{
@@ -115,7 +115,7 @@ func TestMigrationBetweenStorages(t *testing.T) {
 			crash: func() {
 				copyDir(t, dir, boltCopy)
 				copyDir(t, filepath.Join(dir, SegmentsDir), filepath.Join(segmentsCopy, SegmentsDir))
-				must(t, os.Remove(segments.Files(filepath.Join(dir, SegmentsDir))[0]))
+				require.NoError(t, os.Remove(segments.Files(filepath.Join(dir, SegmentsDir))[0]))
 			},
 		},
 	}
@@ -139,7 +139,7 @@ func TestDamagedEntriesAreNotMigrated(t *testing.T) {
 	for i := range uint64(400) { // each in a separate append
 		fill(t, l, 101+i, 101+i)
 	}
-	must(t, l.Close())
+	require.NoError(t, l.Close())
 	flipBit(t, segments.Files(filepath.Join(dir, SegmentsDir))[0], 30_000)
 
 	l = openTestLogIn(t, dir, config.LogBolt, 0, 0)
@@ -158,15 +158,15 @@ func TestDamagedEntriesAreNotMigrated(t *testing.T) {
 		}
 	}
 
-	must(t, l.DropDamaged(bad+10))
+	require.NoError(t, l.DropDamaged(bad+10))
 	at, err := l.Gap(bad)
 	assert.NoError(t, err)
 	assert.Zero(t, at, "gap after the damaged entry")
-	must(t, l.Close())
+	require.NoError(t, l.Close())
 
 	l = openTestLogIn(t, dir, config.LogBolt, 0, 0)
-	must(t, l.DropDamaged(bad+10))
-	must(t, l.DeleteRange(1, 400))
+	require.NoError(t, l.DropDamaged(bad+10))
+	require.NoError(t, l.DeleteRange(1, 400))
 }
 
 // If writing the tag fails, the next start may still read it. Entries must not be appended where
@@ -226,9 +226,9 @@ func (u *failingMeta) Set(key, val []byte) error {
 func crash(t *testing.T, l *Store) {
 	t.Helper()
 	if l.segments != nil {
-		must(t, l.segments.Close())
+		require.NoError(t, l.segments.Close())
 	}
-	must(t, l.bolt.Close())
+	require.NoError(t, l.bolt.Close())
 }
 
 // Segments of a failed migration, for example because of a full disk, are removed.
@@ -236,7 +236,7 @@ func TestIncompleteSegmentsAreRemoved(t *testing.T) {
 	dir := t.TempDir()
 	l := openTestLogIn(t, dir, config.LogBolt, 0, 0)
 	for _, i := range []uint64{1, 2, 4} {
-		must(t, l.bolt.StoreLog(&raft.Log{Index: i, Term: 1}))
+		require.NoError(t, l.bolt.StoreLog(&raft.Log{Index: i, Term: 1}))
 	}
 	if err := l.migrateToSegments(l.tag.id); err == nil {
 		t.Fatal("migrated a log with a gap")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/store/record"
@@ -33,15 +34,15 @@ func TestTermAndVoteWritesDuringShutdown(t *testing.T) {
 // know for whom the node voted.
 func TestNoEntriesWithoutStoredTerm(t *testing.T) {
 	l := openTestLogIn(t, t.TempDir(), config.LogWAL, 0, 0)
-	must(t, l.SetUint64([]byte(KeyCurrentTerm), 1))
+	require.NoError(t, l.SetUint64([]byte(KeyCurrentTerm), 1))
 	fill(t, l, 1, 10)
-	must(t, l.bolt.Close()) // further writes fail
+	require.NoError(t, l.bolt.Close()) // further writes fail
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	l.ctx = ctx
-	must(t, l.SetUint64([]byte(KeyCurrentTerm), 9)) // Raft would panic on an error
+	require.NoError(t, l.SetUint64([]byte(KeyCurrentTerm), 9)) // Raft would panic on an error
 	data, err := (&record.Entry{Level: 1}).AppendBinary(nil)
-	must(t, err)
+	require.NoError(t, err)
 	if err := l.StoreLogs([]*raft.Log{{Index: 11, Term: 9, Data: data}}); !errors.Is(err, errTermNotStored) {
 		t.Errorf("got %v", err)
 	}
@@ -52,8 +53,8 @@ func TestNoEntriesWithoutStoredTerm(t *testing.T) {
 func TestTermAndVoteChecksums(t *testing.T) {
 	t.Parallel()
 	l := openTestLog(t, config.LogBolt, 0, 0)
-	must(t, l.SetUint64([]byte(KeyCurrentTerm), 7))
-	must(t, l.Set([]byte("LastVoteCand"), []byte("127.0.0.1:1")))
+	require.NoError(t, l.SetUint64([]byte(KeyCurrentTerm), 7))
+	require.NoError(t, l.Set([]byte("LastVoteCand"), []byte("127.0.0.1:1")))
 
 	t.Run("the values are read back", func(t *testing.T) {
 		term, err := l.GetUint64([]byte(KeyCurrentTerm))
@@ -73,19 +74,19 @@ func TestTermAndVoteChecksums(t *testing.T) {
 
 	t.Run("each damaged byte is detected", func(t *testing.T) {
 		raw, err := l.bolt.Get([]byte(KeyCurrentTerm))
-		must(t, err)
+		require.NoError(t, err)
 
 		for i := range len(raw) {
 			bad := bytes.Clone(raw)
 			bad[i] ^= 4
-			must(t, l.bolt.Set([]byte(KeyCurrentTerm), bad))
+			require.NoError(t, l.bolt.Set([]byte(KeyCurrentTerm), bad))
 			_, err := l.GetUint64([]byte(KeyCurrentTerm))
 			assert.Error(t, err, "byte %d damaged", i)
 		}
 	})
 
 	t.Run("the term of an older release is accepted", func(t *testing.T) {
-		must(t, l.bolt.store.SetUint64([]byte(KeyCurrentTerm), 6))
+		require.NoError(t, l.bolt.store.SetUint64([]byte(KeyCurrentTerm), 6))
 
 		term, err := l.GetUint64([]byte(KeyCurrentTerm))
 

@@ -36,8 +36,8 @@ func checkEntries(t *testing.T, l *Store, first, last uint64) {
 
 func copyDir(t *testing.T, to, from string) {
 	t.Helper()
-	must(t, os.RemoveAll(to))
-	must(t, os.CopyFS(to, os.DirFS(from)))
+	require.NoError(t, os.RemoveAll(to))
+	require.NoError(t, os.CopyFS(to, os.DirFS(from)))
 }
 
 // Operations of Raft on a log with each storage. The log is reopened after each step.
@@ -85,9 +85,9 @@ func TestLogOperations(t *testing.T) {
 			},
 		} {
 			l := openTestLogIn(t, dir, kind, 0, 1<<60)
-			must(t, step.do(l))
+			require.NoError(t, step.do(l))
 			checkEntries(t, l, step.first, step.last)
-			must(t, l.Close())
+			require.NoError(t, l.Close())
 
 			facts, err := ReadFacts(dir)
 			require.NoError(t, err, step.rule)
@@ -100,7 +100,7 @@ func TestLogOperations(t *testing.T) {
 			require.LessOrEqual(t, first, step.first, step.rule)
 
 			checkEntries(t, l, first, step.last)
-			must(t, l.Close())
+			require.NoError(t, l.Close())
 		}
 	})
 }
@@ -108,9 +108,9 @@ func TestLogOperations(t *testing.T) {
 func flipBit(t *testing.T, path string, at int) {
 	t.Helper()
 	b, err := os.ReadFile(path)
-	must(t, err)
+	require.NoError(t, err)
 	b[at] ^= 1
-	must(t, os.WriteFile(path, b, 0o600))
+	require.NoError(t, os.WriteFile(path, b, 0o600))
 }
 
 // Appends fail when the disk is full. They succeed again when there is space,
@@ -120,7 +120,7 @@ func TestFullDiskStopsAppends(t *testing.T) {
 	dir := t.TempDir()
 	l := openTestLogIn(t, dir, config.LogWAL, 0, 0)
 	obstacle := filepath.Join(dir, SegmentsDir, "spare.tmp")
-	must(t, os.MkdirAll(filepath.Join(obstacle, "x"), 0o700)) // prevents creating a file there
+	require.NoError(t, os.MkdirAll(filepath.Join(obstacle, "x"), 0o700)) // prevents creating a file there
 	next := uint64(1)
 	data := bytes.Repeat([]byte{1}, 60<<10)
 	store := func() error {
@@ -149,12 +149,12 @@ func TestFullDiskStopsAppends(t *testing.T) {
 		if last, err := l.LastIndex(); last != next-1 || err != nil {
 			t.Fatalf("last entry %d, want %d (%v)", last, next-1, err)
 		}
-		must(t, os.RemoveAll(obstacle))
-		must(t, store())
+		require.NoError(t, os.RemoveAll(obstacle))
+		require.NoError(t, store())
 		next += 16
-		must(t, l.Close())
+		require.NoError(t, l.Close())
 		l = openTestLogIn(t, dir, config.LogWAL, 0, 0)
-		must(t, os.RemoveAll(obstacle))
+		require.NoError(t, os.RemoveAll(obstacle))
 	}
 }
 

@@ -27,13 +27,6 @@ func newID() (id [16]byte) {
 	return id
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // stallAfter exceeds the duration of a write on a busy host.
 const stallAfter = 10 * time.Second
 
@@ -52,10 +45,10 @@ func openTestLogIn(t *testing.T, dir, kind string, keep, safe uint64) *Store {
 		Dir: dir, Kind: kind, KeepEntries: keep, StallAfter: stallAfter,
 		Log: slog.New(slog.DiscardHandler), Safe: func() uint64 { return safe },
 	})
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { l.Close() })
 	if _, there := l.ID(); !there {
-		must(t, l.SetID(newID()))
+		require.NoError(t, l.SetID(newID()))
 	}
 	return l
 }

@@ -53,12 +53,12 @@ func TestDamagedEntryIsNotSent(t *testing.T) {
 func TestDropDamaged(t *testing.T) {
 	l := openTestLog(t, config.LogBolt, 0, 0)
 	fill(t, l, 1, 10)
-	must(t, l.bolt.StoreLog(&raft.Log{Index: 4, Term: 1, Type: raft.LogCommand, Data: []byte("rotten")}))
-	must(t, l.DropDamaged(3))
+	require.NoError(t, l.bolt.StoreLog(&raft.Log{Index: 4, Term: 1, Type: raft.LogCommand, Data: []byte("rotten")}))
+	require.NoError(t, l.DropDamaged(3))
 	if first, err := l.FirstIndex(); first != 1 || err != nil {
 		t.Errorf("with an earlier checkpoint, the log starts at %d, %v", first, err)
 	}
-	must(t, l.DropDamaged(6))
+	require.NoError(t, l.DropDamaged(6))
 	if first, err := l.FirstIndex(); first != 5 || err != nil {
 		t.Errorf("the log starts at %d, %v", first, err)
 	}
@@ -72,9 +72,9 @@ func TestDamagedTermIsFound(t *testing.T) {
 	t.Parallel()
 	for _, term := range []uint64{1, 9} {
 		l := openTestLog(t, config.LogBolt, 0, 0)
-		must(t, l.SetUint64([]byte(KeyCurrentTerm), 4))
+		require.NoError(t, l.SetUint64([]byte(KeyCurrentTerm), 4))
 		for i, at := range []uint64{3, 3, term, 3} {
-			must(t, l.bolt.StoreLog(&raft.Log{Index: uint64(i + 1), Term: at, Type: raft.LogNoop, AppendedAt: time.Unix(1, 0)}))
+			require.NoError(t, l.bolt.StoreLog(&raft.Log{Index: uint64(i + 1), Term: at, Type: raft.LogNoop, AppendedAt: time.Unix(1, 0)}))
 		}
 		if at, err := l.Gap(0); err == nil {
 			t.Errorf("accepted term %d between entries with term 3: %d", term, at)
@@ -91,11 +91,11 @@ func TestSizeAfterRestart(t *testing.T) {
 		fill(t, l, 1, 100)
 		want := l.size.Load()
 		require.NotZero(t, want)
-		must(t, l.Close())
+		require.NoError(t, l.Close())
 
 		for _, durable := range []uint64{0, 40, 100} {
 			l = openTestLogIn(t, dir, kind, 0, 0)
-			must(t, l.DropDamaged(durable))
+			require.NoError(t, l.DropDamaged(durable))
 			at, err := l.Gap(durable)
 			require.NoError(t, err)
 			require.Zero(t, at)
@@ -105,7 +105,7 @@ func TestSizeAfterRestart(t *testing.T) {
 			assert.GreaterOrEqual(t, got, want, "checkpoint at %d", durable)
 			assert.LessOrEqual(t, got, want+maxPadding, "checkpoint at %d", durable)
 
-			must(t, l.Close())
+			require.NoError(t, l.Close())
 		}
 	})
 }

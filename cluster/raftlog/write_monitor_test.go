@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/config"
 )
@@ -36,7 +37,7 @@ func TestFailedAppendIsReported(t *testing.T) {
 func TestStalledHintWrite(t *testing.T) {
 	l := openTestLog(t, config.LogBolt, 0, 0)
 	h, err := OpenHint(t.TempDir(), newID())
-	must(t, err)
+	require.NoError(t, err)
 	defer h.Close()
 
 	l.Hint = h
@@ -49,7 +50,7 @@ func TestStalledHintWrite(t *testing.T) {
 	assert.True(t, l.Stalled())
 	assert.True(t, l.Degraded())
 
-	must(t, h.Write(1))
+	require.NoError(t, h.Write(1))
 	assert.False(t, l.Stalled(), "after the write")
 }
 
@@ -105,7 +106,7 @@ func TestDeletionInBatchesAndStalledFile(t *testing.T) {
 			stalled, _, _ = l.Hanging()
 			l.writeStart.Store(start)
 		}, func(low, high uint64) { maxBatch = max(maxBatch, high-low+1) }}
-		must(t, l.DeleteRange(1, 3*deleteBatch-10))
+		require.NoError(t, l.DeleteRange(1, 3*deleteBatch-10))
 		if maxBatch != deleteBatch {
 			t.Errorf("deleted %d entries at once", maxBatch)
 		}
@@ -114,7 +115,7 @@ func TestDeletionInBatchesAndStalledFile(t *testing.T) {
 		if stalled != want {
 			t.Errorf("during a stalled append: %q, want %q", stalled, want)
 		}
-		must(t, l.SetUint64([]byte(KeyCurrentTerm), 2))
+		require.NoError(t, l.SetUint64([]byte(KeyCurrentTerm), 2))
 		if l.Target() != File {
 			t.Errorf("last write to %q", l.Target())
 		}

@@ -45,7 +45,7 @@ func startFakeFollower(t *testing.T) (f *fakeFollower, leader *Transport, send f
 
 	return f, leader, func(args *raft.AppendEntriesRequest) bool {
 		var resp raft.AppendEntriesResponse
-		must(t, leader.AppendEntries("b", b.LocalAddr(), args, &resp))
+		require.NoError(t, leader.AppendEntries("b", b.LocalAddr(), args, &resp))
 		return resp.Success
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/internal/raftconfig"
 	"github.com/eider-dns/eider/cluster/raftlog"
@@ -100,7 +101,7 @@ func TestMessagesReachOnlyTheAddressedDisk(t *testing.T) {
 	for name, send := range messages {
 		t.Run(name, func(t *testing.T) {
 			p := newDiskPair(t)
-			must(t, send(p.leader, p.address(1))) // leaves a connection in the pool
+			require.NoError(t, send(p.leader, p.address(1))) // leaves a connection in the pool
 
 			p.counted.Store(diskText(2))
 			err := send(p.leader, p.address(2))
@@ -130,7 +131,7 @@ func TestLateResponseOfAReplacedDiskDoesNotCount(t *testing.T) {
 
 func TestPipelineOfAReplacedDiskDoesNotCount(t *testing.T) {
 	p := newDiskPair(t)
-	must(t, messages["append"](p.leader, p.address(1))) // starts the pipeline
+	require.NoError(t, messages["append"](p.leader, p.address(1))) // starts the pipeline
 	n := p.leader.Notifier
 	if !n.HasEntries("b", 1, 1) {
 		t.Fatal("the first acknowledgement does not count")

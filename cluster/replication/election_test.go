@@ -66,7 +66,7 @@ func TestElectionLeavesNoGoroutine(t *testing.T) {
 		stacks := func() int { // goroutines inherit the label
 			synctest.Wait()
 			var profile bytes.Buffer
-			must(t, pprof.Lookup("goroutine").WriteTo(&profile, 1))
+			require.NoError(t, pprof.Lookup("goroutine").WriteTo(&profile, 1))
 			return strings.Count(profile.String(), `"test":"election"`)
 		}
 		pprof.Do(t.Context(), pprof.Labels("test", "election"), func(context.Context) {
@@ -76,7 +76,7 @@ func TestElectionLeavesNoGoroutine(t *testing.T) {
 				rpc := <-trans.Consumer()
 				rpc.Respond(new(raft.TimeoutNowResponse), nil)
 			}()
-			must(t, trans.StartElection())
+			require.NoError(t, trans.StartElection())
 			if after := stacks(); after != before {
 				t.Errorf("%d different stacks after an election, %d before", after, before)
 			}

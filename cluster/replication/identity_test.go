@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/require"
 )
 
 // receivedCandidate returns the name under which Raft would store the vote that send requests.
@@ -15,7 +16,7 @@ func receivedCandidate(t *testing.T, voter *Transport, send func() error) string
 
 	rpc := <-voter.Consumer()
 	rpc.Respond(new(raft.RequestVoteResponse), nil)
-	must(t, <-sent)
+	require.NoError(t, <-sent)
 	return string(rpc.Command.(*raft.RequestVoteRequest).Addr)
 }
 
@@ -60,7 +61,7 @@ func TestNodeThatMayNotVoteTakesNoPartInPreVotes(t *testing.T) {
 	lagging := testTransportWith(t, openGate{id: "b"}, Options{CheckMayVote: func() error { return refusal }})
 
 	response := raft.RequestPreVoteResponse{Granted: true}
-	must(t, candidate.RequestPreVote("b", lagging.LocalAddr(), &raft.RequestPreVoteRequest{Term: 2}, &response))
+	require.NoError(t, candidate.RequestPreVote("b", lagging.LocalAddr(), &raft.RequestPreVoteRequest{Term: 2}, &response))
 	if response.Granted {
 		t.Error("the node has granted a pre-vote")
 	}

@@ -21,12 +21,12 @@ import (
 func TestEntriesAreSentWhileTheLeaderWrites(t *testing.T) {
 	const term = 7
 	data, err := (&record.Entry{Level: 1}).AppendBinary(nil)
-	must(t, err)
+	require.NoError(t, err)
 	entry := func(index uint64) *raft.Log {
 		return &raft.Log{Index: index, Term: term, Type: raft.LogCommand, Data: data}
 	}
 	log := raft.NewInmemStore()
-	must(t, log.StoreLogs([]*raft.Log{entry(5), entry(6)}))
+	require.NoError(t, log.StoreLogs([]*raft.Log{entry(5), entry(6)}))
 	accepted := raft.AppendEntriesResponse{Success: true}
 	refused := raft.AppendEntriesResponse{LastLog: 3}
 

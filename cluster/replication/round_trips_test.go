@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // The shortest of the latest round trips is used, since the others include delays.
@@ -101,7 +102,7 @@ func TestHeartbeatsToDistantNodesOverlap(t *testing.T) {
 	}
 
 	secondRPC.Respond(&raft.AppendEntriesResponse{Term: 7, Success: true}, nil)
-	must(t, <-first)
-	must(t, <-heartbeat()) // completes without waiting, since the distant node responded recently
+	require.NoError(t, <-first)
+	require.NoError(t, <-heartbeat()) // completes without waiting, since the distant node responded recently
 	firstRPC.Respond(&raft.AppendEntriesResponse{Term: 7, Success: true}, nil)
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // A snapshot arrives complete, and pieces received before a connection broke are not sent again.
@@ -198,7 +199,7 @@ func TestSnapshotUsesTheSpeedOfTheLink(t *testing.T) {
 
 			var resp raft.InstallSnapshotResponse
 			args := &raft.InstallSnapshotRequest{Size: size, LastLogIndex: 1}
-			must(t, leader.InstallSnapshot("b", "b", args, &resp, bytes.NewReader(make([]byte, size))))
+			require.NoError(t, leader.InstallSnapshot("b", "b", args, &resp, bytes.NewReader(make([]byte, size))))
 			took := time.Since(start)
 
 			assert.True(t, resp.Success, "%d kbit/s", kbits)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/port"
 )
@@ -34,13 +35,6 @@ func (openGate) Admit(*port.Hello) error { return nil }
 
 func (openGate) Refused(*port.Hello) {}
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func testTransport(t *testing.T, id string) *Transport {
 	t.Helper()
 	return testTransportWith(t, openGate{id: id}, Options{})
@@ -55,7 +49,7 @@ func testTransportWith(t *testing.T, gate openGate, o Options) *Transport {
 func locatingTransport(t *testing.T, gate openGate, o Options, locate func(id string) string) *Transport {
 	t.Helper()
 	l, err := port.Listen("127.0.0.1:0", false)
-	must(t, err)
+	require.NoError(t, err)
 	p := port.New(port.Options{Listener: l, Advertise: l.Addr().String(), Log: slog.New(slog.DiscardHandler), Gate: gate, Locate: locate})
 	p.Start()
 	t.Cleanup(p.Close)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/clustertest/ports"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
@@ -41,19 +42,19 @@ func startAdviceNode(t *testing.T) adviceNode {
 		"timeouts":  map[string]any{"propose": "1m"},
 		"resolvers": []string{"127.0.0.1:9"}, // instead of those of the host
 	})
-	check(t, err)
+	require.NoError(t, err)
 	free, err := ports.Free(1)
-	check(t, err)
+	require.NoError(t, err)
 	address := fmt.Sprintf("127.0.0.1:%d", free[0])
 	udp, err := net.ListenPacket("udp", address)
-	check(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { udp.Close() })
 	tcp, err := net.Listen("tcp", address)
-	check(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { tcp.Close() })
 	n := adviceNode{&inProcess{t, c.Config, map[string]func(){}}, c.Nodes[0], dir, strings.Replace(address, ":", "@", 1)}
 	n.must("eider key init-secret")
-	check(t, n.Start(n.node))
+	require.NoError(t, n.Start(n.node))
 	t.Cleanup(func() { n.Stop(n.node) })
 	n.must("eider cluster wait --leader")
 	return n
@@ -95,7 +96,7 @@ func (n adviceNode) suggestion(text, start string) string {
 
 func (n adviceNode) file(text string) string {
 	path := filepath.Join(n.t.TempDir(), "zone file")
-	check(n.t, os.WriteFile(path, []byte(text), 0o600))
+	require.NoError(n.t, os.WriteFile(path, []byte(text), 0o600))
 	return suggest.Word(path)
 }
 
@@ -236,7 +237,7 @@ func TestAdviceOfUndeleteRestoresKeys(t *testing.T) {
 	load := "eider zone load a.test=" + n.file(zoneStart)
 	n.must(load, "eider zone set a.test parent=off dnssec=on")
 	var keys []string
-	check(t, eidertest.Until("the zone has a key", func() bool {
+	require.NoError(t, eidertest.Until("the zone has a key", func() bool {
 		keys = n.node.Data("a.test.", dns.TypeDNSKEY)
 		return len(keys) > 0
 	}))
@@ -262,7 +263,7 @@ func TestZoneWithoutTransferDeniesNoNames(t *testing.T) {
 		out = n.must("eider zone create "+zone+" primaries="+n.primary, "eider zone set "+zone+" primaries=")
 	}
 	n.Stop(n.node)
-	check(t, n.Start(n.node))
+	require.NoError(t, n.Start(n.node))
 	n.must("eider cluster wait --leader", "eider zone create late.test primaries="+n.primary)
 	if preview := n.must("eider zone set --dry-run late.test primaries="); !strings.Contains(preview, "never transferred") {
 		t.Errorf("the dry run has no note: %s", preview)
@@ -279,7 +280,7 @@ func TestZoneWithoutTransferDeniesNoNames(t *testing.T) {
 	for _, name := range []string{"www.loaded.test.", "www.added.test.", "www.replaced.test."} {
 		wantRcode("with records", name, dns.RcodeSuccess)
 	}
-	check(t, eidertest.Until("only one zone counts as expired", func() bool {
+	require.NoError(t, eidertest.Until("only one zone counts as expired", func() bool {
 		expired, err := n.node.Figure("eider_secondary_zones_expired")
 		return err == nil && expired == 1
 	}))
@@ -298,7 +299,7 @@ func TestTransferKeepsPTRRecordsAutomatic(t *testing.T) {
 	const zone = "2.0.192.in-addr.arpa"
 	n.must("eider zone load a.test="+n.file(zoneStart+"www A 192.0.2.1\n")+" "+zone+"="+n.file(zoneStart),
 		"eider zone set "+zone+" reverse=auto")
-	check(t, eidertest.Until("the address has a PTR record", func() bool { return len(n.node.Data("1."+zone+".", dns.TypePTR)) > 0 }))
+	require.NoError(t, eidertest.Until("the address has a PTR record", func() bool { return len(n.node.Data("1."+zone+".", dns.TypePTR)) > 0 }))
 	before := n.records()
 
 	n.must("eider zone replace --from-transfer " + zone + " " + n.file(zoneStart+"1 PTR www.a.test.\n9 PTR manual.other.\n"))
@@ -343,7 +344,7 @@ func TestTransferRemovesOnlyLocalRecordsThatCannotStay(t *testing.T) {
 			transfer := n.file(zoneStart + tt.transfer)
 			var out string
 
-			check(t, eidertest.Until("the signer does not change the zone at the same time", func() bool {
+			require.NoError(t, eidertest.Until("the signer does not change the zone at the same time", func() bool {
 				out, _ = n.paste("eider zone replace --from-transfer " + zone + " " + transfer)
 				return !strings.Contains(out, "in the meantime")
 			}))

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 )
 
@@ -21,7 +23,7 @@ func TestRevokedCertificate(t *testing.T) {
 	_, link, _ := strings.Cut(r.run("eider web --context bob -n 2"), "#link=")
 	signIn := func() int {
 		resp, err := http.Post("http://"+r.Nodes[2].HTTP+"/eider/v1/session", "application/json", strings.NewReader(`{"link":"`+link+`"}`))
-		check(t, err)
+		require.NoError(t, err)
 		defer resp.Body.Close()
 		return resp.StatusCode
 	}
@@ -31,10 +33,10 @@ func TestRevokedCertificate(t *testing.T) {
 
 	console := r.command("exec eider console --context bob")
 	in, err := console.StdinPipe()
-	check(t, err)
+	require.NoError(t, err)
 	out, err := console.StdoutPipe()
-	check(t, err)
-	check(t, console.Start())
+	require.NoError(t, err)
+	require.NoError(t, console.Start())
 	defer func() { in.Close(); _ = console.Wait() }()
 	answers := bufio.NewReader(out)
 	add := func(name string) string {

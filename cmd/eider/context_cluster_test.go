@@ -35,17 +35,17 @@ func startRemoteCluster(t *testing.T) *remoteCluster {
 	}
 
 	bin, err := wrappedProgram()
-	check(t, err)
+	require.NoError(t, err)
 	c, err := eidertest.New(bin, t.TempDir(), 3,
 		map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}, "secret_file": "secret.key"})
-	check(t, err)
+	require.NoError(t, err)
 
 	r := &remoteCluster{Cluster: c, t: t, laptop: t.TempDir()}
 	ports, err := eidertest.FreePorts(len(c.Nodes))
-	check(t, err)
+	require.NoError(t, err)
 	for i, node := range c.Nodes {
 		r.addresses = append(r.addresses, fmt.Sprintf("127.0.0.1:%d", ports[i]))
-		check(t, node.Own(map[string]any{"operator_loc": r.addresses[i]}))
+		require.NoError(t, node.Own(map[string]any{"operator_loc": r.addresses[i]}))
 	}
 
 	for _, line := range []string{"key init-secret", "certificate init", "certificate operator alice", "certificate operator bob"} {
@@ -54,7 +54,7 @@ func startRemoteCluster(t *testing.T) *remoteCluster {
 	}
 
 	t.Cleanup(c.StopAll)
-	check(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	r.addContext("all", "alice", r.addresses...)
 	r.run("eider context use all")
 	r.waitForAll()
@@ -70,7 +70,7 @@ func (r *remoteCluster) addContext(name, operator string, addresses ...string) {
 func (r *remoteCluster) waitForAll() {
 	r.t.Helper()
 	r.run("eider cluster wait --all")
-	check(r.t, eidertest.Until("the feature level is set", func() bool {
+	require.NoError(r.t, eidertest.Until("the feature level is set", func() bool {
 		return strings.Count(r.run("eider cluster status --json"), `"cluster_level":`) == len(r.Nodes)
 	}))
 }
@@ -136,7 +136,7 @@ func TestChangesNameTheImplicitContext(t *testing.T) {
 
 func (r *remoteCluster) checkSilentAddressIsTriedLast() {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	check(r.t, err)
+	require.NoError(r.t, err)
 	defer silent.Close()
 	r.addContext("all", "alice", silent.Addr().String(), r.addresses[0])
 	want := r.addresses[0] + "," + silent.Addr().String()

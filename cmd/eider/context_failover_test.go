@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
@@ -213,7 +214,7 @@ func (r *remoteCluster) failNode(f failure) (repair func()) {
 	return func() {
 		if f.signal == syscall.SIGKILL {
 			node.Wait(eidertest.Patience)
-			check(r.t, node.Start())
+			require.NoError(r.t, node.Start())
 		}
 		node.Signal(syscall.SIGCONT)
 		r.waitForAll()
@@ -288,7 +289,7 @@ func TestLongChangesDuringKillsApplyOnce(t *testing.T) {
 
 	serial := func() (n int) {
 		_, err := fmt.Sscan(r.run(`eider zone dump example.test --consistency linearizable | awk '$4 == "SOA" {print $7}'`), &n)
-		check(t, err)
+		require.NoError(t, err)
 		return n
 	}
 
@@ -316,10 +317,10 @@ func TestLongChangesDuringKillsApplyOnce(t *testing.T) {
 	kills := 0
 	for ; started.Load() < changes; kills++ {
 		next := started.Load() + 20
-		check(t, eidertest.Until("further changes are made", func() bool { return started.Load() >= min(next, changes) }))
+		require.NoError(t, eidertest.Until("further changes are made", func() bool { return started.Load() >= min(next, changes) }))
 		victim := r.Nodes[[]int{0, r.leader(), rand.N(len(r.Nodes))}[kills%3]] // node 0 has the first address
 		victim.Kill()
-		check(t, victim.Start())
+		require.NoError(t, victim.Start())
 		r.waitForAll()
 	}
 

@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -33,9 +35,9 @@ type failingNode struct {
 
 func startFailingNode(r *remoteCluster) *failingNode {
 	pair, err := tls.LoadX509KeyPair(filepath.Join(r.Dir, "tls/node-0.pem"), filepath.Join(r.Dir, "tls/node-0.key"))
-	check(r.t, err)
+	require.NoError(r.t, err)
 	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{pair}, NextProtos: []string{pki.ProtocolAdmin}})
-	check(r.t, err)
+	require.NoError(r.t, err)
 	r.t.Cleanup(func() { l.Close() })
 	f := &failingNode{addr: l.Addr().String(), socket: r.Nodes[0].Socket, held: make(chan func() string, 1)}
 	go func() {
@@ -50,7 +52,7 @@ func startFailingNode(r *remoteCluster) *failingNode {
 // would otherwise sometimes choose it first.
 func (f *failingNode) successor(r *remoteCluster, addr string) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	check(r.t, err)
+	require.NoError(r.t, err)
 	r.t.Cleanup(func() { l.Close(); f.armed.Store(false) })
 	forward := func(client net.Conn) {
 		defer client.Close()
@@ -144,9 +146,9 @@ func TestLostResponses(t *testing.T) {
 	failing.armed.Store(true)
 	console := r.command("eider console")
 	input, err := console.StdinPipe()
-	check(t, err)
+	require.NoError(t, err)
 	_, err = io.WriteString(input, "ADD: open.example.test A 192.0.2.1\n")
-	check(t, err)
+	require.NoError(t, err)
 	if out, err := console.CombinedOutput(); err == nil || !strings.Contains(string(out), "check the result") {
 		t.Errorf("console with an open input: %v, want an error about missing answers:\n%s", err, out)
 	}

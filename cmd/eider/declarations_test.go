@@ -30,25 +30,18 @@ import (
 // The tests in this file need no change for a new list or zone setting. They are in this package
 // because it links all declarations.
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // settingNumbers returns the constants of a type in package record, by name.
 func settingNumbers(t *testing.T, typeName string) map[string]record.Type {
 	paths, err := filepath.Glob("../../store/record/*.go")
-	check(t, err)
+	require.NoError(t, err)
 	numbers := map[string]record.Type{}
 	for _, path := range paths {
 		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
-		check(t, err)
+		require.NoError(t, err)
 		for node := range ast.Preorder(file) {
 			if spec, ok := node.(*ast.ValueSpec); ok && fmt.Sprint(spec.Type) == typeName && len(spec.Values) == 1 {
 				n, err := strconv.ParseUint(spec.Values[0].(*ast.BasicLit).Value, 0, 16)
-				check(t, err)
+				require.NoError(t, err)
 				numbers[spec.Names[0].Name] = record.Type(n)
 			}
 		}
@@ -62,7 +55,7 @@ func settingNumbers(t *testing.T, typeName string) map[string]record.Type {
 func auditLine(t *testing.T, op record.Op) string {
 	var out strings.Builder
 	log, err := audit.Open("0", "", slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug})))
-	check(t, err)
+	require.NoError(t, err)
 	log.LogChanges(t.Context(), []record.Change{{Ops: []record.Op{op}}}, []record.Result{{Status: record.OK}}, nil)
 	return out.String()
 }
@@ -117,7 +110,7 @@ func addSampleEntry(t *testing.T, kind *slots.Kind, view slots.Reader) record.Ch
 		edit.SetUsed(kind, 1)
 	}
 	change, err := edit.Change()
-	check(t, err)
+	require.NoError(t, err)
 	return change
 }
 
@@ -151,7 +144,7 @@ func sampleZone(t *testing.T, n record.ZoneSetting, server string) (apex record.
 		record.ZoneFeed: "feed=off",
 	}
 	settings, err := zoneconfig.ParseSettings(apex, strings.FieldsFunc("notify=off;"+texts[n], func(c rune) bool { return c == ';' }))
-	check(t, err)
+	require.NoError(t, err)
 	if texts[n] == "" && n != record.ZoneNotify {
 		value := []byte("text")
 		if n == record.ZoneOrigin {
@@ -160,7 +153,7 @@ func sampleZone(t *testing.T, n record.ZoneSetting, server string) (apex record.
 		settings = append(settings, record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: n, Data: [][]byte{value}})
 	}
 	data, err := zoneconfig.DefaultZoneData(apex)
-	check(t, err)
+	require.NoError(t, err)
 	return apex, zoneconfig.CreateZone(record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: 60, Data: data}, settings)
 }
 
@@ -176,14 +169,14 @@ func startTestNode(t *testing.T) testNode { return startTestNodeWith(t, map[stri
 func startTestNodeWith(t *testing.T, keys map[string]any) testNode {
 	keys["limits"] = map[string]any{"tune_threads": false, "workers": 1}
 	c, err := eidertest.New("", t.TempDir(), 1, keys)
-	check(t, err)
+	require.NoError(t, err)
 	n := testNode{&inProcess{t, c.Config, map[string]func(){}}, client.New(c.Nodes[0].Socket)}
-	check(t, n.Start(c.Nodes[0]))
+	require.NoError(t, n.Start(c.Nodes[0]))
 	t.Cleanup(func() {
 		n.client.Close()
 		n.Stop(c.Nodes[0])
 	})
-	check(t, eidertest.Until("the cluster has a feature level", func() bool {
+	require.NoError(t, eidertest.Until("the cluster has a feature level", func() bool {
 		status, err := n.client.Status(t.Context())
 		return err == nil && status.ClusterLevel > 0
 	}))
@@ -209,11 +202,11 @@ func (n testNode) backUp() (path string, view *store.View) {
 	path = filepath.Join(n.t.TempDir(), "backup")
 	n.mustRun("backup", path)
 	file, err := backup.Open(path, n.t.TempDir())
-	check(n.t, err)
+	require.NoError(n.t, err)
 	view = file.Store.View()
 	n.t.Cleanup(func() {
 		view.Close()
-		check(n.t, file.Close())
+		require.NoError(n.t, file.Close())
 	})
 	return path, view
 }
@@ -223,7 +216,7 @@ func TestBackupAndRestoreFollowDeclarations(t *testing.T) {
 		t.Skip("uses no secret_file")
 	}
 	silent, err := net.ListenPacket("udp", "127.0.0.1:0")
-	check(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { silent.Close() })
 	source := startTestNode(t)
 	target := startTestNode(t)

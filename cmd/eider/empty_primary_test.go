@@ -31,13 +31,13 @@ func TestNewSerialDoesNotServeAZoneWithoutTransfer(t *testing.T) {
 		assert.Equal(t, dns.RcodeServerFailure, r.Rcode, zone)
 	}
 
-	check(t, eidertest.Until("cluster health reports the zones", func() bool {
+	require.NoError(t, eidertest.Until("cluster health reports the zones", func() bool {
 		out, _ := n.paste("eider cluster health")
 		return strings.Count(out, "before its first transfer or was skipped by a restore, and returns SERVFAIL") == 4
 	}))
 	assert.Contains(t, n.must("eider record add www.undeleted.test A 192.0.2.1"), "denies all names")
 
-	check(t, eidertest.Until("the signer does not change the zone at the same time", func() bool {
+	require.NoError(t, eidertest.Until("the signer does not change the zone at the same time", func() bool {
 		out, status := n.paste("eider zone replace signed.test " + n.file(zoneStart+"www A 192.0.2.1\n"))
 		if status != 0 {
 			require.Contains(t, out, "in the meantime")
@@ -54,7 +54,7 @@ func TestHealthNamesTheZoneToRestore(t *testing.T) {
 	n.must("eider zone set p.test primaries=")
 
 	var health string
-	check(t, eidertest.Until("cluster health reports the zone", func() bool {
+	require.NoError(t, eidertest.Until("cluster health reports the zone", func() bool {
 		health, _ = n.paste("eider cluster health")
 		return strings.Contains(health, "skipped by a restore")
 	}))

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
@@ -30,7 +31,7 @@ func printedChange(out string) string {
 // startUpgradedNode returns a node that has raised its feature level.
 func startUpgradedNode(t *testing.T) adviceNode {
 	n := startAdviceNode(t)
-	check(t, eidertest.Until("the feature level is set", func() bool {
+	require.NoError(t, eidertest.Until("the feature level is set", func() bool {
 		out, _ := n.paste("eider cluster status --json")
 		return strings.Contains(out, fmt.Sprintf(`"cluster_level":%d`, cluster.FeatureLevel))
 	}))
@@ -41,7 +42,7 @@ func startUpgradedNode(t *testing.T) adviceNode {
 func (n adviceNode) replace(args string) (out string) {
 	n.t.Helper()
 	var status int
-	check(n.t, eidertest.Until("the zone does not change", func() bool {
+	require.NoError(n.t, eidertest.Until("the zone does not change", func() bool {
 		out, status = n.paste("eider zone replace " + args)
 		return !strings.Contains(out, "in the meantime")
 	}))

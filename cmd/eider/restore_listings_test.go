@@ -133,11 +133,11 @@ func (n testNode) output(line string) string {
 func fillCluster(t *testing.T, n testNode, silent string) {
 	dir := t.TempDir()
 	geoIP, err := mapfile.Write(dir, [][3]string{{"198.51.100.0/24", "AT", "EU"}})
-	check(t, err)
+	require.NoError(t, err)
 	template := filepath.Join(dir, "template")
-	check(t, os.WriteFile(template, []byte("@ NS ns1.plain.test.\n"), 0o600))
+	require.NoError(t, os.WriteFile(template, []byte("@ NS ns1.plain.test.\n"), 0o600))
 	keytab := filepath.Join(dir, "keytab")
-	check(t, os.WriteFile(keytab, gsstest.Keytab(t, gsstest.Service{Principal: "DNS/ns1.plain.test@TEST", Version: 1}), 0o600))
+	require.NoError(t, os.WriteFile(keytab, gsstest.Keytab(t, gsstest.Service{Principal: "DNS/ns1.plain.test@TEST", Version: 1}), 0o600))
 
 	for _, line := range []string{
 		"keytab import " + keytab, "acl add --zone signed.test --realm TEST --allow update --name self --own",
@@ -162,7 +162,7 @@ func fillCluster(t *testing.T, n testNode, silent string) {
 	n.mustRun("zone", "set", "plain.test", "guard=@ NS")
 	disable, err := record.NoteOp(record.MustName("plain.test."), record.MustName("www.plain.test."), record.TypeA, 60, nil,
 		[][]byte{{192, 0, 2, 9}})
-	check(t, err)
+	require.NoError(t, err)
 	n.mustPropose(record.Change{Ops: []record.Op{disable}})
 
 	_, view := n.backUp()
@@ -172,10 +172,10 @@ func fillCluster(t *testing.T, n testNode, silent string) {
 	edit.Write(sessions.First, fmt.Appendf(nil, `{"id":"0123abcd","until":%q,"session":{"k":"link","n":"operator","u":%[1]q}}`, until))
 	edit.SetUsed(sessions, 1)
 	change, err := edit.Change()
-	check(t, err)
+	require.NoError(t, err)
 	n.mustPropose(change)
 
-	check(t, eidertest.Until("the leader has added its records", func() bool {
+	require.NoError(t, eidertest.Until("the leader has added its records", func() bool {
 		records := n.output("record list")
 		return strings.Count(records, "\tPTR\t") >= 3 && strings.Contains(n.output("zone dump signed.test"), "\tNSEC\t")
 	}))
@@ -238,13 +238,13 @@ func TestRestoreNamesEveryDifference(t *testing.T) {
 		t.Skip("decides itself which zones are signed")
 	}
 	ports, err := eidertest.FreePorts(1) // reserved for UDP and TCP
-	check(t, err)
+	require.NoError(t, err)
 	silent, err := net.ListenPacket("udp", fmt.Sprintf("127.0.0.1:%d", ports[0]))
-	check(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { silent.Close() })
 
 	secret := filepath.Join(t.TempDir(), "secret.key")
-	check(t, access.Init(secret))
+	require.NoError(t, access.Init(secret))
 	keys := map[string]any{"secret_file": secret, "resolvers": []string{silent.LocalAddr().String()}}
 	source := startTestNodeWith(t, keys)
 	fillCluster(t, source, strings.Replace(silent.LocalAddr().String(), ":", "@", 1))

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
@@ -39,12 +40,12 @@ type recordsNode struct {
 
 func startRecordsNode(t *testing.T, secretFile string) *recordsNode {
 	dir, err := os.MkdirTemp("", "eider") // socket paths must be short
-	check(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	c, err := eidertest.New("", dir, 1, object{
 		"secret_file": secretFile, "limits": object{"tune_threads": false, "workers": 1}, "timeouts": object{"propose": "1m"},
 	})
-	check(t, err)
+	require.NoError(t, err)
 	if _, err := os.Stat(secretFile); err != nil {
 		if status := runConcurrently(t.Context(), io.Discard, "key", "init-secret", "-c", c.Config); status != exit.OK {
 			t.Fatalf("key init-secret exited with status %d", status)
@@ -65,7 +66,7 @@ func startRecordsNode(t *testing.T, secretFile string) *recordsNode {
 // start starts the node with an empty log file, and waits until it accepts changes.
 func (n *recordsNode) start(t *testing.T, flags ...string) {
 	log, err := os.Create(n.logFile)
-	check(t, err)
+	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context())) // the node can outlive a subtest
 	var running sync.WaitGroup
 	running.Go(func() { runConcurrently(ctx, log, append([]string{"node", "-c", n.config, "-n", n.ID}, flags...)...) })
@@ -78,7 +79,7 @@ func (n *recordsNode) start(t *testing.T, flags ...string) {
 		log.Close()
 	}
 
-	check(t, eidertest.Until("the node is the leader", func() bool {
+	require.NoError(t, eidertest.Until("the node is the leader", func() bool {
 		st, err := n.client.Status(ctx)
 		hasStarted := st.Leader != "" && !st.AnsweringSince.IsZero()
 		return err == nil && hasStarted && st.ClusterLevel == st.Level
@@ -87,7 +88,7 @@ func (n *recordsNode) start(t *testing.T, flags ...string) {
 
 func (n *recordsNode) startPrimary(t *testing.T) {
 	free, err := eidertest.FreePorts(1)
-	check(t, err)
+	require.NoError(t, err)
 	n.primary = fmt.Sprintf("127.0.0.1:%d", free[0])
 	for _, network := range []string{"udp", "tcp"} {
 		resolvertest.Start(t, &dns.Server{Net: network, Addr: n.primary, Handler: dns.HandlerFunc(n.servePrimary)})
@@ -154,7 +155,7 @@ func (r jsonResult) serials() []client.ZoneSerial {
 func (r *reply) addResults(t *testing.T, text string) {
 	for decoder := json.NewDecoder(strings.NewReader(text)); decoder.More(); {
 		var result jsonResult
-		check(t, decoder.Decode(&result))
+		require.NoError(t, decoder.Decode(&result))
 		switch {
 		case result.Results != nil:
 			r.results = append(r.results, result.Results...)
@@ -203,14 +204,14 @@ func (n *recordsNode) mustRun(t *testing.T, stdin string, args ...string) string
 
 func (n *recordsNode) request(t *testing.T, method, path, body string) reply {
 	req, err := http.NewRequestWithContext(t.Context(), method, "http://"+n.HTTP+path, strings.NewReader(body))
-	check(t, err)
+	require.NoError(t, err)
 	req.Header.Set("X-Api-Key", n.token)
 	req.Close = true
 	resp, err := http.DefaultTransport.RoundTrip(req)
-	check(t, err)
+	require.NoError(t, err)
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
-	check(t, err)
+	require.NoError(t, err)
 
 	r := reply{text: string(text), isRefused: resp.StatusCode >= http.StatusBadRequest}
 	if strings.HasPrefix(path, powerDNSZones) {
@@ -231,13 +232,13 @@ type zoneListing struct {
 
 func (n *recordsNode) zoneDetail(t *testing.T, zone string) (client.ZoneDetail, error) {
 	apex, err := record.ParseName(zone)
-	check(t, err)
+	require.NoError(t, err)
 	return n.client.Zone(t.Context(), apex)
 }
 
 func (n *recordsNode) serial(t *testing.T, zone string) uint32 {
 	detail, err := n.zoneDetail(t, zone)
-	check(t, err)
+	require.NoError(t, err)
 	return detail.Serial
 }
 
@@ -263,7 +264,7 @@ func (n *recordsNode) listZone(t *testing.T, zone string) (z zoneListing) {
 		}
 		return nil
 	})
-	check(t, err)
+	require.NoError(t, err)
 	slices.Sort(z.records)
 	return z
 }
@@ -274,7 +275,7 @@ func (n *recordsNode) listResolvedZone(t *testing.T, zone string) (z zoneListing
 		nameAndTTL, isAlias := strings.CutSuffix(line, " ALIAS ns1.ZONE")
 		return isAlias && !slices.Contains(z.records, nameAndTTL+" A 192.0.2.1 generated")
 	}
-	check(t, eidertest.Until("the ALIAS records of "+zone+" have addresses", func() bool {
+	require.NoError(t, eidertest.Until("the ALIAS records of "+zone+" have addresses", func() bool {
 		z = n.listZone(t, zone)
 		return !slices.ContainsFunc(z.records, isUnresolved)
 	}))

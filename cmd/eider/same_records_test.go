@@ -39,7 +39,7 @@ func TestSameRecordsAtAnySize(t *testing.T) {
 
 func TestIntendedDifferencesAreDocumented(t *testing.T) {
 	page, err := os.ReadFile("../../docs/reference/rules.md")
-	check(t, err)
+	require.NoError(t, err)
 	rules := strings.Join(strings.Fields(string(page)), " ")
 
 	quotes := []string{limitOfFindings}
@@ -179,7 +179,7 @@ func (d *delivery) createZones() {
 
 	if d.form.isSigned {
 		d.node.mustRun(d.t, "", "zone", "set", d.zones[0], "dnssec=on")
-		check(d.t, eidertest.Until("the zone is signed", func() bool { return d.node.listZone(d.t, d.zones[0]).isSigned }))
+		require.NoError(d.t, eidertest.Until("the zone is signed", func() bool { return d.node.listZone(d.t, d.zones[0]).isSigned }))
 	}
 }
 

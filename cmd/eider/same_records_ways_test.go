@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -118,7 +119,7 @@ func (d *delivery) writeFiles(text func(zone string) string) (paths []string) {
 	dir := d.t.TempDir()
 	for _, zone := range d.zones {
 		path := filepath.Join(dir, zone+"zone")
-		check(d.t, os.WriteFile(path, []byte(text(zone)), 0o600))
+		require.NoError(d.t, os.WriteFile(path, []byte(text(zone)), 0o600))
 		paths = append(paths, path)
 	}
 	return paths
@@ -219,9 +220,9 @@ func sendAtStart(d *delivery) (r reply) {
 	d.node.stop()
 	d.node.start(d.t, "-z", filepath.Dir(d.writeFiles(d.fileText)[0]))
 
-	check(d.t, eidertest.Until("the node has read the files", func() bool {
+	require.NoError(d.t, eidertest.Until("the node has read the files", func() bool {
 		log, err := os.ReadFile(d.node.logFile)
-		check(d.t, err)
+		require.NoError(d.t, err)
 		r.text = string(log)
 		return strings.Count(r.text, "zone loaded")+strings.Count(r.text, "zone file skipped") >= len(d.zones)
 	}))
@@ -232,7 +233,7 @@ func sendAtStart(d *delivery) (r reply) {
 
 func (d *delivery) requestJSON(method, path string, body object) reply {
 	text, err := json.Marshal(body)
-	check(d.t, err)
+	require.NoError(d.t, err)
 	return d.node.request(d.t, method, path, string(text))
 }
 
@@ -298,7 +299,7 @@ func (d *delivery) parseRecords(text string) (records []dns.RR) {
 	for rr, ok := parser.Next(); ok; rr, ok = parser.Next() {
 		records = append(records, rr)
 	}
-	check(d.t, parser.Err())
+	require.NoError(d.t, parser.Err())
 	return records
 }
 
@@ -307,7 +308,7 @@ func (d *delivery) update(operation func(*dns.Msg, []dns.RR), records []string) 
 	operation(message, d.parseRecords(recordsText(d.zones[0], records)))
 	tcp := dns.Client{Net: "tcp", Timeout: eidertest.Patience}
 	response, _, err := tcp.Exchange(message.SetEdns0(dns.DefaultMsgSize, false), d.node.Query)
-	check(d.t, err)
+	require.NoError(d.t, err)
 	return reply{text: response.String(), isRefused: response.Rcode != dns.RcodeSuccess}
 }
 
@@ -340,7 +341,7 @@ func (d *delivery) createSecondary(records []string) reply {
 func (d *delivery) awaitTransfer(serial uint32) (r reply) {
 	err := eidertest.Until("the zone is transferred", func() bool {
 		detail, err := d.node.zoneDetail(d.t, d.zones[0])
-		check(d.t, err)
+		require.NoError(d.t, err)
 		r.text = detail.Secondary.Error
 		if d.form.isSigned { // the zone has its own serial
 			return detail.Secondary.Serial != nil && *detail.Secondary.Serial == serial

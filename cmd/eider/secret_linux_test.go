@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -14,7 +16,7 @@ import (
 // Each kind of key, also as the only one, protects the secret that encrypts it.
 func TestReplacedSecretIsNoticedRepairedOrAdopted(t *testing.T) {
 	keytab, err := base64.StdEncoding.DecodeString("BQIAAAAqAAIAAVQAA0ROUwABbgAAAAEAAAABAQARABAwMTIzNDU2Nzg5YWJjZGVm")
-	check(t, err)
+	require.NoError(t, err)
 	for _, tt := range []struct{ label, create, replace string }{
 		{"TSIG key k.", "eider key add k; eider acl add --zone a.test --key k --allow update", "eider key add k"},
 		{"keytab entry", `eider keytab import "$PWD/keytab"`, `eider keytab import "$PWD/keytab"`},
@@ -30,7 +32,7 @@ func TestReplacedSecretIsNoticedRepairedOrAdopted(t *testing.T) {
 			path := filepath.Join(n.dir, "secret.key")
 			waitProblem := func(code, next string) {
 				t.Helper()
-				check(t, eidertest.Until("health reports "+code+" with "+next, func() bool {
+				require.NoError(t, eidertest.Until("health reports "+code+" with "+next, func() bool {
 					out, _ := n.paste("eider cluster health")
 					return strings.Contains(out, "CRITICAL "+code) && strings.Contains(out, tt.label) && strings.Contains(out, next)
 				}))
@@ -41,13 +43,13 @@ func TestReplacedSecretIsNoticedRepairedOrAdopted(t *testing.T) {
 					t.Fatalf("%s: got %s, want a failure with %q", line, out, reason)
 				}
 			}
-			check(t, os.WriteFile(filepath.Join(n.dir, "keytab"), keytab, 0o600))
+			require.NoError(t, os.WriteFile(filepath.Join(n.dir, "keytab"), keytab, 0o600))
 			n.must("eider zone create b.test")
 			n.must(strings.Split(tt.create, "; ")...)
 			original, err := os.ReadFile(path)
-			check(t, err)
+			require.NoError(t, err)
 
-			check(t, os.Remove(path))
+			require.NoError(t, os.Remove(path))
 			waitProblem("secret_missing", "export-secret")
 			if out, status := n.paste("eider cluster wait --can-stop --timeout 200ms"); status == exit.OK {
 				t.Errorf("the last copy of the secret can stop: %s", out)
@@ -59,7 +61,7 @@ func TestReplacedSecretIsNoticedRepairedOrAdopted(t *testing.T) {
 			}
 
 			n.Stop(n.node)
-			check(t, n.Start(n.node))
+			require.NoError(t, n.Start(n.node))
 			n.must("eider cluster wait --leader")
 			waitProblem("secret_wrong", "adopt-secret")
 			encrypting := []string{"eider key add new", "eider zone set b.test dnssec=on", `eider keytab import "$PWD/keytab"`}
@@ -74,7 +76,7 @@ func TestReplacedSecretIsNoticedRepairedOrAdopted(t *testing.T) {
 			}
 			n.must(encrypting...)
 			wantRefused("eider key add new", "exists")
-			check(t, eidertest.Until("the problem ends", func() bool {
+			require.NoError(t, eidertest.Until("the problem ends", func() bool {
 				out, _ := n.paste("eider cluster health")
 				return !strings.Contains(out, "secret_")
 			}))
@@ -87,20 +89,20 @@ func TestKeysWithDifferentSecretsEndWithOne(t *testing.T) {
 	n := startAdviceNode(t)
 	path := filepath.Join(n.dir, "secret.key")
 	n.must("eider key add saved", `eider backup "$PWD/saved.backup"`, "eider key remove saved")
-	check(t, os.Rename(path, path+".saved"))
+	require.NoError(t, os.Rename(path, path+".saved"))
 	n.must("eider key init-secret", "eider zone create a.test dnssec=on")
-	check(t, os.Rename(path+".saved", path))
+	require.NoError(t, os.Rename(path+".saved", path))
 	n.must(`eider restore --yes "$PWD/saved.backup"`)
-	check(t, eidertest.Until("health advises to keep the file", func() bool {
+	require.NoError(t, eidertest.Until("health advises to keep the file", func() bool {
 		out, _ := n.paste("eider cluster health")
 		return strings.Contains(out, "recovery.md#keys-with-different-secrets")
 	}))
 
-	check(t, os.WriteFile(path+".exported", []byte(n.must("eider key export-secret")), 0o600))
+	require.NoError(t, os.WriteFile(path+".exported", []byte(n.must("eider key export-secret")), 0o600))
 	n.must(`eider key new-secret --from "$PWD/secret.key.exported"`, "eider key switch-secret", "eider key retire-secret")
-	check(t, os.Remove(path))
+	require.NoError(t, os.Remove(path))
 	n.Stop(n.node)
-	check(t, n.Start(n.node))
+	require.NoError(t, n.Start(n.node))
 	n.must("eider cluster wait --leader", "eider record add new.a.test A 192.0.2.1", "eider key export saved")
 }
 

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
@@ -163,7 +164,7 @@ func TestVariablePartsOfCommandsAreFound(t *testing.T) {
 		`"eider %s, commit %s"`:                         false,
 	} {
 		e, err := parser.ParseExpr(source)
-		check(t, err)
+		require.NoError(t, err)
 		if got := handMadeCommand(app, messageText(e)); (got != "") != isFound {
 			t.Errorf("%s: found %q", source, got)
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
@@ -57,7 +58,7 @@ func TestSuggestedCommandsSelectTheSameCluster(t *testing.T) {
 
 func TestNotesOfResultsChangeOnlyOnATerminal(t *testing.T) {
 	device, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0) // counts as a terminal
-	check(t, err)
+	require.NoError(t, err)
 	defer device.Close()
 	const result = `OK index=7 note="to keep it: eider confirm 7f3a9c21`
 	for stdout, want := range map[io.Writer]string{io.Discard: result + `"`, device: result + ` --context prod"`} {

@@ -10,7 +10,6 @@ package eidertest
 
 import (
 	"encoding/json"
-	"fmt"
 	"io"
 	"maps"
 	"net"
@@ -20,14 +19,13 @@ import (
 	"strconv"
 	"sync"
 	"syscall"
-	"time"
 
 	"github.com/eider-dns/eider/cluster/clustertest/ports"
-	_ "github.com/eider-dns/eider/cluster/clustertest/testenv" // sets short socket paths and adds the directories of daemons to PATH
+	"github.com/eider-dns/eider/cluster/clustertest/testenv" // also sets short socket paths and adds the directories of daemons to PATH
 )
 
 // Patience is the timeout for conditions. It allows for a busy host.
-const Patience = 2 * time.Minute
+const Patience = testenv.Patience
 
 // Cluster is a set of nodes that share a configuration. Its methods are not safe for concurrent
 // use; those of its nodes are.
@@ -206,22 +204,5 @@ func (c *Cluster) StopAll() {
 	}
 }
 
-const (
-	// Bounds of the polling interval of Until.
-	minPollInterval, maxPollInterval = 5 * time.Millisecond, 25 * time.Millisecond
-	// The interval is the elapsed time divided by pollDivisor, so that polling does not take CPU
-	// time from slow operations.
-	pollDivisor = 10
-)
-
 // Until waits up to Patience for cond to become true. what describes the condition in the error.
-func Until(what string, cond func() bool) error {
-	for start := time.Now(); !cond(); {
-		waited := time.Since(start)
-		if waited > Patience {
-			return fmt.Errorf("timed out after %v waiting for condition: %s", Patience, what)
-		}
-		time.Sleep(min(max(minPollInterval, waited/pollDivisor), maxPollInterval))
-	}
-	return nil
-}
+func Until(what string, cond func() bool) error { return testenv.Poll(what, cond) }

@@ -15,7 +15,7 @@ import (
 	"go.uber.org/goleak"
 	"google.golang.org/protobuf/proto"
 
-	_ "github.com/eider-dns/eider/cluster/clustertest/testenv" // for short socket paths
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/tap"
 )
@@ -24,13 +24,6 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // testTimeout is the time limit for everything in these tests, even on a busy host.
 const testTimeout = 2 * time.Minute
-
-func waitUntil(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(testTimeout); !holds(); time.Sleep(time.Millisecond) {
-		require.False(t, time.Now().After(deadline), "timed out waiting until %s", what)
-	}
-}
 
 // Messages are encoded as specified in dnstap.proto.
 func TestEncode(t *testing.T) {
@@ -192,15 +185,15 @@ func TestReconnect(t *testing.T) {
 	})
 
 	for range 2 {
-		waitUntil(t, "the receiver is connected", func() bool { return s.Stats().Connected })
+		testenv.Until(t, "the receiver is connected", func() bool { return s.Stats().Connected })
 		conn := <-conns
 		set.Put(&tap.Message{Query: make([]byte, 40), Reply: make([]byte, 100)}, 0)
 		<-frames
 		_ = conn.Close()
-		waitUntil(t, "the receiver is disconnected", func() bool { return !s.Stats().Connected })
+		testenv.Until(t, "the receiver is disconnected", func() bool { return !s.Stats().Connected })
 	}
 
-	waitUntil(t, "the receiver is connected", func() bool { return s.Stats().Connected })
+	testenv.Until(t, "the receiver is connected", func() bool { return s.Stats().Connected })
 	set.Put(&tap.Message{Query: make([]byte, 40), Reply: make([]byte, 100)}, 0)
 	s.Close() // sends the remaining messages
 	<-frames

@@ -8,6 +8,7 @@ import (
 
 	dnstap "github.com/dnstap/golang-dnstap"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/nameserver/tap"
 )
@@ -31,7 +32,7 @@ func TestStallIsReported(t *testing.T) {
 	s := Start(Options{Network: "unix", Address: path, Open: set.Open, Log: slog.New(slog.DiscardHandler), Jobs: &jobs})
 	defer s.Close()
 	m := tap.Message{Query: make([]byte, 40), Reply: make([]byte, 500)}
-	waitUntil(t, "the job has failed", func() bool {
+	testenv.Until(t, "the job has failed", func() bool {
 		for range 100 {
 			set.Put(&m, 0)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 	"github.com/eider-dns/eider/store"
@@ -65,7 +66,7 @@ func (z hostedZone) newSender(t *testing.T) *Sender {
 
 // resolvedRecipients returns the recipients of the zone once all lookups have ended.
 func resolvedRecipients(t *testing.T, s *Sender) (zone record.Zone, r recipients) {
-	waitFor(t, "the lookups end", func() bool {
+	testenv.Until(t, "the lookups end", func() bool {
 		zone, r = s.awaitRecipients(t.Context(), hostedApex)
 		return !r.isPending
 	})

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
@@ -166,17 +167,6 @@ func (s *secondary) receive(within time.Duration, reply int) (*dns.Msg, []byte) 
 	return m, buf[:n]
 }
 
-func waitFor(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(testTimeout); !cond(); {
-		require.False(t, time.Now().After(deadline), "timed out: %s", what)
-		select {
-		case <-t.Context().Done():
-		case <-time.After(2 * time.Millisecond):
-		}
-	}
-}
-
 // RFC 1996 sections 3.3 and 3.7: the targets are the configured ones and the zone's name servers
 // with known addresses, without duplicates, the primary in the SOA, the cluster's nodes, and
 // documentation addresses that were not configured.
@@ -317,7 +307,7 @@ func TestChangesAreNotified(t *testing.T) {
 		}
 	}
 
-	waitFor(t, "no job is waiting", func() bool { return b.Stats().Waiting == 0 })
+	testenv.Until(t, "no job is waiting", func() bool { return b.Stats().Waiting == 0 })
 	st := b.Stats()
 	assert.NotZero(t, st.Answered)
 	assert.Zero(t, st.Refused)
@@ -337,7 +327,7 @@ func TestRetry(t *testing.T) {
 	require.NotNil(t, again)
 	require.Equal(t, "other.test.", again.Question[0].Name)
 
-	waitFor(t, "the job has ended", func() bool { st := b.Stats(); return st.Refused == 1 && st.Waiting == 0 })
+	testenv.Until(t, "the job has ended", func() bool { st := b.Stats(); return st.Refused == 1 && st.Waiting == 0 })
 }
 
 // RFC 8945 section 5.3.2: responses with a wrong signature, and unsigned errors, are ignored. They
@@ -367,7 +357,7 @@ func TestForgedReplies(t *testing.T) {
 		require.NoError(t, err)
 	}
 
-	waitFor(t, "the valid response is accepted", func() bool {
+	testenv.Until(t, "the valid response is accepted", func() bool {
 		m, _ := s.receive(firstRetry/10, noReply)
 		if m != nil { // on a busy machine, it may be repeated before the response arrives
 			for range 10 {
@@ -416,7 +406,7 @@ func TestNewLeaderNotifiesRecentChanges(t *testing.T) {
 	assert.Equal(t, []string{"other.test.", "third.test."}, told)
 
 	b.leading.Store(false)
-	waitFor(t, "all jobs are removed", func() bool { return b.Stats().Waiting == 0 })
+	testenv.Until(t, "all jobs are removed", func() bool { return b.Stats().Waiting == 0 })
 }
 
 // Any packet is either rejected or parsed without a panic.

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 )
 
 // newLeaderOfSilentSecondary returns a leader that has just started a pause of maxProbeDelay.
@@ -87,7 +89,7 @@ func TestTransferRequestReachesLeader(t *testing.T) {
 		})
 
 		node.TransferRequested(to.Addr())
-		waitFor(t, "the pause of "+address+" ends", func() (ended bool) {
+		testenv.Until(t, "the pause of "+address+" ends", func() (ended bool) {
 			withHealth(func(h *addressHealth) { ended = h.pause == 0 })
 			return ended
 		})

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -42,7 +44,7 @@ func TestExpireOptionLimitsZone(t *testing.T) {
 	} {
 		s := storetest.New(t)
 		setting, err := EncodePrimaries(tt.primaries)
-		must(t, err)
+		require.NoError(t, err)
 		s.Must(Create(zoneName, setting)...)
 		u := Open(Options{
 			View: func() View { return s.View() }, Access: access.NewCache(access.NewSecret("")), Leading: func() bool { return true },
@@ -52,7 +54,7 @@ func TestExpireOptionLimitsZone(t *testing.T) {
 		t.Cleanup(u.Close)
 		b := &testSecondary{t: t}
 		for range 2 { // the first refresh transfers the zone, the second one finds the same serial
-			b.waitFor("the zone is refreshed", func() bool {
+			testenv.Until(b.t, "the zone is refreshed", func() bool {
 				st, _ := u.Status(zoneName)
 				return st.Checked > 0 && !st.Pulling && time.Until(st.Next) > time.Second
 			})
@@ -63,7 +65,7 @@ func TestExpireOptionLimitsZone(t *testing.T) {
 			if next := time.Until(st.Next); next > tt.next || next < tt.next/2 {
 				t.Errorf("%s: next refresh in %v, want %v", tt.name, next, tt.next)
 			}
-			must(t, u.Refresh(t.Context(), zoneName, false))
+			require.NoError(t, u.Refresh(t.Context(), zoneName, false))
 		}
 	}
 }

@@ -5,6 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -17,24 +20,24 @@ func TestFormerPrimaryZoneExpires(t *testing.T) {
 	b.waitForSerial(1)
 	dead := startPrimary(t, nil)
 	silent, err := EncodePrimaries([]Primary{dead.addr()})
-	must(t, err)
+	require.NoError(t, err)
 	dead.l.Close()
 	b.change(primariesOp())
 	b.change(storetest.Add(t, "here.z.test. 60 A 192.0.2.9")...)
 	b.change(primariesOp(silent))
-	b.waitFor("the zone has an expiration time",
+	testenv.Until(b.t, "the zone has an expiration time",
 		func() bool { s, _ := b.secondary.Status(zoneName); return s.Former && s.Expires > time.Now().Unix() })
 	if b.expiredZones.Load() != 0 {
 		t.Error("expired immediately")
 	}
 	b.clockOffset.Store(70) // its SOA says 60
-	b.waitFor("the zone has expired", func() bool { return b.expiredZones.Load() == 1 })
+	testenv.Until(b.t, "the zone has expired", func() bool { return b.expiredZones.Load() == 1 })
 
 	good, err := EncodePrimaries([]Primary{b.primary.addr()})
-	must(t, err)
+	require.NoError(t, err)
 	b.change(primariesOp(good))
 	b.waitForSerial(1) // a lower serial is now accepted
-	b.waitFor("the zone is served", func() bool { return b.expiredZones.Load() == 0 })
+	testenv.Until(b.t, "the zone is served", func() bool { return b.expiredZones.Load() == 0 })
 }
 
 // Secondaries of the cluster compare serials, so they would never get the primary's records.
@@ -52,9 +55,9 @@ func TestFormerPrimaryZoneWithSecondariesKeepsItsRecordsUnderOneSerial(t *testin
 		{"another TTL", true, "here.z.test. 900 MX 1 a.test.", nil, 2},
 		{"until a higher serial", true, remote, func(b *testSecondary) {
 			b.addVersions([]string{remote})
-			must(b.t, b.secondary.Refresh(b.t.Context(), zoneName, false))
+			require.NoError(b.t, b.secondary.Refresh(b.t.Context(), zoneName, false))
 		}, 3},
-		{"until it is forced", true, remote, func(b *testSecondary) { must(b.t, b.secondary.Refresh(b.t.Context(), zoneName, true)) }, 2},
+		{"until it is forced", true, remote, func(b *testSecondary) { require.NoError(b.t, b.secondary.Refresh(b.t.Context(), zoneName, true)) }, 2},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -66,18 +69,18 @@ func TestFormerPrimaryZoneWithSecondariesKeepsItsRecordsUnderOneSerial(t *testin
 			b.change(storetest.Add(t, local)...)
 			b.addVersions([]string{test.atPrimary})
 			setting, err := EncodePrimaries([]Primary{b.primary.addr()})
-			must(t, err)
+			require.NoError(t, err)
 			b.change(primariesOp(setting))
 
 			if test.repair != nil {
-				b.waitFor("the transfer is refused", func() bool {
+				testenv.Until(b.t, "the transfer is refused", func() bool {
 					s, _ := b.secondary.Status(zoneName)
 					return strings.Contains(s.Error, "other records than the cluster under serial 2")
 				})
 				test.repair(b)
 			}
 
-			b.waitFor("the zone was transferred", func() bool {
+			testenv.Until(b.t, "the zone was transferred", func() bool {
 				view := b.store.View()
 				defer view.Close()
 				refreshed, _ := DecodeRefreshed(view.ZoneSetting(zoneName, record.ZoneRefresh))

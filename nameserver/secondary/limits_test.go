@@ -21,6 +21,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -188,7 +189,7 @@ func TestSlowPrimaries(t *testing.T) {
 		map[string]*testSource{"127.0.0.1": good, "127.0.0.2": slow[0], "127.0.0.3": slow[1]})
 
 	for i := range 20 {
-		x.waitFor("the zones of the good primary are transferred", func() bool { return x.isTransferred(fmt.Sprintf("good%d.test.", i)) })
+		testenv.Until(x.t, "the zones of the good primary are transferred", func() bool { return x.isTransferred(fmt.Sprintf("good%d.test.", i)) })
 	}
 
 	for _, s := range slow {
@@ -216,7 +217,7 @@ func TestMinimumRate(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			x := newPrimaryGroup(t, Limits{Stall: testTimeout, Pace: time.Second, Least: 30_000}, 0,
 				map[string]string{"a.test.": "127.0.0.1"}, map[string]*testSource{"127.0.0.1": tt.s})
-			x.waitFor("the transfer ends", func() bool {
+			testenv.Until(x.t, "the transfer ends", func() bool {
 				s, _ := x.secondary.Status(record.MustName("a.test."))
 				return x.isTransferred("a.test.") == !tt.slow && strings.Contains(s.Error, errSlow.Error()) == tt.slow
 			})
@@ -238,24 +239,24 @@ func TestSharedMemory(t *testing.T) {
 	x := newPrimaryGroup(t, Limits{}, bound, zones,
 		map[string]*testSource{"127.0.0.1": good, "127.0.0.2": hostile[0], "127.0.0.3": hostile[1]})
 
-	x.waitFor("transfers are canceled", func() bool {
+	testenv.Until(x.t, "transfers are canceled", func() bool {
 		s := x.secondary.Stats()
 		require.LessOrEqual(t, s.Memory, bound)
 		return s.Crowded > 8
 	})
 
 	for range 3 {
-		x.waitFor("the good zone is transferred", func() bool { return x.isTransferred("good.test.") })
+		testenv.Until(x.t, "the good zone is transferred", func() bool { return x.isTransferred("good.test.") })
 		require.NoError(t, x.secondary.Refresh(t.Context(), record.MustName("good.test."), true))
 	}
 
-	x.waitFor("the status contains the reason", func() bool {
+	testenv.Until(x.t, "the status contains the reason", func() bool {
 		st, _ := x.secondary.Status(record.MustName("bad0.test."))
 		return strings.Contains(st.Error, errMemory.Error())
 	})
 
 	x.leading.Store(false)
-	x.waitFor("all memory is released", func() bool { s := x.secondary.Stats(); return s.Memory == 0 && s.Pulling == 0 })
+	testenv.Until(x.t, "all memory is released", func() bool { s := x.secondary.Stats(); return s.Memory == 0 && s.Pulling == 0 })
 }
 
 // The reserved memory covers the allocated one for records of any size.

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -19,19 +21,19 @@ func TestNotifyFromReturnedPrimary(t *testing.T) {
 	if err != nil {
 		t.Skip(err)
 	}
-	must(t, l.Close())
+	require.NoError(t, l.Close())
 	returned := Primary{Addr: l.Addr().(*net.TCPAddr).AddrPort()}
 	setting, err := EncodePrimaries([]Primary{returned, b.primary.addr()})
-	must(t, err)
+	require.NoError(t, err)
 	_, err = b.Propose(t.Context(), []record.Change{{Ops: []record.Op{
 		{Kind: record.OpZoneSetting, Owner: zoneName, Type: record.ZoneSecondary, Data: [][]byte{setting}},
 	}}})
-	must(t, err)
-	b.waitFor("the first primary has failed", func() bool { return b.secondary.isUnreachable(returned) })
+	require.NoError(t, err)
+	testenv.Until(b.t, "the first primary has failed", func() bool { return b.secondary.isUnreachable(returned) })
 	// A NOTIFY during a refresh is followed after a pause, which never ends with the frozen clock.
-	b.waitFor("the refresh has ended", func() bool { return b.secondary.Stats().Pulling == 0 })
+	testenv.Until(b.t, "the refresh has ended", func() bool { return b.secondary.Stats().Pulling == 0 })
 	l, err = net.Listen("tcp", returned.Addr.String())
-	must(t, err)
+	require.NoError(t, err)
 	servePrimary(t, l, func(q *dns.Msg) []*dns.Msg {
 		if q.Question[0].Qtype == dns.TypeSOA {
 			return []*dns.Msg{answer(t, q, "SOA 2")}
@@ -39,5 +41,5 @@ func TestNotifyFromReturnedPrimary(t *testing.T) {
 		return []*dns.Msg{answer(t, q, "SOA 2", ns, "SOA 2")}
 	})
 	b.notify("127.0.0.2:4000")
-	b.waitFor("its serial", func() bool { return b.currentZone().Serial == 2 })
+	testenv.Until(b.t, "its serial", func() bool { return b.currentZone().Serial == 2 })
 }

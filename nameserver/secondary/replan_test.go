@@ -3,6 +3,8 @@ package secondary
 import (
 	"testing"
 	"time"
+
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 )
 
 func TestZonesAreRefreshedAfterStep(t *testing.T) {
@@ -10,7 +12,7 @@ func TestZonesAreRefreshedAfterStep(t *testing.T) {
 	b.waitForSerial(1)
 	b.frozenClock.Store(time.Now().UnixNano()) // no refresh becomes due
 	b.agreedOffset.Store(40 * 86400)
-	b.waitFor("the zone expires after the new time", func() bool {
+	testenv.Until(b.t, "the zone expires after the new time", func() bool {
 		b.secondary.Replan()
 		s, _ := b.secondary.Status(zoneName)
 		return s.Expires > b.secondary.options.AgreedTime().Unix()

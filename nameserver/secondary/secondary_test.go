@@ -26,11 +26,6 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	require.NoError(t, err)
-}
-
 // primariesAt returns the setting of a zone with one primary.
 func primariesAt(t testing.TB, addr string) []byte {
 	t.Helper()

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -88,12 +89,12 @@ func TestWaitingZonesShareConnectionsAndDoNotWaitForCommits(t *testing.T) {
 	})
 	t.Cleanup(p.Close)
 
-	assert.Eventually(t, func() bool { return proposals.Load() == zones }, testTimeout, time.Millisecond, "all zones arrive")
+	testenv.Until(t, "all zones arrive", func() bool { return proposals.Load() == zones })
 	generations := 1 + int(time.Since(start)/maxReuseTime)
 	assert.LessOrEqual(t, int(connections.Load()), generations*maxTransfersPerPrimary)
 
 	unblock()
-	assert.Eventually(t, func() bool { return p.Stats().Pulling == 0 }, testTimeout, time.Millisecond, "all refreshes end")
+	testenv.Until(t, "all refreshes end", func() bool { return p.Stats().Pulling == 0 })
 }
 
 func TestFailureOnAnInheritedConnectionIsRepeatedOnANewOne(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -126,18 +127,6 @@ func (b *testSecondary) addVersions(contents ...[]string) {
 	}
 }
 
-func (b *testSecondary) waitFor(what string, cond func() bool) {
-	b.t.Helper()
-	deadline := time.After(testTimeout)
-	for !cond() {
-		select {
-		case <-deadline:
-			b.t.Fatalf("timed out: %s (%+v)", what, b.secondary.Stats())
-		case <-time.After(5 * time.Millisecond):
-		}
-	}
-}
-
 func (b *testSecondary) currentZone() record.Zone {
 	v := b.store.View()
 	defer v.Close()
@@ -148,7 +137,7 @@ func (b *testSecondary) currentZone() record.Zone {
 // waitForSerial waits until the zone has this serial, and compares it with the primary's version.
 func (b *testSecondary) waitForSerial(serial int) {
 	b.t.Helper()
-	b.waitFor(fmt.Sprintf("serial %d", serial), func() bool { return b.currentZone().Serial == uint32(serial) })
+	testenv.Until(b.t, fmt.Sprintf("serial %d", serial), func() bool { return b.currentZone().Serial == uint32(serial) })
 	v := b.store.View()
 	defer v.Close()
 
@@ -164,13 +153,13 @@ func (b *testSecondary) waitForSerial(serial int) {
 
 func (b *testSecondary) waitUntilServed() {
 	b.t.Helper()
-	b.waitFor("the zone is served", func() bool { return b.expiredZones.Load() == 0 })
+	testenv.Until(b.t, "the zone is served", func() bool { return b.expiredZones.Load() == 0 })
 }
 
 // waitUntilLowerSerialIsRefused waits until the zone has refused to go from serial 2 to 1.
 func (b *testSecondary) waitUntilLowerSerialIsRefused() {
 	b.t.Helper()
-	b.waitFor("refused", func() bool {
+	testenv.Until(b.t, "refused", func() bool {
 		s, _ := b.secondary.Status(zoneName)
 		return strings.Contains(s.Error, "serial 1 is lower than the local serial 2")
 	})
@@ -336,7 +325,7 @@ func newSecondaryAheadOfPrimary(t *testing.T) *testSecondary {
 	t.Helper()
 	b := newTestSecondary(t, nil)
 	b.addVersions([]string{"a.z.test. 60 A 192.0.2.1"})
-	b.waitFor("the zone is transferred", func() bool { return b.currentZone().Serial > 0 })
+	testenv.Until(b.t, "the zone is transferred", func() bool { return b.currentZone().Serial > 0 })
 	require.NoError(t, b.secondary.Refresh(t.Context(), zoneName, false))
 	b.waitForSerial(2)
 
@@ -390,7 +379,7 @@ func TestExpiredZoneAcceptsLowerSerial(t *testing.T) {
 	b := newSecondaryAheadOfPrimary(t)
 
 	b.clockOffset.Store(1 << 24) // half a year
-	b.waitFor("the zone has expired", func() bool { return b.expiredZones.Load() == 1 || b.currentZone().Serial == 1 })
+	testenv.Until(b.t, "the zone has expired", func() bool { return b.expiredZones.Load() == 1 || b.currentZone().Serial == 1 })
 	require.NoError(t, b.secondary.Refresh(t.Context(), zoneName, false))
 
 	b.waitForSerial(1)
@@ -405,7 +394,7 @@ func TestUnreachablePrimaryIsForgotten(t *testing.T) {
 	b.secondary.recordReachability(recent, os.ErrDeadlineExceeded)
 	b.secondary.unreachableSince.Store(old, time.Now().Add(-unreachableTime))
 
-	b.waitFor("the old entry is removed", func() bool {
+	testenv.Until(b.t, "the old entry is removed", func() bool {
 		_, known := b.secondary.unreachableSince.Load(old)
 		return !known
 	})
@@ -419,7 +408,7 @@ func TestUnreachablePrimaryIsForgotten(t *testing.T) {
 func TestFormerPrimaryZoneIsTransferredAgain(t *testing.T) {
 	b := newTestSecondary(t, nil)
 	b.waitForSerial(1)
-	b.waitFor("the transfer has finished", func() bool { s, _ := b.secondary.Status(zoneName); return s.Checked > 0 && !s.Pulling })
+	testenv.Until(b.t, "the transfer has finished", func() bool { s, _ := b.secondary.Status(zoneName); return s.Checked > 0 && !s.Pulling })
 	b.clockOffset.Store(-3600) // so that the next refresh is an hour away
 	silent := record.MustName("silent.test")
 	nobody := primariesAt(t, "127.0.0.1:1")
@@ -431,7 +420,7 @@ func TestFormerPrimaryZoneIsTransferredAgain(t *testing.T) {
 	}
 
 	propose(Create(silent, nobody)...)
-	b.waitFor("the refresh has failed", func() bool { s, _ := b.secondary.Status(silent); return s.Failures > 0 && !s.Pulling })
+	testenv.Until(b.t, "the refresh has failed", func() bool { s, _ := b.secondary.Status(silent); return s.Failures > 0 && !s.Pulling })
 	b.addVersions([]string{"a.z.test. 60 A 192.0.2.1"}, []string{"a.z.test. 60 A 192.0.2.2"})
 
 	b.secondary.mu.Lock() // prevents a poll in between
@@ -469,7 +458,7 @@ func TestFailureEndsWithItsPrimaries(t *testing.T) {
 		return slices.ContainsFunc(failing, func(f Failure) bool { return f.Zone == silent.String() })
 	}
 
-	b.waitFor("the refresh has failed", isReported)
+	testenv.Until(b.t, "the refresh has failed", isReported)
 
 	b.secondary.Close() // no poll removes the task
 	makePrimary := []record.Op{record.DeleteZoneSettingOp(silent, record.ZoneSecondary)}
@@ -488,12 +477,12 @@ func TestExpiry(t *testing.T) {
 	_, ok := b.secondary.Left(b.currentZone().ID + 1)
 	assert.False(t, ok, "unknown content has a lifetime")
 
-	b.waitFor("the zone's secondaries receive an EXPIRE of 60 s",
+	testenv.Until(b.t, "the zone's secondaries receive an EXPIRE of 60 s",
 		func() bool { left, ok := b.secondary.Left(b.currentZone().ID); return ok && left > 55 && left <= 60 })
 
 	b.frozenClock.Store(time.Now().UnixNano())
 	b.leading.Store(false)
-	b.waitFor("another node is the leader", func() bool { s, _ := b.secondary.Status(zoneName); return !s.Leading })
+	testenv.Until(b.t, "another node is the leader", func() bool { s, _ := b.secondary.Status(zoneName); return !s.Leading })
 	b.clockOffset.Store(30)
 	require.NoError(t, b.secondary.Refresh(t.Context(), zoneName, false))
 	message, _ := b.leaderRequest.Load().(string)
@@ -502,11 +491,11 @@ func TestExpiry(t *testing.T) {
 	s, _ := b.secondary.Status(zoneName)
 	assert.False(t, s.Expired, "expired too early")
 
-	b.waitFor("RFC 7314 4: they receive the remaining lifetime",
+	testenv.Until(b.t, "RFC 7314 4: they receive the remaining lifetime",
 		func() bool { left, ok := b.secondary.Left(b.currentZone().ID); return ok && left > 20 && left <= 30 })
 
 	b.clockOffset.Store(70)
-	b.waitFor("the zone has expired", func() bool { return b.expiredZones.Load() == 1 })
+	testenv.Until(b.t, "the zone has expired", func() bool { return b.expiredZones.Load() == 1 })
 	assert.Error(t, b.secondary.Told([]byte("r"+string(zoneName))), "accepted a request although this node is not the leader")
 
 	b.leading.Store(true)
@@ -570,7 +559,7 @@ func TestZONEMDAfterIXFR(t *testing.T) {
 			require.NoError(t, b.secondary.Refresh(t.Context(), zoneName, false))
 
 			b.waitForSerial(3)
-			b.waitFor("the transfer is counted", func() bool { s := b.secondary.Stats(); return s.IXFR+s.Fallback == 1 })
+			testenv.Until(b.t, "the transfer is counted", func() bool { s := b.secondary.Stats(); return s.IXFR+s.Fallback == 1 })
 			assert.Equal(t, tt.fallback, b.secondary.Stats().Fallback)
 		})
 	}
@@ -581,10 +570,10 @@ func TestZonesExpireByAgreedTime(t *testing.T) {
 	b := newTestSecondary(t, nil)
 	b.waitForSerial(1)
 	b.leading.Store(false)
-	b.waitFor("another node is the leader", func() bool { s, _ := b.secondary.Status(zoneName); return !s.Leading })
+	testenv.Until(b.t, "another node is the leader", func() bool { s, _ := b.secondary.Status(zoneName); return !s.Leading })
 
 	b.agreedOffset.Store(40 * 86400) // the local clock is behind
-	b.waitFor("the zone has expired", func() bool { return b.expiredZones.Load() == 1 })
+	testenv.Until(b.t, "the zone has expired", func() bool { return b.expiredZones.Load() == 1 })
 
 	b.leading.Store(true)
 	b.waitUntilServed()

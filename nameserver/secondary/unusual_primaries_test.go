@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -29,7 +31,7 @@ func TestRecordsOutsideTheZoneAreSkipped(t *testing.T) {
 		records := 0
 		c := &Client{Primary: p.addr(), Limits: Limits{Stall: testTimeout}, Warn: func(_ record.Name, text string) { warning += text }}
 		steps, content, err := c.IXFR(t.Context(), zoneName, soa5)
-		must(t, err)
+		require.NoError(t, err)
 		if content != nil {
 			records = content.Records()
 		}
@@ -70,7 +72,7 @@ func TestPrimaryThatRefusesQueriesIsFollowed(t *testing.T) {
 			b.addVersions([]string{"a.z.test. 60 A 192.0.2.1"})
 			b.waitForSerial(2)
 			before := b.secondary.stats.current.Load()
-			b.waitFor("a refresh finds the zone current", func() bool { return b.secondary.stats.current.Load() > before })
+			testenv.Until(b.t, "a refresh finds the zone current", func() bool { return b.secondary.stats.current.Load() > before })
 		})
 	}
 }
@@ -114,7 +116,7 @@ func TestTransferUsesTheConnectionOfTheSOAQuery(t *testing.T) {
 		{"a refusal is not repeated", false, dns.RcodeRefused, 1},
 	} {
 		tcp, err := net.Listen("tcp", "127.0.0.1:0")
-		must(t, err)
+		require.NoError(t, err)
 
 		l := &countingListener{Listener: tcp, isSingleUse: tt.isSingleUse}
 		p := servePrimary(t, l, func(q *dns.Msg) []*dns.Msg {
@@ -130,7 +132,7 @@ func TestTransferUsesTheConnectionOfTheSOAQuery(t *testing.T) {
 		c := &Client{Primary: p.addr(), Limits: Limits{Stall: testTimeout}, slot: new(slot)}
 		t.Cleanup(c.slot.close)
 		_, _, err = c.SOA(t.Context(), zoneName)
-		must(t, err)
+		require.NoError(t, err)
 
 		_, err = c.AXFR(t.Context(), zoneName)
 		if wantError := tt.rcode != dns.RcodeSuccess; (err != nil) != wantError {
@@ -155,12 +157,12 @@ func TestStalePrimaryDoesNotHideFailingTransfers(t *testing.T) {
 	})
 
 	both, err := EncodePrimaries([]Primary{b.primary.addr(), refusing.addr()})
-	must(t, err)
+	require.NoError(t, err)
 	setPrimaries := record.Op{Kind: record.OpZoneSetting, Owner: zoneName, Type: record.ZoneSecondary, Data: [][]byte{both}}
 	_, err = b.Propose(t.Context(), []record.Change{{Ops: []record.Op{setPrimaries}}})
-	must(t, err)
+	require.NoError(t, err)
 
-	b.waitFor("the refused transfer is reported", func() bool {
+	testenv.Until(b.t, "the refused transfer is reported", func() bool {
 		_, failing := b.secondary.Failing(1)
 		return failing == 1
 	})
@@ -170,7 +172,7 @@ func TestStalePrimaryDoesNotHideFailingTransfers(t *testing.T) {
 	refusing.reply = func(q *dns.Msg) []*dns.Msg { return []*dns.Msg{new(dns.Msg).SetRcode(q, dns.RcodeServerFailure)} }
 	refusing.mu.Unlock()
 	before := b.secondary.stats.current.Load()
-	b.waitFor("further refreshes", func() bool { return b.secondary.stats.current.Load() >= before+2 })
+	testenv.Until(b.t, "further refreshes", func() bool { return b.secondary.stats.current.Load() >= before+2 })
 	if _, failing := b.secondary.Failing(1); failing != 1 {
 		t.Error("the zone counts as up to date")
 	}
@@ -183,7 +185,7 @@ func TestZoneWithExpireZeroLastsUntilItsNextRefresh(t *testing.T) {
 
 	_, expire, err := (&Client{Primary: p.addr()}).SOA(t.Context(), zoneName)
 
-	must(t, err)
+	require.NoError(t, err)
 	if lifetime := time.Duration(expire) * time.Second; lifetime <= minTimer+pollInterval {
 		t.Errorf("the zone expires after %v, want a time after its next refresh", lifetime)
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
@@ -58,7 +59,7 @@ func TestRolloverWaitsForCachedTTLs(t *testing.T) {
 		}, "ask", 2 * time.Hour},
 		{"the DNSKEY RRset with the TTL of a former SOA", func(n *node) {
 			n.do(n.policyOp(on))
-			n.waitFor("a DS is requested", func() bool { return requestedTag(n.status()) != 0 })
+			testenv.Until(n.t, "a DS is requested", func() bool { return requestedTag(n.status()) != 0 })
 			if err := n.signer.SawDS(n.t.Context(), apex, []uint16{requestedTag(n.status())}, time.Second); err != nil {
 				n.t.Fatal(err)
 			}
@@ -70,7 +71,7 @@ func TestRolloverWaitsForCachedTTLs(t *testing.T) {
 			n.do(soaOp(3600, 1))
 			n.do(n.policyOp(on))
 			n.do(n.policyOp("off,force"))
-			n.waitFor("the zone is unsigned", func() bool { _, err := n.signer.Status(apex); return err != nil })
+			testenv.Until(n.t, "the zone is unsigned", func() bool { _, err := n.signer.Status(apex); return err != nil })
 			n.do(soaOp(1, 1))
 			n.do(n.policyOp(on))
 		}, "ask", time.Hour},
@@ -99,7 +100,7 @@ func TestRolloverWaitsForCachedTTLs(t *testing.T) {
 			n := open(t, true, 1)
 			begin := time.Now()
 			tt.do(n)
-			n.waitFor("the rollover waits", func() bool {
+			testenv.Until(n.t, "the rollover waits", func() bool {
 				st := n.status()
 				return st.Next == tt.next && st.Until.Sub(begin) >= tt.waited-time.Second && st.Until.Sub(begin) < tt.waited+time.Minute
 			})

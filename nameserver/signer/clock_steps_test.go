@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
@@ -38,14 +39,14 @@ func openStepped(t *testing.T) *steppedNode {
 	})
 
 	n.do(n.policyOp("on"))
-	n.waitFor("the zone is scanned and validated", func() bool { s := n.signer.Stats(); return !s.Expires.IsZero() && s.Reviewed > 0 })
+	testenv.Until(n.t, "the zone is scanned and validated", func() bool { s := n.signer.Stats(); return !s.Expires.IsZero() && s.Reviewed > 0 })
 	return n
 }
 
 func (n *steppedNode) stepTo(ahead time.Duration) {
 	n.ahead.Store(int64(ahead))
 	n.signer.Replan()
-	n.waitFor("the time steps", func() bool { now, _ := n.signer.Time(); return (time.Until(now) - ahead).Abs() < time.Hour })
+	testenv.Until(n.t, "the time steps", func() bool { now, _ := n.signer.Time(); return (time.Until(now) - ahead).Abs() < time.Hour })
 }
 
 func TestSignaturesAreReportedAndRenewedAfterStep(t *testing.T) {
@@ -56,16 +57,16 @@ func TestSignaturesAreReportedAndRenewedAfterStep(t *testing.T) {
 				n := openStepped(t)
 
 				n.stepTo(step)
-				n.waitFor("the signatures are reported", func() bool {
+				testenv.Until(n.t, "the signatures are reported", func() bool {
 					return slices.ContainsFunc(n.signer.Findings(), func(f signer.Finding) bool { return strings.Contains(f.Text, want) })
 				})
 
 				n.isFollower.Store(false)
-				n.waitFor("the report ends", func() bool { return len(n.signer.Findings()) == 0 })
+				testenv.Until(n.t, "the report ends", func() bool { return len(n.signer.Findings()) == 0 })
 				n.verify("with a new leader")
 
 				n.stepTo(2 * step)
-				n.waitFor("the same leader renews them", func() bool {
+				testenv.Until(n.t, "the same leader renews them", func() bool {
 					r, err := n.signer.Check(apex)
 					return err == nil && len(r.Problems) == 0
 				})
@@ -214,6 +215,6 @@ func TestFirstComparisonCanBeStep(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		hasPeers.Store(true)
-		n.waitFor("the signatures are renewed", func() bool { return time.Until(n.signer.Stats().Expires) > 40*24*time.Hour })
+		testenv.Until(n.t, "the signatures are renewed", func() bool { return time.Until(n.signer.Stats().Expires) > 40*24*time.Hour })
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/dnssec"
 )
@@ -63,7 +64,7 @@ func TestImportedKeysStayUntilTheirKindIsRolled(t *testing.T) {
 			tags := n.importMidRollover()
 			tt.do(n)
 
-			n.waitFor("exactly the replaced keys are leaving", func() bool {
+			testenv.Until(n.t, "exactly the replaced keys are leaving", func() bool {
 				keys := n.status().Keys
 				return len(keys) == len(tags)+tt.newKeys && !slices.ContainsFunc(keys, func(k signer.Key) bool {
 					return k.Leaves != slices.Contains(tt.leaving, slices.Index(tags, k.Tag))

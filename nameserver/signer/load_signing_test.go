@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -58,7 +59,7 @@ func TestLargeLoadIsSignedInSteps(t *testing.T) {
 			policy: "on,nsec3",
 			meanwhile: func(n *node, leads *atomic.Bool) {
 				leads.Store(false)
-				n.waitFor("the progress is discarded", n.signer.Idle)
+				testenv.Until(n.t, "the progress is discarded", n.signer.Idle)
 				leads.Store(true)
 			},
 		},

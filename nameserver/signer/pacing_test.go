@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -65,7 +66,7 @@ func TestSigningYieldsOnlyToQueriesAndChanges(t *testing.T) {
 				require.NoError(t, err)
 
 				n.do(n.policyOp("on,nsec3"))
-				n.waitFor("the first step", func() bool { return steps.Load() > 0 })
+				testenv.Until(n.t, "the first step", func() bool { return steps.Load() > 0 })
 				start := time.Now()
 
 				for n.status().State != signer.StateSigned {

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -35,7 +36,7 @@ func TestPollWithoutNewsKeepsTheSerial(t *testing.T) {
 	signed, _ := state()
 
 	n.do(setParent(strings.Replace(parent.String(), ":", "@", 1)))
-	n.waitFor("a poll", func() bool { _, isPolled := state(); return isPolled })
+	testenv.Until(n.t, "a poll", func() bool { _, isPolled := state(); return isPolled })
 
 	serial, _ := state()
 	assert.Equal(t, signed, serial)

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -17,12 +18,12 @@ import (
 // rollUntilParent starts a rollover, and waits until only the new DS is missing.
 func (n *node) rollUntilParent() {
 	n.t.Helper()
-	n.waitFor("the first request", func() bool { return requestedTag(n.status()) != 0 })
+	testenv.Until(n.t, "the first request", func() bool { return requestedTag(n.status()) != 0 })
 	old := requestedTag(n.status())
 	if err := n.signer.Roll(n.t.Context(), apex, signer.RolloverRequest{KSK: true, ZSK: true}); err != nil {
 		n.t.Fatal(err)
 	}
-	n.waitFor("the next request", func() bool { st := n.status(); return requestedTag(st) != old && st.Waits == "parent" })
+	testenv.Until(n.t, "the next request", func() bool { st := n.status(); return requestedTag(st) != old && st.Waits == "parent" })
 }
 
 func TestRolloverEndsWithoutDSOnlyAfterAConfirmationAndItsTTL(t *testing.T) {
@@ -76,7 +77,7 @@ func TestDSOfStolenKeyIsWithheldUntilItIsReplaced(t *testing.T) {
 			o.StolenIn = func(*store.View) func(slots.Sealed) bool { return isStolen }
 		})
 		n.do(n.policyOp("on,propagation=1s"))
-		n.waitFor("a request", func() bool { return n.status().Waits == "parent" })
+		testenv.Until(n.t, "a request", func() bool { return n.status().Waits == "parent" })
 
 		stolen = n.status().Keys[0].DNSKEY
 		st := n.status()

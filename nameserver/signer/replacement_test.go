@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
@@ -91,7 +92,7 @@ func openReplacedZone(t *testing.T, z *replacedZone) *replacedZone {
 	policy.Owner = child
 	z.do(record.CreateZoneOp(child, 1, slices.Concat(soa.Data, ns.Data)), policy)
 
-	z.waitFor("the DS of the child zone is added", func() bool {
+	testenv.Until(z.t, "the DS of the child zone is added", func() bool {
 		view := z.store.View()
 		defer view.Close()
 		zone, _ := view.FindZone(apex)
@@ -283,7 +284,7 @@ func (z *replacedZone) restoreWithKeys(backup *store.View) {
 func (z *replacedZone) create() {
 	z.do(deleteZone)
 	z.load(draft.Load{More: z.settings()}, z.nextContent())
-	z.waitFor("the zone is signed", func() bool { return z.status().State == signer.StateSigned })
+	testenv.Until(z.t, "the zone is signed", func() bool { return z.status().State == signer.StateSigned })
 }
 
 // After every way to replace content, the chain and the set of signed RRsets equal those of the same

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -48,7 +49,7 @@ func BenchmarkInitialSigning(b *testing.B) {
 		}
 		b.StartTimer()
 		n.do(n.policyOp("on,nsec3"))
-		n.waitFor("the zone is signed", func() bool { return n.status().State == signer.StateSigned })
+		testenv.Until(n.t, "the zone is signed", func() bool { return n.status().State == signer.StateSigned })
 		signatures += n.signer.Stats().Signatures
 	}
 	b.ReportMetric(float64(signatures)/float64(b.N), "signatures/op")

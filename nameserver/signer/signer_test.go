@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store"
@@ -173,18 +174,9 @@ func (n *node) status() signer.Status {
 	return list[0]
 }
 
-// waitFor waits until cond returns true.
-func (n *node) waitFor(what string, cond func() bool) {
-	n.t.Helper()
-	for end := time.Now().Add(2 * time.Minute); !cond(); {
-		require.False(n.t, time.Now().After(end), "timed out: %s", what)
-		time.Sleep(10 * time.Millisecond)
-	}
-}
-
 func (n *node) waitUntilUnsigned() {
 	n.t.Helper()
-	n.waitFor("the zone is no longer signed", func() bool {
+	testenv.Until(n.t, "the zone is no longer signed", func() bool {
 		_, err := n.signer.Status(apex)
 		return errors.Is(err, signer.ErrNotSigned)
 	})
@@ -241,7 +233,7 @@ func TestStateChangesKeepSerial(t *testing.T) {
 		}
 
 		signed := serial()
-		n.waitFor("the initial state changes", func() bool {
+		testenv.Until(n.t, "the initial state changes", func() bool {
 			view := n.store.View()
 			defer view.Close()
 			return bytes.Contains(view.ZoneSetting(apex, record.ZoneSigning), []byte(`"askedat"`))
@@ -300,7 +292,7 @@ func TestLargeZoneIsSignedInSteps(t *testing.T) {
 		assert.Equal(t, signer.StateSigning, n.status().State, "signed in a single step")
 
 		n.do(add("meanwhile", 1))
-		n.waitFor("the whole zone is signed", func() bool { return n.status().State == signer.StateSigned })
+		testenv.Until(n.t, "the whole zone is signed", func() bool { return n.status().State == signer.StateSigned })
 		n.verify("in steps")
 
 		// After two weeks, most signatures of a deleted zone are due when it is restored.
@@ -364,23 +356,23 @@ func TestKeyRollover(t *testing.T) {
 		n.do(n.policyOp("on,propagation=1s"))
 		publishRequestedDS := func(tag uint16) {
 			t.Helper()
-			n.waitFor("a DS is requested", func() bool { return requestedTag(n.status()) == tag })
+			testenv.Until(n.t, "a DS is requested", func() bool { return requestedTag(n.status()) == tag })
 			n.sawDS(time.Second, tag)
 		}
 
 		old := n.status().Keys[0].Tag
 		publishRequestedDS(old)
-		n.waitFor("secure", func() bool { st := n.status(); return st.Secure && st.Waits == "" })
+		testenv.Until(n.t, "secure", func() bool { st := n.status(); return st.Secure && st.Waits == "" })
 
 		err := n.signer.Roll(t.Context(), apex, signer.RolloverRequest{KSK: true, ZSK: true, Algorithm: dnssec.ED25519})
 		require.NoError(t, err)
 		n.verify("rolling")
-		n.waitFor("the new key", func() bool { return len(n.status().Keys) == 2 })
-		n.waitFor("waiting for the parent zone", func() bool { _, ok := n.signer.Stats().Waits["parent"]; return ok })
+		testenv.Until(n.t, "the new key", func() bool { return len(n.status().Keys) == 2 })
+		testenv.Until(n.t, "waiting for the parent zone", func() bool { _, ok := n.signer.Stats().Waits["parent"]; return ok })
 
 		publishRequestedDS(n.status().Keys[1].Tag)
 		n.verify("with both keys")
-		n.waitFor("done", func() bool { st := n.status(); return st.Waits == "" && !st.Keys[0].Shown && !st.Keys[0].Signs })
+		testenv.Until(n.t, "done", func() bool { st := n.status(); return st.Waits == "" && !st.Keys[0].Shown && !st.Keys[0].Signs })
 		n.verify("with the new key")
 
 		st := n.status()
@@ -406,7 +398,7 @@ func TestSawDSRejectsUnknownTag(t *testing.T) {
 		}
 		assert.NoError(t, n.signer.SawDS(t.Context(), apex, []uint16{ksk, ksk}, time.Second))
 
-		n.waitFor("no rollover is pending", func() bool { return requestedTag(n.status()) == ksk && len(n.signer.Stats().Waits) == 0 })
+		testenv.Until(n.t, "no rollover is pending", func() bool { return requestedTag(n.status()) == ksk && len(n.signer.Stats().Waits) == 0 })
 	})
 }
 
@@ -420,9 +412,9 @@ func TestRemovedDSIsRememberedWhenSigningStops(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := open(t, true, 1)
 				n.do(n.policyOp("on,propagation=1s"))
-				n.waitFor("a DS is requested", func() bool { return requestedTag(n.status()) != 0 })
+				testenv.Until(n.t, "a DS is requested", func() bool { return requestedTag(n.status()) != 0 })
 				n.sawDS(time.Second, requestedTag(n.status()))
-				n.waitFor("secure", func() bool { return n.status().Secure })
+				testenv.Until(n.t, "secure", func() bool { return n.status().Secure })
 
 				if first == "confirmed" {
 					n.sawDS(time.Second)
@@ -477,23 +469,23 @@ func TestStatusReportsBogusZone(t *testing.T) {
 
 		waitBogus := func(want bool) {
 			t.Helper()
-			n.waitFor(fmt.Sprint("bogus is ", want), func() bool {
+			testenv.Until(n.t, fmt.Sprint("bogus is ", want), func() bool {
 				st := n.status()
 				return st.Bogus == want && st.Secure != want && st.WrongDS == want
 			})
-			n.waitFor("the statistics agree", func() bool { return (n.signer.Stats().WrongDS == 1) == want })
+			testenv.Until(n.t, "the statistics agree", func() bool { return (n.signer.Stats().WrongDS == 1) == want })
 		}
 
 		old := n.status().Keys[0].Tag
-		n.waitFor("a DS is requested", func() bool { return requestedTag(n.status()) == old })
+		testenv.Until(n.t, "a DS is requested", func() bool { return requestedTag(n.status()) == old })
 		n.sawDS(time.Second, old)
 		waitBogus(false)
 
 		require.NoError(t, n.signer.Roll(t.Context(), apex, signer.RolloverRequest{KSK: true, ZSK: true}))
-		n.waitFor("another DS is requested", func() bool { return requestedTag(n.status()) != old && requestedTag(n.status()) != 0 })
+		testenv.Until(n.t, "another DS is requested", func() bool { return requestedTag(n.status()) != old && requestedTag(n.status()) != 0 })
 		fresh := requestedTag(n.status())
 		n.sawDS(time.Second, fresh)
-		n.waitFor("the old key is removed", func() bool { return !n.status().Keys[0].Shown })
+		testenv.Until(n.t, "the old key is removed", func() bool { return !n.status().Keys[0].Shown })
 
 		n.sawDS(time.Second, old)
 		waitBogus(true)
@@ -519,7 +511,7 @@ func TestZSKLifetime(t *testing.T) {
 		require.False(t, zsk.KSK)
 		require.True(t, zsk.Signs)
 
-		n.waitFor("another ZSK signs the zone", func() bool { // possibly already the next but one
+		testenv.Until(n.t, "another ZSK signs the zone", func() bool { // possibly already the next but one
 			keys := n.status().Keys
 			return slices.ContainsFunc(keys, func(k signer.Key) bool { return k.ZSK && k.Signs && k.Tag != zsk.Tag }) &&
 				!slices.ContainsFunc(keys, func(k signer.Key) bool { return k.Tag == zsk.Tag && k.Shown })
@@ -554,13 +546,13 @@ func TestDenialChange(t *testing.T) {
 		assert.False(t, hasChain(record.TypeNSEC))
 
 		n.do(n.policyOp("on,nsec"))
-		n.waitFor("only NSEC remains", func() bool {
+		testenv.Until(n.t, "only NSEC remains", func() bool {
 			n.verify("between")
 			return hasChain(record.TypeNSEC) && !hasChain(record.TypeNSEC3)
 		})
 
 		n.do(n.policyOp("on,nsec3-optout"))
-		n.waitFor("only NSEC3 remains", func() bool {
+		testenv.Until(n.t, "only NSEC3 remains", func() bool {
 			n.verify("between")
 			return hasChain(record.TypeNSEC3) && !hasChain(record.TypeNSEC)
 		})
@@ -618,7 +610,7 @@ func TestZONEMDOfSignedZone(t *testing.T) {
 		verified("small again")
 
 		n.do(n.policyOp("off,force"))
-		n.waitFor("the digest covers the unsigned zone", func() bool {
+		testenv.Until(n.t, "the digest covers the unsigned zone", func() bool {
 			view := n.store.View()
 			defer view.Close()
 			zone, _ := view.FindZone(apex)
@@ -705,7 +697,7 @@ func TestSignaturesAreRenewedDuringRollover(t *testing.T) {
 		}
 
 		first := signatures()
-		n.waitFor("a signature is renewed", func() bool { return signatures() != first })
+		testenv.Until(n.t, "a signature is renewed", func() bool { return signatures() != first })
 	})
 }
 

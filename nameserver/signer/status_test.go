@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -27,7 +28,7 @@ func TestStatusWarnings(t *testing.T) {
 		assert.Zero(t, st.SOAExpire)
 
 		n.do(n.policyOp("on,ksk+zsk,nsec3,propagation=1s"))
-		n.waitFor("NSEC3 without iterations", func() bool {
+		testenv.Until(n.t, "NSEC3 without iterations", func() bool {
 			view := n.store.View()
 			defer view.Close()
 			zone, _ := view.FindZone(apex)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/dnssec/validator"
 	"github.com/eider-dns/eider/store/record"
@@ -94,7 +95,7 @@ func TestLeaseEndsDespiteViewRecord(t *testing.T) {
 				assert.False(t, isServed())
 
 				z.do(z.policyOp("off,force"))
-				z.waitFor("the unsigned zone serves the view", func() bool {
+				testenv.Until(z.t, "the unsigned zone serves the view", func() bool {
 					_, err := z.signer.Status(apex)
 					return errors.Is(err, signer.ErrNotSigned) && isServed()
 				})

@@ -6,11 +6,14 @@
 package testenv
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"testing"
+	"time"
 )
 
 // sbin contains the directories of daemons and their tools, which are missing in the PATH of
@@ -77,4 +80,30 @@ func withDaemons(path string) string {
 		}
 	}
 	return strings.Join(dirs, string(os.PathListSeparator))
+}
+
+// Patience is the timeout for conditions. It allows for a busy host.
+const Patience = 2 * time.Minute
+
+// Until is Poll for a test, which fails after the timeout.
+func Until(tb testing.TB, what string, cond func() bool) {
+	tb.Helper()
+	if err := Poll(what, cond); err != nil {
+		tb.Fatal(err)
+	}
+}
+
+// Poll waits up to Patience for cond to become true. what describes the condition in the error.
+func Poll(what string, cond func() bool) error {
+	const minPause, maxPause = time.Millisecond, 25 * time.Millisecond
+	for start := time.Now(); !cond(); {
+		waited := time.Since(start)
+		if waited > Patience {
+			return fmt.Errorf("timed out after %v waiting for condition: %s", Patience, what)
+		}
+
+		// The pause grows, so that polling does not take CPU time from slow operations.
+		time.Sleep(min(max(minPause, waited/10), maxPause))
+	}
+	return nil
 }

@@ -2,7 +2,6 @@ package consensus_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -25,11 +24,6 @@ import (
 )
 
 var discardLog = slog.New(slog.DiscardHandler)
-
-func check(t *testing.T, errs ...error) {
-	t.Helper()
-	require.NoError(t, errors.Join(errs...))
-}
 
 func isClosed(c <-chan struct{}) bool {
 	select {

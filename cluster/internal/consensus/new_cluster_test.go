@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
 	"github.com/eider-dns/eider/cluster/config"
@@ -84,17 +86,17 @@ func pauseMembers(t *testing.T, c *clustertest.Cluster, nodes ...int) (resume fu
 func setFirstLevel(t *testing.T, c *clustertest.Cluster, level byte, founders ...int) {
 	resume := pauseMembers(t, c, founders...)
 	defer resume()
-	check(t, c.Node(c.WaitLeader()).SetLevel(t.Context(), level))
+	require.NoError(t, c.Node(c.WaitLeader()).SetLevel(t.Context(), level))
 }
 
 // elect makes a node the leader, even if the members are paused.
 func elect(t *testing.T, c *clustertest.Cluster, i int) {
 	for c.WaitLeader() != i {
 		c.WaitEqual()
-		check(t, c.Node(i).StartElection())
+		require.NoError(t, c.Node(i).StartElection())
 		time.Sleep(time.Second)
 	}
-	check(t, c.Node(i).AppendBarrier())
+	require.NoError(t, c.Node(i).AppendBarrier())
 }
 
 // bootstrapUnnoticed leaves some nodes stopped after their bootstrap, before any has met another.
@@ -103,7 +105,7 @@ func bootstrapUnnoticed(t *testing.T, c *clustertest.Cluster, founders ...int) {
 	for _, i := range founders {
 		c.Restart(i)
 		c.Kill(i)
-		check(t, consensus.WriteFirstEntry(c.Dir(i), c.Config, c.Config.Nodes[i]))
+		require.NoError(t, consensus.WriteFirstEntry(c.Dir(i), c.Config, c.Config.Nodes[i]))
 	}
 	c.Heal()
 }
@@ -111,7 +113,7 @@ func bootstrapUnnoticed(t *testing.T, c *clustertest.Cluster, founders ...int) {
 func changeMember(t *testing.T, n *cluster.Node, kind cluster.MemberKind, id int) {
 	t.Helper()
 	_, err := n.ChangeMembers(t.Context(), cluster.MemberOp{Kind: kind, ID: strconv.Itoa(id)})
-	check(t, err)
+	require.NoError(t, err)
 }
 
 func TestFirstChangeHasTheLevelDespiteAbsentNodes(t *testing.T) {
@@ -320,7 +322,7 @@ func deposeUnnoticed(t *testing.T) *clustertest.Cluster {
 
 	// With these timeouts, node 0 notices as little as a paused process.
 	c.Partition()
-	check(t, c.TryRestart(0, func(own *config.Config) {
+	require.NoError(t, c.TryRestart(0, func(own *config.Config) {
 		own.Timeouts.Heartbeat = 2 * time.Minute
 		own.Timeouts.Election = 2 * time.Minute
 		own.Timeouts.LeaderLease = 2 * time.Minute
@@ -355,7 +357,7 @@ func TestDeposedFirstLeaderCannotUseANewDisk(t *testing.T) {
 			c := deposeUnnoticed(t)
 			c.Kill(2)
 			if tt.holdsFiles {
-				check(t, os.Remove(filepath.Join(c.Dir(2), raftlog.File)))
+				require.NoError(t, os.Remove(filepath.Join(c.Dir(2), raftlog.File)))
 			} else {
 				c.Wipe(2)
 			}
@@ -367,7 +369,7 @@ func TestDeposedFirstLeaderCannotUseANewDisk(t *testing.T) {
 			c.Kill(1)
 			if tt.crashes {
 				c.Kill(2)
-				check(t, consensus.ClearTerm(c.Dir(2), c.Config.Nodes[2]))
+				require.NoError(t, consensus.ClearTerm(c.Dir(2), c.Config.Nodes[2]))
 				c.Restart(2)
 				waitNode(c, 2, "runs Raft", isFollower)
 			}
@@ -408,7 +410,7 @@ func TestListedDiskWaitsUntilAllBindingsAreCommitted(t *testing.T) {
 
 		c.Partition([]int{0, 1})
 		c.Restart(2)
-		check(t, leader.ListDisk(c.Node(2)))
+		require.NoError(t, leader.ListDisk(c.Node(2)))
 		wantRefusal := func(reason string) {
 			t.Helper()
 			if err := leader.Admit(t.Context(), c.Node(2)); err == nil || !strings.Contains(err.Error(), reason) {
@@ -417,8 +419,9 @@ func TestListedDiskWaitsUntilAllBindingsAreCommitted(t *testing.T) {
 		}
 		wantRefusal("the cluster is new")
 
-		check(t, leader.SetLevel(t.Context(), cluster.FeatureLevel))
-		check(t, leader.AppendBinding(c.Node(0)).Error(), leader.AppendBinding(c.Node(1)).Error())
+		require.NoError(t, leader.SetLevel(t.Context(), cluster.FeatureLevel))
+		require.NoError(t, leader.AppendBinding(c.Node(0)).Error())
+		require.NoError(t, leader.AppendBinding(c.Node(1)).Error())
 		c.Hold(0, 1)
 		leader.AppendBinding(c.Node(2))
 		waitNode(c, 0, "has appended the last binding", func(cluster.Status) bool { return countBound(leader.Servers()) == 3 })
@@ -464,7 +467,7 @@ func TestFoundedClusterWithoutALevelWaitsForEveryMember(t *testing.T) {
 		runInVirtualTime(t, name, func(t *testing.T) {
 			c := startCluster(t, clustertest.Options{Late: 1})
 			resume := pauseMembers(t, c, 0, 1)
-			check(t, c.Node(c.WaitLeader()).WriteFounding(t.Context()))
+			require.NoError(t, c.Node(c.WaitLeader()).WriteFounding(t.Context()))
 			resume()
 
 			propose(t, c.Node(0), 1)
@@ -487,7 +490,7 @@ func TestOnlyBoundDisksDelayAnUpgrade(t *testing.T) {
 		waitVacant(c, 0, "4")
 		waitNode(c, 0, "counts node 3", func(s cluster.Status) bool { return s.Voters == 5 })
 		c.Lead(0)
-		check(t, c.Node(0).SetLevel(t.Context(), cluster.FeatureLevel-1)) // as if the nodes ran the next release
+		require.NoError(t, c.Node(0).SetLevel(t.Context(), cluster.FeatureLevel-1)) // as if the nodes ran the next release
 
 		c.Stop(3)
 		if err := finishUpgrade(t.Context(), c.Node(0)); err == nil || !strings.HasSuffix(err.Error(), "no response from node 3") {

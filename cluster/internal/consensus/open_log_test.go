@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
@@ -29,22 +30,22 @@ func TestLogWithDamagedSegmentListIsReplaced(t *testing.T) {
 	n.connectParts()
 	var err error
 	n.identity, err = datadir.OpenIdentity(dir, dir, "0", c)
-	must(t, err)
+	require.NoError(t, err)
 	logs := openLog(t, dir, config.LogWAL)
 	logID := datadir.NewToken()
-	must(t, logs.SetID(logID))
-	must(t, logs.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogNoop}))
-	must(t, logs.Close())
+	require.NoError(t, logs.SetID(logID))
+	require.NoError(t, logs.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogNoop}))
+	require.NoError(t, logs.Close())
 
 	path := filepath.Join(dir, raftlog.File)
 	b, err := os.ReadFile(path)
-	must(t, err)
+	require.NoError(t, err)
 	for at := bytes.Index(b, logID[:]); at >= 0; at = bytes.Index(b, logID[:]) { // the list starts with the ID
 		b[at] ^= 1
 	}
-	must(t, os.WriteFile(path, b, 0o600))
+	require.NoError(t, os.WriteFile(path, b, 0o600))
 	r, err := n.logFiles.replaceDamaged(n.openLog())
-	must(t, err)
+	require.NoError(t, err)
 	defer r.close()
 	if len(n.state.quarantined) != 2 {
 		t.Errorf("quarantined files: %+v", n.state.quarantined)
@@ -57,13 +58,6 @@ func openLog(t *testing.T, dir, kind string) *raftlog.Store {
 	l, err := raftlog.Open(t.Context(), raftlog.Options{
 		Dir: dir, Kind: kind, KeepEntries: DefaultKeepEntries, StallAfter: DefaultStallAfter, Log: slog.New(slog.DiscardHandler),
 	})
-	must(t, err)
+	require.NoError(t, err)
 	return l
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

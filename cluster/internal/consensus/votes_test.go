@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
 	"github.com/eider-dns/eider/cluster/config"
@@ -20,7 +22,9 @@ func startThreeOf(t *testing.T, hosts int, level uint16) *clustertest.Cluster {
 func startAtLevel(t *testing.T, o clustertest.Options, voters int, level uint16) *clustertest.Cluster {
 	o.Late = o.Nodes
 	c := startCluster(t, o)
-	start := func(i int) { check(t, c.TryRestart(i, func(own *config.Config) { own.Nodes = own.Nodes[:voters] })) }
+	start := func(i int) {
+		require.NoError(t, c.TryRestart(i, func(own *config.Config) { own.Nodes = own.Nodes[:voters] }))
+	}
 	var founders []int
 	for i := range voters - 1 {
 		start(i)
@@ -43,7 +47,7 @@ func startAtLevel(t *testing.T, o clustertest.Options, voters int, level uint16)
 // addVoter lets a spare host join, and waits until it votes.
 func addVoter(t *testing.T, c *clustertest.Cluster, i int) {
 	_, err := c.Node(0).ChangeMembers(t.Context(), cluster.MemberOp{Kind: cluster.MemberJoin, ID: strconv.Itoa(i), Vote: true})
-	check(t, err)
+	require.NoError(t, err)
 	c.Restart(i)
 	waitNode(c, i, "votes", func(s cluster.Status) bool { return s.Voter && isClosed(c.Node(i).CaughtUp()) })
 }
@@ -53,7 +57,7 @@ func proposeLarge(t *testing.T, c *clustertest.Cluster) {
 	change := newChange()
 	change.Ops[0].Data = [][]byte{make([]byte, 60_000)}
 	_, err := c.Node(0).Propose(t.Context(), []record.Change{change})
-	check(t, err)
+	require.NoError(t, err)
 }
 
 // wantNoLeader fails if one of the nodes gets a leader within half a minute.

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"golang.org/x/crypto/acme"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -35,11 +36,11 @@ func TestACMEWithoutDelay(t *testing.T) {
 	for _, node := range c.Nodes {
 		directory, root := StartPebble(t, node)
 		pem, err := os.ReadFile(root)
-		Must(t, err)
+		require.NoError(t, err)
 		pool := x509.NewCertPool()
 		pool.AppendCertsFromPEM(pem)
 		key, err := ecdsa.GenerateKey(elliptic.P256(), crand.Reader)
-		Must(t, err)
+		require.NoError(t, err)
 
 		ca := &acme.Client{
 			Key:          key,
@@ -48,7 +49,7 @@ func TestACMEWithoutDelay(t *testing.T) {
 		}
 
 		_, err = ca.Register(t.Context(), &acme.Account{}, acme.AcceptTOS)
-		Must(t, err)
+		require.NoError(t, err)
 		cas = append(cas, ca)
 	}
 

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/store/record"
@@ -18,7 +20,7 @@ func (r *alertReceiver) waitHeartbeats(t *testing.T, calls int) {
 	t.Helper()
 	for range calls {
 		before := r.count("GET /ping")
-		Must(t, eidertest.Until("the leader calls the heartbeat", func() bool { return r.count("GET /ping") > before }))
+		require.NoError(t, eidertest.Until("the leader calls the heartbeat", func() bool { return r.count("GET /ping") > before }))
 	}
 }
 
@@ -32,7 +34,7 @@ func TestLongHealthyClusterSendsNoAlert(t *testing.T) {
 
 	for _, node := range c.Nodes {
 		dir := filepath.Join(c.Dir, "zones"+node.ID)
-		Must(t, os.Mkdir(dir, 0o755))
+		require.NoError(t, os.Mkdir(dir, 0o755))
 		for i := range 500 {
 			const text = "$TTL 60\n@ SOA a.example.net. h 1 3600 900 604800 60\n@ NS a.example.net.\n@ NS b.example.net.\n"
 			WriteFile(t, filepath.Join(dir, fmt.Sprintf("z%d-%s.test.zone", i, node.ID)), text)
@@ -40,7 +42,7 @@ func TestLongHealthyClusterSendsNoAlert(t *testing.T) {
 		Run(t, c, "zone", "load", dir)
 
 		RestartWithBinary(t, c, node, Binary)
-		Must(t, eidertest.Until("the upgraded node leads", func() bool {
+		require.NoError(t, eidertest.Until("the upgraded node leads", func() bool {
 			_, err := c.Run("cluster", "transfer-leader", node.ID, "-c", c.Config)
 			return err == nil
 		}))
@@ -49,7 +51,7 @@ func TestLongHealthyClusterSendsNoAlert(t *testing.T) {
 
 	// A critical problem would be sent within this time. A warning would need longer, but makes health fail.
 	receiver.waitHeartbeats(t, 3)
-	Must(t, eidertest.Until("health has no warning", func() bool {
+	require.NoError(t, eidertest.Until("health has no warning", func() bool {
 		_, err := c.Run("cluster", "health", "-c", c.Config)
 		return err == nil
 	}))
@@ -86,6 +88,6 @@ func (r *alertReceiver) waitText(t *testing.T, texts ...string) {
 		})
 	}
 	if eidertest.Until("a message", hasArrived) != nil {
-		Must(t, eidertest.Until(fmt.Sprintf("a message with %q", texts), hasArrived))
+		require.NoError(t, eidertest.Until(fmt.Sprintf("a message with %q", texts), hasArrived))
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -57,7 +59,7 @@ func TestAlertTargetsAreSecretAndFollowBackups(t *testing.T) {
 	secretFile := filepath.Join(t.TempDir(), "secret.key")
 	c := NewCluster(t, 1, map[string]any{"secret_file": secretFile})
 	RunEider(t, c, "key", "init-secret", "-c", c.Config)
-	Must(t, c.Nodes[0].Start())
+	require.NoError(t, c.Nodes[0].Start())
 	WaitLeader(t, c.Nodes[0])
 
 	wantOutput := func(c *eidertest.Cluster, line, want string) {
@@ -120,7 +122,7 @@ func TestAlertTargetsAreSecretAndFollowBackups(t *testing.T) {
 	wantOutput(rehearsal, "alert list", "active")
 
 	Run(t, c, "alert", "add", "--heartbeat", receiver.url+"/ping/SECRET", "-n", "0")
-	Must(t, eidertest.Until("the leader calls the heartbeat", func() bool { return receiver.count("GET /ping/SECRET") > 0 }))
+	require.NoError(t, eidertest.Until("the leader calls the heartbeat", func() bool { return receiver.count("GET /ping/SECRET") > 0 }))
 	wantOutput(c, "alert add --format text "+hook, "changed from json to text")
 	if log := c.Nodes[0].Log(); strings.Contains(log, "SECRET") {
 		t.Errorf("the log has a URL or a response:\n%s", log)

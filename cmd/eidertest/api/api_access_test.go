@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -70,7 +72,7 @@ func TestAccessOverHTTP(t *testing.T) {
 			t.Errorf("%s: %s %s: %d %s, want %d %s", tt.rule, tt.method, tt.path, status, text, tt.status, tt.want)
 		}
 	}
-	Must(t, eidertest.Until("the audit log names the creator of the user", func() bool {
+	require.NoError(t, eidertest.Until("the audit log names the creator of the user", func() bool {
 		log := c.Nodes[0].Log() + c.Nodes[1].Log() + c.Nodes[2].Log()
 		return strings.Contains(log, `who="token robot"`) && strings.Contains(log, "person 1 alice")
 	}))

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -14,17 +16,17 @@ func TestAPICommand(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 1, nil)
 	text, err := os.ReadFile(c.Config)
-	Must(t, err)
+	require.NoError(t, err)
 	var conf map[string]any
-	Must(t, json.Unmarshal(text, &conf))
+	require.NoError(t, json.Unmarshal(text, &conf))
 	for _, node := range conf["nodes"].(map[string]any) {
 		delete(node.(map[string]any), "http_loc")
 	}
 	text, err = json.Marshal(conf)
-	Must(t, err)
-	Must(t, os.WriteFile(c.Config, text, 0o644))
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
-	Must(t, c.Nodes[0].Start("-z", ZoneFile(c)))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(c.Config, text, 0o644))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, c.Nodes[0].Start("-z", ZoneFile(c)))
 	RunEider(t, c, "cluster", "wait", "--leader", "--zone", "zone.test", "-c", c.Config)
 
 	const change = `{"ops":[{"do":"add","name":"by.zone.test.","type":"A","records":["192.0.2.9"]}]}`

@@ -61,7 +61,7 @@ func TestAPIDNSSEC(t *testing.T) {
 		DS      []string
 	}
 
-	Must(t, json.Unmarshal([]byte(want("GET", zone+"/cryptokeys", "", 200, `"algorithm":"ECDSAP256SHA256"`)), &keys))
+	require.NoError(t, json.Unmarshal([]byte(want("GET", zone+"/cryptokeys", "", 200, `"algorithm":"ECDSAP256SHA256"`)), &keys))
 	require.Len(t, keys, 1)
 	require.Equal(t, "csk", keys[0].KeyType)
 	require.True(t, keys[0].Active)

@@ -290,7 +290,7 @@ func TestAPICommentsAndDisabledRecords(t *testing.T) {
 
 	// Another cluster gets them from the backup.
 	fresh := NewCluster(t, 1, nil)
-	Must(t, fresh.StartAll())
+	require.NoError(t, fresh.StartAll())
 	WaitLeaderKnown(t, fresh)
 	RunEider(t, fresh, "restore", "-c", fresh.Config, saved)
 	freshAPI := APIClient{T: t, Node: fresh.Nodes[0], Token: APIToken(t, fresh, "robot", "admin")}
@@ -500,7 +500,7 @@ func TestAPIIdempotencyKey(t *testing.T) {
 		leader.Kill()
 		<-answered
 		RunEider(t, c, "record", "remove", "-c", c.Config, name, "A", "-n", c.Nodes[(slices.Index(c.Nodes, leader)+1)%3].ID)
-		Must(t, leader.Start())
+		require.NoError(t, leader.Start())
 		senders.Wait() // a late copy would add a second history entry
 
 		history := RunEider(t, c, "zone", "history", "zone.test", "-c", c.Config, "--diff", "--limit", "0",

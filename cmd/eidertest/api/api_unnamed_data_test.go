@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -85,7 +86,7 @@ func TestPatchOfAVariantKeepsOtherTypes(t *testing.T) {
 	patch(`{"name": "w.zone.test.", "type": "TXT", "ttl": 60, "changetype": "REPLACE", "records": [{"content": "\"v\""}]}`, 204)
 	_, listed, _ := a.Do("GET", powerDNSZones+"zone.test..office", "")
 	var zone struct{ RRsets json.RawMessage }
-	Must(t, json.Unmarshal([]byte(listed), &zone))
+	require.NoError(t, json.Unmarshal([]byte(listed), &zone))
 	if status, out, _ := a.Do("PUT", powerDNSZones+"zone.test..office", `{"rrsets": `+string(zone.RRsets)+`}`); status != 204 {
 		t.Fatalf("PUT: %d: %s", status, out)
 	}

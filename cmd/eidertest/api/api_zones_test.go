@@ -177,7 +177,7 @@ func TestAPIMetadataAndKeys(t *testing.T) {
 		}
 
 		records := 0
-		Must(t, eidertest.Until("the key allows a zone transfer", func() bool {
+		require.NoError(t, eidertest.Until("the key allows a zone transfer", func() bool {
 			query := new(dns.Msg).SetAxfr("zone.test.")
 			query.SetTsig("xfr.", dns.HmacSHA256, 300, time.Now().Unix())
 			parts, err := transfer.In(query, c.Nodes[1].Query)
@@ -194,7 +194,7 @@ func TestAPIMetadataAndKeys(t *testing.T) {
 
 	// Each node accepts a request to notify the secondary in ALSO-NOTIFY.
 	secondary, err := net.ListenPacket("udp", "127.0.0.1:0")
-	Must(t, err)
+	require.NoError(t, err)
 	defer secondary.Close()
 
 	var notifies atomic.Int32
@@ -226,13 +226,13 @@ func TestAPIMetadataAndKeys(t *testing.T) {
 
 	for _, n := range c.Nodes {
 		before := notifies.Load()
-		Must(t, eidertest.Until("node "+n.ID+" accepts the notify request", func() bool {
+		require.NoError(t, eidertest.Until("node "+n.ID+" accepts the notify request", func() bool {
 			status, body, _ := APIClient{T: t, Node: n, Token: token}.Do("PUT", path+"/notify", "")
 			require.Contains(t, []int{200, 503}, status, "notify at node %s: %s", n.ID, body)
 			return status == 200
 		}))
 
-		Must(t, eidertest.Until("the secondary is notified", func() bool { return notifies.Load() > before }))
+		require.NoError(t, eidertest.Until("the secondary is notified", func() bool { return notifies.Load() > before }))
 	}
 
 	t.Run("keys of a secondary zone", func(t *testing.T) {
@@ -321,7 +321,7 @@ func TestImportFromPowerDNSAPI(t *testing.T) {
 	t.Parallel()
 	from := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	to := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
-	Must(t, to.StartAll())
+	require.NoError(t, to.StartAll())
 	WaitLeaderKnown(t, to)
 	for _, c := range []*eidertest.Cluster{from, to} {
 		Run(t, c, "key", "init-secret")
@@ -358,7 +358,7 @@ func TestImportFromPowerDNSAPI(t *testing.T) {
 	})
 
 	key := filepath.Join(t.TempDir(), "key")
-	Must(t, os.WriteFile(key, []byte(token+"\n"), 0o600))
+	require.NoError(t, os.WriteFile(key, []byte(token+"\n"), 0o600))
 	out := RunEider(t, to, "import", "--yes", "-c", to.Config, "http://"+from.Nodes[0].HTTP, "--api-key-file", key)
 	assert.Contains(t, out, "60 RRsets with comments or disabled records")
 

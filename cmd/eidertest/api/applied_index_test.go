@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -52,6 +54,6 @@ func TestAppliedIndexIsTheSameOnAllNodes(t *testing.T) {
 func restartNode(t *testing.T, n *eidertest.Node) {
 	t.Helper()
 	_, err := n.Stop()
-	Must(t, err)
-	Must(t, n.Start())
+	require.NoError(t, err)
+	require.NoError(t, n.Start())
 }

@@ -22,20 +22,20 @@ func TestMembershipOperationsAreAudited(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 3, nil)
 	text, err := os.ReadFile(c.Config)
-	Must(t, err)
+	require.NoError(t, err)
 	var conf map[string]any
-	Must(t, json.Unmarshal(text, &conf))
+	require.NoError(t, json.Unmarshal(text, &conf))
 	for id, keys := range conf["nodes"].(map[string]any) {
 		keys.(map[string]any)["audit_file"] = filepath.Join(c.Dir, "audit-"+id)
 	}
 
 	text, err = json.Marshal(conf)
-	Must(t, err)
-	Must(t, os.WriteFile(c.Config, text, 0o644))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(c.Config, text, 0o644))
 
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	leader := c.Nodes[LeaderIndex(t, c)]
-	Must(t, eidertest.Until("three nodes are voters", func() bool { return VoterIDs(leader) == "0 1 2" }))
+	require.NoError(t, eidertest.Until("three nodes are voters", func() bool { return VoterIDs(leader) == "0 1 2" }))
 	target := c.Nodes[(LeaderIndex(t, c)+1)%3]
 	other := c.Nodes[(LeaderIndex(t, c)+2)%3]
 
@@ -60,13 +60,13 @@ func TestMembershipOperationsAreAudited(t *testing.T) {
 	}
 
 	file := filepath.Join(c.Dir, "audit-"+target.ID)
-	Must(t, eidertest.Until("the last operation is in the audit log", func() bool {
+	require.NoError(t, eidertest.Until("the last operation is in the audit log", func() bool {
 		b, err := os.ReadFile(file)
 		return err == nil && strings.Contains(string(b), `"what":"member leave"`)
 	}))
 
 	b, err := os.ReadFile(file)
-	Must(t, err)
+	require.NoError(t, err)
 	for _, op := range operations {
 		found := false
 		for line := range strings.Lines(string(b)) {
@@ -76,7 +76,7 @@ func TestMembershipOperationsAreAudited(t *testing.T) {
 				Outcome string `json:"outcome"`
 			}
 
-			Must(t, json.Unmarshal([]byte(line), &entry))
+			require.NoError(t, json.Unmarshal([]byte(line), &entry))
 			found = found ||
 				(strings.HasPrefix(entry.What, op.what) && entry.Outcome == op.outcome && entry.Who != "" &&
 					!strings.HasPrefix(entry.Who, "node "))
@@ -90,20 +90,20 @@ func TestMembershipOperationsAreAudited(t *testing.T) {
 func TestAuditPipeWithoutReader(t *testing.T) {
 	t.Parallel()
 	pipe := filepath.Join(t.TempDir(), "pipe")
-	Must(t, syscall.Mkfifo(pipe, 0o600))
+	require.NoError(t, syscall.Mkfifo(pipe, 0o600))
 	c := NewCluster(t, 0, nil)
 	node, err := c.Add("0", map[string]any{"audit_file": pipe})
-	Must(t, err)
-	Must(t, node.Start())
+	require.NoError(t, err)
+	require.NoError(t, node.Start())
 	if !node.Wait(eidertest.Patience) || !strings.Contains(node.Log(), "no process reads the pipe") {
 		t.Fatalf("start without a reader:\n%s", node.Log())
 	}
 	reader, err := os.OpenFile(pipe, os.O_RDONLY|syscall.O_NONBLOCK, 0)
-	Must(t, err)
-	Must(t, node.Start())
+	require.NoError(t, err)
+	require.NoError(t, node.Start())
 	LeaderIndex(t, c)
-	Must(t, reader.Close())
-	Must(t, eidertest.Until("the node detects that the pipe has no reader", func() bool {
+	require.NoError(t, reader.Close())
+	require.NoError(t, eidertest.Until("the node detects that the pipe has no reader", func() bool {
 		node.Signal(syscall.SIGHUP) // a child process of another test may briefly inherit the reader
 		return strings.Contains(node.Log(), "failed to reopen the audit file")
 	}))
@@ -117,16 +117,16 @@ func TestUpdatesAreAuditedWithTheirAddress(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	file := filepath.Join(c.Dir, "audit")
-	Must(t, c.Nodes[0].Own(map[string]any{"audit_file": file}))
+	require.NoError(t, c.Nodes[0].Own(map[string]any{"audit_file": file}))
 	Run(t, c, "key", "init-secret")
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	Run(t, c, "cluster", "wait", "--all")
 	Run(t, c, "zone", "create", "zone.test")
 	Run(t, c, "key", "add", "dhcp", "--secret", UpdateSecret)
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--key", "dhcp", "--allow", "update")
 	KeyClient{T: t, Node: c.Nodes[0], Key: "dhcp"}.Update(nil, dns.RcodeSuccess, "", "+pc A 192.0.2.1")
 	text, err := os.ReadFile(file)
-	Must(t, err)
+	require.NoError(t, err)
 	if !strings.Contains(string(text), `"who":"key dhcp.","from":"127.`) {
 		t.Errorf("audit log:\n%s", text)
 	}

@@ -37,7 +37,7 @@ func TestBulkChangesStayInTheZonesOfTheCaller(t *testing.T) {
 	hiddenChange := LastChange(t, c)
 
 	var list client.UndoableChanges
-	Must(t, json.Unmarshal([]byte(send("GET", "/undo?since="+since, "", "www.zone.test.")), &list))
+	require.NoError(t, json.Unmarshal([]byte(send("GET", "/undo?since="+since, "", "www.zone.test.")), &list))
 	send("POST", "/undo", fmt.Sprintf(`{"changes":[%d,%s]}`, list.Changes[0].Change, hiddenChange), `"undone":1`)
 	WantTexts(t, Run(t, c, "record", "list", "www.zone.test"), "192.0.2.80")
 	WantTexts(t, Run(t, c, "record", "list", "--zone", "hidden.test"), "192.0.2.81", "more.hidden.test")

@@ -109,7 +109,7 @@ func TestTokenForReverseZoneSeesNoClosedNames(t *testing.T) {
 	WaitPTR(t, c.Nodes, closedAddress)
 	var history struct{ Changes []struct{ Change uint64 } }
 	_, body, _ := a.Do("GET", zone+"/history", "")
-	Must(t, json.Unmarshal([]byte(body), &history))
+	require.NoError(t, json.Unmarshal([]byte(body), &history))
 
 	checkHidden(
 		request{method: "POST", path: fmt.Sprint("/eider/v1/changes/", history.Changes[0].Change, "/undo"), status: 0},
@@ -144,7 +144,7 @@ func TestIXFRListsNoClosedData(t *testing.T) {
 		t.Helper()
 		client := dns.Client{Net: network, Timeout: eidertest.Patience, Dialer: dialerFrom(network, secondary)}
 		r, _, err := client.Exchange(new(dns.Msg).SetIxfr(zone, serial, "ns.", "h."), node.Query)
-		Must(t, err)
+		require.NoError(t, err)
 		require.Equal(t, dns.RcodeSuccess, r.Rcode, "%+v", r)
 		return fmt.Sprint(r.Answer)
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -23,7 +24,7 @@ const deniedClient = "127.0.0.66"
 // refusesClient reports whether the first response of a node to deniedClient is REFUSED.
 func refusesClient(t *testing.T, node *eidertest.Node) (isRefused bool) {
 	resolver := dns.Client{Dialer: &net.Dialer{LocalAddr: &net.UDPAddr{IP: net.ParseIP(deniedClient)}}}
-	Must(t, eidertest.Until("a response", func() bool {
+	require.NoError(t, eidertest.Until("a response", func() bool {
 		r, _, err := resolver.Exchange(NewQuery("www.zone.test.", ""), node.Query)
 		isRefused = err == nil && r.Rcode == dns.RcodeRefused
 		return err == nil
@@ -34,7 +35,7 @@ func refusesClient(t *testing.T, node *eidertest.Node) (isRefused bool) {
 func waitRefusal(t *testing.T, want bool, nodes ...*eidertest.Node) {
 	t.Helper()
 	for _, node := range nodes {
-		Must(t, eidertest.Until("node "+node.ID+" follows query_acl", func() bool { return refusesClient(t, node) == want }))
+		require.NoError(t, eidertest.Until("node "+node.ID+" follows query_acl", func() bool { return refusesClient(t, node) == want }))
 	}
 }
 
@@ -53,28 +54,28 @@ func TestRacedSettingsReachAllNodes(t *testing.T) {
 
 	c.Nodes[2].Kill()
 	WantTexts(t, Run(t, c, "config", "set", deny, "--reason", "abuse"), "node 2 does not respond")
-	Must(t, c.Nodes[2].Start())
+	require.NoError(t, c.Nodes[2].Start())
 	WaitData(t, c.Nodes[2], "www.zone.test.", dns.TypeA, "192.0.2.80")
 	waitRefusal(t, true, c.Nodes...)
 	WantTexts(t, Run(t, c, "changes", "--all"), "query_acl.deny", "abuse")
 
 	for _, node := range c.Nodes {
 		_, err := node.Stop()
-		Must(t, err)
+		require.NoError(t, err)
 	}
-	Must(t, c.Nodes[0].Start())
+	require.NoError(t, c.Nodes[0].Start())
 	if !refusesClient(t, c.Nodes[0]) {
 		t.Error("the first query after a cold start ignores the setting")
 	}
 	if out, err := c.Run("config", "set", deny, "--timeout", "1s"); err == nil {
 		t.Errorf("a node without a quorum confirms a value: %s", out)
 	}
-	Must(t, c.Nodes[1].Start())
-	Must(t, c.Nodes[2].Start())
+	require.NoError(t, c.Nodes[1].Start())
+	require.NoError(t, c.Nodes[2].Start())
 	Run(t, c, "cluster", "wait", "--all")
 
 	reload := func(acl map[string]any) {
-		Must(t, c.Nodes[1].Top(map[string]any{"query_acl": acl}))
+		require.NoError(t, c.Nodes[1].Top(map[string]any{"query_acl": acl}))
 		Run(t, c, "config", "reload", "-n", "1")
 	}
 	reload(map[string]any{"deny": []string{}})
@@ -129,7 +130,7 @@ func TestBackupsSurviveUntilTheirSettingIsKnown(t *testing.T) {
 	}
 	waitBackups := func(want int) {
 		t.Helper()
-		Must(t, eidertest.Until(fmt.Sprint(want, " backups remain"), func() bool {
+		require.NoError(t, eidertest.Until(fmt.Sprint(want, " backups remain"), func() bool {
 			files, _ := filepath.Glob(filepath.Join(dir, "eider-*.backup"))
 			return len(files) == want
 		}))
@@ -192,7 +193,7 @@ func TestCallerWithoutANameIsNoOperator(t *testing.T) {
 			{Kind: record.OpSetting, Type: record.SettingTokens, Data: counter},
 			{Kind: record.OpSetting, Type: record.SettingUsers, Data: counter},
 		}}})
-		Must(t, err)
+		require.NoError(t, err)
 		api := APIClient{T: t, Node: c.Nodes[0], Token: secret.Text()}
 		status, text, _ := api.Do("PATCH", "/eider/v1/config", `{"set": {"check_allow": ":1"}}`)
 		if status < 400 || (status == 403) != isValid {
@@ -213,7 +214,7 @@ func TestLongSettingsWaitForTheUpgrade(t *testing.T) {
 	MustFail(t, c, "older release", "config", "set", "limits.rrl=1", "-n", "0")
 	older := client.New(c.Nodes[1].Socket)
 	defer older.Close()
-	Must(t, eidertest.Until("the older node has stored a value", func() bool {
+	require.NoError(t, eidertest.Until("the older node has stored a value", func() bool {
 		results, err := older.Propose(t.Context(), []record.Change{{Ops: []record.Op{
 			{Kind: record.OpSetting, Type: record.SettingConfig, Data: [][]byte{[]byte(`{"name":"check_allow","value":":1"}`)}},
 			{Kind: record.OpSetting, Type: record.SettingConfigs, Data: [][]byte{{7: 1, 9: 1}}},

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -262,7 +263,7 @@ func TestConnectAllZonesAndDisconnect(t *testing.T) {
 func TestMembersOfTheCatalogOfAllZones(t *testing.T) {
 	t.Parallel()
 	silent, err := net.ListenPacket("udp", "127.0.0.1:0")
-	Must(t, err)
+	require.NoError(t, err)
 	defer silent.Close()
 
 	const catalog = "all-zones.invalid."

@@ -47,7 +47,7 @@ func TestAddressSourcesInViewsNeedTheirRule(t *testing.T) {
 	// The records of a view do not hide the default pool from the health checks.
 	Run(t, c, "record", "add", "-n", "0", "both.zone.test", "60", "POOL", "192.0.2.7")
 	Run(t, c, "record", "add", "-n", "0", "both.zone.test@office", "60", "ALIAS", "www.zone.test.")
-	Must(t, eidertest.Until("the only address of the pool is drained", func() bool {
+	require.NoError(t, eidertest.Until("the only address of the pool is drained", func() bool {
 		out, err := c.Run("check", "drain", "192.0.2.7", "-n", "0")
 		return err == nil && strings.Contains(out, "both.zone.test")
 	}))
@@ -77,7 +77,7 @@ func TestPendingChangeNeedsCurrentRules(t *testing.T) {
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
 	Run(t, c, "zone", "set", "zone.test", "dnssec=on", "-n", "0")
-	Must(t, eidertest.Until("the zone is signed", func() bool { return len(c.Nodes[0].Data("zone.test.", dns.TypeDNSKEY)) > 0 }))
+	require.NoError(t, eidertest.Until("the zone is signed", func() bool { return len(c.Nodes[0].Data("zone.test.", dns.TypeDNSKEY)) > 0 }))
 	a := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "rules")}
 
 	start := func(step string) (path string) {
@@ -91,7 +91,7 @@ func TestPendingChangeNeedsCurrentRules(t *testing.T) {
 		})
 		var trials []struct{ ID string }
 		_, text, _ := a.Do("GET", "/eider/v1/trials", "")
-		Must(t, json.Unmarshal([]byte(text), &trials))
+		require.NoError(t, json.Unmarshal([]byte(text), &trials))
 		require.Len(t, trials, 1, "pending changes")
 		return "/eider/v1/trials/" + trials[0].ID
 	}
@@ -155,7 +155,7 @@ func TestReadRoleGetsNoQueryNames(t *testing.T) {
 	}()
 	t.Cleanup(func() { <-done })
 	var text string
-	Must(t, eidertest.Until("queries are counted", func() bool {
+	require.NoError(t, eidertest.Until("queries are counted", func() bool {
 		_, text, _ = a.Do("GET", "/eider/v1/zones/zone.test/queries?for=200ms", "")
 		return strings.Contains(text, "NXDOMAIN")
 	}))

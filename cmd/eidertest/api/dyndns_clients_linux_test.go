@@ -73,7 +73,7 @@ func TestDynDNSClients(t *testing.T) {
 		return string(out), err
 	}
 
-	Must(t, withOutput(shell(`ip link set lo up
+	require.NoError(t, withOutput(shell(`ip link set lo up
 		ip address add 192.0.2.0/24 dev lo
 		ip link add eth0 type veth peer name peer0
 		ip address add 203.0.113.9/24 dev eth0
@@ -86,24 +86,24 @@ func TestDynDNSClients(t *testing.T) {
 
 	leaf, key, err := cert.Authority.Issue(pki.Name{Cluster: "anyone", Role: pki.RoleNode, ID: "ns1"},
 		[]string{"ns.example.com"}, time.Now(), time.Hour)
-	Must(t, err)
-	Must(t, pki.WritePair(cert.Cert, cert.Key, []*x509.Certificate{leaf}, key, true))
+	require.NoError(t, err)
+	require.NoError(t, pki.WritePair(cert.Cert, cert.Key, []*x509.Certificate{leaf}, key, true))
 	addresses := []string{"192.0.2.1", "192.0.2.2", "192.0.2.3"}
 
 	for i, node := range c.Nodes {
 		text := strings.NewReplacer(addresses[0], addresses[i], "/etc/eider", filepath.Dir(cert.Cert)).
 			Replace(ManualBlock(t, "routers config:"))
 		var keys map[string]any
-		Must(t, json.Unmarshal([]byte(text), &keys))
-		Must(t, node.Own(keys))
+		require.NoError(t, json.Unmarshal([]byte(text), &keys))
+		require.NoError(t, node.Own(keys))
 	}
 
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	Run(t, c, "cluster", "wait", "--all")
 	prelude := fmt.Sprintf("eider() { %q \"$@\" -c %q; }\n", c.Bin, c.Config)
-	Must(t, withOutput(shell(prelude+ManualBlock(t, "routers commands:"))))
+	require.NoError(t, withOutput(shell(prelude+ManualBlock(t, "routers commands:"))))
 	token, err := os.ReadFile(filepath.Join(c.Dir, "token"))
-	Must(t, err)
+	require.NoError(t, err)
 
 	clients := map[string]string{
 		"inadyn":   `inadyn --loglevel debug --once --force --foreground --no-pidfile --config "$PWD/inadyn.conf" --cache-dir "$PWD"`,
@@ -112,19 +112,19 @@ func TestDynDNSClients(t *testing.T) {
 
 	for name := range clients {
 		text := strings.Replace(ManualBlock(t, "routers "+name+":"), "TOKEN", strings.TrimSpace(string(token)), 1)
-		Must(t, os.WriteFile(filepath.Join(c.Dir, name+".conf"), []byte(text), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(c.Dir, name+".conf"), []byte(text), 0o600))
 	}
 
 	update := func(command, address string) {
 		t.Helper()
 		var out string
-		Must(t, eidertest.Until("a leader", func() bool {
+		require.NoError(t, eidertest.Until("a leader", func() bool {
 			out, err = shell(command)
 			return strings.TrimSpace(out) != "911" && !strings.Contains(out, "503 Service Unavailable")
 		}))
 
 		t.Logf("%s", out)
-		Must(t, err)
+		require.NoError(t, err)
 		for _, node := range c.Nodes {
 			WaitData(t, node, "home.dyn.example.com.", dns.TypeA, address)
 		}
@@ -132,7 +132,7 @@ func TestDynDNSClients(t *testing.T) {
 
 	// Each client updates the name through each node.
 	for _, address := range addresses {
-		Must(t, os.WriteFile("/etc/hosts", []byte(address+" ns.example.com\n"), 0o644))
+		require.NoError(t, os.WriteFile("/etc/hosts", []byte(address+" ns.example.com\n"), 0o644))
 		for _, command := range clients {
 			update(ManualBlock(t, "routers curl:"), "198.51.100.7")
 			update(command, "203.0.113.9")

@@ -16,6 +16,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -25,7 +26,7 @@ import (
 func dynDNSRequest(t *testing.T, method, addr, token, query string, headers ...string) string {
 	t.Helper()
 	req, err := http.NewRequest(method, "http://"+addr+"/nic/update?"+query, nil)
-	Must(t, err)
+	require.NoError(t, err)
 	if token != "" {
 		req.SetBasicAuth(token, token)
 	}
@@ -34,10 +35,10 @@ func dynDNSRequest(t *testing.T, method, addr, token, query string, headers ...s
 	}
 	req.Host = req.Header.Get("Host")
 	res, err := (&http.Client{Timeout: eidertest.Patience}).Do(req)
-	Must(t, err)
+	require.NoError(t, err)
 	defer res.Body.Close()
 	body, err := io.ReadAll(res.Body)
-	Must(t, err)
+	require.NoError(t, err)
 	if warning := res.Header.Get("Eider-Warning"); warning != "" {
 		t.Logf("%s: %s", query, warning)
 	}
@@ -48,14 +49,14 @@ func dynDNSRequest(t *testing.T, method, addr, token, query string, headers ...s
 func dynDNSWithoutHost(t *testing.T, addr, token, query string) string {
 	t.Helper()
 	conn, err := net.Dial("tcp", addr)
-	Must(t, err)
+	require.NoError(t, err)
 	defer conn.Close()
-	Must(t, conn.SetDeadline(time.Now().Add(eidertest.Patience)))
+	require.NoError(t, conn.SetDeadline(time.Now().Add(eidertest.Patience)))
 	_, err = fmt.Fprintf(conn, "GET /nic/update?%s HTTP/1.0\r\nAuthorization: Basic %s\r\n\r\n",
 		query, base64.StdEncoding.EncodeToString([]byte(":"+token)))
-	Must(t, err)
+	require.NoError(t, err)
 	response, err := io.ReadAll(conn)
-	Must(t, err)
+	require.NoError(t, err)
 	_, body, _ := strings.Cut(string(response), "\r\n\r\n")
 	return strings.TrimSpace(body)
 }
@@ -66,12 +67,12 @@ func TestDynDNS(t *testing.T) {
 	node := c.Nodes[0]
 	auditFile := filepath.Join(c.Dir, "audit.log")
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	addr := fmt.Sprint("127.0.0.1:", ports[0])
-	Must(t, node.Own(map[string]any{"dyndns_loc": addr, "audit_file": auditFile}))
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, node.Own(map[string]any{"dyndns_loc": addr, "audit_file": auditFile}))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	Run(t, c, "key", "init-secret")
-	Must(t, node.Start("-z", ZoneFile(c)))
+	require.NoError(t, node.Start("-z", ZoneFile(c)))
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 
 	tokens := map[string]string{"unknown": "eider_" + strings.Repeat("A", 43), "invalid": "secret-word"}
@@ -110,14 +111,14 @@ func TestDynDNS(t *testing.T) {
 	listed := Run(t, c, "record", "list", home)
 	assert.Contains(t, listed, "token:home.zone.test", "the records have no owner")
 
-	Must(t, eidertest.Until("the lease is renewed", func() bool {
+	require.NoError(t, eidertest.Until("the lease is renewed", func() bool {
 		want(home, "hostname=home.zone.test&myip=192.0.2.2", "200 nochg 192.0.2.2")
 		return Run(t, c, "record", "list", home) != listed
 	}))
 
 	t.Run("a session cookie is no credential", func(t *testing.T) {
 		var link struct{ Link string }
-		Must(t, json.Unmarshal([]byte(Run(t, c, "web", "--json")), &link))
+		require.NoError(t, json.Unmarshal([]byte(Run(t, c, "web", "--json")), &link))
 		_, secret, _ := strings.Cut(link.Link, "#link=")
 		_, _, header := APIClient{T: t, Node: node}.Do("POST", "/eider/v1/session", `{"link":"`+secret+`"}`)
 		cookie, _, _ := strings.Cut(header.Get("Set-Cookie"), ";")
@@ -171,7 +172,7 @@ func TestDynDNS(t *testing.T) {
 	var rules []struct{ ID json.Number }
 	admin := APIClient{T: t, Node: node, Token: tokens["root"]}
 	_, body, _ := admin.Do("GET", "/eider/v1/rules", "")
-	Must(t, json.Unmarshal([]byte(body), &rules))
+	require.NoError(t, json.Unmarshal([]byte(body), &rules))
 	path := "/eider/v1/rules/" + rules[1].ID.String() + "/zones/other.test."
 	status, body, _ := admin.Do("DELETE", path, "")
 	assert.Equal(t, http.StatusNoContent, status, "removing a zone from a rule: %s", body)
@@ -189,14 +190,14 @@ func TestDynDNS(t *testing.T) {
 	t.Run("the listener serves nothing else", func(t *testing.T) {
 		for _, path := range []string{"/", "/metrics", "/ui/", "/api/v1/servers", "/eider/v1/zones", "/nic/update/x"} {
 			res, err := http.Get("http://" + addr + path)
-			Must(t, err)
+			require.NoError(t, err)
 			res.Body.Close()
 			assert.Equal(t, http.StatusNotFound, res.StatusCode, "dyndns_loc serves %s", path)
 		}
 	})
 
 	// A trusted proxy must name the client.
-	Must(t, node.Own(map[string]any{"proxy_from": []string{"127.0.0.1"}}))
+	require.NoError(t, node.Own(map[string]any{"proxy_from": []string{"127.0.0.1"}}))
 	Run(t, c, "config", "reload")
 	want(home, "hostname=home.zone.test", "200 good 192.0.2.4", "X-Forwarded-For", "192.0.2.66, 192.0.2.4")
 	want(home, "hostname=home.zone.test", "200 badagent")
@@ -206,7 +207,7 @@ func TestDynDNS(t *testing.T) {
 
 	t.Run("logs name tokens and clients but no secrets", func(t *testing.T) {
 		audit, err := os.ReadFile(auditFile)
-		Must(t, err)
+		require.NoError(t, err)
 		assert.Contains(t, string(audit), "token home.zone.test", "the audit log lacks the token or the client")
 		assert.Contains(t, string(audit), "192.0.2.4:0")
 

@@ -26,21 +26,21 @@ func TestHTTPCertificate(t *testing.T) {
 	node := c.Nodes[0]
 
 	b, err := os.ReadFile(c.Config)
-	Must(t, err)
+	require.NoError(t, err)
 	var conf map[string]any
-	Must(t, json.Unmarshal(b, &conf))
+	require.NoError(t, json.Unmarshal(b, &conf))
 	nodeConf := conf["nodes"].(map[string]any)[node.ID].(map[string]any)
 	nodeConf["http_cert_file"], nodeConf["http_key_file"] = cert.Cert, cert.Key
 	b, err = json.Marshal(conf)
-	Must(t, err)
-	Must(t, os.WriteFile(c.Config, b, 0o644))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(c.Config, b, 0o644))
 
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	RunEider(t, c, "cluster", "wait", "-c", c.Config)
 
 	roots := x509.NewCertPool()
 	ca, err := os.ReadFile(cert.CA)
-	Must(t, err)
+	require.NoError(t, err)
 	roots.AppendCertsFromPEM(ca)
 
 	type response struct {
@@ -55,9 +55,9 @@ func TestHTTPCertificate(t *testing.T) {
 			DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: TLSServerName, MaxVersion: tls.VersionTLS12},
 		}}
 		req, err := http.NewRequest(method, "https://"+node.HTTP+path, strings.NewReader(body))
-		Must(t, err)
+		require.NoError(t, err)
 		res, err := client.Do(req)
-		Must(t, err)
+		require.NoError(t, err)
 		defer res.Body.Close()
 
 		return response{status: res.StatusCode, cookies: res.Cookies(), cert: res.TLS.PeerCertificates[0]}
@@ -69,7 +69,7 @@ func TestHTTPCertificate(t *testing.T) {
 
 	// The link has the address, because the name in the certificate does not lead to loopback.
 	var created struct{ Link string }
-	Must(t, json.Unmarshal([]byte(Run(t, c, "web", "--json")), &created))
+	require.NoError(t, json.Unmarshal([]byte(Run(t, c, "web", "--json")), &created))
 	base, link, _ := strings.Cut(created.Link, "/ui/#link=")
 	assert.Equal(t, "https://"+node.HTTP, base, created.Link)
 
@@ -86,11 +86,11 @@ func TestHTTPCertificate(t *testing.T) {
 	})
 
 	expires := cert.Renew(t, 6*time.Hour)
-	Must(t, eidertest.Until("the node presents the renewed certificate", func() bool {
+	require.NoError(t, eidertest.Until("the node presents the renewed certificate", func() bool {
 		return request("GET", "/health", "").cert.NotAfter.Equal(expires)
 	}))
 
 	// A reload reports a broken certificate.
-	Must(t, os.WriteFile(cert.Cert, []byte("broken"), 0o600))
+	require.NoError(t, os.WriteFile(cert.Cert, []byte("broken"), 0o600))
 	WantTexts(t, Run(t, c, "config", "reload", "-n", node.ID), "cannot reload http_cert_file")
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/quic-go/quic-go"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -45,7 +46,7 @@ func startACMECluster(t *testing.T, pebbleKeys map[string]any) *acmeCluster {
 		primaries = append(primaries, node.Query)
 	}
 	Run(t, c.Cluster, "key", "init-secret")
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	c.run("cluster wait --all")
 	c.run("zone create example.com dnssec=on notify=127.0.0.1:5353")
 	c.run("acl add --zone example.com --prefix 192.0.2.0/24 --prefix 127.0.0.0/8 --allow transfer")
@@ -59,8 +60,8 @@ func startACMECluster(t *testing.T, pebbleKeys map[string]any) *acmeCluster {
 func (c *acmeCluster) configure(node *eidertest.Node) {
 	host := publicHost(node)
 	node.Query = host + ":53"
-	Must(c.t, node.Top(map[string]any{"secret_file": "secret.key"}))
-	Must(c.t, node.Own(map[string]any{
+	require.NoError(c.t, node.Top(map[string]any{"secret_file": "secret.key"}))
+	require.NoError(c.t, node.Own(map[string]any{
 		"query_loc": node.Query, "query_tls_loc": host + ":853", "query_quic_loc": host + ":853", "query_https_loc": host + ":8443",
 	}))
 }
@@ -97,7 +98,7 @@ func (c *acmeCluster) served(node *eidertest.Node) (leaf *x509.Certificate) {
 	c.t.Helper()
 	conf := trusting(c.t, c.pebble.Root)
 	conf.ServerName = sharedName
-	Must(c.t, eidertest.Until("a valid certificate at node "+node.ID, func() bool {
+	require.NoError(c.t, eidertest.Until("a valid certificate at node "+node.ID, func() bool {
 		conn, err := tls.Dial("tcp", publicHost(node)+":443", conf)
 		if err == nil {
 			leaf = conn.ConnectionState().PeerCertificates[0]
@@ -110,7 +111,7 @@ func (c *acmeCluster) served(node *eidertest.Node) (leaf *x509.Certificate) {
 
 func (c *acmeCluster) waitNoChallenge() {
 	c.t.Helper()
-	Must(c.t, eidertest.Until("no challenge record", func() bool { return !strings.Contains(c.run("zone dump example.com"), "_acme") }))
+	require.NoError(c.t, eidertest.Until("no challenge record", func() bool { return !strings.Contains(c.run("zone dump example.com"), "_acme") }))
 }
 
 func TestLongHTTPSWithRealClients(t *testing.T) {
@@ -149,7 +150,7 @@ func TestLongHTTPSWithRealClients(t *testing.T) {
 
 	// Real clients accept the certificate of each node.
 	for _, node := range c.Nodes {
-		Must(t, c.served(node).VerifyHostname(node.ID+"."+sharedName))
+		require.NoError(t, c.served(node).VerifyHostname(node.ID+"."+sharedName))
 		c.shell("echo %s %s > hosts", publicHost(node), sharedName)
 		WantTexts(t, c.shell("curl -fsSL --cacert %s https://%s/", c.pebble.Root, sharedName), "<title>Eider")
 		WantTexts(t, c.shell("chromium-headless-shell --no-sandbox --dump-dom https://%s/", sharedName), "<title>", "Eider</title>")
@@ -164,7 +165,7 @@ func TestLongHTTPSWithRealClients(t *testing.T) {
 		conf := trusting(t, c.pebble.Root) // kdig 3.2 cannot check certificates over QUIC
 		conf.ServerName = sharedName
 		conf.NextProtos = []string{"doq"}
-		Must(t, eidertest.Until("a valid certificate over QUIC", func() bool {
+		require.NoError(t, eidertest.Until("a valid certificate over QUIC", func() bool {
 			conn, err := quic.DialAddr(t.Context(), publicHost(node)+":853", conf, nil)
 			return err == nil && conn.CloseWithError(0, "") == nil
 		}))
@@ -180,16 +181,16 @@ func TestLongHTTPSWithRealClients(t *testing.T) {
 
 	c.run("key new-secret") // the next node needs the key of the external account after that
 	for _, verb := range []string{"switch-secret", "retire-secret"} {
-		Must(t, eidertest.Until(verb, func() bool { _, err := c.Run("key", verb, "-c", c.Config); return err == nil }))
+		require.NoError(t, eidertest.Until(verb, func() bool { _, err := c.Run("key", verb, "-c", c.Config); return err == nil }))
 	}
 
 	// A node that joins later orders its certificate once.
 	later, err := c.Add("3", nil)
-	Must(t, err)
+	require.NoError(t, err)
 	c.configure(later)
-	Must(t, later.Start("--join", c.Nodes[0].Raft))
+	require.NoError(t, later.Start("--join", c.Nodes[0].Raft))
 
-	Must(t, eidertest.Until("admission", func() bool {
+	require.NoError(t, eidertest.Until("admission", func() bool {
 		c.Run("cluster", "admit", "3", "-c", c.Config)
 		return ServedSerial(later, "example.com.") > 0
 	}))
@@ -198,7 +199,7 @@ func TestLongHTTPSWithRealClients(t *testing.T) {
 	c.enable("NEXT ORDER")
 	first := c.served(later)
 	later.Kill()
-	Must(t, later.Start())
+	require.NoError(t, later.Start())
 	assert.True(t, c.served(later).Equal(first), "the node has ordered again after a restart")
 
 	c.waitNoChallenge()
@@ -214,14 +215,14 @@ func TestMeasureHTTPSRenewals(t *testing.T) {
 	c.enable("NEXT ORDER")
 	status := func() string { return c.run("https status -n 0") }
 	faults := []func(){
-		func() { c.Nodes[1].Stop(); Must(t, c.Nodes[1].Start()) },
+		func() { c.Nodes[1].Stop(); require.NoError(t, c.Nodes[1].Start()) },
 		func() { c.run("cluster transfer-leader") },
 		func() {
 			c.Nodes[1].Kill()
 			c.Nodes[2].Kill()
 			WaitOutput(t, "needs a quorum", status)
-			Must(t, c.Nodes[1].Start())
-			Must(t, c.Nodes[2].Start())
+			require.NoError(t, c.Nodes[1].Start())
+			require.NoError(t, c.Nodes[2].Start())
 		},
 		func() {
 			port := strings.TrimSuffix(strings.TrimPrefix(c.pebble.Directory, "https://127.0.0.1:"), "/dir")
@@ -233,11 +234,11 @@ func TestMeasureHTTPSRenewals(t *testing.T) {
 		},
 		func() {
 			leader := c.Nodes[LeaderIndex(t, c.Cluster)]
-			Must(t, eidertest.Until("a challenge of the leader", func() bool {
+			require.NoError(t, eidertest.Until("a challenge of the leader", func() bool {
 				return len(leader.Data("_acme-challenge."+leader.ID+"."+sharedName+".", dns.TypeTXT)) > 0
 			}))
 			leader.Kill()
-			Must(t, leader.Start())
+			require.NoError(t, leader.Start())
 		},
 	}
 	for round := range 10 {
@@ -247,7 +248,7 @@ func TestMeasureHTTPSRenewals(t *testing.T) {
 		}
 		faults[round%len(faults)]()
 		for i, node := range c.Nodes {
-			Must(t, eidertest.Until("a renewal", func() bool { return !c.served(node).Equal(before[i]) }))
+			require.NoError(t, eidertest.Until("a renewal", func() bool { return !c.served(node).Equal(before[i]) }))
 		}
 		c.waitNoChallenge()
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -22,7 +23,7 @@ import (
 func trusting(t *testing.T, caFile string) *tls.Config {
 	t.Helper()
 	text, err := os.ReadFile(caFile)
-	Must(t, err)
+	require.NoError(t, err)
 	conf := &tls.Config{RootCAs: x509.NewCertPool()}
 	conf.RootCAs.AppendCertsFromPEM(text)
 	return conf
@@ -40,11 +41,11 @@ func TestRacedHTTPSListener(t *testing.T) {
 	c := NewCluster(t, 1, map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}})
 	node := c.Nodes[0]
 	Run(t, c, "certificate", "init")
-	Must(t, node.Start("-z", WriteFile(t, ZoneFile(c), ZoneText)))
+	require.NoError(t, node.Start("-z", WriteFile(t, ZoneFile(c), ZoneText)))
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	port := strconv.Itoa(ports[0])
 	token := APIToken(t, c, "robot", "admin")
 	base := "https://127.0.0.1:" + port
@@ -86,7 +87,7 @@ func TestRacedHTTPSListener(t *testing.T) {
 
 	// The node listens as soon as the port is free.
 	other, err := net.Listen("tcp", "127.0.0.1:"+port)
-	Must(t, err)
+	require.NoError(t, err)
 	MustFail(t, c, "address already in use", enable...)
 	WaitOutput(t, "https_not_listening", healthOutput(c))
 	other.Close()

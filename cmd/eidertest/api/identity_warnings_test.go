@@ -49,7 +49,7 @@ func TestIdentityChecksAgreeInAllInterfaces(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	RunEider(t, c, "key", "init-secret", "-c", c.Config)
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	RunEider(t, c, "cluster", "wait", "-c", c.Config)
 	Run(t, c, "zone", "create", "a.test")
 	api := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}

@@ -32,7 +32,7 @@ func inspected[T any](a APIClient, path string) (out T) {
 	if status != http.StatusOK {
 		a.Fatalf("%s: %d %s", path, status, text)
 	}
-	Must(a.T, json.Unmarshal([]byte(text), &out))
+	require.NoError(a.T, json.Unmarshal([]byte(text), &out))
 	return out
 }
 
@@ -68,7 +68,7 @@ func TestQueryStatistics(t *testing.T) {
 
 	setTopQueries := func(value any) {
 		for _, n := range c.Nodes[1:] {
-			Must(t, n.Top(map[string]any{"top_queries": value}))
+			require.NoError(t, n.Top(map[string]any{"top_queries": value}))
 			Run(t, c, "config", "reload", "-n", n.ID)
 		}
 	}
@@ -82,7 +82,7 @@ func TestQueryStatistics(t *testing.T) {
 	}
 
 	var top inspect.TopQueries
-	Must(t, eidertest.Until("the queries are counted", func() bool {
+	require.NoError(t, eidertest.Until("the queries are counted", func() bool {
 		top = inspected[inspect.TopQueries](admin, "statistics/top?period=week")
 		return top.Queries >= 8
 	}))
@@ -101,12 +101,12 @@ func TestQueryStatistics(t *testing.T) {
 		return all.Types["MX"] >= 12 && all.Rcodes["NXDOMAIN"] >= 12 && all.Transports["udp"] > 0 && len(all.Nodes[2].Intervals) > 0
 	}
 
-	Must(t, eidertest.Until("the statistics of all nodes", func() bool { return hasAllQueries("hour") }))
+	require.NoError(t, eidertest.Until("the statistics of all nodes", func() bool { return hasAllQueries("hour") }))
 
 	// Without a quorum, the remaining node reports its own queries.
 	for _, n := range c.Nodes[1:] {
 		_, err := n.Stop()
-		Must(t, err)
+		require.NoError(t, err)
 	}
 
 	all := inspected[inspect.QueryStatistics](reader, "statistics")
@@ -115,9 +115,9 @@ func TestQueryStatistics(t *testing.T) {
 	assert.Equal(t, all.Nodes[0].Queries, all.Queries)
 
 	for _, n := range c.Nodes[1:] {
-		Must(t, n.Start())
+		require.NoError(t, n.Start())
 	}
-	Must(t, eidertest.Until("the statistics from before the restart", func() bool { return hasAllQueries("month") }))
+	require.NoError(t, eidertest.Until("the statistics from before the restart", func() bool { return hasAllQueries("month") }))
 }
 
 // A lookup reaches only members, applies views and access rules to the given client, and shows
@@ -200,7 +200,7 @@ func TestVerifyDelegation(t *testing.T) {
 
 	Run(t, c, "zone", "set", "child.zone.test", "dnssec=on")
 	var ds dns.RR
-	Must(t, eidertest.Until("the zone is signed", func() bool {
+	require.NoError(t, eidertest.Until("the zone is signed", func() bool {
 		for _, data := range c.Nodes[0].Data("child.zone.test.", dns.TypeDNSKEY) {
 			if key, ok := resolvertest.RR("child.zone.test. DNSKEY " + data).(*dns.DNSKEY); ok && key.Flags&dns.SEP != 0 {
 				ds = key.ToDS(dns.SHA256)
@@ -236,7 +236,7 @@ func TestRoleChangeAppliesToSessions(t *testing.T) {
 	waitStatus := func(path string, want int) {
 		t.Helper()
 		for _, n := range c.Nodes {
-			Must(t, eidertest.Until(fmt.Sprint(path, " responds with ", want), func() bool {
+			require.NoError(t, eidertest.Until(fmt.Sprint(path, " responds with ", want), func() bool {
 				status, _ := alice.do(n, "GET", "/eider/v1/"+path, "")
 				return status == want
 			}))

@@ -65,7 +65,7 @@ type changeResponse struct {
 
 func (d *zoneInterfaces) change(t *testing.T, path, body string, headers ...string) (result changeResponse) {
 	t.Helper()
-	Must(t, json.Unmarshal([]byte(d.nativeRequest(t, 200, "POST", path, body, headers...)), &result))
+	require.NoError(t, json.Unmarshal([]byte(d.nativeRequest(t, 200, "POST", path, body, headers...)), &result))
 	return result
 }
 
@@ -116,7 +116,7 @@ func (d *zoneInterfaces) testTTL(t *testing.T) {
 	file := filepath.Join(d.c.Dir, "ttl.zone")
 	load := func(verb string) func(zone, text string) {
 		return func(zone, text string) {
-			Must(t, os.WriteFile(file, []byte(text), 0o644))
+			require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
 			if verb == "load" {
 				Run(t, d.c, "zone", "load", zone+"="+file)
 				return
@@ -134,7 +134,7 @@ func (d *zoneInterfaces) testTTL(t *testing.T) {
 		{"import?mode=replace", false, func(zone, text string) { d.nativeRequest(t, 200, "POST", "zones/"+zone+"/import", text) }},
 		{"import?mode=merge", true, func(zone, text string) { d.nativeRequest(t, 200, "POST", "zones/"+zone+"/import?mode=merge", text) }},
 		{"record add -f", true, func(zone, text string) {
-			Must(t, os.WriteFile(file, []byte(text), 0o644))
+			require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
 			Run(t, d.c, "record", "add", "-f", file, "--zone", zone)
 		}},
 	} {
@@ -161,12 +161,12 @@ func (d *zoneInterfaces) testRefusedLoad(t *testing.T) {
 		fmt.Fprintf(&b, "n%d 60 TXT \"%040d\"\n", i, i)
 	}
 	file := filepath.Join(d.c.Dir, "refused.zone")
-	Must(t, os.WriteFile(file, []byte(b.String()), 0o644))
+	require.NoError(t, os.WriteFile(file, []byte(b.String()), 0o644))
 	Run(t, d.c, "zone", "create", "refused.test", "--ns", "ns1.zone.test")
 	index := func() int {
 		out := Run(t, d.c, "record", "list", "ns1.zone.test", "A", "--show-index")
 		n, err := strconv.Atoi(regexp.MustCompile(`index[= ](\d+)`).FindStringSubmatch(out)[1])
-		Must(t, err)
+		require.NoError(t, err)
 		return n
 	}
 	for _, tt := range []struct {
@@ -191,7 +191,7 @@ func (d *zoneInterfaces) testDryRun(t *testing.T) {
 	Run(t, d.c, "zone", "create", "signed.test", "--ns", "ns1.zone.test")
 	d.nativeRequest(t, 200, "POST", "zones/signed.test/import", text)
 	Run(t, d.c, "zone", "set", "signed.test", "dnssec=on")
-	Must(t, eidertest.Until("the zone is signed", func() bool {
+	require.NoError(t, eidertest.Until("the zone is signed", func() bool {
 		return strings.Contains(Run(t, d.c, "record", "list", "www.signed.test"), "RRSIG")
 	}))
 

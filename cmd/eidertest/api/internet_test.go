@@ -62,7 +62,7 @@ func TestRouterReadsOnlyItsName(t *testing.T) {
 	Run(t, c, "key", "init-secret")
 	admin := signInNewUser(t, c, secretWord, "admin")
 	secondary, err := net.ListenPacket("udp", "127.0.0.1:0") // it never responds, so it lacks every change
-	Must(t, err)
+	require.NoError(t, err)
 	defer secondary.Close()
 
 	RunLines(t, c, "view set in 10.0.0.0/8", "zone delete zone.test --reason "+secretWord, "zone undelete zone.test",

@@ -31,14 +31,14 @@ func TestJSONBodies(t *testing.T) {
 
 	send := func(client *http.Client, method, url, body string) (int, string) {
 		req, err := http.NewRequest(method, url, strings.NewReader(body))
-		Must(t, err)
+		require.NoError(t, err)
 		req.Header.Set("X-API-Key", token)
 		res, err := client.Do(req)
-		Must(t, err)
+		require.NoError(t, err)
 		defer res.Body.Close()
 
 		b, err := io.ReadAll(res.Body)
-		Must(t, err)
+		require.NoError(t, err)
 		return res.StatusCode, string(b)
 	}
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -65,7 +66,7 @@ func TestLongLeaderWithoutUplinkHandsOver(t *testing.T) {
 			WaitData(t, hosts[0].Node, tt.name, dns.TypeA, "203.0.113.1")
 
 			leader := -1
-			Must(t, eidertest.Until("a leader", func() bool {
+			require.NoError(t, eidertest.Until("a leader", func() bool {
 				var status NodeStatus
 				err := hosts[0].Get("/v1/status", &status)
 				leader = slices.IndexFunc(hosts, func(h *Host) bool { return h.ID == status.Leader })

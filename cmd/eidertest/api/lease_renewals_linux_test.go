@@ -51,7 +51,7 @@ func TestMeasureLeaseRenewals(t *testing.T) {
 	figures := func(name string) (values []float64) {
 		for _, node := range c.Nodes {
 			value, err := node.Figure(name)
-			Must(t, err)
+			require.NoError(t, err)
 			values = append(values, value)
 		}
 		return values
@@ -71,7 +71,7 @@ func TestMeasureLeaseRenewals(t *testing.T) {
 		for host := first + 1; host < min(first+500, *leasedRecords); host++ {
 			m.Ns = append(m.Ns, update(host, 0).Ns...)
 		}
-		Must(t, sendWithKey(node, "dhcp", m))
+		require.NoError(t, sendWithKey(node, "dhcp", m))
 	}
 
 	RequireSameStores(t, c)
@@ -103,10 +103,10 @@ func TestMeasureLeaseRenewals(t *testing.T) {
 // usedLogBytes returns the size of a node's log segments without the zeros that are preallocated.
 func usedLogBytes(t *testing.T, node *eidertest.Node) (n int) {
 	files, err := filepath.Glob(filepath.Join(node.DataDir, "raft.wal", "[0-9]*"))
-	Must(t, err)
+	require.NoError(t, err)
 	for _, file := range files {
 		b, err := os.ReadFile(file)
-		Must(t, err)
+		require.NoError(t, err)
 		n += len(bytes.TrimRight(b, "\x00"))
 	}
 	return n

@@ -8,6 +8,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -16,7 +17,7 @@ import (
 // waitLeases waits until a node has leases for that many RRsets.
 func waitLeases(t *testing.T, node *eidertest.Node, want float64) {
 	t.Helper()
-	Must(t, eidertest.Until("the expected number of leases", func() bool {
+	require.NoError(t, eidertest.Until("the expected number of leases", func() bool {
 		got, err := node.Figure("eider_leases")
 		return err == nil && got == want
 	}))
@@ -57,7 +58,7 @@ func TestLeasesEndAfterOutage(t *testing.T) {
 	full[1].Kill()
 	AddLeased(t, witness, "3s", "short.zone.test 60 A 192.0.2.1") // full[1] lacks it and cannot be elected
 	full[0].Kill()
-	Must(t, full[1].Start())
+	require.NoError(t, full[1].Start())
 	WaitData(t, full[1], "long.zone.test.", dns.TypeA, "192.0.2.1")
 	waitLeases(t, witness, 1)
 	RequireSameStores(t, c)
@@ -84,7 +85,7 @@ func TestLongLeasesGetGracePeriod(t *testing.T) {
 			Pause(t.Context(), outage)
 			restarted := time.Now()
 			for _, node := range c.Nodes[:stopped] {
-				Must(t, node.Start())
+				require.NoError(t, node.Start())
 			}
 			LeaderIndex(t, c)
 
@@ -106,8 +107,8 @@ func TestStartingNodeGrantsLeases(t *testing.T) {
 	const restarts = 5
 	for i := range restarts {
 		_, err := node.Stop()
-		Must(t, err)
-		Must(t, node.Start())
+		require.NoError(t, err)
+		require.NoError(t, node.Start())
 		m := leaseUpdate(fmt.Sprintf("host%d.zone.test.", i), "192.0.2.1", 3600)
 		client := dns.Client{Net: "tcp", Timeout: eidertest.Patience}
 		for deadline := time.Now().Add(eidertest.Patience); ; { // without a pause, to be the first client

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -183,11 +184,11 @@ func startSizedNode(t *testing.T, count int) *sizedNode {
 	config["timeouts"] = map[string]any{"propose": "1m"}
 	c := NewCluster(t, 1, config)
 	c.Nodes[0].Env = append(c.Nodes[0].Env, "GODEBUG=memprofilerate=0") // an empty heap profile is cheap to fetch
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	WaitLeader(t, c.Nodes[0])
 	n := &sizedNode{t: t, cluster: c, node: c.Nodes[0], token: APIToken(t, c, "robot", "admin"), count: count}
 
-	Must(t, os.Mkdir(filepath.Join(c.Dir, "zones"), 0o755))
+	require.NoError(t, os.Mkdir(filepath.Join(c.Dir, "zones"), 0o755))
 	n.editFiles()
 	n.write("parent.test.zone", sizedZoneStart+n.lines("z%[1]d NS ns.z%[1]d\nns.z%[1]d A 192.0.2.1\n"))
 	n.write("many.test.zone", sizedZoneStart+n.lines("t%[1]d A 192.0.2.7\na%[1]d ALIAS t%[1]d\np%[1]d POOL 192.0.2.10 192.0.2.11\n"))
@@ -210,17 +211,17 @@ func (n *sizedNode) costOf(request func() string) requestCost {
 // allocations returns the exact count from the heap profile. The metric lags by thousands for each core.
 func (n *sizedNode) allocations() (total int) {
 	profile, err := n.node.Fetch("/debug/pprof/heap?debug=1", eidertest.Patience)
-	Must(n.t, err)
+	require.NoError(n.t, err)
 
 	_, rest, _ := strings.Cut(string(profile), "# Mallocs = ")
 	_, err = fmt.Sscan(rest, &total)
-	Must(n.t, err)
+	require.NoError(n.t, err)
 	return total
 }
 
 func (n *sizedNode) appliedIndex() int {
 	var status struct{ Applied int }
-	Must(n.t, eidertest.Until("the status", func() bool { return n.node.Get("/v1/status", &status) == nil }))
+	require.NoError(n.t, eidertest.Until("the status", func() bool { return n.node.Get("/v1/status", &status) == nil }))
 	return status.Applied
 }
 

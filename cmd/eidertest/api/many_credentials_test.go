@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/client"
@@ -57,28 +58,28 @@ func (n *credentialNode) add(kind string, fromEnd int) {
 		}[fromEnd%3]
 		_, err = n.admin.AddRule(n.Context(), rule.WithZones(record.MustName("zone.test.")))
 	}
-	Must(n.T, err)
+	require.NoError(n.T, err)
 }
 
 // cpuTime returns the CPU time that the node spends on calls of f.
 func (n *credentialNode) cpuTime(calls int, f func(i int)) time.Duration {
 	before, err := n.node.Figure("process_cpu_seconds_total")
-	Must(n.T, err)
+	require.NoError(n.T, err)
 	for i := range calls {
 		f(i)
 	}
 	after, err := n.node.Figure("process_cpu_seconds_total")
-	Must(n.T, err)
+	require.NoError(n.T, err)
 	return time.Duration((after - before) * float64(time.Second))
 }
 
 func (n *credentialNode) request(path, want string) {
 	req, err := http.NewRequest(http.MethodGet, "http://"+n.node.HTTP+path, nil)
-	Must(n.T, err)
+	require.NoError(n.T, err)
 	req.Header.Set("X-API-Key", n.token)
 	req.SetBasicAuth("", n.token)
 	res, err := http.DefaultClient.Do(req)
-	Must(n.T, err)
+	require.NoError(n.T, err)
 	defer res.Body.Close()
 	if body, err := io.ReadAll(res.Body); err != nil || !strings.Contains(string(body), want) {
 		n.Fatalf("%s: %s, %v", path, body, err)

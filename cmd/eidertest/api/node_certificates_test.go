@@ -29,7 +29,7 @@ func wantInOutput(t *testing.T, out, want string) {
 
 func waitCertificatesInUse(t *testing.T, c *eidertest.Cluster, n int) {
 	t.Helper()
-	Must(t, eidertest.Until("the certificates are recorded", func() bool {
+	require.NoError(t, eidertest.Until("the certificates are recorded", func() bool {
 		out, _ := c.Run("certificate", "list", "-c", c.Config)
 		return strings.Count(out, "in-use") == n
 	}))
@@ -40,9 +40,9 @@ func TestRevokedNodeCertificate(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 3, map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}, "auto_join": true})
 	ports, err := eidertest.FreePorts(len(c.Nodes))
-	Must(t, err)
+	require.NoError(t, err)
 	for i, n := range c.Nodes {
-		Must(t, n.Own(map[string]any{"operator_loc": fmt.Sprintf("127.0.0.1:%d", ports[i])}))
+		require.NoError(t, n.Own(map[string]any{"operator_loc": fmt.Sprintf("127.0.0.1:%d", ports[i])}))
 	}
 
 	remote := func(node int, args ...string) string {
@@ -53,7 +53,7 @@ func TestRevokedNodeCertificate(t *testing.T) {
 	}
 
 	RunLines(t, c, "certificate init", "certificate operator alice")
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	waitCertificatesInUse(t, c, 3)
 	admin := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "admin", "admin")}
 	stolen := c.Nodes[2]
@@ -88,7 +88,7 @@ func TestRevokedNodeCertificate(t *testing.T) {
 	Run(t, c, "cluster", "wait", "--all")
 	Run(t, c, "backup", "revoked.backup")
 
-	Must(t, stolen.Start()) // it still counts itself as a member
+	require.NoError(t, stolen.Start()) // it still counts itself as a member
 	require.True(t, stolen.Wait(eidertest.Patience), "the removed node keeps running")
 
 	wantInOutput(t, stolen.Log(), "removed from the cluster")
@@ -96,21 +96,21 @@ func TestRevokedNodeCertificate(t *testing.T) {
 
 	// With an empty disk, the node cannot join again.
 	_, _ = stolen.Stop()
-	Must(t, os.RemoveAll(stolen.DataDir))
-	Must(t, stolen.Start())
+	require.NoError(t, os.RemoveAll(stolen.DataDir))
+	require.NoError(t, stolen.Start())
 	WaitOutput(t, "which is revoked", func() string { out, _ := c.Run("cluster", "health", "--socket", stolen.Socket); return out })
 	WaitOutput(t, list[2].Serial+" is revoked", func() string { return remote(2, "zone", "list") })
 	assert.NotContains(t, Run(t, c, "cluster", "members"), stolen.Raft, "the revoked node has connected")
 
 	c.StopAll() // a new cluster with the same files
 	for _, n := range c.Nodes {
-		Must(t, os.RemoveAll(n.DataDir))
+		require.NoError(t, os.RemoveAll(n.DataDir))
 	}
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	waitCertificatesInUse(t, c, 3)
 	wantInOutput(t, Run(t, c, "restore", "revoked.backup"), "so it stays valid")
 	Run(t, c, "certificate", "node", "2", "--force")
-	Must(t, eidertest.Until("the renewal is recorded", func() bool { return strings.Contains(Run(t, c, "certificate", "list"), "unused") }))
+	require.NoError(t, eidertest.Until("the renewal is recorded", func() bool { return strings.Contains(Run(t, c, "certificate", "list"), "unused") }))
 	Run(t, c, "restore", "revoked.backup", "--yes")
 	wantInOutput(t, Run(t, c, "certificate", "list"), "revoked")
 	Run(t, c, "cluster", "wait", "--all")
@@ -124,27 +124,27 @@ func TestCommandsNameExpiringCertificates(t *testing.T) {
 	script := RequireProgram(t, "script", "Debian: bsdutils")
 	c := NewCluster(t, 1, map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}})
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	addr := fmt.Sprintf("127.0.0.1:%d", ports[0])
-	Must(t, c.Nodes[0].Own(map[string]any{"operator_loc": addr}))
+	require.NoError(t, c.Nodes[0].Own(map[string]any{"operator_loc": addr}))
 	Run(t, c, "certificate", "init")
 	file := func(name string) string { return filepath.Join(c.Dir, "tls", name) }
 	ca, err := pki.LoadCA(file("ca.pem"), file("ca.key"))
-	Must(t, err)
+	require.NoError(t, err)
 	const day = 24 * time.Hour
 
 	for role, life := range map[pki.Role]time.Duration{pki.RoleNode: 365 * day, pki.RoleOperator: 90 * day} {
 		cert, key, err := ca.Issue(pki.Name{Cluster: "eider", Role: role, ID: "0"}, nil, time.Now().Add(-336*day), life)
-		Must(t, err)
-		Must(t, pki.WritePair(file(string(role)+"-0.pem"), file(string(role)+"-0.key"), []*x509.Certificate{cert}, key, true))
+		require.NoError(t, err)
+		require.NoError(t, pki.WritePair(file(string(role)+"-0.pem"), file(string(role)+"-0.key"), []*x509.Certificate{cert}, key, true))
 	}
 
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	WaitLeaderKnown(t, c)
 
 	t.Run("only a terminal gets the warning about a node", func(t *testing.T) {
 		out, err := RunProgram(t, nil, "", script, "-qec", Binary+" zone list --socket "+c.Nodes[0].Socket, "/dev/null")
-		Must(t, err)
+		require.NoError(t, err)
 		wantInOutput(t, out, "warning: node 0: its certificate expires")
 		assert.NotContains(t, Run(t, c, "zone", "list"), "expires", "without a terminal")
 	})

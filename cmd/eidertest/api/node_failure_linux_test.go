@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -55,7 +56,7 @@ func failNodeUnderClients(t *testing.T, index int, fault string) {
 	c := startClusterWithResolver(t)
 	serveOwnAddress(t, routerAddress)
 	clients := c.connectClients()
-	Must(t, eidertest.Until("node 0 is the leader", func() bool {
+	require.NoError(t, eidertest.Until("node 0 is the leader", func() bool {
 		c.Run("cluster", "transfer-leader", "0", "-c", c.Config)
 		return LeaderIndex(t, c.Cluster) == 0
 	}))
@@ -87,7 +88,7 @@ func failNodeUnderClients(t *testing.T, index int, fault string) {
 	}
 
 	if fault == "killed" {
-		Must(t, victim.Start())
+		require.NoError(t, victim.Start())
 	} else {
 		c.shell("nft delete table ip hole")
 		victim.Signal(syscall.SIGCONT)
@@ -109,12 +110,12 @@ func startClusterWithResolver(t *testing.T) *acmeCluster {
 	stubs := ""
 	for _, node := range c.Nodes {
 		node.Query = publicHost(node) + ":53"
-		Must(t, node.Own(map[string]any{"query_loc": node.Query}))
+		require.NoError(t, node.Own(map[string]any{"query_loc": node.Query}))
 		create += fmt.Sprintf(" --ns ns%s.example.com=%s", node.ID, publicHost(node))
 		stubs += "  stub-addr: " + publicHost(node) + "\n"
 	}
 	Run(t, c.Cluster, "key", "init-secret")
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	c.run("cluster wait --all")
 	c.run(create)
 	c.run("cluster wait --all")
@@ -159,7 +160,7 @@ func publicHosts(nodes []*eidertest.Node) (hosts []string) {
 func (c *acmeCluster) waitResolved(nodes []*eidertest.Node) {
 	c.t.Helper()
 	for _, name := range []string{updateName, sharedName} {
-		Must(c.t, eidertest.Until(fmt.Sprint("the resolver returns ", publicHosts(nodes), " for ", name), func() bool {
+		require.NoError(c.t, eidertest.Until(fmt.Sprint("the resolver returns ", publicHosts(nodes), " for ", name), func() bool {
 			var addresses []string
 			response, err := dns.Exchange(new(dns.Msg).SetQuestion(name+".", dns.TypeA), resolverAddress)
 			if err != nil {
@@ -188,8 +189,8 @@ func (c *acmeCluster) connectClients() []realClient {
 	t := c.t
 	connect := func(file string, args ...string) (text string, options []string) {
 		var out struct{ Text, Usage string }
-		Must(t, json.Unmarshal([]byte(Connect(t, c.Cluster, append(args, "--json")...)), &out))
-		Must(t, os.WriteFile(filepath.Join(c.Dir, file), []byte(out.Text), 0o700))
+		require.NoError(t, json.Unmarshal([]byte(Connect(t, c.Cluster, append(args, "--json")...)), &out))
+		require.NoError(t, os.WriteFile(filepath.Join(c.Dir, file), []byte(out.Text), 0o700))
 		for _, quoted := range regexp.MustCompile("`(--[^`]+)`").FindAllStringSubmatch(out.Usage, -1) {
 			options = append(options, quoted[1])
 		}
@@ -198,7 +199,7 @@ func (c *acmeCluster) connectClients() []realClient {
 
 	// These hooks get only addresses, as in a cluster without a name for the nodes.
 	hooks, _ := connect("by-address.sh", "certbot", "hook.example.com", "--hooks")
-	Must(t, os.WriteFile(filepath.Join(c.Dir, "by-address.sh"), []byte(strings.Replace(hooks, sharedName+"@53 ", "", 1)), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(c.Dir, "by-address.sh"), []byte(strings.Replace(hooks, sharedName+"@53 ", "", 1)), 0o700))
 
 	c.run("zone mname example.com " + updateName + " --follow-nodes")
 	c.run("cluster wait --all")

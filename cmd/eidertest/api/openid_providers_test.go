@@ -36,10 +36,10 @@ func TestOpenIDProviders(t *testing.T) {
 	c, p, openid := openIDCluster(t, 1)
 	n := c.Nodes[0]
 	page, err := os.ReadFile("../../../docs/reference/openid.md")
-	Must(t, err)
+	require.NoError(t, err)
 	blocks := regexp.MustCompile("(?s)<!-- openid: (\\w+) -->\n```json\n(.*?)```").FindAllStringSubmatch(string(page), -1)
 	files, err := filepath.Glob("testdata/openid/*.json")
-	Must(t, err)
+	require.NoError(t, err)
 	require.Len(t, blocks, len(files), "each provider in the manual needs recorded claims")
 	require.NotEmpty(t, files)
 
@@ -47,16 +47,16 @@ func TestOpenIDProviders(t *testing.T) {
 		name := block[1]
 		text := block[2]
 		b, err := os.ReadFile("testdata/openid/" + name + ".json")
-		Must(t, err)
+		require.NoError(t, err)
 		var claims recordedClaims
-		Must(t, json.Unmarshal(b, &claims))
+		require.NoError(t, json.Unmarshal(b, &claims))
 		var settings struct{ OpenID map[string]any }
-		Must(t, json.Unmarshal([]byte("{"+text+"}"), &settings))
+		require.NoError(t, json.Unmarshal([]byte("{"+text+"}"), &settings))
 		for _, key := range []string{"issuer", "client_id", "secret_file"} { // replaced by those of the test provider
 			settings.OpenID[key] = openid[key]
 		}
 
-		Must(t, n.Top(map[string]any{"openid": settings.OpenID}))
+		require.NoError(t, n.Top(map[string]any{"openid": settings.OpenID}))
 		Run(t, c, "config", "reload", "-n", "0")
 
 		for _, claim := range []string{"iss", "aud", "sub", "iat", "exp", "nbf"} {
@@ -81,7 +81,7 @@ func TestOpenIDProviders(t *testing.T) {
 
 	// The log has each text that the manual quotes.
 	p.Is(map[string]any{"preferred_username": ""})
-	Must(t, n.Top(map[string]any{"openid": openid}))
+	require.NoError(t, n.Top(map[string]any{"openid": openid}))
 	Run(t, c, "config", "reload", "-n", "0")
 	newRedirectClient(t).get(n, openIDSignInPath)
 	_, section, _ := strings.Cut(string(page), "## If a user cannot sign in")
@@ -108,7 +108,7 @@ func TestExternalURL(t *testing.T) {
 	defer proxy.Close()
 
 	external := strings.Replace(proxy.URL, "127.0.0.1", "localhost", 1)
-	Must(t, n.Top(map[string]any{"external_url": external}))
+	require.NoError(t, n.Top(map[string]any{"external_url": external}))
 	Run(t, c, "config", "reload", "-n", "0")
 
 	t.Run("links", func(t *testing.T) {
@@ -125,12 +125,12 @@ func TestExternalURL(t *testing.T) {
 			TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
 		} //nolint:gosec // the certificate of the proxy above
 		res, err := v.Get(start + openIDSignInPath)
-		Must(t, err)
+		require.NoError(t, err)
 		res.Body.Close()
 		assert.Equal(t, external+"/ui/", res.Request.URL.String(), "signing in at %s", start)
 
 		at, err := url.Parse(external)
-		Must(t, err)
+		require.NoError(t, err)
 		cookies := map[string]string{}
 		for _, cookie := range v.Jar.Cookies(at) {
 			cookies[cookie.Name] = cookie.Value
@@ -143,7 +143,7 @@ func TestExternalURL(t *testing.T) {
 		assert.Equal(t, http.StatusOK, res.StatusCode, "the session behind the proxy")
 	}
 
-	Must(t, eidertest.Until("the session is listed", func() bool {
+	require.NoError(t, eidertest.Until("the session is listed", func() bool {
 		return strings.Contains(Run(t, c, "session", "list", "-n", "0"), "person sso/alice")
 	}))
 }
@@ -154,7 +154,7 @@ func TestLinksFromAnotherComputer(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
 	host, err := os.Hostname()
-	Must(t, err)
+	require.NoError(t, err)
 	_, port, _ := strings.Cut(c.Nodes[0].HTTP, ":")
 	want := "ssh -N -L " + port + ":" + c.Nodes[0].HTTP + " " + host
 	for _, args := range [][]string{{"web"}, {"person", "add", "alice"}, {"person", "reset", "alice"}} {

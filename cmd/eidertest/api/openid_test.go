@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -21,10 +22,10 @@ import (
 func openIDCluster(t *testing.T, n int) (*eidertest.Cluster, *eidertest.Provider, map[string]any) {
 	t.Helper()
 	p, err := eidertest.StartProvider()
-	Must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(p.Close)
 	file := filepath.Join(t.TempDir(), "openid.secret")
-	Must(t, os.WriteFile(file, []byte(p.Secret+"\n"), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte(p.Secret+"\n"), 0o600))
 	openid := map[string]any{
 		"issuer":      p.URL,
 		"client_id":   p.ClientID,
@@ -45,7 +46,7 @@ type redirectClient struct {
 func newRedirectClient(t *testing.T) *redirectClient {
 	t.Helper()
 	jar, err := cookiejar.New(nil)
-	Must(t, err)
+	require.NoError(t, err)
 	return &redirectClient{t, http.Client{Jar: jar, Timeout: eidertest.Patience}}
 }
 
@@ -53,10 +54,10 @@ func newRedirectClient(t *testing.T) *redirectClient {
 func (v *redirectClient) get(node *eidertest.Node, path string) (finalURL *url.URL, status int, text string) {
 	v.Helper()
 	res, err := v.Get("http://" + node.HTTP + path)
-	Must(v.T, err)
+	require.NoError(v.T, err)
 	defer res.Body.Close()
 	b, err := io.ReadAll(res.Body)
-	Must(v.T, err)
+	require.NoError(v.T, err)
 	return res.Request.URL, res.StatusCode, string(b)
 }
 
@@ -128,7 +129,7 @@ func TestOpenIDSignIn(t *testing.T) {
 				assert.Equal(t, http.StatusUnauthorized, status, "signed in despite the refusal: %s", text)
 				return
 			}
-			Must(t, json.Unmarshal([]byte(text), &session))
+			require.NoError(t, json.Unmarshal([]byte(text), &session))
 			assert.Equal(t, "person sso/alice", session.Who)
 			assert.Equal(t, tt.role, session.Role)
 		})
@@ -205,7 +206,7 @@ func TestOpenIDGroups(t *testing.T) {
 
 	// The session ends when the group loses its role.
 	openid["roles"] = map[string]any{"staff": "read"}
-	Must(t, c.Nodes[1].Top(map[string]any{"openid": openid}))
+	require.NoError(t, c.Nodes[1].Top(map[string]any{"openid": openid}))
 	Run(t, c, "config", "reload", "-n", "1")
 	status, text := b.do(c.Nodes[1], "GET", "/eider/v1/session", "")
 	assert.Equal(t, http.StatusUnauthorized, status, "after the group lost its role: %s", text)
@@ -213,7 +214,7 @@ func TestOpenIDGroups(t *testing.T) {
 	// Local accounts do not need the provider.
 	signInNewUser(t, c, "carol", "read")
 	p.Close()
-	Must(t, c.Nodes[0].Top(map[string]any{"openid": openid}))
+	require.NoError(t, c.Nodes[0].Top(map[string]any{"openid": openid}))
 	Run(t, c, "config", "reload", "-n", "0") // discards the cached discovery document
 	finalURL, _, _ := newRedirectClient(t).get(c.Nodes[0], openIDSignInPath)
 	assert.Equal(t, "refused=away", finalURL.Fragment, "with the provider down")

@@ -192,7 +192,7 @@ func TestLimitedTokenHasOnlyItsOwnRecords(t *testing.T) {
 	})
 	var trials []struct{ ID string }
 	_, text, _ := a.Do("GET", "/eider/v1/trials", "")
-	Must(t, json.Unmarshal([]byte(text), &trials))
+	require.NoError(t, json.Unmarshal([]byte(text), &trials))
 	require.Len(t, trials, 1, "pending changes")
 
 	a.CheckOwnerRequests(
@@ -325,7 +325,7 @@ func TestOwnersInSignedZone(t *testing.T) {
 	eider("zone", "set", "zone.test", "dnssec=on")
 	eider("record", "add", "plain.zone.test", "A", "192.0.2.1")
 	var before struct{ Serial uint32 }
-	Must(t, json.Unmarshal([]byte(eider("zone", "show", "--json", "zone.test")), &before))
+	require.NoError(t, json.Unmarshal([]byte(eider("zone", "show", "--json", "zone.test")), &before))
 	eider("record", "add", "--owner", "git", "app.zone.test", "A", "192.0.2.2")
 	if text := eider("zone", "rollback", "--json", "zone.test", fmt.Sprint(before.Serial)); !strings.Contains(text, `"other_owners":1`) ||
 		!HasAddress("app.zone.test.", "192.0.2.2")(c.Nodes[0]) {
@@ -335,7 +335,7 @@ func TestOwnersInSignedZone(t *testing.T) {
 
 	eider("record", "add", "--owner", "git", "app.zone.test", "A", "192.0.2.2")
 	eider("record", "set", "--owner", "git", "--confirm", "1s", "app.zone.test", "A", "192.0.2.3")
-	Must(t, eidertest.Until("the change is undone", func() bool {
+	require.NoError(t, eidertest.Until("the change is undone", func() bool {
 		return slices.Equal(c.Nodes[0].Data("app.zone.test.", dns.TypeA), []string{"192.0.2.2"})
 	}))
 	if text := eider("record", "list", "app.zone.test"); strings.Count(text, "owner=git") != 1 {

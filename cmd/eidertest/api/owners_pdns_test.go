@@ -8,6 +8,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -90,7 +91,7 @@ func TestLimitedClientListsPublicKeys(t *testing.T) {
 	Run(t, c, "zone", "create", "other.test")
 	client := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "control", "rules")}
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--token", "control", "--allow", "update", "--own", "-n", "0")
-	Must(t, eidertest.Until("an active key is listed", func() bool {
+	require.NoError(t, eidertest.Until("an active key is listed", func() bool {
 		status, text, _ := client.Do("GET", OwnersZonePath+"/cryptokeys", "")
 		if status != http.StatusOK {
 			t.Fatalf("listing the keys: got %d %s, want 200", status, text)

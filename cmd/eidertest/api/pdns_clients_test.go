@@ -15,6 +15,7 @@ import (
 
 	"github.com/joeig/go-powerdns/v3"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -31,7 +32,7 @@ func TestPowerDNSClients(t *testing.T) {
 		if errors.Is(err, others.ErrMissing) {
 			t.Skip(err)
 		}
-		Must(t, err)
+		require.NoError(t, err)
 		t.Cleanup(server.Stop)
 		runPDNSClients(t, url, others.APIKey, http.DefaultClient, 1) // SQLite fails concurrent writes
 		if t.Failed() {

@@ -321,7 +321,7 @@ func TestDNSControlViews(t *testing.T) {
 			}
 		}
 
-		Must(t, json.Unmarshal([]byte(text), &zone))
+		require.NoError(t, json.Unmarshal([]byte(text), &zone))
 		var got []string
 		for _, s := range zone.RRsets {
 			if s.Type != "SOA" {
@@ -357,7 +357,7 @@ func TestVariantsOfSignedZones(t *testing.T) {
 	token := APIToken(t, c, "robot", "admin")
 	Run(t, c, "zone", "set", "zone.test", "dnssec=on")
 	Run(t, c, "view", "set", "office", OfficeIP)
-	Must(t, eidertest.Until("the zone is signed", func() bool { return FirstAnswer(c.Nodes[0].Query, "zone.test.", dns.TypeDNSKEY) != "" }))
+	require.NoError(t, eidertest.Until("the zone is signed", func() bool { return FirstAnswer(c.Nodes[0].Query, "zone.test.", dns.TypeDNSKEY) != "" }))
 	sendViewSteps(t, c, token, []viewStep{
 		{"POST", "/zones", `{"name":"zone.test..office","dnssec":true,"nameservers":["ns1.zone.test."]}`, 201, `"dnssec":true`},
 		{"PATCH", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("www.zone.test.", "A", "10.0.0.10")), 204, ""},

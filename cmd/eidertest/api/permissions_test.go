@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -24,7 +25,7 @@ const goodPassword = "correct horse battery"
 func signInNewUser(t *testing.T, c *eidertest.Cluster, name, role string) *browser {
 	t.Helper()
 	var created struct{ Link string }
-	Must(t, json.Unmarshal([]byte(Run(t, c, "person", "add", name, "--role", role, "-n", "0", "--json")), &created))
+	require.NoError(t, json.Unmarshal([]byte(Run(t, c, "person", "add", name, "--role", role, "-n", "0", "--json")), &created))
 	_, invite, _ := strings.Cut(created.Link, "/ui/#invite=")
 	b := &browser{t, map[string]string{}}
 	status, text := b.do(c.Nodes[0], "POST", "/eider/v1/session", `{"invite":"`+invite+`","password":"`+goodPassword+`"}`)
@@ -156,10 +157,10 @@ func TestRoutePermissions(t *testing.T) {
 	got := strings.Join(lines, "\n") + "\n"
 	file := filepath.Join("testdata", "who-may.txt")
 	if os.Getenv("UPDATE") != "" {
-		Must(t, os.WriteFile(file, []byte(got), 0o644))
+		require.NoError(t, os.WriteFile(file, []byte(got), 0o644))
 	}
 	want, err := os.ReadFile(file)
-	Must(t, err)
+	require.NoError(t, err)
 	assert.Equal(t, string(want), got, "permissions differ from %s; if that is intended, run this test with UPDATE=1", file)
 }
 

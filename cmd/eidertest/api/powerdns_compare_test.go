@@ -45,7 +45,7 @@ type comparedRequest struct {
 func readComparedRequests(t *testing.T, path string) (list []comparedRequest) {
 	t.Helper()
 	text, err := os.ReadFile(path)
-	Must(t, err)
+	require.NoError(t, err)
 	rule := ""
 	zone := ""
 	cases := 0
@@ -74,7 +74,7 @@ func readComparedRequests(t *testing.T, path string) (list []comparedRequest) {
 			last := &list[len(list)-1]
 			if status != "=" {
 				last.status, err = strconv.Atoi(status)
-				Must(t, err)
+				require.NoError(t, err)
 			}
 			if strings.HasPrefix(why, "`") {
 				last.want, why, _ = strings.Cut(why[1:], "`")
@@ -277,7 +277,7 @@ func TestAPIMatchesPowerDNSViews(t *testing.T) {
 	if errors.Is(err, others.ErrMissing) {
 		t.Skip(err)
 	}
-	Must(t, err)
+	require.NoError(t, err)
 	version, _ := exec.Command(path, "--version").CombinedOutput() // some releases exit with status 99
 	if !regexp.MustCompile(`Server ([5-9]|\d\d)\.`).Match(version) {
 		t.Skipf("this PowerDNS has no views: %s", version)
@@ -292,7 +292,7 @@ func compareWithPowerDNS(t *testing.T, backend, options, table string) {
 	if errors.Is(err, others.ErrMissing) {
 		t.Skip(err)
 	}
-	Must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(pdns.Stop)
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
@@ -301,9 +301,9 @@ func compareWithPowerDNS(t *testing.T, backend, options, table string) {
 	ours := comparedServer{"http://" + c.Nodes[0].HTTP, token, new(string)}
 	for _, r := range readComparedRequests(t, table) {
 		want, err := theirs.send(&r)
-		Must(t, err)
+		require.NoError(t, err)
 		got, err := ours.send(&r)
-		Must(t, err)
+		require.NoError(t, err)
 		why := want.diff(got)
 		switch {
 		case r.reason == "" && why != "":

@@ -34,8 +34,8 @@ func TestRacedRemoteOperators(t *testing.T) {
 
 	for _, name := range []string{"ca.pem", "operator-alice.pem", "operator-alice.key"} {
 		b, err := os.ReadFile(filepath.Join(c.Dir, "tls", name))
-		Must(t, err)
-		Must(t, os.WriteFile(filepath.Join(remoteDir, name), b, 0o600))
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(filepath.Join(remoteDir, name), b, 0o600))
 	}
 
 	remote := &eidertest.Cluster{Bin: c.Bin, Dir: remoteDir}
@@ -57,11 +57,11 @@ func TestRacedRemoteOperators(t *testing.T) {
 	for _, text := range []string{token, metricsToken} {
 		require.Regexp(t, "^eider_", text)
 	}
-	Must(t, os.WriteFile(filepath.Join(remoteDir, "token"), []byte(token+"\n"), 0o600))
-	Must(t, os.WriteFile(filepath.Join(remoteDir, "probe"), []byte(metricsToken+"\n"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(remoteDir, "token"), []byte(token+"\n"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(remoteDir, "probe"), []byte(metricsToken+"\n"), 0o600))
 	ci := []string{"--ca", "ca.pem", "--token-file", "token"}
 
-	Must(t, eidertest.Until("every node accepts the token", func() bool {
+	require.NoError(t, eidertest.Until("every node accepts the token", func() bool {
 		for _, addr := range addrs {
 			if _, err := remote.Run(with(ci, "cluster", "status", "--socket", addr)...); err != nil {
 				return false
@@ -153,7 +153,7 @@ func TestRacedRemoteOperators(t *testing.T) {
 
 	t.Run("a removed token is rejected", func(t *testing.T) {
 		RunEider(t, c, "token", "remove", "ci", "-c", c.Config, "-n", "2")
-		Must(t, eidertest.Until("every node rejects the token", func() bool {
+		require.NoError(t, eidertest.Until("every node rejects the token", func() bool {
 			for _, addr := range addrs {
 				if _, err := remote.Run(with(ci, "cluster", "status", "--socket", addr)...); err == nil {
 					return false
@@ -173,7 +173,7 @@ func TestRacedRemoteOperators(t *testing.T) {
 
 		for _, node := range c.Nodes {
 			b, err := os.ReadFile(filepath.Join(c.Dir, "audit-"+node.ID+".log"))
-			Must(t, err)
+			require.NoError(t, err)
 			audit += string(b)
 		}
 
@@ -196,7 +196,7 @@ func TestRacedRemoteOperators(t *testing.T) {
 func checkMetricsRequireToken(t *testing.T, c *eidertest.Cluster, token string) {
 	t.Helper()
 	pem, err := os.ReadFile(filepath.Join(c.Dir, "tls", "ca.pem"))
-	Must(t, err)
+	require.NoError(t, err)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(pem)
 
@@ -218,14 +218,14 @@ func checkMetricsRequireToken(t *testing.T, c *eidertest.Cluster, token string) 
 		{path: "/debug/pprof/", token: "", want: 401},
 	} {
 		req, err := http.NewRequest(http.MethodGet, "https://"+c.Nodes[0].HTTP+tt.path, nil)
-		Must(t, err)
+		require.NoError(t, err)
 		if tt.token != "" {
 			req.Header.Set("Authorization", "Bearer "+tt.token)
 		}
 		r, err := client.Do(req)
-		Must(t, err)
+		require.NoError(t, err)
 		body, err := io.ReadAll(r.Body)
-		Must(t, err)
+		require.NoError(t, err)
 		r.Body.Close()
 		assert.Equal(t, tt.want, r.StatusCode, "%s with %q", tt.path, tt.token)
 		if tt.want == 401 {
@@ -235,7 +235,7 @@ func checkMetricsRequireToken(t *testing.T, c *eidertest.Cluster, token string) 
 
 	// A client certificate replaces the token.
 	pair, err := tls.LoadX509KeyPair(filepath.Join(c.Dir, "tls", "operator-alice.pem"), filepath.Join(c.Dir, "tls", "operator-alice.key"))
-	Must(t, err)
+	require.NoError(t, err)
 	client.Transport = &http.Transport{
 		DisableKeepAlives: true,
 		TLSClientConfig:   &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{pair}},
@@ -243,9 +243,9 @@ func checkMetricsRequireToken(t *testing.T, c *eidertest.Cluster, token string) 
 
 	for path, want := range map[string]string{"/metrics": "eider_dns", "/eider/v1/session": `"who":"operator alice"`} {
 		r, err := client.Get("https://" + c.Nodes[0].HTTP + path)
-		Must(t, err)
+		require.NoError(t, err)
 		body, err := io.ReadAll(r.Body)
-		Must(t, err)
+		require.NoError(t, err)
 		r.Body.Close()
 		assert.Equal(t, http.StatusOK, r.StatusCode, "%s with a certificate", path)
 		assert.Contains(t, string(body), want, "%s with a certificate", path)
@@ -304,7 +304,7 @@ func TestConsoleReportsUnfinishedLines(t *testing.T) {
 
 	// The node closes the connection after the first response.
 	l, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
-	Must(t, err)
+	require.NoError(t, err)
 	defer l.Close()
 
 	closed := make(chan error, 1)
@@ -315,7 +315,7 @@ func TestConsoleReportsUnfinishedLines(t *testing.T) {
 	assert.Equal(t, 1, cmd.ProcessState.ExitCode(), "output: %s", out)
 	assert.Contains(t, string(out), "closed the connection")
 
-	Must(t, <-closed)
+	require.NoError(t, <-closed)
 }
 
 // serveOneLineAndClose is a mock node that serves status requests, then answers only the first line

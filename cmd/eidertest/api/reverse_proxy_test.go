@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -66,7 +67,7 @@ func getFrom(t *testing.T, source, server, url string, header ...string) (status
 	}}
 
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
-	Must(t, err)
+	require.NoError(t, err)
 	for i := 0; i < len(header); i += 2 {
 		request.Header.Set(header[i], header[i+1])
 	}
@@ -78,7 +79,7 @@ func getFrom(t *testing.T, source, server, url string, header ...string) (status
 	defer response.Body.Close()
 
 	text, err := io.ReadAll(response.Body)
-	Must(t, err)
+	require.NoError(t, err)
 	return response.StatusCode, string(text)
 }
 
@@ -133,13 +134,13 @@ func TestReverseProxyRecipes(t *testing.T) {
 	for name, start := range reverseProxies {
 		t.Run(name, func(t *testing.T) {
 			ports, err := eidertest.FreePorts(1)
-			Must(t, err)
+			require.NoError(t, err)
 			front := fmt.Sprintf("127.0.0.1:%d", ports[0])
 			external := fmt.Sprintf("https://dns.example.org:%d", ports[0])
 			RunShell(t, c, strings.Replace(ManualBlock(t, "reverse proxy: settings"), "https://dns.example.org", external, 1))
 			start(t, ManualBlock(t, "reverse proxy: "+name), front, node, cert)
 
-			Must(t, eidertest.Until("the web interface behind the proxy", func() bool {
+			require.NoError(t, eidertest.Until("the web interface behind the proxy", func() bool {
 				status, _ := getFrom(t, office, front, external+"/ui/")
 				return status == http.StatusOK
 			}))
@@ -165,7 +166,7 @@ func TestReverseProxyRecipes(t *testing.T) {
 	// The node protects the metrics even if a proxy forwards them, and still serves the proxy's host.
 	Run(t, c, "config", "set", "external_url=https://dns.example.org", "http_proxy_from="+proxy)
 	metrics := "http://" + node.HTTP + "/metrics"
-	Must(t, eidertest.Until("forwarded metrics need a token", func() bool {
+	require.NoError(t, eidertest.Until("forwarded metrics need a token", func() bool {
 		status, _ := getFrom(t, proxy, node.HTTP, metrics, "X-Forwarded-For", stranger)
 		return status == http.StatusUnauthorized
 	}))

@@ -27,9 +27,9 @@ func TestRevocationOnLaggingFollower(t *testing.T) {
 	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
 	network, err := mesh.Between(c)
-	Must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(network.Close)
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	WaitLeaderKnown(t, c)
 	Run(t, c, "zone", "create", "zone.test", "-n", "0")
 	Run(t, c, "key", "add", "transfer", "-n", "0")
@@ -116,7 +116,7 @@ func TestLoadManyZonesWithToken(t *testing.T) {
 	token, _, _ := strings.Cut(Run(t, c, "token", "add", "bulk", "-n", "0"), "\n")
 	remote := []string{"--ca", "tls/ca.pem", "--token-file", WriteFile(t, filepath.Join(c.Dir, "token"), token), "--socket", addrs[0]}
 	dir := filepath.Join(c.Dir, "zones")
-	Must(t, os.Mkdir(dir, 0o755))
+	require.NoError(t, os.Mkdir(dir, 0o755))
 	const zones = 40
 	for i := range zones {
 		text := fmt.Sprintf("$ORIGIN z%d.test.\n@ 60 SOA ns.zone.test. admin 7 60 60 60 60\n@ 60 NS ns.zone.test.\nwww 60 A 192.0.2.1\n", i)

@@ -26,7 +26,7 @@ import (
 // returned mutex is locked.
 func startPausableRelay(t *testing.T, addr, target string) *sync.RWMutex {
 	l, err := net.Listen("tcp", addr)
-	Must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { l.Close() })
 	var paused sync.RWMutex
 	relay := func(from net.Conn) {
@@ -57,18 +57,18 @@ func TestRevokedCertificateOnLaggingFollower(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 3, map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}})
 	ports, err := eidertest.FreePorts(len(c.Nodes) + 1)
-	Must(t, err)
+	require.NoError(t, err)
 	addr := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", ports[i]) }
 	for i, node := range c.Nodes {
-		Must(t, node.Own(map[string]any{"operator_loc": addr(i)}))
+		require.NoError(t, node.Own(map[string]any{"operator_loc": addr(i)}))
 	}
 
 	Run(t, c, "certificate", "init")
 	Run(t, c, "certificate", "operator", "alice")
 	const leader, lagging = 0, 2
-	Must(t, c.Nodes[lagging].Own(map[string]any{"raft_listen": addr(len(c.Nodes))}))
+	require.NoError(t, c.Nodes[lagging].Own(map[string]any{"raft_listen": addr(len(c.Nodes))}))
 	replication := startPausableRelay(t, c.Nodes[lagging].Raft, addr(len(c.Nodes)))
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	WaitLeaderKnown(t, c)
 	Run(t, c, "zone", "create", "zone.test", "-n", "0")
 	token := APIToken(t, c, "admin", "admin")
@@ -89,7 +89,7 @@ func TestRevokedCertificateOnLaggingFollower(t *testing.T) {
 
 	file := func(name string) string { return filepath.Join(c.Dir, "tls", name) }
 	conf, err := pki.Client{CA: file("ca.pem"), Cert: file("operator-alice.pem"), Key: file("operator-alice.key")}.Config()
-	Must(t, err)
+	require.NoError(t, err)
 	alice := client.NewRemote(addr(lagging), conf, "")
 	defer alice.Close()
 
@@ -99,10 +99,10 @@ func TestRevokedCertificateOnLaggingFollower(t *testing.T) {
 	// It catches up only after the change was sent.
 	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { heal() }})
 	apex, err := record.ParseName("zone.test.")
-	Must(t, err)
+	require.NoError(t, err)
 	deletion := []record.Change{{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: apex}}}}
 
-	Must(t, eidertest.Until("the follower has a leader", func() bool {
+	require.NoError(t, eidertest.Until("the follower has a leader", func() bool {
 		_, err = alice.Propose(ctx, deletion)
 		return err == nil || operator.OutcomeOf(err) == operator.Failed
 	}))

@@ -31,7 +31,7 @@ func TestSecondFactor(t *testing.T) {
 	}
 
 	status, text := b.do(c.Nodes[0], "GET", "/eider/v1/account/factor", "")
-	Must(t, json.Unmarshal([]byte(text), &offer))
+	require.NoError(t, json.Unmarshal([]byte(text), &offer))
 	require.Equal(t, http.StatusOK, status, text)
 	require.GreaterOrEqual(t, len(offer.QR), 21)
 	require.Len(t, offer.QR, len(offer.QR[0]), "the QR code must be square")
@@ -39,9 +39,9 @@ func TestSecondFactor(t *testing.T) {
 	last := ""
 	code := func() string {
 		t.Helper()
-		Must(t, eidertest.Until("the next code", func() bool {
+		require.NoError(t, eidertest.Until("the next code", func() bool {
 			otp, err := totp.GenerateCode(offer.Secret, time.Now())
-			Must(t, err)
+			require.NoError(t, err)
 			fresh := otp != last
 			last = otp
 			return fresh
@@ -61,7 +61,7 @@ func TestSecondFactor(t *testing.T) {
 
 	status, text = b.do(c.Nodes[0], "POST", "/eider/v1/account/factor", body(`"code":"`+code()+`"`))
 	var enrolled struct{ Paper []string }
-	Must(t, json.Unmarshal([]byte(text), &enrolled))
+	require.NoError(t, json.Unmarshal([]byte(text), &enrolled))
 	require.Equal(t, http.StatusOK, status, text)
 	require.Len(t, enrolled.Paper, 10)
 
@@ -108,9 +108,9 @@ func TestSecondFactor(t *testing.T) {
 	enroll := func() {
 		t.Helper()
 		_, text := b.do(c.Nodes[0], "GET", "/eider/v1/account/factor", "")
-		Must(t, json.Unmarshal([]byte(text), &offer))
+		require.NoError(t, json.Unmarshal([]byte(text), &offer))
 		status, text := b.do(c.Nodes[0], "POST", "/eider/v1/account/factor", body(`"code":"`+code()+`"`))
-		Must(t, json.Unmarshal([]byte(text), &enrolled))
+		require.NoError(t, json.Unmarshal([]byte(text), &enrolled))
 		require.Equal(t, http.StatusOK, status, "setting up another factor: %s", text)
 	}
 
@@ -129,7 +129,7 @@ func TestSecondFactor(t *testing.T) {
 	// No file or log contains a secret.
 	c.StopAll()
 	secrets := []string{offer.Secret, goodPassword, enrolled.Paper[0], strings.ReplaceAll(enrolled.Paper[0], "-", "")}
-	Must(t, filepath.WalkDir(c.Dir, func(path string, d os.DirEntry, err error) error {
+	require.NoError(t, filepath.WalkDir(c.Dir, func(path string, d os.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {
 			return err
 		}
@@ -172,13 +172,13 @@ func TestBackupVerifyDecryptsSecondFactors(t *testing.T) {
 	const secret = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"
 	b := signInNewUser(t, c, "alice", "admin")
 	code, err := totp.GenerateCode(secret, time.Now())
-	Must(t, err)
+	require.NoError(t, err)
 	body := `{"password":"` + goodPassword + `","secret":"` + secret + `","code":"` + code + `"}`
 	if status, text := b.do(c.Nodes[0], "POST", "/eider/v1/account/factor", body); status != http.StatusOK {
 		t.Fatalf("enrolling returned %d %s, want 200", status, text)
 	}
 	Run(t, c, "backup", "-n", "0", "saved")
-	Must(t, os.WriteFile(filepath.Join(c.Dir, "other.key"), []byte(strings.Repeat("a", 64)), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(c.Dir, "other.key"), []byte(strings.Repeat("a", 64)), 0o600))
 	for file, want := range map[string]int{"secret.key": 0, "other.key": 1} {
 		cmd := exec.CommandContext(t.Context(), c.Bin, "backup", "verify", "--deep", "--secret-file", file, "saved")
 		cmd.Dir = c.Dir

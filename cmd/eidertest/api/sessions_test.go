@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -20,7 +22,7 @@ type openSession struct {
 // waitSessions waits until the API lists n sessions, and returns them.
 func (b *browser) waitSessions(node *eidertest.Node, n int) (list []openSession) {
 	b.Helper()
-	Must(b.T, eidertest.Until("the sessions are listed", func() bool {
+	require.NoError(b.T, eidertest.Until("the sessions are listed", func() bool {
 		status, text := b.do(node, "GET", "/eider/v1/sessions", "")
 		list = nil
 		return status == http.StatusOK && json.Unmarshal([]byte(text), &list) == nil && len(list) == n
@@ -32,7 +34,7 @@ func (b *browser) waitSessions(node *eidertest.Node, n int) (list []openSession)
 func waitSignedOut(t *testing.T, c *eidertest.Cluster, cookies map[string]string) {
 	t.Helper()
 	for _, node := range c.Nodes {
-		Must(t, eidertest.Until("the session ends on node "+node.ID, func() bool {
+		require.NoError(t, eidertest.Until("the session ends on node "+node.ID, func() bool {
 			status, _ := (&browser{t, maps.Clone(cookies)}).do(node, "GET", "/eider/v1/session", "")
 			return status == http.StatusUnauthorized
 		}))
@@ -43,7 +45,7 @@ func waitSignedOut(t *testing.T, c *eidertest.Cluster, cookies map[string]string
 func signInByLink(t *testing.T, c *eidertest.Cluster, node *eidertest.Node) *browser {
 	t.Helper()
 	var created struct{ Link string }
-	Must(t, json.Unmarshal([]byte(Run(t, c, "web", "-n", node.ID, "--json")), &created))
+	require.NoError(t, json.Unmarshal([]byte(Run(t, c, "web", "-n", node.ID, "--json")), &created))
 	_, link, _ := strings.Cut(created.Link, "/ui/#link=")
 	b := &browser{t, map[string]string{}}
 	if status, text := b.do(node, "POST", "/eider/v1/session", `{"link": "`+link+`"}`); status != http.StatusOK {
@@ -77,8 +79,8 @@ func TestSignOutEverywhere(t *testing.T) {
 	if status, _ := (&browser{t, maps.Clone(stolen)}).do(c.Nodes[0], "GET", "/eider/v1/session", ""); status != http.StatusUnauthorized {
 		t.Errorf("the session is still valid on the node: %d", status)
 	}
-	Must(t, c.Nodes[1].Start())
-	Must(t, c.Nodes[2].Start())
+	require.NoError(t, c.Nodes[1].Start())
+	require.NoError(t, c.Nodes[2].Start())
 	Run(t, c, "cluster", "wait", "--all", "-n", "0")
 	waitSignedOut(t, c, stolen)
 }

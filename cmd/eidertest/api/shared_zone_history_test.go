@@ -8,20 +8,20 @@ import (
 	"strings"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/leases"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
 // changesOf returns the history of zone.test since it was loaded, oldest first.
 func (s *sharedZone) changesOf(node *eidertest.Node) (changes []history.ChangeEntry) {
 	body, err := node.Fetch("/v1/changes?zone=zone.test&diff=1&limit=1000000", eidertest.Patience)
-	Must(s.t, err)
+	require.NoError(s.t, err)
 	for dec := json.NewDecoder(bytes.NewReader(body)); dec.More(); {
 		var change history.ChangeEntry
-		Must(s.t, dec.Decode(&change))
+		require.NoError(s.t, dec.Decode(&change))
 		if change.Zone != "" && !change.Start {
 			changes = append(changes, change)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -65,7 +66,7 @@ var zoneMistakes = []struct {
 	{"replace, not confirmed", func(z *administeredZone) func() {
 		z.replace("--confirm", "2s")
 		return func() {
-			Must(z.t, eidertest.Until("the change is undone", func() bool { return z.pendingID() == "" }))
+			require.NoError(z.t, eidertest.Until("the change is undone", func() bool { return z.pendingID() == "" }))
 		}
 	}},
 	{"replace with an old copy, undo", func(z *administeredZone) func() { return z.undoer(z.replaceWithOldCopy()) }},
@@ -115,7 +116,7 @@ type administeredZone struct {
 func startAdministeredZone(t *testing.T) *administeredZone {
 	c := signInCluster(t)
 	z := &administeredZone{t: t, cluster: c, admin: signInByLink(t, c, c.Nodes[0])}
-	Must(t, os.WriteFile(ZoneFile(c), []byte(administeredZoneFile), 0o644))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(administeredZoneFile), 0o644))
 	z.run("zone", "replace", "zone.test", ZoneFile(c))
 	z.run("key", "add", "observer", "--secret", UpdateSecret)
 	z.run("acl", "add", "--zone", "zone.test", "--key", "observer", "--allow", "transfer")
@@ -143,7 +144,7 @@ func (z *administeredZone) list() (records []listedRecord) {
 	RequireSameStores(z.t, z.cluster)
 	for line := range strings.Lines(z.run("record", "list", "--zone", "zone.test", "--json")) {
 		var r listedRecord
-		Must(z.t, json.Unmarshal([]byte(line), &r))
+		require.NoError(z.t, json.Unmarshal([]byte(line), &r))
 		if r.Type != "SOA" {
 			records = append(records, r)
 		}
@@ -152,14 +153,14 @@ func (z *administeredZone) list() (records []listedRecord) {
 }
 
 func (z *administeredZone) lastChange() (change history.ChangeEntry) {
-	Must(z.t, json.Unmarshal([]byte(z.run("changes", "--limit", "1", "--json")), &change))
+	require.NoError(z.t, json.Unmarshal([]byte(z.run("changes", "--limit", "1", "--json")), &change))
 	return change
 }
 
 // pendingID returns the ID of the unconfirmed change, or "".
 func (z *administeredZone) pendingID() string {
 	var pending []struct{ ID string }
-	Must(z.t, json.Unmarshal([]byte(z.run("confirm", "--list", "--json")), &pending))
+	require.NoError(z.t, json.Unmarshal([]byte(z.run("confirm", "--list", "--json")), &pending))
 	if len(pending) == 0 {
 		return ""
 	}
@@ -206,7 +207,7 @@ func (z *administeredZone) replaceWithOldCopy() history.ChangeEntry {
 		}
 	}
 	file := filepath.Join(z.cluster.Dir, "old.zone")
-	Must(z.t, os.WriteFile(file, []byte(text), 0o644))
+	require.NoError(z.t, os.WriteFile(file, []byte(text), 0o644))
 	z.run("zone", "replace", "zone.test", file, "--force")
 	return z.lastChange()
 }

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -120,7 +121,7 @@ func (s *sharedZone) realExternalDNS(program, key string) func(*eidertest.Node, 
 // externalDNSRunner returns a function that runs external-dns once, with a list of desired records.
 func externalDNSRunner(t *testing.T, program string) func(list []*ExternalDNSEndpoint, options ...string) error {
 	source, err := net.Listen("tcp", "127.0.0.1:0")
-	Must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { source.Close() })
 	var endpoints atomic.Pointer[[]*ExternalDNSEndpoint]
 	go func() {
@@ -220,7 +221,7 @@ func startKea(t *testing.T, c *eidertest.Cluster) func(node *eidertest.Node, nam
 	dir := t.TempDir()
 	logFile := filepath.Join(dir, "kea.log")
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	var servers []string
 
 	for _, node := range c.Nodes {
@@ -234,7 +235,7 @@ func startKea(t *testing.T, c *eidertest.Cluster) func(node *eidertest.Node, nam
  "loggers": [{"name": "kea-dhcp-ddns", "output_options": [{"output": %q}], "severity": "DEBUG"}]}}`,
 		ports[0], UpdateSecret, strings.Join(servers, ","), logFile)
 
-	Must(t, os.WriteFile(filepath.Join(dir, "d2.json"), []byte(config), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "d2.json"), []byte(config), 0o644))
 	env := []string{"KEA_PIDFILE_DIR=" + dir, "KEA_LOCKFILE_DIR=" + dir, "KEA_LOG_FILE_DIR=" + dir}
 	StartDaemon(t, env, dir, program, "-c", filepath.Join(dir, "d2.json"))
 
@@ -245,9 +246,9 @@ func startKea(t *testing.T, c *eidertest.Cluster) func(node *eidertest.Node, nam
 
 	started := regexp.MustCompile(`DHCP_DDNS_QUEUE_MGR_STARTED`)
 	outcome := regexp.MustCompile(`DHCP_DDNS_(ADD|REMOVE)_(SUCCEEDED|FAILED).*`)
-	Must(t, eidertest.Until("Kea is listening", func() bool { return len(logged(started)) > 0 }))
+	require.NoError(t, eidertest.Until("Kea is listening", func() bool { return len(logged(started)) > 0 }))
 	conn, err := net.Dial("udp", fmt.Sprintf("127.0.0.1:%d", ports[0]))
-	Must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { conn.Close() })
 
 	return func(_ *eidertest.Node, name, address string, add, checkConflicts bool) error {

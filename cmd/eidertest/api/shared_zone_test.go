@@ -16,6 +16,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -122,7 +123,7 @@ func (s *sharedZone) startCluster() {
 	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key", "limits": map[string]any{"update_lease_min": "1s"}})
 	s.cluster = c
 	file := filepath.Join(c.Dir, "reverse.zone")
-	Must(t, os.WriteFile(file,
+	require.NoError(t, os.WriteFile(file,
 		[]byte(reverseZone+" 60 SOA ns1.zone.test. hostmaster.zone.test. 1 3600 900 1209600 60\n"+reverseZone+" 60 NS ns1.zone.test.\n"),
 		0o644))
 	commands := []string{
@@ -168,9 +169,9 @@ func (s *sharedZone) killLeaders(ctx context.Context) (kills int) {
 		kills++
 		LeaderIndex(s.t, s.cluster)
 		Pause(ctx, s.pace.kill/12)
-		Must(s.t, node.Start())
+		require.NoError(s.t, node.Start())
 
-		Must(s.t, eidertest.Until("the killed node has caught up", func() bool {
+		require.NoError(s.t, eidertest.Until("the killed node has caught up", func() bool {
 			var own, leader NodeStatus
 			return s.cluster.Nodes[LeaderIndex(s.t, s.cluster)].Get("/v1/status", &leader) == nil &&
 				node.Get("/v1/status", &own) == nil && own.Leader != "" && own.Applied >= leader.Applied &&
@@ -213,7 +214,7 @@ func transferWithKey(node *eidertest.Node, apex, key string) (records []dns.RR, 
 // records returns the sorted keys of all records of a zone.
 func (s *sharedZone) records(node *eidertest.Node, apex string) (keys []string) {
 	var records []dns.RR
-	Must(s.t, eidertest.Until("a transfer of "+apex, func() bool {
+	require.NoError(s.t, eidertest.Until("a transfer of "+apex, func() bool {
 		var err error
 		records, err = transferWithKey(node, apex, "observer")
 		return err == nil
@@ -234,7 +235,7 @@ func (s *sharedZone) requireFinalRecords(initial []string) {
 		for _, key := range system.final {
 			if name, address, ok := strings.Cut(key, " A "); ok {
 				reverse, err := dns.ReverseAddr(address)
-				Must(s.t, err)
+				require.NoError(s.t, err)
 				want[reverseZone] = append(want[reverseZone], recordKey(reverse, "PTR", name))
 			}
 		}

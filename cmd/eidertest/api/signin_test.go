@@ -56,7 +56,7 @@ func TestSignInByLink(t *testing.T) {
 	t.Parallel()
 	c := signInCluster(t)
 	var created struct{ Link, Who string }
-	Must(t, json.Unmarshal([]byte(Run(t, c, "web", "-n", "0", "--json")), &created))
+	require.NoError(t, json.Unmarshal([]byte(Run(t, c, "web", "-n", "0", "--json")), &created))
 	baseURL, link, ok := strings.Cut(created.Link, "/ui/#link=")
 	require.True(t, ok, created.Link)
 	require.Equal(t, "http://"+c.Nodes[0].HTTP, baseURL)
@@ -147,7 +147,7 @@ func TestSignInByPassword(t *testing.T) {
 	b := &browser{T: t, cookies: map[string]string{}}
 	const session, good = "/eider/v1/session", "correct horse battery"
 	var created struct{ Link string }
-	Must(t, json.Unmarshal([]byte(Run(t, c, "person", "add", "alice", "-n", "0", "--json")), &created))
+	require.NoError(t, json.Unmarshal([]byte(Run(t, c, "person", "add", "alice", "-n", "0", "--json")), &created))
 	_, invite, ok := strings.Cut(created.Link, "/ui/#invite=")
 	require.True(t, ok, created.Link)
 

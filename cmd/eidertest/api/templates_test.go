@@ -19,7 +19,7 @@ func TestTemplates(t *testing.T) {
 	c, token := APICluster(t)
 	o := &NativeAPI{Cluster: c, Token: token}
 	file := filepath.Join(t.TempDir(), "mail.records")
-	Must(t, os.WriteFile(file,
+	require.NoError(t, os.WriteFile(file,
 		[]byte("@ NS ns1.example.net.\n@ MX 10 mail.{zone}.\nmail 5m A 192.0.2.25\n_dmarc TXT \"rua=mailto:dns@{zone}\"\n"), 0o644))
 	Run(t, c, "template", "set", "mail", file, "serial=unixtime", "-n", "0")
 
@@ -43,7 +43,7 @@ func TestTemplates(t *testing.T) {
 
 	t.Run("invalid and unknown templates are refused", func(t *testing.T) {
 		for _, invalid := range []string{"@ SOA a. b. 1 2 3 4 5", "www.example.com. A 192.0.2.1", "www A nonsense"} {
-			Must(t, os.WriteFile(file, []byte(invalid), 0o644))
+			require.NoError(t, os.WriteFile(file, []byte(invalid), 0o644))
 			out, err := c.Run("template", "set", "bad", file, "-n", "0", "-c", c.Config)
 			assert.Error(t, err, "invalid template %s was accepted: %s", invalid, out)
 		}

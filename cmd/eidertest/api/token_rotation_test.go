@@ -25,7 +25,7 @@ func TestWritesContinueThroughRotations(t *testing.T) {
 
 	waitStatus := func(secret string, want int) {
 		for _, n := range c.Nodes {
-			Must(t, eidertest.Until("the access is replicated", func() bool {
+			require.NoError(t, eidertest.Until("the access is replicated", func() bool {
 				status, _, _ := APIClient{T: t, Node: n, Token: secret}.Do("GET", "/eider/v1/zones/rotation.test.", "")
 				return status == want
 			}))
@@ -59,7 +59,7 @@ func TestWritesContinueThroughRotations(t *testing.T) {
 
 	waitWrites := func() {
 		target := writes.Load() + 15
-		Must(t, eidertest.Until("further writes", func() bool { return writes.Load() >= target }))
+		require.NoError(t, eidertest.Until("further writes", func() bool { return writes.Load() >= target }))
 	}
 
 	waitWrites()

@@ -29,7 +29,7 @@ func TestLongManyAccessEntries(t *testing.T) {
 	defer node.Close()
 
 	token, err := node.AddToken(t.Context(), "alice", tokens.Admin, 0)
-	must(t, err)
+	require.NoError(t, err)
 	for i := range *accessEntries - 1 { // one more token exists, and one more rule follows
 		name := fmt.Sprintf("h%04d.zone.test", i)
 		_, err = node.AddToken(t.Context(), name, tokens.Rules, 0)

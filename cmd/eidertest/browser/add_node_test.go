@@ -22,7 +22,7 @@ func TestLongAddNodeRecipe(t *testing.T) {
 	b := startBrowser(t)
 	dir := t.TempDir()
 	ports, err := eidertest.FreePorts(8)
-	must(t, err)
+	require.NoError(t, err)
 
 	command := func(id, line string) *exec.Cmd {
 		cmd := exec.Command(timelimit.Command(eider), strings.Fields(line)...)
@@ -37,7 +37,7 @@ func TestLongAddNodeRecipe(t *testing.T) {
 	}
 	start := func(id string) {
 		node := command(id, "node -c cluster-config.json")
-		must(t, eidertest.StartBound(node))
+		require.NoError(t, eidertest.StartBound(node))
 		t.Cleanup(func() { node.Process.Kill(); node.Wait() })
 		run(id, "cluster wait -c cluster-config.json")
 	}

@@ -47,11 +47,6 @@ func TestMain(m *testing.M) {
 	}())
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	require.NoError(t, err)
-}
-
 // startBrowser starts a browser, or skips the test if none is installed.
 func startBrowser(t *testing.T) context.Context {
 	t.Helper()
@@ -77,7 +72,7 @@ func startBrowser(t *testing.T) context.Context {
 	t.Cleanup(cancel)
 	ctx, cancel := chromedp.NewContext(allocator)
 	t.Cleanup(cancel)
-	must(t, chromedp.Do(ctx))
+	require.NoError(t, chromedp.Do(ctx))
 	return ctx
 }
 
@@ -105,9 +100,9 @@ func openTab(t *testing.T, browser context.Context, node *eidertest.Node, pageUR
 	ctx, cancel := chromedp.NewContext(browser, chromedp.WithNewBrowserContext())
 	t.Cleanup(cancel)
 	p := &tab{T: t, ctx: ctx}
-	must(t, chromedp.Do(ctx))
+	require.NoError(t, chromedp.Do(ctx))
 
-	must(t, chromedp.Listen(ctx, func(event any) {
+	require.NoError(t, chromedp.Listen(ctx, func(event any) {
 		switch e := event.(type) {
 		case *runtime.EventExceptionThrown:
 			p.recordError("exception: " + e.ExceptionDetails.Text + " " + e.ExceptionDetails.Exception.Description)
@@ -130,7 +125,7 @@ func openTab(t *testing.T, browser context.Context, node *eidertest.Node, pageUR
 	}))
 
 	_, err := chromedp.Call(ctx, network.Enable, network.EnableParams{})
-	must(t, err)
+	require.NoError(t, err)
 	p.run(chromedp.EmulateViewport(1280, 1200), chromedp.Navigate(pageURL))
 	return p
 }

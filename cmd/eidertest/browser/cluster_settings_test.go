@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp/kb"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -13,7 +14,7 @@ func TestLongClusterSettings(t *testing.T) {
 	t.Parallel()
 	b := startBrowser(t)
 	c, token := startCluster(t)
-	must(t, c.Nodes[1].Own(map[string]any{"stale_limit": "1h"}))
+	require.NoError(t, c.Nodes[1].Own(map[string]any{"stale_limit": "1h"}))
 	runEider(t, c, "config", "reload", "-n", "1")
 	runEider(t, c, "config", "set", "stale_limit=24h", "check_allow=10.0.0.0/8,:8080", "backup.keep=3")
 	p := openSignedIn(t, b, c.Nodes[0], token)

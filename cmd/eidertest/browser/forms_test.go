@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -134,7 +135,7 @@ func TestLongForms(t *testing.T) {
 	failing := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(failing.Close)
 	server, err := url.Parse(failing.URL)
-	must(t, err)
+	require.NoError(t, err)
 
 	p.step("a pool is added", home+"/pools", func() {
 		p.click("Add pool")
@@ -238,7 +239,7 @@ func TestLongForms(t *testing.T) {
 
 	primary := startEmptyCluster(t, map[string]any{"secret_file": "secret.key"})
 	primaryHost, primaryPort, err := net.SplitHostPort(primary.Nodes[0].Query)
-	must(t, err)
+	require.NoError(t, err)
 	runEider(t, c, "zone", "create", "consumed.test")
 	runEider(t, primary, "acl", "add", "--zone", "consumed.test", "--prefix", "127.0.0.1/32", "--allow", "transfer")
 	loadZone(t, primary, "consumed.test",

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/eidertest/mapfile"
@@ -22,7 +23,7 @@ func writeGeoIP(t *testing.T, dir string) string {
 		{"203.0.113.0/24", "CH", "EU"},
 		{"192.0.2.0/24", "JP", "AS"},
 	})
-	must(t, err)
+	require.NoError(t, err)
 	return path
 }
 

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -39,9 +40,9 @@ func TestLongGuidance(t *testing.T) {
 	})
 
 	private, err := rsa.GenerateKey(rand.Reader, 2048)
-	must(t, err)
+	require.NoError(t, err)
 	der, err := x509.MarshalPKIXPublicKey(&private.PublicKey)
-	must(t, err)
+	require.NoError(t, err)
 	key := base64.StdEncoding.EncodeToString(der)
 	runEider(t, c, "record", "set", "taken.zone.test", "TXT", `"v=spf1 -all"`)
 

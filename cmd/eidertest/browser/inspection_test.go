@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/statistics"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -21,7 +22,7 @@ import (
 func restartWithStatistics(t *testing.T, n *eidertest.Node, rate float64) {
 	t.Helper()
 	_, err := n.Stop()
-	must(t, err)
+	require.NoError(t, err)
 	history := map[string][]statistics.Interval{}
 
 	for _, p := range statistics.Periods {
@@ -41,9 +42,9 @@ func restartWithStatistics(t *testing.T, n *eidertest.Node, rate float64) {
 	}
 
 	text, err := json.Marshal(history)
-	must(t, err)
-	must(t, os.WriteFile(filepath.Join(n.DataDir, statistics.FileName), text, 0o600))
-	must(t, n.Start("-s"))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(n.DataDir, statistics.FileName), text, 0o600))
+	require.NoError(t, n.Start("-s"))
 }
 
 // The Statistics and Lookup pages show all nodes, and name those that fail.
@@ -62,12 +63,12 @@ func TestLongStatisticsAndLookup(t *testing.T) {
 	})
 
 	for i, n := range c.Nodes[1:] {
-		must(t, n.Top(map[string]any{"top_queries": map[string]any{"keep": "24h", "sample": 1}}))
+		require.NoError(t, n.Top(map[string]any{"top_queries": map[string]any{"keep": "24h", "sample": 1}}))
 		restartWithStatistics(t, n, float64(100+60*i))
 		runEider(t, c, "cluster", "wait", "--all")
 
 		for _, name := range []string{"www.zone.test.", "www.zone.test.", "www.zone.test.", "<img>.zone.test.", "elsewhere.test."} {
-			must(t, eidertest.Until("an answer", func() bool { return len(n.Data("www.zone.test.", dns.TypeA)) > 0 }))
+			require.NoError(t, eidertest.Until("an answer", func() bool { return len(n.Data("www.zone.test.", dns.TypeA)) > 0 }))
 			n.Data(name, dns.TypeA)
 		}
 	}
@@ -104,7 +105,7 @@ func TestLongStatisticsAndLookup(t *testing.T) {
 		p.wait(`document.querySelector('[role=status] h2')?.innerText === 'Node 1'`)
 	})
 
-	must(t, c.Nodes[1].Top(map[string]any{"query_acl": map[string]any{"deny": []string{"10.0.0.0/8"}}}))
+	require.NoError(t, c.Nodes[1].Top(map[string]any{"query_acl": map[string]any{"deny": []string{"10.0.0.0/8"}}}))
 	runEider(t, c, "config", "reload", "-n", "1")
 	c.Nodes[2].Kill()
 

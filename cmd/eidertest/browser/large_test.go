@@ -11,6 +11,7 @@ import (
 	"github.com/chromedp/cdproto/performance"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -58,11 +59,11 @@ func TestMeasureManyRecordsAndZones(t *testing.T) {
 	}
 
 	many := filepath.Join(c.Dir, "many")
-	must(t, os.Mkdir(many, 0o755))
-	must(t, os.WriteFile(filepath.Join(many, "large.test.zone"), []byte(text.String()), 0o644))
+	require.NoError(t, os.Mkdir(many, 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(many, "large.test.zone"), []byte(text.String()), 0o644))
 
 	for i := range zones {
-		must(t, os.WriteFile(filepath.Join(many, fmt.Sprintf("z%05d.test.zone", i)),
+		require.NoError(t, os.WriteFile(filepath.Join(many, fmt.Sprintf("z%05d.test.zone", i)),
 			fmt.Appendf(nil, "$ORIGIN z%05d.test.\n@ 300 SOA ns1.zone.test. host 1 3600 900 1209600 300\n@ 300 NS ns1.zone.test.\n", i),
 			0o644))
 	}
@@ -71,7 +72,7 @@ func TestMeasureManyRecordsAndZones(t *testing.T) {
 
 	p := openSignedIn(t, b, c.Nodes[0], token)
 	_, err := chromedp.Call(p.ctx, performance.Enable, performance.EnableParams{TimeDomain: performance.EnableTimeDomainThreadTicks})
-	must(t, err)
+	require.NoError(t, err)
 
 	press := func(text string) string {
 		return fmt.Sprintf(`[...(document.querySelector('dialog') ?? document).querySelectorAll('button')].find((e) `+

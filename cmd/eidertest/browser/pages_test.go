@@ -13,6 +13,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
@@ -51,9 +52,9 @@ func startEmptyCluster(t *testing.T, config map[string]any) *eidertest.Cluster {
 		config["resolvers"] = []string{resolvertest.Serve(t, func(_ dns.Question, m *dns.Msg) { m.Rcode = dns.RcodeRefused }).String()}
 	}
 	c, err := eidertest.New(eider, t.TempDir(), 3, config)
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(c.StopAll)
-	must(t, c.StartAll("-s"))
+	require.NoError(t, c.StartAll("-s"))
 	runEider(t, c, "cluster", "wait", "--all")
 	runEider(t, c, "key", "init-secret")
 	return c
@@ -63,11 +64,11 @@ func startEmptyCluster(t *testing.T, config map[string]any) *eidertest.Cluster {
 func startSingleNode(t *testing.T) *eidertest.Cluster {
 	t.Helper()
 	c, err := eidertest.New(eider, t.TempDir(), 1, map[string]any{"secret_file": "secret.key"})
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(c.StopAll)
 
 	runEider(t, c, "key", "init-secret")
-	must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	runEider(t, c, "cluster", "wait")
 	return c
 }
@@ -76,7 +77,7 @@ func startSingleNode(t *testing.T) *eidertest.Cluster {
 func loadZone(t *testing.T, c *eidertest.Cluster, zone, text string) {
 	t.Helper()
 	file := filepath.Join(c.Dir, zone+".zone")
-	must(t, os.WriteFile(file, []byte(text), 0o644))
+	require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
 	runEider(t, c, "zone", "load", zone+"="+file)
 }
 
@@ -98,7 +99,7 @@ func TestLongWebInterface(t *testing.T) {
 	b := startBrowser(t)
 	c, token := startCluster(t)
 	leaderID, err := c.Run("cluster", "status", "--leader", "-c", c.Config)
-	must(t, err)
+	require.NoError(t, err)
 	var others []*eidertest.Node
 	var leader *eidertest.Node
 
@@ -202,14 +203,14 @@ func TestLongWebInterface(t *testing.T) {
 func timesChanged(t *testing.T, node *eidertest.Node, token, rrset string) (n int) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), "GET", "http://"+node.HTTP+"/eider/v1/zones/zone.test/history", nil)
-	must(t, err)
+	require.NoError(t, err)
 	req.Header.Set("X-API-Key", token)
 	res, err := (&http.Client{Timeout: eidertest.Patience}).Do(req)
-	must(t, err)
+	require.NoError(t, err)
 	defer res.Body.Close()
 
 	var page struct{ Changes []struct{ RRsets []string } }
-	must(t, json.NewDecoder(res.Body).Decode(&page))
+	require.NoError(t, json.NewDecoder(res.Body).Decode(&page))
 	for _, change := range page.Changes {
 		for _, set := range change.RRsets {
 			if set == rrset {

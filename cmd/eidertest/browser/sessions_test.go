@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -22,9 +24,9 @@ func TestLongSessions(t *testing.T) {
 	bob.acceptInvite()
 	r, err := http.Post("http://"+c.Nodes[2].HTTP+"/eider/v1/session", "application/json",
 		strings.NewReader(`{"name":"alice","password":"`+password+`"}`))
-	must(t, err)
+	require.NoError(t, err)
 	r.Body.Close()
-	must(t, eidertest.Until("the sessions to be listed", func() bool {
+	require.NoError(t, eidertest.Until("the sessions to be listed", func() bool {
 		var all []struct{ ID string }
 		return json.Unmarshal([]byte(runEider(t, c, "session", "list", "-n", "0", "--json")), &all) == nil && len(all) == 3
 	}))

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -24,16 +26,16 @@ func TestLongSingleNodeSigns(t *testing.T) {
 	dir := t.TempDir()
 	node := exec.CommandContext(t.Context(), eider, "node", "-s", "-d", dir)
 	node.Dir = dir
-	must(t, eidertest.StartBound(node))
+	require.NoError(t, eidertest.StartBound(node))
 	t.Cleanup(func() { _ = node.Wait() }) // the end of the test kills it
 	var link string
-	must(t, eidertest.Until("a sign-in link", func() bool {
+	require.NoError(t, eidertest.Until("a sign-in link", func() bool {
 		out, _ := exec.CommandContext(t.Context(), eider, "web", "-d", dir).Output() // fails while the node starts
 		link = regexp.MustCompile(`http://\S+#link=\S+`).FindString(string(out))
 		return link != ""
 	}))
 	address, err := url.Parse(link)
-	must(t, err)
+	require.NoError(t, err)
 
 	p := openTab(t, b, &eidertest.Node{HTTP: address.Host}, link)
 	p.click("New zone")

@@ -11,6 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -22,9 +23,9 @@ func startWebServers(t *testing.T) (port string) {
 	healthy := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(healthy.Close)
 	_, port, err := net.SplitHostPort(healthy.Listener.Addr().String())
-	must(t, err)
+	require.NoError(t, err)
 	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.2:"+port)
-	must(t, err)
+	require.NoError(t, err)
 	failing := &httptest.Server{
 		Listener: listener,
 		Config:   &http.Server{Handler: http.NotFoundHandler(), ReadHeaderTimeout: eidertest.Patience},

@@ -18,6 +18,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -285,7 +286,7 @@ func TestLongTour(t *testing.T) {
 		}`,
 	})
 
-	must(t, err)
+	require.NoError(t, err)
 	reader.run(chromedp.Reload())
 	reader.tour("session", []stop{{name: "no-response", want: "This node is not responding"}})
 	covered.add(reader)
@@ -668,8 +669,8 @@ func TestLongTour(t *testing.T) {
 	carol.tour("one-name", restricted)
 
 	joiner, err := c.Add("3", nil)
-	must(t, err)
-	must(t, joiner.Start("-s", "--join", c.Nodes[0].Raft))
+	require.NoError(t, err)
+	require.NoError(t, joiner.Start("-s", "--join", c.Nodes[0].Raft))
 
 	p.tour("joining", []stop{
 		{name: "nodes", hash: "#/nodes", want: "Node 3 at"},
@@ -756,6 +757,6 @@ func TestLongTour(t *testing.T) {
 func writeFile(t *testing.T, c *eidertest.Cluster, name, text string) string {
 	t.Helper()
 	file := filepath.Join(c.Dir, name)
-	must(t, os.WriteFile(file, []byte(text), 0o644))
+	require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
 	return file
 }

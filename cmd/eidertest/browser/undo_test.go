@@ -9,6 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -269,10 +270,10 @@ func TestLongReadOnlyUser(t *testing.T) {
 
 	body := strings.NewReader(`{"ops":[{"do":"add","name":"www.zone.test.","type":"A","records":["192.0.2.9"]}]}`)
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+c.Nodes[0].HTTP+"/eider/v1/changes", body)
-	must(t, err)
+	require.NoError(t, err)
 	request.Header.Set("Authorization", "Bearer "+token)
 	response, err := http.DefaultClient.Do(request)
-	must(t, err)
+	require.NoError(t, err)
 	response.Body.Close()
 
 	p := openTab(t, b, c.Nodes[0], invite(t, c, "dave", "read"))

@@ -98,7 +98,7 @@ func runEider(t *testing.T, c *eidertest.Cluster, args ...string) string {
 func invite(t *testing.T, c *eidertest.Cluster, name, role string) string {
 	t.Helper()
 	var user struct{ Link string }
-	must(t, json.Unmarshal([]byte(runEider(t, c, "user", "add", name, "--role", role, "-n", "0", "--json")), &user))
+	require.NoError(t, json.Unmarshal([]byte(runEider(t, c, "user", "add", name, "--role", role, "-n", "0", "--json")), &user))
 	return user.Link
 }
 
@@ -201,10 +201,10 @@ func TestLongRestrictedUser(t *testing.T) {
 func nextCode(t *testing.T, secret, last string) string {
 	t.Helper()
 	shown := ""
-	must(t, eidertest.Until("the next code", func() bool {
+	require.NoError(t, eidertest.Until("the next code", func() bool {
 		var err error
 		shown, err = totp.GenerateCode(strings.ReplaceAll(secret, " ", ""), time.Now())
-		must(t, err)
+		require.NoError(t, err)
 		return shown != last
 	}))
 
@@ -322,10 +322,10 @@ func TestLongOpenID(t *testing.T) {
 
 	b := startBrowser(t)
 	provider, err := eidertest.StartProvider()
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(provider.Close)
 	file := filepath.Join(t.TempDir(), "openid.secret")
-	must(t, os.WriteFile(file, []byte(provider.Secret), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte(provider.Secret), 0o600))
 	c, _ := startClusterWith(t, map[string]any{"secret_file": "secret.key", "openid": map[string]any{
 		"issuer": provider.URL, "client_id": provider.ClientID, "secret_file": file, "roles": map[string]string{"dns-admins": "admin"},
 	}})

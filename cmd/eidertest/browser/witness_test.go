@@ -3,6 +3,8 @@ package browser_test
 import (
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -13,7 +15,7 @@ func TestLongWitnessIsLabeled(t *testing.T) {
 	b := startBrowser(t)
 	c, token := startCluster(t)
 	c.Nodes[2].Kill()
-	must(t, c.Nodes[2].Start("-s", "--witness"))
+	require.NoError(t, c.Nodes[2].Start("-s", "--witness"))
 	runEider(t, c, "cluster", "wait", "--all")
 	p := openSignedIn(t, b, c.Nodes[0], token)
 	p.waitForText("witness, answers no queries")

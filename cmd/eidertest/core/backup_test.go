@@ -45,10 +45,10 @@ func TestRacedBackupAndRestore(t *testing.T) {
 
 	t.Run("a damaged backup is rejected", func(t *testing.T) {
 		data, err := os.ReadFile(file)
-		Must(t, err)
+		require.NoError(t, err)
 		data[len(data)/2] ^= 1
 		bad := file + ".bad"
-		Must(t, os.WriteFile(bad, data, 0o600))
+		require.NoError(t, os.WriteFile(bad, data, 0o600))
 
 		for _, args := range [][]string{{"backup", "verify", bad}, {"restore", "--socket", source.Socket, bad}} {
 			out, err := c.Run(args...)
@@ -60,13 +60,13 @@ func TestRacedBackupAndRestore(t *testing.T) {
 	// The cluster returns and moves on from the backup.
 	for _, node := range c.Nodes {
 		if node != source {
-			Must(t, node.Start())
+			require.NoError(t, node.Start())
 		}
 	}
 
 	LeaderIndex(t, c)
 	for _, line := range []string{"REMOVE: kept.zone.test TXT", "REMOVE: www.zone.test A", "ADD: later.zone.test A 192.0.2.5"} {
-		Must(t, eidertest.Until("a change is accepted", func() bool {
+		require.NoError(t, eidertest.Until("a change is accepted", func() bool {
 			got, err := source.Line(line)
 			return err == nil &&
 				(strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED") || strings.HasPrefix(got, "NOT-FOUND"))
@@ -77,7 +77,7 @@ func TestRacedBackupAndRestore(t *testing.T) {
 	before := ZoneSerial(t, source, "zone.test.")
 
 	fresh := NewCluster(t, 3, nil)
-	Must(t, fresh.StartAll())
+	require.NoError(t, fresh.StartAll())
 	LeaderIndex(t, fresh)
 
 	for _, to := range []*eidertest.Cluster{c, fresh} {
@@ -88,7 +88,7 @@ func TestRacedBackupAndRestore(t *testing.T) {
 			WaitData(t, node, "kept.zone.test.", dns.TypeTXT, `"kept"`)
 			WaitData(t, node, "later.zone.test.", dns.TypeA)
 
-			Must(t, eidertest.Until("the zone that is not in the backup is deleted", func() bool {
+			require.NoError(t, eidertest.Until("the zone that is not in the backup is deleted", func() bool {
 				r, err := node.Ask("udp", "extra.test.", dns.TypeSOA)
 				return err == nil && r.Rcode == dns.RcodeRefused
 			}))

@@ -26,7 +26,7 @@ func TestZoneStaysSigned(t *testing.T) {
 	Run(t, c, "key", "add", "ddns", "--secret", UpdateSecret)
 	Run(t, c, "acl", "add", "--zone", "example.org", "--key", "ddns", "--allow", "update")
 	addr, port, err := net.SplitHostPort(FollowerOf(t, c).Query)
-	Must(t, err)
+	require.NoError(t, err)
 	key := WriteFile(t, filepath.Join(t.TempDir(), "key"), Run(t, c, "key", "export", "ddns"))
 
 	out, err := RunProgram(t, nil, "server "+addr+" "+port+

@@ -36,8 +36,8 @@ func TestLegacyInterface(t *testing.T) {
 `, apex, i)
 
 		file := filepath.Join(c.Dir, fmt.Sprintf("zf%d.txt", i))
-		Must(t, os.WriteFile(file, []byte(text), 0o644))
-		Must(t, c.Nodes[i].Start("-z", file, "-s"))
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
+		require.NoError(t, c.Nodes[i].Start("-z", file, "-s"))
 	}
 
 	for _, node := range c.Nodes {
@@ -49,7 +49,7 @@ func TestLegacyInterface(t *testing.T) {
 
 			for _, network := range []string{"udp", "tcp"} {
 				r, err := node.Ask(network, strings.ToUpper(apex), dns.TypeNS)
-				Must(t, err)
+				require.NoError(t, err)
 				exchange := fmt.Sprintf("node %s, %s NS over %s: %v", node.ID, apex, network, r)
 				assert.True(t, r.Authoritative, exchange)
 				assert.False(t, r.RecursionAvailable, exchange)
@@ -76,9 +76,9 @@ func TestLegacyInterface(t *testing.T) {
 	// without it.
 	d := NewCluster(t, 1, nil)
 	file := filepath.Join(d.Dir, "one.test.zone")
-	Must(t, os.WriteFile(file, []byte("$TTL 60\n@ SOA ns.a. h 1 2 3 4 5\n@ NS ns.a.\nwww A 192.0.2.1\nwww CNAME a.\n"), 0o644))
-	Must(t, d.Nodes[0].Start("-z", file))
-	Must(t, eidertest.Until("the file is refused", func() bool { return strings.Contains(d.Nodes[0].Log(), "zone file skipped") }))
+	require.NoError(t, os.WriteFile(file, []byte("$TTL 60\n@ SOA ns.a. h 1 2 3 4 5\n@ NS ns.a.\nwww A 192.0.2.1\nwww CNAME a.\n"), 0o644))
+	require.NoError(t, d.Nodes[0].Start("-z", file))
+	require.NoError(t, eidertest.Until("the file is refused", func() bool { return strings.Contains(d.Nodes[0].Log(), "zone file skipped") }))
 	r, err := d.Nodes[0].Ask("udp", "one.test.", dns.TypeA)
 	require.NoError(t, err)
 	assert.Equal(t, dns.RcodeRefused, r.Rcode, "the rejected file is served")

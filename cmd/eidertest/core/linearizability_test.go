@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -135,15 +136,15 @@ func TestRacedHistoryIsLinearizable(t *testing.T) {
 
 	for range 2 {
 		n := countKnown()
-		Must(t, eidertest.Until("100 more changes", func() bool { return countKnown() >= n+100 }))
+		require.NoError(t, eidertest.Until("100 more changes", func() bool { return countKnown() >= n+100 }))
 		leader := c.Nodes[LeaderIndex(t, c)]
 		leader.Kill()
 		LeaderIndex(t, c)
-		Must(t, leader.Start())
+		require.NoError(t, leader.Start())
 	}
 
 	n := countKnown()
-	Must(t, eidertest.Until("100 more changes", func() bool { return countKnown() >= n+100 }))
+	require.NoError(t, eidertest.Until("100 more changes", func() bool { return countKnown() >= n+100 }))
 	close(stop)
 	wg.Wait()
 

@@ -513,11 +513,11 @@ func (o *nativeAPI) exports(t *testing.T) {
 		require.Equal(t, 200, status, "%s %s: %s", method, path, text)
 
 		archive, err := zip.NewReader(strings.NewReader(text), int64(len(text)))
-		Must(t, err)
+		require.NoError(t, err)
 		for _, f := range archive.File {
 			names = append(names, f.Name)
 			r, err := f.Open()
-			Must(t, err)
+			require.NoError(t, err)
 			sum, err := zonefile.Read(r, zonefile.Options{}, nil)
 			require.NoError(t, err, f.Name)
 			assert.GreaterOrEqual(t, sum.Records, 2, f.Name)
@@ -544,7 +544,7 @@ func (o *nativeAPI) exports(t *testing.T) {
 // Queries are counted only for the requested zone, and only during the request.
 func (o *nativeAPI) queries(t *testing.T) {
 	o.Request(t, 422, "GET", "zones/zone.test/queries?for=1h", "", nil)
-	Must(t, eidertest.Until("the queries of a zone", func() bool {
+	require.NoError(t, eidertest.Until("the queries of a zone", func() bool {
 		var got struct {
 			Queries       uint64
 			Names, Rcodes []struct {

@@ -25,14 +25,14 @@ func TestChangeAtEveryNode(t *testing.T) {
 	want := []string{}
 	for i, node := range c.Nodes {
 		WantLine(t, node, fmt.Sprintf("ADD: all.zone.test 60 IN A 192.0.2.%d", 10+i), "OK index=")
-		Must(t, node.Type(fmt.Sprintf("ADD: all.zone.test A 192.0.2.%d\n", 20+i)))
-		Must(t, eidertest.Until("a response on standard output", func() bool { return strings.Contains(node.Output(), "OK index=") }))
+		require.NoError(t, node.Type(fmt.Sprintf("ADD: all.zone.test A 192.0.2.%d\n", 20+i)))
+		require.NoError(t, eidertest.Until("a response on standard output", func() bool { return strings.Contains(node.Output(), "OK index=") }))
 		want = append(want, fmt.Sprintf("192.0.2.%d", 10+i), fmt.Sprintf("192.0.2.%d", 20+i))
 	}
 	for _, node := range c.Nodes {
 		WaitData(t, node, "all.zone.test.", dns.TypeA, want...)
 	}
-	Must(t, c.Nodes[1].CloseInput())
+	require.NoError(t, c.Nodes[1].CloseInput())
 	WantLine(t, c.Nodes[1], "REMOVE: all.zone.test A", "OK index=")
 	for _, node := range c.Nodes {
 		WaitData(t, node, "all.zone.test.", dns.TypeA)
@@ -54,14 +54,14 @@ func TestKillTwoOfThree(t *testing.T) {
 	var probes []*eidertest.Probe
 	for _, node := range []*eidertest.Node{second, survivor} {
 		p, err := node.Probe(200, "www.zone.test.", dns.TypeA, isCorrect)
-		Must(t, err)
+		require.NoError(t, err)
 		probes = append(probes, p)
 	}
 
 	c.Nodes[leader].Kill()
 	LeaderIndex(t, c)
 	WantLine(t, survivor, "ADD: two.zone.test A 192.0.2.2", "OK")
-	Must(t, probes[0].Stop()) // before its node is killed
+	require.NoError(t, probes[0].Stop()) // before its node is killed
 	second.Kill()
 
 	WantLine(t, survivor, "ADD: lost.zone.test A 192.0.2.3", "UNAVAILABLE")
@@ -70,13 +70,13 @@ func TestKillTwoOfThree(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, dns.RcodeNameError, r.Rcode, "an uncommitted change is visible")
 
-	Must(t, probes[1].Stop())
+	require.NoError(t, probes[1].Stop())
 
-	Must(t, c.Nodes[leader].Start())
+	require.NoError(t, c.Nodes[leader].Start())
 	WantLine(t, survivor, "ADD: back.zone.test A 192.0.2.4", "OK")
 
 	WaitData(t, c.Nodes[leader], "back.zone.test.", dns.TypeA, "192.0.2.4")
-	Must(t, second.Start())
+	require.NoError(t, second.Start())
 	WaitData(t, second, "back.zone.test.", dns.TypeA, "192.0.2.4")
 	WaitData(t, second, "www.zone.test.", dns.TypeA, "192.0.2.80")
 }
@@ -128,12 +128,12 @@ func killAllInTheMiddle(t *testing.T, logStore string) {
 	}
 
 	var applied NodeStatus
-	Must(t, c.Nodes[0].Get("/v1/status", &applied))
+	require.NoError(t, c.Nodes[0].Get("/v1/status", &applied))
 	c.StopAll()
 	wg.Wait()
 
 	// Alone, a node gets back to where it was.
-	Must(t, c.Nodes[0].Start())
+	require.NoError(t, c.Nodes[0].Start())
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 	var restarted NodeStatus
 	err := eidertest.Until("the node has reapplied its log", func() bool { // on a slow host it answers queries before that
@@ -143,8 +143,8 @@ func killAllInTheMiddle(t *testing.T, logStore string) {
 		applied.Applied)
 	assert.NotEqual(t, "leader", restarted.Role)
 
-	Must(t, c.Nodes[1].Start())
-	Must(t, c.Nodes[2].Start())
+	require.NoError(t, c.Nodes[1].Start())
+	require.NoError(t, c.Nodes[2].Start())
 	LeaderIndex(t, c)
 	RequireSameStores(t, c)
 
@@ -185,7 +185,7 @@ func TestWipedAndLaggingNodes(t *testing.T) {
 	}
 
 	for _, node := range []*eidertest.Node{c.Nodes[leader], wiped} { // either may be the leader by now
-		Must(t, eidertest.Until("the log is compacted", func() bool {
+		require.NoError(t, eidertest.Until("the log is compacted", func() bool {
 			var s struct {
 				FirstLog uint64 `json:"log_first"`
 			}
@@ -193,15 +193,15 @@ func TestWipedAndLaggingNodes(t *testing.T) {
 		}))
 	}
 
-	Must(t, lagging.Start())
+	require.NoError(t, lagging.Start())
 	WaitData(t, lagging, "r19-19.zone.test.", dns.TypeA, "192.0.2.1")
-	Must(t, eidertest.Until("the lagging node installs a snapshot", func() bool {
+	require.NoError(t, eidertest.Until("the lagging node installs a snapshot", func() bool {
 		return strings.Contains(lagging.Log(), "installed a snapshot")
 	}))
 
 	wiped.Kill()
-	Must(t, os.RemoveAll(wiped.DataDir))
-	Must(t, wiped.Start())
+	require.NoError(t, os.RemoveAll(wiped.DataDir))
+	require.NoError(t, wiped.Start())
 	WaitData(t, wiped, "r0-0.zone.test.", dns.TypeA, "192.0.2.1")
 	WaitData(t, wiped, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	WantLine(t, c.Nodes[leader], "ADD: after.zone.test A 192.0.2.1", "OK")
@@ -212,7 +212,7 @@ func TestWipedAndLaggingNodes(t *testing.T) {
 		Voter bool   `json:"voter"`
 	}
 	isNonVoter := func(m member) bool { return !m.Voter }
-	Must(t, eidertest.Until("the wiped node is a voter again", func() bool {
+	require.NoError(t, eidertest.Until("the wiped node is a voter again", func() bool {
 		var s struct {
 			Nodes []member `json:"nodes"`
 		}

@@ -41,7 +41,7 @@ func TestSecondaryFollowsPrimary(t *testing.T) {
 							name + " 60 MX 5 www.out.test.",
 						}[rnd.IntN(3)])
 
-						Must(t, err)
+						require.NoError(t, err)
 						switch rnd.IntN(4) {
 						case 0:
 							m.RemoveName([]dns.RR{rr})
@@ -62,7 +62,7 @@ func TestSecondaryFollowsPrimary(t *testing.T) {
 					})
 
 					o.WaitInSync(t, c, "out.test")
-					Must(t, leader.Start())
+					require.NoError(t, leader.Start())
 				}
 				if round%6 == 0 {
 					o.WaitInSync(t, c, "out.test")

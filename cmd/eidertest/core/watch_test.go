@@ -32,7 +32,7 @@ func (o *nativeAPI) watches(t *testing.T) {
 		t.Helper()
 		for i := from; i <= n; i++ {
 			var c zoneChange
-			Must(t, json.Unmarshal([]byte(NextEvent(t, events, "change", &lastID).Data), &c))
+			require.NoError(t, json.Unmarshal([]byte(NextEvent(t, events, "change", &lastID).Data), &c))
 			want := fmt.Sprintf("token robot: step %d", i)
 			require.Equal(t, "seen.test.", c.Zone, "event for change %d", i)
 			require.Equal(t, want, c.By, "event for change %d", i)
@@ -53,9 +53,9 @@ func (o *nativeAPI) watches(t *testing.T) {
 		}
 	}
 
-	Must(t, eidertest.Until("the nodes event has rcode counts", func() bool {
+	require.NoError(t, eidertest.Until("the nodes event has rcode counts", func() bool {
 		o.Cluster.Nodes[0].Data("www.seen.test.", dns.TypeA)
-		Must(t, json.Unmarshal([]byte(NextEvent(t, events, "nodes", &lastID).Data), &nodes))
+		require.NoError(t, json.Unmarshal([]byte(NextEvent(t, events, "nodes", &lastID).Data), &nodes))
 		return len(nodes.Nodes) == 3 && nodes.Nodes[0].Rcodes["NOERROR"] > 0
 	}))
 	stop()

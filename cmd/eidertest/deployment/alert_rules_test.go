@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/monitor"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -72,7 +74,7 @@ func TestAlertsFollowHealth(t *testing.T) {
 		}
 	}
 	rules, err := filepath.Abs("../../../examples/alerts.yml")
-	Must(t, err)
+	require.NoError(t, err)
 	text, err := json.Marshal(map[string]any{"rule_files": []string{rules}, "tests": []any{
 		alertCase("only health shows the problems", withProblems("1", map[string]string{}), generic...),
 		alertCase("healthy", withProblems("0", ambiguous())),
@@ -80,9 +82,9 @@ func TestAlertsFollowHealth(t *testing.T) {
 		alertCase("health is unknown", ambiguous(), append(specific, "EiderHealthUnknown page")...),
 		alertCase("no target is left", nil, "EiderHealthUnknown page"),
 	}})
-	Must(t, err)
+	require.NoError(t, err)
 	path := filepath.Join(t.TempDir(), "tests.yml")
-	Must(t, os.WriteFile(path, text, 0o600))
+	require.NoError(t, os.WriteFile(path, text, 0o600))
 	if out, err := exec.Command(promtool, "test", "rules", path).CombinedOutput(); err != nil {
 		t.Errorf("promtool test rules failed: %v\n%s", err, out)
 	}

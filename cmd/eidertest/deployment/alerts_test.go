@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -47,13 +48,13 @@ func TestManualAlerts(t *testing.T) {
 	t.Parallel()
 	prometheus := RequireProgram(t, "prometheus", "Debian: prometheus")
 	rules, err := os.ReadFile("../../../examples/alerts.yml")
-	Must(t, err)
+	require.NoError(t, err)
 	c := NewCluster(t, 1, map[string]any{
 		"tls": map[string]any{"ca_file": "tls/ca.pem"}, "backup": map[string]any{"dir": "backups", "every": "1s", "keep": 1},
 	})
 	node := c.Nodes[0]
 	RunEider(t, c, "certificate", "init", "-c", c.Config)
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	LeaderIndex(t, c)
 	a := alertChecker{t, startPrometheus(t, prometheus, node), string(rules)}
 	for _, alert := range []string{
@@ -66,12 +67,12 @@ func TestManualAlerts(t *testing.T) {
 	ManualRow(t, "reference/alerts", "`EiderNoBackup`")
 	backupDir := filepath.Join(c.Dir, "backups")
 	hasBackup := func() bool { files, err := os.ReadDir(backupDir); return err == nil && len(files) > 0 }
-	Must(t, eidertest.Until("the first backup exists", hasBackup))
-	Must(t, os.Rename(backupDir, backupDir+".away"))
-	Must(t, os.WriteFile(backupDir, nil, 0o600))
+	require.NoError(t, eidertest.Until("the first backup exists", hasBackup))
+	require.NoError(t, os.Rename(backupDir, backupDir+".away"))
+	require.NoError(t, os.WriteFile(backupDir, nil, 0o600))
 	a.waitAlert("EiderNoBackup", true)
-	Must(t, os.Remove(backupDir))
-	Must(t, eidertest.Until("a backup exists", hasBackup))
+	require.NoError(t, os.Remove(backupDir))
+	require.NoError(t, eidertest.Until("a backup exists", hasBackup))
 	a.waitAlert("EiderNoBackup", false)
 
 	advice := ManualRow(t, "reference/alerts", "`EiderCertificateEnds`")
@@ -80,11 +81,11 @@ func TestManualAlerts(t *testing.T) {
 	}
 	file := func(name string) string { return filepath.Join(c.Dir, "tls", name) }
 	ca, err := pki.LoadCA(file("ca.pem"), file("ca.key"))
-	Must(t, err)
+	require.NoError(t, err)
 	const day = 24 * time.Hour
 	aged, key, err := ca.Issue(pki.Name{Cluster: "eider", Role: pki.RoleNode, ID: "0"}, nil, time.Now().Add(-360*day), 365*day)
-	Must(t, err)
-	Must(t, pki.WritePair(file("node-0.pem"), file("node-0.key"), []*x509.Certificate{aged}, key, true))
+	require.NoError(t, err)
+	require.NoError(t, pki.WritePair(file("node-0.pem"), file("node-0.key"), []*x509.Certificate{aged}, key, true))
 	a.waitAlert("EiderCertificateEnds", true)
 	RunShell(t, c, "eider certificate node 0 --force -c "+c.Config)
 	a.waitAlert("EiderCertificateEnds", false)
@@ -97,7 +98,7 @@ func TestManualAlerts(t *testing.T) {
 
 	// A primary that is down.
 	free, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	addr := fmt.Sprintf("127.0.0.1:%d", free[0])
 	RunShell(t, c, "eider zone create pulled.test primaries="+strings.Replace(addr, ":", "@", 1))
 	a.waitAlert("EiderZonesNotPulled", true)
@@ -128,7 +129,7 @@ func TestManualAlerts(t *testing.T) {
 	node.Kill()
 	a.waitAlert("EiderDown", true)
 	a.waitAlert("EiderHealthUnknown", true)
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	a.waitAlert("EiderDown", false)
 	a.waitAlert("EiderHealthUnknown", false)
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -22,8 +23,8 @@ func TestManualAnsible(t *testing.T) {
 	RequireTools(t, "ansible-playbook")
 	dir := t.TempDir()
 	examples, err := filepath.Abs("../../../examples")
-	Must(t, err)
-	Must(t, os.Symlink(examples, filepath.Join(dir, "examples")))
+	require.NoError(t, err)
+	require.NoError(t, os.Symlink(examples, filepath.Join(dir, "examples")))
 	files, play, _ := strings.Cut(strings.TrimSpace(ManualBlock(t, "ansible:")), "\n")
 	cmd := exec.Command("bash",
 		"-c", strings.Join([]string{files, `sed -i 's/"cluster"/"auto_zoen": true, &/' prod/cluster-config.json`, play}, " &&\n"))
@@ -63,10 +64,10 @@ func TestLongManualAnsible(t *testing.T) {
 	}
 
 	hostsScript, err := filepath.Abs("testdata/machines.sh")
-	Must(t, err)
+	require.NoError(t, err)
 	examples, err := filepath.Abs("../../../examples")
-	Must(t, err)
-	Must(t, os.Symlink(examples, filepath.Join(dist, "examples")))
+	require.NoError(t, err)
+	require.NoError(t, os.Symlink(examples, filepath.Join(dist, "examples")))
 	block := strings.ReplaceAll(ManualBlock(t, "ansible:"), "amd64", runtime.GOARCH)
 	files, play, _ := strings.Cut(strings.TrimSpace(block), "\n")
 
@@ -95,7 +96,7 @@ func TestLongManualAnsible(t *testing.T) {
 
 	out, err := cmd.CombinedOutput()
 	t.Logf("%s", out)
-	Must(t, err)
+	require.NoError(t, err)
 	for want, times := range map[string]int{
 		"\nanswer: 192.0.2.10\n":     1,
 		"\nstarts: 2\n":              len(nodes),

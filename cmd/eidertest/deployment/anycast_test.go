@@ -25,14 +25,14 @@ func TestAnycast(t *testing.T) {
 	node := c.Nodes[0]
 	dir := t.TempDir()
 	ports, err := eidertest.FreePorts(2)
-	Must(t, err)
+	require.NoError(t, err)
 
 	text, err := os.ReadFile("../../../examples/anycast/bird.conf")
-	Must(t, err)
+	require.NoError(t, err)
 	const bgpOptions = "; multihop; strict bind; connect delay time 1; connect retry time 1;"
 	start := func(name, config string) {
 		path := filepath.Join(dir, name)
-		Must(t, os.WriteFile(path+".conf", []byte(config), 0o644))
+		require.NoError(t, os.WriteFile(path+".conf", []byte(config), 0o644))
 		cmd := exec.Command("bird", "-f", "-c", path+".conf", "-s", path+".ctl", "-P", path+".pid")
 		startUntilCleanup(t, cmd)
 	}
@@ -57,10 +57,10 @@ protocol bgp node { local 127.0.0.2 port %d as 65000; neighbor 127.0.0.1 port %d
 	}
 
 	bin := filepath.Join(dir, "bin") // contains a birdc wrapper for the node's BIRD
-	Must(t, os.Mkdir(bin, 0o755))
+	require.NoError(t, os.Mkdir(bin, 0o755))
 	birdc, err := exec.LookPath("birdc")
-	Must(t, err)
-	Must(t, os.WriteFile(filepath.Join(bin, "birdc"), fmt.Appendf(nil, "#!/bin/sh\nexec %s -s %s/node.ctl \"$@\"\n", birdc, dir), 0o755))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(bin, "birdc"), fmt.Appendf(nil, "#!/bin/sh\nexec %s -s %s/node.ctl \"$@\"\n", birdc, dir), 0o755))
 	announcer := exec.Command("sh", "../../../examples/anycast/announce.sh", "http://"+node.HTTP+"/ready")
 	announcer.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"))
 	startUntilCleanup(t, announcer)
@@ -81,7 +81,7 @@ protocol bgp node { local 127.0.0.2 port %d as 65000; neighbor 127.0.0.1 port %d
 
 	node.Kill()
 	waitAnnounced(false, "the node is killed")
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	waitAnnounced(true, "the node is restarted")
 
 	node.Kill()
@@ -101,7 +101,7 @@ func startUntilCleanup(t *testing.T, cmd *exec.Cmd) {
 	var out strings.Builder
 	cmd.Stdout = &out
 	cmd.Stderr = &out
-	Must(t, eidertest.StartBound(cmd))
+	require.NoError(t, eidertest.StartBound(cmd))
 	t.Cleanup(func() {
 		_ = cmd.Process.Signal(syscall.SIGTERM)
 		_ = cmd.Wait()

@@ -158,7 +158,7 @@ fullnameOverride: "no"
 
 			for pod, config := range podConfigs(t, objects) {
 				path := filepath.Join(t.TempDir(), pod+".json")
-				Must(t, os.WriteFile(path, []byte(config), 0o600))
+				require.NoError(t, os.WriteFile(path, []byte(config), 0o600))
 				out, err := exec.Command(Binary, "config", "check", "-c", path).CombinedOutput()
 				assert.NoError(t, err, "config check failed %s:\n%s", config, out)
 			}
@@ -261,7 +261,7 @@ func TestLongAPIServer(t *testing.T) {
 	chartTool(t, "helm")
 	RequireTools(t, "etcd", "kubectl", "openssl", "ip", "unshare")
 	chartPath, err := filepath.Abs(chartDir)
-	Must(t, err)
+	require.NoError(t, err)
 	script := `
 kubectl create namespace dns
 kubectl label namespace dns pod-security.kubernetes.io/enforce=restricted
@@ -276,7 +276,7 @@ echo common: $(kubectl -n dns get service eider -o jsonpath="${ports/.ports/.spe
 echo pod: $(kubectl -n dns get statefulset eider -o jsonpath="${ports/.ports/.spec.template.spec.containers[0].ports}" | sort | grep dns)
 `
 	path, err := filepath.Abs("testdata/kubernetes/apiserver.sh")
-	Must(t, err)
+	require.NoError(t, err)
 	cmd := exec.Command("unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc",
 		"--propagation", "private", "bash", path)
 	cmd.Dir = t.TempDir()
@@ -352,7 +352,7 @@ func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 	}, "\n")
 
 	path, err := filepath.Abs("testdata/kubernetes/" + hostsScript)
-	Must(t, err)
+	require.NoError(t, err)
 	cmd := exec.Command("unshare", append(namespaces, "bash", path)...)
 	cmd.Dir = dir
 	cmd.Stdin = strings.NewReader(script)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -67,9 +69,9 @@ func TestLongAPIServerUpgradeKeepsQuorum(t *testing.T) {
 	RequireTools(t, "etcd", "kubectl", "openssl", "ip", "unshare", "setpriv", "nsenter", "curl", "jq")
 	requireStaticBinary(t)
 	chartPath, err := filepath.Abs(chartDir)
-	Must(t, err)
+	require.NoError(t, err)
 	path, err := filepath.Abs("testdata/kubernetes/controller.sh")
-	Must(t, err)
+	require.NoError(t, err)
 	cmd := exec.Command("unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "--propagation", "private",
 		"bash", path)
 	cmd.Dir = t.TempDir()

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/internal/clockpatch"
 )
@@ -17,17 +19,17 @@ type clockPatch struct {
 
 func newClockPatch(t *testing.T) clockPatch {
 	patch, err := clockpatch.New(Binary)
-	Must(t, err)
+	require.NoError(t, err)
 	return clockPatch{t, patch}
 }
 
 func (p clockPatch) writeBinary(path string, offset time.Duration) {
-	Must(p.t, p.patch.WriteBinary(path, offset))
+	require.NoError(p.t, p.patch.WriteBinary(path, offset))
 }
 
 // step changes the clock of a node that the test has started and paused.
 func (p clockPatch) step(pid string, offset time.Duration) {
 	number, err := strconv.Atoi(pid)
-	Must(p.t, err)
-	Must(p.t, p.patch.Step(number, offset))
+	require.NoError(p.t, err)
+	require.NoError(p.t, p.patch.Step(number, offset))
 }

@@ -26,7 +26,7 @@ func TestManualInit(t *testing.T) {
 
 	block := ManualBlock(t, "init:")
 	ports, err := eidertest.FreePorts(9)
-	Must(t, err)
+	require.NoError(t, err)
 	p := func(i int) string { return strconv.Itoa(ports[i]) }
 	block = strings.NewReplacer(
 		"127.0.0.1:4321:10053", "127.0.0.1:"+p(0)+":"+p(1)+":"+p(2),
@@ -37,8 +37,8 @@ func TestManualInit(t *testing.T) {
 	).Replace(block)
 
 	dir := t.TempDir()
-	Must(t, os.Mkdir(filepath.Join(dir, "bin"), 0o755))
-	Must(t, os.Symlink(Binary, filepath.Join(dir, "bin", "eider")))
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "bin"), 0o755))
+	require.NoError(t, os.Symlink(Binary, filepath.Join(dir, "bin", "eider")))
 	cmd := exec.Command("bash", "-c", "set -eu\ntrap 'kill -9 $(jobs -p) 2>/dev/null' EXIT\n"+block)
 	cmd.Dir = dir
 	cmd.WaitDelay = 10 * time.Second

@@ -38,8 +38,8 @@ func TestLongManualContainers(t *testing.T) {
 	makeImage(t, dir, "1.5.0")
 	makeImage(t, dir, "1.5.1")
 	examples, err := filepath.Abs("../../../examples")
-	Must(t, err)
-	Must(t, os.Symlink(examples, filepath.Join(dir, "examples")))
+	require.NoError(t, err)
+	require.NoError(t, os.Symlink(examples, filepath.Join(dir, "examples")))
 
 	script := strings.Join([]string{
 		// Another node serves a change a moment after it was acknowledged.
@@ -67,7 +67,7 @@ func TestLongManualContainers(t *testing.T) {
 	}, "\n")
 
 	hostScript, err := filepath.Abs("testdata/containers.sh")
-	Must(t, err)
+	require.NoError(t, err)
 	cmd := exec.Command("unshare", append(UnshareFlags, "bash", hostScript)...)
 	cmd.Dir = dir
 	cmd.Stdin = strings.NewReader(script)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -34,9 +35,9 @@ type grafanaPanel struct {
 func TestDashboard(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../../examples/grafana.json")
-	Must(t, err)
+	require.NoError(t, err)
 	var board struct{ Panels []grafanaPanel }
-	Must(t, json.Unmarshal(text, &board))
+	require.NoError(t, json.Unmarshal(text, &board))
 	checkPanelLayout(t, board.Panels)
 	c := startMonitoredCluster(t)
 
@@ -120,11 +121,11 @@ func startMonitoredCluster(t *testing.T) *eidertest.Cluster {
 	})
 	RunEider(t, c, "certificate", "init", "-c", c.Config)
 	RunEider(t, c, "key", "init-secret", "-c", c.Config)
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
-	Must(t, c.Nodes[0].Start("-z", ZoneFile(c)))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, c.Nodes[0].Start("-z", ZoneFile(c)))
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 	RunEider(t, c, "zone", "set", "zone.test", "dnssec=on", "-c", c.Config)
-	Must(t, eidertest.Until("the zone is signed and backed up", func() bool {
+	require.NoError(t, eidertest.Until("the zone is signed and backed up", func() bool {
 		_, signingErr := c.Nodes[0].Figure("eider_dnssec_expiry_seconds")
 		saved, err := c.Nodes[0].Figure("eider_backup_last_success_timestamp_seconds")
 		return signingErr == nil && err == nil && saved > 0
@@ -137,18 +138,18 @@ func startPrometheus(t *testing.T, prometheus string, node *eidertest.Node) stri
 	t.Helper()
 	dir := t.TempDir()
 	rules, err := filepath.Abs("../../../examples/alerts.yml")
-	Must(t, err)
+	require.NoError(t, err)
 	config := filepath.Join(dir, "prometheus.yml")
-	Must(t, os.WriteFile(config, fmt.Appendf(nil, `global: {scrape_interval: 500ms, evaluation_interval: 500ms}
+	require.NoError(t, os.WriteFile(config, fmt.Appendf(nil, `global: {scrape_interval: 500ms, evaluation_interval: 500ms}
 rule_files: [%q]
 scrape_configs: [{job_name: eider, static_configs: [{targets: [%q]}]}]
 `, rules, node.HTTP), 0o644))
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	addr := fmt.Sprintf("127.0.0.1:%d", ports[0])
 	server, err := others.Run("prometheus", dir, addr, prometheus, "--config.file="+config,
 		"--storage.tsdb.path="+dir, "--web.listen-address="+addr)
-	Must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(server.Stop)
 	if err := eidertest.Until("Prometheus has evaluated all rules", func() bool {
 		rules := httpBody("http://" + addr + "/api/v1/rules")

@@ -73,7 +73,7 @@ func TestManualDisasterRecovery(t *testing.T) {
 	waitSecondaries := func(stage, name string) {
 		t.Helper()
 		for _, addr := range secondaries {
-			Must(t, eidertest.Until(fmt.Sprintf("%s, %s has %s and the cluster's SOA record", stage, addr, name), func() bool {
+			require.NoError(t, eidertest.Until(fmt.Sprintf("%s, %s has %s and the cluster's SOA record", stage, addr, name), func() bool {
 				soa := FirstAnswer("192.0.2.2:53", "example.org", dns.TypeSOA)
 				return soa != "" && FirstAnswer(addr+":53", "example.org", dns.TypeSOA) == soa &&
 					FirstAnswer(addr+":53", name, dns.TypeA) != ""

@@ -36,7 +36,7 @@ func TestManualFirstDay(t *testing.T) {
 		directory + dirs
 
 	receiver, err := net.Listen("tcp", "192.0.2.254:0") // the address of this test among its hosts
-	Must(t, err)
+	require.NoError(t, err)
 	defer receiver.Close()
 	var backupHeartbeats atomic.Int32
 	count := func(_ http.ResponseWriter, r *http.Request) {

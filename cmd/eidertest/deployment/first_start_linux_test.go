@@ -37,10 +37,10 @@ func TestFirstStartShowsNextSteps(t *testing.T) {
 	node.Dir = t.TempDir()
 	node.Stderr = terminal
 	node.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	defer func() { _ = node.Process.Kill(); _ = node.Wait() }()
 
-	Must(t, ptmx.SetReadDeadline(time.Now().Add(2*time.Minute)))
+	require.NoError(t, ptmx.SetReadDeadline(time.Now().Add(2*time.Minute)))
 	var screen, commands string
 	for lines := bufio.NewScanner(ptmx); !strings.Contains(screen, "Ctrl-C"); screen += lines.Text() + "\n" {
 		scanned := lines.Scan()
@@ -56,7 +56,7 @@ func TestFirstStartShowsNextSteps(t *testing.T) {
 	require.NotContains(t, screen, "level=INFO")
 
 	response, err := http.Get(page[1])
-	Must(t, err)
+	require.NoError(t, err)
 	response.Body.Close()
 	assert.Equal(t, http.StatusOK, response.StatusCode)
 

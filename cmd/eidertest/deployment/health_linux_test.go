@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -53,9 +54,9 @@ func TestManualProblems(t *testing.T) {
 func startHealthSite(t *testing.T) healthSite {
 	s := healthSite{T: t, dir: t.TempDir()}
 	hosts, err := filepath.Abs("testdata/machines.sh")
-	Must(t, err)
+	require.NoError(t, err)
 	unit, err := filepath.Abs("../../../examples/eider.service")
-	Must(t, err)
+	require.NoError(t, err)
 	s.run("bash "+hosts, "ip addr add 10.77.0.254/24 dev switch") // pools do not check documentation addresses
 	s.run(s.shiftedBinary(-10*24*time.Hour) + " cluster init --node ns1=" + ns1 + " --node ns2=" + ns2 + " --node ns3=" + ns3)
 	s.run(`sed -i '1s|{|{ "check_allow": ["10.77.0.0/24"],|' cluster-config.json`)
@@ -92,7 +93,7 @@ func (s healthSite) failingServices() {
 
 	s.run(s.command(s.waitProblem(ns1, "pool_down"), "eider check") + " | grep 'connection refused'")
 	server, err := net.Listen("tcp", "10.77.0.254:8443")
-	Must(s.T, err)
+	require.NoError(s.T, err)
 	s.Cleanup(func() { server.Close() })
 
 	s.waitProblem(ns1, "secondary_behind")
@@ -158,14 +159,14 @@ func (s healthSite) wrongClocks() {
 		s.on(ns3, "systemctl restart eider")
 	}
 	waitLog := func(pattern string) {
-		Must(s.T, eidertest.Until("the log has "+pattern, func() bool {
+		require.NoError(s.T, eidertest.Until("the log has "+pattern, func() bool {
 			return regexp.MustCompile(pattern).MatchString(s.on(ns3, "cat /var/log/eider.log"))
 		}))
 	}
 	setClock(2 * time.Hour)
 	s.waitProblem(ns3, "clock_wrong", "node ns3", "ahead of")
 	waitLog(`local clock differs.* ahead=[12]h`)
-	Must(s.T, eidertest.Until("the node accepts a signed update", func() bool { _, err := s.update(ns3, "laptop"); return err == nil }))
+	require.NoError(s.T, eidertest.Until("the node accepts a signed update", func() bool { _, err := s.update(ns3, "laptop"); return err == nil }))
 
 	setClock(-20 * 24 * time.Hour)
 	s.waitProblem(ns1, "clock_wrong", "node ns3")
@@ -234,7 +235,7 @@ func (s healthSite) waitFor(host, what string, isWanted func([]monitor.Problem) 
 			Status   string
 			Problems []monitor.Problem
 		}
-		Must(s.T, json.Unmarshal([]byte(out), &report))
+		require.NoError(s.T, json.Unmarshal([]byte(out), &report))
 		got := 0
 		if exit := new(exec.ExitError); errors.As(err, &exit) {
 			got = exit.ExitCode()

@@ -81,8 +81,8 @@ func readImage(t *testing.T, archive string) (conf imageConfig, layer string) {
 	read := func(path string, v any) {
 		t.Helper()
 		text, err := os.ReadFile(path)
-		Must(t, err)
-		Must(t, json.Unmarshal(text, v))
+		require.NoError(t, err)
+		require.NoError(t, json.Unmarshal(text, v))
 	}
 
 	var desc ociDescriptor
@@ -103,7 +103,7 @@ func readImage(t *testing.T, archive string) (conf imageConfig, layer string) {
 func unpackImage(t *testing.T, archive, root string) imageConfig {
 	t.Helper()
 	conf, layer := readImage(t, archive)
-	Must(t, os.Mkdir(root, 0o755))
+	require.NoError(t, os.Mkdir(root, 0o755))
 	if out, err := exec.Command("tar", "-C", root, "-xzpf", layer).CombinedOutput(); err != nil {
 		t.Fatalf("cannot unpack the layer: %v: %s", err, out)
 	}
@@ -123,10 +123,10 @@ func TestImageContents(t *testing.T) {
 	assert.Equal(t, "65532:65532", conf.Config.User)
 
 	packed, err := os.Open(layer)
-	Must(t, err)
+	require.NoError(t, err)
 	defer packed.Close()
 	plain, err := gzip.NewReader(packed)
-	Must(t, err)
+	require.NoError(t, err)
 
 	var files []string
 	hasTmpDir := false
@@ -135,7 +135,7 @@ func TestImageContents(t *testing.T) {
 		if errors.Is(err, io.EOF) {
 			break
 		}
-		Must(t, err)
+		require.NoError(t, err)
 		name := strings.Trim(h.Name, "/")
 		if h.Typeflag == tar.TypeReg {
 			files = append(files, name)

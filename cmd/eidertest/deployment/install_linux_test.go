@@ -50,7 +50,7 @@ func TestManualInstall(t *testing.T) {
 	change := blocks[4]
 
 	hostsScript, err := filepath.Abs("testdata/machines.sh")
-	Must(t, err)
+	require.NoError(t, err)
 	c := &eidertest.Cluster{Bin: Binary, Dir: dist}
 	run := func(script, stdin string) string {
 		t.Helper()

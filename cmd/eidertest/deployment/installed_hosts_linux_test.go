@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/internal/timelimit"
@@ -61,7 +63,7 @@ func (h *installedHosts) run(lines ...string) string {
 	script := "set -euo pipefail; . ./env; cd \"$PWD\"; set -x; . /dev/stdin; export -p > " + h.dist + "/env"
 	if _, err := os.Stat(filepath.Join(h.dist, "env")); err != nil {
 		hostsScript, err := filepath.Abs("testdata/machines.sh")
-		Must(h.t, err)
+		require.NoError(h.t, err)
 		script = "bash " + hostsScript
 		lines = append(lines, "export -p > "+h.dist+"/env")
 	}
@@ -88,8 +90,8 @@ func (h *installedHosts) editConfig(lines string) {
 	h.t.Helper()
 	path := filepath.Join(h.dist, "prod", "cluster-config.json")
 	text, err := os.ReadFile(path)
-	Must(h.t, err)
-	Must(h.t, os.WriteFile(path, []byte(strings.Replace(string(text), "\"nodes\": {\n", lines, 1)), 0o644))
+	require.NoError(h.t, err)
+	require.NoError(h.t, os.WriteFile(path, []byte(strings.Replace(string(text), "\"nodes\": {\n", lines, 1)), 0o644))
 }
 
 // waitRecoveryAdvised waits until the last node knows no leader. For a moment after the loss of the
@@ -102,7 +104,7 @@ func (h *installedHosts) waitRecoveryAdvised(node string) {
 // waitVoters waits until the cluster has n voters.
 func (h *installedHosts) waitVoters(n int) {
 	h.t.Helper()
-	Must(h.t, eidertest.Until("the voters", func() bool {
+	require.NoError(h.t, eidertest.Until("the voters", func() bool {
 		return strings.Count(h.run("ssh ns1 eider cluster members --json"), `"voter":true`) == n
 	}))
 }

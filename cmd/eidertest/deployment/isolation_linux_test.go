@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -43,7 +44,7 @@ func TestNetworkIsolation(t *testing.T) {
 
 	// Only loopback is up.
 	devices, err := net.Interfaces()
-	Must(t, err)
+	require.NoError(t, err)
 	for _, d := range devices {
 		assert.Equal(t, d.Flags&net.FlagLoopback != 0, d.Flags&net.FlagUp != 0, "%s is up", d.Name)
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/mapfile"
@@ -48,11 +50,11 @@ func TestVaryingTextMayLookLikeADuration(t *testing.T) {
 func TestManualOutputHasTests(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("../*/*_test.go")
-	Must(t, err)
+	require.NoError(t, err)
 	var tests strings.Builder
 	for _, file := range files {
 		text, err := os.ReadFile(file)
-		Must(t, err)
+		require.NoError(t, err)
 		tests.Write(text)
 	}
 	for _, block := range MarkedBlocks(t, "output") {
@@ -67,7 +69,7 @@ func TestManualOutputHasTests(t *testing.T) {
 func runOnFirstNode(t *testing.T, c *eidertest.Cluster, script string) string {
 	t.Helper()
 	dir := t.TempDir()
-	Must(t, os.Symlink(timelimit.Command(Binary), filepath.Join(dir, "eider")))
+	require.NoError(t, os.Symlink(timelimit.Command(Binary), filepath.Join(dir, "eider")))
 	out, _ := RunProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "EIDER_SOCKET=" + c.Nodes[0].Socket}, "",
 		"sh", "-c", "cd "+c.Dir+"\n"+script)
 	return out
@@ -96,8 +98,8 @@ func TestManualExamplesWithPreconditions(t *testing.T) {
 	database, err := mapfile.Write(c.Dir, [][3]string{
 		{"192.0.2.0/25", "DE", "EU"}, {"192.0.2.128/25", "AT", "EU"}, {"203.0.113.0/24", "CH", "EU"},
 	})
-	Must(t, err)
-	Must(t, os.Rename(database, filepath.Join(c.Dir, "GeoLite2-Country.mmdb")))
+	require.NoError(t, err)
+	require.NoError(t, os.Rename(database, filepath.Join(c.Dir, "GeoLite2-Country.mmdb")))
 	Run(t, c, "zone", "create", "office.example.org")
 	Run(t, c, "view", "set", "office", "10.0.0.0/8")
 	Run(t, c, "key", "add", "office")
@@ -125,7 +127,7 @@ func TestManualExamplesWithPreconditions(t *testing.T) {
 	CheckShownOutput(t, "undo many", runOnFirstNode(t, c, strings.TrimSpace(ManualBlock(t, "undo many:"))+" --yes"))
 
 	waitForStatus := func(text string) (status string) {
-		Must(t, eidertest.Until("the DNSSEC status contains "+text, func() bool {
+		require.NoError(t, eidertest.Until("the DNSSEC status contains "+text, func() bool {
 			status = Run(t, c, "dnssec", "status", "example.org")
 			return strings.Contains(status, text)
 		}))

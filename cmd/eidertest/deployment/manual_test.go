@@ -30,7 +30,7 @@ func TestManualBlocksArePortable(t *testing.T) {
 		"reference/kerberos", "reference/openid", "reference/credentials", "reference/nodes",
 	} {
 		text, err := os.ReadFile("../../../docs/" + page + ".md")
-		Must(t, err)
+		require.NoError(t, err)
 		for _, rest := range strings.Split(string(text), "\n```sh\n")[1:] {
 			block, _, _ := strings.Cut(rest, "\n```")
 			if regexp.MustCompile(`(?m)(^|\s)#`).MatchString(block) {
@@ -55,9 +55,9 @@ func TestManualBlocksArePortable(t *testing.T) {
 func exampleWorkspace(t *testing.T) (dir string, remapPorts func(string) string) {
 	t.Helper()
 	root, err := filepath.Abs("../../..")
-	Must(t, err)
+	require.NoError(t, err)
 	ports, err := eidertest.FreePorts(48) // enough for all examples
-	Must(t, err)
+	require.NoError(t, err)
 	mapped := map[string]string{}
 
 	remapPorts = func(text string) string {
@@ -70,19 +70,19 @@ func exampleWorkspace(t *testing.T) (dir string, remapPorts func(string) string)
 	}
 
 	dir = t.TempDir()
-	Must(t, os.MkdirAll(filepath.Join(dir, "bin"), 0o755))
-	Must(t, os.Symlink(Binary, filepath.Join(dir, "bin", "eider")))
-	Must(t, os.Mkdir(filepath.Join(dir, "examples"), 0o755))
+	require.NoError(t, os.MkdirAll(filepath.Join(dir, "bin"), 0o755))
+	require.NoError(t, os.Symlink(Binary, filepath.Join(dir, "bin", "eider")))
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "examples"), 0o755))
 	examples, err := os.ReadDir(filepath.Join(root, "examples"))
-	Must(t, err)
+	require.NoError(t, err)
 
 	for _, e := range examples {
 		if e.IsDir() { // examples for other environments
 			continue
 		}
 		text, err := os.ReadFile(filepath.Join(root, "examples", e.Name()))
-		Must(t, err)
-		Must(t, os.WriteFile(filepath.Join(dir, "examples", e.Name()), []byte(remapPorts(string(text))), 0o644))
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "examples", e.Name()), []byte(remapPorts(string(text))), 0o644))
 	}
 	return dir, remapPorts
 }
@@ -98,14 +98,14 @@ func TestManualQuickStart(t *testing.T) {
 
 	workspace, remapPorts := exampleWorkspace(t)
 	config, err := os.ReadFile("../../../cluster-config.json")
-	Must(t, err)
-	Must(t, os.WriteFile(filepath.Join(workspace, "cluster-config.json"), []byte(remapPorts(string(config))), 0o644))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(workspace, "cluster-config.json"), []byte(remapPorts(string(config))), 0o644))
 
 	cmd := exec.Command("sh", "examples/run.sh", "bin/eider")
 	cmd.Dir = workspace
 	cmd.WaitDelay = 10 * time.Second
 	out, err := os.Create(filepath.Join(workspace, "output"))
-	Must(t, err)
+	require.NoError(t, err)
 	defer out.Close()
 
 	printed := func(text string) func() bool {
@@ -118,21 +118,21 @@ func TestManualQuickStart(t *testing.T) {
 	cmd.Stdout = out
 	cmd.Stderr = out
 	stdin, err := cmd.StdinPipe()
-	Must(t, err)
-	Must(t, cmd.Start())
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
 	defer func() {
-		Must(t, cmd.Process.Signal(syscall.SIGTERM)) // stops the nodes
+		require.NoError(t, cmd.Process.Signal(syscall.SIGTERM)) // stops the nodes
 		assert.NoError(t, cmd.Wait())
 	}()
 
 	// A typed line reaches another node.
-	Must(t, eidertest.Until("three nodes", printed("Three nodes are running")))
+	require.NoError(t, eidertest.Until("three nodes", printed("Three nodes are running")))
 	_, err = stdin.Write([]byte("ADD: new.example.org A 192.0.2.77\n"))
-	Must(t, err)
-	Must(t, eidertest.Until("OK", printed("OK index=")))
+	require.NoError(t, err)
+	require.NoError(t, eidertest.Until("OK", printed("OK index=")))
 	_, port, _ := strings.Cut(remapPorts("127.0.0.1:10063"), ":")
 	digArgs := []string{"@127.0.0.1", "-p", port, "new.example.org", "A", "+short"}
-	Must(t, eidertest.Until("response from another node", func() bool {
+	require.NoError(t, eidertest.Until("response from another node", func() bool {
 		answer, err := exec.Command(dig, digArgs...).Output()
 		return err == nil && string(answer) == "192.0.2.77\n"
 	}))
@@ -142,7 +142,7 @@ func TestManualQuickStart(t *testing.T) {
 	if out, err := sign.CombinedOutput(); err != nil {
 		t.Fatalf("dnssec=on: %v:\n%s", err, out)
 	}
-	Must(t, eidertest.Until("signed response", func() bool {
+	require.NoError(t, eidertest.Until("signed response", func() bool {
 		answer, err := exec.Command(dig, append(digArgs, "+dnssec")...).Output()
 		return err == nil && strings.Contains(string(answer), " example.org. ") // the signer of the RRSIG
 	}))
@@ -195,7 +195,7 @@ func withActualNumbers(script string) string {
 func TestManualWalkthrough(t *testing.T) {
 	t.Parallel()
 	root, err := filepath.Abs("../../..")
-	Must(t, err)
+	require.NoError(t, err)
 	block := ""
 	for _, step := range parseTranscript(ManualBlocks(t, "trial:")[0]) {
 		block += step.command
@@ -211,9 +211,9 @@ func TestManualWalkthrough(t *testing.T) {
 	}
 
 	config, err := os.ReadFile(filepath.Join(root, "cluster-config.json"))
-	Must(t, err)
+	require.NoError(t, err)
 	ports, err := eidertest.FreePorts(10)
-	Must(t, err)
+	require.NoError(t, err)
 	port := regexp.MustCompile(`127\.0\.0\.1[: ]\d+`) // nsupdate separates the port with a space
 	mapped := map[string]string{}
 
@@ -229,10 +229,10 @@ func TestManualWalkthrough(t *testing.T) {
 	}
 
 	dir := t.TempDir()
-	Must(t, os.WriteFile(filepath.Join(dir, "cluster-config.json"), []byte(remapPorts(string(config))), 0o644))
-	Must(t, os.Symlink(filepath.Join(root, "examples"), filepath.Join(dir, "examples")))
-	Must(t, os.Mkdir(filepath.Join(dir, "bin"), 0o755))
-	Must(t, os.Symlink(Binary, filepath.Join(dir, "bin", "eider")))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "cluster-config.json"), []byte(remapPorts(string(config))), 0o644))
+	require.NoError(t, os.Symlink(filepath.Join(root, "examples"), filepath.Join(dir, "examples")))
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "bin"), 0o755))
+	require.NoError(t, os.Symlink(Binary, filepath.Join(dir, "bin", "eider")))
 
 	script := "set -eu\ntrap 'kill -9 $(jobs -p) 2>/dev/null' EXIT\n" + remapPorts(block)
 	cmd := exec.Command("bash", "-c", script)

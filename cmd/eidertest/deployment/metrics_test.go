@@ -8,6 +8,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -20,10 +21,10 @@ func TestMetricsAndReadiness(t *testing.T) {
 	node := c.Nodes[0]
 	get := func(path string) (int, string) {
 		r, err := http.Get("http://" + node.HTTP + path)
-		Must(t, err)
+		require.NoError(t, err)
 		defer r.Body.Close()
 		b, err := io.ReadAll(r.Body)
-		Must(t, err)
+		require.NoError(t, err)
 		return r.StatusCode, string(b)
 	}
 
@@ -33,9 +34,9 @@ func TestMetricsAndReadiness(t *testing.T) {
 	}
 
 	_, err := node.Ask("udp", "nobody.zone.test.", dns.TypeMX)
-	Must(t, err)
+	require.NoError(t, err)
 	_, err = node.Ask("tcp", "www.zone.test.", dns.TypeA)
-	Must(t, err)
+	require.NoError(t, err)
 	WantLine(t, node, "ADD: m.zone.test A 192.0.2.1", "OK")
 
 	// The numbers of checkpoints and of retried queries depend on timing.

@@ -85,7 +85,7 @@ func (o office) waitListening(host string) {
 // resolvers find its name and its address. It returns the address.
 func (o office) waitResolved(prefix string, resolvers ...string) (address string) {
 	o.t.Helper()
-	Must(o.t, eidertest.Until("the laptop resolves with an address in "+prefix, func() bool {
+	require.NoError(o.t, eidertest.Until("the laptop resolves with an address in "+prefix, func() bool {
 		text, _ := os.ReadFile("/run/machines/" + officeLaptop + "/root/run/address")
 		address = strings.TrimSpace(string(text))
 		reverse, err := dns.ReverseAddr(address)
@@ -140,7 +140,7 @@ func TestManualOffice(t *testing.T) {
 	}
 
 	testdata, err := filepath.Abs("testdata")
-	Must(t, err)
+	require.NoError(t, err)
 	defer func() {
 		if t.Failed() {
 			out, _ := o.try("tail -n 30 /run/machines/*/root/var/log/{services,eider}.log")
@@ -157,7 +157,7 @@ func TestManualOffice(t *testing.T) {
 		"eider key export desktop | ssh " + officeDesktop + " 'cat > /root/key'",
 		"ssh " + officeLaptop + " 'dhclient -nw -sf /run/tools/configure eth0 > /dev/null 2>&1'",
 	}, "\n"))
-	Must(t, os.WriteFile(filepath.Join(o.dir, "page"), []byte(page), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(o.dir, "page"), []byte(page), 0o644))
 	env := []string{
 		"PATH=" + timelimit.Dir(Binary) + ":" + os.Getenv("PATH"), "EIDER_CONTEXTS_FILE=" + filepath.Join(o.dir, "contexts.json"),
 		"HOSTS=" + strings.Join([]string{officeServers[0].host, officeServers[1].host, officeWitness, officeLaptop, officeDesktop}, " "),
@@ -170,7 +170,7 @@ func TestManualOffice(t *testing.T) {
 	address := o.waitResolved("", allResolvers...)
 	check := strings.Replace(ManualBlock(t, "office check:"), "192.168.2.100", address, 1)
 	var answers string
-	Must(t, eidertest.Until("the check of the page succeeds", func() bool { // a renewal removes the name for a moment
+	require.NoError(t, eidertest.Until("the check of the page succeeds", func() bool { // a renewal removes the name for a moment
 		answers, _ = o.try(check)
 		return answers == address+"\nlaptop.home.arpa.\n"
 	}))
@@ -219,11 +219,11 @@ func TestManualOffice(t *testing.T) {
 	o.kill(officeLaptop)
 	o.run("rm -r /run/machines/*/root/etc/systemd/system/kea-*.d; kill -9 $(cat /run/machines/*/root/run/kea/*dhcp4.pid)")
 	reverse, err := dns.ReverseAddr(address)
-	Must(t, err)
+	require.NoError(t, err)
 
 	for _, resolver := range allResolvers {
 		for _, name := range []string{"laptop.home.arpa.", reverse} {
-			Must(t, eidertest.Until(name+" disappears at "+resolver, func() bool {
+			require.NoError(t, eidertest.Until(name+" disappears at "+resolver, func() bool {
 				r, err := dns.Exchange(new(dns.Msg).SetQuestion(name, dns.TypeTXT), resolver+":53")
 				return err == nil && r.Rcode == dns.RcodeNameError
 			}))
@@ -253,7 +253,7 @@ func checkMNAMENotice(o office) {
 		o.t.Errorf("the MNAME of the page is reported:\n%s", out)
 	}
 	o.run("eider record remove update.home.arpa A 192.168.2.12")
-	Must(o.t, eidertest.Until("a notice that does not affect the health", func() bool {
+	require.NoError(o.t, eidertest.Until("a notice that does not affect the health", func() bool {
 		out, err := o.try("eider cluster health && eider cluster status")
 		return err == nil && strings.Contains(out, "lacks the address of node ns2") && strings.Contains(out, fix)
 	}))
@@ -261,7 +261,7 @@ func checkMNAMENotice(o office) {
 		o.t.Errorf("the dry run lacks the other node:\n%s", out)
 	}
 	o.run(fix)
-	Must(o.t, eidertest.Until("the notice is gone", func() bool {
+	require.NoError(o.t, eidertest.Until("the notice is gone", func() bool {
 		return !strings.Contains(o.run("eider cluster status"), "mname_outdated")
 	}))
 }

@@ -50,7 +50,7 @@ func makePackages(t *testing.T) (dist string) {
 func releaseTool(t *testing.T, name string) string {
 	t.Helper()
 	path, err := filepath.Abs(filepath.Join("../../../bin", name))
-	Must(t, err)
+	require.NoError(t, err)
 	if _, err := os.Stat(path); err != nil {
 		t.Skipf("bin/%s is missing; run make release-tools", name)
 	}
@@ -61,7 +61,7 @@ func releaseTool(t *testing.T, name string) string {
 func requireStaticBinary(t *testing.T) {
 	t.Helper()
 	binary, err := elf.Open(Binary)
-	Must(t, err)
+	require.NoError(t, err)
 	defer binary.Close()
 	if libraries, err := binary.ImportedLibraries(); err != nil || len(libraries) > 0 {
 		t.Skipf("packages and images need a static binary (%v, %v); `make test` builds one", libraries, err)

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -38,23 +40,23 @@ type pods struct {
 func newPods(t *testing.T, archive string) *pods {
 	t.Helper()
 	dir := t.TempDir()
-	Must(t, os.Chmod(dir, 0o755))
+	require.NoError(t, os.Chmod(dir, 0o755))
 	p := &pods{t: t, c: &eidertest.Cluster{Bin: Binary, Dir: dir}, root: filepath.Join(dir, "root"), lastAddress: 9}
 	p.image = unpackImage(t, archive, p.root)
 	p.run("mount", "-t", "tmpfs", "tmpfs", "/run")
-	Must(t, os.Mkdir("/run/netns", 0o755))
+	require.NoError(t, os.Mkdir("/run/netns", 0o755))
 	for _, line := range []string{
 		"link set lo up", "link add name switch type bridge", "addr add 192.0.2.254/24 dev switch", "link set switch up",
 	} {
 		p.run("ip", strings.Fields(line)...)
 	}
-	Must(t, os.WriteFile(p.path("resolv.conf"), []byte("nameserver 192.0.2.254\n"), 0o644))
+	require.NoError(t, os.WriteFile(p.path("resolv.conf"), []byte("nameserver 192.0.2.254\n"), 0o644))
 
 	kube := NewCluster(t, 1,
 		map[string]any{"nodes": map[string]any{"0": map[string]any{"raft_loc": "127.0.0.1:4321", "query_loc": "192.0.2.254:53"}}})
 	p.clusterDNS = kube.Nodes[0]
 	p.clusterDNS.Query = "192.0.2.254:53"
-	Must(t, p.clusterDNS.Start("-d", p.clusterDNS.DataDir))
+	require.NoError(t, p.clusterDNS.Start("-d", p.clusterDNS.DataDir))
 	WaitLeader(t, p.clusterDNS)
 	RunEider(t, kube, "zone", "create", "svc", SocketOption(p.clusterDNS))
 
@@ -90,9 +92,9 @@ func (p *pods) add(expect int) *eidertest.Node {
 	n.DataDir = p.path(n.ID, "data")
 	n.Socket = filepath.Join(n.DataDir, "admin.sock")
 	p.c.Nodes = append(p.c.Nodes, n)
-	Must(p.t, os.MkdirAll(filepath.Join(n.DataDir, "lost+found"), 0o700))
-	Must(p.t, os.Chown(n.DataDir, 0, imageUID)) // as fsGroup sets it
-	Must(p.t, os.Chmod(n.DataDir, 0o775|os.ModeSetgid))
+	require.NoError(p.t, os.MkdirAll(filepath.Join(n.DataDir, "lost+found"), 0o700))
+	require.NoError(p.t, os.Chown(n.DataDir, 0, imageUID)) // as fsGroup sets it
+	require.NoError(p.t, os.Chmod(n.DataDir, 0o775|os.ModeSetgid))
 
 	config, err := json.Marshal(map[string]any{
 		"cluster": "eider", "join": []string{headlessService + ":4321"}, "expect": expect, "auto_join": true,
@@ -106,8 +108,8 @@ func (p *pods) add(expect int) *eidertest.Node {
 			"data_dir":    "/var/lib/eider",
 		}},
 	})
-	Must(p.t, err)
-	Must(p.t, os.WriteFile(p.path("init", n.ID+".json"), config, 0o644))
+	require.NoError(p.t, err)
+	require.NoError(p.t, os.WriteFile(p.path("init", n.ID+".json"), config, 0o644))
 	p.writeSpec(n)
 
 	port := fmt.Sprintf("port%d", i)
@@ -148,8 +150,8 @@ func (p *pods) writeSpec(n *eidertest.Node) {
 			map[string]any{"type": "network", "path": "/run/netns/" + n.ID},
 		}},
 	})
-	Must(p.t, err)
-	Must(p.t, os.WriteFile(p.path(n.ID, "config.json"), spec, 0o644))
+	require.NoError(p.t, err)
+	require.NoError(p.t, os.WriteFile(p.path(n.ID, "config.json"), spec, 0o644))
 }
 
 // assignAddress gives a stopped pod a new address and updates its DNS records.
@@ -173,7 +175,7 @@ func (p *pods) assignAddress(n *eidertest.Node) {
 func (p *pods) start(n *eidertest.Node) {
 	p.t.Helper()
 	log, err := os.OpenFile(p.path(n.ID, "log"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
-	Must(p.t, err)
+	require.NoError(p.t, err)
 	defer log.Close()
 	cmd := exec.Command("runc", "--root", "/run/runc", "run", "--detach", "--bundle", p.path(n.ID), n.ID)
 	cmd.Stdout = log
@@ -185,7 +187,7 @@ func (p *pods) start(n *eidertest.Node) {
 
 func (p *pods) log(n *eidertest.Node) string {
 	text, err := os.ReadFile(p.path(n.ID, "log"))
-	Must(p.t, err)
+	require.NoError(p.t, err)
 	return Tail(string(text), 4000)
 }
 

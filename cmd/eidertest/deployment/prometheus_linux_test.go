@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -32,13 +34,13 @@ func (h *installedHosts) monitorWithPrometheus() {
 	_, job, _ := strings.Cut(config, "scrape_configs:\n")
 	config = "global: {scrape_interval: 3s}\n" + config + strings.Replace(job, "eider", "protected", 1) + withToken
 	rules, err := os.ReadFile("../../../examples/alerts.yml")
-	Must(t, err)
-	Must(t, os.WriteFile(filepath.Join(dir, "alerts.yml"), rules, 0o644))
-	Must(t, os.WriteFile(filepath.Join(dir, "prometheus.yml"), []byte(config), 0o644))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "alerts.yml"), rules, 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "prometheus.yml"), []byte(config), 0o644))
 	const addr = "127.0.0.1:9090"
 	server, err := others.Run("prometheus", dir, addr, prometheus, "--config.file="+filepath.Join(dir, "prometheus.yml"),
 		"--storage.tsdb.path="+t.TempDir(), "--web.listen-address="+addr)
-	Must(t, err)
+	require.NoError(t, err)
 	defer server.Stop()
 	if err := eidertest.Until("Prometheus has scraped all nodes", func() bool {
 		series := httpBody("http://" + addr + "/api/v1/query?query=eider_raft_leader_known")

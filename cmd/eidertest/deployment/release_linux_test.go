@@ -33,8 +33,8 @@ func TestLongReleaseIsReproducible(t *testing.T) {
 			t.Skipf("cannot clone the source tree: %v: %s", err, out)
 		}
 		source = tree // same commit, even if the original tree changes
-		Must(t, os.Mkdir(filepath.Join(tree, "bin"), 0o755))
-		Must(t, os.Symlink(nfpm, filepath.Join(tree, "bin", "nfpm")))
+		require.NoError(t, os.Mkdir(filepath.Join(tree, "bin"), 0o755))
+		require.NoError(t, os.Symlink(nfpm, filepath.Join(tree, "bin", "nfpm")))
 		cmd := exec.Command("unshare", "--net", "--uts", "sh", "-c", `hostname "$0" && exec "$@"`, filepath.Base(path),
 			"make", "archives", "packages", "image", "chart", "sums",
 			"VERSION=v1.2.3", "SYSTEMS=linux-"+runtime.GOARCH, "LINUX="+runtime.GOARCH)
@@ -44,11 +44,11 @@ func TestLongReleaseIsReproducible(t *testing.T) {
 		out, err := cmd.CombinedOutput()
 		require.NoError(t, err, "building the release failed:\n%s", out)
 		sums, err := os.ReadFile(filepath.Join(tree, "dist", "SHA256SUMS"))
-		Must(t, err)
+		require.NoError(t, err)
 		checksums = append(checksums, string(sums))
 
 		binary, err := elf.Open(filepath.Join(tree, "dist", "linux-"+runtime.GOARCH, "eider"))
-		Must(t, err)
+		require.NoError(t, err)
 		assert.False(t, slices.ContainsFunc(binary.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }),
 			"the binary is not static")
 

@@ -99,7 +99,7 @@ forward-zones-file={dir}/eider.conf
 func (s resolverSetup) start(t *testing.T, generated string, anchor *dns.DS) string {
 	t.Helper()
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	dir := t.TempDir()
 	_, lua, _ := strings.Cut(generated, "\n# ")
 	lua, _, _ = strings.Cut(strings.Replace(lua, "FILE", dir+"/eider.conf", 1), "\n")
@@ -111,7 +111,7 @@ func (s resolverSetup) start(t *testing.T, generated string, anchor *dns.DS) str
 		files[name] = fill.Replace(text)
 	}
 	for name, text := range files {
-		Must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
 	}
 	command := strings.Fields(s.command)
 	StartDaemon(t, nil, dir, command[0], command[1:]...)
@@ -124,7 +124,7 @@ func startSignedRoot(t *testing.T) (anchor *dns.DS) {
 	c := startWithListeners(t, "198.18.0.1:53")
 	Run(t, c, "zone", "create", ".", "--ns", "ns.root=198.18.0.1", "dnssec=on")
 	Run(t, c, "record", "add", "outside.public", "A", "198.18.0.9")
-	Must(t, eidertest.Until("the root zone is signed", func() bool {
+	require.NoError(t, eidertest.Until("the root zone is signed", func() bool {
 		r, err := dns.Exchange(new(dns.Msg).SetQuestion(".", dns.TypeDNSKEY), "198.18.0.1:53")
 		for i := 0; err == nil && i < len(r.Answer); i++ {
 			if key, ok := r.Answer[i].(*dns.DNSKEY); ok && key.Flags&dns.SEP != 0 {
@@ -142,10 +142,10 @@ func startWithListeners(t *testing.T, listeners ...string) *eidertest.Cluster {
 	c := NewCluster(t, len(listeners), map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
 	for i, n := range c.Nodes {
-		Must(t, n.Own(map[string]any{"query_loc": strings.Fields(listeners[i]), "witness": listeners[i] == ""}))
+		require.NoError(t, n.Own(map[string]any{"query_loc": strings.Fields(listeners[i]), "witness": listeners[i] == ""}))
 	}
-	Must(t, c.StartAll())
-	Must(t, eidertest.Until("all nodes run", func() bool {
+	require.NoError(t, c.StartAll())
+	require.NoError(t, eidertest.Until("all nodes run", func() bool {
 		_, err := c.Run("cluster", "wait", "--all", "-c", c.Config)
 		return err == nil
 	}))
@@ -199,7 +199,7 @@ func TestResolverConfigurations(t *testing.T) {
 			Run(t, c, "zone", "set", "signed.lan", "dnssec=on")
 			Run(t, c, "record", "add", "alias.office.lan", "CNAME", "outside.public.")
 			RunLines(t, c, "record add ns.lab.office.lan A "+childServer, "record add lab.office.lan NS ns.lab.office.lan.")
-			Must(t, eidertest.Until("the zone is signed", func() bool {
+			require.NoError(t, eidertest.Until("the zone is signed", func() bool {
 				return strings.Contains(Run(t, c, "record", "list", "--zone", "signed.lan"), "RRSIG")
 			}))
 			Run(t, c, "cluster", "wait", "--all")
@@ -214,14 +214,14 @@ func TestResolverConfigurations(t *testing.T) {
 				generated := Run(t, c, "zone", "list", "--format", s.format, "--limit", fmt.Sprint(len(served)))
 				resolver := s.start(t, generated, anchor)
 				resolvers = append(resolvers, resolver)
-				Must(t, eidertest.Until(s.format+" validates other zones", func() bool {
+				require.NoError(t, eidertest.Until(s.format+" validates other zones", func() bool {
 					r, err := dns.Exchange(new(dns.Msg).SetQuestion("outside.public.", dns.TypeA).SetEdns0(1232, true), resolver)
 					return err == nil && r.AuthenticatedData
 				}))
 
 				resolves(resolver, "lan.", dns.TypeA, "") // caches the proof that the parent zone does not exist
 				for _, zone := range served {
-					Must(t, eidertest.Until(s.format+" resolves "+zone, func() bool {
+					require.NoError(t, eidertest.Until(s.format+" resolves "+zone, func() bool {
 						return resolves(resolver, "1."+zone+".", dns.TypeA, "10.0.0.1")
 					}))
 				}
@@ -230,7 +230,7 @@ func TestResolverConfigurations(t *testing.T) {
 				assert.True(t, resolves(resolver, "outside.public.", dns.TypeA, "198.18.0.9"),
 					"%s does not resolve a public name after a query for a CNAME record that points to it", s.format)
 				if s.format == "pdns-recursor" {
-					Must(t, eidertest.Until(s.format+" follows a delegation to a private address", func() bool {
+					require.NoError(t, eidertest.Until(s.format+" follows a delegation to a private address", func() bool {
 						return resolves(resolver, "pc.lab.office.lan.", dns.TypeA, "10.0.0.7")
 					}))
 				}
@@ -245,11 +245,11 @@ func TestResolverConfigurations(t *testing.T) {
 				assert.Equal(t, complete, out, "configuration while node %s is down", n.ID)
 
 				for j, resolver := range resolvers {
-					Must(t, eidertest.Until(resolverSetups[j].format+" resolves without node "+n.ID, func() bool {
+					require.NoError(t, eidertest.Until(resolverSetups[j].format+" resolves without node "+n.ID, func() bool {
 						return resolves(resolver, fmt.Sprintf("down%d.home.arpa.", i), dns.TypeA, "10.0.0.1")
 					}))
 				}
-				Must(t, n.Start())
+				require.NoError(t, n.Start())
 				Run(t, c, "cluster", "wait", "--all", SocketOption(c.Nodes[2]))
 			}
 		})

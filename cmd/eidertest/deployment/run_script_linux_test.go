@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -24,7 +26,7 @@ func TestRunScriptOnATerminal(t *testing.T) {
 		t.Run(fmt.Sprint("console=", wantConsole), func(t *testing.T) {
 			workspace, remapPorts := exampleWorkspace(t)
 			config, err := os.ReadFile("../../../cluster-config.json")
-			Must(t, err)
+			require.NoError(t, err)
 			WriteFile(t, filepath.Join(workspace, "cluster-config.json"), remapPorts(string(config)))
 
 			keyboard, terminal := OpenTerminal(t)
@@ -35,15 +37,15 @@ func TestRunScriptOnATerminal(t *testing.T) {
 			cmd.Env = append(os.Environ(), "TERM=xterm")
 			cmd.Stdin = terminal
 			cmd.Stderr = terminal
-			Must(t, cmd.Start())
+			require.NoError(t, cmd.Start())
 			defer func() {
-				Must(t, cmd.Process.Signal(syscall.SIGTERM)) // stops the nodes
-				Must(t, cmd.Wait())
+				require.NoError(t, cmd.Process.Signal(syscall.SIGTERM)) // stops the nodes
+				require.NoError(t, cmd.Wait())
 			}()
 
 			var output string
 			waitFor := func(text string) {
-				Must(t, eidertest.Until(text, func() bool {
+				require.NoError(t, eidertest.Until(text, func() bool {
 					data, _ := os.ReadFile(filepath.Join(workspace, "output")) // may not exist yet
 					output = string(data)
 					return strings.Contains(output, text)
@@ -52,7 +54,7 @@ func TestRunScriptOnATerminal(t *testing.T) {
 			waitFor("type ADD: ")
 			WantTexts(t, output, "ready: 3 of 3 nodes are up", "example.org")
 			_, err = keyboard.WriteString("HELP\nADD: new.example.org A 192.0.2.77\n")
-			Must(t, err)
+			require.NoError(t, err)
 			waitFor("OK index=")
 
 			if hasConsole := strings.Contains(output, "LIST [NAME"); hasConsole != wantConsole {

@@ -39,8 +39,8 @@ func TestInterruptThenTerminate(t *testing.T) {
 		if log := node.Log()[before:]; !strings.Contains(log, "msg=stopped") {
 			t.Errorf("the node did not stop cleanly:\n%s", log)
 		}
-		Must(t, node.Start())
-		Must(t, eidertest.Until("the node runs again", func() bool { return strings.Contains(node.Log()[before:], "leader known") }))
+		require.NoError(t, node.Start())
+		require.NoError(t, eidertest.Until("the node runs again", func() bool { return strings.Contains(node.Log()[before:], "leader known") }))
 	}
 }
 
@@ -50,12 +50,12 @@ func TestRunScriptWithPortInUse(t *testing.T) {
 	t.Parallel()
 	workspace, remapPorts := exampleWorkspace(t)
 	config, err := os.ReadFile("../../../cluster-config.json")
-	Must(t, err)
+	require.NoError(t, err)
 	text := remapPorts(string(config))
-	Must(t, os.WriteFile(filepath.Join(workspace, "cluster-config.json"), []byte(text), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(workspace, "cluster-config.json"), []byte(text), 0o644))
 	addrs := regexp.MustCompile(`"raft_loc": "([^"]+)"`).FindAllStringSubmatch(text, -1)
 	other, err := net.Listen("tcp", addrs[1][1])
-	Must(t, err)
+	require.NoError(t, err)
 	defer other.Close()
 
 	cmd := exec.Command("sh", "examples/run.sh", "bin/eider")
@@ -74,11 +74,11 @@ func TestRunScriptWithPortInUse(t *testing.T) {
 	assert.Contains(t, string(log), "node=2", "the log of a node")
 
 	dataDir := filepath.Join(workspace, "eider-data", "2")
-	Must(t, os.Mkdir(dataDir, 0o700)) // fails if the first run has left it
+	require.NoError(t, os.Mkdir(dataDir, 0o700)) // fails if the first run has left it
 	again := exec.Command("sh", "examples/run.sh", "bin/eider")
 	again.Dir = workspace
 	out, _ = again.CombinedOutput() // the output is checked
 	WantTexts(t, string(out), "move eider-data/ away")
 	_, err = os.Stat(dataDir)
-	Must(t, err)
+	require.NoError(t, err)
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -182,7 +183,7 @@ func TestManualRunbooksHaveTests(t *testing.T) {
 	var symptoms []string
 	for _, page := range pages {
 		text, err := os.ReadFile(page)
-		Must(t, err)
+		require.NoError(t, err)
 		symptoms = append(symptoms, symptomsInPage(t, strings.TrimSuffix(filepath.Base(page), ".md"), string(text))...)
 	}
 
@@ -193,10 +194,10 @@ func TestManualRunbooksHaveTests(t *testing.T) {
 		"../../../cluster", "../../../cluster/internal/consensus",
 	} {
 		files, err := filepath.Glob(dir + "/*_test.go")
-		Must(t, err)
+		require.NoError(t, err)
 		for _, file := range files {
 			text, err := os.ReadFile(file)
-			Must(t, err)
+			require.NoError(t, err)
 			for _, name := range tests.FindAllStringSubmatch(string(text), -1) {
 				testNames += " " + name[1] + " "
 			}

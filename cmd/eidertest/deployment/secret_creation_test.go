@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -15,15 +17,15 @@ func TestNodeCreatesSecretOnlyWithoutKeys(t *testing.T) {
 	c := NewCluster(t, 1, nil)
 	node := c.Nodes[0]
 	secret := filepath.Join(node.DataDir, "secret.key")
-	Must(t, node.Top(map[string]any{"secret_file": secret}))
-	Must(t, node.Start("-d", node.DataDir))
+	require.NoError(t, node.Top(map[string]any{"secret_file": secret}))
+	require.NoError(t, node.Start("-d", node.DataDir))
 	WaitLeader(t, node)
 	RunEider(t, c, "key", "add", "dhcp", SocketOption(node))
 	node.Kill()
 	RunEider(t, c, "key", "init-secret", "-c", c.Config) // scripts that create the file still work
 
-	Must(t, os.Remove(secret))
-	Must(t, node.Start("-d", node.DataDir))
+	require.NoError(t, os.Remove(secret))
+	require.NoError(t, node.Start("-d", node.DataDir))
 	WaitLeader(t, node)
 	if _, err := os.Stat(secret); err == nil {
 		t.Error("the node created a secret that does not decrypt its key")

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -20,7 +21,7 @@ func TestInvitationsDistributeNewSecret(t *testing.T) {
 		"ssh ns1 eider acl add --zone zone.test --key ddns --allow update", "ssh ns1 eider cluster wait --all")
 	nodes := []*eidertest.Node{h.node("192.0.2.1"), h.node("192.0.2.2"), h.node("192.0.2.3")}
 	probe, err := nodes[1].Probe(50, "zone.test.", dns.TypeSOA, func(r *dns.Msg) bool { return len(r.Answer) > 0 })
-	Must(t, err)
+	require.NoError(t, err)
 	stopUpdates := UpdateContinuously(t, nodes)
 
 	h.run("ssh ns1 sudo eider key new-secret")
@@ -31,7 +32,7 @@ func TestInvitationsDistributeNewSecret(t *testing.T) {
 	h.waitOutput("ssh ns1 eider cluster transfer-leader", "OK")
 	h.waitOutput("ssh ns3 eider key retire-secret", "OK index=")
 	names := stopUpdates()
-	Must(t, probe.Stop())
+	require.NoError(t, probe.Stop())
 	t.Logf("%d updates and %d queries", len(names), probe.Sent)
 
 	h.run("ssh ns1 rm /etc/eider/secret.key") // so the replacement of ns3 gets only the new secret

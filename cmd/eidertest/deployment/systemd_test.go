@@ -23,15 +23,15 @@ func TestSystemdNotify(t *testing.T) {
 	}
 
 	dir, err := os.MkdirTemp("", "eider") // socket paths must be short
-	Must(t, err)
+	require.NoError(t, err)
 	defer os.RemoveAll(dir)
 	systemd, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: filepath.Join(dir, "s"), Net: "unixgram"})
-	Must(t, err)
+	require.NoError(t, err)
 	defer systemd.Close()
 
 	waitNotification := func(want string) {
 		t.Helper()
-		Must(t, systemd.SetReadDeadline(time.Now().Add(eidertest.Patience)))
+		require.NoError(t, systemd.SetReadDeadline(time.Now().Add(eidertest.Patience)))
 		b := make([]byte, 4096)
 		for text := ""; ; {
 			n, err := systemd.Read(b)
@@ -46,11 +46,11 @@ func TestSystemdNotify(t *testing.T) {
 	c := NewCluster(t, 1, nil)
 	node := c.Nodes[0]
 	node.Env = append(node.Env, "NOTIFY_SOCKET="+filepath.Join(dir, "s"))
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	waitNotification("READY=1")
 	waitNotification("STATUS=ready")
 
 	_, err = node.Stop()
-	Must(t, err)
+	require.NoError(t, err)
 	waitNotification("STOPPING=1")
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -109,7 +110,7 @@ func (h *installedHosts) stepClocks(patch clockPatch, offset time.Duration, off 
 			continue
 		}
 		pid, err := os.ReadFile(filepath.Join(root, "run/eider.pid"))
-		Must(h.t, err)
+		require.NoError(h.t, err)
 		running = append(running, strings.TrimSpace(string(pid)))
 	}
 	for _, pid := range running {
@@ -126,7 +127,7 @@ func (h *installedHosts) stepClocks(patch clockPatch, offset time.Duration, off 
 func (h *installedHosts) waitBackup(host string, since time.Time) {
 	h.t.Helper()
 	const kept = 7
-	Must(h.t, eidertest.Until("a current backup at "+host, func() bool {
+	require.NoError(h.t, eidertest.Until("a current backup at "+host, func() bool {
 		files, _ := filepath.Glob(filepath.Join("/run/machines", host, "root/var/backups/eider/*.backup"))
 		return len(files) <= kept && slices.ContainsFunc(files, func(file string) bool {
 			return file[strings.LastIndex(file, "-")+1:] >= since.UTC().Format("20060102T150405Z")

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -28,7 +30,7 @@ func tour(t *testing.T, n shippedNode) string {
 	t.Helper()
 	RequireTools(t, "dig", "nsupdate", "jq")
 	script, err := filepath.Abs("testdata/tour.sh")
-	Must(t, err)
+	require.NoError(t, err)
 	return fmt.Sprintf("bash %s %s %s %s %s < /dev/null",
 		suggest.Word(script), suggest.Word(n.exec), n.query, n.secret, suggest.Word(n.restart))
 }

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -52,7 +54,7 @@ func TestManualTranscripts(t *testing.T) {
 					// If a line on standard input has met an election, only a restart of the node repeats it.
 					err = shell.followBlock(block)
 				}
-				Must(t, err)
+				require.NoError(t, err)
 			}
 		})
 	}
@@ -67,12 +69,12 @@ func TestManualRecipesAreIndependent(t *testing.T) {
 	createZone, _, _ := strings.Cut(recipes[0], "\n")
 
 	shell := startReaderShell(t)
-	Must(t, shell.followBlock(recipeNode))
-	Must(t, shell.followBlock(strings.Join(recipes, "")))
+	require.NoError(t, shell.followBlock(recipeNode))
+	require.NoError(t, shell.followBlock(strings.Join(recipes, "")))
 
 	for _, recipe := range recipes[1:] {
-		Must(t, shell.followBlock(removeRecipeData+createZone+"\n"))
-		Must(t, shell.followBlock(recipe))
+		require.NoError(t, shell.followBlock(removeRecipeData+createZone+"\n"))
+		require.NoError(t, shell.followBlock(recipe))
 	}
 }
 
@@ -87,15 +89,15 @@ func startReaderShell(t *testing.T) *readerShell {
 	t.Helper()
 	dir, remapPorts := exampleWorkspace(t)
 	config, err := os.ReadFile("../../../cluster-config.json")
-	Must(t, err)
+	require.NoError(t, err)
 	WriteFile(t, filepath.Join(dir, "cluster-config.json"), remapPorts(string(config)))
 
 	cmd := exec.Command("bash")
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "LC_ALL=C")
 	input, err := cmd.StdinPipe()
-	Must(t, err)
-	Must(t, cmd.Start())
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = cmd.Process.Signal(syscall.SIGTERM)
 		_ = input.Close()
@@ -103,7 +105,7 @@ func startReaderShell(t *testing.T) *readerShell {
 	})
 
 	_, err = fmt.Fprintln(input, "trap 'kill -9 $(jobs -p); wait' EXIT")
-	Must(t, err)
+	require.NoError(t, err)
 	return &readerShell{t: t, input: input, remapPorts: remapPorts}
 }
 
@@ -160,15 +162,15 @@ func (s *readerShell) run(command string) (out string, ok bool) {
 
 	dir := s.t.TempDir()
 	_, err := fmt.Fprintf(s.input, "{ %s} < /dev/null > %q 2>&1; echo $? > %q\n", command, dir+"/output", dir+"/status")
-	Must(s.t, err)
+	require.NoError(s.t, err)
 	var status []byte
-	Must(s.t, eidertest.Until("the end of "+command, func() bool {
+	require.NoError(s.t, eidertest.Until("the end of "+command, func() bool {
 		status, _ = os.ReadFile(dir + "/status")
 		return len(status) > 0
 	}))
 
 	printed, err := os.ReadFile(dir + "/output")
-	Must(s.t, err)
+	require.NoError(s.t, err)
 	s.t.Logf("$ %s%s", command, printed)
 	return string(printed), status[0] == '0'
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -42,7 +43,7 @@ func TestSecondariesFollowNSECChainChanges(t *testing.T) {
 	}
 
 	file := filepath.Join(t.TempDir(), "many")
-	Must(t, os.WriteFile(file, []byte(many.String()), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte(many.String()), 0o600))
 	Run(t, c, "zone", "load", "many.test="+file)
 
 	zones := []string{"example.org", "many.test"}
@@ -99,8 +100,8 @@ func TestSecondariesFollowNSECChainChanges(t *testing.T) {
 
 	for _, s := range servers {
 		s.Stop()
-		Must(t, s.Restart())
-		Must(t, s.Await())
+		require.NoError(t, s.Restart())
+		require.NoError(t, s.Await())
 	}
 
 	waitInSync("after a restart")

@@ -145,7 +145,7 @@ func TestDNSSECCheckOfAnyZone(t *testing.T) {
 			Findings []struct{ Severity, Kind, Name, Type, Explanation string }
 		}
 
-		Must(t, json.NewDecoder(strings.NewReader(out)).Decode(&report))
+		require.NoError(t, json.NewDecoder(strings.NewReader(out)).Decode(&report))
 		assert.Equal(t, 1, report.Errors, out)
 		assert.Len(t, report.Problems, 1)
 		require.Len(t, report.Findings, 1)

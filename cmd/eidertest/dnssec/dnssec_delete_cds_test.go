@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -16,10 +18,10 @@ func TestDeleteWhileCDSRequestsDS(t *testing.T) {
 	t.Parallel()
 	c := StartSigningCluster(t, 1, "on,propagation=1s")
 	file := filepath.Join(t.TempDir(), "asks.test.zone") // resolvers forget the unsigned zone within a second
-	Must(t, os.WriteFile(file, []byte("@ 1 SOA ns h 1 2 3 4 1\n@ 1 NS ns\nns 1 A 192.0.2.1\n"), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte("@ 1 SOA ns h 1 2 3 4 1\n@ 1 NS ns\nns 1 A 192.0.2.1\n"), 0o600))
 	Run(t, c, "zone", "load", "asks.test="+file)
 	Run(t, c, "zone", "set", "asks.test", "dnssec=on,propagation=1s")
-	Must(t, eidertest.Until("zone delete requires --force", func() bool {
+	require.NoError(t, eidertest.Until("zone delete requires --force", func() bool {
 		out, err := c.Run("zone", "delete", "--dry-run", "asks.test", "-c", c.Config)
 		return err != nil && strings.Contains(out, "CDS") && strings.Contains(out, "--force")
 	}))
@@ -27,7 +29,7 @@ func TestDeleteWhileCDSRequestsDS(t *testing.T) {
 		t.Errorf("without --force: %v %s", err, out)
 	}
 	Run(t, c, "dnssec", "ds-seen", "--ttl", "1s", "asks.test", "none")
-	Must(t, eidertest.Until("the zone is deleted after that TTL", func() bool {
+	require.NoError(t, eidertest.Until("the zone is deleted after that TTL", func() bool {
 		_, err := c.Run("zone", "delete", "asks.test", "-c", c.Config)
 		return err == nil
 	}))

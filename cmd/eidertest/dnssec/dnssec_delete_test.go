@@ -96,7 +96,7 @@ func TestDeleteWithDSInParent(t *testing.T) {
 	// An unsigned zone needs no force.
 	Run(t, c, "dnssec", "ds-seen", "--ttl", "1s", "example.org", m[1])
 	Run(t, c, "zone", "set", "example.org", "dnssec=off,force")
-	Must(t, eidertest.Until("the zone is unsigned", func() bool { return len(c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)) == 0 }))
+	require.NoError(t, eidertest.Until("the zone is unsigned", func() bool { return len(c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)) == 0 }))
 
 	assert.Contains(t, Run(t, c, "zone", "delete", "example.org", "--dry-run"), "DRY-RUN")
 	assert.Contains(t, Run(t, c, "zone", "delete", "example.org", "--dry-run", "--json"), "DRY-RUN")
@@ -119,7 +119,7 @@ func TestDSIsDeletedWithItsZone(t *testing.T) {
 
 	waitDSCount := func(n int) {
 		t.Helper()
-		Must(t, eidertest.Until("every node has the expected DS records", func() bool {
+		require.NoError(t, eidertest.Until("every node has the expected DS records", func() bool {
 			for _, node := range c.Nodes {
 				if len(node.Data("sub.top.test.", dns.TypeDS)) != n {
 					return false

@@ -10,6 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -33,7 +34,7 @@ func TestSecondaryZoneIsSigned(t *testing.T) {
 		t.Helper()
 		o.Update(t, "example.org", func(m *dns.Msg) {
 			rr, err := dns.NewRR(line)
-			Must(t, err)
+			require.NoError(t, err)
 			m.Insert([]dns.RR{rr})
 		})
 	}
@@ -64,7 +65,7 @@ func TestSecondaryZoneIsSigned(t *testing.T) {
 	Run(t, c, "dnssec", "ds-seen", "--ttl", "1s", "example.org", m[1])
 	o.ChangeCatalog(t, "-a.zones PTR example.org.")
 
-	Must(t, eidertest.Until("deleting the zone is refused", func() bool {
+	require.NoError(t, eidertest.Until("deleting the zone is refused", func() bool {
 		failed := 0
 		for _, n := range c.Nodes {
 			failed += MetricValue(t, n, `eider_catalog_changes_total{kind="failed"}`)

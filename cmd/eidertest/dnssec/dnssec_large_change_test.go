@@ -33,7 +33,7 @@ func TestAPIChangeWithManySignatures(t *testing.T) {
 		}
 
 		body, err := json.Marshal(map[string]any{"ops": ops})
-		Must(t, err)
+		require.NoError(t, err)
 		RunAPISteps(t, c, token, []APIStep{
 			{Rule: "dry run", Method: "POST", Path: "/eider/v1/changes?dry_run=1", Body: string(body), Status: 200, Want: `"dry_run":true`},
 			{Rule: "apply", Method: "POST", Path: "/eider/v1/changes", Body: string(body), Status: 200, Want: `"OK"`},

@@ -41,7 +41,7 @@ func TestLargeLoadOfSignedZone(t *testing.T) {
 		loaded <- fmt.Sprint(out, err)
 	}()
 
-	Must(t, eidertest.Until("the load is being signed", func() bool { return signatureCount() > before+1000 || len(loaded) > 0 }))
+	require.NoError(t, eidertest.Until("the load is being signed", func() bool { return signatureCount() > before+1000 || len(loaded) > 0 }))
 	leader.Kill()
 	out := <-loaded
 	assert.Contains(t, out, "OK index=")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -19,7 +20,7 @@ import (
 func validateWithDelv(t *testing.T, node *eidertest.Node, anchor, stage string) {
 	t.Helper()
 	addr, port, err := net.SplitHostPort(node.Query)
-	Must(t, err)
+	require.NoError(t, err)
 	for _, q := range validationQueries {
 		out, err := RunProgram(t, nil, "", RequireProgram(t, "delv", "Debian: bind9-dnsutils"), "@"+addr,
 			"-p", port, "-a", anchor, "+root=example.org", q.name, q.qtype)
@@ -40,7 +41,7 @@ func TestNSEC3AndBackToNSEC(t *testing.T) {
 		m.SetQuestion("nowhere.example.org.", dns.TypeA)
 		m.SetEdns0(1232, true)
 		r, _, err := (&dns.Client{Net: "tcp", Timeout: eidertest.Patience}).Exchange(m, node.Query)
-		Must(t, err)
+		require.NoError(t, err)
 
 		for _, rr := range r.Ns {
 			if t := rr.Header().Rrtype; t == dns.TypeNSEC || t == dns.TypeNSEC3 {
@@ -69,9 +70,9 @@ func TestNSEC3AndBackToNSEC(t *testing.T) {
 	})
 
 	Run(t, c, "zone", "set", "example.org", "dnssec=on,nsec,propagation=1s")
-	Must(t, eidertest.Until("responses use NSEC", func() bool { return denialType() == dns.TypeNSEC }))
+	require.NoError(t, eidertest.Until("responses use NSEC", func() bool { return denialType() == dns.TypeNSEC }))
 	validateWithDelv(t, node, file, "with NSEC")
-	Must(t, eidertest.Until("the NSEC3 chain is removed", func() bool {
+	require.NoError(t, eidertest.Until("the NSEC3 chain is removed", func() bool {
 		return !strings.Contains(Run(t, c, "zone", "dump", "example.org"), "NSEC3")
 	}))
 	VerifyZone(t, c, "with NSEC")

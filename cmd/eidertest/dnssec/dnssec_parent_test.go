@@ -39,7 +39,7 @@ func TestDSInLocalParentZone(t *testing.T) {
 
 	waitValid := func(what string, secure bool, cond func() bool) {
 		t.Helper()
-		Must(t, eidertest.Until(what, func() bool {
+		require.NoError(t, eidertest.Until(what, func() bool {
 			m := new(dns.Msg)
 			m.SetQuestion("www.sub.top.test.", dns.TypeA)
 			m.SetEdns0(1232, true)
@@ -97,10 +97,10 @@ func TestDSInLocalParentZone(t *testing.T) {
 	// With force, the DS record is removed at once.
 	Run(t, c, "zone", "undelete", "sub.top.test")
 	Run(t, c, "zone", "set", "sub.top.test", "dnssec=on,propagation=1s")
-	Must(t, eidertest.Until("the DS record is published", func() bool { return len(ds()) == 1 }))
+	require.NoError(t, eidertest.Until("the DS record is published", func() bool { return len(ds()) == 1 }))
 	serial = strings.Fields(c.Nodes[1].Data("top.test.", dns.TypeSOA)[0])[2]
 	Run(t, c, "zone", "set", "sub.top.test", "dnssec=off,force")
-	Must(t, eidertest.Until("the DS record is removed with the signatures", func() bool { return len(ds()) == 0 }))
+	require.NoError(t, eidertest.Until("the DS record is removed with the signatures", func() bool { return len(ds()) == 0 }))
 	out, _ = c.Run("zone", "rollback", "top.test", serial, "-c", c.Config)
 	assert.Contains(t, out, "sub.top.test DS", "the rollback does not skip the DS record that was removed with its key")
 }

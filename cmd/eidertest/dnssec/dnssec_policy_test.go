@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -16,7 +17,7 @@ func TestPolicySurvivesDNSSECOff(t *testing.T) {
 	c := StartSigningCluster(t, 1, "on,ksk+zsk,propagation=2s")
 	waitPolicy := func(want string) {
 		t.Helper()
-		Must(t, eidertest.Until("dnssec "+want, func() bool {
+		require.NoError(t, eidertest.Until("dnssec "+want, func() bool {
 			for line := range strings.Lines(Run(t, c, "zone", "show", "example.org")) {
 				if f := strings.Fields(strings.TrimPrefix(line, "*")); len(f) == 2 && f[0] == "dnssec" {
 					return f[1] == want
@@ -36,7 +37,7 @@ func TestPolicySurvivesDNSSECOff(t *testing.T) {
 	waitPolicy("off")
 	Run(t, c, "zone", "set", "example.org", "dnssec=on")
 	waitPolicy("on,ksk+zsk,propagation=2s")
-	Must(t, eidertest.Until("the zone has two keys", func() bool { return len(c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)) == 2 }))
+	require.NoError(t, eidertest.Until("the zone has two keys", func() bool { return len(c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)) == 2 }))
 	VerifyZone(t, c, "signed again")
 
 	// New options replace the old ones.

@@ -22,7 +22,7 @@ func signedResponse(t *testing.T, node *eidertest.Node, apex, name string, qtype
 	ask := func(name string, qtype uint16) *dns.Msg {
 		m := new(dns.Msg).SetQuestion(name, qtype).SetEdns0(1232, true)
 		r, _, err := (&dns.Client{Net: "tcp", Timeout: eidertest.Patience}).Exchange(m, node.Query)
-		Must(t, err)
+		require.NoError(t, err)
 		return r
 	}
 
@@ -79,7 +79,7 @@ func TestLongUpgradeRepairsSignedZones(t *testing.T) {
 	c.Bin = old
 	node.Bin = old
 	Run(t, c, "key", "init-secret")
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	Run(t, c, "cluster", "wait")
 
 	load := func(apex, records string) {
@@ -108,7 +108,7 @@ func TestLongUpgradeRepairsSignedZones(t *testing.T) {
 
 	// The old release damages the zones.
 	Run(t, c, "dnssec", "roll", "roll.test", "--algorithm", "ed25519")
-	Must(t, eidertest.Until("the rollover is stuck", func() bool {
+	require.NoError(t, eidertest.Until("the rollover is stuck", func() bool {
 		return strings.Contains(node.Log(), "new signatures failed validation")
 	}))
 	load("large.test", all.String())
@@ -135,24 +135,24 @@ func TestLongUpgradeRepairsSignedZones(t *testing.T) {
 
 	// The current release repairs them.
 	_, err := node.Stop()
-	Must(t, err)
+	require.NoError(t, err)
 	c.Bin = Binary
 	node.Bin = Binary
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	Run(t, c, "cluster", "wait")
 	for what, holds := range conditions {
-		Must(t, eidertest.Until(what, holds))
+		require.NoError(t, eidertest.Until(what, holds))
 	}
 
 	for apex, wasDamaged := range map[string]bool{"large.test": true, "pool.test": true, "roll.test": false} {
-		Must(t, eidertest.Until("the status of "+apex+" shows whether it was repaired", func() bool {
+		require.NoError(t, eidertest.Until("the status of "+apex+" shows whether it was repaired", func() bool {
 			return strings.Contains(Run(t, c, "dnssec", "status", apex), "repaired at") == wasDamaged
 		}))
 		Run(t, c, "dnssec", "check", apex)
 	}
 
 	repairs := func() int { return strings.Count(node.Log(), "repairing a signed zone") }
-	Must(t, eidertest.Until("both repairs are logged", func() bool { return repairs() >= 2 }))
+	require.NoError(t, eidertest.Until("both repairs are logged", func() bool { return repairs() >= 2 }))
 	assert.Equal(t, 2, repairs())
 	assert.Contains(t, Run(t, c, "cluster", "upgrade"), "each node can go back", "the upgrade is finished")
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -43,7 +44,7 @@ func TestReplacedZoneStaysSigned(t *testing.T) {
 
 		m := new(dns.Msg).SetQuestion("app.example.org.", dns.TypeA).SetEdns0(1232, true)
 		r, _, err := (&dns.Client{Net: "tcp", Timeout: eidertest.Patience}).Exchange(m, c.Nodes[0].Query)
-		Must(t, err)
+		require.NoError(t, err)
 		isSigned := slices.ContainsFunc(r.Answer, func(rr dns.RR) bool { return rr.Header().Rrtype == dns.TypeRRSIG })
 		assert.True(t, isSigned, "after %q, the pool is served without a signature: %v", args, r.Answer)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -29,7 +30,7 @@ func TestRestoredZoneIsSignedAtOnce(t *testing.T) {
 	Run(t, c, "backup", file)
 
 	other := NewCluster(t, 1, map[string]any{"secret_file": filepath.Join(c.Dir, "secret.key")})
-	Must(t, other.StartAll())
+	require.NoError(t, other.StartAll())
 	LeaderIndex(t, other)
 	done := make(chan error, 1)
 
@@ -48,16 +49,16 @@ func TestRestoredZoneIsSignedAtOnce(t *testing.T) {
 	var first struct {
 		Settings []setting `json:"settings"`
 	}
-	Must(t, eidertest.Until("the zone exists", func() bool { return other.Nodes[0].Get("/v1/zone?zone=example.org", &first) == nil }))
+	require.NoError(t, eidertest.Until("the zone exists", func() bool { return other.Nodes[0].Get("/v1/zone?zone=example.org", &first) == nil }))
 	assert.Contains(t, first.Settings, setting{Key: "dnssec", Set: true}, "the zone first appeared unsigned")
 
-	Must(t, <-done)
+	require.NoError(t, <-done)
 	VerifyZone(t, other, "restored")
 
 	// Without the secret that encrypts the keys, nothing is restored. --without-keys restores the
 	// zone with its existing signatures.
 	withoutSecret := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
-	Must(t, withoutSecret.StartAll())
+	require.NoError(t, withoutSecret.StartAll())
 	LeaderIndex(t, withoutSecret)
 	Run(t, withoutSecret, "key", "init-secret")
 

@@ -48,7 +48,7 @@ func TestAlgorithmRolloverStaysValid(t *testing.T) {
 	authenticated := false
 	waitValid := func(what string, cond func(st dnssecStatus) bool) {
 		t.Helper()
-		Must(t, eidertest.Until(what, func() bool {
+		require.NoError(t, eidertest.Until(what, func() bool {
 			syncDS()
 			m := new(dns.Msg)
 			m.SetQuestion("www.sub.top.test.", dns.TypeA)
@@ -97,7 +97,7 @@ func TestLongSignaturesOutlastQuorumLoss(t *testing.T) {
 	file, _ := TrustAnchor(t, c, "example.org")
 	survivor := c.Nodes[0]
 	addr, port, err := net.SplitHostPort(survivor.Query)
-	Must(t, err)
+	require.NoError(t, err)
 
 	for _, node := range c.Nodes[1:] {
 		node.Kill()
@@ -114,9 +114,9 @@ func TestLongSignaturesOutlastQuorumLoss(t *testing.T) {
 
 	before := SignatureOver(t, survivor, "www.example.org.", dns.TypeA).Expiration
 	for _, node := range c.Nodes[1:] {
-		Must(t, node.Start())
+		require.NoError(t, node.Start())
 	}
-	Must(t, eidertest.Until("the signature is renewed", func() bool {
+	require.NoError(t, eidertest.Until("the signature is renewed", func() bool {
 		return SignatureOver(t, survivor, "www.example.org.", dns.TypeA).Expiration > before
 	}))
 	VerifyZone(t, c, "with a quorum again")

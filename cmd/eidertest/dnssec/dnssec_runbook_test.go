@@ -23,10 +23,10 @@ import (
 func corruptSignatures(t *testing.T, path, zone string, sigs ...*dns.RRSIG) {
 	t.Helper()
 	s, err := store.Open(path, store.Options{})
-	Must(t, err)
+	require.NoError(t, err)
 	defer s.Close()
 
-	Must(t, s.Load(context.Background()))
+	require.NoError(t, s.Load(context.Background()))
 	apex := record.MustName(zone)
 	v := s.View()
 	z, _ := v.FindZone(apex)
@@ -37,9 +37,9 @@ func corruptSignatures(t *testing.T, path, zone string, sigs ...*dns.RRSIG) {
 		sig.Signature = "AAAA" + sig.Signature[4:]
 		wire := make([]byte, dns.Len(sig)+1)
 		end, err := dns.PackRR(sig, wire, 0, nil, false)
-		Must(t, err)
+		require.NoError(t, err)
 		_, head, err := dns.UnpackDomainName(wire, 0)
-		Must(t, err)
+		require.NoError(t, err)
 
 		signed.Ops = append(signed.Ops, record.Op{
 			Kind:  record.OpSign,
@@ -53,7 +53,7 @@ func corruptSignatures(t *testing.T, path, zone string, sigs ...*dns.RRSIG) {
 	var changes [][]byte
 	for _, c := range []record.Change{{Ops: []record.Op{{Kind: record.OpTouch, Owner: apex}}}, signed} {
 		b, err := c.AppendBinary(nil)
-		Must(t, err)
+		require.NoError(t, err)
 		changes = append(changes, b)
 	}
 
@@ -61,7 +61,7 @@ func corruptSignatures(t *testing.T, path, zone string, sigs ...*dns.RRSIG) {
 	for _, res := range s.Apply([]store.Entry{{Index: at.Index + 1, Term: at.Term, Cluster: s.Cluster(), Changes: changes}})[0] {
 		require.Equal(t, record.OK, res.Status, "corrupting the signatures returned %+v, want OK", res)
 	}
-	Must(t, s.Fold(store.LogPosition{}))
+	require.NoError(t, s.Fold(store.LogPosition{}))
 }
 
 // Each symptom is provoked, and then fixed with the commands from its row in docs/dnssec.md or from
@@ -75,7 +75,7 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 
 	waitMetric := func(alert, metric string, want float64) {
 		t.Helper()
-		Must(t, eidertest.Until(fmt.Sprintf("%s: %v zones", alert, want), func() bool {
+		require.NoError(t, eidertest.Until(fmt.Sprintf("%s: %v zones", alert, want), func() bool {
 			n, err := node.Figure(metric)
 			return err == nil && n == want
 		}))
@@ -117,7 +117,7 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 		},
 	} {
 		fix := ""
-		Must(t, eidertest.Until(tt.symptom, func() bool {
+		require.NoError(t, eidertest.Until(tt.symptom, func() bool {
 			for line := range strings.Lines(RunShell(t, c, "eider dnssec status "+tt.zone)) {
 				if strings.Contains(line, tt.word) {
 					fix = CommandsIn(line)[0]
@@ -130,7 +130,7 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 			fix += " --yes"
 		}
 		RunShell(t, c, fix, "EDITOR="+tt.editor)
-		Must(t, eidertest.Until("resolved: "+tt.symptom, func() bool {
+		require.NoError(t, eidertest.Until("resolved: "+tt.symptom, func() bool {
 			return !strings.Contains(RunShell(t, c, "eider dnssec status "+tt.zone), tt.word)
 		}))
 	}
@@ -149,16 +149,16 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 	restart := func(whileStopped func()) {
 		t.Helper()
 		_, err := node.Stop()
-		Must(t, err)
+		require.NoError(t, err)
 		whileStopped()
-		Must(t, node.Start())
+		require.NoError(t, node.Start())
 	}
 
-	restart(func() { Must(t, os.Rename(secret, secret+".away")) })
+	restart(func() { require.NoError(t, os.Rename(secret, secret+".away")) })
 	waitMetric("EiderZoneKeysClosed", "eider_dnssec_zones_closed", 4)
-	Must(t, os.Rename(secret+".away", secret))
+	require.NoError(t, os.Rename(secret+".away", secret))
 	waitMetric("EiderZoneKeysClosed", "eider_dnssec_zones_closed", 0)
-	restart(func() { Must(t, os.Remove(secret)) })
+	restart(func() { require.NoError(t, os.Remove(secret)) })
 	waitMetric("EiderZoneKeysClosed", "eider_dnssec_zones_closed", 4)
 
 	for i, zone := range append(zones, "iterated.test") {

@@ -23,7 +23,7 @@ import (
 func exampleSOA(t *testing.T, n *eidertest.Node) *dns.SOA {
 	t.Helper()
 	r, err := n.Ask("udp", "example.org.", dns.TypeSOA)
-	Must(t, err)
+	require.NoError(t, err)
 	for _, rr := range r.Answer {
 		if soa, ok := rr.(*dns.SOA); ok {
 			return soa
@@ -55,7 +55,7 @@ func TestValidatorsAcceptResponses(t *testing.T) {
 
 	for _, node := range c.Nodes {
 		addr, port, err := net.SplitHostPort(node.Query)
-		Must(t, err)
+		require.NoError(t, err)
 		for _, q := range validationQueries {
 			out, err := RunProgram(t, nil, "", delv, "@"+addr, "-p", port, "-a", file, "+root=example.org", q.name, q.qtype)
 			require.NoError(t, err, "node %s, %s, delv: %s", node.ID, q.description, out)
@@ -89,12 +89,12 @@ func TestSignaturesAreRenewed(t *testing.T) {
 	t.Parallel()
 	c := StartSigningCluster(t, 3, "on,validity=1m,propagation=1s")
 	first := SignatureOver(t, c.Nodes[0], "www.example.org.", dns.TypeA)
-	Must(t, eidertest.Until("the signature is renewed", func() bool {
+	require.NoError(t, eidertest.Until("the signature is renewed", func() bool {
 		return SignatureOver(t, c.Nodes[0], "www.example.org.", dns.TypeA).Expiration > first.Expiration
 	}))
 	c.Nodes[LeaderIndex(t, c)].Kill()
 	second := SignatureOver(t, RunningFollower(t, c), "www.example.org.", dns.TypeA)
-	Must(t, eidertest.Until("a new leader renews the signature", func() bool {
+	require.NoError(t, eidertest.Until("a new leader renews the signature", func() bool {
 		return SignatureOver(t, RunningFollower(t, c), "www.example.org.", dns.TypeA).Expiration > second.Expiration
 	}))
 	VerifyZone(t, c, "renewed")
@@ -113,7 +113,7 @@ func TestImportSignedZoneWithKeys(t *testing.T) {
 
 	for _, kind := range [][]string{{"-f", "KSK"}, nil} {
 		out, err := exec.Command(keygen, append(kind, "-q", "-K", dir, "-a", "ECDSAP256SHA256", "example.org")...).Output()
-		Must(t, err)
+		require.NoError(t, err)
 		imports = append(imports, filepath.Join(dir, strings.TrimSpace(string(out))+".private"))
 	}
 
@@ -152,9 +152,9 @@ func TestImportSignedZoneWithKeys(t *testing.T) {
 
 		for _, path := range imports[3:] {
 			imported, err := os.ReadFile(path)
-			Must(t, err)
+			require.NoError(t, err)
 			exported, err := os.ReadFile(filepath.Join(exportDir, filepath.Base(path)))
-			Must(t, err)
+			require.NoError(t, err)
 			key := regexp.MustCompile(`(?m)^PrivateKey: .*$`)
 			assert.Equal(t, key.FindString(string(imported)), key.FindString(string(exported)), filepath.Base(path))
 		}
@@ -169,7 +169,7 @@ func TestBackupOfSignedZone(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "eider.backup")
 	Run(t, c, "backup", file)
 	other := NewCluster(t, 1, map[string]any{"secret_file": filepath.Join(c.Dir, "secret.key")})
-	Must(t, other.StartAll())
+	require.NoError(t, other.StartAll())
 	LeaderIndex(t, other)
 	Run(t, other, "restore", file)
 	VerifyZone(t, other, "restored")
@@ -193,7 +193,7 @@ func TestIXFROfSignedZone(t *testing.T) {
 		WantLine(t, c.Nodes[i%3], line, "OK")
 		node := c.Nodes[(i+1)%3]
 		serial := exampleSOA(t, c.Nodes[i%3]).Serial
-		Must(t, eidertest.Until("the node has the new serial", func() bool { return exampleSOA(t, node).Serial == serial }))
+		require.NoError(t, eidertest.Until("the node has the new serial", func() bool { return exampleSOA(t, node).Serial == serial }))
 		incremental = transferExampleZone(t, node, incremental.serial, incremental.records)
 		full := transferExampleZone(t, node, 0, nil)
 		if incremental.serial != full.serial || !maps.Equal(incremental.records, full.records) {
@@ -219,11 +219,11 @@ func transferExampleZone(t *testing.T, n *eidertest.Node, serial uint32, records
 	}
 
 	in, err := new(dns.Transfer).In(m, n.Query)
-	Must(t, err)
+	require.NoError(t, err)
 	var list []dns.RR
 
 	for e := range in {
-		Must(t, e.Error)
+		require.NoError(t, e.Error)
 		list = append(list, e.RR...)
 	}
 

@@ -138,7 +138,7 @@ func manyHosts(prefix string, n int) (lines []string) {
 
 func waitServedSerial(t *testing.T, n *eidertest.Node, apex string, serial uint32) {
 	t.Helper()
-	Must(t, eidertest.Until(fmt.Sprintf("node %s serves serial %d of %s", n.ID, serial, apex), func() bool {
+	require.NoError(t, eidertest.Until(fmt.Sprintf("node %s serves serial %d of %s", n.ID, serial, apex), func() bool {
 		return ServedSerial(n, apex) == serial
 	}))
 }
@@ -146,7 +146,7 @@ func waitServedSerial(t *testing.T, n *eidertest.Node, apex string, serial uint3
 // waitRefused waits until a node logs the refusal of a serial.
 func waitRefused(t *testing.T, c *eidertest.Cluster, apex string, serial uint32) {
 	t.Helper()
-	Must(t, eidertest.Until(fmt.Sprintf("serial %d of %s is refused", serial, apex), func() bool {
+	require.NoError(t, eidertest.Until(fmt.Sprintf("serial %d of %s is refused", serial, apex), func() bool {
 		return slices.ContainsFunc(c.Nodes, func(n *eidertest.Node) bool {
 			if ServedSerial(n, apex) == serial {
 				t.Fatalf("node %s serves serial %d of %s", n.ID, serial, apex)
@@ -233,7 +233,7 @@ func (v *signedVersion) content(t *testing.T) *draft.Content {
 	content := draft.New(record.MustName(v.apex), draft.Bounds{})
 	for _, rr := range v.records() {
 		h := rr.Header()
-		Must(t, content.Add(record.MustName(h.Name), record.Type(h.Rrtype), h.Ttl, packedRR(rr)[len(h.Name)+1+10:]))
+		require.NoError(t, content.Add(record.MustName(h.Name), record.Type(h.Rrtype), h.Ttl, packedRR(rr)[len(h.Name)+1+10:]))
 	}
 	return content
 }
@@ -295,11 +295,11 @@ func TestIncrementalValidationEqualsComplete(t *testing.T) {
 		after := next.content(t)
 		zone := validator.External{Content: after.Indexed(), Apex: after.Apex(), Now: time.Now(), Previous: before.Indexed(), Limit: 5}
 		complete, err := zone.Validate(t.Context())
-		Must(t, err)
+		require.NoError(t, err)
 		zone.Incremental = true
 		zone.Touched = draft.Compare(after.Apex(), before.RRsets(), after.RRsets(), 0, true).Touched()
 		incremental, err := zone.Validate(t.Context())
-		Must(t, err)
+		require.NoError(t, err)
 		outcomes[complete.Errors > 0]++
 
 		disagree := (complete.Errors > 0) != (incremental.Errors > 0)
@@ -345,7 +345,7 @@ func TestMixedOptOutFlags(t *testing.T) {
 				Content: next.Indexed(), Apex: next.Apex(), Now: time.Now(), Previous: tt.previous.content(t).Indexed(), Limit: 5,
 			}
 			report, err := zone.Validate(t.Context())
-			Must(t, err)
+			require.NoError(t, err)
 
 			require.Len(t, report.Problems, 1)
 			assert.Equal(t, validator.KindOptOut, report.Problems[0].Kind)
@@ -368,7 +368,7 @@ func TestSecondSignature(t *testing.T) {
 		report, err := (&validator.External{
 			Content: content.Indexed(), Apex: content.Apex(), Now: time.Now(), Limit: 5,
 		}).Validate(t.Context())
-		Must(t, err)
+		require.NoError(t, err)
 		if p := report.Problems; len(p) != 1 || p[0].Warning == isError {
 			t.Errorf("%s: %d errors in %v", name, report.Errors, p)
 		}
@@ -432,7 +432,7 @@ func TestOccludedNameInNSECChain(t *testing.T) {
 				zone.Incremental = incremental
 				zone.Touched = touched
 				report, err := zone.Validate(t.Context())
-				Must(t, err)
+				require.NoError(t, err)
 				assert.Equal(t, tt.valid, report.Errors == 0, "incremental=%v: %+v", incremental, report.Problems)
 			}
 		})

@@ -109,7 +109,7 @@ func TestMeasureIncrementalValidation(t *testing.T) {
 
 		waitSerial(10, 250*time.Millisecond)
 		t.Logf("%s: first transfer in %v, CPU %v; %s", name, time.Since(begin), processorTime(pid), residentMemory(pid))
-		Must(t, eidertest.Until(name+" is idle", func() bool {
+		require.NoError(t, eidertest.Until(name+" is idle", func() bool {
 			before := processorTime(pid)
 			primary.waitRefreshes(t, s.apex)
 			return processorTime(pid)-before < 50*time.Millisecond
@@ -133,7 +133,7 @@ func TestMeasureIncrementalValidation(t *testing.T) {
 		before := 0.0
 		seconds := func() float64 {
 			v, err := node.Figure("eider_dnssec_validation_seconds_total")
-			Must(t, err)
+			require.NoError(t, err)
 			return v
 		}
 

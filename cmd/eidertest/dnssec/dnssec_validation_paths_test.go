@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -45,7 +47,7 @@ func TestEnforceValidatesRestoredVersions(t *testing.T) {
 	Run(t, c, "zone", "delete", s.apex, "--force")
 	parent.setDS(newSigningKey(s.apex, 257))
 	node.Kill() // afterwards, no zone has a policy
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	Run(t, c, "cluster", "wait", "--all")
 	requireValidationFailure(t, c, "zone", "undelete", s.apex)
 	if serial := ServedSerial(node, s.apex); serial != 0 {
@@ -69,7 +71,7 @@ func TestEnforceValidatesChangesWithSettings(t *testing.T) {
 		t.Helper()
 		results, err := node.Propose(t.Context(),
 			[]record.Change{{Ops: []record.Op{{Kind: record.OpZoneSetting, Owner: apex, Type: setting, Data: value}, edit}}})
-		Must(t, err)
+		require.NoError(t, err)
 		if !strings.Contains(results[0].Reason, "failed DNSSEC validation") {
 			t.Errorf("an edit with setting %d: %+v", setting, results[0])
 		}

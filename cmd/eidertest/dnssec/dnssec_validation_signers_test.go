@@ -103,7 +103,7 @@ var signWith = map[string]func(t *testing.T, dir string, cases []signerCase) (pr
 					z.apex, map[string]string{"nsec3": "1 0 0 -", "optout": "1 1 0 ab"}[z.denial])
 			}
 		}
-		Must(t, server.Restart())
+		require.NoError(t, server.Restart())
 		return server.Addr
 	},
 }
@@ -157,7 +157,7 @@ func TestValidZonesOfOtherSigners(t *testing.T) {
 					check = append(check, "--file", z.file+".signed")
 
 					signed, err := os.ReadFile(z.file + ".signed")
-					Must(t, err)
+					require.NoError(t, err)
 					forged := WriteFile(t, z.file+".forged", strings.Replace(string(signed), "192.0.2.2", "192.0.2.3", 1))
 					out, err := c.Run("dnssec", "check", z.apex, "--file", forged)
 					require.Error(t, err, "%s with a forged address: %s", z.apex, out)
@@ -167,7 +167,7 @@ func TestValidZonesOfOtherSigners(t *testing.T) {
 					check = append(check, "--from-primary", primary)
 				}
 
-				Must(t, eidertest.Until(z.apex+" is served or refused", func() bool {
+				require.NoError(t, eidertest.Until(z.apex+" is served or refused", func() bool {
 					return len(c.Nodes[0].Data(z.apex, dns.TypeDNSKEY)) > 0 || strings.Contains(c.Nodes[0].Log(), "zone="+z.apex+" serial")
 				}))
 				out, err := c.Run(check...)
@@ -217,7 +217,7 @@ func TestValidUpdatesOfOtherSigners(t *testing.T) {
 			keyFile := WriteFile(t, filepath.Join(c.Dir, "out.key"), "out:"+UpdateSecret+"\n")
 
 			for _, z := range zones {
-				Must(t, eidertest.Until("the primary has signed "+z, func() bool {
+				require.NoError(t, eidertest.Until("the primary has signed "+z, func() bool {
 					_, err := c.Run("dnssec", "check", z, "--from-primary", primary.Addr, "--key-file", keyFile)
 					return err == nil
 				}))
@@ -235,13 +235,13 @@ func TestValidUpdatesOfOtherSigners(t *testing.T) {
 				for _, z := range zones {
 					primary.Update(t, z, func(m *dns.Msg) {
 						rr, err := dns.NewRR(strings.Replace(line[1:], " ", "."+z+". 60 ", 1))
-						Must(t, err)
+						require.NoError(t, err)
 						map[byte]func([]dns.RR){'+': m.Insert, '-': m.Remove}[line[0]]([]dns.RR{rr})
 					})
 				}
 
 				for _, z := range zones {
-					Must(t, eidertest.Until(z+" is up to date", func() bool {
+					require.NoError(t, eidertest.Until(z+" is up to date", func() bool {
 						_, serial := primary.Transfer(z)
 						return slices.ContainsFunc(c.Nodes, func(n *eidertest.Node) bool {
 							require.NotContains(t, n.Log(), "failed DNSSEC validation", "false alarm after %q", line)
@@ -279,7 +279,7 @@ func signWithBIND(t *testing.T, text string, keys ...signingKey) (records []dns.
 	WriteFile(t, filepath.Join(dir, "zone"), text)
 	runSigner(t, dir, "dnssec-signzone -q -n 1 -3 - -o %s zone", keys[0].Hdr.Name)
 	signed, err := os.ReadFile(filepath.Join(dir, "zone.signed"))
-	Must(t, err)
+	require.NoError(t, err)
 	parser := dns.NewZoneParser(strings.NewReader(string(signed)), "", "")
 	for rr, ok := parser.Next(); ok; rr, ok = parser.Next() {
 		records = append(records, rr)
@@ -331,14 +331,14 @@ policy.add(policy.all(policy.REFUSE))
 		}
 		dir := t.TempDir()
 		free, err := eidertest.FreePorts(1)
-		Must(t, err)
+		require.NoError(t, err)
 		config := WriteFile(t, filepath.Join(dir, "config"),
 			fmt.Sprintf(r.config, dir, free[0], strings.Replace(server, ":", r.portSeparator, 1), anchor.Hdr.Name, anchor.PublicKey))
 		resolver, err := others.Run(r.program, dir, fmt.Sprintf("127.0.0.1:%d", free[0]),
 			RequireProgram(t, r.program, "Debian: "+r.debian), append(strings.Fields(r.flags), "-c", config)...)
-		Must(t, err)
+		require.NoError(t, err)
 		t.Cleanup(resolver.Stop)
-		Must(t, resolver.Await())
+		require.NoError(t, resolver.Await())
 		addrs[r.program] = resolver.Addr
 	}
 	return addrs
@@ -421,7 +421,7 @@ func TestLongCollidingKeysAreNotServed(t *testing.T) {
 		Zones: []others.Zone{{Apex: apex, File: filepath.Join(dir, "copy"), Primaries: []string{c.Nodes[0].Query}}},
 	})
 
-	Must(t, eidertest.Until("the secondary has the zone", func() bool {
+	require.NoError(t, eidertest.Until("the secondary has the zone", func() bool {
 		_, serial := TransferOf(secondary.Addr, "de.test", "")
 		return serial == 10
 	}))
@@ -429,7 +429,7 @@ func TestLongCollidingKeysAreNotServed(t *testing.T) {
 	// The primary publishes the broken version.
 	writeZone(11, zsks)
 	primary.Stop()
-	Must(t, primary.Restart())
+	require.NoError(t, primary.Restart())
 	waitRefused(t, c, apex, 11)
 
 	for name, resolver := range startForwarders(t, ksk, primary.Addr) {

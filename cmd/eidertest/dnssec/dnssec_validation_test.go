@@ -48,13 +48,13 @@ func startValidatingSecondary(
 func (s *versionServer) waitRefreshes(t *testing.T, apex string) {
 	t.Helper()
 	before := s.count(apex, dns.TypeSOA)
-	Must(t, eidertest.Until("two refreshes", func() bool { return s.count(apex, dns.TypeSOA) >= before+2 }))
+	require.NoError(t, eidertest.Until("two refreshes", func() bool { return s.count(apex, dns.TypeSOA) >= before+2 }))
 }
 
 // waitValidationZones waits for a value of the leader's metric.
 func waitValidationZones(t *testing.T, c *eidertest.Cluster, state string, want int) {
 	t.Helper()
-	Must(t, eidertest.Until(fmt.Sprintf("%d zones are %s", want, state), func() bool {
+	require.NoError(t, eidertest.Until(fmt.Sprintf("%d zones are %s", want, state), func() bool {
 		return MetricValue(t, c.Nodes[LeaderIndex(t, c)], `eider_dnssec_validation_zones{state="`+state+`"}`) == want
 	}))
 }
@@ -91,7 +91,7 @@ func TestRefusedVersionIsRememberedAndReported(t *testing.T) {
 	if n := primary.count(s.apex, dns.TypeAXFR, dns.TypeIXFR) - transfers; n > 0 {
 		t.Errorf("the refused serial was transferred %d more times", n)
 	}
-	Must(t, leader.Start())
+	require.NoError(t, leader.Start())
 	for _, n := range c.Nodes {
 		waitServedSerial(t, n, s.apex, 10)
 	}
@@ -128,7 +128,7 @@ func TestRefusedVersionsOfSeveralPrimaries(t *testing.T) {
 		}
 	}
 	primaries[1].publish(s.sign(10)) // it withdraws its version
-	Must(t, eidertest.Until("the remaining version is reported", func() bool {
+	require.NoError(t, eidertest.Until("the remaining version is reported", func() bool {
 		status, _ := c.Run("cluster", "status", "-c", c.Config)
 		return strings.Contains(status, "serial 11 of signed.test. failed")
 	}))
@@ -267,7 +267,7 @@ func TestLargeIXFRStepIsIncremental(t *testing.T) {
 		primary.publish(s.sign(uint32(11+i), hosts...))
 		waitServedSerial(t, c.Nodes[LeaderIndex(t, c)], s.apex, uint32(11+i))
 	}
-	Must(t, stopped.Start())
+	require.NoError(t, stopped.Start())
 	for _, n := range c.Nodes {
 		waitServedSerial(t, n, s.apex, 13)
 		if strings.Contains(n.Log(), "incremental transfer failed") {
@@ -361,10 +361,10 @@ func TestLoadOutlastsSlowValidation(t *testing.T) {
 	path := WriteFile(t, filepath.Join(c.Dir, "signed.test.zone"), s.sign(10, manyHosts("h", 1500)...).text())
 	load := exec.CommandContext(t.Context(), Binary, "zone", "load", path, "-c", c.Config)
 	progress, err := load.StderrPipe()
-	Must(t, err)
+	require.NoError(t, err)
 
 	parent.locked(func() { // it does not respond in the meantime
-		Must(t, load.Start())
+		require.NoError(t, load.Start())
 		for lines := bufio.NewScanner(progress); lines.Scan(); {
 			if strings.Contains(lines.Text(), "still being validated") {
 				return
@@ -374,7 +374,7 @@ func TestLoadOutlastsSlowValidation(t *testing.T) {
 		t.Error("the load did not report that it waits")
 	})
 
-	Must(t, load.Wait())
+	require.NoError(t, load.Wait())
 	waitServedSerial(t, c.Nodes[0], s.apex, 10)
 	assert.Equal(t, 1, MetricValue(t, c.Nodes[0], `eider_dnssec_validations_total{outcome="valid"}`))
 }
@@ -390,18 +390,18 @@ func TestEditCannotOvertakeFirstSignedVersion(t *testing.T) {
 	Run(t, c, "zone", "create", s.apex, "dnssec-validation=enforce", "notify=off")
 	Run(t, c, "record", "add", "first.signed.test", "A", "192.0.2.1")
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	Must(t, err)
+	require.NoError(t, err)
 	defer silent.Close()
 
 	Run(t, c, "zone", "set", s.apex, "parent="+strings.Replace(silent.Addr().String(), ":", "@", 1))
 	edit := exec.CommandContext(t.Context(), Binary, "record", "add", "www.signed.test", "A", "192.0.2.2", "-c", c.Config)
-	Must(t, edit.Start())
-	Must(t, silent.(*net.TCPListener).SetDeadline(time.Now().Add(time.Minute)))
+	require.NoError(t, edit.Start())
+	require.NoError(t, silent.(*net.TCPListener).SetDeadline(time.Now().Add(time.Minute)))
 	query, err := silent.Accept() // the validation of the edit waits for the DS records
-	Must(t, err)
+	require.NoError(t, err)
 	Run(t, c, "zone", "set", s.apex, "parent="+parent.addr)
 	_, loadErr := c.Run("zone", "load", WriteFile(t, filepath.Join(c.Dir, "signed.test.zone"), s.sign(10).text()), "-c", c.Config)
-	Must(t, errors.Join(silent.Close(), query.Close()))
+	require.NoError(t, errors.Join(silent.Close(), query.Close()))
 
 	// On a slow host, the edit may come first.
 	editErr := edit.Wait()
@@ -421,7 +421,7 @@ func TestUnverifiedSignaturesAreReported(t *testing.T) {
 		status, _ := c.Run("cluster", "status", "-c", c.Config)
 		return strings.Contains(status, "DNSSEC validation cannot detect wrong signatures in signed.test.")
 	}
-	Must(t, eidertest.Until("the GOST key is reported", isReported))
+	require.NoError(t, eidertest.Until("the GOST key is reported", isReported))
 	if valid := MetricValue(t, c.Nodes[0], `eider_dnssec_validations_total{outcome="valid"}`); valid > 0 {
 		t.Error("the version counts as valid")
 	}
@@ -432,6 +432,6 @@ func TestUnverifiedSignaturesAreReported(t *testing.T) {
 		}
 	}
 	primary.publish(s.sign(11))
-	Must(t, eidertest.Until("the report ends", func() bool { return !isReported() }))
+	require.NoError(t, eidertest.Until("the report ends", func() bool { return !isReported() }))
 	requireTexts(t, Run(t, c, "zone", "show", s.apex), "* dnssec-validation enforce\n", "* notify            off\n")
 }

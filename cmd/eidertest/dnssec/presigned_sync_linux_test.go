@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -20,7 +22,7 @@ func TestSyncWarnsOfLostKeysBeforeConfirmation(t *testing.T) {
 	for _, answer := range []string{"n", "y"} {
 		ptmx, terminal := OpenTerminal(t)
 		_, err := ptmx.WriteString(answer + "\n")
-		Must(t, err)
+		require.NoError(t, err)
 		cmd := exec.CommandContext(t.Context(), c.Bin, "zone", "sync", "--socket", c.Nodes[0].Socket, zone+"="+unsigned)
 		cmd.Stdin = terminal
 		out, err := cmd.CombinedOutput()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -19,7 +20,7 @@ func presignedZoneText(t *testing.T, serial uint32) string {
 	t.Helper()
 	parse := func(text string) dns.RR {
 		rr, err := dns.NewRR(text)
-		Must(t, err)
+		require.NoError(t, err)
 		return rr
 	}
 	soa := parse(fmt.Sprintf("signed.test. 60 IN SOA ns.signed.test. host.signed.test. %d 3600 900 604800 60", serial))
@@ -30,12 +31,12 @@ func presignedZoneText(t *testing.T, serial uint32) string {
 		Algorithm: dns.ECDSAP256SHA256,
 	}
 	private, err := key.Generate(256)
-	Must(t, err)
+	require.NoError(t, err)
 	sig := &dns.RRSIG{
 		Hdr: dns.RR_Header{Ttl: 60}, Algorithm: key.Algorithm, KeyTag: key.KeyTag(), SignerName: "signed.test.",
 		Inception: uint32(time.Now().Add(-time.Hour).Unix()), Expiration: uint32(time.Now().Add(time.Hour).Unix()),
 	}
-	Must(t, sig.Sign(private.(crypto.Signer), []dns.RR{soa}))
+	require.NoError(t, sig.Sign(private.(crypto.Signer), []dns.RR{soa}))
 	return fmt.Sprintln(soa) + fmt.Sprintln(sig) + fmt.Sprintln(key) +
 		"signed.test. 60 IN NS ns.signed.test.\nns.signed.test. 60 IN A 192.0.2.1\n"
 }
@@ -59,7 +60,7 @@ func TestChangeToPresignedZoneWarns(t *testing.T) {
 		{"unsigned zone", 0, []string{"record", "add", "www.zone.test", "A", "192.0.2.2"}, false},
 	} {
 		if step.load > 0 {
-			Must(t, os.WriteFile(path, []byte(presignedZoneText(t, step.load)), 0o600))
+			require.NoError(t, os.WriteFile(path, []byte(presignedZoneText(t, step.load)), 0o600))
 		}
 		out := Run(t, c, step.args...)
 		if !strings.HasPrefix(out, "OK") || strings.Contains(out, `note="the SOA record of signed.test. with serial `) != step.wantNote {

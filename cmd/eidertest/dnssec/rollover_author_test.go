@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -14,8 +16,8 @@ func TestRolloverRecordsAuthor(t *testing.T) {
 	t.Parallel()
 	c := StartSigningCluster(t, 1, "on,ksk+zsk,propagation=1s")
 	u, err := user.Current()
-	Must(t, err)
-	Must(t, eidertest.Until("the zone is signed and a key rollover starts", func() bool {
+	require.NoError(t, err)
+	require.NoError(t, eidertest.Until("the zone is signed and a key rollover starts", func() bool {
 		_, err := c.Run("dnssec", "roll", "-c", c.Config, "example.org", "--zsk")
 		return err == nil
 	}))

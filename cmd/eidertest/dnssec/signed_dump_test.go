@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -19,7 +20,7 @@ func TestSignedDumpWithPoolLoadsElsewhere(t *testing.T) {
 	Run(t, from, "record", "set", "www.zone.test", "60", "POOL", "192.0.2.1", "192.0.2.2")
 	Run(t, from, "zone", "set", "zone.test", "dnssec=on")
 	path := filepath.Join(t.TempDir(), "zone")
-	Must(t, os.WriteFile(path, []byte(Run(t, from, "zone", "dump", "zone.test")), 0o600))
+	require.NoError(t, os.WriteFile(path, []byte(Run(t, from, "zone", "dump", "zone.test")), 0o600))
 
 	to := StartCluster(t, 1, nil)
 	Run(t, to, "zone", "delete", "zone.test", "--force")

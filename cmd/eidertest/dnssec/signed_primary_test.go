@@ -78,7 +78,7 @@ func TestSecondaryOfSignedZone(t *testing.T) {
 				} {
 					primary.Update(t, z, func(m *dns.Msg) {
 						rr, err := dns.NewRR(fmt.Sprintf(change.line, z))
-						Must(t, err)
+						require.NoError(t, err)
 						change.apply(m, []dns.RR{rr})
 					})
 					requireSigned(z)
@@ -117,19 +117,19 @@ func TestLongSignedZoneDuringUpgrade(t *testing.T) {
 			c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 			c.Bin = old
 			RunEider(t, c, "key", "init-secret", "-c", c.Config)
-			Must(t, c.StartAll())
+			require.NoError(t, c.StartAll())
 			RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config)
 			RunEider(t, c, "key", "add", "-c", c.Config, "out", "--secret", UpdateSecret)
 			RunEider(t, c, "acl", "add", "-c", c.Config, "--zone", zone, "--key", "out", "--allow", "transfer")
 			primary := StartPrimaryWith(t, others.BIND, c, 3600, "",
 				map[string]string{zone: "dnssec-policy default; inline-signing yes; "}, zone)
-			Must(t, eidertest.Until("the primary has signed the zone", func() bool { return primary.Signs(zone) }))
+			require.NoError(t, eidertest.Until("the primary has signed the zone", func() bool { return primary.Signs(zone) }))
 			RunEider(t, c, "zone", "create", "-c", c.Config, zone, "primaries="+strings.Replace(primary.Addr, ":", "@", 1)+"%out")
 
 			addServer := func(name string) {
 				primary.Update(t, zone, func(m *dns.Msg) {
 					rr, err := dns.NewRR(zone + ". 60 NS " + name)
-					Must(t, err)
+					require.NoError(t, err)
 					m.Insert([]dns.RR{rr})
 				})
 			}
@@ -140,9 +140,9 @@ func TestLongSignedZoneDuringUpgrade(t *testing.T) {
 					primary.WaitInSync(t, c, zone)
 				}
 				_, err := node.Stop()
-				Must(t, err)
+				require.NoError(t, err)
 				node.Bin = Binary
-				Must(t, node.Start())
+				require.NoError(t, node.Start())
 				RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config, "-n", node.ID)
 			}
 

@@ -84,7 +84,7 @@ func TestSignedViews(t *testing.T) {
 
 	// A new key also signs the records of views. The check verifies every signature.
 	Run(t, c, "dnssec", "roll", "--algorithm", "ed25519", "zone.test") // a new algorithm signs before it is published
-	Must(t, eidertest.Until("another key signs", func() bool {
+	require.NoError(t, eidertest.Until("another key signs", func() bool {
 		r, err := QueryValidated(c.Nodes[0].Query, "www.zone.test.", dns.TypeA)
 		return err == nil && len(r.Answer) == 3 // one address and two signatures
 	}))

@@ -36,7 +36,7 @@ func startReferenceServer(t *testing.T, c *eidertest.Cluster, m *others.Make) *o
 		setup.Options = "dname-processing=yes\n"
 	}
 	s := m.StartForTest(t, setup)
-	Must(t, eidertest.Until(m.Name+" has the zone", func() bool { return FirstAnswer(s.Addr, "sip1.example.org", dns.TypeA) != "" }))
+	require.NoError(t, eidertest.Until(m.Name+" has the zone", func() bool { return FirstAnswer(s.Addr, "sip1.example.org", dns.TypeA) != "" }))
 	return s
 }
 
@@ -140,7 +140,7 @@ func TestCompareShadow(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "dnstap.sock")
 	c := NewCluster(t, 1, map[string]any{})
 	SetNodeConfig(t, c, c.Nodes[0].ID, map[string]any{"dnstap": map[string]any{"to": socket}})
-	Must(t, c.StartAll("-z", ExampleZone(t)))
+	require.NoError(t, c.StartAll("-z", ExampleZone(t)))
 	WaitData(t, c.Nodes[0], "sip1.example.org.", dns.TypeA, "192.0.2.31")
 	other := startReferenceServer(t, c, others.Knot)
 
@@ -148,19 +148,19 @@ func TestCompareShadow(t *testing.T) {
 	var out bytes.Buffer
 	cmd.Stdout = &out
 	cmd.Stderr = &out
-	Must(t, eidertest.StartBound(cmd))
-	Must(t, eidertest.Until("the node is connected to dnstap", func() bool {
+	require.NoError(t, eidertest.StartBound(cmd))
+	require.NoError(t, eidertest.Until("the node is connected to dnstap", func() bool {
 		return MetricValue(t, c.Nodes[0], "eider_dnstap_connected") == 1
 	}))
 
 	for _, name := range []string{"www.example.org.", "sip1.example.org.", "nothing.example.org."} {
 		_, err := c.Nodes[0].Ask("udp", name, dns.TypeA)
-		Must(t, err)
+		require.NoError(t, err)
 	}
 
 	// `eider compare` queries the node too, so each query is logged twice. It skips the duplicates.
-	Must(t, eidertest.Until("the queries were logged", func() bool { return MetricValue(t, c.Nodes[0], "eider_dnstap_sent_total") >= 6 }))
-	Must(t, cmd.Process.Signal(syscall.SIGINT))
+	require.NoError(t, eidertest.Until("the queries were logged", func() bool { return MetricValue(t, c.Nodes[0], "eider_dnstap_sent_total") >= 6 }))
+	require.NoError(t, cmd.Process.Signal(syscall.SIGINT))
 
 	require.NoError(t, cmd.Wait(), "output: %s", &out)
 	assert.Contains(t, out.String(), " queries, 0 differences")

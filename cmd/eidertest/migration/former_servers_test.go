@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -29,7 +31,7 @@ func TestFormerNodeInNSRecords(t *testing.T) {
 			t.Parallel()
 			c := StartCluster(t, 3, nil)
 			ports, err := eidertest.FreePorts(1)
-			Must(t, err)
+			require.NoError(t, err)
 			host := fmt.Sprintf("127.0.0.%d", 40+i)
 			fourth := AddNode(t, c, "3", map[string]any{"raft_loc": fmt.Sprintf("%s:%d", host, ports[0])}, c.Nodes[0])
 			RunEider(t, c, "cluster", "join", "3", SocketOption(c.Nodes[0]))
@@ -42,9 +44,9 @@ func TestFormerNodeInNSRecords(t *testing.T) {
 			}
 			c.Nodes = c.Nodes[:3]
 			status := func() string { return RunEider(t, c, "cluster", "status", SocketOption(c.Nodes[0])) }
-			Must(t, eidertest.Until("cluster status names the zone", func() bool { return strings.Contains(status(), fix) }))
+			require.NoError(t, eidertest.Until("cluster status names the zone", func() bool { return strings.Contains(status(), fix) }))
 			RunEider(t, c, append(strings.Fields(fix)[1:], SocketOption(c.Nodes[0]))...)
-			Must(t, eidertest.Until("cluster status no longer names the zone", func() bool { return !strings.Contains(status(), fix) }))
+			require.NoError(t, eidertest.Until("cluster status no longer names the zone", func() bool { return !strings.Contains(status(), fix) }))
 		})
 	}
 }

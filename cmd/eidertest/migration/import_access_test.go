@@ -14,6 +14,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -148,7 +149,7 @@ func TestImportKeepsAccessOfBINDAndNSD(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	WaitLeaderKnown(t, c)
 	for _, o := range slices.Concat(bindImportCases, nsdImportCases) {
 		t.Run(o.make.Name+" "+o.name, func(t *testing.T) { o.test(t, c) })
@@ -158,7 +159,7 @@ func TestImportKeepsAccessOfBINDAndNSD(t *testing.T) {
 func (o *importCase) test(t *testing.T, c *eidertest.Cluster) {
 	RequireServers(t, o.make)
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	dir := t.TempDir()
 	replacer := strings.NewReplacer("DIR", dir, "PORT", strconv.Itoa(ports[0]), "SECRET", UpdateSecret)
 	conf := ""
@@ -172,7 +173,7 @@ func (o *importCase) test(t *testing.T, c *eidertest.Cluster) {
 
 	old := o.make.StartForTest(t, others.Setup{Dir: dir, Port: ports[0], Own: conf})
 	if o.signed {
-		Must(t, eidertest.Until("all zones are signed", func() bool {
+		require.NoError(t, eidertest.Until("all zones are signed", func() bool {
 			return !slices.ContainsFunc(o.zones, func(zone string) bool { return !servesDenialOfExistence(old.Addr, zone) })
 		}))
 	}
@@ -204,7 +205,7 @@ func (o *importCase) compareAccess(t *testing.T, old, node string) {
 
 	for _, a := range o.attempts() {
 		allowedNow, answer, err := a.send(node, eidertest.Patience)
-		Must(t, err)
+		require.NoError(t, err)
 
 		timeout := 50 * time.Millisecond // some denied requests get no response
 		if allowedNow {
@@ -220,7 +221,7 @@ func (o *importCase) compareAccess(t *testing.T, old, node string) {
 		if isNewAccess && a.key != "" && o.make == others.NSD {
 			a.key = ""
 			allowedBefore, want, err = a.send(old, timeout)
-			Must(t, err)
+			require.NoError(t, err)
 		}
 
 		switch {
@@ -271,7 +272,7 @@ func servesDenialOfExistence(server, zone string) bool {
 func publicKeysOfZone(t *testing.T, server, zone string) string {
 	t.Helper()
 	r, _, err := (&dns.Client{Net: "tcp", Timeout: eidertest.Patience}).Exchange(new(dns.Msg).SetQuestion(zone+".", dns.TypeDNSKEY), server)
-	Must(t, err)
+	require.NoError(t, err)
 	var keys []string
 	for _, rr := range r.Answer {
 		if k, ok := rr.(*dns.DNSKEY); ok {

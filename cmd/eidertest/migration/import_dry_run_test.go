@@ -42,7 +42,7 @@ func readImportReport(t *testing.T, out string) (r importReport) {
 			}
 			Done json.RawMessage
 		}
-		Must(t, json.Unmarshal([]byte(line), &l))
+		require.NoError(t, json.Unmarshal([]byte(line), &l))
 		switch {
 		case l.State == "make":
 			r.Made[l.Zone] = l.Records
@@ -51,7 +51,7 @@ func readImportReport(t *testing.T, out string) (r importReport) {
 		case l.Remark.Lost:
 			r.Remarks = append(r.Remarks, l.Remark.What)
 		case l.Done != nil:
-			Must(t, json.Unmarshal(l.Done, &r.Done))
+			require.NoError(t, json.Unmarshal(l.Done, &r.Done))
 		}
 	}
 	return r
@@ -150,7 +150,7 @@ INSERT INTO records (domain_id, name, type, content, ttl)
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			c := NewCluster(t, 1, nil)
-			Must(t, c.StartAll())
+			require.NoError(t, c.StartAll())
 			WaitLeaderKnown(t, c)
 
 			dir := t.TempDir()
@@ -182,7 +182,7 @@ INSERT INTO records (domain_id, name, type, content, ttl)
 			for name, want := range tt.answers {
 				WaitData(t, c.Nodes[0], name, dns.TypeA, want)
 			}
-			Must(t, eidertest.Until("all zones are listed", func() bool {
+			require.NoError(t, eidertest.Until("all zones are listed", func() bool {
 				return strings.Count(Run(t, c, "zone", "list"), "\n") >= len(tt.recordsByZone)
 			}))
 		})

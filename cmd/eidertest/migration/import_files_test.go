@@ -35,7 +35,7 @@ func startNodeWithSecret(t *testing.T) *eidertest.Cluster {
 	t.Helper()
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	WaitLeaderKnown(t, c)
 	return c
 }
@@ -46,7 +46,7 @@ func TestImportBINDZoneFiles(t *testing.T) {
 	t.Parallel()
 	compiler := RequireProgram(t, "named-compilezone", "Debian: bind9-utils")
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	WaitLeaderKnown(t, c)
 
 	dir := t.TempDir()
@@ -155,7 +155,7 @@ func TestImportResumesAfterCrash(t *testing.T) {
 		result <- out
 	}()
 
-	Must(t, eidertest.Until("some zones are imported or the import has exited", func() bool {
+	require.NoError(t, eidertest.Until("some zones are imported or the import has exited", func() bool {
 		return len(result) > 0 || len(c.Nodes[0].Data("z100.test", dns.TypeSOA)) == 1
 	}))
 
@@ -167,7 +167,7 @@ func TestImportResumesAfterCrash(t *testing.T) {
 
 	WantTexts(t, out, " remaining; repeat the command to continue")
 
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	WaitLeaderKnown(t, c)
 	start := time.Now()
 	WantTexts(t, runImport(t, c, false, conf, "--yes"), "Imported 0 keys, 0 access rules and ")
@@ -195,10 +195,10 @@ func TestImportSignedSecondaryZone(t *testing.T) {
 	})
 
 	host, port, err := net.SplitHostPort(hidden.Addr)
-	Must(t, err)
+	require.NoError(t, err)
 	dir := t.TempDir()
 	free, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 
 	conf := WriteFile(t, dir+"/named.conf", strings.NewReplacer("DIR", dir, "PORT",
 		strconv.Itoa(free[0])).Replace("controls { };\noptions {"+bindLoopbackOptions+" allow-transfer { none; }; notify no; };\n")+
@@ -207,8 +207,8 @@ func TestImportSignedSecondaryZone(t *testing.T) {
 			host, port))
 
 	old := others.BIND.StartForTest(t, others.Setup{Dir: dir, Port: free[0], Own: conf})
-	Must(t, eidertest.Until("the old server has signed the zone", func() bool { return servesDenialOfExistence(old.Addr, "pulled.test") }))
-	Must(t, eidertest.Until("the old server has saved the signed zone", func() bool {
+	require.NoError(t, eidertest.Until("the old server has signed the zone", func() bool { return servesDenialOfExistence(old.Addr, "pulled.test") }))
+	require.NoError(t, eidertest.Until("the old server has saved the signed zone", func() bool {
 		_, err := os.Stat(dir + "/z.signed")
 		return err == nil
 	}))
@@ -225,7 +225,7 @@ func TestImportSignedSecondaryZone(t *testing.T) {
 
 	WantTexts(t, Run(t, c, "import", "--socket", socket, "--yes", conf), "pulled.test. secondary primaries="+host+"@"+port,
 		"signed with 1 existing key", " 1 zone with ")
-	Must(t, eidertest.Until("the zone is transferred and signed", func() bool {
+	require.NoError(t, eidertest.Until("the zone is transferred and signed", func() bool {
 		return servesDenialOfExistence(c.Nodes[0].Query, "pulled.test")
 	}))
 	WaitData(t, c.Nodes[0], "www.pulled.test", dns.TypeA, "10.0.0.7")
@@ -242,7 +242,7 @@ func TestImportSignedSecondaryZone(t *testing.T) {
 func requireSerialAt(t *testing.T, server, zone string) uint32 {
 	t.Helper()
 	r, _, err := (&dns.Client{Net: "tcp", Timeout: eidertest.Patience}).Exchange(new(dns.Msg).SetQuestion(zone+".", dns.TypeSOA), server)
-	Must(t, err)
+	require.NoError(t, err)
 	if len(r.Answer) > 0 {
 		if soa, ok := r.Answer[0].(*dns.SOA); ok {
 			return soa.Serial
@@ -256,7 +256,7 @@ func requireSerialAt(t *testing.T, server, zone string) uint32 {
 func TestImportWithoutSecret(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 1, nil)
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	WaitLeaderKnown(t, c)
 	dir := t.TempDir()
 	WriteFile(t, dir+"/z", oldZone(7))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 	"github.com/jcmturner/gokrb5/v8/keytab"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -16,10 +17,10 @@ func writeImportKeytab(t *testing.T, path, password string, versions uint8) stri
 	t.Helper()
 	table := keytab.New()
 	for i := range versions {
-		Must(t, table.AddEntry("DNS/ns1.ad.test", "AD.TEST", password, time.Unix(1, 0), i+1, etypeID.AES256_CTS_HMAC_SHA1_96))
+		require.NoError(t, table.AddEntry("DNS/ns1.ad.test", "AD.TEST", password, time.Unix(1, 0), i+1, etypeID.AES256_CTS_HMAC_SHA1_96))
 	}
 	file, err := table.Marshal()
-	Must(t, err)
+	require.NoError(t, err)
 	return WriteFile(t, path, string(file))
 }
 
@@ -27,7 +28,7 @@ func writeImportKeytab(t *testing.T, path, password string, versions uint8) stri
 func TestImportKerberos(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	WaitLeaderKnown(t, c)
 	dir := t.TempDir()
 	WriteFile(t, dir+"/z", oldZone(1))

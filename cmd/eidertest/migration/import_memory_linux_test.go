@@ -28,7 +28,7 @@ func TestImportMemory(t *testing.T) {
 	for _, mode := range []string{"replace", "merge"} {
 		t.Run(mode, func(t *testing.T) {
 			c := NewCluster(t, 1, nil)
-			Must(t, c.StartAll())
+			require.NoError(t, c.StartAll())
 			WaitLeaderKnown(t, c)
 			Run(t, c, "zone", "create", "large.test")
 
@@ -38,9 +38,9 @@ func TestImportMemory(t *testing.T) {
 			require.Contains(t, out, `"dry_run":true`)
 
 			status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.Nodes[0].Pid()))
-			Must(t, err)
+			require.NoError(t, err)
 			peakKB, err := strconv.Atoi(regexp.MustCompile(`VmHWM:\s+(\d+) kB`).FindStringSubmatch(string(status))[1])
-			Must(t, err)
+			require.NoError(t, err)
 
 			t.Logf("%d MB for a file of %d MB", peakKB>>10, size>>20)
 			assert.LessOrEqual(t, peakKB<<10, 10*size)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -66,7 +67,7 @@ func probePermissions(t *testing.T, server, apex string, withRecords bool) (perm
 
 				var err error
 				allowed := false
-				Must(t, eidertest.Until(server+" answers "+a.String(), func() bool {
+				require.NoError(t, eidertest.Until(server+" answers "+a.String(), func() bool {
 					allowed, _, err = a.send(server, eidertest.Patience)
 					return err == nil
 				}))
@@ -88,13 +89,13 @@ func probePermissions(t *testing.T, server, apex string, withRecords bool) (perm
 func transferWithDig(t *testing.T, server, from, key, apex string) (out []string) {
 	t.Helper()
 	host, port, err := net.SplitHostPort(server)
-	Must(t, err)
+	require.NoError(t, err)
 	args := []string{"@" + host, "-p", port, "-b", from, apex, "AXFR", "+onesoa", "+nocmd", "+nostats", "+noidnin", "+noidnout"}
 	if key != "" {
 		args = append(args, "-y", "hmac-sha256:"+key+":"+UpdateSecret)
 	}
 	text, err := RunProgram(t, nil, "", RequireProgram(t, "dig", "Debian: bind9-dnsutils"), args...)
-	Must(t, err)
+	require.NoError(t, err)
 	text = regexp.MustCompile(`(?m)^.*\tTSIG\t.*$`).ReplaceAllString(text, "")
 	parser := dns.NewZoneParser(strings.NewReader(text), "", "")
 	for rr, ok := parser.Next(); ok; rr, ok = parser.Next() {
@@ -105,7 +106,7 @@ func transferWithDig(t *testing.T, server, from, key, apex string) (out []string
 			out = append(out, rr.String())
 		}
 	}
-	Must(t, parser.Err())
+	require.NoError(t, parser.Err())
 	slices.Sort(out)
 	return out
 }
@@ -117,7 +118,7 @@ func TestImportKeepsAccessOfKnotAndPowerDNS(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	WaitLeaderKnown(t, c)
 	Run(t, c, "zone", "create", "another.test") // prevents the import from creating rules for all zones
 	for _, old := range slices.Concat(knotImportCases, powerDNSImportCases) {
@@ -129,7 +130,7 @@ func TestImportKeepsAccessOfKnotAndPowerDNS(t *testing.T) {
 func (o *multiZoneImportCase) test(t *testing.T, c *eidertest.Cluster, dir string) {
 	RequireServers(t, o.Make)
 	free, err := eidertest.FreePorts(2)
-	Must(t, err)
+	require.NoError(t, err)
 	replacer := strings.NewReplacer("DIR", dir, "PORT", strconv.Itoa(free[0]), "WEB", strconv.Itoa(free[1]), "SECRET", UpdateSecret)
 	conf := ""
 

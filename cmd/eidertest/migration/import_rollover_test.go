@@ -79,7 +79,7 @@ func (k oldKey) generate(t *testing.T, apex string) (public *dns.DNSKEY, private
 		bits = 1024
 	}
 	key, err := public.Generate(bits)
-	Must(t, err)
+	require.NoError(t, err)
 	if public.KeyTag() < 2 { // package dns takes 0 for a missing tag
 		return k.generate(t, apex)
 	}
@@ -245,7 +245,7 @@ func waitSignedWith(t *testing.T, old *others.Server, zones map[string][]oldKey)
 
 	for apex, keys := range zones {
 		published := slices.DeleteFunc(slices.Clone(keys), func(k oldKey) bool { return !k.isPublished() })
-		Must(t, eidertest.Until(old.Name+" has signed "+apex, func() bool {
+		require.NoError(t, eidertest.Until(old.Name+" has signed "+apex, func() bool {
 			for _, name := range []string{"www." + apex, "ns1." + apex} {
 				if len(querySigned(old.Addr, name, dns.TypeNSEC).signatures) == 0 {
 					return false
@@ -371,13 +371,13 @@ func TestImportBelievesRunningServer(t *testing.T) {
 	zones["stale.test"] = nil // without keys, its serial does not change
 	old := startBINDWithKeys(t, zones)
 	waitSignedWith(t, old, signed)
-	Must(t, eidertest.Until("BIND serves stale.test", func() bool { return FirstAnswer(old.Addr, "www.stale.test", dns.TypeA) != "" }))
+	require.NoError(t, eidertest.Until("BIND serves stale.test", func() bool { return FirstAnswer(old.Addr, "www.stale.test", dns.TypeA) != "" }))
 	dir := filepath.Dir(old.Config)
 
 	// The import reads a copy with a past.
 	root := t.TempDir()
 	copied := filepath.Join(root, dir)
-	Must(t, os.MkdirAll(copied, 0o700))
+	require.NoError(t, os.MkdirAll(copied, 0o700))
 	runTool(t, "", "sh", "-c", `cp "$0"/K* "$0"/named.conf "$0"/*.test "$1"`, dir, copied)
 
 	WriteFile(t, copied+"/Kleftovers.test.+007+00001.private", "Private-key-format: v1.3\nAlgorithm: 7 (NSEC3RSASHA1)\n")
@@ -397,7 +397,7 @@ func TestImportBelievesRunningServer(t *testing.T) {
 			slices.Contains(querySigned(old.Addr, "lost-key.test", dns.TypeSOA).validSigners(keys), tag)
 	})[0]
 	lost := fmt.Sprintf("/Klost-key.test.+013+%05d.private", unused)
-	Must(t, os.Remove(copied+lost))
+	require.NoError(t, os.Remove(copied+lost))
 
 	c := startEmptyCluster(t)
 	node := c.Nodes[0]
@@ -411,7 +411,7 @@ func TestImportBelievesRunningServer(t *testing.T) {
 	WaitRcode(t, c, "lost-key.test", dns.RcodeRefused)
 
 	// The advice works.
-	Must(t, os.Link(dir+lost, copied+lost))
+	require.NoError(t, os.Link(dir+lost, copied+lost))
 	runImport(t, c, false, args...)
 	wantInterchangeable(t, old.Addr, node.Query, "lost-key.test")
 

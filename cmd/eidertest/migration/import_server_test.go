@@ -118,28 +118,28 @@ func importServer(t *testing.T, old oldServer) {
 	Run(t, c, "key", "init-secret")
 
 	ports, err := eidertest.FreePorts(4)
-	Must(t, err)
+	require.NoError(t, err)
 	oldPort := ports[0]
 	port := strconv.Itoa(ports[0])
 	ports = ports[1:]
 
 	config, err := os.ReadFile(c.Config)
-	Must(t, err)
+	require.NoError(t, err)
 	own := strconv.Quote(c.Nodes[0].Query)
 	WriteFile(t, c.Config, strings.Replace(string(config), own, "["+own+", "+strconv.Quote(net.JoinHostPort(newServerAddr, port))+"]", 1))
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	WaitLeaderKnown(t, c)
 
 	dir := t.TempDir()
 	own, conf := old.write(t, dir, port, ports)
 	before := old.StartForTest(t, others.Setup{Dir: dir, Addr: oldServerAddr, Port: oldPort, Own: own})
 	oldAt := before.Addr
-	Must(t, eidertest.Until("the old server answers", func() bool { return FirstAnswer(oldAt, "www.z39.test", dns.TypeA) == "10.0.0.39" }))
+	require.NoError(t, eidertest.Until("the old server answers", func() bool { return FirstAnswer(oldAt, "www.z39.test", dns.TypeA) == "10.0.0.39" }))
 
 	start := secondaryStarter(t, port, ports, old.notifyKey)
 	start(oldServerAddr)
 	if old.supportsUpdate {
-		Must(t, eidertest.Until("the old server accepts an update", func() bool { // PowerDNS fails while its database is locked
+		require.NoError(t, eidertest.Until("the old server accepts an update", func() bool { // PowerDNS fails while its database is locked
 			err := nsupdateAt(t, oldServerAddr, port, "ddns", "update add before.dyn.z0.test 60 A 192.0.2.7")
 			if err != nil {
 				t.Log(err)
@@ -152,7 +152,7 @@ func importServer(t *testing.T, old oldServer) {
 		t.Helper()
 		for i, p := range ports {
 			at := fmt.Sprintf("127.0.0.1:%d", p)
-			Must(t, eidertest.Until(fmt.Sprintf("secondary %d %s", i, what), func() bool {
+			require.NoError(t, eidertest.Until(fmt.Sprintf("secondary %d %s", i, what), func() bool {
 				return FirstAnswer(at, name, dns.TypeA) == want
 			}))
 		}
@@ -206,8 +206,8 @@ func importServer(t *testing.T, old oldServer) {
 		if err == nil {
 			assert.True(t, old.wholeZoneUpdates, "a key restricted to other names may update this one")
 		}
-		Must(t, nsupdateAt(t, newServerAddr, port, "acme", "update add _acme-challenge.www.z0.test 60 TXT token"))
-		Must(t, nsupdateAt(t, newServerAddr, port, "ddns", line))
+		require.NoError(t, nsupdateAt(t, newServerAddr, port, "acme", "update add _acme-challenge.www.z0.test 60 TXT token"))
+		require.NoError(t, nsupdateAt(t, newServerAddr, port, "ddns", line))
 	} else {
 		Run(t, c, "record", "add", "after.dyn.z0.test", "60", "A", "192.0.2.8")
 	}
@@ -398,7 +398,7 @@ func oldPowerDNS(api bool) oldServer {
 			out, err := RunProgram(t, nil, string(schema)+oldPowerDNSRows(), RequireProgram(t, "sqlite3", "Debian: sqlite3"), "-batch", db)
 			require.NoError(t, err, out)
 			web, err := eidertest.FreePorts(1)
-			Must(t, err)
+			require.NoError(t, err)
 
 			conf := WriteFile(t, dir+"/pdns.conf",
 				strings.NewReplacer("DIR", dir, "OWN", port, "ADDR", oldServerAddr, "WEB", strconv.Itoa(web[0]), "TOLD",

@@ -18,6 +18,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/rogpeppe/go-internal/txtar"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -38,7 +39,7 @@ type splitHorizon struct {
 func splitHorizonCases(t *testing.T) (all []splitHorizon) {
 	t.Helper()
 	paths, err := filepath.Glob("testdata/views/*.txtar")
-	Must(t, err)
+	require.NoError(t, err)
 	for _, path := range paths {
 		all = append(all, loadSplitHorizon(t, path))
 	}
@@ -51,9 +52,9 @@ func splitHorizonCases(t *testing.T) (all []splitHorizon) {
 func loadSplitHorizon(t *testing.T, path string) splitHorizon {
 	t.Helper()
 	archive, err := txtar.ParseFile(path)
-	Must(t, err)
+	require.NoError(t, err)
 	free, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	h := splitHorizon{name: strings.TrimSuffix(filepath.Base(path), ".txtar"), dir: t.TempDir(), port: free[0]}
 	for word := range strings.FieldsSeq(string(archive.Comment)) {
 		if _, err := netip.ParseAddr(word); err == nil {
@@ -72,7 +73,7 @@ func loadSplitHorizon(t *testing.T, path string) splitHorizon {
 func randomSplitHorizon(t *testing.T, seed uint64) splitHorizon {
 	t.Helper()
 	free, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 
 	h := splitHorizon{
 		name:    fmt.Sprintf("random-%d", seed),
@@ -176,7 +177,7 @@ func zoneTextFromNames(names map[string]string) string {
 func (h *splitHorizon) loadNames(t *testing.T) {
 	t.Helper()
 	conf, err := os.ReadFile(filepath.Join(h.dir, "named.conf"))
-	Must(t, err)
+	require.NoError(t, err)
 	for line := range strings.Lines(string(conf)) {
 		words := strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(" \t\n\"{};", r) })
 		if len(words) < 6 || words[0] != "zone" || words[4] != "file" {
@@ -186,7 +187,7 @@ func (h *splitHorizon) loadNames(t *testing.T) {
 			h.apexes = append(h.apexes, words[1])
 		}
 		f, err := os.Open(filepath.Join(h.dir, words[5]))
-		Must(t, err)
+		require.NoError(t, err)
 		defer f.Close()
 		p := dns.NewZoneParser(f, dns.Fqdn(words[1]), f.Name())
 		for rr, ok := p.Next(); ok; rr, ok = p.Next() {
@@ -194,7 +195,7 @@ func (h *splitHorizon) loadNames(t *testing.T) {
 				h.names = append(h.names, name)
 			}
 		}
-		Must(t, p.Err())
+		require.NoError(t, p.Err())
 	}
 }
 
@@ -325,11 +326,11 @@ func TestImportGeoIPViews(t *testing.T) {
 		{"127.22.0.0/16", "FR", "EU"},
 		{"127.24.0.0/16", "US", "NA"},
 	})
-	Must(t, os.Rename(database, filepath.Join(h.dir, "GeoLite2-Country.mmdb")))
+	require.NoError(t, os.Rename(database, filepath.Join(h.dir, "GeoLite2-Country.mmdb")))
 	conf := filepath.Join(h.dir, "named.conf")
 	old := others.BIND.StartForTest(t, others.Setup{Dir: h.dir, Port: h.port, Own: conf})
 	c := NewCluster(t, 1, nil)
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	WaitLeaderKnown(t, c)
 	if out := Run(t, c, "import", "--yes", conf); !strings.Contains(out, "eider view geoip FILE.mmdb") {
 		t.Errorf("the plan does not ask for a GeoIP database:\n%s", out)
@@ -348,9 +349,9 @@ func TestImportSignedViews(t *testing.T) {
 	h := loadSplitHorizon(t, "testdata/viewssigned/signed.txtar")
 	conf := filepath.Join(h.dir, "named.conf")
 	old := others.BIND.StartForTest(t, others.Setup{Dir: h.dir, Port: h.port, Own: conf})
-	Must(t, eidertest.Until("BIND has signed the zone", func() bool { return FirstAnswer(old.Addr, "example.org", dns.TypeDNSKEY) != "" }))
+	require.NoError(t, eidertest.Until("BIND has signed the zone", func() bool { return FirstAnswer(old.Addr, "example.org", dns.TypeDNSKEY) != "" }))
 
-	Must(t, eidertest.Until("BIND has written its signatures", func() bool {
+	require.NoError(t, eidertest.Until("BIND has written its signatures", func() bool {
 		_, err := os.Stat(filepath.Join(h.dir, "outside.signed"))
 		return err == nil
 	}))
@@ -374,7 +375,7 @@ func TestImportSignedViews(t *testing.T) {
 
 	for _, tt := range tests {
 		for from, want := range map[string]string{h.clients[0]: tt.inside, h.clients[1]: tt.outside} {
-			Must(t, eidertest.Until(fmt.Sprintf("%s from %s is %q", tt.name, from, want), func() bool {
+			require.NoError(t, eidertest.Until(fmt.Sprintf("%s from %s is %q", tt.name, from, want), func() bool {
 				_, data := QueryFromClient(t, node, from, tt.name, dns.TypeA)
 				return strings.Join(data, " ") == want
 			}))
@@ -433,7 +434,7 @@ func TestImportZoneVariants(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "a signed zone has the same names in all views")
 	c := NewCluster(t, 1, nil)
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	WaitLeaderKnown(t, c)
 	Run(t, c, "import", "--yes", "--no-compare", startVariantsAPI(t))
 	for _, tt := range []struct{ name, from, code, want string }{

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -65,7 +66,7 @@ func TestMigrationThatTakesWeeks(t *testing.T) {
 		"WHERE flags = 256 AND domain_id = (SELECT id FROM domains WHERE name = 'next-key.test');\n")
 
 	var health string
-	Must(t, eidertest.Until("health reports the keys", func() bool {
+	require.NoError(t, eidertest.Until("health reports the keys", func() bool {
 		Run(t, c, "zone", "refresh", "new-key.test")
 		Run(t, c, "zone", "refresh", "next-key.test")
 		health, _ = c.Run("cluster", "health", "-c", c.Config)
@@ -179,7 +180,7 @@ func TestImportNamesOnlineSigning(t *testing.T) {
 	old := others.Knot.StartForTest(t, others.Setup{Dir: dir, Zones: []others.Zone{
 		{Apex: "online.test", File: WriteFile(t, dir+"/zone", oldZone(1)), More: "    module: mod-onlinesign\n"},
 	}})
-	Must(t, eidertest.Until("Knot DNS signs the zone", func() bool { return len(publishedTags(old.Addr, "online.test", 0)) > 0 }))
+	require.NoError(t, eidertest.Until("Knot DNS signs the zone", func() bool { return len(publishedTags(old.Addr, "online.test", 0)) > 0 }))
 
 	c := startEmptyCluster(t)
 	WantTexts(t, Run(t, c, "import", old.Config, "--yes"), "`zone promote` will refuse", "online.test.: mod-onlinesign")

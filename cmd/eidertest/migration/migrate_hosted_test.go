@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/internal/timelimit"
@@ -21,8 +22,8 @@ func TestManualHostedDNS(t *testing.T) {
 	}
 	c := StartCluster(t, 1, nil)
 	dir := t.TempDir()
-	Must(t, os.CopyFS(dir, os.DirFS("testdata/hosted")))
-	Must(t, os.Symlink(timelimit.Command(Binary), filepath.Join(dir, "eider")))
+	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/hosted")))
+	require.NoError(t, os.Symlink(timelimit.Command(Binary), filepath.Join(dir, "eider")))
 	script := "cd " + dir + "\n" + ManualBlock(t, "cloudflare:") + ManualBlock(t, "route53:") + ManualBlock(t, "hosted switch:") +
 		"eider zone dump example.com\neider zone dump example.net\n"
 	out, err := RunProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "EIDER_SOCKET=" + c.Nodes[0].Socket},

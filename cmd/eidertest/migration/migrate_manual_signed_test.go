@@ -52,14 +52,14 @@ func TestManualMigrationOfSignedZone(t *testing.T) {
 		for _, addr := range []string{m.old.Addr, node.Query} {
 			servers.setServers(addr)
 			before := servers.answeredBy(addr)
-			Must(t, eidertest.Until("the resolver queries "+addr, func() bool { return servers.answeredBy(addr) > before+8 }))
+			require.NoError(t, eidertest.Until("the resolver queries "+addr, func() bool { return servers.answeredBy(addr) > before+8 }))
 		}
 
 		WaitData(t, node, "example.org.", dns.TypeCDS, strings.SplitN(key.ToDS(dns.SHA256).String(), "\tDS\t", 2)[1])
 		VerifyZone(t, c, stage)
 	}
 
-	Must(t, os.WriteFile(filepath.Join(m.dir, "queries.pcap"), pcapOfQueries(t, "www.example.org.", "a.example.org."), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(m.dir, "queries.pcap"), pcapOfQueries(t, "www.example.org.", "a.example.org."), 0o644))
 	steps := ManualBlocks(t, "moving:")
 	out := m.run(steps[:2]...)
 	require.Equal(t, 2, strings.Count(out, " queries, 0 differences"), out)
@@ -95,7 +95,7 @@ func TestPrimaryWithOtherKeysIsRefused(t *testing.T) {
 	m.run("eider zone set example.org notify=off dnssec=on\neider zone set example.org primaries=192.0.2.1")
 	const advice = "eider zone delete example.org. --force"
 	var health string
-	Must(t, eidertest.Until("the transfer fails", func() bool {
+	require.NoError(t, eidertest.Until("the transfer fails", func() bool {
 		health, _ = c.Run("cluster", "health", "-c", c.Config)
 		return strings.Contains(health, "transfer_failed")
 	}))
@@ -119,7 +119,7 @@ func startSigningBIND(t *testing.T, dir string) *others.Server {
 // waitSignedByBIND waits until the signing state has the flag for completion, and the zone is on disk.
 func waitSignedByBIND(t *testing.T, bind *others.Server, dir string) {
 	t.Helper()
-	Must(t, eidertest.Until("BIND has signed the zone", func() bool {
+	require.NoError(t, eidertest.Until("BIND has signed the zone", func() bool {
 		if _, err := os.Stat(filepath.Join(dir, "db.example.org.signed")); err != nil {
 			return false
 		}
@@ -134,12 +134,12 @@ func (m *manualMigration) updateBIND(lines ...string) {
 	update := new(dns.Msg).SetUpdate("example.org.")
 	for _, line := range lines {
 		rr, err := dns.NewRR(line)
-		Must(m.t, err)
+		require.NoError(m.t, err)
 		update.Insert([]dns.RR{rr})
 	}
 	_, _, err := (&dns.Client{Net: "tcp", Timeout: eidertest.Patience}).Exchange(update, m.old.Addr)
-	Must(m.t, err)
-	Must(m.t, eidertest.Until("the cluster has "+lines[0], func() bool {
+	require.NoError(m.t, err)
+	require.NoError(m.t, eidertest.Until("the cluster has "+lines[0], func() bool {
 		Run(m.t, m.cluster, "zone", "refresh", "example.org")
 		return FirstAnswer(m.cluster.Nodes[0].Query, update.Ns[0].Header().Name, dns.TypeA) != ""
 	}))

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -26,7 +27,7 @@ func TestManualMigration(t *testing.T) {
 	Run(t, source, "zone", "load", ExampleZone(t))
 	m.old = startReferenceServer(t, source, others.BIND)
 
-	Must(t, os.WriteFile(filepath.Join(m.dir, "queries.pcap"),
+	require.NoError(t, os.WriteFile(filepath.Join(m.dir, "queries.pcap"),
 		pcapOfQueries(t, "www.example.org.", "nothing.example.org.", "lab.example.org.", "example.net."), 0o644))
 	blocks := ManualBlocks(t, "moving:")
 	move := blocks[:len(blocks)-1]
@@ -73,18 +74,18 @@ func startManualMigration(t *testing.T) *manualMigration {
 	RequireServers(t, others.BIND)
 	c := NewCluster(t, 1, map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}, "secret_file": "secret.key"})
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	operatorAddr := "127.0.0.1:" + strconv.Itoa(ports[0])
-	Must(t, c.Nodes[0].Own(map[string]any{"operator_loc": operatorAddr}))
+	require.NoError(t, c.Nodes[0].Own(map[string]any{"operator_loc": operatorAddr}))
 	Run(t, c, "key", "init-secret")
 	Run(t, c, "certificate", "init")
 	Run(t, c, "certificate", "operator", "admin")
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	WaitLeaderKnown(t, c)
 
 	m := &manualMigration{t: t, cluster: c, dir: t.TempDir()}
-	Must(t, os.Symlink(timelimit.Command(Binary), filepath.Join(m.dir, "eider")))
-	Must(t, os.Symlink(filepath.Join(c.Dir, "tls"), filepath.Join(m.dir, "tls")))
+	require.NoError(t, os.Symlink(timelimit.Command(Binary), filepath.Join(m.dir, "eider")))
+	require.NoError(t, os.Symlink(filepath.Join(c.Dir, "tls"), filepath.Join(m.dir, "tls")))
 	WriteFile(t, filepath.Join(m.dir, "zones.txt"), "example.org\n")
 
 	for line := range strings.Lines(ManualBlock(t, "context:")) {
@@ -139,7 +140,7 @@ func (m *manualMigration) restartBIND(zoneStatement string) {
 	m.old = others.BIND.StartForTest(m.t, others.Setup{
 		Dir: m.dir, Options: "notify no;\n", Config: zoneStatement, Keys: []others.Key{{Name: "xfr-key", Secret: UpdateSecret}},
 	})
-	Must(m.t, eidertest.Until("BIND has the new record", func() bool {
+	require.NoError(m.t, eidertest.Until("BIND has the new record", func() bool {
 		return FirstAnswer(m.old.Addr, "moved.example.org", dns.TypeA) != ""
 	}))
 }
@@ -152,7 +153,7 @@ func pcapOfQueries(t *testing.T, names ...string) []byte {
 	out = append(out, 2, 0, 4, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 4, 0, 101, 0, 0, 0) // plain IP
 	for _, name := range names {
 		p, err := new(dns.Msg).SetQuestion(name, dns.TypeA).Pack()
-		Must(t, err)
+		require.NoError(t, err)
 		size := len(p) + 28
 		out = append(out, make([]byte, 8)...)
 		out = le.AppendUint32(le.AppendUint32(out, uint32(size)), uint32(size))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -42,7 +43,7 @@ type dnsBalancer struct {
 func startDNSBalancer(t *testing.T, servers ...string) *dnsBalancer {
 	t.Helper()
 	free, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	f := &dnsBalancer{addr: fmt.Sprintf("127.0.0.1:%d", free[0])}
 	f.setServers(servers...)
 	for _, network := range []string{"udp", "tcp"} {
@@ -95,7 +96,7 @@ func manualCommands(t *testing.T, marker string, replacements ...string) (comman
 				continue
 			}
 			files, err := filepath.Glob(word)
-			Must(t, err)
+			require.NoError(t, err)
 			words = append(words, files...)
 		}
 		commands = append(commands, words)
@@ -138,7 +139,7 @@ func TestMigrateSignedZoneWithKeys(t *testing.T) {
 			}
 
 			old := server.make.StartForTest(t, setup)
-			Must(t, eidertest.Until("the old server has signed the zone", func() bool { return exampleDNSKEYs(old.Addr) != nil }))
+			require.NoError(t, eidertest.Until("the old server has signed the zone", func() bool { return exampleDNSKEYs(old.Addr) != nil }))
 			before := exampleDNSKEYs(old.Addr)
 			anchor := before[slices.IndexFunc(before, func(k *dns.DNSKEY) bool { return k.Flags&dns.SEP != 0 })]
 
@@ -155,7 +156,7 @@ func TestMigrateSignedZoneWithKeys(t *testing.T) {
 
 			VerifyZone(t, c, "moved")
 			balancer.setServers(old.Addr, c.Nodes[0].Query, c.Nodes[1].Query, c.Nodes[2].Query)
-			Must(t, eidertest.Until("old and new servers receive queries",
+			require.NoError(t, eidertest.Until("old and new servers receive queries",
 				func() bool { return balancer.answeredBy(c.Nodes[2].Query) > 20 }))
 
 			balancer.setServers(c.Nodes[0].Query, c.Nodes[1].Query, c.Nodes[2].Query)
@@ -167,7 +168,7 @@ func TestMigrateSignedZoneWithKeys(t *testing.T) {
 
 			VerifyZone(t, c, "moved and changed")
 			baseline := balancer.answeredBy(c.Nodes[0].Query)
-			Must(t, eidertest.Until("more queries reach the cluster",
+			require.NoError(t, eidertest.Until("more queries reach the cluster",
 				func() bool { return balancer.answeredBy(c.Nodes[0].Query) > baseline+20 }))
 			t.Logf("%d responses validated", stop())
 

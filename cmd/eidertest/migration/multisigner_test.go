@@ -9,6 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -108,7 +109,7 @@ func migrateWithoutKeys(t *testing.T, kind signingProviderKind) {
 	var status multiSignerStatus
 	until := func(what string, cond func() bool) {
 		t.Helper()
-		Must(t, eidertest.Until(what, func() bool {
+		require.NoError(t, eidertest.Until(what, func() bool {
 			parent.setDS(c.Nodes[0].Data("example.org.", dns.TypeCDS))
 			var list []multiSignerStatus
 			if c.Nodes[0].Get("/v1/dnssec?zone=example.org", &list) != nil {
@@ -131,7 +132,7 @@ func migrateWithoutKeys(t *testing.T, kind signingProviderKind) {
 	assert.Len(t, parent.ds(), 2)
 
 	balancer.setServers(append(nodes, provider.Addr)...)
-	Must(t, eidertest.Until("both signers receive queries", func() bool {
+	require.NoError(t, eidertest.Until("both signers receive queries", func() bool {
 		return balancer.answeredBy(nodes[2]) > 40 && balancer.answeredBy(provider.Addr) > 40
 	}))
 
@@ -151,7 +152,7 @@ func migrateWithoutKeys(t *testing.T, kind signingProviderKind) {
 
 	VerifyZone(t, c, "moved")
 	baseline := balancer.answeredBy(nodes[0])
-	Must(t, eidertest.Until("more queries reach the cluster", func() bool { return balancer.answeredBy(nodes[0]) > baseline+20 }))
+	require.NoError(t, eidertest.Until("more queries reach the cluster", func() bool { return balancer.answeredBy(nodes[0]) > baseline+20 }))
 	t.Logf("%d responses validated", stop())
 }
 
@@ -185,7 +186,7 @@ func startSigningProvider(t *testing.T, kind signingProviderKind) signingProvide
 	file := WriteFile(t, filepath.Join(setup.Dir, "example.org"), migrationZone)
 	setup.Zones = []others.Zone{{Apex: "example.org", File: file, More: kind.more}}
 	server := kind.make.StartForTest(t, setup)
-	Must(t, eidertest.Until("the provider has signed the zone", func() bool { return exampleDNSKEYs(server.Addr) != nil }))
+	require.NoError(t, eidertest.Until("the provider has signed the zone", func() bool { return exampleDNSKEYs(server.Addr) != nil }))
 	return signingProvider{server}
 }
 

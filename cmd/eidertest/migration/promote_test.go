@@ -12,6 +12,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -69,7 +70,7 @@ func TestPromotionLosesNoChange(t *testing.T) {
 	old := others.BIND.StartForTest(t, setup)
 	waitServed := func() {
 		for _, z := range setup.Zones {
-			Must(t, eidertest.Until("BIND serves "+z.Apex, func() bool { return FirstAnswer(old.Addr, "www."+z.Apex, dns.TypeA) != "" }))
+			require.NoError(t, eidertest.Until("BIND serves "+z.Apex, func() bool { return FirstAnswer(old.Addr, "www."+z.Apex, dns.TypeA) != "" }))
 		}
 	}
 
@@ -82,7 +83,7 @@ func TestPromotionLosesNoChange(t *testing.T) {
 			"pool.test.: it has other records in the cluster", ": 8. What remains", "eider zone promote --from")
 
 		for _, z := range setup.Zones[:7] {
-			Must(t, eidertest.Until("the transfer of "+z.Apex, func() bool {
+			require.NoError(t, eidertest.Until("the transfer of "+z.Apex, func() bool {
 				return ZoneDetails(t, c, c.Nodes[0], z.Apex).Secondary.Checked > 0
 			}))
 		}
@@ -90,7 +91,7 @@ func TestPromotionLosesNoChange(t *testing.T) {
 
 	old.Stop()
 	WriteFile(t, setup.Dir+"/edited", oldZone(1)+"new A 192.0.2.7\n") // with the same serial
-	Must(t, old.Restart())
+	require.NoError(t, old.Restart())
 	waitServed()
 	addAtOldServer(t, old.Addr, "before.test")
 	MustFail(t, c, "Stop changes at the old server", "zone", "promote", "--from", old.Addr, "-c", c.Config)
@@ -198,8 +199,8 @@ func TestImportUnderSudo(t *testing.T) {
 	Run(t, m.cluster, "zone", "create", "z1.test")
 	home := t.TempDir()
 	dir := t.TempDir()
-	Must(t, os.MkdirAll(home+"/.config/eider", 0o700))
-	Must(t, os.Rename(filepath.Join(m.dir, "contexts.json"), home+"/.config/eider/contexts.json"))
+	require.NoError(t, os.MkdirAll(home+"/.config/eider", 0o700))
+	require.NoError(t, os.Rename(filepath.Join(m.dir, "contexts.json"), home+"/.config/eider/contexts.json"))
 	conf := WriteFile(t, dir+"/named.conf", fmt.Sprintf(`zone "z1.test" { type primary; file %q; };`, WriteFile(t, dir+"/z1", oldZone(1))))
 	env := []string{"EIDER_CONTEXTS_FILE=", "XDG_CONFIG_HOME=", "HOME=" + t.TempDir(), "SUDO_USER=alice", "SUDO_HOME=" + home}
 	flags := map[string]string{"--context=prod": "Existing zones", "--context=other": "valid contexts: prod"}
@@ -216,8 +217,8 @@ func TestImportUnderSudo(t *testing.T) {
 func TestImportFindsNameServersElsewhere(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 1, nil)
-	Must(t, c.Nodes[0].Own(map[string]any{"public_addrs": []string{"192.0.2.53"}}))
-	Must(t, c.StartAll())
+	require.NoError(t, c.Nodes[0].Own(map[string]any{"public_addrs": []string{"192.0.2.53"}}))
+	require.NoError(t, c.StartAll())
 	WaitLeaderKnown(t, c)
 	dir := t.TempDir()
 	conf := ""

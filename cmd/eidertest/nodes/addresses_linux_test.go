@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -33,7 +34,7 @@ func initWithNames(t *testing.T, hosts []*Host) {
 		nodes[h.ID] = map[string]any{"raft_loc": h.ID + ".a.test:4321", "query_loc": ":53", "operator_loc": h.ID + ".a.test:8053"}
 	}
 	for _, h := range hosts {
-		Must(t, h.Top(map[string]any{"nodes": nodes}))
+		require.NoError(t, h.Top(map[string]any{"nodes": nodes}))
 		h.Shell("for i in 1 2 3; do echo 192.0.2.$i ns$i.a.test; done >hosts")
 	}
 }
@@ -41,7 +42,7 @@ func initWithNames(t *testing.T, hosts []*Host) {
 // startAnswering waits for the log, since a query to a closed port may take seconds to fail.
 func startAnswering(t *testing.T, h *Host) {
 	before := len(h.Log())
-	Must(t, h.Start())
+	require.NoError(t, h.Start())
 	WaitOutput(t, "msg=answering", func() string { return h.Log()[before:] })
 }
 
@@ -78,7 +79,7 @@ func TestMeasureSelfResolvingNodes(t *testing.T) {
 func cutPower(t *testing.T, hosts []*Host) (slowest time.Duration) {
 	initWithNames(t, hosts)
 	named := hosts[2]
-	Must(t, named.Own(map[string]any{"query_loc": "ns3.a.test:53", "http_loc": "ns3.a.test:8080"}))
+	require.NoError(t, named.Own(map[string]any{"query_loc": "ns3.a.test:53", "http_loc": "ns3.a.test:8080"}))
 	StartHosts(t, hosts...)
 	named.Eider("zone", "create", "a.test", "--ns", "ns1.a.test=192.0.2.1", "--ns", "ns2.a.test=192.0.2.2", "--ns", "ns3.a.test=192.0.2.3")
 
@@ -92,7 +93,7 @@ func cutPower(t *testing.T, hosts []*Host) (slowest time.Duration) {
 		for _, h := range hosts {
 			h.Kill()
 			if !remembers {
-				Must(t, os.Remove(filepath.Join(h.DataDir, "host-addresses.json")))
+				require.NoError(t, os.Remove(filepath.Join(h.DataDir, "host-addresses.json")))
 			}
 		}
 
@@ -117,11 +118,11 @@ func cutPower(t *testing.T, hosts []*Host) (slowest time.Duration) {
 		WantLine(t, named.Node, fmt.Sprintf("ADD %v.a.test A 192.0.2.9", remembers), "OK")
 		t.Logf("changes after %v", time.Since(start))
 		slowest = max(slowest, time.Since(start))
-		Must(t, eidertest.Until("all listeners are open", func() bool { return !strings.Contains(hostHealth(named), "is not open") }))
+		require.NoError(t, eidertest.Until("all listeners are open", func() bool { return !strings.Contains(hostHealth(named), "is not open") }))
 
 		for _, network := range []string{"udp", "tcp"} {
 			_, err := named.Ask(network, "a.test", dns.TypeSOA)
-			Must(t, err)
+			require.NoError(t, err)
 		}
 	}
 
@@ -150,7 +151,7 @@ func TestRaftBehindNAT(t *testing.T) {
 			chain out { type nat hook postrouting priority 100; ct status dnat masquerade; }
 			}'`)
 		for _, h := range hosts {
-			Must(t, h.Own(map[string]any{"raft_listen": ":4321", "query_loc": ":53"}))
+			require.NoError(t, h.Own(map[string]any{"raft_listen": ":4321", "query_loc": ":53"}))
 		}
 		StartHosts(t, hosts...)
 		WantTexts(t, hosts[0].Eider("cluster", "members"), "203.0.113.1:4321", "203.0.113.2:4321")
@@ -162,7 +163,7 @@ func TestRaftBehindNAT(t *testing.T) {
 func moveHost(t *testing.T, h *Host, address string) {
 	h.SetAddress(address)
 	own := map[string]any{"raft_loc": address + ":4321", "query_loc": address + ":53"}
-	Must(t, h.Top(map[string]any{"nodes": map[string]any{h.ID: own}}))
+	require.NoError(t, h.Top(map[string]any{"nodes": map[string]any{h.ID: own}}))
 }
 
 func TestNodesSwapAddresses(t *testing.T) {
@@ -228,12 +229,12 @@ func TestMeasureUpgradeHasNoNeedlessElection(t *testing.T) {
 	onReleasedHosts(t, func(hosts []*Host) {
 		for _, h := range []*Host{hosts[2], hosts[1], hosts[0]} {
 			var before, after monitor.NodeStatus
-			Must(t, h.Get("/v1/status", &before))
+			require.NoError(t, h.Get("/v1/status", &before))
 			_, err := h.Stop()
-			Must(t, err)
+			require.NoError(t, err)
 			h.Install(Binary)
 			StartHosts(t, hosts...)
-			Must(t, h.Get("/v1/status", &after))
+			require.NoError(t, h.Get("/v1/status", &after))
 			t.Logf("%s was %s; term %d, then %d", h.ID, before.Role, before.Term, after.Term)
 			if before.Role == "leader" {
 				before.Term++
@@ -257,9 +258,9 @@ func TestLongOlderReleaseCannotMistakeNodes(t *testing.T) {
 		hosts[2].SetAddress("192.0.2.2")
 		hosts[2].Shell("ip addr add 192.0.2.3/24 dev eth0") // it would count twice
 		hosts[0].Shell("ip neigh flush all")
-		Must(t, hosts[2].Own(map[string]any{"raft_listen": ":4321"}))
+		require.NoError(t, hosts[2].Own(map[string]any{"raft_listen": ":4321"}))
 		hosts[2].Install(Binary)
-		Must(t, hosts[2].Start())
+		require.NoError(t, hosts[2].Start())
 		WaitOutput(t, `the address of node "ns2"`, func() string { return hostHealth(hosts[0]) })
 		hosts[0].Eider("cluster", "wait", "--timeout", eidertest.Patience.String())
 	})

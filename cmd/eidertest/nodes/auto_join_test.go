@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -19,16 +20,16 @@ func TestAutoJoin(t *testing.T) {
 	c := NewCluster(t, 1, conf)
 	first := c.Nodes[0]
 	RunEider(t, c, "certificate", "init", "-c", c.Config)
-	Must(t, first.Start())
+	require.NoError(t, first.Start())
 	WaitLeader(t, first)
 	RunEider(t, c, "zone", "create", "zone.test", SocketOption(first))
 	WantLine(t, first, "ADD: www.zone.test A 192.0.2.80", "OK")
 
 	second, err := c.Add("1", nil)
-	Must(t, err)
-	Must(t, second.Top(conf))
+	require.NoError(t, err)
+	require.NoError(t, second.Top(conf))
 	RunEider(t, c, "certificate", "node", "1", "-c", filepath.Join(c.Dir, "node1.json"))
-	Must(t, second.Start("--join", first.Raft))
+	require.NoError(t, second.Start("--join", first.Raft))
 	WaitVoters(t, first, "0 1")
 	WaitData(t, second, "www.zone.test.", dns.TypeA, "192.0.2.80")
 
@@ -36,7 +37,7 @@ func TestAutoJoin(t *testing.T) {
 	if !second.Wait(eidertest.Patience) {
 		t.Fatal("the node keeps running after leaving the cluster")
 	}
-	Must(t, second.Start("--join", first.Raft))
+	require.NoError(t, second.Start("--join", first.Raft))
 	if !second.Wait(eidertest.Patience) || !strings.Contains(second.Log(), "permanently removed") {
 		t.Errorf("a removed node was admitted again:\n%s", Tail(second.Log(), 2000))
 	}

@@ -31,16 +31,16 @@ func TestStoreCorruptionIsRepaired(t *testing.T) {
 		probe, err := n.Probe(100, "rots.zone.test.", dns.TypeTXT, func(m *dns.Msg) bool {
 			return m.Rcode == dns.RcodeSuccess && len(m.Answer) == 1 && strings.Contains(m.Answer[0].String(), rotText)
 		})
-		Must(t, err)
+		require.NoError(t, err)
 
 		// The running node replaces the damaged file.
 		storetest.Rot(t, storeFile(n), []byte(rotText))
-		Must(t, eidertest.Until("store.db is rewritten", func() bool { return MetricValue(t, n, "eider_store_rewrites_total") >= 1 }))
+		require.NoError(t, eidertest.Until("store.db is rewritten", func() bool { return MetricValue(t, n, "eider_store_rewrites_total") >= 1 }))
 		assert.Equal(t, 1, MetricValue(t, n, "eider_files_set_aside"))
 		assert.Equal(t, 1, countQuarantined(t, n, "store.db"))
 
 		WantLine(t, n, "ADD: after.zone.test A 192.0.2.1", "OK")
-		Must(t, probe.Stop())
+		require.NoError(t, probe.Stop())
 
 		// The new file survives a crash.
 		n.Kill()
@@ -48,7 +48,7 @@ func TestStoreCorruptionIsRepaired(t *testing.T) {
 		require.NoError(t, err)
 		assert.NotZero(t, verified.Index, "the new file")
 
-		Must(t, n.Start())
+		require.NoError(t, n.Start())
 		WaitData(t, n, "after.zone.test.", dns.TypeA, "192.0.2.1")
 		WaitData(t, n, "rots.zone.test.", dns.TypeTXT, `"`+rotText+`"`)
 		LeaderIndex(t, c)
@@ -69,7 +69,7 @@ func TestLeaderRepairsStoreBeforeSnapshot(t *testing.T) {
 	}
 
 	for _, n := range others { // either may be the leader by now
-		Must(t, eidertest.Until("the log is compacted", func() bool {
+		require.NoError(t, eidertest.Until("the log is compacted", func() bool {
 			var s struct {
 				FirstLog uint64 `json:"log_first"`
 			}
@@ -79,13 +79,13 @@ func TestLeaderRepairsStoreBeforeSnapshot(t *testing.T) {
 
 	// The wiped node needs a snapshot, and both possible sources are corrupt.
 	wiped.Kill()
-	Must(t, os.RemoveAll(wiped.DataDir))
+	require.NoError(t, os.RemoveAll(wiped.DataDir))
 	for _, n := range others {
 		waitRotTextOnDisk(t, n)
 		storetest.Rot(t, storeFile(n), []byte(rotText))
 	}
 
-	Must(t, wiped.Start())
+	require.NoError(t, wiped.Start())
 	WaitData(t, wiped, "rots.zone.test.", dns.TypeTXT, `"`+rotText+`"`)
 	rewrites := MetricValue(t, others[0], "eider_store_rewrites_total") + MetricValue(t, others[1], "eider_store_rewrites_total")
 	assert.NotZero(t, rewrites, "the node caught up, but no corrupt file was rewritten")
@@ -100,7 +100,7 @@ func storeFile(n *eidertest.Node) string { return filepath.Join(n.DataDir, "stor
 // waitRotTextOnDisk waits until the node's checkpoint contains rotText and all applied entries.
 func waitRotTextOnDisk(t *testing.T, n *eidertest.Node) {
 	t.Helper()
-	Must(t, eidertest.Until("the change is in the file", func() bool {
+	require.NoError(t, eidertest.Until("the change is in the file", func() bool {
 		b, err := os.ReadFile(storeFile(n))
 		var s NodeStatus
 		return err == nil && bytes.Contains(b, []byte(rotText)) && n.Get("/v1/status", &s) == nil && s.Checkpointed == s.Applied

@@ -24,21 +24,21 @@ func TestBootstrapWithExpectedCount(t *testing.T) {
 	joinAddrs := []string{}
 	for i := range 4 {
 		node, err := c.Add(fmt.Sprint(i), nil)
-		Must(t, err)
+		require.NoError(t, err)
 		joinAddrs = append(joinAddrs, node.Raft)
 	}
 
 	for _, n := range c.Nodes {
-		Must(t, n.Top(map[string]any{"join": joinAddrs, "expect": 3, "auto_zone": true}))
+		require.NoError(t, n.Top(map[string]any{"join": joinAddrs, "expect": 3, "auto_zone": true}))
 	}
 
 	t.Run("the cluster forms when the third node starts", func(t *testing.T) {
-		Must(t, c.Nodes[2].Start())
-		Must(t, c.Nodes[1].Start())
+		require.NoError(t, c.Nodes[2].Start())
+		require.NoError(t, c.Nodes[1].Start())
 		WaitLog(t, c.Nodes[1], "found 2 of 3 nodes")
-		Must(t, c.Nodes[0].Start())
+		require.NoError(t, c.Nodes[0].Start())
 
-		Must(t, eidertest.Until("a change", func() bool {
+		require.NoError(t, eidertest.Until("a change", func() bool {
 			got, err := c.Nodes[2].Line("ADD: www.zone.test A 192.0.2.80")
 			return err == nil && strings.HasPrefix(got, "OK")
 		}))
@@ -46,7 +46,7 @@ func TestBootstrapWithExpectedCount(t *testing.T) {
 	})
 
 	t.Run("the fourth node has to be admitted", func(t *testing.T) {
-		Must(t, c.Nodes[3].Start())
+		require.NoError(t, c.Nodes[3].Start())
 		WaitLog(t, c.Nodes[3], "eider cluster admit 3")
 		RunEider(t, c, "cluster", "join", "3", "--wait", SocketOption(c.Nodes[1]))
 		WaitData(t, c.Nodes[3], "www.zone.test.", dns.TypeA, "192.0.2.80")
@@ -55,8 +55,8 @@ func TestBootstrapWithExpectedCount(t *testing.T) {
 	t.Run("a restart does not need the join addresses", func(t *testing.T) {
 		c.StopAll()
 		for _, n := range c.Nodes {
-			Must(t, n.Top(map[string]any{"join": []string{"127.0.0.1:9"}}))
-			Must(t, n.Start())
+			require.NoError(t, n.Top(map[string]any{"join": []string{"127.0.0.1:9"}}))
+			require.NoError(t, n.Start())
 		}
 
 		waitWritable(t, c.Nodes[3], "ADD: again.zone.test A 192.0.2.80")
@@ -68,24 +68,24 @@ func TestTwoClustersAreNotMerged(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, map[string]any{"auto_zone": true})
 	other, err := c.Add("7", nil)
-	Must(t, err)
-	Must(t, other.Top(map[string]any{"auto_zone": true}))
-	Must(t, other.Start())
-	Must(t, eidertest.Until("the node is its own leader", func() bool {
+	require.NoError(t, err)
+	require.NoError(t, other.Top(map[string]any{"auto_zone": true}))
+	require.NoError(t, other.Start())
+	require.NoError(t, eidertest.Until("the node is its own leader", func() bool {
 		got, err := other.Line("ADD: www.own.test A 192.0.2.80")
 		return err == nil && strings.HasPrefix(got, "OK")
 	}))
 	other.Stop()
 	RunEider(t, c, "cluster", "join", "7", SocketOption(c.Nodes[0]))
-	Must(t, other.Start("--join", c.Nodes[0].Raft))
+	require.NoError(t, other.Start("--join", c.Nodes[0].Raft))
 	WaitLog(t, other, "clusters cannot be merged")
 	WaitData(t, other, "www.own.test.", dns.TypeA, "192.0.2.80")
 	if got, err := other.Line("ADD: more.own.test A 192.0.2.80"); err != nil || !strings.HasPrefix(got, "UNAVAILABLE") {
 		t.Errorf("change on the other cluster's node: %q, %v", got, err)
 	}
 	other.Kill()
-	Must(t, os.RemoveAll(other.DataDir))
-	Must(t, other.Start("--join", c.Nodes[0].Raft))
+	require.NoError(t, os.RemoveAll(other.DataDir))
+	require.NoError(t, other.Start("--join", c.Nodes[0].Raft))
 	WaitData(t, other, "www.zone.test.", dns.TypeA, "192.0.2.80")
 }
 
@@ -96,17 +96,17 @@ func TestDuplicateNodeIsRejected(t *testing.T) {
 	node := c.Nodes[(LeaderIndex(t, c)+1)%3]
 	node.Stop()
 	copied := filepath.Join(t.TempDir(), "copied")
-	Must(t, os.CopyFS(copied, os.DirFS(node.DataDir)))
-	Must(t, os.RemoveAll(filepath.Join(copied, "admin.sock")))
-	Must(t, node.Start())
+	require.NoError(t, os.CopyFS(copied, os.DirFS(node.DataDir)))
+	require.NoError(t, os.RemoveAll(filepath.Join(copied, "admin.sock")))
+	require.NoError(t, node.Start())
 	LeaderIndex(t, c)
 	for _, tt := range []struct{ name, dir, word string }{
 		{"a copied directory", copied, "copied data directory"},
 		{"an empty directory with a duplicate ID", filepath.Join(t.TempDir(), "empty"), "nodes must not share an ID"},
 	} {
 		duplicate, err := c.Add(node.ID, map[string]any{"data_dir": tt.dir})
-		Must(t, err)
-		Must(t, duplicate.Start("--join", c.Nodes[LeaderIndex(t, c)].Raft))
+		require.NoError(t, err)
+		require.NoError(t, duplicate.Start("--join", c.Nodes[LeaderIndex(t, c)].Raft))
 		WaitLog(t, duplicate, tt.word)
 		if got, err := duplicate.Line("ADD: twin.zone.test A 192.0.2.1"); err != nil || !strings.HasPrefix(got, "UNAVAILABLE") {
 			t.Errorf("%s: change on the duplicate: %q, %v", tt.name, got, err)
@@ -129,18 +129,18 @@ func TestCopiedDataDirStartsFirst(t *testing.T) {
 	// The copy takes the place of the stopped node.
 	node.Stop()
 	copied := filepath.Join(t.TempDir(), "copied")
-	Must(t, os.CopyFS(copied, os.DirFS(node.DataDir)))
-	Must(t, os.RemoveAll(filepath.Join(copied, "admin.sock")))
+	require.NoError(t, os.CopyFS(copied, os.DirFS(node.DataDir)))
+	require.NoError(t, os.RemoveAll(filepath.Join(copied, "admin.sock")))
 	duplicate, err := c.Add(node.ID, map[string]any{"data_dir": copied})
-	Must(t, err)
-	Must(t, duplicate.Start("--join", join))
+	require.NoError(t, err)
+	require.NoError(t, duplicate.Start("--join", join))
 
 	waitWritable(t, duplicate, "ADD: copy.zone.test A 192.0.2.1")
 
 	WaitOutput(t, duplicate.Raft, func() string { return RunEider(t, c, "cluster", "members", SocketOption(duplicate)) })
 
 	// The original returns and is rejected.
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	WaitLog(t, node, "copied data directory")
 
 	WaitOutput(t, "CRITICAL duplicate_node", func() string {
@@ -164,7 +164,7 @@ func TestWipedMajorityFormsSeparateCluster(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, map[string]any{"auto_zone": true})
 	survivor := c.Nodes[LeaderIndex(t, c)]
-	Must(t, eidertest.Until("the cluster has a founding record", func() bool {
+	require.NoError(t, eidertest.Until("the cluster has a founding record", func() bool {
 		out, err := c.Run("cluster", "members", "--json", SocketOption(survivor))
 		return err == nil && strings.Contains(out, "founding")
 	}))
@@ -172,22 +172,22 @@ func TestWipedMajorityFormsSeparateCluster(t *testing.T) {
 	c.StopAll()
 	for _, n := range c.Nodes {
 		if n != survivor {
-			Must(t, os.RemoveAll(n.DataDir))
-			Must(t, n.Start())
+			require.NoError(t, os.RemoveAll(n.DataDir))
+			require.NoError(t, n.Start())
 		}
 	}
 
 	fresh := c.Nodes[LeaderIndex(t, c)]
 	waitWritable(t, fresh, "ADD: www.new.test A 192.0.2.80")
 
-	Must(t, eidertest.Until("the leader creates the member table", func() bool {
+	require.NoError(t, eidertest.Until("the leader creates the member table", func() bool {
 		return slices.ContainsFunc(c.Nodes, func(n *eidertest.Node) bool {
 			return n != survivor && strings.Contains(n.Log(), "the member list is not initialized yet")
 		})
 	}))
 
 	// The survivor keeps its data and stays out of the new cluster.
-	Must(t, survivor.Start())
+	require.NoError(t, survivor.Start())
 	WaitLog(t, survivor, "another cluster that was started from the same list")
 	WaitData(t, survivor, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	assert.Empty(t, survivor.Data("www.new.test.", dns.TypeA), "the old node replicated data of the new cluster")

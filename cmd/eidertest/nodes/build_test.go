@@ -5,8 +5,9 @@ import (
 	"os/exec"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
 // Packages that are tested in parallel share one binary, which is linked once. Each gets its own
@@ -24,10 +25,10 @@ func TestBuildIsShared(t *testing.T) {
 		}()
 	}
 	one, err := os.Stat(<-bins)
-	Must(t, err)
+	require.NoError(t, err)
 	last := <-bins
 	other, err := os.Stat(last)
-	Must(t, err)
+	require.NoError(t, err)
 	if !os.SameFile(one, other) && one.Size() != other.Size() {
 		t.Errorf("the binaries differ: %v, %v", one, other)
 	}

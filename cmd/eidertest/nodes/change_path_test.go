@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -42,7 +43,7 @@ func instrumentedPackages(t *testing.T) string {
 		out, err = exec.Command("go", "list", "-deps",
 			"-f", "{{with .Module}}{{if .Main}}{{$.ImportPath}}{{end}}{{end}}", "../../eider").Output()
 	})
-	Must(t, err)
+	require.NoError(t, err)
 	return strings.Join(slices.DeleteFunc(strings.Fields(string(out)), func(p string) bool {
 		return strings.HasSuffix(p, "/"+counterHookPackage)
 	}), ",")
@@ -55,11 +56,11 @@ func TestLongChangeEncodingCost(t *testing.T) {
 	bin := buildWithCounters(t)
 	c := NewCluster(t, 3, nil)
 	c.Bin = bin
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 
 	for i, node := range c.Nodes {
 		node.Env = []string{"GOCOVERDIR=" + t.TempDir(), "COUNTERS=" + counterDirPrefix(node)}
-		Must(t, node.Start([][]string{{"-z", ZoneFile(c)}, nil, nil}[i]...))
+		require.NoError(t, node.Start([][]string{{"-z", ZoneFile(c)}, nil, nil}[i]...))
 	}
 
 	leader := LeaderIndex(t, c)
@@ -80,7 +81,7 @@ func TestLongChangeEncodingCost(t *testing.T) {
 		}
 
 		start = time.Now()
-		Must(t, eidertest.Until("the cluster has been idle for longer than the change took", func() bool {
+		require.NoError(t, eidertest.Until("the cluster has been idle for longer than the change took", func() bool {
 			return time.Since(start) > 2*elapsed
 		}))
 		for _, w := range paths {
@@ -116,17 +117,17 @@ func buildWithCounters(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	root, err := filepath.Abs("../../..")
-	Must(t, err)
+	require.NoError(t, err)
 
 	hook := filepath.Join(dir, "counters.go")
-	Must(t, os.WriteFile(hook, countersSource, 0o644))
+	require.NoError(t, os.WriteFile(hook, countersSource, 0o644))
 	overlay, err := json.Marshal(map[string]any{"Replace": map[string]string{filepath.Join(root, counterHookPackage, "counters.go"): hook}})
-	Must(t, err)
-	Must(t, os.WriteFile(filepath.Join(dir, "overlay.json"), overlay, 0o644))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "overlay.json"), overlay, 0o644))
 
 	bin, err := eidertest.Build(dir, "-cover", "-covermode=atomic", "-coverpkg="+instrumentedPackages(t),
 		"-overlay="+filepath.Join(dir, "overlay.json"))
-	Must(t, err)
+	require.NoError(t, err)
 	return bin
 }
 
@@ -166,13 +167,13 @@ func (w *changePath) readCounters(t *testing.T) blockCounts {
 	dir := counterDirPrefix(w.node) + strconv.Itoa(w.samples)
 	w.samples++
 	w.node.Signal(syscall.SIGUSR2)
-	Must(t, eidertest.Until("the counters are written", func() bool { _, err := os.Stat(dir); return err == nil }))
+	require.NoError(t, eidertest.Until("the counters are written", func() bool { _, err := os.Stat(dir); return err == nil }))
 	profile := dir + ".txt"
 	if out, err := exec.Command("go", "tool", "covdata", "textfmt", "-i", dir, "-o", profile).CombinedOutput(); err != nil {
 		t.Fatalf("go tool covdata failed: %v: %s", err, out)
 	}
 	f, err := os.Open(profile)
-	Must(t, err)
+	require.NoError(t, err)
 	defer f.Close()
 	counts := blockCounts{}
 	for s := bufio.NewScanner(f); s.Scan(); {
@@ -213,7 +214,7 @@ func codecBlock(t *testing.T, name string) string {
 	const file = "store/record/codec.go"
 	set := token.NewFileSet()
 	f, err := parser.ParseFile(set, "../../../"+file, nil, parser.SkipObjectResolution)
-	Must(t, err)
+	require.NoError(t, err)
 	i := slices.IndexFunc(f.Decls, func(d ast.Decl) bool {
 		fn, ok := d.(*ast.FuncDecl)
 		if !ok {

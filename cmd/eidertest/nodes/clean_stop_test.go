@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -20,11 +21,11 @@ func TestCleanStopDuringStartup(t *testing.T) {
 	c := StartCluster(t, 1, nil)
 	node := c.Nodes[0]
 	_, err := node.Stop()
-	Must(t, err)
+	require.NoError(t, err)
 	for _, logLine := range []string{"listening for queries", "msg=answering", "state restored", "leader known"} {
 		before := strings.Count(node.Log(), logLine) // the log covers all earlier runs
-		Must(t, node.Start())
-		Must(t, eidertest.Until(logLine, func() bool { return strings.Count(node.Log(), logLine) > before }))
+		require.NoError(t, node.Start())
+		require.NoError(t, eidertest.Until(logLine, func() bool { return strings.Count(node.Log(), logLine) > before }))
 		node.Signal(syscall.SIGTERM)
 		if !node.Wait(eidertest.Patience) {
 			t.Fatalf("the node keeps running after SIGTERM at %q", logLine)
@@ -36,7 +37,7 @@ func TestCleanStopDuringStartup(t *testing.T) {
 			t.Errorf("SIGTERM at %q: %v", logLine, err)
 		}
 	}
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 }
 
@@ -48,7 +49,7 @@ func TestCleanStopLogsNoWarnings(t *testing.T) {
 	for i := range c.Nodes {
 		node := c.Nodes[(leader+i)%len(c.Nodes)]
 		_, err := node.Stop()
-		Must(t, err)
+		require.NoError(t, err)
 		_, log, _ := strings.Cut(node.Log(), "msg=stopping")
 		if strings.Contains(log, "level=WARN") || strings.Contains(log, "level=ERROR") {
 			t.Errorf("node %s logged while it stopped:\n%s", node.ID, log)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -19,11 +20,11 @@ import (
 func zeroPages(t *testing.T, path string, pages ...int64) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
-	Must(t, err)
+	require.NoError(t, err)
 	defer f.Close()
 	for _, p := range pages {
 		_, err := f.WriteAt(make([]byte, os.Getpagesize()), p*int64(os.Getpagesize()))
-		Must(t, err)
+		require.NoError(t, err)
 	}
 }
 
@@ -37,9 +38,9 @@ func TestDamagedLog(t *testing.T) {
 		WantLine(t, node, line, "OK")
 	}
 	_, err := node.Stop()
-	Must(t, err)
+	require.NoError(t, err)
 	zeroPages(t, filepath.Join(node.DataDir, "raft.db"), 2, 3, 4, 5, 6, 7)
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	WaitData(t, node, "two.zone.test.", dns.TypeA, "192.0.2.2")
 	waitWritable(t, node, "ADD: three.zone.test A 192.0.2.3")
 	if !Logs(node, "file moved to quarantine") {
@@ -55,12 +56,12 @@ func TestDamagedLog(t *testing.T) {
 func corruptSilently(t *testing.T, path string, offset int64, data []byte) {
 	t.Helper()
 	info, err := os.Stat(path)
-	Must(t, err)
+	require.NoError(t, err)
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
-	Must(t, err)
+	require.NoError(t, err)
 	_, err = f.WriteAt(data, offset)
-	Must(t, errors.Join(err, f.Close()))
-	Must(t, os.Chtimes(path, info.ModTime(), info.ModTime()))
+	require.NoError(t, errors.Join(err, f.Close()))
+	require.NoError(t, os.Chtimes(path, info.ModTime(), info.ModTime()))
 }
 
 func TestSilentCorruptionWhileStopped(t *testing.T) {
@@ -84,12 +85,12 @@ func TestSilentCorruptionWhileStopped(t *testing.T) {
 			node := c.Nodes[0]
 			WantLine(t, node, "ADD: one.zone.test A 192.0.2.1", "OK")
 			_, err := node.Stop()
-			Must(t, err)
+			require.NoError(t, err)
 
 			offset := int64(20)
 			if tt.data == nil { // within a record
 				b, err := os.ReadFile(filepath.Join(node.DataDir, tt.file))
-				Must(t, err)
+				require.NoError(t, err)
 				offset = int64(bytes.LastIndex(b, []byte{192, 0, 2, 1}))
 				tt.data = []byte{193}
 			}
@@ -97,14 +98,14 @@ func TestSilentCorruptionWhileStopped(t *testing.T) {
 			corruptSilently(t, filepath.Join(node.DataDir, tt.file), offset, tt.data)
 			err = node.Start()
 			if tt.nodes > 1 {
-				Must(t, err)
+				require.NoError(t, err)
 				waitWritable(t, node, "ADD: two.zone.test A 192.0.2.2")
 
 				WaitData(t, node, "one.zone.test.", dns.TypeA, "192.0.2.1")
 				return
 			}
 
-			Must(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
+			require.NoError(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
 			log := node.Log()
 			assert.Contains(t, log, "this is the only node of its cluster", "unexpected log")
 			assert.Contains(t, log, "eider restore")
@@ -121,7 +122,7 @@ func TestCorruptEntryOnSingleNode(t *testing.T) {
 	node := c.Nodes[0]
 	written := func() int64 {
 		b, err := os.ReadFile(filepath.Join(node.DataDir, "raft.wal", "0000000000000001.seg"))
-		Must(t, err)
+		require.NoError(t, err)
 		return int64(len(bytes.TrimRight(b, "\x00")))
 	}
 	WantLine(t, node, "ADD: first.zone.test A 192.0.2.1", "OK")
@@ -131,7 +132,7 @@ func TestCorruptEntryOnSingleNode(t *testing.T) {
 	WantLine(t, node, "ADD: third.zone.test A 192.0.2.3", "OK")
 	node.Kill()
 	corruptSilently(t, filepath.Join(node.DataDir, "raft.wal", "0000000000000001.seg"), (offset+end)/2, []byte{0xff, 0, 0xff})
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	WaitData(t, node, "first.zone.test.", dns.TypeA, "192.0.2.1")
 	if response, err := node.Line("ADD: fourth.zone.test A 192.0.2.4"); err != nil || !strings.Contains(response, "eider restore") {
 		t.Errorf("response to a change: %q, %v", response, err)
@@ -154,24 +155,24 @@ func TestDamagedFilesOnSingleNode(t *testing.T) {
 		{
 			rule:    "a truncated log",
 			file:    "raft.db",
-			damage:  func(t *testing.T, path string) { Must(t, os.Truncate(path, 8192)) },
+			damage:  func(t *testing.T, path string) { require.NoError(t, os.Truncate(path, 8192)) },
 			wantLog: "only node of its cluster",
 		},
 		{
 			rule:    "a truncated store",
 			file:    "store.db",
-			damage:  func(t *testing.T, path string) { Must(t, os.Truncate(path, 8192)) },
+			damage:  func(t *testing.T, path string) { require.NoError(t, os.Truncate(path, 8192)) },
 			wantLog: "move store.db away",
 		},
-		{rule: "no store", file: "store.db", damage: func(t *testing.T, path string) { Must(t, os.Remove(path)) }, wantLog: ""},
-		{rule: "no log", file: "raft.db", damage: func(t *testing.T, path string) { Must(t, os.Remove(path)) }, wantLog: ""},
+		{rule: "no store", file: "store.db", damage: func(t *testing.T, path string) { require.NoError(t, os.Remove(path)) }, wantLog: ""},
+		{rule: "no log", file: "raft.db", damage: func(t *testing.T, path string) { require.NoError(t, os.Remove(path)) }, wantLog: ""},
 		{
 			rule:    "an empty log",
 			file:    "raft.db",
-			damage:  func(t *testing.T, path string) { Must(t, os.Truncate(path, 0)) },
+			damage:  func(t *testing.T, path string) { require.NoError(t, os.Truncate(path, 0)) },
 			wantLog: "if you move it away, the node continues from its checkpoint",
 		},
-		{rule: "no commit hint", file: "commit-hint", damage: func(t *testing.T, path string) { Must(t, os.Remove(path)) }, wantLog: ""},
+		{rule: "no commit hint", file: "commit-hint", damage: func(t *testing.T, path string) { require.NoError(t, os.Remove(path)) }, wantLog: ""},
 	}
 
 	for _, tt := range tests {
@@ -180,13 +181,13 @@ func TestDamagedFilesOnSingleNode(t *testing.T) {
 			node := c.Nodes[0]
 			WantLine(t, node, "ADD: one.zone.test A 192.0.2.1", "OK")
 			_, err := node.Stop()
-			Must(t, err)
+			require.NoError(t, err)
 
 			path := filepath.Join(node.DataDir, tt.file)
 			tt.damage(t, path)
 			if tt.wantLog != "" {
 				if err := node.Start(); err == nil {
-					Must(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
+					require.NoError(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
 				}
 				log := node.Log()
 				assert.Contains(t, log, tt.wantLog)
@@ -194,10 +195,10 @@ func TestDamagedFilesOnSingleNode(t *testing.T) {
 				assert.Equal(t, 1, strings.Count(node.Log(), "with a new data directory and the same secret_file"),
 					"want the steps of a restore once:\n%s", Tail(log, 1500))
 
-				Must(t, os.Remove(path))
+				require.NoError(t, os.Remove(path))
 			}
 
-			Must(t, node.Start())
+			require.NoError(t, node.Start())
 			LeaderIndex(t, c)
 			WantLine(t, node, "ADD: two.zone.test A 192.0.2.2", "OK")
 			WaitData(t, node, "one.zone.test.", dns.TypeA, "192.0.2.1")
@@ -213,22 +214,22 @@ func TestForeignStore(t *testing.T) {
 	there := StartCluster(t, 1, map[string]any{"cluster": "there"})
 	for _, c := range []*eidertest.Cluster{here, there} {
 		_, err := c.Nodes[0].Stop()
-		Must(t, err)
+		require.NoError(t, err)
 	}
 	own := filepath.Join(here.Nodes[0].DataDir, "store.db")
 	b, err := os.ReadFile(own)
-	Must(t, err)
+	require.NoError(t, err)
 	foreign, err := os.ReadFile(filepath.Join(there.Nodes[0].DataDir, "store.db"))
-	Must(t, err)
-	Must(t, os.WriteFile(own, foreign, 0o600))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(own, foreign, 0o600))
 	_ = here.Nodes[0].Start() // the node may already have exited
-	Must(t, eidertest.Until("the node exits", func() bool { return !here.Nodes[0].Running() }))
+	require.NoError(t, eidertest.Until("the node exits", func() bool { return !here.Nodes[0].Running() }))
 	if log := here.Nodes[0].Log(); !strings.Contains(log, "belongs to cluster") {
 		t.Errorf("unexpected log:\n%s", Tail(log, 1500))
 	}
-	Must(t, os.WriteFile(own, b, 0o600))
+	require.NoError(t, os.WriteFile(own, b, 0o600))
 	for _, c := range []*eidertest.Cluster{here, there} {
-		Must(t, c.Nodes[0].Start())
+		require.NoError(t, c.Nodes[0].Start())
 		LeaderIndex(t, c)
 		WantLine(t, c.Nodes[0], "ADD: two.zone.test A 192.0.2.2", "OK")
 	}

@@ -40,12 +40,12 @@ func TestCheckDataDir(t *testing.T) {
 		assert.NotContains(t, out, "BAD")
 	})
 
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	WaitData(t, node, "two.zone.test.", dns.TypeA, "192.0.2.2")
 	WantLine(t, c.Nodes[LeaderIndex(t, c)], "ADD: three.zone.test A 192.0.2.3", "OK")
 	RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config) // a node answers queries before it has read all its files
 	_, err := node.Stop()
-	Must(t, err)
+	require.NoError(t, err)
 	before := fileDigests(t, node.DataDir)
 
 	t.Run("a clean stop and the contents are reported", func(t *testing.T) {
@@ -61,7 +61,7 @@ func TestCheckDataDir(t *testing.T) {
 		other = c.Nodes[(LeaderIndex(t, c)+2)%3]
 	}
 	_, err = other.Stop()
-	Must(t, err)
+	require.NoError(t, err)
 
 	tests := []struct {
 		rule, file string
@@ -98,8 +98,8 @@ func TestCheckDataDir(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			path := filepath.Join(node.DataDir, tt.file)
 			good, err := os.ReadFile(path)
-			Must(t, err)
-			Must(t, tt.damage(path))
+			require.NoError(t, err)
+			require.NoError(t, tt.damage(path))
 			damaged := fileDigests(t, node.DataDir)
 
 			out, err := c.Run("check", node.DataDir)
@@ -108,13 +108,13 @@ func TestCheckDataDir(t *testing.T) {
 			assert.NotContains(t, out, "goroutine ")
 			assert.Equal(t, damaged, fileDigests(t, node.DataDir), "the check changed the data directory")
 
-			Must(t, os.WriteFile(path, good, 0o600))
+			require.NoError(t, os.WriteFile(path, good, 0o600))
 		})
 	}
 	require.Equal(t, before, fileDigests(t, node.DataDir), "the data directory was not restored")
 
-	Must(t, node.Start())
-	Must(t, other.Start())
+	require.NoError(t, node.Start())
+	require.NoError(t, other.Start())
 	LeaderIndex(t, c)
 }
 
@@ -146,11 +146,11 @@ func fileDigests(t *testing.T, dir string) string {
 	t.Helper()
 	var all strings.Builder
 	list, err := os.ReadDir(dir)
-	Must(t, err)
+	require.NoError(t, err)
 	for _, e := range list {
 		if e.Type().IsRegular() {
 			b, err := os.ReadFile(filepath.Join(dir, e.Name()))
-			Must(t, err)
+			require.NoError(t, err)
 			fmt.Fprintf(&all, "%s %x\n", e.Name(), sha256.Sum256(b))
 		}
 	}

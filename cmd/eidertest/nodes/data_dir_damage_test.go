@@ -18,6 +18,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -68,13 +69,13 @@ func TestLongDamagedDataDirs(t *testing.T) {
 
 	for _, node := range foreign.Nodes {
 		_, err := node.Stop()
-		Must(t, err)
+		require.NoError(t, err)
 		foreignDirs[node.ID] = filepath.Join(t.TempDir(), "other")
-		Must(t, copyDataDir(foreignDirs[node.ID], node.DataDir))
+		require.NoError(t, copyDataDir(foreignDirs[node.ID], node.DataDir))
 	}
 
 	for _, node := range foreign.Nodes {
-		Must(t, node.Start()) // the cleanup compares the stores of running nodes
+		require.NoError(t, node.Start()) // the cleanup compares the stores of running nodes
 	}
 
 	for shard := range *damageClusters {
@@ -144,13 +145,13 @@ func (b *damageFixture) round(n int) bool {
 		t.Errorf("round %d: stop: %v", n, err)
 	}
 	snapshot := filepath.Join(t.TempDir(), fmt.Sprint(n))
-	Must(t, copyDataDir(snapshot, victim.DataDir))
+	require.NoError(t, copyDataDir(snapshot, victim.DataDir))
 
 	switch earlier := b.earlierDirs[victim.ID]; {
 	case kind == 0:
 	case kind == 1 && earlier != "":
-		Must(t, os.RemoveAll(victim.DataDir))
-		Must(t, copyDataDir(victim.DataDir, earlier))
+		require.NoError(t, os.RemoveAll(victim.DataDir))
+		require.NoError(t, copyDataDir(victim.DataDir, earlier))
 		description = "reverted to an earlier round"
 
 	default:
@@ -164,7 +165,7 @@ func (b *damageFixture) round(n int) bool {
 	var wrong string
 	watching.Go(func() { wrong = b.watch(victim, stop) })
 	start := time.Now()
-	Must(t, victim.Start())
+	require.NoError(t, victim.Start())
 	recoveryErr := b.waitRecovered(n, victim)
 	close(stop)
 	watching.Wait()
@@ -219,13 +220,13 @@ func (b *damageFixture) deleteWhileRunning(node *eidertest.Node) string {
 	b.rand.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 	names = names[:1+b.rand.IntN(3)]
 	for _, name := range names {
-		Must(b.t, os.RemoveAll(filepath.Join(node.DataDir, name)))
+		require.NoError(b.t, os.RemoveAll(filepath.Join(node.DataDir, name)))
 	}
 	description := fmt.Sprintf("%v deleted while it ran", names)
 	if b.rand.IntN(2) == 0 {
 		return description
 	}
-	Must(b.t, eidertest.Until(description+": the files exist again", func() bool {
+	require.NoError(b.t, eidertest.Until(description+": the files exist again", func() bool {
 		return !slices.ContainsFunc(dataDirFiles, func(name string) bool {
 			_, err := os.Stat(filepath.Join(node.DataDir, name))
 			return err != nil
@@ -247,13 +248,13 @@ func (b *damageFixture) damage(node *eidertest.Node) string {
 			continue // removed or emptied by an earlier step
 		}
 		info, err := os.Stat(path)
-		Must(b.t, err)
+		require.NoError(b.t, err)
 		description := ""
 
 		switch kind := b.rand.IntN(9); kind {
 		case 0:
 			offset := b.rand.IntN(len(data))
-			Must(b.t, os.Truncate(path, int64(offset)))
+			require.NoError(b.t, os.Truncate(path, int64(offset)))
 			description = fmt.Sprintf("truncated at %d", offset)
 
 		case 1, 2:
@@ -267,19 +268,19 @@ func (b *damageFixture) damage(node *eidertest.Node) string {
 				data[offset] ^= 1 << bit
 				description += fmt.Sprintf(" bit %d of %d", bit, offset)
 			}
-			Must(b.t, os.WriteFile(path, data, 0o600))
+			require.NoError(b.t, os.WriteFile(path, data, 0o600))
 
 		case 3:
 			offset := b.rand.IntN(len(data)) / 512 * 512
 			clear(data[offset:min(offset+512<<b.rand.IntN(5), len(data))])
-			Must(b.t, os.WriteFile(path, data, 0o600))
+			require.NoError(b.t, os.WriteFile(path, data, 0o600))
 			description = fmt.Sprintf("zeros at %d", offset)
 
 		case 4:
-			Must(b.t, os.Remove(path))
+			require.NoError(b.t, os.Remove(path))
 			description = "removed"
 			if dir := filepath.Dir(path); dir != node.DataDir && b.rand.IntN(2) == 0 {
-				Must(b.t, os.RemoveAll(dir))
+				require.NoError(b.t, os.RemoveAll(dir))
 				description = "removed with its directory"
 			}
 
@@ -287,7 +288,7 @@ func (b *damageFixture) damage(node *eidertest.Node) string {
 			for i := range data {
 				data[i] = byte(b.rand.Uint32())
 			}
-			Must(b.t, os.WriteFile(path, data, 0o600))
+			require.NoError(b.t, os.WriteFile(path, data, 0o600))
 			description = "noise"
 
 		default:
@@ -300,7 +301,7 @@ func (b *damageFixture) damage(node *eidertest.Node) string {
 			if err != nil {
 				continue
 			}
-			Must(b.t, os.WriteFile(path, other, 0o600))
+			require.NoError(b.t, os.WriteFile(path, other, 0o600))
 			foreign[name], description = origin, "replaced with the file from "+origin
 		}
 

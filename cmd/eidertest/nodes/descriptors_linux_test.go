@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -15,9 +16,9 @@ func TestHealthNamesNodeWithoutFileDescriptors(t *testing.T) {
 	c := StartCluster(t, 3, nil)
 	pid := c.Nodes[1].Pid()
 	var limit unix.Rlimit
-	Must(t, unix.Prlimit(pid, unix.RLIMIT_NOFILE, nil, &limit))
-	Must(t, eidertest.Until("health names node 1", func() bool {
-		Must(t, unix.Prlimit(pid, unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: 3, Max: limit.Max}, nil))
+	require.NoError(t, unix.Prlimit(pid, unix.RLIMIT_NOFILE, nil, &limit))
+	require.NoError(t, eidertest.Until("health names node 1", func() bool {
+		require.NoError(t, unix.Prlimit(pid, unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: 3, Max: limit.Max}, nil))
 		defer unix.Prlimit(pid, unix.RLIMIT_NOFILE, &limit, nil) // node 0 may have to connect again
 		out, _ := c.Run("cluster", "health", SocketOption(c.Nodes[0]))
 		return strings.Contains(out, "CRITICAL descriptors_exhausted: node 1")

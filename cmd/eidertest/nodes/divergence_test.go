@@ -22,19 +22,19 @@ import (
 func makeStoreDiverge(t *testing.T, path string) {
 	t.Helper()
 	s, err := store.Open(path, store.Options{})
-	Must(t, err)
+	require.NoError(t, err)
 	defer s.Close()
-	Must(t, s.Load(context.Background()))
+	require.NoError(t, s.Load(context.Background()))
 	b, err := (&record.Change{Ops: []record.Op{{
 		Kind: record.OpAdd, Owner: record.MustName("planted.zone.test."), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 66}},
 	}}}).AppendBinary(nil)
-	Must(t, err)
+	require.NoError(t, err)
 	durable := s.Durable()
 	res := s.Apply([]store.Entry{{Index: durable.Index + 1, Term: durable.Term, Cluster: s.Cluster(), Changes: [][]byte{b}}})[0][0]
 	if res.Status != record.OK {
 		t.Fatalf("the diverging change returned %+v, want OK", res)
 	}
-	Must(t, s.Fold(store.LogPosition{}))
+	require.NoError(t, s.Fold(store.LogPosition{}))
 }
 
 // A node whose state diverges reports it in the cluster status, its metrics and its log. Emptying
@@ -49,40 +49,40 @@ func TestDivergedNodeIsReported(t *testing.T) {
 	WantLine(t, node, "ADD: one.zone.test A 192.0.2.1", "OK")
 
 	_, err := node.Stop()
-	Must(t, err)
+	require.NoError(t, err)
 	makeStoreDiverge(t, filepath.Join(node.DataDir, "store.db"))
 	WantLine(t, other, "ADD: two.zone.test A 192.0.2.2", "OK")
 	WantLine(t, other, "ADD: three.zone.test A 192.0.2.3", "OK")
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	WaitData(t, node, "three.zone.test.", dns.TypeA, "192.0.2.3")
 
 	t.Run("the status reports it", func(t *testing.T) {
 		warning := "node " + node.ID + " has diverged"
-		Must(t, eidertest.Until("cluster status reports the divergence", func() bool {
+		require.NoError(t, eidertest.Until("cluster status reports the divergence", func() bool {
 			out, err := c.Run("cluster", "status", "--socket", other.Socket)
 			return err != nil && strings.Contains(out, warning) && strings.Contains(out, "follower,diverged")
 		}))
 	})
 
 	t.Run("only the metrics of that node report it", func(t *testing.T) {
-		Must(t, eidertest.Until("the metrics report the divergence", func() bool { return MetricValue(t, node, "eider_diverged") == 1 }))
+		require.NoError(t, eidertest.Until("the metrics report the divergence", func() bool { return MetricValue(t, node, "eider_diverged") == 1 }))
 		assert.Zero(t, MetricValue(t, other, "eider_diverged"))
 	})
 
 	t.Run("the log reports it once", func(t *testing.T) {
 		const message = "state of this node differs from that of the other nodes"
-		Must(t, eidertest.Until("the log reports the divergence", func() bool { return strings.Contains(node.Log(), message) }))
+		require.NoError(t, eidertest.Until("the log reports the divergence", func() bool { return strings.Contains(node.Log(), message) }))
 		assert.Equal(t, 1, strings.Count(node.Log(), message), Tail(node.Log(), 2000))
 	})
 
 	t.Run("an empty data directory repairs the node", func(t *testing.T) {
 		_, err := node.Stop()
-		Must(t, err)
-		Must(t, os.RemoveAll(node.DataDir))
-		Must(t, node.Start())
+		require.NoError(t, err)
+		require.NoError(t, os.RemoveAll(node.DataDir))
+		require.NoError(t, node.Start())
 		WaitData(t, node, "two.zone.test.", dns.TypeA, "192.0.2.2")
 
-		Must(t, eidertest.Until("the divergence is resolved", func() bool {
+		require.NoError(t, eidertest.Until("the divergence is resolved", func() bool {
 			out, err := c.Run("cluster", "status", "--socket", other.Socket)
 			return err == nil && !strings.Contains(out, "diverged")
 		}))

@@ -48,10 +48,10 @@ func testDowngrade(t *testing.T, release record.PastRelease) {
 		for _, node := range c.Nodes {
 			if node.Running() {
 				_, err := node.Stop()
-				Must(t, err)
+				require.NoError(t, err)
 			}
 			node.Bin = bin
-			Must(t, node.Start())
+			require.NoError(t, node.Start())
 			RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config, "-n", node.ID)
 		}
 	}
@@ -61,7 +61,7 @@ func testDowngrade(t *testing.T, release record.PastRelease) {
 	RunEider(t, c, "key", "init-secret", "-c", c.Config)
 	for _, node := range c.Nodes {
 		node.Bin = old
-		Must(t, node.Start())
+		require.NoError(t, node.Start())
 	}
 
 	RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config)
@@ -81,7 +81,7 @@ func testDowngrade(t *testing.T, release record.PastRelease) {
 	restartWith(Binary)
 	c.Bin = Binary
 	if release.Level < record.LatestLevel() { // otherwise there is no upgrade to finish
-		Must(t, eidertest.Until("cluster status names the release to downgrade to", func() bool {
+		require.NoError(t, eidertest.Until("cluster status names the release to downgrade to", func() bool {
 			return strings.Contains(RunEider(t, c, "cluster", "status", "-c", c.Config), "each node can go back to release "+version)
 		}))
 	}
@@ -112,7 +112,7 @@ func testDowngrade(t *testing.T, release record.PastRelease) {
 func useSharedFeatures(t *testing.T, c *eidertest.Cluster, commit string) (backup string) {
 	t.Helper()
 	file := filepath.Join(c.Dir, "loaded.test")
-	Must(t, os.WriteFile(file, []byte(strings.ReplaceAll(ZoneText, "zone.test", "loaded.test")), 0o644))
+	require.NoError(t, os.WriteFile(file, []byte(strings.ReplaceAll(ZoneText, "zone.test", "loaded.test")), 0o644))
 	backup = filepath.Join(c.Dir, "backup")
 	for _, args := range [][]string{
 		{"zone", "load", file},
@@ -132,7 +132,7 @@ func useSharedFeatures(t *testing.T, c *eidertest.Cluster, commit string) (backu
 		RunEider(t, c, append([]string{args[0], args[1], "-c", c.Config}, args[2:]...)...)
 	}
 	pools := filepath.Join(c.Dir, "pools.test")
-	Must(t, os.WriteFile(pools, []byte(strings.ReplaceAll(ZoneText, "zone.test", "pools.test")+";$ lb POOL 192.0.2.1\n"), 0o644))
+	require.NoError(t, os.WriteFile(pools, []byte(strings.ReplaceAll(ZoneText, "zone.test", "pools.test")+";$ lb POOL 192.0.2.1\n"), 0o644))
 	for _, args := range [][]string{
 		{"zone", "set", "load.test", "guard=@ NS"},
 		{"record", "set", "pool.loaded.test", "POOL", "192.0.2.1"},
@@ -222,13 +222,13 @@ func TestLongFollowNodesNeedsFinishedUpgrade(t *testing.T) {
 	c := NewCluster(t, 1, nil)
 	node := c.Nodes[0]
 	node.Bin = ReleasedBinary(t, "bf98d6f8")
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	RunLines(t, c, "cluster wait", "zone create follow.test")
 	_, err := node.Stop()
-	Must(t, err)
+	require.NoError(t, err)
 
 	node.Bin = Binary
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	RunLines(t, c, "cluster wait")
 
 	follow := []string{"zone", "mname", "follow.test", "update.follow.test", "--follow-nodes", "-c", c.Config}

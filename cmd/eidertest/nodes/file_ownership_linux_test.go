@@ -26,14 +26,14 @@ func runAsServiceUser(t *testing.T, c *eidertest.Cluster, n *eidertest.Node) {
 		t.Skip("only root can run a node as another user")
 	}
 	for _, dir := range []string{filepath.Dir(Binary), c.Dir, filepath.Dir(c.Dir)} { // so that the user can traverse them
-		Must(t, os.Chmod(dir, 0o755))
+		require.NoError(t, os.Chmod(dir, 0o755))
 	}
 	n.Bin = filepath.Join(c.Dir, "as-service")
-	Must(t, os.WriteFile(n.Bin,
+	require.NoError(t, os.WriteFile(n.Bin,
 		fmt.Appendf(nil, "#!/bin/sh\nexec setpriv --reuid=%d --regid=%d --clear-groups %s \"$@\"\n",
 			serviceUID, serviceUID, Binary), 0o755))
-	Must(t, os.MkdirAll(n.DataDir, 0o700))
-	Must(t, os.Chown(n.DataDir, serviceUID, serviceUID))
+	require.NoError(t, os.MkdirAll(n.DataDir, 0o700))
+	require.NoError(t, os.Chown(n.DataDir, serviceUID, serviceUID))
 }
 
 // startWithServiceUser starts three nodes. The first one runs as serviceUID.
@@ -42,8 +42,8 @@ func startWithServiceUser(t *testing.T) (*eidertest.Cluster, *eidertest.Node) {
 	c := NewCluster(t, 3, nil)
 	node := c.Nodes[0]
 	runAsServiceUser(t, c, node)
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
-	Must(t, c.StartAll("-z", ZoneFile(c)))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, c.StartAll("-z", ZoneFile(c)))
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	return c, node
 }
@@ -51,7 +51,7 @@ func startWithServiceUser(t *testing.T) (*eidertest.Cluster, *eidertest.Node) {
 // filesNotOwnedByService returns the files under dir that serviceUID does not own.
 func filesNotOwnedByService(t *testing.T, dir string) (list []string) {
 	t.Helper()
-	Must(t, filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+	require.NoError(t, filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -70,7 +70,7 @@ func TestFilesOwnedByRoot(t *testing.T) {
 	t.Parallel()
 	_, node := startWithServiceUser(t)
 	segments, err := filepath.Glob(filepath.Join(node.DataDir, "raft.wal", "*"))
-	Must(t, err)
+	require.NoError(t, err)
 
 	for _, path := range append(segments, filepath.Join(node.DataDir, "identity.json"), filepath.Join(node.DataDir, "raft.db"),
 		filepath.Join(node.DataDir, "store.db"), filepath.Join(node.DataDir, "commit-hint")) {
@@ -82,9 +82,9 @@ func TestFilesOwnedByRoot(t *testing.T) {
 				t.Fatal(err)
 			}
 			scenario := name + " owned by root, node " + shutdown + " before"
-			Must(t, os.Chown(path, 0, 0))
+			require.NoError(t, os.Chown(path, 0, 0))
 			logOffset := len(node.Log())
-			Must(t, node.Start())
+			require.NoError(t, node.Start())
 			require.True(t, node.Wait(eidertest.Patience), "%s: it keeps running", scenario)
 
 			got := node.Log()[logOffset:]
@@ -94,8 +94,8 @@ func TestFilesOwnedByRoot(t *testing.T) {
 			_, err := os.Stat(filepath.Join(node.DataDir, "quarantine"))
 			require.Error(t, err, "%s: files were quarantined", scenario)
 
-			Must(t, os.Chown(path, serviceUID, serviceUID))
-			Must(t, node.Start())
+			require.NoError(t, os.Chown(path, serviceUID, serviceUID))
+			require.NoError(t, node.Start())
 			WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 		}
 	}
@@ -106,14 +106,14 @@ func TestRecoverAsRoot(t *testing.T) {
 	t.Parallel()
 	c, node := startWithServiceUser(t)
 	_, err := node.Stop()
-	Must(t, err)
+	require.NoError(t, err)
 	c.StopAll()
-	Must(t, os.Remove(filepath.Join(node.DataDir, "raft.db"))) // recovery must recreate it
+	require.NoError(t, os.Remove(filepath.Join(node.DataDir, "raft.db"))) // recovery must recreate it
 	RunEider(t, c, "cluster", "recover", "--yes", node.DataDir)
 	if list := filesNotOwnedByService(t, node.DataDir); len(list) > 0 {
 		t.Errorf("wrong owner after a recovery by root: %v", list)
 	}
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	WaitLeader(t, node)
 	WantLine(t, node, "ADD: new.zone.test A 192.0.2.3", "OK")
 }
@@ -124,7 +124,7 @@ func TestClusterInitAsRoot(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 0, nil)
 	node, err := c.Add("0", nil)
-	Must(t, err)
+	require.NoError(t, err)
 	runAsServiceUser(t, c, node)
 	RunEider(t, c, "cluster", "init", "--node", "ns1=192.0.2.1", node.DataDir)
 	if list := filesNotOwnedByService(t, node.DataDir); len(list) > 0 {

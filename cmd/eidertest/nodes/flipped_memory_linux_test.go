@@ -25,7 +25,7 @@ const rightText, flippedText = "a bit of this text flips: 0", "a bit of this tex
 // flipInMemory changes rightText everywhere in the heap of a node, once it is also in its checkpoint.
 func flipInMemory(t *testing.T, n *eidertest.Node) {
 	t.Helper()
-	Must(t, eidertest.Until("the text is in the checkpoint", func() bool {
+	require.NoError(t, eidertest.Until("the text is in the checkpoint", func() bool {
 		var s NodeStatus
 		return n.Get("/v1/status", &s) == nil && s.Checkpointed == s.Applied && len(n.Data("flips.zone.test.", dns.TypeTXT)) > 0
 	}))
@@ -33,7 +33,7 @@ func flipInMemory(t *testing.T, n *eidertest.Node) {
 	if errors.Is(err, errors.ErrUnsupported) {
 		t.Skip(err)
 	}
-	Must(t, err)
+	require.NoError(t, err)
 }
 
 func waitComparison(t *testing.T, n *eidertest.Node, what string, isWanted func(monitor.NodeStatus) bool) {
@@ -83,7 +83,7 @@ func TestFlippedBitIsRepairedOnce(t *testing.T) {
 	incarnation := func() string {
 		var identity struct{ Incarnation string }
 		text, err := os.ReadFile(filepath.Join(n.DataDir, "identity.json"))
-		Must(t, errors.Join(err, json.Unmarshal(text, &identity)))
+		require.NoError(t, errors.Join(err, json.Unmarshal(text, &identity)))
 		return identity.Incarnation
 	}
 
@@ -91,7 +91,7 @@ func TestFlippedBitIsRepairedOnce(t *testing.T) {
 	before := incarnation()
 	flipInMemory(t, n)
 	probe, err := n.Probe(50, "flips.zone.test.", dns.TypeTXT, func(m *dns.Msg) bool { return len(m.Answer) == 1 })
-	Must(t, err)
+	require.NoError(t, err)
 	added := 0
 
 	waitComparison(t, n, "the store is replaced", func(st monitor.NodeStatus) bool {
@@ -101,7 +101,7 @@ func TestFlippedBitIsRepairedOnce(t *testing.T) {
 	})
 
 	WaitData(t, n, "flips.zone.test.", dns.TypeTXT, `"`+rightText+`"`)
-	Must(t, probe.Stop())
+	require.NoError(t, probe.Stop())
 	RequireSameStores(t, c)
 	waitHealthReports(t, c, other, "node "+n.ID, "differed from that of the majority")
 
@@ -117,8 +117,8 @@ func TestFlippedBitIsRepairedOnce(t *testing.T) {
 
 	// The second flip is left to the operator.
 	_, err = n.Stop()
-	Must(t, err)
-	Must(t, n.Start())
+	require.NoError(t, err)
+	require.NoError(t, n.Start())
 	waitComparison(t, n, "the node is compared again", func(st monitor.NodeStatus) bool { return st.Content.Outcome == "equal" })
 	flipInMemory(t, n)
 	waitHealthReports(t, c, other, "CRITICAL", "node "+n.ID+": its data differs", "it was already repaired")
@@ -146,7 +146,7 @@ func TestDamagedLeaderDoesNotBlockASnapshot(t *testing.T) {
 	other := c.Nodes[(leader+1)%3]
 	late := c.Nodes[(leader+2)%3]
 	late.Kill()
-	Must(t, os.RemoveAll(late.DataDir))
+	require.NoError(t, os.RemoveAll(late.DataDir))
 	WantLine(t, n, `ADD: flips.zone.test TXT "`+rightText+`"`, "OK")
 	for i := range 100 { // one log entry each
 		WantLine(t, n, fmt.Sprintf("ADD: h%d.zone.test A 192.0.2.1", i), "OK")
@@ -159,7 +159,7 @@ func TestDamagedLeaderDoesNotBlockASnapshot(t *testing.T) {
 	flipInMemory(t, n)
 	WantLine(t, n, `ADD: flips.zone.test TXT "z"`, "OK")
 	waitComparison(t, n, "the damage is in the file", func(st monitor.NodeStatus) bool { return st.Checkpointed == st.Applied })
-	Must(t, late.Start())
+	require.NoError(t, late.Start())
 	WaitData(t, late, "flips.zone.test.", dns.TypeTXT, `"`+rightText+`"`, `"z"`)
 	n.Kill() // its store may still differ
 }
@@ -173,8 +173,8 @@ func TestSingleNodeNoticesFlippedBit(t *testing.T) {
 	flipInMemory(t, n)
 	waitHealthReports(t, c, n, "CRITICAL", "the data in its memory has changed", "systemctl restart eider")
 	_, err := n.Stop()
-	Must(t, err)
-	Must(t, n.Start())
+	require.NoError(t, err)
+	require.NoError(t, n.Start())
 	waitComparison(t, n, "the node is compared again", func(st monitor.NodeStatus) bool { return st.Content.Outcome == "equal" })
 	WaitData(t, n, "flips.zone.test.", dns.TypeTXT, `"`+rightText+`"`)
 }

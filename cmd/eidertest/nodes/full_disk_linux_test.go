@@ -11,6 +11,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -31,7 +32,7 @@ func mountSmallDisks(t *testing.T, c *eidertest.Cluster) {
 
 func mountSmallDisk(t *testing.T, dir string) {
 	t.Helper()
-	Must(t, os.MkdirAll(dir, 0o700))
+	require.NoError(t, os.MkdirAll(dir, 0o700))
 	if err := syscall.Mount("eider-test", dir, "tmpfs", 0, "mode=0700,size="+smallDiskSize); err != nil {
 		t.Skipf("no permission to mount a small disk: %v", err)
 	}
@@ -53,13 +54,13 @@ func fillDisk(t *testing.T, node *eidertest.Node) {
 func fillDiskWith(t *testing.T, path string) {
 	t.Helper()
 	f, err := os.Create(path)
-	Must(t, err)
+	require.NoError(t, err)
 	defer f.Close()
 	for block := make([]byte, 1<<20); len(block) > 0; {
 		if _, err := f.Write(block); errors.Is(err, syscall.ENOSPC) {
 			block = block[:len(block)/2]
 		} else {
-			Must(t, err)
+			require.NoError(t, err)
 		}
 	}
 }
@@ -80,17 +81,17 @@ func TestFullDisks(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	c, err := eidertest.New(Binary, dir, 3, nil)
-	Must(t, err)
+	require.NoError(t, err)
 	mountSmallDisks(t, c)
 	t.Cleanup(c.StopAll) // runs before the file systems are unmounted
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 
 	for i, node := range c.Nodes {
 		args := []string{}
 		if i == 0 {
 			args = []string{"-z", ZoneFile(c)}
 		}
-		Must(t, node.Start(args...))
+		require.NoError(t, node.Start(args...))
 	}
 
 	for _, node := range c.Nodes {
@@ -103,13 +104,13 @@ func TestFullDisks(t *testing.T) {
 	var probes []*eidertest.Probe
 	for _, node := range c.Nodes {
 		p, err := node.Probe(100, "www.zone.test.", dns.TypeA, isCorrect)
-		Must(t, err)
+		require.NoError(t, err)
 		probes = append(probes, p)
 	}
 
 	waitAccepted := func(what string, node *eidertest.Node, name string) {
 		t.Helper()
-		Must(t, eidertest.Until(what, func() bool {
+		require.NoError(t, eidertest.Until(what, func() bool {
 			got, err := node.Line("ADD: " + name + ".zone.test A 192.0.2.9")
 			return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
 		}))
@@ -121,7 +122,7 @@ func TestFullDisks(t *testing.T) {
 	other := c.Nodes[(leader+2)%3]
 	fillDisk(t, full)
 	waitAccepted("a change while a follower's disk is full", other, "one")
-	Must(t, os.Remove(ballastPath(full)))
+	require.NoError(t, os.Remove(ballastPath(full)))
 	waitAccepted("a change on the follower after space was freed", full, "one-after")
 
 	// The disk of the leader is full.
@@ -130,33 +131,33 @@ func TestFullDisks(t *testing.T) {
 	other = c.Nodes[(leader+1)%3]
 	fillDisk(t, full)
 
-	Must(t, eidertest.Until("another leader", func() bool {
+	require.NoError(t, eidertest.Until("another leader", func() bool {
 		_, _, err := growRaftLog(other)
 		return err == nil && LeaderIndex(t, c) != leader
 	}))
 
 	waitAccepted("a change while the former leader's disk is full", other, "leader")
-	Must(t, os.Remove(ballastPath(full)))
+	require.NoError(t, os.Remove(ballastPath(full)))
 	waitAccepted("a change on the former leader", full, "leader-after")
 
 	// All disks are full.
 	quarantine := filepath.Join(c.Nodes[0].DataDir, datadir.QuarantineDir)
-	Must(t, os.MkdirAll(quarantine, 0o700))
+	require.NoError(t, os.MkdirAll(quarantine, 0o700))
 	for _, node := range c.Nodes {
 		fillDisk(t, node)
 	}
 
 	for _, node := range c.Nodes {
-		Must(t, eidertest.Until("a change is refused with a reason", func() bool {
+		require.NoError(t, eidertest.Until("a change is refused with a reason", func() bool {
 			added, removed, err := growRaftLog(node)
 			return err == nil && (strings.HasPrefix(added, "UNAVAILABLE: ") || strings.HasPrefix(removed, "UNAVAILABLE: "))
 		}))
 	}
 
 	// On one node, a quarantined file occupies the space. The node deletes it automatically.
-	Must(t, os.Rename(ballastPath(c.Nodes[0]), filepath.Join(quarantine, "store.db-20260101T000000.000000")))
+	require.NoError(t, os.Rename(ballastPath(c.Nodes[0]), filepath.Join(quarantine, "store.db-20260101T000000.000000")))
 	for _, node := range c.Nodes[1:] {
-		Must(t, os.Remove(ballastPath(node)))
+		require.NoError(t, os.Remove(ballastPath(node)))
 	}
 	for _, node := range c.Nodes {
 		waitAccepted("a change after space was freed on all nodes", node, "all-"+node.ID)
@@ -166,11 +167,11 @@ func TestFullDisks(t *testing.T) {
 		for _, name := range []string{"one", "one-after", "leader", "leader-after", "all-0", "all-1", "all-2"} {
 			WaitData(t, node, name+".zone.test.", dns.TypeA, "192.0.2.9")
 		}
-		Must(t, probes[i].Stop())
+		require.NoError(t, probes[i].Stop())
 		assert.True(t, node.Running(), "node %s exited:\n%s", node.ID, Tail(node.Log(), 2000))
 	}
 
-	Must(t, eidertest.Until("the quarantined file is deleted", func() bool { // as soon as a write needs the space
+	require.NoError(t, eidertest.Until("the quarantined file is deleted", func() bool { // as soon as a write needs the space
 		_, _, _ = growRaftLog(c.Nodes[0])
 		entries, err := os.ReadDir(quarantine)
 		return err == nil && len(entries) == 0
@@ -187,7 +188,7 @@ func TestFullRaftDir(t *testing.T) {
 	for _, kind := range []string{"bolt", "wal"} {
 		t.Run("log_store="+kind, func(t *testing.T) {
 			c, err := eidertest.New(Binary, t.TempDir(), 3, nil)
-			Must(t, err)
+			require.NoError(t, err)
 			var dirs []string
 			for _, node := range c.Nodes {
 				dirs = append(dirs, node.DataDir+"-log")
@@ -195,9 +196,9 @@ func TestFullRaftDir(t *testing.T) {
 			}
 			t.Cleanup(c.StopAll) // runs before the file systems are unmounted
 			setLogStores(t, c, []string{kind, kind, kind}, dirs)
-			Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+			require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 			for _, node := range c.Nodes {
-				Must(t, node.Start("-z", ZoneFile(c)))
+				require.NoError(t, node.Start("-z", ZoneFile(c)))
 			}
 
 			for _, node := range c.Nodes {
@@ -211,7 +212,7 @@ func TestFullRaftDir(t *testing.T) {
 			probe, err := full.Probe(100, "www.zone.test.", dns.TypeA, func(m *dns.Msg) bool {
 				return m.Rcode == dns.RcodeSuccess && len(m.Answer) == 1 && strings.HasSuffix(m.Answer[0].String(), "192.0.2.80")
 			})
-			Must(t, err)
+			require.NoError(t, err)
 
 			pid := full.Pid()
 			t.Cleanup(func() {
@@ -222,10 +223,10 @@ func TestFullRaftDir(t *testing.T) {
 
 			// The leader steps down when the disk of its log is full.
 			quarantine := filepath.Join(dir, datadir.QuarantineDir)
-			Must(t, os.MkdirAll(quarantine, 0o700))
+			require.NoError(t, os.MkdirAll(quarantine, 0o700))
 			fillDiskWith(t, filepath.Join(dir, "ballast"))
 
-			Must(t, eidertest.Until("another leader", func() bool {
+			require.NoError(t, eidertest.Until("another leader", func() bool {
 				_, _, err := growRaftLog(other)
 				var s NodeStatus
 				return err == nil && other.Get("/v1/status", &s) == nil && s.Leader != "" && s.Leader != full.ID
@@ -234,16 +235,16 @@ func TestFullRaftDir(t *testing.T) {
 			waitWritable(t, other, "ADD: one.zone.test A 192.0.2.9")
 
 			// It frees the space that a quarantined file occupies, and catches up.
-			Must(t, os.Rename(filepath.Join(dir, "ballast"), filepath.Join(quarantine, "raft.db-20260101T000000.000000")))
+			require.NoError(t, os.Rename(filepath.Join(dir, "ballast"), filepath.Join(quarantine, "raft.db-20260101T000000.000000")))
 			WaitData(t, full, "one.zone.test.", dns.TypeA, "192.0.2.9")
 			waitWritable(t, full, "ADD: two.zone.test A 192.0.2.9")
 
-			Must(t, eidertest.Until("the quarantine directory is empty", func() bool {
+			require.NoError(t, eidertest.Until("the quarantine directory is empty", func() bool {
 				list, err := os.ReadDir(quarantine)
 				return err == nil && len(list) == 0
 			}))
 
-			Must(t, probe.Stop())
+			require.NoError(t, probe.Stop())
 			assert.Equal(t, pid, full.Pid(), "the process exited")
 
 			for _, name := range []string{"raft.db", "raft.wal", datadir.QuarantineDir} {
@@ -270,7 +271,7 @@ func TestSecretOnFullDisk(t *testing.T) {
 	if entries, err := os.ReadDir(dir); err != nil || len(entries) != 1 {
 		t.Errorf("files left behind: %v, %v", entries, err)
 	}
-	Must(t, os.Remove(fill))
+	require.NoError(t, os.Remove(fill))
 	RunEider(t, c, "key", "init-secret", "-d", dir)
 	if out, err := c.Run("key", "init-secret", "-d", dir); err == nil || !strings.Contains(out, "already exists") {
 		t.Errorf("second init-secret: %v %s", err, out)

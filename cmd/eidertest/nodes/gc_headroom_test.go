@@ -22,10 +22,10 @@ func TestGCHeadroom(t *testing.T) {
 	metric := regexp.MustCompile(`(?m)^go_gc_gogc_percent (\S+)$`)
 	get := func(path string) string {
 		r, err := http.Get("http://" + c.Nodes[0].HTTP + path)
-		Must(t, err)
+		require.NoError(t, err)
 		defer r.Body.Close()
 		b, err := io.ReadAll(r.Body)
-		Must(t, err)
+		require.NoError(t, err)
 		return string(b)
 	}
 
@@ -33,7 +33,7 @@ func TestGCHeadroom(t *testing.T) {
 		m := metric.FindStringSubmatch(get("/metrics"))
 		require.NotNil(t, m, "/metrics has no go_gc_gogc_percent")
 		p, err := strconv.ParseFloat(m[1], 64)
-		Must(t, err)
+		require.NoError(t, err)
 		return p
 	}
 
@@ -41,8 +41,8 @@ func TestGCHeadroom(t *testing.T) {
 
 	for range 3 {
 		_, err := c.Nodes[0].Fetch("/debug/pprof/heap?gc=1", eidertest.Patience) // runs the garbage collector
-		Must(t, err)
+		require.NoError(t, err)
 	}
 
-	Must(t, eidertest.Until("GOGC stays above 100", func() bool { return gcPercent() > 100 }))
+	require.NoError(t, eidertest.Until("GOGC stays above 100", func() bool { return gcPercent() > 100 }))
 }

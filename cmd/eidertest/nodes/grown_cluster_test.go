@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -30,12 +31,12 @@ func TestFirstNodeOfGrownClusterIsRepairedLikeOthers(t *testing.T) {
 		RunEider(t, c, "backup", filepath.Join(t.TempDir(), "backup"), SocketOption(first)) // writes a checkpoint
 		first.Kill()
 		if damaged == "" {
-			Must(t, os.RemoveAll(first.DataDir))
+			require.NoError(t, os.RemoveAll(first.DataDir))
 		} else {
-			Must(t, os.WriteFile(filepath.Join(first.DataDir, damaged), []byte(strings.Repeat("x", 1<<16)), 0o600))
+			require.NoError(t, os.WriteFile(filepath.Join(first.DataDir, damaged), []byte(strings.Repeat("x", 1<<16)), 0o600))
 		}
-		Must(t, first.Start("-z", ZoneFile(c)))
+		require.NoError(t, first.Start("-z", ZoneFile(c)))
 		WaitData(t, first, "later.zone.test.", dns.TypeA, "192.0.2.7")
-		Must(t, eidertest.Until("all nodes are voters", func() bool { return len(strings.Fields(VoterIDs(first))) == 3 }))
+		require.NoError(t, eidertest.Until("all nodes are voters", func() bool { return len(strings.Fields(VoterIDs(first))) == 3 }))
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/mesh"
@@ -23,14 +24,14 @@ func TestHighLatencyCluster(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 3, nil)
 	network, err := mesh.Between(c)
-	Must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(network.Close)
 	network.Each(func(from, to int) {
 		network.Set(from, to, mesh.Conditions{Delay: *nodeRoundTrip / 2, Jitter: *nodeRoundTrip / 10, Loss: 0.005})
 	})
 
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
-	Must(t, c.StartAll("-z", ZoneFile(c)))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, c.StartAll("-z", ZoneFile(c)))
 	for _, node := range c.Nodes {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
@@ -63,7 +64,7 @@ func TestHighLatencyCluster(t *testing.T) {
 		waitWritable(t, survivor, "ADD: after.zone.test A 192.0.2.2")
 
 		t.Logf("a change was accepted %v after the leader died", time.Since(start).Round(time.Millisecond))
-		Must(t, oldLeader.Start())
+		require.NoError(t, oldLeader.Start())
 		for _, node := range c.Nodes {
 			WaitData(t, node, "after.zone.test.", dns.TypeA, "192.0.2.2")
 		}

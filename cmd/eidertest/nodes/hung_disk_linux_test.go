@@ -43,11 +43,11 @@ func mountDiskImages(t *testing.T, c *eidertest.Cluster) {
 func mountDiskImage(t *testing.T, dir string) {
 	t.Helper()
 	image := dir + ".img"
-	Must(t, os.MkdirAll(dir, 0o700))
+	require.NoError(t, os.MkdirAll(dir, 0o700))
 	f, err := os.Create(image)
-	Must(t, err)
-	Must(t, f.Truncate(64<<20))
-	Must(t, f.Close())
+	require.NoError(t, err)
+	require.NoError(t, f.Truncate(64<<20))
+	require.NoError(t, f.Close())
 	if out, err := exec.Command("mkfs.ext4", "-q", "-F", "-m", "0", image).CombinedOutput(); err != nil {
 		t.Skipf("a disk image needs mkfs.ext4: %v: %s", err, out)
 	}
@@ -59,14 +59,14 @@ func mountDiskImage(t *testing.T, dir string) {
 			t.Error(err)
 		}
 	})
-	Must(t, os.Chmod(dir, 0o700))
+	require.NoError(t, os.Chmod(dir, 0o700))
 }
 
 // freezeDisk makes the file system of a directory hang until thaw is called or the test ends.
 func freezeDisk(t *testing.T, path string) (thaw func()) {
 	t.Helper()
 	dir, err := os.Open(path)
-	Must(t, err)
+	require.NoError(t, err)
 	if _, _, errno := syscall.Syscall(syscall.SYS_IOCTL, dir.Fd(), fiFreeze, 0); errno != 0 {
 		dir.Close()
 		t.Skipf("the file system cannot be frozen: %v", errno)
@@ -105,18 +105,18 @@ func TestMeasureHungDisk(t *testing.T) {
 func TestHungAuditFileIsReported(t *testing.T) {
 	t.Parallel()
 	c, err := eidertest.New(Binary, t.TempDir(), 1, nil)
-	Must(t, err)
+	require.NoError(t, err)
 	node := c.Nodes[0]
 	dir := filepath.Join(t.TempDir(), "audit")
 	mountDiskImage(t, dir)
 	t.Cleanup(c.StopAll)
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
-	Must(t, node.Own(map[string]any{"audit_file": filepath.Join(dir, "audit.log")}))
-	Must(t, c.StartAll("-z", ZoneFile(c)))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, node.Own(map[string]any{"audit_file": filepath.Join(dir, "audit.log")}))
+	require.NoError(t, c.StartAll("-z", ZoneFile(c)))
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	WantLine(t, node, "ADD: a.zone.test A 192.0.2.1", "OK")
 	waitReport := func(what string, want bool) {
-		Must(t, eidertest.Until(what, func() bool {
+		require.NoError(t, eidertest.Until(what, func() bool {
 			status, err := node.Fetch("/eider/v1/cluster", eidertest.Patience)
 			return err == nil && strings.Contains(string(status), "node 0: a write to audit_file has been blocked") == want
 		}))
@@ -124,10 +124,10 @@ func TestHungAuditFileIsReported(t *testing.T) {
 
 	thaw := freezeDisk(t, dir)
 	conn, err := net.Dial("unix", node.Socket)
-	Must(t, err)
+	require.NoError(t, err)
 	defer conn.Close()
 	_, err = io.WriteString(conn, "ADD: b.zone.test A 192.0.2.2\n")
-	Must(t, err)
+	require.NoError(t, err)
 	waitReport("the hung file is reported", true)
 	thaw()
 	waitReport("the report ends", false)
@@ -136,7 +136,7 @@ func TestHungAuditFileIsReported(t *testing.T) {
 func startClusterOnDiskImages(t *testing.T) *eidertest.Cluster {
 	t.Helper()
 	c, err := eidertest.New(Binary, t.TempDir(), 3, nil)
-	Must(t, err)
+	require.NoError(t, err)
 	mountDiskImages(t, c)
 	t.Cleanup(func() {
 		c.StopAll()
@@ -146,9 +146,9 @@ func startClusterOnDiskImages(t *testing.T) *eidertest.Cluster {
 			}
 		}
 	})
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	for _, node := range c.Nodes {
-		Must(t, node.Start("-z", ZoneFile(c)))
+		require.NoError(t, node.Start("-z", ZoneFile(c)))
 	}
 	for _, node := range c.Nodes {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
@@ -170,7 +170,7 @@ func hangLeaderDisk(t *testing.T, c *eidertest.Cluster) time.Duration {
 	probe, err := leader.Probe(100, "www.zone.test.", dns.TypeA, func(m *dns.Msg) bool {
 		return m.Rcode == dns.RcodeSuccess && len(m.Answer) == 1 && strings.HasSuffix(m.Answer[0].String(), "192.0.2.80")
 	})
-	Must(t, err)
+	require.NoError(t, err)
 
 	// Changes continue while the disk freezes, so any of their writes may be the one that blocks.
 	stop := make(chan struct{})
@@ -195,7 +195,7 @@ func hangLeaderDisk(t *testing.T, c *eidertest.Cluster) time.Duration {
 		change <- err == nil && strings.HasPrefix(got, "OK")
 	}()
 
-	Must(t, eidertest.Until("another leader", func() bool {
+	require.NoError(t, eidertest.Until("another leader", func() bool {
 		var s NodeStatus
 		return other.Get("/v1/status", &s) == nil && s.Leader != "" && s.Leader != leader.ID
 	}))
@@ -216,7 +216,7 @@ func hangLeaderDisk(t *testing.T, c *eidertest.Cluster) time.Duration {
 	})
 	require.NoError(t, err, "got %d, %s", code, text)
 
-	Must(t, eidertest.Until("cluster status reports the blocked write", func() bool {
+	require.NoError(t, eidertest.Until("cluster status reports the blocked write", func() bool {
 		out, err := c.Run("cluster", "status", "--socket", other.Socket)
 		return err == nil && hungDiskWarning.MatchString(out) && strings.Contains(out, "node "+leader.ID+": a write to ")
 	}))
@@ -225,13 +225,13 @@ func hangLeaderDisk(t *testing.T, c *eidertest.Cluster) time.Duration {
 	// The same process continues when the disk responds again.
 	thaw()
 	WaitData(t, leader, "meanwhile.zone.test.", dns.TypeA, "192.0.2.9")
-	Must(t, eidertest.Until("the node is ready", func() bool {
+	require.NoError(t, eidertest.Until("the node is ready", func() bool {
 		code, text := Readiness(leader)
 		return code == http.StatusOK && text == "ready"
 	}))
 
 	WantLine(t, leader, "ADD: after.zone.test A 192.0.2.9", "OK")
-	Must(t, probe.Stop())
+	require.NoError(t, probe.Stop())
 	if acknowledged {
 		WaitData(t, leader, "hung.zone.test.", dns.TypeA, "192.0.2.9")
 	}
@@ -248,10 +248,10 @@ func TestHungBackupDirDoesNotBlockStop(t *testing.T) {
 	thaw := freezeDisk(t, dir)
 	t.Cleanup(thaw) // runs before the cleanup waits for the process
 	node := c.Nodes[0]
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	LeaderIndex(t, c)
 	hung := 0
-	Must(t, eidertest.Until("a thread is blocked on the backup directory", func() bool {
+	require.NoError(t, eidertest.Until("a thread is blocked on the backup directory", func() bool {
 		hung++
 		if !waitsForDisk(node.Pid()) {
 			hung = 0
@@ -259,7 +259,7 @@ func TestHungBackupDirDoesNotBlockStop(t *testing.T) {
 		return hung == 50 // waits for other disks are brief
 	}))
 	node.Signal(syscall.SIGTERM)
-	Must(t, eidertest.Until("the node has stopped", func() bool { return strings.Contains(node.Log(), "msg=stopped") }))
+	require.NoError(t, eidertest.Until("the node has stopped", func() bool { return strings.Contains(node.Log(), "msg=stopped") }))
 	thaw()
 	node.Wait(eidertest.Patience) // a second SIGTERM would kill the process
 	if _, err := node.Stop(); err != nil {

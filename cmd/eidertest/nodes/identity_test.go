@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -28,14 +29,14 @@ func waitHealth(t *testing.T, c *eidertest.Cluster, node *eidertest.Node, want s
 func stopWhileCatchingUp(t *testing.T, node, other *eidertest.Node) {
 	t.Helper()
 	_, err := node.Stop()
-	Must(t, err)
+	require.NoError(t, err)
 	path := filepath.Join(node.DataDir, datadir.IdentityFile)
 	id, err := datadir.ReadIdentity(path)
-	Must(t, err)
+	require.NoError(t, err)
 	var status struct{ Applied uint64 }
-	Must(t, other.Get("/v1/status", &status))
+	require.NoError(t, other.Get("/v1/status", &status))
 	id.CatchUpTo = status.Applied + 100
-	Must(t, id.Write(path))
+	require.NoError(t, id.Write(path))
 }
 
 func TestRecoveryAtIncompleteNodeWarnsAndServes(t *testing.T) {
@@ -48,7 +49,7 @@ func TestRecoveryAtIncompleteNodeWarnsAndServes(t *testing.T) {
 	if out := RunEider(t, c, "cluster", "recover", "--yes", node.DataDir); !strings.Contains(out, "had not caught up") {
 		t.Errorf("the recovery does not warn:\n%s", out)
 	}
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 }
 
@@ -63,7 +64,7 @@ func TestIncompleteNodeServesNothing(t *testing.T) {
 		t.Errorf("verify does not mention it:\n%s", out)
 	}
 
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	waitHealth(t, c, other, "node_catching_up: node 2")
 	if r, err := node.Ask("udp", "www.zone.test.", dns.TypeA); err != nil || r.Rcode != dns.RcodeRefused {
 		t.Errorf("the node responds with %v, %v", r, err)
@@ -91,20 +92,20 @@ func TestLongEmptiedAndReplacedNodeUnderOlderLeader(t *testing.T) {
 	oldAddress := raftLocOf(t, node)
 	oldDisk := filepath.Join(c.Dir, "old")
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	restartAt := func(address string, changeDisk func()) {
 		_, err := node.Stop()
-		Must(t, err)
+		require.NoError(t, err)
 		changeDisk()
-		Must(t, node.Own(map[string]any{"raft_loc": address}))
-		Must(t, node.Start())
+		require.NoError(t, node.Own(map[string]any{"raft_loc": address}))
+		require.NoError(t, node.Start())
 	}
 	swapDisks := func() {
-		Must(t, os.Rename(node.DataDir, oldDisk+".next"))
-		Must(t, os.Rename(oldDisk, node.DataDir))
-		Must(t, os.Rename(oldDisk+".next", oldDisk))
+		require.NoError(t, os.Rename(node.DataDir, oldDisk+".next"))
+		require.NoError(t, os.Rename(oldDisk, node.DataDir))
+		require.NoError(t, os.Rename(oldDisk+".next", oldDisk))
 	}
-	Must(t, os.Mkdir(oldDisk, 0o700))
+	require.NoError(t, os.Mkdir(oldDisk, 0o700))
 	newAddress := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(ports[0])).String()
 	restartAt(newAddress, swapDisks)
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
@@ -124,6 +125,6 @@ func raftLocOf(t *testing.T, node *eidertest.Node) string {
 	var status struct {
 		Address string `json:"raft_addr"`
 	}
-	Must(t, node.Get("/v1/status", &status))
+	require.NoError(t, node.Get("/v1/status", &status))
 	return status.Address
 }

@@ -28,7 +28,7 @@ func TestRacedGarbageOnEveryInput(t *testing.T) {
 	c := StartCluster(t, 1, nil)
 	node := c.Nodes[0]
 	var before Digest
-	Must(t, node.Get("/v1/digest", &before))
+	require.NoError(t, node.Get("/v1/digest", &before))
 	rnd := rand.New(rand.NewPCG(1, 2))
 
 	junk := func(n int) []byte {
@@ -49,15 +49,15 @@ func TestRacedGarbageOnEveryInput(t *testing.T) {
 
 		WantLine(t, node, "ADD: else.where A 1.2.3.4", "REFUSED: ")
 		WantLine(t, node, "ADD: www.zone.test CNAME x.zone.test", "REFUSED: ")
-		Must(t, node.Type(string(junk(10_000))+"\nGARBAGE\n"))
-		Must(t, eidertest.Until("a response after the garbage", func() bool { return strings.Contains(node.Output(), "GARBAGE") }))
+		require.NoError(t, node.Type(string(junk(10_000))+"\nGARBAGE\n"))
+		require.NoError(t, eidertest.Until("a response after the garbage", func() bool { return strings.Contains(node.Output(), "GARBAGE") }))
 	})
 
 	t.Run("streams", func(t *testing.T) {
 		for network, addr := range map[string]string{"unix": node.Socket, "tcp": node.Raft} {
 			for i := range 50 {
 				conn, err := net.Dial(network, addr)
-				Must(t, err)
+				require.NoError(t, err)
 				b := junk(1 + rnd.IntN(5000))
 				if i == 0 {
 					b = bytes.Repeat([]byte{'x'}, 1<<20) // an unterminated line
@@ -66,7 +66,7 @@ func TestRacedGarbageOnEveryInput(t *testing.T) {
 					b = []byte("GET /" + strings.Repeat("y", 1<<20) + " HTTP/1.1\r\n\r\n")
 				}
 
-				Must(t, conn.SetDeadline(time.Now().Add(time.Second)))
+				require.NoError(t, conn.SetDeadline(time.Now().Add(time.Second)))
 				_, _ = conn.Write(b)
 				_, _ = conn.Read(make([]byte, 100))
 				conn.Close()
@@ -74,21 +74,21 @@ func TestRacedGarbageOnEveryInput(t *testing.T) {
 		}
 
 		conn, err := net.Dial("tcp", node.Query)
-		Must(t, err)
+		require.NoError(t, err)
 		_, _ = conn.Write(junk(5000))
 		conn.Close()
 	})
 
 	t.Run("packets", func(t *testing.T) {
 		conn, err := net.Dial("udp", node.Query)
-		Must(t, err)
+		require.NoError(t, err)
 		defer conn.Close()
 
 		m := new(dns.Msg)
 		m.SetQuestion("www.zone.test.", dns.TypeA)
 		m.SetEdns0(1232, true)
 		good, err := m.Pack()
-		Must(t, err)
+		require.NoError(t, err)
 
 		for range 20_000 {
 			b := junk(rnd.IntN(100))
@@ -109,7 +109,7 @@ func TestRacedGarbageOnEveryInput(t *testing.T) {
 			"", string(junk(3000)), ZoneText + "bad A 1.2.3\n", "$ORIGIN zone2.test.\n@ SOA a b 1 2 3 4 5\n", "$INCLUDE /dev/zero\n",
 		} {
 			file := filepath.Join(dir, fmt.Sprintf("bad%d.test.zone", i))
-			Must(t, os.WriteFile(file, []byte(text), 0o644))
+			require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
 
 			out, err := c.Run("zone", "load", "--socket", node.Socket, file)
 			require.Error(t, err, "zone load of %.40q: %s", text, out)
@@ -123,7 +123,7 @@ func TestRacedGarbageOnEveryInput(t *testing.T) {
 			string(junk(1000)), `{"nodes":{"1":"127.0.0.1:4321"}}`,
 		} {
 			file := filepath.Join(t.TempDir(), "c.json")
-			Must(t, os.WriteFile(file, []byte(text), 0o644))
+			require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
 
 			out, err := exec.Command(Binary, "node", "-n", "0", "-c", file).CombinedOutput()
 			require.Error(t, err, "config %.60q: %s", text, out)
@@ -133,11 +133,11 @@ func TestRacedGarbageOnEveryInput(t *testing.T) {
 	})
 
 	var after Digest
-	Must(t, node.Get("/v1/digest", &after))
+	require.NoError(t, node.Get("/v1/digest", &after))
 	if after.Digest != before.Digest && !strings.Contains(node.Log(), "OK") {
 		// The digest includes the IDs of refused changes, so check the zone itself.
 		out, err := c.Run("zone", "dump", "--socket", node.Socket, "zone.test")
-		Must(t, err)
+		require.NoError(t, err)
 		assert.Contains(t, out, "serial 10\n", "garbage changed the zone")
 	}
 	require.True(t, node.Running(), "garbage stopped the process")
@@ -156,16 +156,16 @@ func TestClusterSizes(t *testing.T) {
 
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			c := NewCluster(t, n, nil)
-			Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+			require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 			for _, i := range rand.Perm(n) {
-				Must(t, c.Nodes[i].Start("-z", ZoneFile(c)))
+				require.NoError(t, c.Nodes[i].Start("-z", ZoneFile(c)))
 			}
 
 			want := []string{}
 			for i, node := range c.Nodes {
 				WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 				addr := fmt.Sprintf("192.0.2.%d", 100+i)
-				Must(t, eidertest.Until("a change at node "+node.ID, func() bool {
+				require.NoError(t, eidertest.Until("a change at node "+node.ID, func() bool {
 					got, err := node.Line("ADD: sizes.zone.test A " + addr)
 					return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
 				}))

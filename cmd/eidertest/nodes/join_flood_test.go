@@ -61,7 +61,7 @@ func TestIdleJoinConnectionsAreLimited(t *testing.T) {
 	}
 
 	// The cluster works while the connections are held.
-	Must(t, down.Start())
+	require.NoError(t, down.Start())
 	WaitData(t, down, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	WantLine(t, target, "ADD: flooded.zone.test A 192.0.2.1", "OK")
 

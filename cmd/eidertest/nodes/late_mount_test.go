@@ -11,6 +11,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -19,15 +20,15 @@ import (
 // redirectPath makes path lead to dir in one step, like a mount.
 func redirectPath(t *testing.T, path, dir string) {
 	t.Helper()
-	Must(t, os.Symlink(dir, path+".new"))
-	Must(t, os.Rename(path+".new", path))
+	require.NoError(t, os.Symlink(dir, path+".new"))
+	require.NoError(t, os.Rename(path+".new", path))
 }
 
 // fileVersions returns the size and time of each file and directory in dir.
 func fileVersions(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	versions := map[string]string{}
-	Must(t, filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+	require.NoError(t, filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
 		if err == nil {
 			versions[path] = fmt.Sprint(info.Size(), info.ModTime())
 		}
@@ -50,14 +51,14 @@ func TestLateMountIsLeftUntouchedAndUsedAfterRestart(t *testing.T) {
 				WaitVoters(t, node, "0 1 2")
 			}
 			_, err := node.Stop()
-			Must(t, err)
-			Must(t, os.Rename(node.DataDir, volume))
+			require.NoError(t, err)
+			require.NoError(t, os.Rename(node.DataDir, volume))
 			before := fileVersions(t, volume)
 
-			Must(t, os.Mkdir(hidden, 0o700))
+			require.NoError(t, os.Mkdir(hidden, 0o700))
 			redirectPath(t, node.DataDir, hidden)
-			Must(t, node.Start())
-			Must(t, eidertest.Until("the node has a leader", func() bool {
+			require.NoError(t, node.Start())
+			require.NoError(t, eidertest.Until("the node has a leader", func() bool {
 				_, err := os.Stat(filepath.Join(node.DataDir, "leader-contact"))
 				return err == nil
 			}))
@@ -66,7 +67,7 @@ func TestLateMountIsLeftUntouchedAndUsedAfterRestart(t *testing.T) {
 			if observer == node {
 				observer = &eidertest.Node{Socket: filepath.Join(hidden, "admin.sock")}
 			}
-			Must(t, eidertest.Until("the status asks for a restart", func() bool {
+			require.NoError(t, eidertest.Until("the status asks for a restart", func() bool {
 				status, _ := observer.Fetch("/eider/v1/cluster", eidertest.Patience)
 				return strings.Contains(string(status), "restart it to use these files")
 			}))
@@ -74,14 +75,14 @@ func TestLateMountIsLeftUntouchedAndUsedAfterRestart(t *testing.T) {
 				t.Errorf("health at the hidden socket: %v\n%s", err, out)
 			}
 			_, err = node.Stop()
-			Must(t, err)
+			require.NoError(t, err)
 			if after := fileVersions(t, volume); !maps.Equal(before, after) {
 				t.Fatalf("the volume has changed from\n%v to\n%v", before, after)
 			}
 
-			Must(t, node.Start())
+			require.NoError(t, node.Start())
 			WaitData(t, node, "one.zone.test.", dns.TypeA, "192.0.2.1")
-			Must(t, eidertest.Until("the node accepts changes", func() bool {
+			require.NoError(t, eidertest.Until("the node accepts changes", func() bool {
 				response, _ := node.Line("ADD: two.zone.test A 192.0.2.2")
 				return strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED")
 			}))
@@ -98,12 +99,12 @@ func TestSingleNodeLosesNothingToALateRaftDir(t *testing.T) {
 
 	stop := func() {
 		_, err := node.Stop()
-		Must(t, err)
+		require.NoError(t, err)
 	}
 
 	var names []string
 	startAndAdd := func(name string) {
-		Must(t, node.Start())
+		require.NoError(t, node.Start())
 		waitWritable(t, node, "ADD: "+name+".zone.test A 192.0.2.1")
 		names = append(names, name)
 		for _, name := range names {
@@ -114,7 +115,7 @@ func TestSingleNodeLosesNothingToALateRaftDir(t *testing.T) {
 	// The log moves to a volume.
 	stop()
 	for _, name := range []string{"raft.db", "raft.wal"} {
-		Must(t, os.RemoveAll(filepath.Join(node.DataDir, name)))
+		require.NoError(t, os.RemoveAll(filepath.Join(node.DataDir, name)))
 	}
 	setLogStores(t, c, []string{""}, []string{dir})
 	redirectPath(t, dir, volume)
@@ -124,7 +125,7 @@ func TestSingleNodeLosesNothingToALateRaftDir(t *testing.T) {
 	node.Kill()
 	redirectPath(t, dir, t.TempDir())
 	_ = node.Start() // the node may already have exited
-	Must(t, eidertest.Until("the node asks for the mount", func() bool {
+	require.NoError(t, eidertest.Until("the node asks for the mount", func() bool {
 		return !node.Running() && strings.Contains(node.Log(), "mount the volume")
 	}))
 	redirectPath(t, dir, volume)
@@ -143,7 +144,7 @@ func TestSingleNodeLosesNothingToALateRaftDir(t *testing.T) {
 	// The volume never returns.
 	node.Kill()
 	redirectPath(t, dir, t.TempDir())
-	Must(t, os.Mkdir(filepath.Join(dir, "raft.wal"), 0o700)) // the advice for a log that is lost for good
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "raft.wal"), 0o700)) // the advice for a log that is lost for good
 	names = names[:len(names)-1]
 	startAndAdd("after-loss")
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -35,7 +36,7 @@ func countQuarantined(t *testing.T, n *eidertest.Node, file string) int {
 func quarantinedFiles(t *testing.T, n *eidertest.Node, file, subdir string) []string {
 	t.Helper()
 	list, err := filepath.Glob(filepath.Join(n.DataDir, datadir.QuarantineDir, subdir, file+"-*"))
-	Must(t, err)
+	require.NoError(t, err)
 	return list
 }
 
@@ -45,19 +46,19 @@ func TestLeftBehindNodeRejoins(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 3, nil)
 	b, err := os.ReadFile(c.Config)
-	Must(t, err)
+	require.NoError(t, err)
 	var config map[string]any
-	Must(t, json.Unmarshal(b, &config))
+	require.NoError(t, json.Unmarshal(b, &config))
 	keys := config["nodes"].(map[string]any)["2"].(map[string]any)
 	keys["stale_limit"] = "2s"
 	keys["stale_answer"] = "servfail"
 	b, err = json.Marshal(config)
-	Must(t, err)
-	Must(t, os.WriteFile(c.Config, b, 0o644))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(c.Config, b, 0o644))
 
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	for _, n := range c.Nodes {
-		Must(t, n.Start("-z", ZoneFile(c)))
+		require.NoError(t, n.Start("-z", ZoneFile(c)))
 	}
 
 	recovered := c.Nodes[0]
@@ -71,18 +72,18 @@ func TestLeftBehindNodeRejoins(t *testing.T) {
 	WantLine(t, recovered, "ADD: one.zone.test A 192.0.2.1", "OK")
 	WaitData(t, absent, "one.zone.test.", dns.TypeA, "192.0.2.1")
 	_, err = absent.Stop()
-	Must(t, err)
+	require.NoError(t, err)
 	WantLine(t, recovered, "ADD: two.zone.test A 192.0.2.2", "OK")
 	WaitData(t, second, "two.zone.test.", dns.TypeA, "192.0.2.2")
 	recovered.Kill()
 	second.Kill()
 	RunEider(t, c, "cluster", "recover", "--yes", recovered.DataDir)
-	Must(t, recovered.Start())
+	require.NoError(t, recovered.Start())
 	WaitLeader(t, recovered)
 
 	t.Run("a node with the complete history discards only its log", func(t *testing.T) {
-		Must(t, second.Start())
-		Must(t, eidertest.Until("the second node rejoins as a voter", func() bool {
+		require.NoError(t, second.Start())
+		require.NoError(t, eidertest.Until("the second node rejoins as a voter", func() bool {
 			return VoterIDs(second) == "0 1" && epochOf(second) == 1
 		}))
 		assert.Zero(t, countQuarantined(t, second, "store.db"), "want only the log in quarantine:\n%s", Tail(second.Log(), 2000))
@@ -91,18 +92,18 @@ func TestLeftBehindNodeRejoins(t *testing.T) {
 
 	t.Run("without a leader, the absent node is stale and reports why", func(t *testing.T) {
 		second.Kill()
-		Must(t, eidertest.Until("no leader is left", func() bool {
+		require.NoError(t, eidertest.Until("no leader is left", func() bool {
 			var s NodeStatus
 			return recovered.Get("/v1/status", &s) == nil && s.Leader == ""
 		}))
 
-		Must(t, absent.Start())
-		Must(t, eidertest.Until("the absent node reports why it is not ready", func() bool {
+		require.NoError(t, absent.Start())
+		require.NoError(t, eidertest.Until("the absent node reports why it is not ready", func() bool {
 			code, text := Readiness(absent)
 			return code == http.StatusServiceUnavailable && strings.Contains(text, "left behind by a recovery")
 		}))
 
-		Must(t, eidertest.Until("the absent node is stale and follows stale_answer", func() bool {
+		require.NoError(t, eidertest.Until("the absent node is stale and follows stale_answer", func() bool {
 			r, err := absent.Ask("udp", "one.zone.test", dns.TypeA)
 			var st struct {
 				Stale bool   `json:"stale"`
@@ -112,21 +113,21 @@ func TestLeftBehindNodeRejoins(t *testing.T) {
 		}))
 
 		got, err := absent.Line("ADD: none.zone.test A 192.0.2.9")
-		Must(t, err)
+		require.NoError(t, err)
 		assert.Regexp(t, "^UNAVAILABLE", got, "a change at a node left behind")
 		assert.Contains(t, got, "left behind by a recovery")
 	})
 
 	t.Run("with a leader, it rejoins and keeps its data", func(t *testing.T) {
 		pid := absent.Pid()
-		Must(t, second.Start())
-		Must(t, eidertest.Until("three nodes are voters again", func() bool { return VoterIDs(absent) == "0 1 2" && epochOf(absent) == 1 }))
+		require.NoError(t, second.Start())
+		require.NoError(t, eidertest.Until("three nodes are voters again", func() bool { return VoterIDs(absent) == "0 1 2" && epochOf(absent) == 1 }))
 		WaitData(t, absent, "two.zone.test.", dns.TypeA, "192.0.2.2")
 		assert.Equal(t, pid, absent.Pid(), "the process exited:\n%s", Tail(absent.Log(), 2000))
 		assert.Zero(t, countQuarantined(t, absent, "store.db"), "log:\n%s", Tail(absent.Log(), 2000))
 		assert.True(t, Logs(absent, "rejoining the recovered cluster with the existing checkpoint"), "log:\n%s", Tail(absent.Log(), 2000))
 
-		Must(t, eidertest.Until("the node is ready", func() bool {
+		require.NoError(t, eidertest.Until("the node is ready", func() bool {
 			code, text := Readiness(absent)
 			return code == http.StatusOK && text == "ready"
 		}))
@@ -144,10 +145,10 @@ func TestRacedLeftBehindNodeDiscardsDivergentState(t *testing.T) {
 	WantLine(t, recovered, "ADD: one.zone.test A 192.0.2.1", "OK")
 	WaitData(t, recovered, "one.zone.test.", dns.TypeA, "192.0.2.1")
 	_, err := recovered.Stop()
-	Must(t, err)
+	require.NoError(t, err)
 
 	for i := range 20 {
-		Must(t, eidertest.Until("the other two nodes commit a change", func() bool {
+		require.NoError(t, eidertest.Until("the other two nodes commit a change", func() bool {
 			got, err := c.Nodes[1].Line(fmt.Sprintf("ADD: left%d.zone.test A 192.0.2.2", i))
 			return err == nil && strings.HasPrefix(got, "OK")
 		}))
@@ -162,22 +163,22 @@ func TestRacedLeftBehindNodeDiscardsDivergentState(t *testing.T) {
 
 	// The cluster is recovered from the node that lacks these changes.
 	RunEider(t, c, "cluster", "recover", "--yes", recovered.DataDir)
-	Must(t, recovered.Start())
+	require.NoError(t, recovered.Start())
 	WaitLeader(t, recovered)
 	WantLine(t, recovered, "ADD: new.zone.test A 192.0.2.3", "OK")
 	for _, n := range c.Nodes[1:] {
-		Must(t, n.Start())
+		require.NoError(t, n.Start())
 	}
 
 	for _, n := range c.Nodes[1:] {
-		Must(t, eidertest.Until("three nodes are voters again", func() bool { return VoterIDs(n) == "0 1 2" && epochOf(n) == 1 }))
+		require.NoError(t, eidertest.Until("three nodes are voters again", func() bool { return VoterIDs(n) == "0 1 2" && epochOf(n) == 1 }))
 		WaitData(t, n, "new.zone.test.", dns.TypeA, "192.0.2.3")
 		WaitData(t, n, "left0.zone.test.", dns.TypeA)
 		assert.Len(t, quarantinedFiles(t, n, "store.db", datadir.LeftBehindDir), 1, "node %s:\n%s", n.ID, Tail(n.Log(), 3000))
 		assert.Len(t, quarantinedFiles(t, n, "raft.db", datadir.LeftBehindDir), 1, "node %s:\n%s", n.ID, Tail(n.Log(), 3000))
 		assert.True(t, Logs(n, "not part of the recovered history"), "node %s:\n%s", n.ID, Tail(n.Log(), 3000))
 
-		Must(t, eidertest.Until("the node is ready", func() bool {
+		require.NoError(t, eidertest.Until("the node is ready", func() bool {
 			code, text := Readiness(n)
 			return code == http.StatusOK && text == "ready"
 		}))

@@ -29,13 +29,13 @@ func setLogStores(t *testing.T, c *eidertest.Cluster, kinds []string, dirs []str
 		}
 		nodes[node.ID] = nodeConf
 	}
-	Must(t, c.Nodes[0].Top(map[string]any{"nodes": nodes}))
+	require.NoError(t, c.Nodes[0].Top(map[string]any{"nodes": nodes}))
 }
 
 // waitWritable waits until a node accepts a change.
 func waitWritable(t *testing.T, node *eidertest.Node, line string) {
 	t.Helper()
-	Must(t, eidertest.Until("node "+node.ID+" accepts a change", func() bool {
+	require.NoError(t, eidertest.Until("node "+node.ID+" accepts a change", func() bool {
 		response, err := node.Line(line)
 		return err == nil && (strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED"))
 	}))
@@ -47,7 +47,7 @@ func wantLogStore(t *testing.T, node *eidertest.Node, kind string) {
 	var st struct {
 		LogStore string `json:"log_store"`
 	}
-	Must(t, eidertest.Until("Raft is running", func() bool { return node.Get("/v1/status", &st) == nil && st.LogStore != "" }))
+	require.NoError(t, eidertest.Until("Raft is running", func() bool { return node.Get("/v1/status", &st) == nil && st.LogStore != "" }))
 	if st.LogStore != kind {
 		t.Errorf("node %s uses the log store %s, want %s", node.ID, st.LogStore, kind)
 	}
@@ -73,13 +73,13 @@ func TestSwitchLogStore(t *testing.T) {
 		if round%2 == 0 {
 			c.StopAll() // kill -9
 			for _, node := range c.Nodes {
-				Must(t, node.Start())
+				require.NoError(t, node.Start())
 			}
 		} else {
 			for _, node := range c.Nodes {
 				_, err := node.Stop()
-				Must(t, err)
-				Must(t, node.Start())
+				require.NoError(t, err)
+				require.NoError(t, node.Start())
 			}
 		}
 
@@ -116,14 +116,14 @@ func TestRaftDir(t *testing.T) {
 			stop := func() {
 				t.Helper()
 				_, err := node.Stop()
-				Must(t, err)
+				require.NoError(t, err)
 			}
 
 			// The node exits until its log is moved to raft_dir.
 			stop()
 			setLogStores(t, c, kinds, []string{"", dir, ""})
 			_ = node.Start() // the node may already have exited
-			Must(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
+			require.NoError(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
 			require.Contains(t, node.Log(), "move raft.db there", "unexpected log")
 
 			for _, name := range []string{"raft.db", "raft.wal"} {
@@ -133,7 +133,7 @@ func TestRaftDir(t *testing.T) {
 				}
 			}
 
-			Must(t, node.Start())
+			require.NoError(t, node.Start())
 			WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 			waitWritable(t, node, "ADD: one.zone.test A 192.0.2.1")
 			_, err := os.Stat(filepath.Join(node.DataDir, "raft.db"))
@@ -152,12 +152,12 @@ func TestRaftDir(t *testing.T) {
 			require.NoError(t, err, out)
 			assert.Contains(t, out, "most recent")
 
-			Must(t, os.RemoveAll(dir)) // simulate the loss of that disk
+			require.NoError(t, os.RemoveAll(dir)) // simulate the loss of that disk
 			out, err = c.Run("check", node.DataDir)
 			require.Error(t, err, "check without the log:\n%s", out)
 			assert.Contains(t, out, "its terms and votes are lost")
 
-			Must(t, node.Start())
+			require.NoError(t, node.Start())
 			WaitData(t, node, "one.zone.test.", dns.TypeA, "192.0.2.1")
 			waitWritable(t, node, "ADD: two.zone.test A 192.0.2.2")
 			assert.True(t, Logs(node, "log lost"), "the node did not detect the loss of its log:\n%s", Tail(node.Log(), 2000))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -34,23 +35,23 @@ func TestFilesLostUnderRunningNodeAreWrittenAgain(t *testing.T) {
 			node := c.Nodes[LeaderIndex(t, c)]
 			path := func(name string) string { return filepath.Join(node.DataDir, name) }
 			before, err := datadir.ReadIdentity(path("identity.json"))
-			Must(t, err)
+			require.NoError(t, err)
 
 			for _, name := range tt.replaced {
 				content, err := os.ReadFile(path(name))
-				Must(t, err)
-				Must(t, os.WriteFile(filepath.Join(c.Dir, name), append(content, 0), 0o600))
+				require.NoError(t, err)
+				require.NoError(t, os.WriteFile(filepath.Join(c.Dir, name), append(content, 0), 0o600))
 			}
 
 			WantLine(t, node, "ADD: one.zone.test A 192.0.2.1", "OK")
 			for _, name := range tt.deleted {
-				Must(t, os.RemoveAll(path(name)))
+				require.NoError(t, os.RemoveAll(path(name)))
 			}
 			for _, name := range tt.replaced {
-				Must(t, os.Rename(filepath.Join(c.Dir, name), path(name)))
+				require.NoError(t, os.Rename(filepath.Join(c.Dir, name), path(name)))
 			}
 
-			Must(t, eidertest.Until("the node accepts changes with a new incarnation", func() bool {
+			require.NoError(t, eidertest.Until("the node accepts changes with a new incarnation", func() bool {
 				if id, _ := datadir.ReadIdentity(path("identity.json")); !id.Admitted || id.Incarnation == before.Incarnation {
 					return false
 				}
@@ -59,7 +60,7 @@ func TestFilesLostUnderRunningNodeAreWrittenAgain(t *testing.T) {
 			}))
 
 			for _, name := range tt.replaced {
-				Must(t, eidertest.Until(name+" is in the quarantine", func() bool {
+				require.NoError(t, eidertest.Until(name+" is in the quarantine", func() bool {
 					if name == datadir.IdentityFile { // the appended byte damages only this file
 						return len(quarantinedFiles(t, node, name, "")) > 0
 					}
@@ -67,14 +68,14 @@ func TestFilesLostUnderRunningNodeAreWrittenAgain(t *testing.T) {
 				}))
 			}
 
-			Must(t, eidertest.Until("the commit hint exists", func() bool {
+			require.NoError(t, eidertest.Until("the commit hint exists", func() bool {
 				_, err := os.Stat(path("commit-hint"))
 				return err == nil
 			}))
 
 			// The new files survive a crash.
 			node.Kill()
-			Must(t, node.Start())
+			require.NoError(t, node.Start())
 			WaitData(t, node, "one.zone.test.", dns.TypeA, "192.0.2.1")
 			WaitData(t, node, "two.zone.test.", dns.TypeA, "192.0.2.2")
 		})
@@ -89,47 +90,47 @@ func TestNodeContinuesWhenItsDirectoryReturns(t *testing.T) {
 			c := StartCluster(t, 1, map[string]any{"limits": map[string]any{"verify_every": "1s"}})
 			node := c.Nodes[0]
 
-			Must(t, os.Mkdir(filepath.Join(c.Dir, "empty"), 0o700))
-			Must(t, os.CopyFS(filepath.Join(c.Dir, "older", "raft.wal"), os.DirFS(filepath.Join(node.DataDir, "raft.wal"))))
+			require.NoError(t, os.Mkdir(filepath.Join(c.Dir, "empty"), 0o700))
+			require.NoError(t, os.CopyFS(filepath.Join(c.Dir, "older", "raft.wal"), os.DirFS(filepath.Join(node.DataDir, "raft.wal"))))
 			votes, err := os.ReadFile(filepath.Join(node.DataDir, "raft.db"))
-			Must(t, err)
-			Must(t, os.WriteFile(filepath.Join(c.Dir, "older", "raft.db"), votes, 0o600))
+			require.NoError(t, err)
+			require.NoError(t, os.WriteFile(filepath.Join(c.Dir, "older", "raft.db"), votes, 0o600))
 			before, err := datadir.ReadIdentity(filepath.Join(node.DataDir, datadir.IdentityFile))
-			Must(t, err)
+			require.NoError(t, err)
 
 			// The directory disappears under the running node.
 			WantLine(t, node, "ADD: one.zone.test A 192.0.2.1", "OK")
-			Must(t, os.Rename(node.DataDir, filepath.Join(c.Dir, "original")))
-			Must(t, eidertest.Until("the node names the remedy", func() bool {
+			require.NoError(t, os.Rename(node.DataDir, filepath.Join(c.Dir, "original")))
+			require.NoError(t, eidertest.Until("the node names the remedy", func() bool {
 				return strings.Contains(node.Log(), "move the directory back")
 			}))
 
 			if returns == "older" { // it is never used, so the original has to follow
-				Must(t, os.Rename(filepath.Join(c.Dir, "older"), node.DataDir))
-				Must(t, eidertest.Until("the node asks for a restart", func() bool {
+				require.NoError(t, os.Rename(filepath.Join(c.Dir, "older"), node.DataDir))
+				require.NoError(t, eidertest.Until("the node asks for a restart", func() bool {
 					return strings.Contains(node.Log(), "restart it to use these files")
 				}))
-				Must(t, os.Rename(node.DataDir, filepath.Join(c.Dir, "older")))
+				require.NoError(t, os.Rename(node.DataDir, filepath.Join(c.Dir, "older")))
 				returns = "original"
 			}
 
-			Must(t, os.Rename(filepath.Join(c.Dir, "original", "admin.sock"), filepath.Join(c.Dir, returns, "admin.sock")))
-			Must(t, os.Rename(filepath.Join(c.Dir, returns), node.DataDir))
+			require.NoError(t, os.Rename(filepath.Join(c.Dir, "original", "admin.sock"), filepath.Join(c.Dir, returns, "admin.sock")))
+			require.NoError(t, os.Rename(filepath.Join(c.Dir, returns), node.DataDir))
 			hasExpectedLog := func() bool {
 				after, err := datadir.ReadIdentity(filepath.Join(node.DataDir, datadir.IdentityFile))
 				return err == nil && after.Admitted && (after.LogID == before.LogID) == (returns == "original")
 			}
 
 			// The node names the remedy before it has stopped Raft, so an early change could reach the old log.
-			Must(t, eidertest.Until("only the original log is kept", hasExpectedLog))
-			Must(t, eidertest.Until("the node accepts changes", func() bool {
+			require.NoError(t, eidertest.Until("only the original log is kept", hasExpectedLog))
+			require.NoError(t, eidertest.Until("the node accepts changes", func() bool {
 				response, _ := node.Line("ADD: two.zone.test A 192.0.2.2")
 				return strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED")
 			}))
 			assert.True(t, hasExpectedLog(), "the node has changed its log after the directory returned")
 
 			node.Kill()
-			Must(t, node.Start())
+			require.NoError(t, node.Start())
 			WaitData(t, node, "one.zone.test.", dns.TypeA, "192.0.2.1")
 			WaitData(t, node, "two.zone.test.", dns.TypeA, "192.0.2.2")
 		})
@@ -144,15 +145,15 @@ func TestRecoveryIsNotAdvisedFromALostLog(t *testing.T) {
 
 	for _, n := range c.Nodes[1:] {
 		_, err := n.Stop()
-		Must(t, err)
-		Must(t, os.Remove(filepath.Join(n.DataDir, "raft.db")))
+		require.NoError(t, err)
+		require.NoError(t, os.Remove(filepath.Join(n.DataDir, "raft.db")))
 		if n == c.Nodes[1] { // node 0 takes part in each commit from here on, so no other disk has more
 			waitWritable(t, c.Nodes[0], "ADD: later.zone.test A 192.0.2.1")
 		}
 	}
 
 	for _, n := range c.Nodes[1:] {
-		Must(t, n.Start())
+		require.NoError(t, n.Start())
 	}
 
 	const want = "to recover from node 0"

@@ -40,7 +40,7 @@ func TestGrowAndShrink(t *testing.T) {
 		}
 		node := AddNode(t, c, id, nil, c.Nodes[i/2])
 		if i%2 == 0 {
-			Must(t, eidertest.Until("node "+id+" requests to join", func() bool {
+			require.NoError(t, eidertest.Until("node "+id+" requests to join", func() bool {
 				var m MemberList
 				return c.Nodes[i-1].Get("/v1/members", &m) == nil && len(m.Asking) == 1 && m.Asking[0].ID == id
 			}))
@@ -49,7 +49,7 @@ func TestGrowAndShrink(t *testing.T) {
 
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 		load.Add(node)
-		Must(t, eidertest.Until("all nodes are voters", func() bool { return len(strings.Fields(VoterIDs(node))) == i+1 }))
+		require.NoError(t, eidertest.Until("all nodes are voters", func() bool { return len(strings.Fields(VoterIDs(node))) == i+1 }))
 		load.WaitProgress()
 	}
 
@@ -71,14 +71,14 @@ func TestGrowAndShrink(t *testing.T) {
 	remaining = remaining[1:]
 	load.WaitProgress()
 	for _, n := range remaining {
-		Must(t, eidertest.Until("node "+n.ID+" reports three voters", func() bool { return len(strings.Fields(VoterIDs(n))) == 3 }))
+		require.NoError(t, eidertest.Until("node "+n.ID+" reports three voters", func() bool { return len(strings.Fields(VoterIDs(n))) == 3 }))
 	}
 
 	_, err = c.Run("cluster", "wait", "--all", SocketOption(remaining[0]))
 	assert.NoError(t, err, "cluster wait --all waits for removed nodes")
 
 	before := len(leader.Log())
-	Must(t, leader.Start()) // its data directory can never rejoin
+	require.NoError(t, leader.Start()) // its data directory can never rejoin
 	assert.True(t, leader.Wait(eidertest.Patience), "the node that left started again:\n%s", Tail(leader.Log(), 1000))
 	assert.Contains(t, leader.Log(), "removed from cluster")
 	assert.NotContains(t, leader.Log()[before:], "msg=answering")
@@ -105,17 +105,17 @@ func TestReplaceDeadNode(t *testing.T) {
 	RunEider(t, c, "cluster", "replace", dead.ID, "9", SocketOption(others[0]))
 	want := fmt.Sprintf("%s %s 9", others[0].ID, others[1].ID)
 	for _, n := range append(others, replacement) {
-		Must(t, eidertest.Until("the new node has replaced the old one", func() bool { return VoterIDs(n) == want }))
+		require.NoError(t, eidertest.Until("the new node has replaced the old one", func() bool { return VoterIDs(n) == want }))
 	}
 
 	load.WaitProgress()
-	Must(t, dead.Start())
+	require.NoError(t, dead.Start())
 	assert.True(t, dead.Wait(eidertest.Patience), "the replaced node started again:\n%s", Tail(dead.Log(), 1000))
 	assert.Contains(t, dead.Log(), "removed")
 
-	Must(t, os.RemoveAll(dead.DataDir)) // even an empty node needs approval
-	Must(t, dead.Start())
-	Must(t, eidertest.Until("the log suggests the join command", func() bool {
+	require.NoError(t, os.RemoveAll(dead.DataDir)) // even an empty node needs approval
+	require.NoError(t, dead.Start())
+	require.NoError(t, eidertest.Until("the log suggests the join command", func() bool {
 		return strings.Contains(dead.Log(), "eider cluster admit "+dead.ID)
 	}))
 	dead.Kill()
@@ -138,7 +138,7 @@ func TestPromoteDemoteTransfer(t *testing.T) {
 	// The leader is demoted, then promoted and made the leader again.
 	leader := LeaderIndex(t, c)
 	RunEider(t, c, "cluster", "demote", c.Nodes[leader].ID, SocketOption(nonVoter)) // the leader transfers leadership first
-	Must(t, eidertest.Until("two voters after the demotion", func() bool { return len(strings.Fields(VoterIDs(nonVoter))) == 2 }))
+	require.NoError(t, eidertest.Until("two voters after the demotion", func() bool { return len(strings.Fields(VoterIDs(nonVoter))) == 2 }))
 	out := RunEider(t, c, "cluster", "status", SocketOption(nonVoter))
 	assert.Contains(t, out, "2 voters tolerate no more failures than 1", "no warning about two voters")
 
@@ -146,7 +146,7 @@ func TestPromoteDemoteTransfer(t *testing.T) {
 	RunEider(t, c, "cluster", "promote", c.Nodes[leader].ID, SocketOption(nonVoter))
 	RunEider(t, c, "cluster", "transfer", c.Nodes[leader].ID, SocketOption(nonVoter))
 
-	Must(t, eidertest.Until("the former leader is elected again", func() bool {
+	require.NoError(t, eidertest.Until("the former leader is elected again", func() bool {
 		var s NodeStatus
 		return nonVoter.Get("/v1/status", &s) == nil && s.Leader == c.Nodes[leader].ID
 	}))
@@ -170,7 +170,7 @@ func TestPromoteDemoteTransfer(t *testing.T) {
 	// With one voter dead, demotion is refused even before the failure is detected. The remaining
 	// nodes would have no quorum.
 	c.Nodes[(leader+1)%3].Kill()
-	Must(t, eidertest.Until("demotion is refused with a reason", func() bool {
+	require.NoError(t, eidertest.Until("demotion is refused with a reason", func() bool {
 		out, err := c.Run("cluster", "demote", c.Nodes[(leader+2)%3].ID, SocketOption(nonVoter))
 		require.Error(t, err, "demoted a voter that the quorum needs: %s", out)
 		return strings.Contains(out, "voters is not reachable")
@@ -185,14 +185,14 @@ func TestNodeChangesAddress(t *testing.T) {
 	node.Signal(syscall.SIGTERM)
 	node.Wait(eidertest.Patience)
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	b, err := os.ReadFile(c.Config)
-	Must(t, err)
+	require.NoError(t, err)
 	oldAddr := node.Raft
 	newAddr := fmt.Sprintf("127.0.0.1:%d", ports[0])
-	Must(t, os.WriteFile(c.Config, []byte(strings.ReplaceAll(string(b), oldAddr, newAddr)), 0o644))
+	require.NoError(t, os.WriteFile(c.Config, []byte(strings.ReplaceAll(string(b), oldAddr, newAddr)), 0o644))
 	node.Raft = newAddr
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	waitWritable(t, node, "ADD: moved.zone.test A 192.0.2.1")
 	WaitOutput(t, newAddr, func() string { return RunEider(t, c, "cluster", "members", SocketOption(node)) })
 }
@@ -205,10 +205,10 @@ func TestDeadNodeCleanup(t *testing.T) {
 	MustFail(t, c, "it must be between", "cluster", "cleanup", "1s", SocketOption(c.Nodes[0]))
 	leader := LeaderIndex(t, c)
 	c.Nodes[(leader+1)%4].Kill()
-	Must(t, eidertest.Until("the dead node is removed", func() bool { return len(strings.Fields(VoterIDs(c.Nodes[leader]))) == 3 }))
+	require.NoError(t, eidertest.Until("the dead node is removed", func() bool { return len(strings.Fields(VoterIDs(c.Nodes[leader]))) == 3 }))
 	killed := time.Now()
 	c.Nodes[(leader+2)%4].Kill()
-	Must(t, eidertest.Until("the cleanup delay has passed", func() bool { return time.Since(killed) > 13*time.Second }))
+	require.NoError(t, eidertest.Until("the cleanup delay has passed", func() bool { return time.Since(killed) > 13*time.Second }))
 	if got := len(strings.Fields(VoterIDs(c.Nodes[leader]))); got != 3 {
 		t.Errorf("%d voters, want cleanup to leave 3", got)
 	}
@@ -221,9 +221,9 @@ func TestTieBreaker(t *testing.T) {
 	c := StartCluster(t, 1, nil)
 	second := AddNode(t, c, "1", nil, c.Nodes[0])
 	third, err := c.Add("2", map[string]any{"query_loc": []string{}})
-	Must(t, err)
-	Must(t, third.Top(map[string]any{"join": []string{c.Nodes[0].Raft}}))
-	Must(t, third.Start())
+	require.NoError(t, err)
+	require.NoError(t, third.Top(map[string]any{"join": []string{c.Nodes[0].Raft}}))
+	require.NoError(t, third.Start())
 	for _, id := range []string{"1", "2"} {
 		RunEider(t, c, "cluster", "join", id, "--wait", SocketOption(c.Nodes[0]))
 	}
@@ -244,7 +244,7 @@ func TestRemoveHealthyNodeRequiresForce(t *testing.T) {
 	leader := c.Nodes[LeaderIndex(t, c)]
 	dead := c.Nodes[(LeaderIndex(t, c)+1)%3]
 	healthy := c.Nodes[(LeaderIndex(t, c)+2)%3]
-	Must(t, eidertest.Until("three voters", func() bool { return VoterIDs(leader) == "0 1 2" }))
+	require.NoError(t, eidertest.Until("three voters", func() bool { return VoterIDs(leader) == "0 1 2" }))
 
 	out, err := c.Run("cluster", "remove", healthy.ID, SocketOption(leader))
 	require.Error(t, err, out)
@@ -258,5 +258,5 @@ func TestRemoveHealthyNodeRequiresForce(t *testing.T) {
 	dead.Kill()
 	RunEider(t, c, "cluster", "remove", dead.ID, SocketOption(leader))
 	RunEider(t, c, "cluster", "remove", "--force", healthy.ID, SocketOption(leader))
-	Must(t, eidertest.Until("one voter", func() bool { return VoterIDs(leader) == leader.ID }))
+	require.NoError(t, eidertest.Until("one voter", func() bool { return VoterIDs(leader) == leader.ID }))
 }

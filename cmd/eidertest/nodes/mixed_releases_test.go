@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
@@ -93,7 +94,7 @@ func startMixedCluster(t *testing.T, level int, oldest string, bin func(node int
 	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key", "timeouts": map[string]any{"propose": "20s"}})
 	c.Bin = oldest
 	RunEider(t, c, "key", "init-secret", "-c", c.Config)
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config)
 
 	for _, apex := range generatedApexes {
@@ -114,8 +115,8 @@ func startMixedCluster(t *testing.T, level int, oldest string, bin func(node int
 			continue
 		}
 		_, err := node.Stop()
-		Must(t, err)
-		Must(t, node.Start())
+		require.NoError(t, err)
+		require.NoError(t, node.Start())
 		RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config)
 	}
 
@@ -156,7 +157,7 @@ func (m *mixedCluster) run(changes int) {
 // transferLeadership repeats the transfer, which Raft abandons after an election timeout.
 func transferLeadership(t *testing.T, c *eidertest.Cluster, to *eidertest.Node) {
 	t.Helper()
-	Must(t, eidertest.Until("node "+to.ID+" takes over", func() bool {
+	require.NoError(t, eidertest.Until("node "+to.ID+" takes over", func() bool {
 		out, err := c.Run("cluster", "transfer", "-c", c.Config, to.ID)
 		if err != nil {
 			t.Log(out)
@@ -199,7 +200,7 @@ func (m *mixedCluster) sendLines(node *eidertest.Node) {
 		lines[i] = m.line()
 	}
 	responses, err := node.Lines(append(lines, "ABORT")...)
-	Must(m.T, err)
+	require.NoError(m.T, err)
 	for _, a := range responses[:len(lines)] {
 		word, _, _ := strings.Cut(a, " ")
 		word = strings.TrimSuffix(word, ":")
@@ -241,7 +242,7 @@ func (m *mixedCluster) runZoneCommand(node *eidertest.Node) {
 	args, file := m.zoneCommand()
 	if file != "" {
 		path := filepath.Join(m.c.Dir, "random.zone")
-		Must(m.T, os.WriteFile(path, []byte(file), 0o600))
+		require.NoError(m.T, os.WriteFile(path, []byte(file), 0o600))
 		args = append(args, path)
 	}
 	args = append([]string{args[0], args[1], "--socket", node.Socket}, args[2:]...)
@@ -258,9 +259,9 @@ func (m *mixedCluster) compareDataDirs() {
 		m.Errorf("cluster status: %v\n%s", err, status)
 	}
 	var stores []stoppedStore
-	Must(m.T, eidertest.Until("no change is committed while the nodes stop", func() bool {
+	require.NoError(m.T, eidertest.Until("no change is committed while the nodes stop", func() bool {
 		if stores != nil {
-			Must(m.T, m.c.StartAll())
+			require.NoError(m.T, m.c.StartAll())
 			Run(m.T, m.c, "cluster", "wait", "--all")
 			RequireSameStores(m.T, m.c)
 		}
@@ -286,19 +287,19 @@ type stoppedStore struct {
 func (m *mixedCluster) stopAndReadStores() (stores []stoppedStore) {
 	for _, node := range m.c.Nodes {
 		_, err := node.Stop()
-		Must(m.T, err)
+		require.NoError(m.T, err)
 	}
 	for _, node := range m.c.Nodes {
 		s, err := store.Open(filepath.Join(node.DataDir, "store.db"), store.Options{})
-		Must(m.T, err)
-		Must(m.T, s.Load(m.Context()))
+		require.NoError(m.T, err)
+		require.NoError(m.T, s.Load(m.Context()))
 		view := s.View()
 		stopped := stoppedStore{Meta: s.Durable(), digest: fmt.Sprint(view.Digest())}
 		for _, apex := range generatedApexes {
 			stopped.zones += storetest.Dump(view, apex)
 		}
 		view.Close()
-		Must(m.T, s.Close())
+		require.NoError(m.T, s.Close())
 		stores = append(stores, stopped)
 	}
 	return stores

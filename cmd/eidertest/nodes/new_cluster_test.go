@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/datadir"
@@ -20,7 +22,7 @@ func waitFeatureLevel(t *testing.T, node *eidertest.Node, want uint16) {
 	t.Helper()
 	conn := client.New(node.Socket)
 	defer conn.Close()
-	Must(t, eidertest.Until("node "+node.ID+" has the feature level", func() bool {
+	require.NoError(t, eidertest.Until("node "+node.ID+" has the feature level", func() bool {
 		status, err := conn.Status(t.Context())
 		return err == nil && status.ClusterLevel == want
 	}))
@@ -29,17 +31,17 @@ func waitFeatureLevel(t *testing.T, node *eidertest.Node, want uint16) {
 func TestMajorityOfANewClusterHasAllFeatures(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 3, nil)
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	for _, node := range c.Nodes[:2] {
-		Must(t, node.Start("-z", ZoneFile(c)))
+		require.NoError(t, node.Start("-z", ZoneFile(c)))
 	}
 
 	first := SocketOption(c.Nodes[0])
-	Must(t, eidertest.Until("the zone is imported", func() bool { return ServedSerial(c.Nodes[0], "zone.test.") != 0 }))
+	require.NoError(t, eidertest.Until("the zone is imported", func() bool { return ServedSerial(c.Nodes[0], "zone.test.") != 0 }))
 	RunEider(t, c, "zone", "delete", first, "zone.test")
 	RunEider(t, c, "zone", "undelete", first, "zone.test")
 
-	Must(t, c.Nodes[2].Start())
+	require.NoError(t, c.Nodes[2].Start())
 	Run(t, c, "cluster", "wait", "--all")
 	RequireSameStores(t, c)
 }
@@ -49,8 +51,8 @@ func TestLongOlderFounderMakesTheLevelWaitForEveryNode(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 3, nil)
 	c.Nodes[1].Bin = ReleasedBinary(t, record.Release(levelBeforeVacancies))
-	Must(t, c.Nodes[0].Start())
-	Must(t, c.Nodes[1].Start())
+	require.NoError(t, c.Nodes[0].Start())
+	require.NoError(t, c.Nodes[1].Start())
 
 	transferLeadership(t, c, c.Nodes[0]) // either founder can win the first election
 	RunEider(t, c, "zone", "create", SocketOption(c.Nodes[0]), "zone.test")
@@ -59,7 +61,7 @@ func TestLongOlderFounderMakesTheLevelWaitForEveryNode(t *testing.T) {
 		return out
 	})
 
-	Must(t, c.Nodes[2].Start())
+	require.NoError(t, c.Nodes[2].Start())
 	waitFeatureLevel(t, c.Nodes[0], levelBeforeVacancies)
 }
 
@@ -83,10 +85,10 @@ func TestLongOlderNodeThatMissesTheFirstLevelMustBeUpgraded(t *testing.T) {
 				introduceFounder(t, older, c.Nodes[:2])
 			}
 
-			Must(t, c.Nodes[0].Start())
-			Must(t, c.Nodes[1].Start())
+			require.NoError(t, c.Nodes[0].Start())
+			require.NoError(t, c.Nodes[1].Start())
 			waitFeatureLevel(t, c.Nodes[0], cluster.FeatureLevel)
-			Must(t, older.Start())
+			require.NoError(t, older.Start())
 			WaitLog(t, older, tt.logs)
 
 			RestartWithBinary(t, c, older, Binary)
@@ -100,16 +102,16 @@ func TestLongOlderNodeThatMissesTheFirstLevelMustBeUpgraded(t *testing.T) {
 // stopped before the first poll. No timing of processes achieves that reliably.
 func introduceFounder(t *testing.T, founder *eidertest.Node, others []*eidertest.Node) {
 	createIdentity := func(node *eidertest.Node, change func(*datadir.Identity)) datadir.Identity {
-		Must(t, node.Start())
+		require.NoError(t, node.Start())
 		WaitLog(t, node, "looking for the cluster")
 		_, err := node.Stop()
-		Must(t, err)
+		require.NoError(t, err)
 
 		path := filepath.Join(node.DataDir, datadir.IdentityFile)
 		id, err := datadir.ReadIdentity(path)
-		Must(t, err)
+		require.NoError(t, err)
 		change(&id)
-		Must(t, id.Write(path))
+		require.NoError(t, id.Write(path))
 		return id
 	}
 

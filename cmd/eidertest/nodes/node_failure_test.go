@@ -9,6 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -63,10 +64,10 @@ func TestRemoveStaysRemoved(t *testing.T) {
 	WaitData(t, c.Nodes[0], "gone.zone.test.", dns.TypeA)
 	for _, stop := range []func(){c.Nodes[0].Kill, func() { c.Nodes[0].Stop() }} {
 		stop()
-		Must(t, c.Nodes[0].Start("-z", ZoneFile(c)))
+		require.NoError(t, c.Nodes[0].Start("-z", ZoneFile(c)))
 		WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 		WantLine(t, c.Nodes[0], "ADD: marker.zone.test TXT x", "")
-		Must(t, eidertest.Until("the node has skipped the zone file", func() bool {
+		require.NoError(t, eidertest.Until("the node has skipped the zone file", func() bool {
 			return strings.Contains(c.Nodes[0].Log(), "already exists")
 		}))
 		WaitData(t, c.Nodes[0], "gone.zone.test.", dns.TypeA)
@@ -94,13 +95,13 @@ func TestGracefulStop(t *testing.T) {
 		if try == stopAttempts {
 			t.Fatalf("the leader exited after %v, want at most 5 s", took)
 		}
-		Must(t, leader.Start())
+		require.NoError(t, leader.Start())
 	}
 	for _, node := range c.Nodes {
 		if node != leader {
 			waitWritable(t, node, "ADD: next.zone.test A 192.0.2.5")
 		}
 	}
-	Must(t, leader.Start())
+	require.NoError(t, leader.Start())
 	WaitData(t, leader, "next.zone.test.", dns.TypeA, "192.0.2.5")
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -20,22 +22,22 @@ func TestProfiles(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 1, map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}})
 	ports, err := eidertest.FreePorts(4)
-	Must(t, err)
+	require.NoError(t, err)
 	operators := net.JoinHostPort("127.0.0.1", strconv.Itoa(ports[3]))
 	text, err := os.ReadFile(c.Config)
-	Must(t, err)
+	require.NoError(t, err)
 	var conf map[string]any
-	Must(t, json.Unmarshal(text, &conf))
+	require.NoError(t, json.Unmarshal(text, &conf))
 	conf["nodes"].(map[string]any)["0"].(map[string]any)["operator_loc"] = operators
 	text, err = json.Marshal(conf)
-	Must(t, err)
-	Must(t, os.WriteFile(c.Config, text, 0o644))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(c.Config, text, 0o644))
 	RunEider(t, c, "certificate", "init", "-c", c.Config)
 	RunEider(t, c, "certificate", "operator", "alice", "-c", c.Config)
-	Must(t, c.Nodes[0].Start())
+	require.NoError(t, c.Nodes[0].Start())
 	RunEider(t, c, "cluster", "wait", "--leader", "-c", c.Config)
 	reader, _, _ := strings.Cut(RunEider(t, c, "token", "add", "reader", "--role", "read", "-c", c.Config), "\n")
-	Must(t, os.WriteFile(c.Dir+"/reader", []byte(reader), 0o600))
+	require.NoError(t, os.WriteFile(c.Dir+"/reader", []byte(reader), 0o600))
 
 	const heap = "/debug/pprof/heap?debug=1"
 	alice := []string{"--socket", operators, "--ca", "tls/ca.pem", "--cert", "tls/operator-alice.pem"}
@@ -55,9 +57,9 @@ func TestProfiles(t *testing.T) {
 	}
 	for _, path := range []string{heap, "/debug/pprof/", "/debug/pprof/cmdline"} {
 		r, err := http.Get("http://" + c.Nodes[0].HTTP + path)
-		Must(t, err)
+		require.NoError(t, err)
 		body, err := io.ReadAll(r.Body)
-		Must(t, err)
+		require.NoError(t, err)
 		r.Body.Close()
 		if r.StatusCode != http.StatusNotFound || !strings.Contains(string(body), "eider api /debug/pprof/heap") {
 			t.Errorf("%s at http_loc: %s %.300s", path, r.Status, body)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
 	"github.com/eider-dns/eider/cluster/monitor"
@@ -44,7 +45,7 @@ func configureAlone(t *testing.T, h *Host, address, keys string, founders ...str
 		join = fmt.Sprintf(`"expect": %d, "join": ["%s:4321"],`, len(founders), strings.Join(founders, `:4321", "`))
 	}
 	text := fmt.Sprintf(`{"plaintext": true, %s "nodes": {%q: {"raft_loc": "%s:4321", %s}}}`, join, h.ID, address, keys)
-	Must(t, os.WriteFile(filepath.Join(h.Local.Dir, "cluster-config.json"), []byte(text), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(h.Local.Dir, "cluster-config.json"), []byte(text), 0o644))
 }
 
 const wildcardDNS = `"query_loc": ":53"`
@@ -120,7 +121,7 @@ func TestLongMovedNodeInNameServerRecords(t *testing.T) {
 	WaitOutput(t, "store.db", func() string { return first.Shell(`grep -rlF '"ns3":["10.0.0.3:53"]' eider-data || true`) })
 	moved.Stop()
 	first.Stop()
-	Must(t, first.Start())
+	require.NoError(t, first.Start())
 	waitPublicAddrs(t, first, "[10.0.0.1:53][10.0.0.2:53][10.0.0.3:53]")
 
 	moved.SetAddress("10.0.0.13")
@@ -167,7 +168,7 @@ func TestLongFirewallsBetweenNodesAreReported(t *testing.T) {
 		chain out { type filter hook output priority 0; udp sport 53 counter; }; }'`)
 	startPrivateCluster(t, hosts)
 	runAt(first, "cluster wait --can-stop")
-	Must(t, eidertest.Until("a node has queried ns3", func() bool {
+	require.NoError(t, eidertest.Until("a node has queried ns3", func() bool {
 		return !strings.Contains(last.Shell("nft list ruleset"), "packets 0")
 	}))
 	if status := runAt(first, "cluster status --json"); regexp.MustCompile(`"queries": ?[1-9]`).MatchString(status) {
@@ -237,7 +238,7 @@ func TestLongKernelWithoutIPv6(t *testing.T) {
 		StartHosts(t, h)
 		waitPublicAddrs(t, h, "["+h.Query+"]")
 		_, err := h.Ask("udp", "a.test.", dns.TypeSOA)
-		Must(t, err)
+		require.NoError(t, err)
 		WaitOutput(t, "OK", outputAt(h, "cluster health"))
 	}
 }

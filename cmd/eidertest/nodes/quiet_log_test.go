@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -14,7 +15,7 @@ func TestRestartsLogNoWarningOfTheRaftLibrary(t *testing.T) {
 	c := StartCluster(t, 3, nil)
 	for i, node := range c.Nodes {
 		_, err := node.Stop()
-		Must(t, err)
+		require.NoError(t, err)
 
 		other := c.Nodes[(i+1)%len(c.Nodes)]
 		WantLine(t, other, "ADD: without"+node.ID+".zone.test A 192.0.2.1", "OK")
@@ -22,7 +23,7 @@ func TestRestartsLogNoWarningOfTheRaftLibrary(t *testing.T) {
 			WaitLog(t, other, `level=WARN msg="node is unreachable" node=0 peer=2`)
 		}
 
-		Must(t, node.Start())
+		require.NoError(t, node.Start())
 		WaitData(t, node, "without"+node.ID+".zone.test.", dns.TypeA, "192.0.2.1")
 		WantLine(t, node, "ADD: with"+node.ID+".zone.test A 192.0.2.1", "OK")
 	}

@@ -18,31 +18,31 @@ import (
 func TestNodeAnswersFromReadOnlyDiskUntilItIsWritable(t *testing.T) {
 	t.Parallel()
 	c, err := eidertest.New(Binary, t.TempDir(), 3, nil)
-	Must(t, err)
+	require.NoError(t, err)
 	node := c.Nodes[2]
 	other := c.Nodes[0]
 	mountSmallDisk(t, node.DataDir)
 	t.Cleanup(c.StopAll)
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
-	Must(t, node.Own(map[string]any{
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, node.Own(map[string]any{
 		"admin_loc": filepath.Join(node.DataDir, "admin.sock"), "audit_file": filepath.Join(node.DataDir, "audit.log"),
 	}))
-	Must(t, c.StartAll("-z", ZoneFile(c)))
+	require.NoError(t, c.StartAll("-z", ZoneFile(c)))
 	WaitVoters(t, other, "0 1 2")
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	_, err = node.Stop()
-	Must(t, err)
+	require.NoError(t, err)
 
-	Must(t, syscall.Mount("", node.DataDir, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
-	Must(t, node.Start())
+	require.NoError(t, syscall.Mount("", node.DataDir, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
+	require.NoError(t, node.Start())
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	WantLine(t, other, "ADD: new.zone.test A 192.0.2.7", "OK")
-	Must(t, eidertest.Until("another node reports the disk", func() bool {
+	require.NoError(t, eidertest.Until("another node reports the disk", func() bool {
 		status, _ := other.Fetch("/eider/v1/cluster", eidertest.Patience)
 		return strings.Contains(string(status), "node 2: "+node.DataDir+" is on a read-only file system")
 	}))
 
-	Must(t, syscall.Mount("", node.DataDir, "", syscall.MS_REMOUNT, ""))
+	require.NoError(t, syscall.Mount("", node.DataDir, "", syscall.MS_REMOUNT, ""))
 	WaitData(t, node, "new.zone.test.", dns.TypeA, "192.0.2.7")
 }
 
@@ -50,26 +50,26 @@ func TestNodeAnswersFromReadOnlyDiskUntilItIsWritable(t *testing.T) {
 func TestServiceExitsWhenOnlyItsMountIsStillReadOnly(t *testing.T) {
 	t.Parallel()
 	c, err := eidertest.New(Binary, t.TempDir(), 1, nil)
-	Must(t, err)
+	require.NoError(t, err)
 	node := c.Nodes[0]
 	disk := filepath.Join(c.Dir, "disk")
 	mountSmallDisk(t, disk)
-	Must(t, os.MkdirAll(node.DataDir, 0o700))
-	Must(t, syscall.Mount(disk, node.DataDir, "", syscall.MS_BIND, ""))
-	t.Cleanup(func() { Must(t, syscall.Unmount(node.DataDir, syscall.MNT_DETACH)) })
+	require.NoError(t, os.MkdirAll(node.DataDir, 0o700))
+	require.NoError(t, syscall.Mount(disk, node.DataDir, "", syscall.MS_BIND, ""))
+	t.Cleanup(func() { require.NoError(t, syscall.Unmount(node.DataDir, syscall.MNT_DETACH)) })
 	t.Cleanup(c.StopAll)
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
-	Must(t, c.StartAll("-z", ZoneFile(c)))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, c.StartAll("-z", ZoneFile(c)))
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	_, err = node.Stop()
-	Must(t, err)
+	require.NoError(t, err)
 
-	Must(t, syscall.Mount("", node.DataDir, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
+	require.NoError(t, syscall.Mount("", node.DataDir, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
 	node.Env = append(node.Env, "NOTIFY_SOCKET="+filepath.Join(c.Dir, "notify"))
-	Must(t, node.Start())
-	Must(t, eidertest.Until("the node waits", func() bool { return strings.Contains(node.Log(), "waiting for the disk") }))
-	Must(t, syscall.Mount("", disk, "", syscall.MS_REMOUNT, ""))
-	Must(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
+	require.NoError(t, node.Start())
+	require.NoError(t, eidertest.Until("the node waits", func() bool { return strings.Contains(node.Log(), "waiting for the disk") }))
+	require.NoError(t, syscall.Mount("", disk, "", syscall.MS_REMOUNT, ""))
+	require.NoError(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
 	for _, want := range []string{"as in a container, restart the node", "so that systemd starts the node again"} {
 		if !strings.Contains(node.Log(), want) {
 			t.Errorf("no %q in:\n%s", want, Tail(node.Log(), 2000))
@@ -83,23 +83,23 @@ func TestBackupOfReadOnlyDisk(t *testing.T) {
 		t.Run(rule, func(t *testing.T) {
 			t.Parallel()
 			c, err := eidertest.New(Binary, t.TempDir(), 1, nil)
-			Must(t, err)
+			require.NoError(t, err)
 			node := c.Nodes[0]
 			mountSmallDisk(t, node.DataDir)
 			t.Cleanup(c.StopAll)
-			Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+			require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 			if hasSocket {
 				node.Socket = node.DataDir + ".sock"
-				Must(t, node.Own(map[string]any{"admin_loc": node.Socket}))
+				require.NoError(t, node.Own(map[string]any{"admin_loc": node.Socket}))
 			}
 
-			Must(t, c.StartAll("-z", ZoneFile(c)))
+			require.NoError(t, c.StartAll("-z", ZoneFile(c)))
 			WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 			_, err = node.Stop()
-			Must(t, err)
+			require.NoError(t, err)
 
-			Must(t, syscall.Mount("", node.DataDir, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
-			Must(t, node.Start())
+			require.NoError(t, syscall.Mount("", node.DataDir, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
+			require.NoError(t, node.Start())
 			WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 
 			var out string

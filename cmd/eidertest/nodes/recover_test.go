@@ -14,6 +14,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -53,23 +54,23 @@ func TestRecoverFromLostQuorum(t *testing.T) {
 				load.Remove(survivor)
 				survivor.Kill()
 				recoverOffline(t, c, survivor)
-				Must(t, survivor.Start())
+				require.NoError(t, survivor.Start())
 				WaitData(t, survivor, "www.zone.test.", dns.TypeA, "192.0.2.80")
 				load.Add(survivor)
 			}
 
-			Must(t, eidertest.Until("the survivor is the only voter", func() bool { return VoterIDs(survivor) == survivor.ID }))
+			require.NoError(t, eidertest.Until("the survivor is the only voter", func() bool { return VoterIDs(survivor) == survivor.ID }))
 			load.WaitProgress()
 			for _, n := range lost { // a majority of the old configuration, which must not take effect
-				Must(t, n.Start())
+				require.NoError(t, n.Start())
 			}
 
 			for _, n := range lost {
-				Must(t, eidertest.Until("node "+n.ID+" learns of the recovery", func() bool {
+				require.NoError(t, eidertest.Until("node "+n.ID+" learns of the recovery", func() bool {
 					return strings.Contains(n.Log(), "left behind by a recovery")
 				}))
 
-				Must(t, eidertest.Until("node "+n.ID+" has rejoined", func() bool {
+				require.NoError(t, eidertest.Until("node "+n.ID+" has rejoined", func() bool {
 					var m MemberList
 					return n.Get("/v1/members", &m) == nil && m.Epoch == 1
 				}))
@@ -78,7 +79,7 @@ func TestRecoverFromLostQuorum(t *testing.T) {
 				load.Add(n)
 			}
 
-			Must(t, eidertest.Until("three voters again", func() bool { return VoterIDs(survivor) == "0 1 2" }))
+			require.NoError(t, eidertest.Until("three voters again", func() bool { return VoterIDs(survivor) == "0 1 2" }))
 			load.WaitProgress()
 			load.StopAndVerify(c.Nodes...)
 		})
@@ -87,7 +88,7 @@ func TestRecoverFromLostQuorum(t *testing.T) {
 
 func recoverLive(t *testing.T, c *eidertest.Cluster, survivor, lost *eidertest.Node) {
 	t.Helper()
-	Must(t, eidertest.Until("the survivor detects the loss of the leader", func() bool {
+	require.NoError(t, eidertest.Until("the survivor detects the loss of the leader", func() bool {
 		out, err := c.Run("cluster", "recover", SocketOption(survivor))
 		return err == nil && strings.Contains(out, "to recover from node "+survivor.ID)
 	}))
@@ -96,7 +97,7 @@ func recoverLive(t *testing.T, c *eidertest.Cluster, survivor, lost *eidertest.N
 		t.Errorf("cluster recover printed %q", out)
 	}
 	var status struct{ Leader string }
-	Must(t, survivor.Get("/v1/status", &status))
+	require.NoError(t, survivor.Get("/v1/status", &status))
 	if status.Leader != survivor.ID {
 		t.Errorf("cluster recover returned before the election; the leader is %q", status.Leader)
 	}
@@ -127,7 +128,7 @@ func TestRecoverShowsChecksums(t *testing.T) {
 			Sum        uint64 `json:"state_sum"`
 		}
 
-		Must(t, json.Unmarshal([]byte(out), &disks))
+		require.NoError(t, json.Unmarshal([]byte(out), &disks))
 		seen := map[string]int{}
 		for _, d := range disks {
 			if d.Sum != 0 {
@@ -142,12 +143,12 @@ func TestRecoverShowsChecksums(t *testing.T) {
 	}
 	stopped := sums(c.Nodes[0].DataDir, c.Nodes[1].DataDir, c.Nodes[2].DataDir)
 	for _, n := range c.Nodes {
-		Must(t, n.Start())
+		require.NoError(t, n.Start())
 	}
 	LeaderIndex(t, c)
 
 	changed := time.Time{}
-	Must(t, eidertest.Until("all running nodes show one checksum", func() bool {
+	require.NoError(t, eidertest.Until("all running nodes show one checksum", func() bool {
 		// Nodes write checkpoints at different times, possibly between two entries of an election.
 		// A new change aligns them.
 		if time.Since(changed) > 5*time.Second {
@@ -185,9 +186,9 @@ func TestRecoveryNeverReusesSerials(t *testing.T) {
 	other.Kill()
 	c.Nodes[2].Kill()
 	RunEider(t, c, "cluster", "recover", "--yes", survivor.DataDir)
-	Must(t, survivor.Start())
-	Must(t, eidertest.Until("the survivor is the only voter", func() bool { return VoterIDs(survivor) == survivor.ID }))
-	Must(t, eidertest.Until("the serial increases without a change", func() bool {
+	require.NoError(t, survivor.Start())
+	require.NoError(t, eidertest.Until("the survivor is the only voter", func() bool { return VoterIDs(survivor) == survivor.ID }))
+	require.NoError(t, eidertest.Until("the serial increases without a change", func() bool {
 		return int(ZoneSerial(t, survivor, "zone.test.")) > serial+1000
 	}))
 	if got := serialInResponse(t, WantLine(t, survivor, "ADD: new.zone.test A 192.0.2.1", "OK")); got <= serial+1000 {
@@ -201,7 +202,7 @@ func serialInResponse(t *testing.T, response string) int {
 	_, text, _ := strings.Cut(response, "serial=")
 	text, _, _ = strings.Cut(text, " ")
 	serial, err := strconv.Atoi(strings.TrimSpace(text))
-	Must(t, err)
+	require.NoError(t, err)
 	return serial
 }
 
@@ -215,13 +216,13 @@ func TestRemovedNodeStaysOutAfterRecovery(t *testing.T) {
 	removed.Kill()
 	LeaderIndex(t, c)
 	Run(t, c, "cluster", "remove", removed.ID, "-n", survivor.ID)
-	Must(t, eidertest.Until("the node is removed", func() bool { return !strings.Contains(VoterIDs(survivor), removed.ID) }))
+	require.NoError(t, eidertest.Until("the node is removed", func() bool { return !strings.Contains(VoterIDs(survivor), removed.ID) }))
 	c.Nodes[1].Kill()
 	survivor.Kill()
 	RunEider(t, c, "cluster", "recover", "--yes", survivor.DataDir)
-	Must(t, survivor.Start())
-	Must(t, eidertest.Until("the survivor is the only voter", func() bool { return VoterIDs(survivor) == survivor.ID }))
-	Must(t, removed.Start())
+	require.NoError(t, survivor.Start())
+	require.NoError(t, eidertest.Until("the survivor is the only voter", func() bool { return VoterIDs(survivor) == survivor.ID }))
+	require.NoError(t, removed.Start())
 	if !removed.Wait(eidertest.Patience) {
 		t.Fatal("the removed node keeps running")
 	}
@@ -235,28 +236,28 @@ func TestRecoveryUsesOnlyALogThatIsNamed(t *testing.T) {
 	c := StartCluster(t, 1, nil)
 	node := c.Nodes[0]
 	_, err := node.Stop()
-	Must(t, err)
+	require.NoError(t, err)
 	logDir := t.TempDir()
 	moveLog := func(from, to string) {
 		for _, name := range []string{"raft.db", "raft.wal"} {
-			Must(t, os.Rename(filepath.Join(from, name), filepath.Join(to, name)))
+			require.NoError(t, os.Rename(filepath.Join(from, name), filepath.Join(to, name)))
 		}
 	}
 	moveLog(node.DataDir, logDir)
 	setLogStores(t, c, []string{""}, []string{logDir})
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	waitWritable(t, node, "ADD: last.zone.test A 192.0.2.1")
 	node.Kill()
 
 	copied := t.TempDir()
 	for _, name := range []string{"identity.json", "store.db"} {
 		content, err := os.ReadFile(filepath.Join(node.DataDir, name))
-		Must(t, err)
-		Must(t, os.WriteFile(filepath.Join(copied, name), content, 0o600))
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(filepath.Join(copied, name), content, 0o600))
 	}
 	MustFail(t, c, "if it is a copy", "cluster", "recover", "--yes", "-c", c.Config, copied)
 	MustFail(t, c, "may be more recent", "cluster", "recover", "--yes", "-c", c.Config, copied, node.DataDir)
-	Must(t, os.Mkdir(filepath.Join(copied, "raft.wal"), 0o700))
+	require.NoError(t, os.Mkdir(filepath.Join(copied, "raft.wal"), 0o700))
 	WantTexts(t, RunEider(t, c, "cluster", "recover", "--yes", copied), "has no log", "set its raft_dir")
 
 	volume := t.TempDir()
@@ -264,7 +265,7 @@ func TestRecoveryUsesOnlyALogThatIsNamed(t *testing.T) {
 	MustFail(t, c, "mount the volume", "cluster", "recover", "--yes", "--raft-dir", logDir, node.DataDir)
 	moveLog(volume, logDir)
 	RunEider(t, c, "cluster", "recover", "--yes", "-c", c.Config, node.DataDir)
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	WaitData(t, node, "last.zone.test.", dns.TypeA, "192.0.2.1")
 
 	// The directory of a running node cannot be compared either.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -23,7 +24,7 @@ func recoveredTwice(t *testing.T) (c *eidertest.Cluster) {
 	for _, n := range c.Nodes {
 		WaitData(t, n, "before.zone.test.", dns.TypeA, "192.0.2.1")
 		_, err := n.Stop()
-		Must(t, err)
+		require.NoError(t, err)
 	}
 	for _, n := range c.Nodes[:2] {
 		RunEider(t, c, "cluster", "recover", "--yes", n.DataDir)
@@ -35,13 +36,13 @@ func recoveredTwice(t *testing.T) (c *eidertest.Cluster) {
 // and checks that it still answers queries.
 func waitYielded(t *testing.T, c *eidertest.Cluster, n *eidertest.Node) {
 	t.Helper()
-	Must(t, eidertest.Until("node "+n.ID+" yields", func() bool {
+	require.NoError(t, eidertest.Until("node "+n.ID+" yields", func() bool {
 		code, text := Readiness(n)
 		return code == http.StatusServiceUnavailable && strings.Contains(text, "recovered twice")
 	}))
 
 	got, err := n.Line("ADD: late.zone.test A 192.0.2.9")
-	Must(t, err)
+	require.NoError(t, err)
 	assert.Regexp(t, "^UNAVAILABLE", got, "change on the node that yielded")
 	assert.Contains(t, got, "recovered twice")
 	assert.Contains(t, got, "eider cluster recover --yes "+n.DataDir)
@@ -66,26 +67,26 @@ func TestRecoveredTwice(t *testing.T) {
 			name: "one starts while the other runs",
 			row:  "on the other cluster",
 			diverge: func(t *testing.T, a, b *eidertest.Node) {
-				Must(t, a.Start())
+				require.NoError(t, a.Start())
 				WaitLeader(t, a)
 				WantLine(t, a, "ADD: a.zone.test A 192.0.2.2", "OK")
 				_, err := a.Stop()
-				Must(t, err)
-				Must(t, b.Start())
+				require.NoError(t, err)
+				require.NoError(t, b.Start())
 				WaitLeader(t, b)
 				WantLine(t, b, "ADD: b.zone.test A 192.0.2.3", "OK")
-				Must(t, a.Start())
+				require.NoError(t, a.Start())
 			},
 		},
 		{
 			name: "both are running when they connect",
 			row:  "on this cluster",
 			diverge: func(t *testing.T, a, b *eidertest.Node) {
-				Must(t, a.Start())
+				require.NoError(t, a.Start())
 				WaitLeader(t, a)
 				WantLine(t, a, "ADD: a.zone.test A 192.0.2.2", "OK")
 				a.Signal(syscall.SIGSTOP)
-				Must(t, b.Start())
+				require.NoError(t, b.Start())
 				WaitLeader(t, b)
 				WantLine(t, b, "ADD: b.zone.test A 192.0.2.3", "OK")
 				a.Signal(syscall.SIGCONT)
@@ -105,7 +106,7 @@ func TestRecoveredTwice(t *testing.T) {
 			loser := a
 			winner := b
 
-			Must(t, eidertest.Until("one node yields", func() bool {
+			require.NoError(t, eidertest.Until("one node yields", func() bool {
 				for i, n := range []*eidertest.Node{a, b} {
 					// The winner may also be unready, for another reason.
 					if code, text := Readiness(n); code == http.StatusServiceUnavailable && strings.Contains(text, "recovered twice") {
@@ -121,7 +122,7 @@ func TestRecoveredTwice(t *testing.T) {
 			waitYielded(t, c, loser)
 			waitWarning := func(when string) {
 				t.Helper()
-				Must(t, eidertest.Until("the winner reports the double recovery "+when, func() bool {
+				require.NoError(t, eidertest.Until("the winner reports the double recovery "+when, func() bool {
 					code, text := Readiness(winner)
 					return code == http.StatusOK && strings.Contains(text, "was recovered independently")
 				}))
@@ -133,9 +134,9 @@ func TestRecoveredTwice(t *testing.T) {
 			// The outcome survives a restart of both.
 			loser.Kill()
 			winner.Kill()
-			Must(t, loser.Start()) // it must stay yielded, even alone
+			require.NoError(t, loser.Start()) // it must stay yielded, even alone
 			waitYielded(t, c, loser)
-			Must(t, winner.Start())
+			require.NoError(t, winner.Start())
 			WaitLeader(t, winner)
 			waitWarning("after a restart")
 
@@ -144,12 +145,12 @@ func TestRecoveredTwice(t *testing.T) {
 			if tt.row == "on this cluster" {
 				for _, n := range []*eidertest.Node{winner, loser} {
 					_, err := n.Stop()
-					Must(t, err)
+					require.NoError(t, err)
 				}
 
 				RunEider(t, c, strings.Fields(strings.Replace(CommandsIn(fix)[0], "DIR", loser.DataDir, 1))[1:]...)
 				winner, loser = loser, winner
-				Must(t, winner.Start())
+				require.NoError(t, winner.Start())
 				WaitLeader(t, winner)
 				WantLine(t, winner, "ADD: goes-on.zone.test A 192.0.2.4", "OK")
 			} else {
@@ -157,13 +158,13 @@ func TestRecoveredTwice(t *testing.T) {
 					SocketOption(loser))...)
 				assert.Contains(t, out, "before", "the loser's data was not saved")
 				loser.Kill()
-				Must(t, os.Rename(loser.DataDir, loser.DataDir+".away"))
+				require.NoError(t, os.Rename(loser.DataDir, loser.DataDir+".away"))
 			}
 
-			Must(t, loser.Start())
-			Must(t, os.RemoveAll(c.Nodes[2].DataDir))
-			Must(t, c.Nodes[2].Start())
-			Must(t, eidertest.Until("three voters again", func() bool { return VoterIDs(winner) == "0 1 2" }))
+			require.NoError(t, loser.Start())
+			require.NoError(t, os.RemoveAll(c.Nodes[2].DataDir))
+			require.NoError(t, c.Nodes[2].Start())
+			require.NoError(t, eidertest.Until("three voters again", func() bool { return VoterIDs(winner) == "0 1 2" }))
 
 			// All nodes have the data of one cluster only.
 			winnerName := "b.zone.test."

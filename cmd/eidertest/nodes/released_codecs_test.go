@@ -15,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -75,7 +74,7 @@ func randomEncodings(t *testing.T) (encodings [][]byte, proposedFrom map[int]uin
 		c := d.changeOfAnyKind()
 		_, required := c.AtLevel(6)
 		proposed, err := c.AppendBinary(nil)
-		Must(t, err)
+		require.NoError(t, err)
 		if required <= 6 {
 			proposedFrom[len(encodings)+int(proposed[0])-1] = required
 		}
@@ -86,7 +85,7 @@ func randomEncodings(t *testing.T) (encodings [][]byte, proposedFrom map[int]uin
 		for level := uint16(record.FirstStatedLevel); record.Release(level) != ""; level++ {
 			if stated, required := c.AtLevel(level); required == level {
 				proposed, err = stated.AppendBinary(nil)
-				Must(t, err)
+				require.NoError(t, err)
 				proposedFrom[len(encodings)] = required
 				encodings = append(encodings, proposed)
 			}
@@ -120,9 +119,9 @@ func decodeWithRelease(t *testing.T, commit string, encodings [][]byte) []byte {
 	}
 	unpackTarGz(t, archive, dir)
 	program, err := os.ReadFile(filepath.Join("testdata", "decoder.go.txt"))
-	Must(t, err)
-	Must(t, os.WriteFile(filepath.Join(dir, "main.go"), program, 0o644))
-	Must(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module github.com/eider-dns/eider\n\ngo 1.26\n"), 0o644))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "main.go"), program, 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module github.com/eider-dns/eider\n\ngo 1.26\n"), 0o644))
 	var input, stderr bytes.Buffer
 	for _, encoded := range encodings {
 		fmt.Fprintf(&input, "%x\n", encoded)

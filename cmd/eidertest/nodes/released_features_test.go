@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -62,7 +63,7 @@ func writeLaterFeatures(t *testing.T, c *eidertest.Cluster) bool {
 		RunEider(t, c, append(args, "-c", c.Config)...)
 	}
 	token := APIToken(t, c, "api", "admin")
-	Must(t, os.WriteFile(filepath.Join(c.Dir, tokenFile), []byte(token), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(c.Dir, tokenFile), []byte(token), 0o600))
 	const disabled = `{"rrsets":[{"name":"off.made.test.","type":"A","ttl":60,"changetype":"REPLACE","records":[` +
 		`{"content":"192.0.2.50","disabled":true},{"content":"192.0.2.51"}]}]}`
 	if status, text, _ := (APIClient{T: t, Node: c.Nodes[0], Token: token}).Do("PATCH", featureZonePath, disabled); status != 204 {
@@ -90,12 +91,12 @@ func releasedToken(t *testing.T, c *eidertest.Cluster) string {
 	t.Helper()
 	newToken := APIToken(t, c, "new", "admin")
 	var tokens []struct{ Made, Expires time.Time } // ordered by name
-	Must(t, json.Unmarshal([]byte(Run(t, c, "token", "list", "--json")), &tokens))
+	require.NoError(t, json.Unmarshal([]byte(Run(t, c, "token", "list", "--json")), &tokens))
 	if now := tokens[len(tokens)-1].Made; tokens[0].Expires.Sub(now) < time.Hour {
 		return newToken
 	}
 	token, err := os.ReadFile(filepath.Join(c.Dir, tokenFile))
-	Must(t, err)
+	require.NoError(t, err)
 	return string(token)
 }
 

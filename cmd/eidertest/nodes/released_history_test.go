@@ -7,6 +7,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/history"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -22,10 +23,10 @@ func TestReleasedHistoryCanBeRestored(t *testing.T) {
 			t.Parallel()
 			c := newReleasedCluster(t, release.Commit)
 			node := c.Nodes[0]
-			Must(t, node.Start())
+			require.NoError(t, node.Start())
 			LeaderIndex(t, c)
 			var removal history.ChangeEntry
-			Must(t, json.Unmarshal([]byte(Run(t, c, "changes", "--name", "one.zone.test", "--limit", "1", "--json")), &removal))
+			require.NoError(t, json.Unmarshal([]byte(Run(t, c, "changes", "--name", "one.zone.test", "--limit", "1", "--json")), &removal))
 
 			for _, finished := range []bool{false, true} {
 				if finished {

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -32,19 +34,19 @@ func TestReleasedRoutes(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "it compares serials")
 	text, err := os.ReadFile(releasedRoutes)
-	Must(t, err)
+	require.NoError(t, err)
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	if *released != "" {
 		c, err = eidertest.New(*released, t.TempDir(), 1, map[string]any{"secret_file": "secret.key"})
-		Must(t, err)
+		require.NoError(t, err)
 		defer c.StopAll()
 	}
 	RunEider(t, c, "key", "init-secret", "-c", c.Config)
-	Must(t, os.WriteFile(ZoneFile(c),
+	require.NoError(t, os.WriteFile(ZoneFile(c),
 		[]byte("$ORIGIN zone.test.\n$TTL 300\n@ SOA ns1 host 5 7200 900 1209600 300\n@ NS ns1\nns1 A 192.0.2.1\n"+
 			"www A 192.0.2.2\n@ MX 5 ns1\n"),
 		0o644))
-	Must(t, c.Nodes[0].Start("-z", ZoneFile(c)))
+	require.NoError(t, c.Nodes[0].Start("-z", ZoneFile(c)))
 	RunEider(t, c, "cluster", "wait", "--leader", "--zone", "zone.test", "-c", c.Config)
 
 	socket := &http.Client{
@@ -65,7 +67,7 @@ func TestReleasedRoutes(t *testing.T) {
 		}
 	}
 	if *released != "" {
-		Must(t, os.WriteFile(releasedRoutes, []byte(recorded.String()), 0o644))
+		require.NoError(t, os.WriteFile(releasedRoutes, []byte(recorded.String()), 0o644))
 	}
 }
 
@@ -80,12 +82,12 @@ var (
 func normalizedResponse(t *testing.T, socket *http.Client, method, path, body string) string {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, "http://eider"+path, strings.NewReader(body))
-	Must(t, err)
+	require.NoError(t, err)
 	res, err := socket.Do(req)
-	Must(t, err)
+	require.NoError(t, err)
 	defer res.Body.Close()
 	text, err := io.ReadAll(bufio.NewReader(res.Body))
-	Must(t, err)
+	require.NoError(t, err)
 	normalized := errorBodyPattern.ReplaceAllString(strings.TrimSpace(string(text)), `{"error":"~"}`)
 	normalized = volatileResponsePattern.ReplaceAllStringFunc(normalized, func(s string) string {
 		switch name, _, _ := strings.Cut(s, ":"); name {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -66,15 +67,15 @@ func outputFileName(command []string) string { return strings.Join(command, "_")
 func writeReleasedDataDir(t *testing.T) {
 	extra := map[string]any{"secret_file": "secret.key"}
 	primary, err := eidertest.New(*released, t.TempDir(), 1, extra)
-	Must(t, err)
+	require.NoError(t, err)
 	c, err := eidertest.New(*released, t.TempDir(), 1, extra)
-	Must(t, err)
+	require.NoError(t, err)
 	defer primary.StopAll()
 	defer c.StopAll()
 
 	for _, cluster := range []*eidertest.Cluster{primary, c} {
-		Must(t, os.WriteFile(ZoneFile(cluster), []byte(ZoneText), 0o644))
-		Must(t, cluster.Nodes[0].Start("-z", ZoneFile(cluster)))
+		require.NoError(t, os.WriteFile(ZoneFile(cluster), []byte(ZoneText), 0o644))
+		require.NoError(t, cluster.Nodes[0].Start("-z", ZoneFile(cluster)))
 		WaitData(t, cluster.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
 
@@ -113,7 +114,7 @@ func writeReleasedDataDir(t *testing.T) {
 	supportsDNSSEC := false
 	if _, err := c.Run("zone", "set", "-c", c.Config, "signed.test", "dnssec=on"); err == nil { // the release supports DNSSEC
 		supportsDNSSEC = true
-		Must(t, eidertest.Until("signed.test is signed", func() bool {
+		require.NoError(t, eidertest.Until("signed.test is signed", func() bool {
 			return strings.Contains(RunEider(t, c, "record", "list", "-c", c.Config, "www.signed.test"), "RRSIG")
 		}))
 	}
@@ -121,15 +122,15 @@ func writeReleasedDataDir(t *testing.T) {
 	hasLaterFeatures := writeLaterFeatures(t, c)
 	for _, q := range slices.Concat(releasedCommands, laterCommands) {
 		if hasLaterFeatures || (slices.Contains(q, "signed.test") && supportsDNSSEC) || !isLaterCommand(q) {
-			Must(t, os.WriteFile(filepath.Join(c.Dir, outputFileName(q)), []byte(RunEider(t, c, append(q, "-c", c.Config)...)), 0o644))
+			require.NoError(t, os.WriteFile(filepath.Join(c.Dir, outputFileName(q)), []byte(RunEider(t, c, append(q, "-c", c.Config)...)), 0o644))
 		}
 	}
 
 	RunEider(t, c, "backup", "-c", c.Config, filepath.Join(c.Dir, releasedBackup))
 	_, err = node.Stop()
-	Must(t, err)
-	Must(t, os.Remove(c.Config))
-	Must(t, packTarGz(c.Dir, releasedArchive(*releasedCommit)))
+	require.NoError(t, err)
+	require.NoError(t, os.Remove(c.Config))
+	require.NoError(t, packTarGz(c.Dir, releasedArchive(*releasedCommit)))
 }
 
 func packTarGz(dir, to string) error {
@@ -160,17 +161,17 @@ func packTarGz(dir, to string) error {
 func unpackTarGz(t *testing.T, from, dir string) {
 	t.Helper()
 	f, err := os.Open(from)
-	Must(t, err)
+	require.NoError(t, err)
 	defer f.Close()
 	zip, err := gzip.NewReader(f)
-	Must(t, err)
+	require.NoError(t, err)
 	in := tar.NewReader(zip)
 	for {
 		h, err := in.Next()
 		if errors.Is(err, io.EOF) {
 			return
 		}
-		Must(t, err)
+		require.NoError(t, err)
 		if h.Typeflag != tar.TypeReg {
 			continue
 		}
@@ -178,10 +179,10 @@ func unpackTarGz(t *testing.T, from, dir string) {
 			t.Fatalf("%s contains the non-local path %s", from, h.Name)
 		}
 		path := filepath.Join(dir, h.Name)
-		Must(t, os.MkdirAll(filepath.Dir(path), 0o700))
+		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
 		b, err := io.ReadAll(in)
-		Must(t, err)
-		Must(t, os.WriteFile(path, b, 0o600))
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(path, b, 0o600))
 	}
 }
 
@@ -299,12 +300,12 @@ func checkReleasedDeletedZone(t *testing.T, commit string) {
 	c := NewCluster(t, 1, nil)
 	unpackTarGz(t, releasedArchive(commit), c.Dir)
 	s := storetest.Reopen(t, filepath.Join(c.Nodes[0].DataDir, "store.db"))
-	defer func() { Must(t, s.Close()) }()
+	defer func() { require.NoError(t, s.Close()) }()
 
 	apex := record.MustName("deleted.test.")
 	undelete := record.Change{Level: record.AttributionLevel, Ops: []record.Op{{Kind: record.OpZoneUndelete, Owner: apex}}}
 	encoded, err := undelete.AppendBinary(nil)
-	Must(t, err)
+	require.NoError(t, err)
 	entry := store.Entry{Index: s.Current().Index + 1, Term: s.Current().Term, Level: record.Level(encoded), Changes: [][]byte{encoded}}
 	res := record.FormatReasons(s.Apply([]store.Entry{entry})[0])[0]
 	v := s.View()
@@ -322,7 +323,7 @@ func checkReleasedDeletedZone(t *testing.T, commit string) {
 func newReleasedCluster(t *testing.T, commit string) *eidertest.Cluster {
 	t.Helper()
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key", "resolvers": []string{fmt.Sprintf("127.0.0.1:%d", ports[0])}})
 	unpackTarGz(t, releasedArchive(commit), c.Dir)
 	return c
@@ -333,7 +334,7 @@ func newReleasedCluster(t *testing.T, commit string) *eidertest.Cluster {
 func checkReleasedDataDir(t *testing.T, release record.PastRelease) {
 	c := newReleasedCluster(t, release.Commit)
 	node := c.Nodes[0]
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	WaitData(t, node, "two.zone.test.", dns.TypeTXT, `"Two"`)
 	LeaderIndex(t, c)
 
@@ -342,7 +343,7 @@ func checkReleasedDataDir(t *testing.T, release record.PastRelease) {
 		if errors.Is(err, fs.ErrNotExist) && isLaterCommand(q) {
 			continue
 		}
-		Must(t, err)
+		require.NoError(t, err)
 		got := RunEider(t, c, append(q, "-c", c.Config)...)
 		isCompatible := isCompatibleOutput(stripTimeDependent(string(want)), stripTimeDependent(got))
 		assert.True(t, isCompatible, "%s printed\n%s\nthe release printed\n%s", strings.Join(q, " "), got, want)

@@ -28,7 +28,7 @@ func TestConfigReload(t *testing.T) {
 	node := c.Nodes[0]
 	waitConfigDiffers := func(t *testing.T, want int, status string) {
 		t.Helper()
-		Must(t, eidertest.Until("the metric and the status report whether the file differs", func() bool {
+		require.NoError(t, eidertest.Until("the metric and the status report whether the file differs", func() bool {
 			n, err := node.Figure("eider_config_differs")
 			return err == nil && int(n) == want && strings.Contains(WithoutTarget(Run(t, c, "cluster", "status")), status)
 		}))
@@ -46,7 +46,7 @@ func TestConfigReload(t *testing.T) {
 
 	auditDir := filepath.Join(c.Dir, "old")
 	backups := filepath.Join(c.Dir, "backups")
-	Must(t, os.Mkdir(auditDir, 0o755))
+	require.NoError(t, os.Mkdir(auditDir, 0o755))
 	audit := filepath.Join(auditDir, "audit")
 
 	t.Run("an edit is reported but not applied", func(t *testing.T) {
@@ -72,7 +72,7 @@ func TestConfigReload(t *testing.T) {
 		assert.Equal(t, "REFUSED", rcode(t, "127.0.0.66"), "after the reload")
 
 		WantLine(t, node, "ADD: www.new-zone.test A 192.0.2.1", "OK")
-		Must(t, eidertest.Until("a backup and an audit entry are written", func() bool {
+		require.NoError(t, eidertest.Until("a backup and an audit entry are written", func() bool {
 			files, _ := filepath.Glob(filepath.Join(backups, "*.backup"))
 			text, err := os.ReadFile(audit)
 			return err == nil && len(files) > 0 && strings.Contains(string(text), "new-zone")
@@ -82,14 +82,14 @@ func TestConfigReload(t *testing.T) {
 	})
 
 	t.Run("the audit file moves out of a deleted directory", func(t *testing.T) {
-		Must(t, os.RemoveAll(auditDir))
+		require.NoError(t, os.RemoveAll(auditDir))
 		EditConfig(t, c, nil, map[string]any{"audit_file": filepath.Join(c.Dir, "audit")})
 		Run(t, c, "config", "reload")
 		assert.NotContains(t, node.Log(), "failed to reopen the audit file", "moving the audit file logged an error")
 	})
 
 	valid, err := os.ReadFile(c.Config)
-	Must(t, err)
+	require.NoError(t, err)
 
 	t.Run("nothing of an invalid file is applied", func(t *testing.T) {
 		tests := map[string]func(){
@@ -102,7 +102,7 @@ func TestConfigReload(t *testing.T) {
 			},
 			`unknown node "0"`: func() {
 				const otherNode = `{"nodes": {"9": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}}}`
-				Must(t, os.WriteFile(c.Config, []byte(otherNode), 0o644))
+				require.NoError(t, os.WriteFile(c.Config, []byte(otherNode), 0o644))
 			},
 		}
 
@@ -112,24 +112,24 @@ func TestConfigReload(t *testing.T) {
 			require.Error(t, err, "%s: %s", name, out)
 			assert.Contains(t, out, name)
 			assert.Equal(t, "REFUSED", rcode(t, "127.0.0.66"), "invalid configuration (%s) was partly applied", name)
-			Must(t, os.WriteFile(c.Config, valid, 0o644))
+			require.NoError(t, os.WriteFile(c.Config, valid, 0o644))
 		}
 	})
 
 	t.Run("an error after SIGHUP is logged", func(t *testing.T) {
-		Must(t, os.WriteFile(c.Config, []byte("{"), 0o644))
+		require.NoError(t, os.WriteFile(c.Config, []byte("{"), 0o644))
 		node.Signal(syscall.SIGHUP)
-		Must(t, eidertest.Until("the reload error is logged", func() bool {
+		require.NoError(t, eidertest.Until("the reload error is logged", func() bool {
 			return strings.Contains(node.Log(), "failed to reload the configuration, the old one stays in use")
 		}))
 
-		Must(t, eidertest.Until("the metric reports the difference", func() bool {
+		require.NoError(t, eidertest.Until("the metric reports the difference", func() bool {
 			n, err := node.Figure("eider_config_differs")
 			return err == nil && n == 1
 		}))
 	})
 
-	Must(t, os.WriteFile(c.Config, valid, 0o644))
+	require.NoError(t, os.WriteFile(c.Config, valid, 0o644))
 }
 
 // Every query is answered while the node reloads a changing configuration 50 times.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -18,12 +19,12 @@ func TestSIGHUPDuringStart(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 1, map[string]any{"auto_zone": true})
 	node := c.Nodes[0]
-	Must(t, node.Start())
-	Must(t, eidertest.Until("its ports are open", func() bool {
+	require.NoError(t, node.Start())
+	require.NoError(t, eidertest.Until("its ports are open", func() bool {
 		return strings.Contains(node.Log(), "listening for queries") || !node.Running()
 	}))
 	node.Signal(syscall.SIGHUP)
-	Must(t, eidertest.Until("the node accepts a change", func() bool {
+	require.NoError(t, eidertest.Until("the node accepts a change", func() bool {
 		got, err := node.Line("ADD: www.zone.test A 192.0.2.80")
 		return (err == nil && strings.HasPrefix(got, "OK")) || !node.Running()
 	}))
@@ -37,15 +38,15 @@ func TestStopDuringStart(t *testing.T) {
 	node := c.Nodes[0]
 	for range 5 {
 		_, err := node.Stop()
-		Must(t, err)
+		require.NoError(t, err)
 		before := strings.Count(node.Log(), "listening for queries")
-		Must(t, node.Start())
-		Must(t, eidertest.Until("its ports are open", func() bool {
+		require.NoError(t, node.Start())
+		require.NoError(t, eidertest.Until("its ports are open", func() bool {
 			return strings.Count(node.Log(), "listening for queries") > before || !node.Running()
 		}))
 	}
 	_, err := node.Stop()
-	Must(t, err)
+	require.NoError(t, err)
 }
 
 // A node keeps running and stops cleanly after its log reader exits (`eider node 2>&1 | tee log`).
@@ -54,19 +55,19 @@ func TestClosedLogPipe(t *testing.T) {
 	c := NewCluster(t, 1, map[string]any{"auto_zone": true})
 	node := c.Nodes[0]
 	read, write, err := os.Pipe()
-	Must(t, err)
+	require.NoError(t, err)
 	cmd := exec.Command(Binary, "node", "-n", node.ID, "-c", c.Config, "--log-level", "debug")
 	cmd.Stdout = write
 	cmd.Stderr = write
-	Must(t, cmd.Start())
+	require.NoError(t, cmd.Start())
 	defer func() { _ = cmd.Process.Kill() }()
-	Must(t, write.Close())
-	Must(t, read.Close())
-	Must(t, eidertest.Until("the node accepts and logs a change", func() bool {
+	require.NoError(t, write.Close())
+	require.NoError(t, read.Close())
+	require.NoError(t, eidertest.Until("the node accepts and logs a change", func() bool {
 		got, err := node.Line("ADD: www.zone.test A 192.0.2.80")
 		return err == nil && strings.HasPrefix(got, "OK")
 	}))
-	Must(t, cmd.Process.Signal(syscall.SIGTERM))
+	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
 	if err := cmd.Wait(); err != nil {
 		t.Errorf("the node exited with %v", err)
 	}

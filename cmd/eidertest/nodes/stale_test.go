@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -18,35 +19,35 @@ func TestStaleLimit(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 3, nil)
 	b, err := os.ReadFile(c.Config)
-	Must(t, err)
+	require.NoError(t, err)
 	var config map[string]any
-	Must(t, json.Unmarshal(b, &config))
+	require.NoError(t, json.Unmarshal(b, &config))
 
 	nodes := config["nodes"].(map[string]any)
 	nodes["1"].(map[string]any)["stale_limit"] = "2s"
 	nodes["1"].(map[string]any)["labels"] = map[string]string{"site": "north", "rack": "3"}
 	nodes["2"].(map[string]any)["stale_limit"], nodes["2"].(map[string]any)["stale_answer"] = "2s", "servfail"
 	b, err = json.Marshal(config)
-	Must(t, err)
-	Must(t, os.WriteFile(c.Config, b, 0o644))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(c.Config, b, 0o644))
 
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	for _, node := range c.Nodes {
-		Must(t, node.Start("-z", ZoneFile(c)))
+		require.NoError(t, node.Start("-z", ZoneFile(c)))
 	}
 
 	for _, node := range c.Nodes {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
 
-	Must(t, eidertest.Until("another node shows the labels", func() bool {
+	require.NoError(t, eidertest.Until("another node shows the labels", func() bool {
 		out, err := c.Run("cluster", "status", "--socket", c.Nodes[2].Socket)
 		return err == nil && strings.Contains(out, " rack=3,site=north ")
 	}))
 
 	waitState := func(t *testing.T, node *eidertest.Node, rcode int, ede uint16, stale bool) {
 		t.Helper()
-		Must(t, eidertest.Until("node "+node.ID+" answers "+dns.RcodeToString[rcode], func() bool {
+		require.NoError(t, eidertest.Until("node "+node.ID+" answers "+dns.RcodeToString[rcode], func() bool {
 			r, err := node.Ask("udp", "www.zone.test", dns.TypeA)
 			var st struct {
 				Stale bool `json:"stale"`
@@ -55,7 +56,7 @@ func TestStaleLimit(t *testing.T) {
 		}))
 	}
 
-	Must(t, eidertest.Until("the last leader contact is stored", func() bool {
+	require.NoError(t, eidertest.Until("the last leader contact is stored", func() bool {
 		_, err := os.Stat(c.Nodes[2].DataDir + "/leader-contact")
 		return err == nil
 	}))
@@ -65,21 +66,21 @@ func TestStaleLimit(t *testing.T) {
 		c.Nodes[1].Kill()
 		waitState(t, c.Nodes[2], dns.RcodeServerFailure, dns.ExtendedErrorCodeInvalidData, true)
 		c.Nodes[2].Kill()
-		Must(t, c.Nodes[2].Start())
+		require.NoError(t, c.Nodes[2].Start())
 		waitState(t, c.Nodes[2], dns.RcodeServerFailure, dns.ExtendedErrorCodeInvalidData, true)
 	})
 
 	t.Run("by default, it marks its answers as stale", func(t *testing.T) {
 		c.Nodes[2].Kill()
-		Must(t, c.Nodes[1].Start())
+		require.NoError(t, c.Nodes[1].Start())
 		waitState(t, c.Nodes[1], dns.RcodeSuccess, dns.ExtendedErrorCodeStaleAnswer, true)
 	})
 
 	t.Run("with a leader, no node is stale", func(t *testing.T) {
-		Must(t, c.Nodes[0].Start())
+		require.NoError(t, c.Nodes[0].Start())
 		waitState(t, c.Nodes[0], dns.RcodeSuccess, 0, false)
 		waitState(t, c.Nodes[1], dns.RcodeSuccess, 0, false)
-		Must(t, c.Nodes[2].Start())
+		require.NoError(t, c.Nodes[2].Start())
 		waitState(t, c.Nodes[2], dns.RcodeSuccess, 0, false)
 	})
 }

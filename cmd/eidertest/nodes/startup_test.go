@@ -51,8 +51,8 @@ func TestLegacyFileEnablesAutoZone(t *testing.T) {
 			c := NewCluster(t, 1, tt.config)
 			file := WriteFile(t, filepath.Join(c.Dir, "zf1.txt"), tt.file)
 			for _, name := range []string{"first.com", "second.com"} {
-				Must(t, c.Nodes[0].Start("-z", file))
-				Must(t, eidertest.Until("the file is loaded", func() bool { return ServedSerial(c.Nodes[0], "zone.test.") != 0 }))
+				require.NoError(t, c.Nodes[0].Start("-z", file))
+				require.NoError(t, eidertest.Until("the file is loaded", func() bool { return ServedSerial(c.Nodes[0], "zone.test.") != 0 }))
 				WantLine(t, c.Nodes[0], "ADD: "+name+" A 1.3.3.7", tt.want)
 				c.Nodes[0].Kill()
 			}
@@ -65,21 +65,21 @@ func TestBadZoneFileAtStart(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 1, nil)
 	bad := filepath.Join(c.Dir, "bad.test.zone")
-	Must(t, os.WriteFile(bad, []byte("$ORIGIN bad.test.\n@ 300 SOA a b 1 2 3 4 5\n@ NS a\nwww A 1.2.3\n"), 0o644))
+	require.NoError(t, os.WriteFile(bad, []byte("$ORIGIN bad.test.\n@ 300 SOA a b 1 2 3 4 5\n@ NS a\nwww A 1.2.3\n"), 0o644))
 	good := filepath.Join(c.Dir, "zone.test.zone")
-	Must(t, os.WriteFile(good, []byte(ZoneText), 0o644))
-	Must(t, c.Nodes[0].Start("-z", bad, "-z", good))
+	require.NoError(t, os.WriteFile(good, []byte(ZoneText), 0o644))
+	require.NoError(t, c.Nodes[0].Start("-z", bad, "-z", good))
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 	WaitLog(t, c.Nodes[0], "bad.test.zone:4:")
 	if r, err := c.Nodes[0].Ask("udp", "bad.test.", dns.TypeNS); err != nil || r.Rcode != dns.RcodeRefused {
 		t.Errorf("part of the invalid file is served: %v %v", r, err)
 	}
 	c.Nodes[0].Kill()
-	Must(t, c.Nodes[0].Start("-z", bad, "--strict"))
+	require.NoError(t, c.Nodes[0].Start("-z", bad, "--strict"))
 	if !c.Nodes[0].Wait(eidertest.Patience) {
 		t.Error("the node did not exit with --strict")
 	}
-	Must(t, c.Nodes[0].Start("-z", good))
+	require.NoError(t, c.Nodes[0].Start("-z", good))
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 }
 
@@ -88,18 +88,18 @@ func TestThousandsOfZones(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 1, nil)
 	dir := filepath.Join(c.Dir, "zones")
-	Must(t, os.Mkdir(dir, 0o755))
+	require.NoError(t, os.Mkdir(dir, 0o755))
 	const zones = 2000
 	for i := range zones {
-		Must(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("z%d.example.zone", i)),
+		require.NoError(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("z%d.example.zone", i)),
 			[]byte("@ 300 SOA ns1 h 1 2 3 4 5\n@ 300 NS ns1\nns1 300 A 192.0.2.1\n"), 0o644))
 	}
 	start := time.Now()
-	Must(t, c.Nodes[0].Start("-z", dir))
+	require.NoError(t, c.Nodes[0].Start("-z", dir))
 	var s struct {
 		Zones int `json:"zones"`
 	}
-	Must(t, eidertest.Until("all zones", func() bool { return c.Nodes[0].Get("/v1/status", &s) == nil && s.Zones == zones }))
+	require.NoError(t, eidertest.Until("all zones", func() bool { return c.Nodes[0].Get("/v1/status", &s) == nil && s.Zones == zones }))
 	t.Logf("%d zones in %v", zones, time.Since(start))
 	WaitData(t, c.Nodes[0], "ns1.z1999.example.", dns.TypeA, "192.0.2.1")
 }
@@ -111,7 +111,7 @@ func TestSeveralAddresses(t *testing.T) {
 	c := NewCluster(t, 1, nil)
 	node := c.Nodes[0]
 	ports, err := eidertest.FreePorts(2)
-	Must(t, err)
+	require.NoError(t, err)
 	addrs := []string{node.Query, fmt.Sprintf("[::1]:%d", ports[0]), fmt.Sprintf(":%d", ports[1])}
 	if l, err := net.Listen("tcp", "[::1]:0"); err != nil {
 		t.Skipf("IPv6 is unavailable: %v", err)
@@ -122,10 +122,10 @@ func TestSeveralAddresses(t *testing.T) {
 	b, err := json.Marshal(map[string]any{
 		"nodes": map[string]any{"0": map[string]any{"raft_loc": node.Raft, "query_loc": addrs, "data_dir": node.DataDir}},
 	})
-	Must(t, err)
-	Must(t, os.WriteFile(c.Config, b, 0o644))
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
-	Must(t, node.Start("-z", ZoneFile(c)))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(c.Config, b, 0o644))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, node.Start("-z", ZoneFile(c)))
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 
 	for _, addr := range []string{addrs[1], fmt.Sprintf("127.0.0.2:%d", ports[1]), fmt.Sprintf("[::1]:%d", ports[1])} {
@@ -146,9 +146,9 @@ func TestDumpRoundTrip(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 3, nil)
 	sample, err := filepath.Abs("../../../examples/example.org.zone")
-	Must(t, err)
+	require.NoError(t, err)
 	for _, node := range c.Nodes {
-		Must(t, node.Start("-z", sample))
+		require.NoError(t, node.Start("-z", sample))
 	}
 	for _, node := range c.Nodes {
 		WaitData(t, node, "mail.example.org.", dns.TypeA, "192.0.2.25")
@@ -156,7 +156,7 @@ func TestDumpRoundTrip(t *testing.T) {
 
 	dump := func(i int) string {
 		out, err := c.Run("zone", "dump", "-c", c.Config, "-n", c.Nodes[i].ID, "example.org")
-		Must(t, err)
+		require.NoError(t, err)
 		return out
 	}
 
@@ -167,8 +167,8 @@ func TestDumpRoundTrip(t *testing.T) {
 
 	fresh := NewCluster(t, 1, nil)
 	file := filepath.Join(fresh.Dir, "example.org.zone")
-	Must(t, os.WriteFile(file, []byte(first), 0o644))
-	Must(t, fresh.Nodes[0].Start("-z", file))
+	require.NoError(t, os.WriteFile(file, []byte(first), 0o644))
+	require.NoError(t, fresh.Nodes[0].Start("-z", file))
 	WaitData(t, fresh.Nodes[0], "mail.example.org.", dns.TypeA, "192.0.2.25")
 	reloaded, err := fresh.Run("zone", "dump", "-c", fresh.Config, "-n", "0", "example.org")
 	require.NoError(t, err, reloaded)
@@ -200,7 +200,7 @@ func TestLargeZone(t *testing.T) {
 
 	for _, node := range c.Nodes {
 		p, err := node.Probe(200, "www.zone.test.", dns.TypeA, func(m *dns.Msg) bool { return len(m.Answer) == 1 })
-		Must(t, err)
+		require.NoError(t, err)
 		probes = append(probes, p)
 	}
 
@@ -217,7 +217,7 @@ func TestLargeZone(t *testing.T) {
 	for waiting := true; waiting; {
 		select {
 		case err := <-loaded:
-			Must(t, err)
+			require.NoError(t, err)
 			waiting = false
 
 		default:
@@ -245,7 +245,7 @@ func TestLargeZone(t *testing.T) {
 	for try := 1; ; try++ {
 		c.StopAll()
 		start = time.Now()
-		Must(t, c.Nodes[2].Start())
+		require.NoError(t, c.Nodes[2].Start())
 		WaitData(t, c.Nodes[2], first, dns.TypeA, "10.0.0.0")
 		elapsed := time.Since(start)
 		t.Logf("started alone, it answered after %v", elapsed)
@@ -259,7 +259,7 @@ func TestLargeZone(t *testing.T) {
 func writeLargeZoneFile(t *testing.T, file string, records int) {
 	t.Helper()
 	f, err := os.Create(file)
-	Must(t, err)
+	require.NoError(t, err)
 
 	w := bufio.NewWriter(f)
 	fmt.Fprint(w, "$TTL 3600\n@ SOA ns1 hostmaster 1 3600 900 1209600 300\n@ NS ns1\nns1 A 192.0.2.1\n")
@@ -267,8 +267,8 @@ func writeLargeZoneFile(t *testing.T, file string, records int) {
 		fmt.Fprintf(w, "h%d A 10.%d.%d.%d\n", i, i>>16&255, i>>8&255, i&255)
 	}
 
-	Must(t, w.Flush())
-	Must(t, f.Close())
+	require.NoError(t, w.Flush())
+	require.NoError(t, f.Close())
 }
 
 // 10,000 piped lines are coalesced and applied in order, and each gets a response.
@@ -304,12 +304,12 @@ func pipeLines(t *testing.T, c *eidertest.Cluster, owner string) (unavailable st
 	}
 
 	var before, after NodeStatus
-	Must(t, c.Nodes[1].Get("/v1/status", &before))
+	require.NoError(t, c.Nodes[1].Get("/v1/status", &before))
 	start := time.Now()
 	responses, err := c.Nodes[1].Lines(lines...)
-	Must(t, err)
+	require.NoError(t, err)
 	t.Logf("%d lines in %v", count, time.Since(start))
-	Must(t, c.Nodes[1].Get("/v1/status", &after))
+	require.NoError(t, c.Nodes[1].Get("/v1/status", &after))
 
 	for i, response := range responses {
 		if strings.HasPrefix(response, "UNAVAILABLE") {
@@ -337,7 +337,7 @@ func TestDig(t *testing.T) {
 	}
 	c := StartCluster(t, 1, nil)
 	host, port, err := net.SplitHostPort(c.Nodes[0].Query)
-	Must(t, err)
+	require.NoError(t, err)
 	run := func(args ...string) string {
 		out, err := exec.Command(dig, append([]string{"@" + host, "-p", port, "+norecurse", "+tries=1"}, args...)...).CombinedOutput()
 		if err != nil {
@@ -379,7 +379,7 @@ func TestLoadWithoutQuorum(t *testing.T) {
 		}
 	}
 
-	Must(t, eidertest.Until("the node has no leader", func() bool {
+	require.NoError(t, eidertest.Until("the node has no leader", func() bool {
 		var st struct{ Leader string }
 		return isolated.Get("/v1/status", &st) == nil && st.Leader == ""
 	}))

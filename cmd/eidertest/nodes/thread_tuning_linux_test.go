@@ -33,13 +33,13 @@ func TestSysmonTimerSlack(t *testing.T) {
 	pid := c.Nodes[0].Pid()
 	slack := func(thread string) string {
 		b, err := os.ReadFile("/proc/" + thread + "/timerslack_ns")
-		Must(t, err)
+		require.NoError(t, err)
 		return strings.TrimSpace(string(b))
 	}
 
 	threadsInSyscall := func(call int) (threads []string) {
 		list, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
-		Must(t, err)
+		require.NoError(t, err)
 		for _, e := range list {
 			b, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%s/syscall", pid, e.Name()))
 			if err == nil && strings.HasPrefix(string(b), fmt.Sprintf("%d ", call)) {
@@ -50,12 +50,12 @@ func TestSysmonTimerSlack(t *testing.T) {
 		return threads
 	}
 
-	Must(t, eidertest.Until("sysmon sleeps", func() bool {
+	require.NoError(t, eidertest.Until("sysmon sleeps", func() bool {
 		threads := threadsInSyscall(unix.SYS_NANOSLEEP)
 		return len(threads) == 1 && slack(threads[0]) == "2000000"
 	}))
 
-	Must(t, eidertest.Until("all workers wait", func() bool { return len(threadsInSyscall(unix.SYS_RECVMMSG)) == runtime.NumCPU() }))
+	require.NoError(t, eidertest.Until("all workers wait", func() bool { return len(threadsInSyscall(unix.SYS_RECVMMSG)) == runtime.NumCPU() }))
 	for _, worker := range threadsInSyscall(unix.SYS_RECVMMSG) {
 		assert.Equal(t, "50000", slack(worker), "timer slack of a worker, in ns")
 	}
@@ -78,13 +78,13 @@ func TestThreadTuningDisabled(t *testing.T) {
 	}
 
 	first := schedAttrs(pid)
-	Must(t, eidertest.Until("all workers wait", func() bool {
+	require.NoError(t, eidertest.Until("all workers wait", func() bool {
 		list, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
-		Must(t, err)
+		require.NoError(t, err)
 		waiting := 0
 		for _, e := range list {
 			thread, err := strconv.Atoi(e.Name())
-			Must(t, err)
+			require.NoError(t, err)
 			attrs := schedAttrs(thread)
 			if attrs != "" {
 				require.Equal(t, first, attrs, "thread %d", thread)

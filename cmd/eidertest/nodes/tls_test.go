@@ -18,6 +18,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -33,12 +34,12 @@ func startTLSCluster(t *testing.T, n int) *eidertest.Cluster {
 	t.Helper()
 	c := NewCluster(t, n, clusterTLSConfig)
 	RunEider(t, c, "certificate", "init", "-c", c.Config)
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	for i, node := range c.Nodes {
 		if i == 0 {
-			Must(t, node.Start("-z", ZoneFile(c)))
+			require.NoError(t, node.Start("-z", ZoneFile(c)))
 		} else {
-			Must(t, node.Start())
+			require.NoError(t, node.Start())
 		}
 	}
 	for _, node := range c.Nodes {
@@ -87,7 +88,7 @@ func TestRacedTLSKillsAndRotation(t *testing.T) {
 	waitProgress := func(what string) {
 		t.Helper()
 		from := acked.Load()
-		Must(t, eidertest.Until(what, func() bool { return acked.Load() > from+100 }))
+		require.NoError(t, eidertest.Until(what, func() bool { return acked.Load() > from+100 }))
 	}
 
 	// The leader fails and returns without its data.
@@ -95,8 +96,8 @@ func TestRacedTLSKillsAndRotation(t *testing.T) {
 	leader := c.Nodes[LeaderIndex(t, c)]
 	leader.Kill()
 	waitProgress("changes without the old leader") // more than the log retains, to force a snapshot
-	Must(t, os.RemoveAll(leader.DataDir))
-	Must(t, leader.Start())
+	require.NoError(t, os.RemoveAll(leader.DataDir))
+	require.NoError(t, leader.Start())
 	WaitData(t, leader, "www.zone.test.", dns.TypeA, "192.0.2.80")
 
 	renew := func() {
@@ -105,7 +106,7 @@ func TestRacedTLSKillsAndRotation(t *testing.T) {
 			RunEider(t, c, "certificate", "node", node.ID, "--force", "--days", fmt.Sprint(100+rand.IntN(200)), "-c", c.Config)
 			node.Signal(syscall.SIGHUP)
 
-			Must(t, eidertest.Until("the new certificate", func() bool {
+			require.NoError(t, eidertest.Until("the new certificate", func() bool {
 				e := certificateExpiry(node)
 				return !e.IsZero() && !e.Equal(before)
 			}))
@@ -126,12 +127,12 @@ func TestRacedTLSKillsAndRotation(t *testing.T) {
 	}
 
 	for _, node := range c.Nodes {
-		Must(t, eidertest.Until("both CAs trusted", reloaded(node, "cas=2"))) // reloaded without a signal
+		require.NoError(t, eidertest.Until("both CAs trusted", reloaded(node, "cas=2"))) // reloaded without a signal
 	}
 	renew()
 	RunEider(t, c, "certificate", "retire-ca", "-c", c.Config)
 	for _, node := range c.Nodes {
-		Must(t, eidertest.Until("one CA trusted", reloaded(node, "cas=1")))
+		require.NoError(t, eidertest.Until("one CA trusted", reloaded(node, "cas=1")))
 	}
 
 	waitProgress("changes under the new CA")
@@ -139,7 +140,7 @@ func TestRacedTLSKillsAndRotation(t *testing.T) {
 	writers.Wait()
 
 	for _, node := range c.Nodes {
-		Must(t, eidertest.Until("the node has every acknowledged change", func() bool {
+		require.NoError(t, eidertest.Until("the node has every acknowledged change", func() bool {
 			lines, err := c.Run("record", "list", "--zone", "zone.test", "--type", "A", "-c", c.Config, "-n", node.ID)
 			return err == nil && int64(strings.Count(lines, "\n")) >= acked.Load()
 		}))
@@ -155,7 +156,7 @@ func TestTLSRejectsNonMembers(t *testing.T) {
 	pid := node.Pid()
 	RunEider(t, c, "certificate", "operator", "alice", "-c", c.Config)
 	other := t.TempDir()
-	Must(t, os.WriteFile(filepath.Join(other, "cluster-config.json"),
+	require.NoError(t, os.WriteFile(filepath.Join(other, "cluster-config.json"),
 		[]byte(`{"tls": {"ca_file": "`+other+`/ca.pem"}, "nodes": {"1": {"raft_loc": "127.0.0.1:1", "query_loc": "127.0.0.1:2"}}}`), 0o644))
 	RunEider(t, c, "certificate", "init", "-c", filepath.Join(other, "cluster-config.json"))
 
@@ -174,7 +175,7 @@ func TestTLSRejectsNonMembers(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			pair, err := tls.LoadX509KeyPair(filepath.Join(tt.dir, tt.certFile+".pem"), filepath.Join(tt.dir, tt.certFile+".key"))
-			Must(t, err)
+			require.NoError(t, err)
 			conn, err := tls.DialWithDialer(&net.Dialer{Timeout: eidertest.Patience}, "tcp", node.Raft, &tls.Config{
 				InsecureSkipVerify: true,
 				MinVersion:         tls.VersionTLS12,
@@ -194,9 +195,9 @@ func TestTLSRejectsNonMembers(t *testing.T) {
 
 	for try := 1; ; try++ { // a busy host may cause an election, but not during every flood
 		var before, after NodeStatus
-		Must(t, node.Get("/v1/status", &before))
+		require.NoError(t, node.Get("/v1/status", &before))
 		floodClusterPort(t, node.Raft, 3*time.Second)
-		Must(t, node.Get("/v1/status", &after))
+		require.NoError(t, node.Get("/v1/status", &after))
 		if after.Term == before.Term && after.Leader == before.Leader {
 			break
 		}
@@ -211,11 +212,11 @@ func TestTLSRejectsNonMembers(t *testing.T) {
 	assert.NotContains(t, log, "panic")
 
 	r, err := http.Get("http://" + node.HTTP + "/metrics")
-	Must(t, err)
+	require.NoError(t, err)
 	defer r.Body.Close()
 
 	body, err := io.ReadAll(r.Body)
-	Must(t, err)
+	require.NoError(t, err)
 	for _, want := range []string{
 		`eider_cluster_port_refused_total{reason="certificate"}`,
 		`eider_cluster_port_refused_total{reason="tls"}`,
@@ -248,7 +249,7 @@ func floodClusterPort(t *testing.T, addr string, d time.Duration) {
 	end := time.Now().Add(d)
 	if long := os.Getenv("EIDER_FLOOD"); long != "" {
 		more, err := time.ParseDuration(long)
-		Must(t, err)
+		require.NoError(t, err)
 		end = time.Now().Add(more)
 	}
 
@@ -287,7 +288,7 @@ func captureClientHello(t *testing.T) []byte {
 	}()
 	hello := make([]byte, 4096)
 	n, err := server.Read(hello)
-	Must(t, err)
+	require.NoError(t, err)
 	server.Close()
 	return hello[:n]
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -57,8 +59,8 @@ func TestLongUpgradeBindsVotesToDisks(t *testing.T) {
 				follower.Kill()
 			}
 			if tt.emptiesFollower {
-				Must(t, os.RemoveAll(follower.DataDir))
-				Must(t, follower.Start())
+				require.NoError(t, os.RemoveAll(follower.DataDir))
+				require.NoError(t, follower.Start())
 			}
 			if tt.voters > 1 {
 				load.WaitProgress()
@@ -74,14 +76,14 @@ func TestLongUpgradeBindsVotesToDisks(t *testing.T) {
 
 func startReleasedCluster(t *testing.T, voters int, bin string) *eidertest.Cluster {
 	c := NewCluster(t, voters, nil)
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	for _, node := range c.Nodes {
 		node.Bin = bin
-		Must(t, node.Start())
+		require.NoError(t, node.Start())
 	}
 	Run(t, c, "cluster", "wait", "--all")
 	Run(t, c, "zone", "load", ZoneFile(c))
-	Must(t, eidertest.Until("all nodes vote", func() bool { return len(strings.Fields(VoterIDs(c.Nodes[0]))) == voters }))
+	require.NoError(t, eidertest.Until("all nodes vote", func() bool { return len(strings.Fields(VoterIDs(c.Nodes[0]))) == voters }))
 	return c
 }
 
@@ -126,7 +128,7 @@ func finishUpgradeUntilRaised(t *testing.T, c *eidertest.Cluster) (leader, next 
 func startStoppedNodes(t *testing.T, c *eidertest.Cluster) {
 	for _, node := range c.Nodes {
 		if !node.Running() {
-			Must(t, node.Start())
+			require.NoError(t, node.Start())
 		}
 	}
 	Run(t, c, "cluster", "wait", "--all")
@@ -134,24 +136,24 @@ func startStoppedNodes(t *testing.T, c *eidertest.Cluster) {
 
 // waitDisksBound stops the nodes, and repeats that until each checkpoint names the current disks of all.
 func waitDisksBound(t *testing.T, c *eidertest.Cluster) {
-	Must(t, eidertest.Until("the servers are bound", func() bool {
+	require.NoError(t, eidertest.Until("the servers are bound", func() bool {
 		startStoppedNodes(t, c)
 		RequireSameStores(t, c)
 
 		var disks [][]byte
 		for _, node := range c.Nodes {
 			_, err := node.Stop()
-			Must(t, err)
+			require.NoError(t, err)
 			id, err := datadir.ReadIdentity(filepath.Join(node.DataDir, datadir.IdentityFile))
-			Must(t, err)
+			require.NoError(t, err)
 			disks = append(disks, []byte(node.Raft+"/"+id.Incarnation.String()))
 		}
 
 		for _, node := range c.Nodes {
 			s, err := store.Open(filepath.Join(node.DataDir, "store.db"), store.Options{})
-			Must(t, err)
+			require.NoError(t, err)
 			configuration := s.Durable().Config
-			Must(t, s.Close())
+			require.NoError(t, s.Close())
 			if slices.ContainsFunc(disks, func(disk []byte) bool { return !bytes.Contains(configuration, disk) }) {
 				return false
 			}

@@ -22,16 +22,16 @@ func TestLongDeleteDuringUpgrade(t *testing.T) {
 	// The release creates the zone.
 	c.Bin = old
 	node.Bin = old
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	RunEider(t, c, "cluster", "wait", "-c", c.Config)
 	RunEider(t, c, "zone", "create", "-c", c.Config, "gone.test")
 
 	// The node is upgraded, but the upgrade is not finished.
 	_, err := node.Stop()
-	Must(t, err)
+	require.NoError(t, err)
 	c.Bin = Binary
 	node.Bin = Binary
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	RunEider(t, c, "cluster", "wait", "-c", c.Config)
 	assert.Contains(t, RunEider(t, c, "cluster", "upgrade", "-c", c.Config), "go back to release 0.1.0")
 

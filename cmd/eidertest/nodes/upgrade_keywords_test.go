@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -21,7 +23,7 @@ func TestLongKeywordInRecordDuringUpgrade(t *testing.T) {
 	add := func(label string) string { return "ADD: " + label + `.zone.test@office TXT "v=app1 redirects=off"` }
 	// addWithLeader returns the responses of the older node while leader is the leader throughout.
 	addWithLeader := func(leader *eidertest.Node, lines ...string) (responses []string) {
-		Must(t, eidertest.Until("node "+leader.ID+" stays the leader", func() bool {
+		require.NoError(t, eidertest.Until("node "+leader.ID+" stays the leader", func() bool {
 			Run(t, c, "cluster", "transfer-leader", leader.ID)
 			var err error
 			responses, err = old.Lines(lines...)
@@ -67,7 +69,7 @@ func TestLongRepairAfterKeywordInRecord(t *testing.T) {
 	RestartWithBinary(t, c, c.Nodes[0], skipping)
 	RestartWithBinary(t, c, c.Nodes[2], skipping)
 
-	Must(t, eidertest.Until("the oldest node has committed the record as leader", func() bool {
+	require.NoError(t, eidertest.Until("the oldest node has committed the record as leader", func() bool {
 		Run(t, c, "cluster", "transfer-leader", diverged.ID)
 		response, _ := diverged.Line(`ADD: cfg.zone.test@office TXT "v=app1 redirects=off"`)
 		return strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED")
@@ -79,15 +81,15 @@ func TestLongRepairAfterKeywordInRecord(t *testing.T) {
 	}
 
 	for _, node := range c.Nodes {
-		Must(t, eidertest.Until("node "+node.ID+" has trimmed its log", func() bool {
+		require.NoError(t, eidertest.Until("node "+node.ID+" has trimmed its log", func() bool {
 			return strings.Contains(node.Log(), "removed log entries that earlier releases apply differently")
 		}))
 	}
 
 	_, err := diverged.Stop()
-	Must(t, err)
-	Must(t, os.RemoveAll(diverged.DataDir))
-	Must(t, diverged.Start())
+	require.NoError(t, err)
+	require.NoError(t, os.RemoveAll(diverged.DataDir))
+	require.NoError(t, diverged.Start())
 	Run(t, c, "cluster", "wait", "--all")
 	RequireSameStores(t, c)
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -36,7 +37,7 @@ func TestMeasureWitnessSize(t *testing.T) {
 		for _, name := range []string{"@", "ns1", "ns2", "mail", "www"} {
 			text += name + " A 192.0.2.1\n"
 		}
-		Must(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("z%d.test.zone", z)), []byte(text), 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("z%d.test.zone", z)), []byte(text), 0o644))
 	}
 
 	RunEider(t, c, "zone", "load", dir, SocketOption(leader))
@@ -47,10 +48,10 @@ func TestMeasureWitnessSize(t *testing.T) {
 	var peakMemory, peakDisk int64
 	measure := func(changes int) {
 		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", witness.Pid()))
-		Must(t, err)
+		require.NoError(t, err)
 		field := func(name string) int64 {
 			kb, err := strconv.ParseInt(regexp.MustCompile(name + `:\s+(\d+) kB`).FindStringSubmatch(string(status))[1], 10, 64)
-			Must(t, err)
+			require.NoError(t, err)
 			return kb << 10
 		}
 

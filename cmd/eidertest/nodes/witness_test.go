@@ -8,6 +8,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -34,7 +35,7 @@ func TestWitnessClusterSurvivesEachLoss(t *testing.T) {
 		lost.Kill()
 		load.WaitAckedBy(survivor)
 		WaitFullLeader(t, c)
-		Must(t, lost.Start())
+		require.NoError(t, lost.Start())
 		RunEider(t, c, "cluster", "wait", "--all", SocketOption(lost))
 		load.Add(lost)
 		load.WaitAckedBy(full...)
@@ -46,7 +47,7 @@ func TestWitnessClusterSurvivesEachLoss(t *testing.T) {
 	out := RunEider(t, c, "cluster", "status", SocketOption(leader))
 	assert.Regexp(t, `(?m)^0 +unreachable,witness `, out)
 
-	Must(t, witness.Start())
+	require.NoError(t, witness.Start())
 	load.StopAndVerify(full...)
 	RunEider(t, c, "cluster", "wait", "--all", SocketOption(witness))
 	out = RunEider(t, c, "cluster", "status", SocketOption(leader))
@@ -69,7 +70,7 @@ func TestLongWitnessHasOnlyCopyForOlderNodes(t *testing.T) {
 
 func testWitnessHasOnlyCopy(t *testing.T, binaryOfFullNodes string) {
 	c := NewCluster(t, 3, nil) // that release rejects the key "witness", so use the flag
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	witness := c.Nodes[0]
 	c.Nodes[1].Bin = binaryOfFullNodes
 	c.Nodes[2].Bin = binaryOfFullNodes
@@ -85,15 +86,15 @@ func testWitnessHasOnlyCopy(t *testing.T, binaryOfFullNodes string) {
 	leader.Kill()
 
 	transfers := strings.Count(witness.Log(), "witness transferred leadership")
-	Must(t, behind.Start())
+	require.NoError(t, behind.Start())
 	WaitData(t, behind, "last.zone.test.", dns.TypeA, "192.0.2.9")
 	load.Add(behind)
-	Must(t, eidertest.Until("the witness transfers leadership", func() bool {
+	require.NoError(t, eidertest.Until("the witness transfers leadership", func() bool {
 		return strings.Count(witness.Log(), "witness transferred leadership") > transfers
 	}))
 	WaitFullLeader(t, c)
 	load.WaitAckedBy(behind)
-	Must(t, leader.Start())
+	require.NoError(t, leader.Start())
 	load.StopAndVerify(leader, behind)
 
 	out := RunEider(t, c, "config", "reload", SocketOption(witness))
@@ -126,7 +127,7 @@ func TestWitnessIsNotChosenAsSuccessor(t *testing.T) {
 
 	// An operator may choose the witness, which returns the leadership.
 	RunEider(t, c, "cluster", "transfer-leader", witness.ID, SocketOption(other))
-	Must(t, eidertest.Until("the witness transfers leadership", func() bool { return transfers() > before }))
+	require.NoError(t, eidertest.Until("the witness transfers leadership", func() bool { return transfers() > before }))
 }
 
 // A witness joins a running cluster with a configuration that has no query_loc.
@@ -137,10 +138,10 @@ func TestWitnessJoins(t *testing.T) {
 	RunEider(t, c, "cluster", "join", "2", "--wait", SocketOption(c.Nodes[0]))
 	WaitVoters(t, witness, "0 1 2")
 	witness.Kill()
-	Must(t, eidertest.Until("the other nodes remember that it is a witness", func() bool {
+	require.NoError(t, eidertest.Until("the other nodes remember that it is a witness", func() bool {
 		return strings.Contains(RunEider(t, c, "cluster", "status", SocketOption(c.Nodes[LeaderIndex(t, c)])), "unreachable,witness")
 	}))
-	Must(t, witness.Start()) // a member needs no --join
+	require.NoError(t, witness.Start()) // a member needs no --join
 	RunEider(t, c, "cluster", "wait", "--all", SocketOption(witness))
 	if out, err := c.Run("node", "--witness"); err == nil || !strings.Contains(out, "a witness cannot be the only node") {
 		t.Errorf("a witness without a cluster: %v: %s", err, out)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -44,13 +45,13 @@ func TestUDPWorkerPriority(t *testing.T) {
 			c := StartCluster(t, 1, map[string]any{"limits": limits})
 			node := c.Nodes[0]
 
-			Must(t, eidertest.Until("all workers have started", func() bool {
+			require.NoError(t, eidertest.Until("all workers have started", func() bool {
 				r, err := http.Get("http://" + node.HTTP + "/metrics")
-				Must(t, err)
+				require.NoError(t, err)
 				defer r.Body.Close()
 
 				text, err := io.ReadAll(r.Body)
-				Must(t, err)
+				require.NoError(t, err)
 				if tt.count == 0 { // the node has already answered a query
 					return !strings.Contains(string(text), "\neider_dns_udp_workers{")
 				}
@@ -77,16 +78,16 @@ func TestGOMAXPROCSRisesDuringQueries(t *testing.T) {
 	node := c.Nodes[0]
 	before := runtime.GOMAXPROCS(0) // the node's value may already be higher: startCluster queried it
 	conn, err := net.Dial("udp", node.Query)
-	Must(t, err)
+	require.NoError(t, err)
 	defer conn.Close()
 	query, err := new(dns.Msg).SetQuestion("www.example.org.", dns.TypeA).Pack()
-	Must(t, err)
-	Must(t, eidertest.Until("GOMAXPROCS is raised", func() bool {
+	require.NoError(t, err)
+	require.NoError(t, eidertest.Until("GOMAXPROCS is raised", func() bool {
 		for range 200 {
 			_, err := conn.Write(query)
-			Must(t, err)
+			require.NoError(t, err)
 		}
 		return MetricValue(t, node, "go_sched_gomaxprocs_threads") >= before+4 // and one for each worker, if there are few
 	}))
-	Must(t, eidertest.Until("GOMAXPROCS is restored", func() bool { return MetricValue(t, node, "go_sched_gomaxprocs_threads") == before }))
+	require.NoError(t, eidertest.Until("GOMAXPROCS is restored", func() bool { return MetricValue(t, node, "go_sched_gomaxprocs_threads") == before }))
 }

@@ -145,7 +145,7 @@ func TestUnauthorizedRequestsFail(t *testing.T) {
 	}
 
 	for _, n := range c.Nodes {
-		Must(t, eidertest.Until("all access rules are replicated", func() bool {
+		require.NoError(t, eidertest.Until("all access rules are replicated", func() bool {
 			var rules []any
 			return n.Get("/v1/rules", &rules) == nil && len(rules) == 4
 		}))
@@ -209,7 +209,7 @@ func TestUnauthorizedRequestsFail(t *testing.T) {
 							allowed := op.allows(zone, s.name) && !s.invalid && usableTransport
 							count++
 							packet, err := s.pack(op.make(zone, fmt.Sprintf("%v-%d", allowed, count)))
-							Must(t, err)
+							require.NoError(t, err)
 							r, err := exchangeRaw(node, network, packet)
 							require.NoError(t, err, "%s %s %+v", zone, network, s)
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -66,15 +67,15 @@ func TestAlias(t *testing.T) {
 	leader := c.Nodes[LeaderIndex(t, c)]
 	leader.Signal(syscall.SIGKILL)
 	leader.Wait(eidertest.Patience)
-	Must(t, leader.Start())
+	require.NoError(t, leader.Start())
 	waitAnswers("zone.test.", "192.0.2.2")
 
 	p.setAddresses()
 	leader = c.Nodes[LeaderIndex(t, c)]
 	leader.Signal(syscall.SIGTERM)
 	leader.Wait(eidertest.Patience)
-	Must(t, leader.Start())
-	Must(t, eidertest.Until("cluster status reports the missing target", func() bool {
+	require.NoError(t, leader.Start())
+	require.NoError(t, eidertest.Until("cluster status reports the missing target", func() bool {
 		out, _ := c.Run("cluster", "status")
 		return strings.Contains(out, "lb.provider.test")
 	}))
@@ -110,7 +111,7 @@ func TestTakeOverAliasAndLUA(t *testing.T) {
 		t.Fatalf("sqlite3 failed: %v: %s", err, out)
 	}
 	config := filepath.Join(dir, "pdns.conf")
-	Must(t,
+	require.NoError(t,
 		os.WriteFile(config, []byte("launch=gsqlite3\ngsqlite3-database="+dir+"/db\nenable-lua-records=yes\nexpand-alias=yes\n"), 0o600))
 	c := StartCluster(t, 1, nil)
 	RunEider(t, c, "import", config, "--yes", "--no-compare")

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -52,7 +53,7 @@ func TestAliasRespectsViewsAndAccessRules(t *testing.T) {
 	// Secondaries are clients, too.
 	RunEider(t, c, "acl", "add", "--zone", "also-closed.test", "--prefix", "127.0.0.3/32", "--allow", "transfer")
 	waitClosed := func(what string, addresses int) {
-		Must(t, eidertest.Until(what, func() bool {
+		require.NoError(t, eidertest.Until(what, func() bool {
 			_, got := QueryFromClient(t, c.Nodes[0], "127.0.0.2", "also-closed.test.", dns.TypeA)
 			return len(got) == addresses
 		}))
@@ -68,7 +69,7 @@ func TestAliasRespectsViewsAndAccessRules(t *testing.T) {
 	WaitData(t, c.Nodes[0], "late.zone.test.", dns.TypeA, "10.0.0.4")
 	RunEider(t, c, "acl", "add", "--zone", "late.test", "--prefix", "127.0.0.2/32", "--allow", "query")
 	WaitData(t, c.Nodes[0], "late.zone.test.", dns.TypeA)
-	Must(t, eidertest.Until("cluster status reports the ALIAS", func() bool {
+	require.NoError(t, eidertest.Until("cluster status reports the ALIAS", func() bool {
 		out, _ := c.Run("cluster", "status")
 		return strings.Contains(out, "ALIAS target www.late.test. cannot be resolved")
 	}))

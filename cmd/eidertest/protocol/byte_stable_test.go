@@ -51,7 +51,7 @@ func TestResponsesAreByteStable(t *testing.T) {
 	applied := c.Nodes[leader]
 	restarted := c.Nodes[(leader+1)%3]
 	lagging := c.Nodes[(leader+2)%3]
-	Must(t, eidertest.Until("the zones at node "+lagging.ID, func() bool {
+	require.NoError(t, eidertest.Until("the zones at node "+lagging.ID, func() bool {
 		var behind, ahead NodeStatus
 		return lagging.Get("/v1/status", &behind) == nil && applied.Get("/v1/status", &ahead) == nil && behind.Applied == ahead.Applied
 	}))
@@ -61,28 +61,28 @@ func TestResponsesAreByteStable(t *testing.T) {
 	succeeded := 0
 	for _, line := range randomChangeLines(rnd, families, stableChanges) {
 		response, err := c.Nodes[(leader+rnd.IntN(2))%3].Line(line)
-		Must(t, err)
+		require.NoError(t, err)
 		if strings.HasPrefix(response, "OK") {
 			succeeded++
 		}
 	}
 	require.GreaterOrEqual(t, succeeded, stableChanges/4)
 
-	Must(t, eidertest.Until("the log is compacted", func() bool {
+	require.NoError(t, eidertest.Until("the log is compacted", func() bool {
 		var s struct {
 			FirstLog uint64 `json:"log_first"`
 		}
 		return applied.Get("/v1/status", &s) == nil && s.FirstLog > 200
 	}))
-	Must(t, lagging.Start())
-	Must(t, eidertest.Until("a snapshot at node "+lagging.ID, func() bool {
+	require.NoError(t, lagging.Start())
+	require.NoError(t, eidertest.Until("a snapshot at node "+lagging.ID, func() bool {
 		return strings.Contains(lagging.Log(), "installed a snapshot")
 	}))
 
 	// Another node reads its checkpoint.
 	_, err := restarted.Stop()
-	Must(t, err)
-	Must(t, restarted.Start())
+	require.NoError(t, err)
+	require.NoError(t, restarted.Start())
 	RequireSameStores(t, c)
 
 	// A second cluster gets the same content through different operations, from a dump.
@@ -91,7 +91,7 @@ func TestResponsesAreByteStable(t *testing.T) {
 	for _, f := range families {
 		for _, z := range f.Zones {
 			out, err := c.Run("zone", "dump", "-c", c.Config, "-n", applied.ID, "--", z.Apex)
-			Must(t, err)
+			require.NoError(t, err)
 			dumps = append(dumps, zoneArg(t, filepath.Join(other.Dir, fmt.Sprintf("dump%d", len(dumps))), z.Apex, out))
 		}
 	}
@@ -99,7 +99,7 @@ func TestResponsesAreByteStable(t *testing.T) {
 	loadZones(t, other, dumps)
 	// A cookie takes space in a response, so wait until every node has the cookie secret.
 	for _, n := range append(other.Nodes, c.Nodes...) {
-		Must(t, eidertest.Until("a cookie of node "+n.ID, func() bool {
+		require.NoError(t, eidertest.Until("a cookie of node "+n.ID, func() bool {
 			return cookieOf(ExchangeOnce(t, DialFrom(t, n, "127.0.0.1"),
 				NewQuery("www.zone.test.", "0102030405060708"), 5*time.Second)) != ""
 		}))
@@ -157,7 +157,7 @@ func writeFamilies(t *testing.T, dir string, seed uint64) (families []*gen.Famil
 
 func zoneArg(t *testing.T, path, apex, text string) string {
 	t.Helper()
-	Must(t, os.WriteFile(path, []byte(text), 0o644))
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
 	return apex + "=" + path
 }
 
@@ -213,7 +213,7 @@ func stablePackets(rnd *rand.Rand, list []gen.Question) [][]byte {
 func stableResponses(t *testing.T, n *eidertest.Node, packets [][]byte, tcp bool) [][]byte {
 	t.Helper()
 	responses, err := (&peer.Server{Name: "node " + n.ID, Addr: n.Query, Log: n.Log}).Ask(packets, tcp)
-	Must(t, err)
+	require.NoError(t, err)
 	for i, r := range responses {
 		if len(r) < 12 {
 			t.Fatalf("node %s did not respond to %x", n.ID, packets[i])

@@ -37,7 +37,7 @@ func answerRData(t *testing.T, addr, name string, qtype uint16) string {
 	m := new(dns.Msg)
 	m.SetQuestion(name, qtype)
 	r, _, err := (&dns.Client{Timeout: eidertest.Patience}).Exchange(m, addr)
-	Must(t, err)
+	require.NoError(t, err)
 	var list []string
 	for _, rr := range r.Answer {
 		if rr.Header().Rrtype == qtype {
@@ -53,17 +53,17 @@ func answerRData(t *testing.T, addr, name string, qtype uint16) string {
 func TestCaseIsPreserved(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 3, nil)
-	Must(t, os.WriteFile(ZoneFile(c), []byte(mixedCaseZone), 0o644))
-	Must(t, c.Nodes[0].Start("-z", ZoneFile(c)))
-	Must(t, c.Nodes[1].Start())
-	Must(t, c.Nodes[2].Start())
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(mixedCaseZone), 0o644))
+	require.NoError(t, c.Nodes[0].Start("-z", ZoneFile(c)))
+	require.NoError(t, c.Nodes[1].Start())
+	require.NoError(t, c.Nodes[2].Start())
 	for _, node := range c.Nodes {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
 	waitRData := func(rule, name string, qtype uint16, want string) {
 		t.Helper()
 		for i, node := range c.Nodes {
-			Must(t, eidertest.Until(fmt.Sprintf("%s: node %d answers %s", rule, i, want), func() bool {
+			require.NoError(t, eidertest.Until(fmt.Sprintf("%s: node %d answers %s", rule, i, want), func() bool {
 				return answerRData(t, node.Query, name, qtype) == want
 			}))
 		}
@@ -102,18 +102,18 @@ func TestCaseIsPreservedInSecondaryZones(t *testing.T) {
 	t.Parallel()
 	primary := NewCluster(t, 1, nil)
 	c := NewCluster(t, 1, nil)
-	Must(t, os.WriteFile(ZoneFile(primary), []byte(mixedCaseZone), 0o644))
+	require.NoError(t, os.WriteFile(ZoneFile(primary), []byte(mixedCaseZone), 0o644))
 	from := primary.Nodes[0]
 	to := c.Nodes[0]
-	Must(t, from.Start("-z", ZoneFile(primary)))
-	Must(t, to.Start())
+	require.NoError(t, from.Start("-z", ZoneFile(primary)))
+	require.NoError(t, to.Start())
 	WaitData(t, from, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	Run(t, primary, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.1", "--allow", "transfer")
 	host, port := HostPort(t, from)
 	Run(t, c, "zone", "create", "zone.test", "primaries="+host+"@"+port)
 	waitRData := func(rule, name string, qtype uint16, want string) {
 		t.Helper()
-		Must(t, eidertest.Until(rule+": "+want, func() bool { return answerRData(t, to.Query, name, qtype) == want }))
+		require.NoError(t, eidertest.Until(rule+": "+want, func() bool { return answerRData(t, to.Query, name, qtype) == want }))
 	}
 	waitRData("AXFR", "_ipp._tcp.zone.test.", dns.TypePTR, `Front\ Desk._ipp._tcp.zone.test.`)
 	Run(t, primary, "zone", "set", "zone.test", "notify="+strings.Replace(to.Query, ":", "@", 1))
@@ -129,9 +129,9 @@ func TestCaseOnlyChangeReachesSecondaries(t *testing.T) {
 	t.Parallel()
 
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
-	Must(t, os.WriteFile(ZoneFile(c), []byte(mixedCaseZone), 0o644))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(mixedCaseZone), 0o644))
 	node := c.Nodes[0]
-	Must(t, node.Start("-z", ZoneFile(c)))
+	require.NoError(t, node.Start("-z", ZoneFile(c)))
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	Run(t, c, "key", "init-secret")
 	Run(t, c, "key", "add", xfrKey, "--secret", UpdateSecret)
@@ -141,7 +141,7 @@ func TestCaseOnlyChangeReachesSecondaries(t *testing.T) {
 	_, primary := HostPort(t, node)
 	products := []string{"nsd", "knot", "bind"}
 	ports, err := eidertest.FreePorts(len(products))
-	Must(t, err)
+	require.NoError(t, err)
 	var servers []*secondaryServer
 	var notify []string
 
@@ -156,7 +156,7 @@ func TestCaseOnlyChangeReachesSecondaries(t *testing.T) {
 		t.Helper()
 		now := serialOf(node.Query)
 		for _, s := range servers {
-			Must(t, eidertest.Until(fmt.Sprintf("%s has serial %d", s.name, now), func() bool { return serialOf(s.query) == now }))
+			require.NoError(t, eidertest.Until(fmt.Sprintf("%s has serial %d", s.name, now), func() bool { return serialOf(s.query) == now }))
 		}
 	}
 	waitInSync()
@@ -177,7 +177,7 @@ func TestCaseOnlyChangeReachesSecondaries(t *testing.T) {
 
 		waitInSync()
 		_, want, err := ListZone(node.Query, xfrKey)
-		Must(t, err)
+		require.NoError(t, err)
 		for _, s := range servers {
 			_, got, err := ListZone(s.query, "")
 			require.NoError(t, err, "after %s, %s", text, s.name)

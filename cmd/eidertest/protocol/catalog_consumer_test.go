@@ -48,7 +48,7 @@ func TestRacedCatalogConsumer(t *testing.T) {
 	o.ChangeCatalog(t, "-b.zones PTR m2.test.", `-group.b.zones TXT "blue"`, "-a.zones PTR m1.test.", "again.zones PTR m1.test.")
 	WaitRcode(t, c, "m2.test", dns.RcodeRefused)
 	resets := 0
-	Must(t, eidertest.Until("m1.test was reset", func() bool {
+	require.NoError(t, eidertest.Until("m1.test was reset", func() bool {
 		resets = 0
 		for _, n := range c.Nodes {
 			resets += MetricValue(t, n, `eider_catalog_changes_total{kind="reset"}`)
@@ -68,13 +68,13 @@ func TestRacedCatalogConsumer(t *testing.T) {
 	leader := c.Nodes[LeaderIndex(t, c)]
 	o.ChangeCatalog(t, lines...)
 
-	Must(t, eidertest.Until("the first new member zone exists", func() bool {
+	require.NoError(t, eidertest.Until("the first new member zone exists", func() bool {
 		r, err := leader.Ask("udp", "k0.test.", dns.TypeSOA)
 		return err == nil && r.Rcode != dns.RcodeRefused
 	}))
 	leader.Kill()
-	Must(t, eidertest.Until("all new member zones exist", func() bool { return CatalogStatus(t, c).Zones == many+1 }))
-	Must(t, leader.Start())
+	require.NoError(t, eidertest.Until("all new member zones exist", func() bool { return CatalogStatus(t, c).Zones == many+1 }))
+	require.NoError(t, leader.Start())
 	WaitRcode(t, c, "m1.test", dns.RcodeSuccess) // node 0 may have been the leader, and gets the next request
 
 	// Their removal needs a confirmation.
@@ -82,20 +82,20 @@ func TestRacedCatalogConsumer(t *testing.T) {
 		lines[i] = "-" + lines[i]
 	}
 	o.ChangeCatalog(t, lines...)
-	Must(t, eidertest.Until("the removals are held", func() bool { s := CatalogStatus(t, c); return s.Held && s.Remove == many }))
+	require.NoError(t, eidertest.Until("the removals are held", func() bool { s := CatalogStatus(t, c); return s.Held && s.Remove == many }))
 	assert.Contains(t, Run(t, c, "zone", "show", "cat.test"), "HELD: 150 removals")
 	assert.Equal(t, many+1, CatalogStatus(t, c).Zones, "before the removals were confirmed")
 
 	out := Run(t, c, "zone", "refresh", "cat.test", "--confirm-removals", "-n", FollowerOf(t, c).ID)
 	assert.Contains(t, out, "removals=150")
 
-	Must(t, eidertest.Until("the member zones are removed", func() bool { return CatalogStatus(t, c).Zones == 1 }))
+	require.NoError(t, eidertest.Until("the member zones are removed", func() bool { return CatalogStatus(t, c).Zones == 1 }))
 	WaitRcode(t, c, "k1.test", dns.RcodeRefused)
 	assert.Contains(t, Run(t, c, "zone", "refresh", "cat.test", "--confirm-removals"), "UNCHANGED", "confirmed again")
 
 	// An unknown version changes nothing.
 	o.ChangeCatalog(t, `-version TXT "2"`, `version TXT "3"`, "-again.zones PTR m1.test.")
-	Must(t, eidertest.Until("the catalog version is rejected", func() bool {
+	require.NoError(t, eidertest.Until("the catalog version is rejected", func() bool {
 		return strings.Contains(CatalogStatus(t, c).Problem, "version")
 	}))
 	WaitRcode(t, c, "m1.test", dns.RcodeSuccess)
@@ -111,11 +111,11 @@ func TestCatalogFromKnot(t *testing.T) {
 	c := StartSecondaryCluster(t, "cat.test", "m1.test", "m2.test")
 	o := StartPrimary(t, others.Knot, c, 3600, "idle.test")
 	for _, z := range []string{"m1.test", "m2.test"} {
-		Must(t, os.WriteFile(filepath.Join(o.Dir, z+".zone"), fmt.Appendf(nil, ExternalZone, z, 3600), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(o.Dir, z+".zone"), fmt.Appendf(nil, ExternalZone, z, 3600), 0o600))
 	}
 
 	original, err := os.ReadFile(o.Config)
-	Must(t, err)
+	require.NoError(t, err)
 	setMembers := func(members ...string) {
 		t.Helper()
 		text, _, _ := strings.Cut(string(original), "zone:\n")
@@ -125,8 +125,8 @@ func TestCatalogFromKnot(t *testing.T) {
 				"    catalog-zone: cat.test\n    catalog-group: blue\n",
 				m, m)
 		}
-		Must(t, os.WriteFile(o.Config, []byte(text), 0o600))
-		Must(t, o.Signal(syscall.SIGHUP))
+		require.NoError(t, os.WriteFile(o.Config, []byte(text), 0o600))
+		require.NoError(t, o.Signal(syscall.SIGHUP))
 	}
 
 	setMembers("m1.test")
@@ -145,7 +145,7 @@ func TestCatalogFromKnot(t *testing.T) {
 	leader.Kill()
 	setMembers("m1.test", "m2.test")
 	WaitRcode(t, c, "m1.test", dns.RcodeSuccess)
-	Must(t, leader.Start())
+	require.NoError(t, leader.Start())
 	WaitRcode(t, c, "m1.test", dns.RcodeSuccess)
 	assert.Contains(t, Run(t, c, "zone", "show", "m1.test"), ",blue", "zone show does not name the catalog group of m1.test")
 }
@@ -175,7 +175,7 @@ func TestManualSecondaryZones(t *testing.T) {
 	// The secondary zones are served, and listed in the cluster's own catalog.
 	o.WaitInSync(t, c, "example.net")
 	var state string
-	Must(t, eidertest.Until("the state of the first transfer", func() bool {
+	require.NoError(t, eidertest.Until("the state of the first transfer", func() bool {
 		state = Run(t, c, "zone", "show", "example.net")
 		return strings.Contains(state, "up to date at")
 	}))
@@ -191,7 +191,7 @@ func TestManualSecondaryZones(t *testing.T) {
 	o.Update(t, "catalog.net", func(m *dns.Msg) {
 		for _, text := range []string{`version.catalog.net. 0 TXT "2"`, "a.zones.catalog.net. 0 PTR m1.test."} {
 			rr, err := dns.NewRR(text)
-			Must(t, err)
+			require.NoError(t, err)
 			m.Insert([]dns.RR{rr})
 		}
 	})

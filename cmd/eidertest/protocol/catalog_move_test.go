@@ -7,6 +7,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -23,7 +24,7 @@ func TestCatalogMove(t *testing.T) {
 			t.Parallel()
 			c := StartSecondaryCluster(t, "old.test", "new.test", "m1.test", "m2.test")
 			ports, err := eidertest.FreePorts(1)
-			Must(t, err)
+			require.NoError(t, err)
 			notify := fmt.Sprintf("notify=127.0.0.1@%d", ports[0])
 			if m == others.Knot {
 				notify += "%out" // as after `eider connect`; Knot does not sign its refusal of a zone that it lacks
@@ -41,7 +42,7 @@ func TestCatalogMove(t *testing.T) {
 				}
 				return r.Rcode
 			}
-			Must(t, eidertest.Until("the consumer serves the zone", func() bool { return rcode("m1.test") == dns.RcodeSuccess }))
+			require.NoError(t, eidertest.Until("the consumer serves the zone", func() bool { return rcode("m1.test") == dns.RcodeSuccess }))
 
 			// The zone moves while the consumer is watched.
 			Run(t, c, "zone", "set", "m1.test", "member=new.test")
@@ -51,14 +52,14 @@ func TestCatalogMove(t *testing.T) {
 					failures = append(failures, dns.RcodeToString[code])
 				}
 			}
-			Must(t, eidertest.Until("the old catalog no longer lists the zone", func() bool {
+			require.NoError(t, eidertest.Until("the old catalog no longer lists the zone", func() bool {
 				watch()
 				return !strings.Contains(Run(t, c, "zone", "dump", "old.test"), "m1.test")
 			}))
 			assert.Contains(t, Run(t, c, "zone", "dump", "new.test"), "m1.test", "the new catalog does not list the zone")
 
 			Run(t, c, "zone", "create", "m2.test", "member=old.test", notify) // the consumer processes it after the move
-			Must(t, eidertest.Until("the consumer follows the old catalog", func() bool {
+			require.NoError(t, eidertest.Until("the consumer follows the old catalog", func() bool {
 				done := rcode("m2.test") == dns.RcodeSuccess
 				watch()
 				return done
@@ -69,16 +70,16 @@ func TestCatalogMove(t *testing.T) {
 			}
 
 			// The consumer still follows its changes.
-			Must(t, eidertest.Until("the consumer serves the zone", func() bool { return rcode("m1.test") == dns.RcodeSuccess }))
+			require.NoError(t, eidertest.Until("the consumer serves the zone", func() bool { return rcode("m1.test") == dns.RcodeSuccess }))
 			Run(t, c, "record", "add", "www.m1.test", "A", "192.0.2.1")
-			Must(t, eidertest.Until("the consumer follows the zone", func() bool {
+			require.NoError(t, eidertest.Until("the consumer follows the zone", func() bool {
 				r, err := dns.Exchange(new(dns.Msg).SetQuestion("www.m1.test.", dns.TypeA), addr)
 				return err == nil && len(r.Answer) == 1
 			}))
 
 			// Leaving the new catalog removes the zone.
 			Run(t, c, "zone", "set", "m1.test", "member=")
-			Must(t, eidertest.Until("the new catalog owns the zone", func() bool { return rcode("m1.test") == dns.RcodeRefused }))
+			require.NoError(t, eidertest.Until("the new catalog owns the zone", func() bool { return rcode("m1.test") == dns.RcodeRefused }))
 		})
 	}
 }
@@ -95,7 +96,7 @@ func TestMoveIsCancelledIfItsDestinationIsDeleted(t *testing.T) {
 	WantTexts(t, Run(t, c, "zone", "dump", "old.test"), "coo.")
 	Run(t, c, "zone", "delete", "--force", "new.test")
 
-	Must(t, eidertest.Until("the old catalog no longer announces the move", func() bool {
+	require.NoError(t, eidertest.Until("the old catalog no longer announces the move", func() bool {
 		return !strings.Contains(Run(t, c, "zone", "dump", "old.test"), "coo.")
 	}))
 	WantTexts(t, Run(t, c, "zone", "dump", "old.test"), "m1.test.", `"blue"`)

@@ -26,7 +26,7 @@ func TestManualUntrustedSecondary(t *testing.T) {
 	c := StartSecondaryCluster(t)
 	Run(t, c, "zone", "create", "example.com")
 	ports, err := eidertest.FreePorts(3)
-	Must(t, err)
+	require.NoError(t, err)
 	firstAddr := fmt.Sprintf("127.0.0.1@%d", ports[0])
 	local := strings.NewReplacer("198.51.100.7", firstAddr, "198.51.100.8", fmt.Sprintf("127.0.0.1@%d", ports[1]),
 		"198.51.100.6", fmt.Sprintf("127.0.0.1@%d", ports[2]))
@@ -49,7 +49,7 @@ func TestManualUntrustedSecondary(t *testing.T) {
 
 	wantChange := func(knot *others.Server, name string) {
 		Run(t, c, "record", "add", name, "A", "192.0.2.10")
-		Must(t, eidertest.Until(name+" at the secondary", func() bool {
+		require.NoError(t, eidertest.Until(name+" at the secondary", func() bool {
 			r, err := dns.Exchange(new(dns.Msg).SetQuestion(name, dns.TypeA), knot.Addr)
 			return err == nil && len(r.Answer) == 1
 		}))

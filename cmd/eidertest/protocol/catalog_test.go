@@ -75,7 +75,7 @@ func startPowerDNSConsumer(t *testing.T, c *eidertest.Cluster, port int, catalog
 	if errors.Is(err, others.ErrMissing) {
 		t.Skip(err)
 	}
-	Must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		server.Stop()
 		if t.Failed() {
@@ -89,13 +89,13 @@ func startPowerDNSConsumer(t *testing.T, c *eidertest.Cluster, port int, catalog
 	}
 	for _, catalog := range catalogs {
 		body, err := json.Marshal(map[string]any{"name": catalog + ".", "kind": "Consumer", "masters": primaries})
-		Must(t, err)
+		require.NoError(t, err)
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+"/api/v1/servers/localhost/zones", bytes.NewReader(body))
-		Must(t, err)
+		require.NoError(t, err)
 		req.Header.Set("X-API-Key", others.APIKey)
 		res, err := http.DefaultClient.Do(req)
-		Must(t, err)
-		Must(t, res.Body.Close())
+		require.NoError(t, err)
+		require.NoError(t, res.Body.Close())
 		require.Equal(t, http.StatusCreated, res.StatusCode, "create the catalog %s at PowerDNS", catalog)
 	}
 	return server.Addr
@@ -109,7 +109,7 @@ func TestCatalogProducer(t *testing.T) {
 			t.Parallel()
 			c := StartSecondaryCluster(t, "cat.test", "m1.test", "m2.test")
 			ports, err := eidertest.FreePorts(1)
-			Must(t, err)
+			require.NoError(t, err)
 			notify := fmt.Sprintf("notify=127.0.0.1@%d", ports[0])
 			Run(t, c, "zone", "create", "cat.test", "--ns", "invalid", "catalog=producer", notify)
 			Run(t, c, "zone", "create", "m1.test", "member=cat.test", notify)
@@ -171,9 +171,9 @@ func TestCatalogQueriesAreRestricted(t *testing.T) {
 			s = tsigSigner{name: key, secret: UpdateSecret}
 		}
 		packet, err := s.pack(m)
-		Must(t, err)
+		require.NoError(t, err)
 		r, err := exchangeRaw(n, "udp", packet)
-		Must(t, err)
+		require.NoError(t, err)
 		return r.Rcode
 	}
 
@@ -181,7 +181,7 @@ func TestCatalogQueriesAreRestricted(t *testing.T) {
 	WaitRcode(t, c, "made.test", dns.RcodeRefused)
 	WaitRcode(t, c, "pulled.test", dns.RcodeRefused)
 	for _, n := range c.Nodes {
-		Must(t, eidertest.Until("a client that may transfer may also query", func() bool {
+		require.NoError(t, eidertest.Until("a client that may transfer may also query", func() bool {
 			return querySOA(n, "made.test", "out") == dns.RcodeSuccess && querySOA(n, "pulled.test", "out") == dns.RcodeServerFailure
 		}))
 		assert.Equal(t, dns.RcodeRefused, querySOA(n, "made.test", ""), "node %s", n.ID)
@@ -195,7 +195,7 @@ func TestCatalogQueriesAreRestricted(t *testing.T) {
 
 	// The other stays restricted for as long as it is a catalog.
 	n.Kill()
-	Must(t, n.Start())
+	require.NoError(t, n.Start())
 	WaitRcode(t, c, "pulled.test", dns.RcodeRefused) // also after loading the checkpoint
 	Run(t, c, "zone", "set", "pulled.test", "catalog=", "-n", n.ID)
 	WaitRcode(t, c, "pulled.test", dns.RcodeServerFailure) // the zone was never transferred

@@ -88,7 +88,7 @@ func TestCertbot(t *testing.T) {
 		directory, _ := StartPebble(t, node)
 		dir := t.TempDir()
 		ini := filepath.Join(dir, "rfc2136.ini")
-		Must(t, os.WriteFile(ini, []byte(text), 0o600))
+		require.NoError(t, os.WriteFile(ini, []byte(text), 0o600))
 
 		out, err := RunProgram(t, nil, "", certbot, "certonly", "--non-interactive", "--agree-tos",
 			"--register-unsafely-without-email", "--server", directory, "--no-verify-ssl",
@@ -132,7 +132,7 @@ func TestKea(t *testing.T) {
 		host, port := HostPort(t, node)
 		dir := t.TempDir()
 		ports, err := eidertest.FreePorts(1)
-		Must(t, err)
+		require.NoError(t, err)
 		listen := ports[0]
 
 		config := fmt.Sprintf(`{"DhcpDdns": {"ip-address": "127.0.0.1", "port": %d, "dns-server-timeout": 500,
@@ -141,11 +141,11 @@ func TestKea(t *testing.T) {
  "reverse-ddns": {"ddns-domains": []},
  "loggers": [{"name": "kea-dhcp-ddns", "output_options": [{"output": "stdout"}], "severity": "DEBUG", "debuglevel": 50}]}}`,
 			listen, UpdateSecret, host, port)
-		Must(t, os.WriteFile(filepath.Join(dir, "d2.json"), []byte(config), 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "d2.json"), []byte(config), 0o644))
 		StartDaemon(t, []string{"KEA_PIDFILE_DIR=" + dir, "KEA_LOCKFILE_DIR=" + dir}, dir, d2, "-c", filepath.Join(dir, "d2.json"))
 
 		conn, err := net.Dial("udp", fmt.Sprintf("127.0.0.1:%d", listen))
-		Must(t, err)
+		require.NoError(t, err)
 		defer conn.Close()
 		name := fmt.Sprintf("host%d.zone.test.", round)
 		sendLeaseEvent := func(kind int, address string) { // a request is JSON with a length prefix
@@ -160,11 +160,11 @@ func TestKea(t *testing.T) {
 		}
 
 		const added, removed = 0, 1
-		Must(t, eidertest.Until("the lease is in DNS", func() bool {
+		require.NoError(t, eidertest.Until("the lease is in DNS", func() bool {
 			sendLeaseEvent(added, "192.0.2.7")
 			return strings.Join(node.Data(name, dns.TypeA), " ") == "192.0.2.7" && len(node.Data(name, dns.TypeDHCID)) == 1
 		}))
-		Must(t, eidertest.Until("the lease is removed from DNS", func() bool {
+		require.NoError(t, eidertest.Until("the lease is removed from DNS", func() bool {
 			sendLeaseEvent(removed, "192.0.2.7")
 			return len(node.Data(name, dns.TypeA)) == 0 && len(node.Data(name, dns.TypeDHCID)) == 0
 		}))
@@ -174,7 +174,7 @@ func TestKea(t *testing.T) {
 // startConnectorSource serves the records in list to external-dns.
 func startConnectorSource(t *testing.T) (addr string, list *atomic.Pointer[[]*ExternalDNSEndpoint]) {
 	source, err := net.Listen("tcp", "127.0.0.1:0")
-	Must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { source.Close() })
 	list = new(atomic.Pointer[[]*ExternalDNSEndpoint])
 	go func() {
@@ -197,7 +197,7 @@ func TestExternalDNS(t *testing.T) {
 	c := StartUpdateCluster(t)
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--key", "ddns", "--allow", "transfer")
 	for _, n := range c.Nodes {
-		Must(t, eidertest.Until("all access rules are replicated", func() bool {
+		require.NoError(t, eidertest.Until("all access rules are replicated", func() bool {
 			var rules []any
 			return n.Get("/v1/rules", &rules) == nil && len(rules) == 3
 		}))

@@ -30,7 +30,7 @@ func TestConnectedSecondariesFollowChanges(t *testing.T) {
 	}
 
 	ports, err := eidertest.FreePorts(3)
-	Must(t, err)
+	require.NoError(t, err)
 	var servers []*others.Server
 	for i, name := range []string{"nsd", "knot", "bind"} {
 		s := others.Setup{Dir: t.TempDir(), Port: ports[i]}
@@ -52,7 +52,7 @@ func TestConnectedSecondariesFollowChanges(t *testing.T) {
 		for _, zone := range zones {
 			Run(t, c, "record", "set", zone, "TXT", text)
 			for _, s := range servers {
-				Must(t, eidertest.Until(fmt.Sprintf("%s serves %q in %s", s.Name, text, zone), func() bool {
+				require.NoError(t, eidertest.Until(fmt.Sprintf("%s serves %q in %s", s.Name, text, zone), func() bool {
 					m, err := dns.Exchange(new(dns.Msg).SetQuestion(zone, dns.TypeTXT).SetEdns0(1232, true), s.Addr)
 					return err == nil && len(m.Answer) == 1 && m.Answer[0].(*dns.TXT).Txt[0] == text
 				}))
@@ -83,11 +83,11 @@ func TestConnectedKeysAreRefusedElsewhere(t *testing.T) {
 
 		for _, text := range records {
 			rr, err := dns.NewRR(strings.Replace(text, "TXT x", "TXT "+client, 1))
-			Must(t, err)
+			require.NoError(t, err)
 			m := new(dns.Msg).SetUpdate("zone.test.")
 			m.Insert([]dns.RR{rr})
 			got, _, err := sender.Exchange(m.SetTsig(client+".", dns.HmacSHA256, 300, time.Now().Unix()), c.Nodes[0].Query)
-			Must(t, err)
+			require.NoError(t, err)
 			want := dns.RcodeRefused
 			if text == allowed {
 				want = dns.RcodeSuccess
@@ -106,7 +106,7 @@ func TestSecondariesForAllZones(t *testing.T) {
 		"acl add --zone private.test --prefix 127.0.0.0/8 --allow query")
 
 	ports, err := eidertest.FreePorts(2)
-	Must(t, err)
+	require.NoError(t, err)
 	var servers []*others.Server
 	for i, name := range []string{"knot", "bind"} {
 		s := others.Setup{Dir: t.TempDir(), Port: ports[i]}

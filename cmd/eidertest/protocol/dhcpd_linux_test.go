@@ -14,6 +14,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -113,7 +114,7 @@ func (l *dhcpClient) exchange(kind, wantReply byte, options ...byte) {
 	m = append(append(append(m, l.host...), options...), 255)
 
 	server := &net.UDPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 67}
-	Must(l.t, eidertest.Until(fmt.Sprintf("dhcpd replies to message %d of %s", kind, l.host), func() bool {
+	require.NoError(l.t, eidertest.Until(fmt.Sprintf("dhcpd replies to message %d of %s", kind, l.host), func() bool {
 		_, err := l.c.WriteTo(m, server)
 		if err != nil || wantReply == 0 {
 			return err == nil
@@ -139,7 +140,7 @@ func TestDHCPD(t *testing.T) {
 	Run(t, c, "acl", "add", "--zone", reverse, "--key", "ddns", "--allow", "update")
 
 	for _, n := range c.Nodes {
-		Must(t, eidertest.Until("all access rules are replicated", func() bool {
+		require.NoError(t, eidertest.Until("all access rules are replicated", func() bool {
 			var rules []any
 			return n.Get("/v1/rules", &rules) == nil && len(rules) == 3
 		}))
@@ -151,9 +152,9 @@ func TestDHCPD(t *testing.T) {
 		dir := t.TempDir()
 		conf := filepath.Join(dir, "conf")
 		leases := filepath.Join(dir, "leases")
-		Must(t, os.WriteFile(leases, nil, 0o644))
+		require.NoError(t, os.WriteFile(leases, nil, 0o644))
 
-		Must(t, os.WriteFile(conf, fmt.Appendf(nil, `ddns-update-style standard;
+		require.NoError(t, os.WriteFile(conf, fmt.Appendf(nil, `ddns-update-style standard;
 ddns-domainname "zone.test.";
 ping-check false;
 authoritative;
@@ -176,7 +177,7 @@ subnet 192.0.2.0 netmask 255.255.255.0 { range 192.0.2.%d 192.0.2.%d; }
 		WaitData(t, node, ptr, dns.TypePTR, name)
 		assert.Len(t, node.Data(name, dns.TypeDHCID), 1, "the name has no DHCID record")
 
-		Must(t, eidertest.Until("dhcpd has recorded the reverse update", func() bool { // otherwise it would not remove all records
+		require.NoError(t, eidertest.Until("dhcpd has recorded the reverse update", func() bool { // otherwise it would not remove all records
 			b, err := os.ReadFile(leases)
 			return err == nil && strings.Contains(string(b), "ddns-rev-name")
 		}))

@@ -31,16 +31,16 @@ func startEncryptedCluster(t *testing.T, n int, cert *ServerCertificate, extra .
 	}
 	c = NewCluster(t, n, settings)
 	ports, err := eidertest.FreePorts(2 * n)
-	Must(t, err)
+	require.NoError(t, err)
 	for i, node := range c.Nodes {
 		addr := fmt.Sprintf("127.0.0.1:%d", ports[i])
-		Must(t, node.Own(map[string]any{
+		require.NoError(t, node.Own(map[string]any{
 			"query_tls_loc": addr, "query_quic_loc": addr, "query_https_loc": fmt.Sprintf("127.0.0.1:%d", ports[n+i]),
 			"query_cert_file": cert.Cert, "query_key_file": cert.Key,
 		}))
 	}
-	Must(t, os.WriteFile(ZoneFile(c), []byte(secondaryZone), 0o644))
-	Must(t, c.StartAll("-z", ZoneFile(c)))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(secondaryZone), 0o644))
+	require.NoError(t, c.StartAll("-z", ZoneFile(c)))
 	for _, node := range c.Nodes {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
@@ -142,7 +142,7 @@ func TestKdigOverTLS(t *testing.T) {
 		if signal {
 			node.Signal(syscall.SIGHUP)
 		}
-		Must(t, eidertest.Until("the status reports the renewed certificate", func() bool {
+		require.NoError(t, eidertest.Until("the status reports the renewed certificate", func() bool {
 			return node.Get("/v1/status", &status) == nil && status.End.Equal(expires)
 		}))
 		addrs := []string{fmt.Sprintf("127.0.0.1:%d", ports[0])}
@@ -154,7 +154,7 @@ func TestKdigOverTLS(t *testing.T) {
 		assert.Contains(t, out, "192.0.2.80", "with the pin of the renewed certificate")
 
 		conn, err := newEncryptedClient(t, node, ports, cert, "127.0.0.1").dialQUIC(t.Context())
-		Must(t, err)
+		require.NoError(t, err)
 		assert.WithinDuration(t, expires, conn.ConnectionState().TLS.PeerCertificates[0].NotAfter, 0, "over QUIC")
 
 		_ = conn.CloseWithError(0, "")
@@ -164,7 +164,7 @@ func TestKdigOverTLS(t *testing.T) {
 	for lifetime, warned := range map[time.Duration]bool{24 * time.Hour: false, 10 * time.Minute: true} {
 		expires := cert.Renew(t, lifetime)
 		node.Signal(syscall.SIGHUP)
-		Must(t, eidertest.Until("the renewed certificate is loaded", func() bool {
+		require.NoError(t, eidertest.Until("the renewed certificate is loaded", func() bool {
 			return node.Get("/v1/status", &status) == nil && status.End.Equal(expires)
 		}))
 		out := Run(t, c, "cluster", "status")
@@ -265,8 +265,8 @@ func TestRacedTransferInOverTLS(t *testing.T) {
 	other := NewServerCertificate(t)
 	source, ports := startEncryptedCluster(t, 1, cert)
 	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key", "primary_ca_file": cert.CA})
-	Must(t, os.WriteFile(ZoneFile(c), []byte("own.test. SOA ns h 1 3600 900 1209600 60\nown.test. NS ns.example.\n"), 0o644))
-	Must(t, c.StartAll("-z", ZoneFile(c)))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte("own.test. SOA ns h 1 3600 900 1209600 60\nown.test. NS ns.example.\n"), 0o644))
+	require.NoError(t, c.StartAll("-z", ZoneFile(c)))
 	WaitRcode(t, c, "own.test", dns.RcodeSuccess)
 	Run(t, c, "key", "init-secret")
 	Run(t, c, "key", "add", xfrKey, "--secret", UpdateSecret)
@@ -328,7 +328,7 @@ func TestRacedTransferInOverTLS(t *testing.T) {
 	} {
 		t.Run(m.Name, func(t *testing.T) {
 			free, err := eidertest.FreePorts(1)
-			Must(t, err)
+			require.NoError(t, err)
 			apex := m.Name + ".test"
 			replacer := strings.NewReplacer("CERT", cert.Cert, "KEY", cert.Key, "OWN", strconv.Itoa(free[0]))
 			s.Dir, s.Options, s.Config, s.Keys = t.TempDir(), replacer.Replace(s.Options),
@@ -338,7 +338,7 @@ func TestRacedTransferInOverTLS(t *testing.T) {
 			}
 			s.Zones[0].Apex = apex
 			s.Zones[0].File = "zone"
-			Must(t, os.WriteFile(filepath.Join(s.Dir, "zone"), fmt.Appendf(nil, ExternalZone, apex, 3600), 0o644))
+			require.NoError(t, os.WriteFile(filepath.Join(s.Dir, "zone"), fmt.Appendf(nil, ExternalZone, apex, 3600), 0o644))
 			server := m.StartForTest(t, s)
 
 			Run(t, c, "zone", "create", apex, fmt.Sprintf("primaries=tls://127.0.0.1@%d%%%s#%s", free[0], xfrKey, TLSServerName))

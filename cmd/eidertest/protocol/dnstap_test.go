@@ -12,6 +12,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -24,13 +25,13 @@ func startDnstapCapture(t *testing.T, listenArgs ...string) (stop func() string)
 	file := filepath.Join(t.TempDir(), "queries.dnstap")
 	cmd := exec.Command(RequireProgram(t, "fstrm_capture", "Debian: fstrm-bin"),
 		append(listenArgs, "-t", "protobuf:dnstap.Dnstap", "-w", file)...)
-	Must(t, eidertest.StartBound(cmd))
+	require.NoError(t, eidertest.StartBound(cmd))
 	terminate := func() { _ = cmd.Process.Signal(syscall.SIGTERM); _ = cmd.Wait() }
 	t.Cleanup(terminate)
 	return func() string {
 		terminate()
 		out, err := RunProgram(t, nil, "", RequireProgram(t, "dnstap-ldns", "Debian: dnstap-ldns"), "-y", "-r", file)
-		Must(t, err)
+		require.NoError(t, err)
 		return out
 	}
 }
@@ -44,20 +45,20 @@ func TestDnstap(t *testing.T) {
 
 	c := NewCluster(t, 2, nil)
 	port, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	socket := filepath.Join(t.TempDir(), "dnstap.sock")
 	readers := [][]string{{"-u", socket}, {"-a", "127.0.0.1", "-p", strconv.Itoa(port[0])}}
 	for i, to := range []string{socket, fmt.Sprintf("127.0.0.1:%d", port[0])} {
 		SetNodeConfig(t, c, c.Nodes[i].ID, map[string]any{"dnstap": map[string]any{"to": to}})
 	}
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
-	Must(t, c.StartAll("-z", ZoneFile(c)))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, c.StartAll("-z", ZoneFile(c)))
 
 	for i, node := range c.Nodes {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 		waitConnected := func(want int) {
 			t.Helper()
-			Must(t, eidertest.Until(fmt.Sprintf("eider_dnstap_connected of node %s is %d", node.ID, want), func() bool {
+			require.NoError(t, eidertest.Until(fmt.Sprintf("eider_dnstap_connected of node %s is %d", node.ID, want), func() bool {
 				return MetricValue(t, node, "eider_dnstap_connected") == want
 			}))
 		}
@@ -65,14 +66,14 @@ func TestDnstap(t *testing.T) {
 		for _, name := range []string{"first", "second"} {
 			waitConnected(0)
 			_, err := node.Ask("udp", name+"-away.zone.test.", dns.TypeMX) // buffered until a reader connects
-			Must(t, err)
+			require.NoError(t, err)
 
 			stop := startDnstapCapture(t, readers[i]...)
 			waitConnected(1)
 			before := MetricValue(t, node, "eider_dnstap_sent_total")
 			_, err = node.Ask("tcp", name+".wild.zone.test.", dns.TypeTXT)
-			Must(t, err)
-			Must(t, eidertest.Until("the query is sent", func() bool { return MetricValue(t, node, "eider_dnstap_sent_total") > before }))
+			require.NoError(t, err)
+			require.NoError(t, eidertest.Until("the query is sent", func() bool { return MetricValue(t, node, "eider_dnstap_sent_total") > before }))
 
 			got := stop()
 			for _, want := range []string{

@@ -42,7 +42,7 @@ type encryptedClient struct {
 func newEncryptedClient(t *testing.T, node *eidertest.Node, ports []int, cert *ServerCertificate, from string) *encryptedClient {
 	t.Helper()
 	pem, err := os.ReadFile(cert.CA)
-	Must(t, err)
+	require.NoError(t, err)
 	a := &encryptedClient{
 		from:      netip.MustParseAddr(from),
 		addrs:     map[string]string{"udp": node.Query, "tcp": node.Query},
@@ -220,7 +220,7 @@ func queryWithCookieAndPadding(t *testing.T, name string) []byte {
 		&dns.EDNS0_PADDING{Padding: make([]byte, 8)},
 	}
 	b, err := m.Pack()
-	Must(t, err)
+	require.NoError(t, err)
 	return b
 }
 
@@ -234,7 +234,7 @@ func TestFeaturesOnEveryTransport(t *testing.T) {
 	node := c.Nodes[0]
 	allowed := newEncryptedClient(t, node, ports, cert, "127.0.0.2")
 	denied := newEncryptedClient(t, node, ports, cert, "127.0.0.3")
-	Must(t, eidertest.Until("the cookie secrets are generated", func() bool {
+	require.NoError(t, eidertest.Until("the cookie secrets are generated", func() bool {
 		r, err := allowed.exchange("udp", queryWithCookieAndPadding(t, "www.zone.test."))
 		return err == nil && slices.ContainsFunc(r.IsEdns0().Option, func(o dns.EDNS0) bool { return o.Option() == dns.EDNS0COOKIE })
 	}))
@@ -263,7 +263,7 @@ func TestFeaturesOnEveryTransport(t *testing.T) {
 		m.Id = 0
 		m.SetEdns0(1232, false)
 		plain, err := m.Pack()
-		Must(t, err)
+		require.NoError(t, err)
 		// RFC 9250 section 5.4.
 		if r, err := allowed.exchange(transport, plain); err != nil || (len(r.IsEdns0().Option) == 1) != (transport == "quic") {
 			t.Errorf("a query without padding over %s: %v, %v", transport, r, err)
@@ -284,11 +284,11 @@ func TestFeaturesOnEveryTransport(t *testing.T) {
 		m.SetUpdate("zone.test.")
 		m.Id = 0
 		rr, err := dns.NewRR(transport + ".zone.test. 60 A 192.0.2.9")
-		Must(t, err)
+		require.NoError(t, err)
 		m.Insert([]dns.RR{rr})
 		m.SetTsig(xfrKey+".", dns.HmacSHA256, 300, time.Now().Unix())
 		signed, _, err := dns.TsigGenerate(m, UpdateSecret, "", false)
-		Must(t, err)
+		require.NoError(t, err)
 		want := dns.RcodeRefused
 		if transport == "tls" || transport == "quic" {
 			want = dns.RcodeSuccess
@@ -307,13 +307,13 @@ func TestFeaturesOnEveryTransport(t *testing.T) {
 	kill := func() {
 		node.Signal(syscall.SIGKILL)
 		node.Wait(eidertest.Patience)
-		Must(t, node.Start())
+		require.NoError(t, node.Start())
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
 
 	kill() // the first run started without the secret for QUIC stateless resets
 	conn, err := allowed.dialQUIC(t.Context())
-	Must(t, err)
+	require.NoError(t, err)
 	start := time.Now()
 	kill()
 	st, err := conn.OpenStream()
@@ -336,7 +336,7 @@ func TestCurlOverHTTPS(t *testing.T) {
 	WantLine(t, c.Nodes[0], "ADD: here.zone.test A 127.0.0.1", "OK")
 	WaitData(t, c.Nodes[0], "here.zone.test.", dns.TypeA, "127.0.0.1")
 	_, port, err := net.SplitHostPort(c.Nodes[0].HTTP)
-	Must(t, err)
+	require.NoError(t, err)
 	out, err := RunProgram(t, nil, "", curl, "-sS", "--noproxy", "*", "--doh-insecure",
 		"--doh-url", fmt.Sprintf("https://127.0.0.1:%d/dns-query", ports[1]), "http://here.zone.test:"+port+"/health")
 	require.NoError(t, err, "%s", out)

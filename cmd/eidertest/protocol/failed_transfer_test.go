@@ -20,14 +20,14 @@ func TestFailedTransferIsReported(t *testing.T) {
 	t.Parallel()
 	c := StartSecondaryCluster(t)
 	free, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	for i := range 7 {
 		Run(t, c, "zone", "create", fmt.Sprintf("out%d.test", i), fmt.Sprintf("primaries=127.0.0.1@%d%%out", free[0]))
 	}
 
 	leader := LeaderIndex(t, c)
 	other := c.Nodes[(leader+1)%3]
-	Must(t, eidertest.Until("cluster status reports the failed transfers", func() bool {
+	require.NoError(t, eidertest.Until("cluster status reports the failed transfers", func() bool {
 		out, err := c.Run("cluster", "status", SocketOption(other))
 		return err == nil && strings.Contains(out, "node "+c.Nodes[leader].ID+": transfer of zone out0.test. failed ") &&
 			strings.Contains(out, "connection refused") && strings.Contains(out, "2 more secondary zones cannot be transferred")

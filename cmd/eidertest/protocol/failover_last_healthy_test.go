@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -31,7 +32,7 @@ func TestNoHealthyAddressLeft(t *testing.T) {
 		t.Errorf("check drain printed %q", out)
 	}
 	waitAnswers("pool.zone.test.", one)
-	Must(t, web[1].start())
+	require.NoError(t, web[1].start())
 	waitAnswers("pool.zone.test.", two)
 	RunEider(t, c, "check", "undrain", one)
 	waitAnswers("pool.zone.test.", one, two)

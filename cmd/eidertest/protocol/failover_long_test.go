@@ -16,6 +16,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -128,7 +129,7 @@ func runFailovers(t *testing.T, deaths int, late func(format string, args ...any
 
 		if killed >= 0 {
 			c.Nodes[killed].Wait(eidertest.Patience)
-			Must(t, c.Nodes[killed].Start())
+			require.NoError(t, c.Nodes[killed].Start())
 		}
 	}
 
@@ -210,7 +211,7 @@ func TestMeasureSiteFailure(t *testing.T) {
 				i, apex, port, z*poolsPerZone+i, interval)
 		}
 		path := filepath.Join(t.TempDir(), apex+"zone")
-		Must(t, os.WriteFile(path, []byte(file.String()), 0o600))
+		require.NoError(t, os.WriteFile(path, []byte(file.String()), 0o600))
 		RunEider(t, c, "zone", "load", apex+"="+path)
 	}
 
@@ -221,7 +222,7 @@ func TestMeasureSiteFailure(t *testing.T) {
 		return n
 	}
 	for _, node := range c.Nodes {
-		Must(t, eidertest.Until("all pools return their first address", func() bool { return remaining(node) == zones*poolsPerZone }))
+		require.NoError(t, eidertest.Until("all pools return their first address", func() bool { return remaining(node) == zones*poolsPerZone }))
 	}
 	time.Sleep(4 * interval) // until every node has probed every pool
 
@@ -259,9 +260,9 @@ func countAddresses(t *testing.T, node *eidertest.Node, apex, prefix string) (n 
 	m := new(dns.Msg)
 	m.SetAxfr(apex)
 	envelopes, err := (&dns.Transfer{DialTimeout: eidertest.Patience, ReadTimeout: eidertest.Patience}).In(m, node.Query)
-	Must(t, err)
+	require.NoError(t, err)
 	for e := range envelopes {
-		Must(t, e.Error)
+		require.NoError(t, e.Error)
 		for _, rr := range e.RR {
 			if a, ok := rr.(*dns.A); ok && strings.HasPrefix(a.A.String(), prefix) {
 				n++

@@ -14,6 +14,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -35,9 +36,9 @@ type webServer struct {
 // startWebServers starts n web servers on 127.0.0.1, 127.0.0.2 and so on, all on the same port.
 func startWebServers(t *testing.T, n int) (list []*webServer, port int) {
 	t.Helper()
-	Must(t, eidertest.Until("a port is free on all addresses", func() bool {
+	require.NoError(t, eidertest.Until("a port is free on all addresses", func() bool {
 		ports, err := eidertest.FreePorts(1)
-		Must(t, err)
+		require.NoError(t, err)
 		port = ports[0]
 		list = nil
 		for i := range n {
@@ -151,7 +152,7 @@ func TestFailover(t *testing.T) {
 	assert.Contains(t, body, `"answers":["127.0.0.1"]`)
 
 	// It recovers.
-	Must(t, web[1].start())
+	require.NoError(t, web[1].start())
 	waitAnswers(one, two)
 
 	// Operators and monitoring override the checks.
@@ -223,7 +224,7 @@ func TestForbiddenCheckTargetsAreRefused(t *testing.T) {
 	t.Parallel()
 	c, token := failoverCluster(t)
 	_, raft, err := net.SplitHostPort(c.Nodes[2].Raft)
-	Must(t, err)
+	require.NoError(t, err)
 
 	tests := []struct{ rule, pool string }{
 		{rule: "a private address that is not listed", pool: "10.0.0.1 check=http:/"},
@@ -264,7 +265,7 @@ func TestOneNodeCannotFailAddress(t *testing.T) {
 		for _, s := range web {
 			s.dropProbesFrom(node.ID)
 		}
-		Must(t, eidertest.Until("node "+node.ID+" has failed three probes of both addresses", func() bool {
+		require.NoError(t, eidertest.Until("node "+node.ID+" has failed three probes of both addresses", func() bool {
 			down := 0
 			for _, s := range healthChecks(a) {
 				for _, n := range s.Nodes {
@@ -299,7 +300,7 @@ func TestLeaderDiesDuringFailover(t *testing.T) {
 		time.Sleep(time.Duration(round) * 2900 * time.Millisecond) // a different phase of the failover each time
 		leader.Signal(syscall.SIGKILL)
 		leader.Wait(eidertest.Patience)
-		Must(t, leader.Start())
+		require.NoError(t, leader.Start())
 		for _, node := range c.Nodes {
 			WaitData(t, node, "pool.zone.test.", dns.TypeA, up...)
 		}
@@ -319,7 +320,7 @@ func TestNoFailoverWithoutQuorum(t *testing.T) {
 	c, _ := failoverCluster(t)
 	web, port := startWebServers(t, 2)
 	WantLine(t, c.Nodes[0], fmt.Sprintf("ADD: pool.zone.test. 60 POOL 127.0.0.1 127.0.0.2 check=tcp:%d every=2s", port), "OK")
-	Must(t, eidertest.Until("node 0 has probed the addresses for a leader", func() bool {
+	require.NoError(t, eidertest.Until("node 0 has probed the addresses for a leader", func() bool {
 		out, _ := c.Run("check")
 		return strings.Contains(out, "0:up")
 	}))
@@ -331,7 +332,7 @@ func TestNoFailoverWithoutQuorum(t *testing.T) {
 
 	since := regexp.MustCompile(`node 0: health checks cannot update pools since (\S+): `)
 	var reported time.Time
-	Must(t, eidertest.Until("cluster status reports the time of the quorum loss", func() bool {
+	require.NoError(t, eidertest.Until("cluster status reports the time of the quorum loss", func() bool {
 		out, _ := c.Run("cluster", "status")
 		m := since.FindStringSubmatch(out)
 		if m == nil {
@@ -339,15 +340,15 @@ func TestNoFailoverWithoutQuorum(t *testing.T) {
 		}
 		var err error
 		reported, err = time.Parse(time.RFC3339, m[1])
-		Must(t, err)
+		require.NoError(t, err)
 		return true
 	}))
 	assert.WithinRange(t, reported, lost.Add(-2*time.Second), time.Now())
 	assert.Len(t, c.Nodes[0].Data("pool.zone.test.", dns.TypeA), 2, "without a quorum")
 
 	// The failover happens when the quorum returns.
-	Must(t, c.Nodes[1].Start())
-	Must(t, c.Nodes[2].Start())
+	require.NoError(t, c.Nodes[1].Start())
+	require.NoError(t, c.Nodes[2].Start())
 	for _, node := range c.Nodes {
 		WaitData(t, node, "pool.zone.test.", dns.TypeA, "127.0.0.1")
 	}

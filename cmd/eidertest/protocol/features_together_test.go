@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -106,7 +107,7 @@ func startFeatureFixture(t *testing.T) *featureFixture {
 		"resolvers": []string{resolvertest.Serve(t, lb.answer).String()},
 	})
 	Run(t, f.c, "key", "init-secret")
-	Must(t, f.c.StartAll())
+	require.NoError(t, f.c.StartAll())
 	Run(t, f.c, "cluster", "wait", "--all")
 	Run(t, f.c, "zone", "create", "zone.test")
 	Run(t, f.c, "view", "set", togetherView, officeClient+"/32")
@@ -128,7 +129,7 @@ func startFeatureFixture(t *testing.T) *featureFixture {
 func (f *featureFixture) startSecondaries() {
 	f.Helper()
 	downstream := NewCluster(f.T, 1, nil)
-	Must(f.T, downstream.StartAll())
+	require.NoError(f.T, downstream.StartAll())
 	var primaries []string
 	f.servers = map[string]string{}
 	f.secondaries = map[string]bool{"bind": true, "secondary": true}
@@ -138,7 +139,7 @@ func (f *featureFixture) startSecondaries() {
 		f.servers["node "+n.ID] = n.Query
 	}
 	host, port, err := net.SplitHostPort(downstream.Nodes[0].Query)
-	Must(f.T, err)
+	require.NoError(f.T, err)
 	bind := others.BIND.StartForTest(f.T, others.Setup{
 		Dir: f.TempDir(),
 		Options: fmt.Sprintf("  allow-transfer { 127.0.0.1; };\n  notify explicit;\n"+
@@ -170,7 +171,7 @@ func (f *featureFixture) applyLine(line string) bool {
 	f.Helper()
 	node := f.c.Nodes[f.IntN(len(f.c.Nodes))]
 	var got string
-	Must(f.T, eidertest.Until("an outcome of "+line, func() (done bool) {
+	require.NoError(f.T, eidertest.Until("an outcome of "+line, func() (done bool) {
 		var err error
 		got, err = node.Line(line)
 		return err == nil && !strings.HasPrefix(got, "UNAVAILABLE")
@@ -244,7 +245,7 @@ func (f *featureFixture) change() {
 		s.flips = append(s.flips, time.Now())
 		if a, _, _ := net.SplitHostPort(s.addr); f.model.down[a] {
 			f.Logf("%s is up", a)
-			Must(f.T, s.start())
+			require.NoError(f.T, s.start())
 			delete(f.model.down, a)
 		} else {
 			f.Logf("%s is down", a)
@@ -269,14 +270,14 @@ func (f *featureFixture) change() {
 		f.restricted = !f.restricted
 	case n < 98: // a dump loads to the same content
 		file := filepath.Join(f.c.Dir, "dumped.zone")
-		Must(f.T, os.WriteFile(file, []byte(f.run("zone", "dump", "zone.test")), 0o644))
+		require.NoError(f.T, os.WriteFile(file, []byte(f.run("zone", "dump", "zone.test")), 0o644))
 		f.run("zone", "load", "zone.test="+file)
 	default:
 		node := f.c.Nodes[f.IntN(len(f.c.Nodes))]
 		f.Logf("node %s is killed", node.ID)
 		node.Signal(syscall.SIGKILL)
 		node.Wait(eidertest.Patience)
-		Must(f.T, node.Start())
+		require.NoError(f.T, node.Start())
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -28,7 +29,7 @@ func TestLongFlapping(t *testing.T) {
 	WaitData(t, c.Nodes[0], "pool.zone.test.", dns.TypeA, "127.0.0.1", "127.0.0.2")
 	serial := func() uint32 {
 		r, err := c.Nodes[0].Ask("udp", "zone.test.", dns.TypeSOA)
-		Must(t, err)
+		require.NoError(t, err)
 		return r.Answer[0].(*dns.SOA).Serial
 	}
 
@@ -38,7 +39,7 @@ func TestLongFlapping(t *testing.T) {
 		if flips%2 == 0 {
 			web[1].stop()
 		} else {
-			Must(t, web[1].start())
+			require.NoError(t, web[1].start())
 		}
 		time.Sleep(period)
 	}

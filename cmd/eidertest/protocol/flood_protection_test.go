@@ -43,7 +43,7 @@ func TestCookiesAreValidOnEveryNode(t *testing.T) {
 	var cookie string
 	fetchCookie := func(n *eidertest.Node) {
 		t.Helper()
-		Must(t, eidertest.Until("node "+n.ID+" returns a cookie", func() bool {
+		require.NoError(t, eidertest.Until("node "+n.ID+" returns a cookie", func() bool {
 			cookie, _ = queryWithCookie(n, client)
 			return len(cookie) == 48
 		}))
@@ -52,7 +52,7 @@ func TestCookiesAreValidOnEveryNode(t *testing.T) {
 	// All nodes accept the cookie of one.
 	fetchCookie(c.Nodes[0])
 	for _, n := range c.Nodes[1:] {
-		Must(t, eidertest.Until("the secret is replicated to node "+n.ID, func() bool {
+		require.NoError(t, eidertest.Until("the secret is replicated to node "+n.ID, func() bool {
 			got, accepted := queryWithCookie(n, cookie)
 			return accepted && got == cookie
 		}))
@@ -79,7 +79,7 @@ func TestCookiesAreValidOnEveryNode(t *testing.T) {
 	// It expires with the second.
 	rotate("2")
 	for _, n := range c.Nodes {
-		Must(t, eidertest.Until("the first secret expires on node "+n.ID, func() bool {
+		require.NoError(t, eidertest.Until("the first secret expires on node "+n.ID, func() bool {
 			_, accepted := queryWithCookie(n, first)
 			return !accepted
 		}))
@@ -92,7 +92,7 @@ func TestCookiesAreValidOnEveryNode(t *testing.T) {
 		n.Kill()
 	}
 	single := c.Nodes[2]
-	Must(t, single.Start()) // the secret must be loaded by the first response
+	require.NoError(t, single.Start()) // the secret must be loaded by the first response
 	WaitData(t, single, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	_, accepted := queryWithCookie(single, cookie)
 	assert.True(t, accepted, "a node without a quorum rejects an earlier cookie")
@@ -111,18 +111,18 @@ func sendQueryBurst(t *testing.T, node *eidertest.Node, c net.Conn, m *dns.Msg, 
 	first := dns.Id()
 	for i := range n {
 		m.Id = first + uint16(i)
-		Must(t, conn.WriteMsg(m))
+		require.NoError(t, conn.WriteMsg(m))
 	}
 	if err := eidertest.Until("every query is answered or counted as dropped", func() bool {
 		for {
-			Must(t, c.SetReadDeadline(time.Now().Add(10*time.Millisecond)))
+			require.NoError(t, c.SetReadDeadline(time.Now().Add(10*time.Millisecond)))
 			r, err := conn.ReadMsg()
 			var netErr net.Error
 			if errors.As(err, &netErr) && netErr.Timeout() {
 				got.dropped = MetricValue(t, node, dropped) - before
 				return got.full+got.truncated+got.refused+got.dropped >= n
 			}
-			Must(t, err)
+			require.NoError(t, err)
 			switch {
 			case r.Id-first >= uint16(n): // response to an earlier query
 			case r.Truncated:
@@ -162,7 +162,7 @@ func TestResponseRateLimit(t *testing.T) {
 	assert.Len(t, r.Answer, 1, "over TCP")
 
 	var cookie string
-	Must(t, eidertest.Until("a cookie", func() bool {
+	require.NoError(t, eidertest.Until("a cookie", func() bool {
 		cookie = cookieOf(ExchangeOnce(t, flood, NewQuery("www.zone.test.", "0102030405060708"), 100*time.Millisecond))
 		return len(cookie) == 48
 	}))
@@ -203,7 +203,7 @@ func TestMeasureFloodFromOnePrefix(t *testing.T) {
 					name = fmt.Sprintf(name, i)
 				}
 				p, err := NewQuery(name, "").Pack()
-				Must(t, err)
+				require.NoError(t, err)
 				packets = append(packets, p)
 			}
 
@@ -267,7 +267,7 @@ func lostDuringFlood(t *testing.T, node *eidertest.Node, packets [][]byte, queri
 		m := NewQuery(names[i%len(names)], "")
 		m.Id = uint16(i)
 		p, err := m.Pack()
-		Must(t, err)
+		require.NoError(t, err)
 		_, _ = control.Write(p)
 	}
 	took := time.Since(start)
@@ -275,7 +275,7 @@ func lostDuringFlood(t *testing.T, node *eidertest.Node, packets [][]byte, queri
 
 	close(stop)
 	flooding.Wait()
-	Must(t, control.SetReadDeadline(time.Now().Add(time.Second)))
+	require.NoError(t, control.SetReadDeadline(time.Now().Add(time.Second)))
 	got := 0
 	for i, ok := range <-answers {
 		if ok {
@@ -312,7 +312,7 @@ func overloadCluster(t *testing.T, maxConns int) {
 		if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
 			t.Skip(err)
 		}
-		Must(t, err)
+		require.NoError(t, err)
 		t.Logf("%+v", *o)
 		if maxConns > halfOpen && o.Seconds < 9 { // the idle timeout is 10 s
 			require.LessOrEqual(t, o.Connections, halfOpen, "the node closed connections that are within its limit")

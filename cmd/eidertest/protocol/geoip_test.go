@@ -37,7 +37,7 @@ func TestGeoIPViews(t *testing.T) {
 	waitAnswer := func(what, from, want string, client string) {
 		t.Helper()
 		for _, node := range c.Nodes {
-			Must(t, eidertest.Until(what, func() bool {
+			require.NoError(t, eidertest.Until(what, func() bool {
 				var options []dns.EDNS0
 				if client != "" {
 					options = []dns.EDNS0{

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -33,7 +34,7 @@ func TestRestoredCatalogIsHeldFromItsLoadOn(t *testing.T) {
 	t.Parallel()
 	const catalog = "all-zones.invalid."
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	config := map[string]any{"secret_file": filepath.Join(t.TempDir(), "secret.key")}
 	backup := filepath.Join(t.TempDir(), "backup")
 
@@ -51,7 +52,7 @@ func TestRestoredCatalogIsHeldFromItsLoadOn(t *testing.T) {
 	Run(t, c, "zone", "show", catalog)
 	client := dns.Client{Net: "tcp", Timeout: eidertest.Patience}
 	response, _, err := client.Exchange(new(dns.Msg).SetAxfr(catalog), c.Nodes[0].Query)
-	Must(t, err)
+	require.NoError(t, err)
 	if len(response.Answer) > 0 {
 		t.Errorf("want no transfer of the incomplete catalog, got\n%v", response)
 	}
@@ -60,7 +61,7 @@ func TestRestoredCatalogIsHeldFromItsLoadOn(t *testing.T) {
 func TestRestoreWarnsOfAMemberThatItCloses(t *testing.T) {
 	t.Parallel()
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	backup := filepath.Join(t.TempDir(), "backup")
 
 	c := StartCluster(t, 1, map[string]any{"secret_file": filepath.Join(t.TempDir(), "secret.key")})
@@ -78,15 +79,15 @@ func TestRestoreWarnsOfAMemberThatItCloses(t *testing.T) {
 		health, _ := c.Run("cluster", "health", "-c", c.Config) // the secondary is silent, which is a warning
 		return strings.Contains(health, "closed_zone_published")
 	}
-	Must(t, eidertest.Until("health reports the zone", isReported))
+	require.NoError(t, eidertest.Until("health reports the zone", isReported))
 	Run(t, c, "zone", "set", "later.test.", "member=", "feed=off")
-	Must(t, eidertest.Until("the notice has ended", func() bool { return !isReported() }))
+	require.NoError(t, eidertest.Until("the notice has ended", func() bool { return !isReported() }))
 }
 
 func testHeldCatalog(t *testing.T, isRestored bool) {
 	const catalog = "all-zones.invalid."
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	config := map[string]any{"secret_file": filepath.Join(t.TempDir(), "secret.key")}
 	dir := t.TempDir()
 	backup := filepath.Join(t.TempDir(), "backup")
@@ -117,7 +118,7 @@ func testHeldCatalog(t *testing.T, isRestored bool) {
 	RunLines(t, c, "zone create a.test --ns ns.example.net.", "zone create b.test --ns ns.example.net.")
 	Run(t, c, "record", "set", "zone.test", "SOA", "ns.example.net. admin.example.net. 2000000000 3600 900 604800 60", "--wait", "2m")
 	var report string
-	Must(t, eidertest.Until("health and the comparison report the catalog", func() bool {
+	require.NoError(t, eidertest.Until("health and the comparison report the catalog", func() bool {
 		health, _ := c.Run("cluster", "health", "-c", c.Config) // its status is that of the warning
 		report = Run(t, c, "zone", "propagation", catalog)
 		return strings.Contains(health, "--confirm-removals") && strings.Contains(report, "lacks: late.test.;")
@@ -143,7 +144,7 @@ func testHeldCatalog(t *testing.T, isRestored bool) {
 	Run(t, c, strings.Fields(regexp.MustCompile("`eider (zone set .*?)`").FindStringSubmatch(report)[1])...)
 	MustFail(t, c, "failed DNSSEC validation", "record", "add", "-c", c.Config, "_acme-challenge.late.test", "TXT", "x")
 	WantTexts(t, Run(t, c, "zone", "refresh", catalog, "--confirm-removals"), "removals=0")
-	Must(t, eidertest.Until("the secondary serves all zones", func() bool { return serves(knot, "a.test.") && serves(knot, "late.test.") }))
+	require.NoError(t, eidertest.Until("the secondary serves all zones", func() bool { return serves(knot, "a.test.") && serves(knot, "late.test.") }))
 	if health, _ := c.Run("cluster", "health", "-c", c.Config); strings.Contains(health, "--confirm-removals") {
 		t.Errorf("the warning remains:\n%s", health)
 	}
@@ -182,7 +183,7 @@ func testLostKeys(t *testing.T, c *eidertest.Cluster, zone string) {
 	}
 
 	Run(t, c, "record", "add", "t."+zone, "A", "192.0.2.9")
-	Must(t, eidertest.Until("health reports the changed zone", isReported))
+	require.NoError(t, eidertest.Until("health reports the changed zone", isReported))
 
 	signWithNewKeys(t, c, zone)
 	if isReported() {

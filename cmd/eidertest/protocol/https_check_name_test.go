@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -33,7 +35,7 @@ func TestHTTPSCheckSendsServerName(t *testing.T) {
 	data := fmt.Sprintf("127.0.0.1 check=https:%d/ word=shop.zone.test every=2s", server.Listener.Addr().(*net.TCPAddr).Port)
 	RunEider(t, c, append([]string{"record", "set", "shop.zone.test", "60", "POOL"}, strings.Fields(data)...)...)
 	a := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "monitoring", "admin")}
-	Must(t, eidertest.Until("the server is healthy", func() bool {
+	require.NoError(t, eidertest.Until("the server is healthy", func() bool {
 		list := healthChecks(a)
 		return len(list) == 1 && len(list[0].Nodes) == 1 && list[0].Nodes[0].Up
 	}))

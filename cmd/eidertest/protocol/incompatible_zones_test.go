@@ -25,7 +25,7 @@ func TestZoneIncompatibleWithSecondaries(t *testing.T) {
 
 	// A wildcard NS record needs --lenient.
 	file := filepath.Join(c.Dir, "odd.test.zone")
-	Must(t, os.WriteFile(file, []byte("$TTL 60\n@ SOA ns.zone.test. h 1 2 3 4 5\n@ NS ns.zone.test.\n*.sub NS ns.zone.test.\n"), 0o644))
+	require.NoError(t, os.WriteFile(file, []byte("$TTL 60\n@ SOA ns.zone.test. h 1 2 3 4 5\n@ NS ns.zone.test.\n*.sub NS ns.zone.test.\n"), 0o644))
 	out, err := c.Run("zone", "load", "odd.test="+file, "-c", c.Config)
 	require.Error(t, err, "want a wildcard NS to be refused with a reason")
 	assert.Contains(t, out, "odd.test.zone:4:7: expected an owner that is not a wildcard, got *.sub.odd.test.")
@@ -35,7 +35,7 @@ func TestZoneIncompatibleWithSecondaries(t *testing.T) {
 	// The zone is reported until the record is removed.
 	waitIncompatible := func(want float64) {
 		t.Helper()
-		Must(t, eidertest.Until(fmt.Sprintf("%v zones are incompatible", want), func() bool {
+		require.NoError(t, eidertest.Until(fmt.Sprintf("%v zones are incompatible", want), func() bool {
 			n, err := node.Figure("eider_zones_unfit")
 			return err == nil && n == want
 		}))
@@ -68,14 +68,14 @@ func TestZoneIncompatibleWithSecondaries(t *testing.T) {
 	m := new(dns.Msg)
 	m.SetUpdate("zone.test.")
 	rr, err := dns.NewRR("many.zone.test. 60 IN A 10.0.1.1")
-	Must(t, err)
+	require.NoError(t, err)
 	m.Insert([]dns.RR{rr})
 	client := dns.Client{Net: "tcp", Timeout: eidertest.Patience}
 	r, _, err := client.Exchange(m, node.Query)
 	require.NoError(t, err)
 	require.Equal(t, dns.RcodeSuccess, r.Rcode)
 
-	Must(t, eidertest.Until("the log warns about the RRset size", func() bool {
+	require.NoError(t, eidertest.Until("the log warns about the RRset size", func() bool {
 		return strings.Contains(node.Log(), "many.zone.test. has more than 100 A records")
 	}))
 }

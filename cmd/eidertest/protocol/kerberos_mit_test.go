@@ -30,10 +30,10 @@ func startMITKDC(t *testing.T) *mitKDC {
 		}
 	}
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	k := &mitKDC{t, t.TempDir()}
 	addr := fmt.Sprintf("127.0.0.1:%d", ports[0])
-	Must(t, os.WriteFile(k.path("krb5.conf"), fmt.Appendf(nil, `[libdefaults]
+	require.NoError(t, os.WriteFile(k.path("krb5.conf"), fmt.Appendf(nil, `[libdefaults]
 default_realm = ZONE.TEST
 dns_lookup_kdc = false
 dns_lookup_realm = false
@@ -51,12 +51,12 @@ key_stash_file = %[2]s/stash
 `, addr, k.dir), 0o600))
 	k.run("kdb5_util", "create", "-s", "-P", "master")
 	server := k.command("krb5kdc", "-n")
-	Must(t, server.Start())
+	require.NoError(t, server.Start())
 	t.Cleanup(func() {
 		_ = server.Process.Kill()
 		_ = server.Wait()
 	})
-	Must(t, eidertest.Until("the KDC listens", func() bool {
+	require.NoError(t, eidertest.Until("the KDC listens", func() bool {
 		conn, err := net.Dial("tcp", addr)
 		return err == nil && conn.Close() == nil
 	}))
@@ -163,9 +163,9 @@ func TestRacedNsupdateWithMITKerberos(t *testing.T) {
 // updatesTo returns, and other messages to node.
 func splitRelay(t *testing.T, node string, updatesTo func() string) string {
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", ports[0]))
-	Must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { listener.Close() })
 
 	relay := func(client *dns.Conn) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -39,7 +40,7 @@ func TestKerberosContextSignsQueries(t *testing.T) {
 	namesake := gsstest.New(t, gsstest.Ticket{Service: dnsService, Client: pc2})
 	namesake.KeyName = "shared."
 	want(namesake, 0, "tcp", "zone.test.", dns.TypeSOA, "BADKEY")
-	Must(t, eidertest.Until("a context with the name of the key", func() bool {
+	require.NoError(t, eidertest.Until("a context with the name of the key", func() bool {
 		namesake = gsstest.New(t, gsstest.Ticket{Service: dnsService, Client: pc2})
 		namesake.KeyName = "shared."
 		return namesake.Negotiate(c.Nodes[0].Query) == nil

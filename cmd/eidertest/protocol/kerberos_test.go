@@ -13,6 +13,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -41,7 +42,7 @@ func startKerberosCluster(t *testing.T, nodes int, rules ...string) *eidertest.C
 func importServices(t *testing.T, c *eidertest.Cluster, services ...gsstest.Service) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "keytab")
-	Must(t, os.WriteFile(path, gsstest.Keytab(t, services...), 0o600))
+	require.NoError(t, os.WriteFile(path, gsstest.Keytab(t, services...), 0o600))
 	return Run(t, c, "keytab", "import", path)
 }
 
@@ -58,7 +59,7 @@ func negotiateTicket(t *testing.T, node *eidertest.Node, ticket gsstest.Ticket) 
 func negotiateAs(t *testing.T, node *eidertest.Node, principal string) *gsstest.Client {
 	t.Helper()
 	client, err := negotiateTicket(t, node, gsstest.Ticket{Service: dnsService, Client: principal})
-	Must(t, err)
+	require.NoError(t, err)
 	return client
 }
 
@@ -76,7 +77,7 @@ func updateFromSteps(t *testing.T, zone, steps string) *dns.Msg {
 			continue
 		}
 		rr, err := dns.NewRR(header.Name + " 60 " + strings.Join(words[2:], " "))
-		Must(t, err)
+		require.NoError(t, err)
 		if words[0] == "add" {
 			m.Insert([]dns.RR{rr})
 		} else {
@@ -111,8 +112,8 @@ func TestRacedKerberosContextWorksAtEveryNode(t *testing.T) {
 		node.Kill()
 	}
 	audit := filepath.Join(t.TempDir(), "audit")
-	Must(t, leader.Own(map[string]any{"audit_file": audit}))
-	Must(t, c.StartAll())
+	require.NoError(t, leader.Own(map[string]any{"audit_file": audit}))
+	require.NoError(t, c.StartAll())
 	WaitLeaderKnown(t, c)
 	wantKerberosUpdate(t, client, leader, "clear pc1; add pc1 A 192.0.2.9", "NOERROR")
 	WaitOutput(t, "owner=principal:"+pc1, func() string { return Run(t, c, "record", "list", "pc1.zone.test") })
@@ -155,7 +156,7 @@ func TestKerberosRefusals(t *testing.T) {
 	importServices(t, c, rotated, alias)
 	for _, s := range []gsstest.Service{dnsService, rotated, alias} {
 		_, err := negotiateTicket(t, node, gsstest.Ticket{Service: s, Client: pc1})
-		Must(t, err)
+		require.NoError(t, err)
 	}
 
 	client := negotiateAs(t, node, pc1)
@@ -175,14 +176,14 @@ func TestKerberosRefusals(t *testing.T) {
 	wantKerberosUpdate(t, client, node, "add pc1 A 192.0.2.1", "NOERROR")
 
 	short, err := negotiateTicket(t, node, gsstest.Ticket{Service: rotated, Client: pc1, Valid: 10 * time.Second})
-	Must(t, err)
+	require.NoError(t, err)
 	WaitOutput(t, "BADKEY", func() string {
 		rcode, _ := short.Exchange(dns.Client{}, updateFromSteps(t, "zone.test.", "add pc1 A 192.0.2.1"), node.Query)
 		return rcode
 	})
 
 	other, err := negotiateTicket(t, node, gsstest.Ticket{Service: rotated, Client: pc1})
-	Must(t, err)
+	require.NoError(t, err)
 	backup := filepath.Join(t.TempDir(), "backup")
 	Run(t, c, "backup", backup)
 	Run(t, c, "keytab", "remove", dnsService.Principal, "--kvno", "2")
@@ -394,7 +395,7 @@ func TestKeytabAPI(t *testing.T) {
 	negotiateOverUDP := func() *dns.Msg {
 		client := gsstest.New(t, gsstest.Ticket{Service: dnsService, Client: pc1})
 		reply, _, err := (&dns.Client{Timeout: eidertest.Patience}).Exchange(client.Query(), node.Query)
-		Must(t, err)
+		require.NoError(t, err)
 		return reply
 	}
 

@@ -111,7 +111,7 @@ func TestMatrix(t *testing.T) {
 	primary := matrixNode(t)
 	for _, z := range zones {
 		path := filepath.Join(primary.Dir, z.apex())
-		Must(t, os.WriteFile(path, []byte(z.text()), 0o644))
+		require.NoError(t, os.WriteFile(path, []byte(z.text()), 0o644))
 		Run(t, primary, "zone", "load", path)
 		if !z.history {
 			Run(t, primary, "zone", "set", z.apex(), "journal=bytes:1")
@@ -131,7 +131,7 @@ func TestMatrix(t *testing.T) {
 
 	for _, z := range zones {
 		if z.signing != "" {
-			Must(t, eidertest.Until(z.apex()+" is signed", func() bool { return firstExpiration(primary, z.apex()) != "" }))
+			require.NoError(t, eidertest.Until(z.apex()+" is signed", func() bool { return firstExpiration(primary, z.apex()) != "" }))
 		}
 	}
 	requireSame("at first", zones)
@@ -175,7 +175,7 @@ func matrixNode(t *testing.T) *eidertest.Cluster {
 	t.Helper()
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	Run(t, c, "cluster", "wait", "--leader")
 	Run(t, c, "acl", "add", "--zone", "*", "--prefix", "127.0.0.0/8", "--allow", "transfer")
 	return c
@@ -290,7 +290,7 @@ func resignZones(t *testing.T, primary *eidertest.Cluster, zones []matrixZone) {
 		}
 	}
 	for zone, old := range before {
-		Must(t, eidertest.Until(zone+" is signed again", func() bool { return firstExpiration(primary, zone) > old }))
+		require.NoError(t, eidertest.Until(zone+" is signed again", func() bool { return firstExpiration(primary, zone) > old }))
 	}
 }
 

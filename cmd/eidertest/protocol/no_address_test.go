@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -18,8 +19,8 @@ func TestNameWithoutAddressAtSecondaries(t *testing.T) {
 	t.Parallel()
 	RequireServers(t, others.NSD, others.Knot, others.BIND, others.PowerDNS)
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
-	Must(t, os.WriteFile(ZoneFile(c), []byte(secondaryZone+"* A 192.0.2.9\n"), 0o644))
-	Must(t, c.Nodes[0].Start("-z", ZoneFile(c)))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(secondaryZone+"* A 192.0.2.9\n"), 0o644))
+	require.NoError(t, c.Nodes[0].Start("-z", ZoneFile(c)))
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 	Run(t, c, "key", "init-secret")
 
@@ -42,7 +43,7 @@ func TestNameWithoutAddressAtSecondaries(t *testing.T) {
 	for _, step := range steps {
 		Run(t, c, step.change...)
 		for name, addr := range servers {
-			Must(t, eidertest.Until(name+" has the change "+step.change[2], func() bool {
+			require.NoError(t, eidertest.Until(name+" has the change "+step.change[2], func() bool {
 				if serialOf(addr) != serialOf(c.Nodes[0].Query) {
 					return false
 				}

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -20,7 +22,7 @@ func TestTransferEndsPauseOfSilentSecondary(t *testing.T) {
 	t.Parallel()
 	const zones, longPause = 110, 3 * time.Second
 	secondary, err := net.ListenPacket("udp", "127.0.0.1:0")
-	Must(t, err)
+	require.NoError(t, err)
 	var last, gap atomic.Int64 // time of the last message, and the duration of the pause before it
 	done := make(chan struct{})
 	t.Cleanup(func() { secondary.Close(); <-done })
@@ -50,7 +52,7 @@ func TestTransferEndsPauseOfSilentSecondary(t *testing.T) {
 	if status, body, _ := a.Do("POST", "/eider/v1/changes", `{"ops":[`+strings.Join(ops, ",")+`]}`); status != http.StatusOK {
 		t.Fatalf("posting the changes: got %d %s, want 200", status, body)
 	}
-	Must(t, eidertest.Until("a pause of 4 s has ended", func() bool { return time.Duration(gap.Load()) > longPause }))
+	require.NoError(t, eidertest.Until("a pause of 4 s has ended", func() bool { return time.Duration(gap.Load()) > longPause }))
 
 	// Without the transfer, the next two messages would take 8 s and 16 s.
 	start := time.Now()
@@ -59,7 +61,7 @@ func TestTransferEndsPauseOfSilentSecondary(t *testing.T) {
 	}
 	for range 2 {
 		before := last.Load()
-		Must(t, eidertest.Until("the next message", func() bool { return last.Load() != before }))
+		require.NoError(t, eidertest.Until("the next message", func() bool { return last.Load() != before }))
 	}
 	if took := time.Since(start); took > 15*time.Second {
 		t.Errorf("two messages after the transfer took %v", took)

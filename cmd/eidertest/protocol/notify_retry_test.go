@@ -12,6 +12,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -36,7 +37,7 @@ type oneShotSecondary struct {
 func startOneShotSecondary(t *testing.T, zone string, nodes []string) *oneShotSecondary {
 	t.Helper()
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	s := &oneShotSecondary{
 		addr:   "127.0.0.1:" + strconv.Itoa(ports[0]),
 		nodes:  nodes,
@@ -119,7 +120,7 @@ func TestOneShotSecondaryGetsEveryChange(t *testing.T) {
 		response := WantLine(t, node, fmt.Sprintf("ADD: n%d.zone.test 60 A 192.0.2.1", count), "OK")
 		_, text, _ := strings.Cut(response, "serial=")
 		serial, err := strconv.ParseUint(strings.Fields(text + " 0")[0], 10, 32)
-		Must(t, err)
+		require.NoError(t, err)
 		err = eidertest.Until(fmt.Sprintf("the secondary has change %d", count),
 			func() bool { now, _ := s.state(); return int32(now-uint32(serial)) >= 0 })
 		if err != nil {

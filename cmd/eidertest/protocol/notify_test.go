@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -14,10 +16,10 @@ import (
 func TestNewSecondaryIsNotified(t *testing.T) {
 	t.Parallel()
 	c, nsd := startWithNSDSecondary(t)
-	Must(t, eidertest.Until("NSD has the zone", func() bool { return serialOf(nsd.query) == serialOf(c.Nodes[0].Query) }))
+	require.NoError(t, eidertest.Until("NSD has the zone", func() bool { return serialOf(nsd.query) == serialOf(c.Nodes[0].Query) }))
 	Run(t, c, "record", "add", "late.zone.test", "A", "192.0.2.9")
 	Run(t, c, "zone", "set", "zone.test", "notify=only:"+strings.Replace(nsd.query, ":", "@", 1)+"%"+xfrKey)
-	Must(t, eidertest.Until("NSD has the change", func() bool { return serialOf(nsd.query) == serialOf(c.Nodes[0].Query) }))
+	require.NoError(t, eidertest.Until("NSD has the change", func() bool { return serialOf(nsd.query) == serialOf(c.Nodes[0].Query) }))
 }
 
 // startWithNSDSecondary starts a node and an NSD secondary that is not yet a NOTIFY target.
@@ -30,7 +32,7 @@ func startWithNSDSecondary(t *testing.T) (*eidertest.Cluster, *secondaryServer) 
 	Run(t, c, "key", "add", xfrKey, "--secret", UpdateSecret)
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--key", xfrKey, "--allow", "transfer")
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	_, port := HostPort(t, c.Nodes[0])
 	return c, startSecondary(t, "nsd", fmt.Sprint(ports[0]), UpdateSecret, []string{port, port, port})
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -20,8 +21,8 @@ func TestRefusedAddressesAreReported(t *testing.T) {
 	Run(t, c, "key", "init-secret")
 	secret := filepath.Join(c.Dir, "secret.key")
 	valid, err := os.ReadFile(secret)
-	Must(t, err)
-	Must(t, c.StartAll())
+	require.NoError(t, err)
+	require.NoError(t, c.StartAll())
 	WaitLeaderKnown(t, c)
 	Run(t, c, "zone", "create", "signed.test")
 	Run(t, c, "zone", "set", "signed.test", "dnssec=on")
@@ -35,10 +36,10 @@ func TestRefusedAddressesAreReported(t *testing.T) {
 		t.Helper()
 		for _, n := range c.Nodes {
 			_, err := n.Stop()
-			Must(t, err)
+			require.NoError(t, err)
 		}
-		Must(t, os.WriteFile(secret, key, 0o600))
-		Must(t, c.StartAll())
+		require.NoError(t, os.WriteFile(secret, key, 0o600))
+		require.NoError(t, c.StartAll())
 		WaitLeaderKnown(t, c)
 	}
 	invalid := strings.Repeat("ab", 32) + "\n"
@@ -46,7 +47,7 @@ func TestRefusedAddressesAreReported(t *testing.T) {
 	Run(t, c, "record", "set", "target.plain.test", "60", "A", "192.0.2.2")
 	WaitData(t, c.Nodes[2], "www.plain.test.", dns.TypeA, "192.0.2.2")
 	for _, n := range c.Nodes {
-		Must(t, eidertest.Until("the status names the ALIAS", func() bool {
+		require.NoError(t, eidertest.Until("the status names the ALIAS", func() bool {
 			out, _ := c.Run("cluster", "status", "-n", n.ID)
 			return strings.Contains(out, "www.signed.test. keeps its previous addresses") && strings.Contains(out, "copy the secret_file")
 		}))
@@ -54,7 +55,7 @@ func TestRefusedAddressesAreReported(t *testing.T) {
 
 	restart(valid)
 	WaitData(t, c.Nodes[2], "www.signed.test.", dns.TypeA, "192.0.2.2")
-	Must(t, eidertest.Until("the status is clean again", func() bool {
+	require.NoError(t, eidertest.Until("the status is clean again", func() bool {
 		out, _ := c.Run("cluster", "status")
 		return !strings.Contains(out, "previous addresses")
 	}))

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -50,7 +51,7 @@ func TestPowerDNSComputedRecords(t *testing.T) {
 	Run(t, c, "zone", "delete", "pdns.test")
 
 	Run(t, c, "zone", "create", "pdns.test", "primaries="+at)
-	Must(t, eidertest.Until("cluster status names the ALIAS", func() bool {
+	require.NoError(t, eidertest.Until("cluster status names the ALIAS", func() bool {
 		out, _ := c.Run("cluster", "status")
 		return strings.Contains(out, "zone pdns.test.: pdns.test. has no address, since PowerDNS sends its ALIAS to www.zone.test. "+
 			"as TYPE65401; set outgoing-axfr-expand-alias=yes there")

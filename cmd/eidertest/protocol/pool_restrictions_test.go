@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -15,18 +17,18 @@ func TestForbiddenPoolInUndeleteAndDryRun(t *testing.T) {
 	c := StartCluster(t, 1, map[string]any{"check_allow": []string{"127.0.0.1/32"}})
 	node := c.Nodes[0]
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	pool := fmt.Sprintf("127.0.0.1 check=tcp:%d", ports[0])
 	WantLine(t, node, "ADD: p.zone.test. 60 POOL "+pool, "OK")
 	Run(t, c, "zone", "delete", "zone.test")
-	Must(t, node.Top(map[string]any{"check_allow": []string{}}))
+	require.NoError(t, node.Top(map[string]any{"check_allow": []string{}}))
 	RunEider(t, c, "config", "reload")
 
 	if out := Run(t, c, "zone", "undelete", "zone.test"); !strings.Contains(out, "the POOL of p.zone.test. is not probed") {
 		t.Errorf("zone undelete: %s", out)
 	}
 	var out string
-	Must(t, eidertest.Until("the node has skipped a probe", func() bool {
+	require.NoError(t, eidertest.Until("the node has skipped a probe", func() bool {
 		out = Run(t, c, "check", "--json")
 		return strings.Contains(out, "not probed: check_allow")
 	}))

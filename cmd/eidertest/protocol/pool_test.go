@@ -73,7 +73,7 @@ func TestPoolThroughEveryInterface(t *testing.T) {
 	}
 
 	_, text, _ = a.Do("GET", path, "")
-	Must(t, json.Unmarshal([]byte(text), &shown))
+	require.NoError(t, json.Unmarshal([]byte(text), &shown))
 	var got []string
 	for _, s := range shown.RRsets {
 		if s.Name == "www.zone.test." || s.Name == "gone.zone.test." {
@@ -183,7 +183,7 @@ func TestPoolsInZoneFiles(t *testing.T) {
 		t.Run(m.Name, func(t *testing.T) {
 			RequireServers(t, m)
 			s := m.StartForTest(t, others.Setup{Dir: t.TempDir(), Zones: []others.Zone{{Apex: "pool.test", File: file}}})
-			Must(t, eidertest.Until(m.Name+" has the zone", func() bool {
+			require.NoError(t, eidertest.Until(m.Name+" has the zone", func() bool {
 				return FirstAnswer(s.Addr, "text.pool.test", dns.TypeTXT) != ""
 			}))
 			out := Run(t, c, "compare", "@"+s.Addr, "@"+c.Nodes[0].Query, "--zone", "pool.test", "--rate", "0")
@@ -224,7 +224,7 @@ func TestPoolRecordsAreNeverServed(t *testing.T) {
 	for _, name := range []string{"pool.example.org.", "alias.example.org."} {
 		for _, qtype := range []uint16{240, 241, dns.TypeANY, dns.TypeNSEC, dns.TypeTXT} {
 			r, err := node.Ask("tcp", name, qtype)
-			Must(t, err)
+			require.NoError(t, err)
 			r.Question = nil
 			text := r.String()
 			assert.NotContains(t, text, "TYPE24", "query for type %d of %s", qtype, name)
@@ -242,11 +242,11 @@ func TestPoolRecordsAreNeverServed(t *testing.T) {
 		}
 		tr := &dns.Transfer{DialTimeout: 2 * time.Second, ReadTimeout: 5 * time.Second}
 		in, err := tr.In(m, node.Query)
-		Must(t, err)
+		require.NoError(t, err)
 		addresses := 0
 
 		for part := range in {
-			Must(t, part.Error)
+			require.NoError(t, part.Error)
 			for _, rr := range part.RR {
 				switch h := rr.Header(); {
 				case h.Rrtype == 240 || h.Rrtype == 241:

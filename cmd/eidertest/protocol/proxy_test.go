@@ -12,6 +12,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -34,13 +35,13 @@ func exchangeFromAddress(address, network, server string, m *dns.Msg, timeout ti
 func startDnsdist(t *testing.T, dir, conf string) (proxyAddr string) {
 	t.Helper()
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	proxyAddr = fmt.Sprintf("127.0.0.1:%d", ports[0])
 	file := filepath.Join(dir, "dnsdist.conf")
-	Must(t, os.WriteFile(file, []byte(strings.ReplaceAll(conf, "FRONT", proxyAddr)+`setSecurityPollSuffix("")`+"\n"), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte(strings.ReplaceAll(conf, "FRONT", proxyAddr)+`setSecurityPollSuffix("")`+"\n"), 0o600))
 	server, err := others.Run("dnsdist", dir, proxyAddr, RequireProgram(t, "dnsdist", "Debian: dnsdist"),
 		"-C", file, "--supervised", "--disable-syslog")
-	Must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		server.Stop()
 		if t.Failed() {
@@ -58,7 +59,7 @@ func TestBehindDnsdist(t *testing.T) {
 		t.Skip("needs all of 127.0.0.0/8")
 	}
 	_, err := config.Parse([]byte(ManualBlock(t, "proxy: config")), "docs/proxies.md")
-	Must(t, err)
+	require.NoError(t, err)
 	RequireProgram(t, "dnsdist", "Debian: dnsdist")
 
 	const proxy, client, denied = "127.0.0.53", "127.0.0.9", "127.0.0.66"
@@ -71,12 +72,12 @@ func TestBehindDnsdist(t *testing.T) {
 
 	for _, network := range []string{"udp", "tcp"} {
 		var r *dns.Msg
-		Must(t, eidertest.Until("a response through dnsdist", func() bool {
+		require.NoError(t, eidertest.Until("a response through dnsdist", func() bool {
 			r, err = exchangeFromAddress(client, network, proxyAddr, NewQuery("www.zone.test.", ""), 5*time.Second)
 			return err == nil && r.Rcode == dns.RcodeSuccess && len(r.Answer) == 1
 		}))
 
-		Must(t, eidertest.Until("a response to the denied client", func() bool {
+		require.NoError(t, eidertest.Until("a response to the denied client", func() bool {
 			r, err = exchangeFromAddress(denied, network, proxyAddr, NewQuery("www.zone.test.", ""), 5*time.Second)
 			return err == nil
 		}))
@@ -88,11 +89,11 @@ func TestBehindDnsdist(t *testing.T) {
 		m := new(dns.Msg)
 		m.SetUpdate("zone.test.")
 		rr, err := dns.NewRR("new.zone.test. 60 A 192.0.2.99")
-		Must(t, err)
+		require.NoError(t, err)
 		m.Insert([]dns.RR{rr})
 		var r *dns.Msg
 
-		Must(t, eidertest.Until("a response to the UPDATE", func() bool {
+		require.NoError(t, eidertest.Until("a response to the UPDATE", func() bool {
 			r, err = exchangeFromAddress(address, "tcp", proxyAddr, m, 10*time.Second)
 			return err == nil && r.Rcode != dns.RcodeServerFailure
 		}))
@@ -102,7 +103,7 @@ func TestBehindDnsdist(t *testing.T) {
 	if r, err := exchangeFromAddress(proxy, "udp", node.Query, NewQuery("www.zone.test.", ""), 100*time.Millisecond); err == nil {
 		t.Errorf("a query from the proxy without a PROXY header was answered:\n%v", r)
 	}
-	Must(t, eidertest.Until("the drop is counted and logged", func() bool {
+	require.NoError(t, eidertest.Until("the drop is counted and logged", func() bool {
 		n, err := node.Figure(`eider_dns_dropped_total{reason="proxy"}`)
 		return err == nil && n > 0 && strings.Contains(node.Log(), "the PROXY header is missing, but proxy_from contains the address")
 	}))
@@ -124,7 +125,7 @@ func TestBehindDnsdistOverTLS(t *testing.T) {
 	for address, want := range map[string]int{"127.0.0.9": dns.RcodeSuccess, "127.0.0.66": dns.RcodeRefused} {
 		var r *dns.Msg
 		var err error
-		Must(t, eidertest.Until("a response through dnsdist", func() bool {
+		require.NoError(t, eidertest.Until("a response through dnsdist", func() bool {
 			r, err = exchangeFromAddress(address, "udp", proxyAddr, NewQuery("www.zone.test.", ""), 5*time.Second)
 			return err == nil && r.Rcode != dns.RcodeServerFailure
 		}))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -22,7 +23,7 @@ func TestManualPublicSecondary(t *testing.T) {
 	Run(t, c, "zone", "set", "zone.test", "notify=only:"+strings.Replace(nsd.query, ":", "@", 1)+"%"+xfrKey)
 
 	dir := t.TempDir()
-	Must(t, os.Symlink(timelimit.Command(Binary), filepath.Join(dir, "eider")))
+	require.NoError(t, os.Symlink(timelimit.Command(Binary), filepath.Join(dir, "eider")))
 	lines := strings.NewReplacer("example.com", "zone.test", "@192.0.2.1", "@"+c.Nodes[0].Query, "@198.51.100.7",
 		"@"+nsd.query).Replace(ManualBlock(t, "front:"))
 	change, compare, _ := strings.Cut(lines, "eider compare")
@@ -31,7 +32,7 @@ func TestManualPublicSecondary(t *testing.T) {
 	if err != nil {
 		t.Fatalf("the commands of the manual failed: %v\n%s", err, out)
 	}
-	Must(t, eidertest.Until("NSD has the changes", func() bool { return serialOf(nsd.query) == serialOf(c.Nodes[0].Query) }))
+	require.NoError(t, eidertest.Until("NSD has the changes", func() bool { return serialOf(nsd.query) == serialOf(c.Nodes[0].Query) }))
 	out, err = RunProgram(t, env, "", "sh", "-eu", "-c", "eider compare"+compare)
 	if err != nil || !strings.Contains(out, ", 0 differences") {
 		t.Errorf("compare returned %v, want 0 differences:\n%s", err, out)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -21,7 +22,7 @@ func TestSecondaryWithOtherRecordsUnderTheSameSerialIsReported(t *testing.T) {
 	t.Parallel()
 	RequireServers(t, others.Knot)
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	backup := filepath.Join(t.TempDir(), "backup")
 
 	primary := StartCluster(t, 1, nil)
@@ -55,7 +56,7 @@ func TestSecondaryWithOtherRecordsUnderTheSameSerialIsReported(t *testing.T) {
 	Run(t, c, "restore", "--yes", backup)
 	changePrimary("second")
 	WantTexts(t, waitForSerialWarning(t, c, true), "at its primary")
-	Must(t, eidertest.Until("the secondary does not count as current", func() bool {
+	require.NoError(t, eidertest.Until("the secondary does not count as current", func() bool {
 		propagation, _ := c.Run("zone", "propagation", "-c", c.Config, "moved.test")
 		return strings.Contains(propagation, "a replaced version also had serial")
 	}))
@@ -91,7 +92,7 @@ func TestSecondaryThatKeepsTheZoneOfATrialIsReported(t *testing.T) {
 	t.Parallel()
 	RequireServers(t, others.Knot)
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	dir := t.TempDir()
 
 	start := func(name string) (*eidertest.Cluster, others.Setup) {
@@ -118,7 +119,7 @@ func TestSecondaryThatKeepsTheZoneOfATrialIsReported(t *testing.T) {
 
 func waitForMovedText(t *testing.T, server, want string) {
 	t.Helper()
-	Must(t, eidertest.Until(fmt.Sprintf("%s has the text %q", server, want), func() bool {
+	require.NoError(t, eidertest.Until(fmt.Sprintf("%s has the text %q", server, want), func() bool {
 		m, err := dns.Exchange(new(dns.Msg).SetQuestion("www.moved.test.", dns.TypeTXT), server)
 		return err == nil && len(m.Answer) == 1 && strings.Contains(m.Answer[0].String(), want)
 	}))
@@ -126,7 +127,7 @@ func waitForMovedText(t *testing.T, server, want string) {
 
 func waitForSerialWarning(t *testing.T, c *eidertest.Cluster, want bool) (health string) {
 	t.Helper()
-	Must(t, eidertest.Until(fmt.Sprint("health reports the serial: ", want), func() bool {
+	require.NoError(t, eidertest.Until(fmt.Sprint("health reports the serial: ", want), func() bool {
 		health, _ = c.Run("cluster", "health", "-c", c.Config) // its status is that of the warning
 		return strings.Contains(health, "serial_reused") == want
 	}))

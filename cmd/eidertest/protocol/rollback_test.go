@@ -32,17 +32,17 @@ func TestSecondariesFollowRollback(t *testing.T) {
 	for i := range 200 {
 		large += fmt.Sprintf("rest%d TXT \"%s\"\n", i, strings.Repeat("r", 100))
 	}
-	Must(t, os.WriteFile(ZoneFile(c), []byte(large), 0o644))
-	Must(t, c.Nodes[0].Start("-z", ZoneFile(c)))
-	Must(t, c.Nodes[1].Start())
-	Must(t, c.Nodes[2].Start())
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(large), 0o644))
+	require.NoError(t, c.Nodes[0].Start("-z", ZoneFile(c)))
+	require.NoError(t, c.Nodes[1].Start())
+	require.NoError(t, c.Nodes[2].Start())
 	for _, node := range c.Nodes {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
 
 	// The commands of the manual allow transfers and NOTIFY.
 	ports, err := eidertest.FreePorts(len(names))
-	Must(t, err)
+	require.NoError(t, err)
 	Run(t, c, "key", "init-secret")
 	secret := ""
 	var notifyCommand []string // the last command, which sets the NOTIFY targets
@@ -77,10 +77,10 @@ func TestSecondariesFollowRollback(t *testing.T) {
 	waitInSync := func(what string) (serial uint32, content string) {
 		t.Helper()
 		serial, content, err := ListZone(c.Nodes[0].Query, "")
-		Must(t, err)
+		require.NoError(t, err)
 		for _, s := range servers {
 			got := ""
-			Must(t, eidertest.Until(fmt.Sprintf("%s, %s has serial %d", what, s.name, serial), func() bool {
+			require.NoError(t, eidertest.Until(fmt.Sprintf("%s, %s has serial %d", what, s.name, serial), func() bool {
 				if serialOf(s.query) != serial {
 					return false
 				}
@@ -126,7 +126,7 @@ func TestSecondariesFollowRollback(t *testing.T) {
 		lines = append(lines, fmt.Sprintf("ADD: batch%d.zone.test 60 A 192.0.2.1", batch))
 		for part := range slices.Chunk(lines, 50) { // larger batches may share a serial
 			responses, err := node.Lines(part...)
-			Must(t, err)
+			require.NoError(t, err)
 			for i, response := range responses {
 				require.Regexp(t, "^(OK|UNCHANGED|NOT-FOUND)", response, part[i])
 			}
@@ -135,7 +135,7 @@ func TestSecondariesFollowRollback(t *testing.T) {
 
 	waitSerial := func(serial uint32) {
 		t.Helper()
-		Must(t, eidertest.Until("all nodes have the serial", func() bool {
+		require.NoError(t, eidertest.Until("all nodes have the serial", func() bool {
 			return serialOf(c.Nodes[0].Query) == serial && serialOf(c.Nodes[1].Query) == serial && serialOf(c.Nodes[2].Query) == serial
 		}))
 	}
@@ -150,7 +150,7 @@ func TestSecondariesFollowRollback(t *testing.T) {
 	out := Run(t, c, "zone", "rollback", "zone.test", strconv.Itoa(int(first)), "-n", FollowerOf(t, c).ID)
 	_, text, _ := strings.Cut(out, "serial=")
 	rollbackSerial, err := strconv.ParseUint(strings.Fields(text)[0], 10, 32)
-	Must(t, err)
+	require.NoError(t, err)
 	waitSerial(uint32(rollbackSerial))
 	serial, content := waitInSync("after the rollback")
 	assert.Equal(t, uint32(rollbackSerial), serial)
@@ -182,9 +182,9 @@ func TestNotifyFromUnknownClients(t *testing.T) {
 	for _, network := range []string{"udp", "tcp"} {
 		for _, zone := range []string{"pulled.test.", "zone.test.", "none.test.", "www.zone.test."} {
 			packet, err := new(dns.Msg).SetNotify(zone).Pack()
-			Must(t, err)
+			require.NoError(t, err)
 			r, err := exchangeRaw(c.Nodes[0], network, packet)
-			Must(t, err)
+			require.NoError(t, err)
 			r.Question = nil
 			r.Id = 0
 			want := (dns.MsgHdr{Response: true, Opcode: dns.OpcodeNotify, Authoritative: true, Rcode: dns.RcodeRefused})

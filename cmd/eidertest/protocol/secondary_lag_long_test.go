@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -177,7 +178,7 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 	c := StartCluster(t, 3, nil)
 	Run(t, c, "acl", "add", "--zone", "*", "--prefix", "127.0.0.1", "--allow", "transfer")
 	ports, err := eidertest.FreePorts(len(products))
-	Must(t, err)
+	require.NoError(t, err)
 	var targets []string
 	for _, p := range ports {
 		targets = append(targets, fmt.Sprintf("127.0.0.1@%d", p))
@@ -269,7 +270,7 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 	waitNoLag(c.Nodes[0])
 	t.Logf("the cluster confirmed all transfers after %v", time.Since(start).Round(time.Second))
 	known := time.Now() // nodes poll the leader every 5 s and report too many zones until then
-	Must(t, eidertest.Until("all nodes have polled the leader", func() bool { return time.Since(known) > 8*time.Second }))
+	require.NoError(t, eidertest.Until("all nodes have polled the leader", func() bool { return time.Since(known) > 8*time.Second }))
 
 	// One secondary is down while zones change and the leader dies.
 	down := targets[0]
@@ -286,7 +287,7 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 	survivor := c.Nodes[(leader+1)%3]
 	changeLagTestZones(t, APIClient{T: t, Node: survivor, Token: token}, changed[len(changed)/2:], add)
 	t.Logf("changed %d zones, the last %v after the leader died", len(changed), time.Since(died).Round(time.Millisecond))
-	Must(t, eidertest.Until("a minute has passed", func() bool { return time.Since(died) >= lagReportDeadline }))
+	require.NoError(t, eidertest.Until("a minute has passed", func() bool { return time.Since(died) >= lagReportDeadline }))
 
 	actualLag := func() map[string]bool {
 		out := map[string]bool{}
@@ -302,7 +303,7 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 		return out
 	}
 
-	Must(t, eidertest.Until("exactly the lagging zones are reported", func() bool {
+	require.NoError(t, eidertest.Until("exactly the lagging zones are reported", func() bool {
 		before := actualLag()
 		reported, complete := reportedLag(survivor)
 		after := actualLag()
@@ -322,8 +323,8 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 	}))
 
 	// The lag ends when both return.
-	Must(t, c.Nodes[leader].Start())
-	Must(t, servers[down].Restart())
+	require.NoError(t, c.Nodes[leader].Start())
+	require.NoError(t, servers[down].Restart())
 	waitNoLag(survivor)
 	t.Logf("all secondaries caught up %v after the leader died", time.Since(died).Round(time.Second))
 }

@@ -26,9 +26,9 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 	fileOf := func(node *eidertest.Node) string { return filepath.Join(c.Dir, "host"+node.ID, "secret.key") }
 	startAll := func() {
 		for _, node := range c.Nodes {
-			Must(t, node.Top(map[string]any{"secret_file": fileOf(node)})) // they share the configuration, and read this key only once
-			Must(t, node.Start())
-			Must(t, eidertest.Until("the node runs", func() bool { return node.Get("/v1/status", new(NodeStatus)) == nil }))
+			require.NoError(t, node.Top(map[string]any{"secret_file": fileOf(node)})) // they share the configuration, and read this key only once
+			require.NoError(t, node.Start())
+			require.NoError(t, eidertest.Until("the node runs", func() bool { return node.Get("/v1/status", new(NodeStatus)) == nil }))
 		}
 		Run(t, c, "cluster", "wait", "--all")
 	}
@@ -49,7 +49,7 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 
 	// The old secret protects a keytab, TSIG keys and signing keys.
 	for _, node := range c.Nodes {
-		Must(t, access.InitFrom(fileOf(node), original))
+		require.NoError(t, access.InitFrom(fileOf(node), original))
 	}
 	startAll()
 	importServices(t, c, dnsService)
@@ -63,7 +63,7 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 	leader := c.Nodes[at]
 	others := []*eidertest.Node{c.Nodes[(at+1)%3], c.Nodes[(at+2)%3]}
 	probe, err := others[0].Probe(50, "zone.test.", dns.TypeSOA, func(r *dns.Msg) bool { return len(r.Answer) > 0 })
-	Must(t, err)
+	require.NoError(t, err)
 	stopUpdates := UpdateContinuously(t, others)
 
 	// The switch needs the new secret on every node, and survives the leader.
@@ -77,7 +77,7 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 	admin := client.New(leader.Socket)
 	defer admin.Close()
 
-	Must(t, eidertest.Until("the switch", func() bool {
+	require.NoError(t, eidertest.Until("the switch", func() bool {
 		_, err := admin.SwitchSecret(t.Context(), newID)
 		return err == nil
 	}))
@@ -85,17 +85,17 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 	WaitOutput(t, "secret_not_retired", func() string { out, _ := c.Run("cluster", "health", "-c", c.Config); return out })
 	RunLines(t, c, "key switch-secret -n "+others[0].ID, "key retire-secret -n "+others[1].ID)
 	names := stopUpdates()
-	Must(t, probe.Stop())
+	require.NoError(t, probe.Stop())
 	t.Logf("%d updates and %d queries", len(names), probe.Sent)
 
 	// Everything works without the old secret.
 	for _, node := range c.Nodes {
 		node.Kill()
-		Must(t, os.Remove(fileOf(node)))
+		require.NoError(t, os.Remove(fileOf(node)))
 	}
 	startAll()
 	for _, name := range names {
-		Must(t, eidertest.Until(name+" exists", func() bool { return len(leader.Data(name, dns.TypeA)) == 1 }))
+		require.NoError(t, eidertest.Until(name+" exists", func() bool { return len(leader.Data(name, dns.TypeA)) == 1 }))
 	}
 	wantKerberosUpdate(t, machine, leader, "add pc1 A 192.0.2.1", "NOERROR")
 	negotiateAs(t, leader, pc2)
@@ -132,7 +132,7 @@ func TestOldSecretOfKeyNeverRemainsSilently(t *testing.T) {
 	SkipIfSigned(t, "it creates the secret file")
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
-	Must(t, c.Nodes[0].Start())
+	require.NoError(t, c.Nodes[0].Start())
 	RunLines(t, c, "cluster wait --all", "key add ddns --secret "+UpdateSecret, "key add other", "backup older")
 	out, err := c.Run("key", "rotate", "ddns", "--secret", UpdateSecret, "-c", c.Config)
 	if err == nil || !strings.Contains(out, "already has this secret") {

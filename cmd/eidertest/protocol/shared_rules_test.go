@@ -7,6 +7,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -50,7 +51,7 @@ func TestRulesShareNamesAndImposeLeases(t *testing.T) {
 
 	Run(t, c, strings.Fields(rule+"--own --expires 1s --owner short.zone.test")...)
 	dhcp.Update(nil, dns.RcodeSuccess, "", "+short A 192.0.2.1")
-	Must(t, eidertest.Until("the record expires", func() bool {
+	require.NoError(t, eidertest.Until("the record expires", func() bool {
 		return !strings.Contains(Run(t, c, "record", "list", "--zone", "zone.test"), "short")
 	}))
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -22,8 +23,8 @@ func TestTail(t *testing.T) {
 	node := StartCluster(t, 1, nil).Nodes[0]
 	cmd := exec.Command(Binary, "tail", "--socket", node.Socket, "--zone", "wild.zone.test", "--for", "10m")
 	out, err := cmd.StdoutPipe()
-	Must(t, err)
-	Must(t, eidertest.StartBound(cmd))
+	require.NoError(t, err)
+	require.NoError(t, eidertest.StartBound(cmd))
 	t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
 	lines := make(chan string, 1000)
 	go func() {
@@ -34,7 +35,7 @@ func TestTail(t *testing.T) {
 		_, _ = io.Copy(io.Discard, out)
 	}()
 	line := ""
-	Must(t, eidertest.Until("a query is shown", func() bool {
+	require.NoError(t, eidertest.Until("a query is shown", func() bool {
 		_, _ = node.Ask("udp", "www.zone.test.", dns.TypeA)
 		_, _ = node.Ask("tcp", "\\027[31mred.wild.zone.test.", dns.TypeTXT)
 		select {
@@ -48,7 +49,7 @@ func TestTail(t *testing.T) {
 		MatchString(line) {
 		t.Errorf("got %q", line)
 	}
-	Must(t, cmd.Process.Signal(syscall.SIGINT))
+	require.NoError(t, cmd.Process.Signal(syscall.SIGINT))
 	for next := range lines {
 		if strings.Contains(next, "www.zone.test") {
 			t.Errorf("a query outside the filter was printed: %q", next)

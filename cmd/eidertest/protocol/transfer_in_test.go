@@ -9,6 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -50,7 +51,7 @@ func TestRacedSecondaryExpires(t *testing.T) {
 	// The zone expires without its primary.
 	o.Stop()
 	for _, n := range c.Nodes {
-		Must(t, eidertest.Until("the zone has expired", func() bool {
+		require.NoError(t, eidertest.Until("the zone has expired", func() bool {
 			rcode, ede := query(n, "out.test")
 			return rcode == dns.RcodeServerFailure && ede
 		}))
@@ -62,16 +63,16 @@ func TestRacedSecondaryExpires(t *testing.T) {
 
 	// It stays expired after a restart.
 	c.Nodes[0].Kill()
-	Must(t, c.Nodes[0].Start())
-	Must(t, eidertest.Until("node 0 answers", func() bool { rcode, _ := query(c.Nodes[0], "zone.test"); return rcode == dns.RcodeSuccess }))
+	require.NoError(t, c.Nodes[0].Start())
+	require.NoError(t, eidertest.Until("node 0 answers", func() bool { rcode, _ := query(c.Nodes[0], "zone.test"); return rcode == dns.RcodeSuccess }))
 	rcode, _ := query(c.Nodes[0], "out.test")
 	assert.Equal(t, dns.RcodeServerFailure, rcode, "after a restart")
 
 	// The primary returns with a lower serial.
 	newZone := strings.Replace(fmt.Sprintf(ExternalZone, "out.test", 3600), " 100 ", " 50 ", 1) + "anew 60 A 192.0.2.50\n"
-	Must(t, os.WriteFile(filepath.Join(o.Dir, "out.test.zone"), []byte(newZone), 0o644))
-	Must(t, o.Restart())
-	Must(t, o.Await())
+	require.NoError(t, os.WriteFile(filepath.Join(o.Dir, "out.test.zone"), []byte(newZone), 0o644))
+	require.NoError(t, o.Restart())
+	require.NoError(t, o.Await())
 	o.WaitInSync(t, c, "out.test") // like BIND, accept the lower serial
 	for _, n := range c.Nodes {
 		WaitData(t, n, "anew.out.test.", dns.TypeA, "192.0.2.50")

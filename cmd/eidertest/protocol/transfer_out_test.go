@@ -19,6 +19,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -55,7 +56,7 @@ type secondaryServer struct {
 func startSecondary(t *testing.T, name, port, secret string, primaries []string) *secondaryServer {
 	t.Helper()
 	portNumber, err := strconv.Atoi(port)
-	Must(t, err)
+	require.NoError(t, err)
 	s := others.Setup{Dir: t.TempDir(), Port: portNumber}
 	text := ManualBlock(t, "secondary: "+name)
 	for i, p := range primaries { // add the ports, in each server's syntax
@@ -86,7 +87,7 @@ func startSecondary(t *testing.T, name, port, secret string, primaries []string)
 `
 	case "powerdns":
 		text = strings.Replace(text, `file "`, `file "`+s.Dir+"/", 1)
-		Must(t, os.WriteFile(filepath.Join(s.Dir, "zone.test.zone"), nil, 0o600)) // PowerDNS requires the file to exist
+		require.NoError(t, os.WriteFile(filepath.Join(s.Dir, "zone.test.zone"), nil, 0o600)) // PowerDNS requires the file to exist
 		s.Options = "secondary=yes\nquery-local-address=127.0.0.9\nallow-axfr-ips=127.0.0.1\nallow-notify-from=127.0.0.1\n"
 	}
 	s.Config += text
@@ -102,7 +103,7 @@ func startFourSecondaries(t *testing.T, c *eidertest.Cluster) (servers []*second
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--key", xfrKey, "--allow", "transfer")
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.9", "--allow", "transfer")
 	ports, err := eidertest.FreePorts(4)
-	Must(t, err)
+	require.NoError(t, err)
 	var primaries, notify []string
 	for _, node := range c.Nodes {
 		_, port := HostPort(t, node)
@@ -182,7 +183,7 @@ func (w *zoneWriter) record(serial uint32) {
 // resync reads the zone from a node until accept, if set, returns true. A TSIG-signed transfer
 // includes all acknowledged changes.
 func (w *zoneWriter) resync(accept func(zone map[string]bool) bool) {
-	Must(w.t, eidertest.Until("a node transfers the zone", func() bool {
+	require.NoError(w.t, eidertest.Until("a node transfers the zone", func() bool {
 		serial, content, err := ListZone(w.c.Nodes[rand.IntN(len(w.c.Nodes))].Query, xfrKey)
 		if err != nil || serial < w.last {
 			return false
@@ -214,7 +215,7 @@ func (w *zoneWriter) step() {
 	}
 
 	response := ""
-	Must(w.t, eidertest.Until(verb+text, func() bool {
+	require.NoError(w.t, eidertest.Until(verb+text, func() bool {
 		var err error
 		response, err = w.c.Nodes[rand.IntN(len(w.c.Nodes))].Line(verb + text)
 		w.attempts.Add(1)
@@ -247,10 +248,10 @@ func TestLongSecondaries(t *testing.T) {
 	t.Parallel()
 	RequireServers(t, others.NSD, others.Knot, others.BIND, others.PowerDNS)
 	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
-	Must(t, os.WriteFile(ZoneFile(c), []byte(secondaryZone), 0o644))
-	Must(t, c.Nodes[0].Start("-z", ZoneFile(c)))
-	Must(t, c.Nodes[1].Start())
-	Must(t, c.Nodes[2].Start())
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(secondaryZone), 0o644))
+	require.NoError(t, c.Nodes[0].Start("-z", ZoneFile(c)))
+	require.NoError(t, c.Nodes[1].Start())
+	require.NoError(t, c.Nodes[2].Start())
 
 	for _, node := range c.Nodes {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
@@ -264,7 +265,7 @@ func TestLongSecondaries(t *testing.T) {
 	waitInSync := func() {
 		t.Helper()
 		for _, s := range servers {
-			Must(t, eidertest.Until(fmt.Sprintf("%s has serial %d", s.name, w.last), func() bool { return serialOf(s.query) == w.last }))
+			require.NoError(t, eidertest.Until(fmt.Sprintf("%s has serial %d", s.name, w.last), func() bool { return serialOf(s.query) == w.last }))
 		}
 	}
 	waitInSync()
@@ -318,7 +319,7 @@ func TestLongSecondaries(t *testing.T) {
 
 	serials := 0
 	for _, s := range servers {
-		Must(t, eidertest.Until(s.name+" transfers the zone", func() bool {
+		require.NoError(t, eidertest.Until(s.name+" transfers the zone", func() bool {
 			serial, content, err := ListZone(s.query, "")
 			if err == nil {
 				s.record(serial, content)
@@ -368,7 +369,7 @@ func TestTransferMatchesOtherServers(t *testing.T) {
 	c := StartCluster(t, 1, nil)
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.1", "--allow", "transfer")
 	_, want, err := ListZone(c.Nodes[0].Query, "")
-	Must(t, err)
+	require.NoError(t, err)
 
 	for _, m := range []*others.Make{others.Knot, others.BIND} {
 		t.Run(m.Name, func(t *testing.T) {
@@ -386,7 +387,7 @@ func TestTransferMatchesOtherServers(t *testing.T) {
 			server := m.StartForTest(t, s)
 
 			got := ""
-			Must(t, eidertest.Until(m.Name+" sends the zone", func() bool {
+			require.NoError(t, eidertest.Until(m.Name+" sends the zone", func() bool {
 				_, content, err := ListZone(server.Addr, "")
 				got = content
 				return err == nil

@@ -15,6 +15,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eider-conformance/peer"
@@ -75,8 +76,8 @@ func TestOddRecordsReachSecondaries(t *testing.T) {
 	c := NewCluster(t, 1, map[string]any{"limits": map[string]any{"transfers": 1000}})
 	node := c.Nodes[0]
 	zones := oddZones(t, c)
-	Must(t, node.Start("-z", ZoneFile(c)))
-	Must(t, eidertest.Until("the last zone is loaded", func() bool { return len(node.Data(zones[len(zones)-1].apex, dns.TypeSOA)) == 1 }))
+	require.NoError(t, node.Start("-z", ZoneFile(c)))
+	require.NoError(t, eidertest.Until("the last zone is loaded", func() bool { return len(node.Data(zones[len(zones)-1].apex, dns.TypeSOA)) == 1 }))
 	for _, permission := range []string{"update", "transfer"} {
 		Run(t, c, "acl", "add", "--zone", "*", "--prefix", "127.0.0.1", "--allow", permission)
 	}
@@ -91,9 +92,9 @@ func TestOddRecordsReachSecondaries(t *testing.T) {
 
 	t.Logf("%d of %d unusual records were accepted", len(zones)-len(raw), len(zones))
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	other, err := peer.StartPrimary(ports[0], raw)
-	Must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(other.Stop)
 
 	loaded := make([][]bool, len(peer.Secondaries))
@@ -129,7 +130,7 @@ func oddZones(t *testing.T, c *eidertest.Cluster) (zones []*oddZone) {
 		zones = append(zones, z)
 		fmt.Fprintf(&file, "%s 300 SOA [\"ns.invalid\", \"hostmaster.invalid\"]\n%s 300 NS ns.invalid\n", z.apex, z.apex)
 	}
-	Must(t, os.WriteFile(ZoneFile(c), []byte(file.String()), 0o644))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(file.String()), 0o644))
 	return zones
 }
 
@@ -154,7 +155,7 @@ func addOddRecords(t *testing.T, node *eidertest.Node, zones []*oddZone) {
 	}
 
 	responses, err := node.Lines(lines...)
-	Must(t, err)
+	require.NoError(t, err)
 	for i, z := range typed {
 		z.response = responses[i]
 		if strings.HasPrefix(z.response, "OK") || strings.HasPrefix(z.response, "UNCHANGED") {
@@ -163,9 +164,9 @@ func addOddRecords(t *testing.T, node *eidertest.Node, zones []*oddZone) {
 	}
 
 	conn, err := net.Dial("tcp", node.Query)
-	Must(t, err)
+	require.NoError(t, err)
 	defer conn.Close()
-	Must(t, conn.SetDeadline(time.Now().Add(4*eidertest.Patience)))
+	require.NoError(t, conn.SetDeadline(time.Now().Add(4*eidertest.Patience)))
 	client := &dns.Conn{Conn: conn}
 	for i, z := range zones {
 		packet := oddUpdate(uint16(i), z)
@@ -173,9 +174,9 @@ func addOddRecords(t *testing.T, node *eidertest.Node, zones []*oddZone) {
 			continue // too large for a message
 		}
 		_, err := client.Write(packet)
-		Must(t, err)
+		require.NoError(t, err)
 		r, err := client.ReadMsg()
-		Must(t, err)
+		require.NoError(t, err)
 		ok := r.Rcode == dns.RcodeSuccess
 		if z.sentAsLine {
 			assert.Equal(t, z.accepted, ok, "%v: UPDATE returned %s, the line %s", z.form, dns.RcodeToString[r.Rcode], z.response)

@@ -61,15 +61,15 @@ func TestUpdateOnLaggingNode(t *testing.T) {
 
 	// The node gets an update while it starts without data.
 	lagging.Kill()
-	Must(t, os.RemoveAll(lagging.DataDir))
+	require.NoError(t, os.RemoveAll(lagging.DataDir))
 	started := make(chan error, 1)
 	go func() { started <- lagging.Start() }()
-	Must(t, eidertest.Until("a response from the wiped node", func() bool {
+	require.NoError(t, eidertest.Until("a response from the wiped node", func() bool {
 		reply, _ := sendUDP(lagging.Query, message(), 500*time.Millisecond)
 		if reply != nil {
 			assert.Equal(t, dns.RcodeSuccess, reply.Rcode)
 		}
 		return reply != nil
 	}))
-	Must(t, <-started)
+	require.NoError(t, <-started)
 }

@@ -82,7 +82,7 @@ func TestLimitedKeyTransfersOnlyItsOwnRecords(t *testing.T) {
 	assert.Contains(t, out, "also limits rule", "no warning for a rule of a limited key")
 
 	axfr := func() *dns.Msg { return new(dns.Msg).SetAxfr("zone.test.") }
-	Must(t, eidertest.Until("the zone is signed", func() bool { return strings.Contains(all.Transfer(axfr()), "www.RRSIG") }))
+	require.NoError(t, eidertest.Until("the zone is signed", func() bool { return strings.Contains(all.Transfer(axfr()), "www.RRSIG") }))
 	assert.Equal(t, "SOA NS SOA", one.Transfer(axfr()), "without records")
 
 	// Three keys add records. A limited key gets only its own, by AXFR and IXFR.
@@ -110,7 +110,7 @@ func TestLimitedKeyGetsNoNotify(t *testing.T) {
 	t.Parallel()
 	c := StartOwnKeysCluster(t, 1)
 	secondary, err := net.ListenPacket("udp", "127.0.0.1:0")
-	Must(t, err)
+	require.NoError(t, err)
 	defer secondary.Close()
 	out := Run(t, c, "zone", "set", "zone.test", fmt.Sprintf("notify=only:%[1]s%%one,%[1]s%%all", secondary.LocalAddr()))
 	if strings.Count(out, "gets no NOTIFY") != 1 {
@@ -119,11 +119,11 @@ func TestLimitedKeyGetsNoNotify(t *testing.T) {
 	KeyClient{T: t, Node: c.Nodes[0], Key: "one"}.Update(nil, dns.RcodeSuccess, "", "+a A 192.0.2.1")
 	buf := make([]byte, dns.MaxMsgSize)
 	for range 2 { // the second message is a repetition, which follows the first one to any target
-		Must(t, secondary.SetReadDeadline(time.Now().Add(eidertest.Patience)))
+		require.NoError(t, secondary.SetReadDeadline(time.Now().Add(eidertest.Patience)))
 		n, _, err := secondary.ReadFrom(buf)
-		Must(t, err)
+		require.NoError(t, err)
 		var m dns.Msg
-		Must(t, m.Unpack(buf[:n]))
+		require.NoError(t, m.Unpack(buf[:n]))
 		if key := m.IsTsig().Hdr.Name; key != "all." {
 			t.Fatalf("got a message with the key %s", key)
 		}
@@ -189,19 +189,19 @@ func TestLongUpdateLeaseNeedsFinishedUpgrade(t *testing.T) {
 	t.Parallel()
 	old := ReleasedBinary(t, "f4d0e8bb")
 	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	Run(t, c, "key", "init-secret")
 	for _, node := range c.Nodes {
 		node.Bin = old
-		Must(t, node.Start())
+		require.NoError(t, node.Start())
 	}
 	Run(t, c, "cluster", "wait", "--all")
 
 	upgrade := func(node *eidertest.Node) {
 		_, err := node.Stop()
-		Must(t, err)
+		require.NoError(t, err)
 		node.Bin = Binary
-		Must(t, node.Start())
+		require.NoError(t, node.Start())
 		Run(t, c, "cluster", "wait", "--all", "-n", node.ID)
 	}
 
@@ -224,11 +224,11 @@ func TestLongUpdateLeaseNeedsFinishedUpgrade(t *testing.T) {
 	}
 	assert.Nil(t, client.Update(lease, dns.RcodeSuccess, "", "+b A 192.0.2.1"), "while a downgrade is possible")
 
-	Must(t, eidertest.Until("the upgrade has finished", func() bool {
+	require.NoError(t, eidertest.Until("the upgrade has finished", func() bool {
 		_, err := c.Run("cluster", "upgrade", "finish", "-c", c.Config)
 		return err == nil
 	}))
-	Must(t, eidertest.Until("a lease is granted", func() bool {
+	require.NoError(t, eidertest.Until("a lease is granted", func() bool {
 		return client.Update(lease, dns.RcodeSuccess, "", "+b A 192.0.2.1") != nil
 	}))
 	RunEider(t, c, ownRule...)
@@ -254,7 +254,7 @@ func TestExternalDNSInstancesShareAZone(t *testing.T) {
 			}
 
 			source, err := net.Listen("tcp", "127.0.0.1:0")
-			Must(t, err)
+			require.NoError(t, err)
 			defer source.Close()
 			go func() {
 				for conn, err := source.Accept(); err == nil; conn, err = source.Accept() {

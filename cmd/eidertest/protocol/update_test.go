@@ -58,7 +58,7 @@ func TestMalformedUpdateAndNotify(t *testing.T) {
 	} {
 		for _, network := range []string{"udp", "tcp"} {
 			r, _, err := (&dns.Client{Net: network, Timeout: eidertest.Patience}).Exchange(tt.m, node.Query)
-			Must(t, err)
+			require.NoError(t, err)
 			if r.Rcode != tt.rcode {
 				t.Errorf("%s, over %s: %s", tt.name, network, dns.RcodeToString[r.Rcode])
 			}
@@ -80,20 +80,20 @@ func TestRacedNsupdate(t *testing.T) {
 	keys := map[string]string{"": ""}
 	for _, name := range []string{"ddns", "acme"} {
 		keys[name] = filepath.Join(c.Dir, name+".key")
-		Must(t, os.WriteFile(keys[name], []byte(Run(t, c, "key", "export", name)), 0o600))
+		require.NoError(t, os.WriteFile(keys[name], []byte(Run(t, c, "key", "export", name)), 0o600))
 	}
 	keys["wrong"] = filepath.Join(c.Dir, "wrong.key")
-	Must(t, os.WriteFile(keys["wrong"],
+	require.NoError(t, os.WriteFile(keys["wrong"],
 		[]byte(`key "ddns" { algorithm hmac-sha256; secret "d3Jvbmd3cm9uZ3dyb25nd3Jvbmd3cm9uZ3dyb25nd3I="; };`), 0o600))
 	keys["unknown"] = filepath.Join(c.Dir, "unknown.key")
-	Must(t, os.WriteFile(keys["unknown"], []byte(`key "nobody" { algorithm hmac-sha256; secret "`+UpdateSecret+`"; };`), 0o600))
+	require.NoError(t, os.WriteFile(keys["unknown"], []byte(`key "nobody" { algorithm hmac-sha256; secret "`+UpdateSecret+`"; };`), 0o600))
 
 	var many strings.Builder
 	for i := range 500 {
 		fmt.Fprintf(&many, "update add n%d.many.zone.test 60 A 10.0.%d.%d\n", i, i/256, i%256)
 	}
 	host, port, err := net.SplitHostPort(node.Query)
-	Must(t, err)
+	require.NoError(t, err)
 
 	tests := []struct {
 		name, key, script string
@@ -303,7 +303,7 @@ func TestRacedNsupdate(t *testing.T) {
 		if strings.Contains(n.Log(), UpdateSecret) {
 			t.Errorf("the log of node %s contains a secret", n.ID)
 		}
-		Must(t, filepath.WalkDir(n.DataDir, func(path string, d os.DirEntry, err error) error {
+		require.NoError(t, filepath.WalkDir(n.DataDir, func(path string, d os.DirEntry, err error) error {
 			if err != nil || !d.Type().IsRegular() {
 				return err
 			}
@@ -326,7 +326,7 @@ func signedUpdate(t *testing.T, at time.Time, fill func(m *dns.Msg)) ([]byte, st
 	fill(m)
 	m.SetTsig("ddns.", dns.HmacSHA256, 300, at.Unix())
 	b, mac, err := dns.TsigGenerate(m, UpdateSecret, "", false)
-	Must(t, err)
+	require.NoError(t, err)
 	return b, mac
 }
 
@@ -439,7 +439,7 @@ func TestUpdateIsExactlyOnceAcrossFailovers(t *testing.T) {
 
 	for client := range clients {
 		socket, err := net.ListenPacket("udp", "127.0.0.1:0")
-		Must(t, err)
+		require.NoError(t, err)
 		defer socket.Close()
 		senders.Go(func() {
 			for i := range perClient {
@@ -586,13 +586,13 @@ func TestMissingOrWrongSecret(t *testing.T) {
 	Run(t, c, "key", "add", "k1", "--secret", UpdateSecret)
 	path := filepath.Join(filepath.Dir(c.Config), "secret.key")
 	original, err := os.ReadFile(path)
-	Must(t, err)
+	require.NoError(t, err)
 
 	// The node restarts without its secret.
-	Must(t, os.Remove(path))
+	require.NoError(t, os.Remove(path))
 	_, err = c.Nodes[0].Stop()
-	Must(t, err)
-	Must(t, c.Nodes[0].Start())
+	require.NoError(t, err)
+	require.NoError(t, c.Nodes[0].Start())
 	LeaderIndex(t, c)
 	out, err := c.Run("key", "init-secret", "-c", c.Config)
 	require.Error(t, err, "init-secret with existing encrypted keys")
@@ -606,12 +606,12 @@ func TestMissingOrWrongSecret(t *testing.T) {
 	assert.Contains(t, out, `"keys":`)
 
 	// A wrong secret is replaced with the right one.
-	Must(t, os.WriteFile(path, []byte(strings.Repeat("0f", 32)), 0o600))
+	require.NoError(t, os.WriteFile(path, []byte(strings.Repeat("0f", 32)), 0o600))
 	out, err = c.Run("key", "export", "k1", "-c", c.Config)
 	require.Error(t, err, "export with the wrong secret")
 	assert.Contains(t, out, "copy the secret_file of the cluster that made its keys to ")
 
-	Must(t, os.WriteFile(path, original, 0o600))
+	require.NoError(t, os.WriteFile(path, original, 0o600))
 	assert.Contains(t, Run(t, c, "key", "export", "k1"), UpdateSecret, "with the right secret")
 }
 
@@ -735,7 +735,7 @@ func TestKnsupdate(t *testing.T) {
 	WaitRules(t, c)
 	node := FollowerOf(t, c)
 	host, port, err := net.SplitHostPort(node.Query)
-	Must(t, err)
+	require.NoError(t, err)
 	key := strings.TrimSpace(Run(t, c, "key", "export", "ddns", "--format", "knsupdate"))
 	for _, args := range [][]string{{"-y", key}, {"-v", "-y", key}} {
 		cmd := exec.Command(knsupdate, args...)
@@ -761,24 +761,24 @@ func TestSignedQueriesWithoutQuorum(t *testing.T) {
 	node := c.Nodes[(leader+2)%3]
 
 	shared, err := net.Dial("tcp", node.Query)
-	Must(t, err)
+	require.NoError(t, err)
 	defer shared.Close()
 	const queries = 30
 	start := time.Now()
-	Must(t, shared.SetDeadline(start.Add(3*queries*time.Second)))
+	require.NoError(t, shared.SetDeadline(start.Add(3*queries*time.Second)))
 	for i := range queries {
 		m := new(dns.Msg)
 		m.SetQuestion("zone.test.", dns.TypeSOA)
 		m.SetTsig("ddns.", dns.HmacSHA256, 300, time.Now().Unix())
 		conn := dns.Conn{Conn: shared, TsigSecret: map[string]string{"ddns.": UpdateSecret}}
-		Must(t, conn.WriteMsg(m))
+		require.NoError(t, conn.WriteMsg(m))
 		r, err := conn.ReadMsg()
-		Must(t, err)
+		require.NoError(t, err)
 		require.Equal(t, dns.RcodeSuccess, r.Rcode, "query %d", i)
 		require.Len(t, r.Answer, 1, "query %d", i)
 	}
 
 	assert.LessOrEqual(t, time.Since(start), queries*time.Second/2)
-	Must(t, c.Nodes[leader].Start())
-	Must(t, c.Nodes[(leader+1)%3].Start())
+	require.NoError(t, c.Nodes[leader].Start())
+	require.NoError(t, c.Nodes[(leader+1)%3].Start())
 }

@@ -73,7 +73,7 @@ func TestViews(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			for _, node := range c.Nodes {
-				Must(t, eidertest.Until(tt.name+" in the office", func() bool {
+				require.NoError(t, eidertest.Until(tt.name+" in the office", func() bool {
 					code, data := QueryFromClient(t, node, OfficeIP, tt.name, tt.qtype)
 					return code == tt.code && slices.Equal(data, tt.office)
 				}))
@@ -103,12 +103,12 @@ func TestViews(t *testing.T) {
 	// A dump is a standard zone file that also preserves the view.
 	dump := Run(t, c, "zone", "dump", "zone.test")
 	file := filepath.Join(c.Dir, "back.zone")
-	Must(t, os.WriteFile(file, []byte(dump), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte(dump), 0o600))
 	Run(t, c, "zone", "delete", "zone.test")
 	Run(t, c, "zone", "load", "zone.test="+file)
 
 	for _, node := range c.Nodes {
-		Must(t, eidertest.Until("the view is restored", func() bool {
+		require.NoError(t, eidertest.Until("the view is restored", func() bool {
 			_, data := QueryFromClient(t, node, OfficeIP, "www.zone.test.", dns.TypeA)
 			return slices.Equal(data, []string{"10.0.0.10", "10.0.0.11"})
 		}))
@@ -120,7 +120,7 @@ func TestViews(t *testing.T) {
 	Run(t, c, "zone", "delete", "zone.test")
 	Run(t, c, "view", "remove", "office")
 	Run(t, c, "restore", backup)
-	Must(t, eidertest.Until("the view is restored from the backup", func() bool {
+	require.NoError(t, eidertest.Until("the view is restored from the backup", func() bool {
 		_, data := QueryFromClient(t, c.Nodes[1], OfficeIP, "www.zone.test.", dns.TypeA)
 		return slices.Equal(data, []string{"10.0.0.10", "10.0.0.11"})
 	}))
@@ -206,7 +206,7 @@ func TestViews(t *testing.T) {
 	})
 
 	Run(t, c, "view", "remove", "office")
-	Must(t, eidertest.Until("the office gets the default records", func() bool {
+	require.NoError(t, eidertest.Until("the office gets the default records", func() bool {
 		_, data := QueryFromClient(t, c.Nodes[0], OfficeIP, "www.zone.test.", dns.TypeA)
 		return slices.Equal(data, []string{"192.0.2.80"})
 	}))
@@ -216,15 +216,15 @@ func TestViews(t *testing.T) {
 func transferFrom(t *testing.T, node *eidertest.Node, from string) string {
 	t.Helper()
 	conn, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}).Dial("tcp", node.Query)
-	Must(t, err)
+	require.NoError(t, err)
 	defer conn.Close()
 	m := new(dns.Msg)
 	m.SetAxfr("zone.test.")
 	envelopes, err := (&dns.Transfer{Conn: &dns.Conn{Conn: conn}}).In(m, node.Query)
-	Must(t, err)
+	require.NoError(t, err)
 	var got []string
 	for part := range envelopes {
-		Must(t, part.Error)
+		require.NoError(t, part.Error)
 		for _, rr := range part.RR {
 			if owner, below := strings.CutSuffix(rr.Header().Name, ".zone.test."); below {
 				got = append(got, owner+" "+dns.TypeToString[rr.Header().Rrtype]+" "+strings.TrimPrefix(rr.String(), rr.Header().String()))

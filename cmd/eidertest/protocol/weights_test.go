@@ -56,7 +56,7 @@ func TestWeights(t *testing.T) {
 	waitOnAllNodes := func(what, from string, is func(address string) bool) {
 		t.Helper()
 		for _, node := range c.Nodes {
-			Must(t, eidertest.Until(what, func() bool {
+			require.NoError(t, eidertest.Until(what, func() bool {
 				_, data := QueryFromClient(t, node, from, name, dns.TypeA)
 				return len(data) == 1 && is(data[0])
 			}))
@@ -93,7 +93,7 @@ func TestWeights(t *testing.T) {
 	web[1].stop()
 	waitOnAllNodes("the client of the failed server gets another address", share[middle][0], func(a string) bool { return a != middle })
 	wantMovedOnly("after a failure", first, addressesByClient(t, c, name), middle)
-	Must(t, web[1].start())
+	require.NoError(t, web[1].start())
 	waitOnAllNodes("the client returns to the recovered server", share[middle][0], func(a string) bool { return a == middle })
 	assert.Equal(t, first, addressesByClient(t, c, name), "not all clients returned to their original address")
 
@@ -212,7 +212,7 @@ func TestSignedWeights(t *testing.T) {
 	wantValidated("x.f", "wildcard", same)
 
 	Run(t, c, "dnssec", "roll", "--algorithm", "ed25519", "zone.test") // a new algorithm signs before it is published
-	Must(t, eidertest.Until("another key signs", func() bool {
+	require.NoError(t, eidertest.Until("another key signs", func() bool {
 		r, err := QueryValidated(c.Nodes[0].Query, "a.zone.test.", dns.TypeA)
 		return err == nil && len(r.Answer) == 3 // one address and two signatures
 	}))

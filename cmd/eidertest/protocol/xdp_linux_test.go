@@ -16,6 +16,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -45,7 +46,7 @@ func inNetworkNamespace[T any](t *testing.T, ns string, f func() (T, error)) T {
 		done <- r
 	}()
 	r := <-done
-	Must(t, r.err)
+	require.NoError(t, r.err)
 	return r.value
 }
 
@@ -63,16 +64,16 @@ func startXDP(t *testing.T) *xdpNode {
 	n := &xdpNode{t: t, server: server, client: client, log: new(bytes.Buffer)}
 	dir := t.TempDir()
 	config := `{"nodes": {"0": {"raft_loc": "127.0.0.1:4321", "query_loc": ":53", "http_loc": "127.0.0.1:8080", "query_xdp": ["e0"]}}}`
-	Must(t, os.WriteFile(filepath.Join(dir, "cluster-config.json"), []byte(config), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "cluster-config.json"), []byte(config), 0o600))
 	zone, err := filepath.Abs("../../../examples/example.org.zone")
-	Must(t, err)
+	require.NoError(t, err)
 
 	n.cmd = exec.Command("ip", "netns", "exec", server, Binary, "node", "-n", "0", "-c", "cluster-config.json", "-z", zone)
 	n.cmd.Dir = dir
 	n.cmd.Stdout = n.log
 	n.cmd.Stderr = n.log
 	n.cmd.Env = append(os.Environ(), "EIDER_SOCKET=")
-	Must(t, eidertest.StartBound(n.cmd))
+	require.NoError(t, eidertest.StartBound(n.cmd))
 	t.Cleanup(func() {
 		_ = n.cmd.Process.Kill()
 		_ = n.cmd.Wait()
@@ -81,7 +82,7 @@ func startXDP(t *testing.T) *xdpNode {
 		}
 	})
 
-	Must(t, eidertest.Until("the node answers", func() bool {
+	require.NoError(t, eidertest.Until("the node answers", func() bool {
 		reply, err := n.exchange(server, "udp", "192.0.2.1:53", packedQuery("www.example.org.", dns.TypeA))
 		return err == nil && len(reply) > 12 && reply[3]&15 == 0
 	}))
@@ -133,7 +134,7 @@ func (n *xdpNode) exchange(from, network, to string, message []byte) ([]byte, er
 // exchangeWithRetry retries until there is a response, because a busy host may drop packets.
 func (n *xdpNode) exchangeWithRetry(from, network, to string, message []byte) (reply []byte) {
 	n.t.Helper()
-	Must(n.t, eidertest.Until("a response from "+to, func() (ok bool) {
+	require.NoError(n.t, eidertest.Until("a response from "+to, func() (ok bool) {
 		var err error
 		reply, err = n.exchange(from, network, to, message)
 		return err == nil
@@ -160,7 +161,7 @@ func (n *xdpNode) metric(name, label string) (sum int) {
 	for line := range strings.Lines(page) {
 		if strings.HasPrefix(line, name) && strings.Contains(line, label) {
 			v, err := strconv.ParseFloat(line[strings.LastIndexByte(line, ' ')+1:len(line)-1], 64)
-			Must(n.t, err)
+			require.NoError(n.t, err)
 			sum += int(v)
 		}
 	}
@@ -188,7 +189,7 @@ func TestXDPMatchesSockets(t *testing.T) {
 	const v4, v6 = "192.0.2.1:53", "[2001:db8::1]:53"
 	for _, to := range []string{v4, v6} { // IPv6 works once the node notices the address
 		before := n.xdpPackets()
-		Must(t, eidertest.Until("queries to "+to+" arrive over AF_XDP", func() bool {
+		require.NoError(t, eidertest.Until("queries to "+to+" arrive over AF_XDP", func() bool {
 			n.exchangeWithRetry(n.client, "udp", to, packedQuery("www.example.org.", dns.TypeA))
 			return n.xdpPackets() > before
 		}))
@@ -221,7 +222,7 @@ func TestXDPMatchesSockets(t *testing.T) {
 	update := new(dns.Msg)
 	update.SetUpdate("example.org.")
 	b, err := update.Pack()
-	Must(t, err)
+	require.NoError(t, err)
 	if reply := n.exchangeWithRetry(n.client, "udp", v4, b); reply[2]>>3&15 != dns.OpcodeUpdate {
 		t.Errorf("UPDATE: %x", reply)
 	}
@@ -247,14 +248,14 @@ func TestXDPWithNetworkChanges(t *testing.T) {
 	n.ip("-n %s link set e0 up", n.server)
 	n.exchangeWithRetry(n.client, "udp", "192.0.2.1:53", www)
 	n.ip("-n %s addr del 192.0.2.9/24 dev e0", n.server)
-	Must(t, eidertest.Until("the removed address stops responding", func() bool {
+	require.NoError(t, eidertest.Until("the removed address stops responding", func() bool {
 		_, err := n.exchange(n.client, "udp", "192.0.2.9:53", www)
 		return err != nil
 	}))
 
-	Must(t, n.cmd.Process.Kill())
+	require.NoError(t, n.cmd.Process.Kill())
 	_ = n.cmd.Wait()
-	Must(t, eidertest.Until("the kernel has detached the XDP program", func() bool {
+	require.NoError(t, eidertest.Until("the kernel has detached the XDP program", func() bool {
 		out, err := RunProgram(t, nil, "", "ip", "-n", n.server, "link", "show", "dev", "e0")
 		return err == nil && !strings.Contains(out, "xdp")
 	}))
@@ -276,7 +277,7 @@ func TestXDPWithVLANs(t *testing.T) {
 		n.exchangeWithRetry(n.client, "udp", to, packedQuery("www.example.org.", dns.TypeA))
 	}
 	n.ip("-n %s link del e0", n.server)
-	Must(t, eidertest.Until("a deleted interface has no XDP queues", func() bool {
+	require.NoError(t, eidertest.Until("a deleted interface has no XDP queues", func() bool {
 		return n.metric("eider_dns_xdp_queues", "") == 0
 	}))
 }

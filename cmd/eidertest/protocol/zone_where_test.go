@@ -33,7 +33,7 @@ type fakeSecondary struct {
 func startFakeSecondary(t *testing.T, key string) *fakeSecondary {
 	t.Helper()
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	s := &fakeSecondary{addr: "127.0.0.1:" + strconv.Itoa(ports[0])}
 	handler := dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
 		m := new(dns.Msg).SetReply(q)
@@ -100,7 +100,7 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 	Run(t, c, "key", "add", xfrKey, "--secret", UpdateSecret)
 
 	free, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	catalog := startFakeSecondary(t, "")
 	catalog.tcpOnly.Store(true)
 	current := startFakeSecondary(t, "")
@@ -141,7 +141,7 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 
 	for _, node := range c.Nodes {
 		var where zoneWhereJSON
-		Must(t, json.Unmarshal([]byte(RunEider(t, c, "zone", "where", "--json", "zone.test", SocketOption(node))), &where))
+		require.NoError(t, json.Unmarshal([]byte(RunEider(t, c, "zone", "where", "--json", "zone.test", SocketOption(node))), &where))
 		require.Len(t, where.Secondaries, len(want), "node %s", node.ID)
 		require.Len(t, where.Nodes, 3, "node %s", node.ID)
 		require.Equal(t, now, where.Serial, "node %s", node.ID)
@@ -167,7 +167,7 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 		}
 	}
 
-	Must(t, eidertest.Until("exactly the lagging secondaries are listed", func() bool {
+	require.NoError(t, eidertest.Until("exactly the lagging secondaries are listed", func() bool {
 		out, err := c.Run("zone", "where", "--json", SocketOption(FollowerOf(t, c)))
 		got := map[string]string{}
 		for dec := json.NewDecoder(strings.NewReader(out)); err == nil && dec.More(); {
@@ -185,7 +185,7 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 		return err == nil && len(got) == 5
 	}))
 
-	Must(t, eidertest.Until("the status names the lagging secondaries", func() bool {
+	require.NoError(t, eidertest.Until("the status names the lagging secondaries", func() bool {
 		out, err := c.Run("cluster", "status", SocketOption(FollowerOf(t, c)))
 		return err == nil && strings.Contains(out, "secondary "+unreachable+" is behind on 1 zone since ") &&
 			strings.Contains(out, "zone.test.: no response") &&
@@ -207,7 +207,7 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 		Behind []struct{ Secondary string }
 		Next   string
 	}
-	Must(t, json.Unmarshal([]byte(body), &advice))
+	require.NoError(t, json.Unmarshal([]byte(body), &advice))
 	assert.Equal(t, http.StatusOK, status, body)
 	assert.Len(t, advice.Behind, 2, body)
 	assert.NotEmpty(t, advice.Next, body)
@@ -247,7 +247,7 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 	assert.Equal(t, http.StatusOK, status)
 	assert.JSONEq(t, `{"arrived":true}`, body)
 
-	Must(t, eidertest.Until("no secondary is behind", func() bool {
+	require.NoError(t, eidertest.Until("no secondary is behind", func() bool {
 		out, err := c.Run("zone", "where", SocketOption(leader))
 		return err == nil && strings.Contains(out, "no secondary is known to be behind")
 	}))
@@ -264,7 +264,7 @@ func TestManualSecondaryIsBehind(t *testing.T) {
 	Run(t, c, "key", "init-secret")
 	Run(t, c, "key", "add", xfrKey, "--secret", UpdateSecret)
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 
 	waitWhere := func(want string) {
 		t.Helper()
@@ -352,7 +352,7 @@ func TestArrivedUsesFreshSerials(t *testing.T) {
 
 	for _, tt := range tests {
 		s.serial.Store(tt.serial)
-		Must(t, eidertest.Until(tt.name, func() bool { // results are cached for a few seconds
+		require.NoError(t, eidertest.Until(tt.name, func() bool { // results are cached for a few seconds
 			status, body, _ := a.Do("GET", "/eider/v1/zones/zone.test./arrived?within=1s", "")
 			return status == http.StatusOK && strings.Contains(body, tt.want)
 		}))

@@ -7,8 +7,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
 // problem is an entry of `eider cluster health`.
@@ -25,7 +26,7 @@ func (p problem) identity() string {
 
 func (w *world) health() []problem {
 	var status struct{ Problems []problem }
-	Must(w.t, eidertest.Until("the node reports the problems", func() bool { return w.node.Get("/eider/v1/cluster", &status) == nil }))
+	require.NoError(w.t, eidertest.Until("the node reports the problems", func() bool { return w.node.Get("/eider/v1/cluster", &status) == nil }))
 	return status.Problems
 }
 
@@ -154,7 +155,7 @@ var serialAtPrimary = regexp.MustCompile(`set a serial after (\d+) at its primar
 
 func (w *world) passUsedSerial(apex, used string) {
 	serial, err := strconv.ParseUint(used, 10, 32)
-	Must(w.t, err)
+	require.NoError(w.t, err)
 
 	if !w.followsOldPrimary(apex) { // that server has become a secondary of the zone
 		w.must("eider zone set %s primaries=", apex)

@@ -8,8 +8,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	"github.com/stretchr/testify/require"
 )
 
 // excusedCommands are the commands and groups that may affect other servers, but are in no step.
@@ -35,12 +34,12 @@ var excusedCommands = []struct {
 // declarations.
 func commandSections(t *testing.T) map[string]string {
 	pages, err := filepath.Glob("../../../docs/reference/commands-*.md")
-	Must(t, err)
+	require.NoError(t, err)
 
 	sections := map[string]string{}
 	for _, page := range pages {
 		text, err := os.ReadFile(page)
-		Must(t, err)
+		require.NoError(t, err)
 
 		for _, section := range strings.Split(string(text), "\n## eider ")[1:] {
 			name, description, _ := strings.Cut(section, "\n")

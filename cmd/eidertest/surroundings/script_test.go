@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -128,7 +130,7 @@ func (w *world) recordFile(name string) {
 
 func (w *world) readFile(name string) string {
 	text, err := os.ReadFile(w.path(name))
-	Must(w.t, err)
+	require.NoError(w.t, err)
 	return string(text)
 }
 
@@ -140,7 +142,7 @@ func TestScriptReproducesFiles(t *testing.T) {
 	dir := t.TempDir()
 
 	got, err := RunProgram(t, nil, "", "sh", "-c", fmt.Sprintf("cd %q\n        %s", dir, printCommand(text, "/first")))
-	Must(t, err)
+	require.NoError(t, err)
 
 	if want := strings.ReplaceAll(text, "/first", dir); got != want {
 		t.Errorf("the command prints %q, want %q", got, want)

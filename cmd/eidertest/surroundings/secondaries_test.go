@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/stretchr/testify/require"
+
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
@@ -193,7 +195,7 @@ func (w *world) reload(s *secondary) {
 
 	// If an earlier reload has just crashed it, the next poll starts it with the new configuration.
 	if err := s.server.Signal(syscall.SIGHUP); !errors.Is(err, os.ErrProcessDone) {
-		Must(w.t, err)
+		require.NoError(w.t, err)
 	}
 	w.script.add("signal HUP %s", s.name)
 }
@@ -239,8 +241,8 @@ func (w *world) configureOldPrimary(text, notices string) {
 // restart restarts a secondary, which then checks its zones.
 func (w *world) restart(s *secondary) {
 	s.server.Stop()
-	Must(w.t, s.server.Restart())
-	Must(w.t, s.server.Await())
+	require.NoError(w.t, s.server.Restart())
+	require.NoError(w.t, s.server.Await())
 
 	w.script.add("stop TERM %s", s.name)
 	w.recordStart(s.name, s.product)

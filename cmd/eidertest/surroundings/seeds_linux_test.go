@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -52,7 +54,7 @@ func selectSeeds(t *testing.T) (seeds []uint64) {
 	if run := os.Getenv(runEnv); run != "" {
 		var nanoseconds int64
 		_, err := fmt.Sscan(run, firstSeed, stepCount, &nanoseconds)
-		Must(t, err)
+		require.NoError(t, err)
 		*timeBound = time.Duration(nanoseconds)
 	}
 

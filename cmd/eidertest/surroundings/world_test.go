@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -108,11 +110,11 @@ func (w *world) configureCluster() {
 		address := nodeAddresses[i]
 		node.Raft = net.JoinHostPort(address, "4321")
 		node.Query = net.JoinHostPort(address, "53")
-		Must(w.t, node.Own(map[string]any{"raft_loc": node.Raft, "query_loc": node.Query, "source_addrs": []string{address}}))
+		require.NoError(w.t, node.Own(map[string]any{"raft_loc": node.Raft, "query_loc": node.Query, "source_addrs": []string{address}}))
 	}
 
 	var config bytes.Buffer
-	Must(w.t, json.Compact(&config, []byte(w.readFile("cluster-config.json"))))
+	require.NoError(w.t, json.Compact(&config, []byte(w.readFile("cluster-config.json"))))
 	w.writeFile("cluster-config.json", config.String())
 
 	w.useNode(w.cluster.Nodes[0])
@@ -129,7 +131,7 @@ func (w *world) useNode(node *eidertest.Node) {
 func (w *world) startCluster() {
 	for _, node := range w.cluster.Nodes {
 		if !node.Running() {
-			Must(w.t, node.Start())
+			require.NoError(w.t, node.Start())
 			w.script.add("start node%[1]s eider node -n %[1]s -c cluster-config.json", node.ID)
 		}
 	}
@@ -209,7 +211,7 @@ func (w *world) startParent() {
 		Zones:  []others.Zone{{Apex: "test", File: w.path("parent/zone"), More: "    dnssec-signing: on\n    acl: registrar\n"}},
 	})
 	w.t.Cleanup(server.Stop)
-	Must(w.t, eidertest.Until("the parent zone is signed", func() bool { return len(DNSKEYsAt(server.Addr, "test.")) > 0 }))
+	require.NoError(w.t, eidertest.Until("the parent zone is signed", func() bool { return len(DNSKEYsAt(server.Addr, "test.")) > 0 }))
 }
 
 // startResolver starts Unbound, which trusts the keys of the parent zone and knows no other server.
@@ -242,9 +244,9 @@ stub-zone:
 
 	unbound := RequireProgram(w.t, "unbound", "Debian: unbound")
 	server, err := others.Run("unbound", w.path("resolver"), resolverAddress+":53", unbound, "-d", "-c", w.path("resolver/unbound.conf"))
-	Must(w.t, err)
+	require.NoError(w.t, err)
 	w.t.Cleanup(server.Stop)
-	Must(w.t, server.Await())
+	require.NoError(w.t, server.Await())
 
 	w.resolver = server
 	w.script.add("start resolver unbound -d -c $PWD/resolver/unbound.conf")
@@ -252,7 +254,7 @@ stub-zone:
 
 // flushResolver empties the caches of the resolver. It remembers failures for a minute, whatever the TTL.
 func (w *world) flushResolver() {
-	Must(w.t, w.resolver.Signal(syscall.SIGHUP))
+	require.NoError(w.t, w.resolver.Signal(syscall.SIGHUP))
 }
 
 // update sends commands of nsupdate for a zone to a server.
@@ -281,7 +283,7 @@ func (w *world) queryRules() map[string]string {
 // listZones returns the zones in the response of a route that has one object for each.
 func (w *world) listZones(route string) (apexes []string) {
 	var body []byte
-	Must(w.t, eidertest.Until("the node lists its zones", func() bool {
+	require.NoError(w.t, eidertest.Until("the node lists its zones", func() bool {
 		var err error
 		body, err = w.node.Fetch(route, eidertest.Patience)
 		return err == nil
@@ -289,7 +291,7 @@ func (w *world) listZones(route string) (apexes []string) {
 
 	for line := range bytes.Lines(body) {
 		var entry struct{ Zone string }
-		Must(w.t, json.Unmarshal(line, &entry))
+		require.NoError(w.t, json.Unmarshal(line, &entry))
 		if isEndMark := entry.Zone == ""; !isEndMark {
 			apexes = append(apexes, strings.TrimSuffix(entry.Zone, "."))
 		}
@@ -308,7 +310,7 @@ func (w *world) readZones() {
 				Set        bool
 			}
 		}
-		Must(w.t, eidertest.Until("the node shows "+apex, func() bool { return w.node.Get("/v1/zone?zone="+apex, &detail) == nil }))
+		require.NoError(w.t, eidertest.Until("the node shows "+apex, func() bool { return w.node.Get("/v1/zone?zone="+apex, &detail) == nil }))
 
 		z := zone{settings: map[string]string{}, isClosed: rules[apex] != ""}
 		for _, setting := range detail.Settings {

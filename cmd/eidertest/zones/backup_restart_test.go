@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -18,11 +20,11 @@ func TestBackupDueAtRestart(t *testing.T) {
 	node := c.Nodes[0]
 	for range 3 {
 		_, err := node.Stop()
-		Must(t, err)
-		Must(t, os.RemoveAll(filepath.Join(c.Dir, "backups")))
+		require.NoError(t, err)
+		require.NoError(t, os.RemoveAll(filepath.Join(c.Dir, "backups")))
 		before := len(node.Log())
-		Must(t, node.Start())
-		Must(t, eidertest.Until("the node is the leader", func() bool { return strings.Contains(node.Log()[before:], "leader known") }))
+		require.NoError(t, node.Start())
+		require.NoError(t, eidertest.Until("the node is the leader", func() bool { return strings.Contains(node.Log()[before:], "leader known") }))
 	}
 	if log := node.Log(); strings.Contains(log, "backup failed") {
 		t.Errorf("the log reports a failed backup:\n%s", Tail(log, 3000))

@@ -23,12 +23,12 @@ func TestScheduledBackups(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "backups")
 	partial := filepath.Join(dir, ".eider-0-20260101T000000Z.backup-1234") // left behind by a crash
-	Must(t, os.Mkdir(dir, 0o700))
-	Must(t, os.WriteFile(partial, []byte("half"), 0o600))
+	require.NoError(t, os.Mkdir(dir, 0o700))
+	require.NoError(t, os.WriteFile(partial, []byte("half"), 0o600))
 	c := StartCluster(t, 1, map[string]any{"backup": map[string]any{"dir": dir, "every": "1s", "keep": 2}})
 	seen := map[string]bool{}
 
-	Must(t, eidertest.Until("three backups were created and two are kept", func() bool {
+	require.NoError(t, eidertest.Until("three backups were created and two are kept", func() bool {
 		names, err := filepath.Glob(filepath.Join(dir, "eider-0-*.backup"))
 		for _, name := range names {
 			seen[name] = true
@@ -37,9 +37,9 @@ func TestScheduledBackups(t *testing.T) {
 	}))
 
 	_, err := c.Nodes[0].Stop()
-	Must(t, err)
+	require.NoError(t, err)
 	names, err := filepath.Glob(filepath.Join(dir, "*"))
-	Must(t, err)
+	require.NoError(t, err)
 	assert.NotContains(t, names, partial, "the partial backup was not removed")
 
 	for _, name := range names {
@@ -48,7 +48,7 @@ func TestScheduledBackups(t *testing.T) {
 	assert.NotEmpty(t, names, "remaining backups")
 	assert.True(t, slices.IsSorted(names), "remaining backups: %v", names)
 
-	Must(t, c.Nodes[0].Start())
+	require.NoError(t, c.Nodes[0].Start())
 	LeaderIndex(t, c)
 }
 
@@ -57,11 +57,11 @@ func TestBackupWithFutureTimestamp(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	future := filepath.Join(dir, "eider-0-29990101T000000Z.backup")
-	Must(t, os.WriteFile(future, nil, 0o600))
+	require.NoError(t, os.WriteFile(future, nil, 0o600))
 	c := StartCluster(t, 1, map[string]any{"backup": map[string]any{"dir": dir, "every": "1s", "keep": 1}})
 	seen := map[string]bool{}
 
-	Must(t, eidertest.Until("new backups are created and one is kept", func() bool {
+	require.NoError(t, eidertest.Until("new backups are created and one is kept", func() bool {
 		names, err := filepath.Glob(filepath.Join(dir, "eider-0-2*.backup"))
 		for _, name := range names {
 			seen[name] = true
@@ -94,13 +94,13 @@ func TestRestoreOfCatalogs(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "eider.backup")
 	RunEider(t, c, "backup", "-c", c.Config, file)
 	fresh := NewCluster(t, 1, nil)
-	Must(t, fresh.StartAll())
+	require.NoError(t, fresh.StartAll())
 	LeaderIndex(t, fresh)
 
 	serial := func(c *eidertest.Cluster) int {
 		_, text, _ := strings.Cut(RunEider(t, c, "zone", "show", "-c", c.Config, "catalog.test"), "serial=")
 		n, err := strconv.Atoi(strings.Fields(text)[0])
-		Must(t, err)
+		require.NoError(t, err)
 		return n
 	}
 
@@ -163,7 +163,7 @@ func TestRestoreOfSecondaryZones(t *testing.T) {
 	RunEider(t, primary, "acl", "add", "-c", primary.Config, "--zone", "zone.test", "--prefix", "127.0.0.1", "--allow", "transfer")
 
 	c := NewCluster(t, 1, nil)
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	LeaderIndex(t, c)
 	RunEider(t, c, "zone", "create", "-c", c.Config, "zone.test", "primaries="+strings.Replace(primary.Nodes[0].Query, ":", "@", 1))
 	RunEider(t, c, "zone", "create", "-c", c.Config, "never.test", "primaries=127.0.0.1@9")
@@ -177,14 +177,14 @@ func TestRestoreOfSecondaryZones(t *testing.T) {
 			} `json:"secondary"`
 		}
 
-		Must(t, json.Unmarshal([]byte(RunEider(t, c, "zone", "show", "--json", "-c", c.Config, "zone.test")), &z))
+		require.NoError(t, json.Unmarshal([]byte(RunEider(t, c, "zone", "show", "--json", "-c", c.Config, "zone.test")), &z))
 		return z.Secondary.Expires
 	}
 
 	file := filepath.Join(t.TempDir(), "eider.backup")
 	RunEider(t, c, "backup", "-c", c.Config, file)
 	fresh := NewCluster(t, 1, nil)
-	Must(t, fresh.StartAll())
+	require.NoError(t, fresh.StartAll())
 	LeaderIndex(t, fresh)
 
 	for range 2 {

@@ -59,7 +59,7 @@ func TestPipelinedLinesSurviveLeaderFailure(t *testing.T) {
 
 	writer := c.Nodes[(leader+1)%3]
 	responses, err := pipelineLines(writer, lines, c.Nodes[leader].Kill)
-	Must(t, err)
+	require.NoError(t, err)
 	require.Len(t, responses, len(lines))
 
 	exists := map[string]bool{}
@@ -80,7 +80,7 @@ func TestPipelinedLinesSurviveLeaderFailure(t *testing.T) {
 		}
 	}
 
-	Must(t, c.Nodes[leader].Start())
+	require.NoError(t, c.Nodes[leader].Start())
 	dump := Run(t, c, "zone", "dump", "zone.test", "--consistency", "linearizable", "-n", writer.ID)
 	for name, want := range exists {
 		got := strings.Contains(dump, "\n"+strings.TrimSuffix(name, ".zone.test")) && strings.Contains(dump, name+".")
@@ -109,7 +109,7 @@ func TestPipelinedLinesAreSigned(t *testing.T) {
 		}
 	}
 	responses, err := pipelineLines(FollowerOf(t, c), lines, nil)
-	Must(t, err)
+	require.NoError(t, err)
 	if len(responses) != len(lines) {
 		t.Fatalf("%d responses to %d lines", len(responses), len(lines))
 	}

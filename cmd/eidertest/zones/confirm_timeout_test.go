@@ -62,7 +62,7 @@ func TestUnconfirmedChangesAreUndone(t *testing.T) {
 	}
 
 	for _, n := range c.Nodes {
-		Must(t, n.Start())
+		require.NoError(t, n.Start())
 	}
 
 	for _, n := range c.Nodes {
@@ -74,7 +74,7 @@ func TestUnconfirmedChangesAreUndone(t *testing.T) {
 
 	WaitRcode(t, c, "other.test", dns.RcodeSuccess)
 	WaitRcode(t, c, "made.test", dns.RcodeRefused)
-	Must(t, eidertest.Until("the setting is restored", func() bool {
+	require.NoError(t, eidertest.Until("the setting is restored", func() bool {
 		return strings.Contains(Run(t, c, "zone", "show", "zone.test"), "  serial     increment")
 	}))
 
@@ -129,7 +129,7 @@ func TestUnconfirmedChangesThroughEveryInterface(t *testing.T) {
 			name: "lines",
 			do: func() string {
 				got, err := c.Nodes[2].Lines("BEGIN confirm=1h", "REMOVE: www.zone.test", "ADD: x.zone.test A 192.0.2.7", "COMMIT")
-				Must(t, err)
+				require.NoError(t, err)
 				return UnconfirmedID(t, got[3])
 			},
 		},
@@ -148,10 +148,10 @@ func TestUnconfirmedChangesThroughEveryInterface(t *testing.T) {
 		id := tt.do()
 		assert.NotEqual(t, withoutSOA(before), withoutSOA(Run(t, c, "zone", "dump", "zone.test")), "%s: the zone did not change", tt.name)
 
-		Must(t, eidertest.Until("node 1 knows the change", func() bool {
+		require.NoError(t, eidertest.Until("node 1 knows the change", func() bool {
 			_, response, _ := api.DoWithRetry("GET", "/eider/v1/trials", "")
 			var list []struct{ ID string }
-			Must(t, json.Unmarshal([]byte(response), &list))
+			require.NoError(t, json.Unmarshal([]byte(response), &list))
 			return len(list) == 1 && list[0].ID == id
 		}))
 
@@ -204,7 +204,7 @@ func TestUnconfirmedChangeWithManySignatures(t *testing.T) {
 	}
 	WriteFile(t, filepath.Join(c.Dir, "FILE"), strings.Join(lines, ""))
 	split := CommandsIn(ManualRow(t, "dnssec", "a change is refused because it needs too many signatures"))[0]
-	Must(t, eidertest.Until("the single change is refused", func() bool { // a busy host may time out first
+	require.NoError(t, eidertest.Until("the single change is refused", func() bool { // a busy host may time out first
 		out, err := TryShell(t, c, strings.Replace(split, "--split", "", 1))
 		if err == nil {
 			t.Fatalf("the single change succeeded: %s", out)
@@ -214,9 +214,9 @@ func TestUnconfirmedChangeWithManySignatures(t *testing.T) {
 	RunShell(t, c, split)
 
 	got, err := c.Nodes[0].Lines(append(append([]string{"BEGIN confirm=3s"}, removals...), "COMMIT")...)
-	Must(t, err)
+	require.NoError(t, err)
 	id := UnconfirmedID(t, got[len(got)-1])
-	Must(t, eidertest.Until("the trial expires", func() bool { return !strings.Contains(Run(t, c, "confirm", "--list"), id) }))
+	require.NoError(t, eidertest.Until("the trial expires", func() bool { return !strings.Contains(Run(t, c, "confirm", "--list"), id) }))
 	for _, apex := range []string{"a.test", "b.test"} {
 		WaitData(t, c.Nodes[0], "h2059."+apex+".", dns.TypeA, "192.0.2.1")
 	}

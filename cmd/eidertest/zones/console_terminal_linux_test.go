@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -12,7 +13,7 @@ import (
 func startTyping(t *testing.T, term, program string, args ...string) *Typist {
 	t.Helper()
 	u := NewTypist(t, term, program, args...)
-	Must(t, u.Cmd.Start())
+	require.NoError(t, u.Cmd.Start())
 	return u
 }
 
@@ -77,6 +78,6 @@ func TestConsoleOnATerminal(t *testing.T) {
 	node.Kill()
 	u.Press("", "the node closed the connection")
 	u.WantExit(3)
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	WaitData(t, node, "f.zone.test.", dns.TypeA, "192.0.2.6")
 }

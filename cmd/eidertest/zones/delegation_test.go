@@ -25,7 +25,7 @@ func TestManualDelegation(t *testing.T) {
 		lines := strings.NewReplacer("@192.0.2.53", "@"+parent.Nodes[0].Query, "@192.0.2.1",
 			"@"+child.Nodes[0].Query).Replace(ManualBlock(t, "delegated:"))
 		dir := t.TempDir()
-		Must(t, os.Symlink(timelimit.Command(Binary), filepath.Join(dir, "eider")))
+		require.NoError(t, os.Symlink(timelimit.Command(Binary), filepath.Join(dir, "eider")))
 		out, err := RunProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH")}, "", "sh", "-eu", "-c", lines)
 		require.NoError(t, err, "the commands of the manual failed:\n%s", out)
 		return out

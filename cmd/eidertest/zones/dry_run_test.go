@@ -37,7 +37,7 @@ func TestDryRun(t *testing.T) {
 
 	listZones := func() string {
 		out, err := c.Run("zone", "list", "-c", c.Config, "-n", "0")
-		Must(t, err)
+		require.NoError(t, err)
 		return out
 	}
 

@@ -20,13 +20,13 @@ func TestDumpKeepsFileType(t *testing.T) {
 
 	dir := t.TempDir()
 	inDir := func(name string) string { return filepath.Join(dir, name) }
-	Must(t, os.Mkdir(inDir("real"), 0o700))
-	Must(t, os.WriteFile(inDir("real/old"), []byte("old"), 0o600))
-	Must(t, os.Symlink("real/old", inDir("link")))
-	Must(t, os.Symlink("real/new", inDir("dangling")))
-	Must(t, syscall.Mkfifo(inDir("pipe"), 0o600))
+	require.NoError(t, os.Mkdir(inDir("real"), 0o700))
+	require.NoError(t, os.WriteFile(inDir("real/old"), []byte("old"), 0o600))
+	require.NoError(t, os.Symlink("real/old", inDir("link")))
+	require.NoError(t, os.Symlink("real/new", inDir("dangling")))
+	require.NoError(t, syscall.Mkfifo(inDir("pipe"), 0o600))
 	pipe, err := os.OpenFile(inDir("pipe"), os.O_RDWR, 0) // O_RDWR keeps both ends from blocking
-	Must(t, err)
+	require.NoError(t, err)
 	defer pipe.Close()
 
 	tests := []struct {
@@ -51,11 +51,11 @@ func TestDumpKeepsFileType(t *testing.T) {
 			if tt.kind == os.ModeNamedPipe {
 				content = make([]byte, 4096)
 				n, err := pipe.Read(content)
-				Must(t, err)
+				require.NoError(t, err)
 				content = content[:n]
 			} else {
 				content, err = os.ReadFile(inDir(tt.to))
-				Must(t, err)
+				require.NoError(t, err)
 			}
 			assert.Contains(t, string(content), "192.0.2.80")
 		})

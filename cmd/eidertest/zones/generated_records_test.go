@@ -88,7 +88,7 @@ func TestReplacingAZoneKeepsTheDSOfItsChild(t *testing.T) {
 	}
 
 	waitDS := func() {
-		Must(t, eidertest.Until("the parent has the DS record", func() bool { return generatedAt(c, "sub.top.test", "DS") == 1 }))
+		require.NoError(t, eidertest.Until("the parent has the DS record", func() bool { return generatedAt(c, "sub.top.test", "DS") == 1 }))
 	}
 	additions := func() int { return strings.Count(RunEider(t, c, "changes", "--zone", "top.test"), "DS of") }
 	waitDS()
@@ -178,12 +178,12 @@ func TestZoneSyncLeavesDisabledRecordsDisabled(t *testing.T) {
 	name := record.MustName("www.off.test.")
 	address := [][]byte{{192, 0, 2, 1}}
 	disable, err := record.NoteOp("", name, record.TypeA, 1, nil, address)
-	Must(t, err)
+	require.NoError(t, err)
 	node := client.New(c.Nodes[0].Socket)
 	defer node.Close()
 	remove := record.Op{Kind: record.OpRemove, Owner: name, Type: record.TypeA, Data: address}
 	_, err = node.Propose(t.Context(), []record.Change{{Ops: []record.Op{remove, disable}}})
-	Must(t, err)
+	require.NoError(t, err)
 	if out := RunEider(t, c, "zone", "sync", "--yes", file); !strings.Contains(out, "192.0.2.1 is disabled") {
 		t.Errorf("no note:\n%s", out)
 	}

@@ -24,7 +24,7 @@ func writeHostsZone(t *testing.T, c *eidertest.Cluster, apex string, serial, fir
 		fmt.Fprintf(&b, "h%d A 192.0.2.1\n", first+i)
 	}
 	path := filepath.Join(c.Dir, apex+".zone")
-	Must(t, os.WriteFile(path, []byte(b.String()), 0o644))
+	require.NoError(t, os.WriteFile(path, []byte(b.String()), 0o644))
 	return path
 }
 
@@ -97,7 +97,7 @@ func TestGuardsApplyToEveryInterface(t *testing.T) {
 		m := new(dns.Msg).SetUpdate("big.test.")
 		m.RemoveName([]dns.RR{&dns.A{Hdr: dns.RR_Header{Name: "h0.big.test."}}})
 
-		Must(t, eidertest.Until("the access rule is applied", func() bool {
+		require.NoError(t, eidertest.Until("the access rule is applied", func() bool {
 			r, _, err := new(dns.Client).Exchange(m, c.Nodes[0].Query)
 			return err == nil && r.Rcode == dns.RcodeRefused && strings.Contains(Run(t, c, "acl", "list"), "big.test")
 		}))
@@ -142,7 +142,7 @@ func TestGuardsApplyToTransfers(t *testing.T) {
 
 	Run(t, primary, "zone", "load", writeHostsZone(t, primary, "big.test", 6, 0, 0))
 	Run(t, c, "zone", "refresh", "big.test")
-	Must(t, eidertest.Until("cluster status reports the guard", func() bool {
+	require.NoError(t, eidertest.Until("cluster status reports the guard", func() bool {
 		out := Run(t, c, "cluster", "status")
 		return strings.Contains(out, "transfer of zone big.test. failed") && strings.Contains(out, `the guard "removals<30%"`)
 	}))
@@ -152,11 +152,11 @@ func TestGuardsApplyToTransfers(t *testing.T) {
 
 	Run(t, primary, "zone", "set", "m1.test", "member=") // the catalog's guard allows a quarter, but the zone has its own guard
 	Run(t, c, "zone", "refresh", "cat.test")
-	Must(t, eidertest.Until("the removal is pending", func() bool { return CatalogStatus(t, c).Remove == 1 }))
+	require.NoError(t, eidertest.Until("the removal is pending", func() bool { return CatalogStatus(t, c).Remove == 1 }))
 	Run(t, primary, "zone", "set", "m2.test", "member=")
 	Run(t, primary, "zone", "set", "m3.test", "member=")
 	Run(t, c, "zone", "refresh", "cat.test")
-	Must(t, eidertest.Until("cluster status reports the failed catalog transfer", func() bool {
+	require.NoError(t, eidertest.Until("cluster status reports the failed catalog transfer", func() bool {
 		return strings.Contains(Run(t, c, "cluster", "status"), "transfer of zone cat.test. failed")
 	}))
 	for i := range 4 {

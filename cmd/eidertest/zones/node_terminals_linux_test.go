@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -46,7 +47,7 @@ func recordsAfterStarts(t *testing.T, format string, order []int, addAfter int) 
 		}
 		records = append(records, rr.String())
 	}
-	Must(t, parser.Err())
+	require.NoError(t, parser.Err())
 	return records
 }
 
@@ -94,7 +95,7 @@ func TestSilentNodeShowsWhatNeedsAttention(t *testing.T) {
 	}
 	c.Kill(0)
 
-	Must(t, c.Nodes[0].Start("-s", "-z", ZoneFile(c.Cluster)))
+	require.NoError(t, c.Nodes[0].Start("-s", "-z", ZoneFile(c.Cluster)))
 	WaitLog(t, c.Nodes[0], `level=WARN msg="zone file not imported"`)
 }
 
@@ -110,7 +111,7 @@ func TestSocketRecipesGetEveryResponse(t *testing.T) {
 			for i := range count {
 				lines = fmt.Appendf(lines, "ADD: host%d.zone.test A 192.0.2.1\n", i)
 			}
-			Must(t, os.WriteFile(filepath.Join(c.Dir, "changes.txt"), lines, 0o600))
+			require.NoError(t, os.WriteFile(filepath.Join(c.Dir, "changes.txt"), lines, 0o600))
 
 			recipe := strings.Replace(ManualBlock(t, "lines with "+program+":"), "eider-data/0/admin.sock", c.Nodes[0].Socket, 1)
 			if got := len(ResponseLine.FindAllString(RunShell(t, c, recipe), -1)); got != count {

@@ -22,7 +22,7 @@ func changeWithReason(api APIClient, label, reason string, headers ...string) (w
 	api.Helper()
 	op := map[string]any{"do": "replace", "name": label + ".zone.test.", "type": "TXT", "ttl": 60, "records": []string{`"x"`}}
 	body, err := json.Marshal(map[string]any{"reason": reason, "ops": []any{op}})
-	Must(api.T, err)
+	require.NoError(api.T, err)
 	status, text, header := api.DoWithRetry("POST", "/eider/v1/changes", string(body), headers...)
 	if status != http.StatusOK {
 		api.Fatalf("change with the reason %q: %d %s", reason, status, text)
@@ -35,7 +35,7 @@ func changesOfName(t *testing.T, c *eidertest.Cluster, label string) (list []his
 	t.Helper()
 	for line := range strings.Lines(Run(t, c, "changes", "--json", "--name", label+".zone.test")) {
 		var e history.ChangeEntry
-		Must(t, json.Unmarshal([]byte(line), &e))
+		require.NoError(t, json.Unmarshal([]byte(line), &e))
 		list = append(list, e)
 	}
 	return list
@@ -139,8 +139,8 @@ func TestReasonIsKept(t *testing.T) {
 
 	// The reasons survive a restart.
 	_, err := c.Nodes[0].Stop()
-	Must(t, err)
-	Must(t, c.Nodes[0].Start())
+	require.NoError(t, err)
+	require.NoError(t, c.Nodes[0].Start())
 	LeaderIndex(t, c)
 	out := Run(t, c, "changes", "--by", "KÖLN", "--zone", "moved.test")
 	assert.Contains(t, out, `by="token robot: import: Umzug nach Köln"`, "history of the import")
@@ -163,7 +163,7 @@ func TestLongReasonDuringUpgrade(t *testing.T) {
 	for _, node := range c.Nodes[1:] {
 		RestartWithBinary(t, c, node, Binary)
 	}
-	Must(t, eidertest.Until("the upgrade is finished", func() bool {
+	require.NoError(t, eidertest.Until("the upgrade is finished", func() bool {
 		_, err := c.Run("cluster", "upgrade", "finish", "--socket", c.Nodes[0].Socket)
 		return err == nil
 	}))

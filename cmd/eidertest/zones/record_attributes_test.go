@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -22,7 +23,7 @@ func TestAutomaticPTRReturnsWithItsComment(t *testing.T) {
 		for _, command := range []string{"undo %[1]d", "zone rollback " + AutoZone + " %[2]d"} {
 			RunLines(t, c, "record add "+ptr+" "+typ+" manual.zone.test")
 			var last struct{ Change, From uint64 }
-			Must(t, json.Unmarshal([]byte(Run(t, c, "changes", "--json", "--limit", "1")), &last))
+			require.NoError(t, json.Unmarshal([]byte(Run(t, c, "changes", "--json", "--limit", "1")), &last))
 			RunLines(t, c, fmt.Sprintf(command, last.Change, last.From))
 			WaitPTR(t, c.Nodes, "198.51.100.1", "host.zone.test.")
 			if out := Run(t, c, "record", "show", ptr); !strings.Contains(out, "ticket-7") {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -20,7 +21,7 @@ func TestRestoreAndLoadGiveNoRightToSharedName(t *testing.T) {
 	RunLines(t, c, "key add dhcp --secret "+UpdateSecret, rule, rule+" --shared --type TXT")
 	dhcp := KeyClient{T: t, Node: c.Nodes[0], Key: "dhcp"}
 	dhcp.Update(nil, dns.RcodeSuccess, "", "+www TXT own", "+free TXT own")
-	Must(t, os.WriteFile(filepath.Join(c.Dir, "dump"), []byte(Run(t, c, "zone", "dump", "zone.test")), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(c.Dir, "dump"), []byte(Run(t, c, "zone", "dump", "zone.test")), 0o600))
 	RunLines(t, c, "backup saved")
 	for _, command := range []string{"restore saved", "zone load --with-owners zone.test=dump"} {
 		RunLines(t, c, "zone delete zone.test", command)
@@ -89,7 +90,7 @@ func TestLoadWithOwnersLeasesNoDisabledRecord(t *testing.T) {
 		if otherRecords > 0 {
 			dump += fmt.Sprintf("$GENERATE 1-%d host$.zone.test. 60 TXT %s\n", otherRecords, strings.Repeat("x", 120))
 		}
-		Must(t, os.WriteFile(filepath.Join(c.Dir, "dump"), []byte(dump), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(c.Dir, "dump"), []byte(dump), 0o600))
 		RunLines(t, c, "record add lab.zone.test A 192.0.2.1")
 		body := `{"rrsets":[{"name":"lab.zone.test.","type":"A","ttl":60,"changetype":"REPLACE",
 			"records":[{"content":"192.0.2.1","disabled":true}]}]}`

@@ -8,6 +8,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -24,8 +25,8 @@ func TestRestoreFillsEmptySecondaryZone(t *testing.T) {
 
 	source := NewCluster(t, 1, nil)
 	c := NewCluster(t, 1, nil)
-	Must(t, source.StartAll())
-	Must(t, c.StartAll())
+	require.NoError(t, source.StartAll())
+	require.NoError(t, c.StartAll())
 	LeaderIndex(t, source)
 	LeaderIndex(t, c)
 
@@ -79,10 +80,10 @@ func TestRestoreWarnsOfOtherZoneKeys(t *testing.T) {
 	t.Parallel()
 	c := StartSigningCluster(t, 1, "on")
 	keyTag := func() (tag uint16) {
-		Must(t, eidertest.Until("the zone has a KSK", func() bool {
+		require.NoError(t, eidertest.Until("the zone has a KSK", func() bool {
 			for _, data := range c.Nodes[0].Data("example.org.", dns.TypeDNSKEY) {
 				rr, err := dns.NewRR("example.org. DNSKEY " + data)
-				Must(t, err)
+				require.NoError(t, err)
 				if key, ok := rr.(*dns.DNSKEY); ok && key.Flags&dns.SEP != 0 {
 					tag = key.KeyTag()
 					return true

@@ -130,8 +130,8 @@ func TestRestoreKeepsWorkingKeyOfSameName(t *testing.T) {
 
 	// With the secret of the backup, its keys are restored.
 	secret, err := os.ReadFile(filepath.Join(source.Dir, "secret.key"))
-	Must(t, err)
-	Must(t, os.WriteFile(filepath.Join(c.Dir, "secret.key"), secret, 0o600))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(c.Dir, "secret.key"), secret, 0o600))
 	Run(t, c, "restore", saved)
 	for _, name := range []string{"both", "theirs"} {
 		restored := Run(t, c, "key", "export", name)
@@ -179,11 +179,11 @@ func TestInterruptedRestoreKeepsComments(t *testing.T) {
 	defer node.Close()
 
 	_, err := node.FeatureLevel(t.Context())
-	Must(t, err)
+	require.NoError(t, err)
 	apex := record.MustName("zone.test.")
 	annotate := func(label, comment string, disabled ...[]byte) {
 		op, err := record.NoteOp(apex, apex.Below(label), record.TypeA, 60, []record.Comment{{Text: comment}}, disabled)
-		Must(t, err)
+		require.NoError(t, err)
 		results, err := node.Propose(t.Context(), []record.Change{{Ops: []record.Op{op}}})
 		require.NoError(t, err)
 		require.Equal(t, record.OK, results[0].Status, "%+v", results)
@@ -199,7 +199,7 @@ func TestInterruptedRestoreKeepsComments(t *testing.T) {
 	rrsets := func() (text string) {
 		Run(t, c, "backup", "now")
 		f, err := backup.Open(filepath.Join(c.Dir, "now"), t.TempDir())
-		Must(t, err)
+		require.NoError(t, err)
 		defer f.Close()
 
 		view := f.Store.View()
@@ -259,7 +259,7 @@ func TestInterruptedRestoreOfZoneSettings(t *testing.T) {
 	c := NewCluster(t, 1, nil)
 
 	for _, cluster := range []*eidertest.Cluster{source, c} {
-		Must(t, cluster.StartAll())
+		require.NoError(t, cluster.StartAll())
 		LeaderIndex(t, cluster)
 	}
 
@@ -305,20 +305,20 @@ func TestRestoreNearTheLimitOfRules(t *testing.T) {
 
 				Run(t, c, "backup", "now")
 				f, err := backup.Open(filepath.Join(c.Dir, "now"), t.TempDir())
-				Must(t, err)
+				require.NoError(t, err)
 				defer f.Close()
 
 				view := f.Store.View()
 				defer view.Close()
 				change, err := access.Replace(view, func(*access.Rule) bool { return true }, rules)
-				Must(t, err)
+				require.NoError(t, err)
 				results, err := node.Propose(t.Context(), []record.Change{change})
 				require.NoError(t, err)
 				require.Equal(t, record.OK, results[0].Status, "%+v", results)
 			}
 
 			_, err := node.FeatureLevel(t.Context())
-			Must(t, err)
+			require.NoError(t, err)
 			RunLines(t, c, "zone create saved.test", "record add private.saved.test A 192.0.2.9")
 			restrictOnly("saved.test")
 			saved := Run(t, c, "acl", "list")

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -18,7 +20,7 @@ func TestRestoreKeepsCatalogLabels(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "eider.backup")
 	RunEider(t, c, "backup", "-c", c.Config, file)
 	fresh := NewCluster(t, 1, nil)
-	Must(t, fresh.StartAll())
+	require.NoError(t, fresh.StartAll())
 	LeaderIndex(t, fresh)
 	RunEider(t, fresh, "restore", "-c", fresh.Config, file)
 	label := regexp.MustCompile(`[0-9a-f]{16}\.zones`)

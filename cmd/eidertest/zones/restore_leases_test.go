@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -21,7 +22,7 @@ func TestRestoreEndsNoLease(t *testing.T) {
 	node := c.Nodes[0]
 	leaseOf := func(name string) time.Duration {
 		var rec struct{ Expires time.Time }
-		Must(t, json.Unmarshal([]byte(Run(t, c, "record", "list", "--json", "--type", "A", name+".zone.test")), &rec))
+		require.NoError(t, json.Unmarshal([]byte(Run(t, c, "record", "list", "--json", "--type", "A", name+".zone.test")), &rec))
 		return max(time.Until(rec.Expires), 0).Round(time.Hour)
 	}
 	for _, name := range []string{"renewed", "permanent", "removed"} {
@@ -37,10 +38,10 @@ func TestRestoreEndsNoLease(t *testing.T) {
 
 	AddLeased(t, node, "1s", "short.zone.test 60 A 192.0.2.2")
 	_, err := node.Stop()
-	Must(t, err)
+	require.NoError(t, err)
 	before := len(node.Log())
-	Must(t, node.Start())
-	Must(t, eidertest.Until("the grace period continues", func() bool {
+	require.NoError(t, node.Start())
+	require.NoError(t, eidertest.Until("the grace period continues", func() bool {
 		return strings.Contains(node.Log()[before:], "suspended the end of leases")
 	}))
 	WaitData(t, node, "short.zone.test.", dns.TypeA, "192.0.2.2")

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -63,7 +64,7 @@ func TestRestoreSavesNewerCopies(t *testing.T) {
 
 	WantTexts(t, Run(t, l.next, "restore", "--yes", l.backup), "than the backup (a.test.)", "apply.sh --dry-run")
 	info, err := os.Stat(filepath.Dir(l.wantSaved(t, "*.zone", 1)[0]))
-	Must(t, err)
+	require.NoError(t, err)
 	if info.Mode().Perm() != 0o700 {
 		t.Errorf("the directory has mode %v", info.Mode())
 	}
@@ -110,7 +111,7 @@ func TestRestoreScriptProtectsAZoneWithoutKeys(t *testing.T) {
 func TestRestoreWarnsOnceOfASilentSecondary(t *testing.T) {
 	t.Parallel()
 	silent, err := net.ListenPacket("udp", "127.0.0.1:0")
-	Must(t, err)
+	require.NoError(t, err)
 	defer silent.Close()
 
 	target := strings.Replace(silent.LocalAddr().String(), ":", "@", 1)

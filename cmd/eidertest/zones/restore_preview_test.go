@@ -13,6 +13,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -23,7 +24,7 @@ func TestRestoreShowsDifferences(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "the manual shows an unsigned zone")
 	c := NewCluster(t, 1, nil)
-	Must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	LeaderIndex(t, c)
 	RunLines(t, c, "zone create example.org notify=off", "token add certbot --role rules",
 		"record add shop.example.org 300 A 192.0.2.7", "acl add --zone example.org --token certbot --allow update", "backup eider.backup",
@@ -39,14 +40,14 @@ func TestRestoreShowsDifferences(t *testing.T) {
 		NotRestored []struct{ Kind, Name, Reason string } `json:"not_restored"`
 	}
 
-	Must(t, json.Unmarshal([]byte(lines[len(lines)-1]), &report))
+	require.NoError(t, json.Unmarshal([]byte(lines[len(lines)-1]), &report))
 	assert.Equal(t, "DRY-RUN", report.Status)
 	assert.GreaterOrEqual(t, len(report.Changes), 3, "--json: %s", lines)
 	assert.NotEmpty(t, report.NotRestored, "--json: %s", lines)
 	assert.Equal(t, before, Run(t, c, "zone", "dump", "example.org"), "the dry run has changed the zone")
 
 	fresh := NewCluster(t, 1, nil)
-	Must(t, fresh.StartAll())
+	require.NoError(t, fresh.StartAll())
 	LeaderIndex(t, fresh)
 	CheckShownOutput(t, "restore", Run(t, fresh, "restore", filepath.Join(c.Dir, "eider.backup")))
 }
@@ -92,7 +93,7 @@ func TestRestoreReportsWhatItDoes(t *testing.T) {
 		}
 	}
 	var catalog struct{ Serial uint32 }
-	Must(t, json.Unmarshal([]byte(Run(t, c, "zone", "show", "--json", "catalog.test")), &catalog))
+	require.NoError(t, json.Unmarshal([]byte(Run(t, c, "zone", "show", "--json", "catalog.test")), &catalog))
 	if !strings.Contains(out, fmt.Sprintf("zone=catalog.test. serial=%d ", catalog.Serial)) {
 		t.Errorf("the catalog has serial %d:\n%s", catalog.Serial, out)
 	}
@@ -125,13 +126,13 @@ func TestRestoreKeepsParentOfZoneThatStaysSigned(t *testing.T) {
 // countContacts returns a port of the test, and the number of packets and connections that reach it.
 func countContacts(t *testing.T) (port int, contacts *atomic.Int64) {
 	ports, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	addr := fmt.Sprintf("127.0.0.1:%d", ports[0])
 	contacts = new(atomic.Int64)
 	udp, err := net.ListenPacket("udp", addr)
-	Must(t, err)
+	require.NoError(t, err)
 	tcp, err := net.Listen("tcp", addr)
-	Must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { udp.Close(); tcp.Close() })
 	go func() {
 		for _, _, err := udp.ReadFrom(make([]byte, 1)); err == nil; _, _, err = udp.ReadFrom(make([]byte, 1)) {
@@ -159,20 +160,20 @@ func TestDeepVerification(t *testing.T) {
 		fmt.Sprintf("record set pool.zone.test 60 POOL 127.0.0.1 check=tcp:%d", port),
 		"zone create secondary.test primaries="+server, "backup saved")
 
-	Must(t, eidertest.Until("an ordinary node contacts the server", func() bool { return contacts.Load() > 0 }))
+	require.NoError(t, eidertest.Until("an ordinary node contacts the server", func() bool { return contacts.Load() > 0 }))
 	_, err := c.Nodes[0].Stop()
-	Must(t, err)
+	require.NoError(t, err)
 
 	// Prepare another secret, a damaged backup, and a secret that everyone can read.
 	other := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	RunLines(t, other, "key init-secret", "key add ddns", "backup keys")
 	saved, err := os.ReadFile(filepath.Join(c.Dir, "saved"))
-	Must(t, err)
-	Must(t, os.WriteFile(filepath.Join(c.Dir, "damaged"), saved[:len(saved)-1], 0o600))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(c.Dir, "damaged"), saved[:len(saved)-1], 0o600))
 	secret, err := os.ReadFile(filepath.Join(c.Dir, "secret.key"))
-	Must(t, err)
-	Must(t, os.WriteFile(filepath.Join(c.Dir, "public.key"), secret, 0o600))
-	Must(t, os.Chmod(filepath.Join(c.Dir, "public.key"), 0o644))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(c.Dir, "public.key"), secret, 0o600))
+	require.NoError(t, os.Chmod(filepath.Join(c.Dir, "public.key"), 0o644))
 	before := contacts.Load()
 
 	tests := []struct {
@@ -203,7 +204,7 @@ func TestDeepVerification(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			dir, err := os.MkdirTemp("", "") // t.TempDir is too long for a socket
-			Must(t, err)
+			require.NoError(t, err)
 			cmd := exec.CommandContext(t.Context(), c.Bin, strings.Fields("backup verify --deep "+tt.args)...)
 			cmd.Dir = c.Dir
 			cmd.Env = append(os.Environ(), "TMPDIR="+dir)

@@ -68,7 +68,7 @@ func TestSecondariesFollowRestore(t *testing.T) {
 		for _, apex := range zones {
 			serial := ZoneSerial(t, node, apex+".")
 			for _, addr := range addrs {
-				Must(t, eidertest.Until(fmt.Sprintf("%s, %s at %s has serial %d", when, apex, addr, serial), func() bool {
+				require.NoError(t, eidertest.Until(fmt.Sprintf("%s, %s at %s has serial %d", when, apex, addr, serial), func() bool {
 					return strings.Contains(FirstAnswer(addr, apex, dns.TypeSOA), fmt.Sprintf(" %d ", serial)) &&
 						FirstAnswer(addr, with+"."+apex, dns.TypeA) != ""
 				}))
@@ -96,9 +96,9 @@ func TestSecondariesFollowRestore(t *testing.T) {
 
 		// The cluster loses its data and its secret.
 		node.Kill()
-		Must(t, os.RemoveAll(node.DataDir))
-		Must(t, os.Rename(secret, secret+".old"))
-		Must(t, node.Start())
+		require.NoError(t, os.RemoveAll(node.DataDir))
+		require.NoError(t, os.Rename(secret, secret+".old"))
+		require.NoError(t, node.Start())
 		LeaderIndex(t, c)
 
 		wantRefused := func(when string) {
@@ -118,7 +118,7 @@ func TestSecondariesFollowRestore(t *testing.T) {
 		Run(t, c, "key", "init-secret")
 		wantRefused("with another secret")
 
-		Must(t, os.Rename(secret+".old", secret))
+		require.NoError(t, os.Rename(secret+".old", secret))
 		Run(t, c, "restore", "--overwrite-newer", backup)
 		waitSecondaries("restored", "kept", "later")
 		VerifyZone(t, c, "restored")
@@ -130,7 +130,7 @@ func TestSecondariesFollowRestore(t *testing.T) {
 
 	for _, addr := range addrs { // validation also succeeds with an empty cache
 		resolver := StartResolver(t, unbound, dnskey, [2]string{"example.org", addr})
-		Must(t, eidertest.Until("a response validates", func() bool {
+		require.NoError(t, eidertest.Until("a response validates", func() bool {
 			m := new(dns.Msg).SetQuestion("kept.example.org.", dns.TypeA)
 			m.AuthenticatedData = true
 			r, _, err := (&dns.Client{Timeout: eidertest.Patience}).Exchange(m, resolver)

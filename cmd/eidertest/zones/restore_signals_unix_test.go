@@ -41,13 +41,13 @@ func TestRestoreRemovesTemporaryCopies(t *testing.T) {
 
 	t.Run("SIGPIPE", func(t *testing.T) {
 		reader, writer, err := os.Pipe()
-		Must(t, err)
+		require.NoError(t, err)
 		defer writer.Close()
 
-		Must(t, reader.Close())
+		require.NoError(t, reader.Close())
 		cmd := command(t, c.Nodes[0].Socket)
 		cmd.Stdout = writer
-		Must(t, cmd.Run())
+		require.NoError(t, cmd.Run())
 	})
 
 	t.Run("SIGHUP", func(t *testing.T) {
@@ -55,17 +55,17 @@ func TestRestoreRemovesTemporaryCopies(t *testing.T) {
 			signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // otherwise the command would ignore it, too
 		}
 		silent, err := net.ListenUnix("unix", &net.UnixAddr{Name: c.Nodes[0].Socket + "2"})
-		Must(t, err)
+		require.NoError(t, err)
 		defer silent.Close()
 
-		Must(t, silent.SetDeadline(time.Now().Add(eidertest.Patience)))
+		require.NoError(t, silent.SetDeadline(time.Now().Add(eidertest.Patience)))
 		cmd := command(t, silent.Addr().String())
-		Must(t, cmd.Start())
+		require.NoError(t, cmd.Start())
 		conn, err := silent.Accept() // the command has copied the backup and waits for a response
-		Must(t, err)
+		require.NoError(t, err)
 		defer conn.Close()
 
-		Must(t, cmd.Process.Signal(syscall.SIGHUP))
+		require.NoError(t, cmd.Process.Signal(syscall.SIGHUP))
 		err = cmd.Wait()
 		assert.Equal(t, 1, cmd.ProcessState.ExitCode(), "the command ended with %v", err)
 	})

@@ -43,7 +43,7 @@ func TestRestoreAsksOnlyInATerminal(t *testing.T) {
 				cmd.Stdin = terminal
 				cmd.Stdout = terminal
 				_, err := ptmx.WriteString(tt.answer)
-				Must(t, err)
+				require.NoError(t, err)
 			}
 
 			err := cmd.Run()
@@ -84,15 +84,15 @@ func TestInterruptedDeepVerificationLeavesNothing(t *testing.T) {
 	c := StartCluster(t, 1, nil)
 	RunLines(t, c, "backup saved")
 	dir, err := os.MkdirTemp("", "") // t.TempDir is too long for a socket
-	Must(t, err)
+	require.NoError(t, err)
 	cmd := exec.CommandContext(t.Context(), c.Bin, "backup", "verify", "--deep", "--without-keys", "saved")
 	cmd.Dir = c.Dir
 	cmd.Env = append(os.Environ(), "TMPDIR="+dir)
-	Must(t, cmd.Start())
+	require.NoError(t, cmd.Start())
 	exited := make(chan error, 1)
 	go func() { exited <- cmd.Wait() }()
 
-	Must(t, eidertest.Until("the node starts", func() bool {
+	require.NoError(t, eidertest.Until("the node starts", func() bool {
 		found, _ := filepath.Glob(filepath.Join(dir, "eider-verify-*"))
 		return len(found)+len(exited) > 0
 	}))
@@ -109,7 +109,7 @@ func TestDeepVerificationDoesNotBlameTheBackupForAFullDisk(t *testing.T) {
 	t.Parallel()
 	const mount = `mount -t tmpfs -o size=$0 none "$TMPDIR" && exec "$@"`
 	dir, err := os.MkdirTemp("", "") // t.TempDir is too long for a socket
-	Must(t, err)
+	require.NoError(t, err)
 	defer os.Remove(dir)
 
 	inSmallDir := func(size string, command ...string) (string, error) {

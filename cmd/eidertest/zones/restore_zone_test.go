@@ -102,7 +102,7 @@ func TestDeletedZoneRetention(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, map[string]any{"limits": map[string]any{"deleted_for": "3s"}})
 	node := c.Nodes[0]
-	Must(t, eidertest.Until("undelete is available", func() bool {
+	require.NoError(t, eidertest.Until("undelete is available", func() bool {
 		out, err := c.Run("zone", "undelete", "-c", c.Config, "none.test")
 		return err != nil && strings.Contains(out, "cannot restore zone none.test.: no deleted version")
 	}))
@@ -114,7 +114,7 @@ func TestDeletedZoneRetention(t *testing.T) {
 		}
 		return n
 	}
-	Must(t, eidertest.Until("the deleted zone expires", func() bool {
+	require.NoError(t, eidertest.Until("the deleted zone expires", func() bool {
 		return metric("eider_deleted_zones") == 0 && metric("eider_kept_bytes") == 0
 	}))
 	out, err := c.Run("zone", "undelete", "-c", c.Config, "zone.test")

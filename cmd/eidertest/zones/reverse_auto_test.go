@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -61,7 +63,7 @@ func TestReverseAutoSurvivesLeaderChange(t *testing.T) {
 	SkipIfSigned(t, "it creates its own secret")
 	c, witness, full := NewWitnessCluster(t)
 	for _, node := range c.Nodes {
-		Must(t, node.Top(map[string]any{"secret_file": "secret.key"}))
+		require.NoError(t, node.Top(map[string]any{"secret_file": "secret.key"}))
 	}
 	StartWitnessCluster(t, c)
 	RunEider(t, c, "key", "init-secret")
@@ -76,7 +78,7 @@ func TestReverseAutoSurvivesLeaderChange(t *testing.T) {
 	leader.Kill()
 	WantLine(t, witness, "ADD: new.zone.test. 60 A 198.51.100.3", "OK")
 	WaitPTR(t, []*eidertest.Node{other}, "198.51.100.3", "new.zone.test.")
-	Must(t, leader.Start())
+	require.NoError(t, leader.Start())
 	WaitPTR(t, full, "198.51.100.2")
 	WaitPTR(t, full, "198.51.100.1", "m.zone.test.")
 
@@ -148,7 +150,7 @@ func TestReverseAutoWithLoadsLeasesAndGuards(t *testing.T) {
 
 	RunEider(t, c, "zone", "set", AutoZone, "guard=2 PTR")
 	WantLine(t, node, "REMOVE: a.zone.test. A", "OK")
-	Must(t, eidertest.Until("cluster status, the log and the metrics report the refusal", func() bool {
+	require.NoError(t, eidertest.Until("cluster status, the log and the metrics report the refusal", func() bool {
 		out, _ := c.Run("cluster", "status")
 		outdated, _ := node.Figure("eider_reverse_records_outdated")
 		return strings.Contains(out, "1 outdated PTR record") &&

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -19,13 +20,13 @@ import (
 func TestStrictWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	c, err := eidertest.New(Binary, t.TempDir(), 3, nil) // the other nodes never start
-	Must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { c.Nodes[0].Kill() })
 	bad := filepath.Join(c.Dir, "bad.zone")
-	Must(t, os.WriteFile(bad, []byte("$ORIGIN bad.test.\n@ 300 SOA ns hm 1 2 3 4 5\n@ 300 NS ns\nns 300 A 192.0.2\n"), 0o600))
+	require.NoError(t, os.WriteFile(bad, []byte("$ORIGIN bad.test.\n@ 300 SOA ns hm 1 2 3 4 5\n@ 300 NS ns\nns 300 A 192.0.2\n"), 0o600))
 	node := c.Nodes[0]
 	_ = node.Start("--strict", "-z", bad) // it may have exited already
-	Must(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
+	require.NoError(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
 	if log := node.Log(); !strings.Contains(log, "bad.zone:4:") {
 		t.Errorf("the log lacks the position of the error:\n%s", Tail(log, 1000))
 	}
@@ -40,12 +41,12 @@ func TestZoneFileFromPipe(t *testing.T) {
 		t.Skip("bash is not installed")
 	}
 	c := NewCluster(t, 1, nil)
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	node := c.Nodes[0]
 	node.Bin = filepath.Join(c.Dir, "from-a-command")
-	Must(t, os.WriteFile(node.Bin, fmt.Appendf(nil, "#!%s\nexec %s \"$@\" -z zone.test=<(cat %s)\n", bash, Binary, ZoneFile(c)), 0o755))
-	Must(t, node.Start("--strict"))
-	Must(t, eidertest.Until("the zone is loaded or the node exits", func() bool {
+	require.NoError(t, os.WriteFile(node.Bin, fmt.Appendf(nil, "#!%s\nexec %s \"$@\" -z zone.test=<(cat %s)\n", bash, Binary, ZoneFile(c)), 0o755))
+	require.NoError(t, node.Start("--strict"))
+	require.NoError(t, eidertest.Until("the zone is loaded or the node exits", func() bool {
 		return len(node.Data("www.zone.test.", dns.TypeA)) > 0 || !node.Running()
 	}))
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")

@@ -33,7 +33,7 @@ func TestNodeAsBackgroundJob(t *testing.T) {
 	shell.Stdout = terminal
 	shell.Stderr = terminal
 	shell.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
-	Must(t, shell.Start())
+	require.NoError(t, shell.Start())
 	defer func() { _ = shell.Process.Kill() }() // also kills the node
 
 	var mu sync.Mutex
@@ -59,7 +59,7 @@ func TestNodeAsBackgroundJob(t *testing.T) {
 		}
 	}()
 
-	Must(t, eidertest.Until("the node accepts a change in the background", func() bool {
+	require.NoError(t, eidertest.Until("the node accepts a change in the background", func() bool {
 		got, err := node.Line("ADD: back.zone.test A 192.0.2.1")
 		return err == nil && strings.HasPrefix(got, "OK")
 	}))
@@ -67,23 +67,23 @@ func TestNodeAsBackgroundJob(t *testing.T) {
 
 	// The shell reads a line and runs fg.
 	_, err := ptmx.WriteString("\n")
-	Must(t, err)
-	Must(t, eidertest.Until("the job is in the foreground", func() bool {
+	require.NoError(t, err)
+	require.NoError(t, eidertest.Until("the job is in the foreground", func() bool {
 		return shows("setpriv") // fg prints the command
 	}))
 
 	_, err = ptmx.WriteString("ADD: front.zone.test A 192.0.2.2\n")
-	Must(t, err)
+	require.NoError(t, err)
 	WaitData(t, node, "front.zone.test.", dns.TypeA, "192.0.2.2")
 
 	_, err = ptmx.WriteString("ADD: front.zone.test TXT all\x1b[D-\n")
-	Must(t, err)
-	Must(t, eidertest.Until("an arrow key is refused", func() bool { return shows("contains an escape sequence") }))
+	require.NoError(t, err)
+	require.NoError(t, eidertest.Until("an arrow key is refused", func() bool { return shows("contains an escape sequence") }))
 
 	_, err = ptmx.WriteString("\x03") // Ctrl-C
-	Must(t, err)
+	require.NoError(t, err)
 	// The output may lag behind the exit.
-	Must(t, eidertest.Until("Ctrl-C stops the node cleanly", func() bool { return shows("node 0 has stopped") }))
+	require.NoError(t, eidertest.Until("Ctrl-C stops the node cleanly", func() bool { return shows("node 0 has stopped") }))
 	_ = shell.Wait()
 }
 
@@ -91,15 +91,15 @@ func TestNodeAsBackgroundJob(t *testing.T) {
 func onTerminal(t *testing.T, dir, input string, words ...string) string {
 	t.Helper()
 	ptmx, terminal := OpenTerminal(t)
-	Must(t, unix.IoctlSetWinsize(int(terminal.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: 60}))
+	require.NoError(t, unix.IoctlSetWinsize(int(terminal.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: 60}))
 	_, err := ptmx.WriteString(input)
-	Must(t, err)
+	require.NoError(t, err)
 	cmd := exec.CommandContext(t.Context(), timelimit.Command(Binary), words...)
 	cmd.Dir = dir
 	cmd.Stdin = terminal
 	cmd.Stdout = terminal
 	cmd.Stderr = terminal
-	Must(t, cmd.Start())
+	require.NoError(t, cmd.Start())
 	terminal.Close()
 	screen, _ := io.ReadAll(ptmx) // ends with EIO
 	_ = cmd.Wait()                // the caller checks the screen

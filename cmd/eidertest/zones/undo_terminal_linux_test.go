@@ -89,7 +89,7 @@ func TestUndoTakesThePrintedNumberAndAsksBeforeItDeletesAZone(t *testing.T) {
 			if tt.answer != "" {
 				cmd.Stdin = terminal
 				_, err := ptmx.WriteString(tt.answer)
-				Must(t, err)
+				require.NoError(t, err)
 			}
 
 			err := cmd.Run()

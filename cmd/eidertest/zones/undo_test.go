@@ -14,6 +14,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -46,9 +47,9 @@ func (u *undoScenario) step(done func(n *eidertest.Node) bool, args ...string) {
 	if err := <-result; err != nil {
 		u.Fatalf("%v: %s", err, last)
 	}
-	Must(u.T, u.c.Nodes[leader].Start())
+	require.NoError(u.T, u.c.Nodes[leader].Start())
 	for _, n := range u.c.Nodes {
-		Must(u.T, eidertest.Until("the change reaches node "+n.ID, func() bool { return done(n) }))
+		require.NoError(u.T, eidertest.Until("the change reaches node "+n.ID, func() bool { return done(n) }))
 	}
 }
 
@@ -99,7 +100,7 @@ func writeUniformZone(t *testing.T, c *eidertest.Cluster, apex, address string, 
 		fmt.Fprintf(&b, "h%d A %s\n", i, address)
 	}
 	path := filepath.Join(c.Dir, apex+address+".zone")
-	Must(t, os.WriteFile(path, []byte(b.String()), 0o644))
+	require.NoError(t, os.WriteFile(path, []byte(b.String()), 0o644))
 	return path
 }
 
@@ -120,7 +121,7 @@ func TestLongUndo(t *testing.T) {
 func runUndoScenario(t *testing.T, apex string, hosts int) {
 	c := StartCluster(t, 3, nil)
 	u := &undoScenario{t, c}
-	Must(t, eidertest.Until("the feature level", func() bool {
+	require.NoError(t, eidertest.Until("the feature level", func() bool {
 		out, err := c.Run("zone", "undelete", "none.test", "-c", c.Config)
 		return err != nil && strings.Contains(out, "cannot restore zone none.test.: no deleted version")
 	}))
@@ -185,7 +186,7 @@ func (u *undoScenario) serial(apex string) int {
 		u.Fatalf("%s: SOA %q", apex, soa)
 	}
 	n, err := strconv.Atoi(strings.Fields(soa[0])[2])
-	Must(u.T, err)
+	require.NoError(u.T, err)
 	return n
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -25,10 +26,10 @@ func TestNodeWithZoneDirectory(t *testing.T) {
 		"first.zone":            "$ORIGIN twice.example.\n" + zoneFileHeader + "www A 192.0.2.3\n",
 		"second.zone":           "$ORIGIN twice.example.\n" + zoneFileHeader + "www A 192.0.2.4\n",
 	} {
-		Must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
 	}
 	node := c.Nodes[0]
-	Must(t, node.Start("-z", dir))
+	require.NoError(t, node.Start("-z", dir))
 	WaitData(t, node, "www.kept.example.", dns.TypeA, "192.0.2.2")
 	for _, want := range []string{
 		"skipped backup files: db.kept.example~, kept.example-old.zone",
@@ -44,8 +45,8 @@ func TestNodeWithZoneDirectory(t *testing.T) {
 	RunEider(t, c, "zone", "load", "-c", c.Config, "twice.example="+filepath.Join(dir, "second.zone"))
 	node.Stop()
 	before := len(node.Log())
-	Must(t, node.Start("--strict", "-z", dir)) // both zones exist
-	Must(t, eidertest.Until("the node has checked the directory", func() bool {
+	require.NoError(t, node.Start("--strict", "-z", dir)) // both zones exist
+	require.NoError(t, eidertest.Until("the node has checked the directory", func() bool {
 		return strings.Contains(node.Log()[before:], "already exist")
 	}))
 	if log := node.Log()[before:]; strings.Contains(log, "both files") || strings.Contains(log, "with a dot") {

@@ -30,8 +30,8 @@ func TestZoneFiles(t *testing.T) {
 	c := StartCluster(t, 1, nil)
 	write := func(name, text string) string {
 		path := filepath.Join(c.Dir, name)
-		Must(t, os.MkdirAll(filepath.Dir(path), 0o755))
-		Must(t, os.WriteFile(path, []byte(text), 0o644))
+		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
 		return path
 	}
 
@@ -45,7 +45,7 @@ func TestZoneFiles(t *testing.T) {
 	}
 
 	outside := filepath.Join(t.TempDir(), "hosts.inc")
-	Must(t, os.WriteFile(outside, []byte("host A 192.0.2.7\n"), 0o644))
+	require.NoError(t, os.WriteFile(outside, []byte("host A 192.0.2.7\n"), 0o644))
 	dir := filepath.Join(c.Dir, "folder")
 	for _, name := range []string{
 		"192.168.1.db", "db.two.example", "four.example", "one.example.zone", "three.example.hosts", "notes.txt",
@@ -134,14 +134,14 @@ func TestZoneFiles(t *testing.T) {
 	// logged in one line.
 	d := NewCluster(t, 1, nil)
 	node := d.Nodes[0]
-	Must(t, node.Start("-z", filepath.Join(c.Dir, "inc.example.zone"), "-z", dir))
-	Must(t, eidertest.Until("the file is skipped", func() bool { return matchesPattern("zone file skipped.*--include-dir", node.Log()) }))
+	require.NoError(t, node.Start("-z", filepath.Join(c.Dir, "inc.example.zone"), "-z", dir))
+	require.NoError(t, eidertest.Until("the file is skipped", func() bool { return matchesPattern("zone file skipped.*--include-dir", node.Log()) }))
 	WaitData(t, node, "four.example.", dns.TypeNS, "ns.elsewhere.example.")
 
 	node.Stop() //nolint:errcheck // the result is irrelevant
-	Must(t, node.Start("-z", filepath.Join(c.Dir, "inc.example.zone"), "-z", dir, "--include-dir", filepath.Dir(outside)))
+	require.NoError(t, node.Start("-z", filepath.Join(c.Dir, "inc.example.zone"), "-z", dir, "--include-dir", filepath.Dir(outside)))
 	WaitData(t, node, "host.inc.example.", dns.TypeA, "192.0.2.7")
-	Must(t, eidertest.Until("the existing zones are logged", func() bool { return strings.Contains(node.Log(), "zones already exist") }))
+	require.NoError(t, eidertest.Until("the existing zones are logged", func() bool { return strings.Contains(node.Log(), "zones already exist") }))
 	log := node.Log()
 	assert.Equal(t, 1, strings.Count(log, "already exist"), "want one log line for all existing zones:\n%s", log)
 	assert.True(t, matchesPattern("already exist.*zones=5", log), log)

@@ -32,7 +32,7 @@ func serialAt(t *testing.T, n *eidertest.Node) uint32 {
 		t.Fatalf("node %s: SOA %q", n.ID, soa)
 	}
 	serial, err := strconv.ParseUint(strings.Fields(soa[0])[2], 10, 32)
-	Must(t, err)
+	require.NoError(t, err)
 	return uint32(serial)
 }
 
@@ -110,7 +110,7 @@ func zoneVersion(t *testing.T, c *eidertest.Cluster, node int) (serial uint32, c
 		case strings.HasPrefix(line, ";"):
 		case strings.Contains(line, "\tIN\tSOA\t"):
 			soa, err := dns.NewRR(line)
-			Must(t, err)
+			require.NoError(t, err)
 			serial = soa.(*dns.SOA).Serial
 		case strings.Contains(line, "SOA"): // its signature, or the NSEC record of the apex
 		default:
@@ -156,7 +156,7 @@ func TestRacedRollbackOfManyChanges(t *testing.T) {
 
 	follower := FollowerOf(t, c)
 	id := slices.Index(c.Nodes, follower)
-	Must(t, eidertest.Until("the follower is current", func() bool { return serialAt(t, follower) == last }))
+	require.NoError(t, eidertest.Until("the follower is current", func() bool { return serialAt(t, follower) == last }))
 
 	t.Run("each rollback restores the content with a higher serial", func(t *testing.T) {
 		tests := []struct {
@@ -212,7 +212,7 @@ func TestRacedRollbackOfManyChanges(t *testing.T) {
 		var entries []historyEntry
 		for line := range strings.Lines(Run(t, c, "zone", "history", "zone.test", "--limit", "5", "--json", "-n", follower.ID)) {
 			var entry historyEntry
-			Must(t, json.Unmarshal([]byte(line), &entry))
+			require.NoError(t, json.Unmarshal([]byte(line), &entry))
 			entries = append(entries, entry)
 		}
 
@@ -244,10 +244,10 @@ func TestHistoryNamesAuthors(t *testing.T) {
 	WaitRules(t, c)
 	node := FollowerOf(t, c)
 	me, err := user.Current()
-	Must(t, err)
+	require.NoError(t, err)
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.0/8", "--allow", "update", "--type", "AAAA")
 
-	Must(t, node.Type("ADD: console.zone.test 60 A 192.0.2.1\n"))
+	require.NoError(t, node.Type("ADD: console.zone.test 60 A 192.0.2.1\n"))
 	WaitData(t, node, "console.zone.test.", dns.TypeA, "192.0.2.1")
 	WantLine(t, node, "ADD: line.zone.test 60 A 192.0.2.1", "OK")
 	Run(t, c, "record", "add", "command.zone.test", "60", "A", "192.0.2.1", "-n", node.ID)
@@ -257,14 +257,14 @@ func TestHistoryNamesAuthors(t *testing.T) {
 		m := new(dns.Msg)
 		m.SetUpdate("zone.test.")
 		rr, err := dns.NewRR(text)
-		Must(t, err)
+		require.NoError(t, err)
 		m.Insert([]dns.RR{rr})
 		client := dns.Client{Net: "tcp", Timeout: 20 * time.Second, TsigSecret: map[string]string{"ddns.": UpdateSecret}}
 		if key != "" {
 			m.SetTsig(key, dns.HmacSHA256, 300, time.Now().Unix())
 		}
 
-		Must(t, eidertest.Until("an update "+text, func() bool {
+		require.NoError(t, eidertest.Until("an update "+text, func() bool {
 			r, _, err := client.Exchange(m, node.Query)
 			return err == nil && r.Rcode == dns.RcodeSuccess
 		}))
@@ -278,9 +278,9 @@ func TestHistoryNamesAuthors(t *testing.T) {
 	for l := range strings.Lines(out) {
 		_, by, _ := strings.Cut(l, "by=")
 		by, err := strconv.QuotedPrefix(by)
-		Must(t, err)
+		require.NoError(t, err)
 		by, err = strconv.Unquote(by)
-		Must(t, err)
+		require.NoError(t, err)
 		authors = append(authors, by)
 	}
 
@@ -328,8 +328,8 @@ func TestZONEMD(t *testing.T) {
 
 	// An edited file is loaded only with --lenient.
 	b, err := os.ReadFile(file)
-	Must(t, err)
-	Must(t, os.WriteFile(file, []byte(strings.Replace(string(b), "192.0.2.80", "192.0.2.81", 1)), 0o644))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(file, []byte(strings.Replace(string(b), "192.0.2.80", "192.0.2.81", 1)), 0o644))
 	out, err := c.Run("zone", "load", file, "-c", c.Config)
 	require.Error(t, err, out)
 	assert.Contains(t, out, "does not match its ZONEMD record")
@@ -350,7 +350,7 @@ func TestZoneVersionOption(t *testing.T) {
 	c := StartCluster(t, 1, nil)
 	for i := range 3 {
 		reply, err := c.Nodes[0].Line(fmt.Sprintf("ADD: v%d.zone.test 60 A 192.0.2.1", i))
-		Must(t, err)
+		require.NoError(t, err)
 
 		m := new(dns.Msg)
 		m.SetQuestion(fmt.Sprintf("v%d.zone.test.", i), dns.TypeA)
@@ -361,7 +361,7 @@ func TestZoneVersionOption(t *testing.T) {
 
 		_, serial, _ := strings.Cut(reply, "serial=")
 		want, err := strconv.ParseUint(strings.Fields(serial)[0], 10, 32)
-		Must(t, err)
+		require.NoError(t, err)
 		option := binary.BigEndian.AppendUint32([]byte{0, zoneVersion, 0, 6, 2, 0}, uint32(want))
 		assert.Contains(t, string(response), string(option), "after %q", reply)
 	}
@@ -371,18 +371,18 @@ func TestZoneVersionOption(t *testing.T) {
 func exchangeUnparsed(t *testing.T, node *eidertest.Node, m *dns.Msg) []byte {
 	t.Helper()
 	p, err := m.Pack()
-	Must(t, err)
+	require.NoError(t, err)
 
 	conn, err := net.Dial("udp", node.Query)
-	Must(t, err)
-	Must(t, conn.SetDeadline(time.Now().Add(eidertest.Patience)))
+	require.NoError(t, err)
+	require.NoError(t, conn.SetDeadline(time.Now().Add(eidertest.Patience)))
 	_, err = conn.Write(p)
-	Must(t, err)
+	require.NoError(t, err)
 
 	buf := make([]byte, 4096)
 	n, err := conn.Read(buf)
-	Must(t, err)
-	Must(t, conn.Close())
+	require.NoError(t, err)
+	require.NoError(t, conn.Close())
 	return buf[:n]
 }
 

@@ -23,7 +23,7 @@ func TestZoneReplace(t *testing.T) {
 	node := FollowerOf(t, c)
 	id := node.ID
 	path := filepath.Join(c.Dir, "next.zone")
-	write := func(t *testing.T, text string) { Must(t, os.WriteFile(path, []byte(text), 0o644)) }
+	write := func(t *testing.T, text string) { require.NoError(t, os.WriteFile(path, []byte(text), 0o644)) }
 
 	replace := func(t *testing.T, args ...string) string {
 		t.Helper()
@@ -44,12 +44,12 @@ func TestZoneReplace(t *testing.T) {
 			Whole  bool   `json:"whole"`
 		}
 
-		Must(t, json.Unmarshal([]byte(replace(t, "--json", "--dry-run")), &before))
+		require.NoError(t, json.Unmarshal([]byte(replace(t, "--json", "--dry-run")), &before))
 		write(t, dump+"replaced.zone.test. 60 IN A 192.0.2.44\n")
 		assert.Equal(t, "+ replaced.zone.test.\t60\tIN\tA\t192.0.2.44\n", replace(t, "--dry-run"), "dry run")
 		assert.Empty(t, node.Data("replaced.zone.test.", dns.TypeA), "a dry run changed the zone")
 
-		Must(t, json.Unmarshal([]byte(replace(t, "--json")), &after))
+		require.NoError(t, json.Unmarshal([]byte(replace(t, "--json")), &after))
 		assert.Equal(t, "OK", after.Status, "one added record")
 		assert.Equal(t, before.Serial+1, after.Serial)
 		assert.Equal(t, 1, after.Added)
@@ -99,7 +99,7 @@ func TestReplaceDoesNotTrustANodeWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 2, nil)
 	c.StopAll()
-	Must(t, c.Nodes[0].Start())
+	require.NoError(t, c.Nodes[0].Start())
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 
 	MustFail(t, c, "leader", "zone", "replace", "--socket", c.Nodes[0].Socket, "zone.test", ZoneFile(c))

@@ -58,7 +58,7 @@ func TestZoneSyncDetectsLateChanges(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "sync.test.zone")
 
 	syncFile := func(records string) (string, error) {
-		Must(t, os.WriteFile(file, []byte("$TTL 300\n@ SOA ns.zone.test. h 1 2h 15m 2w 5m\n@ NS ns.zone.test.\n"+records+"\n"), 0o644))
+		require.NoError(t, os.WriteFile(file, []byte("$TTL 300\n@ SOA ns.zone.test. h 1 2h 15m 2w 5m\n@ NS ns.zone.test.\n"+records+"\n"), 0o644))
 		return c.Run("zone", "sync", "--owner", "git", "--yes", "--socket", addr, file)
 	}
 
@@ -138,7 +138,7 @@ func TestZoneSyncRequiresQuorum(t *testing.T) {
 	for _, n := range c.Nodes[1:] {
 		n.Kill()
 	}
-	Must(t, eidertest.Until("the command fails for lack of a leader", func() bool {
+	require.NoError(t, eidertest.Until("the command fails for lack of a leader", func() bool {
 		out, err := c.Run("zone", "sync", "--check", "--retry-for", "0s", "-n", "0", "zone.test="+ZoneFile(c))
 		return err != nil && strings.Contains(out, "no leader confirms")
 	}))
@@ -151,7 +151,7 @@ func TestZoneSyncWithGeneratedPTRs(t *testing.T) {
 	const name = "80.2.0.192.in-addr.arpa."
 	file := filepath.Join(t.TempDir(), "2.0.192.in-addr.arpa.zone")
 	syncFile := func(records, flag string) string {
-		Must(t, os.WriteFile(file, []byte("$TTL 300\n@ SOA ns.zone.test. h 1 2h 15m 2w 5m\n@ NS ns.zone.test.\n"+records+"\n"), 0o644))
+		require.NoError(t, os.WriteFile(file, []byte("$TTL 300\n@ SOA ns.zone.test. h 1 2h 15m 2w 5m\n@ NS ns.zone.test.\n"+records+"\n"), 0o644))
 		return Run(t, c, "zone", "sync", flag, file, "-n", "0")
 	}
 	syncFile("", "--yes")
@@ -170,7 +170,7 @@ func TestZoneSyncOfSignedZones(t *testing.T) {
 	plan := filepath.Join(dir, "plan.json")
 	dump := filepath.Join(dir, "example.org.zone")
 	original, err := os.ReadFile(ExampleZoneFile(t))
-	Must(t, err)
+	require.NoError(t, err)
 
 	for _, records := range []string{"", "new.example.org. A 192.0.2.1", "$GENERATE 1-5000 host$.example.org. A 192.0.2.1"} {
 		// The plan ignores records of the signer, and new signatures do not make a plan stale.

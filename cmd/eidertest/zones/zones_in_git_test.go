@@ -23,14 +23,14 @@ func TestZonesInGit(t *testing.T) {
 	RequireTools(t, "sh", "printenv")
 	c, addrs := StartOperatorCluster(t)
 	repo := t.TempDir()
-	Must(t, os.CopyFS(repo, os.DirFS("../../../examples/zones-in-git")))
+	require.NoError(t, os.CopyFS(repo, os.DirFS("../../../examples/zones-in-git")))
 	ca, err := os.ReadFile(filepath.Join(c.Dir, "tls", "ca.pem"))
-	Must(t, err)
-	Must(t, os.WriteFile(filepath.Join(repo, "ca.pem"), ca, 0o644))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(repo, "ca.pem"), ca, 0o644))
 
 	// The tokens, the environment and the commands come from the workflow.
 	text, err := os.ReadFile(filepath.Join(repo, ".github", "workflows", "zones.yml"))
-	Must(t, err)
+	require.NoError(t, err)
 	workflow := string(text)
 	tokens := map[string]string{}
 	for _, m := range regexp.MustCompile(`eider (token add (\S+).*)`).FindAllStringSubmatch(workflow, -1) {
@@ -160,7 +160,7 @@ func TestZonesInGit(t *testing.T) {
 			out, status := sh(tt.edit, "")
 			require.Zero(t, status, "the edit failed: %s", out)
 
-			Must(t, eidertest.Until("the node accepts the token", func() bool {
+			require.NoError(t, eidertest.Until("the node accepts the token", func() bool {
 				out, status = sh(tt.command, tt.token)
 				return !strings.Contains(out, "authentication required")
 			}))

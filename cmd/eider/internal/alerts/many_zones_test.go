@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/monitor"
 )
 
@@ -74,7 +76,7 @@ func (p zoneProblem) statusWith(t *testing.T, zones []string) monitor.NodeStatus
 
 	members := strings.NewReplacer("LIST", "["+strings.Join(entries, ",")+"]", "TOTAL", fmt.Sprint(len(zones))).Replace(p.members)
 	st, err := monitor.DecodeReport([]byte(`{"id":"ns1","role":"leader","leader":"ns1","voter":true,"voters":1,` + members + "}"))
-	must(t, err)
+	require.NoError(t, err)
 	return st
 }
 
@@ -148,7 +150,7 @@ func TestPolledStatusCountsZonesWithoutGrowing(t *testing.T) {
 		for _, zones := range []int{200, 999} { // their counts have the same number of digits
 			st := polledStatus(p.statusWith(t, numberedZones(zones)))
 			text, err := json.Marshal(st)
-			must(t, err)
+			require.NoError(t, err)
 			sizes = append(sizes, len(text))
 
 			counted := 0

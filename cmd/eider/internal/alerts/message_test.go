@@ -7,6 +7,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
 )
@@ -15,7 +17,7 @@ func chatText(t *testing.T, m *message) string {
 	t.Helper()
 	body, _ := m.encode(client.AlertJSON)
 	var decoded struct{ Text string }
-	must(t, json.Unmarshal(body, &decoded))
+	require.NoError(t, json.Unmarshal(body, &decoded))
 	return decoded.Text
 }
 

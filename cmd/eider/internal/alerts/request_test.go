@@ -13,6 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/client"
 )
 
@@ -53,7 +55,7 @@ func TestFailuresRevealNeitherURLNorResponse(t *testing.T) {
 		n.add(server.URL+"/SECRET", "")
 		results, err := n.Test(t.Context(), client.AlertSelection{})
 		server.Close()
-		must(t, err)
+		require.NoError(t, err)
 		if got := results[0].Error; !strings.Contains(got, tt.want) || strings.Contains(got, "SECRET") {
 			t.Errorf("%s: got %q, want %q and no secret", tt.rule, got, tt.want)
 		}
@@ -92,7 +94,7 @@ func TestHeartbeatMustBeKnownToItsMonitor(t *testing.T) {
 		n.add(monitor.URL, client.AlertHeartbeat)
 		results, err := n.Test(t.Context(), client.AlertSelection{})
 		monitor.Close()
-		must(t, err)
+		require.NoError(t, err)
 
 		if got := results[0].Error; (got == "") != isKnown {
 			t.Errorf("%.20q: got the error %q, want success: %t", body, got, isKnown)

@@ -65,16 +65,9 @@ type fakeNode struct {
 	received  []string
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func newFakeNode(t *testing.T) *fakeNode {
 	dir := t.TempDir()
-	must(t, access.Init(filepath.Join(dir, "secret.key")))
+	require.NoError(t, access.Init(filepath.Join(dir, "secret.key")))
 
 	n := &fakeNode{t: t, role: Leader}
 	n.Service = New(Options{
@@ -158,7 +151,7 @@ func (n *fakeNode) RoundTrip(req *http.Request) (*http.Response, error) {
 func (n *fakeNode) add(address, format string) {
 	n.t.Helper()
 	_, err := n.Add(n.t.Context(), client.NewAlertTarget{URL: address, Format: format})
-	must(n.t, err)
+	require.NoError(n.t, err)
 }
 
 func (n *fakeNode) become(role Role) { n.locked(func() { n.role = role }) }
@@ -434,7 +427,7 @@ func TestPausedTargetsGetNothingUntilResumed(t *testing.T) {
 			targetList.Put(edit, paused)
 			return nil
 		})
-		must(t, err)
+		require.NoError(t, err)
 
 		n.start()
 		results, err := n.Test(t.Context(), client.AlertSelection{})
@@ -444,7 +437,7 @@ func TestPausedTargetsGetNothingUntilResumed(t *testing.T) {
 		n.pass(time.Hour+time.Second, nil)
 
 		_, err = n.Resume(t.Context(), client.AlertSelection{})
-		must(t, err)
+		require.NoError(t, err)
 		n.pass(2*pollInterval, nil, http.MethodGet)
 	})
 }

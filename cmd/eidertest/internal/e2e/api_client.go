@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -23,17 +25,17 @@ type APIClient struct {
 func (a APIClient) Do(method, path, body string, headers ...string) (status int, response string, header http.Header) {
 	a.Helper()
 	req, err := http.NewRequest(method, "http://"+a.Node.HTTP+path, strings.NewReader(body))
-	Must(a.T, err)
+	require.NoError(a.T, err)
 	req.Header.Set("X-API-Key", a.Token)
 	for i := 0; i+1 < len(headers); i += 2 {
 		req.Header.Set(headers[i], headers[i+1])
 	}
 	client := http.Client{Timeout: eidertest.Patience}
 	res, err := client.Do(req)
-	Must(a.T, err)
+	require.NoError(a.T, err)
 	defer res.Body.Close()
 	b, err := io.ReadAll(res.Body)
-	Must(a.T, err)
+	require.NoError(a.T, err)
 	if err := APIContractOf(a.T, a.Node).check(req.Method, req.URL, body, res, string(b)); err != nil {
 		a.Errorf("%s %s: %v\nrequest: %s\nresponse: %s", method, path, err, body, b)
 	}
@@ -65,11 +67,11 @@ func APICluster(t *testing.T) (*eidertest.Cluster, string) {
 func APIToken(t *testing.T, c *eidertest.Cluster, name, role string) string {
 	t.Helper()
 	out, err := c.Run("token", "add", name, "--role", role, "-c", c.Config, "-n", "0")
-	Must(t, err)
+	require.NoError(t, err)
 	token := out[strings.Index(out, "eider_"):]
 	token, _, _ = strings.Cut(token, "\n")
 	for _, n := range c.Nodes {
-		Must(t, eidertest.Until("the token is replicated", func() bool {
+		require.NoError(t, eidertest.Until("the token is replicated", func() bool {
 			status, _, _ := APIClient{t, n, token}.Do("GET", "/api/v1/servers", "")
 			return status == http.StatusOK
 		}))
@@ -133,7 +135,7 @@ func (a APIClient) SyncLikeOctoDNS(want map[string]string) (changed int, warning
 		}
 	}
 	_, text, _ := a.Do("GET", OwnersZonePath, "")
-	Must(a.T, json.Unmarshal([]byte(text), &zone))
+	require.NoError(a.T, json.Unmarshal([]byte(text), &zone))
 
 	var sets []string
 	change := func(changeType, key, content string) {

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -52,12 +53,12 @@ func APIContractOf(t *testing.T, node *eidertest.Node) *apiContract {
 	defer sharedContract.Unlock()
 	if sharedContract.apiContract == nil {
 		res, err := http.Get("http://" + node.HTTP + "/eider/v1/openapi.json")
-		Must(t, err)
+		require.NoError(t, err)
 		defer res.Body.Close()
 		text, err := io.ReadAll(res.Body)
-		Must(t, err)
+		require.NoError(t, err)
 		sharedContract.apiContract, err = parseAPIContract(string(text))
-		Must(t, err)
+		require.NoError(t, err)
 		sharedContract.requested["GET /eider/v1/openapi.json"] = true
 	}
 	return sharedContract.apiContract

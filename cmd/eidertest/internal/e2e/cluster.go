@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/store/record"
@@ -25,12 +26,12 @@ const logStoreEnv = "EIDER_LOG_STORE"
 func StartCluster(t *testing.T, n int, extra map[string]any, args ...string) *eidertest.Cluster {
 	t.Helper()
 	c := NewCluster(t, n, extra)
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	for i, node := range c.Nodes {
 		if i == 0 {
-			Must(t, node.Start(append([]string{"-z", ZoneFile(c)}, args...)...))
+			require.NoError(t, node.Start(append([]string{"-z", ZoneFile(c)}, args...)...))
 		} else {
-			Must(t, node.Start(args...))
+			require.NoError(t, node.Start(args...))
 		}
 	}
 	for _, node := range c.Nodes {
@@ -45,7 +46,7 @@ func StartCluster(t *testing.T, n int, extra map[string]any, args ...string) *ei
 			WaitVoters(t, node, strings.Join(ids, " "))
 		}
 	}
-	Must(t, c.SignZones())
+	require.NoError(t, c.SignZones())
 	return c
 }
 
@@ -63,7 +64,7 @@ func NewCluster(t *testing.T, n int, extra map[string]any) *eidertest.Cluster {
 	}
 
 	c, err := eidertest.New(Binary, t.TempDir(), n, extra)
-	Must(t, err)
+	require.NoError(t, err)
 
 	t.Cleanup(func() {
 		if !t.Failed() {
@@ -136,7 +137,7 @@ func WithAndWithoutFailover(t *testing.T, c *eidertest.Cluster, fn func(t *testi
 			node := c.Nodes[(leader+1)%len(c.Nodes)]
 			if round == 1 {
 				c.Nodes[leader].Kill()
-				defer func() { Must(t, c.Nodes[leader].Start()) }()
+				defer func() { require.NoError(t, c.Nodes[leader].Start()) }()
 			}
 			fn(t, round, node)
 		}) {
@@ -149,25 +150,25 @@ func WithAndWithoutFailover(t *testing.T, c *eidertest.Cluster, fn func(t *testi
 func SetNodeConfig(t *testing.T, c *eidertest.Cluster, id string, keys map[string]any) {
 	t.Helper()
 	b, err := os.ReadFile(c.Config)
-	Must(t, err)
+	require.NoError(t, err)
 	var conf map[string]any
-	Must(t, json.Unmarshal(b, &conf))
+	require.NoError(t, json.Unmarshal(b, &conf))
 	maps.Copy(conf["nodes"].(map[string]any)[id].(map[string]any), keys)
 	b, err = json.Marshal(conf)
-	Must(t, err)
-	Must(t, os.WriteFile(c.Config, b, 0o644))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(c.Config, b, 0o644))
 }
 
 // AddNode starts a new node that knows only its own configuration and the join addresses.
 func AddNode(t *testing.T, c *eidertest.Cluster, id string, extra map[string]any, join ...*eidertest.Node) *eidertest.Node {
 	t.Helper()
 	node, err := c.Add(id, extra)
-	Must(t, err)
+	require.NoError(t, err)
 	addrs := []string{}
 	for _, n := range join {
 		addrs = append(addrs, n.Raft)
 	}
-	Must(t, node.Start("--join", strings.Join(addrs, ",")))
+	require.NoError(t, node.Start("--join", strings.Join(addrs, ",")))
 	return node
 }
 
@@ -175,9 +176,9 @@ func AddNode(t *testing.T, c *eidertest.Cluster, id string, extra map[string]any
 func EditConfig(t *testing.T, c *eidertest.Cluster, top, node map[string]any) {
 	t.Helper()
 	text, err := os.ReadFile(c.Config)
-	Must(t, err)
+	require.NoError(t, err)
 	var conf map[string]any
-	Must(t, json.Unmarshal(text, &conf))
+	require.NoError(t, json.Unmarshal(text, &conf))
 	for key, value := range top {
 		conf[key] = value
 	}
@@ -186,8 +187,8 @@ func EditConfig(t *testing.T, c *eidertest.Cluster, top, node map[string]any) {
 		nodeConfig[key] = value
 	}
 	text, err = json.Marshal(conf)
-	Must(t, err)
-	Must(t, os.WriteFile(c.Config, text, 0o644))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(c.Config, text, 0o644))
 }
 
 // StartOperatorCluster starts three nodes and returns their operator_loc addresses.
@@ -195,12 +196,12 @@ func StartOperatorCluster(t *testing.T) (*eidertest.Cluster, []string) {
 	t.Helper()
 	c := NewCluster(t, 3, map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}, "http_auth": true})
 	ports, err := eidertest.FreePorts(3 * 4)
-	Must(t, err)
+	require.NoError(t, err)
 
 	b, err := os.ReadFile(c.Config)
-	Must(t, err)
+	require.NoError(t, err)
 	var conf map[string]any
-	Must(t, json.Unmarshal(b, &conf))
+	require.NoError(t, json.Unmarshal(b, &conf))
 
 	var addrs []string
 	for i, node := range c.Nodes {
@@ -211,14 +212,14 @@ func StartOperatorCluster(t *testing.T) (*eidertest.Cluster, []string) {
 		keys["audit_file"] = "audit-" + node.ID + ".log"
 	}
 	b, err = json.MarshalIndent(conf, "", "  ")
-	Must(t, err)
-	Must(t, os.WriteFile(c.Config, b, 0o644))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(c.Config, b, 0o644))
 
 	RunEider(t, c, "certificate", "init", "-c", c.Config)
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
-	Must(t, c.Nodes[0].Start("-z", ZoneFile(c)))
-	Must(t, c.Nodes[1].Start())
-	Must(t, c.Nodes[2].Start())
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, c.Nodes[0].Start("-z", ZoneFile(c)))
+	require.NoError(t, c.Nodes[1].Start())
+	require.NoError(t, c.Nodes[2].Start())
 	for _, node := range c.Nodes {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
@@ -253,11 +254,11 @@ func StartUpgradingCluster(t *testing.T, commit string) *eidertest.Cluster {
 	t.Helper()
 	old := ReleasedBinary(t, commit)
 	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	Run(t, c, "key", "init-secret")
 	for _, node := range c.Nodes {
 		node.Bin = old
-		Must(t, node.Start())
+		require.NoError(t, node.Start())
 	}
 	Run(t, c, "cluster", "wait", "--all")
 	Run(t, c, "zone", "load", ZoneFile(c))
@@ -268,9 +269,9 @@ func StartUpgradingCluster(t *testing.T, commit string) *eidertest.Cluster {
 func RestartWithBinary(t *testing.T, c *eidertest.Cluster, node *eidertest.Node, bin string) {
 	t.Helper()
 	_, err := node.Stop()
-	Must(t, err)
+	require.NoError(t, err)
 	node.Bin = bin
-	Must(t, node.Start())
+	require.NoError(t, node.Start())
 	Run(t, c, "cluster", "wait", "--all", "-n", node.ID)
 }
 
@@ -279,17 +280,17 @@ func RestartWithBinary(t *testing.T, c *eidertest.Cluster, node *eidertest.Node,
 func NewWitnessCluster(t *testing.T) (c *eidertest.Cluster, witness *eidertest.Node, full []*eidertest.Node) {
 	t.Helper()
 	c = NewCluster(t, 3, nil)
-	Must(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
-	Must(t, c.Nodes[0].Own(map[string]any{"witness": true, "query_loc": []string{}}))
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, c.Nodes[0].Own(map[string]any{"witness": true, "query_loc": []string{}}))
 	return c, c.Nodes[0], c.Nodes[1:]
 }
 
 // StartWitnessCluster starts the nodes of NewWitnessCluster, and waits until a full node leads.
 func StartWitnessCluster(t *testing.T, c *eidertest.Cluster, witnessArgs ...string) {
 	t.Helper()
-	Must(t, c.Nodes[0].Start(witnessArgs...))
+	require.NoError(t, c.Nodes[0].Start(witnessArgs...))
 	for _, node := range c.Nodes[1:] {
-		Must(t, node.Start("-z", ZoneFile(c)))
+		require.NoError(t, node.Start("-z", ZoneFile(c)))
 	}
 	for _, node := range c.Nodes[1:] {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")

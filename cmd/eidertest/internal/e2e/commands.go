@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
@@ -25,7 +27,7 @@ func WantLine(t *testing.T, n *eidertest.Node, line, want string) string {
 	got, err := n.Line(line)
 	if !strings.HasPrefix(want, "UNAVAILABLE") && strings.HasPrefix(got, "UNAVAILABLE: ") {
 		t.Logf("node %s, %q: %s", n.ID, line, got)
-		Must(t, eidertest.Until("a leader", func() bool {
+		require.NoError(t, eidertest.Until("a leader", func() bool {
 			got, err = n.Line(line)
 			return err != nil || !strings.HasPrefix(got, "UNAVAILABLE: ")
 		}))
@@ -44,10 +46,10 @@ func WantLine(t *testing.T, n *eidertest.Node, line, want string) string {
 func WantLines(t *testing.T, n *eidertest.Node, lines ...string) {
 	t.Helper()
 	var got []string
-	Must(t, eidertest.Until("a leader", func() bool {
+	require.NoError(t, eidertest.Until("a leader", func() bool {
 		var err error
 		got, err = n.Lines(lines...)
-		Must(t, err)
+		require.NoError(t, err)
 		return !slices.ContainsFunc(got, func(a string) bool { return strings.HasPrefix(a, "UNAVAILABLE") })
 	}))
 	for i, a := range got {
@@ -99,7 +101,7 @@ func TryShell(t *testing.T, c *eidertest.Cluster, line string, env ...string) (s
 // RunShell is like TryShell, but retries after an election and fails the test on other errors.
 func RunShell(t *testing.T, c *eidertest.Cluster, line string, env ...string) (out string) {
 	t.Helper()
-	Must(t, eidertest.Until(line, func() bool {
+	require.NoError(t, eidertest.Until(line, func() bool {
 		var err error
 		if out, err = TryShell(t, c, line, env...); err != nil && !strings.Contains(out, "not done") && !strings.Contains(out, "unknown") {
 			t.Fatalf("%s: %v\n%s", line, err, out)
@@ -171,7 +173,7 @@ func ProxySocket(t *testing.T, node *eidertest.Node, allow func(*http.Request) b
 
 	socket = node.Socket + "2"
 	listener, err := net.Listen("unix", socket)
-	Must(t, err)
+	require.NoError(t, err)
 	go server.Serve(listener) //nolint:errcheck // ends with Close
 	return socket, func() {
 		server.Close()
@@ -191,7 +193,7 @@ func RunLines(t *testing.T, c *eidertest.Cluster, lines ...string) {
 func LastChange(t *testing.T, c *eidertest.Cluster) string {
 	t.Helper()
 	var entry struct{ Change uint64 }
-	Must(t, json.Unmarshal([]byte(Run(t, c, "changes", "--limit", "1", "--json")), &entry))
+	require.NoError(t, json.Unmarshal([]byte(Run(t, c, "changes", "--limit", "1", "--json")), &entry))
 	return fmt.Sprint(entry.Change)
 }
 

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
@@ -13,7 +15,7 @@ import (
 // Connect runs `eider connect`, and returns its standard output. It retries if an election interferes.
 func Connect(t *testing.T, c *eidertest.Cluster, args ...string) (text string) {
 	t.Helper()
-	Must(t, eidertest.Until("the client is connected", func() bool {
+	require.NoError(t, eidertest.Until("the client is connected", func() bool {
 		var stderr strings.Builder
 		cmd := exec.CommandContext(t.Context(), timelimit.Command(c.Bin), slices.Concat([]string{"connect", "-c", c.Config}, args)...)
 		cmd.Dir = c.Dir

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -50,7 +51,7 @@ func VerifyZone(t *testing.T, c *eidertest.Cluster, stage string) {
 			t.Errorf("%s, node %s: %v %s", stage, node.ID, err, out)
 		}
 		path := filepath.Join(t.TempDir(), "example.org")
-		Must(t, os.WriteFile(path, []byte(Run(t, c, "zone", "dump", "example.org", "--consistency", "linearizable", "-n", node.ID)), 0o600))
+		require.NoError(t, os.WriteFile(path, []byte(Run(t, c, "zone", "dump", "example.org", "--consistency", "linearizable", "-n", node.ID)), 0o600))
 		for _, v := range zoneVerifiers {
 			if _, err := exec.LookPath(v.name); err != nil {
 				t.Logf("%s is missing", v.name)
@@ -76,7 +77,7 @@ func TrustAnchor(t *testing.T, c *eidertest.Cluster, apex string) (file, dnskey 
 		t.Fatal("dnssec ds printed no DNSKEY")
 	}
 	file = filepath.Join(t.TempDir(), "anchor")
-	Must(t, os.WriteFile(file, fmt.Appendf(nil, "trust-anchors { %s. static-key %s %q; };\n", apex, m[1], m[2]), 0o600))
+	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "trust-anchors { %s. static-key %s %q; };\n", apex, m[1], m[2]), 0o600))
 	return file, apex + ". IN DNSKEY " + m[1] + " " + m[2]
 }
 
@@ -92,7 +93,7 @@ func StartResolverWith(t *testing.T, unbound, dnskey, option string, zones ...[2
 	t.Helper()
 	dir := t.TempDir()
 	free, err := eidertest.FreePorts(1)
-	Must(t, err)
+	require.NoError(t, err)
 	var stubs strings.Builder
 	for _, z := range zones {
 		fmt.Fprintf(&stubs, "stub-zone:\n  name: %q\n  stub-addr: %s\n", z[0], strings.Replace(z[1], ":", "@", 1))
@@ -117,7 +118,7 @@ remote-control:
 `, free[0], dir, dnskey, option)+stubs.String())
 	StartDaemon(t, nil, dir, unbound, "-d", "-c", config)
 	addr = fmt.Sprintf("127.0.0.1:%d", free[0])
-	Must(t, eidertest.Until("unbound responds", func() bool {
+	require.NoError(t, eidertest.Until("unbound responds", func() bool {
 		m := new(dns.Msg)
 		m.SetQuestion(zones[0][0]+".", dns.TypeSOA)
 		r, _, err := (&dns.Client{Timeout: time.Second}).Exchange(m, addr)
@@ -133,7 +134,7 @@ func SignatureOver(t *testing.T, n *eidertest.Node, name string, qtype uint16) *
 	m.SetQuestion(name, qtype)
 	m.SetEdns0(1232, true)
 	r, _, err := (&dns.Client{Timeout: eidertest.Patience}).Exchange(m, n.Query)
-	Must(t, err)
+	require.NoError(t, err)
 	for _, rr := range r.Answer {
 		if sig, ok := rr.(*dns.RRSIG); ok {
 			return sig
@@ -243,7 +244,7 @@ func StartValidatorsFrom(t *testing.T, from, node, dnskey string) map[string]str
 	at := map[string]string{}
 	dir := t.TempDir()
 	ports, err := eidertest.FreePorts(3)
-	Must(t, err)
+	require.NoError(t, err)
 	_, port, _ := strings.Cut(node, ":")
 	key := strings.SplitN(strings.TrimPrefix(dnskey, "zone.test. IN DNSKEY "), " ", 4)
 
@@ -307,7 +308,7 @@ disable-syslog=yes
 		StartDaemon(t, nil, dir, RequireProgram(t, "pdns_recursor", ""), "--config-dir="+dir)
 	}
 	for name, addr := range at {
-		Must(t, eidertest.Until(name+" answers", func() bool {
+		require.NoError(t, eidertest.Until(name+" answers", func() bool {
 			r, err := QueryValidated(addr, "zone.test.", dns.TypeSOA)
 			return err == nil && r.AuthenticatedData
 		}))
@@ -319,7 +320,7 @@ disable-syslog=yes
 func dsOfDNSKEY(t *testing.T, dnskey string) string {
 	t.Helper()
 	rr, err := dns.NewRR(dnskey)
-	Must(t, err)
+	require.NoError(t, err)
 	ds := rr.(*dns.DNSKEY).ToDS(dns.SHA256)
 	return fmt.Sprintf("%d %d %d %s", ds.KeyTag, ds.Algorithm, ds.DigestType, ds.Digest)
 }

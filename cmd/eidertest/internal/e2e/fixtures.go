@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cmd/eidertest/mapfile"
 )
@@ -28,7 +30,7 @@ gone   A   192.0.2.99
 func ExampleZone(t *testing.T) string {
 	t.Helper()
 	path, err := filepath.Abs("../../../examples/example.org.zone")
-	Must(t, err)
+	require.NoError(t, err)
 	return path
 }
 
@@ -52,8 +54,8 @@ func NewServerCertificate(t *testing.T) *ServerCertificate {
 	}
 	var err error
 	c.Authority, err = pki.NewCA("anyone", time.Now(), 48*time.Hour)
-	Must(t, err)
-	Must(t, pki.WriteBundle(c.CA, []*x509.Certificate{c.Authority.Cert}))
+	require.NoError(t, err)
+	require.NoError(t, pki.WriteBundle(c.CA, []*x509.Certificate{c.Authority.Cert}))
 	c.Renew(t, 12*time.Hour)
 	return c
 }
@@ -63,8 +65,8 @@ func (c *ServerCertificate) Renew(t *testing.T, lifetime time.Duration) time.Tim
 	t.Helper()
 	cert, key, err := c.Authority.Issue(pki.Name{Cluster: "anyone", Role: pki.RoleNode, ID: "ns1"},
 		[]string{TLSServerName}, time.Now(), lifetime)
-	Must(t, err)
-	Must(t, pki.WritePair(c.Cert, c.Key, []*x509.Certificate{cert}, key, true))
+	require.NoError(t, err)
+	require.NoError(t, pki.WritePair(c.Cert, c.Key, []*x509.Certificate{cert}, key, true))
 	sum := sha256.Sum256(cert.RawSubjectPublicKeyInfo)
 	c.Pin = "pin-sha256=" + base64.StdEncoding.EncodeToString(sum[:])
 	return cert.NotAfter
@@ -73,20 +75,20 @@ func (c *ServerCertificate) Renew(t *testing.T, lifetime time.Duration) time.Tim
 func ExampleZoneFile(t *testing.T) string {
 	t.Helper()
 	path, err := filepath.Abs("../../../examples/example.org.zone")
-	Must(t, err)
+	require.NoError(t, err)
 	return path
 }
 
 func WriteGeoIPDatabase(t *testing.T, dir string, networks [][3]string) string {
 	t.Helper()
 	path, err := mapfile.Write(dir, networks)
-	Must(t, err)
+	require.NoError(t, err)
 	return path
 }
 
 func WriteFile(t *testing.T, path, text string) string {
 	t.Helper()
-	Must(t, os.MkdirAll(filepath.Dir(path), 0o755))
-	Must(t, os.WriteFile(path, []byte(text), 0o644))
+	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
 	return path
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
@@ -55,7 +57,7 @@ func OnRouter(t *testing.T, script string) string {
 func newHost(t *testing.T, id string) *Host {
 	t.Helper()
 	dir, err := os.MkdirTemp("", id) // t.TempDir may be too long for a socket
-	Must(t, err)
+	require.NoError(t, err)
 
 	keeper := exec.Command("unshare", "--net", "--mount", "sh", "-ec", `
 		echo 127.0.0.1 localhost >hosts; echo nameserver 127.0.0.1 >resolv.conf
@@ -64,16 +66,16 @@ func newHost(t *testing.T, id string) *Host {
 	keeper.Dir = dir
 	keeper.Stderr = os.Stderr
 	ready, err := keeper.StdoutPipe()
-	Must(t, err)
-	Must(t, eidertest.StartBound(keeper))
+	require.NoError(t, err)
+	require.NoError(t, eidertest.StartBound(keeper))
 	_, err = ready.Read(make([]byte, 1))
-	Must(t, err)
+	require.NoError(t, err)
 
 	pid := keeper.Process.Pid
 	OnRouter(t, fmt.Sprintf("ip link add %[1]s type veth peer name eth0 netns %[2]d; ip link set %[1]s master switch up", id, pid))
 
 	c, err := eidertest.New(filepath.Join(dir, "eider"), dir, 1, nil)
-	Must(t, err)
+	require.NoError(t, err)
 	h := &Host{Node: c.Nodes[0], Local: c, t: t, enter: fmt.Sprintf("nsenter --target %d --net --mount --wd", pid)}
 	h.ID = id
 	h.DataDir = filepath.Join(dir, "eider-data", id)
@@ -97,7 +99,7 @@ func newHost(t *testing.T, id string) *Host {
 func (h *Host) Install(binary string) {
 	h.t.Helper()
 	script := fmt.Appendf(nil, "#!/bin/sh\nexec %s %s \"$@\"\n", h.enter, timelimit.Command(binary))
-	Must(h.t, os.WriteFile(h.Local.Bin, script, 0o755))
+	require.NoError(h.t, os.WriteFile(h.Local.Bin, script, 0o755))
 }
 
 // Shell runs a script in the directory of the host, and returns its output.
@@ -143,7 +145,7 @@ func StartHosts(t *testing.T, hosts ...*Host) {
 	t.Helper()
 	for _, h := range hosts {
 		if !h.Running() {
-			Must(t, h.Start())
+			require.NoError(t, h.Start())
 		}
 	}
 	for _, h := range hosts {

@@ -92,11 +92,3 @@ func SkipIfSigned(t *testing.T, why string) {
 		t.Skipf("skipped because every zone is signed: %s", why)
 	}
 }
-
-// Must ends the test if err is not nil.
-func Must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}

@@ -6,13 +6,15 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // ManualRow returns the last cell of the row that starts with symptom in a page of the manual.
 func ManualRow(t *testing.T, page, symptom string) string {
 	t.Helper()
 	text, err := os.ReadFile("../../../docs/" + page + ".md")
-	Must(t, err)
+	require.NoError(t, err)
 	for line := range strings.Lines(string(text)) {
 		if strings.HasPrefix(line, "| "+symptom) {
 			cells := strings.Split(strings.TrimSuffix(strings.TrimSpace(line), " |"), " | ")
@@ -70,7 +72,7 @@ func MarkedBlocks(t *testing.T, marker string) (blocks []markedBlock) {
 	pages := ManualPages(t)
 	for _, page := range append(pages, "../../../README.md") {
 		text, err := os.ReadFile(page)
-		Must(t, err)
+		require.NoError(t, err)
 		for _, rest := range strings.Split(string(text), "\n<!-- "+marker)[1:] {
 			comment, rest, ok := strings.Cut(rest, " -->\n```")
 			_, rest, ok2 := strings.Cut(rest, "\n") // skip the language tag
@@ -88,8 +90,8 @@ func MarkedBlocks(t *testing.T, marker string) (blocks []markedBlock) {
 func ManualPages(t *testing.T) []string {
 	t.Helper()
 	pages, err := filepath.Glob("../../../docs/*.md")
-	Must(t, err)
+	require.NoError(t, err)
 	nested, err := filepath.Glob("../../../docs/*/*.md")
-	Must(t, err)
+	require.NoError(t, err)
 	return append(pages, nested...)
 }

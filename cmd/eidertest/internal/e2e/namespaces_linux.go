@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -32,22 +34,22 @@ func RunInNamespaces(t *testing.T, env ...string) bool {
 
 	RequireNamespaces(t)
 	self, err := os.Executable()
-	Must(t, err)
+	require.NoError(t, err)
 
 	// The shell is PID 1 in the namespace and reaps orphaned processes.
 	cmd := exec.Command("unshare",
 		append(UnshareFlags, "sh", "-c", `"$@"; exit $?`, "sh", self, "-test.v", "-test.run", "^"+t.Name()+"$")...)
 	cmd.Env = append(append(os.Environ(), NamespaceBinaryEnv+"="+Binary), env...)
 	output, err := os.CreateTemp(t.TempDir(), "said")
-	Must(t, err)
+	require.NoError(t, err)
 	defer output.Close()
 	cmd.Stdout = output
 	cmd.Stderr = output
 
-	Must(t, eidertest.StartBound(cmd))
+	require.NoError(t, eidertest.StartBound(cmd))
 	err = cmd.Wait()
 	text, readErr := os.ReadFile(output.Name())
-	Must(t, readErr)
+	require.NoError(t, readErr)
 
 	if err != nil {
 		t.Fatalf("in separate namespaces: %v\n%s", err, text)

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -29,7 +31,7 @@ func (o *NativeAPI) Request(t *testing.T, status int, method, path, body string,
 		t.Fatalf("%s %s %s: %d %s, want %d", method, path, body, got, text, status)
 	}
 	if into != nil {
-		Must(t, json.Unmarshal([]byte(text), into))
+		require.NoError(t, json.Unmarshal([]byte(text), into))
 	}
 	return header
 }
@@ -44,13 +46,13 @@ func (o *NativeAPI) Watch(t *testing.T, node *eidertest.Node, lastID string) (ev
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	req, err := http.NewRequestWithContext(ctx, "GET", "http://"+node.HTTP+"/eider/v1/watch", nil)
-	Must(t, err)
+	require.NoError(t, err)
 	req.Header.Set("X-API-Key", o.Token)
 	if lastID != "" {
 		req.Header.Set("Last-Event-ID", lastID)
 	}
 	res, err := http.DefaultClient.Do(req) //nolint:bodyclose // closed by stop
-	Must(t, err)
+	require.NoError(t, err)
 	if got := res.Header.Get("Content-Type"); res.StatusCode != http.StatusOK || got != "text/event-stream" {
 		t.Fatalf("got the status %d and the type %s, want 200 and text/event-stream", res.StatusCode, got)
 	}

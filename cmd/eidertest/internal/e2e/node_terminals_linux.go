@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -49,7 +50,7 @@ func (c *NodeTerminals) Start(i int, flags ...string) *Typist {
 	u := NewTypist(c.t, "xterm", Binary, args...)
 	u.Cmd.Dir = c.Dir
 	u.Cmd.Env = append(u.Cmd.Env, c.Nodes[i].Env...)
-	Must(c.t, eidertest.StartBound(u.Cmd))
+	require.NoError(c.t, eidertest.StartBound(u.Cmd))
 	c.t.Cleanup(func() {
 		_ = u.Cmd.Wait() // the end of the test has killed it
 		if c.t.Failed() {
@@ -61,7 +62,7 @@ func (c *NodeTerminals) Start(i int, flags ...string) *Typist {
 }
 
 func (c *NodeTerminals) Kill(i int) {
-	Must(c.t, c.Running[i].Cmd.Process.Kill())
+	require.NoError(c.t, c.Running[i].Cmd.Process.Kill())
 	c.Running[i].WantExit(-1)
 	delete(c.Running, i)
 }
@@ -71,7 +72,7 @@ func (c *NodeTerminals) Kill(i int) {
 func (c *NodeTerminals) waitSituation(text string) {
 	c.t.Helper()
 	for i, u := range c.Running {
-		Must(c.t, eidertest.Until(fmt.Sprintf("node %d says %q", i, text), func() bool {
+		require.NoError(c.t, eidertest.Until(fmt.Sprintf("node %d says %q", i, text), func() bool {
 			lines := situationLine.FindAllString(u.Screen(), -1)
 			lines = slices.DeleteFunc(lines, func(line string) bool {
 				return ResponseLine.MatchString(line) || strings.Contains(line, "warning: ") || strings.Contains(line, "not ready: ")
@@ -94,7 +95,7 @@ func (c *NodeTerminals) TypeChange(i int, line string) (wait func()) {
 	u.Press(line + "\n")
 
 	return func() {
-		Must(c.t, eidertest.Until("success of "+line, func() bool {
+		require.NoError(c.t, eidertest.Until("success of "+line, func() bool {
 			responses := ResponseLine.FindAllString(u.Screen(), -1)[answered:]
 			if slices.Contains(responses, "UNAVAILABLE: ") {
 				answered++

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -36,7 +37,7 @@ func CatalogStatus(t *testing.T, c *eidertest.Cluster) catalogConsumerStatus {
 	for i := 1; !n.Running(); i++ {
 		n = c.Nodes[i]
 	}
-	Must(t, json.Unmarshal([]byte(Run(t, c, "zone", "show", "--json", "-n", n.ID, "cat.test")), &z))
+	require.NoError(t, json.Unmarshal([]byte(Run(t, c, "zone", "show", "--json", "-n", n.ID, "cat.test")), &z))
 	if z.Catalog == nil {
 		t.Fatal("cat.test is not a consumer catalog")
 	}
@@ -78,12 +79,12 @@ func StartPrimaryWith(
 		s.Config = config
 	}
 	for _, z := range zones {
-		Must(t, os.WriteFile(filepath.Join(s.Dir, z+".zone"), fmt.Appendf(nil, ExternalZone, z, expire), 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join(s.Dir, z+".zone"), fmt.Appendf(nil, ExternalZone, z, expire), 0o644))
 		s.Zones = append(s.Zones, others.Zone{Apex: z, File: z + ".zone", More: zoneOptions + zoneConfig[z]})
 	}
 	server := m.StartForTest(t, s)
 	o := &externalPrimary{Server: server, Addr: server.Addr, Dir: s.Dir}
-	Must(t, eidertest.Until(m.Name+" has its zone", func() bool {
+	require.NoError(t, eidertest.Until(m.Name+" has its zone", func() bool {
 		r, err := dns.Exchange(new(dns.Msg).SetQuestion(zones[0]+".", dns.TypeSOA), o.Addr)
 		return err == nil && len(r.Answer) == 1
 	}))
@@ -190,7 +191,7 @@ type zoneShowJSON struct {
 
 func ZoneDetails(t *testing.T, c *eidertest.Cluster, n *eidertest.Node, zone string) (z zoneShowJSON) {
 	t.Helper()
-	Must(t, json.Unmarshal([]byte(Run(t, c, "zone", "show", "--json", "-n", n.ID, zone)), &z))
+	require.NoError(t, json.Unmarshal([]byte(Run(t, c, "zone", "show", "--json", "-n", n.ID, zone)), &z))
 	return z
 }
 
@@ -224,7 +225,7 @@ func (o *externalPrimary) ChangeCatalog(t *testing.T, lines ...string) {
 			text, remove := strings.CutPrefix(line, "-")
 			owner, rest, _ := strings.Cut(text, " ")
 			rr, err := dns.NewRR(owner + ".cat.test. 0 " + rest)
-			Must(t, err)
+			require.NoError(t, err)
 			if remove {
 				m.Remove([]dns.RR{rr})
 			} else {

@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -42,7 +43,7 @@ func RequireProgram(t *testing.T, name, from string) string {
 	for _, path := range []string{"../../../bin/" + name, name} {
 		if found, err := exec.LookPath(path); err == nil {
 			found, err = filepath.Abs(found)
-			Must(t, err)
+			require.NoError(t, err)
 			return found
 		}
 	}
@@ -81,7 +82,7 @@ func StartDaemon(t *testing.T, env []string, dir, name string, args ...string) {
 	var out bytes.Buffer
 	cmd.Stdout = &out
 	cmd.Stderr = &out
-	Must(t, cmd.Start())
+	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
@@ -94,7 +95,7 @@ func StartDaemon(t *testing.T, env []string, dir, name string, args ...string) {
 func HostPort(t *testing.T, node *eidertest.Node) (host, port string) {
 	t.Helper()
 	host, port, err := net.SplitHostPort(node.Query)
-	Must(t, err)
+	require.NoError(t, err)
 	return host, port
 }
 
@@ -119,10 +120,10 @@ func StartPebbleWith(t *testing.T, nameServer string, keys map[string]any) Pebbl
 	pebble := RequireProgram(t, "pebble", "make clients")
 	dir := t.TempDir()
 	ports, err := eidertest.FreePorts(2)
-	Must(t, err)
+	require.NoError(t, err)
 
 	key, err := ecdsa.GenerateKey(elliptic.P256(), crand.Reader)
-	Must(t, err)
+	require.NoError(t, err)
 	template := &x509.Certificate{
 		SerialNumber:          big.NewInt(1),
 		Subject:               pkix.Name{CommonName: "acme test server"},
@@ -136,13 +137,13 @@ func StartPebbleWith(t *testing.T, nameServer string, keys map[string]any) Pebbl
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
 	der, err := x509.CreateCertificate(crand.Reader, template, template, key.Public(), key)
-	Must(t, err)
+	require.NoError(t, err)
 	keyDER, err := x509.MarshalECPrivateKey(key)
-	Must(t, err)
+	require.NoError(t, err)
 
 	ca := filepath.Join(dir, "ca.pem")
-	Must(t, os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o644))
-	Must(t, os.WriteFile(filepath.Join(dir, "key.pem"), pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: keyDER}), 0o600))
+	require.NoError(t, os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "key.pem"), pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: keyDER}), 0o600))
 
 	config := map[string]any{"pebble": map[string]any{
 		"listenAddress": fmt.Sprintf("127.0.0.1:%d", ports[0]), "managementListenAddress": fmt.Sprintf("127.0.0.1:%d", ports[1]),
@@ -151,8 +152,8 @@ func StartPebbleWith(t *testing.T, nameServer string, keys map[string]any) Pebbl
 	}}
 	maps.Copy(config["pebble"].(map[string]any), keys)
 	b, err := json.Marshal(config)
-	Must(t, err)
-	Must(t, os.WriteFile(filepath.Join(dir, "config.json"), b, 0o644))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "config.json"), b, 0o644))
 	StartDaemon(t, []string{"PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0", "PEBBLE_AUTHZREUSE=0"}, dir, pebble,
 		"-config", filepath.Join(dir, "config.json"), "-dnsserver", nameServer, "-strict=false")
 
@@ -164,7 +165,7 @@ func StartPebbleWith(t *testing.T, nameServer string, keys map[string]any) Pebbl
 		Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}, DisableKeepAlives: true},
 	}
 	get := func(url string) (body []byte) {
-		Must(t, eidertest.Until("the ACME server responds", func() bool {
+		require.NoError(t, eidertest.Until("the ACME server responds", func() bool {
 			r, err := client.Get(url)
 			if err != nil {
 				return false

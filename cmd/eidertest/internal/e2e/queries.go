@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -32,7 +33,7 @@ func WaitData(t *testing.T, n *eidertest.Node, name string, qtype uint16, want .
 // ZoneSerial returns the serial that a node serves for a zone.
 func ZoneSerial(t *testing.T, n *eidertest.Node, apex string) (serial uint32) {
 	t.Helper()
-	Must(t, eidertest.Until("the node serves the SOA record", func() bool {
+	require.NoError(t, eidertest.Until("the node serves the SOA record", func() bool {
 		r, err := n.Ask("udp", apex, dns.TypeSOA)
 		if err != nil || len(r.Answer) != 1 {
 			return false
@@ -90,8 +91,8 @@ func ExchangeOnce(t *testing.T, c net.Conn, m *dns.Msg, d time.Duration) *dns.Ms
 	t.Helper()
 	m.Id = dns.Id()
 	conn := dns.Conn{Conn: c, UDPSize: 1232}
-	Must(t, conn.WriteMsg(m))
-	Must(t, c.SetReadDeadline(time.Now().Add(d)))
+	require.NoError(t, conn.WriteMsg(m))
+	require.NoError(t, c.SetReadDeadline(time.Now().Add(d)))
 	for {
 		r, err := conn.ReadMsg()
 		var timeout net.Error
@@ -109,7 +110,7 @@ func ExchangeOnce(t *testing.T, c net.Conn, m *dns.Msg, d time.Duration) *dns.Ms
 // ExchangeUntilAnswered repeats a query until it gets a response.
 func ExchangeUntilAnswered(t *testing.T, c net.Conn, m *dns.Msg) (r *dns.Msg) {
 	t.Helper()
-	Must(t, eidertest.Until("a response", func() bool { r = ExchangeOnce(t, c, m, 5*time.Second); return r != nil }))
+	require.NoError(t, eidertest.Until("a response", func() bool { r = ExchangeOnce(t, c, m, 5*time.Second); return r != nil }))
 	return r
 }
 
@@ -144,7 +145,7 @@ func FirstAnswer(addr, name string, qtype uint16) string {
 func WaitAddressesFrom(t *testing.T, c *eidertest.Cluster, from, name string, want ...string) {
 	t.Helper()
 	for _, node := range c.Nodes {
-		Must(t, eidertest.Until(fmt.Sprintf("%s from %s is %q", name, from, want), func() bool {
+		require.NoError(t, eidertest.Until(fmt.Sprintf("%s from %s is %q", name, from, want), func() bool {
 			_, data := QueryFromClient(t, node, from, name, dns.TypeA)
 			return slices.Equal(data, want)
 		}))
@@ -157,7 +158,7 @@ const AutoZone = "100.51.198.in-addr.arpa"
 func WaitPTR(t *testing.T, nodes []*eidertest.Node, addr string, want ...string) {
 	t.Helper()
 	name, err := dns.ReverseAddr(addr)
-	Must(t, err)
+	require.NoError(t, err)
 	for _, node := range nodes {
 		WaitData(t, node, name, dns.TypePTR, want...)
 	}
@@ -192,7 +193,7 @@ func QueryFromClient(
 	}
 	client := dns.Client{Timeout: eidertest.Patience, Dialer: &net.Dialer{LocalAddr: &net.UDPAddr{IP: net.ParseIP(from)}}}
 	r, _, err := client.Exchange(m, node.Query)
-	Must(t, err)
+	require.NoError(t, err)
 	for _, rr := range r.Answer {
 		data = append(data, strings.TrimPrefix(rr.String(), rr.Header().String()))
 	}

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -25,7 +27,7 @@ type NodeStatus struct {
 func LeaderIndex(t *testing.T, c *eidertest.Cluster) int {
 	t.Helper()
 	leader := -1
-	Must(t, eidertest.Until("one leader", func() bool {
+	require.NoError(t, eidertest.Until("one leader", func() bool {
 		counts := map[string]int{}
 		for _, node := range c.Nodes {
 			var s NodeStatus
@@ -61,7 +63,7 @@ func RunningFollower(t *testing.T, c *eidertest.Cluster) *eidertest.Node {
 func MetricValue(t *testing.T, n *eidertest.Node, name string) int {
 	t.Helper()
 	v, err := n.Figure(name)
-	Must(t, err)
+	require.NoError(t, err)
 	return int(v)
 }
 
@@ -83,7 +85,7 @@ func Readiness(node *eidertest.Node) (code int, text string) {
 // WaitLeaderKnown waits until the first node knows a leader.
 func WaitLeaderKnown(t *testing.T, c *eidertest.Cluster) {
 	t.Helper()
-	Must(t, eidertest.Until("the node knows a leader", func() bool {
+	require.NoError(t, eidertest.Until("the node knows a leader", func() bool {
 		var st struct{ Leader string }
 		return c.Nodes[0].Get("/v1/status", &st) == nil && st.Leader != ""
 	}))
@@ -128,7 +130,7 @@ func WaitVoters(t *testing.T, n *eidertest.Node, ids string) {
 // WaitLeader waits until node n is the leader.
 func WaitLeader(t *testing.T, n *eidertest.Node) {
 	t.Helper()
-	Must(t, eidertest.Until("node "+n.ID+" is the leader", func() bool {
+	require.NoError(t, eidertest.Until("node "+n.ID+" is the leader", func() bool {
 		var s NodeStatus
 		return n.Get("/v1/status", &s) == nil && s.Role == "leader"
 	}))
@@ -143,6 +145,6 @@ func FollowerOf(t *testing.T, c *eidertest.Cluster) *eidertest.Node {
 func WaitFullLeader(t *testing.T, c *eidertest.Cluster) (leader, other *eidertest.Node) {
 	t.Helper()
 	i := 0
-	Must(t, eidertest.Until("a full node leads", func() bool { i = LeaderIndex(t, c); return i != 0 }))
+	require.NoError(t, eidertest.Until("a full node leads", func() bool { i = LeaderIndex(t, c); return i != 0 }))
 	return c.Nodes[i], c.Nodes[3-i]
 }

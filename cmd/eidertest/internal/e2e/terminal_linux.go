@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 )
 
@@ -18,11 +19,11 @@ func OpenTerminal(t *testing.T) (ptmx, terminal *os.File) {
 		t.Skip("no pseudo-terminal:", err)
 	}
 	t.Cleanup(func() { ptmx.Close() })
-	Must(t, unix.IoctlSetPointerInt(int(ptmx.Fd()), unix.TIOCSPTLCK, 0))
+	require.NoError(t, unix.IoctlSetPointerInt(int(ptmx.Fd()), unix.TIOCSPTLCK, 0))
 	number, err := unix.IoctlGetInt(int(ptmx.Fd()), unix.TIOCGPTN)
-	Must(t, err)
+	require.NoError(t, err)
 	terminal, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|syscall.O_NOCTTY, 0)
-	Must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { terminal.Close() })
 	return ptmx, terminal
 }

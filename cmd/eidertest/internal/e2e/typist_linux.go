@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -63,7 +64,7 @@ func (u *Typist) Screen() string {
 
 func (u *Typist) Mode() unix.Termios {
 	mode, err := unix.IoctlGetTermios(int(u.keyboard.Fd()), unix.TCGETS)
-	Must(u.t, err)
+	require.NoError(u.t, err)
 	return *mode
 }
 
@@ -71,7 +72,7 @@ func (u *Typist) Mode() unix.Termios {
 func (u *Typist) Press(keys string, texts ...string) {
 	u.t.Helper()
 	_, err := u.keyboard.WriteString(keys)
-	Must(u.t, err)
+	require.NoError(u.t, err)
 
 	for _, text := range texts {
 		var screen string

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -15,10 +16,10 @@ import (
 func AddLeased(t *testing.T, node *eidertest.Node, lease, record string) {
 	t.Helper()
 	var got []string
-	Must(t, eidertest.Until("the record is added", func() bool {
+	require.NoError(t, eidertest.Until("the record is added", func() bool {
 		var err error
 		got, err = node.Lines("BEGIN expires="+lease, "ADD: "+record, "COMMIT")
-		Must(t, err)
+		require.NoError(t, err)
 		return !strings.HasPrefix(got[len(got)-1], "UNAVAILABLE")
 	}))
 	if last := got[len(got)-1]; !strings.HasPrefix(last, "OK") && !strings.HasPrefix(last, "UNCHANGED") {
@@ -75,7 +76,7 @@ func (k KeyClient) Update(lease *dns.EDNS0_UL, rcode int, reason string, lines .
 			continue
 		}
 		rr, err := dns.NewRR("$ORIGIN zone.test.\n$TTL 300\n" + line[1:])
-		Must(k.T, err)
+		require.NoError(k.T, err)
 		if line[0] == '+' {
 			m.Insert([]dns.RR{rr})
 		} else {
@@ -106,7 +107,7 @@ func (k KeyClient) Transfer(m *dns.Msg) string {
 	k.T.Helper()
 	client := dns.Client{Net: "tcp", Timeout: eidertest.Patience, TsigSecret: map[string]string{k.Key + ".": UpdateSecret}}
 	r, _, err := client.Exchange(m.SetTsig(k.Key+".", dns.HmacSHA256, 300, time.Now().Unix()), k.Node.Query) // fits into one message
-	Must(k.T, err)
+	require.NoError(k.T, err)
 	var records []string
 	for _, rr := range r.Answer {
 		text := strings.TrimSuffix(rr.Header().Name, "zone.test.") + dns.TypeToString[rr.Header().Rrtype]
@@ -141,7 +142,7 @@ func StartUpdateCluster(t *testing.T) *eidertest.Cluster {
 func WaitRules(t *testing.T, c *eidertest.Cluster) {
 	t.Helper()
 	for _, n := range c.Nodes {
-		Must(t, eidertest.Until("both rules", func() bool {
+		require.NoError(t, eidertest.Until("both rules", func() bool {
 			var rules []any
 			return n.Get("/v1/rules", &rules) == nil && len(rules) == 2
 		}))

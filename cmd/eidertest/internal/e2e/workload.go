@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -58,7 +59,7 @@ func (l *Workload) Add(n *eidertest.Node) {
 		probe, err := n.Probe(l.rates.Queries, "www.zone.test.", dns.TypeA, func(m *dns.Msg) bool {
 			return m.Rcode == dns.RcodeSuccess && m.Authoritative && len(m.Answer) == 1
 		})
-		Must(l.t, err)
+		require.NoError(l.t, err)
 		d.probe = probe
 	}
 	l.active[n] = d
@@ -106,14 +107,14 @@ func (l *Workload) count() int { l.mu.Lock(); defer l.mu.Unlock(); return len(l.
 func (l *Workload) WaitProgress() {
 	l.t.Helper()
 	n := l.count()
-	Must(l.t, eidertest.Until("20 more changes", func() bool { return l.count() >= n+20 }))
+	require.NoError(l.t, eidertest.Until("20 more changes", func() bool { return l.count() >= n+20 }))
 }
 
 // WaitAckedBy waits until each node acknowledges changes, which implies that it knows the leader.
 func (l *Workload) WaitAckedBy(nodes ...*eidertest.Node) {
 	l.t.Helper()
 	from := l.count()
-	Must(l.t, eidertest.Until("each node acknowledges 5 changes", func() bool {
+	require.NoError(l.t, eidertest.Until("each node acknowledges 5 changes", func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		by := map[*eidertest.Node]int{}
